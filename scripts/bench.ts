@@ -1,15 +1,19 @@
-// The benchmark:  npm run bench [-- --peer PATH] [--etcd PATH] [--only SECTION,…] [--rounds N] [--seconds S] [--keys N] [--nodes N] [--program PATH] [--json FILE]
+// The benchmark: npm run bench [-- --peer PATH] [--etcd PATH] [--only SECTION,…] [--rounds N]
+// [--seconds S] [--keys N] [--nodes N] [--program PATH] [--json FILE]
 //
-// Prints a table of what was measured on this machine after each section and all of it at the end, each line the median of its rounds. With the path
-// of another executable that has
-// Consul's command line and API, both are measured in one run, their rounds alternating, and the ratio is printed: ours by theirs.
-// With the path of etcd the section `keys` has a column for it. Without these options Consul and etcd take part where they are installed; `none` leaves one out.
-// Sections: rates, costs, keys, waiting, locks, failover, start, gossip, million, growth-keys, growth-services, growth-sessions, growth-values,
-// discovery, flips, agents, dns, planning, scheduling, traffic, lost-requests, encryption, policies. What is measured is told at the head of each section's file in scripts/bench/.
+// Prints a table of what was measured on this machine after each section and all of it at the end,
+// each line the median of its rounds. With the path of another executable that has Consul's command
+// line and API, both are measured in one run, their rounds alternating, and the ratio is printed:
+// ours by theirs. With the path of etcd the section `keys` has a column for it. Without these
+// options Consul and etcd take part where they are installed; `none` leaves one out. Sections:
+// rates, costs, keys, waiting, locks, failover, start, gossip, million, growth-keys,
+// growth-services, growth-sessions, growth-values, discovery, flips, agents, dns, planning,
+// scheduling, traffic, lost-requests, encryption, policies. What is measured is told at the head of
+// each section's file in scripts/bench/.
 import { existsSync, writeFileSync } from "node:fs";
 import { cpus, totalmem } from "node:os";
 import { parseArgs } from "node:util";
-import { PROGRAM, findPeerProgram } from "../test/support/programs.ts";
+import { findPeerProgram, PROGRAM } from "../test/support/programs.ts";
 import { benchAgents } from "./bench/agents.ts";
 import type { Bench } from "./bench/contestants.ts";
 import { benchCosts } from "./bench/costs.ts";
@@ -73,7 +77,11 @@ const { values: options } = parseArgs({
 
 const peerProgram = programOf(options.peer, findPeerProgram("usr/bin/consul"));
 const programs = [options.program, ...(peerProgram === undefined ? [] : [peerProgram])];
-const contestants = programs.map((program, at) => ({ at, name: at === 0 && program === PROGRAM ? "kvorum" : (program.split("/").at(-1) ?? program), program }));
+const contestants = programs.map((program, at) => ({
+  at,
+  name: at === 0 && program === PROGRAM ? "kvorum" : (program.split("/").at(-1) ?? program),
+  program,
+}));
 const chosen = options.only?.split(",") ?? Object.keys(SECTIONS);
 const figures = new Figures();
 const names = contestants.map(({ name }) => name);
@@ -91,7 +99,8 @@ const names = contestants.map(({ name }) => name);
   };
   for (const name of chosen) {
     const section = SECTIONS[name];
-    if (section === undefined) throw new Error(`No section "${name}"; there are ${Object.keys(SECTIONS).join(", ")}`);
+    if (section === undefined)
+      throw new Error(`No section "${name}"; there are ${Object.keys(SECTIONS).join(", ")}`);
     console.error(`measuring: ${name}`);
     const before = figures.all().length;
     await section(bench);
@@ -100,12 +109,19 @@ const names = contestants.map(({ name }) => name);
   }
 }
 
-const { model = "unknown processor", length: cores = 0 } = { model: cpus()[0]?.model ?? "unknown processor", length: cpus().length };
+const { model = "unknown processor", length: cores = 0 } = {
+  model: cpus()[0]?.model ?? "unknown processor",
+  length: cpus().length,
+};
 console.log(
   `\n${cores} × ${model.trim()}, ${(totalmem() / 2 ** 30).toFixed(0)} GB, Node ${process.versions.node}; rounds of ${options.seconds} s, at least ${options.rounds} of each\n`,
 );
 if (chosen.length > 1) printTable(figures.all(), names);
-if (options.json !== undefined) writeFileSync(options.json, `${JSON.stringify({ contestants, figures: figures.all() }, undefined, 2)}\n`);
+if (options.json !== undefined)
+  writeFileSync(
+    options.json,
+    `${JSON.stringify({ contestants, figures: figures.all() }, undefined, 2)}\n`,
+  );
 process.exit(0);
 
 function programOf(given: string | undefined, installed: string | undefined): string | undefined {

@@ -16,7 +16,10 @@ import { buildUi } from "./ui.mjs";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const dist = join(root, "dist");
-/** Names of the files of the last build, a line each; younger than every source as long as nothing changed: `ensure-installed.mjs` looks at it. */
+/**
+ * Names of the files of the last build, a line each; younger than every source as long as nothing
+ * changed: `ensure-installed.mjs` looks at it.
+ */
 const STAMP = ".built";
 /** Loads the bundle of the command line. */
 const LOADER = "load.cjs";
@@ -53,7 +56,9 @@ const [cli, library] = await Promise.all([
     lineLimit: 120,
     supported: { "dynamic-import": false },
     define: { "import.meta.url": "__url" },
-    banner: { js: '"use strict"; const __url = require("node:url").pathToFileURL(__filename).href;' },
+    banner: {
+      js: '"use strict"; const __url = require("node:url").pathToFileURL(__filename).href;',
+    },
   }),
   build({
     ...options,
@@ -61,17 +66,26 @@ const [cli, library] = await Promise.all([
     format: "esm",
     splitting: true,
     // Inlined CommonJS packages call `require`.
-    banner: { js: 'import { createRequire as __createRequire } from "node:module"; const require = __createRequire(import.meta.url);' },
+    banner: {
+      js: 'import { createRequire as __createRequire } from "node:module"; const require = __createRequire(import.meta.url);',
+    },
   }),
 ]);
 
-const before = existsSync(join(dist, STAMP)) ? readFileSync(join(dist, STAMP), "utf8").split("\n") : [];
+const before = existsSync(join(dist, STAMP))
+  ? readFileSync(join(dist, STAMP), "utf8").split("\n")
+  : [];
 const made = [];
 function put(name, contents) {
   putFile(join(dist, name), contents);
   made.push(name);
 }
-const files = new Map([...cli.outputFiles, ...library.outputFiles].map(({ path, contents }) => [basename(path), contents]));
+const files = new Map(
+  [...cli.outputFiles, ...library.outputFiles].map(({ path, contents }) => [
+    basename(path),
+    contents,
+  ]),
+);
 for (const [name, contents] of files) if (name !== "index.js") put(name, contents);
 const cliBundle = made.find((name) => name.endsWith(".cjs"));
 put(LOADER, readFileSync(join(root, "scripts", LOADER)));
@@ -80,10 +94,15 @@ put("main.cjs", `module.exports = require("./${LOADER}").load("${cliBundle}").ex
 put("index.js", files.get("index.js"));
 const inputs = Object.keys({ ...cli.metafile.inputs, ...library.metafile.inputs });
 putFile(join(dist, NOTICES), noticesOf(root, [...inputs, ...(await buildUi(root))]));
-putFile(join(dist, IGNORE), ["*.map", ".*", ...before.filter((name) => !made.includes(name))].join("\n"));
+putFile(
+  join(dist, IGNORE),
+  ["*.map", ".*", ...before.filter((name) => !made.includes(name))].join("\n"),
+);
 putFile(join(dist, STAMP), made.join("\n"));
 const kept = new Set([...made, ...before, STAMP, NOTICES, ...OTHERS]);
-for (const name of readdirSync(dist)) if (!kept.has(name) && !name.startsWith(".")) rmSync(join(dist, name), { recursive: true, force: true });
+for (const name of readdirSync(dist))
+  if (!kept.has(name) && !name.startsWith("."))
+    rmSync(join(dist, name), { recursive: true, force: true });
 
 /** Writes the V8 code cache of a bundle, and returns its file name. */
 function writeCodeCache(bundle) {

@@ -41,11 +41,17 @@ async function main(argv: readonly string[]): Promise<number> {
   if (command === "up") return up(Number(count), options);
   if (command === "down") return down(options, wipe);
   if (command === "status") return status(options);
-  say("Usage: npm run cluster -- up N | down [--wipe] | status   [--net 127.0.0] [--state data/cluster]");
+  say(
+    "Usage: npm run cluster -- up N | down [--wipe] | status   [--net 127.0.0] [--state data/cluster]",
+  );
   return 1;
 }
 
-function parse(argv: readonly string[]): { readonly words: readonly string[]; readonly options: Options; readonly wipe: boolean } {
+function parse(argv: readonly string[]): {
+  readonly words: readonly string[];
+  readonly options: Options;
+  readonly wipe: boolean;
+} {
   const words: string[] = [];
   let net = "127.0.0";
   let state = join(ROOT, "data", "cluster");
@@ -67,12 +73,16 @@ async function up(count: number, options: Options): Promise<number> {
   }
   const running = read(options).filter((member) => isOurs(member));
   if (running.length > 0) {
-    say(`A cluster runs already: ${running.map(({ name }) => name).join(", ")}. Stop it first: npm run cluster -- down`);
+    say(
+      `A cluster runs already: ${running.map(({ name }) => name).join(", ")}. Stop it first: npm run cluster -- down`,
+    );
     return 1;
   }
   const taken = await takenAddress(count, options);
   if (taken !== undefined) {
-    say(`An agent runs already at http://${taken}:8500. Stop it first, or use other addresses: npm run cluster -- up ${count} --net 127.0.7`);
+    say(
+      `An agent runs already at http://${taken}:8500. Stop it first, or use other addresses: npm run cluster -- up ${count} --net 127.0.7`,
+    );
     return 1;
   }
   const members: Member[] = [];
@@ -88,15 +98,21 @@ async function up(count: number, options: Options): Promise<number> {
     return 1;
   }
   await status(options);
-  say(`\nTry: bin/kvorum kv put -http-addr=${members.at(-1)?.address}:8500 greeting hello\nLogs: ${options.state}/n*.log. Stop: npm run cluster -- down`);
+  say(
+    `\nTry: bin/kvorum kv put -http-addr=${members.at(-1)?.address}:8500 greeting hello\nLogs: ${options.state}/n*.log. Stop: npm run cluster -- down`,
+  );
   return 0;
 }
 
-/** An address at which another agent answers: the new servers would join its cluster and stay members of it. */
+/**
+ * An address at which another agent answers: the new servers would join its cluster and stay
+ * members of it.
+ */
 async function takenAddress(count: number, { net }: Options): Promise<string | undefined> {
   for (let number = 1; number <= count; number++) {
     const address = `${net}.${number}`;
-    if ((await ask({ name: `n${number}`, address, pid: -1 }, "/v1/status/leader")) !== undefined) return address;
+    if ((await ask({ name: `n${number}`, address, pid: -1 }, "/v1/status/leader")) !== undefined)
+      return address;
   }
   return undefined;
 }
@@ -106,10 +122,21 @@ function startServer(number: number, count: number, { net, state }: Options): Me
   const address = `${net}.${number}`;
   mkdirSync(join(state, name), { recursive: true });
   const log = openSync(join(state, `${name}.log`), "a");
-  const args = ["agent", `-config-file=${configFile(number, count, state)}`, `-data-dir=${join(state, name)}`, `-bind=${address}`, `-client=${address}`];
+  const args = [
+    "agent",
+    `-config-file=${configFile(number, count, state)}`,
+    `-data-dir=${join(state, name)}`,
+    `-bind=${address}`,
+    `-client=${address}`,
+  ];
   for (let other = 1; other <= count; other++)
-    if (other !== number && (net !== "127.0.0" || FOLDERS[count] === undefined)) args.push(`-retry-join=${net}.${other}`);
-  const child = spawn(join(ROOT, "bin", "kvorum"), args, { cwd: ROOT, detached: true, stdio: ["ignore", log, log] });
+    if (other !== number && (net !== "127.0.0" || FOLDERS[count] === undefined))
+      args.push(`-retry-join=${net}.${other}`);
+  const child = spawn(join(ROOT, "bin", "kvorum"), args, {
+    cwd: ROOT,
+    detached: true,
+    stdio: ["ignore", log, log],
+  });
   child.unref();
   return { name, address, pid: child.pid ?? -1 };
 }
@@ -136,12 +163,19 @@ function configFile(number: number, count: number, state: string): string {
 /** Waits until the servers have formed a cluster and all of them vote. */
 async function form(members: readonly Member[]): Promise<void> {
   for (const member of members) {
-    await until(`${member.name} answers`, async () => (await ask(member, "/v1/status/leader")) !== undefined, member);
+    await until(
+      `${member.name} answers`,
+      async () => (await ask(member, "/v1/status/leader")) !== undefined,
+      member,
+    );
   }
   await until("a leader", async () => leaderOf(members));
   const leader = (await leaderOf(members)) ?? members[0];
   if (leader === undefined) return;
-  await until("all servers vote", async () => (await servers(leader)).filter((server) => server.voter).length >= members.length);
+  await until(
+    "all servers vote",
+    async () => (await servers(leader)).filter((server) => server.voter).length >= members.length,
+  );
 }
 
 async function down(options: Options, wipe: boolean): Promise<number> {
@@ -154,7 +188,11 @@ async function down(options: Options, wipe: boolean): Promise<number> {
   }
   rmSync(stateFile(options), { force: true });
   if (wipe) rmSync(options.state, { recursive: true, force: true });
-  say(members.length === 0 ? "No server runs" : `Stopped ${members.map(({ name }) => name).join(", ")}${wipe ? " and removed their data" : ""}`);
+  say(
+    members.length === 0
+      ? "No server runs"
+      : `Stopped ${members.map(({ name }) => name).join(", ")}${wipe ? " and removed their data" : ""}`,
+  );
   return 0;
 }
 
@@ -166,7 +204,11 @@ async function status(options: Options): Promise<number> {
   }
   const leader = await leaderOf(members);
   for (const member of members) {
-    const state = !isOurs(member) ? "stopped" : member.address === leader?.address ? "leader" : "running";
+    const state = !isOurs(member)
+      ? "stopped"
+      : member.address === leader?.address
+        ? "leader"
+        : "running";
     say(`${member.name}  http://${member.address}:8500  pid ${member.pid}  ${state}`);
   }
   return 0;
@@ -181,10 +223,16 @@ async function leaderOf(members: readonly Member[]): Promise<Member | undefined>
   return undefined;
 }
 
-async function servers(by: Member): Promise<readonly { readonly address: string; readonly voter: boolean }[]> {
+async function servers(
+  by: Member,
+): Promise<readonly { readonly address: string; readonly voter: boolean }[]> {
   const answer = await ask(by, "/v1/operator/raft/configuration");
   const list = isJsonObject(answer) ? answer["Servers"] : undefined;
-  return isJsonArray(list) ? list.filter(isJsonObject).map((server) => ({ address: String(server["Address"]), voter: server["Voter"] === true })) : [];
+  return isJsonArray(list)
+    ? list
+        .filter(isJsonObject)
+        .map((server) => ({ address: String(server["Address"]), voter: server["Voter"] === true }))
+    : [];
 }
 
 /** The JSON of an answer; `undefined` when there is none. */
@@ -204,7 +252,8 @@ function clientOf({ address }: Member): Client {
 async function until(what: string, holds: () => Promise<unknown>, member?: Member): Promise<void> {
   const deadline = performance.now() + READY_MS;
   while (!(await holds())) {
-    if (member !== undefined && !isOurs(member)) throw new Error(`${member.name} ended at its start; its log says why`);
+    if (member !== undefined && !isOurs(member))
+      throw new Error(`${member.name} ended at its start; its log says why`);
     if (performance.now() > deadline) throw new Error(`Gave up waiting: ${what}`);
     await sleep(50);
   }
@@ -215,7 +264,9 @@ function isOurs({ pid, address }: Member): boolean {
   try {
     process.kill(pid, 0);
     const path = `/proc/${pid}/cmdline`;
-    return !existsSync("/proc/self/cmdline") || readFileSync(path, "utf8").includes(`-bind=${address}`);
+    return (
+      !existsSync("/proc/self/cmdline") || readFileSync(path, "utf8").includes(`-bind=${address}`)
+    );
   } catch {
     return false; // gone
   }

@@ -12,5 +12,6 @@ const { exports: cli, script } = load(name);
 const terminal = { env: {}, write() {}, print() {}, error() {} };
 for (const command of ["agent", "members"]) await cli.run([command, "-help"], terminal);
 // V8 accepts a cache only under the flags that were set when it was created.
-for (const flag of ["--hash-seed=0", "--min-semi-space-size=0", "--max-semi-space-size=0"]) setFlagsFromString(flag);
+for (const flag of ["--hash-seed=0", "--min-semi-space-size=0", "--max-semi-space-size=0"])
+  setFlagsFromString(flag);
 putFile(join(import.meta.dirname, "..", "dist", `${name}.v8`), script.createCachedData());

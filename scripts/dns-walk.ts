@@ -1,6 +1,6 @@
 import { parseArgs } from "node:util";
 import dnsPacket from "dns-packet";
-import { PROGRAM, findPeerProgram } from "../test/support/programs.ts";
+import { findPeerProgram, PROGRAM } from "../test/support/programs.ts";
 import { DnsAgent } from "../test/unit/api/dns/recording.ts";
 import { reply, TestRecursor } from "../test/unit/api/dns/support.ts";
 import { catalogOf } from "./dns-walk/catalog.ts";
@@ -38,9 +38,12 @@ async function main(): Promise<number> {
     const seed = Number(values.seed) + walk;
     const differences = await walked(seed, consul);
     different += differences.length;
-    for (const { question, ours, theirs } of differences) console.log(`seed ${seed}: ${question}\n  - ${theirs}\n  + ${ours}`);
+    for (const { question, ours, theirs } of differences)
+      console.log(`seed ${seed}: ${question}\n  - ${theirs}\n  + ${ours}`);
   }
-  console.log(`${values.walks} walks of ${values.questions} questions: ${different} answers differ`);
+  console.log(
+    `${values.walks} walks of ${values.questions} questions: ${different} answers differ`,
+  );
   return different === 0 ? 0 : 1;
 }
 
@@ -52,7 +55,9 @@ async function walked(seed: number, consul: string): Promise<readonly Difference
     if (name.startsWith("none.")) return reply(question, [], { code: 3 });
     if (name.startsWith("big.")) {
       const all = Array.from({ length: BIG }, (_, n) => `198.51.100.${n}`);
-      return transport === "tcp" ? reply(question, all) : reply(question, all.slice(0, 2), { truncated: true });
+      return transport === "tcp"
+        ? reply(question, all)
+        : reply(question, all.slice(0, 2), { truncated: true });
     }
     if (name.startsWith("alias.")) return alias(question);
     return reply(question, ["198.51.100.1", "198.51.100.2"]);
@@ -62,13 +67,17 @@ async function walked(seed: number, consul: string): Promise<readonly Difference
   await using theirs = await DnsAgent.start(consul, config);
   await using ours = await DnsAgent.start(PROGRAM, config);
   const sides = new Sides(ours, theirs);
-  for (const registration of catalog.registrations) await sides.put("PUT", "/v1/catalog/register", registration);
+  for (const registration of catalog.registrations)
+    await sides.put("PUT", "/v1/catalog/register", registration);
   for (const query of catalog.queries) await sides.put("POST", "/v1/query", query);
   const ingress = !JSON.stringify(config).includes("use_cache");
   const domains = [domain, domain, domain, ...(altDomain === "" ? [] : [altDomain]), "consul"];
-  const questions = Array.from({ length: Number(values.questions) }, () => questionOf(rng, catalog, { domains, ingress }));
+  const questions = Array.from({ length: Number(values.questions) }, () =>
+    questionOf(rng, catalog, { domains, ingress }),
+  );
   const asker = async (): Promise<void> => {
-    for (let question = questions.shift(); question !== undefined; question = questions.shift()) await sides.compare(question);
+    for (let question = questions.shift(); question !== undefined; question = questions.shift())
+      await sides.compare(question);
   };
   await Promise.all(Array.from({ length: AT_A_TIME }, asker));
   if (sides.differences.length > 0) console.log(`seed ${seed}: ${JSON.stringify(config)}`);

@@ -1,8 +1,18 @@
-// Makes a checkout ready to run: installs the packages when they are missing or other than the lock file says, and builds dist
-// when it is missing or older than the sources. Quiet when all is well. Plain Node, since nothing is installed yet when it runs.
-// Of two that run at once, one waits for the other.
+// Makes a checkout ready to run: installs the packages when they are missing or other than the lock
+// file says, and builds dist when it is missing or older than the sources. Quiet when all is well.
+// Plain Node, since nothing is installed yet when it runs. Of two that run at once, one waits for
+// the other.
 import { spawnSync } from "node:child_process";
-import { existsSync, linkSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  linkSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
@@ -10,7 +20,10 @@ const root = dirname(dirname(fileURLToPath(import.meta.url)));
 /** Written by each build; younger than every source as long as nothing changed. */
 const stamp = join(root, "dist", ".built");
 
-/** Holds the process id of whoever installs or builds. In dist, since an install empties node_modules. */
+/**
+ * Holds the process id of whoever installs or builds. In dist, since an install empties
+ * node_modules.
+ */
 const lock = join(root, "dist", ".preparing");
 const LOOK_AGAIN_MS = 200;
 
@@ -75,7 +88,10 @@ function checkNode() {
   process.exit(1);
 }
 
-/** Whether what npm noted down in node_modules is what the lock file asks for. Packages for other systems may be absent. */
+/**
+ * Whether what npm noted down in node_modules is what the lock file asks for. Packages for other
+ * systems may be absent.
+ */
 function packagesMatch() {
   const noted = readJson(join(root, "node_modules", ".package-lock.json"));
   const asked = readJson(join(root, "package-lock.json"));
@@ -95,9 +111,13 @@ function buildIsFresh() {
     "package.json",
     "package-lock.json",
     "bin/kvorum",
-    ...["build.mjs", "external-packages.mjs", "compile.mjs", "load.cjs"].map((name) => `scripts/${name}`),
+    ...["build.mjs", "external-packages.mjs", "compile.mjs", "load.cjs"].map(
+      (name) => `scripts/${name}`,
+    ),
   ].map((name) => join(root, name));
-  return [...inputs, ...sourcesBelow(join(root, "src"))].every((path) => statSync(path).mtimeMs <= built);
+  return [...inputs, ...sourcesBelow(join(root, "src"))].every(
+    (path) => statSync(path).mtimeMs <= built,
+  );
 }
 
 function sourcesBelow(folder) {

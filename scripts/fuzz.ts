@@ -1,19 +1,29 @@
-// Tries our own parsers with spoilt inputs:  npm run fuzz [-- --seconds N] [--only NAME,…] [--seed N]
+// Tries our own parsers with spoilt inputs: npm run fuzz [-- --seconds N] [--only NAME,…] [--seed
+// N]
 //
-// Each parser gets so many seconds (60). A failure is printed with its seed and the shortest input that fails too; with `--only` and that seed it comes first.
-// What has to hold for each parser is in test/fuzz/.
+// Each parser gets so many seconds (60). A failure is printed with its seed and the shortest input
+// that fails too; with `--only` and that seed it comes first. What has to hold for each parser is
+// in test/fuzz/.
 import { parseArgs } from "node:util";
-import { checkSamples, fuzz, formatInput } from "../test/fuzz/fuzz.ts";
+import { checkSamples, formatInput, fuzz } from "../test/fuzz/fuzz.ts";
 import { TARGETS } from "../test/fuzz/targets.ts";
 
-const { values: options } = parseArgs({ options: { seconds: { type: "string", default: "60" }, only: { type: "string" }, seed: { type: "string" } } });
+const { values: options } = parseArgs({
+  options: {
+    seconds: { type: "string", default: "60" },
+    only: { type: "string" },
+    seed: { type: "string" },
+  },
+});
 const names = options.only?.split(",") ?? TARGETS.map(({ name }) => name);
 const unknown = names.filter((name) => !TARGETS.some((target) => target.name === name));
 const seconds = Number(options.seconds);
 const seed = options.seed === undefined ? Date.now() % 1_000_000_000 : Number(options.seed);
 if (unknown.length > 0 || !(seconds > 0) || !Number.isSafeInteger(seed)) {
   console.error(
-    unknown.length > 0 ? `No parser "${unknown[0]}"; there are ${TARGETS.map(({ name }) => name).join(", ")}` : "--seconds and --seed take a number",
+    unknown.length > 0
+      ? `No parser "${unknown[0]}"; there are ${TARGETS.map(({ name }) => name).join(", ")}`
+      : "--seconds and --seed take a number",
   );
   process.exit(2);
 }
@@ -28,7 +38,9 @@ for (const target of TARGETS.filter(({ name }) => names.includes(name))) {
     return tried === 0 || performance.now() < until;
   });
   if (found === undefined) {
-    console.log(`${target.name}: ${inputs.toLocaleString("en-US")} inputs from seed ${seed} on, no failure`);
+    console.log(
+      `${target.name}: ${inputs.toLocaleString("en-US")} inputs from seed ${seed} on, no failure`,
+    );
     continue;
   }
   failures++;

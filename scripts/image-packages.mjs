@@ -1,5 +1,6 @@
-// Copies to the folder given the packages that the build left outside, with all they need: the rest is in dist. For the image and the archives of a release.
-// Leaves out sources of native parts, tests, and what was built for other systems.
+// Copies to the folder given the packages that the build left outside, with all they need: the rest
+// is in dist. For the image and the archives of a release. Leaves out sources of native parts,
+// tests, and what was built for other systems.
 import { cpSync, existsSync, readFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -10,15 +11,30 @@ const [target] = process.argv.slice(2);
 if (target === undefined) throw new Error("Usage: image-packages.mjs FOLDER");
 
 /** Directories and scripts that only serve to build, test or document a package. */
-const UNUSED_NAMES = ["deps", "test", "doc", "bin", "bin.js", "build-test.js", "optional.js", "cnoke.cjs", "trampolines.cjs", "CMakeLists.txt"];
+const UNUSED_NAMES = [
+  "deps",
+  "test",
+  "doc",
+  "bin",
+  "bin.js",
+  "build-test.js",
+  "optional.js",
+  "cnoke.cjs",
+  "trampolines.cjs",
+  "CMakeLists.txt",
+];
 const usesGlibc = process.report.getReport().header.glibcVersionRuntime !== undefined;
 
 const { packages } = JSON.parse(readFileSync(join(root, "package-lock.json"), "utf8"));
 const needed = new Set();
 for (const name of EXTERNAL_PACKAGES) need(name, "");
-for (const path of [...needed].sort()) cpSync(join(root, path), join(target, path), { recursive: true, filter: isUsed });
+for (const path of [...needed].sort())
+  cpSync(join(root, path), join(target, path), { recursive: true, filter: isUsed });
 
-/** Takes in the package of this name that the one at `from` finds, and what that needs. Those for other systems are not installed. */
+/**
+ * Takes in the package of this name that the one at `from` finds, and what that needs. Those for
+ * other systems are not installed.
+ */
 function need(name, from) {
   const path = found(name, from);
   if (path === undefined || needed.has(path) || !existsSync(join(root, path))) return;
@@ -28,7 +44,11 @@ function need(name, from) {
 }
 
 function found(name, from) {
-  for (let place = from; ; place = place.slice(0, Math.max(0, place.lastIndexOf("node_modules/") - 1))) {
+  for (
+    let place = from;
+    ;
+    place = place.slice(0, Math.max(0, place.lastIndexOf("node_modules/") - 1))
+  ) {
     const path = `${place === "" ? "" : `${place}/`}node_modules/${name}`;
     if (packages[path] !== undefined) return path;
     if (place === "") return undefined;
@@ -37,7 +57,8 @@ function found(name, from) {
 
 function isUsed(path) {
   const [system, processors = ""] = basename(path).split(/-(.*)/);
-  if (basename(dirname(path)) === "prebuilds") return system === process.platform && processors.split("+").includes(process.arch);
+  if (basename(dirname(path)) === "prebuilds")
+    return system === process.platform && processors.split("+").includes(process.arch);
   if (usesGlibc && /(^|\.)musl[_.]/.test(basename(path))) return false;
   return !UNUSED_NAMES.includes(basename(path)) && !/\.(cc|hh?|inc|S|asm|def|gyp)$/.test(path);
 }

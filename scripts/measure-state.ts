@@ -1,4 +1,5 @@
-// What the state costs at a million keys: memory a key, time a write, a snapshot and a restore. Run with `node --expose-gc --import tsx scripts/measure-state.ts`.
+// What the state costs at a million keys: memory a key, time a write, a snapshot and a restore. Run
+// with `node --expose-gc --import tsx scripts/measure-state.ts`.
 import { readFileSync } from "node:fs";
 import { performance } from "node:perf_hooks";
 import type { ByteString } from "../src/lib/util/byte-string.ts";
@@ -10,7 +11,10 @@ const VALUE_BYTES = 100;
 const pause = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 const collect = globalThis.gc ?? (() => {});
 
-/** Milliseconds that this thread had a processor, so that a busy machine does not spoil the figures; elsewhere than on Linux, by the clock. */
+/**
+ * Milliseconds that this thread had a processor, so that a busy machine does not spoil the figures;
+ * elsewhere than on Linux, by the clock.
+ */
 function now(): number {
   try {
     return Number(readFileSync("/proc/self/schedstat", "utf8").split(" ")[0]) / 1e6;
@@ -27,18 +31,38 @@ function heapBytes(): number {
 function keyOf(n: number): ByteString {
   return `bench/${String((n * 7_919) % KEYS).padStart(7, "0")}` as ByteString;
 }
-/** Ten services on each of 2,000 nodes, each with a check; the second time all checks are critical. */
+/**
+ * Ten services on each of 2,000 nodes, each with a check; the second time all checks are critical.
+ */
 function registration(n: number): Uint8Array {
   const node = `n${n % 2_000}`;
   const id = `s${Math.floor(n / 2_000) % 10}`;
   const status = n < 20_000 ? "passing" : "critical";
   const service = { ...sampleService(id), node };
   const check = { ...sampleCheck(`c-${id}`, { serviceId: id, status }), node };
-  const given = { id: "", node, address: "10.0.0.1", datacenter: "dc1", taggedAddresses: undefined, meta: undefined };
-  return encodeCommand({ type: "catalog.register", body: { node: given, skipNodeUpdate: false, service, checks: [check] } });
+  const given = {
+    id: "",
+    node,
+    address: "10.0.0.1",
+    datacenter: "dc1",
+    taggedAddresses: undefined,
+    meta: undefined,
+  };
+  return encodeCommand({
+    type: "catalog.register",
+    body: { node: given, skipNodeUpdate: false, service, checks: [check] },
+  });
 }
 function command(n: number): Uint8Array {
-  return encodeCommand({ type: "kv.write", body: { verb: "set", key: keyOf(n), value: Buffer.alloc(VALUE_BYTES, 97 + (n % 26)), flags: 0n } });
+  return encodeCommand({
+    type: "kv.write",
+    body: {
+      verb: "set",
+      key: keyOf(n),
+      value: Buffer.alloc(VALUE_BYTES, 97 + (n % 26)),
+      flags: 0n,
+    },
+  });
 }
 function perCall(count: number, run: (n: number) => void): string {
   const start = now();
@@ -91,7 +115,10 @@ say(
 );
 say(
   "health of a service of 2,000 instances",
-  perCall(100, () => void store.health.serviceNodes({ service: "s1", connect: false, nodeMeta: {}, tags: [] })),
+  perCall(
+    100,
+    () => void store.health.serviceNodes({ service: "s1", connect: false, nodeMeta: {}, tags: [] }),
+  ),
 );
 const started = now();
 const snapshot = store.snapshot();
@@ -114,7 +141,10 @@ for (;;) {
   if (next.done === true) break;
   chunks.push(next.value);
 }
-say("all chunks", `${total.toFixed(0)} ms, ${chunks.length} pieces, longest step ${longest.toFixed(2)} ms`);
+say(
+  "all chunks",
+  `${total.toFixed(0)} ms, ${chunks.length} pieces, longest step ${longest.toFixed(2)} ms`,
+);
 snapshot.release();
 
 const copy = new StateStore({ pause });

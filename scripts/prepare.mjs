@@ -1,6 +1,8 @@
-// npm runs this after an install in a checkout, before packing, and when the project is installed from a git URL. Builds dist/ with its types and the manual page.
+// npm runs this after an install in a checkout, before packing, and when the project is installed
+// from a git URL. Builds dist/ with its types and the manual page.
 //
-// The build tools are missing after an install with --omit=dev. They are installed for the build then, and removed again.
+// The build tools are missing after an install with --omit=dev. They are installed for the build
+// then, and removed again.
 import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -8,7 +10,8 @@ import { fileURLToPath } from "node:url";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const { devDependencies } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
-// npm 7 to 11 prepares a git clone with the outer command's -g, and leaves a link to a folder that it then removes. Better to say so.
+// npm 7 to 11 prepares a git clone with the outer command's -g, and leaves a link to a folder that
+// it then removes. Better to say so.
 const gitUrl = process.env._PACOTE_NO_PREPARE_?.split("\n").at(-1);
 if (gitUrl && process.env.npm_config_global === "true") {
   process.stderr.write(
@@ -17,18 +20,23 @@ if (gitUrl && process.env.npm_config_global === "true") {
   process.exit(1);
 }
 
-const complete = Object.keys(devDependencies).every((name) => existsSync(join(root, "node_modules", name)));
+const complete = Object.keys(devDependencies).every((name) =>
+  existsSync(join(root, "node_modules", name)),
+);
 
 if (!complete) run("npm", "ci", "--ignore-scripts", "--include=dev");
 await import("./build.mjs");
 await import("./types.mjs");
 run(process.execPath, "--import", "tsx", join("scripts", "man-page.ts"));
-if (!complete && process.env.npm_config_omit?.includes("dev")) run("npm", "prune", "--ignore-scripts", "--omit=dev");
+if (!complete && process.env.npm_config_omit?.includes("dev"))
+  run("npm", "prune", "--ignore-scripts", "--omit=dev");
 
 function run(program, ...args) {
   const { npm_config_omit: _, ...env } = process.env; // what the outer npm was told
   const { status, error } = spawnSync(program, args, { cwd: root, env, stdio: ["ignore", 2, 2] });
   if (status === 0) return;
-  process.stderr.write(`kvorum: "${program} ${args.join(" ")}" failed${error === undefined ? "" : `: ${error.message}`}\n`);
+  process.stderr.write(
+    `kvorum: "${program} ${args.join(" ")}" failed${error === undefined ? "" : `: ${error.message}`}\n`,
+  );
   process.exit(1);
 }

@@ -1,7 +1,9 @@
 // Makes a release for this system and processor:  npm run release [-- [--fast] [FOLDER]]
 //
-// With --fast it packs less tightly. In FOLDER, `release` if none is given: an archive that holds everything, Node included; on Debian a package of the same; their checksums in SHA256SUMS.
-// Two runs of one commit on one Node give the same bytes. Nothing is downloaded: the packages are those in node_modules, Node is the one that runs this.
+// With --fast it packs less tightly. In FOLDER, `release` if none is given: an archive that holds
+// everything, Node included; on Debian a package of the same; their checksums in SHA256SUMS. Two
+// runs of one commit on one Node give the same bytes. Nothing is downloaded: the packages are those
+// in node_modules, Node is the one that runs this.
 import { execFileSync, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
@@ -11,20 +13,38 @@ import { parseArgs } from "node:util";
 import { version } from "../src/model/version.ts";
 import { writeArchive } from "./release/archive.ts";
 import { debianArchitecture, writeDebianPackage } from "./release/debian.ts";
-import { filesBelow, put, putProgram, putShare, ROOT, releaseTime, settle, UNITS } from "./release/tree.ts";
+import {
+  filesBelow,
+  put,
+  putProgram,
+  putShare,
+  ROOT,
+  releaseTime,
+  settle,
+  UNITS,
+} from "./release/tree.ts";
 
-const { values, positionals } = parseArgs({ allowPositionals: true, options: { fast: { type: "boolean", default: false } } });
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
+  options: { fast: { type: "boolean", default: false } },
+});
 const target = resolve(positionals[0] ?? join(ROOT, "release"));
 const level = values.fast ? 1 : 6;
 const work = mkdtempSync(join(tmpdir(), "kvorum-release-"));
 const time = releaseTime();
 try {
-  execFileSync(process.execPath, [join(ROOT, "scripts/prepare.mjs")], { cwd: ROOT, stdio: ["ignore", 2, 2] });
+  execFileSync(process.execPath, [join(ROOT, "scripts/prepare.mjs")], {
+    cwd: ROOT,
+    stdio: ["ignore", 2, 2],
+  });
   mkdirSync(target, { recursive: true });
   const made = [await archive()];
   if (spawnSync("dpkg-deb", ["--version"]).error === undefined) made.push(debianPackage());
   else console.error("There is no dpkg-deb here: no package for Debian is made");
-  writeFileSync(join(target, "SHA256SUMS"), made.map((path) => `${sha256(path)}  ${basename(path)}\n`).join(""));
+  writeFileSync(
+    join(target, "SHA256SUMS"),
+    made.map((path) => `${sha256(path)}  ${basename(path)}\n`).join(""),
+  );
   for (const path of made) console.log(`${path}  ${(statSync(path).size / 1e6).toFixed(1)} MB`);
 } finally {
   rmSync(work, { recursive: true, force: true });
@@ -37,7 +57,8 @@ async function archive(): Promise<string> {
   putShare(join(folder, "share"), { zsh: "zsh/site-functions" });
   for (const unit of UNITS) put(join(folder, "share/kvorum", unit), join(ROOT, "packaging", unit));
   put(join(folder, "share/kvorum/kvorum.hcl"), join(ROOT, "packaging/kvorum.hcl"));
-  for (const page of filesBelow(join(ROOT, "docs"))) put(join(folder, "docs", page), join(ROOT, "docs", page));
+  for (const page of filesBelow(join(ROOT, "docs")))
+    put(join(folder, "docs", page), join(ROOT, "docs", page));
   settle(folder, time);
   const file = join(target, `${name}.tar.gz`);
   await writeArchive(file, { folder, name, time, level });

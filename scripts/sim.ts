@@ -1,6 +1,13 @@
 import { parseArgs } from "node:util";
 import { getErrorMessage } from "../src/lib/util/errors.ts";
-import { replayCommand, runSeed, type SeedRun, serversFor, WORLD_KINDS, type WorldKind } from "../test/sim/run-seed.ts";
+import {
+  replayCommand,
+  runSeed,
+  type SeedRun,
+  serversFor,
+  WORLD_KINDS,
+  type WorldKind,
+} from "../test/sim/run-seed.ts";
 
 const USAGE = `npm run sim -- [--seeds N] [--first S] [--servers K] [--world ${WORLD_KINDS.join("|")}] [--storm-ms MS] [--trace] [--keep-going]
 Runs N seeds from S on. A failure prints the seed and the command that replays it.`;
@@ -32,7 +39,8 @@ async function runAll(): Promise<number> {
       const run: SeedRun = {
         seed,
         world,
-        servers: values.servers === undefined ? serversFor(seed) : wholeNumber("servers", values.servers),
+        servers:
+          values.servers === undefined ? serversFor(seed) : wholeNumber("servers", values.servers),
         stormMs: wholeNumber("storm-ms", values["storm-ms"]),
         onLine: values.trace ? (line) => console.log(line) : undefined,
       };
@@ -44,7 +52,9 @@ async function runAll(): Promise<number> {
         if (count === 1) console.log(result);
       } catch (error) {
         totals.failed++;
-        console.error(`seed ${seed} (${world}) FAILED ${getErrorMessage(error)}\n  replay: ${replayCommand(run)}`);
+        console.error(
+          `seed ${seed} (${world}) FAILED ${getErrorMessage(error)}\n  replay: ${replayCommand(run)}`,
+        );
         if (!values["keep-going"]) return totals.failed;
       }
     }
@@ -63,6 +73,7 @@ function worlds(): readonly WorldKind[] {
 
 function wholeNumber(name: string, text: string): number {
   const number = Number(text);
-  if (!Number.isSafeInteger(number) || number < 0) throw new Error(`--${name} is not a whole number: "${text}"\n${USAGE}`);
+  if (!Number.isSafeInteger(number) || number < 0)
+    throw new Error(`--${name} is not a whole number: "${text}"\n${USAGE}`);
   return number;
 }

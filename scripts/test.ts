@@ -19,7 +19,9 @@ const suite = options.e2e ? "e2e" : "unit";
 // One more job than cores, since jobs also wait for timers, disks and other processes.
 const concurrency = Number(options.jobs ?? Math.min(availableParallelism() + 1, 8));
 
-const files = findTestFiles(ROOT).filter((file) => getSuite(file) === suite && words.every((word) => file.includes(word)));
+const files = findTestFiles(ROOT).filter(
+  (file) => getSuite(file) === suite && words.every((word) => file.includes(word)),
+);
 if (files.length === 0 || !(concurrency >= 1)) {
   const problem = `No ${suite} test file has all of these in its path: ${words.join(" ")}`;
   console.error(files.length === 0 ? problem : "--jobs must be a positive number");
@@ -73,7 +75,11 @@ function printJob(result: JobResult): void {
 
 /** Returns whether the run succeeded. */
 function printSummary(): boolean {
-  const [passed, failed, skipped] = [select(results, "passed"), select(results, "failed"), select(results, "skipped")];
+  const [passed, failed, skipped] = [
+    select(results, "passed"),
+    select(results, "failed"),
+    select(results, "skipped"),
+  ];
   console.log(`\nFinished in ${((performance.now() - started) / 1000).toFixed(0)} s`);
   for (const reason of new Set(skipped.map(({ detail }) => detail))) {
     const count = skipped.filter(({ detail }) => detail === reason).length;

@@ -1,5 +1,7 @@
-// Makes the declarations of what the package exports: src/index.ts and whatever it names, a file each, in dist/types. Each is made from its source alone,
-// which takes a tenth of the time of a whole type check; `npm run types` does that. So the exports of these files must state their types.
+// Makes the declarations of what the package exports: src/index.ts and whatever it names, a file
+// each, in dist/types. Each is made from its source alone, which takes a tenth of the time of a
+// whole type check; `npm run types` does that. So the exports of these files must state their
+// types.
 import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -9,7 +11,11 @@ import { putFile } from "./put-file.mjs";
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const source = join(root, "src");
 const target = join(root, "dist", "types");
-const { options } = ts.parseJsonConfigFileContent(ts.readConfigFile(join(root, "tsconfig.json"), ts.sys.readFile).config, ts.sys, root);
+const { options } = ts.parseJsonConfigFileContent(
+  ts.readConfigFile(join(root, "tsconfig.json"), ts.sys.readFile).config,
+  ts.sys,
+  root,
+);
 const compilerOptions = { ...options, isolatedDeclarations: true, declaration: true };
 
 /** TypeScript 6.0 declares a method with a computed name twice here, once as a property. */
@@ -18,9 +24,18 @@ const DOUBLE = /^ +(\[Symbol\.\w+\]): \(.*\n(?=[\s\S]*^ +\1\()/gm;
 const waiting = [join(source, "index.ts")];
 const made = new Set(waiting);
 for (const path of waiting) {
-  const { outputText, diagnostics } = ts.transpileDeclaration(readFileSync(path, "utf8"), { fileName: path, compilerOptions });
+  const { outputText, diagnostics } = ts.transpileDeclaration(readFileSync(path, "utf8"), {
+    fileName: path,
+    compilerOptions,
+  });
   if (diagnostics.length > 0)
-    throw new Error(ts.formatDiagnostics(diagnostics, { getCanonicalFileName: (name) => name, getCurrentDirectory: () => root, getNewLine: () => "\n" }));
+    throw new Error(
+      ts.formatDiagnostics(diagnostics, {
+        getCanonicalFileName: (name) => name,
+        getCurrentDirectory: () => root,
+        getNewLine: () => "\n",
+      }),
+    );
   for (const { fileName } of ts.preProcessFile(outputText).importedFiles) {
     const next = fileName.startsWith(".") ? join(dirname(path), fileName) : undefined;
     if (next !== undefined && !made.has(next)) waiting.push(next) && made.add(next);
@@ -29,5 +44,6 @@ for (const path of waiting) {
   putFile(to, outputText.replace(DOUBLE, ""));
 }
 for (const name of readdirSync(target, { recursive: true })) {
-  if (name.endsWith(".d.ts") && !made.has(join(source, name).replace(/\.d\.ts$/, ".ts"))) rmSync(join(target, name), { force: true });
+  if (name.endsWith(".d.ts") && !made.has(join(source, name).replace(/\.d\.ts$/, ".ts")))
+    rmSync(join(target, name), { force: true });
 }

@@ -3,7 +3,7 @@ import { parseArgs } from "node:util";
 import { freeLoopback } from "../test/support/addresses.ts";
 import type { ApiResponse } from "../test/support/api.ts";
 import { createTempDirectory } from "../test/support/processes.ts";
-import { PROGRAM, findPeerProgram } from "../test/support/programs.ts";
+import { findPeerProgram, PROGRAM } from "../test/support/programs.ts";
 import { ServerProcess } from "../test/support/server-process.ts";
 import { until } from "../test/support/until.ts";
 import { neighbourSteps } from "./walk/neighbours.ts";
@@ -45,7 +45,8 @@ class Side {
       path.replace("SESSION", this.session),
       body === undefined ? {} : { body: body.replace("SESSION", this.session) },
     );
-    if (path === "/v1/session/create" && answer.status === 200) this.session = JSON.parse(answer.body.toString()).ID;
+    if (path === "/v1/session/create" && answer.status === 200)
+      this.session = JSON.parse(answer.body.toString()).ID;
     return answer;
   }
 
@@ -88,7 +89,10 @@ async function main(): Promise<number> {
   }
 }
 
-/** Sends what is near to good requests, one after the other, and prints each answer that differs. What Consul does not answer is passed over. */
+/**
+ * Sends what is near to good requests, one after the other, and prints each answer that differs.
+ * What Consul does not answer is passed over.
+ */
 async function neighbours(ours: Side, theirs: Side): Promise<number> {
   let different = 0;
   let count = 0;
@@ -96,8 +100,15 @@ async function neighbours(ours: Side, theirs: Side): Promise<number> {
     count++;
     const [a, b] = await Promise.all(
       [ours, theirs].map(async (side) => {
-        const answer = await side.ask(step).catch(() => undefined); // Consul's handlers crash at some of these
-        return answer && plainDetails(seenOf(answer, { address: side.server.address, unordered: step.unordered === true }).text);
+        // Consul's handlers crash at some of these
+        const answer = await side.ask(step).catch(() => undefined);
+        return (
+          answer &&
+          plainDetails(
+            seenOf(answer, { address: side.server.address, unordered: step.unordered === true })
+              .text,
+          )
+        );
       }),
     );
     if (b === undefined || a === b) continue;
@@ -108,9 +119,14 @@ async function neighbours(ours: Side, theirs: Side): Promise<number> {
   return different === 0 ? 0 : 1;
 }
 
-/** Without the names of Go's types, which are not promised to anybody, and what an agent's checks found out by themselves. */
+/**
+ * Without the names of Go's types, which are not promised to anybody, and what an agent's checks
+ * found out by themselves.
+ */
 function plainDetails(text: string): string {
-  return text.replace(/(json: cannot unmarshal ).*/g, "$1…").replace(/("Output": ")[^"]*(refused|timeout|failing|associated)[^"]*"/g, '$1…"');
+  return text
+    .replace(/(json: cannot unmarshal ).*/g, "$1…")
+    .replace(/("Output": ")[^"]*(refused|timeout|failing|associated)[^"]*"/g, '$1…"');
 }
 
 async function started(program: string): Promise<Side> {
@@ -134,11 +150,20 @@ async function walked(seed: number, ours: Side, theirs: Side): Promise<string | 
   for (const step of stepsOf(seed, Number(values.writes), `w${seed}x`)) {
     taken.push(`${step.method} ${step.path} ${step.body ?? ""}`);
     const unordered = step.unordered === true;
-    const [a, b] = await Promise.all([ours, theirs].map(async (side) => seenOf(await side.ask(step), { address: side.server.address, unordered })));
+    const [a, b] = await Promise.all(
+      [ours, theirs].map(async (side) =>
+        seenOf(await side.ask(step), { address: side.server.address, unordered }),
+      ),
+    );
     if (a === undefined || b === undefined) continue;
-    if (a.text !== b.text || a.indexes.length !== b.indexes.length) return `${shown(taken)}\n- ${b.text}\n+ ${a.text}`;
+    if (a.text !== b.text || a.indexes.length !== b.indexes.length)
+      return `${shown(taken)}\n- ${b.text}\n+ ${a.text}`;
     a.indexes.forEach((index, at) => {
-      pairs.push({ step: taken.length - 1, ours: ours.age(index), theirs: theirs.age(b.indexes[at] ?? 0) });
+      pairs.push({
+        step: taken.length - 1,
+        ours: ours.age(index),
+        theirs: theirs.age(b.indexes[at] ?? 0),
+      });
     });
   }
   const fault = orderFault(pairs);

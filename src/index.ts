@@ -15,7 +15,13 @@ export {
 } from "./api/client/index.ts";
 export { Client } from "./daemon/embed/client.ts";
 export type { Lock, LockOptions } from "./daemon/embed/lock.ts";
-export type { Agent, AgentConfig, AgentOptions, ConfigRequest, Settings } from "./daemon/embed/types.ts";
+export type {
+  Agent,
+  AgentConfig,
+  AgentOptions,
+  ConfigRequest,
+  Settings,
+} from "./daemon/embed/types.ts";
 export type { WatchRequest } from "./daemon/embed/watch.ts";
 export { type ErrorCode, KvorumError } from "./lib/util/errors.ts";
 export type { JsonValue } from "./lib/util/json.ts";

@@ -34,8 +34,15 @@ export interface Standing extends Contestant {
   leader(): Promise<ServerProcess>;
 }
 
-/** Settings of every server measured: without them Consul lets 200 connections in from one address, and nobody can take a profile. */
-const CONFIG = { limits: { http_max_conns_per_client: 12_000 }, log_level: "err", enable_debug: true };
+/**
+ * Settings of every server measured: without them Consul lets 200 connections in from one address,
+ * and nobody can take a profile.
+ */
+const CONFIG = {
+  limits: { http_max_conns_per_client: 12_000 },
+  log_level: "err",
+  enable_debug: true,
+};
 
 /** Forms a cluster for each contestant, side by side, and ends them all when `use` is done. */
 export async function withClusters(
@@ -45,11 +52,16 @@ export async function withClusters(
 ): Promise<void> {
   const clusters: Cluster[] = [];
   try {
-    for (const { program } of bench.contestants) clusters.push(await Cluster.form({ ...options, program, config: { ...CONFIG, ...options.config } }));
+    for (const { program } of bench.contestants)
+      clusters.push(
+        await Cluster.form({ ...options, program, config: { ...CONFIG, ...options.config } }),
+      );
     await use(
       bench.contestants.flatMap((contestant) => {
         const cluster = clusters[contestant.at];
-        return cluster === undefined ? [] : [{ ...contestant, cluster, leader: () => cluster.leader() }];
+        return cluster === undefined
+          ? []
+          : [{ ...contestant, cluster, leader: () => cluster.leader() }];
       }),
     );
   } finally {
@@ -57,8 +69,14 @@ export async function withClusters(
   }
 }
 
-/** Runs `turn` for each contestant in each round, the first of them changing from round to round. */
-export async function alternate<T>(rounds: number, contestants: readonly T[], turn: (contestant: T, round: number) => Promise<void>): Promise<void> {
+/**
+ * Runs `turn` for each contestant in each round, the first of them changing from round to round.
+ */
+export async function alternate<T>(
+  rounds: number,
+  contestants: readonly T[],
+  turn: (contestant: T, round: number) => Promise<void>,
+): Promise<void> {
   for (let round = 0; round < rounds; round++) {
     const order = round % 2 === 0 ? contestants : contestants.toReversed();
     for (const contestant of order) await turn(contestant, round);

@@ -15,13 +15,26 @@ interface Work {
 }
 
 const WORKS: readonly Work[] = [
-  { name: `list of ${LISTED} keys with values`, at: "leader", connections: 16, operation: { path: "/v1/kv/bench/list/?recurse" } },
-  { name: `health of ${INSTANCES} instances, stale`, at: "follower", connections: 16, operation: { path: "/v1/health/service/web?passing&stale" } },
+  {
+    name: `list of ${LISTED} keys with values`,
+    at: "leader",
+    connections: 16,
+    operation: { path: "/v1/kv/bench/list/?recurse" },
+  },
+  {
+    name: `health of ${INSTANCES} instances, stale`,
+    at: "follower",
+    connections: 16,
+    operation: { path: "/v1/health/service/web?passing&stale" },
+  },
   { name: "put", at: "leader", connections: 1, operation: "put" },
   { name: "put", at: "leader", connections: 64, operation: "put" },
 ];
 
-/** Processor time of all three servers together for one request, which a busy machine changes less than rates. */
+/**
+ * Processor time of all three servers together for one request, which a busy machine changes less
+ * than rates.
+ */
 export async function benchCosts(bench: Bench): Promise<void> {
   await withClusters(bench, { servers: 3 }, async (standings) => {
     for (const standing of standings) {
@@ -32,7 +45,8 @@ export async function benchCosts(bench: Bench): Promise<void> {
     for (const work of WORKS) {
       await alternate(bench.rounds + 1, standings, async (standing, round) => {
         const { perSecond, cost, errors } = await measure(bench, standing, work);
-        if (errors > 0) console.log(`${standing.name}: ${errors} answers of ${work.name} were errors`);
+        if (errors > 0)
+          console.log(`${standing.name}: ${errors} answers of ${work.name} were errors`);
         if (round === 0) return; // to warm up
         const label = `${work.name}, ${work.connections} connection${work.connections === 1 ? "" : "s"}`;
         bench.figures.add(standing.at, label, "a second", "more", perSecond);
@@ -73,7 +87,13 @@ async function register(leader: ServerProcess, at: number): Promise<void> {
   const body = {
     Node: node,
     Address: `10.0.0.${at + 1}`,
-    Service: { ID: `web-${at}`, Service: "web", Port: 8080, Tags: ["http", `zone-${at % 3}`], Meta: { version: "1.4.2" } },
+    Service: {
+      ID: `web-${at}`,
+      Service: "web",
+      Port: 8080,
+      Tags: ["http", `zone-${at % 3}`],
+      Meta: { version: "1.4.2" },
+    },
     Checks: [
       { Node: node, CheckID: "serfHealth", Name: "Serf Health Status", Status: "passing" },
       {
@@ -86,6 +106,8 @@ async function register(leader: ServerProcess, at: number): Promise<void> {
       },
     ],
   };
-  const { status, body: answer } = await leader.api.request("PUT", "/v1/catalog/register", { body: JSON.stringify(body) });
+  const { status, body: answer } = await leader.api.request("PUT", "/v1/catalog/register", {
+    body: JSON.stringify(body),
+  });
   if (status !== 200) throw new Error(`Registration: ${status} ${answer.toString()}`);
 }

@@ -14,26 +14,52 @@ const INSTANCES = 20_000;
 const ON_A_NODE = 100;
 const NAMES = 500;
 
-/** The catalog at the leader of three servers: writes a second, a check that flips under a thousand watchers, memory of instances. */
+/**
+ * The catalog at the leader of three servers: writes a second, a check that flips under a thousand
+ * watchers, memory of instances.
+ */
 export async function benchDiscovery(bench: Bench): Promise<void> {
   await withClusters(bench, { servers: 3 }, async (standings) => {
-    for (const standing of standings) await registrations(await standing.leader(), { connections: 64, seconds: 1, round: -1 });
+    for (const standing of standings)
+      await registrations(await standing.leader(), { connections: 64, seconds: 1, round: -1 });
     for (const connections of CONNECTIONS) {
       await alternate(bench.rounds, standings, async (standing, round) => {
-        const rate = await registrations(await standing.leader(), { connections, seconds: bench.seconds, round });
-        bench.figures.add(standing.at, `catalog/register, ${connections} connections`, "a second", "more", rate);
+        const rate = await registrations(await standing.leader(), {
+          connections,
+          seconds: bench.seconds,
+          round,
+        });
+        bench.figures.add(
+          standing.at,
+          `catalog/register, ${connections} connections`,
+          "a second",
+          "more",
+          rate,
+        );
       });
     }
     for (const standing of standings) await watchedService(await standing.leader());
     await alternate(Math.max(3, bench.rounds), standings, async (standing, round) => {
       const ms = await flip(standing, round);
-      bench.figures.add(standing.at, `a check's flip to ${WATCHERS} watchers of its service, to the last`, "ms", "less", ms);
+      bench.figures.add(
+        standing.at,
+        `a check's flip to ${WATCHERS} watchers of its service, to the last`,
+        "ms",
+        "less",
+        ms,
+      );
     });
   });
   await withClusters(bench, { servers: 1 }, async (standings) => {
     for (const standing of standings) {
       const bytes = await memoryOfInstance(standing);
-      bench.figures.add(standing.at, `memory of an instance with its check (of ${INSTANCES})`, "KB", "less", bytes / 1024);
+      bench.figures.add(
+        standing.at,
+        `memory of an instance with its check (of ${INSTANCES})`,
+        "KB",
+        "less",
+        bytes / 1024,
+      );
     }
   });
 }
@@ -43,15 +69,34 @@ function registration(node: number, service: string, port: number, status = "pas
   return JSON.stringify({
     Node: `node-${node}`,
     Address: `10.${node >> 16}.${(node >> 8) & 255}.${node & 255}`,
-    Service: { ID: `${service}-1`, Service: service, Port: port, Tags: ["primary", `v${port % 10}`], Meta: { version: "1.2.3" } },
-    Check: { Node: `node-${node}`, CheckID: `service:${service}-1`, Name: `Service '${service}' check`, ServiceID: `${service}-1`, Status: status },
+    Service: {
+      ID: `${service}-1`,
+      Service: service,
+      Port: port,
+      Tags: ["primary", `v${port % 10}`],
+      Meta: { version: "1.2.3" },
+    },
+    Check: {
+      Node: `node-${node}`,
+      CheckID: `service:${service}-1`,
+      Name: `Service '${service}' check`,
+      ServiceID: `${service}-1`,
+      Status: status,
+    },
   });
 }
 
-/** How many registrations a second one server takes on so many connections, each of which has a node of its own. */
+/**
+ * How many registrations a second one server takes on so many connections, each of which has a node
+ * of its own.
+ */
 async function registrations(
   server: ServerProcess,
-  { connections, seconds, round }: { readonly connections: number; readonly seconds: number; readonly round: number },
+  {
+    connections,
+    seconds,
+    round,
+  }: { readonly connections: number; readonly seconds: number; readonly round: number },
 ): Promise<number> {
   let done = 0;
   let sent = 0;
@@ -64,7 +109,13 @@ async function registrations(
       ended = (failed) => (failed === undefined ? resolve() : reject(failed));
     });
     const next = (): void =>
-      connection.send(requestBytes("PUT", "/v1/catalog/register", Buffer.from(registration(node, "load", 1 + (++sent % 60_000), "passing"))));
+      connection.send(
+        requestBytes(
+          "PUT",
+          "/v1/catalog/register",
+          Buffer.from(registration(node, "load", 1 + (++sent % 60_000), "passing")),
+        ),
+      );
     const answered = (status: number): void => {
       if (status === 200) done++;
       else ended(new Error(`catalog/register, round ${round}: ${status}`));
@@ -86,12 +137,14 @@ async function registrations(
 }
 
 async function watchedService(server: ServerProcess): Promise<void> {
-  for (let node = 0; node < WATCHED; node++) await put(server, registration(1_000 + node, "watched", 80));
+  for (let node = 0; node < WATCHED; node++)
+    await put(server, registration(1_000 + node, "watched", 80));
 }
 
 async function put(server: ServerProcess, body: string): Promise<void> {
   const answer = await server.api.request("PUT", "/v1/catalog/register", { body });
-  if (answer.status !== 200) throw new Error(`catalog/register: ${answer.status} ${answer.body.toString()}`);
+  if (answer.status !== 200)
+    throw new Error(`catalog/register: ${answer.status} ${answer.body.toString()}`);
 }
 
 /** Milliseconds from sending the news of a check to the last watcher's answer. */
@@ -102,7 +155,8 @@ async function flip({ leader, cluster }: Standing, round: number): Promise<numbe
   const { lastMs } = await spread({
     watchers: WATCHERS,
     watch: (onAnswer) => waiters(server, WATCHERS, `${path}?index=${index}&wait=10m`, onAnswer),
-    change: () => put(server, registration(1_000, "watched", 80, round % 2 === 0 ? "critical" : "passing")),
+    change: () =>
+      put(server, registration(1_000, "watched", 80, round % 2 === 0 ? "critical" : "passing")),
     used: () => processorMs(cluster.servers),
   });
   return lastMs;
@@ -116,7 +170,10 @@ async function memoryOfInstance({ leader }: Standing): Promise<number> {
   const writer = async (): Promise<void> => {
     while (next < INSTANCES) {
       const at = next++;
-      await put(server, registration(2_000 + Math.floor(at / ON_A_NODE), `name-${at % NAMES}`, 1_024 + at));
+      await put(
+        server,
+        registration(2_000 + Math.floor(at / ON_A_NODE), `name-${at % NAMES}`, 1_024 + at),
+      );
     }
   };
   await Promise.all(Array.from({ length: 32 }, writer));

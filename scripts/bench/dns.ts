@@ -12,7 +12,10 @@ const AT_A_TIME = 16;
 const LOST_MS = 500;
 /** Ways to write a name, for the line that says so. */
 const DIFFERENT = 4_000;
-/** Services of one instance each, and names of nothing, for the lines that ask another name each time. */
+/**
+ * Services of one instance each, and names of nothing, for the lines that ask another name each
+ * time.
+ */
 const MANY_NAMES = 10_000;
 const SERVICES_A_TRANSACTION = 60;
 const WRITERS = 8;
@@ -32,11 +35,29 @@ const KINDS: readonly Kind[] = [
   { name: "A, prepared query of 3", questions: [encodeTestQuery("A web.query.consul")] },
   { name: "A, .addr", questions: [encodeTestQuery("A 0a000001.addr.consul")] },
   { name: "PTR", questions: [encodeTestQuery("PTR 1.3.0.10.in-addr.arpa")] },
-  { name: "A, service of 3, written in another case each time", questions: differing(DIFFERENT, (n) => `A ${cased("web.service.consul", n)}`) },
-  { name: "A, another of 10,000 services each time", questions: differing(MANY_NAMES, (n) => `A s${n}.service.consul`) },
-  { name: "SRV, another of 10,000 services each time", questions: differing(MANY_NAMES, (n) => `SRV s${n}.service.consul edns=1232`) },
-  { name: "A, for another subnet each time", questions: differing(MANY_NAMES, (n) => `A web.service.consul subnet=10.${n >> 8}.${n & 255}.0/24`) },
-  { name: "A, not there, another name each time", questions: differing(MANY_NAMES, (n) => `A none${n}.service.consul`) },
+  {
+    name: "A, service of 3, written in another case each time",
+    questions: differing(DIFFERENT, (n) => `A ${cased("web.service.consul", n)}`),
+  },
+  {
+    name: "A, another of 10,000 services each time",
+    questions: differing(MANY_NAMES, (n) => `A s${n}.service.consul`),
+  },
+  {
+    name: "SRV, another of 10,000 services each time",
+    questions: differing(MANY_NAMES, (n) => `SRV s${n}.service.consul edns=1232`),
+  },
+  {
+    name: "A, for another subnet each time",
+    questions: differing(
+      MANY_NAMES,
+      (n) => `A web.service.consul subnet=10.${n >> 8}.${n & 255}.0/24`,
+    ),
+  },
+  {
+    name: "A, not there, another name each time",
+    questions: differing(MANY_NAMES, (n) => `A none${n}.service.consul`),
+  },
 ];
 
 const TCP_KINDS: readonly (readonly [name: string, question: string])[] = [
@@ -46,23 +67,46 @@ const TCP_KINDS: readonly (readonly [name: string, question: string])[] = [
   ["PTR", "PTR 1.3.0.10.in-addr.arpa"],
 ];
 
-/** DNS of one server: answers a second, processor time of an answer, each for questions of one kind; every answer is waited for. */
+/**
+ * DNS of one server: answers a second, processor time of an answer, each for questions of one kind;
+ * every answer is waited for.
+ */
 export async function benchDns(bench: Bench): Promise<void> {
   await withClusters(bench, { servers: 1 }, async (standings) => {
     for (const standing of standings) await fill(await standing.leader());
     for (const { name, questions } of KINDS) {
       for (const standing of standings) await overUdp(await standing.leader(), questions, 1);
       await alternate(bench.rounds, standings, async (standing) => {
-        const { perSecond, processorUs } = await overUdp(await standing.leader(), questions, bench.seconds);
+        const { perSecond, processorUs } = await overUdp(
+          await standing.leader(),
+          questions,
+          bench.seconds,
+        );
         bench.figures.add(standing.at, `DNS: ${name}`, "a second", "more", perSecond);
         bench.figures.add(standing.at, `DNS: ${name}: processor time`, "µs", "less", processorUs);
       });
     }
     for (const [name, question] of TCP_KINDS) {
       await alternate(bench.rounds, standings, async (standing) => {
-        const { perSecond, processorUs } = await overTcp(await standing.leader(), encodeTestQuery(question), bench.seconds);
-        bench.figures.add(standing.at, `DNS: ${name}, over ${TCP_CONNECTIONS} TCP connections`, "a second", "more", perSecond);
-        bench.figures.add(standing.at, `DNS: ${name}, over ${TCP_CONNECTIONS} TCP connections: processor time`, "µs", "less", processorUs);
+        const { perSecond, processorUs } = await overTcp(
+          await standing.leader(),
+          encodeTestQuery(question),
+          bench.seconds,
+        );
+        bench.figures.add(
+          standing.at,
+          `DNS: ${name}, over ${TCP_CONNECTIONS} TCP connections`,
+          "a second",
+          "more",
+          perSecond,
+        );
+        bench.figures.add(
+          standing.at,
+          `DNS: ${name}, over ${TCP_CONNECTIONS} TCP connections: processor time`,
+          "µs",
+          "less",
+          processorUs,
+        );
       });
     }
   });
@@ -70,29 +114,47 @@ export async function benchDns(bench: Bench): Promise<void> {
 
 async function fill({ api }: ServerProcess): Promise<void> {
   const register = (service: string, n: number): Promise<unknown> => {
-    const body = { Node: `${service}-${n}`, Address: `10.0.${service.length}.${n}`, Service: { ID: `${service}-${n}`, Service: service, Port: 8_000 + n } };
+    const body = {
+      Node: `${service}-${n}`,
+      Address: `10.0.${service.length}.${n}`,
+      Service: { ID: `${service}-${n}`, Service: service, Port: 8_000 + n },
+    };
     return api.json("PUT", "/v1/catalog/register", { body: JSON.stringify(body) });
   };
   for (let n = 1; n <= 3; n++) await register("web", n);
   for (let n = 1; n <= 40; n++) await register("many", n);
-  await api.json("POST", "/v1/query", { body: JSON.stringify({ Name: "web", Service: { Service: "web" } }) });
-  await api.json("PUT", "/v1/catalog/register", { body: JSON.stringify({ Node: "host", Address: "10.9.9.9" }) });
+  await api.json("POST", "/v1/query", {
+    body: JSON.stringify({ Name: "web", Service: { Service: "web" } }),
+  });
+  await api.json("PUT", "/v1/catalog/register", {
+    body: JSON.stringify({ Node: "host", Address: "10.9.9.9" }),
+  });
   let next = 0;
   const writer = async (): Promise<void> => {
     while (next < MANY_NAMES) {
       const first = next;
       next += SERVICES_A_TRANSACTION;
-      const operations = Array.from({ length: Math.min(SERVICES_A_TRANSACTION, MANY_NAMES - first) }, (_, at) => {
-        const name = `s${first + at}`;
-        return {
-          Service: {
-            Verb: "set",
-            Node: "host",
-            Service: { ID: name, Service: name, Port: 1, Address: `10.${20 + ((first + at) >> 8)}.${(first + at) & 255}.1` },
-          },
-        };
+      const operations = Array.from(
+        { length: Math.min(SERVICES_A_TRANSACTION, MANY_NAMES - first) },
+        (_, at) => {
+          const name = `s${first + at}`;
+          return {
+            Service: {
+              Verb: "set",
+              Node: "host",
+              Service: {
+                ID: name,
+                Service: name,
+                Port: 1,
+                Address: `10.${20 + ((first + at) >> 8)}.${(first + at) & 255}.1`,
+              },
+            },
+          };
+        },
+      );
+      const { status, body } = await api.request("PUT", "/v1/txn", {
+        body: JSON.stringify(operations),
       });
-      const { status, body } = await api.request("PUT", "/v1/txn", { body: JSON.stringify(operations) });
       if (status !== 200) throw new Error(`Transaction: ${status} ${body.toString()}`);
     }
   };
@@ -104,15 +166,22 @@ interface Rate {
   readonly processorUs: number;
 }
 
-async function overUdp(server: ServerProcess, questions: readonly Buffer[], seconds: number): Promise<Rate> {
+async function overUdp(
+  server: ServerProcess,
+  questions: readonly Buffer[],
+  seconds: number,
+): Promise<Rate> {
   let answered = 0;
   let asked = 0;
   const sockets = Array.from({ length: SOCKETS }, () => dgram.createSocket("udp4"));
   const next = (): Buffer => questions[asked++ % questions.length] ?? Buffer.alloc(0);
   let before = 0;
   const lost = setInterval(() => {
-    // With several on the way on each socket, all of them lost is the only case that stops the round.
-    if (answered === before) for (const socket of sockets) for (let n = 0; n < AT_A_TIME; n++) socket.send(next(), PORT, server.address);
+    // With several on the way on each socket, all of them lost is the only case that stops the
+    // round.
+    if (answered === before)
+      for (const socket of sockets)
+        for (let n = 0; n < AT_A_TIME; n++) socket.send(next(), PORT, server.address);
     before = answered;
   }, LOST_MS);
   const processor = server.process.cpuTimeMs();
@@ -125,9 +194,15 @@ async function overUdp(server: ServerProcess, questions: readonly Buffer[], seco
     for (let n = 0; n < AT_A_TIME; n++) socket.send(next(), PORT, server.address);
   }
   await new Promise((resolve) => setTimeout(resolve, seconds * 1000));
-  const result = rateOf(answered, performance.now() - began, server.process.cpuTimeMs() - processor);
+  const result = rateOf(
+    answered,
+    performance.now() - began,
+    server.process.cpuTimeMs() - processor,
+  );
   clearInterval(lost);
-  await Promise.all(sockets.map((socket) => new Promise<void>((resolve) => socket.close(() => resolve()))));
+  await Promise.all(
+    sockets.map((socket) => new Promise<void>((resolve) => socket.close(() => resolve()))),
+  );
   return result;
 }
 
@@ -153,20 +228,32 @@ async function overTcp(server: ServerProcess, question: Buffer, seconds: number)
     return socket;
   });
   await new Promise((resolve) => setTimeout(resolve, seconds * 1000));
-  const result = rateOf(answered, performance.now() - began, server.process.cpuTimeMs() - processor);
+  const result = rateOf(
+    answered,
+    performance.now() - began,
+    server.process.cpuTimeMs() - processor,
+  );
   for (const socket of connections) socket.destroy();
   return result;
 }
 
 function rateOf(answered: number, ms: number, processorMs: number): Rate {
-  return { perSecond: (answered * 1000) / ms, processorUs: (processorMs * 1000) / Math.max(1, answered) };
+  return {
+    perSecond: (answered * 1000) / ms,
+    processorUs: (processorMs * 1000) / Math.max(1, answered),
+  };
 }
 
 function differing(count: number, text: (n: number) => string): readonly Buffer[] {
   return Array.from({ length: count }, (_, n) => encodeTestQuery(text(n)));
 }
 
-/** The name with some letters large, by the bits of a number: resolvers ask so to know an answer as theirs. */
+/**
+ * The name with some letters large, by the bits of a number: resolvers ask so to know an answer as
+ * theirs.
+ */
 function cased(name: string, bits: number): string {
-  return [...name].map((letter, at) => ((bits >> (at % 12)) & 1 ? letter.toUpperCase() : letter)).join("");
+  return [...name]
+    .map((letter, at) => ((bits >> (at % 12)) & 1 ? letter.toUpperCase() : letter))
+    .join("");
 }

@@ -2,14 +2,17 @@ import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Cluster } from "../../test/support/cluster.ts";
-import { removeDirectory, createTempDirectory } from "../../test/support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../test/support/processes.ts";
 import { PROGRAM } from "../../test/support/programs.ts";
 import type { Bench } from "./contestants.ts";
 import { measureOverhead } from "./overhead.ts";
 
 const CONFIG = { log_level: "err", limits: { http_max_conns_per_client: 1000 } };
 
-/** What an encrypted data directory costs a write: two lone servers of ours in turn, one with `data_key_file` and one without. */
+/**
+ * What an encrypted data directory costs a write: two lone servers of ours in turn, one with
+ * `data_key_file` and one without.
+ */
 export async function benchEncryption(bench: Bench): Promise<void> {
   const program = bench.contestants[0]?.program ?? PROGRAM;
   const folder = createTempDirectory("encryption");
@@ -18,13 +21,27 @@ export async function benchEncryption(bench: Bench): Promise<void> {
   try {
     for (let round = 0; round < bench.rounds; round++) {
       await using plain = await Cluster.form({ servers: 1, program, config: CONFIG });
-      await using encrypted = await Cluster.form({ servers: 1, program, config: { ...CONFIG, data_key_file: keyFile } });
+      await using encrypted = await Cluster.form({
+        servers: 1,
+        program,
+        config: { ...CONFIG, data_key_file: keyFile },
+      });
       for (const connections of [64, 1]) {
-        const job = { operation: "put", query: "", connections, valueBytes: 100, keys: 10_000 } as const;
-        await measureOverhead(bench, `put, ${connections} connection${connections === 1 ? "" : "s"}`, [
-          { name: "plain", server: await plain.leader(), job },
-          { name: "encrypted", server: await encrypted.leader(), job },
-        ]);
+        const job = {
+          operation: "put",
+          query: "",
+          connections,
+          valueBytes: 100,
+          keys: 10_000,
+        } as const;
+        await measureOverhead(
+          bench,
+          `put, ${connections} connection${connections === 1 ? "" : "s"}`,
+          [
+            { name: "plain", server: await plain.leader(), job },
+            { name: "encrypted", server: await encrypted.leader(), job },
+          ],
+        );
       }
     }
   } finally {

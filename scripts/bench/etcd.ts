@@ -3,7 +3,11 @@ import { connect } from "node:http2";
 import { join } from "node:path";
 import { freeLoopback } from "../../test/support/addresses.ts";
 import { Api } from "../../test/support/api.ts";
-import { RunningProgram, removeDirectory, createTempDirectory } from "../../test/support/processes.ts";
+import {
+  createTempDirectory,
+  RunningProgram,
+  removeDirectory,
+} from "../../test/support/processes.ts";
 import { until } from "../../test/support/until.ts";
 import { requestBytes } from "./raw-connection.ts";
 import { onEach } from "./watchers.ts";
@@ -16,7 +20,10 @@ interface EtcdServer {
   readonly process: RunningProgram;
 }
 
-/** Three servers of etcd, asked by the JSON of its own gateway (etcd docs, gRPC gateway), on the port where the load generator asks all others. */
+/**
+ * Three servers of etcd, asked by the JSON of its own gateway (etcd docs, gRPC gateway), on the
+ * port where the load generator asks all others.
+ */
 export class Etcd implements AsyncDisposable {
   readonly #servers: readonly EtcdServer[];
   readonly #folder: string;
@@ -33,9 +40,35 @@ export class Etcd implements AsyncDisposable {
     const members = hosts.map((host, at) => `e${at}=http://${host}:8300`).join();
     const servers = hosts.map((host, at) => {
       const [peers, clients] = [`http://${host}:8300`, `http://${host}:8500`];
-      const urls = ["--listen-peer-urls", peers, "--initial-advertise-peer-urls", peers, "--listen-client-urls", clients, "--advertise-client-urls", clients];
-      const args = ["--name", `e${at}`, "--data-dir", join(folder, `e${at}`), "--initial-cluster", members, "--log-level", "error", ...urls];
-      return { host, process: new RunningProgram({ command: program, args, logFile: join(folder, `e${at}.log`) }) };
+      const urls = [
+        "--listen-peer-urls",
+        peers,
+        "--initial-advertise-peer-urls",
+        peers,
+        "--listen-client-urls",
+        clients,
+        "--advertise-client-urls",
+        clients,
+      ];
+      const args = [
+        "--name",
+        `e${at}`,
+        "--data-dir",
+        join(folder, `e${at}`),
+        "--initial-cluster",
+        members,
+        "--log-level",
+        "error",
+        ...urls,
+      ];
+      return {
+        host,
+        process: new RunningProgram({
+          command: program,
+          args,
+          logFile: join(folder, `e${at}.log`),
+        }),
+      };
     });
     const etcd = new Etcd(servers, folder);
     await until("etcd takes writes", () => etcd.leader());
@@ -55,7 +88,9 @@ export class Etcd implements AsyncDisposable {
     return until("etcd has a leader", async () => {
       for (const { host } of this.#servers) {
         const api = new Api(host);
-        const { header, leader } = (await api.json("POST", "/v3/maintenance/status", { body: "{}" })) as {
+        const { header, leader } = (await api.json("POST", "/v3/maintenance/status", {
+          body: "{}",
+        })) as {
           readonly header: { readonly member_id: string };
           readonly leader?: string;
         };
@@ -74,36 +109,71 @@ export class Etcd implements AsyncDisposable {
 
 /** Requests for the load generator. */
 export const etcdRequests = {
-  put: (key: string, value: Uint8Array): string => prepared("/v3/kv/put", { key: base64(key), value: base64(value) }),
+  put: (key: string, value: Uint8Array): string =>
+    prepared("/v3/kv/put", { key: base64(key), value: base64(value) }),
   get: (key: string): string => prepared("/v3/kv/range", { key: base64(key) }),
   /** All keys that begin so: up to the prefix with its last letter one higher. */
-  list: (prefix: string): string => prepared("/v3/kv/range", { key: base64(prefix), range_end: base64(after(prefix)) }),
+  list: (prefix: string): string =>
+    prepared("/v3/kv/range", { key: base64(prefix), range_end: base64(after(prefix)) }),
 };
 
 export async function etcdPut(api: Api, key: string, value: string): Promise<void> {
-  await api.json("POST", "/v3/kv/put", { body: JSON.stringify({ key: base64(key), value: base64(value) }) });
+  await api.json("POST", "/v3/kv/put", {
+    body: JSON.stringify({ key: base64(key), value: base64(value) }),
+  });
 }
 
 /** One watcher on a connection of its own. Resolves when it watches, with what ends it. */
 export function etcdWatch(host: string, key: string, onChange: () => void): Promise<() => void> {
   return new Promise((resolve, reject) => {
-    const asked = request({ host, port: 8500, method: "POST", path: "/v3/watch", agent: false }, (answer) => {
-      answer.on("error", () => {}); // its end
-      answer.on("data", (line: Buffer) => {
-        if (line.includes('"events"')) onChange();
-        else resolve(() => asked.destroy());
-      });
-    });
+    const asked = request(
+      { host, port: 8500, method: "POST", path: "/v3/watch", agent: false },
+      (answer) => {
+        answer.on("error", () => {}); // its end
+        answer.on("data", (line: Buffer) => {
+          if (line.includes('"events"')) onChange();
+          else resolve(() => asked.destroy());
+        });
+      },
+    );
     asked.on("error", reject).end(JSON.stringify({ create_request: { key: base64(key) } }));
   });
 }
 
-/** So many watchers of a short key on one stream of gRPC, as etcd's own client has them. Gives what ends them. */
-export function etcdStreamed(host: string, key: string, count: number, onChange: () => void): () => void {
-  const session = connect(`http://${host}:8500`, { settings: { initialWindowSize: WINDOW_BYTES } }, () => session.setLocalWindowSize(WINDOW_BYTES));
-  const stream = session.request({ ":method": "POST", ":path": "/etcdserverpb.Watch/Watch", "content-type": "application/grpc", te: "trailers" });
+/**
+ * So many watchers of a short key on one stream of gRPC, as etcd's own client has them. Gives what
+ * ends them.
+ */
+export function etcdStreamed(
+  host: string,
+  key: string,
+  count: number,
+  onChange: () => void,
+): () => void {
+  const session = connect(
+    `http://${host}:8500`,
+    { settings: { initialWindowSize: WINDOW_BYTES } },
+    () => session.setLocalWindowSize(WINDOW_BYTES),
+  );
+  const stream = session.request({
+    ":method": "POST",
+    ":path": "/etcdserverpb.Watch/Watch",
+    "content-type": "application/grpc",
+    te: "trailers",
+  });
   // The head of a message, then WatchRequest { create_request { key } }: each is field 1.
-  const create = Buffer.from([0, 0, 0, 0, key.length + 4, 0x0a, key.length + 2, 0x0a, key.length, ...Buffer.from(key)]);
+  const create = Buffer.from([
+    0,
+    0,
+    0,
+    0,
+    key.length + 4,
+    0x0a,
+    key.length + 2,
+    0x0a,
+    key.length,
+    ...Buffer.from(key),
+  ]);
   stream.write(Buffer.concat(Array<Buffer>(count).fill(create)));
   onEach(stream, key, onChange); // only events name the key
   return () => session.destroy();
@@ -111,9 +181,14 @@ export function etcdStreamed(host: string, key: string, count: number, onChange:
 
 /** A worker of etcd's own locks: takes the lock, and gives what gives it back. */
 export async function etcdLocker(api: Api): Promise<() => Promise<() => Promise<void>>> {
-  const { ID: lease } = (await api.json("POST", "/v3/lease/grant", { body: '{"TTL": 60}' })) as { readonly ID: string };
+  const { ID: lease } = (await api.json("POST", "/v3/lease/grant", { body: '{"TTL": 60}' })) as {
+    readonly ID: string;
+  };
   return async () => {
-    const { key } = (await api.json("POST", "/v3/lock/lock", { body: JSON.stringify({ name: base64("bench/lock"), lease }), timeoutMs: 20_000 })) as {
+    const { key } = (await api.json("POST", "/v3/lock/lock", {
+      body: JSON.stringify({ name: base64("bench/lock"), lease }),
+      timeoutMs: 20_000,
+    })) as {
       readonly key: string;
     };
     return async () => {

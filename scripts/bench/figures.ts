@@ -1,4 +1,7 @@
-/** What is measured: a line of the table. Several rounds give several values; what is printed is their median. */
+/**
+ * What is measured: a line of the table. Several rounds give several values; what is printed is
+ * their median.
+ */
 export interface Figure {
   readonly name: string;
   readonly unit: string;
@@ -11,10 +14,23 @@ export interface Figure {
 
 /** Collects values by name while rounds of the contestants alternate. */
 export class Figures {
-  readonly #figures = new Map<string, { readonly unit: string; readonly better: "more" | "less"; readonly values: readonly [number[], number[], number[]] }>();
+  readonly #figures = new Map<
+    string,
+    {
+      readonly unit: string;
+      readonly better: "more" | "less";
+      readonly values: readonly [number[], number[], number[]];
+    }
+  >();
 
   /** @param contestant 0: ours, 1: the peer, 2: etcd */
-  add(contestant: number, name: string, unit: string, better: "more" | "less", value: number): void {
+  add(
+    contestant: number,
+    name: string,
+    unit: string,
+    better: "more" | "less",
+    value: number,
+  ): void {
     let figure = this.#figures.get(name);
     if (figure === undefined) {
       figure = { unit, better, values: [[], [], []] };
@@ -24,32 +40,61 @@ export class Figures {
   }
 
   all(): readonly Figure[] {
-    return [...this.#figures].map(([name, { unit, better, values }]) => ({ name, unit, better, ours: values[0], theirs: values[1], etcd: values[2] }));
+    return [...this.#figures].map(([name, { unit, better, values }]) => ({
+      name,
+      unit,
+      better,
+      ours: values[0],
+      theirs: values[1],
+      etcd: values[2],
+    }));
   }
 }
 
 export function median(values: readonly number[]): number {
   const sorted = [...values].sort((a, b) => a - b);
   const middle = sorted.length >> 1;
-  return sorted.length % 2 === 1 ? (sorted[middle] ?? Number.NaN) : ((sorted[middle - 1] ?? Number.NaN) + (sorted[middle] ?? Number.NaN)) / 2;
+  return sorted.length % 2 === 1
+    ? (sorted[middle] ?? Number.NaN)
+    : ((sorted[middle - 1] ?? Number.NaN) + (sorted[middle] ?? Number.NaN)) / 2;
 }
 
-/** The table as Markdown, which is readable on a terminal as well. Where etcd was measured it has a column, with the ratio to it. */
+/**
+ * The table as Markdown, which is readable on a terminal as well. Where etcd was measured it has a
+ * column, with the ratio to it.
+ */
 export function printTable(figures: readonly Figure[], names: readonly string[]): void {
   const withEtcd = figures.some(({ etcd }) => etcd.length > 0);
   const others = [...names.slice(1), ...(withEtcd ? ["etcd"] : [])];
   const rows = figures.map(({ name, unit, better, ours, theirs, etcd }) => {
-    const measured = [...(names.length > 1 ? [median(theirs)] : []), ...(withEtcd ? [median(etcd)] : [])];
-    const cells = [`${name}, ${unit}`, ...[median(ours), ...measured].map(format), ...measured.map((value) => format(median(ours) / value))];
+    const measured = [
+      ...(names.length > 1 ? [median(theirs)] : []),
+      ...(withEtcd ? [median(etcd)] : []),
+    ];
+    const cells = [
+      `${name}, ${unit}`,
+      ...[median(ours), ...measured].map(format),
+      ...measured.map((value) => format(median(ours) / value)),
+    ];
     return others.length > 0 ? [...cells, better === "more" ? "above 1" : "below 1"] : cells;
   });
   const ratios = others.length === 1 ? ["ratio"] : others.map((other) => `to ${other}`);
-  const head = ["figure (medians)", names[0] ?? "", ...others, ...ratios, ...(others.length > 0 ? ["better"] : [])];
-  const widths = head.map((title, column) => Math.max(title.length, ...rows.map((row) => row[column]?.length ?? 0)));
+  const head = [
+    "figure (medians)",
+    names[0] ?? "",
+    ...others,
+    ...ratios,
+    ...(others.length > 0 ? ["better"] : []),
+  ];
+  const widths = head.map((title, column) =>
+    Math.max(title.length, ...rows.map((row) => row[column]?.length ?? 0)),
+  );
   const line = (cells: readonly string[]): string =>
     `| ${cells.map((cell, column) => (column === 0 ? cell.padEnd(widths[0] ?? 0) : cell.padStart(widths[column] ?? 0))).join(" | ")} |`;
   console.log(line(head));
-  console.log(`| ${widths.map((width, column) => (column === 0 ? "-".repeat(width) : `${"-".repeat(width - 1)}:`)).join(" | ")} |`);
+  console.log(
+    `| ${widths.map((width, column) => (column === 0 ? "-".repeat(width) : `${"-".repeat(width - 1)}:`)).join(" | ")} |`,
+  );
   for (const row of rows) console.log(line(row));
 }
 

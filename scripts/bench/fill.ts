@@ -11,14 +11,26 @@ export function keyName(folder: string, n: number): string {
   return `bench/${folder}/${String(n).padStart(8, "0")}`;
 }
 
-/** Writes the keys from `from` up to `keys` in transactions, with values that do not compress away. Resolves with the seconds it took. */
+/**
+ * Writes the keys from `from` up to `keys` in transactions, with values that do not compress away.
+ * Resolves with the seconds it took.
+ */
 export async function fill(
   server: ServerProcess,
   folder: string,
-  { from = 0, keys, valueBytes }: { readonly from?: number; readonly keys: number; readonly valueBytes: number },
+  {
+    from = 0,
+    keys,
+    valueBytes,
+  }: { readonly from?: number; readonly keys: number; readonly valueBytes: number },
 ): Promise<number> {
   const pool = Buffer.from(crypto.getRandomValues(new Uint8Array(POOL_BYTES)));
-  const valueFor = (n: number): string => pool.toString("base64", n % (POOL_BYTES - valueBytes), (n % (POOL_BYTES - valueBytes)) + valueBytes);
+  const valueFor = (n: number): string =>
+    pool.toString(
+      "base64",
+      n % (POOL_BYTES - valueBytes),
+      (n % (POOL_BYTES - valueBytes)) + valueBytes,
+    );
   let next = from;
   const begun = performance.now();
   const writer = async (): Promise<void> => {
@@ -27,10 +39,16 @@ export async function fill(
       next += BATCH;
       const count = Math.min(BATCH, keys - first);
       const body = JSON.stringify(
-        Array.from({ length: count }, (_, at) => ({ KV: { Verb: "set", Key: keyName(folder, first + at), Value: valueFor(first + at) } })),
+        Array.from({ length: count }, (_, at) => ({
+          KV: { Verb: "set", Key: keyName(folder, first + at), Value: valueFor(first + at) },
+        })),
       );
-      const answer = await server.api.requestWithRetry("PUT", "/v1/txn", { body, timeoutMs: 120_000 });
-      if (answer.status !== 200) throw new Error(`Transaction: ${answer.status} ${answer.body.toString()}`);
+      const answer = await server.api.requestWithRetry("PUT", "/v1/txn", {
+        body,
+        timeoutMs: 120_000,
+      });
+      if (answer.status !== 200)
+        throw new Error(`Transaction: ${answer.status} ${answer.body.toString()}`);
     }
   };
   await Promise.all(Array.from({ length: WRITERS }, writer));

@@ -33,7 +33,10 @@ export const KINDS: readonly Kind[] = [
   {
     name: "services",
     usual: 5_000,
-    add: ({ api }, range) => each(range, (n) => api.json("PUT", "/v1/catalog/register", { body: JSON.stringify(registrationOf(n)) })),
+    add: ({ api }, range) =>
+      each(range, (n) =>
+        api.json("PUT", "/v1/catalog/register", { body: JSON.stringify(registrationOf(n)) }),
+      ),
     one: () => "/v1/health/service/service-0?passing",
     pages: "/v1/health/services?",
   },
@@ -46,7 +49,8 @@ export const KINDS: readonly Kind[] = [
   {
     name: "values",
     usual: 200,
-    add: ({ api }, range) => each(range, (n) => api.put(keyName("large", n), randomBytes(LARGE_BYTES))),
+    add: ({ api }, range) =>
+      each(range, (n) => api.put(keyName("large", n), randomBytes(LARGE_BYTES))),
     one: () => `/v1/kv/${keyName("large", 0)}?raw`,
   },
 ];
@@ -71,5 +75,9 @@ function registrationOf(n: number): object {
 
 /** It is tied to no check, so that it outlives the leader that is killed. */
 async function createSession({ api }: ServerProcess): Promise<string> {
-  return ((await api.json("PUT", "/v1/session/create", { body: '{"TTL": "1h", "NodeChecks": [], "Checks": []}' })) as { readonly ID: string }).ID;
+  return (
+    (await api.json("PUT", "/v1/session/create", {
+      body: '{"TTL": "1h", "NodeChecks": [], "Checks": []}',
+    })) as { readonly ID: string }
+  ).ID;
 }

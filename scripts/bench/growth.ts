@@ -16,41 +16,71 @@ const PAGES = 1_000;
 
 type Note = (name: string, unit: string, value: number) => void;
 
-/** A section for each kind of data: three servers of ours with the usual amount, then with ten times as much. */
-export const GROWTH_SECTIONS = Object.fromEntries(KINDS.map((kind) => [`growth-${kind.name}`, (bench: Bench) => benchGrowth(bench, kind)]));
+/**
+ * A section for each kind of data: three servers of ours with the usual amount, then with ten times
+ * as much.
+ */
+export const GROWTH_SECTIONS = Object.fromEntries(
+  KINDS.map((kind) => [`growth-${kind.name}`, (bench: Bench) => benchGrowth(bench, kind)]),
+);
 
 async function benchGrowth(bench: Bench, kind: Kind): Promise<void> {
   const options = { servers: 3, config: { performance: { raft_multiplier: 5 } } };
-  await withClusters({ ...bench, contestants: bench.contestants.slice(0, 1) }, options, async ([standing]) => {
-    if (standing === undefined) return;
-    const { cluster } = standing;
-    const empty = (await cluster.leader()).process.memory();
-    const usual = Math.ceil((kind.usual * bench.manyKeys) / 1_000_000);
-    let from = 0;
-    for (const count of [usual, 10 * usual]) {
-      const note: Note = (name, unit, value) => {
-        console.error(`${count} ${kind.name}: ${name}, ${unit}: ${value.toFixed(2)}`);
-        bench.figures.add(0, `${count} ${kind.name}: ${name}`, unit, "less", value);
-      };
-      const before = processorMs(cluster.servers);
-      await kind.add(await cluster.leader(), { from, to: count });
-      await quiet(() => processorMs(cluster.servers));
-      note("processor time to add one", "µs", ((processorMs(cluster.servers) - before) * 1000) / (count - from));
-      const leader = await cluster.leader();
-      note("memory of one", "KB", (leader.process.memory() - empty) / count / 1000);
-      note("processor time to read one", "µs", await costOf(bench, cluster, { path: await kind.one(leader) }));
-      note("processor time for a put beside them", "µs", await costOf(bench, cluster, "put"));
-      if (kind.pages !== undefined) note(`a page of ${PAGE}`, "ms", await pageMs(leader, kind.pages));
-      await snapshot(leader, note);
-      await killLeader(cluster, note);
-      from = count;
-    }
-  });
+  await withClusters(
+    { ...bench, contestants: bench.contestants.slice(0, 1) },
+    options,
+    async ([standing]) => {
+      if (standing === undefined) return;
+      const { cluster } = standing;
+      const empty = (await cluster.leader()).process.memory();
+      const usual = Math.ceil((kind.usual * bench.manyKeys) / 1_000_000);
+      let from = 0;
+      for (const count of [usual, 10 * usual]) {
+        const note: Note = (name, unit, value) => {
+          console.error(`${count} ${kind.name}: ${name}, ${unit}: ${value.toFixed(2)}`);
+          bench.figures.add(0, `${count} ${kind.name}: ${name}`, unit, "less", value);
+        };
+        const before = processorMs(cluster.servers);
+        await kind.add(await cluster.leader(), { from, to: count });
+        await quiet(() => processorMs(cluster.servers));
+        note(
+          "processor time to add one",
+          "µs",
+          ((processorMs(cluster.servers) - before) * 1000) / (count - from),
+        );
+        const leader = await cluster.leader();
+        note("memory of one", "KB", (leader.process.memory() - empty) / count / 1000);
+        note(
+          "processor time to read one",
+          "µs",
+          await costOf(bench, cluster, { path: await kind.one(leader) }),
+        );
+        note("processor time for a put beside them", "µs", await costOf(bench, cluster, "put"));
+        if (kind.pages !== undefined)
+          note(`a page of ${PAGE}`, "ms", await pageMs(leader, kind.pages));
+        await snapshot(leader, note);
+        await killLeader(cluster, note);
+        from = count;
+      }
+    },
+  );
 }
 
 /** Processor time of all servers for a request, in microseconds, after a round to warm up. */
-async function costOf({ loader, seconds }: Bench, cluster: Cluster, operation: LoadJob["operation"]): Promise<number> {
-  const job = { host: (await cluster.leader()).address, operation, query: "", connections: 64, seconds, valueBytes: 100, keys: 4_096 };
+async function costOf(
+  { loader, seconds }: Bench,
+  cluster: Cluster,
+  operation: LoadJob["operation"],
+): Promise<number> {
+  const job = {
+    host: (await cluster.leader()).address,
+    operation,
+    query: "",
+    connections: 64,
+    seconds,
+    valueBytes: 100,
+    keys: 4_096,
+  };
   await loader.run(job);
   const before = processorMs(cluster.servers);
   const { count, errors } = await loader.run(job);
@@ -72,7 +102,9 @@ async function pageMs({ api }: ServerProcess, path: string): Promise<number> {
 async function snapshot(server: ServerProcess, note: Note): Promise<void> {
   const begun = performance.now();
   // It is not kept: joining a gigabyte would hold up this process, and count as the server's stall.
-  const saved = fetch(`http://${server.address}:8500/v1/snapshot`, { headers: { "accept-encoding": "identity" } }).then(({ ok, status, body }) => {
+  const saved = fetch(`http://${server.address}:8500/v1/snapshot`, {
+    headers: { "accept-encoding": "identity" },
+  }).then(({ ok, status, body }) => {
     if (!ok) throw new Error(`Snapshot: ${status}`);
     return body?.pipeTo(new WritableStream());
   });
@@ -85,12 +117,23 @@ async function killLeader(cluster: Cluster, note: Note): Promise<void> {
   const leader = await cluster.leader();
   const killedAt = performance.now();
   leader.process.signal("SIGKILL");
-  note("leader killed to first write", "s", ((await Promise.any(cluster.servers.filter((server) => server !== leader).map(firstWrite))) - killedAt) / 1000);
+  note(
+    "leader killed to first write",
+    "s",
+    ((await Promise.any(cluster.servers.filter((server) => server !== leader).map(firstWrite))) -
+      killedAt) /
+      1000,
+  );
   await leader.kill();
   await (await cluster.leader()).api.put("newest", String(killedAt));
   const startedAt = performance.now();
   leader.start();
-  await until("it has caught up", async () => (await leader.api.get("newest", "stale")) === String(killedAt), PATIENCE_MS, 50);
+  await until(
+    "it has caught up",
+    async () => (await leader.api.get("newest", "stale")) === String(killedAt),
+    PATIENCE_MS,
+    50,
+  );
   note("started again until it has caught up", "s", (performance.now() - startedAt) / 1000);
   await cluster.waitForVoters(PATIENCE_MS);
 }

@@ -40,25 +40,44 @@ interface Store {
   readonly locker: () => Promise<() => Promise<() => Promise<void>>>;
 }
 
-/** What etcd does as well, at the leaders of three servers each: puts, reads, lists, watchers of a key and a lock. */
+/**
+ * What etcd does as well, at the leaders of three servers each: puts, reads, lists, watchers of a
+ * key and a lock.
+ */
 export async function benchKeys(bench: Bench): Promise<void> {
   await withClusters(bench, { servers: 3 }, async (standings) => {
     await using etcd = bench.etcd === undefined ? undefined : await Etcd.form(bench.etcd);
     await noteIdle(bench, standings, etcd);
-    const stores = await Promise.all([...standings.map(storeOf), ...(etcd === undefined ? [] : [etcdStore(etcd)])]);
+    const stores = await Promise.all([
+      ...standings.map(storeOf),
+      ...(etcd === undefined ? [] : [etcdStore(etcd)]),
+    ]);
     const note = (store: Store, name: string, unit: string, value: number): void =>
       bench.figures.add(store.at, name, unit, unit === "a second" ? "more" : "less", value);
     for (const { name, connections } of WORKS) {
       await alternate(bench.rounds + 1, stores, async (store, round) => {
         const host = await store.leader();
         const before = store.used();
-        const job = { host, operation: store.operations[name], query: "", connections, seconds: bench.seconds, valueBytes: VALUE_BYTES, keys: KEYS };
+        const job = {
+          host,
+          operation: store.operations[name],
+          query: "",
+          connections,
+          seconds: bench.seconds,
+          valueBytes: VALUE_BYTES,
+          keys: KEYS,
+        };
         const { perSecond, count, errors } = await bench.loader.run(job);
         if (errors > 0) throw new Error(`${errors} answers of ${name} were errors`);
         if (round === 0) return; // to warm up
         const label = `${name}${name === "list" ? ` of ${LISTED} keys` : ""}, ${connections} connection${connections === 1 ? "" : "s"}`;
         note(store, label, "a second", perSecond);
-        note(store, `${label}: processor time for one`, "µs", ((store.used() - before) * 1000) / count);
+        note(
+          store,
+          `${label}: processor time for one`,
+          "µs",
+          ((store.used() - before) * 1000) / count,
+        );
       });
     }
     for (const onOneStream of [false, true]) {
@@ -76,26 +95,52 @@ export async function benchKeys(bench: Bench): Promise<void> {
       const before = store.used();
       const waits = await takeTurns(WORKERS, store.locker, bench.seconds);
       if (round === 0) return;
-      note(store, `a lock of ${WORKERS} workers: wait, p50`, "ms", waits[waits.length >> 1] ?? Number.NaN);
-      note(store, `a lock of ${WORKERS} workers: wait, p99`, "ms", waits[Math.floor(waits.length * 0.99)] ?? Number.NaN);
-      note(store, `a lock of ${WORKERS} workers: processor time for a turn`, "ms", (store.used() - before) / waits.length);
+      note(
+        store,
+        `a lock of ${WORKERS} workers: wait, p50`,
+        "ms",
+        waits[waits.length >> 1] ?? Number.NaN,
+      );
+      note(
+        store,
+        `a lock of ${WORKERS} workers: wait, p99`,
+        "ms",
+        waits[Math.floor(waits.length * 0.99)] ?? Number.NaN,
+      );
+      note(
+        store,
+        `a lock of ${WORKERS} workers: processor time for a turn`,
+        "ms",
+        (store.used() - before) / waits.length,
+      );
     });
   });
 }
 
-async function noteIdle({ figures }: Bench, standings: readonly Standing[], etcd: Etcd | undefined): Promise<void> {
+async function noteIdle(
+  { figures }: Bench,
+  standings: readonly Standing[],
+  etcd: Etcd | undefined,
+): Promise<void> {
   const clusters = standings.map(({ at, cluster: { servers } }) => ({
     at,
     used: () => processorMs(servers),
     memory: () => servers.reduce((sum, { process }) => sum + process.memory(), 0),
   }));
-  if (etcd !== undefined) clusters.push({ at: ETCD, used: () => etcd.used(), memory: () => etcd.memory() });
+  if (etcd !== undefined)
+    clusters.push({ at: ETCD, used: () => etcd.used(), memory: () => etcd.memory() });
   await sleep(TIDY_MS);
   const before = clusters.map((cluster) => ({ ...cluster, usedMs: cluster.used() }));
   await sleep(IDLE_MS);
   for (const { at, used, usedMs, memory } of before) {
     figures.add(at, "three idle servers: memory", "MiB", "less", memory() / 2 ** 20);
-    figures.add(at, "three idle servers: processor", "% of a core", "less", ((used() - usedMs) / IDLE_MS) * 100);
+    figures.add(
+      at,
+      "three idle servers: processor",
+      "% of a core",
+      "less",
+      ((used() - usedMs) / IDLE_MS) * 100,
+    );
   }
 }
 
@@ -133,7 +178,12 @@ async function etcdStore(etcd: Etcd): Promise<Store> {
   const api = new Api(host);
   const value = (): Uint8Array => crypto.getRandomValues(new Uint8Array(VALUE_BYTES));
   const names = Array.from({ length: KEYS }, (_, n) => keyName("load", n));
-  for (let n = 0; n < LISTED; n++) await etcdPut(api, keyName("list", n), Buffer.from(value()).toString("base64").slice(0, VALUE_BYTES));
+  for (let n = 0; n < LISTED; n++)
+    await etcdPut(
+      api,
+      keyName("list", n),
+      Buffer.from(value()).toString("base64").slice(0, VALUE_BYTES),
+    );
   for (const name of names) await etcdPut(api, name, "0");
   const used = (): number => etcd.used();
   return {
@@ -149,7 +199,9 @@ async function etcdStore(etcd: Etcd): Promise<Store> {
       watchers: WATCHERS,
       watch: async (onAnswer) => {
         if (onOneStream) return etcdStreamed(host, "watched", WATCHERS, onAnswer);
-        const ends = await Promise.all(Array.from({ length: WATCHERS }, () => etcdWatch(host, "watched", onAnswer)));
+        const ends = await Promise.all(
+          Array.from({ length: WATCHERS }, () => etcdWatch(host, "watched", onAnswer)),
+        );
         return () => {
           for (const end of ends) end();
         };

@@ -1,12 +1,20 @@
-// The load generator, in a process of its own: gets jobs from its parent, one at a time, and sends back what was measured.
+// The load generator, in a process of its own: gets jobs from its parent, one at a time, and sends
+// back what was measured.
 import { keyName } from "./fill.ts";
 import { RawConnection, requestBytes } from "./raw-connection.ts";
 
 /** Asks one server in a loop on each of some connections. */
 export interface LoadJob {
   readonly host: string;
-  /** `path`: the same read every time; `requests`: whatever they are, as base64, shared out among the connections. */
-  readonly operation: "put" | "get" | { readonly path: string } | { readonly requests: readonly string[] };
+  /**
+   * `path`: the same read every time; `requests`: whatever they are, as base64, shared out among
+   * the connections.
+   */
+  readonly operation:
+    | "put"
+    | "get"
+    | { readonly path: string }
+    | { readonly requests: readonly string[] };
   /** What goes behind the key: `stale`, `consistent` or nothing. */
   readonly query: string;
   readonly connections: number;
@@ -32,8 +40,16 @@ async function run(job: LoadJob): Promise<LoadResult> {
   let errors = 0;
   let stopAt = Number.POSITIVE_INFINITY;
   const loops = Array.from({ length: job.connections }, (_, at) => {
-    const requests = Array.from({ length: PREPARED }, (_, turn) => requestFor(job, (at * PREPARED + turn) % job.keys));
-    return { requests, next: 0, sentAt: 0, connection: undefined as RawConnection | undefined, ended: () => {} };
+    const requests = Array.from({ length: PREPARED }, (_, turn) =>
+      requestFor(job, (at * PREPARED + turn) % job.keys),
+    );
+    return {
+      requests,
+      next: 0,
+      sentAt: 0,
+      connection: undefined as RawConnection | undefined,
+      ended: () => {},
+    };
   });
   await Promise.all(
     loops.map(async (loop) => {
@@ -61,11 +77,26 @@ async function run(job: LoadJob): Promise<LoadResult> {
   const elapsedSeconds = (performance.now() - begun) / 1000;
   for (const loop of loops) loop.connection?.close();
   latencies.sort((a, b) => a - b);
-  const at = (share: number): number => latencies[Math.min(latencies.length - 1, Math.floor(latencies.length * share))] ?? Number.NaN;
-  return { count: latencies.length, perSecond: latencies.length / elapsedSeconds, p50Ms: at(0.5), p99Ms: at(0.99), errors };
+  const at = (share: number): number =>
+    latencies[Math.min(latencies.length - 1, Math.floor(latencies.length * share))] ?? Number.NaN;
+  return {
+    count: latencies.length,
+    perSecond: latencies.length / elapsedSeconds,
+    p50Ms: at(0.5),
+    p99Ms: at(0.99),
+    errors,
+  };
 }
 
-function send(loop: { readonly requests: readonly Buffer[]; next: number; sentAt: number; readonly connection: RawConnection | undefined }, now: number): void {
+function send(
+  loop: {
+    readonly requests: readonly Buffer[];
+    next: number;
+    sentAt: number;
+    readonly connection: RawConnection | undefined;
+  },
+  now: number,
+): void {
   const request = loop.requests[loop.next];
   loop.next = (loop.next + 1) % PREPARED;
   loop.sentAt = now;
@@ -79,7 +110,9 @@ function requestFor(job: LoadJob, key: number): Buffer {
   }
   const path = `/v1/kv/${keyName("load", key)}${job.query === "" ? "" : `?${job.query}`}`;
   // A different value each time: a write that changes nothing is not a write.
-  return job.operation === "get" ? requestBytes("GET", path) : requestBytes("PUT", path, randomValue(job.valueBytes));
+  return job.operation === "get"
+    ? requestBytes("GET", path)
+    : requestBytes("PUT", path, randomValue(job.valueBytes));
 }
 
 function randomValue(bytes: number): Uint8Array {

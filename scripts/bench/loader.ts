@@ -4,7 +4,9 @@ import type { LoadJob, LoadResult } from "./load.ts";
 
 /** The parent's end of the load generator. */
 export class Loader implements Disposable {
-  readonly #child: ChildProcess = fork(fileURLToPath(new URL("./load.ts", import.meta.url)), [], { execArgv: ["--import", "tsx"] });
+  readonly #child: ChildProcess = fork(fileURLToPath(new URL("./load.ts", import.meta.url)), [], {
+    execArgv: ["--import", "tsx"],
+  });
 
   run(job: LoadJob): Promise<LoadResult> {
     return new Promise((resolve, reject) => {

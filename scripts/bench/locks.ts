@@ -5,7 +5,10 @@ import { processorMs } from "./costs.ts";
 const WORKERS = 8;
 const KEY = "/v1/kv/bench/lock";
 
-/** Workers that take turns at one lock, as Consul's own client does it: try, and when somebody has it, wait for a change of the key and try again. */
+/**
+ * Workers that take turns at one lock, as Consul's own client does it: try, and when somebody has
+ * it, wait for a change of the key and try again.
+ */
 export async function benchLocks(bench: Bench): Promise<void> {
   await withClusters(bench, { servers: 3 }, async (standings) => {
     await alternate(bench.rounds + 1, standings, async (standing, round) => {
@@ -15,10 +18,34 @@ export async function benchLocks(bench: Bench): Promise<void> {
       const used = processorMs(standing.cluster.servers) - before;
       if (round === 0) return; // to warm up
       const label = `one lock, ${WORKERS} workers`;
-      bench.figures.add(standing.at, `${label}: hand-overs`, "a second", "more", waits.length / bench.seconds);
-      bench.figures.add(standing.at, `${label}: processor time for one`, "ms", "less", used / waits.length);
-      bench.figures.add(standing.at, `${label}: wait, p50`, "ms", "less", waits[waits.length >> 1] ?? Number.NaN);
-      bench.figures.add(standing.at, `${label}: wait, p99`, "ms", "less", waits[Math.floor(waits.length * 0.99)] ?? Number.NaN);
+      bench.figures.add(
+        standing.at,
+        `${label}: hand-overs`,
+        "a second",
+        "more",
+        waits.length / bench.seconds,
+      );
+      bench.figures.add(
+        standing.at,
+        `${label}: processor time for one`,
+        "ms",
+        "less",
+        used / waits.length,
+      );
+      bench.figures.add(
+        standing.at,
+        `${label}: wait, p50`,
+        "ms",
+        "less",
+        waits[waits.length >> 1] ?? Number.NaN,
+      );
+      bench.figures.add(
+        standing.at,
+        `${label}: wait, p99`,
+        "ms",
+        "less",
+        waits[Math.floor(waits.length * 0.99)] ?? Number.NaN,
+      );
     });
   });
 }
@@ -26,8 +53,15 @@ export async function benchLocks(bench: Bench): Promise<void> {
 /** Takes a lock, and gives what gives it back. */
 type Lock = () => Promise<() => Promise<void>>;
 
-/** So many workers take the lock and give it back until the time is over. Gives how long each lock was waited for, the shortest first. */
-export async function takeTurns(workers: number, worker: () => Promise<Lock>, seconds: number): Promise<readonly number[]> {
+/**
+ * So many workers take the lock and give it back until the time is over. Gives how long each lock
+ * was waited for, the shortest first.
+ */
+export async function takeTurns(
+  workers: number,
+  worker: () => Promise<Lock>,
+  seconds: number,
+): Promise<readonly number[]> {
   const until = performance.now() + seconds * 1000;
   const work = async (): Promise<readonly number[]> => {
     const lock = await worker();
@@ -44,9 +78,12 @@ export async function takeTurns(workers: number, worker: () => Promise<Lock>, se
 
 /** A worker with a session of its own. */
 export async function locker(api: Api): Promise<Lock> {
-  const { ID: session } = (await api.json("PUT", "/v1/session/create", { body: '{"LockDelay": "0s", "TTL": "60s"}' })) as { readonly ID: string };
+  const { ID: session } = (await api.json("PUT", "/v1/session/create", {
+    body: '{"LockDelay": "0s", "TTL": "60s"}',
+  })) as { readonly ID: string };
   return async () => {
-    while ((await api.json("PUT", `${KEY}?acquire=${session}`, { body: session })) !== true) await released(api);
+    while ((await api.json("PUT", `${KEY}?acquire=${session}`, { body: session })) !== true)
+      await released(api);
     return async () => {
       await api.json("PUT", `${KEY}?release=${session}`, { body: session });
     };
@@ -56,7 +93,9 @@ export async function locker(api: Api): Promise<Lock> {
 /** Resolves when nobody has the lock. */
 async function released(api: Api): Promise<void> {
   for (let index = ""; ; ) {
-    const { headers, body } = await api.request("GET", `${KEY}?wait=10s&index=${index}`, { timeoutMs: 20_000 });
+    const { headers, body } = await api.request("GET", `${KEY}?wait=10s&index=${index}`, {
+      timeoutMs: 20_000,
+    });
     if (!body.includes('"Session"')) return;
     index = String(headers["x-consul-index"]);
   }

@@ -15,7 +15,12 @@ const REPLICAS = 3;
 const SERVER = `require("node:http").createServer((q, a) => setTimeout(() => a.end("x"), 20)).listen(process.env.PORT)`;
 
 /** What is measured is not how fast the cluster is on a busy machine. */
-const CONFIG = { enable_process_tasks: true, engine: "none", log_level: "err", performance: { raft_multiplier: 5 } };
+const CONFIG = {
+  enable_process_tasks: true,
+  engine: "none",
+  log_level: "err",
+  performance: { raft_multiplier: 5 },
+};
 
 interface Task {
   readonly ID: string;
@@ -24,8 +29,9 @@ interface Task {
 }
 
 /**
- * Clients ask a service through its published port, a connection for each request, at nodes that stay. Counts the requests that fail while the service is changed, and
- * while tasks and a node die. Nobody else has the same on a kernel without IPVS, so ours is measured alone.
+ * Clients ask a service through its published port, a connection for each request, at nodes that
+ * stay. Counts the requests that fail while the service is changed, and while tasks and a node die.
+ * Nobody else has the same on a kernel without IPVS, so ours is measured alone.
  */
 export async function benchLostRequests({ figures }: Bench): Promise<void> {
   await using cluster = await Cluster.form({ servers: 3, config: CONFIG });
@@ -33,15 +39,38 @@ export async function benchLostRequests({ figures }: Bench): Promise<void> {
   const [other, dying] = cluster.servers.filter((server) => server !== leader);
   if (other === undefined || dying === undefined) throw new Error("Three servers were asked for");
   const run = (...argv: readonly string[]): Promise<void> => kvorum(leader.address, argv);
-  const settled = (): Promise<unknown> => until(`${REPLICAS} tasks run`, async () => (await running(leader.api)).length === REPLICAS);
+  const settled = (): Promise<unknown> =>
+    until(`${REPLICAS} tasks run`, async () => (await running(leader.api)).length === REPLICAS);
 
   await until("the cluster has its nodes and networks", async () => {
-    const nodes = (await leader.api.json("GET", "/v1/engine/nodes")) as readonly { readonly Status: { readonly State: string } }[];
-    const networks = (await leader.api.json("GET", "/v1/engine/networks")) as readonly { readonly Name: string }[];
-    return nodes.filter(({ Status }) => Status.State === "ready").length === cluster.servers.length && networks.some(({ Name }) => Name === "ingress");
+    const nodes = (await leader.api.json("GET", "/v1/engine/nodes")) as readonly {
+      readonly Status: { readonly State: string };
+    }[];
+    const networks = (await leader.api.json("GET", "/v1/engine/networks")) as readonly {
+      readonly Name: string;
+    }[];
+    return (
+      nodes.filter(({ Status }) => Status.State === "ready").length === cluster.servers.length &&
+      networks.some(({ Name }) => Name === "ingress")
+    );
   });
-  await run("service", "create", "--name", "web", "--publish", `${PORT}:80`, "--replicas", String(REPLICAS), "process", "node", "-e", SERVER);
-  await until("the port is open", async () => (await Promise.all([leader, other].map(({ address }) => asks(address)))).every(Boolean));
+  await run(
+    "service",
+    "create",
+    "--name",
+    "web",
+    "--publish",
+    `${PORT}:80`,
+    "--replicas",
+    String(REPLICAS),
+    "process",
+    "node",
+    "-e",
+    SERVER,
+  );
+  await until("the port is open", async () =>
+    (await Promise.all([leader, other].map(({ address }) => asks(address)))).every(Boolean),
+  );
   const drain = async (): Promise<void> => {
     await run("node", "update", "--availability", "drain", dying.name);
     await settled();
@@ -51,7 +80,10 @@ export async function benchLostRequests({ figures }: Bench): Promise<void> {
   const killTask = async (): Promise<void> => {
     const [first] = await running(leader.api);
     kill(first === undefined ? [] : [first]);
-    await until("it is missed", async () => !(await running(leader.api)).some(({ ID }) => ID === first?.ID));
+    await until(
+      "it is missed",
+      async () => !(await running(leader.api)).some(({ ID }) => ID === first?.ID),
+    );
   };
   const scale = async (): Promise<void> => {
     await run("service", "scale", `web=${2 * REPLICAS}`);
@@ -79,7 +111,10 @@ export async function benchLostRequests({ figures }: Bench): Promise<void> {
 
 /** With all that runs there, as when the power fails. */
 async function killNode(api: Api, node: ServerProcess): Promise<void> {
-  const nodes = (await api.json("GET", "/v1/engine/nodes")) as readonly { readonly ID: string; readonly Description: { readonly Hostname: string } }[];
+  const nodes = (await api.json("GET", "/v1/engine/nodes")) as readonly {
+    readonly ID: string;
+    readonly Description: { readonly Hostname: string };
+  }[];
   const id = nodes.find(({ Description }) => Description.Hostname === node.name)?.ID;
   const tasks = await running(api);
   node.process.signal("SIGKILL");
@@ -91,16 +126,24 @@ async function killNode(api: Api, node: ServerProcess): Promise<void> {
 }
 
 async function running(api: Api): Promise<readonly Task[]> {
-  const tasks = (await api.json("GET", "/v1/engine/tasks?filters=%7B%22desired-state%22%3A%5B%22running%22%5D%7D")) as readonly Task[];
+  const tasks = (await api.json(
+    "GET",
+    "/v1/engine/tasks?filters=%7B%22desired-state%22%3A%5B%22running%22%5D%7D",
+  )) as readonly Task[];
   return tasks.filter(({ Status }) => Status.State === "running");
 }
 
 function kill(tasks: readonly Task[]): void {
-  for (const { Status } of tasks) if (Status.ContainerStatus?.PID !== undefined) process.kill(Status.ContainerStatus.PID, "SIGKILL");
+  for (const { Status } of tasks)
+    if (Status.ContainerStatus?.PID !== undefined)
+      process.kill(Status.ContainerStatus.PID, "SIGKILL");
 }
 
 async function kvorum(address: string, argv: readonly string[]): Promise<void> {
-  const child = spawn(PROGRAM, argv, { env: { ...process.env, KVORUM_HTTP_ADDR: `${address}:8500` }, stdio: ["ignore", "ignore", "pipe"] });
+  const child = spawn(PROGRAM, argv, {
+    env: { ...process.env, KVORUM_HTTP_ADDR: `${address}:8500` },
+    stdio: ["ignore", "ignore", "pipe"],
+  });
   let said = "";
   child.stderr.on("data", (text: Buffer) => {
     said += text.toString();
@@ -117,7 +160,9 @@ class Load {
   readonly #clients: Promise<unknown>;
 
   constructor(addresses: readonly string[]) {
-    this.#clients = Promise.all(Array.from({ length: CLIENTS }, (_, at) => this.#ask(addresses[at % addresses.length] ?? "")));
+    this.#clients = Promise.all(
+      Array.from({ length: CLIENTS }, (_, at) => this.#ask(addresses[at % addresses.length] ?? "")),
+    );
   }
 
   async end(): Promise<{ readonly done: number; readonly failed: number }> {
@@ -137,7 +182,9 @@ class Load {
 /** Whether it is answered, over a connection of its own. */
 function asks(host: string): Promise<boolean> {
   return new Promise((resolve) => {
-    get({ host, port: PORT, agent: false, timeout: 30_000 }, (answer) => answer.resume().on("close", () => resolve(answer.complete)))
+    get({ host, port: PORT, agent: false, timeout: 30_000 }, (answer) =>
+      answer.resume().on("close", () => resolve(answer.complete)),
+    )
       .on("timeout", () => resolve(false))
       .on("error", () => resolve(false));
   });

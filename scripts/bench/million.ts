@@ -5,7 +5,10 @@ import { fill, keyName } from "./fill.ts";
 
 const VALUE_BYTES = 100;
 
-/** One server with a million keys of 100 bytes: memory, snapshot, the longest time it did not answer meanwhile, restart. */
+/**
+ * One server with a million keys of 100 bytes: memory, snapshot, the longest time it did not answer
+ * meanwhile, restart.
+ */
 export async function benchMillion(bench: Bench): Promise<void> {
   await withClusters(bench, { servers: 1 }, async (standings) => {
     for (const standing of standings) await million(bench, standing);
@@ -14,9 +17,19 @@ export async function benchMillion(bench: Bench): Promise<void> {
 
 async function million(bench: Bench, standing: Standing): Promise<void> {
   const add = (name: string, unit: string, value: number): void =>
-    bench.figures.add(standing.at, `${name} (${bench.manyKeys.toLocaleString("en-US")} keys)`, unit, "less", value);
+    bench.figures.add(
+      standing.at,
+      `${name} (${bench.manyKeys.toLocaleString("en-US")} keys)`,
+      unit,
+      "less",
+      value,
+    );
   const server = await standing.leader();
-  add("writing them, 64 in a transaction", "s", await fill(server, "million", { keys: bench.manyKeys, valueBytes: VALUE_BYTES }));
+  add(
+    "writing them, 64 in a transaction",
+    "s",
+    await fill(server, "million", { keys: bench.manyKeys, valueBytes: VALUE_BYTES }),
+  );
   await sleep(3_000);
   add("memory", "MB", server.process.memory() / 1e6);
   const calm = await longestGap(server, sleep(3_000));
@@ -26,7 +39,8 @@ async function million(bench: Bench, standing: Standing): Promise<void> {
   const saved = server.api.request("GET", "/v1/snapshot", { timeoutMs: 300_000 });
   const stalled = await longestGap(server, saved);
   const answer = await saved;
-  if (answer.status !== 200) throw new Error(`Snapshot: ${answer.status} ${answer.body.toString()}`);
+  if (answer.status !== 200)
+    throw new Error(`Snapshot: ${answer.status} ${answer.body.toString()}`);
   add("snapshot saved", "s", (performance.now() - begun) / 1000);
   const lagMs = await lag;
   if (lagMs !== undefined) add("longest stall of the event loop around it", "ms", lagMs);
@@ -39,14 +53,23 @@ async function million(bench: Bench, standing: Standing): Promise<void> {
   server.start();
   await until(
     "the last key after a restart",
-    async () => (await server.api.request("GET", `/v1/kv/${keyName("million", bench.manyKeys - 1)}?consistent`)).status === 200,
+    async () =>
+      (
+        await server.api.request(
+          "GET",
+          `/v1/kv/${keyName("million", bench.manyKeys - 1)}?consistent`,
+        )
+      ).status === 200,
     300_000,
     20,
   );
   add("killed, started, last key read", "s", (performance.now() - startedAt) / 1000);
 }
 
-/** Reads one key every millisecond or so until `done`, and gives the longest time that one of these reads took. */
+/**
+ * Reads one key every millisecond or so until `done`, and gives the longest time that one of these
+ * reads took.
+ */
 export async function longestGap(server: ServerProcess, done: Promise<unknown>): Promise<number> {
   let finished = false;
   const settle = (): void => {
@@ -70,10 +93,15 @@ interface Report {
 }
 
 async function reportOf(server: ServerProcess): Promise<Report> {
-  return JSON.parse((await server.api.request("GET", "/v1/agent/metrics", { timeoutMs: 60_000 })).body.toString()) as Report;
+  return JSON.parse(
+    (await server.api.request("GET", "/v1/agent/metrics", { timeoutMs: 60_000 })).body.toString(),
+  ) as Report;
 }
 
-/** Resolves when one of the intervals of ten seconds by which a server counts has just begun, with the timestamp of the one before it. */
+/**
+ * Resolves when one of the intervals of ten seconds by which a server counts has just begun, with
+ * the timestamp of the one before it.
+ */
 async function intervalBegins(server: ServerProcess): Promise<string> {
   const { Timestamp: first } = await reportOf(server);
   return until(
@@ -88,15 +116,19 @@ async function intervalBegins(server: ServerProcess): Promise<string> {
 }
 
 /**
- * What the server itself says of its event loop in the two intervals that follow the one that began at `before`; `undefined` where it says nothing
- * of it. What happened earlier, such as the writing of the keys, does not count.
+ * What the server itself says of its event loop in the two intervals that follow the one that began
+ * at `before`; `undefined` where it says nothing of it. What happened earlier, such as the writing
+ * of the keys, does not count.
  */
 async function longestLag(server: ServerProcess, before: string): Promise<number | undefined> {
   let longest: number | undefined;
   for (let second = 0; second < 21; second++) {
     await sleep(1_000);
     const { Timestamp: shown, Samples: samples } = await reportOf(server);
-    const max = shown === before ? undefined : samples.find(({ Name: name }) => name === "consul.runtime.loop_lag")?.Max;
+    const max =
+      shown === before
+        ? undefined
+        : samples.find(({ Name: name }) => name === "consul.runtime.loop_lag")?.Max;
     if (max !== undefined) longest = Math.max(longest ?? 0, max);
   }
   return longest;

@@ -15,28 +15,52 @@ export interface Variant {
 }
 
 /**
- * Measures one round of what a feature costs: the variants take many short turns, and each turn is compared with the first variant's turn beside it.
- * Two processes with equal settings differ by a few percent for as long as they live, so each round should have new servers.
+ * Measures one round of what a feature costs: the variants take many short turns, and each turn is
+ * compared with the first variant's turn beside it. Two processes with equal settings differ by a
+ * few percent for as long as they live, so each round should have new servers.
  */
-export async function measureOverhead({ seconds, loader, figures }: Bench, label: string, variants: readonly Variant[]): Promise<void> {
+export async function measureOverhead(
+  { seconds, loader, figures }: Bench,
+  label: string,
+  variants: readonly Variant[],
+): Promise<void> {
   for (const { server, job } of variants) {
     const warmAt = server.process.cpuTimeMs() + WARM_UP_MS;
-    while (server.process.cpuTimeMs() < warmAt) await loader.run({ ...job, host: server.address, seconds: TURN_SECONDS });
+    while (server.process.cpuTimeMs() < warmAt)
+      await loader.run({ ...job, host: server.address, seconds: TURN_SECONDS });
   }
-  const runs = variants.map((variant) => ({ ...variant, costs: [] as number[], rates: [] as number[] }));
-  await alternate(Math.ceil(seconds / TURN_SECONDS), runs, async ({ name, server, job, costs, rates }) => {
-    const before = server.process.cpuTimeMs();
-    const { count, perSecond, errors } = await loader.run({ ...job, host: server.address, seconds: TURN_SECONDS });
-    if (errors > 0) throw new Error(`${errors} requests failed: ${label}, ${name}`);
-    costs.push(((server.process.cpuTimeMs() - before) * 1000) / count);
-    rates.push(perSecond);
-  });
+  const runs = variants.map((variant) => ({
+    ...variant,
+    costs: [] as number[],
+    rates: [] as number[],
+  }));
+  await alternate(
+    Math.ceil(seconds / TURN_SECONDS),
+    runs,
+    async ({ name, server, job, costs, rates }) => {
+      const before = server.process.cpuTimeMs();
+      const { count, perSecond, errors } = await loader.run({
+        ...job,
+        host: server.address,
+        seconds: TURN_SECONDS,
+      });
+      if (errors > 0) throw new Error(`${errors} requests failed: ${label}, ${name}`);
+      costs.push(((server.process.cpuTimeMs() - before) * 1000) / count);
+      rates.push(perSecond);
+    },
+  );
   const [base] = runs;
   for (const { name, costs, rates } of runs) {
     figures.add(0, `${label}, ${name}`, "a second", "more", median(rates));
     figures.add(0, `${label}, ${name}: processor time for one`, "µs", "less", median(costs));
     if (base === undefined || name === base.name) continue;
-    figures.add(0, `${label}, ${name}: processor time against ${base.name}`, "% more", "less", percentMore(costs, base.costs));
+    figures.add(
+      0,
+      `${label}, ${name}: processor time against ${base.name}`,
+      "% more",
+      "less",
+      percentMore(costs, base.costs),
+    );
   }
 }
 

@@ -12,8 +12,9 @@ const KEYS = { keys: 4_096, valueBytes: 100 };
 const CONFIG = { log_level: "err", limits: { http_max_conns_per_client: 1000 } };
 
 /**
- * What access control costs the read of a key: a lone server without it, and one that is asked with a token of 1,000 policies. Both get the same requests.
- * The second is also asked with a token of one policy, which tells the cost of the number of policies apart.
+ * What access control costs the read of a key: a lone server without it, and one that is asked with
+ * a token of 1,000 policies. Both get the same requests. The second is also asked with a token of
+ * one policy, which tells the cost of the number of policies apart.
  */
 export async function benchPolicies(bench: Bench): Promise<void> {
   const program = bench.contestants[0]?.program ?? PROGRAM;
@@ -24,7 +25,8 @@ export async function benchPolicies(bench: Bench): Promise<void> {
     await using guarded = await Cluster.form({ servers: 1, program, config: { ...CONFIG, acl } });
     for (const cluster of [open, guarded]) await fill(await cluster.leader(), "load", KEYS);
     const job = readsWith(await createToken(await guarded.leader()));
-    // Both start anew: otherwise one's code is compiled for the requests that wrote the policies too.
+    // Both start anew: otherwise one's code is compiled for the requests that wrote the policies
+    // too.
     for (const { servers } of [open, guarded]) {
       for (const server of servers) {
         await server.stop();
@@ -51,13 +53,17 @@ async function createToken({ api }: ServerProcess): Promise<string> {
     const Rules = `key_prefix "bench/${at === 0 ? "load" : Name}/" { policy = "read" } service "${Name}" { policy = "write" }`;
     await api.json("PUT", "/v1/acl/policy", { body: JSON.stringify({ Name, Rules }) });
   }
-  const token = (await api.json("PUT", "/v1/acl/token", { body: JSON.stringify({ Policies }) })) as { readonly SecretID: string };
+  const token = (await api.json("PUT", "/v1/acl/token", {
+    body: JSON.stringify({ Policies }),
+  })) as { readonly SecretID: string };
   return token.SecretID;
 }
 
 function readsWith(token: string): Variant["job"] {
   const requests = Array.from({ length: KEYS.keys }, (_, at) =>
-    btoa(`GET /v1/kv/${keyName("load", at)} HTTP/1.1\r\nHost: bench\r\nX-Consul-Token: ${token}\r\n\r\n`),
+    btoa(
+      `GET /v1/kv/${keyName("load", at)} HTTP/1.1\r\nHost: bench\r\nX-Consul-Token: ${token}\r\n\r\n`,
+    ),
   );
   return { operation: { requests }, query: "", connections: 64, ...KEYS };
 }

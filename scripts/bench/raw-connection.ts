@@ -9,8 +9,9 @@ const ARRIVALS = Buffer.allocUnsafe(64 * 1024);
 const NOTHING = Buffer.alloc(0);
 
 /**
- * One HTTP/1.1 connection that costs as little as can be, since the load and the servers share a machine: requests are bytes made beforehand, and
- * of an answer only its status and its end are looked at. One request at a time.
+ * One HTTP/1.1 connection that costs as little as can be, since the load and the servers share a
+ * machine: requests are bytes made beforehand, and of an answer only its status and its end are
+ * looked at. One request at a time.
  */
 export class RawConnection {
   readonly #socket: Socket;
@@ -32,10 +33,16 @@ export class RawConnection {
   }
 
   /** `onAnswer` gets the status of each answer when it is complete; `onEnd` may be called twice. */
-  static open(host: string, port: number, onAnswer: (status: number) => void, onEnd: (error: Error | undefined) => void = () => {}): Promise<RawConnection> {
+  static open(
+    host: string,
+    port: number,
+    onAnswer: (status: number) => void,
+    onEnd: (error: Error | undefined) => void = () => {},
+  ): Promise<RawConnection> {
     return new Promise((resolve, reject) => {
       const connection = new RawConnection(host, port);
-      connection.#onEnd = (error) => reject(error ?? new Error(`${host}:${port} closed the connection`));
+      connection.#onEnd = (error) =>
+        reject(error ?? new Error(`${host}:${port} closed the connection`));
       connection.#socket.once("connect", () => {
         connection.#onAnswer = onAnswer;
         connection.#onEnd = onEnd;
@@ -73,7 +80,10 @@ export class RawConnection {
     if (end < 0) return undefined;
     this.#status = numberAt(all, 9);
     const at = all.indexOf(LENGTH);
-    this.#missing = at >= 0 && at < end ? numberAt(all, at + LENGTH.length) : bodyOf(all.toString("latin1", 0, end).toLowerCase());
+    this.#missing =
+      at >= 0 && at < end
+        ? numberAt(all, at + LENGTH.length)
+        : bodyOf(all.toString("latin1", 0, end).toLowerCase());
     return all.subarray(end + HEAD_END.length);
   }
 
@@ -86,7 +96,11 @@ export class RawConnection {
 /** As `#missing` counts. */
 function bodyOf(head: string): number {
   const at = head.indexOf("content-length:");
-  return at >= 0 ? Number.parseInt(head.slice(at + 15), 10) : head.includes("transfer-encoding: chunked") ? -2 : 0;
+  return at >= 0
+    ? Number.parseInt(head.slice(at + 15), 10)
+    : head.includes("transfer-encoding: chunked")
+      ? -2
+      : 0;
 }
 
 function numberAt(bytes: Buffer, from: number): number {

@@ -15,8 +15,8 @@ const PARALLELISM = 50;
 const CLIENTS = 8;
 
 /**
- * Three servers, thousands of agents that speak the real protocol and only pretend to have containers, forty tasks for each. Nobody else has the same, so ours is
- * measured alone, and once.
+ * Three servers, thousands of agents that speak the real protocol and only pretend to have
+ * containers, forty tasks for each. Nobody else has the same, so ours is measured alone, and once.
  */
 export async function benchScheduling({ figures, nodes }: Bench): Promise<void> {
   await using run = await SwarmRun.start();
@@ -37,42 +37,83 @@ export async function benchScheduling({ figures, nodes }: Bench): Promise<void> 
   const agentsMs = (await run.command({ kind: "count" })).processorMs;
   const placed = await run.measure(async () => {
     await create(run, tasks);
-    note("services created", "a second", Math.ceil(tasks / REPLICAS) / ((performance.now() - begun) / 1000));
+    note(
+      "services created",
+      "a second",
+      Math.ceil(tasks / REPLICAS) / ((performance.now() - begun) / 1000),
+    );
     await run.allRun();
   });
   note(`${tasks} tasks placed and started`, "a second", tasks / placed.seconds);
   note("processor of the servers for a task, until it runs", "ms", placed.processorMs / tasks);
-  note("processor of the agents for a task", "ms", ((await run.command({ kind: "count" })).processorMs - agentsMs) / tasks);
+  note(
+    "processor of the agents for a task",
+    "ms",
+    ((await run.command({ kind: "count" })).processorMs - agentsMs) / tasks,
+  );
   await noteLooks(run, note);
   note("memory of the largest server", "MB", run.memory() / 2 ** 20);
   await noteWholeList(run, note);
-  note("three servers while nothing happens", "% of a core", ((await run.measure(() => sleep(IDLE_MS))).processorMs / IDLE_MS) * 100);
+  note(
+    "three servers while nothing happens",
+    "% of a core",
+    ((await run.measure(() => sleep(IDLE_MS))).processorMs / IDLE_MS) * 100,
+  );
   note("nodes wrongly taken for lost", "", nodes - (await run.readyNodes()));
 
   const lost = Math.round(nodes / 10);
-  note(`${lost} nodes killed until all their tasks run elsewhere`, "s", (await run.measure(() => lose(run, lost))).seconds);
-  note(`${REPLICAS} tasks updated, ${PARALLELISM} at a time`, "s", (await run.measure(() => updateOne(run))).seconds);
+  note(
+    `${lost} nodes killed until all their tasks run elsewhere`,
+    "s",
+    (await run.measure(() => lose(run, lost))).seconds,
+  );
+  note(
+    `${REPLICAS} tasks updated, ${PARALLELISM} at a time`,
+    "s",
+    (await run.measure(() => updateOne(run))).seconds,
+  );
   const more = Math.round(tasks / 20);
-  note(`${more} tasks more, the leader killed meanwhile, until all run`, "s", (await run.measure(() => scaleWithoutLeader(run, more))).seconds);
-  note("a global service on top, until it runs everywhere", "s", (await run.measure(() => addGlobal(run, nodes - lost))).seconds);
-  note("all services removed, until no task runs", "s", (await run.measure(() => removeAll(run))).seconds);
+  note(
+    `${more} tasks more, the leader killed meanwhile, until all run`,
+    "s",
+    (await run.measure(() => scaleWithoutLeader(run, more))).seconds,
+  );
+  note(
+    "a global service on top, until it runs everywhere",
+    "s",
+    (await run.measure(() => addGlobal(run, nodes - lost))).seconds,
+  );
+  note(
+    "all services removed, until no task runs",
+    "s",
+    (await run.measure(() => removeAll(run))).seconds,
+  );
 }
 
 async function create(run: SwarmRun, tasks: number): Promise<void> {
   let next = 0;
   const client = async (): Promise<void> => {
-    for (let at = next++; at * REPLICAS < tasks; at = next++) await createOne(run, at, Math.min(REPLICAS, tasks - at * REPLICAS));
+    for (let at = next++; at * REPLICAS < tasks; at = next++)
+      await createOne(run, at, Math.min(REPLICAS, tasks - at * REPLICAS));
   };
   await Promise.all(Array.from({ length: CLIENTS }, client));
 }
 
 async function createOne(run: SwarmRun, at: number, replicas: number): Promise<void> {
-  const EndpointSpec = at < PUBLISHED ? { Ports: [{ TargetPort: 80, PublishedPort: FIRST_PORT + at }] } : {};
-  await run.ask("POST", "services/create", { Name: `service${at}`, ...serviceOf(at, replicas), EndpointSpec });
+  const EndpointSpec =
+    at < PUBLISHED ? { Ports: [{ TargetPort: 80, PublishedPort: FIRST_PORT + at }] } : {};
+  await run.ask("POST", "services/create", {
+    Name: `service${at}`,
+    ...serviceOf(at, replicas),
+    EndpointSpec,
+  });
 }
 
 /** How long the lists take that people look at. */
-async function noteLooks(run: SwarmRun, note: (name: string, unit: string, value: number) => void): Promise<void> {
+async function noteLooks(
+  run: SwarmRun,
+  note: (name: string, unit: string, value: number) => void,
+): Promise<void> {
   const ofService = encodeURIComponent(JSON.stringify({ service: ["service0"] }));
   for (const [name, path] of [
     ["service ls", "services?status=true"],
@@ -80,18 +121,23 @@ async function noteLooks(run: SwarmRun, note: (name: string, unit: string, value
     ["node ls", "nodes"],
   ] as const) {
     const times: number[] = [];
-    for (let look = 0; look < LOOKS; look++) times.push((await run.measure(() => run.get(path))).seconds * 1000);
+    for (let look = 0; look < LOOKS; look++)
+      times.push((await run.measure(() => run.get(path))).seconds * 1000);
     note(name, "ms", median(times));
   }
 }
 
 /** How long the list of all tasks takes, and how long another request waits meanwhile. */
-async function noteWholeList(run: SwarmRun, note: (name: string, unit: string, value: number) => void): Promise<void> {
+async function noteWholeList(
+  run: SwarmRun,
+  note: (name: string, unit: string, value: number) => void,
+): Promise<void> {
   let listed = false;
   const listing = run.measure(() => run.bytes("GET", "tasks")).finally(() => (listed = true));
   const probe = async (): Promise<number> => {
     let longest = 0;
-    for (; !listed; await sleep(PROBE_MS)) longest = Math.max(longest, (await run.measure(() => run.get("services/service0"))).seconds);
+    for (; !listed; await sleep(PROBE_MS))
+      longest = Math.max(longest, (await run.measure(() => run.get("services/service0"))).seconds);
     return longest;
   };
   const [{ seconds }, longest] = await Promise.all([listing, probe()]);
@@ -107,16 +153,31 @@ async function lose(run: SwarmRun, lost: number): Promise<void> {
 }
 
 async function updateOne(run: SwarmRun): Promise<void> {
-  const read = async (): Promise<ServiceJson> => (await run.get("services/service1")) as ServiceJson;
+  const read = async (): Promise<ServiceJson> =>
+    (await run.get("services/service1")) as ServiceJson;
   const { Spec, Version } = await read();
-  const TaskTemplate = { ...serviceOf(1, REPLICAS).TaskTemplate, ContainerSpec: { Image: "app:2" } };
-  await run.ask("POST", `services/service1/update?version=${Version.Index}`, { ...Spec, TaskTemplate, UpdateConfig: { Parallelism: PARALLELISM } });
-  await run.eventually("the update is complete", async () => (await read()).UpdateStatus?.State === "completed");
+  const TaskTemplate = {
+    ...serviceOf(1, REPLICAS).TaskTemplate,
+    ContainerSpec: { Image: "app:2" },
+  };
+  await run.ask("POST", `services/service1/update?version=${Version.Index}`, {
+    ...Spec,
+    TaskTemplate,
+    UpdateConfig: { Parallelism: PARALLELISM },
+  });
+  await run.eventually(
+    "the update is complete",
+    async () => (await read()).UpdateStatus?.State === "completed",
+  );
 }
 
 async function addGlobal(run: SwarmRun, nodes: number): Promise<void> {
   const { running } = await run.command({ kind: "count" });
-  await run.ask("POST", "services/create", { Name: "global", ...serviceOf(1, 0), Mode: { Global: {} } });
+  await run.ask("POST", "services/create", {
+    Name: "global",
+    ...serviceOf(1, 0),
+    Mode: { Global: {} },
+  });
   await run.agentsRun((tasks) => tasks >= running + nodes);
 }
 

@@ -1,30 +1,50 @@
 import { join } from "node:path";
 import { freeLoopback } from "../../test/support/addresses.ts";
 import { Api } from "../../test/support/api.ts";
-import { RunningProgram, removeDirectory, createTempDirectory } from "../../test/support/processes.ts";
+import {
+  createTempDirectory,
+  RunningProgram,
+  removeDirectory,
+} from "../../test/support/processes.ts";
 import { sleep } from "../../test/support/until.ts";
 import { alternate, type Bench } from "./contestants.ts";
 
-/** A dev agent is started: how long until it answers over HTTP at all, what that costs, and how long until it acknowledges a write. */
+/**
+ * A dev agent is started: how long until it answers over HTTP at all, what that costs, and how long
+ * until it acknowledges a write.
+ */
 export async function benchStart(bench: Bench): Promise<void> {
   await alternate(Math.max(3, bench.rounds), bench.contestants, async ({ at, program }) => {
     const { answerMs, processorMs, writeMs } = await start(program);
     bench.figures.add(at, "dev agent started to first answer", "ms", "less", answerMs);
-    bench.figures.add(at, "dev agent started to first answer, processor", "ms", "less", processorMs);
+    bench.figures.add(
+      at,
+      "dev agent started to first answer, processor",
+      "ms",
+      "less",
+      processorMs,
+    );
     bench.figures.add(at, "dev agent started to first write", "ms", "less", writeMs);
   });
 }
 
-async function start(program: string): Promise<{ readonly answerMs: number; readonly processorMs: number; readonly writeMs: number }> {
+async function start(
+  program: string,
+): Promise<{ readonly answerMs: number; readonly processorMs: number; readonly writeMs: number }> {
   const folder = createTempDirectory("start");
   const address = `${await freeLoopback()}.1`;
   const api = new Api(address);
   const begun = performance.now();
-  const agent = new RunningProgram({ command: program, args: ["agent", "-dev", `-bind=${address}`, `-client=${address}`], logFile: join(folder, "log") });
+  const agent = new RunningProgram({
+    command: program,
+    args: ["agent", "-dev", `-bind=${address}`, `-client=${address}`],
+    logFile: join(folder, "log"),
+  });
   try {
     const answerMs = (await firstOk(() => api.request("GET", "/v1/status/leader"))) - begun;
     const processorMs = agent.cpuTimeMs();
-    const writeMs = (await firstOk(() => api.request("PUT", "/v1/kv/started", { body: "yes" }))) - begun;
+    const writeMs =
+      (await firstOk(() => api.request("PUT", "/v1/kv/started", { body: "yes" }))) - begun;
     return { answerMs, processorMs, writeMs };
   } finally {
     await agent.kill();

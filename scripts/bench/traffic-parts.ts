@@ -1,5 +1,7 @@
-// A process of the benchmark of published ports: `serve HOST` answers every request, and sends without end at the next port; `agent HOST SERVER` and
-// `kernel HOST SERVER` are nodes whose published ports lead there by that path; `know HOST` is one that learns of 10,000 tasks, and tells what that costs.
+// A process of the benchmark of published ports: `serve HOST` answers every request, and sends
+// without end at the next port; `agent HOST SERVER` and `kernel HOST SERVER` are nodes whose
+// published ports lead there by that path; `know HOST` is one that learns of 10,000 tasks, and
+// tells what that costs.
 import { createServer } from "node:net";
 import { Traffic, type TrafficPath } from "../../src/agent/network/proxy/index.ts";
 import { createRealPlatform } from "../../src/lib/platform/index.ts";
@@ -26,7 +28,11 @@ export interface Knowing {
 
 if (kind === "serve") serve();
 else if (kind === "agent" || kind === "kernel")
-  await node(host, kind).tell({ whole: true, services: [serviceAt(PORT, [server]), serviceAt(BULK_PORT, [server])], removed: [] });
+  await node(host, kind).tell({
+    whole: true,
+    services: [serviceAt(PORT, [server]), serviceAt(BULK_PORT, [server])],
+    removed: [],
+  });
 else process.send?.(await know());
 
 function serve(): void {
@@ -45,7 +51,10 @@ function serve(): void {
 }
 
 /** A node, and the leader that it follows. */
-function node(address: string, path: TrafficPath): { tell(changes: Omit<TrafficChanges, "seen">): Promise<void>; opened(): number } {
+function node(
+  address: string,
+  path: TrafficPath,
+): { tell(changes: Omit<TrafficChanges, "seen">): Promise<void>; opened(): number } {
   let opened = 0;
   const write = (line: string): void => {
     if (line.includes("Opened a published port")) opened += 1;
@@ -87,21 +96,35 @@ function node(address: string, path: TrafficPath): { tell(changes: Omit<TrafficC
 
 function serviceAt(port: number, hosts: readonly string[]): TrafficService {
   const ports = [{ PublishedPort: port, TargetPort: port, Protocol: "tcp" }] as const;
-  const tasks = hosts.map((at, slot) => ({ id: `t${port}-${slot}`, name: `s${port}.${slot}`, hostname: "", nodeId: "n1", host: at, ports, networks: [] }));
+  const tasks = hosts.map((at, slot) => ({
+    id: `t${port}-${slot}`,
+    name: `s${port}.${slot}`,
+    hostname: "",
+    nodeId: "n1",
+    host: at,
+    ports,
+    networks: [],
+  }));
   return { id: `s${port}`, name: `s${port}`, labels: {}, ports, virtualIps: [], tasks };
 }
 
 async function know(): Promise<Knowing> {
   const { tell, opened } = node(host, "auto");
-  const hosts = (first: number): readonly string[] => Array.from({ length: TASKS }, (_, at) => `10.0.${first % 250}.${at + 1}`);
+  const hosts = (first: number): readonly string[] =>
+    Array.from({ length: TASKS }, (_, at) => `10.0.${first % 250}.${at + 1}`);
   const before = memory();
   const begun = performance.now();
-  await tell({ whole: true, services: Array.from({ length: SERVICES }, (_, at) => serviceAt(10_000 + at, hosts(at))), removed: [] });
+  await tell({
+    whole: true,
+    services: Array.from({ length: SERVICES }, (_, at) => serviceAt(10_000 + at, hosts(at))),
+    removed: [],
+  });
   await until("all ports are open", () => opened() === SERVICES);
   const openMs = performance.now() - begun;
   const megabytes = (memory() - before) / 2 ** 20;
   const used = process.cpuUsage();
-  for (let at = 0; at < CHANGES; at++) await tell({ whole: false, services: [serviceAt(10_000 + at, hosts(at + 1))], removed: [] });
+  for (let at = 0; at < CHANGES; at++)
+    await tell({ whole: false, services: [serviceAt(10_000 + at, hosts(at + 1))], removed: [] });
   const { user, system } = process.cpuUsage(used);
   return { openMs, megabytes, changeMs: (user + system) / 1000 / CHANGES };
 }

@@ -5,7 +5,11 @@ import { fileURLToPath } from "node:url";
 import type { Scope } from "../../src/lib/util/scope.ts";
 import { freeLoopback } from "../../test/support/addresses.ts";
 import { findMissingNetworkRequirement, Network } from "../../test/support/network.ts";
-import { RunningProgram, removeDirectory, createTempDirectory } from "../../test/support/processes.ts";
+import {
+  createTempDirectory,
+  RunningProgram,
+  removeDirectory,
+} from "../../test/support/processes.ts";
 import { until } from "../../test/support/until.ts";
 
 /** Where the load generator asks. */
@@ -13,7 +17,12 @@ export const PORT = 8500;
 export const BULK_PORT = 8501;
 export const PARTS = fileURLToPath(new URL("./traffic-parts.ts", import.meta.url));
 /** As the agent runs. */
-export const NODE_OPTIONS = ["--max-semi-space-size=4", "--no-parallel-scavenge", "--import", "tsx"];
+export const NODE_OPTIONS = [
+  "--max-semi-space-size=4",
+  "--no-parallel-scavenge",
+  "--import",
+  "tsx",
+];
 const HAPROXY = "/usr/sbin/haproxy";
 const HOSTS = 5;
 
@@ -32,42 +41,72 @@ interface Host {
   readonly namespace?: string;
 }
 
-/** Starts the web server and the ways to it, the direct one first. Each has a host of its own: a network namespace, or a loopback address where none can be made. */
+/**
+ * Starts the web server and the ways to it, the direct one first. Each has a host of its own: a
+ * network namespace, or a loopback address where none can be made.
+ */
 export async function startWays(scope: Scope): Promise<readonly Way[]> {
   const folder = createTempDirectory("traffic");
   scope.defer(() => removeDirectory(folder));
   const missing = findMissingNetworkRequirement();
-  const [server, agent, proxy, kernel, bare] = missing === undefined ? scope.use(new Network(HOSTS)).hosts : await loopbackHosts();
-  if (!server || !agent || !proxy || !kernel || !bare) throw new Error(`${HOSTS} hosts were asked for`);
-  const start = ({ address, ...place }: Host, command: string, args: readonly string[]): RunningProgram => {
+  const [server, agent, proxy, kernel, bare] =
+    missing === undefined ? scope.use(new Network(HOSTS)).hosts : await loopbackHosts();
+  if (!server || !agent || !proxy || !kernel || !bare)
+    throw new Error(`${HOSTS} hosts were asked for`);
+  const start = (
+    { address, ...place }: Host,
+    command: string,
+    args: readonly string[],
+  ): RunningProgram => {
     const program = new RunningProgram({ command, args, logFile: join(folder, address), ...place });
     scope.defer(() => program.kill());
     return program;
   };
-  const part = (host: Host, kind: string) => start(host, process.execPath, [...NODE_OPTIONS, PARTS, kind, host.address, server.address]);
+  const part = (host: Host, kind: string) =>
+    start(host, process.execPath, [...NODE_OPTIONS, PARTS, kind, host.address, server.address]);
 
   part(server, "serve");
   const ways: Way[] = [{ name: "directly", host: server.address }];
   if (existsSync(HAPROXY)) {
     const file = join(folder, "haproxy.cfg");
     writeFileSync(file, haproxyConfig(proxy.address, server));
-    ways.push({ name: "through HAProxy", host: proxy.address, between: start(proxy, HAPROXY, ["-db", "-f", file]) });
+    ways.push({
+      name: "through HAProxy",
+      host: proxy.address,
+      between: start(proxy, HAPROXY, ["-db", "-f", file]),
+    });
   } else console.error("HAProxy is not measured: it is not installed");
-  ways.push({ name: "through the agent", host: agent.address, between: part(agent, "agent"), yardstick: ways[1] });
+  ways.push({
+    name: "through the agent",
+    host: agent.address,
+    between: part(agent, "agent"),
+    yardstick: ways[1],
+  });
   if (missing !== undefined) {
     console.error(`The kernel's path is not measured: it needs ${missing}`);
     return ways;
   }
 
-  // By default only loopback connections reuse ports in TIME_WAIT, and a proxy would spend its time searching for a free one.
+  // By default only loopback connections reuse ports in TIME_WAIT, and a proxy would spend its time
+  // searching for a free one.
   for (const host of [agent, proxy]) runOn(host, "echo 1 > /proc/sys/net/ipv4/tcp_tw_reuse");
   for (const host of [kernel, bare]) runOn(host, "echo 1 > /proc/sys/net/ipv4/ip_forward");
-  runOn(bare, `iptables -w -t nat -A PREROUTING -p tcp --dport ${PORT}:${BULK_PORT} -j DNAT --to-destination ${server.address}`);
+  runOn(
+    bare,
+    `iptables -w -t nat -A PREROUTING -p tcp --dport ${PORT}:${BULK_PORT} -j DNAT --to-destination ${server.address}`,
+  );
   runOn(bare, "iptables -w -t nat -A POSTROUTING -j MASQUERADE");
   part(kernel, "kernel");
-  await until("the kernel has its rules", () => runOn(kernel, "iptables-save").match(/-j KVORUM-(PORT-|RETRY)/g)?.length === 3);
+  await until(
+    "the kernel has its rules",
+    () => runOn(kernel, "iptables-save").match(/-j KVORUM-(PORT-|RETRY)/g)?.length === 3,
+  );
   const yardstick = { name: "through bare iptables rules", host: bare.address };
-  return [...ways, yardstick, { name: "through the kernel's path", host: kernel.address, yardstick }];
+  return [
+    ...ways,
+    yardstick,
+    { name: "through the kernel's path", host: kernel.address, yardstick },
+  ];
 }
 
 async function loopbackHosts(): Promise<readonly Host[]> {
@@ -76,7 +115,9 @@ async function loopbackHosts(): Promise<readonly Host[]> {
 }
 
 function runOn({ namespace }: Host, script: string): string {
-  return execFileSync("nsenter", [`--net=/run/netns/${namespace}`, "sh", "-c", script], { encoding: "utf8" });
+  return execFileSync("nsenter", [`--net=/run/netns/${namespace}`, "sh", "-c", script], {
+    encoding: "utf8",
+  });
 }
 
 function haproxyConfig(address: string, server: Host): string {

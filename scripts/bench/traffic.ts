@@ -25,18 +25,21 @@ const KINDS = [
 type Measured = Readonly<Record<(typeof KINDS)[number]["kind"], number>>;
 
 /**
- * A web server asked directly, through a published port on each data path, through HAProxy in TCP mode and through bare iptables rules: all on one machine, in turn.
- * Ratios say what a way costs, and so does the processor time of what stands between, which other work on the machine hardly changes. Nobody else has the same, so
- * ours is measured alone. Then a node learns of 10,000 tasks.
+ * A web server asked directly, through a published port on each data path, through HAProxy in TCP
+ * mode and through bare iptables rules: all on one machine, in turn. Ratios say what a way costs,
+ * and so does the processor time of what stands between, which other work on the machine hardly
+ * changes. Nobody else has the same, so ours is measured alone. Then a node learns of 10,000 tasks.
  */
 export async function benchTraffic(bench: Bench): Promise<void> {
   const { figures, rounds } = bench;
   await using scope = new Scope();
   const ways = await startWays(scope);
-  for (const { name, host } of ways) await until(`an answer ${name}`, () => connectionsASecond(host, 0.01));
+  for (const { name, host } of ways)
+    await until(`an answer ${name}`, () => connectionsASecond(host, 0.01));
   for (const way of ways) await measure(way, { ...bench, seconds: 0.5 }, undefined);
   // Some thousand connections, until the compiler has seen to all that they need.
-  for (const { host, between } of ways) if (between !== undefined) await connectionsASecond(host, WARM_UP_SECONDS);
+  for (const { host, between } of ways)
+    if (between !== undefined) await connectionsASecond(host, WARM_UP_SECONDS);
   for (let round = 0; round < rounds; round++) {
     const results = new Map<Way, Measured>();
     for (const way of ways) results.set(way, await measure(way, bench, figures));
@@ -51,22 +54,54 @@ function addRatios(results: ReadonlyMap<Way, Measured>, figures: Figures): void 
   for (const [way, measured] of results) {
     for (const [other, theirs] of results) {
       if (other === way || (other !== direct && other !== way.yardstick)) continue;
-      for (const { kind, what, better } of KINDS) figures.add(0, `${what} ${way.name} / ${other.name}`, "ratio", better, measured[kind] / theirs[kind]);
+      for (const { kind, what, better } of KINDS)
+        figures.add(
+          0,
+          `${what} ${way.name} / ${other.name}`,
+          "ratio",
+          better,
+          measured[kind] / theirs[kind],
+        );
     }
   }
 }
 
-async function measure({ name, host, between }: Way, { loader, seconds }: Bench, figures: Figures | undefined): Promise<Measured> {
+async function measure(
+  { name, host, between }: Way,
+  { loader, seconds }: Bench,
+  figures: Figures | undefined,
+): Promise<Measured> {
   const costs = async (what: string, unit: string, run: () => Promise<number>): Promise<number> => {
     const before = between?.cpuTimeMs() ?? 0;
     const begun = performance.now();
     const perSecond = await run();
     const count = (perSecond * (performance.now() - begun)) / 1000;
-    figures?.add(0, `${what} ${name}`, `${unit === "" ? "" : `${unit} `}a second`, "more", perSecond);
-    if (between !== undefined) figures?.add(0, `processor time ${name}, ${what}`, "µs each", "less", (1000 * (between.cpuTimeMs() - before)) / count);
+    figures?.add(
+      0,
+      `${what} ${name}`,
+      `${unit === "" ? "" : `${unit} `}a second`,
+      "more",
+      perSecond,
+    );
+    if (between !== undefined)
+      figures?.add(
+        0,
+        `processor time ${name}, ${what}`,
+        "µs each",
+        "less",
+        (1000 * (between.cpuTimeMs() - before)) / count,
+      );
     return perSecond;
   };
-  const job = { host, operation: "get", query: "", connections: CONNECTIONS, seconds, valueBytes: 0, keys: 1 } as const;
+  const job = {
+    host,
+    operation: "get",
+    query: "",
+    connections: CONNECTIONS,
+    seconds,
+    valueBytes: 0,
+    keys: 1,
+  } as const;
   const latency = 1000 * (await loader.run({ ...job, connections: 1, seconds: seconds / 2 })).p50Ms;
   figures?.add(0, `latency ${name}, median on one connection`, "µs", "less", latency);
   return {
@@ -76,7 +111,9 @@ async function measure({ name, host, between }: Way, { loader, seconds }: Bench,
       figures?.add(0, `requests ${name}, 99th percentile`, "ms", "less", p99Ms);
       return perSecond;
     }),
-    fresh: await costs("requests with a connection each", "", () => connectionsASecond(host, seconds)),
+    fresh: await costs("requests with a connection each", "", () =>
+      connectionsASecond(host, seconds),
+    ),
     megabytes: await costs("megabytes", "MB", () => megabytesASecond(host, seconds)),
   };
 }
@@ -85,7 +122,13 @@ async function measureKnowing(host: string, figures: Figures): Promise<void> {
   const child = fork(PARTS, ["know", host], { execArgv: ["--expose-gc", ...NODE_OPTIONS] });
   const [{ openMs, megabytes, changeMs }] = (await once(child, "message")) as [Knowing];
   child.kill("SIGKILL");
-  figures.add(0, "a node learns of 10,000 tasks of 1,000 services until all ports are open", "ms", "less", openMs);
+  figures.add(
+    0,
+    "a node learns of 10,000 tasks of 1,000 services until all ports are open",
+    "ms",
+    "less",
+    openMs,
+  );
   figures.add(0, "memory for them", "MB", "less", megabytes);
   figures.add(0, "processor time for a change among them", "ms", "less", changeMs);
 }
@@ -121,7 +164,9 @@ async function megabytesASecond(host: string, seconds: number): Promise<number> 
     bytes += count;
     return true;
   };
-  const sockets = Array.from({ length: BULK_CONNECTIONS }, () => connect({ host, port: BULK_PORT, onread: { buffer: Buffer.alloc(256 * 1024), callback } }));
+  const sockets = Array.from({ length: BULK_CONNECTIONS }, () =>
+    connect({ host, port: BULK_PORT, onread: { buffer: Buffer.alloc(256 * 1024), callback } }),
+  );
   await new Promise((resolve) => setTimeout(resolve, seconds * 1000));
   for (const socket of sockets) socket.destroy();
   return bytes / 1e6 / ((performance.now() - begun) / 1000);

@@ -27,8 +27,20 @@ async function idle(bench: Bench, standing: Standing): Promise<void> {
   const end = await waiters(server, IDLE, "/v1/kv/watched?index=1000000000&wait=10m", () => {});
   await sleep(TIDY_MS);
   const after = server.process.memory();
-  bench.figures.add(standing.at, `memory of an idle blocking query (of ${IDLE})`, "KB", "less", (after - before) / IDLE / 1024);
-  bench.figures.add(standing.at, `processor with ${IDLE} idle blocking queries`, "% of a core", "less", await used());
+  bench.figures.add(
+    standing.at,
+    `memory of an idle blocking query (of ${IDLE})`,
+    "KB",
+    "less",
+    (after - before) / IDLE / 1024,
+  );
+  bench.figures.add(
+    standing.at,
+    `processor with ${IDLE} idle blocking queries`,
+    "% of a core",
+    "less",
+    await used(),
+  );
   bench.figures.add(standing.at, "processor with none", "% of a core", "less", quiet);
   end();
 }

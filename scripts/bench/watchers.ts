@@ -4,7 +4,10 @@ import type { ServerProcess } from "../../test/support/server-process.ts";
 import { sleep, until } from "../../test/support/until.ts";
 import { RawConnection, requestBytes } from "./raw-connection.ts";
 
-/** How long servers are looked at to see whether they have done what they were asked, and what they may use meanwhile. */
+/**
+ * How long servers are looked at to see whether they have done what they were asked, and what they
+ * may use meanwhile.
+ */
 const LOOK_MS = 250;
 const QUIET_MS = 40;
 const PATIENCE_MS = 30_000;
@@ -12,15 +15,26 @@ const PATIENCE_MS = 30_000;
 /** A change that many wait for. */
 export interface News {
   readonly watchers: number;
-  /** Has them all wait, with `onAnswer` to be called for each that hears of the change. Gives what ends them. */
+  /**
+   * Has them all wait, with `onAnswer` to be called for each that hears of the change. Gives what
+   * ends them.
+   */
   readonly watch: (onAnswer: () => void) => Promise<() => void>;
   readonly change: () => Promise<unknown>;
   /** Processor time that the servers have used, in milliseconds. */
   readonly used: () => number;
 }
 
-/** From sending the change to the last watcher's answer, in milliseconds, and the processor time for each of them, in microseconds. */
-export async function spread({ watchers, watch, change, used }: News): Promise<{ readonly lastMs: number; readonly cost: number }> {
+/**
+ * From sending the change to the last watcher's answer, in milliseconds, and the processor time for
+ * each of them, in microseconds.
+ */
+export async function spread({
+  watchers,
+  watch,
+  change,
+  used,
+}: News): Promise<{ readonly lastMs: number; readonly cost: number }> {
   let answered = 0;
   let lastAt = 0;
   const end = await watch(() => {
@@ -39,11 +53,18 @@ export async function spread({ watchers, watch, change, used }: News): Promise<{
 }
 
 /** So many blocking queries, each on a connection of its own. Gives what ends them. */
-export async function waiters(server: ServerProcess, count: number, path: string, onAnswer: () => void): Promise<() => void> {
+export async function waiters(
+  server: ServerProcess,
+  count: number,
+  path: string,
+  onAnswer: () => void,
+): Promise<() => void> {
   const request = requestBytes("GET", path);
   const made: RawConnection[] = [];
   while (made.length < count) {
-    const some = Array.from({ length: Math.min(100, count - made.length) }, () => RawConnection.open(server.address, 8500, onAnswer));
+    const some = Array.from({ length: Math.min(100, count - made.length) }, () =>
+      RawConnection.open(server.address, 8500, onAnswer),
+    );
     made.push(...(await Promise.all(some)));
   }
   for (const connection of made) connection.send(request);
@@ -52,7 +73,10 @@ export async function waiters(server: ServerProcess, count: number, path: string
   };
 }
 
-/** Resolves when the servers have taken in what was sent to them, as their processor time shows: on a busy machine that takes longer than one would guess. */
+/**
+ * Resolves when the servers have taken in what was sent to them, as their processor time shows: on
+ * a busy machine that takes longer than one would guess.
+ */
 export async function quiet(used: () => number): Promise<void> {
   for (const deadline = performance.now() + PATIENCE_MS; performance.now() < deadline; ) {
     const before = used();
@@ -61,16 +85,27 @@ export async function quiet(used: () => number): Promise<void> {
   }
 }
 
-/** So many watchers of a read, as it stands behind `/v1/`, on one connection to `/v1/watch`. Gives what ends them. */
-export function streamed(server: ServerProcess, count: number, read: string, onAnswer: () => void): Promise<() => void> {
+/**
+ * So many watchers of a read, as it stands behind `/v1/`, on one connection to `/v1/watch`. Gives
+ * what ends them.
+ */
+export function streamed(
+  server: ServerProcess,
+  count: number,
+  read: string,
+  onAnswer: () => void,
+): Promise<() => void> {
   return new Promise((resolve, reject) => {
     const query = Array<string>(count)
       .fill(`on=${encodeURIComponent(read)}`)
       .join("&");
-    const asked = request({ host: server.address, port: 8500, path: `/v1/watch?${query}` }, (answer) => {
-      onEach(answer, "event: change", onAnswer);
-      resolve(() => asked.destroy());
-    });
+    const asked = request(
+      { host: server.address, port: 8500, path: `/v1/watch?${query}` },
+      (answer) => {
+        onEach(answer, "event: change", onAnswer);
+        resolve(() => asked.destroy());
+      },
+    );
     asked.on("error", reject).end();
   });
 }

@@ -48,11 +48,57 @@ const SERVICE_NAMES = [
   "constructor",
   "x-",
 ];
-const TAGS = ["v1", "V2", "a.b", "master", "_tcp", "udp", "two words", "", "ünï", "tag\\.x", "dc1", "service"];
-const IPV4 = ["10.0.0.1", "10.0.0.2", "10.0.0.3", "192.0.2.7", "0.0.0.0", "255.255.255.255", "127.0.0.1"];
-const IPV6 = ["2001:db8::1", "2001:db8::2", "::1", "::", "::ffff:10.0.0.9", "fe80::1%eth0", "2001:0db8:0000::0003"];
-const HOSTS = ["www.example.test", "www.example.test.", "none.example.test", "alias.example.test", "EXAMPLE.test", "silent.example.test"];
-const ODD = ["10.0.0", "10.0.0.256", "not a name", "a..b", "[::1]", "10.0.0.1:80", "-", "ünï.test", `${LONG_LABEL}x.test`];
+const TAGS = [
+  "v1",
+  "V2",
+  "a.b",
+  "master",
+  "_tcp",
+  "udp",
+  "two words",
+  "",
+  "ünï",
+  "tag\\.x",
+  "dc1",
+  "service",
+];
+const IPV4 = [
+  "10.0.0.1",
+  "10.0.0.2",
+  "10.0.0.3",
+  "192.0.2.7",
+  "0.0.0.0",
+  "255.255.255.255",
+  "127.0.0.1",
+];
+const IPV6 = [
+  "2001:db8::1",
+  "2001:db8::2",
+  "::1",
+  "::",
+  "::ffff:10.0.0.9",
+  "fe80::1%eth0",
+  "2001:0db8:0000::0003",
+];
+const HOSTS = [
+  "www.example.test",
+  "www.example.test.",
+  "none.example.test",
+  "alias.example.test",
+  "EXAMPLE.test",
+  "silent.example.test",
+];
+const ODD = [
+  "10.0.0",
+  "10.0.0.256",
+  "not a name",
+  "a..b",
+  "[::1]",
+  "10.0.0.1:80",
+  "-",
+  "ünï.test",
+  `${LONG_LABEL}x.test`,
+];
 const STATUSES = ["passing", "warning", "critical", "maintenance"];
 const META = [
   { os: "linux" },
@@ -88,7 +134,10 @@ function nodeTagged(rng: Rng): object {
 }
 
 function serviceTagged(rng: Rng): object {
-  const one = (list: readonly string[]): object => ({ Address: rng.pick(list), Port: rng.below(3) * 1000 });
+  const one = (list: readonly string[]): object => ({
+    Address: rng.pick(list),
+    Port: rng.below(3) * 1000,
+  });
   return {
     ...maybe(rng, 2, () => ({ lan: one(IPV4) })),
     ...maybe(rng, 2, () => ({ lan_ipv4: one(IPV4) })),
@@ -99,13 +148,25 @@ function serviceTagged(rng: Rng): object {
 
 function check(rng: Rng, id: string, serviceId: string | undefined): object {
   const own = serviceId === undefined ? {} : { ServiceID: serviceId };
-  const checkId = rng.below(12) === 0 ? (serviceId === undefined ? "_node_maintenance" : `_service_maintenance:${serviceId}`) : id;
-  return { CheckID: checkId, Name: id, Status: rng.pick(STATUSES.slice(0, rng.below(6) === 0 ? 3 : 2)), ...own };
+  const checkId =
+    rng.below(12) === 0
+      ? serviceId === undefined
+        ? "_node_maintenance"
+        : `_service_maintenance:${serviceId}`
+      : id;
+  return {
+    CheckID: checkId,
+    Name: id,
+    Status: rng.pick(STATUSES.slice(0, rng.below(6) === 0 ? 3 : 2)),
+    ...own,
+  };
 }
 
 /** @param domain in which names of ours are that stand for addresses */
 export function catalogOf(rng: Rng, domain: string): WalkCatalog {
-  const pickSome = <T>(items: readonly T[], count: number): T[] => [...new Set(Array.from({ length: count }, () => rng.pick(items)))];
+  const pickSome = <T>(items: readonly T[], count: number): T[] => [
+    ...new Set(Array.from({ length: count }, () => rng.pick(items))),
+  ];
   const nodes = pickSome(NODE_NAMES, 8);
   const services = pickSome(SERVICE_NAMES, 7);
   const tags = pickSome(TAGS, 4);
@@ -120,7 +181,10 @@ export function catalogOf(rng: Rng, domain: string): WalkCatalog {
       ...maybe(rng, 2, () => ({ NodeMeta: rng.pick(META) })),
       ...maybe(rng, 3, () => ({ TaggedAddresses: nodeTagged(rng) })),
     };
-    registrations.push({ ...head, ...maybe(rng, 4, () => ({ Check: check(rng, "nc", undefined) })) });
+    registrations.push({
+      ...head,
+      ...maybe(rng, 4, () => ({ Check: check(rng, "nc", undefined) })),
+    });
     for (let count = rng.below(4); count > 0; count--) {
       const service = rng.pick(services);
       const id = `${service}-${rng.below(3)}`;
@@ -138,8 +202,12 @@ export function catalogOf(rng: Rng, domain: string): WalkCatalog {
           Address: own,
           Tags: rng.below(2) === 0 ? pickSome(tags, 2) : [],
           ...maybe(rng, 3, () => ({ TaggedAddresses: serviceTagged(rng) })),
-          ...maybe(rng, 3, () => ({ Weights: { Passing: rng.pick([1, 10, 65_535, 70_000]), Warning: rng.pick([0, 1, 5]) } })),
-          ...(kind === 0 ? { Kind: "connect-proxy", Proxy: { DestinationServiceName: rng.pick(services) } } : {}),
+          ...maybe(rng, 3, () => ({
+            Weights: { Passing: rng.pick([1, 10, 65_535, 70_000]), Warning: rng.pick([0, 1, 5]) },
+          })),
+          ...(kind === 0
+            ? { Kind: "connect-proxy", Proxy: { DestinationServiceName: rng.pick(services) } }
+            : {}),
           ...(kind === 1 ? { Connect: { Native: true } } : {}),
         },
         ...maybe(rng, 2, () => ({ Check: check(rng, `c-${id}`, id) })),
@@ -157,7 +225,11 @@ export function catalogOf(rng: Rng, domain: string): WalkCatalog {
     },
     ...maybe(rng, 3, () => ({ DNS: { TTL: rng.pick(["7s", "1500ms", "0s", "1h"]) } })),
   }));
-  const template = { Name: "t-", Template: { Type: "name_prefix_match", Regexp: "^t-(.*)$" }, Service: { Service: ["$", "{match(1)}"].join("") } };
+  const template = {
+    Name: "t-",
+    Template: { Type: "name_prefix_match", Regexp: "^t-(.*)$" },
+    Service: { Service: ["$", "{match(1)}"].join("") },
+  };
   return {
     registrations,
     queries: [...queries, template],

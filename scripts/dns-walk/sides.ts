@@ -24,9 +24,13 @@ class Union {
     this.#note("head", heard.head);
     this.#note("question", heard.question.join());
     for (const section of ["answer", "authority", "additional"] as const) {
-      for (const record of heard[section]) this.#note(section, record.replace(/(SOA \S+ \S+) \d+/, "$1 <time>"));
+      for (const record of heard[section])
+        this.#note(section, record.replace(/(SOA \S+ \S+) \d+/, "$1 <time>"));
     }
-    this.#note("counts", [heard.answer.length, heard.authority.length, heard.additional.length].join("/"));
+    this.#note(
+      "counts",
+      [heard.answer.length, heard.authority.length, heard.additional.length].join("/"),
+    );
     // others' answers are handed on as they came, where Consul writes them anew
     if (heard.head.includes(" aa")) this.#note("bytes", String(heard.bytes));
   }
@@ -53,9 +57,20 @@ export class Sides {
   }
 
   async put(method: "PUT" | "POST", path: string, body: object): Promise<void> {
-    const [a, b] = await Promise.all([this.#ours, this.#theirs].map((side) => side.api.request(method, path, { body: JSON.stringify(body) })));
-    if (a?.status !== b?.status || (a?.status !== 200 && a?.body.toString() !== b?.body.toString())) {
-      this.differences.push({ question: `${method} ${path} ${JSON.stringify(body)}`, ours: `${a?.status} ${a?.body}`, theirs: `${b?.status} ${b?.body}` });
+    const [a, b] = await Promise.all(
+      [this.#ours, this.#theirs].map((side) =>
+        side.api.request(method, path, { body: JSON.stringify(body) }),
+      ),
+    );
+    if (
+      a?.status !== b?.status ||
+      (a?.status !== 200 && a?.body.toString() !== b?.body.toString())
+    ) {
+      this.differences.push({
+        question: `${method} ${path} ${JSON.stringify(body)}`,
+        ours: `${a?.status} ${a?.body}`,
+        theirs: `${b?.status} ${b?.body}`,
+      });
     }
   }
 
@@ -63,23 +78,38 @@ export class Sides {
   async compare(question: string): Promise<void> {
     const [ours, theirs] = [new Union(), new Union()];
     for (let round = 0; round < ROUNDS; round++) {
-      const [a, b] = await Promise.all([this.#heard(this.#ours, question), this.#heard(this.#theirs, question)]);
+      const [a, b] = await Promise.all([
+        this.#heard(this.#ours, question),
+        this.#heard(this.#theirs, question),
+      ]);
       ours.add(a);
       theirs.add(b);
       if (isDeepStrictEqual(ours.parts, theirs.parts)) return;
-      // Consul says nothing at all where it cannot write its answer: names and texts that the catalog takes and DNS does not
+      // Consul says nothing at all where it cannot write its answer: names and texts that the
+      // catalog takes and DNS does not
       if (b === null) return;
       if (round === ROUNDS / 2) await new Promise((resolve) => setTimeout(resolve, KEPT_MS));
       if (a === null || (a.answer.length < 2 && b.answer.length < 2 && round > 2)) break;
     }
-    this.differences.push({ question, ours: JSON.stringify(ours.parts), theirs: JSON.stringify(theirs.parts) });
+    this.differences.push({
+      question,
+      ours: JSON.stringify(ours.parts),
+      theirs: JSON.stringify(theirs.parts),
+    });
   }
 
   async #heard(side: DnsAgent, question: string): Promise<TestDnsResponse | null> {
     try {
       return await side.answer(question, PATIENCE_MS);
     } catch (error) {
-      return { head: `cannot be read: ${error}`, question: [], answer: [], authority: [], additional: [], bytes: 0 };
+      return {
+        head: `cannot be read: ${error}`,
+        question: [],
+        answer: [],
+        authority: [],
+        additional: [],
+        bytes: 0,
+      };
     }
   }
 }

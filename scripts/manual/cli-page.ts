@@ -1,4 +1,10 @@
-import { type CommandPage, commandPages, type Option, optionOf, SHARED_OPTIONS } from "./commands.ts";
+import {
+  type CommandPage,
+  commandPages,
+  type Option,
+  optionOf,
+  SHARED_OPTIONS,
+} from "./commands.ts";
 import { partsOf } from "./help-text.ts";
 import { cell, table } from "./markdown.ts";
 
@@ -9,10 +15,20 @@ export async function cliPage(): Promise<string> {
   const lines = [
     "## Commands",
     "",
-    ...table(["command", "what it does"], [...top.map(({ name, synopsis }) => [`[\`${name}\`](#${anchor(name)})`, cell(synopsis)])]),
+    ...table(
+      ["command", "what it does"],
+      [...top.map(({ name, synopsis }) => [`[\`${name}\`](#${anchor(name)})`, cell(synopsis)])],
+    ),
     "",
     `Commands of Consul that Kvorum does not have: ${missing.map(([name]) => `\`${name}\``).join(", ")}. Each says so, and ends with 1.`,
-    ...SHARED_OPTIONS.flatMap(({ title, about, options }) => ["", `## ${title}`, "", about, "", ...optionTable(options.map((option) => optionOf(option)))]),
+    ...SHARED_OPTIONS.flatMap(({ title, about, options }) => [
+      "",
+      `## ${title}`,
+      "",
+      about,
+      "",
+      ...optionTable(options.map((option) => optionOf(option))),
+    ]),
     ...pages.flatMap((page) => ["", ...section(page)]),
   ];
   return `${lines.join("\n")}\n`;
@@ -20,7 +36,9 @@ export async function cliPage(): Promise<string> {
 
 function section({ name, usage, help, options, shared }: CommandPage): readonly string[] {
   const text = partsOf(help).flatMap((part) =>
-    part.kind === "text" ? ["", part.text] : ["", "```sh", ...part.lines.map((line) => line.replace(/^\$ /, "")), "```"],
+    part.kind === "text"
+      ? ["", part.text]
+      : ["", "```sh", ...part.lines.map((line) => line.replace(/^\$ /, "")), "```"],
   );
   const also = shared.map((title) => `[${title.toLowerCase()}](#${anchor(title)})`).join(" and ");
   return [
@@ -35,8 +53,16 @@ function section({ name, usage, help, options, shared }: CommandPage): readonly 
 
 function optionTable(options: readonly Option[]): readonly string[] {
   const shown = ({ names, value }: Option): string =>
-    names.map((name, at) => `\`${name}${value !== "" && at === names.length - 1 ? ` ${cell(value)}` : ""}\``).join(", ");
-  return table(["option", "meaning"], [...options.map((option) => [shown(option), cell(option.help)])]);
+    names
+      .map(
+        (name, at) =>
+          `\`${name}${value !== "" && at === names.length - 1 ? ` ${cell(value)}` : ""}\``,
+      )
+      .join(", ");
+  return table(
+    ["option", "meaning"],
+    [...options.map((option) => [shown(option), cell(option.help)])],
+  );
 }
 
 /** As GitHub names a heading in links. */

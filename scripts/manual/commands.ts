@@ -1,6 +1,11 @@
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../../src/cli/api-flags.ts";
 import type { Command } from "../../src/cli/command.ts";
-import { COMMANDS, type CommandGroup, type LeafCommand, type UnimplementedCommand } from "../../src/cli/commands.ts";
+import {
+  COMMANDS,
+  type CommandGroup,
+  type LeafCommand,
+  type UnimplementedCommand,
+} from "../../src/cli/commands.ts";
 import type { DockerCommand } from "../../src/cli/docker/command.ts";
 import type { DockerFlag } from "../../src/cli/docker/flags.ts";
 import type { FlagSpec } from "../../src/cli/flags.ts";
@@ -49,11 +54,15 @@ export interface CommandPages {
 export async function commandPages(): Promise<CommandPages> {
   const missing: (readonly [string, string])[] = [];
   const pages: CommandPage[] = [];
-  const walk = async (commands: Readonly<Record<string, LeafCommand | CommandGroup | UnimplementedCommand>>, before: string): Promise<void> => {
+  const walk = async (
+    commands: Readonly<Record<string, LeafCommand | CommandGroup | UnimplementedCommand>>,
+    before: string,
+  ): Promise<void> => {
     for (const [word, found] of Object.entries(commands)) {
       const name = `${before}${word}`;
       if (found.kind === "missing") missing.push([name, found.synopsis]);
-      else if (found.kind === "command") pages.push(pageOf(name, found.synopsis, await found.load()));
+      else if (found.kind === "command")
+        pages.push(pageOf(name, found.synopsis, await found.load()));
       else {
         const { synopsis, usage, help } = found;
         pages.push({ name, synopsis, usage, help, options: [], shared: [] });
@@ -69,15 +78,28 @@ function pageOf(name: string, synopsis: string, command: Command | DockerCommand
   const isDockers = "least" in command;
   const { usage, help, flags = [] } = command;
   const api = isDockers ? CLIENT_FLAGS : (command.api ?? []);
-  const shared = SHARED_OPTIONS.filter(({ options }) => options.every((option) => api.includes(option)));
+  const shared = SHARED_OPTIONS.filter(({ options }) =>
+    options.every((option) => api.includes(option)),
+  );
   const told = new Set(shared.flatMap(({ options }) => options));
   const options = [...api, ...flags].filter((option) => !told.has(option)).sort(byName);
-  return { name, synopsis, usage, help, options: options.map((option) => optionOf(option, isDockers)), shared: shared.map(({ title }) => title) };
+  return {
+    name,
+    synopsis,
+    usage,
+    help,
+    options: options.map((option) => optionOf(option, isDockers)),
+    shared: shared.map(({ title }) => title),
+  };
 }
 
 /** With `isDockers` as the docker command line writes it. */
 export function optionOf(flag: DockerFlag, isDockers = false): Option {
   const value = placeholder(flag);
   const long = `${isDockers ? "--" : "-"}${flag.name}`;
-  return { names: flag.short === undefined ? [long] : [`-${flag.short}`, long], value, help: flag.help };
+  return {
+    names: flag.short === undefined ? [long] : [`-${flag.short}`, long],
+    value,
+    help: flag.help,
+  };
 }

@@ -1,4 +1,10 @@
-import { type CommandPage, commandPages, type Option, optionOf, SHARED_OPTIONS } from "./commands.ts";
+import {
+  type CommandPage,
+  commandPages,
+  type Option,
+  optionOf,
+  SHARED_OPTIONS,
+} from "./commands.ts";
 import { partsOf } from "./help-text.ts";
 
 const ENVIRONMENT = [
@@ -10,7 +16,10 @@ const ENVIRONMENT = [
 const EXIT_STATUS = [
   ["0", "Done."],
   ["1", "Refused or failed; the reason is on standard error."],
-  ["2", "\\fBmembers\\fR found nobody, a command run by \\fBexec\\fR failed, or one run by \\fBlock -child-exit-code\\fR did."],
+  [
+    "2",
+    "\\fBmembers\\fR found nobody, a command run by \\fBexec\\fR failed, or one run by \\fBlock -child-exit-code\\fR did.",
+  ],
   ["127", "No such command."],
 ] as const;
 
@@ -46,10 +55,20 @@ export async function manPage(version: string): Promise<string> {
 
 function commandLines({ usage, help, options, shared }: CommandPage): readonly string[] {
   const text = partsOf(help).flatMap((part) =>
-    part.kind === "text" ? [".PP", roff(part.text)] : [".PP", ".RS 4", ".nf", ...part.lines.map(roff), ".fi", ".RE"],
+    part.kind === "text"
+      ? [".PP", roff(part.text)]
+      : [".PP", ".RS 4", ".nf", ...part.lines.map(roff), ".fi", ".RE"],
   );
-  const also = shared.length === 0 ? [] : [".PP", `Takes the ${shared.map((title) => title.toLowerCase()).join(" and the ")} below.`];
-  return [`.SS "kvorum ${roff(usage)}"`, ...text.slice(1), ...options.flatMap(optionLines), ...also];
+  const also =
+    shared.length === 0
+      ? []
+      : [".PP", `Takes the ${shared.map((title) => title.toLowerCase()).join(" and the ")} below.`];
+  return [
+    `.SS "kvorum ${roff(usage)}"`,
+    ...text.slice(1),
+    ...options.flatMap(optionLines),
+    ...also,
+  ];
 }
 
 function optionLines({ names, value, help }: Option): readonly string[] {

@@ -4,6 +4,9 @@ export function cell(text: string): string {
 }
 
 /** Lines of a table. The cells must be fit for one. */
-export function table(heads: readonly string[], rows: readonly (readonly string[])[]): readonly string[] {
+export function table(
+  heads: readonly string[],
+  rows: readonly (readonly string[])[],
+): readonly string[] {
   return [heads, heads.map(() => "---"), ...rows].map((cells) => `| ${cells.join(" | ")} |`);
 }

@@ -9,7 +9,12 @@ export function settingsPage(): string {
   const used = settings.filter(({ effect }) => effect === undefined);
   const sections = [...new Set(used.map(({ key }) => sectionOf(key)))].sort();
   const lines = [
-    ...sections.flatMap((section) => [section === "" ? "## Settings" : `## ${section}`, "", ...rows(used.filter(({ key }) => sectionOf(key) === section)), ""]),
+    ...sections.flatMap((section) => [
+      section === "" ? "## Settings" : `## ${section}`,
+      "",
+      ...rows(used.filter(({ key }) => sectionOf(key) === section)),
+      "",
+    ]),
     "## Settings without effect",
     "",
     "They are read, and named in a warning at the start.",
@@ -41,7 +46,10 @@ function rows(settings: readonly SettingEntry[]): readonly string[] {
 
 function defaultsOf({ zero, default: byDefault = zero, inDev = byDefault }: SettingEntry): string {
   const always = byDefault === undefined ? [] : [`\`${written(byDefault)}\``];
-  return [...always, ...(inDev === undefined || inDev === byDefault ? [] : [`with \`-dev\` \`${written(inDev)}\``])].join("; ");
+  return [
+    ...always,
+    ...(inDev === undefined || inDev === byDefault ? [] : [`with \`-dev\` \`${written(inDev)}\``]),
+  ].join("; ");
 }
 
 function written(value: Setting): string {

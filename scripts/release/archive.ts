@@ -14,18 +14,34 @@ export interface ArchiveOptions {
   readonly level: number;
 }
 
-/** Writes `folder` as `name` into a compressed tar. Order, owners and times depend on what is in it alone, so the same folder gives the same bytes. */
-export async function writeArchive(file: string, { folder, name, time, level }: ArchiveOptions): Promise<void> {
+/**
+ * Writes `folder` as `name` into a compressed tar. Order, owners and times depend on what is in it
+ * alone, so the same folder gives the same bytes.
+ */
+export async function writeArchive(
+  file: string,
+  { folder, name, time, level }: ArchiveOptions,
+): Promise<void> {
   const tar = pack();
-  await Promise.all([add(tar, folder, { name, time }).then(() => tar.finalize()), pipeline(tar, createGzip({ level }), createWriteStream(file))]);
+  await Promise.all([
+    add(tar, folder, { name, time }).then(() => tar.finalize()),
+    pipeline(tar, createGzip({ level }), createWriteStream(file)),
+  ]);
 }
 
-async function add(tar: Pack, path: string, { name, time }: { readonly name: string; readonly time: number }): Promise<void> {
+async function add(
+  tar: Pack,
+  path: string,
+  { name, time }: { readonly name: string; readonly time: number },
+): Promise<void> {
   const { size, mode } = lstatSync(path);
   const header = { name, mode: mode & 0o777, mtime: new Date(time * 1000), uid: 0, gid: 0 };
   if (lstatSync(path).isDirectory()) {
-    await new Promise<void>((resolve, reject) => tar.entry({ ...header, type: "directory" }, (error) => (error ? reject(error) : resolve())));
-    for (const inner of readdirSync(path).sort()) await add(tar, join(path, inner), { name: `${name}/${inner}`, time });
+    await new Promise<void>((resolve, reject) =>
+      tar.entry({ ...header, type: "directory" }, (error) => (error ? reject(error) : resolve())),
+    );
+    for (const inner of readdirSync(path).sort())
+      await add(tar, join(path, inner), { name: `${name}/${inner}`, time });
     return;
   }
   await new Promise<void>((resolve, reject) => {

@@ -7,7 +7,12 @@ import { gzipSync } from "node:zlib";
 import { filesBelow, put, putProgram, putShare, putText, ROOT, settle, UNITS } from "./tree.ts";
 
 /** Debian's names of the processors that Node names otherwise. */
-const ARCHITECTURES: Readonly<Record<string, string>> = { x64: "amd64", ia32: "i386", arm: "armhf", ppc64: "ppc64el" };
+const ARCHITECTURES: Readonly<Record<string, string>> = {
+  x64: "amd64",
+  ia32: "i386",
+  arm: "armhf",
+  ppc64: "ppc64el",
+};
 const SCRIPTS = ["postinst", "prerm", "postrm"];
 const SETTINGS = "etc/kvorum/kvorum.hcl";
 
@@ -24,37 +29,54 @@ export interface DebianOptions {
 }
 
 /** Builds the package for Debian with nothing but `dpkg-deb`, which every Debian has. */
-export function writeDebianPackage(file: string, { version, folder, time, level }: DebianOptions): void {
+export function writeDebianPackage(
+  file: string,
+  { version, folder, time, level }: DebianOptions,
+): void {
   const documents = join(folder, "usr/share/doc/kvorum");
   putProgram(join(folder, "usr/lib/kvorum"));
   putShare(join(folder, "usr/share"), { zsh: "zsh/vendor-completions" });
   mkdirSync(join(folder, "usr/bin"));
   symlinkSync("../lib/kvorum/bin/kvorum", join(folder, "usr/bin/kvorum"));
-  for (const unit of UNITS) put(join(folder, "usr/lib/systemd/system", unit), join(ROOT, "packaging", unit));
-  put(join(folder, "usr/share/lintian/overrides/kvorum"), join(ROOT, "packaging/debian/lintian-overrides"));
+  for (const unit of UNITS)
+    put(join(folder, "usr/lib/systemd/system", unit), join(ROOT, "packaging", unit));
+  put(
+    join(folder, "usr/share/lintian/overrides/kvorum"),
+    join(ROOT, "packaging/debian/lintian-overrides"),
+  );
   const manual = join(folder, "usr/share/man/man1/kvorum.1");
   putText(`${manual}.gz`, gzipSync(readFileSync(manual), { level: 9 }));
   rmSync(manual);
   put(join(folder, SETTINGS), join(ROOT, "packaging/kvorum.hcl"));
-  for (const name of filesBelow(join(ROOT, "docs"))) put(join(documents, name), join(ROOT, "docs", name));
+  for (const name of filesBelow(join(ROOT, "docs")))
+    put(join(documents, name), join(ROOT, "docs", name));
   putText(join(documents, "copyright"), copyright());
   putText(join(documents, "changelog.gz"), gzipSync(changelog(version, time), { level: 9 }));
-  putText(join(documents, "NEWS.gz"), gzipSync(readFileSync(join(ROOT, "CHANGELOG.md")), { level: 9 }));
+  putText(
+    join(documents, "NEWS.gz"),
+    gzipSync(readFileSync(join(ROOT, "CHANGELOG.md")), { level: 9 }),
+  );
 
   const files = filesBelow(folder);
   const bytes = files.reduce((sum, path) => sum + lstatSync(join(folder, path)).size, 0);
   putText(join(folder, "DEBIAN/control"), control(version, Math.ceil(bytes / 1024)));
   putText(join(folder, "DEBIAN/conffiles"), `/${SETTINGS}\n`);
-  const sums = files.filter((path) => path !== SETTINGS && lstatSync(join(folder, path)).isFile()).map((path) => `${md5(join(folder, path))}  ${path}\n`);
+  const sums = files
+    .filter((path) => path !== SETTINGS && lstatSync(join(folder, path)).isFile())
+    .map((path) => `${md5(join(folder, path))}  ${path}\n`);
   putText(join(folder, "DEBIAN/md5sums"), sums.join(""));
   for (const name of SCRIPTS) {
     put(join(folder, "DEBIAN", name), join(ROOT, "packaging/debian", name));
     chmodSync(join(folder, "DEBIAN", name), 0o755);
   }
   settle(folder, time);
-  execFileSync("dpkg-deb", ["--root-owner-group", "-Zgzip", `-z${level}`, "--build", folder, file], {
-    env: { ...process.env, SOURCE_DATE_EPOCH: String(time) },
-  });
+  execFileSync(
+    "dpkg-deb",
+    ["--root-owner-group", "-Zgzip", `-z${level}`, "--build", folder, file],
+    {
+      env: { ...process.env, SOURCE_DATE_EPOCH: String(time) },
+    },
+  );
 }
 
 function control(version: string, kilobytes: number): string {
@@ -89,7 +111,10 @@ function changelog(version: string, time: number): string {
 function maintainer(): string {
   const { DEBFULLNAME: name, DEBEMAIL: email } = process.env;
   if (name && email) return `${name} <${email}>`;
-  const git = spawnSync("git", ["log", "-1", "--format=%an <%ae>"], { cwd: ROOT, encoding: "utf8" });
+  const git = spawnSync("git", ["log", "-1", "--format=%an <%ae>"], {
+    cwd: ROOT,
+    encoding: "utf8",
+  });
   if (git.status === 0) return git.stdout.trim();
   const { username } = userInfo();
   return `${username} <${username}@${hostname()}>`;

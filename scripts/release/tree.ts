@@ -1,5 +1,14 @@
 import { execFileSync } from "node:child_process";
-import { chmodSync, copyFileSync, existsSync, lstatSync, lutimesSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  copyFileSync,
+  existsSync,
+  lstatSync,
+  lutimesSync,
+  mkdirSync,
+  readdirSync,
+  writeFileSync,
+} from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { bashScript, fishScript, zshScript } from "../../src/cli/completion/scripts.ts";
@@ -9,19 +18,32 @@ export const UNITS = ["kvorum.service", "kvorum-tasks.service"];
 const FILE = 0o644;
 const PROGRAM = 0o755;
 
-/** Puts the installed program below `folder`: what npm's package holds, the packages that it needs, and this Node. `bin/kvorum` in it runs from anywhere. */
+/**
+ * Puts the installed program below `folder`: what npm's package holds, the packages that it needs,
+ * and this Node. `bin/kvorum` in it runs from anywhere.
+ */
 export function putProgram(folder: string): void {
-  const listed = execFileSync("npm", ["pack", "--dry-run", "--json", "--ignore-scripts"], { cwd: ROOT, encoding: "utf8" });
-  const [{ files }] = JSON.parse(listed) as readonly [{ readonly files: readonly { readonly path: string }[] }];
+  const listed = execFileSync("npm", ["pack", "--dry-run", "--json", "--ignore-scripts"], {
+    cwd: ROOT,
+    encoding: "utf8",
+  });
+  const [{ files }] = JSON.parse(listed) as readonly [
+    { readonly files: readonly { readonly path: string }[] },
+  ];
   for (const { path } of files) put(join(folder, path), join(ROOT, path));
   execFileSync(process.execPath, [join(ROOT, "scripts/image-packages.mjs"), folder]);
-  for (const path of filesBelow(join(folder, "node_modules"))) chmodSync(join(folder, "node_modules", path), FILE);
-  for (const name of filesBelow(join(ROOT, "packaging/libexec"))) put(join(folder, "libexec", name), join(ROOT, "packaging/libexec", name));
+  for (const path of filesBelow(join(folder, "node_modules")))
+    chmodSync(join(folder, "node_modules", path), FILE);
+  for (const name of filesBelow(join(ROOT, "packaging/libexec")))
+    put(join(folder, "libexec", name), join(ROOT, "packaging/libexec", name));
   put(join(folder, "runtime/node"), process.execPath);
   put(join(folder, "runtime/LICENSE"), nodeLicence());
 }
 
-/** Puts the manual page and the completions of the shells below `folder`, where programs look for them when it is /usr or /usr/local. */
+/**
+ * Puts the manual page and the completions of the shells below `folder`, where programs look for
+ * them when it is /usr or /usr/local.
+ */
 export function putShare(folder: string, { zsh }: { readonly zsh: string }): void {
   put(join(folder, "man/man1/kvorum.1"), join(ROOT, "dist/kvorum.1"));
   putText(join(folder, "bash-completion/completions/kvorum"), bashScript("kvorum"));
@@ -39,27 +61,42 @@ export function putText(to: string, text: string | Uint8Array): void {
   writeFileSync(to, text);
 }
 
-/** Gives `path` and everything below it the same time and one of two modes, so that an archive of it depends on its contents alone. */
+/**
+ * Gives `path` and everything below it the same time and one of two modes, so that an archive of it
+ * depends on its contents alone.
+ */
 export function settle(path: string, time: number): void {
   const stat = lstatSync(path);
   if (stat.isDirectory()) for (const name of readdirSync(path)) settle(join(path, name), time);
-  if (!stat.isSymbolicLink()) chmodSync(path, stat.isDirectory() || (stat.mode & 0o100) !== 0 ? PROGRAM : FILE);
+  if (!stat.isSymbolicLink())
+    chmodSync(path, stat.isDirectory() || (stat.mode & 0o100) !== 0 ? PROGRAM : FILE);
   lutimesSync(path, time, time);
 }
 
-/** Time of all files in a release, in seconds: `SOURCE_DATE_EPOCH` if it is given, or that of the last commit. */
+/**
+ * Time of all files in a release, in seconds: `SOURCE_DATE_EPOCH` if it is given, or that of the
+ * last commit.
+ */
 export function releaseTime(): number {
   const given = process.env["SOURCE_DATE_EPOCH"];
   if (given !== undefined && /^\d+$/.test(given)) return Number(given);
-  return Number(execFileSync("git", ["log", "-1", "--format=%ct"], { cwd: ROOT, encoding: "utf8" }));
+  return Number(
+    execFileSync("git", ["log", "-1", "--format=%ct"], { cwd: ROOT, encoding: "utf8" }),
+  );
 }
 
 function nodeLicence(): string {
   const beside = resolve(dirname(process.execPath), "..");
-  const found = ["LICENSE", "share/doc/node/LICENSE", "share/doc/nodejs/LICENSE", "share/doc/nodejs/copyright"]
+  const found = [
+    "LICENSE",
+    "share/doc/node/LICENSE",
+    "share/doc/nodejs/LICENSE",
+    "share/doc/nodejs/copyright",
+  ]
     .map((name) => join(beside, name))
     .find(existsSync);
-  if (found === undefined) throw new Error(`The licence of Node, which must go with it, is not below ${beside}`);
+  if (found === undefined)
+    throw new Error(`The licence of Node, which must go with it, is not below ${beside}`);
   return found;
 }
 

@@ -14,7 +14,8 @@ export class Rng {
 
   pick<T>(items: readonly T[]): T {
     const item = items[this.below(items.length)];
-    if (item === undefined && items.length === 0) throw new RangeError("There is nothing to pick from");
+    if (item === undefined && items.length === 0)
+      throw new RangeError("There is nothing to pick from");
     return item as T; // within the list
   }
 }

@@ -11,7 +11,10 @@ const INDEX = /("(?:Create|Modify)Index": ?|current modify index |index is )(\d+
 const UUID = /[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}/g;
 
 /** @param address the server's own, which it names itself by */
-export function seenOf(answer: ApiResponse, { address, unordered }: { readonly address: string; readonly unordered: boolean }): Seen {
+export function seenOf(
+  answer: ApiResponse,
+  { address, unordered }: { readonly address: string; readonly unordered: boolean },
+): Seen {
   const shown = answer.headers["x-consul-index"];
   const indexes = typeof shown === "string" ? [Number(shown)] : [];
   const plain = answer.body
@@ -36,7 +39,8 @@ function sorted(text: string): string {
 }
 
 function inOrder(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(inOrder).sort((a, b) => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1));
+  if (Array.isArray(value))
+    return value.map(inOrder).sort((a, b) => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1));
   if (typeof value !== "object" || value === null) return value;
   return Object.fromEntries(
     Object.entries(value)
@@ -52,10 +56,17 @@ export interface IndexPair {
   readonly theirs: number;
 }
 
-/** The first two places whose indexes stand in another order to one another on one side than on the other. */
-export function orderFault(pairs: readonly IndexPair[]): readonly [IndexPair, IndexPair] | undefined {
+/**
+ * The first two places whose indexes stand in another order to one another on one side than on the
+ * other.
+ */
+export function orderFault(
+  pairs: readonly IndexPair[],
+): readonly [IndexPair, IndexPair] | undefined {
   for (const [at, later] of pairs.entries()) {
-    const earlier = pairs.slice(0, at).find((one) => Math.sign(one.ours - later.ours) !== Math.sign(one.theirs - later.theirs));
+    const earlier = pairs
+      .slice(0, at)
+      .find((one) => Math.sign(one.ours - later.ours) !== Math.sign(one.theirs - later.theirs));
     if (earlier !== undefined) return [earlier, later];
   }
   return undefined;

@@ -1,6 +1,9 @@
 import { Rng } from "./rng.ts";
 
-/** One request of a walk. `SESSION` in path or body stands for the session begun last, on each side its own. */
+/**
+ * One request of a walk. `SESSION` in path or body stands for the session begun last, on each side
+ * its own.
+ */
 export interface Step {
   readonly method: "GET" | "PUT" | "DELETE" | "POST";
   readonly path: string;
@@ -29,7 +32,11 @@ interface Names {
 }
 
 function namesAt(rng: Rng, prefix: string): Names {
-  return { key: `${prefix}/${rng.pick(KEYS)}`, node: `${prefix}${rng.pick(["n1", "n2"])}`, service: `${prefix}${rng.pick(["web", "db"])}` };
+  return {
+    key: `${prefix}/${rng.pick(KEYS)}`,
+    node: `${prefix}${rng.pick(["n1", "n2"])}`,
+    service: `${prefix}${rng.pick(["web", "db"])}`,
+  };
 }
 
 function writeAt(rng: Rng, prefix: string): Step {
@@ -38,23 +45,47 @@ function writeAt(rng: Rng, prefix: string): Step {
   if (kind < 3) return keyWrite(rng, names);
   if (kind < 4) return sessionWrite(rng, names);
   if (kind < 8) return catalogWrite(rng, names);
-  if (kind < 9) return { method: "PUT", path: "/v1/txn", body: JSON.stringify(Array.from({ length: 1 + rng.below(3) }, () => operation(rng, prefix))) };
-  const query = { Name: `${prefix}q${rng.below(2)}`, Service: { Service: names.service, OnlyPassing: rng.below(2) === 0 } };
+  if (kind < 9)
+    return {
+      method: "PUT",
+      path: "/v1/txn",
+      body: JSON.stringify(Array.from({ length: 1 + rng.below(3) }, () => operation(rng, prefix))),
+    };
+  const query = {
+    Name: `${prefix}q${rng.below(2)}`,
+    Service: { Service: names.service, OnlyPassing: rng.below(2) === 0 },
+  };
   return { method: "POST", path: "/v1/query", body: JSON.stringify(query) };
 }
 
 function keyWrite(rng: Rng, { key }: Names): Step {
   const kind = rng.below(6);
   if (kind < 2) return { method: "PUT", path: `/v1/kv/${key}`, body: `v${rng.below(3)}` };
-  if (kind < 3) return { method: "PUT", path: `/v1/kv/${key}?flags=${rng.below(3)}`, body: "flagged" };
-  if (kind < 4) return { method: "DELETE", path: `/v1/kv/${key}${rng.below(3) === 0 ? "?recurse" : ""}` };
-  return { method: "PUT", path: `/v1/kv/${key}?${rng.pick(["acquire", "release"])}=SESSION`, body: "held" };
+  if (kind < 3)
+    return { method: "PUT", path: `/v1/kv/${key}?flags=${rng.below(3)}`, body: "flagged" };
+  if (kind < 4)
+    return { method: "DELETE", path: `/v1/kv/${key}${rng.below(3) === 0 ? "?recurse" : ""}` };
+  return {
+    method: "PUT",
+    path: `/v1/kv/${key}?${rng.pick(["acquire", "release"])}=SESSION`,
+    body: "held",
+  };
 }
 
 function sessionWrite(rng: Rng, { node }: Names): Step {
   if (rng.below(3) === 0) return { method: "PUT", path: "/v1/session/destroy/SESSION" };
-  const wish = rng.pick([{}, { Node: node }, { Behavior: "delete" }, { Node: node, NodeChecks: [] }, { Node: node, NodeChecks: ["nc"] }]);
-  return { method: "PUT", path: "/v1/session/create", body: JSON.stringify({ ...wish, LockDelay: "0s" }) };
+  const wish = rng.pick([
+    {},
+    { Node: node },
+    { Behavior: "delete" },
+    { Node: node, NodeChecks: [] },
+    { Node: node, NodeChecks: ["nc"] },
+  ]);
+  return {
+    method: "PUT",
+    path: "/v1/session/create",
+    body: JSON.stringify({ ...wish, LockDelay: "0s" }),
+  };
 }
 
 function catalogWrite(rng: Rng, { node, service }: Names): Step {
@@ -64,23 +95,56 @@ function catalogWrite(rng: Rng, { node, service }: Names): Step {
     path: "/v1/catalog/register",
     body: JSON.stringify({ Node: node, Address: "10.0.0.1", ...more }),
   });
-  const deregister = (more: object): Step => ({ method: "PUT", path: "/v1/catalog/deregister", body: JSON.stringify({ Node: node, ...more }) });
+  const deregister = (more: object): Step => ({
+    method: "PUT",
+    path: "/v1/catalog/deregister",
+    body: JSON.stringify({ Node: node, ...more }),
+  });
   const status = rng.pick(STATUSES);
   switch (rng.below(8)) {
     case 0:
-      return register({ Address: `10.0.0.${rng.below(2)}`, NodeMeta: rng.pick([{ a: "b" }, undefined]), SkipNodeUpdate: rng.below(2) === 0 });
+      return register({
+        Address: `10.0.0.${rng.below(2)}`,
+        NodeMeta: rng.pick([{ a: "b" }, undefined]),
+        SkipNodeUpdate: rng.below(2) === 0,
+      });
     case 1:
-      return register({ SkipNodeUpdate: true, Check: { CheckID: "nc", Name: "nc", Status: status } });
+      return register({
+        SkipNodeUpdate: true,
+        Check: { CheckID: "nc", Name: "nc", Status: status },
+      });
     case 2:
-      return register({ SkipNodeUpdate: true, Check: { CheckID: `sc${rng.below(2)}`, Name: "sc", ServiceID: id, Status: status, Output: `o${rng.below(2)}` } });
+      return register({
+        SkipNodeUpdate: true,
+        Check: {
+          CheckID: `sc${rng.below(2)}`,
+          Name: "sc",
+          ServiceID: id,
+          Status: status,
+          Output: `o${rng.below(2)}`,
+        },
+      });
     case 3:
       return register({
-        Service: { ID: `${service}p`, Service: `${service}-proxy`, Kind: "connect-proxy", Port: 1, Proxy: { DestinationServiceName: service } },
+        Service: {
+          ID: `${service}p`,
+          Service: `${service}-proxy`,
+          Kind: "connect-proxy",
+          Port: 1,
+          Proxy: { DestinationServiceName: service },
+        },
       });
     case 4:
       return deregister(rng.pick([{}, { ServiceID: id }, { CheckID: "nc" }, { CheckID: "sc0" }]));
     default:
-      return register({ Service: { ID: id, Service: service, Port: rng.below(2), Tags: rng.pick([["a"], ["b", "a"], undefined]) } });
+      return register({
+        Service: {
+          ID: id,
+          Service: service,
+          Port: rng.below(2),
+          Tags: rng.pick([["a"], ["b", "a"], undefined]),
+        },
+      });
   }
 }
 

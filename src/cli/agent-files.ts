@@ -20,16 +20,24 @@ export class AgentFiles {
   async recordStart({ dataDir, bindAddr, advertiseAddr }: RuntimeConfig): Promise<void> {
     if (dataDir === "") return;
     if (bindAddr === "0.0.0.0") {
-      await this.#replace(join(dataDir, LAST_ADDRESS_FILE), (path) => writeFile(path, `${advertiseAddr}\n`, { mode: 0o600, flush: true }));
+      await this.#replace(join(dataDir, LAST_ADDRESS_FILE), (path) =>
+        writeFile(path, `${advertiseAddr}\n`, { mode: 0o600, flush: true }),
+      );
     }
-    if (this.#runtimeDir !== undefined) await this.#replace(join(this.#runtimeDir, "data"), (path) => symlink(resolve(dataDir), path));
+    if (this.#runtimeDir !== undefined)
+      await this.#replace(join(this.#runtimeDir, "data"), (path) =>
+        symlink(resolve(dataDir), path),
+      );
   }
 
   /** Reports the result of a reload to `systemctl reload`. The file is empty on success. */
   async recordReload(error: unknown): Promise<void> {
     if (this.#runtimeDir === undefined) return;
-    const text = error === undefined ? "" : `Cannot reload the configuration: ${getErrorMessage(error)}\n`;
-    await this.#replace(join(this.#runtimeDir, "reload-result"), (path) => writeFile(path, text, { mode: 0o600 }));
+    const text =
+      error === undefined ? "" : `Cannot reload the configuration: ${getErrorMessage(error)}\n`;
+    await this.#replace(join(this.#runtimeDir, "reload-result"), (path) =>
+      writeFile(path, text, { mode: 0o600 }),
+    );
   }
 
   /** Replaces a file atomically. Logs a failure, because the agent works without these files. */

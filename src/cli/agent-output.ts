@@ -10,15 +10,24 @@ export function formatBanner(
 ): string {
   const { ports } = config;
   // Without TLS settings of its own, a swarm node uses mutual TLS with the cluster's certificate.
-  const usesSwarmTls = identity !== undefined && !config.tls.autoEncrypt && !config.tls.verifyIncoming && !config.tls.verifyOutgoing;
-  const tls = usesSwarmTls ? { ...config.tls, verifyIncoming: true, verifyOutgoing: true } : config.tls;
+  const usesSwarmTls =
+    identity !== undefined &&
+    !config.tls.autoEncrypt &&
+    !config.tls.verifyIncoming &&
+    !config.tls.verifyOutgoing;
+  const tls = usesSwarmTls
+    ? { ...config.tls, verifyIncoming: true, verifyOutgoing: true }
+    : config.tls;
   const rows: readonly (readonly [string, string])[] = [
     ["Version", `'${compatVersion}' (Kvorum ${version})`],
     ["Node ID", `'${nodeId}'`],
     ["Node name", `'${config.nodeName}'`],
     ["Datacenter", `'${config.datacenter}' (Segment: '${config.server ? "<all>" : ""}')`],
     ["Server", `${config.server} (Bootstrap: ${config.bootstrap})`],
-    ["Client Addr", `[${config.clientAddrs.join(" ")}] (HTTP: ${ports.http}, HTTPS: ${ports.https}, gRPC: -1, DNS: ${ports.dns})`],
+    [
+      "Client Addr",
+      `[${config.clientAddrs.join(" ")}] (HTTP: ${ports.http}, HTTPS: ${ports.https}, gRPC: -1, DNS: ${ports.dns})`,
+    ],
     [
       "Cluster Addr",
       `${config.advertiseAddr} (Server: ${config.server ? ports.server : -1}, LAN: ${ports.serfLan}, WAN: ${config.server ? ports.serfWan : -1})`,

@@ -1,7 +1,13 @@
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
-import { Client, type ClientOptions, clientOptionsOf, type TlsClientOptions, tlsFilesFromEnv } from "../api/client/index.ts";
-import { KvorumError, getErrorMessage } from "../lib/util/errors.ts";
+import {
+  Client,
+  type ClientOptions,
+  clientOptionsOf,
+  type TlsClientOptions,
+  tlsFilesFromEnv,
+} from "../api/client/index.ts";
+import { getErrorMessage, KvorumError } from "../lib/util/errors.ts";
 import { toFileError } from "../lib/util/file-error.ts";
 import { decodeAsciiText } from "../lib/util/text-file.ts";
 import type { Terminal } from "./command.ts";
@@ -10,25 +16,69 @@ import { readBytes, readText } from "./input.ts";
 
 /** Flags that configure the connection to the agent. */
 export const CLIENT_FLAGS: readonly FlagSpec[] = [
-  { name: "ca-file", kind: "string", value: "value", help: "Path to a CA certificate to trust for HTTPS. Can also be set with CONSUL_CACERT." },
-  { name: "ca-path", kind: "string", value: "value", help: "Path to a directory of CA certificates to trust for HTTPS. Can also be set with CONSUL_CAPATH." },
-  { name: "client-cert", kind: "string", value: "value", help: "Path to a client certificate for HTTPS. Can also be set with CONSUL_CLIENT_CERT." },
-  { name: "client-key", kind: "string", value: "value", help: "Path to the client certificate's private key. Can also be set with CONSUL_CLIENT_KEY." },
+  {
+    name: "ca-file",
+    kind: "string",
+    value: "value",
+    help: "Path to a CA certificate to trust for HTTPS. Can also be set with CONSUL_CACERT.",
+  },
+  {
+    name: "ca-path",
+    kind: "string",
+    value: "value",
+    help: "Path to a directory of CA certificates to trust for HTTPS. Can also be set with CONSUL_CAPATH.",
+  },
+  {
+    name: "client-cert",
+    kind: "string",
+    value: "value",
+    help: "Path to a client certificate for HTTPS. Can also be set with CONSUL_CLIENT_CERT.",
+  },
+  {
+    name: "client-key",
+    kind: "string",
+    value: "value",
+    help: "Path to the client certificate's private key. Can also be set with CONSUL_CLIENT_KEY.",
+  },
   {
     name: "http-addr",
     kind: "string",
     value: "address",
     help: "Address of the agent: host:port, a URL, or unix:///path. Can also be set with KVORUM_HTTP_ADDR or CONSUL_HTTP_ADDR. Defaults to http://127.0.0.1:8500.",
   },
-  { name: "tls-server-name", kind: "string", value: "value", help: "Server name to verify in the agent's certificate. Can also be set with CONSUL_TLS_SERVER_NAME." },
-  { name: "token", kind: "string", value: "value", help: "ACL token to use for the request. Can also be set with KVORUM_HTTP_TOKEN or CONSUL_HTTP_TOKEN." },
-  { name: "token-file", kind: "string", value: "value", help: "Path to a file that contains the ACL token. Can also be set with KVORUM_HTTP_TOKEN_FILE or CONSUL_HTTP_TOKEN_FILE." },
+  {
+    name: "tls-server-name",
+    kind: "string",
+    value: "value",
+    help: "Server name to verify in the agent's certificate. Can also be set with CONSUL_TLS_SERVER_NAME.",
+  },
+  {
+    name: "token",
+    kind: "string",
+    value: "value",
+    help: "ACL token to use for the request. Can also be set with KVORUM_HTTP_TOKEN or CONSUL_HTTP_TOKEN.",
+  },
+  {
+    name: "token-file",
+    kind: "string",
+    value: "value",
+    help: "Path to a file that contains the ACL token. Can also be set with KVORUM_HTTP_TOKEN_FILE or CONSUL_HTTP_TOKEN_FILE.",
+  },
 ];
 
 /** Flags that select which servers may handle the request. */
 export const SERVER_FLAGS: readonly FlagSpec[] = [
-  { name: "datacenter", kind: "string", value: "value", help: "Datacenter to query. Defaults to the agent's datacenter." },
-  { name: "stale", kind: "bool", help: "Allows any server to respond, not only the leader. Reads are faster but may be stale. Has no effect on writes." },
+  {
+    name: "datacenter",
+    kind: "string",
+    value: "value",
+    help: "Datacenter to query. Defaults to the agent's datacenter.",
+  },
+  {
+    name: "stale",
+    kind: "bool",
+    help: "Allows any server to respond, not only the leader. Reads are faster but may be stale. Has no effect on writes.",
+  },
 ];
 
 export const NAMESPACE_FLAG: FlagSpec = {
@@ -57,7 +107,10 @@ export async function createClientFromFlags(flags: Flags, terminal: Terminal): P
   };
   const namespace = flags.string("namespace");
   if (namespace !== "" && namespace !== "default")
-    throw new KvorumError("config", `Cannot use namespace ${JSON.stringify(namespace)}: namespaces are a Consul Enterprise feature`);
+    throw new KvorumError(
+      "config",
+      `Cannot use namespace ${JSON.stringify(namespace)}: namespaces are a Consul Enterprise feature`,
+    );
   return new Client(options);
 }
 
@@ -72,11 +125,17 @@ async function loadTlsOptions(flags: Flags, terminal: Terminal): Promise<TlsClie
   const cert = flags.string("client-cert", env.clientCert);
   const key = flags.string("client-key", env.clientKey);
   const serverName = flags.string("tls-server-name", env.serverName);
-  if ((cert === "") !== (key === "")) throw new KvorumError("config", "both client cert and client key must be provided");
+  if ((cert === "") !== (key === ""))
+    throw new KvorumError("config", "both client cert and client key must be provided");
   const authorities = caFile !== "" ? [caFile] : caPath === "" ? [] : await listCaFiles(caPath);
   return {
     authorities: await Promise.all(authorities.map((path) => readPemFile("CA File", path))),
-    ...(cert === "" ? {} : { cert: await readPemFile("client cert file", cert), key: await readPemFile("client key file", key) }),
+    ...(cert === ""
+      ? {}
+      : {
+          cert: await readPemFile("client cert file", cert),
+          key: await readPemFile("client key file", key),
+        }),
     ...(serverName === "" ? {} : { serverName }),
     ...(env.skipVerify ? { skipVerify: true } : {}),
   };
@@ -86,7 +145,11 @@ async function listCaFiles(directory: string): Promise<readonly string[]> {
   try {
     return (await readdir(directory)).sort().map((name) => join(directory, name));
   } catch (error) {
-    throw new KvorumError("config", `Error loading CA path: ${getErrorMessage(toFileError(error, "open", directory))}`, { cause: error });
+    throw new KvorumError(
+      "config",
+      `Error loading CA path: ${getErrorMessage(toFileError(error, "open", directory))}`,
+      { cause: error },
+    );
   }
 }
 
@@ -94,7 +157,9 @@ async function readPemFile(description: string, path: string): Promise<Uint8Arra
   try {
     return Buffer.from(decodeAsciiText(await readBytes(path), path));
   } catch (error) {
-    throw new KvorumError("config", `Error loading ${description}: ${getErrorMessage(error)}`, { cause: error });
+    throw new KvorumError("config", `Error loading ${description}: ${getErrorMessage(error)}`, {
+      cause: error,
+    });
   }
 }
 
@@ -102,6 +167,8 @@ async function readTokenFile(path: string): Promise<string> {
   try {
     return (await readText(path)).trim();
   } catch (error) {
-    throw new KvorumError("config", `Error loading token file: ${getErrorMessage(error)}`, { cause: error });
+    throw new KvorumError("config", `Error loading token file: ${getErrorMessage(error)}`, {
+      cause: error,
+    });
   }
 }

@@ -7,7 +7,11 @@ import { LogFile } from "./log-file.ts";
  * Opens the audit log files with owner-only permissions and returns a function that writes to them.
  * Returns `undefined` if no sink is configured.
  */
-export function openAuditLog(sinks: RuntimeConfig["audit"], scope: Scope, onFault: (text: string) => void): ((text: string) => void) | undefined {
+export function openAuditLog(
+  sinks: RuntimeConfig["audit"],
+  scope: Scope,
+  onFault: (text: string) => void,
+): ((text: string) => void) | undefined {
   if (sinks.length === 0) return undefined;
   const files = sinks.map(({ path, rotateBytes, rotateMs, rotateMaxFiles }) => {
     const file = new LogFile(path, {

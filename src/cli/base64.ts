@@ -7,7 +7,11 @@ import { BadRequestError } from "../lib/util/errors.ts";
 export function decodeBase64(text: string): Buffer {
   const clean = text.replace(/[\r\n]/g, "");
   const invalid = /[^A-Za-z0-9+/]/.exec(clean.replace(/={0,2}$/, ""));
-  if (invalid !== null) throw new BadRequestError(`illegal base64 data at input byte ${invalid.index}`);
-  if (clean.length % 4 !== 0) throw new BadRequestError(`illegal base64 data at input byte ${clean.length - (clean.length % 4)}`);
+  if (invalid !== null)
+    throw new BadRequestError(`illegal base64 data at input byte ${invalid.index}`);
+  if (clean.length % 4 !== 0)
+    throw new BadRequestError(
+      `illegal base64 data at input byte ${clean.length - (clean.length % 4)}`,
+    );
   return Buffer.from(clean, "base64");
 }

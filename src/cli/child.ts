@@ -16,7 +16,10 @@ export interface ChildRequest {
 }
 
 /** Result of a child process: success, or a failure with a Go-style error message. */
-export type ChildResult = { readonly kind: "done" } | { readonly kind: "not-started"; readonly why: string } | { readonly kind: "failed"; readonly why: string };
+export type ChildResult =
+  | { readonly kind: "done" }
+  | { readonly kind: "not-started"; readonly why: string }
+  | { readonly kind: "failed"; readonly why: string };
 
 export interface Child {
   readonly ended: Promise<ChildResult>;
@@ -33,12 +36,19 @@ export function startChild({ words, shell, env, input }: ChildRequest): Child {
   const program = shell ? selectShell(env) : (words[0] ?? "");
   const args = shell ? ["-c", words.join(" ")] : words.slice(1);
   const stdin = input === "inherit" ? "inherit" : input === "none" ? "ignore" : "pipe";
-  const child = spawn(program, args, { env: { ...env }, stdio: [stdin, "inherit", "inherit"], detached: input !== "inherit" });
+  const child = spawn(program, args, {
+    env: { ...env },
+    stdio: [stdin, "inherit", "inherit"],
+    detached: input !== "inherit",
+  });
   if (child.stdin !== null && typeof input === "object") {
     child.stdin.on("error", () => {}); // The child is not required to read its input.
     child.stdin.end(input);
   }
-  return { ended: waitForExit(child, program), kill: (signal) => (input === "inherit" ? void child.kill(signal) : killGroup(child, signal)) };
+  return {
+    ended: waitForExit(child, program),
+    kill: (signal) => (input === "inherit" ? void child.kill(signal) : killGroup(child, signal)),
+  };
 }
 
 function waitForExit(child: ChildProcess, program: string): Promise<ChildResult> {
@@ -47,12 +57,18 @@ function waitForExit(child: ChildProcess, program: string): Promise<ChildResult>
       const missing = "code" in error && error.code === "ENOENT" && !program.includes("/");
       resolve({
         kind: "not-started",
-        why: missing ? `exec: ${JSON.stringify(program)}: executable file not found in $PATH` : toFileError(error, "fork/exec", program).message,
+        why: missing
+          ? `exec: ${JSON.stringify(program)}: executable file not found in $PATH`
+          : toFileError(error, "fork/exec", program).message,
       });
     });
     child.on("exit", (code, signal) => {
       if (code === 0) resolve({ kind: "done" });
-      else resolve({ kind: "failed", why: code === null ? `signal: ${describeSignal(signal)}` : `exit status ${code}` });
+      else
+        resolve({
+          kind: "failed",
+          why: code === null ? `signal: ${describeSignal(signal)}` : `exit status ${code}`,
+        });
     });
   });
 }

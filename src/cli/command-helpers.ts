@@ -10,7 +10,11 @@ import type { Flags } from "./flags.ts";
  * the prefix `fault` and returns exit code 1.
  */
 export async function withApiClient(
-  { flags, terminal, fault }: { readonly flags: Flags; readonly terminal: Terminal; readonly fault: string },
+  {
+    flags,
+    terminal,
+    fault,
+  }: { readonly flags: Flags; readonly terminal: Terminal; readonly fault: string },
   task: (client: Client) => Promise<number>,
 ): Promise<number> {
   let client: Client;

@@ -1,6 +1,6 @@
 import type { Environment } from "../api/client/index.ts";
 import { FlagError, type FlagSpec, Flags, HelpRequest, parseFlags } from "./flags.ts";
-import { byName, formatHelpText, formatFlagList } from "./usage.ts";
+import { byName, formatFlagList, formatHelpText } from "./usage.ts";
 
 /** Signals that stop a long-running command. */
 export type InterruptSignal = "SIGINT" | "SIGTERM" | "SIGQUIT" | "SIGHUP";
@@ -39,7 +39,11 @@ export interface Command {
  * Parses the flags and runs the command. A help request prints to standard output and returns 0. A
  * flag error prints the error and the valid flags, and returns 1.
  */
-export async function runCommand(command: Command, args: readonly string[], terminal: Terminal): Promise<number> {
+export async function runCommand(
+  command: Command,
+  args: readonly string[],
+  terminal: Terminal,
+): Promise<number> {
   const api = command.api ?? [];
   const own = command.flags ?? [];
   const specs = [...api, ...own];
@@ -54,7 +58,8 @@ export async function runCommand(command: Command, args: readonly string[], term
     if (!(error instanceof FlagError)) throw error;
     terminal.error(error.message);
     terminal.error(formatFlagList(specs));
-    if (command.formatFlagError !== undefined) terminal.error(command.formatFlagError(error.message));
+    if (command.formatFlagError !== undefined)
+      terminal.error(command.formatFlagError(error.message));
     return 1;
   }
   return command.run(flags, terminal);

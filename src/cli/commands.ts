@@ -1,6 +1,12 @@
 import { acl } from "./consul/acl/commands.ts";
 import { config, network, node, secret, service, stack, swarm } from "./docker/groups.ts";
-import { type CommandGroup, type LeafCommand, leaf, type UnimplementedCommand, unimplemented } from "./tree.ts";
+import {
+  type CommandGroup,
+  type LeafCommand,
+  leaf,
+  type UnimplementedCommand,
+  unimplemented,
+} from "./tree.ts";
 
 export type { CommandGroup, LeafCommand, UnimplementedCommand } from "./tree.ts";
 
@@ -10,9 +16,18 @@ const catalog: CommandGroup = {
   usage: "catalog <subcommand> [options] [args]",
   help: "Reads the catalog, which contains everything that a datacenter's agents have registered. For example:\n\n    $ kvorum catalog datacenters\n    $ kvorum catalog nodes -service=web\n    $ kvorum catalog services -tags",
   commands: {
-    datacenters: leaf("Lists the datacenters", async () => (await import("./consul/catalog-datacenters.ts")).catalogDatacenters),
-    nodes: leaf("Lists the nodes of a datacenter", async () => (await import("./consul/catalog-nodes.ts")).catalogNodes),
-    services: leaf("Lists the services of a datacenter", async () => (await import("./consul/catalog-services.ts")).catalogServices),
+    datacenters: leaf(
+      "Lists the datacenters",
+      async () => (await import("./consul/catalog-datacenters.ts")).catalogDatacenters,
+    ),
+    nodes: leaf(
+      "Lists the nodes of a datacenter",
+      async () => (await import("./consul/catalog-nodes.ts")).catalogNodes,
+    ),
+    services: leaf(
+      "Lists the services of a datacenter",
+      async () => (await import("./consul/catalog-services.ts")).catalogServices,
+    ),
   },
 };
 
@@ -22,10 +37,19 @@ const kv: CommandGroup = {
   usage: "kv <subcommand> [options] [args]",
   help: "Reads and writes the key-value store. For example, to write a key, read it, show its metadata and delete it:\n\n    $ kvorum kv put config/limit 10\n    $ kvorum kv get config/limit\n    $ kvorum kv get -detailed config/limit\n    $ kvorum kv delete config/limit",
   commands: {
-    delete: leaf("Deletes a key or all keys under a prefix", async () => (await import("./consul/kv-delete.ts")).kvDelete),
-    export: leaf("Prints the keys under a prefix as JSON", async () => (await import("./consul/kv-export.ts")).kvExport),
+    delete: leaf(
+      "Deletes a key or all keys under a prefix",
+      async () => (await import("./consul/kv-delete.ts")).kvDelete,
+    ),
+    export: leaf(
+      "Prints the keys under a prefix as JSON",
+      async () => (await import("./consul/kv-export.ts")).kvExport,
+    ),
     get: leaf("Reads or lists keys", async () => (await import("./consul/kv-get.ts")).kvGet),
-    import: leaf("Imports keys from a JSON export", async () => (await import("./consul/kv-import.ts")).kvImport),
+    import: leaf(
+      "Imports keys from a JSON export",
+      async () => (await import("./consul/kv-import.ts")).kvImport,
+    ),
     put: leaf("Writes a key", async () => (await import("./consul/kv-put.ts")).kvPut),
   },
 };
@@ -36,11 +60,26 @@ const raft: CommandGroup = {
   usage: "operator raft <subcommand> [options]",
   help: "Shows and changes the Raft peer configuration.",
   commands: {
-    "add-peer": leaf("Adds a server (Kvorum only)", async () => (await import("./consul/raft-change.ts")).addPeer),
-    "list-peers": leaf("Lists the servers", async () => (await import("./consul/raft-list-peers.ts")).listPeers),
-    recover: leaf("Recovers a cluster that lost its quorum (Kvorum only)", async () => (await import("./consul/raft-recover.ts")).recoverCommand),
-    "remove-peer": leaf("Removes a server", async () => (await import("./consul/raft-change.ts")).removePeer),
-    "transfer-leader": leaf("Transfers leadership to another server (Kvorum only)", async () => (await import("./consul/raft-change.ts")).transferLeader),
+    "add-peer": leaf(
+      "Adds a server (Kvorum only)",
+      async () => (await import("./consul/raft-change.ts")).addPeer,
+    ),
+    "list-peers": leaf(
+      "Lists the servers",
+      async () => (await import("./consul/raft-list-peers.ts")).listPeers,
+    ),
+    recover: leaf(
+      "Recovers a cluster that lost its quorum (Kvorum only)",
+      async () => (await import("./consul/raft-recover.ts")).recoverCommand,
+    ),
+    "remove-peer": leaf(
+      "Removes a server",
+      async () => (await import("./consul/raft-change.ts")).removePeer,
+    ),
+    "transfer-leader": leaf(
+      "Transfers leadership to another server (Kvorum only)",
+      async () => (await import("./consul/raft-change.ts")).transferLeader,
+    ),
   },
 };
 
@@ -50,8 +89,14 @@ const autopilot: CommandGroup = {
   usage: "operator autopilot <subcommand> [options]",
   help: "Shows and changes the settings of autopilot, which manages the cluster's servers automatically.",
   commands: {
-    "get-config": leaf("Shows the settings", async () => (await import("./consul/autopilot.ts")).getConfig),
-    "set-config": leaf("Changes settings", async () => (await import("./consul/autopilot.ts")).setConfig),
+    "get-config": leaf(
+      "Shows the settings",
+      async () => (await import("./consul/autopilot.ts")).getConfig,
+    ),
+    "set-config": leaf(
+      "Changes settings",
+      async () => (await import("./consul/autopilot.ts")).setConfig,
+    ),
   },
 };
 
@@ -69,8 +114,14 @@ const services: CommandGroup = {
   usage: "services <subcommand> [options] [args]",
   help: "Registers and deregisters services with an agent. Each agent manages its own services, and the catalog lists the services\nof all agents. For example:\n\n    $ kvorum services register web.json\n    $ kvorum services deregister -id=web",
   commands: {
-    deregister: leaf("Deregisters services from an agent", async () => (await import("./consul/services-deregister.ts")).deregister),
-    register: leaf("Registers services with an agent", async () => (await import("./consul/services-register.ts")).register),
+    deregister: leaf(
+      "Deregisters services from an agent",
+      async () => (await import("./consul/services-deregister.ts")).deregister,
+    ),
+    register: leaf(
+      "Registers services with an agent",
+      async () => (await import("./consul/services-register.ts")).register,
+    ),
   },
 };
 
@@ -80,9 +131,18 @@ const snapshot: CommandGroup = {
   usage: "snapshot <subcommand> [options] [args]",
   help: "A snapshot is a point-in-time copy of the entire store in a single file. For example:\n\n    $ kvorum snapshot save backup.snap\n    $ kvorum snapshot inspect backup.snap\n    $ kvorum snapshot restore backup.snap",
   commands: {
-    inspect: leaf("Describes a snapshot file", async () => (await import("./consul/snapshot.ts")).snapshotInspect),
-    restore: leaf("Replaces the store with a snapshot", async () => (await import("./consul/snapshot.ts")).snapshotRestore),
-    save: leaf("Writes the store to a file", async () => (await import("./consul/snapshot.ts")).snapshotSave),
+    inspect: leaf(
+      "Describes a snapshot file",
+      async () => (await import("./consul/snapshot.ts")).snapshotInspect,
+    ),
+    restore: leaf(
+      "Replaces the store with a snapshot",
+      async () => (await import("./consul/snapshot.ts")).snapshotRestore,
+    ),
+    save: leaf(
+      "Writes the store to a file",
+      async () => (await import("./consul/snapshot.ts")).snapshotSave,
+    ),
   },
 };
 
@@ -97,14 +157,24 @@ const tls: CommandGroup = {
       synopsis: "Creates certificate authorities",
       usage: "tls ca <subcommand> [options]",
       help: "Creates certificate authorities.",
-      commands: { create: leaf("Creates a certificate authority", async () => (await import("./consul/tls.ts")).caCreate) },
+      commands: {
+        create: leaf(
+          "Creates a certificate authority",
+          async () => (await import("./consul/tls.ts")).caCreate,
+        ),
+      },
     },
     cert: {
       kind: "group",
       synopsis: "Creates certificates signed by a CA",
       usage: "tls cert <subcommand> [options]",
       help: "Creates certificates signed by a CA.",
-      commands: { create: leaf("Creates a certificate", async () => (await import("./consul/tls.ts")).certCreate) },
+      commands: {
+        create: leaf(
+          "Creates a certificate",
+          async () => (await import("./consul/tls.ts")).certCreate,
+        ),
+      },
     },
   },
 };
@@ -113,44 +183,99 @@ const tls: CommandGroup = {
  * All top-level commands in alphabetical order: those of Consul 1.8.7, and the Docker CLI's cluster
  * commands.
  */
-export const COMMANDS: Readonly<Record<string, LeafCommand | CommandGroup | UnimplementedCommand>> = {
-  acl,
-  agent: leaf("Runs an agent", async () => (await import("./consul/agent.ts")).agent),
-  catalog,
-  config,
-  connect: unimplemented("Works with Connect"),
-  debug: leaf("Captures debugging information from an agent", async () => (await import("./consul/debug.ts")).debug),
-  event: leaf("Fires an event", async () => (await import("./consul/event.ts")).fireEvent),
-  exec: leaf("Runs a command on nodes", async () => (await import("./consul/exec.ts")).exec),
-  "force-leave": leaf("Removes a failed member from the cluster", async () => (await import("./consul/force-leave.ts")).forceLeave),
-  info: leaf("Shows statistics for a running agent", async () => (await import("./consul/info.ts")).info),
-  init: leaf("Initializes a secure cluster (Kvorum only)", async () => (await import("./docker/init.ts")).init),
-  intention: unimplemented("Works with Connect intentions"),
-  join: leaf("Joins an agent to a cluster", async () => (await import("./consul/join.ts")).join),
-  keygen: leaf("Generates a gossip encryption key", async () => (await import("./consul/keygen.ts")).keygen),
-  keyring: leaf("Manages gossip encryption keys", async () => (await import("./consul/keyring.ts")).keyring),
-  kv,
-  leave: leaf("Gracefully leaves the cluster and stops the agent", async () => (await import("./consul/agent-control.ts")).leave),
-  lock: leaf("Runs a command while holding a lock", async () => (await import("./consul/lock.ts")).lock),
-  login: leaf("Logs in with an auth method", async () => (await import("./consul/acl/misc-commands.ts")).login),
-  logout: leaf("Deletes a token created by login", async () => (await import("./consul/acl/misc-commands.ts")).logout),
-  maint: leaf("Controls maintenance mode for a node or service", async () => (await import("./consul/maint.ts")).maint),
-  members: leaf("Lists the members of a cluster", async () => (await import("./consul/members.ts")).members),
-  monitor: leaf("Streams the log of an agent", async () => (await import("./consul/monitor.ts")).monitor),
-  network,
-  node,
-  operator,
-  reload: leaf("Reloads the configuration of an agent", async () => (await import("./consul/agent-control.ts")).reload),
-  rtt: leaf("Estimates the round-trip time between two nodes", async () => (await import("./consul/rtt.ts")).rtt),
-  secret,
-  service,
-  services,
-  snapshot,
-  stack,
-  swarm,
-  tls,
-  validate: leaf("Checks configuration files", async () => (await import("./consul/validate.ts")).validate),
-  version: leaf("Prints the version", async () => (await import("./consul/version.ts")).versionCommand),
-  watch: leaf("Runs a command whenever keys, services or nodes change", async () => (await import("./consul/watch.ts")).watch),
-  why: leaf("Explains task placement", async () => (await import("./docker/why.ts")).why),
-};
+export const COMMANDS: Readonly<Record<string, LeafCommand | CommandGroup | UnimplementedCommand>> =
+  {
+    acl,
+    agent: leaf("Runs an agent", async () => (await import("./consul/agent.ts")).agent),
+    catalog,
+    config,
+    connect: unimplemented("Works with Connect"),
+    debug: leaf(
+      "Captures debugging information from an agent",
+      async () => (await import("./consul/debug.ts")).debug,
+    ),
+    event: leaf("Fires an event", async () => (await import("./consul/event.ts")).fireEvent),
+    exec: leaf("Runs a command on nodes", async () => (await import("./consul/exec.ts")).exec),
+    "force-leave": leaf(
+      "Removes a failed member from the cluster",
+      async () => (await import("./consul/force-leave.ts")).forceLeave,
+    ),
+    info: leaf(
+      "Shows statistics for a running agent",
+      async () => (await import("./consul/info.ts")).info,
+    ),
+    init: leaf(
+      "Initializes a secure cluster (Kvorum only)",
+      async () => (await import("./docker/init.ts")).init,
+    ),
+    intention: unimplemented("Works with Connect intentions"),
+    join: leaf("Joins an agent to a cluster", async () => (await import("./consul/join.ts")).join),
+    keygen: leaf(
+      "Generates a gossip encryption key",
+      async () => (await import("./consul/keygen.ts")).keygen,
+    ),
+    keyring: leaf(
+      "Manages gossip encryption keys",
+      async () => (await import("./consul/keyring.ts")).keyring,
+    ),
+    kv,
+    leave: leaf(
+      "Gracefully leaves the cluster and stops the agent",
+      async () => (await import("./consul/agent-control.ts")).leave,
+    ),
+    lock: leaf(
+      "Runs a command while holding a lock",
+      async () => (await import("./consul/lock.ts")).lock,
+    ),
+    login: leaf(
+      "Logs in with an auth method",
+      async () => (await import("./consul/acl/misc-commands.ts")).login,
+    ),
+    logout: leaf(
+      "Deletes a token created by login",
+      async () => (await import("./consul/acl/misc-commands.ts")).logout,
+    ),
+    maint: leaf(
+      "Controls maintenance mode for a node or service",
+      async () => (await import("./consul/maint.ts")).maint,
+    ),
+    members: leaf(
+      "Lists the members of a cluster",
+      async () => (await import("./consul/members.ts")).members,
+    ),
+    monitor: leaf(
+      "Streams the log of an agent",
+      async () => (await import("./consul/monitor.ts")).monitor,
+    ),
+    network,
+    node,
+    operator,
+    reload: leaf(
+      "Reloads the configuration of an agent",
+      async () => (await import("./consul/agent-control.ts")).reload,
+    ),
+    rtt: leaf(
+      "Estimates the round-trip time between two nodes",
+      async () => (await import("./consul/rtt.ts")).rtt,
+    ),
+    secret,
+    service,
+    services,
+    snapshot,
+    stack,
+    swarm,
+    tls,
+    validate: leaf(
+      "Checks configuration files",
+      async () => (await import("./consul/validate.ts")).validate,
+    ),
+    version: leaf(
+      "Prints the version",
+      async () => (await import("./consul/version.ts")).versionCommand,
+    ),
+    watch: leaf(
+      "Runs a command whenever keys, services or nodes change",
+      async () => (await import("./consul/watch.ts")).watch,
+    ),
+    why: leaf("Explains task placement", async () => (await import("./docker/why.ts")).why),
+  };

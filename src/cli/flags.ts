@@ -66,7 +66,10 @@ export function parseFlags(specs: readonly FlagSpec[], args: readonly string[]):
     const name = match[1] ?? "";
     if (name === "" || name.startsWith("-")) throw new FlagError(`bad flag syntax: ${word}`);
     const spec = byName.get(name);
-    if (spec === undefined) throw name === "h" || name === "help" ? new HelpRequest() : new FlagError(`flag provided but not defined: -${name}`);
+    if (spec === undefined)
+      throw name === "h" || name === "help"
+        ? new HelpRequest()
+        : new FlagError(`flag provided but not defined: -${name}`);
     let text = match[2];
     if (text === undefined && spec.kind === "bool") text = "true";
     else if (text === undefined) {
@@ -104,21 +107,26 @@ function parseValue(spec: FlagSpec, text: string): FlagValue {
       return requireBoolean(spec, text);
     case "int": {
       const value = parseInteger(text);
-      if (value === undefined) throw invalid(spec, text, formatParseError(spec, "Atoi", text, "invalid syntax"));
-      if (value > INT64_MAX || value < -INT64_MAX - 1n) throw invalid(spec, text, formatParseError(spec, "Atoi", text, "value out of range"));
+      if (value === undefined)
+        throw invalid(spec, text, formatParseError(spec, "Atoi", text, "invalid syntax"));
+      if (value > INT64_MAX || value < -INT64_MAX - 1n)
+        throw invalid(spec, text, formatParseError(spec, "Atoi", text, "value out of range"));
       return Number(value);
     }
     case "uint": {
       const value = parseInteger(text);
-      if (value === undefined || /^[+-]/.test(text)) throw invalid(spec, text, formatParseError(spec, "ParseUint", text, "invalid syntax"));
-      if (value > UINT64_MAX) throw invalid(spec, text, formatParseError(spec, "ParseUint", text, "value out of range"));
+      if (value === undefined || /^[+-]/.test(text))
+        throw invalid(spec, text, formatParseError(spec, "ParseUint", text, "invalid syntax"));
+      if (value > UINT64_MAX)
+        throw invalid(spec, text, formatParseError(spec, "ParseUint", text, "value out of range"));
       return value;
     }
     case "duration":
       try {
         return parseDuration(text);
       } catch (error) {
-        if (error instanceof DurationError) throw invalid(spec, text, spec.full === true ? error.message : "parse error");
+        if (error instanceof DurationError)
+          throw invalid(spec, text, spec.full === true ? error.message : "parse error");
         throw error;
       }
     default:
@@ -129,10 +137,17 @@ function parseValue(spec: FlagSpec, text: string): FlagValue {
 function requireBoolean(spec: FlagSpec, text: string): boolean {
   const value = parseFlagBoolean(text);
   if (value !== undefined) return value;
-  throw new FlagError(`invalid boolean value ${JSON.stringify(text)} for -${spec.name}: ${formatParseError(spec, "ParseBool", text, "invalid syntax")}`);
+  throw new FlagError(
+    `invalid boolean value ${JSON.stringify(text)} for -${spec.name}: ${formatParseError(spec, "ParseBool", text, "invalid syntax")}`,
+  );
 }
 
-function formatParseError({ full }: FlagSpec, parser: string, text: string, reason: string): string {
+function formatParseError(
+  { full }: FlagSpec,
+  parser: string,
+  text: string,
+  reason: string,
+): string {
   if (full === true) return `strconv.${parser}: parsing ${JSON.stringify(text)}: ${reason}`;
   return reason === "invalid syntax" ? "parse error" : reason;
 }

@@ -3,7 +3,13 @@ import type { LogLevel } from "../lib/platform/index.ts";
 import type { Terminal } from "./command.ts";
 
 /** Syslog priorities, as described in sd-daemon(3). */
-export const PRIORITIES: Readonly<Record<LogLevel, number>> = { trace: 7, debug: 7, info: 6, warn: 4, error: 3 };
+export const PRIORITIES: Readonly<Record<LogLevel, number>> = {
+  trace: 7,
+  debug: 7,
+  info: 6,
+  warn: 4,
+  error: 3,
+};
 
 /** Reports whether a file descriptor is connected to the systemd journal (systemd.exec(5)). */
 export function isJournalStream(fd: number, env: Terminal["env"]): boolean {

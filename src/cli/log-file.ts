@@ -93,7 +93,9 @@ export class LogFile {
    * a line.
    */
   async #writeAll(file: FileHandle): Promise<void> {
-    const describe = this.#options.describeDropped ?? ((count) => `(${count} lines of the log were dropped here: writing to disk failed)`);
+    const describe =
+      this.#options.describeDropped ??
+      ((count) => `(${count} lines of the log were dropped here: writing to disk failed)`);
     const dropped = this.#dropped === 0 ? [] : [Buffer.from(`${describe(this.#dropped)}\n`)];
     let rest = Buffer.concat([...dropped, ...this.#buffered]);
     this.#buffered = [];

@@ -1,6 +1,6 @@
 import type { RuntimeConfig } from "../daemon/config/index.ts";
 import type { LogLevel } from "../lib/platform/index.ts";
-import { KvorumError, getErrorMessage } from "../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../lib/util/errors.ts";
 import type { Terminal } from "./command.ts";
 import { isJournalStream, withPriority } from "./journald.ts";
 import { LogFile } from "./log-file.ts";
@@ -19,13 +19,22 @@ export class LogOutput {
 
   constructor(
     terminal: Terminal,
-    { file, rotateBytes, rotateMs, rotateMaxFiles }: Pick<RuntimeConfig["log"], "file" | "rotateBytes" | "rotateMs" | "rotateMaxFiles">,
+    {
+      file,
+      rotateBytes,
+      rotateMs,
+      rotateMaxFiles,
+    }: Pick<RuntimeConfig["log"], "file" | "rotateBytes" | "rotateMs" | "rotateMaxFiles">,
   ) {
     this.#terminal = terminal;
     this.#isJournal = isJournalStream(1, terminal.env);
-    const onError = (error: unknown): void => terminal.error(`==> Cannot write the log file: ${getErrorMessage(error)}`);
+    const onError = (error: unknown): void =>
+      terminal.error(`==> Cannot write the log file: ${getErrorMessage(error)}`);
     const rotation = { bytes: rotateBytes, ms: rotateMs, maxFiles: rotateMaxFiles };
-    this.#file = file === "" ? undefined : new LogFile(file.endsWith("/") ? `${file}kvorum.log` : file, { onError, rotation });
+    this.#file =
+      file === ""
+        ? undefined
+        : new LogFile(file.endsWith("/") ? `${file}kvorum.log` : file, { onError, rotation });
   }
 
   readonly write = (text: string, level: LogLevel = "info"): void => {
@@ -45,7 +54,8 @@ export class LogOutput {
 
   /** Also sends the log to syslog. If that fails, reports the reason and continues without it. */
   async openSyslog(facility: string): Promise<void> {
-    const report = (reason: string): void => this.#terminal.error(`==> Cannot write to syslog: ${reason}`);
+    const report = (reason: string): void =>
+      this.#terminal.error(`==> Cannot write to syslog: ${reason}`);
     try {
       this.#syslog = await Syslog.open(facility, report);
     } catch (error) {

@@ -1,6 +1,11 @@
 import { KvorumError } from "../lib/util/errors.ts";
 import { runCommand, type Terminal } from "./command.ts";
-import { COMMANDS, type CommandGroup, type LeafCommand, type UnimplementedCommand } from "./commands.ts";
+import {
+  COMMANDS,
+  type CommandGroup,
+  type LeafCommand,
+  type UnimplementedCommand,
+} from "./commands.ts";
 import { formatGroupHelp, formatOverview, suggestCommand } from "./overview.ts";
 import { hideSecrets } from "./process-list.ts";
 import { createProcessTerminal } from "./process-terminal.ts";
@@ -15,7 +20,10 @@ export async function main(argv: readonly string[]): Promise<void> {
   installGoSignalDefaults();
   // SIGHUP reloads an agent's configuration, so it must not kill an agent that is still loading.
   if (argv[0] === "agent") process.on("SIGHUP", () => undefined);
-  process.exitCode = await run(argv, createProcessTerminal({ outlivesOutput: argv[0] === "agent" }));
+  process.exitCode = await run(
+    argv,
+    createProcessTerminal({ outlivesOutput: argv[0] === "agent" }),
+  );
 }
 
 /**
@@ -26,7 +34,11 @@ export async function run(argv: readonly string[], terminal: Terminal): Promise<
   if (terminal.env["COMP_LINE"]) return complete(terminal);
   const [name = "", ...args] = argv;
   const completion = /^--?autocomplete-(install|uninstall)$/.exec(name);
-  if (completion !== null) return (await import("./completion/switch.ts")).switchCompletion(completion[1] === "install", terminal);
+  if (completion !== null)
+    return (await import("./completion/switch.ts")).switchCompletion(
+      completion[1] === "install",
+      terminal,
+    );
   if (/^--?(v|version)$/.test(name)) return run(["version"], terminal);
   if (isHelpFlag(name)) {
     terminal.write(formatOverview());
@@ -47,10 +59,17 @@ async function complete(terminal: Terminal): Promise<number> {
   return 0;
 }
 
-async function dispatch(name: string, found: LeafCommand | CommandGroup | UnimplementedCommand, args: readonly string[], terminal: Terminal): Promise<number> {
+async function dispatch(
+  name: string,
+  found: LeafCommand | CommandGroup | UnimplementedCommand,
+  args: readonly string[],
+  terminal: Terminal,
+): Promise<number> {
   if (found.kind === "missing") {
     if (args.some(isHelpFlag)) {
-      terminal.write(`Usage: kvorum ${name} [options] [args]\n\n  ${found.synopsis}\n\n  Kvorum does not have this command of Consul.\n`);
+      terminal.write(
+        `Usage: kvorum ${name} [options] [args]\n\n  ${found.synopsis}\n\n  Kvorum does not have this command of Consul.\n`,
+      );
       return 0;
     }
     terminal.error(`${name}: Kvorum does not have this command of Consul`);
@@ -72,7 +91,11 @@ async function dispatch(name: string, found: LeafCommand | CommandGroup | Unimpl
 }
 
 /** Runs a command. Prints any unhandled operational error on one line and returns 1. */
-async function runLeaf({ load }: LeafCommand, args: readonly string[], terminal: Terminal): Promise<number> {
+async function runLeaf(
+  { load }: LeafCommand,
+  args: readonly string[],
+  terminal: Terminal,
+): Promise<number> {
   try {
     const command = await load();
     if (!("least" in command)) return await runCommand(command, args, terminal);
@@ -88,7 +111,9 @@ async function runLeaf({ load }: LeafCommand, args: readonly string[], terminal:
 function suggestOtherGroup(group: string, subcommand: string): string | undefined {
   const other = { service: "services", services: "service" }[group] ?? "";
   const commands = COMMANDS[other];
-  return commands?.kind === "group" && Object.hasOwn(commands.commands, subcommand) ? `Did you mean "kvorum ${other} ${subcommand}"?` : undefined;
+  return commands?.kind === "group" && Object.hasOwn(commands.commands, subcommand)
+    ? `Did you mean "kvorum ${other} ${subcommand}"?`
+    : undefined;
 }
 
 function isHelpFlag(word: string): boolean {

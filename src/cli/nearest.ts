@@ -1,8 +1,12 @@
 /** Returns the word that `input` is most likely a typo of, or undefined if none is close. */
 export function findClosestWord(input: string, words: readonly string[]): string | undefined {
   const normalize = (word: string): string => word.toLowerCase().replaceAll("-", "_");
-  const [best] = words.map((word) => ({ word, distance: editDistance(normalize(input), normalize(word)) })).sort((a, b) => a.distance - b.distance);
-  return best !== undefined && best.distance <= Math.max(1, Math.floor(input.length / 4)) ? best.word : undefined;
+  const [best] = words
+    .map((word) => ({ word, distance: editDistance(normalize(input), normalize(word)) }))
+    .sort((a, b) => a.distance - b.distance);
+  return best !== undefined && best.distance <= Math.max(1, Math.floor(input.length / 4))
+    ? best.word
+    : undefined;
 }
 
 /** Counts insertions, deletions, substitutions and swaps of adjacent characters. */

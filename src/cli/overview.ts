@@ -9,7 +9,16 @@ const SECTIONS: Readonly<Record<string, readonly string[]>> = {
   "Store and coordinate": ["kv", "lock", "watch", "event", "exec"],
   "Discover services": ["services", "catalog", "maint", "rtt"],
   "Secure a cluster": ["acl", "login", "logout", "tls", "keygen", "keyring"],
-  "Operate and troubleshoot": ["snapshot", "operator", "validate", "reload", "info", "monitor", "debug", "version"],
+  "Operate and troubleshoot": [
+    "snapshot",
+    "operator",
+    "validate",
+    "reload",
+    "info",
+    "monitor",
+    "debug",
+    "version",
+  ],
 };
 
 /** Returns the top-level help, with the commands grouped by purpose. */
@@ -27,7 +36,10 @@ export function formatGroupHelp({ usage, help, commands }: CommandGroup): string
 }
 
 /** Returns a message that suggests the command that `word` is a typo of, if there is one. */
-export function suggestCommand(word: string, commands: CommandGroup["commands"]): string | undefined {
+export function suggestCommand(
+  word: string,
+  commands: CommandGroup["commands"],
+): string | undefined {
   const match =
     word === ""
       ? undefined
@@ -39,8 +51,13 @@ export function suggestCommand(word: string, commands: CommandGroup["commands"])
 }
 
 /** Leaves out aliases, and the commands of Consul that are not implemented. */
-function listVisible(commands: CommandGroup["commands"]): (readonly [name: string, synopsis: string])[] {
+function listVisible(
+  commands: CommandGroup["commands"],
+): (readonly [name: string, synopsis: string])[] {
   return Object.entries(commands)
-    .filter(([, command]) => command.kind === "group" || (command.kind === "command" && command.alias !== true))
+    .filter(
+      ([, command]) =>
+        command.kind === "group" || (command.kind === "command" && command.alias !== true),
+    )
     .map(([name, { synopsis }]) => [name, synopsis]);
 }

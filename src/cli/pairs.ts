@@ -1,6 +1,6 @@
 import { goQuote } from "../lib/util/go-quote.ts";
-import { failCommand, formatTooManyArguments } from "./command-helpers.ts";
 import type { Terminal } from "./command.ts";
+import { failCommand, formatTooManyArguments } from "./command-helpers.ts";
 import type { FlagSpec, Flags } from "./flags.ts";
 import { formatFlagList } from "./usage.ts";
 
@@ -8,7 +8,11 @@ import { formatFlagList } from "./usage.ts";
  * Converts `-node-meta` flags to the API's format. If a value is invalid or there are positional
  * arguments, prints an error and returns an exit code.
  */
-export function parseNodeMetaFlag(flags: Flags, specs: readonly FlagSpec[], terminal: Terminal): readonly string[] | number {
+export function parseNodeMetaFlag(
+  flags: Flags,
+  specs: readonly FlagSpec[],
+  terminal: Terminal,
+): readonly string[] | number {
   if (flags.rest.length > 0) return failCommand(terminal, formatTooManyArguments(flags, "0"));
   const meta = parsePairFlag(flags, { flag: "node-meta", specs, terminal });
   return typeof meta === "number" ? meta : meta.map(([key, value]) => `${key}:${value}`);
@@ -20,7 +24,11 @@ export function parseNodeMetaFlag(flags: Flags, specs: readonly FlagSpec[], term
  */
 export function parsePairFlag(
   flags: Flags,
-  { flag, specs, terminal }: { readonly flag: string; readonly specs: readonly FlagSpec[]; readonly terminal: Terminal },
+  {
+    flag,
+    specs,
+    terminal,
+  }: { readonly flag: string; readonly specs: readonly FlagSpec[]; readonly terminal: Terminal },
 ): readonly (readonly [string, string])[] | number {
   const found: [string, string][] = [];
   for (const text of flags.strings(flag)) {

@@ -21,7 +21,8 @@ const SECRETS: { readonly [command: string]: readonly string[] } = {
  */
 export function redactSecretArguments(argv: readonly string[]): readonly string[] | undefined {
   const flags = new Set([...(SECRETS[""] ?? []), ...(SECRETS[argv[0] ?? ""] ?? [])]);
-  const isFlag = (word: string): boolean => flags.has(word.replace(/^--?/, "")) && word.startsWith("-");
+  const isFlag = (word: string): boolean =>
+    flags.has(word.replace(/^--?/, "")) && word.startsWith("-");
   const last = argv[0] === "acl" && argv[1] === "set-agent-token" ? argv.length - 1 : undefined;
   const redacted = argv.map((word, at) => {
     if (/^(@|-|$)/.test(word) && !word.includes("=")) return word;
@@ -37,7 +38,12 @@ export function hideSecrets(argv: readonly string[]): void {
   const redacted = redactSecretArguments(argv);
   if (redacted === undefined) return;
   const thread = readThreadName();
-  process.title = [process.argv0, ...process.execArgv, ...process.argv.slice(1, process.argv.length - argv.length), ...redacted].join(" ");
+  process.title = [
+    process.argv0,
+    ...process.execArgv,
+    ...process.argv.slice(1, process.argv.length - argv.length),
+    ...redacted,
+  ].join(" ");
   if (thread !== undefined) writeFileSync(THREAD_NAME, thread);
 }
 

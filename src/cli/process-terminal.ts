@@ -9,7 +9,11 @@ import { ignoresHangup } from "./signals.ts";
  * agents use, the process ignores output errors such as a closed terminal or a full disk, and
  * resumes writing when space is available.
  */
-export function createProcessTerminal({ outlivesOutput }: { readonly outlivesOutput: boolean }): Terminal {
+export function createProcessTerminal({
+  outlivesOutput,
+}: {
+  readonly outlivesOutput: boolean;
+}): Terminal {
   let outputError: unknown;
   const errors = createWriter(2, () => undefined); // Errors on standard error cannot be reported.
   const output = createWriter(1, (error) => {
@@ -31,7 +35,12 @@ export function createProcessTerminal({ outlivesOutput }: { readonly outlivesOut
       return Buffer.concat(chunks);
     },
     onInterrupt(run) {
-      const signals: readonly InterruptSignal[] = ["SIGINT", "SIGTERM", "SIGQUIT", ...(ignoresHangup ? [] : ["SIGHUP" as const])];
+      const signals: readonly InterruptSignal[] = [
+        "SIGINT",
+        "SIGTERM",
+        "SIGQUIT",
+        ...(ignoresHangup ? [] : ["SIGHUP" as const]),
+      ];
       const handlers = signals.map((signal) => ({ signal, handle: () => run(signal) }));
       for (const { signal, handle } of handlers) process.on(signal, handle);
       return {
@@ -64,7 +73,11 @@ function isFile(fd: number): boolean {
   }
 }
 
-function writeFully(fd: number, text: string | Uint8Array, onError: (error: NodeJS.ErrnoException) => void): void {
+function writeFully(
+  fd: number,
+  text: string | Uint8Array,
+  onError: (error: NodeJS.ErrnoException) => void,
+): void {
   let rest = Buffer.from(text);
   try {
     while (rest.length > 0) rest = rest.subarray(writeSync(fd, rest));

@@ -47,7 +47,9 @@ export class LogRotation {
   async #statCurrent(): Promise<{ readonly since: number; bytes: number }> {
     const found = await stat(this.#path).catch(() => undefined);
     // Some file systems do not record the creation time.
-    return found === undefined ? { since: this.#now(), bytes: 0 } : { since: found.birthtimeMs || found.mtimeMs, bytes: found.size };
+    return found === undefined
+      ? { since: this.#now(), bytes: 0 }
+      : { since: found.birthtimeMs || found.mtimeMs, bytes: found.size };
   }
 
   /**
@@ -65,8 +67,11 @@ export class LogRotation {
     const extension = extname(this.#path);
     const prefix = `${basename(this.#path, extension)}-`;
     const isOld = (name: string): boolean =>
-      name.startsWith(prefix) && name.endsWith(extension) && /^\d+$/.test(name.slice(prefix.length, name.length - extension.length));
+      name.startsWith(prefix) &&
+      name.endsWith(extension) &&
+      /^\d+$/.test(name.slice(prefix.length, name.length - extension.length));
     const old = (await readdir(directory)).filter(isOld).sort();
-    for (const name of old.slice(0, old.length - Math.max(maxFiles, 0))) await rm(join(directory, name), { force: true });
+    for (const name of old.slice(0, old.length - Math.max(maxFiles, 0)))
+      await rm(join(directory, name), { force: true });
   }
 }

@@ -20,7 +20,9 @@ export class ServiceManager {
    * this process.
    */
   constructor(env: NodeJS.ProcessEnv, onError: (error: unknown) => void) {
-    this.#env = env["NOTIFY_SOCKET"] ? { PATH: env["PATH"], NOTIFY_SOCKET: env["NOTIFY_SOCKET"] } : undefined;
+    this.#env = env["NOTIFY_SOCKET"]
+      ? { PATH: env["PATH"], NOTIFY_SOCKET: env["NOTIFY_SOCKET"] }
+      : undefined;
     this.#onError = onError;
     for (const name of ["NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID"]) delete env[name];
   }
@@ -67,6 +69,8 @@ function runSystemdNotify(lines: readonly string[], env: NodeJS.ProcessEnv): Pro
   return new Promise((resolve, reject) => {
     const child = spawn("systemd-notify", lines, { env, stdio: "ignore" });
     child.on("error", reject);
-    child.on("exit", (code, signal) => (code === 0 ? resolve() : reject(new Error(`systemd-notify ended with ${code ?? signal}`))));
+    child.on("exit", (code, signal) =>
+      code === 0 ? resolve() : reject(new Error(`systemd-notify ended with ${code ?? signal}`)),
+    );
   });
 }

@@ -21,7 +21,9 @@ export class ShutdownDeadline {
   /** Call it when the agent begins to stop. Later calls do not extend the deadline. */
   start(): void {
     new Timer(this.#timeoutMs, () => {
-      this.#terminal.error(`==> The agent did not stop within ${formatDurationMs(this.#timeoutMs)} (shutdown_timeout); exiting`);
+      this.#terminal.error(
+        `==> The agent did not stop within ${formatDurationMs(this.#timeoutMs)} (shutdown_timeout); exiting`,
+      );
       process.exit(1);
     }).unref();
   }

@@ -5,7 +5,16 @@ import { close as closeDebugger, url as debuggerUrl } from "node:inspector";
  * programs"). In Node, SIGUSR1 opens the debugger, which lets any local user run code in this
  * process, and the others terminate the process.
  */
-const IGNORED_SIGNALS: readonly NodeJS.Signals[] = ["SIGUSR1", "SIGUSR2", "SIGALRM", "SIGVTALRM", "SIGPROF", "SIGIO", "SIGPWR", "SIGXCPU"];
+const IGNORED_SIGNALS: readonly NodeJS.Signals[] = [
+  "SIGUSR1",
+  "SIGUSR2",
+  "SIGALRM",
+  "SIGVTALRM",
+  "SIGPROF",
+  "SIGIO",
+  "SIGPWR",
+  "SIGXCPU",
+];
 
 /**
  * Set by `bin/kvorum` if SIGHUP was ignored at startup, as under `nohup`. Node resets that
@@ -20,7 +29,9 @@ delete process.env[HANGUP_IGNORED]; // Child processes must not inherit it.
 export function installGoSignalDefaults(): void {
   for (const signal of IGNORED_SIGNALS) process.on(signal, () => undefined);
   // An earlier SIGUSR1 may already have opened the debugger.
-  const isInspectRequested = [...process.execArgv, process.env["NODE_OPTIONS"] ?? ""].some((option) => option.includes("--inspect"));
+  const isInspectRequested = [...process.execArgv, process.env["NODE_OPTIONS"] ?? ""].some(
+    (option) => option.includes("--inspect"),
+  );
   if (!isInspectRequested && debuggerUrl() !== undefined) closeDebugger();
   if (ignoresHangup) process.on("SIGHUP", () => undefined);
 }

@@ -1,10 +1,16 @@
-import { type LogLevel, openUnixDatagramSocket, type UnixDatagramSocket } from "../lib/platform/index.ts";
+import {
+  type LogLevel,
+  openUnixDatagramSocket,
+  type UnixDatagramSocket,
+} from "../lib/platform/index.ts";
 import { KvorumError } from "../lib/util/errors.ts";
 import { PRIORITIES } from "./journald.ts";
 
 /** Facility codes of RFC 5424, by the names that `syslog_facility` accepts. */
 const FACILITIES = new Map([
-  ..."KERN USER MAIL DAEMON AUTH SYSLOG LPR NEWS UUCP CRON AUTHPRIV FTP".split(" ").map((name, code) => [name, code] as const),
+  ..."KERN USER MAIL DAEMON AUTH SYSLOG LPR NEWS UUCP CRON AUTHPRIV FTP"
+    .split(" ")
+    .map((name, code) => [name, code] as const),
   ...Array.from({ length: 8 }, (_, number) => [`LOCAL${number}`, 16 + number] as const),
 ]);
 
@@ -15,21 +21,39 @@ export class Syslog implements Disposable {
   readonly #onError: (message: string) => void;
   #isFailing = false;
 
-  private constructor(socket: UnixDatagramSocket, facility: number, onError: (message: string) => void) {
+  private constructor(
+    socket: UnixDatagramSocket,
+    facility: number,
+    onError: (message: string) => void,
+  ) {
     this.#socket = socket;
     this.#facility = facility;
     this.#onError = onError;
   }
 
   /** `onError` is called once per outage. Rejects with `config` or `unavailable`. */
-  static async open(facilityName: string, onError: (message: string) => void, path = "/dev/log"): Promise<Syslog> {
+  static async open(
+    facilityName: string,
+    onError: (message: string) => void,
+    path = "/dev/log",
+  ): Promise<Syslog> {
     const facility = FACILITIES.get(facilityName.toUpperCase());
-    if (facility === undefined) throw new KvorumError("config", `syslog_facility must be one of ${[...FACILITIES.keys()].join(", ")}`);
-    return new Syslog(await openUnixDatagramSocket(path), facility, (reason) => onError(`${path}: ${reason}`));
+    if (facility === undefined)
+      throw new KvorumError(
+        "config",
+        `syslog_facility must be one of ${[...FACILITIES.keys()].join(", ")}`,
+      );
+    return new Syslog(await openUnixDatagramSocket(path), facility, (reason) =>
+      onError(`${path}: ${reason}`),
+    );
   }
 
   write(text: string, level: LogLevel): void {
-    const error = this.#socket.send(Buffer.from(`<${this.#facility * 8 + PRIORITIES[level]}>kvorum[${process.pid}]: ${text.trimEnd()}`));
+    const error = this.#socket.send(
+      Buffer.from(
+        `<${this.#facility * 8 + PRIORITIES[level]}>kvorum[${process.pid}]: ${text.trimEnd()}`,
+      ),
+    );
     if (error !== undefined && !this.#isFailing) this.#onError(error);
     this.#isFailing = error !== undefined;
   }

@@ -7,7 +7,9 @@ import { escapeText } from "./escape.ts";
 export function formatColumns(rawRows: readonly (readonly string[])[], gap = 2): string {
   const rows = rawRows.map((row) => row.map(escapeText));
   const widths: number[] = [];
-  for (const row of rows) for (const [at, cell] of row.entries()) widths[at] = Math.max(widths[at] ?? 0, [...cell].length);
+  for (const row of rows)
+    for (const [at, cell] of row.entries())
+      widths[at] = Math.max(widths[at] ?? 0, [...cell].length);
   return rows
     .map((row) =>
       row

@@ -3,7 +3,11 @@ import type { FlagSpec } from "./flags.ts";
 const WIDTH = 72;
 
 /** Formats a command's usage, description and options in Consul's help layout. */
-export function formatHelpText(usage: string, text: string, groups: readonly { readonly title: string; readonly flags: readonly FlagSpec[] }[]): string {
+export function formatHelpText(
+  usage: string,
+  text: string,
+  groups: readonly { readonly title: string; readonly flags: readonly FlagSpec[] }[],
+): string {
   const parts = [`Usage: kvorum ${usage}`, indent(text.trim())];
   for (const { title, flags } of groups) {
     if (flags.length > 0) parts.push(title, flags.map(formatFlagHelp).join("\n\n"));
@@ -21,7 +25,9 @@ export function formatFlagList(specs: readonly FlagSpec[]): string {
 }
 
 /** Formats `name    synopsis` lines with the synopses aligned. */
-export function formatCommandList(commands: readonly (readonly [name: string, synopsis: string])[]): string {
+export function formatCommandList(
+  commands: readonly (readonly [name: string, synopsis: string])[],
+): string {
   const width = Math.max(...commands.map(([name]) => name.length));
   return commands.map(([name, synopsis]) => `    ${name.padEnd(width)}    ${synopsis}`).join("\n");
 }

@@ -1,4 +1,13 @@
-import type { AclAuthMethodRow, AclBindingRuleRow, AclLink, AclPolicyRow, AclRows, AclTable, NodeIdentity, ServiceIdentity } from "./acl.ts";
+import type {
+  AclAuthMethodRow,
+  AclBindingRuleRow,
+  AclLink,
+  AclPolicyRow,
+  AclRows,
+  AclTable,
+  NodeIdentity,
+  ServiceIdentity,
+} from "./acl.ts";
 import type { Unstored } from "./changes.ts";
 
 /**
@@ -54,7 +63,9 @@ export interface LegacyTokenInput {
 }
 
 /** A binding rule whose `bindType` has not been validated yet. */
-export type BindingRuleInput = Omit<Unstored<AclBindingRuleRow>, "bindType"> & { readonly bindType: string };
+export type BindingRuleInput = Omit<Unstored<AclBindingRuleRow>, "bindType"> & {
+  readonly bindType: string;
+};
 
 /**
  * An ACL write request. `isNew` requires that the row does not exist yet. If the ID matches an

@@ -1,9 +1,42 @@
-import { dictionary, finite, flag, list, type FieldSchemas, oneOf, optional, plain, record, type Schema, text, variants } from "../lib/util/schema.ts";
-import type { AclAuthMethodRow, AclPolicyRow, AclTable, NodeIdentity, ServiceIdentity } from "./acl.ts";
-import type { AclLinkInput, AclRoleInput, AclTokenInput, AclWrite, BindingRuleInput, GrantsInput, LegacyTokenInput } from "./acl-calls.ts";
+import {
+  dictionary,
+  type FieldSchemas,
+  finite,
+  flag,
+  list,
+  oneOf,
+  optional,
+  plain,
+  record,
+  type Schema,
+  text,
+  variants,
+} from "../lib/util/schema.ts";
+import type {
+  AclAuthMethodRow,
+  AclPolicyRow,
+  AclTable,
+  NodeIdentity,
+  ServiceIdentity,
+} from "./acl.ts";
+import type {
+  AclLinkInput,
+  AclRoleInput,
+  AclTokenInput,
+  AclWrite,
+  BindingRuleInput,
+  GrantsInput,
+  LegacyTokenInput,
+} from "./acl-calls.ts";
 import type { Unstored } from "./changes.ts";
 
-export const aclTableSchema = oneOf<AclTable>("aclTokens", "aclPolicies", "aclRoles", "aclAuthMethods", "aclBindingRules");
+export const aclTableSchema = oneOf<AclTable>(
+  "aclTokens",
+  "aclPolicies",
+  "aclRoles",
+  "aclAuthMethods",
+  "aclBindingRules",
+);
 
 const links = list(record<AclLinkInput>({ id: text, name: text }));
 const grants: FieldSchemas<GrantsInput> = {
@@ -35,14 +68,37 @@ const method = record<Unstored<AclAuthMethodRow>>({
 type AclWriteVariant<K extends AclWrite["kind"]> = Extract<AclWrite, { readonly kind: K }>;
 export const aclWriteSchema: Schema<AclWrite> = variants<AclWrite>("kind", {
   token: record<AclWriteVariant<"token">>({ kind: oneOf("token"), isNew: flag, token }),
-  "token-clone": record<AclWriteVariant<"token-clone">>({ kind: oneOf("token-clone"), accessorId: text, description: text }),
-  policy: record<AclWriteVariant<"policy">>({ kind: oneOf("policy"), policy: record<Unstored<AclPolicyRow>>({ ...named, rules: text, datacenters: list(text) }) }),
-  role: record<AclWriteVariant<"role">>({ kind: oneOf("role"), role: record<AclRoleInput>({ ...named, ...grants }) }),
+  "token-clone": record<AclWriteVariant<"token-clone">>({
+    kind: oneOf("token-clone"),
+    accessorId: text,
+    description: text,
+  }),
+  policy: record<AclWriteVariant<"policy">>({
+    kind: oneOf("policy"),
+    policy: record<Unstored<AclPolicyRow>>({ ...named, rules: text, datacenters: list(text) }),
+  }),
+  role: record<AclWriteVariant<"role">>({
+    kind: oneOf("role"),
+    role: record<AclRoleInput>({ ...named, ...grants }),
+  }),
   method: record<AclWriteVariant<"method">>({ kind: oneOf("method"), method }),
   rule: record<AclWriteVariant<"rule">>({
     kind: oneOf("rule"),
-    rule: record<BindingRuleInput>({ id: text, description: text, authMethod: text, selector: text, bindType: text, bindName: text }),
+    rule: record<BindingRuleInput>({
+      id: text,
+      description: text,
+      authMethod: text,
+      selector: text,
+      bindType: text,
+      bindName: text,
+    }),
   }),
-  legacy: record<AclWriteVariant<"legacy">>({ kind: oneOf("legacy"), token: record<LegacyTokenInput>({ id: text, name: text, type: text, rules: text }) }),
-  "legacy-clone": record<AclWriteVariant<"legacy-clone">>({ kind: oneOf("legacy-clone"), secretId: text }),
+  legacy: record<AclWriteVariant<"legacy">>({
+    kind: oneOf("legacy"),
+    token: record<LegacyTokenInput>({ id: text, name: text, type: text, rules: text }),
+  }),
+  "legacy-clone": record<AclWriteVariant<"legacy-clone">>({
+    kind: oneOf("legacy-clone"),
+    secretId: text,
+  }),
 });

@@ -60,7 +60,9 @@ export interface ServiceDefinition {
   readonly enableTagOverride: boolean;
   /** Connect proxy settings, in normalized Consul JSON. */
   readonly proxy: JsonObject | undefined;
-  readonly connect: { readonly native: boolean; readonly sidecar: ServiceDefinition | undefined } | undefined;
+  readonly connect:
+    | { readonly native: boolean; readonly sidecar: ServiceDefinition | undefined }
+    | undefined;
   readonly checks: readonly CheckDefinition[];
 }
 

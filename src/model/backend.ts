@@ -12,9 +12,18 @@ export interface Streams {
   /** Returns the entire state as a snapshot archive. */
   "Snapshot.Save": {
     readonly request: { readonly options: ReadOptions };
-    readonly response: ByteChunkStream & { readonly meta: { readonly index: number; readonly lastContactMs: number; readonly knownLeader: boolean } };
+    readonly response: ByteChunkStream & {
+      readonly meta: {
+        readonly index: number;
+        readonly lastContactMs: number;
+        readonly knownLeader: boolean;
+      };
+    };
   };
-  "Snapshot.Restore": { readonly request: { readonly options: WriteOptions; readonly body: AsyncIterable<Uint8Array> }; readonly response: undefined };
+  "Snapshot.Restore": {
+    readonly request: { readonly options: WriteOptions; readonly body: AsyncIterable<Uint8Array> };
+    readonly response: undefined;
+  };
 }
 
 /**
@@ -29,7 +38,13 @@ export interface Backend {
    * synchronously or as rejections, and `await` handles both. Wrappers must pass the result through
    * without wrapping it in a promise, or reads become slow.
    */
-  call<M extends MethodName>(method: M, request: MethodRequest<M>, onCancel?: (cancel: () => void) => void): MaybeAsync<MethodResponse<M>>;
-  saveSnapshot(request: Streams["Snapshot.Save"]["request"]): Promise<Streams["Snapshot.Save"]["response"]>;
+  call<M extends MethodName>(
+    method: M,
+    request: MethodRequest<M>,
+    onCancel?: (cancel: () => void) => void,
+  ): MaybeAsync<MethodResponse<M>>;
+  saveSnapshot(
+    request: Streams["Snapshot.Save"]["request"],
+  ): Promise<Streams["Snapshot.Save"]["response"]>;
   restoreSnapshot(request: Streams["Snapshot.Restore"]["request"]): Promise<void>;
 }

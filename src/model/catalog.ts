@@ -33,7 +33,9 @@ export interface ServiceInstance {
   readonly service: string;
   readonly tags: readonly string[] | undefined;
   readonly address: string;
-  readonly taggedAddresses: Readonly<Record<string, { readonly address: string; readonly port: number }>> | undefined;
+  readonly taggedAddresses:
+    | Readonly<Record<string, { readonly address: string; readonly port: number }>>
+    | undefined;
   readonly meta: Readonly<Record<string, string>> | undefined;
   readonly port: number;
   readonly socketPath?: string;

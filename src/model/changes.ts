@@ -16,7 +16,9 @@ export type Unstored<Row> = Omit<Row, "createIndex" | "modifyIndex" | "createdAt
  * One change in a batch. `seen` is the expected `modifyIndex`: 0 if the row must not exist, or
  * `undefined` for an unconditional write.
  */
-export type ChangeOf<Rows> = { readonly [T in keyof Rows]: PutChange<T, Rows[T]> }[keyof Rows] | DeleteChange<keyof Rows>;
+export type ChangeOf<Rows> =
+  | { readonly [T in keyof Rows]: PutChange<T, Rows[T]> }[keyof Rows]
+  | DeleteChange<keyof Rows>;
 export interface PutChange<Table, Row> {
   readonly table: Table;
   readonly seen: number | undefined;

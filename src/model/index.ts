@@ -13,21 +13,64 @@ export type * from "./gossip.ts";
 export * from "./journal.ts";
 export type * from "./kv.ts";
 export { readOptionsSchema, writeOptionsSchema } from "./method.ts";
-export { METHODS, type MethodName, type MethodsBy, type MethodRequest, type MethodResponse } from "./methods.ts";
-export { getPreferredAddress, nodeAddresses, type OfferedAddresses, getEffectivePort, serviceAddresses } from "./offered-addresses.ts";
+export {
+  METHODS,
+  type MethodName,
+  type MethodRequest,
+  type MethodResponse,
+  type MethodsBy,
+} from "./methods.ts";
+export {
+  getEffectivePort,
+  getPreferredAddress,
+  nodeAddresses,
+  type OfferedAddresses,
+  serviceAddresses,
+} from "./offered-addresses.ts";
 export type * from "./operator.ts";
 export type * from "./options.ts";
-export { IGNORE_REMOVALS_CUTOFF, type Removal, type RemovalCutoffs, type RemovedCatalogIds, translateCutoffs } from "./removals.ts";
-export { getServiceInstanceError, isAnyAddress, formatErrorList, getServiceMetaError, getCatalogNodeError, getMeshServiceErrors, getUuidError, getWeightsError } from "./service-rules.ts";
-export type * from "./session.ts";
+export {
+  IGNORE_REMOVALS_CUTOFF,
+  type Removal,
+  type RemovalCutoffs,
+  type RemovedCatalogIds,
+  translateCutoffs,
+} from "./removals.ts";
 export * from "./schemas.ts";
+export {
+  formatErrorList,
+  getCatalogNodeError,
+  getMeshServiceErrors,
+  getServiceInstanceError,
+  getServiceMetaError,
+  getUuidError,
+  getWeightsError,
+  isAnyAddress,
+} from "./service-rules.ts";
+export type * from "./session.ts";
 export type * from "./txn.ts";
 export { consulVersion, version } from "./version.ts";
-export { diffAssignments, getHeldDependencyIds, getTaskDependencyIds, applyAssignmentChanges, applyAssignmentDelta } from "./workload/assignment-changes.ts";
+export {
+  applyAssignmentChanges,
+  applyAssignmentDelta,
+  diffAssignments,
+  getHeldDependencyIds,
+  getTaskDependencyIds,
+} from "./workload/assignment-changes.ts";
 export * from "./workload/calls.ts";
 export * from "./workload/capabilities.ts";
-export { type ExpansionContext, expandContainerSpec, expandPayload, taskName } from "./workload/expand.ts";
-export type { ExplainedTask, Explanation, RebalancePlan, VolumeRelease } from "./workload/explanation.ts";
+export {
+  type ExpansionContext,
+  expandContainerSpec,
+  expandPayload,
+  taskName,
+} from "./workload/expand.ts";
+export type {
+  ExplainedTask,
+  Explanation,
+  RebalancePlan,
+  VolumeRelease,
+} from "./workload/explanation.ts";
 export { isSwarmId, newSwarmId } from "./workload/ids.ts";
 export type * from "./workload/logs.ts";
 export * from "./workload/network-options.ts";

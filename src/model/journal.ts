@@ -20,7 +20,12 @@ export type JournalPayload =
       readonly before: string;
       readonly output: string;
     }
-  | { readonly kind: "deployment"; readonly service: string; readonly change: DeploymentChange; readonly message: string }
+  | {
+      readonly kind: "deployment";
+      readonly service: string;
+      readonly change: DeploymentChange;
+      readonly message: string;
+    }
   | KeyJournalPayload
   /** The entire state was restored from a snapshot. */
   | { readonly kind: "restore" };

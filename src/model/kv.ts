@@ -19,10 +19,33 @@ export interface KvEntry {
 
 /** A single KV write. `cas` with index 0 succeeds only if the key does not exist. */
 export type KvWrite =
-  | { readonly verb: "set"; readonly key: ByteString; readonly value: Uint8Array; readonly flags: bigint }
-  | { readonly verb: "cas"; readonly key: ByteString; readonly value: Uint8Array; readonly flags: bigint; readonly index: number }
-  | { readonly verb: "lock"; readonly key: ByteString; readonly value: Uint8Array; readonly flags: bigint; readonly session: string }
-  | { readonly verb: "unlock"; readonly key: ByteString; readonly value: Uint8Array; readonly flags: bigint; readonly session: string }
+  | {
+      readonly verb: "set";
+      readonly key: ByteString;
+      readonly value: Uint8Array;
+      readonly flags: bigint;
+    }
+  | {
+      readonly verb: "cas";
+      readonly key: ByteString;
+      readonly value: Uint8Array;
+      readonly flags: bigint;
+      readonly index: number;
+    }
+  | {
+      readonly verb: "lock";
+      readonly key: ByteString;
+      readonly value: Uint8Array;
+      readonly flags: bigint;
+      readonly session: string;
+    }
+  | {
+      readonly verb: "unlock";
+      readonly key: ByteString;
+      readonly value: Uint8Array;
+      readonly flags: bigint;
+      readonly session: string;
+    }
   | { readonly verb: "delete"; readonly key: ByteString }
   | { readonly verb: "delete-cas"; readonly key: ByteString; readonly index: number }
   | { readonly verb: "delete-tree"; readonly prefix: ByteString };

@@ -1,5 +1,14 @@
-import { count, finite, type FieldSchemas, oneOf, optional, record, type Schema, text } from "../lib/util/schema.ts";
-import type { ReadResponse, ReadOptions, WriteOptions } from "./options.ts";
+import {
+  count,
+  type FieldSchemas,
+  finite,
+  oneOf,
+  optional,
+  record,
+  type Schema,
+  text,
+} from "../lib/util/schema.ts";
+import type { ReadOptions, ReadResponse, WriteOptions } from "./options.ts";
 
 /**
  * Which server handles a method. `state`: any server with replicated state, subject to the
@@ -34,7 +43,9 @@ type Value<S> = S extends Schema<infer T> ? T : never;
 /**
  * The object type that these field schemas decode to. Fields that may be `undefined` are optional.
  */
-type InferFields<M extends Shapes> = { readonly [K in keyof M as undefined extends Value<M[K]> ? never : K]: Value<M[K]> } & {
+type InferFields<M extends Shapes> = {
+  readonly [K in keyof M as undefined extends Value<M[K]> ? never : K]: Value<M[K]>;
+} & {
   readonly [K in keyof M as undefined extends Value<M[K]> ? K : never]?: Value<M[K]>;
 };
 
@@ -56,21 +67,47 @@ export const writeOptionsSchema = record<WriteOptions>({ datacenter: text, token
  * Defines a method that reads replicated state. The response includes the metadata for the HTTP
  * headers.
  */
-export function read<M extends Shapes, V>(members: M, _value: ResponseMarker<V>): Method<InferFields<M> & { readonly options: ReadOptions }, ReadResponse<V>, "state"> {
-  return { request: createRecordSchema({ ...members, options: readOptionsSchema }), response: {}, by: "state", looks: true, timeoutMs: RPC_TIMEOUT_MS };
+export function read<M extends Shapes, V>(
+  members: M,
+  _value: ResponseMarker<V>,
+): Method<InferFields<M> & { readonly options: ReadOptions }, ReadResponse<V>, "state"> {
+  return {
+    request: createRecordSchema({ ...members, options: readOptionsSchema }),
+    response: {},
+    by: "state",
+    looks: true,
+    timeoutMs: RPC_TIMEOUT_MS,
+  };
 }
 
 /** Defines a write method, which the leader handles. */
-export function write<M extends Shapes, R>(members: M, _response: ResponseMarker<R>): Method<InferFields<M> & { readonly options: WriteOptions }, R, "leader"> {
-  return { request: createRecordSchema({ ...members, options: writeOptionsSchema }), response: {}, by: "leader", looks: false, timeoutMs: RPC_TIMEOUT_MS };
+export function write<M extends Shapes, R>(
+  members: M,
+  _response: ResponseMarker<R>,
+): Method<InferFields<M> & { readonly options: WriteOptions }, R, "leader"> {
+  return {
+    request: createRecordSchema({ ...members, options: writeOptionsSchema }),
+    response: {},
+    by: "leader",
+    looks: false,
+    timeoutMs: RPC_TIMEOUT_MS,
+  };
 }
 
 /**
  * Defines a read method that the leader handles. With `stale`, other servers respond from their own
  * state.
  */
-export function leaderRead<R>(_response: ResponseMarker<R>): Method<{ readonly options: ReadOptions }, R, "leader"> {
-  return { request: createRecordSchema({ options: readOptionsSchema }), response: {}, by: "leader", looks: true, timeoutMs: RPC_TIMEOUT_MS };
+export function leaderRead<R>(
+  _response: ResponseMarker<R>,
+): Method<{ readonly options: ReadOptions }, R, "leader"> {
+  return {
+    request: createRecordSchema({ options: readOptionsSchema }),
+    response: {},
+    by: "leader",
+    looks: true,
+    timeoutMs: RPC_TIMEOUT_MS,
+  };
 }
 
 /** Defines a method that is handled by the server that receives it. */
@@ -79,7 +116,13 @@ export function localMethod<M extends Shapes, R>(
   _response: ResponseMarker<R>,
   options: { readonly looks: boolean; readonly timeoutMs?: number },
 ): Method<InferFields<M>, R, "asked"> {
-  return { request: createRecordSchema(members), response: {}, by: "asked", timeoutMs: RPC_TIMEOUT_MS, ...options };
+  return {
+    request: createRecordSchema(members),
+    response: {},
+    by: "asked",
+    timeoutMs: RPC_TIMEOUT_MS,
+    ...options,
+  };
 }
 
 /** Like `record`, but for an object type that is inferred from its field schemas. */

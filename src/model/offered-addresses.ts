@@ -14,12 +14,18 @@ export interface OfferedAddresses {
  * a tag that is present applies even if it is empty. This matches Consul 1.8.7 for both HTTP and
  * DNS.
  */
-export function nodeAddresses({ address, taggedAddresses }: Pick<CatalogNode, "address" | "taggedAddresses">, useWan: boolean): OfferedAddresses {
+export function nodeAddresses(
+  { address, taggedAddresses }: Pick<CatalogNode, "address" | "taggedAddresses">,
+  useWan: boolean,
+): OfferedAddresses {
   return selectAddresses(address, (tag) => taggedAddresses?.[tag], useWan);
 }
 
 /** Like `nodeAddresses`, but for a service. */
-export function serviceAddresses({ address, taggedAddresses }: Pick<ServiceInstance, "address" | "taggedAddresses">, useWan: boolean): OfferedAddresses {
+export function serviceAddresses(
+  { address, taggedAddresses }: Pick<ServiceInstance, "address" | "taggedAddresses">,
+  useWan: boolean,
+): OfferedAddresses {
   return selectAddresses(address, (tag) => taggedAddresses?.[tag]?.address, useWan);
 }
 
@@ -27,7 +33,10 @@ export function serviceAddresses({ address, taggedAddresses }: Pick<ServiceInsta
  * Returns a service's port. Only the `wan` tagged address can override it, and only with a non-zero
  * port.
  */
-export function getEffectivePort({ port, taggedAddresses }: Pick<ServiceInstance, "port" | "taggedAddresses">, useWan: boolean): number {
+export function getEffectivePort(
+  { port, taggedAddresses }: Pick<ServiceInstance, "port" | "taggedAddresses">,
+  useWan: boolean,
+): number {
   return (useWan && taggedAddresses?.["wan"]?.port) || port;
 }
 
@@ -36,7 +45,13 @@ export function getPreferredAddress({ usual, v4, v6 }: OfferedAddresses): string
   return v6 || v4 || usual;
 }
 
-function selectAddresses(defaultAddress: string, tagged: (tag: string) => string | undefined, useWan: boolean): OfferedAddresses {
-  const of = (tag: string): string | undefined => (useWan ? tagged(`wan${tag}`) : undefined) ?? (tag === "" ? defaultAddress : tagged(`lan${tag}`));
+function selectAddresses(
+  defaultAddress: string,
+  tagged: (tag: string) => string | undefined,
+  useWan: boolean,
+): OfferedAddresses {
+  const of = (tag: string): string | undefined =>
+    (useWan ? tagged(`wan${tag}`) : undefined) ??
+    (tag === "" ? defaultAddress : tagged(`lan${tag}`));
   return { usual: of("") ?? "", v4: of("_ipv4") ?? "", v6: of("_ipv6") ?? "" };
 }

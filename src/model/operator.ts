@@ -57,10 +57,17 @@ export interface PreparedQuery {
   readonly name: string;
   readonly session: string;
   readonly token: string;
-  readonly template: { readonly type: string; readonly regexp: string; readonly removeEmptyTags: boolean };
+  readonly template: {
+    readonly type: string;
+    readonly regexp: string;
+    readonly removeEmptyTags: boolean;
+  };
   readonly service: {
     readonly service: string;
-    readonly failover: { readonly nearestN: number; readonly datacenters: readonly string[] | undefined };
+    readonly failover: {
+      readonly nearestN: number;
+      readonly datacenters: readonly string[] | undefined;
+    };
     readonly onlyPassing: boolean;
     readonly ignoreCheckIds: readonly string[] | undefined;
     readonly near: string;

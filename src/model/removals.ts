@@ -27,11 +27,24 @@ export const IGNORE_REMOVALS_CUTOFF = Number.MAX_SAFE_INTEGER;
  * agent's time when it sent them (older agents send none), and `now` is the leader's time. Only the
  * age of each cutoff counts, so an offset between the two clocks has no effect.
  */
-export function translateCutoffs(cutoffs: RemovalCutoffs, sentAt: number | undefined, now: number): RemovalCutoffs {
+export function translateCutoffs(
+  cutoffs: RemovalCutoffs,
+  sentAt: number | undefined,
+  now: number,
+): RemovalCutoffs {
   if (sentAt === undefined) return cutoffs;
-  const translate = (time: number): number => (time === 0 || time === IGNORE_REMOVALS_CUTOFF ? time : Math.max(1, Math.round(time - sentAt + now)));
-  const translateAll = ({ service, checks }: Times): Times => ({ service: translate(service), checks: checks.map(translate) });
-  return { ...translateAll(cutoffs), registered: cutoffs.registered && translateAll(cutoffs.registered) };
+  const translate = (time: number): number =>
+    time === 0 || time === IGNORE_REMOVALS_CUTOFF
+      ? time
+      : Math.max(1, Math.round(time - sentAt + now));
+  const translateAll = ({ service, checks }: Times): Times => ({
+    service: translate(service),
+    checks: checks.map(translate),
+  });
+  return {
+    ...translateAll(cutoffs),
+    registered: cutoffs.registered && translateAll(cutoffs.registered),
+  };
 }
 
 /**

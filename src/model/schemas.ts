@@ -3,10 +3,11 @@ import {
   bytes,
   count,
   dictionary,
+  type FieldSchemas,
   finite,
   flag,
+  integer,
   list,
-  type FieldSchemas,
   oneOf,
   optional,
   plain,
@@ -16,7 +17,6 @@ import {
   text,
   uint64,
   variants,
-  integer,
 } from "../lib/util/schema.ts";
 import type { CatalogNode, Check, Registration, ServiceInstance } from "./catalog.ts";
 import type { NodeCoordinate } from "./coordinate.ts";
@@ -35,7 +35,14 @@ const indexes = { createIndex: integer, modifyIndex: integer };
 const texts = optional(list(text));
 const pairs = optional(dictionary(text));
 
-const node: FieldSchemas<Unindexed<CatalogNode>> = { id: text, node: text, address: text, datacenter: text, taggedAddresses: pairs, meta: pairs };
+const node: FieldSchemas<Unindexed<CatalogNode>> = {
+  id: text,
+  node: text,
+  address: text,
+  datacenter: text,
+  taggedAddresses: pairs,
+  meta: pairs,
+};
 export const nodeSchema = record<CatalogNode>({ ...node, ...indexes });
 const nodeInputSchema = record<Unindexed<CatalogNode>>(node);
 
@@ -74,11 +81,26 @@ const check: FieldSchemas<Unindexed<Check>> = {
 export const checkSchema = record<Check>({ ...check, ...indexes });
 const checkInputSchema = record<Unindexed<Check>>(check);
 
-export const registrationSchema = record<Registration>({ node: nodeInputSchema, skipNodeUpdate: flag, service: optional(serviceInputSchema), checks: list(checkInputSchema) });
+export const registrationSchema = record<Registration>({
+  node: nodeInputSchema,
+  skipNodeUpdate: flag,
+  service: optional(serviceInputSchema),
+  checks: list(checkInputSchema),
+});
 
 const times = { service: count, checks: list(count) };
-export const removalCutoffsSchema = record<RemovalCutoffs>({ ...times, registered: optional(record(times)) });
-export const removalSchema = record<Removal>({ node: text, serviceId: text, checkId: text, at: integer, index: integer, restored: optional(flag) });
+export const removalCutoffsSchema = record<RemovalCutoffs>({
+  ...times,
+  registered: optional(record(times)),
+});
+export const removalSchema = record<Removal>({
+  node: text,
+  serviceId: text,
+  checkId: text,
+  at: integer,
+  index: integer,
+  restored: optional(flag),
+});
 
 const session: FieldSchemas<Omit<SessionRequest, "behavior">> = {
   id: text,
@@ -136,7 +158,10 @@ export const coordinateSchema = record<NodeCoordinate>({
   coord: record({ vec: list(real), error: real, adjustment: real, height: real }),
 });
 
-type Verb<T extends { readonly verb: string }, V extends T["verb"]> = Extract<T, { readonly verb: V }>;
+type Verb<T extends { readonly verb: string }, V extends T["verb"]> = Extract<
+  T,
+  { readonly verb: V }
+>;
 const key = byteString;
 const value = { key, value: bytes, flags: uint64 };
 const writes: { readonly [V in KvWrite["verb"]]: Schema<Verb<KvWrite, V>> } = {
@@ -159,7 +184,10 @@ export const kvWriteSchema = variants<KvWrite>("verb", writes);
 
 const verb = oneOf("get", "set", "cas", "delete", "delete-cas");
 const ops: { readonly [K in TxnOp["kind"]]: Schema<Extract<TxnOp, { readonly kind: K }>> } = {
-  kv: record({ kind: oneOf("kv"), op: variants<KvWrite | KvRead>("verb", { ...writes, ...reads }) }),
+  kv: record({
+    kind: oneOf("kv"),
+    op: variants<KvWrite | KvRead>("verb", { ...writes, ...reads }),
+  }),
   node: record({ kind: oneOf("node"), verb, node: nodeInputSchema, index: integer }),
   service: record({ kind: oneOf("service"), verb, service: serviceInputSchema, index: integer }),
   check: record({ kind: oneOf("check"), verb, check: checkInputSchema, index: integer }),

@@ -28,24 +28,34 @@ export type MeshServiceFields = Pick<ServiceDefinition, "kind" | "port" | "proxy
  * Validates proxy, gateway and sidecar settings, and returns the error messages. `defaultType` is
  * the type name that messages use for an upstream without a type.
  */
-export function getMeshServiceErrors(service: MeshServiceFields, defaultType = "service"): readonly string[] {
+export function getMeshServiceErrors(
+  service: MeshServiceFields,
+  defaultType = "service",
+): readonly string[] {
   const { kind } = service;
   const errors: string[] = [];
   if (kind === "connect-proxy") errors.push(...getConnectProxyErrors(service, defaultType));
   if (GATEWAYS.includes(kind)) errors.push(...getGatewayErrors(service));
   const sidecar = service.connect?.sidecar;
   if (sidecar !== undefined) {
-    if (sidecar.id !== "") errors.push("A SidecarService cannot specify an ID as this is managed by the agent");
-    if (sidecar.connect?.sidecar !== undefined) errors.push("A SidecarService cannot have a nested SidecarService");
+    if (sidecar.id !== "")
+      errors.push("A SidecarService cannot specify an ID as this is managed by the agent");
+    if (sidecar.connect?.sidecar !== undefined)
+      errors.push("A SidecarService cannot have a nested SidecarService");
   }
   return errors;
 }
 
-function getConnectProxyErrors({ port, proxy, connect }: MeshServiceFields, defaultType: string): readonly string[] {
+function getConnectProxyErrors(
+  { port, proxy, connect }: MeshServiceFields,
+  defaultType: string,
+): readonly string[] {
   const errors: string[] = [];
-  if (getString(proxy, "DestinationServiceName") === "") errors.push("Proxy.DestinationServiceName must be non-empty for Connect proxy services");
+  if (getString(proxy, "DestinationServiceName") === "")
+    errors.push("Proxy.DestinationServiceName must be non-empty for Connect proxy services");
   if (port === 0) errors.push("Port must be set for a Connect proxy");
-  if (connect?.native === true) errors.push("A Proxy cannot also be Connect Native, only typical services");
+  if (connect?.native === true)
+    errors.push("A Proxy cannot also be Connect Native, only typical services");
   const upstreams = proxy?.["Upstreams"];
   const binds = new Set<string>();
   const targets = new Set<string>();
@@ -57,14 +67,22 @@ function getConnectProxyErrors({ port, proxy, connect }: MeshServiceFields, defa
       continue;
     }
     const bind = `${getString(upstream, "LocalBindAddress") || "127.0.0.1"}:${upstream["LocalBindPort"]}`;
-    const { DestinationType: type = "", DestinationNamespace: namespace = "", DestinationName: name = "", Datacenter: datacenter = "" } = upstream;
+    const {
+      DestinationType: type = "",
+      DestinationNamespace: namespace = "",
+      DestinationName: name = "",
+      Datacenter: datacenter = "",
+    } = upstream;
     const target = `[type=${goQuote(String(type) || defaultType)}, name=${goQuote(String(name))}, namespace=${goQuote(String(namespace))}, datacenter=${goQuote(String(datacenter))}]`;
     if (targets.has(target)) {
       errors.push(`upstreams cannot contain duplicates of ${target}`);
       continue;
     }
     targets.add(target);
-    if (binds.has(bind)) errors.push(`upstreams cannot contain duplicates by local bind address and port; ${goQuote(bind)} is specified twice`);
+    if (binds.has(bind))
+      errors.push(
+        `upstreams cannot contain duplicates by local bind address and port; ${goQuote(bind)} is specified twice`,
+      );
     binds.add(bind);
   }
   return [...errors, ...getExposeErrors(proxy)];
@@ -72,8 +90,10 @@ function getConnectProxyErrors({ port, proxy, connect }: MeshServiceFields, defa
 
 function getUpstreamError(upstream: JsonObject): string | undefined {
   const type = getString(upstream, "DestinationType");
-  if (!["", "service", "prepared_query"].includes(type)) return `unknown upstream destination type: ${goQuote(type)}`;
-  if (getString(upstream, "DestinationName") === "") return "upstream destination name cannot be empty";
+  if (!["", "service", "prepared_query"].includes(type))
+    return `unknown upstream destination type: ${goQuote(type)}`;
+  if (getString(upstream, "DestinationName") === "")
+    return "upstream destination name cannot be empty";
   return upstream["LocalBindPort"] === 0 ? "upstream local bind port cannot be zero" : undefined;
 }
 
@@ -88,10 +108,12 @@ function getExposeErrors(proxy: JsonObject | undefined): readonly string[] {
     const path = getString(each, "Path");
     if (path === "") errors.push("expose.paths: empty path exposed");
     if (known.paths.has(path)) errors.push("expose.paths: duplicate paths exposed");
-    if (known.ports.has(Number(port))) errors.push("expose.paths: duplicate listener ports exposed");
+    if (known.ports.has(Number(port)))
+      errors.push("expose.paths: duplicate listener ports exposed");
     known.paths.add(path);
     known.ports.add(Number(port));
-    if (typeof port !== "number" || port <= 0 || port > PORT_MAX) errors.push(`expose.paths: invalid listener port: ${String(port)}`);
+    if (typeof port !== "number" || port <= 0 || port > PORT_MAX)
+      errors.push(`expose.paths: invalid listener port: ${String(port)}`);
   }
   return errors;
 }
@@ -99,9 +121,17 @@ function getExposeErrors(proxy: JsonObject | undefined): readonly string[] {
 function getGatewayErrors({ kind, port, proxy, connect }: MeshServiceFields): readonly string[] {
   const errors: string[] = [];
   if (port === 0 && kind !== "ingress-gateway") errors.push(`Port must be non-zero for a ${kind}`);
-  if (connect?.sidecar !== undefined) errors.push(`A ${kind} cannot have a sidecar service defined`);
-  for (const name of ["DestinationServiceName", "DestinationServiceID", "LocalServiceAddress", "LocalServicePort", "Upstreams"]) {
-    if (proxy?.[name] !== undefined) errors.push(`The Proxy.${name} configuration is invalid for a ${kind}`);
+  if (connect?.sidecar !== undefined)
+    errors.push(`A ${kind} cannot have a sidecar service defined`);
+  for (const name of [
+    "DestinationServiceName",
+    "DestinationServiceID",
+    "LocalServiceAddress",
+    "LocalServicePort",
+    "Upstreams",
+  ]) {
+    if (proxy?.[name] !== undefined)
+      errors.push(`The Proxy.${name} configuration is invalid for a ${kind}`);
   }
   return errors;
 }
@@ -110,7 +140,10 @@ function getGatewayErrors({ kind, port, proxy, connect }: MeshServiceFields): re
  * Returns an error message if a node cannot be registered. Messages about IDs match
  * hashicorp/go-uuid.
  */
-export function getCatalogNodeError({ id, node }: Pick<CatalogNode, "id" | "node">): string | undefined {
+export function getCatalogNodeError({
+  id,
+  node,
+}: Pick<CatalogNode, "id" | "node">): string | undefined {
   if (node === "") return "Must provide node";
   const error = id === "" ? undefined : getUuidError(id);
   return error === undefined ? undefined : `Bad node ID: ${error}`;
@@ -129,7 +162,11 @@ export function getUuidError(id: string): string | undefined {
 /**
  * Returns an error message if a service instance has an ID but no name, or has a wildcard address.
  */
-export function getServiceInstanceError({ id, service, address }: Pick<ServiceInstance, "id" | "service" | "address">): string | undefined {
+export function getServiceInstanceError({
+  id,
+  service,
+  address,
+}: Pick<ServiceInstance, "id" | "service" | "address">): string | undefined {
   if (id !== "" && service === "") return "Must provide service name with ID";
   return isAnyAddress(address) ? "Invalid service address" : undefined;
 }
@@ -144,13 +181,19 @@ export function getWeightsError(weights: ServiceDefinition["weights"]): string |
   if (weights === undefined) return undefined;
   if (weights.passing < 1) return "Passing must be greater than 0";
   if (weights.warning < 0) return "Warning must be greater or equal than 0";
-  return Math.max(weights.passing, weights.warning) > WEIGHT_MAX ? "DNS Weight must be between 0 and 65535" : undefined;
+  return Math.max(weights.passing, weights.warning) > WEIGHT_MAX
+    ? "DNS Weight must be between 0 and 65535"
+    : undefined;
 }
 
 /** Returns Consul's error message if the metadata is invalid for a service of this kind. */
-export function getServiceMetaError(meta: ServiceDefinition["meta"], kind: string): string | undefined {
+export function getServiceMetaError(
+  meta: ServiceDefinition["meta"],
+  kind: string,
+): string | undefined {
   const pairs = Object.entries(meta ?? {});
-  if (pairs.length > META_PAIRS_MAX) return `Node metadata cannot contain more than ${META_PAIRS_MAX} key/value pairs`;
+  if (pairs.length > META_PAIRS_MAX)
+    return `Node metadata cannot contain more than ${META_PAIRS_MAX} key/value pairs`;
   for (const [key, value] of pairs) {
     const error = getMetaPairError(key, value, kind);
     if (error !== undefined) return `Couldn't load metadata pair ('${key}', '${value}'): ${error}`;
@@ -162,8 +205,11 @@ function getMetaPairError(key: string, value: string, kind: string): string | un
   if (key === "") return "Key cannot be blank";
   if (!/^[a-zA-Z0-9_-]+$/.test(key)) return "Key contains invalid characters";
   if (key.length > META_KEY_MAX) return `Key is too long (limit: ${META_KEY_MAX} characters)`;
-  if (key.startsWith("consul-") && !(key === WAN_FEDERATION && kind === "mesh-gateway")) return "Key prefix 'consul-' is reserved for internal use";
-  return value.length > META_VALUE_MAX ? `Value is too long (limit: ${META_VALUE_MAX} characters)` : undefined;
+  if (key.startsWith("consul-") && !(key === WAN_FEDERATION && kind === "mesh-gateway"))
+    return "Key prefix 'consul-' is reserved for internal use";
+  return value.length > META_VALUE_MAX
+    ? `Value is too long (limit: ${META_VALUE_MAX} characters)`
+    : undefined;
 }
 
 function getString(object: JsonObject | undefined, name: string): string {

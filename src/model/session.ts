@@ -18,7 +18,9 @@ export interface Session {
   /** The TTL as submitted, in Go duration format, or empty for none. */
   readonly ttl: string;
   readonly nodeChecks: readonly string[];
-  readonly serviceChecks: readonly { readonly id: string; readonly namespace: string }[] | undefined;
+  readonly serviceChecks:
+    | readonly { readonly id: string; readonly namespace: string }[]
+    | undefined;
   /**
    * Legacy check list from older clients. It acts like `nodeChecks` and is returned only if it was
    * set.

@@ -8,9 +8,24 @@ export type CatalogVerb = "get" | "set" | "cas" | "delete" | "delete-cas";
 /** One operation in a transaction. */
 export type TxnOp =
   | { readonly kind: "kv"; readonly op: KvWrite | KvRead }
-  | { readonly kind: "node"; readonly verb: CatalogVerb; readonly node: Unindexed<CatalogNode>; readonly index: number }
-  | { readonly kind: "service"; readonly verb: CatalogVerb; readonly service: Unindexed<ServiceInstance>; readonly index: number }
-  | { readonly kind: "check"; readonly verb: CatalogVerb; readonly check: Unindexed<Check>; readonly index: number }
+  | {
+      readonly kind: "node";
+      readonly verb: CatalogVerb;
+      readonly node: Unindexed<CatalogNode>;
+      readonly index: number;
+    }
+  | {
+      readonly kind: "service";
+      readonly verb: CatalogVerb;
+      readonly service: Unindexed<ServiceInstance>;
+      readonly index: number;
+    }
+  | {
+      readonly kind: "check";
+      readonly verb: CatalogVerb;
+      readonly check: Unindexed<Check>;
+      readonly index: number;
+    }
   /**
    * An invalid operation, such as one with an unknown verb. It fails the transaction at its
    * position, with the message in `what`.

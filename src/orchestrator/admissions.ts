@@ -1,7 +1,15 @@
 import { timingSafeEqual } from "node:crypto";
 import { KvorumError } from "../lib/util/errors.ts";
 import type { SerialQueue } from "../lib/util/serial-queue.ts";
-import { type NodeAdmissionRequest, type NodeAdmissionResult, type ClusterRow, type NodeRole, type NodeRow, newSwarmId, type SwarmChange } from "../model/index.ts";
+import {
+  type ClusterRow,
+  type NodeAdmissionRequest,
+  type NodeAdmissionResult,
+  type NodeRole,
+  type NodeRow,
+  newSwarmId,
+  type SwarmChange,
+} from "../model/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
 import type { SwarmView } from "../server/state/index.ts";
 import { MAX_ADMISSION_BATCH, MAX_WAITING_ADMISSIONS } from "./limits.ts";
@@ -45,7 +53,9 @@ export class Admissions {
    */
   take(admission: NodeAdmissionRequest): Promise<NodeAdmissionResult> {
     if (this.#waiting.length >= MAX_WAITING_ADMISSIONS)
-      return Promise.reject(new KvorumError("too-many-requests", "Too many concurrent join requests; try again later"));
+      return Promise.reject(
+        new KvorumError("too-many-requests", "Too many concurrent join requests; try again later"),
+      );
     return new Promise((settle, fail) => {
       this.#waiting.push({ admission, settle, fail });
       if (!this.#writing) void this.#write();
@@ -81,21 +91,28 @@ export class Admissions {
       else {
         agents.add(agentId);
         try {
-          decided.push({ ...waiting, ...decide(this.#context, { view, known: nodes.get(agentId) ?? [] }, waiting.admission) });
+          decided.push({
+            ...waiting,
+            ...decide(this.#context, { view, known: nodes.get(agentId) ?? [] }, waiting.admission),
+          });
         } catch (error) {
           waiting.fail(error);
         }
       }
     }
     try {
-      await write(this.#context, [...decided.flatMap(({ changes }) => changes), ...unbanAgents(view, decided)]);
+      await write(this.#context, [
+        ...decided.flatMap(({ changes }) => changes),
+        ...unbanAgents(view, decided),
+      ]);
     } catch (error) {
       for (const { fail } of decided) fail(error);
       return;
     }
     const after = this.#context.view();
     const managers = listManagers(after);
-    for (const { node, settle } of decided) settle(buildAdmissionResult(this.#context, after, { node, managers }));
+    for (const { node, settle } of decided)
+      settle(buildAdmissionResult(this.#context, after, { node, managers }));
   }
 }
 
@@ -103,7 +120,10 @@ export class Admissions {
  * Admits one agent as a node, or returns its existing node. Rejects with `permission-denied` if the
  * secret is wrong or the node was removed, and with `unavailable` if the cluster is not ready.
  */
-export function admit(context: OrchestratorContext, admission: NodeAdmissionRequest): Promise<NodeAdmissionResult> {
+export function admit(
+  context: OrchestratorContext,
+  admission: NodeAdmissionRequest,
+): Promise<NodeAdmissionResult> {
   return new Admissions(context, { run: (task) => task() }).take(admission);
 }
 
@@ -124,14 +144,33 @@ function decide(
     : getMemberIdentity(context, cluster, admission);
   if (joinsWithToken) rejectDuplicateAgentId(known, admission, role);
   const existing = joinsWithToken ? undefined : known[0];
-  if (!joinsWithToken && existing === undefined && role === "manager" && cluster.restricted === true) requireVoter(context, admission);
+  if (
+    !joinsWithToken &&
+    existing === undefined &&
+    role === "manager" &&
+    cluster.restricted === true
+  )
+    requireVoter(context, admission);
   if (existing === undefined) {
     const node = newNode(context, { ...admission, agentName }, role);
-    return { node, changes: [...known.map(({ id }) => buildNodeDeletion(id)), { table: "nodes", seen: 0, put: node }] };
+    return {
+      node,
+      changes: [
+        ...known.map(({ id }) => buildNodeDeletion(id)),
+        { table: "nodes", seen: 0, put: node },
+      ],
+    };
   }
-  const node = { ...existing, managerAddress: admission.managerAddress, status: resetNodeStatus(existing) };
+  const node = {
+    ...existing,
+    managerAddress: admission.managerAddress,
+    status: resetNodeStatus(existing),
+  };
   const isSame = existing.managerAddress === node.managerAddress && existing.status === node.status;
-  return { node, changes: isSame ? [] : [{ table: "nodes", seen: existing.modifyIndex, put: node }] };
+  return {
+    node,
+    changes: isSame ? [] : [{ table: "nodes", seen: existing.modifyIndex, put: node }],
+  };
 }
 
 function buildAdmissionResult(
@@ -139,13 +178,22 @@ function buildAdmissionResult(
   { cluster }: SwarmView,
   { node, managers }: { readonly node: NewRow; readonly managers: NodeAdmissionResult["managers"] },
 ): NodeAdmissionResult {
-  return { nodeId: node.id, role: node.spec.Role, cluster: { id: cluster?.id ?? "" }, datacenter, managers };
+  return {
+    nodeId: node.id,
+    role: node.spec.Role,
+    cluster: { id: cluster?.id ?? "" },
+    datacenter,
+    managers,
+  };
 }
 
 function getRoleForSecret({ joinSecrets }: ClusterRow, secret: string): NodeRole {
   if (sameSecret(secret, joinSecrets.manager)) return "manager";
   if (sameSecret(secret, joinSecrets.worker)) return "worker";
-  throw new KvorumError("permission-denied", "A valid join token is necessary to join this cluster");
+  throw new KvorumError(
+    "permission-denied",
+    "A valid join token is necessary to join this cluster",
+  );
 }
 
 function sameSecret(actual: string, expected: string): boolean {
@@ -157,23 +205,38 @@ function sameSecret(actual: string, expected: string): boolean {
  * Takes the name from the gossip pool instead of the caller, because the name determines which
  * tokens may act for the node.
  */
-function getMemberIdentity(context: OrchestratorContext, cluster: ClusterRow, { agentId }: NodeAdmissionRequest): { readonly role: NodeRole; readonly agentName: string } {
+function getMemberIdentity(
+  context: OrchestratorContext,
+  cluster: ClusterRow,
+  { agentId }: NodeAdmissionRequest,
+): { readonly role: NodeRole; readonly agentName: string } {
   if (cluster.removedAgents?.[agentId] !== undefined)
-    throw new KvorumError("permission-denied", "This node was removed from the swarm: let it leave, then join with a token");
+    throw new KvorumError(
+      "permission-denied",
+      "This node was removed from the swarm: let it leave, then join with a token",
+    );
   const member = context.members().find(({ id, status }) => id === agentId && status === "alive");
-  if (member === undefined) throw new KvorumError("unavailable", "This agent is not yet known as a member");
+  if (member === undefined)
+    throw new KvorumError("unavailable", "This agent is not yet known as a member");
   return { role: member.server ? "manager" : "worker", agentName: member.name };
 }
 
-/** Any node can gossip that it is a server, but only one with a manager's certificate gets a vote. */
+/**
+ * Any node can gossip that it is a server, but only one with a manager's certificate gets a vote.
+ */
 function requireVoter(context: OrchestratorContext, { agentId }: NodeAdmissionRequest): void {
   if (context.members().some(({ id, voter }) => id === agentId && voter)) return;
   throw new KvorumError("unavailable", "This server is not yet a voting member of the cluster");
 }
 
-function groupNodesByAgent(view: SwarmView, agentIds: ReadonlySet<string>): ReadonlyMap<string, readonly NodeRow[]> {
+function groupNodesByAgent(
+  view: SwarmView,
+  agentIds: ReadonlySet<string>,
+): ReadonlyMap<string, readonly NodeRow[]> {
   const found = new Map<string, NodeRow[]>();
-  for (const [, node] of view.nodes.entries()) if (agentIds.has(node.agentId)) found.set(node.agentId, [...(found.get(node.agentId) ?? []), node]);
+  for (const [, node] of view.nodes.entries())
+    if (agentIds.has(node.agentId))
+      found.set(node.agentId, [...(found.get(node.agentId) ?? []), node]);
   return found;
 }
 
@@ -181,8 +244,16 @@ function groupNodesByAgent(view: SwarmView, agentIds: ReadonlySet<string>): Read
  * Rejects a join that would replace a running node. Agent IDs are self-reported, so a copied data
  * directory or an attacker with a token could otherwise take over a node.
  */
-function rejectDuplicateAgentId(known: readonly NodeRow[], { agentId, address }: NodeAdmissionRequest, role: NodeRole): void {
-  const taken = known.find(({ status, spec }) => status.state === "ready" && (status.address !== address || (spec.Role === "manager" && role === "worker")));
+function rejectDuplicateAgentId(
+  known: readonly NodeRow[],
+  { agentId, address }: NodeAdmissionRequest,
+  role: NodeRole,
+): void {
+  const taken = known.find(
+    ({ status, spec }) =>
+      status.state === "ready" &&
+      (status.address !== address || (spec.Role === "manager" && role === "worker")),
+  );
   if (taken === undefined) return;
   throw new KvorumError(
     "permission-denied",
@@ -190,7 +261,11 @@ function rejectDuplicateAgentId(known: readonly NodeRow[], { agentId, address }:
   );
 }
 
-function newNode({ platform }: OrchestratorContext, { agentId, agentName, address, managerAddress, availability }: NodeAdmissionRequest, role: NodeRole): NewRow {
+function newNode(
+  { platform }: OrchestratorContext,
+  { agentId, agentName, address, managerAddress, availability }: NodeAdmissionRequest,
+  role: NodeRole,
+): NewRow {
   return {
     id: newSwarmId(platform.random),
     spec: { Labels: {}, Role: role, Availability: availability },
@@ -206,7 +281,9 @@ function newNode({ platform }: OrchestratorContext, { agentId, agentName, addres
 /** Clears an announced leave or stop: the agent has restarted since. */
 function resetNodeStatus({ status }: NodeRow): NodeRow["status"] {
   const code = statusCodeOf(status);
-  return code === "leaving" || code === "stopped" ? { state: "unknown", message: "", address: status.address } : status;
+  return code === "leaving" || code === "stopped"
+    ? { state: "unknown", message: "", address: status.address }
+    : status;
 }
 
 /** Builds the change that deletes the agent's former node. */
@@ -215,12 +292,21 @@ function buildNodeDeletion(id: string): SwarmChange {
 }
 
 /** Lifts the ban on removed agents that have rejoined with a token. */
-function unbanAgents({ cluster }: SwarmView, joined: readonly PendingAdmission[]): readonly SwarmChange[] {
+function unbanAgents(
+  { cluster }: SwarmView,
+  joined: readonly PendingAdmission[],
+): readonly SwarmChange[] {
   const ids = new Set(joined.map(({ admission }) => admission.agentId));
   const removed = Object.entries(cluster?.removedAgents ?? {});
   const left = removed.filter(([id]) => !ids.has(id));
   if (cluster === undefined || left.length === removed.length) return [];
-  return [{ table: "clusters", seen: cluster.modifyIndex, put: { ...cluster, removedAgents: Object.fromEntries(left) } }];
+  return [
+    {
+      table: "clusters",
+      seen: cluster.modifyIndex,
+      put: { ...cluster, removedAgents: Object.fromEntries(left) },
+    },
+  ];
 }
 
 async function write(context: OrchestratorContext, changes: readonly SwarmChange[]): Promise<void> {
@@ -232,6 +318,7 @@ async function write(context: OrchestratorContext, changes: readonly SwarmChange
 function listManagers(view: SwarmView): NodeAdmissionResult["managers"] {
   const managers: { nodeId: string; address: string }[] = [];
   for (const [, { id, spec, managerAddress = "" }] of view.nodes.entries())
-    if (spec.Role === "manager" && managerAddress !== "") managers.push({ nodeId: id, address: managerAddress });
+    if (spec.Role === "manager" && managerAddress !== "")
+      managers.push({ nodeId: id, address: managerAddress });
   return managers;
 }

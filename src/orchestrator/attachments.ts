@@ -33,13 +33,23 @@ export class Attachments {
     const { Name, Attachable } = network.spec;
     if (!Attachable) throw new BadRequestError(`network ${Name} not manually attachable`);
     const { networks } = this.#controllers;
-    const allocation = address === "" ? networks.allocate(networkId) : { addresses: [networks.claim(networkId, address) ?? ""] };
+    const allocation =
+      address === ""
+        ? networks.allocate(networkId)
+        : { addresses: [networks.claim(networkId, address) ?? ""] };
     if ("fault" in allocation) throw new BadRequestError(allocation.fault);
     const [allocated = "", more] = allocation.addresses;
-    if (allocated === "") throw new BadRequestError(`address ${address} is already in use or is outside network ${Name}`);
+    if (allocated === "")
+      throw new BadRequestError(
+        `address ${address} is already in use or is outside network ${Name}`,
+      );
     try {
-      if (more !== undefined) throw new BadRequestError(`network ${Name} has IPv6, which only tasks of services can use`);
-      await this.#change(networkId, (containers) => [...containers, { nodeId, address: allocated }]);
+      if (more !== undefined)
+        throw new BadRequestError(`network ${Name} has IPv6, which only tasks of services can use`);
+      await this.#change(networkId, (containers) => [
+        ...containers,
+        { nodeId, address: allocated },
+      ]);
       return allocated;
     } catch (error) {
       networks.mark(networkId, allocation.addresses, false);
@@ -49,27 +59,42 @@ export class Attachments {
 
   /** Records a container's DNS names. Does nothing if the container has released its address. */
   name({ names, ...request }: Request & { readonly names: readonly string[] }): Promise<void> {
-    return this.#change(request.networkId, (containers) => containers.map((other) => (matchesRequest(other, request) ? { ...other, names } : other)));
+    return this.#change(request.networkId, (containers) =>
+      containers.map((other) => (matchesRequest(other, request) ? { ...other, names } : other)),
+    );
   }
 
   detach(request: Request): Promise<void> {
-    return this.#change(request.networkId, (containers) => containers.filter((other) => !matchesRequest(other, request)));
+    return this.#change(request.networkId, (containers) =>
+      containers.filter((other) => !matchesRequest(other, request)),
+    );
   }
 
-  async #change(id: string, change: (containers: readonly AttachedContainer[]) => readonly AttachedContainer[]): Promise<void> {
+  async #change(
+    id: string,
+    change: (containers: readonly AttachedContainer[]) => readonly AttachedContainer[],
+  ): Promise<void> {
     for (let tries = 0; tries < MAX_REPORT_ATTEMPTS; tries++) {
       const view = this.#context.view();
       const network = view.networks.get(id);
       if (network === undefined) return;
       // Drop the attachments of removed nodes, which will never release them.
-      const containers = change((network.containers ?? []).filter(({ nodeId }) => view.nodes.get(nodeId) !== undefined));
+      const containers = change(
+        (network.containers ?? []).filter(({ nodeId }) => view.nodes.get(nodeId) !== undefined),
+      );
       if (deepEqual(containers, network.containers ?? [])) return;
       const { containers: _, ...rest } = withoutTimes(network);
       const put = containers.length === 0 ? rest : { ...rest, containers };
-      const { conflicts } = await this.#context.write([{ table: "networks", seen: network.modifyIndex, put }], { whole: true });
+      const { conflicts } = await this.#context.write(
+        [{ table: "networks", seen: network.modifyIndex, put }],
+        { whole: true },
+      );
       if (conflicts.length === 0) return;
     }
-    throw new KvorumError("unavailable", `Failed to update network ${id}: too many concurrent changes`);
+    throw new KvorumError(
+      "unavailable",
+      `Failed to update network ${id}: too many concurrent changes`,
+    );
   }
 }
 

@@ -4,13 +4,26 @@ import type { OrchestratorContext } from "../server/index.ts";
 import { createDefaultNetworks, DEFAULT_SPEC } from "./control/index.ts";
 
 /** Settings that `swarm init` fixes for the lifetime of the cluster. */
-export type ClusterOptions = Partial<Pick<ClusterRow, "defaultAddressPools" | "subnetSize" | "dataPathPort" | "authority" | "joinSecrets" | "restricted">>;
+export type ClusterOptions = Partial<
+  Pick<
+    ClusterRow,
+    | "defaultAddressPools"
+    | "subnetSize"
+    | "dataPathPort"
+    | "authority"
+    | "joinSecrets"
+    | "restricted"
+  >
+>;
 
 /**
  * Creates the cluster row and the default networks if the cluster does not exist yet. Rejects like
  * `context.write`.
  */
-export async function bootstrapSwarm(context: OrchestratorContext, options: ClusterOptions): Promise<void> {
+export async function bootstrapSwarm(
+  context: OrchestratorContext,
+  options: ClusterOptions,
+): Promise<void> {
   if (context.view().cluster !== undefined) return;
   const { clock, random } = context.platform;
   const cluster = {
@@ -24,5 +37,8 @@ export async function bootstrapSwarm(context: OrchestratorContext, options: Clus
     ...(options.restricted === true && { restricted: true }),
     unlockKey: "",
   };
-  await context.write([{ table: "clusters", seen: 0, put: cluster }, ...createDefaultNetworks(random)], { whole: true });
+  await context.write(
+    [{ table: "clusters", seen: 0, put: cluster }, ...createDefaultNetworks(random)],
+    { whole: true },
+  );
 }

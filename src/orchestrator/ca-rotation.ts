@@ -1,6 +1,6 @@
 import { getCertificateDigest } from "../lib/pki/index.ts";
 import { pause } from "../lib/platform/index.ts";
-import { KvorumError, getErrorMessage } from "../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import type { OrchestratorContext } from "../server/index.ts";
 import type { SwarmView } from "../server/state/index.ts";
@@ -18,15 +18,20 @@ export function watchCaRotation(context: OrchestratorContext, term: Scope): void
     while (!signal.aborted) {
       using _change = context.onceChanged(wake.call);
       const { cluster } = context.view();
-      if (cluster === undefined || !isRotationComplete(context.view())) await wake.sleep(Number.POSITIVE_INFINITY);
+      if (cluster === undefined || !isRotationComplete(context.view()))
+        await wake.sleep(Number.POSITIVE_INFINITY);
       else {
         const { rotation: _, ...put } = cluster;
         try {
-          await context.write([{ table: "clusters", seen: cluster.modifyIndex, put }], { whole: true });
+          await context.write([{ table: "clusters", seen: cluster.modifyIndex, put }], {
+            whole: true,
+          });
           context.logger.info("All nodes have certificates from the new CA");
         } catch (error) {
           if (!(error instanceof KvorumError)) throw error;
-          context.logger.warn("Failed to complete the CA rotation; retrying", { error: getErrorMessage(error) });
+          context.logger.warn("Failed to complete the CA rotation; retrying", {
+            error: getErrorMessage(error),
+          });
           await pause(context.platform.clock, PLAN_RETRY_MS, signal);
         }
       }
@@ -41,5 +46,7 @@ export function watchCaRotation(context: OrchestratorContext, term: Scope): void
 function isRotationComplete({ cluster, nodes }: SwarmView): boolean {
   if (cluster?.rotation === undefined) return false;
   const currentIssuer = getCertificateDigest(cluster.authority.certificate);
-  return [...nodes.entries()].every(([, { issuer }]) => issuer === undefined || issuer === currentIssuer);
+  return [...nodes.entries()].every(
+    ([, { issuer }]) => issuer === undefined || issuer === currentIssuer,
+  );
 }

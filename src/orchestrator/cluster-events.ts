@@ -21,7 +21,11 @@ export function followCluster(store: StateStore, emit: (event: ClusterEvent) => 
 }
 
 /** Calls `changed` with the current view whenever one of the tables changes. */
-export function followTables(store: StateStore, tables: readonly SwarmTable[], changed: (now: SwarmView) => void): Disposable {
+export function followTables(
+  store: StateStore,
+  tables: readonly SwarmTable[],
+  changed: (now: SwarmView) => void,
+): Disposable {
   let armed: Disposable;
   const arm = (): void => {
     const watch = new WatchSet();
@@ -44,7 +48,13 @@ export function changesBetween(before: SwarmView, after: SwarmView): readonly Cl
     ...changes("config", before.configs, after.configs, getName),
     ...changes("network", before.networks, after.networks, getName),
     ...changes("service", before.services, after.services, getName, serviceChange),
-    ...changes("node", before.nodes, after.nodes, ({ description, agentName }) => description?.Hostname ?? agentName, nodeChange),
+    ...changes(
+      "node",
+      before.nodes,
+      after.nodes,
+      ({ description, agentName }) => description?.Hostname ?? agentName,
+      nodeChange,
+    ),
   ];
 }
 
@@ -62,7 +72,8 @@ function changes<R>(
     if (row === undefined) continue;
     const action = old === undefined ? "create" : now === undefined ? "remove" : "update";
     const details = old === undefined || now === undefined ? {} : detail(old, now);
-    if (details !== undefined) found.push({ type, action, id, attributes: { name: getName(row), ...details } });
+    if (details !== undefined)
+      found.push({ type, action, id, attributes: { name: getName(row), ...details } });
   }
   return found;
 }
@@ -70,7 +81,11 @@ function changes<R>(
 function serviceChange(old: ServiceRow, now: ServiceRow): Attributes {
   const replicas = ({ spec }: ServiceRow): string => String(spec.Mode.Replicated?.Replicas ?? "");
   return {
-    ...changed("image", old.spec.TaskTemplate.ContainerSpec?.Image, now.spec.TaskTemplate.ContainerSpec?.Image),
+    ...changed(
+      "image",
+      old.spec.TaskTemplate.ContainerSpec?.Image,
+      now.spec.TaskTemplate.ContainerSpec?.Image,
+    ),
     ...changed("replicas", replicas(old), replicas(now)),
     ...changed("updatestate", old.updateStatus?.state, now.updateStatus?.state),
   };
@@ -86,7 +101,9 @@ function nodeChange(old: NodeRow, now: NodeRow): Attributes | undefined {
     ...changed("role", old.spec.Role, now.spec.Role),
     ...changed("state", getEventState(old), getEventState(now)),
   };
-  return Object.keys(attributes).length === 0 && deepEqual(old.spec, now.spec) ? undefined : attributes;
+  return Object.keys(attributes).length === 0 && deepEqual(old.spec, now.spec)
+    ? undefined
+    : attributes;
 }
 
 /** Reports a disconnected node as down, so that a leave produces one event, as in Docker. */
@@ -97,5 +114,8 @@ function getEventState({ status }: NodeRow): string {
 /** Returns the `.old` and `.new` attributes of a changed value, omitting an empty one. */
 function changed(name: string, old = "", now = ""): Attributes {
   if (old === now) return {};
-  return { ...(now === "" ? {} : { [`${name}.new`]: now }), ...(old === "" ? {} : { [`${name}.old`]: old }) };
+  return {
+    ...(now === "" ? {} : { [`${name}.new`]: now }),
+    ...(old === "" ? {} : { [`${name}.old`]: old }),
+  };
 }

@@ -1,5 +1,5 @@
 import { parseAddress, pause } from "../lib/platform/index.ts";
-import { KvorumError, getErrorMessage } from "../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import type { SwarmChange } from "../model/index.ts";
 import type { Member, OrchestratorContext } from "../server/index.ts";
@@ -34,8 +34,13 @@ export class Controllers {
       signal.addEventListener("abort", wake.call);
       using nodes = new NodeWatch(this.#context, wake.call);
       const nodePlanner = new NodePlanner();
-      const silentAgents = (): ReadonlySet<string> => new Set([...this.#context.unresponsiveServers(), ...nodePlanner.absentAgents]);
-      const planner = new Planner({ newId: () => this.#ids.next(), nextRun: getNextRunTime, silentAgents });
+      const silentAgents = (): ReadonlySet<string> =>
+        new Set([...this.#context.unresponsiveServers(), ...nodePlanner.absentAgents]);
+      const planner = new Planner({
+        newId: () => this.#ids.next(),
+        nextRun: getNextRunTime,
+        silentAgents,
+      });
       while (!signal.aborted) {
         using _store = this.#context.onceChanged(wake.call);
         try {
@@ -46,7 +51,9 @@ export class Controllers {
           await pause(platform.clock, PLAN_RETRY_MS, signal);
           wake.call();
         }
-        await wake.sleep(Math.min(planner.due - platform.clock.wall(), nodePlanner.due - platform.clock.now()));
+        await wake.sleep(
+          Math.min(planner.due - platform.clock.wall(), nodePlanner.due - platform.clock.now()),
+        );
       }
     });
   }
@@ -56,12 +63,18 @@ export class Controllers {
    * `unavailable` until the planner has loaded all allocations.
    */
   get networks(): NetworkAllocator {
-    if (this.#planner === undefined) throw new KvorumError("unavailable", "The leader is not ready yet");
+    if (this.#planner === undefined)
+      throw new KvorumError("unavailable", "The leader is not ready yet");
     return this.#planner.addresses;
   }
 
   /** Reads the store, plans and writes changes until there is nothing left to do. */
-  async #reconcile(planner: Planner, nodePlanner: NodePlanner, nodes: NodeWatch, signal: AbortSignal): Promise<void> {
+  async #reconcile(
+    planner: Planner,
+    nodePlanner: NodePlanner,
+    nodes: NodeWatch,
+    signal: AbortSignal,
+  ): Promise<void> {
     const { clock } = this.#context.platform;
     const slices = new TimeSlicer(clock);
     while (!signal.aborted) {
@@ -71,7 +84,10 @@ export class Controllers {
       if (signal.aborted) return;
       this.#planner = planner;
       const findAgent = (id: string): AgentView | undefined => toAgentView(nodes.members.get(id));
-      const changes: SwarmChange[] = [...nodePlanner.plan(nodes.poll(view), { view, now: clock.now(), findAgent }), ...planner.networks()];
+      const changes: SwarmChange[] = [
+        ...nodePlanner.plan(nodes.poll(view), { view, now: clock.now(), findAgent }),
+        ...planner.networks(),
+      ];
       const now = clock.wall();
       this.#ids.beginBatch();
       // Write node and network changes first, so that services are planned against the updated
@@ -102,5 +118,7 @@ function* untilAborted(work: Generator<void, void>, signal: AbortSignal): Genera
 }
 
 function toAgentView(member: Member | undefined): AgentView | undefined {
-  return member === undefined ? undefined : { id: member.id, address: parseAddress(member.address).host, status: member.status };
+  return member === undefined
+    ? undefined
+    : { id: member.id, address: parseAddress(member.address).host, status: member.status };
 }

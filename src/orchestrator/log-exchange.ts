@@ -38,11 +38,21 @@ export class LogExchange {
    * Returns buffered chunks, waiting up to `waitMs` for some. `begin` opens the session. Rejects
    * with `unavailable` if the session is unknown to this leader or has ended.
    */
-  async take({ session: id, begin, waitMs }: { readonly session: string; readonly begin: boolean; readonly waitMs: number }): Promise<readonly TaskLogChunk[]> {
+  async take({
+    session: id,
+    begin,
+    waitMs,
+  }: {
+    readonly session: string;
+    readonly begin: boolean;
+    readonly waitMs: number;
+  }): Promise<readonly TaskLogChunk[]> {
     const session = begin ? this.#begin(id) : this.#sessions.get(id);
-    if (session === undefined) throw new KvorumError("unavailable", "The leader has changed: request the logs again");
+    if (session === undefined)
+      throw new KvorumError("unavailable", "The leader has changed: request the logs again");
     this.#resetIdleTimer(id, session);
-    if (session.pieces.length === 0 && waitMs > 0) await this.#waitForChange(session, Math.min(waitMs, LOG_SESSION_MS / 2));
+    if (session.pieces.length === 0 && waitMs > 0)
+      await this.#waitForChange(session, Math.min(waitMs, LOG_SESSION_MS / 2));
     const { pieces } = session;
     session.pieces = [];
     session.bytes = 0;
@@ -58,16 +68,26 @@ export class LogExchange {
     const session = this.#sessions.get(id);
     if (session === undefined) return false;
     session.pieces.push(...pieces);
-    for (const { lines } of pieces) for (const { text } of lines) session.bytes += LINE_OVERHEAD_BYTES + text.length;
+    for (const { lines } of pieces)
+      for (const { text } of lines) session.bytes += LINE_OVERHEAD_BYTES + text.length;
     wake(session);
-    while (session.bytes > MAX_LOG_BUFFER_BYTES && this.#sessions.get(id) === session) await this.#waitForChange(session, LOG_SESSION_MS);
+    while (session.bytes > MAX_LOG_BUFFER_BYTES && this.#sessions.get(id) === session)
+      await this.#waitForChange(session, LOG_SESSION_MS);
     return this.#sessions.get(id) === session;
   }
 
   #begin(id: string): Session {
     if (this.#sessions.size >= MAX_LOG_SESSIONS)
-      throw new KvorumError("unavailable", `Too many clients read the output of tasks: the maximum is ${MAX_LOG_SESSIONS}`);
-    const session = { pieces: [], bytes: 0, waiting: new Set<() => void>(), end: { [Symbol.dispose]: () => undefined } };
+      throw new KvorumError(
+        "unavailable",
+        `Too many clients read the output of tasks: the maximum is ${MAX_LOG_SESSIONS}`,
+      );
+    const session = {
+      pieces: [],
+      bytes: 0,
+      waiting: new Set<() => void>(),
+      end: { [Symbol.dispose]: () => undefined },
+    };
     this.#sessions.set(id, session);
     return session;
   }

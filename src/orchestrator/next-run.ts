@@ -2,7 +2,10 @@ import { nextCronTime } from "../lib/platform/index.ts";
 import { BadRequestError } from "../lib/util/errors.ts";
 
 /** Returns a job's next run time in Unix milliseconds, or `undefined` if it never runs again. */
-export function getNextRunTime(schedule: Parameters<typeof nextCronTime>[0], after: number): number | undefined {
+export function getNextRunTime(
+  schedule: Parameters<typeof nextCronTime>[0],
+  after: number,
+): number | undefined {
   try {
     return nextCronTime(schedule, after);
   } catch (error) {

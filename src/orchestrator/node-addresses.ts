@@ -16,7 +16,10 @@ export class NodeAddressList {
     if (this.#hasChanged(nodes)) {
       const unique = new Set([...nodes.entries()].map(([, { status }]) => status.address));
       const addresses = [...unique].filter((address) => address !== "").sort();
-      this.#list = { digest: createHash("sha256").update(addresses.join()).digest("base64url"), addresses };
+      this.#list = {
+        digest: createHash("sha256").update(addresses.join()).digest("base64url"),
+        addresses,
+      };
     }
     this.#nodes = nodes;
     return digest === this.#list.digest ? { digest } : this.#list;
@@ -25,7 +28,8 @@ export class NodeAddressList {
   #hasChanged(nodes: SwarmView["nodes"]): boolean {
     if (this.#nodes === undefined) return true;
     if (this.#nodes === nodes) return false;
-    for (const { before, after } of diffTrees(this.#nodes, nodes)) if (before?.status.address !== after?.status.address) return true;
+    for (const { before, after } of diffTrees(this.#nodes, nodes))
+      if (before?.status.address !== after?.status.address) return true;
     return false;
   }
 }

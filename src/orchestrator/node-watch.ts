@@ -44,19 +44,29 @@ export class NodeWatch implements Disposable {
       // The timer may fire slightly early. Re-arm it, or the change would never be handled.
       if (this.#membersChanged) this.#schedulePoll();
       // An agent that just joined is not in the cached member list yet.
-      const isListed = (node: NodeRow): boolean => !this.#membersChanged || this.#members.has(node.agentId);
-      return [...diffTrees(before, nodes)].flatMap(({ after }) => (after !== undefined && isListed(after) ? [after] : []));
+      const isListed = (node: NodeRow): boolean =>
+        !this.#membersChanged || this.#members.has(node.agentId);
+      return [...diffTrees(before, nodes)].flatMap(({ after }) =>
+        after !== undefined && isListed(after) ? [after] : [],
+      );
     }
     this.#membersChanged = false;
     const { clock } = this.#context.platform;
     const began = clock.now();
     const known = this.#members;
     this.#members = indexById(this.#context.members());
-    this.#nextListAt = began + Math.min(MAX_MEMBER_PAUSE_MS, Math.max(MEMBER_PAUSE_MS, MEMBER_PAUSE_FACTOR * (clock.now() - began)));
+    this.#nextListAt =
+      began +
+      Math.min(
+        MAX_MEMBER_PAUSE_MS,
+        Math.max(MEMBER_PAUSE_MS, MEMBER_PAUSE_FACTOR * (clock.now() - began)),
+      );
     const rows = [...nodes.entries()].map(([, node]) => node);
     if (before === undefined) return rows;
     const changed = new Set([...diffTrees(before, nodes)].map(({ key }) => key));
-    return rows.filter(({ id, agentId }) => changed.has(id) || known.get(agentId) !== this.#members.get(agentId));
+    return rows.filter(
+      ({ id, agentId }) => changed.has(id) || known.get(agentId) !== this.#members.get(agentId),
+    );
   }
 
   /** Makes the next poll return all nodes. Called after a plan failed to be written. */
@@ -84,6 +94,8 @@ export class NodeWatch implements Disposable {
 /** Indexes members by ID, preferring the live entry of an agent that was renamed. */
 function indexById(members: readonly Member[]): ReadonlyMap<string, Member> {
   const found = new Map<string, Member>();
-  for (const member of members) if (member.status === "alive" || found.get(member.id)?.status !== "alive") found.set(member.id, member);
+  for (const member of members)
+    if (member.status === "alive" || found.get(member.id)?.status !== "alive")
+      found.set(member.id, member);
   return found;
 }

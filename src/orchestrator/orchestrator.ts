@@ -18,7 +18,10 @@ import { TrafficDirectory } from "./traffic-directory.ts";
  * Creates the leader's orchestrator: controllers, Engine API handlers, node admission and status
  * reports.
  */
-export function createOrchestrator(context: OrchestratorContext, options: ClusterOptions = {}): OrchestratorService {
+export function createOrchestrator(
+  context: OrchestratorContext,
+  options: ClusterOptions = {},
+): OrchestratorService {
   // Serialize write requests, so that no other request writes between validation and commit.
   const requests = new SerialQueue(MAX_WAITING_REQUESTS);
   const admissions = new Admissions(context, requests);
@@ -36,7 +39,8 @@ export function createOrchestrator(context: OrchestratorContext, options: Cluste
   const onceReady =
     <Args extends unknown[], Result>(handler: (...args: Args) => Promise<Result>) =>
     async (...args: Args): Promise<Result> => {
-      if (readyTerm === undefined || readyTerm.closed) throw new KvorumError("not-leader", "The new leader is not ready yet");
+      if (readyTerm === undefined || readyTerm.closed)
+        throw new KvorumError("not-leader", "The new leader is not ready yet");
       return handler(...args);
     };
   const handle = createSwarmRequestHandler(context, traffic);
@@ -60,7 +64,11 @@ export function createOrchestrator(context: OrchestratorContext, options: Cluste
       controllers.start(term);
     },
     // Reads bypass the queue.
-    request: onceReady((request, checkHost) => (request.method === "GET" ? handle(request, checkHost) : requests.run(() => handle(request, checkHost)))),
+    request: onceReady((request, checkHost) =>
+      request.method === "GET"
+        ? handle(request, checkHost)
+        : requests.run(() => handle(request, checkHost)),
+    ),
     // A leader that is still catching up would treat unapplied tasks as deleted and drop their
     // reports.
     report: onceReady((report) => reports.take(report)),

@@ -1,5 +1,12 @@
 import { KvorumError } from "../lib/util/errors.ts";
-import type { NodeDescription, NodeReport, NodeRow, TaskReport, TaskRow, TaskStatus } from "../model/index.ts";
+import type {
+  NodeDescription,
+  NodeReport,
+  NodeRow,
+  TaskReport,
+  TaskRow,
+  TaskStatus,
+} from "../model/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
 import type { SwarmView } from "../server/state/index.ts";
 import { MAX_REPORT_ATTEMPTS, MAX_REPORTED_STATUSES, MAX_WAITING_REPORTS } from "./limits.ts";
@@ -36,7 +43,9 @@ export class Reports {
    */
   take(report: NodeReport): Promise<Outcome> {
     if (this.#waiting.length >= MAX_WAITING_REPORTS)
-      return Promise.reject(new KvorumError("too-many-requests", "Too many concurrent status reports; try again later"));
+      return Promise.reject(
+        new KvorumError("too-many-requests", "Too many concurrent status reports; try again later"),
+      );
     return new Promise((settle, fail) => {
       this.#waiting.push({ report, settle, fail, tries: 0 });
       if (!this.#writing) void this.#write();
@@ -77,30 +86,72 @@ export class Reports {
         owners.push(waiting);
       }
     }
-    const [written, described] = await Promise.all([reports.length === 0 ? undefined : this.#context.report(reports), this.#writeDescriptions(view, batch)]);
-    const toRetry = new Set([...(written?.conflicts ?? []).flatMap(({ at }) => owners[at] ?? []), ...described]);
+    const [written, described] = await Promise.all([
+      reports.length === 0 ? undefined : this.#context.report(reports),
+      this.#writeDescriptions(view, batch),
+    ]);
+    const toRetry = new Set([
+      ...(written?.conflicts ?? []).flatMap(({ at }) => owners[at] ?? []),
+      ...described,
+    ]);
     for (const waiting of batch) {
-      if (!toRetry.has(waiting)) waiting.settle({ known: view.nodes.get(waiting.report.nodeId) !== undefined });
+      if (!toRetry.has(waiting))
+        waiting.settle({ known: view.nodes.get(waiting.report.nodeId) !== undefined });
       // Retrying is safe: statuses that were already written are skipped.
       else if (++waiting.tries < MAX_REPORT_ATTEMPTS) this.#waiting.push(waiting);
       else
-        waiting.fail(new KvorumError("unavailable", `Failed to write the report of node ${waiting.report.nodeId}: too many concurrent changes to its tasks`));
+        waiting.fail(
+          new KvorumError(
+            "unavailable",
+            `Failed to write the report of node ${waiting.report.nodeId}: too many concurrent changes to its tasks`,
+          ),
+        );
     }
   }
 
   /** Writes the node descriptions in a batch, and returns the reports that hit a write conflict. */
-  async #writeDescriptions(view: SwarmView, batch: readonly PendingReport[]): Promise<readonly PendingReport[]> {
+  async #writeDescriptions(
+    view: SwarmView,
+    batch: readonly PendingReport[],
+  ): Promise<readonly PendingReport[]> {
     const described = batch.flatMap((waiting) => {
       const node = view.nodes.get(waiting.report.nodeId);
       if (node === undefined) return [];
       const description = mergeDescription(node.description, waiting.report.description);
-      const { tunnelKey = node.tunnelKey, issuer = node.issuer, leaving = false, stopping = false } = waiting.report;
-      if (waiting.report.description === undefined && tunnelKey === node.tunnelKey && issuer === node.issuer && !leaving && !stopping) return [];
-      const keys = { ...(tunnelKey === undefined ? {} : { tunnelKey }), ...(issuer === undefined ? {} : { issuer }) };
-      return [{ waiting, node: { ...node, description, status: getStatusAfterReport({ ...node, description }, waiting.report), ...keys } }];
+      const {
+        tunnelKey = node.tunnelKey,
+        issuer = node.issuer,
+        leaving = false,
+        stopping = false,
+      } = waiting.report;
+      if (
+        waiting.report.description === undefined &&
+        tunnelKey === node.tunnelKey &&
+        issuer === node.issuer &&
+        !leaving &&
+        !stopping
+      )
+        return [];
+      const keys = {
+        ...(tunnelKey === undefined ? {} : { tunnelKey }),
+        ...(issuer === undefined ? {} : { issuer }),
+      };
+      return [
+        {
+          waiting,
+          node: {
+            ...node,
+            description,
+            status: getStatusAfterReport({ ...node, description }, waiting.report),
+            ...keys,
+          },
+        },
+      ];
     });
     if (described.length === 0) return [];
-    const changes = described.map(({ node }) => ({ table: "nodes", seen: node.modifyIndex, put: withoutTimes(node) }) as const);
+    const changes = described.map(
+      ({ node }) => ({ table: "nodes", seen: node.modifyIndex, put: withoutTimes(node) }) as const,
+    );
     const { conflicts } = await this.#context.write(changes, { whole: false });
     return conflicts.flatMap(({ at }) => described[at]?.waiting ?? []);
   }
@@ -110,29 +161,49 @@ export class Reports {
  * Retains the last known labels, resources and platform of an engine that a restarted agent has
  * not reached yet. Without them, running tasks would be evicted for violating their constraints.
  */
-function mergeDescription(stored: NodeDescription | undefined, reported: NodeDescription | undefined): NodeDescription | undefined {
+function mergeDescription(
+  stored: NodeDescription | undefined,
+  reported: NodeDescription | undefined,
+): NodeDescription | undefined {
   if (stored === undefined || reported === undefined) return reported ?? stored;
-  const isEngineUnknown = reported.EngineOutage !== undefined && reported.Engine.EngineVersion === "";
+  const isEngineUnknown =
+    reported.EngineOutage !== undefined && reported.Engine.EngineVersion === "";
   if (!isEngineUnknown || stored.Engine.EngineVersion === "") return reported;
-  return { ...reported, Platform: stored.Platform, Resources: stored.Resources, Engine: stored.Engine };
+  return {
+    ...reported,
+    Platform: stored.Platform,
+    Resources: stored.Resources,
+    Engine: stored.Engine,
+  };
 }
 
 /**
  * Returns a node's status after a report. A new node becomes ready together with its first
  * description, so clients never see a described node as unknown.
  */
-function getStatusAfterReport({ description, status }: Pick<NodeRow, "description" | "status">, report: NodeReport): NodeRow["status"] {
+function getStatusAfterReport(
+  { description, status }: Pick<NodeRow, "description" | "status">,
+  report: NodeReport,
+): NodeRow["status"] {
   if (report.leaving === true) return buildStatus("leaving", status.address);
-  if (report.stopping === true && status.state === "ready") return buildStatus("stopped", status.address);
+  if (report.stopping === true && status.state === "ready")
+    return buildStatus("stopped", status.address);
   const isNew = status.state === "unknown" && statusCodeOf(status) !== "stopped";
-  return isNew && description !== undefined ? { state: "ready", message: "", address: status.address } : status;
+  return isNew && description !== undefined
+    ? { state: "ready", message: "", address: status.address }
+    : status;
 }
 
 /**
  * Returns the status update to write, or `undefined` if the status does not advance or the task is
  * on another node.
  */
-function toTaskReport(view: SwarmView, nodeId: string, taskId: string, status: TaskStatus): TaskReport | undefined {
+function toTaskReport(
+  view: SwarmView,
+  nodeId: string,
+  taskId: string,
+  status: TaskStatus,
+): TaskReport | undefined {
   const task = view.tasks.get(taskId);
   if (task === undefined || task.nodeId !== nodeId || !movesForward(task, status)) return undefined;
   return { taskId, seen: task.modifyIndex, status: withStartTime(task, status) };
@@ -146,7 +217,8 @@ function withStartTime({ status: before }: TaskRow, status: TaskStatus): TaskSta
 function movesForward({ status: before }: TaskRow, after: TaskStatus): boolean {
   if (rank(after.state) !== rank(before.state)) return rank(after.state) > rank(before.state);
   return (
-    (["message", "error", "containerId", "pid", "exitCode"] as const).some((field) => after[field] !== before[field]) ||
-    after.ports.length !== before.ports.length
+    (["message", "error", "containerId", "pid", "exitCode"] as const).some(
+      (field) => after[field] !== before[field],
+    ) || after.ports.length !== before.ports.length
   );
 }

@@ -1,5 +1,5 @@
 import { pause } from "../lib/platform/index.ts";
-import { KvorumError, getErrorMessage } from "../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import type { NodeRole, NodeRow, SwarmChange } from "../model/index.ts";
 import type { Member, OrchestratorContext } from "../server/index.ts";
@@ -33,7 +33,10 @@ export function syncNodeRoles(context: OrchestratorContext, term: Scope): void {
  * Returns `false` if the write must be retried, for example during a leadership transfer that may
  * still be aborted.
  */
-async function tryWrite({ write, logger }: OrchestratorContext, changes: readonly SwarmChange[]): Promise<boolean> {
+async function tryWrite(
+  { write, logger }: OrchestratorContext,
+  changes: readonly SwarmChange[],
+): Promise<boolean> {
   try {
     await write(changes, { whole: false });
     return true;
@@ -48,18 +51,28 @@ async function tryWrite({ write, logger }: OrchestratorContext, changes: readonl
  * Returns the role changes to write. If an agent changed role without a request, its operator
  * restarted it that way, so the node's spec follows.
  */
-function planRoles(nodes: readonly NodeRow[], members: ReadonlyMap<string, Member>, isRestricted: boolean): readonly SwarmChange[] {
+function planRoles(
+  nodes: readonly NodeRow[],
+  members: ReadonlyMap<string, Member>,
+  isRestricted: boolean,
+): readonly SwarmChange[] {
   return nodes.flatMap((node) => {
     const agent = members.get(node.agentId);
     const role = agent?.server === true ? "manager" : "worker";
     if (agent?.status !== "alive" || role === node.observedRole) return [];
-    // Any node can gossip that it is a server, and the role in its row decides its next certificate.
-    if (isRestricted && role === "manager" && node.spec.Role !== "manager" && !agent.voter) return [];
+    // Any node can gossip that it is a server, and the role in its row decides its next
+    // certificate.
+    if (isRestricted && role === "manager" && node.spec.Role !== "manager" && !agent.voter)
+      return [];
     return [{ table: "nodes" as const, seen: node.modifyIndex, put: withRole(node, role) }];
   });
 }
 
 function withRole(node: NodeRow, role: NodeRole): NodeRow {
   const isChangeRequested = node.observedRole !== undefined && node.spec.Role !== node.observedRole;
-  return { ...node, observedRole: role, spec: isChangeRequested ? node.spec : { ...node.spec, Role: role } };
+  return {
+    ...node,
+    observedRole: role,
+    spec: isChangeRequested ? node.spec : { ...node.spec, Role: role },
+  };
 }

@@ -22,7 +22,8 @@ export class TaskIds {
 
   next(): string {
     const id = newSwarmId(this.#random, this.#prefix);
-    if (++this.#count === FULLY_RANDOM_TASK_IDS) this.#prefix = id.slice(0, SHARED_ID_PREFIX_LENGTH);
+    if (++this.#count === FULLY_RANDOM_TASK_IDS)
+      this.#prefix = id.slice(0, SHARED_ID_PREFIX_LENGTH);
     return id;
   }
 }

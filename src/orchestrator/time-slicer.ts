@@ -25,7 +25,11 @@ export class TimeSlicer {
   /** Returns a promise to await if the time slice is used up, or `undefined` to continue. */
   next(): Promise<void> | undefined {
     this.#steps += 1;
-    if (this.#steps % PLAN_CLOCK_CHECK_STEPS !== 0 || this.#clock.now() - this.#since < PLAN_SLICE_MS) return undefined;
+    if (
+      this.#steps % PLAN_CLOCK_CHECK_STEPS !== 0 ||
+      this.#clock.now() - this.#since < PLAN_SLICE_MS
+    )
+      return undefined;
     return new Promise((resolve) =>
       this.#clock.soon(() => {
         this.#since = this.#clock.now();

@@ -78,10 +78,24 @@ export class TrafficDirectory {
     return this.#subscribers.get(nodeId)?.closed[port] ?? "";
   }
 
-  async changes({ nodeId, seen, busy, closed = {}, partial = false, nodesDigest, waitMs }: TrafficRequest): Promise<TrafficChanges> {
+  async changes({
+    nodeId,
+    seen,
+    busy,
+    closed = {},
+    partial = false,
+    nodesDigest,
+    waitMs,
+  }: TrafficRequest): Promise<TrafficChanges> {
     const [name, version] = seen.split("/");
     const known = name === this.#epochId ? Number(version) : 0;
-    const subscriber = this.#subscribers.get(nodeId) ?? { version: 0, busy: new Set(), closed: {}, waiting: 0, gone: undefined };
+    const subscriber = this.#subscribers.get(nodeId) ?? {
+      version: 0,
+      busy: new Set(),
+      closed: {},
+      waiting: 0,
+      gone: undefined,
+    };
     this.#subscribers.set(nodeId, subscriber);
     subscriber.gone?.[Symbol.dispose]();
     subscriber.version = known;
@@ -90,8 +104,14 @@ export class TrafficDirectory {
     subscriber.waiting += 1;
     this.#servesAddresses ||= nodesDigest !== undefined;
     wake(this.#tasks);
-    const nodes = () => (nodesDigest === undefined ? undefined : this.#addresses.since(this.#context.view(), nodesDigest));
-    await this.#waitUntil(() => this.#table.version > known || nodes()?.addresses !== undefined, { waitMs, among: this.#nodes });
+    const nodes = () =>
+      nodesDigest === undefined
+        ? undefined
+        : this.#addresses.since(this.#context.view(), nodesDigest);
+    await this.#waitUntil(() => this.#table.version > known || nodes()?.addresses !== undefined, {
+      waitMs,
+      among: this.#nodes,
+    });
     subscriber.waiting -= 1;
     if (subscriber.waiting === 0) {
       subscriber.gone = this.#context.platform.clock.after(TRAFFIC_POLLER_IDLE_MS, () => {
@@ -100,26 +120,47 @@ export class TrafficDirectory {
       });
     }
     const addresses = nodes();
-    return { seen: `${this.#epochId}/${this.#table.version}`, ...this.#table.since(known, partial), ...(addresses && { nodes: addresses }) };
+    return {
+      seen: `${this.#epochId}/${this.#table.version}`,
+      ...this.#table.since(known, partial),
+      ...(addresses && { nodes: addresses }),
+    };
   }
 
   /**
    * Removes a task from the routing table and waits for nodes to drain it. The wait for
    * acknowledgements is short, because a node may be hung.
    */
-  async retire({ taskId, waitMs }: { readonly taskId: string; readonly waitMs: number }): Promise<boolean> {
+  async retire({
+    taskId,
+    waitMs,
+  }: {
+    readonly taskId: string;
+    readonly waitMs: number;
+  }): Promise<boolean> {
     this.#table.applyView(this.#context.view());
     const version = this.#table.retire(taskId);
     wake(this.#nodes);
     const all = (condition: (subscriber: Subscriber) => boolean): boolean =>
-      [...this.#subscribers].every(([nodeId, subscriber]) => condition(subscriber) || this.#isDown(nodeId));
+      [...this.#subscribers].every(
+        ([nodeId, subscriber]) => condition(subscriber) || this.#isDown(nodeId),
+      );
     const { clock } = this.#context.platform;
-    if (clock.now() < this.#knownAt) await pause(clock, Math.min(waitMs, this.#knownAt - clock.now()));
-    const isAcknowledged = await this.#waitUntil(() => all(({ version: known }) => known >= version), {
-      waitMs: Math.min(waitMs, TRAFFIC_ACK_TIMEOUT_MS),
-      among: this.#tasks,
-    });
-    return (await this.#waitUntil(() => all(({ busy }) => !busy.has(taskId)), { waitMs, among: this.#tasks })) && isAcknowledged;
+    if (clock.now() < this.#knownAt)
+      await pause(clock, Math.min(waitMs, this.#knownAt - clock.now()));
+    const isAcknowledged = await this.#waitUntil(
+      () => all(({ version: known }) => known >= version),
+      {
+        waitMs: Math.min(waitMs, TRAFFIC_ACK_TIMEOUT_MS),
+        among: this.#tasks,
+      },
+    );
+    return (
+      (await this.#waitUntil(() => all(({ busy }) => !busy.has(taskId)), {
+        waitMs,
+        among: this.#tasks,
+      })) && isAcknowledged
+    );
   }
 
   #isDown(nodeId: string): boolean {
@@ -130,11 +171,15 @@ export class TrafficDirectory {
    * Resolves to `true` when the condition holds, or `false` on timeout. Rejects with `unavailable`
    * if this server loses leadership.
    */
-  async #waitUntil(condition: () => boolean, { waitMs, among }: { readonly waitMs: number; readonly among: Set<() => void> }): Promise<boolean> {
+  async #waitUntil(
+    condition: () => boolean,
+    { waitMs, among }: { readonly waitMs: number; readonly among: Set<() => void> },
+  ): Promise<boolean> {
     const { clock } = this.#context.platform;
     const end = clock.now() + waitMs;
     for (const term = this.#term; ; ) {
-      if (this.#closed || this.#term !== term) throw new KvorumError("unavailable", "The leader has changed; retry the request");
+      if (this.#closed || this.#term !== term)
+        throw new KvorumError("unavailable", "The leader has changed; retry the request");
       this.#table.applyView(this.#context.view());
       if (condition()) return true;
       const leftMs = end - clock.now();

@@ -51,7 +51,11 @@ export class TrafficTable {
     const before = this.#view;
     if (before?.index === view.index) return;
     this.#view = view;
-    for (const { key } of diffTrees(before?.services ?? new CowTree<ServiceRow>().freeze(), view.services)) this.#readService(view, key);
+    for (const { key } of diffTrees(
+      before?.services ?? new CowTree<ServiceRow>().freeze(),
+      view.services,
+    ))
+      this.#readService(view, key);
     // On the first call, tasks were loaded with their services. Scanning them again would block a
     // new leader for seconds.
     if (before !== undefined) this.#applyTaskChanges(before, view);
@@ -62,12 +66,19 @@ export class TrafficTable {
     for (const { key, before: old, after } of diffTrees(before.tasks, view.tasks)) {
       if (after === undefined || hasEnded(after)) this.#leaving.delete(key);
       const { serviceId = "" } = after ?? old ?? {};
-      if (this.#entries.has(serviceId) && (isRoutable(old) || isRoutable(after))) this.#setTask(serviceId, key, toBackend(view, after));
+      if (this.#entries.has(serviceId) && (isRoutable(old) || isRoutable(after)))
+        this.#setTask(serviceId, key, toBackend(view, after));
     }
     for (const { key, before: old, after } of diffTrees(before.nodes, view.nodes)) {
       const isEngineUnchanged = old?.description?.EngineOutage === after?.description?.EngineOutage;
-      if (isEngineUnchanged && old?.status.state === after?.status.state && old?.status.address === after?.status.address) continue;
-      for (const task of view.tasksOfNode(key)) this.#setTask(task.serviceId, task.id, toBackend(view, task));
+      if (
+        isEngineUnchanged &&
+        old?.status.state === after?.status.state &&
+        old?.status.address === after?.status.address
+      )
+        continue;
+      for (const task of view.tasksOfNode(key))
+        this.#setTask(task.serviceId, task.id, toBackend(view, task));
     }
   }
 
@@ -98,7 +109,12 @@ export class TrafficTable {
 
   #since(version: number, partial: boolean): Omit<TrafficChanges, "seen"> {
     const changes = version === 0 ? undefined : this.#history.since(version);
-    if (changes === undefined) return { whole: true, services: [...this.#entries.values()].map(toTrafficService), removed: [] };
+    if (changes === undefined)
+      return {
+        whole: true,
+        services: [...this.#entries.values()].map(toTrafficService),
+        removed: [],
+      };
     const services: TrafficService[] = [];
     const removed: string[] = [];
     const changed: NonNullable<TrafficChanges["changed"]>[number][] = [];
@@ -160,17 +176,28 @@ function toTrafficService(entry: Entry): TrafficService {
 function toServiceHead(row: ServiceRow | undefined): Head | undefined {
   if (row === undefined) return undefined;
   const { id, spec, endpoint } = row;
-  const ports = endpoint.ports.filter(({ PublishMode, PublishedPort = 0 }) => PublishMode !== "host" && PublishedPort !== 0);
+  const ports = endpoint.ports.filter(
+    ({ PublishMode, PublishedPort = 0 }) => PublishMode !== "host" && PublishedPort !== 0,
+  );
   const networks = spec.TaskTemplate.Networks ?? spec.Networks ?? [];
   if (ports.length === 0 && networks.length === 0) return undefined;
-  const labels = Object.fromEntries(Object.entries(spec.Labels).filter(([name]) => name.startsWith(PUBLISH_LABELS)));
+  const labels = Object.fromEntries(
+    Object.entries(spec.Labels).filter(([name]) => name.startsWith(PUBLISH_LABELS)),
+  );
   return { id, name: spec.Name, labels, ports, virtualIps: endpoint.virtualIps };
 }
 
 /** Returns a task's backend entry, or `undefined` if it must not receive traffic. */
 function toBackend(view: SwarmView, task: TaskRow | undefined): TrafficTask | undefined {
   const node = task === undefined ? undefined : view.nodes.get(task.nodeId);
-  if (task === undefined || !isRoutable(task) || node === undefined || node.status.state === "down" || isOnLostEngine(task, node)) return undefined;
+  if (
+    task === undefined ||
+    !isRoutable(task) ||
+    node === undefined ||
+    node.status.state === "down" ||
+    isOnLostEngine(task, node)
+  )
+    return undefined;
   const { ports } = task.status;
   return {
     id: task.id,

@@ -20,7 +20,8 @@ export class Waker {
   async sleep(ms: number): Promise<void> {
     if (!this.#called) {
       await new Promise<void>((resolve) => {
-        const timer = ms === Number.POSITIVE_INFINITY ? undefined : this.#clock.after(Math.max(0, ms), resolve);
+        const timer =
+          ms === Number.POSITIVE_INFINITY ? undefined : this.#clock.after(Math.max(0, ms), resolve);
         this.#resume = () => {
           timer?.[Symbol.dispose]();
           resolve();

@@ -4,7 +4,12 @@ import { KvorumError } from "../lib/util/errors.ts";
 import { Later } from "../lib/util/later.ts";
 import type { ReadOptions } from "../model/index.ts";
 import { cancelled, type OnCancel } from "./cancel.ts";
-import { MAX_BLOCKING_QUERIES, WAIT_JITTER_DIVISOR, WAKE_SLICE_MS, WAKES_PER_CLOCK_CHECK } from "./limits.ts";
+import {
+  MAX_BLOCKING_QUERIES,
+  WAIT_JITTER_DIVISOR,
+  WAKE_SLICE_MS,
+  WAKES_PER_CLOCK_CHECK,
+} from "./limits.ts";
 import type { LockHandover, LockWait } from "./lock-handover.ts";
 import { type Indexed, WatchSet } from "./state/index.ts";
 
@@ -108,7 +113,10 @@ export class BlockingQueries {
   wait<T>(query: BlockingQuery<T>): Later<Indexed<T>> {
     if (this.#closed) throw new KvorumError("unavailable", "Server is closing");
     if (this.#waiters.size >= MAX_BLOCKING_QUERIES)
-      throw new KvorumError("too-many-requests", `Too many blocking queries: ${MAX_BLOCKING_QUERIES} are waiting`);
+      throw new KvorumError(
+        "too-many-requests",
+        `Too many blocking queries: ${MAX_BLOCKING_QUERIES} are waiting`,
+      );
     const result = new Later<Indexed<T>>();
     const watch = new WatchSet();
     const first = query.read(watch);
@@ -129,7 +137,9 @@ export class BlockingQueries {
     // The cast is safe because each waiter is settled with the result of its own `read`.
     this.#waiters.add(waiter as unknown as Waiter<unknown>);
     this.#options.waiting.set(this.#waiters.size);
-    waiter.deadline = this.#options.deadlines.add(query.waitMs, () => this.#settle(waiter, undefined));
+    waiter.deadline = this.#options.deadlines.add(query.waitMs, () =>
+      this.#settle(waiter, undefined),
+    );
     this.#arm(waiter, watch);
     query.onCancel?.(() => this.#settle(waiter, cancelled()));
     return result;
@@ -137,13 +147,20 @@ export class BlockingQueries {
 
   /** Fails all waits that depend on `basis`. */
   failWaiters(basis: WaitBasis): void {
-    const error = new KvorumError("not-leader", basis === "leadership" ? "Leadership lost while waiting" : "Lost contact with the leader while waiting");
-    for (const waiter of [...this.#waiters]) if (waiter.basis === basis) this.#settle(waiter, error);
+    const error = new KvorumError(
+      "not-leader",
+      basis === "leadership"
+        ? "Leadership lost while waiting"
+        : "Lost contact with the leader while waiting",
+    );
+    for (const waiter of [...this.#waiters])
+      if (waiter.basis === basis) this.#settle(waiter, error);
   }
 
   close(): void {
     this.#closed = true;
-    for (const waiter of [...this.#waiters]) this.#settle(waiter, new KvorumError("unavailable", "Server is closing"));
+    for (const waiter of [...this.#waiters])
+      this.#settle(waiter, new KvorumError("unavailable", "Server is closing"));
   }
 
   #arm<T>(waiter: Waiter<T>, watch: WatchSet): void {
@@ -179,9 +196,14 @@ export class BlockingQueries {
     const watch = new WatchSet();
     const result = tryRead(() => waiter.read(watch));
     if (result instanceof KvorumError) return this.#settle(waiter, result);
-    const isReplaced = result.index < waiter.began || waiter.generation !== this.#options.generation();
+    const isReplaced =
+      result.index < waiter.began || waiter.generation !== this.#options.generation();
     const isDeferred =
-      !isReplaced && waiter.lock !== undefined && this.#options.locks.deferNotification(waiter.lock, result.value, () => this.#settle(waiter, undefined));
+      !isReplaced &&
+      waiter.lock !== undefined &&
+      this.#options.locks.deferNotification(waiter.lock, result.value, () =>
+        this.#settle(waiter, undefined),
+      );
     if (isReplaced || (result.index > waiter.minIndex && !isDeferred)) this.#settle(waiter, result);
     else this.#arm(waiter, watch);
   }

@@ -10,7 +10,9 @@ import { BOOTSTRAP_PROMISE_TTL_MS } from "./limits.ts";
 export class BootstrapPromises {
   readonly #raft: RaftNode;
   readonly #clock: Clock;
-  #promise: { readonly founder: string; readonly servers: string; readonly untilMs: number } | undefined;
+  #promise:
+    | { readonly founder: string; readonly servers: string; readonly untilMs: number }
+    | undefined;
 
   constructor(raft: RaftNode, clock: Clock) {
     this.#raft = raft;
@@ -26,7 +28,11 @@ export class BootstrapPromises {
     const now = this.#clock.now();
     if (lastLogIndex > 0 || snapshotIndex > 0) return "it has a log already";
     if (!servers.includes(id)) return "it is not among those servers";
-    if (this.#promise !== undefined && this.#promise.untilMs > now && (this.#promise.founder !== founder || this.#promise.servers !== wanted))
+    if (
+      this.#promise !== undefined &&
+      this.#promise.untilMs > now &&
+      (this.#promise.founder !== founder || this.#promise.servers !== wanted)
+    )
       return `it has promised itself to server "${this.#promise.founder}"`;
     this.#promise = { founder, servers: wanted, untilMs: now + BOOTSTRAP_PROMISE_TTL_MS };
     return "";

@@ -27,7 +27,8 @@ export class ClusterBootstrapper implements AsyncDisposable {
         clock,
         run: () => this.#poll(),
         pauseMs: () => BOOTSTRAP_POLL_MS + random.int(BOOTSTRAP_POLL_MS),
-        failed: (error) => this.#warnOnce(`Cannot bootstrap the cluster yet: ${getErrorMessage(error)}`),
+        failed: (error) =>
+          this.#warnOnce(`Cannot bootstrap the cluster yet: ${getErrorMessage(error)}`),
       }),
     );
     if (expect <= 0) return;
@@ -53,32 +54,49 @@ export class ClusterBootstrapper implements AsyncDisposable {
     const { settings, raft, platform } = this.#context;
     const servers = this.#context.members.servers().filter(({ status }) => status === "alive");
     if (this.#hasConflictingConfig(servers) || servers.length < this.#expect) return;
-    const founder = servers.filter(({ expect }) => expect === this.#expect).reduce((least, { id }) => (id < least ? id : least), settings.id);
+    const founder = servers
+      .filter(({ expect }) => expect === this.#expect)
+      .reduce((least, { id }) => (id < least ? id : least), settings.id);
     if (founder !== settings.id) return;
     const startedAt = platform.clock.now();
     if (!(await this.#allLogsEmpty(servers)) || !(await this.#collectPromises(servers))) return;
-    if (platform.clock.now() - startedAt > BOOTSTRAP_PROMISE_TTL_MS / 2 || this.#scope.closed || this.#isBootstrapped()) return;
+    if (
+      platform.clock.now() - startedAt > BOOTSTRAP_PROMISE_TTL_MS / 2 ||
+      this.#scope.closed ||
+      this.#isBootstrapped()
+    )
+      return;
     this.#context.logger.info("Found expected number of servers, starting a cluster", {
       servers: servers.map(({ name, address }) => `${name} ${address}`).join(", "),
     });
-    await raft.bootstrap(servers.map(({ id, name, address }) => ({ id, name, address, suffrage: "voter" })));
+    await raft.bootstrap(
+      servers.map(({ id, name, address }) => ({ id, name, address, suffrage: "voter" })),
+    );
   }
 
   #hasConflictingConfig(servers: readonly Member[]): boolean {
     const other = servers.find(({ expect }) => expect !== 0 && expect !== this.#expect);
     if (other !== undefined)
-      this.#warnOnce(`Member "${other.name}" has a conflicting expect value (${other.expect} instead of ${this.#expect}); not bootstrapping`);
+      this.#warnOnce(
+        `Member "${other.name}" has a conflicting expect value (${other.expect} instead of ${this.#expect}); not bootstrapping`,
+      );
     const alone = servers.find(({ bootstrap, expect }) => bootstrap && expect === 0);
-    if (alone !== undefined) this.#warnOnce(`Member "${alone.name}" has bootstrap mode enabled; waiting for it to add this server`);
+    if (alone !== undefined)
+      this.#warnOnce(
+        `Member "${alone.name}" has bootstrap mode enabled; waiting for it to add this server`,
+      );
     return other !== undefined || alone !== undefined;
   }
 
   async #allLogsEmpty(servers: readonly Member[]): Promise<boolean> {
     const { rpc, settings } = this.#context;
     const others = servers.filter(({ id }) => id !== settings.id);
-    const stats = await Promise.all(others.map(({ id, address }) => rpc.call({ id, address }, "Status.Server", {})));
+    const stats = await Promise.all(
+      others.map(({ id, address }) => rpc.call({ id, address }, "Status.Server", {})),
+    );
     const old = stats.find(({ empty, servers: known }) => !empty || known.length > 0);
-    if (old !== undefined) this.#warnOnce(`Server "${old.name}" is in a cluster already; waiting to be added`);
+    if (old !== undefined)
+      this.#warnOnce(`Server "${old.name}" is in a cluster already; waiting to be added`);
     return old === undefined;
   }
 

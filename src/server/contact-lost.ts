@@ -3,7 +3,11 @@ import type { Clock } from "../lib/platform/index.ts";
 import { LEADER_CONTACT_TIMEOUT_MS } from "./limits.ts";
 
 /** Calls `onLost` each time this server has had no known leader for the contact timeout. */
-export function onContactLost(raft: Pick<RaftNode, "onLeadership">, clock: Pick<Clock, "after">, onLost: () => void): Disposable {
+export function onContactLost(
+  raft: Pick<RaftNode, "onLeadership">,
+  clock: Pick<Clock, "after">,
+  onLost: () => void,
+): Disposable {
   let timer: Disposable | undefined;
   const stop = (): void => {
     timer?.[Symbol.dispose]();

@@ -14,7 +14,14 @@ import type { LockHandover } from "./lock-handover.ts";
 import type { LogVersions } from "./log-versions.ts";
 import type { Members } from "./members.ts";
 import type { ServerMetrics } from "./metrics.ts";
-import { type CommandBodies, type CommandResults, type CommandType, dependsOnVersion, encodeCommand, type StateStore } from "./state/index.ts";
+import {
+  type CommandBodies,
+  type CommandResults,
+  type CommandType,
+  dependsOnVersion,
+  encodeCommand,
+  type StateStore,
+} from "./state/index.ts";
 
 /** Dependencies shared by a server's endpoints and leader loops. */
 export interface ServerContext {
@@ -42,20 +49,30 @@ export interface ServerContext {
  * Proposes a command and resolves with the state machine's result. Rejects with the errors of
  * `RaftNode.propose` and `encodeCommand`.
  */
-export async function propose<T extends CommandType>(context: ServerContext, type: T, body: CommandBodies[T]): Promise<CommandResults[T]> {
+export async function propose<T extends CommandType>(
+  context: ServerContext,
+  type: T,
+  body: CommandBodies[T],
+): Promise<CommandResults[T]> {
   const { negotiation } = context.logVersions;
   if (negotiation !== undefined && dependsOnVersion(type)) await negotiation;
-  // The cast is safe because `CommandResults` describes what the state machine returns for each command.
-  return (await context.raft.propose(encodeCommand({ type, body }, context.logVersions.common))) as CommandResults[T];
+  // The cast is safe because `CommandResults` describes what the state machine returns for each
+  // command.
+  return (await context.raft.propose(
+    encodeCommand({ type, body }, context.logVersions.common),
+  )) as CommandResults[T];
 }
 
-type WriteOutcome<T> = { readonly kind: "done"; readonly value: T } | { readonly kind: "refused"; readonly message: string; readonly code?: ErrorCode };
+type WriteOutcome<T> =
+  | { readonly kind: "done"; readonly value: T }
+  | { readonly kind: "refused"; readonly message: string; readonly code?: ErrorCode };
 
 /**
  * Returns the value of a successful write. For a rejected write, throws the store's message with
  * its code, or `internal` (Consul responds with 500).
  */
 export function unwrapOutcome<T>(outcome: WriteOutcome<T>): T {
-  if (outcome.kind === "refused") throw new KvorumError(outcome.code ?? "internal", outcome.message);
+  if (outcome.kind === "refused")
+    throw new KvorumError(outcome.code ?? "internal", outcome.message);
   return outcome.value;
 }

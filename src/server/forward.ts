@@ -17,7 +17,10 @@ export interface ForwardedCall<T> {
   /** Runs the call on this server when it is the leader. */
   readonly here: () => Promise<T>;
   /** Sends the call to a remote leader. `onCancel` cancels that RPC. */
-  readonly there: (leader: { readonly id: NodeId; readonly address: string }, onCancel: (run: () => void) => void) => Promise<T>;
+  readonly there: (
+    leader: { readonly id: NodeId; readonly address: string },
+    onCancel: (run: () => void) => void,
+  ) => Promise<T>;
   /** True if the call is read-only. */
   readonly reads: boolean;
   /** If true, remote errors are passed through without a prefix, as Consul does for snapshots. */
@@ -75,7 +78,8 @@ export class Forwarder {
         // A read may have blocked for a long time before it failed, so time it from the failure.
         // Time a write from its start: applying it after the client gave up is worse than failing.
         if (!call.reads) failingSince = start;
-        else if (failingSince === undefined || now - attemptStart > HOLD_RESET_MS) failingSince = now;
+        else if (failingSince === undefined || now - attemptStart > HOLD_RESET_MS)
+          failingSince = now;
         if (now - failingSince >= this.#holdMs) throw new NoLeaderError();
         await this.#pause(failingSince + this.#holdMs - now, call.cancel);
       }
@@ -89,14 +93,25 @@ export class Forwarder {
     this.#forwarded.add(1);
     const attempt = new CallCancellation();
     call.cancel.onCancel(attempt.fire);
-    using moved = this.#watchLeaderChange(leader.id, call.reads ? 0 : LEADER_CHANGE_GRACE_MS, attempt.fire);
+    using moved = this.#watchLeaderChange(
+      leader.id,
+      call.reads ? 0 : LEADER_CHANGE_GRACE_MS,
+      attempt.fire,
+    );
     try {
       return await call.there(leader, attempt.onCancel);
     } catch (error) {
       if (!(error instanceof KvorumError) || call.plain === true) throw error;
       if (moved.fired && !call.reads)
-        throw new KvorumError("leadership-lost", "rpc error making call: leadership lost during the call", { cause: error, detail: error.detail });
-      throw new KvorumError(error.code, `rpc error making call: ${error.message}`, { cause: error, detail: error.detail });
+        throw new KvorumError(
+          "leadership-lost",
+          "rpc error making call: leadership lost during the call",
+          { cause: error, detail: error.detail },
+        );
+      throw new KvorumError(error.code, `rpc error making call: ${error.message}`, {
+        cause: error,
+        detail: error.detail,
+      });
     }
   }
 
@@ -105,7 +120,11 @@ export class Forwarder {
    * immediately and retried on the new leader. A write cannot be retried safely, so it gets a grace
    * period for a response that may be in flight.
    */
-  #watchLeaderChange(from: NodeId, graceMs: number, abandon: () => void): Disposable & { readonly fired: boolean } {
+  #watchLeaderChange(
+    from: NodeId,
+    graceMs: number,
+    abandon: () => void,
+  ): Disposable & { readonly fired: boolean } {
     let fired = false;
     let grace: Deadline | undefined;
     const watch = this.#onceLeaderChanged(from, () => {
@@ -137,7 +156,10 @@ export class Forwarder {
     return { [Symbol.dispose]: () => subscription[Symbol.dispose]() };
   }
 
-  #mayRetry(error: unknown, call: { readonly reads: boolean; readonly cancel: CallCancellation }): boolean {
+  #mayRetry(
+    error: unknown,
+    call: { readonly reads: boolean; readonly cancel: CallCancellation },
+  ): boolean {
     if (!(error instanceof KvorumError) || call.cancel.fired) return false;
     return RETRYABLE_CODES.has(error.code) || (call.reads && UNKNOWN_OUTCOME_CODES.has(error.code));
   }
@@ -148,7 +170,9 @@ export class Forwarder {
    */
   #pause(remainingMs: number, cancel: CallCancellation): Promise<void> {
     const known = this.#leadership.view.leader !== undefined;
-    const ms = known ? Math.min(remainingMs, 1 + this.#random.int(FORWARD_RETRY_DELAY_MS)) : remainingMs;
+    const ms = known
+      ? Math.min(remainingMs, 1 + this.#random.int(FORWARD_RETRY_DELAY_MS))
+      : remainingMs;
     return new Promise((resolve) => {
       const done = (): void => {
         changed[Symbol.dispose]();

@@ -2,7 +2,14 @@ import type { RaftNode } from "../cluster/raft/index.ts";
 import type { Rpc } from "../cluster/rpc/index.ts";
 import type { Platform } from "../lib/platform/index.ts";
 import type { NodeId } from "../lib/util/ids.ts";
-import type { AutopilotConfig, Backend, DatacenterCoordinates, JournalPayload, KeyringPoolResponse, MethodRequest } from "../model/index.ts";
+import type {
+  AutopilotConfig,
+  Backend,
+  DatacenterCoordinates,
+  JournalPayload,
+  KeyringPoolResponse,
+  MethodRequest,
+} from "../model/index.ts";
 import type { AccessSettings } from "./access/tokens.ts";
 import type { AuthMethodService, AutoConfigAuthRules } from "./auth-method-service.ts";
 import type { Member } from "./member.ts";
@@ -61,7 +68,12 @@ export interface GossipPoolService {
    * Runs a keyring operation on the WAN pool (unless `localOnly`) and then on the LAN pool.
    * Failures are reported in each pool's response.
    */
-  keyring(request: Pick<MethodRequest<"Operator.Keyring">, "operation" | "key" | "relayFactor" | "localOnly" | "options">): Promise<readonly KeyringPoolResponse[]>;
+  keyring(
+    request: Pick<
+      MethodRequest<"Operator.Keyring">,
+      "operation" | "key" | "relayFactor" | "localOnly" | "options"
+    >,
+  ): Promise<readonly KeyringPoolResponse[]>;
   /** Returns all datacenters, including the local one, nearest first. */
   datacenters(): readonly string[];
   datacenterCoordinates(): readonly DatacenterCoordinates[];

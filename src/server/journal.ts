@@ -1,27 +1,39 @@
 import { unreachable } from "../lib/util/assert.ts";
-import type { JournalPayload, JournalPage, MethodRequest } from "../model/index.ts";
+import type { JournalPage, JournalPayload, MethodRequest } from "../model/index.ts";
 import type { ServerContext } from "./context.ts";
 import { Journal } from "./event-log/index.ts";
 import type { ServerOptions } from "./interfaces.ts";
 import { JOURNAL_BATCH_DELAY_MS, MAX_JOURNAL_WAIT_MS } from "./limits.ts";
 
 /** Creates an empty journal for this run of the server. */
-export function createServerJournal({ settings, platform: { clock } }: Pick<ServerOptions, "settings" | "platform">): Journal {
-  return new Journal({ id: Math.round(clock.wall()).toString(36), server: settings.nodeName, wall: () => Math.round(clock.wall()) });
+export function createServerJournal({
+  settings,
+  platform: { clock },
+}: Pick<ServerOptions, "settings" | "platform">): Journal {
+  return new Journal({
+    id: Math.round(clock.wall()).toString(36),
+    server: settings.nodeName,
+    wall: () => Math.round(clock.wall()),
+  });
 }
 
 /**
  * Records Raft, gossip and state events in the journal. Skips events from replaying the existing
  * log.
  */
-export function recordJournalEvents({ raft, journal, settings }: ServerContext, { hub, members }: Pick<ServerOptions, "hub" | "members">): Disposable {
+export function recordJournalEvents(
+  { raft, journal, settings }: ServerContext,
+  { hub, members }: Pick<ServerOptions, "hub" | "members">,
+): Disposable {
   const initialLastIndex = raft.status().lastLogIndex;
   let isReplayDone = initialLastIndex === 0;
   let known = { name: "", term: 0 };
   const subscriptions = [
     raft.onLeadership(({ role, term, leader: now }) => {
-      if (role === "candidate") journal.record({ kind: "election", term, candidate: settings.nodeName });
-      const name = raft.status().configuration.servers.find(({ id }) => id === now?.id)?.name ?? now?.id ?? "";
+      if (role === "candidate")
+        journal.record({ kind: "election", term, candidate: settings.nodeName });
+      const name =
+        raft.status().configuration.servers.find(({ id }) => id === now?.id)?.name ?? now?.id ?? "";
       if (name === known.name && (name === "" || term === known.term)) return;
       known = { name, term };
       journal.record({ kind: "leader", term, leader: name });
@@ -31,7 +43,8 @@ export function recordJournalEvents({ raft, journal, settings }: ServerContext, 
       isReplayDone ||= raft.status().appliedIndex >= initialLastIndex;
       for (const event of events) {
         if (event.kind === "restored") journal.record({ kind: "restore" });
-        else if (event.kind === "happened" && isReplayDone) journal.record(settings.journalValues === false ? withoutValues(event.what) : event.what);
+        else if (event.kind === "happened" && isReplayDone)
+          journal.record(settings.journalValues === false ? withoutValues(event.what) : event.what);
       }
     }),
   ];
@@ -50,24 +63,39 @@ function withoutValues(what: JournalPayload): JournalPayload {
  * Returns the journal events that the token may read, blocking if there are none. Pauses briefly
  * after each wake-up, so that a busy store does not cause a busy loop.
  */
-export async function readJournal({ journal, access, platform: { clock } }: ServerContext, request: MethodRequest<"Journal.Read">): Promise<JournalPage> {
+export async function readJournal(
+  { journal, access, platform: { clock } }: ServerContext,
+  request: MethodRequest<"Journal.Read">,
+): Promise<JournalPage> {
   // An event reveals the name of its key, unless the request already names exactly that key.
-  const keyAccess = (what: JournalPayload): "read" | "list" => (access.settings.needsKeyList && what.kind === "key" && what.key !== request.key ? "list" : "read");
+  const keyAccess = (what: JournalPayload): "read" | "list" =>
+    access.settings.needsKeyList && what.kind === "key" && what.key !== request.key
+      ? "list"
+      : "read";
   const query = { ...request, key: request.key };
   const until = clock.now() + Math.min(request.waitMs, MAX_JOURNAL_WAIT_MS);
   for (;;) {
     // Resolved again after each wait, in case the token was deleted or changed meanwhile.
-    const authorizer = access.settings.enabled ? access.tokens.authorizer(request.options.token) : undefined;
-    const isVisible = (what: JournalPayload): boolean => authorizer === undefined || canReadJournalEvent(authorizer, what, keyAccess(what));
+    const authorizer = access.settings.enabled
+      ? access.tokens.authorizer(request.options.token)
+      : undefined;
+    const isVisible = (what: JournalPayload): boolean =>
+      authorizer === undefined || canReadJournalEvent(authorizer, what, keyAccess(what));
     const page = journal.read(query, isVisible);
     const remainingMs = until - clock.now();
     if (page.events.length > 0 || page.hasGap || remainingMs <= 0) return page;
     await waitForEvent(journal, clock, remainingMs);
-    await new Promise<void>((resolve) => void clock.after(Math.min(JOURNAL_BATCH_DELAY_MS, remainingMs), resolve));
+    await new Promise<void>(
+      (resolve) => void clock.after(Math.min(JOURNAL_BATCH_DELAY_MS, remainingMs), resolve),
+    );
   }
 }
 
-function waitForEvent(journal: Journal, clock: ServerContext["platform"]["clock"], withinMs: number): Promise<void> {
+function waitForEvent(
+  journal: Journal,
+  clock: ServerContext["platform"]["clock"],
+  withinMs: number,
+): Promise<void> {
   return new Promise((resolve) => {
     const timer = clock.after(withinMs, () => {
       subscription[Symbol.dispose]();
@@ -86,12 +114,19 @@ type Authorizer = ReturnType<ServerContext["access"]["tokens"]["authorizer"]>;
  * Returns true if the token may see the event. Requires the same permissions as reading the
  * underlying data.
  */
-export function canReadJournalEvent(authorizer: Authorizer, what: JournalPayload, keyAccess: "read" | "list" = "read"): boolean {
+export function canReadJournalEvent(
+  authorizer: Authorizer,
+  what: JournalPayload,
+  keyAccess: "read" | "list" = "read",
+): boolean {
   switch (what.kind) {
     case "key":
       return authorizer.allows("key", what.key, keyAccess);
     case "check":
-      return authorizer.allows("node", what.node, "read") && (what.service === "" || authorizer.allows("service", what.service, "read"));
+      return (
+        authorizer.allows("node", what.node, "read") &&
+        (what.service === "" || authorizer.allows("service", what.service, "read"))
+      );
     case "member":
       return authorizer.allows("node", what.node, "read");
     case "suspicion":

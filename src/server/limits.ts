@@ -3,7 +3,9 @@
  * thousand.
  */
 export const MAX_BLOCKING_QUERIES = 131_072;
-/** Keys and values that one transaction may read. Its 64 operations can each return a whole tree. */
+/**
+ * Keys and values that one transaction may read. Its 64 operations can each return a whole tree.
+ */
 export const MAX_TXN_READ_BYTES = 64 * 1024 * 1024;
 /** Characters that one field of a prepared query template may expand to. */
 export const MAX_QUERY_FIELD_LENGTH = 64 * 1024;

@@ -1,4 +1,4 @@
-import type { ReadMeta, MethodRequest } from "../model/index.ts";
+import type { MethodRequest, ReadMeta } from "../model/index.ts";
 import type { Access } from "./access/access.ts";
 import type { LocalExecution, PreparedQueryExecutor } from "./endpoints/query-execute.ts";
 import { READ_HANDLERS, type ReadMethodName, type ValueOf } from "./endpoints/reads.ts";
@@ -40,13 +40,23 @@ interface LocalReadsOptions {
  * Creates the local read interface. `contact` reports the last leader contact, with a maximal time
  * if there has been none.
  */
-export function createLocalReads({ state, access }: LocalReadsOptions, contact: () => Omit<ReadMeta, "index">, executions: PreparedQueryExecutor): LocalReads {
+export function createLocalReads(
+  { state, access }: LocalReadsOptions,
+  contact: () => Omit<ReadMeta, "index">,
+  executions: PreparedQueryExecutor,
+): LocalReads {
   return {
     read(method, request) {
       const watch = new WatchSet();
-      const guarded = access.guard(method, request, (watchSet) => READ_HANDLERS[method](state, request, watchSet));
+      const guarded = access.guard(method, request, (watchSet) =>
+        READ_HANDLERS[method](state, request, watchSet),
+      );
       const { value, index, shown } = guarded(watch);
-      return { value, meta: { index: shown ?? index, ...contact() }, watch: (changed) => watch.wait(changed) };
+      return {
+        value,
+        meta: { index: shown ?? index, ...contact() },
+        watch: (changed) => watch.wait(changed),
+      };
     },
     contact,
     isGuarded: access.settings.enabled,

@@ -15,7 +15,11 @@ export class LockAttempts {
    * Runs `attempt` unless an in-flight attempt leaves the lock held by another session
    * (`wouldFail`). Rejects if `attempt` does.
    */
-  async run(key: ByteString, attempt: () => Promise<boolean>, wouldFail: () => boolean): Promise<boolean> {
+  async run(
+    key: ByteString,
+    attempt: () => Promise<boolean>,
+    wouldFail: () => boolean,
+  ): Promise<boolean> {
     const first = this.#inFlight.get(key);
     if (first !== undefined && (await first) && wouldFail()) return false;
     const locked = attempt();

@@ -48,7 +48,12 @@ export class LockDelays {
 
   #sweep(): void {
     const now = this.#clock.now();
-    for (let next = this.#heap.peek(); next !== undefined && next.until <= now; next = this.#heap.peek()) this.#remove(next);
+    for (
+      let next = this.#heap.peek();
+      next !== undefined && next.until <= now;
+      next = this.#heap.peek()
+    )
+      this.#remove(next);
   }
 
   #remove(delay: Delay): void {

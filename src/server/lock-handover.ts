@@ -49,14 +49,21 @@ export class LockHandover {
    */
   deferNotification(wait: LockWait, value: unknown, notify: () => void): boolean {
     const now = this.#clock.now();
-    if (!this.#isHandOver(wait, value) || (wait.since !== 0 && now - wait.since >= LOCK_HOLD_BACK_MS)) return false;
+    if (
+      !this.#isHandOver(wait, value) ||
+      (wait.since !== 0 && now - wait.since >= LOCK_HOLD_BACK_MS)
+    )
+      return false;
     if (!isLocked(value) && !this.#released.has(value)) {
       this.#released.set(value, { releasedBy: "", isAwaited: true, deferredAttempts: [] });
       return false;
     }
     if (wait.since === 0) wait.since = now;
     this.end(wait);
-    wait.deadline = this.#deadlines.add(Math.min(LOCK_TURN_MS, wait.since + LOCK_HOLD_BACK_MS - now), notify);
+    wait.deadline = this.#deadlines.add(
+      Math.min(LOCK_TURN_MS, wait.since + LOCK_HOLD_BACK_MS - now),
+      notify,
+    );
     return true;
   }
 
@@ -100,7 +107,9 @@ export class LockHandover {
 }
 
 function isLock(value: unknown): value is KvEntry {
-  return typeof value === "object" && value !== null && "lockIndex" in value && value.lockIndex !== 0;
+  return (
+    typeof value === "object" && value !== null && "lockIndex" in value && value.lockIndex !== 0
+  );
 }
 
 function isLocked(value: unknown): value is KvEntry {

@@ -15,7 +15,10 @@ export class LogVersions implements Disposable {
   #negotiation: Promise<void> | undefined;
   #endNegotiation: () => void = () => undefined;
 
-  constructor(raft: Pick<RaftNode, "status" | "onLeadership">, state: Pick<StateStore, "clusterVersion">) {
+  constructor(
+    raft: Pick<RaftNode, "status" | "onLeadership">,
+    state: Pick<StateStore, "clusterVersion">,
+  ) {
     this.#state = state;
     const reset = (): void => {
       // A server may have been downgraded under another leader.
@@ -34,7 +37,10 @@ export class LogVersions implements Disposable {
   get common(): number {
     // A recorded version counts only once its entry is applied: that entry makes each server raise
     // its data format, so it must precede all newer data in the log.
-    return Math.max(this.#state.clusterVersion, Math.min(this.#reported, FIRST_RECORDED_VERSION - 1));
+    return Math.max(
+      this.#state.clusterVersion,
+      Math.min(this.#reported, FIRST_RECORDED_VERSION - 1),
+    );
   }
 
   /** Pending while a new leader first queries the servers, as `common` may be about to rise. */

@@ -26,7 +26,11 @@ export class Members {
   /** Caches the converted member list. The pool returns the same array until a member changes. */
   #cached: PoolMembers | undefined;
 
-  constructor(options: { readonly raft: RaftNode; readonly inRaft: RaftMembers; readonly pool: MemberSource | undefined }) {
+  constructor(options: {
+    readonly raft: RaftNode;
+    readonly inRaft: RaftMembers;
+    readonly pool: MemberSource | undefined;
+  }) {
     this.#raft = options.raft;
     this.#raftMembers = options.inRaft;
     this.#pool = options.pool;
@@ -44,11 +48,20 @@ export class Members {
     const pool = this.#pool?.members() ?? [];
     if (pool.length === 0) return this.#raftMembers.members();
     const { configuration } = this.#raft.status();
-    const voters = new Set(configuration.servers.flatMap(({ id, suffrage }) => (suffrage === "voter" ? [id] : [])));
+    const voters = new Set(
+      configuration.servers.flatMap(({ id, suffrage }) => (suffrage === "voter" ? [id] : [])),
+    );
     const key = [...voters].join();
     if (this.#cached?.pool !== pool || this.#cached.voters !== key) {
-      const members = pool.map((agent) => (agent.server && voters.has(agent.id) ? { ...agent, voter: true } : toNonVoter(agent)));
-      this.#cached = { pool, voters: key, members, servers: new Set(members.flatMap(({ id, server }) => (server ? [id] : []))) };
+      const members = pool.map((agent) =>
+        agent.server && voters.has(agent.id) ? { ...agent, voter: true } : toNonVoter(agent),
+      );
+      this.#cached = {
+        pool,
+        voters: key,
+        members,
+        servers: new Set(members.flatMap(({ id, server }) => (server ? [id] : []))),
+      };
     }
     const { members, servers } = this.#cached;
     const others = this.#raftMembers.members().filter(({ id }) => !servers.has(id));

@@ -7,13 +7,21 @@ import type { ServerContext } from "./context.ts";
  * treats a known ID under a new name as a rename and deletes everything of the old name, which is
  * wrong when the new name is a clone of a machine that still runs.
  */
-export function findNodeIdConflict({ state, members }: Pick<ServerContext, "state" | "members">, node: Pick<CatalogNode, "id" | "node">): string | undefined {
+export function findNodeIdConflict(
+  { state, members }: Pick<ServerContext, "state" | "members">,
+  node: Pick<CatalogNode, "id" | "node">,
+): string | undefined {
   const holderName = state.catalog.nameOfNodeId(node.id);
-  if (holderName === undefined || holderName.toLowerCase() === node.node.toLowerCase()) return undefined;
-  const alive = members.members().filter(({ id, status }) => status === "alive" && isSameUuid(id, node.id));
+  if (holderName === undefined || holderName.toLowerCase() === node.node.toLowerCase())
+    return undefined;
+  const alive = members
+    .members()
+    .filter(({ id, status }) => status === "alive" && isSameUuid(id, node.id));
   const holder = alive.find(({ name }) => name === holderName);
   // An agent that restarted under a new name still has the same address.
-  const isRenamed = alive.some(({ name, address }) => name === node.node && address === holder?.address);
+  const isRenamed = alive.some(
+    ({ name, address }) => name === node.node && address === holder?.address,
+  );
   if (holder === undefined || isRenamed) return undefined;
   return (
     `Cannot register node "${node.node}": its node ID ${node.id} is in use by the running node "${holder.name}" (${holder.address}). ` +

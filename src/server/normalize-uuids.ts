@@ -1,17 +1,30 @@
 import { normalizeUuid } from "../lib/util/uuid.ts";
-import type { AclWrite, KvRead, KvWrite, MethodName, MethodRequest, TxnOp } from "../model/index.ts";
+import type {
+  AclWrite,
+  KvRead,
+  KvWrite,
+  MethodName,
+  MethodRequest,
+  TxnOp,
+} from "../model/index.ts";
 
 /**
  * Converts the UUIDs that refer to server-generated objects to lower case, before authorization
  * and the log see them. Node IDs and token accessors may be chosen by clients and keep their
  * spelling; the state looks them up case-insensitively. Token secrets are compared exactly.
  */
-export function normalizeUuids<M extends MethodName>(method: M, request: MethodRequest<M>): MethodRequest<M> {
+export function normalizeUuids<M extends MethodName>(
+  method: M,
+  request: MethodRequest<M>,
+): MethodRequest<M> {
   return NORMALIZERS[method]?.(request) ?? request;
 }
 
-const NORMALIZERS: { readonly [M in MethodName]?: (request: MethodRequest<M>) => MethodRequest<M> } = {
-  "KV.Apply": (request) => ("session" in request.write ? { ...request, write: withSession(request.write) } : request),
+const NORMALIZERS: {
+  readonly [M in MethodName]?: (request: MethodRequest<M>) => MethodRequest<M>;
+} = {
+  "KV.Apply": (request) =>
+    "session" in request.write ? { ...request, write: withSession(request.write) } : request,
   "Txn.Apply": withOps,
   "Txn.Read": withOps,
   "Session.Get": withId,
@@ -21,10 +34,14 @@ const NORMALIZERS: { readonly [M in MethodName]?: (request: MethodRequest<M>) =>
   "Query.Update": (request) => ({ ...request, query: withSession(withId(request.query)) }),
   "Query.Get": withId,
   "Query.Delete": withId,
-  "Acl.Read": (request) => (request.by === "policy" || request.by === "role" ? { ...request, of: normalizeUuid(request.of) } : request),
+  "Acl.Read": (request) =>
+    request.by === "policy" || request.by === "role"
+      ? { ...request, of: normalizeUuid(request.of) }
+      : request,
   "Acl.Write": (request) => ({ ...request, input: normalizeAclWrite(request.input) }),
   // The ID of an auth method is its name.
-  "Acl.Delete": (request) => (request.table === "aclAuthMethods" || request.table === "aclTokens" ? request : withId(request)),
+  "Acl.Delete": (request) =>
+    request.table === "aclAuthMethods" || request.table === "aclTokens" ? request : withId(request),
   "Operator.RaftRemovePeer": withId,
   "Operator.RaftTransferLeader": withId,
 };
@@ -38,8 +55,12 @@ function withSession<T extends { readonly session: string }>(value: T): T {
 }
 
 function withOps<T extends { readonly ops: readonly TxnOp[] }>(request: T): T {
-  const normalize = (op: KvRead | KvWrite): KvRead | KvWrite => ("session" in op ? withSession(op) : op);
-  return { ...request, ops: request.ops.map((op) => (op.kind === "kv" ? { ...op, op: normalize(op.op) } : op)) };
+  const normalize = (op: KvRead | KvWrite): KvRead | KvWrite =>
+    "session" in op ? withSession(op) : op;
+  return {
+    ...request,
+    ops: request.ops.map((op) => (op.kind === "kv" ? { ...op, op: normalize(op.op) } : op)),
+  };
 }
 
 function normalizeAclWrite(input: AclWrite): AclWrite {

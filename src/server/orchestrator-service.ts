@@ -1,14 +1,14 @@
 import type { Logger, Platform } from "../lib/platform/index.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import type {
-  NodeAdmissionRequest,
-  NodeAdmissionResult,
   EngineRequest,
   EngineResponse,
-  TaskLogChunk,
+  NodeAdmissionRequest,
+  NodeAdmissionResult,
   NodeReport,
   SwarmChange,
   SwarmWriteResult,
+  TaskLogChunk,
   TaskReport,
   TrafficChanges,
   TrafficRequest,
@@ -38,12 +38,29 @@ export interface OrchestratorService {
    * Returns a log session's buffered output, waiting up to `waitMs` for some. `begin` creates the
    * session.
    */
-  takeLogs(request: { readonly session: string; readonly begin: boolean; readonly waitMs: number }): Promise<readonly TaskLogChunk[]>;
+  takeLogs(request: {
+    readonly session: string;
+    readonly begin: boolean;
+    readonly waitMs: number;
+  }): Promise<readonly TaskLogChunk[]>;
   /** Allocates a network address for a standalone container. */
-  attach(request: { readonly nodeId: string; readonly networkId: string; readonly address: string }): Promise<string>;
+  attach(request: {
+    readonly nodeId: string;
+    readonly networkId: string;
+    readonly address: string;
+  }): Promise<string>;
   /** Publishes the DNS names of an attached container on the network. */
-  nameAttached(request: { readonly nodeId: string; readonly networkId: string; readonly address: string; readonly names: readonly string[] }): Promise<void>;
-  detach(request: { readonly nodeId: string; readonly networkId: string; readonly address: string }): Promise<void>;
+  nameAttached(request: {
+    readonly nodeId: string;
+    readonly networkId: string;
+    readonly address: string;
+    readonly names: readonly string[];
+  }): Promise<void>;
+  detach(request: {
+    readonly nodeId: string;
+    readonly networkId: string;
+    readonly address: string;
+  }): Promise<void>;
   /**
    * Returns changes to task endpoints once they differ from the node's version, or when the wait
    * times out.
@@ -71,7 +88,10 @@ export interface OrchestratorContext {
    * Writes a batch, atomically if `whole` is set. Rejects with `not-leader`, `no-leader` or
    * `unavailable`.
    */
-  write(changes: readonly SwarmChange[], options: { readonly whole: boolean }): Promise<SwarmWriteResult>;
+  write(
+    changes: readonly SwarmChange[],
+    options: { readonly whole: boolean },
+  ): Promise<SwarmWriteResult>;
   /** Writes task statuses. Rejects with the same errors as `write`. */
   report(reports: readonly TaskReport[]): Promise<SwarmWriteResult>;
   /** Returns this datacenter's agents and servers, according to gossip and Raft. */
@@ -83,7 +103,9 @@ export interface OrchestratorContext {
    * sooner than gossip, especially for the previous leader.
    */
   unresponsiveServers(): ReadonlySet<string>;
-  /** Removes another server from the Raft configuration, if it is in it. Rejects as `write` does. */
+  /**
+   * Removes another server from the Raft configuration, if it is in it. Rejects as `write` does.
+   */
   removeServer(agentId: string): Promise<void>;
   /** Returns the leader's agent ID, or `undefined` if there is no leader. */
   leader(): string | undefined;

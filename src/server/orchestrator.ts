@@ -7,7 +7,10 @@ import { LostMemberDetector } from "./presumed-lost.ts";
 import { type SwarmView, WatchSet } from "./state/index.ts";
 
 /** Adapts the server's context to the interface that the orchestrator uses. */
-export function createOrchestratorContext(context: ServerContext, pool: MemberSource | undefined): OrchestratorContext {
+export function createOrchestratorContext(
+  context: ServerContext,
+  pool: MemberSource | undefined,
+): OrchestratorContext {
   const { platform, raft, logVersions, state, settings, leadership, members } = context;
   const lost = new LostMemberDetector(pool, platform.clock);
   return {
@@ -18,22 +21,48 @@ export function createOrchestratorContext(context: ServerContext, pool: MemberSo
     view: () => state.swarm.view(),
     onceChanged: (changed) => {
       const watch = new WatchSet();
-      state.swarm.watch(watch, "clusters", "nodes", "services", "tasks", "networks", "secrets", "configs");
+      state.swarm.watch(
+        watch,
+        "clusters",
+        "nodes",
+        "services",
+        "tasks",
+        "networks",
+        "secrets",
+        "configs",
+      );
       return watch.wait(changed);
     },
-    write: async (changes, { whole }) => unwrapOutcome(await propose(context, "swarm.write", { changes, whole, at: platform.clock.wall() })),
+    write: async (changes, { whole }) =>
+      unwrapOutcome(
+        await propose(context, "swarm.write", { changes, whole, at: platform.clock.wall() }),
+      ),
     report: async (reports) => {
       const at = platform.clock.wall();
-      if (logVersions.common > 0) return unwrapOutcome(await propose(context, "swarm.report", { reports, at }));
-      return unwrapOutcome(await propose(context, "swarm.write", { changes: reportsToChanges(state.swarm.view(), reports), whole: false, at }));
+      if (logVersions.common > 0)
+        return unwrapOutcome(await propose(context, "swarm.report", { reports, at }));
+      return unwrapOutcome(
+        await propose(context, "swarm.write", {
+          changes: reportsToChanges(state.swarm.view(), reports),
+          whole: false,
+          at,
+        }),
+      );
     },
     members: () => lost.markLost(members.members()),
     onMembersChanged: (listener) => lost.onChange(listener),
     unresponsiveServers: () =>
-      new Set(raft.status().peers.flatMap(({ id, lastContactMs = Number.POSITIVE_INFINITY }) => (lastContactMs > UNRESPONSIVE_SERVER_MS ? [id] : []))),
+      new Set(
+        raft
+          .status()
+          .peers.flatMap(({ id, lastContactMs = Number.POSITIVE_INFINITY }) =>
+            lastContactMs > UNRESPONSIVE_SERVER_MS ? [id] : [],
+          ),
+      ),
     removeServer: async (agentId) => {
       const server = raft.status().configuration.servers.find(({ id }) => id === agentId);
-      if (server !== undefined && server.id !== settings.id) await raft.changeMembership({ kind: "remove", id: server.id });
+      if (server !== undefined && server.id !== settings.id)
+        await raft.changeMembership({ kind: "remove", id: server.id });
     },
     leader: () => leadership.view.leader?.id,
   };
@@ -43,9 +72,14 @@ export function createOrchestratorContext(context: ServerContext, pool: MemberSo
  * Converts status reports to full task rows, for older servers that lack the report command. A
  * deleted task is not recreated.
  */
-function reportsToChanges({ tasks }: SwarmView, reports: readonly TaskReport[]): readonly SwarmChange[] {
+function reportsToChanges(
+  { tasks }: SwarmView,
+  reports: readonly TaskReport[],
+): readonly SwarmChange[] {
   return reports.map(({ taskId, seen, status }) => {
     const task = tasks.get(taskId);
-    return task === undefined ? { table: "tasks", seen, delete: taskId } : { table: "tasks", seen, put: { ...task, status } };
+    return task === undefined
+      ? { table: "tasks", seen, delete: taskId }
+      : { table: "tasks", seen, put: { ...task, status } };
   });
 }

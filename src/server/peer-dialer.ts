@@ -1,4 +1,4 @@
-import { RecurringTask, msUntilNextPeriod } from "../lib/platform/index.ts";
+import { msUntilNextPeriod, RecurringTask } from "../lib/platform/index.ts";
 import { runInBackground } from "../lib/util/background.ts";
 import { getErrorMessage } from "../lib/util/errors.ts";
 import type { ServerContext } from "./context.ts";
@@ -20,7 +20,10 @@ export class PeerDialer implements Disposable {
       clock: context.platform.clock,
       run: () => this.#dialPeers(),
       pauseMs: () => msUntilNextPeriod(context.platform.clock.now(), PEER_DIAL_INTERVAL_MS),
-      failed: (error) => context.logger.warn("Failed to contact the other servers", { error: getErrorMessage(error) }),
+      failed: (error) =>
+        context.logger.warn("Failed to contact the other servers", {
+          error: getErrorMessage(error),
+        }),
     });
     this.#loop.next(0);
   }
@@ -32,9 +35,13 @@ export class PeerDialer implements Disposable {
   #dialPeers(): void {
     if (this.#context.leadership.view.leader !== undefined) return;
     const { rpc, raft, logger } = this.#context;
-    for (const server of raft.status().configuration.servers) if (!rpc.connectedTo(server.id)) rpc.contact(server.id, server.address);
+    for (const server of raft.status().configuration.servers)
+      if (!rpc.connectedTo(server.id)) rpc.contact(server.id, server.address);
     for (const address of this.#joinAddresses) {
-      if (address !== rpc.address) runInBackground(rpc.greet(address), (error) => logger.debug("Failed to reach server", { address, error: getErrorMessage(error) }));
+      if (address !== rpc.address)
+        runInBackground(rpc.greet(address), (error) =>
+          logger.debug("Failed to reach server", { address, error: getErrorMessage(error) }),
+        );
     }
   }
 }

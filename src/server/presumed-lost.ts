@@ -14,7 +14,9 @@ export class LostMemberDetector {
   readonly #pool: MemberSource | undefined;
   readonly #clock: Pick<Clock, "after">;
   #lastNames = "";
-  /** Counts changes of the lost members, including those that only `markLost` saw between two polls. */
+  /**
+   * Counts changes of the lost members, including those that only `markLost` saw between two polls.
+   */
   #version = 0;
 
   constructor(pool: MemberSource | undefined, clock: Pick<Clock, "after">) {
@@ -25,7 +27,11 @@ export class LostMemberDetector {
   /** Returns the members, with those presumed lost marked as failed. */
   markLost(members: readonly Member[]): readonly Member[] {
     const lost = new Set(this.#lostNames());
-    return lost.size === 0 ? members : members.map((member) => (member.status === "alive" && lost.has(member.name) ? asFailed(member) : member));
+    return lost.size === 0
+      ? members
+      : members.map((member) =>
+          member.status === "alive" && lost.has(member.name) ? asFailed(member) : member,
+        );
   }
 
   /** Calls the listener when the members or the set of lost members change. */
@@ -56,7 +62,9 @@ export class LostMemberDetector {
 
   #lostNames(): readonly string[] {
     const suspicions = this.#pool?.suspicions?.() ?? [];
-    const names = suspicions.flatMap(({ name, forMs, accusers }) => (forMs >= PRESUMED_LOST_MS && accusers >= PRESUMED_LOST_ACCUSERS ? [name] : []));
+    const names = suspicions.flatMap(({ name, forMs, accusers }) =>
+      forMs >= PRESUMED_LOST_MS && accusers >= PRESUMED_LOST_ACCUSERS ? [name] : [],
+    );
     const joined = names.join();
     if (joined !== this.#lastNames) this.#version += 1;
     this.#lastNames = joined;

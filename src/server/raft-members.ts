@@ -50,7 +50,18 @@ export class RaftMembers {
       const condition = silentMs > this.#failedAfterMs ? "failed" : "alive";
       const { id, name, address } = server;
       const voter = server.suffrage === "voter";
-      return { id, name, address, server: true, status: condition, voter, failedForMs, version: consulVersion, expect: 0, bootstrap: false };
+      return {
+        id,
+        name,
+        address,
+        server: true,
+        status: condition,
+        voter,
+        failedForMs,
+        version: consulVersion,
+        expect: 0,
+        bootstrap: false,
+      };
     });
   }
 
@@ -63,7 +74,9 @@ export class RaftMembers {
   }
 
   #timeSinceContactFromCatalog(name: string): number {
-    const health = this.#state.health.node(name).value.find((check) => check.checkId === "serfHealth");
+    const health = this.#state.health
+      .node(name)
+      .value.find((check) => check.checkId === "serfHealth");
     return health?.status === "critical" ? this.#failedAfterMs + 1 : 0;
   }
 }

@@ -5,7 +5,13 @@ import { KvorumError } from "../lib/util/errors.ts";
 import { Later } from "../lib/util/later.ts";
 import { STABLE_SHAPE } from "../lib/util/stable-shape.ts";
 import { FilterCache } from "../model/filter/index.ts";
-import type { ReadResponse, ReadMeta, ReadOptions, MethodRequest, MethodResponse } from "../model/index.ts";
+import type {
+  MethodRequest,
+  MethodResponse,
+  ReadMeta,
+  ReadOptions,
+  ReadResponse,
+} from "../model/index.ts";
 import type { Access } from "./access/access.ts";
 import type { Requester } from "./access/gate.ts";
 import type { BlockingQueries, WaitBasis } from "./blocking.ts";
@@ -53,10 +59,17 @@ export class ReadRouter {
    * Handles a read. `forwarded` means that another server sent it here as to the leader, so it is
    * not forwarded again.
    */
-  handleRead<M extends ReadMethodName>(method: M, request: MethodRequest<M>, onCancel: OnCancel, forwarded: boolean): Promise<MethodResponse<M>> {
+  handleRead<M extends ReadMethodName>(
+    method: M,
+    request: MethodRequest<M>,
+    onCancel: OnCancel,
+    forwarded: boolean,
+  ): Promise<MethodResponse<M>> {
     this.#deps.meters.query.add(1);
     // The cast is safe because the value comes from this method's own handler.
-    return this.#route(this.#prepareRead(method, request, onCancel, forwarded)) as Promise<MethodResponse<M>>;
+    return this.#route(this.#prepareRead(method, request, onCancel, forwarded)) as Promise<
+      MethodResponse<M>
+    >;
   }
 
   /**
@@ -64,16 +77,26 @@ export class ReadRouter {
    * Returns the response, a pending response for a blocking query, or `undefined` if the fast path
    * does not apply.
    */
-  tryFastRead<M extends ReadMethodName>(method: M, request: MethodRequest<M>, onCancel: OnCancel): MethodResponse<M> | Later<MethodResponse<M>> | undefined {
+  tryFastRead<M extends ReadMethodName>(
+    method: M,
+    request: MethodRequest<M>,
+    onCancel: OnCancel,
+  ): MethodResponse<M> | Later<MethodResponse<M>> | undefined {
     const call = this.#prepareRead(method, request, onCancel, false);
     const { consistency, minIndex } = call.options;
-    if (consistency === "consistent" || (consistency === "stale" ? !this.#freshEnough(call.options) : !this.#holdsLease())) return undefined;
+    if (
+      consistency === "consistent" ||
+      (consistency === "stale" ? !this.#freshEnough(call.options) : !this.#holdsLease())
+    )
+      return undefined;
     const { blocking, meters } = this.#deps;
     meters.query.add(1);
     const toResponse = consistency === "stale" ? this.#toStaleResponse : this.#toLeaderResponse;
     const result = blocking.now(minIndex, call.read);
     // The cast is safe for the same reason as in `handleRead`.
-    return (result === undefined ? this.#waitLocally(call, toResponse) : toResponse(result)) as MethodResponse<M> | Later<MethodResponse<M>>;
+    return (result === undefined ? this.#waitLocally(call, toResponse) : toResponse(result)) as
+      | MethodResponse<M>
+      | Later<MethodResponse<M>>;
   }
 
   /** Confirms that this server is still the leader. Rejects with `not-leader` or `no-leader`. */
@@ -90,15 +113,31 @@ export class ReadRouter {
   contact(): Omit<ReadMeta, "index"> {
     const { leadership, raft } = this.#deps;
     if (leadership.isLeader) return LEADER_CONTACT;
-    return { lastContactMs: Math.floor(raft.status().lastContactMs ?? Number.MAX_SAFE_INTEGER), knownLeader: leadership.view.leader !== undefined };
+    return {
+      lastContactMs: Math.floor(raft.status().lastContactMs ?? Number.MAX_SAFE_INTEGER),
+      knownLeader: leadership.view.leader !== undefined,
+    };
   }
 
-  #prepareRead<M extends ReadMethodName>(method: M, request: MethodRequest<M>, onCancel: OnCancel, forwarded: boolean): RoutedRead<M> {
+  #prepareRead<M extends ReadMethodName>(
+    method: M,
+    request: MethodRequest<M>,
+    onCancel: OnCancel,
+    forwarded: boolean,
+  ): RoutedRead<M> {
     const requested: ReadOptions = (request as { readonly options: ReadOptions }).options;
     // Read-only transactions never block.
     const options = method === "Txn.Read" ? { ...requested, minIndex: 0 } : requested;
-    const found = (watch?: WatchSet, requester?: Requester): Indexed<ValueOf<M>> => READ_HANDLERS[method](this.#deps.state, request, watch, requester);
-    return { method, request, options, read: this.#withAclAndSelection(method, request, options, found), onCancel, forwarded };
+    const found = (watch?: WatchSet, requester?: Requester): Indexed<ValueOf<M>> =>
+      READ_HANDLERS[method](this.#deps.state, request, watch, requester);
+    return {
+      method,
+      request,
+      options,
+      read: this.#withAclAndSelection(method, request, options, found),
+      onCancel,
+      forwarded,
+    };
   }
 
   /**
@@ -114,11 +153,23 @@ export class ReadRouter {
   ): (watch?: WatchSet) => Indexed<ValueOf<M>> {
     const { access } = this.#deps;
     const select = (read: typeof found): typeof found =>
-      supportsSelection(method) ? withSelection(read, () => compileSelection(method, request, this.#filters)) : read;
-    if (method !== "Health.Instances") return access.guard(method, request, this.#shared.share({ method, request, options }, select(found)));
+      supportsSelection(method)
+        ? withSelection(read, () => compileSelection(method, request, this.#filters))
+        : read;
+    if (method !== "Health.Instances")
+      return access.guard(
+        method,
+        request,
+        this.#shared.share({ method, request, options }, select(found)),
+      );
     const { nodeMeta } = request as MethodRequest<"Health.Instances">;
-    const all = this.#shared.share({ method, request: { nodeMeta }, options: { ...options, filter: "" } }, found);
-    return access.settings.enabled ? select(access.guard(method, request, all)) : this.#shared.share({ method, request, options }, select(all));
+    const all = this.#shared.share(
+      { method, request: { nodeMeta }, options: { ...options, filter: "" } },
+      found,
+    );
+    return access.settings.enabled
+      ? select(access.guard(method, request, all))
+      : this.#shared.share({ method, request, options }, select(all));
   }
 
   /** Returns true if this server is the leader and holds the lease. */
@@ -132,7 +183,8 @@ export class ReadRouter {
   }
 
   async #route<M extends ReadMethodName>(call: RoutedRead<M>): Promise<ReadResponse<ValueOf<M>>> {
-    if (call.options.consistency === "stale" && this.#freshEnough(call.options)) return this.#readStale(call);
+    if (call.options.consistency === "stale" && this.#freshEnough(call.options))
+      return this.#readStale(call);
     if (call.forwarded) return this.#readAsLeader(call, call.options, call.onCancel);
     const { clock, forwarder, rpc, blocking } = this.#deps;
     // Fast path that bypasses the forwarder: this server is the leader and the read does not block.
@@ -143,14 +195,18 @@ export class ReadRouter {
     const cancel = new CallCancellation();
     call.onCancel?.(cancel.fire);
     const startedAt = clock.now();
-    const remainingOptions = (): ReadOptions => this.#withRemainingWait(call.options, clock.now() - startedAt);
+    const remainingOptions = (): ReadOptions =>
+      this.#withRemainingWait(call.options, clock.now() - startedAt);
     return forwarder.run({
       here: () => this.#readAsLeader(call, remainingOptions(), cancel.onCancel),
       there: async (leader, onCancel) => {
         const options = remainingOptions();
         const request = { ...STABLE_SHAPE, ...call.request, options };
         const waitMs = options.minIndex === 0 ? 0 : options.maxWaitMs;
-        return (await rpc.call(leader, call.method, request as MethodRequest<M>, { waitMs, onCancel })) as ReadResponse<ValueOf<M>>;
+        return (await rpc.call(leader, call.method, request as MethodRequest<M>, {
+          waitMs,
+          onCancel,
+        })) as ReadResponse<ValueOf<M>>;
       },
       reads: true,
       cancel,
@@ -163,7 +219,10 @@ export class ReadRouter {
    */
   #withRemainingWait(options: ReadOptions, elapsedMs: number): ReadOptions {
     if (options.minIndex === 0) return options;
-    const wanted = options.maxWaitMs === 0 ? this.#deps.blocking.defaultWaitMs : Math.min(MAX_QUERY_WAIT_MS, options.maxWaitMs);
+    const wanted =
+      options.maxWaitMs === 0
+        ? this.#deps.blocking.defaultWaitMs
+        : Math.min(MAX_QUERY_WAIT_MS, options.maxWaitMs);
     // Use at least 1 ms, because 0 selects the default wait.
     return {
       ...options,
@@ -172,7 +231,11 @@ export class ReadRouter {
     };
   }
 
-  async #readAsLeader<M extends ReadMethodName>(call: RoutedRead<M>, options: ReadOptions, onCancel: OnCancel): Promise<ReadResponse<ValueOf<M>>> {
+  async #readAsLeader<M extends ReadMethodName>(
+    call: RoutedRead<M>,
+    options: ReadOptions,
+    onCancel: OnCancel,
+  ): Promise<ReadResponse<ValueOf<M>>> {
     const consistent = options.consistency === "consistent";
     await this.confirmLeadership(consistent);
     let result = this.#deps.blocking.now(options.minIndex, call.read);
@@ -183,9 +246,12 @@ export class ReadRouter {
     return this.#toLeaderResponse(result);
   }
 
-  async #readStale<M extends ReadMethodName>(call: RoutedRead<M>): Promise<ReadResponse<ValueOf<M>>> {
+  async #readStale<M extends ReadMethodName>(
+    call: RoutedRead<M>,
+  ): Promise<ReadResponse<ValueOf<M>>> {
     return this.#toStaleResponse(
-      this.#deps.blocking.now(call.options.minIndex, call.read) ?? (await this.#wait(call, call.options, call.onCancel, getWaitBasis(call.options)).promise()),
+      this.#deps.blocking.now(call.options.minIndex, call.read) ??
+        (await this.#wait(call, call.options, call.onCancel, getWaitBasis(call.options)).promise()),
     );
   }
 
@@ -196,7 +262,8 @@ export class ReadRouter {
   readonly #toLeaderResponse = <T>(result: Indexed<T>): ReadResponse<T> => {
     const index = getReportedIndex(result);
     const last = this.#lastResponse;
-    if (last !== undefined && last.value === result.value && last.meta.index === index) return last as ReadResponse<T>;
+    if (last !== undefined && last.value === result.value && last.meta.index === index)
+      return last as ReadResponse<T>;
     const read = { value: result.value, meta: { index, ...LEADER_CONTACT } };
     this.#lastResponse = read;
     return read;
@@ -205,20 +272,30 @@ export class ReadRouter {
   readonly #toStaleResponse = <T>(result: Indexed<T>): ReadResponse<T> => {
     const { lastContactMs, knownLeader } = this.contact();
     const shownMs = lastContactMs === Number.MAX_SAFE_INTEGER ? 0 : lastContactMs;
-    return { value: result.value, meta: { index: getReportedIndex(result), lastContactMs: shownMs, knownLeader } };
+    return {
+      value: result.value,
+      meta: { index: getReportedIndex(result), lastContactMs: shownMs, knownLeader },
+    };
   };
 
   /**
    * Blocks locally. If this server can no longer serve the read, routes it normally with the
    * remaining wait time.
    */
-  #waitLocally<M extends ReadMethodName>(call: RoutedRead<M>, toResponse: (result: Indexed<ValueOf<M>>) => ReadResponse<ValueOf<M>>): Later<ReadResponse<ValueOf<M>>> {
+  #waitLocally<M extends ReadMethodName>(
+    call: RoutedRead<M>,
+    toResponse: (result: Indexed<ValueOf<M>>) => ReadResponse<ValueOf<M>>,
+  ): Later<ReadResponse<ValueOf<M>>> {
     const { clock } = this.#deps;
     const stale = call.options.consistency === "stale";
     const startedAt = clock.now();
     const later = new Later<ReadResponse<ValueOf<M>>>();
     const reroute = (): void => {
-      this.#route({ ...STABLE_SHAPE, ...call, options: this.#withRemainingWait(call.options, clock.now() - startedAt) }).then(
+      this.#route({
+        ...STABLE_SHAPE,
+        ...call,
+        options: this.#withRemainingWait(call.options, clock.now() - startedAt),
+      }).then(
         (read) => later.settle(read),
         (error: unknown) => later.fail(error),
       );
@@ -236,9 +313,20 @@ export class ReadRouter {
     return later;
   }
 
-  #wait<M extends ReadMethodName>(call: RoutedRead<M>, options: ReadOptions, onCancel: OnCancel, basis: WaitBasis | undefined): Later<Indexed<ValueOf<M>>> {
+  #wait<M extends ReadMethodName>(
+    call: RoutedRead<M>,
+    options: ReadOptions,
+    onCancel: OnCancel,
+    basis: WaitBasis | undefined,
+  ): Later<Indexed<ValueOf<M>>> {
     const { blocking } = this.#deps;
-    return blocking.wait({ minIndex: options.minIndex, waitMs: blocking.waitMs(options), basis, read: call.read, onCancel });
+    return blocking.wait({
+      minIndex: options.minIndex,
+      waitMs: blocking.waitMs(options),
+      basis,
+      read: call.read,
+      onCancel,
+    });
   }
 }
 
@@ -260,12 +348,17 @@ function getReportedIndex({ index, shown }: Indexed<unknown>): number {
  * Applies a selection to a read. Compiles it lazily, so that only the server that executes the read
  * validates the filter.
  */
-function withSelection<T>(read: (watch?: WatchSet) => Indexed<T>, compile: () => ((value: T) => T) | undefined): (watch?: WatchSet) => Indexed<T> {
+function withSelection<T>(
+  read: (watch?: WatchSet) => Indexed<T>,
+  compile: () => ((value: T) => T) | undefined,
+): (watch?: WatchSet) => Indexed<T> {
   let compiled: { readonly select: ((value: T) => T) | undefined } | undefined;
   return (watch) => {
     compiled ??= { select: compile() };
     const found = read(watch);
-    return compiled.select === undefined ? found : { ...STABLE_SHAPE, ...found, value: compiled.select(found.value) };
+    return compiled.select === undefined
+      ? found
+      : { ...STABLE_SHAPE, ...found, value: compiled.select(found.value) };
   };
 }
 

@@ -1,7 +1,14 @@
 import { KvorumError } from "../lib/util/errors.ts";
 import type { Later } from "../lib/util/later.ts";
 import { Scope } from "../lib/util/scope.ts";
-import { type Backend, METHODS, type MethodName, type MethodRequest, type MethodResponse, type Streams } from "../model/index.ts";
+import {
+  type Backend,
+  METHODS,
+  type MethodName,
+  type MethodRequest,
+  type MethodResponse,
+  type Streams,
+} from "../model/index.ts";
 import { Access } from "./access/access.ts";
 import { NO_ACCESS_CONTROL } from "./access/tokens.ts";
 import { NO_AUTH_METHODS } from "./auth-method-service.ts";
@@ -56,7 +63,9 @@ export interface Server extends AsyncDisposable {
 /** Assembles a server from Raft, the state store and RPC, and starts serving requests on `rpc`. */
 export function createServer(options: ServerOptions): Server {
   const context = createContext(options);
-  const scope = new Scope((name, error) => context.logger.error("Task failed", { task: name, error: String(error) }));
+  const scope = new Scope((name, error) =>
+    context.logger.error("Task failed", { task: name, error: String(error) }),
+  );
   scope.defer(() => context.leadership[Symbol.dispose]());
   scope.use(context.logVersions);
   const { settings, platform, rpc, raft } = options;
@@ -120,10 +129,25 @@ export function createServer(options: ServerOptions): Server {
   };
 }
 
-function createContext({ settings, platform, raft, rpc, hub, members, pools, logins }: ServerOptions): ServerContext {
+function createContext({
+  settings,
+  platform,
+  raft,
+  rpc,
+  hub,
+  members,
+  pools,
+  logins,
+}: ServerOptions): ServerContext {
   const leadership = new Leadership(raft);
   const { clock } = platform;
-  const inRaft = new RaftMembers({ raft, state: hub.state, leadership, clock, failedAfterMs: settings.failedAfterMs });
+  const inRaft = new RaftMembers({
+    raft,
+    state: hub.state,
+    leadership,
+    clock,
+    failedAfterMs: settings.failedAfterMs,
+  });
   return {
     settings,
     platform,
@@ -139,7 +163,11 @@ function createContext({ settings, platform, raft, rpc, hub, members, pools, log
     members: new Members({ raft, inRaft, pool: members }),
     promises: new BootstrapPromises(raft, clock),
     pools: pools ?? createNoopPools(settings.datacenter),
-    access: new Access({ state: hub.state, settings: settings.access ?? NO_ACCESS_CONTROL, wall: () => clock.wall() }),
+    access: new Access({
+      state: hub.state,
+      settings: settings.access ?? NO_ACCESS_CONTROL,
+      wall: () => clock.wall(),
+    }),
     logins: logins ?? NO_AUTH_METHODS,
     journal: createServerJournal({ settings, platform }),
     logVersions: new LogVersions(raft, hub.state),
@@ -148,7 +176,11 @@ function createContext({ settings, platform, raft, rpc, hub, members, pools, log
 
 async function handOver(context: ServerContext): Promise<void> {
   const { id, configuration } = context.raft.status();
-  if (!context.leadership.isLeader || !configuration.servers.some((server) => server.id !== id && server.suffrage === "voter")) return;
+  if (
+    !context.leadership.isLeader ||
+    !configuration.servers.some((server) => server.id !== id && server.suffrage === "voter")
+  )
+    return;
   context.logger.info("Transferring leadership");
   await context.raft.transferLeadership();
 }
@@ -188,29 +220,64 @@ class Dispatcher {
     return {
       call: (method, raw, onCancel) => {
         const request = normalizeUuids(method, raw);
-        return (forwarded ? undefined : this.#tryFastRead(method, request, onCancel)) ?? this.#call(method, request, onCancel, forwarded);
+        return (
+          (forwarded ? undefined : this.#tryFastRead(method, request, onCancel)) ??
+          this.#call(method, request, onCancel, forwarded)
+        );
       },
       saveSnapshot: (request) => this.#saveSnapshot(request, forwarded),
       restoreSnapshot: (request) => this.#restoreSnapshot(request, forwarded),
     };
   }
 
-  async #call<M extends MethodName>(method: M, request: MethodRequest<M>, onCancel: OnCancel, forwarded: boolean): Promise<MethodResponse<M>> {
+  async #call<M extends MethodName>(
+    method: M,
+    request: MethodRequest<M>,
+    onCancel: OnCancel,
+    forwarded: boolean,
+  ): Promise<MethodResponse<M>> {
     const remote = this.#getRemoteBackend(getRequestDatacenter(request));
     if (remote !== undefined) return remote.call(method, request, onCancel);
     // The casts are safe because each handler returns its method's response type. TypeScript cannot
     // narrow the generic method.
-    if (isRead(method)) return this.#reads.handleRead(method, request as MethodRequest<typeof method>, onCancel, forwarded) as Promise<MethodResponse<M>>;
-    if (method === "Query.Execute") return this.#executions.execute(request as MethodRequest<"Query.Execute">, onCancel) as Promise<MethodResponse<M>>;
-    if (isLocalMethod(method)) return (await this.#callLocal(method, request as MethodRequest<typeof method>)) as MethodResponse<M>;
-    return this.#callLeader(method as LeaderMethodName, request as MethodRequest<LeaderMethodName>, onCancel, forwarded) as Promise<MethodResponse<M>>;
+    if (isRead(method))
+      return this.#reads.handleRead(
+        method,
+        request as MethodRequest<typeof method>,
+        onCancel,
+        forwarded,
+      ) as Promise<MethodResponse<M>>;
+    if (method === "Query.Execute")
+      return this.#executions.execute(
+        request as MethodRequest<"Query.Execute">,
+        onCancel,
+      ) as Promise<MethodResponse<M>>;
+    if (isLocalMethod(method))
+      return (await this.#callLocal(
+        method,
+        request as MethodRequest<typeof method>,
+      )) as MethodResponse<M>;
+    return this.#callLeader(
+      method as LeaderMethodName,
+      request as MethodRequest<LeaderMethodName>,
+      onCancel,
+      forwarded,
+    ) as Promise<MethodResponse<M>>;
   }
 
   /** Tries to serve a read without a promise. Returns `undefined` if it must go through `#call`. */
-  #tryFastRead<M extends MethodName>(method: M, request: MethodRequest<M>, onCancel: OnCancel): MethodResponse<M> | Later<MethodResponse<M>> | undefined {
-    if (!isRead(method) || this.#getRemoteBackend(getRequestDatacenter(request)) !== undefined) return undefined;
+  #tryFastRead<M extends MethodName>(
+    method: M,
+    request: MethodRequest<M>,
+    onCancel: OnCancel,
+  ): MethodResponse<M> | Later<MethodResponse<M>> | undefined {
+    if (!isRead(method) || this.#getRemoteBackend(getRequestDatacenter(request)) !== undefined)
+      return undefined;
     // The cast is safe for the same reason as in `#call`.
-    return this.#reads.tryFastRead(method, request as MethodRequest<typeof method>, onCancel) as MethodResponse<M> | Later<MethodResponse<M>> | undefined;
+    return this.#reads.tryFastRead(method, request as MethodRequest<typeof method>, onCancel) as
+      | MethodResponse<M>
+      | Later<MethodResponse<M>>
+      | undefined;
   }
 
   /**
@@ -218,22 +285,38 @@ class Dispatcher {
    * `unknown-datacenter`.
    */
   #getRemoteBackend(datacenter: string): Backend | undefined {
-    if (datacenter === "" || datacenter === this.#leaderDeps.context.settings.datacenter) return undefined;
-    if (this.#datacenters === undefined) throw new KvorumError("unknown-datacenter", "No path to datacenter");
+    if (datacenter === "" || datacenter === this.#leaderDeps.context.settings.datacenter)
+      return undefined;
+    if (this.#datacenters === undefined)
+      throw new KvorumError("unknown-datacenter", "No path to datacenter");
     return this.#datacenters.of(datacenter);
   }
 
-  async #callLocal<M extends LocalMethodName>(method: M, request: MethodRequest<M>): Promise<MethodResponse<M>> {
+  async #callLocal<M extends LocalMethodName>(
+    method: M,
+    request: MethodRequest<M>,
+  ): Promise<MethodResponse<M>> {
     const { context } = this.#leaderDeps;
     return context.access.call(method, request, () => LOCAL_HANDLERS[method](context, request));
   }
 
-  async #callLeader<M extends LeaderMethodName>(method: M, request: MethodRequest<M>, onCancel: OnCancel, forwarded: boolean): Promise<MethodResponse<M>> {
+  async #callLeader<M extends LeaderMethodName>(
+    method: M,
+    request: MethodRequest<M>,
+    onCancel: OnCancel,
+    forwarded: boolean,
+  ): Promise<MethodResponse<M>> {
     const { context } = this.#leaderDeps;
     const { looks } = METHODS[method];
     if (forwarded) return this.#runAsLeader(method, request);
-    if (looks && method !== "Operator.AutopilotHealth" && getRequestConsistency(request) === "stale")
-      return context.access.call(method, request, () => LEADER_HANDLERS[method](this.#leaderDeps, request));
+    if (
+      looks &&
+      method !== "Operator.AutopilotHealth" &&
+      getRequestConsistency(request) === "stale"
+    )
+      return context.access.call(method, request, () =>
+        LEADER_HANDLERS[method](this.#leaderDeps, request),
+      );
     if (context.leadership.isLeader && onCancel === undefined) {
       try {
         return await this.#runAsLeader(method, request);
@@ -247,19 +330,29 @@ class Dispatcher {
     onCancel?.(cancel.fire);
     return this.#forwarder.run({
       here: () => this.#runAsLeader(method, request),
-      there: (leader, onCancelRemote) => context.rpc.call(leader, method, request, { onCancel: onCancelRemote }),
+      there: (leader, onCancelRemote) =>
+        context.rpc.call(leader, method, request, { onCancel: onCancelRemote }),
       reads: looks,
       cancel,
     });
   }
 
-  async #runAsLeader<M extends LeaderMethodName>(method: M, request: MethodRequest<M>): Promise<MethodResponse<M>> {
-    if (!this.#leaderDeps.context.leadership.isLeader) throw new KvorumError("not-leader", "Not the leader");
+  async #runAsLeader<M extends LeaderMethodName>(
+    method: M,
+    request: MethodRequest<M>,
+  ): Promise<MethodResponse<M>> {
+    if (!this.#leaderDeps.context.leadership.isLeader)
+      throw new KvorumError("not-leader", "Not the leader");
     const endpoint: LeaderEndpoint<M> = LEADER_HANDLERS[method];
-    return this.#leaderDeps.context.access.call(method, request, () => endpoint(this.#leaderDeps, request));
+    return this.#leaderDeps.context.access.call(method, request, () =>
+      endpoint(this.#leaderDeps, request),
+    );
   }
 
-  async #saveSnapshot(request: Streams["Snapshot.Save"]["request"], forwarded: boolean): Promise<Streams["Snapshot.Save"]["response"]> {
+  async #saveSnapshot(
+    request: Streams["Snapshot.Save"]["request"],
+    forwarded: boolean,
+  ): Promise<Streams["Snapshot.Save"]["response"]> {
     const { context } = this.#leaderDeps;
     const remote = this.#getRemoteBackend(request.options.datacenter);
     if (remote !== undefined) return remote.saveSnapshot(request);
@@ -273,18 +366,25 @@ class Dispatcher {
     });
   }
 
-  async #restoreSnapshot(request: Streams["Snapshot.Restore"]["request"], forwarded: boolean): Promise<void> {
+  async #restoreSnapshot(
+    request: Streams["Snapshot.Restore"]["request"],
+    forwarded: boolean,
+  ): Promise<void> {
     const { context } = this.#leaderDeps;
     const remote = this.#getRemoteBackend(request.options.datacenter);
     if (remote !== undefined) return remote.restoreSnapshot(request);
     if (forwarded) return this.#snapshots.restore(request);
     // The body can be read only once, so resolve the leader first and do not retry.
-    const target = await this.#forwarder.run<"here" | Parameters<typeof context.rpc.restoreSnapshot>[0]>({
+    const target = await this.#forwarder.run<
+      "here" | Parameters<typeof context.rpc.restoreSnapshot>[0]
+    >({
       here: async () => "here",
       there: async (leader) => leader,
       reads: true,
       cancel: new CallCancellation(),
     });
-    return target === "here" ? this.#snapshots.restore(request) : context.rpc.restoreSnapshot(target, request);
+    return target === "here"
+      ? this.#snapshots.restore(request)
+      : context.rpc.restoreSnapshot(target, request);
   }
 }

@@ -53,7 +53,10 @@ export class SharedReads {
    * Wraps a read so that identical requests share its result. Returns `read` unchanged if the
    * method is not cacheable.
    */
-  share<T>({ method, request, options }: ReadCall, read: (watch?: WatchSet) => Indexed<T>): (watch?: WatchSet) => Indexed<T> {
+  share<T>(
+    { method, request, options }: ReadCall,
+    read: (watch?: WatchSet) => Indexed<T>,
+  ): (watch?: WatchSet) => Indexed<T> {
     if (!CACHEABLE_METHODS.has(method)) return read;
     const key = `${method} ${JSON.stringify({ ...STABLE_SHAPE, ...request, options: { filter: options.filter } })}`;
     return (watch) => {
@@ -76,7 +79,11 @@ export class SharedReads {
     const watch = new WatchSet();
     const found = read(watch);
     // The key contains the filter, which can be as large as many rows.
-    const entry = { found, watch, rows: countRows(found.value) + Math.floor(key.length / ROW_BYTES) };
+    const entry = {
+      found,
+      watch,
+      rows: countRows(found.value) + Math.floor(key.length / ROW_BYTES),
+    };
     this.#evict(entry.rows);
     this.#entries.set(key, entry);
     this.#rows += entry.rows;

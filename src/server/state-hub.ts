@@ -28,7 +28,8 @@ export class StateHub {
 
   /**
    * Calls `reset` whenever a restore or a snapshot from the leader replaces the state. In-memory
-   * data that is derived from the state must either be reset here or be keyed by `state.generation`.
+   * data that is derived from the state must either be reset here or be keyed by
+   * `state.generation`.
    */
   onReplaced(reset: () => void): Disposable {
     return this.onEvents((events) => {
@@ -37,7 +38,8 @@ export class StateHub {
   }
 
   #emit(events: readonly StateEvent[]): void {
-    for (const event of events) if (event.kind === "lock-freed") this.lockDelays.hold(event.key, event.delayNs);
+    for (const event of events)
+      if (event.kind === "lock-freed") this.lockDelays.hold(event.key, event.delayNs);
     for (const listener of this.#listeners) listener(events);
   }
 }

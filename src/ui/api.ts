@@ -49,36 +49,65 @@ interface RequestOptions {
  * Sends a request with this tab's token. Rejects with `ResponseError`, or with the browser's own
  * error if the agent is unreachable.
  */
-export async function send(path: string, { method = "GET", headers, ...options }: RequestOptions = {}): Promise<Response> {
+export async function send(
+  path: string,
+  { method = "GET", headers, ...options }: RequestOptions = {},
+): Promise<Response> {
   const token = getToken();
-  const response = await fetch(buildApiUrl(path), { method, headers: { ...headers, ...(token === "" ? {} : { "X-Consul-Token": token }) }, ...options });
+  const response = await fetch(buildApiUrl(path), {
+    method,
+    headers: { ...headers, ...(token === "" ? {} : { "X-Consul-Token": token }) },
+    ...options,
+  });
   // The autopilot health endpoint returns 429 with a valid body when a server is unhealthy.
-  if (!response.ok && response.status !== 429) throw new ResponseError(response.status, await response.text());
+  if (!response.ok && response.status !== 429)
+    throw new ResponseError(response.status, await response.text());
   return response;
 }
 
 /** Fetches JSON from an endpoint. */
-export async function fetchJson<T>(path: string, options: RequestOptions = {}): Promise<JsonResponse<T>> {
+export async function fetchJson<T>(
+  path: string,
+  options: RequestOptions = {},
+): Promise<JsonResponse<T>> {
   const response = await send(path, options);
   const text = await response.text();
-  return { value: (text === "" ? undefined : JSON.parse(text)) as T, index: response.headers.get("X-Consul-Index") ?? "" };
+  return {
+    value: (text === "" ? undefined : JSON.parse(text)) as T,
+    index: response.headers.get("X-Consul-Index") ?? "",
+  };
 }
 
 /** Sends a write request with a JSON body and returns the decoded response. */
-export async function sendJson<T>(method: "PUT" | "POST" | "DELETE", path: string, body?: unknown): Promise<T> {
-  return (await fetchJson<T>(path, { method, ...(body === undefined ? {} : { body: JSON.stringify(body) }) })).value;
+export async function sendJson<T>(
+  method: "PUT" | "POST" | "DELETE",
+  path: string,
+  body?: unknown,
+): Promise<T> {
+  return (
+    await fetchJson<T>(path, {
+      method,
+      ...(body === undefined ? {} : { body: JSON.stringify(body) }),
+    })
+  ).value;
 }
 
 /**
  * Hook for running a write from a button. Returns the runner and the latest error message. A string
  * returned by `task` is treated as an error message.
  */
-export function useMutation(): readonly [run: (task: () => Promise<string | undefined>) => void, fault: string] {
+export function useMutation(): readonly [
+  run: (task: () => Promise<string | undefined>) => void,
+  fault: string,
+] {
   const [errorMessage, setErrorMessage] = useState("");
   const run = (task: () => Promise<string | undefined>): void => {
     task().then(
       (message) => setErrorMessage(message ?? ""),
-      (error: unknown) => setErrorMessage(error instanceof ResponseError ? error.message : t("notReachedNothingDone")),
+      (error: unknown) =>
+        setErrorMessage(
+          error instanceof ResponseError ? error.message : t("notReachedNothingDone"),
+        ),
     );
   };
   return [run, errorMessage];

@@ -5,14 +5,30 @@ import { buildHref, useQuery } from "./router.ts";
 import type { Status } from "./rules.ts";
 import { formatNumber, type TextName, t } from "./text.ts";
 
-const STATUS_SYMBOLS: { readonly [S in Status]: string } = { critical: "✕", warning: "!", passing: "✓", none: "–" };
-export const STATUS_TEXTS = { critical: "critical", warning: "warning", passing: "passing", none: "noChecks" } as const satisfies Record<Status, TextName>;
+const STATUS_SYMBOLS: { readonly [S in Status]: string } = {
+  critical: "✕",
+  warning: "!",
+  passing: "✓",
+  none: "–",
+};
+export const STATUS_TEXTS = {
+  critical: "critical",
+  warning: "warning",
+  passing: "passing",
+  none: "noChecks",
+} as const satisfies Record<Status, TextName>;
 
 /**
  * Shows a status as a symbol and a label, so that it does not rely on color alone. `word` overrides
  * the default label.
  */
-export function State({ status, word = t(STATUS_TEXTS[status]) }: { readonly status: Status; readonly word?: string | undefined }) {
+export function State({
+  status,
+  word = t(STATUS_TEXTS[status]),
+}: {
+  readonly status: Status;
+  readonly word?: string | undefined;
+}) {
   return (
     <span class={`state ${status}`}>
       <span class="sign" aria-hidden="true">
@@ -29,7 +45,10 @@ export function Filter({ about }: { readonly about: string }) {
   const field = useRef<HTMLInputElement>(null);
   useEffect(() => {
     const onKey = (event: KeyboardEvent): void => {
-      const isTyping = event.target instanceof HTMLInputElement || event.target instanceof HTMLTextAreaElement || event.target instanceof HTMLSelectElement;
+      const isTyping =
+        event.target instanceof HTMLInputElement ||
+        event.target instanceof HTMLTextAreaElement ||
+        event.target instanceof HTMLSelectElement;
       if (event.key !== "/" || isTyping) return;
       event.preventDefault();
       field.current?.focus();
@@ -51,7 +70,13 @@ export function Filter({ about }: { readonly about: string }) {
   );
 }
 
-export function Title({ children, count }: { readonly children: ComponentChildren; readonly count?: number | undefined }) {
+export function Title({
+  children,
+  count,
+}: {
+  readonly children: ComponentChildren;
+  readonly count?: number | undefined;
+}) {
   return (
     <h1 tabIndex={-1}>
       {children} {count === undefined ? null : <small>{formatNumber(count)}</small>}
@@ -60,7 +85,11 @@ export function Title({ children, count }: { readonly children: ComponentChildre
 }
 
 /** Breadcrumb links to the parent pages. */
-export function Breadcrumbs({ of }: { readonly of: readonly (readonly [name: string, href: string])[] }) {
+export function Breadcrumbs({
+  of,
+}: {
+  readonly of: readonly (readonly [name: string, href: string])[];
+}) {
   return (
     <nav class="crumbs" aria-label={t("above")}>
       {of.map(([name, href]) => (
@@ -73,11 +102,21 @@ export function Breadcrumbs({ of }: { readonly of: readonly (readonly [name: str
 }
 
 /** Tab bar for the pages of one section. */
-export function Tabs({ of, at }: { readonly of: readonly (readonly [path: string, name: string])[]; readonly at: string }) {
+export function Tabs({
+  of,
+  at,
+}: {
+  readonly of: readonly (readonly [path: string, name: string])[];
+  readonly at: string;
+}) {
   return (
     <nav class="tabs" aria-label={t("inThisArea")}>
       {of.map(([path, name]) => (
-        <a key={path} href={buildHref(...path.split("/"))} aria-current={path === at ? "page" : undefined}>
+        <a
+          key={path}
+          href={buildHref(...path.split("/"))}
+          aria-current={path === at ? "page" : undefined}
+        >
           {name}
         </a>
       ))}
@@ -103,7 +142,10 @@ export function Loaded<T>({
         {t("mayNotSee")} <a href={buildHref("setting")}>{t("useToken")}</a>
       </p>
     );
-  if (value === undefined) return <p class="empty">{fault === "" ? t("loading") : status === 0 ? t("notReached") : fault}</p>;
+  if (value === undefined)
+    return (
+      <p class="empty">{fault === "" ? t("loading") : status === 0 ? t("notReached") : fault}</p>
+    );
   return (
     <>
       {fault === "" ? null : <p class="notice">{t("notUpToDate")}</p>}
@@ -117,7 +159,11 @@ export function ErrorMessage({ text }: { readonly text: string }) {
 }
 
 /** A definition list of names and values. */
-export function PropertyList({ of }: { readonly of: readonly (readonly [name: string, value: ComponentChildren])[] }) {
+export function PropertyList({
+  of,
+}: {
+  readonly of: readonly (readonly [name: string, value: ComponentChildren])[];
+}) {
   return (
     <dl class="facts">
       {of.map(([name, value]) => (
@@ -131,7 +177,15 @@ export function PropertyList({ of }: { readonly of: readonly (readonly [name: st
 }
 
 /** A table that scrolls horizontally when the page is too narrow. */
-export function Table({ label, heads, children }: { readonly label: string; readonly heads: readonly string[]; readonly children: ComponentChildren }) {
+export function Table({
+  label,
+  heads,
+  children,
+}: {
+  readonly label: string;
+  readonly heads: readonly string[];
+  readonly children: ComponentChildren;
+}) {
   return (
     // biome-ignore lint/a11y/noNoninteractiveTabindex: whoever has no mouse scrolls it by the arrow keys
     <section class="wide" aria-label={label} tabIndex={0}>

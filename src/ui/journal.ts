@@ -1,12 +1,20 @@
 import { useEffect, useState } from "preact/hooks";
-import { ResponseError, fetchJson, send } from "./api.ts";
+import { fetchJson, ResponseError, send } from "./api.ts";
 import { markConnected, markDisconnected, pause, waitUntilVisible } from "./live.ts";
 
 /** An event in the agent's journal. The fields present depend on its kind. */
 export interface JournalEvent {
   readonly ID: string;
   readonly Time: string;
-  readonly Kind: "leader" | "election" | "member" | "suspicion" | "check" | "deployment" | "key" | "restore";
+  readonly Kind:
+    | "leader"
+    | "election"
+    | "member"
+    | "suspicion"
+    | "check"
+    | "deployment"
+    | "key"
+    | "restore";
   readonly Term?: number;
   readonly Leader?: string;
   readonly Candidate?: string;
@@ -43,7 +51,13 @@ export function useJournal(query: string): Journal {
     const stop = new AbortController();
     setJournal({ events: [], state: "loading" });
     const onEvents = (events: readonly JournalEvent[]): void =>
-      setJournal((now) => ({ state: "live", events: events.length === 0 ? now.events : [...events.toReversed(), ...now.events].slice(0, MAX_EVENTS) }));
+      setJournal((now) => ({
+        state: "live",
+        events:
+          events.length === 0
+            ? now.events
+            : [...events.toReversed(), ...now.events].slice(0, MAX_EVENTS),
+      }));
     void follow(query, stop.signal, onEvents, (state) => setJournal((now) => ({ ...now, state })));
     return () => stop.abort();
   }, [query]);
@@ -104,15 +118,26 @@ async function follow(
  * Reads server-sent events with `fetch`, because `EventSource` could send the token only in the
  * URL.
  */
-async function* read(query: string, last: string, signal: AbortSignal): AsyncGenerator<readonly JournalEvent[]> {
+async function* read(
+  query: string,
+  last: string,
+  signal: AbortSignal,
+): AsyncGenerator<readonly JournalEvent[]> {
   const silence = new AbortController();
   let timer = setTimeout(() => silence.abort(), IDLE_TIMEOUT_MS);
   const headers = last === "" ? {} : { "Last-Event-ID": last };
-  const response = await send(`v1/agent/journal?follow&${query}`, { headers, signal: AbortSignal.any([signal, silence.signal]) });
+  const response = await send(`v1/agent/journal?follow&${query}`, {
+    headers,
+    signal: AbortSignal.any([signal, silence.signal]),
+  });
   const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
   let rest = "";
   try {
-    for (let chunk = await reader?.read(); chunk !== undefined && !chunk.done; chunk = await reader?.read()) {
+    for (
+      let chunk = await reader?.read();
+      chunk !== undefined && !chunk.done;
+      chunk = await reader?.read()
+    ) {
       clearTimeout(timer);
       timer = setTimeout(() => silence.abort(), IDLE_TIMEOUT_MS);
       const blocks = `${rest}${chunk.value}`.split("\n\n");
@@ -127,5 +152,7 @@ async function* read(query: string, last: string, signal: AbortSignal): AsyncGen
 /** Parses an SSE block. Blocks without an ID are stream control messages and are skipped. */
 function parseEventBlock(block: string): readonly JournalEvent[] {
   const data = block.split("\n").find((line) => line.startsWith("data: "));
-  return data === undefined || !block.startsWith("id: ") ? [] : [JSON.parse(data.slice("data: ".length)) as JournalEvent];
+  return data === undefined || !block.startsWith("id: ")
+    ? []
+    : [JSON.parse(data.slice("data: ".length)) as JournalEvent];
 }

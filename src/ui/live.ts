@@ -1,5 +1,5 @@
 import { useEffect, useState } from "preact/hooks";
-import { ResponseError, fetchJson } from "./api.ts";
+import { fetchJson, ResponseError } from "./api.ts";
 
 /** A page's data and the outcome of the last attempt to refresh it. */
 export interface Live<T> {
@@ -29,7 +29,10 @@ let isLost = false;
  * Returns the time of the agent's last response and whether the last request failed. Used by the
  * connection indicator.
  */
-export const getConnectionStatus = (): { readonly at: number; readonly isLost: boolean } => ({ at: lastResponseAt, isLost });
+export const getConnectionStatus = (): { readonly at: number; readonly isLost: boolean } => ({
+  at: lastResponseAt,
+  isLost,
+});
 export function markConnected(): void {
   lastResponseAt = Date.now();
   isLost = false;
@@ -43,7 +46,10 @@ export function markDisconnected(): void {
  * blocking query, and the others are refetched after it returns. `load` converts the responses to
  * the page's data. The previous data stays until the next response, even if the paths change.
  */
-export function useLive<T>(paths: readonly string[], load: (responses: readonly unknown[]) => T): Live<T> {
+export function useLive<T>(
+  paths: readonly string[],
+  load: (responses: readonly unknown[]) => T,
+): Live<T> {
   const [live, setLive] = useState<Live<T>>(INITIAL_STATE);
   const key = paths.join("\n");
   useEffect(() => {
@@ -82,8 +88,13 @@ async function follow(
     await waitUntilVisible(signal);
     try {
       const [first = "", ...others] = paths;
-      const path = index === "" ? first : `${first}${first.includes("?") ? "&" : "?"}index=${index}&wait=${waitMs}ms`;
-      const waited = await fetchJson(path, { signal: AbortSignal.any([signal, AbortSignal.timeout(waitMs + RESPONSE_GRACE_MS)]) });
+      const path =
+        index === ""
+          ? first
+          : `${first}${first.includes("?") ? "&" : "?"}index=${index}&wait=${waitMs}ms`;
+      const waited = await fetchJson(path, {
+        signal: AbortSignal.any([signal, AbortSignal.timeout(waitMs + RESPONSE_GRACE_MS)]),
+      });
       const responses: unknown[] = [waited.value];
       for (const other of others) responses.push(await fetchOptional(other, signal));
       // The index goes backwards when the agent restarts. Reset it so that the next query does not

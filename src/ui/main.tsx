@@ -15,11 +15,16 @@ import { InstancePage, ServicePage } from "./pages/service.tsx";
 import { Services } from "./pages/services.tsx";
 import { applyTheme, Settings } from "./pages/settings.tsx";
 import { AllTasks, Deployments } from "./pages/tasks.tsx";
-import { followLinks, navigate, HAS_ACCESS_CONTROL, buildHref, useRoute } from "./router.ts";
+import { buildHref, followLinks, HAS_ACCESS_CONTROL, navigate, useRoute } from "./router.ts";
 import { formatElapsed, getLanguage, type TextName, t } from "./text.ts";
 
 /** Menu entries: path, label, shortcut key after `g`, and other paths that highlight the entry. */
-const MENU: readonly (readonly [path: string, name: TextName, letter: string, others?: readonly string[]])[] = [
+const MENU: readonly (readonly [
+  path: string,
+  name: TextName,
+  letter: string,
+  others?: readonly string[],
+])[] = [
   ["services", "services", "s", [""]],
   ["nodes", "nodes", "n"],
   ["kv", "keys", "k"],
@@ -50,7 +55,11 @@ function App() {
         <ConnectionIndicator />
         <nav class="menu" aria-label={t("pages")}>
           {MENU.map(([to, name, , others = []]) => (
-            <a key={to} href={buildHref(...(to === "acls" ? ["acls", "tokens"] : [to]))} aria-current={area === to || others.includes(area) ? "page" : undefined}>
+            <a
+              key={to}
+              href={buildHref(...(to === "acls" ? ["acls", "tokens"] : [to]))}
+              aria-current={area === to || others.includes(area) ? "page" : undefined}
+            >
               {t(name)}
             </a>
           ))}
@@ -75,7 +84,11 @@ function Page({ parts }: { readonly parts: readonly string[] }) {
       return name === "" ? <Nodes /> : <NodePage name={name} />;
     case "kv": {
       const key = parts.slice(1).join("/");
-      return key.endsWith("/edit") ? <KeyPage name={key.slice(0, -"/edit".length)} /> : <Keys folder={key} />;
+      return key.endsWith("/edit") ? (
+        <KeyPage name={key.slice(0, -"/edit".length)} />
+      ) : (
+        <Keys folder={key} />
+      );
     }
     case "tasks":
       return name === "" ? <Deployments /> : <Deployment name={name} />;
@@ -95,13 +108,21 @@ function Page({ parts }: { readonly parts: readonly string[] }) {
     case "acls": {
       const [, , item = ""] = parts;
       const of = AREAS.find((each) => each === name) ?? "tokens";
-      return item === "" ? <AccessList key={of} area={of} /> : <AccessItemPage area={of} id={item} />;
+      return item === "" ? (
+        <AccessList key={of} area={of} />
+      ) : (
+        <AccessItemPage area={of} id={item} />
+      );
     }
     case "setting":
       return <Settings />;
     default:
       if (name === "" || area !== "services") return <Services />;
-      return id === "" ? <ServicePage name={name} /> : <InstancePage name={name} node={node} id={id} />;
+      return id === "" ? (
+        <ServicePage name={name} />
+      ) : (
+        <InstancePage name={name} node={node} id={id} />
+      );
   }
 }
 
@@ -127,7 +148,10 @@ function ConnectionIndicator() {
 let afterG = false;
 /** Handles the navigation shortcuts: `g` followed by a letter. */
 function onKey(event: KeyboardEvent): void {
-  const isTyping = event.target instanceof HTMLInputElement || event.target instanceof HTMLTextAreaElement || event.target instanceof HTMLSelectElement;
+  const isTyping =
+    event.target instanceof HTMLInputElement ||
+    event.target instanceof HTMLTextAreaElement ||
+    event.target instanceof HTMLSelectElement;
   if (isTyping || event.ctrlKey || event.metaKey || event.altKey) return;
   const to = afterG ? MENU.find(([, , letter]) => letter === event.key)?.[0] : undefined;
   afterG = event.key === "g";

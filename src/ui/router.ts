@@ -3,7 +3,8 @@ import { useEffect, useState } from "preact/hooks";
 /**
  * Reads a `<meta>` value that the server put in the page, such as the UI path or the datacenter.
  */
-const readMeta = (name: string): string => document.querySelector(`meta[name="${name}"]`)?.getAttribute("content") ?? "";
+const readMeta = (name: string): string =>
+  document.querySelector(`meta[name="${name}"]`)?.getAttribute("content") ?? "";
 /**
  * All URLs are relative to the document base, so a reverse proxy can serve the UI under any path.
  */
@@ -21,8 +22,14 @@ export interface Route {
   readonly query: URLSearchParams;
 }
 
-export function parseRoute(url: { readonly pathname: string; readonly search: string }, ui = UI): Route {
-  const [datacenter = "", ...parts] = url.pathname.slice(ui.length).split("/").map(decodeURIComponent);
+export function parseRoute(
+  url: { readonly pathname: string; readonly search: string },
+  ui = UI,
+): Route {
+  const [datacenter = "", ...parts] = url.pathname
+    .slice(ui.length)
+    .split("/")
+    .map(decodeURIComponent);
   return { datacenter: datacenter || DATACENTER, parts, query: new URLSearchParams(url.search) };
 }
 
@@ -78,9 +85,23 @@ export function useQuery(name: string): readonly [string, (value: string) => voi
 
 /** Handles clicks on internal links without reloading the page. */
 export function followLinks(event: MouseEvent): void {
-  if (event.defaultPrevented || event.button !== 0 || event.metaKey || event.ctrlKey || event.shiftKey || event.altKey) return;
+  if (
+    event.defaultPrevented ||
+    event.button !== 0 ||
+    event.metaKey ||
+    event.ctrlKey ||
+    event.shiftKey ||
+    event.altKey
+  )
+    return;
   const link = event.target instanceof Element ? event.target.closest("a") : null;
-  if (link === null || link.target !== "" || link.origin !== location.origin || !link.pathname.startsWith(UI)) return;
+  if (
+    link === null ||
+    link.target !== "" ||
+    link.origin !== location.origin ||
+    !link.pathname.startsWith(UI)
+  )
+    return;
   event.preventDefault();
   navigate(link.href);
   scrollTo(0, 0);

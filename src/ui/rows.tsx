@@ -1,7 +1,7 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { useLive } from "./live.ts";
 import { Filter, Loaded, STATUS_TEXTS, Title } from "./components.tsx";
+import { useLive } from "./live.ts";
 import { useQuery } from "./router.ts";
 import type { Status } from "./rules.ts";
 import { formatNumber, type TextName, t } from "./text.ts";
@@ -35,25 +35,51 @@ interface ListProps<Row> {
 }
 
 /** A page with a virtualized list, which renders only the rows near the viewport. */
-export function List<Row>({ path, title, label = title, about, keyOf, row, empty, states }: ListProps<Row>) {
+export function List<Row>({
+  path,
+  title,
+  label = title,
+  about,
+  keyOf,
+  row,
+  empty,
+  states,
+}: ListProps<Row>) {
   const [filter] = useQuery("filter");
   const [status] = useQuery("status");
   const [offset, setOffset] = useState(0);
-  const query = new URLSearchParams({ search: filter, status, offset: String(offset), limit: String(STEP * 3) });
-  const live = useLive([`${path}${path.includes("?") ? "&" : "?"}${query}`], ([page]) => ({ ...(page as Page<Row>), offset }));
+  const query = new URLSearchParams({
+    search: filter,
+    status,
+    offset: String(offset),
+    limit: String(STEP * 3),
+  });
+  const live = useLive([`${path}${path.includes("?") ? "&" : "?"}${query}`], ([page]) => ({
+    ...(page as Page<Row>),
+    offset,
+  }));
   return (
     <>
       <Title count={live.value?.Found}>{title}</Title>
       <div class="line">
         <Filter about={about} />
-        {states === undefined || live.value === undefined ? null : <States counts={live.value.Counts} states={states} />}
+        {states === undefined || live.value === undefined ? null : (
+          <States counts={live.value.Counts} states={states} />
+        )}
       </div>
       <Loaded live={live} missing={t("noSuchThing")}>
         {(page) =>
           page.Found === 0 ? (
             <div class="empty">{page.Total === 0 ? empty : t("nothingFound")}</div>
           ) : (
-            <Rows page={page} from={page.offset} label={label} keyOf={keyOf} row={row} onLook={setOffset} />
+            <Rows
+              page={page}
+              from={page.offset}
+              label={label}
+              keyOf={keyOf}
+              row={row}
+              onLook={setOffset}
+            />
           )
         }
       </Loaded>
@@ -62,14 +88,28 @@ export function List<Row>({ path, title, label = title, about, keyOf, row, empty
 }
 
 /** Buttons that filter by status, each with its count. */
-function States({ counts, states }: { readonly counts: Page<unknown>["Counts"]; readonly states: { readonly [S in Status]?: TextName } }) {
+function States({
+  counts,
+  states,
+}: {
+  readonly counts: Page<unknown>["Counts"];
+  readonly states: { readonly [S in Status]?: TextName };
+}) {
   const [status, setStatus] = useQuery("status");
-  const all = (Object.keys(STATUS_TEXTS) as Status[]).filter((each) => counts[each] > 0 || each === status);
+  const all = (Object.keys(STATUS_TEXTS) as Status[]).filter(
+    (each) => counts[each] > 0 || each === status,
+  );
   return (
     <fieldset class="states">
       <legend class="unseen">{t("onlyInState")}</legend>
       {all.map((each) => (
-        <button key={each} type="button" class={each} aria-pressed={each === status} onClick={() => setStatus(each === status ? "" : each)}>
+        <button
+          key={each}
+          type="button"
+          class={each}
+          aria-pressed={each === status}
+          onClick={() => setStatus(each === status ? "" : each)}
+        >
           {t(states[each] ?? STATUS_TEXTS[each])} {formatNumber(counts[each])}
         </button>
       ))}
@@ -98,7 +138,12 @@ function Rows<Row>({ page, from, label, keyOf, row, onLook }: RowsProps<Row>) {
   }, []);
   const remaining = Math.max(0, page.Found - from - page.Rows.length);
   return (
-    <ul ref={list} class="rows" aria-label={label} style={{ paddingTop: `${from * ROW_HEIGHT}px`, paddingBottom: `${remaining * ROW_HEIGHT}px` }}>
+    <ul
+      ref={list}
+      class="rows"
+      aria-label={label}
+      style={{ paddingTop: `${from * ROW_HEIGHT}px`, paddingBottom: `${remaining * ROW_HEIGHT}px` }}
+    >
       {page.Rows.map((each, at) => (
         <li key={keyOf(each)} aria-setsize={page.Found} aria-posinset={from + at + 1}>
           {row(each)}

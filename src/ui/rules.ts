@@ -39,8 +39,16 @@ export function getWorstStatus(checks: readonly { readonly Status: string }[]): 
 }
 
 /** Sorts items by status, worst first, and then by name. */
-export function sortUnhealthyFirst<T>(items: readonly T[], getStatus: (item: T) => Status, getName: (item: T) => string): readonly T[] {
-  return items.toSorted((a, b) => ORDER.indexOf(getStatus(a)) - ORDER.indexOf(getStatus(b)) || getName(a).localeCompare(getName(b)));
+export function sortUnhealthyFirst<T>(
+  items: readonly T[],
+  getStatus: (item: T) => Status,
+  getName: (item: T) => string,
+): readonly T[] {
+  return items.toSorted(
+    (a, b) =>
+      ORDER.indexOf(getStatus(a)) - ORDER.indexOf(getStatus(b)) ||
+      getName(a).localeCompare(getName(b)),
+  );
 }
 
 /** Reports whether every word of the filter occurs in the texts, ignoring case. */
@@ -75,7 +83,9 @@ export function decodeBase64(base64: string): Uint8Array<ArrayBuffer> {
  */
 export function decodeTextValue(base64: string | null): string | undefined {
   try {
-    return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(decodeBase64(base64 ?? ""));
+    return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(
+      decodeBase64(base64 ?? ""),
+    );
   } catch {
     return undefined;
   }

@@ -1,4 +1,10 @@
-import { selectLanguage, formatMessage, formatDuration, type TextName, type Values } from "./texts/format.ts";
+import {
+  formatDuration,
+  formatMessage,
+  selectLanguage,
+  type TextName,
+  type Values,
+} from "./texts/format.ts";
 import type { Language } from "./texts/text.ts";
 
 export { LANGUAGES, type TextName } from "./texts/format.ts";
@@ -26,12 +32,25 @@ export const formatNumber = (value: number): string => value.toLocaleString(lang
 
 export function formatTime(at: number): string {
   const isToday = new Date(at).toDateString() === new Date().toDateString();
-  return new Date(at).toLocaleString(language, isToday ? { timeStyle: "medium" } : { dateStyle: "short", timeStyle: "medium" });
+  return new Date(at).toLocaleString(
+    language,
+    isToday ? { timeStyle: "medium" } : { dateStyle: "short", timeStyle: "medium" },
+  );
 }
 
 export function formatBytes(bytes: number): string {
-  const [value, unit] = bytes < 1_000 ? [bytes, "byte"] : bytes < 1e6 ? [bytes / 1_000, "kilobyte"] : [bytes / 1e6, "megabyte"];
+  const [value, unit] =
+    bytes < 1_000
+      ? [bytes, "byte"]
+      : bytes < 1e6
+        ? [bytes / 1_000, "kilobyte"]
+        : [bytes / 1e6, "megabyte"];
   // Only the long form of the byte unit has a plural.
   const unitDisplay = unit === "byte" ? "long" : "short";
-  return new Intl.NumberFormat(language, { style: "unit", unit, unitDisplay, maximumFractionDigits: 1 }).format(value);
+  return new Intl.NumberFormat(language, {
+    style: "unit",
+    unit,
+    unitDisplay,
+    maximumFractionDigits: 1,
+  }).format(value);
 }

@@ -3,12 +3,16 @@ import { describe, it } from "node:test";
 import { listProjectFiles, readProjectFile } from "./files.ts";
 
 /** The UI is excluded, because a browser has no process to stop. */
-const FILES = listProjectFiles().filter((path) => path.startsWith("src/") && path.endsWith(".ts") && !path.startsWith("src/ui/"));
+const FILES = listProjectFiles().filter(
+  (path) => path.startsWith("src/") && path.endsWith(".ts") && !path.startsWith("src/ui/"),
+);
 
 describe("rejection handlers that log and continue", () => {
   it("rethrow bugs so that they stop the process", () => {
     assert.deepEqual(
-      FILES.flatMap((path) => findSwallowingHandlers(readProjectFile(path)).map((handler) => `${path}: ${handler}`)),
+      FILES.flatMap((path) =>
+        findSwallowingHandlers(readProjectFile(path)).map((handler) => `${path}: ${handler}`),
+      ),
       [],
     );
   });
@@ -18,7 +22,10 @@ describe("rejection handlers that log and continue", () => {
       "task.catch((error: unknown) => logger.warn(messageOf(error)));",
       "task.catch((error: unknown) => { passBugs(error); log.warn(); });",
     ];
-    assert.deepEqual([findSwallowingHandlers(first).length, findSwallowingHandlers(second).length], [1, 0]);
+    assert.deepEqual(
+      [findSwallowingHandlers(first).length, findSwallowingHandlers(second).length],
+      [1, 0],
+    );
   });
 });
 
@@ -26,7 +33,11 @@ describe("rejection handlers that log and continue", () => {
 function findSwallowingHandlers(source: string): readonly string[] {
   return [...source.matchAll(/\.catch\(/g)]
     .map(({ index }) => readArgument(source, index + ".catch(".length))
-    .filter((handler) => /\blog(?:ger)?\.(debug|info|warn|error)\(/.test(handler) && !/\bpassBugs\(|\bthrow error\b/.test(handler))
+    .filter(
+      (handler) =>
+        /\blog(?:ger)?\.(debug|info|warn|error)\(/.test(handler) &&
+        !/\bpassBugs\(|\bthrow error\b/.test(handler),
+    )
     .map((handler) => handler.slice(0, 100));
 }
 

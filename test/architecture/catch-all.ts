@@ -12,8 +12,14 @@ export function findCatchAllBranches(source: string): readonly string[] {
     const current = parseBranch(node);
     const outer = parseBranch(node.parent);
     // Check each chain once, starting from its first branch.
-    if (current !== undefined && !(outer?.subject === current.subject && outer.otherwise === node)) {
-      if (isCatchAll(current)) found.push(`${file.getLineAndCharacterOfPosition(node.getStart()).line + 1}: ${current.subject}`);
+    if (
+      current !== undefined &&
+      !(outer?.subject === current.subject && outer.otherwise === node)
+    ) {
+      if (isCatchAll(current))
+        found.push(
+          `${file.getLineAndCharacterOfPosition(node.getStart()).line + 1}: ${current.subject}`,
+        );
     }
     ts.forEachChild(node, visit);
   };
@@ -30,7 +36,11 @@ interface Branch {
 function isCatchAll(first: Branch): boolean {
   let tests = 1;
   let { otherwise } = first;
-  for (let next = parseBranch(otherwise); next?.subject === first.subject; next = parseBranch(otherwise)) {
+  for (
+    let next = parseBranch(otherwise);
+    next?.subject === first.subject;
+    next = parseBranch(otherwise)
+  ) {
     tests += 1;
     otherwise = next.otherwise;
   }
@@ -44,7 +54,12 @@ function parseBranch(node: ts.Node | undefined): Branch | undefined {
 }
 
 function branch(test: ts.Expression, otherwise: ts.Node | undefined): Branch | undefined {
-  if (!ts.isBinaryExpression(test) || test.operatorToken.kind !== ts.SyntaxKind.EqualsEqualsEqualsToken || !ts.isStringLiteral(test.right)) return undefined;
+  if (
+    !ts.isBinaryExpression(test) ||
+    test.operatorToken.kind !== ts.SyntaxKind.EqualsEqualsEqualsToken ||
+    !ts.isStringLiteral(test.right)
+  )
+    return undefined;
   const subject = test.left.getText();
   return /(^|\.)(kind|type)$/.test(subject) ? { subject, otherwise } : undefined;
 }

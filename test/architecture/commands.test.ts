@@ -27,7 +27,15 @@ describe("Raft log command numbers", () => {
   });
 
   it("are unique and do not collide with the flag bit for ignorable commands", () => {
-    assert.equal(COMMAND_NUMBERS.size, Object.keys(COMMANDS).length + 2, "the store applies two commands itself");
-    assert([...COMMAND_NUMBERS.keys()].every((number) => number >= 1 && (number & 0x7f) !== 0 && number <= 0xff));
+    assert.equal(
+      COMMAND_NUMBERS.size,
+      Object.keys(COMMANDS).length + 2,
+      "the store applies two commands itself",
+    );
+    assert(
+      [...COMMAND_NUMBERS.keys()].every(
+        (number) => number >= 1 && (number & 0x7f) !== 0 && number <= 0xff,
+      ),
+    );
   });
 });

@@ -10,7 +10,9 @@ const code = files.filter((path) => /\.(ts|mjs)$/.test(path) && !path.endsWith("
 
 describe("the codebase", () => {
   it("has a README in every module", () => {
-    const built = Object.keys(ALLOWED_IMPORTS).filter((name) => name !== "lib/template" && files.some((path) => path.startsWith(`src/${name}/`)));
+    const built = Object.keys(ALLOWED_IMPORTS).filter(
+      (name) => name !== "lib/template" && files.some((path) => path.startsWith(`src/${name}/`)),
+    );
     assert.deepEqual(
       built.filter((name) => !existsSync(join(ROOT, "src", name, "README.md"))),
       [],
@@ -19,10 +21,17 @@ describe("the codebase", () => {
 
   it("has no to-do markers and no skipped or focused tests", () => {
     // The words are split so that this file does not match itself.
-    const marker = new RegExp(`\\b(${["TO" + "DO", "FIX" + "ME", "HA" + "CK", "X" + "XX"].join("|")})\\b`);
+    const marker = new RegExp(
+      `\\b(${["TO" + "DO", "FIX" + "ME", "HA" + "CK", "X" + "XX"].join("|")})\\b`,
+    );
     const skipped = /\b(?:it|test|describe)\.(?:only|skip|todo)\b|[{,]\s*(?:only|skip|todo):/;
     assert.deepEqual(
-      code.flatMap((path) => findLines(path, (line) => marker.test(line) || (path.startsWith("test/") && skipped.test(line)))),
+      code.flatMap((path) =>
+        findLines(
+          path,
+          (line) => marker.test(line) || (path.startsWith("test/") && skipped.test(line)),
+        ),
+      ),
       [],
     );
   });
@@ -37,7 +46,10 @@ describe("the codebase", () => {
   it("skips tests only through cannotRun", () => {
     const own = "test/support/missing.ts";
     assert.deepEqual(
-      code.filter((path) => path !== own && path.startsWith("test/") && /\bt\.skip\(/.test(readProjectFile(path))),
+      code.filter(
+        (path) =>
+          path !== own && path.startsWith("test/") && /\bt\.skip\(/.test(readProjectFile(path)),
+      ),
       [],
     );
   });
@@ -51,12 +63,19 @@ describe("the codebase", () => {
   });
 
   it("uses every limit", () => {
-    const sources = code.filter((path) => path.startsWith("src/") && !path.endsWith("/index.ts")).map((path) => [path, readProjectFile(path)] as const);
+    const sources = code
+      .filter((path) => path.startsWith("src/") && !path.endsWith("/index.ts"))
+      .map((path) => [path, readProjectFile(path)] as const);
     const limits = sources.filter(([path]) => path.endsWith("/limits.ts"));
     const dead = limits.flatMap(([path, text]) =>
       [...text.matchAll(/^export const (\w+)/gm)]
         .map(([, name]) => `${name}`)
-        .filter((name) => !sources.some(([other, source]) => other !== path && new RegExp(`\\b${name}\\b`).test(source)))
+        .filter(
+          (name) =>
+            !sources.some(
+              ([other, source]) => other !== path && new RegExp(`\\b${name}\\b`).test(source),
+            ),
+        )
         .map((name) => `${path}: ${name}`),
     );
     assert.deepEqual(dead, []);
@@ -66,7 +85,9 @@ describe("the codebase", () => {
 function findLines(path: string, matches: (line: string) => boolean): readonly string[] {
   return readProjectFile(path)
     .split("\n")
-    .flatMap((line, at) => (matches(line) ? [`${path}:${at + 1}: ${line.trim().slice(0, 160)}`] : []));
+    .flatMap((line, at) =>
+      matches(line) ? [`${path}:${at + 1}: ${line.trim().slice(0, 160)}`] : [],
+    );
 }
 
 /**
@@ -78,9 +99,13 @@ function findUndocumentedLimits(path: string): readonly string[] {
   let explained = false;
   return all.flatMap((line, at) => {
     const comment = /^\s*(\/\/|\/?\*)/.test(line);
-    const name = /^export const (\w+)[^=]*=\s*[-\d(]/.exec(line)?.[1] ?? /^ {2,4}(\w+):\s*[-\d(]/.exec(line)?.[1];
+    const name =
+      /^export const (\w+)[^=]*=\s*[-\d(]/.exec(line)?.[1] ??
+      /^ {2,4}(\w+):\s*[-\d(]/.exec(line)?.[1];
     if (comment) explained = true;
     else if (name === undefined) explained = false;
-    return name === undefined || explained || line.includes("//") ? [] : [`${path}:${at + 1}: ${name}`];
+    return name === undefined || explained || line.includes("//")
+      ? []
+      : [`${path}:${at + 1}: ${name}`];
   });
 }

@@ -1,6 +1,10 @@
 /** Returns each import cycle (strongly connected component) as a sorted list of files. */
-export function findCycles(imports: ReadonlyMap<string, readonly string[]>): readonly (readonly string[])[] {
-  const reached = new Map([...imports.keys()].map((file) => [file, getTransitiveImports(file, imports)]));
+export function findCycles(
+  imports: ReadonlyMap<string, readonly string[]>,
+): readonly (readonly string[])[] {
+  const reached = new Map(
+    [...imports.keys()].map((file) => [file, getTransitiveImports(file, imports)]),
+  );
   const cycles = new Map<string, readonly string[]>();
   for (const [file, reachable] of reached) {
     if (!reachable.has(file)) continue;
@@ -14,7 +18,10 @@ export function findCycles(imports: ReadonlyMap<string, readonly string[]>): rea
  * Returns the transitive imports of a file. They include the file itself only if it is part of a
  * cycle.
  */
-function getTransitiveImports(file: string, imports: ReadonlyMap<string, readonly string[]>): ReadonlySet<string> {
+function getTransitiveImports(
+  file: string,
+  imports: ReadonlyMap<string, readonly string[]>,
+): ReadonlySet<string> {
   const found = new Set<string>();
   const next = [file];
   for (let here = next.pop(); here !== undefined; here = next.pop()) {

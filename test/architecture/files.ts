@@ -8,8 +8,14 @@ export const ROOT = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 
 /** Returns the sorted, root-relative paths of all files that git tracks or does not ignore. */
 export function listProjectFiles(): readonly string[] {
-  const listed = execFileSync("git", ["ls-files", "--cached", "--others", "--exclude-standard"], { cwd: ROOT, encoding: "utf8", maxBuffer: 16 << 20 });
-  return [...new Set(listed.split("\n").filter((path) => path !== "" && existsSync(join(ROOT, path))))].sort();
+  const listed = execFileSync("git", ["ls-files", "--cached", "--others", "--exclude-standard"], {
+    cwd: ROOT,
+    encoding: "utf8",
+    maxBuffer: 16 << 20,
+  });
+  return [
+    ...new Set(listed.split("\n").filter((path) => path !== "" && existsSync(join(ROOT, path)))),
+  ].sort();
 }
 
 export function readProjectFile(path: string): string {
@@ -18,6 +24,8 @@ export function readProjectFile(path: string): string {
 
 /** Returns the import specifiers of a TypeScript source, including type-only imports. */
 export function parseImports(source: string): readonly string[] {
-  const found = source.matchAll(/^\s*(?:import|export)\b[^;"']*?\bfrom\s*["']([^"']+)["']|^\s*import\s*["']([^"']+)["']|\bimport\(\s*["']([^"']+)["']\s*\)/gm);
+  const found = source.matchAll(
+    /^\s*(?:import|export)\b[^;"']*?\bfrom\s*["']([^"']+)["']|^\s*import\s*["']([^"']+)["']|\bimport\(\s*["']([^"']+)["']\s*\)/gm,
+  );
   return [...found].map((match) => match[1] ?? match[2] ?? match[3] ?? "");
 }

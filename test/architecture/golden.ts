@@ -10,7 +10,11 @@ import { ROOT, readProjectFile } from "./files.ts";
 export function assertGoldenFile(path: string, text: string): void {
   if (process.env["UPDATE"] === "1") writeFileSync(join(ROOT, path), text);
   assert(existsSync(join(ROOT, path)), `${path} is missing; create it with UPDATE=1`);
-  assert.equal(readProjectFile(path), text, `${path} is out of date; review the change, then run UPDATE=1 npm test -- architecture`);
+  assert.equal(
+    readProjectFile(path),
+    text,
+    `${path} is out of date; review the change, then run UPDATE=1 npm test -- architecture`,
+  );
 }
 
 /** Separates the handwritten part of a document from the generated part. */
@@ -21,7 +25,9 @@ const MARK = "<!-- From here on made from the source: UPDATE=1 npm test -- archi
  * like `assertGoldenFile`.
  */
 export function assertGeneratedSection(path: string, text: string): void {
-  const [handwritten = "", generated] = existsSync(join(ROOT, path)) ? readProjectFile(path).split(MARK) : [];
+  const [handwritten = "", generated] = existsSync(join(ROOT, path))
+    ? readProjectFile(path).split(MARK)
+    : [];
   assert(generated !== undefined, `${path} is missing, or has no line "${MARK.trim()}"`);
   assertGoldenFile(path, `${handwritten}${MARK}\n${text}`);
 }

@@ -2,10 +2,12 @@ import assert from "node:assert/strict";
 import { posix } from "node:path";
 import { describe, it } from "node:test";
 import { findCycles } from "./cycles.ts";
-import { parseImports, listProjectFiles, readProjectFile } from "./files.ts";
+import { listProjectFiles, parseImports, readProjectFile } from "./files.ts";
 import { ALLOWED_IMPORTS, BASE_MODULES, findModule, LAYERS, PURE_MODULES } from "./modules.ts";
 
-const sources = listProjectFiles().filter((path) => path.startsWith("src/") && path.endsWith(".ts"));
+const sources = listProjectFiles().filter(
+  (path) => path.startsWith("src/") && path.endsWith(".ts"),
+);
 
 describe("the module table", () => {
   it("assigns every source file to a module", () => {
@@ -22,7 +24,9 @@ describe("the module table", () => {
   it("allows no import from a higher layer", () => {
     const getLayer = (name: string): number => LAYERS.indexOf(name.replace(/\/.*/, ""));
     const upward = Object.entries(ALLOWED_IMPORTS).flatMap(([name, imports]) =>
-      imports.filter((other) => getLayer(other) > getLayer(name)).map((other) => `${name} imports ${other}`),
+      imports
+        .filter((other) => getLayer(other) > getLayer(name))
+        .map((other) => `${name} imports ${other}`),
     );
     assert.deepEqual(upward, []);
   });
@@ -30,7 +34,9 @@ describe("the module table", () => {
 
 describe("imports", () => {
   it("follow the module table", () => {
-    const violations = sources.flatMap((path) => parseImports(readProjectFile(path)).flatMap((specifier) => checkImport(path, specifier)));
+    const violations = sources.flatMap((path) =>
+      parseImports(readProjectFile(path)).flatMap((specifier) => checkImport(path, specifier)),
+    );
     assert.deepEqual(violations, []);
   });
 
@@ -65,13 +71,16 @@ function listLocalImports(path: string): readonly string[] {
 function checkImport(path: string, specifier: string): readonly string[] {
   const importer = findModule(path) ?? "";
   if (!specifier.startsWith(".")) {
-    return PURE_MODULES.includes(importer) ? [`${path} is in a pure module, but imports ${specifier}`] : [];
+    return PURE_MODULES.includes(importer)
+      ? [`${path} is in a pure module, but imports ${specifier}`]
+      : [];
   }
   const target = posix.join(posix.dirname(path), specifier);
   const imported = findModule(target);
   if (imported === undefined) return [`${path} imports ${specifier} from outside src/`];
   if (imported === importer || (BASE_MODULES.includes(imported) && importer !== "ui")) return [];
-  if (!ALLOWED_IMPORTS[importer]?.includes(imported)) return [`${path}: ${importer} may not import ${imported}`];
+  if (!ALLOWED_IMPORTS[importer]?.includes(imported))
+    return [`${path}: ${importer} may not import ${imported}`];
   const isPublic = imported === `${importer}/core` || target === `src/${imported}/index.ts`;
   return isPublic ? [] : [`${path} must import ${imported} through its index.ts`];
 }

@@ -9,13 +9,17 @@ import { listProjectFiles, ROOT, readProjectFile } from "./files.ts";
 import { assertGeneratedSection } from "./golden.ts";
 
 describe("the manual", () => {
-  it("documents every command in docs/cli.md, matching its help text", async () => assertGeneratedSection("docs/cli.md", await cliPage()));
+  it("documents every command in docs/cli.md, matching its help text", async () =>
+    assertGeneratedSection("docs/cli.md", await cliPage()));
 
-  it("documents every setting in docs/configuration.md", () => assertGeneratedSection("docs/configuration.md", settingsPage()));
+  it("documents every setting in docs/configuration.md", () =>
+    assertGeneratedSection("docs/configuration.md", settingsPage()));
 
   it("describes every setting that has an effect", () => {
     assert.deepEqual(
-      SETTINGS.filter(({ effect, about }) => effect === undefined && about === "").map(({ key }) => key),
+      SETTINGS.filter(({ effect, about }) => effect === undefined && about === "").map(
+        ({ key }) => key,
+      ),
       [],
     );
   });
@@ -32,10 +36,13 @@ describe("the manual", () => {
 
 /** Returns a document's links to missing files or headings. */
 function findBrokenLinks(path: string): readonly string[] {
-  const links = [...withoutCode(readProjectFile(path)).matchAll(/\]\((?!\w+:)([^)#\s]*)(?:#([^)\s]*))?\)/g)];
+  const links = [
+    ...withoutCode(readProjectFile(path)).matchAll(/\]\((?!\w+:)([^)#\s]*)(?:#([^)\s]*))?\)/g),
+  ];
   return links.flatMap(([link, to = "", heading]) => {
     const target = to === "" ? path : join(dirname(path), to);
-    const exists = existsSync(join(ROOT, target)) && (heading === undefined || listAnchors(target).has(heading));
+    const exists =
+      existsSync(join(ROOT, target)) && (heading === undefined || listAnchors(target).has(heading));
     return exists ? [] : [`${path}: ${link}`];
   });
 }

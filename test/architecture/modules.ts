@@ -1,5 +1,16 @@
 /** The top-level directories of `src/`, from the lowest layer to the highest. */
-export const LAYERS = ["lib", "model", "cluster", "server", "orchestrator", "agent", "api", "daemon", "cli", "ui"];
+export const LAYERS = [
+  "lib",
+  "model",
+  "cluster",
+  "server",
+  "orchestrator",
+  "agent",
+  "api",
+  "daemon",
+  "cli",
+  "ui",
+];
 
 /** Modules that every module except the UI may import, file by file. */
 export const BASE_MODULES = ["lib/util", "lib/template"];
@@ -22,14 +33,30 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
   "cluster/raft/core": [],
   "cluster/rpc": ["lib/platform", "model"],
   "cluster/storage": ["lib/platform", "cluster/raft"],
-  server: ["lib/platform", "model", "model/acl", "server/state", "model/filter", "server/event-log", "cluster/raft", "cluster/rpc", "server/snapshot-archive"],
+  server: [
+    "lib/platform",
+    "model",
+    "model/acl",
+    "server/state",
+    "model/filter",
+    "server/event-log",
+    "cluster/raft",
+    "cluster/rpc",
+    "server/snapshot-archive",
+  ],
   "server/auth-methods": ["lib/platform", "model/filter", "server"],
   "server/event-log": ["model"],
   "server/snapshot-archive": ["lib/platform"],
   "server/state": ["model"],
   orchestrator: ["lib/platform", "lib/pki", "model", "server/state", "server", "orchestrator/plan"],
   "orchestrator/plan": ["model", "server/state"],
-  "agent/discovery": ["lib/platform", "model", "model/filter", "cluster/gossip", "lib/docker-client"],
+  "agent/discovery": [
+    "lib/platform",
+    "model",
+    "model/filter",
+    "cluster/gossip",
+    "lib/docker-client",
+  ],
   "agent/network/host": ["lib/platform"],
   "agent/network/overlay": ["lib/platform", "model", "agent/network/host"],
   "agent/network/proxy": ["lib/platform", "model", "agent/network/host"],
@@ -42,7 +69,14 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
   "api/dns": ["lib/platform", "model"],
   "api/docker": ["lib/platform", "model", "api/callers", "lib/docker-client"],
   "daemon/config": ["lib/platform", "model", "lib/hcl"],
-  "daemon/embed": ["lib/platform", "api/client", "agent/watch", "daemon/config", "daemon/roles", "daemon/lifecycle"],
+  "daemon/embed": [
+    "lib/platform",
+    "api/client",
+    "agent/watch",
+    "daemon/config",
+    "daemon/roles",
+    "daemon/lifecycle",
+  ],
   "daemon/lifecycle": [
     "lib/docker-client",
     "lib/platform",

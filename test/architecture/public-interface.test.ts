@@ -5,7 +5,13 @@ import { COMMANDS } from "../../src/cli/commands.ts";
 import { ROOT as SETTINGS } from "../../src/daemon/config/schema/root.ts";
 import { HANDLERS } from "../../src/orchestrator/control/handle.ts";
 import { ROOT, readProjectFile } from "./files.ts";
-import { listCommands, listEngineRoutes, listExports, listRoutes, listSettings } from "./public-interface.ts";
+import {
+  listCommands,
+  listEngineRoutes,
+  listExports,
+  listRoutes,
+  listSettings,
+} from "./public-interface.ts";
 
 const RELEASED = readProjectFile("test/architecture/released-interface.txt").split("\n");
 

@@ -15,7 +15,12 @@ export function listRoutes(routes: readonly Route[]): readonly string[] {
   return routes.flatMap(({ method, path, parameters }) => {
     // The names of path parameters are not visible to clients.
     const route = `route ${method} ${path.replace(/([:*])\w+/g, "$1")}`;
-    return [route, ...parameters.flatMap((parameter) => (parameter.in === "path" ? [] : [`${route} ${parameter.in} ${parameter.name}`]))];
+    return [
+      route,
+      ...parameters.flatMap((parameter) =>
+        parameter.in === "path" ? [] : [`${route} ${parameter.in} ${parameter.name}`],
+      ),
+    ];
   });
 }
 
@@ -27,13 +32,18 @@ export function listSettings({ kinds, aliases }: KeySchema, prefix = ""): readon
   const listNested = (kind: SettingKind, path: string): readonly string[] => {
     if ("of" in kind) return listNested(kind.of, path);
     // A sidecar is a service again, which would recurse forever.
-    return kind.kind === "object" && !path.endsWith(".sidecar_service") ? listSettings(kind.keys(), `${path}.`) : [];
+    return kind.kind === "object" && !path.endsWith(".sidecar_service")
+      ? listSettings(kind.keys(), `${path}.`)
+      : [];
   };
   const names = [...kinds.keys(), ...aliases.keys()].map((name) => `setting ${prefix}${name}`);
   return [...names, ...[...kinds].flatMap(([name, kind]) => listNested(kind, `${prefix}${name}`))];
 }
 
-export async function listCommands(commands: typeof COMMANDS, prefix = "command"): Promise<readonly string[]> {
+export async function listCommands(
+  commands: typeof COMMANDS,
+  prefix = "command",
+): Promise<readonly string[]> {
   const lines: string[] = [];
   for (const [word, entry] of Object.entries(commands)) {
     const name = `${prefix} ${word}`;
@@ -41,7 +51,9 @@ export async function listCommands(commands: typeof COMMANDS, prefix = "command"
     if (entry.kind !== "command") continue;
     const command = await entry.load();
     const flags = [...("api" in command ? (command.api ?? []) : []), ...(command.flags ?? [])];
-    const flagNames = flags.flatMap((flag) => ("short" in flag && typeof flag.short === "string" ? [flag.name, flag.short] : [flag.name]));
+    const flagNames = flags.flatMap((flag) =>
+      "short" in flag && typeof flag.short === "string" ? [flag.name, flag.short] : [flag.name],
+    );
     lines.push(name, ...flagNames.map((flag) => `${name} -${flag}`));
   }
   return lines;
@@ -50,16 +62,33 @@ export async function listCommands(commands: typeof COMMANDS, prefix = "command"
 /** Lists the library's exported values and types, and the public members of each type. */
 export function listExports(root: string): readonly string[] {
   const file = join(root, "src/index.ts");
-  const options = { strict: true, noEmit: true, allowImportingTsExtensions: true, module: ts.ModuleKind.NodeNext, lib: ["lib.es2023.d.ts"], types: [] };
+  const options = {
+    strict: true,
+    noEmit: true,
+    allowImportingTsExtensions: true,
+    module: ts.ModuleKind.NodeNext,
+    lib: ["lib.es2023.d.ts"],
+    types: [],
+  };
   const program = ts.createProgram([file], options);
   const checker = program.getTypeChecker();
-  const module = checker.getSymbolAtLocation(program.getSourceFile(file) ?? assert.fail(file)) ?? assert.fail(file);
+  const module =
+    checker.getSymbolAtLocation(program.getSourceFile(file) ?? assert.fail(file)) ??
+    assert.fail(file);
   return checker.getExportsOfModule(module).flatMap((exported) => {
-    const symbol = (exported.flags & ts.SymbolFlags.Alias) === 0 ? exported : checker.getAliasedSymbol(exported);
+    const symbol =
+      (exported.flags & ts.SymbolFlags.Alias) === 0 ? exported : checker.getAliasedSymbol(exported);
     const type = checker.getDeclaredTypeOfSymbol(symbol);
-    const values = type.isUnion() ? type.types.flatMap((member) => (member.isStringLiteral() ? [member.value] : [])) : [];
-    const members = type.isUnion() ? values : checker.getPropertiesOfType(type).map(({ name }) => name);
+    const values = type.isUnion()
+      ? type.types.flatMap((member) => (member.isStringLiteral() ? [member.value] : []))
+      : [];
+    const members = type.isUnion()
+      ? values
+      : checker.getPropertiesOfType(type).map(({ name }) => name);
     const name = `export ${exported.name}`;
-    return [name, ...members.filter((member) => /^[a-z]/i.test(member)).map((member) => `${name} ${member}`)];
+    return [
+      name,
+      ...members.filter((member) => /^[a-z]/i.test(member)).map((member) => `${name} ${member}`),
+    ];
   });
 }

@@ -12,7 +12,10 @@ describe("the routes of the HTTP API", () => {
 
   it("each document their purpose, responses and parameters", () => {
     const undocumented = ROUTES.filter(
-      ({ about, answers, parameters }) => about === "" || Object.keys(answers).length === 0 || parameters.some((one) => one.about === ""),
+      ({ about, answers, parameters }) =>
+        about === "" ||
+        Object.keys(answers).length === 0 ||
+        parameters.some((one) => one.about === ""),
     );
     assert.deepEqual(
       undocumented.map(({ method, path }) => `${method} ${path}`),
@@ -27,15 +30,31 @@ function renderPage(routes: readonly Route[]): string {
     const area = route.path.split("/")[2]?.replace(/\.json$/, "") ?? "";
     areas.set(area, [...(areas.get(area) ?? []), route]);
   }
-  const sections = [...areas].flatMap(([area, own]) => ["", `## ${area}`, ...own.flatMap(renderRoute)]);
+  const sections = [...areas].flatMap(([area, own]) => [
+    "",
+    `## ${area}`,
+    ...own.flatMap(renderRoute),
+  ]);
   return `${sections.slice(1).join("\n")}\n`;
 }
 
 function renderRoute({ method, path, about, parameters, body, answers }: Route): readonly string[] {
   const lines = ["", `### ${method === "*" ? "any method" : method} ${path}`, "", `${about}.`];
   if (body.kind !== "none") lines.push("", `Body: ${body.about}.`);
-  if (parameters.length > 0) lines.push("", "| parameter | kind | meaning |", "| --- | --- | --- |", ...parameters.map(parameterRow));
-  return [...lines, "", "| status | meaning |", "| --- | --- |", ...Object.entries(answers).map(([status, meaning]) => `| ${status} | ${meaning} |`)];
+  if (parameters.length > 0)
+    lines.push(
+      "",
+      "| parameter | kind | meaning |",
+      "| --- | --- | --- |",
+      ...parameters.map(parameterRow),
+    );
+  return [
+    ...lines,
+    "",
+    "| status | meaning |",
+    "| --- | --- |",
+    ...Object.entries(answers).map(([status, meaning]) => `| ${status} | ${meaning} |`),
+  ];
 }
 
 function parameterRow(parameter: Parameter): string {

@@ -17,14 +17,21 @@ const RELEASED: ReadonlyMap<string, number> = new Map(
 const LAST_RELEASED = Math.max(...RELEASED.values());
 
 const getRoot = (path: string): string => path.slice(0, path.indexOf("/"));
-const covers = (parent: string, path: string): boolean => path === parent || path.startsWith(`${parent}.`) || path.startsWith(`${parent}=`);
+const covers = (parent: string, path: string): boolean =>
+  path === parent || path.startsWith(`${parent}.`) || path.startsWith(`${parent}=`);
 
 /** Returns the newest version that the field, one of its parents or its command declares. */
 function declaredVersion(path: string): number {
-  const ofFields = Object.entries(FIELD_VERSIONS).flatMap(([parent, [since]]) => (covers(parent, path) ? [since] : []));
+  const ofFields = Object.entries(FIELD_VERSIONS).flatMap(([parent, [since]]) =>
+    covers(parent, path) ? [since] : [],
+  );
   const command = [...COMMAND_NUMBERS.values()].find((type) => type === getRoot(path));
   const isObjectRow = OBJECT_TABLE_NAMES.some((name) => name === getRoot(path));
-  return Math.max(...ofFields, command === undefined ? 0 : commandVersion(command), isObjectRow ? 1 : 0);
+  return Math.max(
+    ...ofFields,
+    command === undefined ? 0 : commandVersion(command),
+    isObjectRow ? 1 : 0,
+  );
 }
 
 describe("versions of stored commands and fields", () => {
@@ -34,14 +41,26 @@ describe("versions of stored commands and fields", () => {
   });
 
   it("declares an unreleased version for every new command and field", () => {
-    const undeclared = fields.filter((path) => !RELEASED.has(path) && declaredVersion(path) <= LAST_RELEASED);
-    const outermost = undeclared.filter((path) => !undeclared.some((other) => other !== path && covers(other, path)));
-    const lines = outermost.map((path) => `  "${path}": [${LAST_RELEASED + 1}, "keep" | "omit" | "reject"],`);
-    assert.equal(lines.length, 0, `Add to src/server/state/field-versions.ts:\n${lines.join("\n")}`);
+    const undeclared = fields.filter(
+      (path) => !RELEASED.has(path) && declaredVersion(path) <= LAST_RELEASED,
+    );
+    const outermost = undeclared.filter(
+      (path) => !undeclared.some((other) => other !== path && covers(other, path)),
+    );
+    const lines = outermost.map(
+      (path) => `  "${path}": [${LAST_RELEASED + 1}, "keep" | "omit" | "reject"],`,
+    );
+    assert.equal(
+      lines.length,
+      0,
+      `Add to src/server/state/field-versions.ts:\n${lines.join("\n")}`,
+    );
   });
 
   it("keeps every released field, with the version it was released in", () => {
-    const changed = [...RELEASED].filter(([path, version]) => !fields.includes(path) || declaredVersion(path) !== version);
+    const changed = [...RELEASED].filter(
+      ([path, version]) => !fields.includes(path) || declaredVersion(path) !== version,
+    );
     assert.deepEqual(changed, []);
   });
 
@@ -58,7 +77,9 @@ describe("versions of stored commands and fields", () => {
 
   it("does not send older servers a command field that they would drop", () => {
     const commands: readonly string[] = [...COMMAND_NUMBERS.values()];
-    const kept = Object.entries(FIELD_VERSIONS).filter(([path, [, policy]]) => policy === "keep" && commands.includes(getRoot(path)));
+    const kept = Object.entries(FIELD_VERSIONS).filter(
+      ([path, [, policy]]) => policy === "keep" && commands.includes(getRoot(path)),
+    );
     assert.deepEqual(kept, []);
   });
 });

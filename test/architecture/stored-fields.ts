@@ -19,7 +19,11 @@ export function listStoredFields(): readonly string[] {
     types: [],
   });
   const checker = program.getTypeChecker();
-  const declaration = program.getSourceFile(file)?.statements.find((node) => ts.isTypeAliasDeclaration(node) && node.name.text === "StoredTypes");
+  const declaration = program
+    .getSourceFile(file)
+    ?.statements.find(
+      (node) => ts.isTypeAliasDeclaration(node) && node.name.text === "StoredTypes",
+    );
   assert(declaration !== undefined);
   const paths = new Set<string>();
 
@@ -33,9 +37,11 @@ export function listStoredFields(): readonly string[] {
     if (type.isUnion()) for (const member of type.types) visit(member, path, withValues);
     else if (type.isStringLiteral() && withValues) paths.add(`${path}=${type.value}`);
     else if (checker.isArrayType(type) || checker.isTupleType(type)) {
-      for (const item of checker.getTypeArguments(type as TypeScript.TypeReference)) visit(item, path, withValues);
+      for (const item of checker.getTypeArguments(type as TypeScript.TypeReference))
+        visit(item, path, withValues);
     } else if (hasFields(type)) {
-      for (const property of checker.getPropertiesOfType(type)) child(property.name, checker.getTypeOfSymbol(property));
+      for (const property of checker.getPropertiesOfType(type))
+        child(property.name, checker.getTypeOfSymbol(property));
       const values = type.getStringIndexType();
       if (values !== undefined) child("*", values);
     }

@@ -5,9 +5,9 @@ import type { Tables } from "../../src/server/state/tables/tables.ts";
 
 type BatchCommand = "swarm.write" | "acl.write" | "swarm.report";
 type CatalogRows = {
-  [Name in keyof Tables as Tables[Name] extends { readonly by: object } ? `catalog.${Name}` : never]: Tables[Name] extends Pick<Table<infer Row>, "put">
-    ? Row
-    : never;
+  [Name in keyof Tables as Tables[Name] extends { readonly by: object }
+    ? `catalog.${Name}`
+    : never]: Tables[Name] extends Pick<Table<infer Row>, "put"> ? Row : never;
 };
 
 /**

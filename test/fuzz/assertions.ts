@@ -2,7 +2,8 @@ import { inspect, isDeepStrictEqual } from "node:util";
 
 /** Like `assert.deepEqual`, which takes seconds to format its message for large values. */
 export function assertSame(actual: unknown, expected: unknown, what: string): void {
-  if (!isDeepStrictEqual(actual, expected)) throw new Error(`${what}: got ${formatValue(actual)}, expected ${formatValue(expected)}`);
+  if (!isDeepStrictEqual(actual, expected))
+    throw new Error(`${what}: got ${formatValue(actual)}, expected ${formatValue(expected)}`);
 }
 
 function formatValue(value: unknown): string {
@@ -16,7 +17,10 @@ type ErrorClass = abstract new (...args: never[]) => Error;
  * Returns the result of `parse`, or `undefined` if it throws one of the expected errors. Other
  * errors propagate.
  */
-export function tryParse<T>(parse: () => T, ...expectedErrors: readonly ErrorClass[]): T | undefined {
+export function tryParse<T>(
+  parse: () => T,
+  ...expectedErrors: readonly ErrorClass[]
+): T | undefined {
   try {
     return parse();
   } catch (error) {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { checkSamples, fuzz, formatInput } from "./fuzz.ts";
+import { checkSamples, formatInput, fuzz } from "./fuzz.ts";
 import { TARGETS } from "./targets.ts";
 
 /** Inputs per target. `npm run fuzz` continues with other seeds for any duration. */
@@ -13,7 +13,11 @@ describe("parsers under fuzzing", () => {
       await checkSamples(target);
       const until = performance.now() + SLOW_PARSERS_MS;
       const found = await fuzz(target, 1, (tried) => tried < INPUTS && performance.now() < until);
-      assert.equal(found && `npm run fuzz -- --only ${target.name} --seed ${found.seed}: ${formatInput(found.input)}\n${found.failure}`, undefined);
+      assert.equal(
+        found &&
+          `npm run fuzz -- --only ${target.name} --seed ${found.seed}: ${formatInput(found.input)}\n${found.failure}`,
+        undefined,
+      );
     });
 
   it("reports the seed and the minimized input of a failure", async () => {
@@ -21,6 +25,9 @@ describe("parsers under fuzzing", () => {
     const target = { name: "odd", samples: ["a[bc]d", "[[x]]"], check };
     const found = await fuzz(target, 1, (tried) => tried < 100_000);
     assert.equal(found?.input.toString(), "][");
-    assert.equal((await fuzz(target, found?.seed ?? 0, (tried) => tried < 1))?.input.toString(), "][");
+    assert.equal(
+      (await fuzz(target, found?.seed ?? 0, (tried) => tried < 1))?.input.toString(),
+      "][",
+    );
   });
 });

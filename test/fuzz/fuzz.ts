@@ -30,12 +30,17 @@ const MINIMIZE_TIMEOUT_MS = 20_000;
  * Tries inputs from consecutive seeds while `shouldContinue` returns true. Returns the first
  * failure.
  */
-export async function fuzz(target: FuzzTarget, seed: number, shouldContinue: (tried: number) => boolean): Promise<Finding | undefined> {
+export async function fuzz(
+  target: FuzzTarget,
+  seed: number,
+  shouldContinue: (tried: number) => boolean,
+): Promise<Finding | undefined> {
   const samples = target.samples.map((sample) => Buffer.from(sample));
   for (let tried = 0; shouldContinue(tried); tried++) {
     const input = generateInput(seed + tried, samples);
     const failure = await runCheck(target, input);
-    if (failure !== undefined) return { seed: seed + tried, ...(await minimize(target, { input, failure })) };
+    if (failure !== undefined)
+      return { seed: seed + tried, ...(await minimize(target, { input, failure })) };
   }
   return undefined;
 }
@@ -72,10 +77,17 @@ async function runCheck({ check }: FuzzTarget, input: Buffer): Promise<string | 
 }
 
 /** Minimizes a failing input by removing chunks, largest first, as long as it still fails. */
-async function minimize(target: FuzzTarget, found: Omit<Finding, "seed">): Promise<Omit<Finding, "seed">> {
+async function minimize(
+  target: FuzzTarget,
+  found: Omit<Finding, "seed">,
+): Promise<Omit<Finding, "seed">> {
   let best = found;
   const until = performance.now() + MINIMIZE_TIMEOUT_MS;
-  for (let size = Math.ceil(found.input.length / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {
+  for (
+    let size = Math.ceil(found.input.length / 2);
+    size >= 1;
+    size = size === 1 ? 0 : Math.ceil(size / 2)
+  ) {
     for (let at = 0; at < best.input.length && performance.now() < until; ) {
       const input = Buffer.concat([best.input.subarray(0, at), best.input.subarray(at + size)]);
       const failure = await runCheck(target, input);

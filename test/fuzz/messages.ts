@@ -14,10 +14,11 @@ import { inspectSnapshot } from "../../src/server/state/index.ts";
 import datagrams from "../unit/cluster/gossip/vectors/datagrams.json" with { type: "json" };
 import exchanges from "../unit/cluster/gossip/vectors/streams.json" with { type: "json" };
 import { StoreHarness } from "../unit/server/state/harness.ts";
-import type { FuzzTarget } from "./fuzz.ts";
 import { assertSame, tryParse } from "./assertions.ts";
+import type { FuzzTarget } from "./fuzz.ts";
 
-const decodeHexRows = (rows: readonly { readonly hex: string }[]): readonly Buffer[] => rows.map(({ hex }) => Buffer.from(hex, "hex"));
+const decodeHexRows = (rows: readonly { readonly hex: string }[]): readonly Buffer[] =>
+  rows.map(({ hex }) => Buffer.from(hex, "hex"));
 const OPEN = { keys: [], verify: false };
 
 /** Gossip datagrams (UDP). */
@@ -25,11 +26,22 @@ const gossip: FuzzTarget = {
   name: "gossip",
   samples: decodeHexRows(datagrams.datagrams),
   check(input) {
-    for (const message of decodeDatagram(input, OPEN, (fault) => assert.ok(fault instanceof WireError))) {
-      assertSame(decodeMessage(encodeMessage(message)), message, "the message changed in an encode/decode round trip");
+    for (const message of decodeDatagram(input, OPEN, (fault) =>
+      assert.ok(fault instanceof WireError),
+    )) {
+      assertSame(
+        decodeMessage(encodeMessage(message)),
+        message,
+        "the message changed in an encode/decode round trip",
+      );
       if (message.kind !== "user") continue;
       const inner = tryParse(() => decodeSerf(message.payload), WireError);
-      if (inner !== undefined) assertSame(decodeSerf(encodeSerf(inner)), inner, "the message changed in an encode/decode round trip");
+      if (inner !== undefined)
+        assertSame(
+          decodeSerf(encodeSerf(inner)),
+          inner,
+          "the message changed in an encode/decode round trip",
+        );
     }
     decodeTags(input);
   },
@@ -43,24 +55,38 @@ const streams: FuzzTarget = {
     const read = (...chunks: readonly Buffer[]): unknown => {
       const reader = new StreamReader(OPEN);
       let found: unknown;
-      for (const [at, chunk] of chunks.entries()) found ??= reader.push(chunk, at === chunks.length - 1);
+      for (const [at, chunk] of chunks.entries())
+        found ??= reader.push(chunk, at === chunks.length - 1);
       return found;
     };
     const whole = tryParse(() => read(input), WireError);
     const middle = input.length >> 1;
-    const chunks = tryParse(() => read(input.subarray(0, middle), input.subarray(middle)), WireError);
-    assert.ok(whole === undefined || chunks !== undefined, "the result depends on where the stream is split");
+    const chunks = tryParse(
+      () => read(input.subarray(0, middle), input.subarray(middle)),
+      WireError,
+    );
+    assert.ok(
+      whole === undefined || chunks !== undefined,
+      "the result depends on where the stream is split",
+    );
   },
 };
 
 const msgpack: FuzzTarget = {
   name: "msgpack",
-  samples: [{ a: [1, -2.5, 2n ** 63n, null, true, "é"], b: Buffer.from([0, 255]), c: { d: undefined } }, [], "x".repeat(40)].map(encodeMsgpack),
+  samples: [
+    { a: [1, -2.5, 2n ** 63n, null, true, "é"], b: Buffer.from([0, 255]), c: { d: undefined } },
+    [],
+    "x".repeat(40),
+  ].map(encodeMsgpack),
   check(input) {
     const value = tryParse(() => ({ decoded: decodeMsgpack(input) }), KvorumError);
     if (value === undefined) return;
     const again = encodeMsgpack(value.decoded);
-    assert.ok(encodeMsgpack(decodeMsgpack(again)).equals(again), "the bytes changed in a decode/encode round trip");
+    assert.ok(
+      encodeMsgpack(decodeMsgpack(again)).equals(again),
+      "the bytes changed in a decode/encode round trip",
+    );
   },
 };
 
@@ -68,12 +94,23 @@ const msgpack: FuzzTarget = {
 const dns: FuzzTarget = {
   name: "dns",
   samples: [
-    encode({ type: "query", id: 7, flags: 0x100, questions: [{ type: "SRV", name: "web.service.consul" }] }),
+    encode({
+      type: "query",
+      id: 7,
+      flags: 0x100,
+      questions: [{ type: "SRV", name: "web.service.consul" }],
+    }),
     encode({
       type: "query",
       questions: [{ type: "A", name: "a.node.dc1.consul" }],
       additionals: [
-        { type: "OPT", name: ".", udpPayloadSize: 4096, flags: 0, options: [{ code: 8, family: 1, sourcePrefixLength: 24, ip: "10.1.2.0" }] } as never,
+        {
+          type: "OPT",
+          name: ".",
+          udpPayloadSize: 4096,
+          flags: 0,
+          options: [{ code: 8, family: 1, sourcePrefixLength: 24, ip: "10.1.2.0" }],
+        } as never,
       ],
     }),
   ],
@@ -81,7 +118,8 @@ const dns: FuzzTarget = {
     const decoded = decodeQuestion(input);
     if (decoded.kind !== "question" || !/^[a-z0-9.-]+$/i.test(decoded.question.name)) return;
     const theirs = tryParse(() => decode(input), Error);
-    if (theirs?.questions?.length === 1) assert.equal(decoded.question.name, theirs.questions[0]?.name);
+    if (theirs?.questions?.length === 1)
+      assert.equal(decoded.question.name, theirs.questions[0]?.name);
   },
 };
 
@@ -99,7 +137,8 @@ const state: FuzzTarget = {
 const archive: FuzzTarget = {
   name: "snapshot-archive",
   samples: [await buildTar(buildSnapshot())],
-  check: async (input) => void (await ignoreRejection(inspectArchive(singleChunk(gzipSync(input, { level: 1 }))))),
+  check: async (input) =>
+    void (await ignoreRejection(inspectArchive(singleChunk(gzipSync(input, { level: 1 }))))),
 };
 
 async function ignoreRejection<T>(reading: Promise<T>): Promise<T | undefined> {
@@ -121,9 +160,20 @@ function buildSnapshot(): Buffer {
 }
 
 async function buildTar(content: Buffer): Promise<Buffer> {
-  const meta = { index: asIndex(42), term: asTerm(3), configuration: { servers: [] }, configurationIndex: asIndex(7) };
+  const meta = {
+    index: asIndex(42),
+    term: asTerm(3),
+    configuration: { servers: [] },
+    configurationIndex: asIndex(7),
+  };
   const parts: Uint8Array[] = [];
-  for await (const part of writeArchive({ meta, sizeBytes: content.length, chunks: singleChunk(content), id: "3-42-99" })) parts.push(part);
+  for await (const part of writeArchive({
+    meta,
+    sizeBytes: content.length,
+    chunks: singleChunk(content),
+    id: "3-42-99",
+  }))
+    parts.push(part);
   return gunzipSync(Buffer.concat(parts));
 }
 

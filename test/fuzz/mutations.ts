@@ -66,7 +66,8 @@ interface MutationContext {
 function mutate(bytes: Buffer, { below, pick, samples }: MutationContext): Buffer {
   const at = below(bytes.length + 1);
   const end = Math.min(bytes.length, at + 1 + below(below(2) === 0 ? 4 : 64));
-  const around = (middle: Uint8Array, after = at): Buffer => Buffer.concat([bytes.subarray(0, at), middle, bytes.subarray(after)]);
+  const around = (middle: Uint8Array, after = at): Buffer =>
+    Buffer.concat([bytes.subarray(0, at), middle, bytes.subarray(after)]);
   const part = bytes.subarray(at, end);
   switch (below(10)) {
     case 0:
@@ -78,9 +79,14 @@ function mutate(bytes: Buffer, { below, pick, samples }: MutationContext): Buffe
     case 3:
       return around(part);
     case 4:
-      return around(Buffer.concat(Array.from({ length: 1 + below(below(20) === 0 ? 4000 : 20) }, () => part)));
+      return around(
+        Buffer.concat(Array.from({ length: 1 + below(below(20) === 0 ? 4000 : 20) }, () => part)),
+      );
     case 5:
-      return around(Buffer.from([pick([0, 0x7f, 0x80, 0xff]) ?? 0, pick([0, 0xff]) ?? 0].slice(below(2))), end);
+      return around(
+        Buffer.from([pick([0, 0x7f, 0x80, 0xff]) ?? 0, pick([0, 0xff]) ?? 0].slice(below(2))),
+        end,
+      );
     case 6: {
       const other = pick(samples) ?? bytes;
       const from = below(other.length + 1);

@@ -1,19 +1,28 @@
 import assert from "node:assert/strict";
 import { decodeBody } from "../../src/api/consul/body.ts";
-import { parsePlainRequest, normalizeRequestLine } from "../../src/api/consul/plain-request.ts";
+import { normalizeRequestLine, parsePlainRequest } from "../../src/api/consul/plain-request.ts";
 import { Query } from "../../src/api/consul/query.ts";
 import { resolveRequestTarget } from "../../src/api/consul/resolve.ts";
 import { ROUTES } from "../../src/api/consul/routes/index.ts";
 import { RouteTable } from "../../src/api/consul/table.ts";
 import { parseJsonBody } from "../../src/api/docker/body.ts";
 import { parseEngineTarget } from "../../src/api/docker/target.ts";
-import { encodeDockerFrame, FrameReader, stripFrameHeaders } from "../../src/lib/docker-client/index.ts";
+import {
+  encodeDockerFrame,
+  FrameReader,
+  stripFrameHeaders,
+} from "../../src/lib/docker-client/index.ts";
 import { KvorumError } from "../../src/lib/util/errors.ts";
-import { decodeCheckDefinition, decodeServiceDefinition, encodeCheckDefinition, encodeServiceDefinition } from "../../src/model/index.ts";
+import {
+  decodeCheckDefinition,
+  decodeServiceDefinition,
+  encodeCheckDefinition,
+  encodeServiceDefinition,
+} from "../../src/model/index.ts";
 import { readBody } from "../../src/orchestrator/control/shapes/go-schema.ts";
 import { serviceSpec } from "../../src/orchestrator/control/shapes/service.ts";
-import type { FuzzTarget } from "./fuzz.ts";
 import { assertSame, tryParse } from "./assertions.ts";
+import type { FuzzTarget } from "./fuzz.ts";
 
 const table = new RouteTable(ROUTES);
 
@@ -32,9 +41,16 @@ const targets: FuzzTarget = {
       assert.equal(plain.body.length, bodyBytes);
       assert.ok(input.length > block.length + bodyBytes);
       assert.match(plain.target, /^\/v1\/[!-~]*$/);
-      assertSame(parsePlainRequest(normalizeRequestLine(input), plain.headers)?.target, plain.target, "node:http would see a different request target");
+      assertSame(
+        parsePlainRequest(normalizeRequestLine(input), plain.headers)?.target,
+        plain.target,
+        "node:http would see a different request target",
+      );
     }
-    const resolved = resolveRequestTarget(plain?.target ?? input.toString("latin1").split(" ")[1] ?? "", table);
+    const resolved = resolveRequestTarget(
+      plain?.target ?? input.toString("latin1").split(" ")[1] ?? "",
+      table,
+    );
     if (resolved.kind === "endpoint") Query.parse(resolved.rawQuery);
   },
 };
@@ -48,8 +64,17 @@ const bodies: FuzzTarget = {
   check(input) {
     const read = tryParse(() => decodeBody(input, decodeServiceDefinition, ""), KvorumError);
     if (read === undefined) return;
-    assertSame(decodeServiceDefinition(encodeServiceDefinition(read)), { ...read, checks: [] }, "the service changed in an encode/decode round trip");
-    for (const check of read.checks) assertSame(decodeCheckDefinition(encodeCheckDefinition(check)), check, "the check changed in an encode/decode round trip");
+    assertSame(
+      decodeServiceDefinition(encodeServiceDefinition(read)),
+      { ...read, checks: [] },
+      "the service changed in an encode/decode round trip",
+    );
+    for (const check of read.checks)
+      assertSame(
+        decodeCheckDefinition(encodeCheckDefinition(check)),
+        check,
+        "the check changed in an encode/decode round trip",
+      );
   },
 };
 
@@ -57,7 +82,13 @@ const SERVICE = {
   Name: "web",
   Labels: { a: "b" },
   TaskTemplate: {
-    ContainerSpec: { Image: "idle:1", Args: ["x"], Env: ["A=1"], Mounts: [{ Type: "volume", Source: "d", Target: "/d" }], StopGracePeriod: 10_000_000_000 },
+    ContainerSpec: {
+      Image: "idle:1",
+      Args: ["x"],
+      Env: ["A=1"],
+      Mounts: [{ Type: "volume", Source: "d", Target: "/d" }],
+      StopGracePeriod: 10_000_000_000,
+    },
     Resources: { Limits: { NanoCPUs: 500_000_000, MemoryBytes: 50_000_000 } },
     RestartPolicy: { Condition: "any", MaxAttempts: 3 },
     Placement: { Constraints: ["node.role==manager"] },
@@ -80,21 +111,35 @@ const engine: FuzzTarget = {
     const read = tryParse(() => readBody(serviceSpec, body), Error);
     if (read === undefined) return;
     const again = readBody(serviceSpec, JSON.parse(JSON.stringify(read.value)));
-    assertSame(JSON.parse(JSON.stringify(again.value)), JSON.parse(JSON.stringify(read.value)), "the service changed in an encode/decode round trip");
+    assertSame(
+      JSON.parse(JSON.stringify(again.value)),
+      JSON.parse(JSON.stringify(read.value)),
+      "the service changed in an encode/decode round trip",
+    );
   },
 };
 
 /** Container output in Docker's multiplexed stream format. */
 const frames: FuzzTarget = {
   name: "engine-output",
-  samples: [Buffer.concat([encodeDockerFrame(1, Buffer.from("out\n")), encodeDockerFrame(2, Buffer.from("err"))]), encodeDockerFrame(1, Buffer.alloc(0))],
+  samples: [
+    Buffer.concat([
+      encodeDockerFrame(1, Buffer.from("out\n")),
+      encodeDockerFrame(2, Buffer.from("err")),
+    ]),
+    encodeDockerFrame(1, Buffer.alloc(0)),
+  ],
   check(input) {
     stripFrameHeaders(input);
     const read = (...chunks: readonly Buffer[]): unknown => {
       const reader = new FrameReader();
       return tryParse(() => chunks.flatMap((chunk) => reader.take(chunk)), KvorumError);
     };
-    assertSame(read(input.subarray(0, 5), input.subarray(5)), read(input), "the result depends on where the stream is split");
+    assertSame(
+      read(input.subarray(0, 5), input.subarray(5)),
+      read(input),
+      "the result depends on where the stream is split",
+    );
   },
 };
 

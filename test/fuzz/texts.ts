@@ -7,10 +7,15 @@ import { BadRequestError, KvorumError } from "../../src/lib/util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonValue, writeJson } from "../../src/lib/util/json.ts";
 import { JsonSyntaxError, parseWholeJson } from "../../src/lib/util/json-parse.ts";
 import { parseRules } from "../../src/model/acl/index.ts";
-import { checkedInstanceRow, compileFilter, FilterError, nodeRow } from "../../src/model/filter/index.ts";
+import {
+  checkedInstanceRow,
+  compileFilter,
+  FilterError,
+  nodeRow,
+} from "../../src/model/filter/index.ts";
 import { CHECKED, NODES } from "../unit/model/filter/rows.ts";
-import type { FuzzTarget } from "./fuzz.ts";
 import { assertSame, tryParse } from "./assertions.ts";
+import type { FuzzTarget } from "./fuzz.ts";
 
 /**
  * Must agree with `JSON.parse`, except for integers above 2^53, lone surrogates and very deep
@@ -18,18 +23,34 @@ import { assertSame, tryParse } from "./assertions.ts";
  */
 const json: FuzzTarget = {
   name: "json",
-  samples: ['{"a":[1,-2.5e3,true,null,"x\\u00e9\\n\\ud83d\\ude00"],"b":{"c":18446744073709551615}}', "[[],{}, 0 ]", '"text"', "-0.1"],
+  samples: [
+    '{"a":[1,-2.5e3,true,null,"x\\u00e9\\n\\ud83d\\ude00"],"b":{"c":18446744073709551615}}',
+    "[[],{}, 0 ]",
+    '"text"',
+    "-0.1",
+  ],
   check(input) {
     const text = input.toString("utf8");
     const own = tryParse(() => ({ value: parseWholeJson(text) }), JsonSyntaxError);
     const theirs = tryParse(() => ({ value: JSON.parse(text) as unknown }), SyntaxError);
     if (own === undefined) {
-      assert.ok(theirs === undefined || isDeep(text) || isTooLarge(text), "rejected input that JSON.parse accepts");
+      assert.ok(
+        theirs === undefined || isDeep(text) || isTooLarge(text),
+        "rejected input that JSON.parse accepts",
+      );
       return;
     }
     assert.ok(theirs !== undefined, "accepted input that JSON.parse rejects");
-    assertSame(rounded(own.value), wellFormed(theirs.value), "the value differs from that of JSON.parse");
-    assertSame(writeJson(parseWholeJson(writeJson(own.value))), writeJson(own.value), "the value changed in a write/parse round trip");
+    assertSame(
+      rounded(own.value),
+      wellFormed(theirs.value),
+      "the value differs from that of JSON.parse",
+    );
+    assertSame(
+      writeJson(parseWholeJson(writeJson(own.value))),
+      writeJson(own.value),
+      "the value changed in a write/parse round trip",
+    );
   },
 };
 
@@ -51,13 +72,19 @@ function wellFormed(value: unknown): unknown {
   if (typeof value === "string") return value.replace(/\p{Surrogate}/gu, "\ufffd");
   if (Array.isArray(value)) return value.map(wellFormed);
   if (typeof value !== "object" || value === null) return value;
-  return Object.fromEntries(Object.entries(value).map(([name, member]) => [wellFormed(name), wellFormed(member)]));
+  return Object.fromEntries(
+    Object.entries(value).map(([name, member]) => [wellFormed(name), wellFormed(member)]),
+  );
 }
 
 function rounded(value: JsonValue): unknown {
   if (typeof value === "bigint") return Number(value);
   if (isJsonArray(value)) return value.map(rounded);
-  return isJsonObject(value) ? Object.fromEntries(Object.entries(value).map(([name, member]) => [name, rounded(member ?? null)])) : value;
+  return isJsonObject(value)
+    ? Object.fromEntries(
+        Object.entries(value).map(([name, member]) => [name, rounded(member ?? null)]),
+      )
+    : value;
 }
 
 const HCL = `# a server
@@ -72,7 +99,11 @@ EOF
 
 const hcl: FuzzTarget = {
   name: "hcl",
-  samples: [HCL, 'a = 0x1F\nb = 1.5e3 /* c */ // d\n"e f" = { "g" = 010 }', '{"a": {"b": [1, "x"]}}'],
+  samples: [
+    HCL,
+    'a = 0x1F\nb = 1.5e3 /* c */ // d\n"e f" = { "g" = 010 }',
+    '{"a": {"b": [1, "x"]}}',
+  ],
   check(input) {
     const value = tryParse(() => parseHcl(input.toString("utf8")), KvorumError);
     if (value !== undefined) writeJson(value);
@@ -123,7 +154,10 @@ const compose: FuzzTarget = {
   name: "compose",
   samples: [COMPOSE, '{"services": {"a": {"image": "x", "command": "sh -c \\"a b\\""}}}'],
   check(input) {
-    const read = tryParse(() => composeFile(readDocument("file", input.toString("utf8"), { TAG: "2" })), BadRequestError);
+    const read = tryParse(
+      () => composeFile(readDocument("file", input.toString("utf8"), { TAG: "2" })),
+      BadRequestError,
+    );
     if (read !== undefined) tryParse(() => mergeComposeValues(read, read), BadRequestError);
   },
 };

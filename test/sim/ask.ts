@@ -31,16 +31,22 @@ export interface Question<T> {
   readonly run: () => Promise<T>;
 }
 
-/** Asks a server as a client beside it does: over a short way that can break only when the server dies. Never rejects. */
+/**
+ * Asks a server as a client beside it does: over a short way that can break only when the server
+ * dies. Never rejects.
+ */
 export function ask<T>(scheduler: Scheduler, question: Question<T>): Promise<Answer<T>> {
   const { process, latencyMs } = question;
   return new Promise((resolve) => {
     let arrived = false;
-    const settle = (outcome: Outcome, output?: T, error?: KvorumError): void => void scheduler.world(latencyMs, () => resolve({ outcome, output, error }));
+    const settle = (outcome: Outcome, output?: T, error?: KvorumError): void =>
+      void scheduler.world(latencyMs, () => resolve({ outcome, output, error }));
     const gone = (): void => settle(arrived ? "unknown" : "failed");
     if (process === undefined || !process.alive) return gone();
     process.whenDead(gone);
-    scheduler.world(question.timeoutMs, () => resolve({ outcome: "unknown", output: undefined, error: undefined }));
+    scheduler.world(question.timeoutMs, () =>
+      resolve({ outcome: "unknown", output: undefined, error: undefined }),
+    );
     process.plan(latencyMs, "io", () => {
       arrived = true;
       question.run().then(
@@ -50,7 +56,10 @@ export function ask<T>(scheduler: Scheduler, question: Question<T>): Promise<Ans
         (error: unknown) => {
           if (!process.alive) return;
           if (!(error instanceof KvorumError))
-            return scheduler.fail(error instanceof BugError ? "invariant" : "uncaught error", String(error instanceof Error ? error.stack : error));
+            return scheduler.fail(
+              error instanceof BugError ? "invariant" : "uncaught error",
+              String(error instanceof Error ? error.stack : error),
+            );
           settle(SURELY_NOT.has(error.code) ? "failed" : "unknown", undefined, error);
         },
       );

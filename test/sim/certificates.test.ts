@@ -42,8 +42,15 @@ class CertificateWorld {
       world.#signing = Promise.allSettled([signed]);
       return signed;
     };
-    const options = { identity: () => world.#identity, renew, clock: worker, logger: simLog(scheduler, worker).logger };
-    runIdentityRenewal(options, new AbortController().signal).catch((error: unknown) => scheduler.fail("renewal", String(error)));
+    const options = {
+      identity: () => world.#identity,
+      renew,
+      clock: worker,
+      logger: simLog(scheduler, worker).logger,
+    };
+    runIdentityRenewal(options, new AbortController().signal).catch((error: unknown) =>
+      scheduler.fail("renewal", String(error)),
+    );
     return world;
   }
 
@@ -62,7 +69,11 @@ class CertificateWorld {
 
   async #sign(): Promise<void> {
     if (!this.isManagerUp) throw new KvorumError("unavailable", "No server is known");
-    const cluster = { id: "c", authority, spec: { CAConfig: { NodeCertExpiry: this.lifeMs * 1e6 } } };
+    const cluster = {
+      id: "c",
+      authority,
+      spec: { CAConfig: { NodeCertExpiry: this.lifeMs * 1e6 } },
+    };
     const nodes = new Map([["n", { agentId: "a", spec: { Role: "worker" } }]]);
     const sign = createCertificateSigner({
       view: () => ({ cluster, nodes }) as unknown as SwarmView,
@@ -73,14 +84,22 @@ class CertificateWorld {
       introductions: undefined,
       authorities: () => [],
     });
-    this.#identity = { ...(await sign({ request, agentId: "a" }, { name: "a", fault: this.#handshakeFault(), isFor: () => true })), key };
+    this.#identity = {
+      ...(await sign(
+        { request, agentId: "a" },
+        { name: "a", fault: this.#handshakeFault(), isFor: () => true },
+      )),
+      key,
+    };
     this.issued++;
   }
 
   #handshakeFault(): string | undefined {
     if (this.#identity === undefined) return undefined;
     const shown = new X509Certificate(this.#identity.certificate);
-    return this.worker.wall() < Date.parse(shown.validTo) + swarmGraceMs(shown) ? undefined : "certificate has expired";
+    return this.worker.wall() < Date.parse(shown.validTo) + swarmGraceMs(shown)
+      ? undefined
+      : "certificate has expired";
   }
 }
 

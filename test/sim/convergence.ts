@@ -10,14 +10,31 @@ export interface Standing {
   readonly raft: RaftNode | undefined;
 }
 
-/** Whether the leader has committed and applied all it has, and every member of its configuration as much in its term. */
-export function isConverged(leader: Status | undefined, places: readonly Standing[], committedUpTo: number): boolean {
-  if (leader === undefined || leader.commitIndex < leader.lastLogIndex || leader.appliedIndex < committedUpTo) return false;
+/**
+ * Whether the leader has committed and applied all it has, and every member of its configuration as
+ * much in its term.
+ */
+export function isConverged(
+  leader: Status | undefined,
+  places: readonly Standing[],
+  committedUpTo: number,
+): boolean {
+  if (
+    leader === undefined ||
+    leader.commitIndex < leader.lastLogIndex ||
+    leader.appliedIndex < committedUpTo
+  )
+    return false;
   return leader.configuration.servers.every(({ id }) => {
     const place = places.find((one) => one.id === id);
-    if (place === undefined) return true; // Taken away while a call was on its way that let it in again.
+    // Taken away while a call was on its way that let it in again.
+    if (place === undefined) return true;
     const status = place.raft?.status();
-    return status !== undefined && status.appliedIndex >= leader.commitIndex && status.term === leader.term;
+    return (
+      status !== undefined &&
+      status.appliedIndex >= leader.commitIndex &&
+      status.term === leader.term
+    );
   });
 }
 

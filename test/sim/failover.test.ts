@@ -22,7 +22,10 @@ for (const seed of SEEDS) {
     const { term } = leader.raft.status();
     for (const place of places) if (place !== leader) place.process?.stall(1_000);
     await scheduler.run(10_000, () => (findLeader()?.raft?.status().term ?? 0) > term);
-    assert.ok(findLeader() === leader && leader.raft.status().term > term, "the leader is elected again");
+    assert.ok(
+      findLeader() === leader && leader.raft.status().term > term,
+      "the leader is elected again",
+    );
 
     await world.calm();
     await world.untilConverged(15_000);

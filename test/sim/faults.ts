@@ -14,7 +14,9 @@ export interface Victim {
   readonly process: SimProcess | undefined;
   /** Does nothing when it is up. */
   start(): void;
-  /** Dies in this turn; after a loss of power its peers hear nothing. Does nothing when it is down. */
+  /**
+   * Dies in this turn; after a loss of power its peers hear nothing. Does nothing when it is down.
+   */
   crash(powerLoss: boolean): void;
   /** Is stopped in good order, and starts again. Does nothing when it is down. */
   restart(): void;
@@ -109,7 +111,9 @@ export class Faults {
     this.#scheduler.tell(`cut off${oneWay ? " one way" : ""}: ${[...side].join(" ")}`);
     const cuts = this.#victims.flatMap((from) =>
       this.#victims
-        .filter((to) => side.has(from.host) !== side.has(to.host) && (!oneWay || side.has(from.host)))
+        .filter(
+          (to) => side.has(from.host) !== side.has(to.host) && (!oneWay || side.has(from.host)),
+        )
         .map((to) => this.#links.cut(from.host, to.host)),
     );
     this.#lasting(this.#random.between(...this.#weather.partitionMs), () => {

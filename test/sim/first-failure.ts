@@ -8,7 +8,10 @@ interface World {
 
 const CONVERGE_WITHIN_MS = 30_000;
 
-/** The first rule that breaks in worlds with seeds from 1 on; `undefined` when none does. What is no broken rule is thrown. */
+/**
+ * The first rule that breaks in worlds with seeds from 1 on; `undefined` when none does. What is no
+ * broken rule is thrown.
+ */
 export async function firstFailure(plan: {
   readonly seeds: number;
   readonly stormMs: number;

@@ -19,11 +19,20 @@ interface Planted {
 const MAX_SEEDS = 20;
 
 /** A backend that answers some calls in its own way. */
-function lyingBackend(backend: Backend, lie: (method: MethodName, request: unknown) => MaybeAsync<unknown> | undefined): Backend {
+function lyingBackend(
+  backend: Backend,
+  lie: (method: MethodName, request: unknown) => MaybeAsync<unknown> | undefined,
+): Backend {
   return {
-    call: async <M extends MethodName>(method: M, request: MethodRequest<M>, onCancel?: (cancel: () => void) => void): Promise<MethodResponse<M>> => {
+    call: async <M extends MethodName>(
+      method: M,
+      request: MethodRequest<M>,
+      onCancel?: (cancel: () => void) => void,
+    ): Promise<MethodResponse<M>> => {
       const lied = lie(method, request);
-      return lied === undefined ? backend.call(method, request, onCancel) : ((await lied) as MethodResponse<M>);
+      return lied === undefined
+        ? backend.call(method, request, onCancel)
+        : ((await lied) as MethodResponse<M>);
     },
     saveSnapshot: (request) => backend.saveSnapshot(request),
     restoreSnapshot: (request) => backend.restoreSnapshot(request),
@@ -44,7 +53,8 @@ const PLANTED: readonly Planted[] = [
   {
     bug: "after a while, commits wake nobody",
     caughtBy: /watches.*slept on/s,
-    weather: { wallStepEveryMs: 3_600_000 }, // longer than any run: such worlds have no orchestrator, whose services would stand still first
+    // longer than any run: such worlds have no orchestrator, whose services would stand still first
+    weather: { wallStepEveryMs: 3_600_000 },
     plant: {
       machine: (machine) => {
         let commits = 0;
@@ -61,7 +71,9 @@ const PLANTED: readonly Planted[] = [
     bug: "a snapshot that comes from the leader is never taken in",
     caughtBy: /^convergence: not within/,
     weather: { crashEveryMs: 800, downMs: [300, 1_500] },
-    plant: { machine: (machine) => lyingMachine(machine, { restore: () => new Promise(() => undefined) }) },
+    plant: {
+      machine: (machine) => lyingMachine(machine, { restore: () => new Promise(() => undefined) }),
+    },
   },
   {
     bug: "lock-delay is forgotten",
@@ -77,7 +89,11 @@ const PLANTED: readonly Planted[] = [
     caughtBy: /sessions/,
     plant: {
       backend: (backend) =>
-        lyingBackend(backend, (method, request) => (method === "Session.Renew" ? answerAsGet(backend, request as MethodRequest<"Session.Renew">) : undefined)),
+        lyingBackend(backend, (method, request) =>
+          method === "Session.Renew"
+            ? answerAsGet(backend, request as MethodRequest<"Session.Renew">)
+            : undefined,
+        ),
     },
   },
   {
@@ -86,7 +102,14 @@ const PLANTED: readonly Planted[] = [
     plant: {
       machine: (machine, process) =>
         lyingMachine(machine, {
-          apply: (index, data) => machine.apply(index, Buffer.from(Buffer.from(data).toString("latin1").replace("v21", `v2${process.number}`), "latin1")),
+          apply: (index, data) =>
+            machine.apply(
+              index,
+              Buffer.from(
+                Buffer.from(data).toString("latin1").replace("v21", `v2${process.number}`),
+                "latin1",
+              ),
+            ),
         }),
     },
   },
@@ -99,7 +122,9 @@ const PLANTED: readonly Planted[] = [
         lyingBackend(backend, (method, request) => {
           if (method !== "KV.Get") return undefined;
           const { options, ...rest } = request as MethodRequest<"KV.Get">;
-          return options.consistency === "default" ? backend.call("KV.Get", { ...rest, options: { ...options, consistency: "stale" } }) : undefined;
+          return options.consistency === "default"
+            ? backend.call("KV.Get", { ...rest, options: { ...options, consistency: "stale" } })
+            : undefined;
         }),
     },
   },
@@ -128,7 +153,9 @@ const PLANTED: readonly Planted[] = [
             const text = Buffer.from(data).toString("latin1");
             if (!text.includes("serfHealth")) return machine.apply(index, data);
             // the status, and not the weight of that name, which is followed by its number
-            const ill = text.replaceAll(/passing(.)/gs, (weight, next: string) => (next === "\u0001" ? weight : `warning${next}`));
+            const ill = text.replaceAll(/passing(.)/gs, (weight, next: string) =>
+              next === "\u0001" ? weight : `warning${next}`,
+            );
             return machine.apply(index, Buffer.from(ill, "latin1"));
           },
         }),
@@ -140,7 +167,10 @@ const PLANTED: readonly Planted[] = [
     plant: {
       // what is removed for good (13) as if its owner had taken it out (6)
       machine: (machine) =>
-        lyingMachine(machine, { apply: (index, data) => machine.apply(index, data[0] === 13 ? Buffer.from([6, ...data.subarray(1)]) : data) }),
+        lyingMachine(machine, {
+          apply: (index, data) =>
+            machine.apply(index, data[0] === 13 ? Buffer.from([6, ...data.subarray(1)]) : data),
+        }),
     },
   },
   {
@@ -150,7 +180,9 @@ const PLANTED: readonly Planted[] = [
       backend: (backend) =>
         lyingBackend(backend, (method, request) => {
           if (method !== "Swarm.Request") return undefined;
-          return (request as MethodRequest<"Swarm.Request">).request.method === "DELETE" ? Promise.resolve({ status: 200, body: undefined }) : undefined;
+          return (request as MethodRequest<"Swarm.Request">).request.method === "DELETE"
+            ? Promise.resolve({ status: 200, body: undefined })
+            : undefined;
         }),
     },
   },
@@ -174,19 +206,33 @@ describe("a bug planted in whole servers", () => {
   for (const planted of PLANTED) {
     it(`is caught: ${planted.bug}`, async () => {
       const { plant, weather } = planted;
-      const world = (seed: number): ServerWorld => new ServerWorld({ ...plant, seed, servers: 3, weather: { ...CALM, ...weather } });
+      const world = (seed: number): ServerWorld =>
+        new ServerWorld({ ...plant, seed, servers: 3, weather: { ...CALM, ...weather } });
       const failure = await firstFailure({ seeds: MAX_SEEDS, stormMs: 4_000, world });
       assert.match(failure?.message ?? `not caught in ${MAX_SEEDS} seeds`, planted.caughtBy);
     });
   }
 });
 
-async function answerAsGet(backend: Backend, { id, options }: MethodRequest<"Session.Renew">): Promise<MethodResponse<"Session.Renew">> {
-  const reading = { ...options, consistency: "default", maxStaleMs: undefined, minIndex: 0, maxWaitMs: 0, filter: "" } as const;
+async function answerAsGet(
+  backend: Backend,
+  { id, options }: MethodRequest<"Session.Renew">,
+): Promise<MethodResponse<"Session.Renew">> {
+  const reading = {
+    ...options,
+    consistency: "default",
+    maxStaleMs: undefined,
+    minIndex: 0,
+    maxWaitMs: 0,
+    filter: "",
+  } as const;
   return (await backend.call("Session.Get", { id, options: reading })).value;
 }
 
-async function inTurn(backend: Backend, requests: readonly MethodRequest<"Txn.Apply">[]): Promise<MethodResponse<"Txn.Apply">> {
+async function inTurn(
+  backend: Backend,
+  requests: readonly MethodRequest<"Txn.Apply">[],
+): Promise<MethodResponse<"Txn.Apply">> {
   for (const request of requests) await backend.call("Txn.Apply", request);
   return { results: [], errors: [] };
 }

@@ -39,7 +39,13 @@ interface World {
 const CONVERGE_WITHIN_MS = 15_000;
 
 /** One seed from start to end. Rejects with a `SimFailure` when a rule is broken. */
-export async function runSeed({ seed, world, servers, stormMs, onLine }: SeedRun): Promise<SeedResult> {
+export async function runSeed({
+  seed,
+  world,
+  servers,
+  stormMs,
+  onLine,
+}: SeedRun): Promise<SeedResult> {
   switch (world) {
     case "raft": {
       const made = new RaftWorld({ seed, servers, onLine });
@@ -53,7 +59,11 @@ export async function runSeed({ seed, world, servers, stormMs, onLine }: SeedRun
   }
 }
 
-async function through<Input, Output>(world: World, { operations }: History<Input, Output>, stormMs: number): Promise<SeedResult> {
+async function through<Input, Output>(
+  world: World,
+  { operations }: History<Input, Output>,
+  stormMs: number,
+): Promise<SeedResult> {
   await world.run(stormMs);
   await world.calm();
   await world.untilConverged(CONVERGE_WITHIN_MS);

@@ -1,12 +1,17 @@
 import { SimRandom } from "./engine/random.ts";
 
-/** What a run may suffer. Every `…EveryMs` is a mean time between two such events; 0 is never. Times in virtual milliseconds. */
+/**
+ * What a run may suffer. Every `…EveryMs` is a mean time between two such events; 0 is never. Times
+ * in virtual milliseconds.
+ */
 export interface Weather {
   /** Least and most time a message takes one way when nothing is wrong. */
   readonly latencyMs: readonly [number, number];
   /** Share of messages that are lost (streams: come one or more retransmission times late). */
   readonly lossRate: number;
-  /** Shares of messages that come twice, or overtake others: only where messages are not a stream. */
+  /**
+   * Shares of messages that come twice, or overtake others: only where messages are not a stream.
+   */
   readonly duplicateRate: number;
   readonly reorderRate: number;
   /** A connection between two servers breaks. */
@@ -14,7 +19,10 @@ export interface Weather {
   /** Servers are cut from each other, in one or both directions, for so long. */
   readonly partitionEveryMs: number;
   readonly partitionMs: readonly [number, number];
-  /** A server dies and comes back after so long; the share of deaths that are a loss of power (peers hear nothing). */
+  /**
+   * A server dies and comes back after so long; the share of deaths that are a loss of power (peers
+   * hear nothing).
+   */
   readonly crashEveryMs: number;
   readonly downMs: readonly [number, number];
   readonly powerLossShare: number;
@@ -69,11 +77,15 @@ export const CALM: Weather = {
   snapshotEveryMs: 0,
 };
 
-/** The weather of a seed: each trouble is there or not by a throw of its own, so that every mixture comes up, the single ones too. */
+/**
+ * The weather of a seed: each trouble is there or not by a throw of its own, so that every mixture
+ * comes up, the single ones too.
+ */
 export function weatherFor(seed: number): Weather {
   const random = new SimRandom(seed, "weather");
   const troubled = random.chance(0.95);
-  const often = (share: number, everyMs: number): number => (troubled && random.chance(share) ? random.between(0.5, 2) * everyMs : 0);
+  const often = (share: number, everyMs: number): number =>
+    troubled && random.chance(share) ? random.between(0.5, 2) * everyMs : 0;
   const far = random.chance(0.3);
   const slow = random.chance(0.2);
   return {

@@ -39,18 +39,40 @@ export class Api {
     return new Promise((resolve, reject) => {
       const body = options.body === undefined ? undefined : Buffer.from(options.body);
       const token = this.token === "" ? {} : { "X-Consul-Token": this.token };
-      const headers = { ...token, ...options.headers, ...(body === undefined ? {} : { "content-length": String(body.length) }) };
+      const headers = {
+        ...token,
+        ...options.headers,
+        ...(body === undefined ? {} : { "content-length": String(body.length) }),
+      };
       const signal = options.signal === undefined ? {} : { signal: options.signal };
-      const outgoing = request({ host: this.#host, port: this.#port, method, path, headers, agent: this.#agent, ...signal }, (response) => {
-        const chunks: Buffer[] = [];
-        response.on("data", (chunk: Buffer) => chunks.push(chunk));
-        response.on("error", fail);
-        response.on("end", () => {
-          clearTimeout(timer);
-          resolve({ status: response.statusCode ?? 0, headers: response.headers, body: Buffer.concat(chunks) });
-        });
-      });
-      const timer = setTimeout(() => outgoing.destroy(new Error(`${method} ${path} timed out`)), options.timeoutMs ?? 10_000);
+      const outgoing = request(
+        {
+          host: this.#host,
+          port: this.#port,
+          method,
+          path,
+          headers,
+          agent: this.#agent,
+          ...signal,
+        },
+        (response) => {
+          const chunks: Buffer[] = [];
+          response.on("data", (chunk: Buffer) => chunks.push(chunk));
+          response.on("error", fail);
+          response.on("end", () => {
+            clearTimeout(timer);
+            resolve({
+              status: response.statusCode ?? 0,
+              headers: response.headers,
+              body: Buffer.concat(chunks),
+            });
+          });
+        },
+      );
+      const timer = setTimeout(
+        () => outgoing.destroy(new Error(`${method} ${path} timed out`)),
+        options.timeoutMs ?? 10_000,
+      );
       function fail(error: Error): void {
         clearTimeout(timer);
         reject(error);
@@ -64,7 +86,11 @@ export class Api {
    * Sends a request and retries on status 500, which any server may return during a leader change.
    * Use it only for idempotent requests. To test responses during an election, use `request`.
    */
-  async requestWithRetry(method: string, path: string, options: ApiRequestOptions = {}): Promise<ApiResponse> {
+  async requestWithRetry(
+    method: string,
+    path: string,
+    options: ApiRequestOptions = {},
+  ): Promise<ApiResponse> {
     for (const deadline = performance.now() + ELECTION_TIMEOUT_MS; ; ) {
       const response = await this.request(method, path, options);
       if (response.status !== 500 || performance.now() > deadline) return response;
@@ -74,7 +100,9 @@ export class Api {
 
   /** Requests JSON and asserts status 200. GET requests are retried during a leader change. */
   async json(method: string, path: string, options: ApiRequestOptions = {}): Promise<unknown> {
-    const response = await (method === "GET" ? this.requestWithRetry(method, path, options) : this.request(method, path, options));
+    const response = await (method === "GET"
+      ? this.requestWithRetry(method, path, options)
+      : this.request(method, path, options));
     assert.equal(response.status, 200, `${method} ${path}: ${response.body.toString()}`);
     return JSON.parse(response.body.toString());
   }
@@ -85,7 +113,9 @@ export class Api {
    */
   async put(key: string, value: string | Uint8Array, query = ""): Promise<boolean> {
     const outgoing = ["PUT", `/v1/kv/${key}${query}`, { body: value }] as const;
-    const response = await (/[?&](cas|acquire|release)=/.test(query) ? this.request(...outgoing) : this.requestWithRetry(...outgoing));
+    const response = await (/[?&](cas|acquire|release)=/.test(query)
+      ? this.request(...outgoing)
+      : this.requestWithRetry(...outgoing));
     assert.equal(response.status, 200, response.body.toString());
     return response.body.toString().trim() === "true";
   }

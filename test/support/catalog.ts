@@ -5,7 +5,13 @@ import type { ServerProcess } from "./server-process.ts";
  * retransmissions occasionally miss a node, which then waits a minute for the next push/pull sync.
  * The higher `retransmit_mult` prevents that.
  */
-const QUICK = { probe_interval: "200ms", probe_timeout: "100ms", suspicion_mult: 3, gossip_interval: "50ms", retransmit_mult: 20 } as const;
+const QUICK = {
+  probe_interval: "200ms",
+  probe_timeout: "100ms",
+  suspicion_mult: 3,
+  gossip_interval: "50ms",
+  retransmit_mult: 20,
+} as const;
 export const QUICK_GOSSIP = { gossip_lan: QUICK, gossip_wan: QUICK } as const;
 
 /** Returns the `serfHealth` status of each node in this agent's catalog. */
@@ -15,23 +21,38 @@ export async function getSerfHealth(agent: ServerProcess): Promise<ReadonlyMap<s
     readonly CheckID: string;
     readonly Status: string;
   }[];
-  return new Map(checks.filter(({ CheckID }) => CheckID === "serfHealth").map(({ Node, Status }) => [Node, Status]));
+  return new Map(
+    checks
+      .filter(({ CheckID }) => CheckID === "serfHealth")
+      .map(({ Node, Status }) => [Node, Status]),
+  );
 }
 
 /** Returns each member's Serf status: 1 alive, 2 leaving, 3 left, 4 failed. */
-export async function getMemberStatuses(agent: ServerProcess, pool = ""): Promise<ReadonlyMap<string, number>> {
-  const members = (await agent.api.json("GET", `/v1/agent/members${pool}`)) as readonly { readonly Name: string; readonly Status: number }[];
+export async function getMemberStatuses(
+  agent: ServerProcess,
+  pool = "",
+): Promise<ReadonlyMap<string, number>> {
+  const members = (await agent.api.json("GET", `/v1/agent/members${pool}`)) as readonly {
+    readonly Name: string;
+    readonly Status: number;
+  }[];
   return new Map(members.map(({ Name, Status }) => [Name, Status]));
 }
 
 /** Creates a session on an agent and acquires a key with it. */
 export async function holdKey(agent: ServerProcess, key: string): Promise<void> {
-  const { ID } = (await agent.api.json("PUT", "/v1/session/create", { body: JSON.stringify({ LockDelay: "1ms" }) })) as { readonly ID: string };
-  if (!(await agent.api.put(key, agent.name, `?acquire=${ID}`))) throw new Error(`"${key}" is held by another session`);
+  const { ID } = (await agent.api.json("PUT", "/v1/session/create", {
+    body: JSON.stringify({ LockDelay: "1ms" }),
+  })) as { readonly ID: string };
+  if (!(await agent.api.put(key, agent.name, `?acquire=${ID}`)))
+    throw new Error(`"${key}" is held by another session`);
 }
 
 /** Reports whether a session holds the key. */
 export async function isHeld(agent: ServerProcess, key: string): Promise<boolean> {
-  const [row] = (await agent.api.json("GET", `/v1/kv/${key}`)) as readonly { readonly Session?: string }[];
+  const [row] = (await agent.api.json("GET", `/v1/kv/${key}`)) as readonly {
+    readonly Session?: string;
+  }[];
   return row?.Session !== undefined;
 }

@@ -1,7 +1,7 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { freeLoopback } from "./addresses.ts";
-import { removeDirectory, createTempDirectory } from "./processes.ts";
+import { createTempDirectory, removeDirectory } from "./processes.ts";
 import { getProgramFamily, PROGRAM } from "./programs.ts";
 import { ServerProcess } from "./server-process.ts";
 import { until } from "./until.ts";
@@ -26,7 +26,11 @@ export class Cluster implements AsyncDisposable {
   readonly #program: string;
   readonly #ownedDirectories: readonly string[];
 
-  private constructor(servers: readonly ServerProcess[], program: string, ownedDirectories: readonly string[]) {
+  private constructor(
+    servers: readonly ServerProcess[],
+    program: string,
+    ownedDirectories: readonly string[],
+  ) {
     this.servers = servers;
     this.#program = program;
     this.#ownedDirectories = ownedDirectories;
@@ -42,11 +46,27 @@ export class Cluster implements AsyncDisposable {
     const servers = Array.from({ length: options.servers }, (_, at) => {
       const own = options.disks?.[at] ?? join(folder, `${prefix}${at + 1}`);
       mkdirSync(own, { recursive: true });
-      const place = options.places?.[at] ?? { address: `${loopback}.${at + 1}`, namespace: undefined };
-      const config = { performance: { raft_multiplier: 1 }, autopilot: { server_stabilization_time: "100ms" }, ...options.config };
-      return new ServerProcess({ program, name: `${prefix}${at + 1}`, folder: own, config, ...place });
+      const place = options.places?.[at] ?? {
+        address: `${loopback}.${at + 1}`,
+        namespace: undefined,
+      };
+      const config = {
+        performance: { raft_multiplier: 1 },
+        autopilot: { server_stabilization_time: "100ms" },
+        ...options.config,
+      };
+      return new ServerProcess({
+        program,
+        name: `${prefix}${at + 1}`,
+        folder: own,
+        config,
+        ...place,
+      });
     });
-    const owned = [...(options.folder === undefined ? [folder] : []), ...(options.disks ?? []).filter((disk) => disk !== undefined)];
+    const owned = [
+      ...(options.folder === undefined ? [folder] : []),
+      ...(options.disks ?? []).filter((disk) => disk !== undefined),
+    ];
     return new Cluster(servers, program, owned);
   }
 
@@ -59,7 +79,9 @@ export class Cluster implements AsyncDisposable {
       await cluster.#join();
       return cluster;
     } catch (error) {
-      const logs = cluster.servers.map((server) => `--- ${server.name}\n${server.logTail()}`).join("\n");
+      const logs = cluster.servers
+        .map((server) => `--- ${server.name}\n${server.logTail()}`)
+        .join("\n");
       await cluster[Symbol.asyncDispose]();
       throw new Error(`Cannot form a cluster of ${options.servers}\n${logs}`, { cause: error });
     }
@@ -68,7 +90,10 @@ export class Cluster implements AsyncDisposable {
   async #join(): Promise<void> {
     const [first, ...others] = this.servers;
     if (first === undefined) throw new Error("A cluster has at least one server");
-    const flags = [`-bootstrap-expect=${this.servers.length}`, ...this.servers.map(({ address }) => `-retry-join=${address}`)];
+    const flags = [
+      `-bootstrap-expect=${this.servers.length}`,
+      ...this.servers.map(({ address }) => `-retry-join=${address}`),
+    ];
     first.start(flags);
     // a Consul server that finds no peer waits 30 s before it retries
     if (getProgramFamily(this.#program) === "consul") await first.waitForHttp();
@@ -81,9 +106,18 @@ export class Cluster implements AsyncDisposable {
   /** Resolves when every running server knows of one leader and all are voters. */
   async waitForVoters(timeoutMs = 60_000): Promise<void> {
     const leader = await this.leader(timeoutMs);
-    await until("all servers are voters", async () => (await getVoterIds(leader)).length === this.servers.length, timeoutMs);
+    await until(
+      "all servers are voters",
+      async () => (await getVoterIds(leader)).length === this.servers.length,
+      timeoutMs,
+    );
     for (const server of this.servers)
-      if (server.running) await until(`${server.name} knows the leader`, async () => (await server.api.leader()) !== "", timeoutMs);
+      if (server.running)
+        await until(
+          `${server.name} knows the leader`,
+          async () => (await server.api.leader()) !== "",
+          timeoutMs,
+        );
   }
 
   /** Adds a server back to the cluster after it has lost its data. */
@@ -111,9 +145,18 @@ export class Cluster implements AsyncDisposable {
     return until(
       "a majority agrees on a leader",
       async () => {
-        const leaders = await Promise.all(queried.map((server) => server.api.leader().catch(() => "")));
-        const named = this.servers.find((server) => server.running && leaders.filter((address) => address === server.serverAddress).length * 2 > queried.length);
-        return named !== undefined && leaders[queried.indexOf(named)] === named.serverAddress ? named : undefined;
+        const leaders = await Promise.all(
+          queried.map((server) => server.api.leader().catch(() => "")),
+        );
+        const named = this.servers.find(
+          (server) =>
+            server.running &&
+            leaders.filter((address) => address === server.serverAddress).length * 2 >
+              queried.length,
+        );
+        return named !== undefined && leaders[queried.indexOf(named)] === named.serverAddress
+          ? named
+          : undefined;
       },
       timeoutMs,
     );
@@ -140,7 +183,10 @@ export async function getVoterIds(server: ServerProcess): Promise<readonly strin
  */
 async function addServer(by: ServerProcess, joining: ServerProcess): Promise<void> {
   await until(`${joining.name} is added to the cluster`, async () => {
-    const response = await by.api.request("PUT", `/v1/operator/kvorum/server?address=${joining.serverAddress}`);
+    const response = await by.api.request(
+      "PUT",
+      `/v1/operator/kvorum/server?address=${joining.serverAddress}`,
+    );
     if (response.status !== 200) throw new Error(`${response.status} ${response.body.toString()}`);
     return true;
   });
@@ -150,5 +196,9 @@ async function addServer(by: ServerProcess, joining: ServerProcess): Promise<voi
 export async function addVoter(by: ServerProcess, joining: ServerProcess): Promise<void> {
   const before = (await getVoterIds(by)).length;
   await addServer(by, joining);
-  await until(`${joining.name} is a voter`, async () => (await getVoterIds(by)).length > before, 60_000);
+  await until(
+    `${joining.name} is a voter`,
+    async () => (await getVoterIds(by)).length > before,
+    60_000,
+  );
 }

@@ -7,27 +7,38 @@ import { cannotRun } from "./missing.ts";
 import { findMissingNetworkRequirement } from "./network.ts";
 
 const INSIDE = "KVORUM_TEST_IN_NAMESPACE";
-const PREPARE = 'mount --make-rprivate / && mount -t tmpfs tmpfs /run && ip link set lo up && exec "$@"';
+const PREPARE =
+  'mount --make-rprivate / && mount -t tmpfs tmpfs /run && ip link set lo up && exec "$@"';
 
 /**
  * Runs a test file again in private network, mount and PID namespaces, where `define` declares its
  * tests. They can change devices and firewall rules freely, and all their processes end with them.
  */
-export function inNamespace(title: string, { file, tools }: { readonly file: string; readonly tools: readonly string[] }, define: () => void): void {
+export function inNamespace(
+  title: string,
+  { file, tools }: { readonly file: string; readonly tools: readonly string[] },
+  define: () => void,
+): void {
   if (process.env[INSIDE] !== undefined) return define();
   it(title, { timeout: 300_000 }, (t) => {
-    const missing = findMissingNetworkRequirement() ?? tools.find((tool) => spawnSync("sh", ["-c", `command -v ${tool}`]).status !== 0);
+    const missing =
+      findMissingNetworkRequirement() ??
+      tools.find((tool) => spawnSync("sh", ["-c", `command -v ${tool}`]).status !== 0);
     if (missing !== undefined) return cannotRun(t, missing);
     const path = fileURLToPath(file);
     const node = [process.execPath, ...(path.endsWith(".ts") ? ["--import", "tsx"] : []), path];
     const { NODE_TEST_CONTEXT: _, ...env } = process.env;
     const namespaces = ["--net", "--mount", "--pid", "--fork", "--mount-proc", "--kill-child=KILL"];
-    const { status, stdout, stderr } = spawnSync("unshare", [...namespaces, "sh", "-c", PREPARE, "sh", ...node], {
-      env: { ...env, [INSIDE]: "1" },
-      encoding: "utf8",
-      timeout: 280_000,
-      killSignal: "SIGKILL",
-    });
+    const { status, stdout, stderr } = spawnSync(
+      "unshare",
+      [...namespaces, "sh", "-c", PREPARE, "sh", ...node],
+      {
+        env: { ...env, [INSIDE]: "1" },
+        encoding: "utf8",
+        timeout: 280_000,
+        killSignal: "SIGKILL",
+      },
+    );
     assert.equal(status, 0, stdout + stderr);
     assert.match(stdout, /\bpass [1-9]/);
   });

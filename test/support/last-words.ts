@@ -29,7 +29,9 @@ export function captureLogTail(key: string): void {
 // Benchmarks import this module too, and registering a hook would start the test runner there.
 if (process.env["NODE_TEST_CONTEXT"] !== undefined) {
   afterEach((t) => {
-    if ("passed" in t && !t.passed) for (const { name, tail, last } of logSources.values()) console.error(`--- log of ${name}\n${last ?? tail()}`);
+    if ("passed" in t && !t.passed)
+      for (const { name, tail, last } of logSources.values())
+        console.error(`--- log of ${name}\n${last ?? tail()}`);
     for (const [key, { last }] of logSources) if (last !== undefined) logSources.delete(key);
   });
 }

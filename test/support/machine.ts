@@ -21,7 +21,9 @@ export interface CommandResult {
   readonly err: string;
 }
 
-/** An agent process that starts outside any cluster, and the CLI that an operator runs against it. */
+/**
+ * An agent process that starts outside any cluster, and the CLI that an operator runs against it.
+ */
 export class Machine {
   readonly name: string;
   readonly address: string;
@@ -53,7 +55,12 @@ export class Machine {
   /** Starts the process without waiting for it. */
   spawn(): RunningProgram {
     const args = ["agent", `-config-file=${this.#writeConfig()}`, "-enable-process-tasks"];
-    this.#program = new RunningProgram({ command: PROGRAM, args, logFile: join(this.#options.directory, "log"), env: this.#options.env ?? {} });
+    this.#program = new RunningProgram({
+      command: PROGRAM,
+      args,
+      logFile: join(this.#options.directory, "log"),
+      env: this.#options.env ?? {},
+    });
     return this.#program;
   }
 
@@ -61,7 +68,10 @@ export class Machine {
   async start(): Promise<void> {
     const offset = this.#program?.log().length ?? 0;
     const program = this.spawn();
-    await until(`${this.name} has started`, () => !program.running || program.log().includes("agent running!", offset));
+    await until(
+      `${this.name} has started`,
+      () => !program.running || program.log().includes("agent running!", offset),
+    );
     assert.ok(program.running, `${this.name} failed to start:\n${program.log().slice(offset)}`);
   }
 
@@ -120,24 +130,43 @@ export class Machine {
   /** Joins the cluster of `manager`, and uses that machine's token from now on. */
   async join(manager: Machine, role: "manager" | "worker"): Promise<void> {
     const joinToken = await manager.run(["swarm", "join-token", "-q", role]);
-    await this.run(["swarm", "join", "--listen-addr", this.address, "--token", joinToken, `${manager.address}:2377`]);
+    await this.run([
+      "swarm",
+      "join",
+      "--listen-addr",
+      this.address,
+      "--token",
+      joinToken,
+      `${manager.address}:2377`,
+    ]);
     this.token = manager.token;
   }
 
   /** Returns `inactive`, `pending`, `active` or `locked`. */
   async state(): Promise<string> {
-    const response = await fetch(`http://${this.address}:8500/v1/engine/info`, { headers: { Connection: "close" } });
-    return ((await response.json()) as { readonly Swarm: { readonly LocalNodeState: string } }).Swarm.LocalNodeState;
+    const response = await fetch(`http://${this.address}:8500/v1/engine/info`, {
+      headers: { Connection: "close" },
+    });
+    return ((await response.json()) as { readonly Swarm: { readonly LocalNodeState: string } })
+      .Swarm.LocalNodeState;
   }
 
   /** Returns the files in the data directory that contain one of the secrets in plain text. */
   findPlaintext(secrets: readonly string[]): readonly string[] {
-    return [...readTree(this.dataDir)].flatMap(([path, content]) => (secrets.some((secret) => content.includes(secret)) ? [path] : []));
+    return [...readTree(this.dataDir)].flatMap(([path, content]) =>
+      secrets.some((secret) => content.includes(secret)) ? [path] : [],
+    );
   }
 
   #writeConfig(): string {
     const path = join(this.#options.directory, "config.json");
-    const base = { node_name: this.name, data_dir: this.dataDir, bind_addr: this.address, client_addr: this.address, ports: { dns: -1 } };
+    const base = {
+      node_name: this.name,
+      data_dir: this.dataDir,
+      bind_addr: this.address,
+      client_addr: this.address,
+      ports: { dns: -1 },
+    };
     writeFileSync(path, JSON.stringify({ ...base, ...this.settings }));
     return path;
   }
@@ -145,7 +174,9 @@ export class Machine {
 
 /** Returns the content of every regular file below a directory, by relative path. */
 export function readTree(directory: string): ReadonlyMap<string, Buffer> {
-  const files = readdirSync(directory, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
+  const files = readdirSync(directory, { recursive: true, withFileTypes: true }).filter((entry) =>
+    entry.isFile(),
+  );
   const paths = files.map((entry) => join(entry.parentPath, entry.name)).sort();
   return new Map(paths.map((path) => [relative(directory, path), readFileSync(path)]));
 }

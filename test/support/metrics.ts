@@ -15,9 +15,20 @@ export async function readCounter({ api }: ServerProcess, name: string): Promise
 }
 
 /** Waits until a counter has increased by `more` on each agent. */
-export async function waitForCounterIncrease(agents: readonly ServerProcess[], name: string, more: number): Promise<void> {
-  const goals = await Promise.all(agents.map(async (agent) => ({ agent, goal: (await readCounter(agent, name)) + more })));
+export async function waitForCounterIncrease(
+  agents: readonly ServerProcess[],
+  name: string,
+  more: number,
+): Promise<void> {
+  const goals = await Promise.all(
+    agents.map(async (agent) => ({ agent, goal: (await readCounter(agent, name)) + more })),
+  );
   await Promise.all(
-    goals.map(({ agent, goal }) => until(`${name} has increased by ${more} on ${agent.name}`, async () => (await readCounter(agent, name)) >= goal)),
+    goals.map(({ agent, goal }) =>
+      until(
+        `${name} has increased by ${more} on ${agent.name}`,
+        async () => (await readCounter(agent, name)) >= goal,
+      ),
+    ),
   );
 }

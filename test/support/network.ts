@@ -13,7 +13,8 @@ export function findMissingNetworkRequirement(): string | undefined {
   ] as const) {
     if (!existsSync(path) && !existsSync(`/usr${path}`)) return `${name}, for network namespaces`;
   }
-  if (spawnSync("unshare", ["--net", "--mount", "true"]).status !== 0) return "permission to create network namespaces";
+  if (spawnSync("unshare", ["--net", "--mount", "true"]).status !== 0)
+    return "permission to create network namespaces";
   return iptables() === undefined ? "iptables, for partitions" : undefined;
 }
 
@@ -35,7 +36,10 @@ export class Network implements Disposable {
     // 198.18.0.0/15 is reserved for benchmarking (RFC 2544), so it does not shadow a real network.
     const prefix = freePrefix();
     this.outside = `${prefix}.254`;
-    this.hosts = Array.from({ length: hosts }, (_, at) => ({ address: `${prefix}.${at + 1}`, namespace: `${this.#tag}-h${at + 1}` }));
+    this.hosts = Array.from({ length: hosts }, (_, at) => ({
+      address: `${prefix}.${at + 1}`,
+      namespace: `${this.#tag}-h${at + 1}`,
+    }));
     process.once("exit", this.#end);
     this.#build(isolated);
   }
@@ -46,14 +50,40 @@ export class Network implements Disposable {
     run("ip", "-n", hub, "link", "add", "br0", "type", "bridge");
     run("ip", "-n", hub, "link", "set", "br0", "up");
     if (!isolated) {
-      run("ip", "link", "add", `${this.#tag}o`, "type", "veth", "peer", "name", "out", "netns", hub);
+      run(
+        "ip",
+        "link",
+        "add",
+        `${this.#tag}o`,
+        "type",
+        "veth",
+        "peer",
+        "name",
+        "out",
+        "netns",
+        hub,
+      );
       run("ip", "-n", hub, "link", "set", "out", "master", "br0", "up");
       run("ip", "addr", "add", `${this.outside}/24`, "dev", `${this.#tag}o`);
       run("ip", "link", "set", `${this.#tag}o`, "up");
     }
     this.hosts.forEach(({ address, namespace }, at) => {
       run("ip", "netns", "add", namespace);
-      run("ip", "-n", hub, "link", "add", `p${at + 1}`, "type", "veth", "peer", "name", "eth0", "netns", namespace);
+      run(
+        "ip",
+        "-n",
+        hub,
+        "link",
+        "add",
+        `p${at + 1}`,
+        "type",
+        "veth",
+        "peer",
+        "name",
+        "eth0",
+        "netns",
+        namespace,
+      );
       run("ip", "-n", hub, "link", "set", `p${at + 1}`, "master", "br0", "up");
       run("ip", "-n", namespace, "addr", "add", `${address}/24`, "dev", "eth0");
       for (const link of ["lo", "eth0"]) run("ip", "-n", namespace, "link", "set", link, "up");
@@ -84,10 +114,40 @@ export class Network implements Disposable {
   setPacketLoss(fraction: number): "netem" | "iptables" {
     const mechanism = hasNetem() ? "netem" : "iptables";
     for (const { namespace } of this.hosts) {
-      if (mechanism === "netem") run("ip", "netns", "exec", namespace, "tc", "qdisc", "replace", "dev", "eth0", "root", "netem", "loss", `${fraction * 100}%`);
+      if (mechanism === "netem")
+        run(
+          "ip",
+          "netns",
+          "exec",
+          namespace,
+          "tc",
+          "qdisc",
+          "replace",
+          "dev",
+          "eth0",
+          "root",
+          "netem",
+          "loss",
+          `${fraction * 100}%`,
+        );
       else {
         const random = ["-m", "statistic", "--mode", "random", "--probability", String(fraction)];
-        run("nsenter", `--net=/run/netns/${namespace}`, iptables() ?? "", "-w", "-A", "INPUT", "-i", "eth0", "!", "-s", this.outside, ...random, "-j", "DROP");
+        run(
+          "nsenter",
+          `--net=/run/netns/${namespace}`,
+          iptables() ?? "",
+          "-w",
+          "-A",
+          "INPUT",
+          "-i",
+          "eth0",
+          "!",
+          "-s",
+          this.outside,
+          ...random,
+          "-j",
+          "DROP",
+        );
       }
     }
     return mechanism;
@@ -98,14 +158,26 @@ export class Network implements Disposable {
     for (const { namespace } of this.hosts) {
       run("nsenter", `--net=/run/netns/${namespace}`, iptables() ?? "", "-w", "-F", "INPUT");
       // fails harmlessly if there is no qdisc
-      if (hasNetem()) spawnSync("ip", ["netns", "exec", namespace, "tc", "qdisc", "del", "dev", "eth0", "root"]);
+      if (hasNetem())
+        spawnSync("ip", ["netns", "exec", namespace, "tc", "qdisc", "del", "dev", "eth0", "root"]);
     }
   }
 
   #rule(verb: "-A", from: number, to: number): void {
     const [sender, receiver] = [this.hosts[from], this.hosts[to]];
     if (sender === undefined || receiver === undefined) throw new Error("No such host");
-    run("nsenter", `--net=/run/netns/${receiver.namespace}`, iptables() ?? "", "-w", verb, "INPUT", "-s", sender.address, "-j", "DROP");
+    run(
+      "nsenter",
+      `--net=/run/netns/${receiver.namespace}`,
+      iptables() ?? "",
+      "-w",
+      verb,
+      "INPUT",
+      "-s",
+      sender.address,
+      "-j",
+      "DROP",
+    );
   }
 
   readonly #end = (): void => {
@@ -139,7 +211,19 @@ let netem: boolean | undefined;
 
 /** Reports whether the kernel supports `sch_netem`, by trying it in a temporary namespace. */
 function hasNetem(): boolean {
-  netem ??= spawnSync("unshare", ["--net", "tc", "qdisc", "add", "dev", "lo", "root", "netem", "loss", "1%"]).status === 0;
+  netem ??=
+    spawnSync("unshare", [
+      "--net",
+      "tc",
+      "qdisc",
+      "add",
+      "dev",
+      "lo",
+      "root",
+      "netem",
+      "loss",
+      "1%",
+    ]).status === 0;
   return netem;
 }
 

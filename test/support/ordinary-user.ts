@@ -4,13 +4,22 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { ROOT } from "../architecture/files.ts";
 import { freeLoopback } from "./addresses.ts";
-import { RunningProgram, removeDirectory, createTempDirectory } from "./processes.ts";
+import { createTempDirectory, RunningProgram, removeDirectory } from "./processes.ts";
 import { until } from "./until.ts";
 
 const NOBODY = 65_534;
 const isRoot = process.getuid?.() === 0;
 /** Changing the user clears the parent-death signal, so setpriv sets it again. */
-const DROP_PRIVILEGES = isRoot ? ["setpriv", `--reuid=${NOBODY}`, `--regid=${NOBODY}`, "--clear-groups", "--pdeathsig=KILL", "--"] : [];
+const DROP_PRIVILEGES = isRoot
+  ? [
+      "setpriv",
+      `--reuid=${NOBODY}`,
+      `--regid=${NOBODY}`,
+      "--clear-groups",
+      "--pdeathsig=KILL",
+      "--",
+    ]
+  : [];
 
 /** A dev agent and a shell, both without root. If the tests run as root, they run as `nobody`. */
 export class OrdinaryUser implements AsyncDisposable {
@@ -24,7 +33,8 @@ export class OrdinaryUser implements AsyncDisposable {
   async start(...flags: readonly string[]): Promise<void> {
     const home = this.#home;
     // The checkout and Node may be in a directory that only root can enter.
-    for (const name of ["bin", "dist", "package.json"]) cpSync(join(ROOT, name), join(home, name), { recursive: true });
+    for (const name of ["bin", "dist", "package.json"])
+      cpSync(join(ROOT, name), join(home, name), { recursive: true });
     execFileSync(process.execPath, [join(ROOT, "scripts/image-packages.mjs"), home]);
     mkdirSync(join(home, "runtime"));
     copyFileSync(process.execPath, join(home, "runtime/node"));
@@ -32,17 +42,43 @@ export class OrdinaryUser implements AsyncDisposable {
     chmodSync(home, 0o755);
     this.address = `${await freeLoopback()}.1`;
     const path = `${home}/bin:${home}/runtime:/usr/bin:/bin`;
-    this.#env = { HOME: home, TMPDIR: home, XDG_RUNTIME_DIR: "", PATH: path, KVORUM_HTTP_ADDR: `${this.address}:8500` };
-    const agentArgs = ["agent", "-dev", "-ui", `-bind=${this.address}`, `-client=${this.address}`, ...flags];
-    const [command = "", ...args] = [...DROP_PRIVILEGES, "/bin/sh", "-c", 'cd && exec bin/kvorum "$@"', "sh", ...agentArgs];
+    this.#env = {
+      HOME: home,
+      TMPDIR: home,
+      XDG_RUNTIME_DIR: "",
+      PATH: path,
+      KVORUM_HTTP_ADDR: `${this.address}:8500`,
+    };
+    const agentArgs = [
+      "agent",
+      "-dev",
+      "-ui",
+      `-bind=${this.address}`,
+      `-client=${this.address}`,
+      ...flags,
+    ];
+    const [command = "", ...args] = [
+      ...DROP_PRIVILEGES,
+      "/bin/sh",
+      "-c",
+      'cd && exec bin/kvorum "$@"',
+      "sh",
+      ...agentArgs,
+    ];
     this.#agent = new RunningProgram({ command, args, logFile: join(home, "log"), env: this.#env });
-    await until("the node is ready", async () => (await this.run("kvorum node ls")).includes("Ready"));
+    await until("the node is ready", async () =>
+      (await this.run("kvorum node ls")).includes("Ready"),
+    );
   }
 
   /** Runs a shell command that must succeed, and returns its output. */
   async run(script: string): Promise<string> {
     const [command = "", ...args] = [...DROP_PRIVILEGES, "/bin/sh", "-ec", script];
-    const { stdout } = await promisify(execFile)(command, args, { cwd: this.#home, env: this.#env, timeout: 120_000 });
+    const { stdout } = await promisify(execFile)(command, args, {
+      cwd: this.#home,
+      env: this.#env,
+      timeout: 120_000,
+    });
     return stdout;
   }
 

@@ -1,5 +1,13 @@
 import { type ChildProcess, spawn } from "node:child_process";
-import { closeSync, existsSync, mkdtempSync, openSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import {
+  closeSync,
+  existsSync,
+  mkdtempSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
@@ -11,7 +19,8 @@ process.once("exit", () => {
   for (const child of children) child.kill("SIGKILL");
   for (const directory of tempDirectories) rmSync(directory, { recursive: true, force: true });
 });
-for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.once(signal, () => process.exit(1));
+for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const)
+  process.once(signal, () => process.exit(1));
 
 /**
  * Creates a temporary directory for one test. It is removed when this process exits, at the latest.
@@ -56,13 +65,18 @@ export class RunningProgram {
 
   constructor(options: StartOptions) {
     const argv = [
-      ...(options.namespace === undefined ? [] : ["nsenter", `--net=/run/netns/${options.namespace}`, "--"]),
+      ...(options.namespace === undefined
+        ? []
+        : ["nsenter", `--net=/run/netns/${options.namespace}`, "--"]),
       ...(hasSetpriv ? ["/usr/bin/setpriv", "--pdeathsig", "KILL", "--"] : []),
       options.command,
       ...options.args,
     ];
     const log = openSync(options.logFile, "a");
-    const child = spawn(argv[0] ?? "", argv.slice(1), { stdio: ["ignore", log, log], env: { ...process.env, NODE_OPTIONS: "", ...options.env } });
+    const child = spawn(argv[0] ?? "", argv.slice(1), {
+      stdio: ["ignore", log, log],
+      env: { ...process.env, NODE_OPTIONS: "", ...options.env },
+    });
     closeSync(log);
     children.add(child);
     this.#child = child;
@@ -111,7 +125,9 @@ export class RunningProgram {
 
   /** Returns the current resident memory in bytes. */
   memory(): number {
-    const kilobytes = /^VmRSS:\s+(\d+) kB/m.exec(readFileSync(`/proc/${this.pid}/status`, "utf8"))?.[1];
+    const kilobytes = /^VmRSS:\s+(\d+) kB/m.exec(
+      readFileSync(`/proc/${this.pid}/status`, "utf8"),
+    )?.[1];
     return Number(kilobytes ?? 0) * 1024;
   }
 
@@ -132,7 +148,9 @@ function getThreadCpuTimeMs(pid: number): number {
   const directory = `/proc/${pid}/task`;
   return readdirSync(directory).reduce((sum, thread) => {
     try {
-      return sum + Number(readFileSync(`${directory}/${thread}/schedstat`, "utf8").split(" ")[0]) / 1e6;
+      return (
+        sum + Number(readFileSync(`${directory}/${thread}/schedstat`, "utf8").split(" ")[0]) / 1e6
+      );
     } catch {
       return sum; // the thread has just exited
     }

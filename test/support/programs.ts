@@ -22,7 +22,8 @@ export function getProgramFamily(program: string): ProgramFamily {
 }
 
 /** The directory in which scripts/peers installs third-party programs. */
-const PEERS = process.env["PEERS"] ?? join(process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"), "peers");
+const PEERS =
+  process.env["PEERS"] ?? join(process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"), "peers");
 
 /**
  * Returns the path of a third-party program such as `usr/bin/consul` in the unpacked packages, or

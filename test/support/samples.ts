@@ -1,9 +1,17 @@
-import type { AutopilotConfig, Check, PreparedQuery, ServiceInstance } from "../../src/model/index.ts";
+import type {
+  AutopilotConfig,
+  Check,
+  PreparedQuery,
+  ServiceInstance,
+} from "../../src/model/index.ts";
 
 type Unindexed<T> = Omit<T, "createIndex" | "modifyIndex">;
 
 /** Builds a prepared query for the service `web`, with optional overrides. */
-export function sampleQuery(changes: Partial<Omit<PreparedQuery, "service">> = {}, service: Partial<PreparedQuery["service"]> = {}): PreparedQuery {
+export function sampleQuery(
+  changes: Partial<Omit<PreparedQuery, "service">> = {},
+  service: Partial<PreparedQuery["service"]> = {},
+): PreparedQuery {
   return {
     id: "",
     name: "q",
@@ -30,7 +38,10 @@ export function sampleQuery(changes: Partial<Omit<PreparedQuery, "service">> = {
 }
 
 /** Builds a minimal service instance on node `n1`. Its name equals its ID. */
-export function sampleService(id: string, changes: Partial<ServiceInstance> = {}): Unindexed<ServiceInstance> {
+export function sampleService(
+  id: string,
+  changes: Partial<ServiceInstance> = {},
+): Unindexed<ServiceInstance> {
   return {
     node: "n1",
     id,

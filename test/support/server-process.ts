@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Api } from "./api.ts";
-import { printLogOnFailure, captureLogTail } from "./last-words.ts";
+import { captureLogTail, printLogOnFailure } from "./last-words.ts";
 import { RunningProgram } from "./processes.ts";
 import { until } from "./until.ts";
 
@@ -104,7 +104,9 @@ export class ServerProcess {
       `${this.name} responds`,
       async () => {
         if (!this.running) throw new Error(`${this.name} exited unexpectedly:\n${this.logTail()}`);
-        return (await this.api.request("GET", "/v1/status/leader", { timeoutMs: 2_000 })).status > 0;
+        return (
+          (await this.api.request("GET", "/v1/status/leader", { timeoutMs: 2_000 })).status > 0
+        );
       },
       timeoutMs,
       20,
@@ -134,6 +136,8 @@ export class ServerProcess {
 
   logTail(lines = 25): string {
     const file = join(this.#options.folder, "log");
-    return existsSync(file) ? readFileSync(file, "utf8").split("\n").slice(-lines).join("\n") : "(no log)";
+    return existsSync(file)
+      ? readFileSync(file, "utf8").split("\n").slice(-lines).join("\n")
+      : "(no log)";
   }
 }

@@ -1,4 +1,9 @@
-import { type Clock, type MonotonicMs, realClock, type UnixMs } from "../../src/lib/platform/index.ts";
+import {
+  type Clock,
+  type MonotonicMs,
+  realClock,
+  type UnixMs,
+} from "../../src/lib/platform/index.ts";
 import { until } from "./until.ts";
 
 interface Timer {

@@ -29,7 +29,8 @@ export async function until<T>(
     } catch (error) {
       last = error;
     }
-    if (performance.now() > deadline) throw new Error(`Gave up after ${timeoutMs} ms waiting for: ${what}`, { cause: last });
+    if (performance.now() > deadline)
+      throw new Error(`Gave up after ${timeoutMs} ms waiting for: ${what}`, { cause: last });
     await sleep(intervalMs);
   }
 }

@@ -1,4 +1,8 @@
-import type { Driver, Registrations, TaskRuntimeInfo } from "../../../src/agent/tasks/interfaces.ts";
+import type {
+  Driver,
+  Registrations,
+  TaskRuntimeInfo,
+} from "../../../src/agent/tasks/interfaces.ts";
 import { Reporter } from "../../../src/agent/tasks/reporter.ts";
 import { TaskManager } from "../../../src/agent/tasks/tasks.ts";
 import { Rpc } from "../../../src/cluster/rpc/index.ts";
@@ -26,12 +30,22 @@ export interface AgentOptions {
 }
 
 const WRITE = { datacenter: "", token: "" } as const;
-const FACTS: TaskRuntimeInfo = { containerId: "", pid: 0, exitCode: undefined, ports: [], address: "", hasHealthCheck: false };
+const FACTS: TaskRuntimeInfo = {
+  containerId: "",
+  pid: 0,
+  exitCode: undefined,
+  ports: [],
+  address: "",
+  hasHealthCheck: false,
+};
 /** One task in so many takes a second longer to start. */
 const LAGGARDS = 100;
 const LAG_MS = 1_000;
 
-/** An agent as it is in earnest, but for its containers: each runs as soon as it is to, and for ever. The catalog hears nothing of them. */
+/**
+ * An agent as it is in earnest, but for its containers: each runs as soon as it is to, and for
+ * ever. The catalog hears nothing of them.
+ */
 export class CrowdAgent {
   readonly #scope = new Scope(() => undefined);
   readonly #running = new Set<string>();
@@ -43,16 +57,47 @@ export class CrowdAgent {
 
   /** Connects to a server, becomes a node and takes up its work. */
   async start({ name, id, host, zone, servers, secret, platform }: AgentOptions): Promise<void> {
-    const rpc = this.#scope.use(await Rpc.start({ platform, id: asNodeId(id), name, datacenter: "dc1", bind: "", advertise: "" }));
+    const rpc = this.#scope.use(
+      await Rpc.start({
+        platform,
+        id: asNodeId(id),
+        name,
+        datacenter: "dc1",
+        bind: "",
+        advertise: "",
+      }),
+    );
     const list = new ServerList(platform.random);
     list.update(servers);
     const nobody = (): Error & never => {
       throw new Error("there is always a server");
     };
-    const backend = new RemoteBackend({ rpc, servers: list, platform, datacenter: "dc1", holdMs: 60_000, defaultWaitMs: 300_000, noServersError: nobody });
-    const admission = { secret, agentName: name, agentId: id, address: host, managerAddress: "", availability: "active" } as const;
-    const { nodeId } = await insist(() => backend.call("Swarm.Admit", { admission, options: WRITE }));
-    const work = new AssignmentWatcher({ backend, clock: platform.clock, nodeId, signal: this.#scope.signal });
+    const backend = new RemoteBackend({
+      rpc,
+      servers: list,
+      platform,
+      datacenter: "dc1",
+      holdMs: 60_000,
+      defaultWaitMs: 300_000,
+      noServersError: nobody,
+    });
+    const admission = {
+      secret,
+      agentName: name,
+      agentId: id,
+      address: host,
+      managerAddress: "",
+      availability: "active",
+    } as const;
+    const { nodeId } = await insist(() =>
+      backend.call("Swarm.Admit", { admission, options: WRITE }),
+    );
+    const work = new AssignmentWatcher({
+      backend,
+      clock: platform.clock,
+      nodeId,
+      signal: this.#scope.signal,
+    });
     const port = {
       assignments: (minIndex: number, signal: AbortSignal) => work.read(minIndex, signal),
       report: (told: Parameters<typeof sendNodeReport>[1]) => sendNodeReport(backend, told),
@@ -61,7 +106,13 @@ export class CrowdAgent {
     const reporter = new Reporter({ ...common, nodeId, signal: this.#scope.signal });
     reporter.description(describe(name, zone));
     const driver = this.#driver();
-    new TaskManager(this.#scope, { ...common, registrations: SILENT, reporter, drivers: [driver], getDriver: () => driver });
+    new TaskManager(this.#scope, {
+      ...common,
+      registrations: SILENT,
+      reporter,
+      drivers: [driver],
+      getDriver: () => driver,
+    });
   }
 
   /** It is gone without a word. */
@@ -74,11 +125,15 @@ export class CrowdAgent {
     return {
       prepare: async () => undefined,
       start: async ({ task }) => {
-        if (Number.parseInt(task.id.slice(0, 6), 36) % LAGGARDS === 0) await new Promise((resolve) => setTimeout(resolve, LAG_MS));
+        if (Number.parseInt(task.id.slice(0, 6), 36) % LAGGARDS === 0)
+          await new Promise((resolve) => setTimeout(resolve, LAG_MS));
         this.#running.add(task.id);
         return FACTS;
       },
-      ended: (_work, signal) => new Promise((_resolve, reject) => signal.addEventListener("abort", () => reject(signal.reason), { once: true })),
+      ended: (_work, signal) =>
+        new Promise((_resolve, reject) =>
+          signal.addEventListener("abort", () => reject(signal.reason), { once: true }),
+        ),
       stop: async ({ task }) => {
         this.#running.delete(task.id);
         return FACTS;
@@ -91,7 +146,11 @@ export class CrowdAgent {
   }
 }
 
-const SILENT: Registrations = { register: () => undefined, deregister: async () => undefined, retire: async () => undefined };
+const SILENT: Registrations = {
+  register: () => undefined,
+  deregister: async () => undefined,
+  retire: async () => undefined,
+};
 
 function describe(name: string, zone: string): NodeDescription {
   return {

@@ -1,4 +1,5 @@
-// The agents of a benchmark of scheduling, in a process of their own: gets commands from its parent, one at a time, and answers each.
+// The agents of a benchmark of scheduling, in a process of their own: gets commands from its
+// parent, one at a time, and answers each.
 
 import { clientTags } from "../../../src/cluster/gossip/consul/tags.ts";
 import { LAN } from "../../../src/cluster/gossip/core/timing.ts";
@@ -32,21 +33,41 @@ export interface CrowdAnswer {
 
 /** Agents that join at a time. */
 const JOINERS = 64;
-/** Addresses of agents, beside those of the servers; as many agents as need be share one, each with a port of its own. */
+/**
+ * Addresses of agents, beside those of the servers; as many agents as need be share one, each with
+ * a port of its own.
+ */
 const FIRST_HOST = 10;
 const HOSTS = 200;
 const FIRST_PORT = 8_301;
 const ZONES = ["a", "b", "c"] as const;
 
-const platform = createRealPlatform(new Scope(() => undefined), { log: { level: "warn", write: (text) => void process.stderr.write(text) } });
+const platform = createRealPlatform(new Scope(() => undefined), {
+  log: { level: "warn", write: (text) => void process.stderr.write(text) },
+});
 const agents = new Map<string, CrowdAgent>();
 let pool: CrowdPool | undefined;
 
-async function join({ agents: count, servers, network, secret }: CrowdCommand & { kind: "join" }): Promise<void> {
+async function join({
+  agents: count,
+  servers,
+  network,
+  secret,
+}: CrowdCommand & { kind: "join" }): Promise<void> {
   const log = platform.log.logger;
-  const keyring = new Keyring(undefined, { files: platform.files, nonce: () => platform.random.bytes(12) });
+  const keyring = new Keyring(undefined, {
+    files: platform.files,
+    nonce: () => platform.random.bytes(12),
+  });
   const metrics = new GossipMetrics(platform.metrics);
-  const parts = { platform, keyring, metrics, log: new GossipRateLimitedLog(log, platform.clock), compress: true, streamTimeoutMs: LAN.streamTimeoutMs };
+  const parts = {
+    platform,
+    keyring,
+    metrics,
+    log: new GossipRateLimitedLog(log, platform.clock),
+    compress: true,
+    streamTimeoutMs: LAN.streamTimeoutMs,
+  };
   const crowd = new CrowdPool(parts, servers);
   pool = crowd;
   let next = 0;
@@ -54,11 +75,30 @@ async function join({ agents: count, servers, network, secret }: CrowdCommand & 
     while (next < count) {
       const at = next++;
       const [name, id] = [`n${at}`, `10000000-0000-4000-8000-${`${at}`.padStart(12, "0")}`];
-      const [host, port] = [`${network}.${FIRST_HOST + (at % HOSTS)}`, FIRST_PORT + Math.floor(at / HOSTS)];
-      await crowd.join({ name, host, port, meta: encodeNodeMeta(clientTags({ datacenter: "dc1", id })) });
+      const [host, port] = [
+        `${network}.${FIRST_HOST + (at % HOSTS)}`,
+        FIRST_PORT + Math.floor(at / HOSTS),
+      ];
+      await crowd.join({
+        name,
+        host,
+        port,
+        meta: encodeNodeMeta(clientTags({ datacenter: "dc1", id })),
+      });
       const agent = new CrowdAgent();
-      const known = servers.map((server) => ({ name: server.name, address: `${server.host}:8300` }));
-      await agent.start({ name, id, host, zone: ZONES[at % ZONES.length] ?? "a", servers: known, secret, platform });
+      const known = servers.map((server) => ({
+        name: server.name,
+        address: `${server.host}:8300`,
+      }));
+      await agent.start({
+        name,
+        id,
+        host,
+        zone: ZONES[at % ZONES.length] ?? "a",
+        servers: known,
+        secret,
+        platform,
+      });
       agents.set(name, agent);
     }
   };
@@ -66,7 +106,9 @@ async function join({ agents: count, servers, network, secret }: CrowdCommand & 
 }
 
 async function kill(count: number): Promise<void> {
-  const gone = [...agents].filter((_, at) => at % Math.floor(agents.size / count) === 0).slice(0, count);
+  const gone = [...agents]
+    .filter((_, at) => at % Math.floor(agents.size / count) === 0)
+    .slice(0, count);
   for (const [name] of gone) agents.delete(name);
   await Promise.all(gone.flatMap(([name, agent]) => [pool?.kill(name), agent.kill()]));
 }
@@ -80,7 +122,11 @@ process.on("message", (command: CrowdCommand) => {
   const answer = (failed?: string): void => {
     const { user, system } = process.cpuUsage();
     const running = [...agents.values()].reduce((sum, agent) => sum + agent.running, 0);
-    process.send?.({ running, processorMs: (user + system) / 1000, ...(failed === undefined ? {} : { failed }) } satisfies CrowdAnswer);
+    process.send?.({
+      running,
+      processorMs: (user + system) / 1000,
+      ...(failed === undefined ? {} : { failed }),
+    } satisfies CrowdAnswer);
   };
   obey(command).then(
     () => answer(),

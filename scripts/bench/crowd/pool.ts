@@ -1,7 +1,15 @@
 import { once } from "node:events";
 import { connect } from "node:net";
 import { BroadcastQueue } from "../../../src/cluster/gossip/core/broadcasts.ts";
-import type { Address, DatagramMessage, IndirectPing, Ping, PushPull, PushPullNode, StreamMessage } from "../../../src/cluster/gossip/core/index.ts";
+import type {
+  Address,
+  DatagramMessage,
+  IndirectPing,
+  Ping,
+  PushPull,
+  PushPullNode,
+  StreamMessage,
+} from "../../../src/cluster/gossip/core/index.ts";
 import { expectedConfirmations, LAN } from "../../../src/cluster/gossip/core/timing.ts";
 import { addressText, toGossipAddress } from "../../../src/cluster/gossip/ip.ts";
 import type { GossipTransportDeps } from "../../../src/cluster/gossip/streams.ts";
@@ -15,7 +23,10 @@ import { insist } from "./insist.ts";
 const SERVER_PORT = 8301;
 /** memberlist 1 to 5, speaking 2; Serf 2 to 5, speaking 4: what agents say of themselves. */
 const VERSIONS = Uint8Array.of(1, 5, 2, 2, 5, 4);
-/** Each server hears what is new so often. A real pool says it more often, in the same number of datagrams. */
+/**
+ * Each server hears what is new so often. A real pool says it more often, in the same number of
+ * datagrams.
+ */
 const TELLINGS = 4;
 /** Members are probed in so many parts of each interval. */
 const PROBE_TURNS = 20;
@@ -35,13 +46,16 @@ interface PoolServer {
   readonly address: Address;
   /** What it has not been told often enough yet. */
   readonly news: BroadcastQueue;
-  /** Rises when the server refutes a suspicion. Servers ignore suspicions of an older incarnation. */
+  /**
+   * Rises when the server refutes a suspicion. Servers ignore suspicions of an older incarnation.
+   */
   incarnation: number;
 }
 
 /**
- * Thousands of members of one pool that live in this process. Each has a socket of its own and speaks the protocol with the servers: joins, answers probes, probes,
- * accuses, refutes, gossips as many datagrams as a real one. Among themselves they share what they know instead of sending it.
+ * Thousands of members of one pool that live in this process. Each has a socket of its own and
+ * speaks the protocol with the servers: joins, answers probes, probes, accuses, refutes, gossips as
+ * many datagrams as a real one. Among themselves they share what they know instead of sending it.
  */
 export class CrowdPool {
   readonly #parts: GossipTransportDeps;
@@ -51,14 +65,20 @@ export class CrowdPool {
   readonly #byName = new Map<string, CrowdMember>();
   /** What has been passed on. */
   readonly #known = new Set<string>();
-  /** How often a member was accused, by its name and incarnation: nobody passes on more accusations than a suspicion counts. */
+  /**
+   * How often a member was accused, by its name and incarnation: nobody passes on more accusations
+   * than a suspicion counts.
+   */
   readonly #accusations = new Map<string, number>();
   /** Probes that wait for an answer, by their number. */
   readonly #probes = new Map<number, () => void>();
   #seqNo = 0;
   #turn = 0;
 
-  constructor(parts: GossipTransportDeps, servers: readonly { readonly name: string; readonly host: string }[]) {
+  constructor(
+    parts: GossipTransportDeps,
+    servers: readonly { readonly name: string; readonly host: string }[],
+  ) {
     this.#parts = parts;
     this.#servers = servers.map(({ name, host }) => ({
       name,
@@ -71,7 +91,17 @@ export class CrowdPool {
   }
 
   /** Opens a member's port and joins the pool at one of the servers. */
-  async join({ name, host, port, meta }: { readonly name: string; readonly host: string; readonly port: number; readonly meta: Uint8Array }): Promise<void> {
+  async join({
+    name,
+    host,
+    port,
+    meta,
+  }: {
+    readonly name: string;
+    readonly host: string;
+    readonly port: number;
+    readonly meta: Uint8Array;
+  }): Promise<void> {
     let member: CrowdMember | undefined;
     const transport = await Transport.open(`${host}:${port}`, this.#parts, {
       onDatagram: (from, messages) => {
@@ -80,18 +110,34 @@ export class CrowdPool {
       onSendFailed: () => undefined,
       onStream: (message) => ({ answer: this.#answer(message) }),
     });
-    member = { name, address: toGossipAddress(host, port), meta, transport, incarnation: 1, alive: true };
+    member = {
+      name,
+      address: toGossipAddress(host, port),
+      meta,
+      transport,
+      incarnation: 1,
+      alive: true,
+    };
     this.#members.push(member);
     this.#byName.set(name, member);
     this.#byAddress.set(addressText(member.address), member);
-    const [server, self] = [this.#servers[this.#members.length % this.#servers.length], listOf([member], true)];
+    const [server, self] = [
+      this.#servers[this.#members.length % this.#servers.length],
+      listOf([member], true),
+    ];
     if (server !== undefined) await insist(() => this.#introduce(server.address, self));
   }
 
-  /** Sends a member's state and receives the server's. The answer is not decoded: the members know each other already. */
+  /**
+   * Sends a member's state and receives the server's. The answer is not decoded: the members know
+   * each other already.
+   */
   async #introduce(server: Address, state: PushPull): Promise<void> {
     const { compress, keyring } = this.#parts;
-    const socket = connect({ ...parseAddress(addressText(server)), signal: AbortSignal.timeout(JOIN_TIMEOUT_MS) });
+    const socket = connect({
+      ...parseAddress(addressText(server)),
+      signal: AbortSignal.timeout(JOIN_TIMEOUT_MS),
+    });
     socket.write(encodeStream(state, { compress, sealing: keyring.encryption }));
     await once(socket.resume(), "close");
     if (socket.bytesRead === 0) throw new Error("The server closed the stream without an answer");
@@ -113,7 +159,11 @@ export class CrowdPool {
     switch (message.kind) {
       case "ping":
         if (message.node === "" || message.node === member.name)
-          member.transport.send(from, [encodeMessage({ kind: "ack", seqNo: message.seqNo, payload: undefined })], true);
+          member.transport.send(
+            from,
+            [encodeMessage({ kind: "ack", seqNo: message.seqNo, payload: undefined })],
+            true,
+          );
         return;
       case "indirect-ping":
         return this.#probeFor(member, from, message);
@@ -133,7 +183,8 @@ export class CrowdPool {
       }
       case "alive": {
         const server = this.#servers.find(({ name }) => name === message.node);
-        if (server !== undefined) server.incarnation = Math.max(server.incarnation, message.incarnation);
+        if (server !== undefined)
+          server.incarnation = Math.max(server.incarnation, message.incarnation);
         return this.#passOn(message, from);
       }
       case "user":
@@ -154,16 +205,26 @@ export class CrowdPool {
       this.#accusations.set(accused, accusations + 1);
     }
     const source = from === undefined ? "" : addressText(from);
-    for (const { address, news } of this.#servers) if (addressText(address) !== source) news.add({ bytes });
+    for (const { address, news } of this.#servers)
+      if (addressText(address) !== source) news.add({ bytes });
   }
 
   /** A server cannot reach somebody and asks this member to try. */
-  #probeFor(member: CrowdMember, asker: Address, { seqNo, target, port, node, nack }: IndirectPing): void {
+  #probeFor(
+    member: CrowdMember,
+    asker: Address,
+    { seqNo, target, port, node, nack }: IndirectPing,
+  ): void {
     const answer = (kind: "ack" | "nack"): void =>
-      member.transport.send(asker, [encodeMessage(kind === "ack" ? { kind, seqNo, payload: undefined } : { kind, seqNo })], true);
+      member.transport.send(
+        asker,
+        [encodeMessage(kind === "ack" ? { kind, seqNo, payload: undefined } : { kind, seqNo })],
+        true,
+      );
     const other = this.#byName.get(node);
     if (other?.alive === true) return answer("ack");
-    if (other !== undefined || target === undefined) return void (nack && setTimeout(() => answer("nack"), LAN.probeTimeoutMs));
+    if (other !== undefined || target === undefined)
+      return void (nack && setTimeout(() => answer("nack"), LAN.probeTimeoutMs));
     const timer = setTimeout(() => nack && answer("nack"), LAN.probeTimeoutMs);
     this.#ping(member, { name: node, address: { ip: target, port } }, () => {
       clearTimeout(timer);
@@ -177,7 +238,14 @@ export class CrowdPool {
     this.#probes.set(seqNo, answered);
     setTimeout(() => this.#probes.delete(seqNo), LAN.probeIntervalMs);
     const { ip, port } = member.address;
-    const ping: Ping = { kind: "ping", seqNo, node: to.name, sourceAddr: ip, sourcePort: port, sourceNode: member.name };
+    const ping: Ping = {
+      kind: "ping",
+      seqNo,
+      node: to.name,
+      sourceAddr: ip,
+      sourcePort: port,
+      sourceNode: member.name,
+    };
     member.transport.send(to.address, [encodeMessage(ping)], true);
   }
 
@@ -191,7 +259,10 @@ export class CrowdPool {
     }
   }
 
-  /** A part of the members probes one other each. One that does not answer within the interval is suspected. */
+  /**
+   * A part of the members probes one other each. One that does not answer within the interval is
+   * suspected.
+   */
   #probe(): void {
     this.#turn = (this.#turn + 1) % PROBE_TURNS;
     const all = this.#members.length + this.#servers.length;
@@ -223,17 +294,37 @@ export class CrowdPool {
 
   #answer(message: StreamMessage): StreamMessage | undefined {
     if (message.kind === "push-pull") return listOf(this.#members, false);
-    return message.kind === "ping" ? { kind: "ack", seqNo: message.seqNo, payload: undefined } : undefined;
+    return message.kind === "ping"
+      ? { kind: "ack", seqNo: message.seqNo, payload: undefined }
+      : undefined;
   }
 }
 
 function listOf(members: readonly CrowdMember[], join: boolean): PushPull {
-  const nodes = members.map((member): PushPullNode => ({ ...nodeOf(member), name: member.name, state: member.alive ? "alive" : "suspect" }));
+  const nodes = members.map(
+    (member): PushPullNode => ({
+      ...nodeOf(member),
+      name: member.name,
+      state: member.alive ? "alive" : "suspect",
+    }),
+  );
   const statusLTimes = new Map(members.map(({ name }) => [name, 1n]));
-  const state = { kind: "state", ltime: 1n, statusLTimes, leftMembers: [], eventLTime: 1n, events: [], queryLTime: 1n } as const;
+  const state = {
+    kind: "state",
+    ltime: 1n,
+    statusLTimes,
+    leftMembers: [],
+    eventLTime: 1n,
+    events: [],
+    queryLTime: 1n,
+  } as const;
   return { kind: "push-pull", join, nodes, userState: encodeSerf(state) };
 }
 
-function nodeOf({ address, meta, incarnation }: CrowdMember): Pick<PushPullNode, "addr" | "port" | "meta" | "incarnation" | "versions"> {
+function nodeOf({
+  address,
+  meta,
+  incarnation,
+}: CrowdMember): Pick<PushPullNode, "addr" | "port" | "meta" | "incarnation" | "versions"> {
   return { addr: address.ip, port: address.port, meta, incarnation, versions: VERSIONS };
 }

@@ -21,7 +21,10 @@ const PROGRESS_MS = 10_000;
 export interface ServiceJson {
   readonly ID: string;
   readonly Version: { readonly Index: number };
-  readonly Spec: { readonly Name: string; readonly Mode: { readonly Replicated: { readonly Replicas: number } } };
+  readonly Spec: {
+    readonly Name: string;
+    readonly Mode: { readonly Replicated: { readonly Replicas: number } };
+  };
   readonly ServiceStatus: { readonly RunningTasks: number; readonly DesiredTasks: number };
   readonly UpdateStatus?: { readonly State: string };
 }
@@ -39,8 +42,9 @@ export interface Spent {
 }
 
 /**
- * Three servers and a process full of agents, by way of the Engine API. The logs stay in a temporary
- * directory however the run ends: `bench.log`, `agents.log`, and `log` in each server's directory.
+ * Three servers and a process full of agents, by way of the Engine API. The logs stay in a
+ * temporary directory however the run ends: `bench.log`, `agents.log`, and `log` in each server's
+ * directory.
  */
 export class SwarmRun implements AsyncDisposable {
   readonly #cluster: Cluster;
@@ -55,8 +59,15 @@ export class SwarmRun implements AsyncDisposable {
       for (const { dataFolder } of cluster.servers) removeDirectory(dataFolder);
     });
     const output = openSync(join(directory, "agents.log"), "a");
-    const execArgv = ["--max-old-space-size=8192", "--min-semi-space-size=128", "--max-semi-space-size=128"];
-    this.#crowd = fork(fileURLToPath(new URL("./start.mjs", import.meta.url)), [], { execArgv, stdio: ["ignore", output, output, "ipc"] });
+    const execArgv = [
+      "--max-old-space-size=8192",
+      "--min-semi-space-size=128",
+      "--max-semi-space-size=128",
+    ];
+    this.#crowd = fork(fileURLToPath(new URL("./start.mjs", import.meta.url)), [], {
+      execArgv,
+      stdio: ["ignore", output, output, "ipc"],
+    });
     closeSync(output);
   }
 
@@ -65,14 +76,27 @@ export class SwarmRun implements AsyncDisposable {
     const directory = mkdtempSync(join(tmpdir(), "kvorum-bench-scheduling-"));
     console.error(`logs: ${directory}`);
     // Elections and membership changes are logged at level info.
-    const config = { performance: { raft_multiplier: 5 }, log_level: "info", enable_debug: true, limits };
-    const run = new SwarmRun(await Cluster.form({ servers: SERVERS, folder: directory, config }), directory);
+    const config = {
+      performance: { raft_multiplier: 5 },
+      log_level: "info",
+      enable_debug: true,
+      limits,
+    };
+    const run = new SwarmRun(
+      await Cluster.form({ servers: SERVERS, folder: directory, config }),
+      directory,
+    );
     await until("the swarm has begun", () => run.get("swarm"));
     // The servers are nodes too, and run no containers.
     await until("no server takes tasks", async () => {
       const nodes = await run.nodes();
-      for (const { ID, Version, Spec } of nodes.filter((node) => node.Spec.Availability !== "drain"))
-        await run.ask("POST", `nodes/${ID}/update?version=${Version.Index}`, { ...Spec, Availability: "drain" });
+      for (const { ID, Version, Spec } of nodes.filter(
+        (node) => node.Spec.Availability !== "drain",
+      ))
+        await run.ask("POST", `nodes/${ID}/update?version=${Version.Index}`, {
+          ...Spec,
+          Availability: "drain",
+        });
       return nodes.length === SERVERS && nodes.every(({ Spec }) => Spec.Availability === "drain");
     });
     return run;
@@ -91,15 +115,25 @@ export class SwarmRun implements AsyncDisposable {
 
   /** Resolves when all agents are nodes that are ready. */
   async join(agents: number): Promise<void> {
-    const { JoinTokens } = (await this.get("swarm")) as { readonly JoinTokens: { readonly Worker: string } };
+    const { JoinTokens } = (await this.get("swarm")) as {
+      readonly JoinTokens: { readonly Worker: string };
+    };
     const servers = this.#cluster.servers.map(({ name, address }) => ({ name, host: address }));
     const network = servers[0]?.host.split(".").slice(0, 3).join(".") ?? "";
-    await this.command({ kind: "join", agents, servers, network, secret: JoinTokens.Worker.split("-").at(-1) ?? "" });
+    await this.command({
+      kind: "join",
+      agents,
+      servers,
+      network,
+      secret: JoinTokens.Worker.split("-").at(-1) ?? "",
+    });
     await this.eventually("all nodes are ready", async () => (await this.readyNodes()) >= agents);
   }
 
   async readyNodes(): Promise<number> {
-    return (await this.nodes()).filter(({ Status, Spec }) => Status.State === "ready" && Spec.Availability === "active").length;
+    return (await this.nodes()).filter(
+      ({ Status, Spec }) => Status.State === "ready" && Spec.Availability === "active",
+    ).length;
   }
 
   async nodes(): Promise<readonly NodeJson[]> {
@@ -113,18 +147,26 @@ export class SwarmRun implements AsyncDisposable {
   /** Until the servers say that everything runs that is to. */
   async allRun(): Promise<void> {
     await this.eventually("all tasks run", async () =>
-      (await this.services()).every(({ ServiceStatus: { RunningTasks, DesiredTasks } }) => RunningTasks === DesiredTasks),
+      (await this.services()).every(
+        ({ ServiceStatus: { RunningTasks, DesiredTasks } }) => RunningTasks === DesiredTasks,
+      ),
     );
   }
 
-  /** Until the number of tasks that run on the agents is as wanted. Asking them costs the servers nothing. */
+  /**
+   * Until the number of tasks that run on the agents is as wanted. Asking them costs the servers
+   * nothing.
+   */
   async agentsRun(isWanted: (tasks: number) => boolean): Promise<void> {
     let running = 0;
     const check = async (): Promise<boolean> => {
       ({ running } = await this.command({ kind: "count" }));
       return isWanted(running);
     };
-    await this.#waitFor("the agents run their tasks", check, { intervalMs: COUNT_MS, describe: () => `${running} are running` });
+    await this.#waitFor("the agents run their tasks", check, {
+      intervalMs: COUNT_MS,
+      describe: () => `${running} are running`,
+    });
   }
 
   async scale(service: ServiceJson, replicas: number): Promise<void> {
@@ -132,7 +174,10 @@ export class SwarmRun implements AsyncDisposable {
       // An answer that was lost with its leader may have been yes.
       const { Spec, Version } = (await this.get(`services/${service.ID}`)) as ServiceJson;
       if (Spec.Mode.Replicated.Replicas === replicas) return true;
-      await this.ask("POST", `services/${service.ID}/update?version=${Version.Index}`, { ...Spec, Mode: { Replicated: { Replicas: replicas } } });
+      await this.ask("POST", `services/${service.ID}/update?version=${Version.Index}`, {
+        ...Spec,
+        Mode: { Replicated: { Replicas: replicas } },
+      });
       return true;
     });
   }
@@ -166,7 +211,11 @@ export class SwarmRun implements AsyncDisposable {
   }
 
   /** Polls the condition, and logs its errors and the progress of a long wait. */
-  async #waitFor(what: string, condition: () => Promise<boolean>, options: { readonly intervalMs: number; describe(): string }): Promise<void> {
+  async #waitFor(
+    what: string,
+    condition: () => Promise<boolean>,
+    options: { readonly intervalMs: number; describe(): string },
+  ): Promise<void> {
     const progress = setInterval(() => {
       const servers = this.#cluster.running.map(({ name }) => name).join(", ");
       this.log(`waiting until ${what}: ${options.describe()}; running servers: ${servers}`);
@@ -176,7 +225,9 @@ export class SwarmRun implements AsyncDisposable {
         this.log(`waiting until ${what}: ${getErrorMessage(error)}`);
         throw error;
       });
-    await until(what, check, PATIENCE_MS, options.intervalMs).finally(() => clearInterval(progress));
+    await until(what, check, PATIENCE_MS, options.intervalMs).finally(() =>
+      clearInterval(progress),
+    );
   }
 
   get(path: string): Promise<unknown> {
@@ -193,12 +244,19 @@ export class SwarmRun implements AsyncDisposable {
   async bytes(method: string, path: string, body?: unknown): Promise<Buffer> {
     this.#leader ??= await this.#cluster.leader();
     // A connection that is kept may be closed by the server just when the next request is sent.
-    const options = { timeoutMs: 60_000, headers: { connection: "close" }, ...(body === undefined ? {} : { body: JSON.stringify(body) }) };
-    const answer = await this.#leader.api.request(method, `/v1/engine/${path}`, options).catch((error: unknown) => {
-      this.#leader = undefined;
-      throw error;
-    });
-    if (answer.status >= 300) throw new Error(`${method} ${path}: ${answer.status} ${answer.body.toString()}`);
+    const options = {
+      timeoutMs: 60_000,
+      headers: { connection: "close" },
+      ...(body === undefined ? {} : { body: JSON.stringify(body) }),
+    };
+    const answer = await this.#leader.api
+      .request(method, `/v1/engine/${path}`, options)
+      .catch((error: unknown) => {
+        this.#leader = undefined;
+        throw error;
+      });
+    if (answer.status >= 300)
+      throw new Error(`${method} ${path}: ${answer.status} ${answer.body.toString()}`);
     return answer.body;
   }
 

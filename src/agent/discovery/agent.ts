@@ -1,26 +1,39 @@
 import { type Logger, LostTime } from "../../lib/platform/index.ts";
-import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import { Slots } from "../../lib/util/slots.ts";
-import { checkRow, FilterCache, FilterError, type FilterPredicate, FilterSyntaxError, type FilterType, serviceRow } from "../../model/filter/index.ts";
+import {
+  checkRow,
+  FilterCache,
+  FilterError,
+  type FilterPredicate,
+  FilterSyntaxError,
+  type FilterType,
+  serviceRow,
+} from "../../model/filter/index.ts";
 import {
   type Check,
   type CheckDefinition,
   type CheckTransition,
   decodeCheckDefinition,
   decodeServiceDefinition,
-  toApiDefinition,
   type LocalCheck,
   type LocalService,
   type ServiceDefinition,
+  toApiDefinition,
 } from "../../model/index.ts";
 import { AntiEntropy, type SyncState } from "./anti-entropy.ts";
 import { CheckRuns } from "./check-runs.ts";
 import type { CheckResult } from "./checks/types.ts";
 import { contentHash } from "./content-hash.ts";
 import type { DefinitionFailure } from "./definition-errors.ts";
-import { CHECK_SLOT_HOLD_MS, FULL_SYNC_INTERVAL_MS, NETWORK_CHECK_CONCURRENCY, SCRIPT_CHECK_CONCURRENCY } from "./limits.ts";
+import {
+  CHECK_SLOT_HOLD_MS,
+  FULL_SYNC_INTERVAL_MS,
+  NETWORK_CHECK_CONCURRENCY,
+  SCRIPT_CHECK_CONCURRENCY,
+} from "./limits.ts";
 import { LocalState } from "./local-state.ts";
 import { Maintenance, type MaintenanceRequest } from "./maintenance.ts";
 import type { ConfiguredDefinitions, LocalAgentOptions } from "./options.ts";
@@ -47,9 +60,15 @@ export class LocalAgent implements AsyncDisposable {
     this.#scope = new Scope();
     this.#logger = logger;
     const local = this.#scope.use(
-      new LocalState({ ...platform, checkUpdateIntervalMs: settings.checkUpdateIntervalMs, discardCheckOutput: settings.discardCheckOutput }),
+      new LocalState({
+        ...platform,
+        checkUpdateIntervalMs: settings.checkUpdateIntervalMs,
+        discardCheckOutput: settings.discardCheckOutput,
+      }),
     );
-    const registrationFiles = this.#scope.use(new RegistrationFiles({ folder: options.folder, files: platform.files, logger }));
+    const registrationFiles = this.#scope.use(
+      new RegistrationFiles({ folder: options.folder, files: platform.files, logger }),
+    );
     const dependencies = {
       clock: platform.clock,
       lost: this.#scope.use(new LostTime(platform.clock)),
@@ -63,12 +82,30 @@ export class LocalAgent implements AsyncDisposable {
       local,
       backend,
       nodeName: node.node,
-      networkSlots: new Slots({ count: NETWORK_CHECK_CONCURRENCY, patienceMs: CHECK_SLOT_HOLD_MS, clock: platform.clock }),
-      programSlots: new Slots({ count: SCRIPT_CHECK_CONCURRENCY, patienceMs: CHECK_SLOT_HOLD_MS, clock: platform.clock }),
+      networkSlots: new Slots({
+        count: NETWORK_CHECK_CONCURRENCY,
+        patienceMs: CHECK_SLOT_HOLD_MS,
+        clock: platform.clock,
+      }),
+      programSlots: new Slots({
+        count: SCRIPT_CHECK_CONCURRENCY,
+        patienceMs: CHECK_SLOT_HOLD_MS,
+        clock: platform.clock,
+      }),
       dockerHost: options.dockerHost ?? "",
     };
-    this.#runs = this.#scope.use(new CheckRuns(dependencies, { outputMaxBytes: settings.checkOutputMaxBytes, deregisterMinMs: settings.deregisterMinMs }));
-    this.#maintenance = new Maintenance({ nodeName: node.node, local, registrationFiles, wall: () => platform.clock.wall() });
+    this.#runs = this.#scope.use(
+      new CheckRuns(dependencies, {
+        outputMaxBytes: settings.checkOutputMaxBytes,
+        deregisterMinMs: settings.deregisterMinMs,
+      }),
+    );
+    this.#maintenance = new Maintenance({
+      nodeName: node.node,
+      local,
+      registrationFiles,
+      wall: () => platform.clock.wall(),
+    });
     const reports = this.#scope.use(new TtlReports({ clock: platform.clock, registrationFiles }));
     this.#registrar = new Registrar({
       reports,
@@ -89,13 +126,23 @@ export class LocalAgent implements AsyncDisposable {
         platform,
         logger: logger.named("anti_entropy"),
         members: options.members,
-        intervalMs: settings.fullSyncIntervalMs > 0 ? settings.fullSyncIntervalMs : FULL_SYNC_INTERVAL_MS,
+        intervalMs:
+          settings.fullSyncIntervalMs > 0 ? settings.fullSyncIntervalMs : FULL_SYNC_INTERVAL_MS,
         serviceToken: options.serviceToken ?? (() => ""),
         drop: (target) => this.#drop(target),
       }),
     );
     const deregister = (id: string): Promise<void> => this.#registrar.deregisterService(id);
-    this.#scope.use(new Reaper({ clock: platform.clock, logger, local, runs: this.#runs, deregister, intervalMs: settings.reapIntervalMs }));
+    this.#scope.use(
+      new Reaper({
+        clock: platform.clock,
+        logger,
+        local,
+        runs: this.#runs,
+        deregister,
+        intervalMs: settings.reapIntervalMs,
+      }),
+    );
     this.#local = local;
   }
 
@@ -105,7 +152,9 @@ export class LocalAgent implements AsyncDisposable {
    */
   static async start(options: LocalAgentOptions): Promise<LocalAgent> {
     const agent = new LocalAgent(options);
-    const fatal = (await agent.configure(options.definitions)).find(({ isFatal: endsStart }) => endsStart);
+    const fatal = (await agent.configure(options.definitions)).find(
+      ({ isFatal: endsStart }) => endsStart,
+    );
     if (fatal !== undefined) {
       await agent[Symbol.asyncDispose]();
       throw new KvorumError("config", fatal.message);
@@ -119,14 +168,26 @@ export class LocalAgent implements AsyncDisposable {
    * Replaces the definitions from the previous configuration. Logs and skips invalid definitions,
    * and returns their errors.
    */
-  async configure({ services, checks }: ConfiguredDefinitions): Promise<readonly DefinitionFailure[]> {
+  async configure({
+    services,
+    checks,
+  }: ConfiguredDefinitions): Promise<readonly DefinitionFailure[]> {
     const errors: DefinitionFailure[] = [];
     const decoded = {
-      services: decodeAll<ServiceDefinition>(services, (each) => decodeServiceDefinition(toApiDefinition(each, "service")), errors),
-      checks: decodeAll<CheckDefinition>(checks, (each) => decodeCheckDefinition(toApiDefinition(each, "check")), errors),
+      services: decodeAll<ServiceDefinition>(
+        services,
+        (each) => decodeServiceDefinition(toApiDefinition(each, "service")),
+        errors,
+      ),
+      checks: decodeAll<CheckDefinition>(
+        checks,
+        (each) => decodeCheckDefinition(toApiDefinition(each, "check")),
+        errors,
+      ),
     };
     errors.push(...(await this.#registrar.configure(decoded.services, decoded.checks)));
-    for (const fault of errors) this.#logger.error("Ignoring a definition from the configuration", { error: fault.message });
+    for (const fault of errors)
+      this.#logger.error("Ignoring a definition from the configuration", { error: fault.message });
     return errors;
   }
 
@@ -134,7 +195,13 @@ export class LocalAgent implements AsyncDisposable {
    * Applies the reloadable node settings: the node metadata, which is synced to the catalog, and
    * whether to discard check output.
    */
-  updateNodeSettings({ meta, discardCheckOutput }: { readonly meta: Readonly<Record<string, string>>; readonly discardCheckOutput: boolean }): void {
+  updateNodeSettings({
+    meta,
+    discardCheckOutput,
+  }: {
+    readonly meta: Readonly<Record<string, string>>;
+    readonly discardCheckOutput: boolean;
+  }): void {
     this.#local.discardOutput = discardCheckOutput;
     this.#sync.updateMeta(meta);
   }
@@ -162,7 +229,9 @@ export class LocalAgent implements AsyncDisposable {
 
   /** Returns the checks that determine a service instance's health: its own and the node's. */
   checksOf(serviceId: string): readonly LocalCheck[] {
-    return this.#local.checks().filter((check) => check.serviceId === serviceId || check.serviceId === "");
+    return this.#local
+      .checks()
+      .filter((check) => check.serviceId === serviceId || check.serviceId === "");
   }
 
   /**
@@ -173,7 +242,10 @@ export class LocalAgent implements AsyncDisposable {
     return this.#local.checkEntry(checkId)?.transitions;
   }
 
-  registerService(definition: ServiceDefinition, options: { readonly replaceExistingChecks: boolean; readonly isTask?: boolean }): Promise<void> {
+  registerService(
+    definition: ServiceDefinition,
+    options: { readonly replaceExistingChecks: boolean; readonly isTask?: boolean },
+  ): Promise<void> {
     return this.#registrar.registerService(definition, { source: "remote", ...options });
   }
 
@@ -229,7 +301,12 @@ export class LocalAgent implements AsyncDisposable {
   }
 
   /** The service and check counts that `info` reports. */
-  get counts(): { readonly services: number; readonly checks: number; readonly ttls: number; readonly monitors: number } {
+  get counts(): {
+    readonly services: number;
+    readonly checks: number;
+    readonly ttls: number;
+    readonly monitors: number;
+  } {
     return { services: this.services().length, checks: this.checks().length, ...this.#runs.counts };
   }
 
@@ -237,9 +314,21 @@ export class LocalAgent implements AsyncDisposable {
    * Deregisters a service or check that was permanently removed from the catalog, and deletes its
    * files. No deregistration is sent to the catalog.
    */
-  async #drop({ serviceId, checkId }: { readonly serviceId: string; readonly checkId: string }): Promise<void> {
-    this.#logger.info("Deregistered locally after removal from the catalog", { service: serviceId, check: checkId });
-    const gone = serviceId === "" ? this.#registrar.deregisterCheck(checkId) : this.#registrar.deregisterService(serviceId);
+  async #drop({
+    serviceId,
+    checkId,
+  }: {
+    readonly serviceId: string;
+    readonly checkId: string;
+  }): Promise<void> {
+    this.#logger.info("Deregistered locally after removal from the catalog", {
+      service: serviceId,
+      check: checkId,
+    });
+    const gone =
+      serviceId === ""
+        ? this.#registrar.deregisterCheck(checkId)
+        : this.#registrar.deregisterService(serviceId);
     if (serviceId === "") this.#local.checkRemoved(checkId);
     else this.#local.serviceRemoved(serviceId);
     await gone;
@@ -249,7 +338,8 @@ export class LocalAgent implements AsyncDisposable {
     try {
       return this.#filters.get(expression, kind);
     } catch (error) {
-      if (error instanceof FilterError) throw new KvorumError("internal", error.message, { cause: error });
+      if (error instanceof FilterError)
+        throw new KvorumError("internal", error.message, { cause: error });
       throw error;
     }
   }
@@ -263,8 +353,12 @@ export class LocalAgent implements AsyncDisposable {
       return this.#filters.get(expression, checkRow);
     } catch (error) {
       if (!(error instanceof FilterError)) throw error;
-      if (error instanceof FilterSyntaxError) throw new KvorumError("internal", error.message, { cause: error });
-      if (hasChecks) throw new KvorumError("internal", error.message.replace(FILTER_ERROR_PREFIX, ""), { cause: error });
+      if (error instanceof FilterSyntaxError)
+        throw new KvorumError("internal", error.message, { cause: error });
+      if (hasChecks)
+        throw new KvorumError("internal", error.message.replace(FILTER_ERROR_PREFIX, ""), {
+          cause: error,
+        });
       return undefined;
     }
   }
@@ -275,11 +369,17 @@ export class LocalAgent implements AsyncDisposable {
 }
 
 /** Adds zero Raft indexes, which filters expect but local entries do not have. */
-function withZeroIndexes<T extends object>(row: T): T & { readonly createIndex: number; readonly modifyIndex: number } {
+function withZeroIndexes<T extends object>(
+  row: T,
+): T & { readonly createIndex: number; readonly modifyIndex: number } {
   return { ...row, createIndex: 0, modifyIndex: 0 };
 }
 
-function decodeAll<T>(inputs: readonly JsonValue[], decode: (value: JsonValue) => T, errors: DefinitionFailure[]): readonly T[] {
+function decodeAll<T>(
+  inputs: readonly JsonValue[],
+  decode: (value: JsonValue) => T,
+  errors: DefinitionFailure[],
+): readonly T[] {
   return inputs.flatMap((each) => {
     try {
       return [decode(each)];

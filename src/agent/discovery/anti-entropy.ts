@@ -1,7 +1,7 @@
 import type { Clock, Logger, Random } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
-import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { asPromise } from "../../lib/util/later.ts";
 import type { Backend, LocalCheck, ReadOptions, RemovedCatalogIds } from "../../model/index.ts";
 import { type LocalNodeInfo, markDifferences, sameNode } from "./catalog-diff.ts";
@@ -35,7 +35,10 @@ export interface AntiEntropyOptions {
    * Removes the local state and files of a service or check that was permanently removed from the
    * catalog. The other ID is empty.
    */
-  readonly drop: (target: { readonly serviceId: string; readonly checkId: string }) => Promise<void>;
+  readonly drop: (target: {
+    readonly serviceId: string;
+    readonly checkId: string;
+  }) => Promise<void>;
 }
 
 /**
@@ -131,7 +134,11 @@ export class AntiEntropy implements Disposable {
     const ended = run().catch((error: unknown) => {
       crashOnBug(error);
       // Unwritten entries stay out of sync until the next full sync.
-      if (!this.#stopped) this.#options.logger.error("Failed to sync with the catalog", { state: this.#state, error: getErrorMessage(error) });
+      if (!this.#stopped)
+        this.#options.logger.error("Failed to sync with the catalog", {
+          state: this.#state,
+          error: getErrorMessage(error),
+        });
       this.#failed(error);
     });
     void ended.then(() => this.#ended());
@@ -164,7 +171,8 @@ export class AntiEntropy implements Disposable {
   #failed(error: unknown): void {
     const { random } = this.#options.platform;
     if (this.#state !== "partial") this.#state = "retry";
-    const isUnavailable = error instanceof KvorumError && (error.code === "no-leader" || error.code === "unavailable");
+    const isUnavailable =
+      error instanceof KvorumError && (error.code === "no-leader" || error.code === "unavailable");
     const base = isUnavailable ? RETRY_NO_SERVER_MS : RETRY_FULL_SYNC_MS;
     this.#scheduleFullSync(base + random.int(base * this.#scale()));
   }
@@ -194,12 +202,16 @@ export class AntiEntropy implements Disposable {
    */
   #splayMs(): number {
     const { members, platform } = this.#options;
-    return platform.random.int(Math.max(1, Math.min(SERVER_UP_SPLAY_MS * this.#scale(), members() * SERVER_UP_MEMBER_MS)));
+    return platform.random.int(
+      Math.max(1, Math.min(SERVER_UP_SPLAY_MS * this.#scale(), members() * SERVER_UP_MEMBER_MS)),
+    );
   }
 
   #scale(): number {
     const members = this.#options.members();
-    return members <= FULL_SYNC_SCALE_FROM_NODES ? 1 : Math.ceil(Math.log2(members / FULL_SYNC_SCALE_FROM_NODES)) + 1;
+    return members <= FULL_SYNC_SCALE_FROM_NODES
+      ? 1
+      : Math.ceil(Math.log2(members / FULL_SYNC_SCALE_FROM_NODES)) + 1;
   }
 
   #hasWork(): boolean {
@@ -216,7 +228,10 @@ export class AntiEntropy implements Disposable {
     const { value: checks } = await backend.call("Health.Node", { node: node.node, options });
     // the metadata may have changed meanwhile
     this.#nodeInSync = found.value !== undefined && sameNode(found.value.node, this.#node);
-    markDifferences(local, { services: found.value?.services ?? [], checks: checks as readonly LocalCheck[] });
+    markDifferences(local, {
+      services: found.value?.services ?? [],
+      checks: checks as readonly LocalCheck[],
+    });
   }
 
   /**
@@ -224,7 +239,15 @@ export class AntiEntropy implements Disposable {
    * agent sends this query every minute.
    */
   #readOptions(consistency: "default" | "stale"): ReadOptions {
-    return { datacenter: "", token: "", consistency, maxStaleMs: 2_000, minIndex: 0, maxWaitMs: 0, filter: "" };
+    return {
+      datacenter: "",
+      token: "",
+      consistency,
+      maxStaleMs: 2_000,
+      minIndex: 0,
+      maxWaitMs: 0,
+      filter: "",
+    };
   }
 
   async #write(): Promise<void> {
@@ -232,7 +255,8 @@ export class AntiEntropy implements Disposable {
     const { services, checks, goneServices } = local.pending();
     const byService = groupBy(checks, ({ value }) => value.serviceId);
     const errors: unknown[] = [];
-    const attempt = (items: readonly (() => Promise<void>)[]): Promise<void> => runConcurrently(items, (error) => errors.push(error));
+    const attempt = (items: readonly (() => Promise<void>)[]): Promise<void> =>
+      runConcurrently(items, (error) => errors.push(error));
     await attempt(
       goneServices.map(
         ([id, token]) =>
@@ -240,7 +264,9 @@ export class AntiEntropy implements Disposable {
             this.#removeService(id, token),
       ),
     );
-    await attempt(services.map((entry) => () => this.#writeService(entry, byService.get(entry.value.id) ?? [])));
+    await attempt(
+      services.map((entry) => () => this.#writeService(entry, byService.get(entry.value.id) ?? [])),
+    );
     // Re-read the pending checks, because some were written together with their service.
     await attempt(local.pending().checks.map((entry) => () => this.#writeCheck(entry)));
     await attempt(
@@ -250,7 +276,8 @@ export class AntiEntropy implements Disposable {
             this.#removeCheck(id, token),
       ),
     );
-    if (!this.#nodeInSync && errors.length === 0) await this.#register({ service: undefined, checks: [], token: "" });
+    if (!this.#nodeInSync && errors.length === 0)
+      await this.#register({ service: undefined, checks: [], token: "" });
     if (errors.length > 0) throw errors[0];
     this.#options.logger.trace("Node is in sync", { node: this.#node.node });
   }
@@ -261,10 +288,17 @@ export class AntiEntropy implements Disposable {
    */
   async #writeService(entry: ServiceEntry, checks: readonly CheckEntry[]): Promise<void> {
     const { local, logger } = this.#options;
-    const bundledChecks = checks.filter(({ value, token }) => token === entry.token && local.check(value.checkId) === value);
-    const removed = await this.#register({ service: entry, checks: bundledChecks, token: entry.token || this.#options.serviceToken() });
+    const bundledChecks = checks.filter(
+      ({ value, token }) => token === entry.token && local.check(value.checkId) === value,
+    );
+    const removed = await this.#register({
+      service: entry,
+      checks: bundledChecks,
+      token: entry.token || this.#options.serviceToken(),
+    });
     if (removed.services.includes(entry.value.id)) {
-      if (local.serviceEntry(entry.value.id) === entry) await this.#options.drop({ serviceId: entry.value.id, checkId: "" });
+      if (local.serviceEntry(entry.value.id) === entry)
+        await this.#options.drop({ serviceId: entry.value.id, checkId: "" });
       return;
     }
     local.serviceWritten(entry);
@@ -274,18 +308,27 @@ export class AntiEntropy implements Disposable {
 
   async #writeCheck(entry: CheckEntry): Promise<void> {
     const { value } = entry;
-    const service = value.serviceId === "" ? undefined : this.#options.local.serviceEntry(value.serviceId);
+    const service =
+      value.serviceId === "" ? undefined : this.#options.local.serviceEntry(value.serviceId);
     if (service?.inSync === false) return; // the service write failed, so the check must wait
-    const removed = await this.#register({ service: undefined, checks: [entry], token: entry.token || this.#options.serviceToken() }).catch(
-      (error: unknown) => {
-        if (service === undefined || !(error instanceof KvorumError) || error.code !== "unknown-service") throw error;
-        return undefined;
-      },
-    );
+    const removed = await this.#register({
+      service: undefined,
+      checks: [entry],
+      token: entry.token || this.#options.serviceToken(),
+    }).catch((error: unknown) => {
+      if (
+        service === undefined ||
+        !(error instanceof KvorumError) ||
+        error.code !== "unknown-service"
+      )
+        throw error;
+      return undefined;
+    });
     if (removed === undefined) return this.#rewriteLostService(value.serviceId);
     // The service was removed from the catalog. Rewrite it next to learn whether the removal
     // applies.
-    if (removed.services.includes(value.serviceId)) return this.#options.local.verifyRemoval({ serviceId: value.serviceId, checkId: "" });
+    if (removed.services.includes(value.serviceId))
+      return this.#options.local.verifyRemoval({ serviceId: value.serviceId, checkId: "" });
     await this.#handleCheckResult(entry, removed);
     this.#options.logger.info("Synced check", { check: value.checkId });
   }
@@ -297,7 +340,8 @@ export class AntiEntropy implements Disposable {
   async #rewriteLostService(serviceId: string): Promise<void> {
     const { local } = this.#options;
     local.markServiceOutOfSync(serviceId);
-    for (const { checkId } of local.getChecksByService(serviceId)) local.markCheckOutOfSync(checkId);
+    for (const { checkId } of local.getChecksByService(serviceId))
+      local.markCheckOutOfSync(checkId);
     const service = local.serviceEntry(serviceId);
     if (service === undefined) return;
     await this.#writeService(
@@ -317,13 +361,25 @@ export class AntiEntropy implements Disposable {
   async #register({ service, checks, token }: WriteBatch): Promise<RemovedCatalogIds> {
     const { backend, local, platform } = this.#options;
     const node = this.#node;
-    const registration = { node, skipNodeUpdate: this.#nodeInSync, service: service?.value, checks: checks.map(({ value }) => value) };
+    const registration = {
+      node,
+      skipNodeUpdate: this.#nodeInSync,
+      service: service?.value,
+      checks: checks.map(({ value }) => value),
+    };
     const startedAt = platform.clock.wall();
-    const request = { registration, heeds: buildRemovalCutoffs(service, checks), sentAt: startedAt, options: { datacenter: "", token } };
-    const removed = await asPromise(() => backend.call("Catalog.Register", request)).catch((error: unknown) => {
-      if (mayHaveBeenApplied(error)) local.markMaybeWritten(service, checks, startedAt);
-      throw error;
-    });
+    const request = {
+      registration,
+      heeds: buildRemovalCutoffs(service, checks),
+      sentAt: startedAt,
+      options: { datacenter: "", token },
+    };
+    const removed = await asPromise(() => backend.call("Catalog.Register", request)).catch(
+      (error: unknown) => {
+        if (mayHaveBeenApplied(error)) local.markMaybeWritten(service, checks, startedAt);
+        throw error;
+      },
+    );
     if (node === this.#node) this.#nodeInSync = true;
     return removed ?? NOTHING_REMOVED;
   }
@@ -343,9 +399,17 @@ export class AntiEntropy implements Disposable {
     logger.info("Deregistered check", { check: id });
   }
 
-  async #deregister(target: { readonly serviceId: string; readonly checkId: string }, token: string): Promise<void> {
+  async #deregister(
+    target: { readonly serviceId: string; readonly checkId: string },
+    token: string,
+  ): Promise<void> {
     const options = { datacenter: "", token: token || this.#options.serviceToken() };
-    await this.#options.backend.call("Catalog.Deregister", { node: this.#node.node, ...target, byOwner: true, options });
+    await this.#options.backend.call("Catalog.Deregister", {
+      node: this.#node.node,
+      ...target,
+      byOwner: true,
+      options,
+    });
   }
 }
 
@@ -355,7 +419,10 @@ interface WriteBatch {
   readonly token: string;
 }
 
-function groupBy<T>(items: readonly T[], getKey: (item: T) => string): ReadonlyMap<string, readonly T[]> {
+function groupBy<T>(
+  items: readonly T[],
+  getKey: (item: T) => string,
+): ReadonlyMap<string, readonly T[]> {
   const groups = new Map<string, T[]>();
   for (const item of items) {
     const group = groups.get(getKey(item));
@@ -369,7 +436,10 @@ function groupBy<T>(items: readonly T[], getKey: (item: T) => string): ReadonlyM
  * Runs all tasks with bounded concurrency. A failure is reported to `failed` and does not stop the
  * others.
  */
-async function runConcurrently(items: readonly (() => Promise<void>)[], failed: (error: unknown) => void): Promise<void> {
+async function runConcurrently(
+  items: readonly (() => Promise<void>)[],
+  failed: (error: unknown) => void,
+): Promise<void> {
   const queue = items.values();
   const worker = async (): Promise<void> => {
     for (const item of queue) {
@@ -380,5 +450,7 @@ async function runConcurrently(items: readonly (() => Promise<void>)[], failed: 
       }
     }
   };
-  await Promise.all(Array.from({ length: Math.min(CATALOG_SYNC_CONCURRENCY, items.length) }, worker));
+  await Promise.all(
+    Array.from({ length: Math.min(CATALOG_SYNC_CONCURRENCY, items.length) }, worker),
+  );
 }

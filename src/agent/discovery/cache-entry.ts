@@ -1,8 +1,8 @@
 import type { Clock, Logger, Random } from "../../lib/platform/index.ts";
-import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { estimateSize } from "../../lib/util/estimate-size.ts";
 import { asPromise } from "../../lib/util/later.ts";
-import type { Backend, ReadOptions, MethodRequest, MethodResponse } from "../../model/index.ts";
+import type { Backend, MethodRequest, MethodResponse, ReadOptions } from "../../model/index.ts";
 import {
   CACHE_FETCH_WAIT_MS,
   CACHE_QUICK_PAUSE_MS,
@@ -17,9 +17,18 @@ import {
  * The cacheable RPC methods. The first three are refreshed with blocking queries. The others are
  * refetched when they exceed the caller's maximum age.
  */
-export type CachedMethod = "Catalog.Services" | "Catalog.ServiceNodes" | "Health.ServiceNodes" | "Catalog.Datacenters" | "Query.Execute";
+export type CachedMethod =
+  | "Catalog.Services"
+  | "Catalog.ServiceNodes"
+  | "Health.ServiceNodes"
+  | "Catalog.Datacenters"
+  | "Query.Execute";
 
-const REFRESHED_METHODS: ReadonlySet<CachedMethod> = new Set<CachedMethod>(["Catalog.Services", "Catalog.ServiceNodes", "Health.ServiceNodes"]);
+const REFRESHED_METHODS: ReadonlySet<CachedMethod> = new Set<CachedMethod>([
+  "Catalog.Services",
+  "Catalog.ServiceNodes",
+  "Health.ServiceNodes",
+]);
 
 export interface CacheEntryOptions {
   /** Must send tokens unchanged: the cache fills in the default token itself. */
@@ -77,7 +86,12 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
   /** Identifies the latest query. The outcome of an earlier one is ignored. */
   #queryNumber = 0;
 
-  constructor(method: M, request: MethodRequest<M>, options: CacheEntryOptions, onResize: (growthBytes: number) => void) {
+  constructor(
+    method: M,
+    request: MethodRequest<M>,
+    options: CacheEntryOptions,
+    onResize: (growthBytes: number) => void,
+  ) {
     this.#onResize = onResize;
     this.bytes = estimateEntryBytes(request, undefined);
     this.#method = method;
@@ -100,7 +114,12 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
 
   get needsReauthorization(): boolean {
     const { acl, clock } = this.#options;
-    return acl !== undefined && this.answer !== undefined && "options" in this.#request && clock.now() - this.#authorizedAt >= acl.tokenTtlMs;
+    return (
+      acl !== undefined &&
+      this.answer !== undefined &&
+      "options" in this.#request &&
+      clock.now() - this.#authorizedAt >= acl.tokenTtlMs
+    );
   }
 
   /**
@@ -131,7 +150,11 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
     return this.#wait(minIndex, minIndex > 0 ? waitMs : undefined, onCancel);
   }
 
-  #wait(minIndex: number, waitMs: number | undefined, onCancel: (cancel: () => void) => void): Promise<void> {
+  #wait(
+    minIndex: number,
+    waitMs: number | undefined,
+    onCancel: (cancel: () => void) => void,
+  ): Promise<void> {
     return new Promise((resolve, reject) => {
       const settle = (error: Error | undefined): void => {
         if (!this.#waiters.delete(waiter)) return;
@@ -140,7 +163,10 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
         else reject(error);
       };
       const waiter: Waiter = { minIndex, settle };
-      const deadline = waitMs !== undefined ? this.#options.clock.after(waitMs, () => this.#onWaitTimeout(waiter)) : undefined;
+      const deadline =
+        waitMs !== undefined
+          ? this.#options.clock.after(waitMs, () => this.#onWaitTimeout(waiter))
+          : undefined;
       this.#waiters.add(waiter);
       onCancel(() => settle(new KvorumError("unavailable", "The client disconnected")));
       this.#fetch();
@@ -151,7 +177,8 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
     this.#closed = true;
     this.#retryTimer?.[Symbol.dispose]();
     this.#cancel?.();
-    for (const { settle } of [...this.#waiters]) settle(new KvorumError("unavailable", "Agent is stopping"));
+    for (const { settle } of [...this.#waiters])
+      settle(new KvorumError("unavailable", "Agent is stopping"));
   }
 
   /**
@@ -167,7 +194,9 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
    * Starts a query unless one is in flight. `began` is the start time of the blocking query whose
    * result this one confirms.
    */
-  #fetch(began: number = this.#mustReauthorize ? Number.NEGATIVE_INFINITY : this.#options.clock.now()): void {
+  #fetch(
+    began: number = this.#mustReauthorize ? Number.NEGATIVE_INFINITY : this.#options.clock.now(),
+  ): void {
     if (this.#fetching || this.#closed) return;
     this.#fetching = true;
     this.#retryTimer?.[Symbol.dispose]();
@@ -179,17 +208,23 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
       if (queryNumber === this.#queryNumber) this.#cancel = cancel;
       else cancel();
     };
-    asPromise(() => this.#options.backend.call(this.#method, this.#buildRequest(minIndex), onCancel)).then(
+    asPromise(() =>
+      this.#options.backend.call(this.#method, this.#buildRequest(minIndex), onCancel),
+    ).then(
       (answer) => {
         if (queryNumber !== this.#queryNumber) return;
-        if (minIndex === 0 || this.#options.acl === undefined) return this.#onResponse(answer, began);
+        if (minIndex === 0 || this.#options.acl === undefined)
+          return this.#onResponse(answer, began);
         // A blocking query keeps the permissions that it began with, which may be revoked by now.
         this.#mustReauthorize = true;
         this.#fetching = false;
         this.#fetch(began);
       },
       (error: unknown) => {
-        if (queryNumber === this.#queryNumber) this.#onError(error instanceof Error ? error : new KvorumError("internal", getErrorMessage(error)));
+        if (queryNumber === this.#queryNumber)
+          this.#onError(
+            error instanceof Error ? error : new KvorumError("internal", getErrorMessage(error)),
+          );
       },
     );
   }
@@ -198,7 +233,10 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
     const { options } = this.#request as { readonly options?: ReadOptions };
     if (!this.refreshed || options === undefined) return this.#request;
     // Cached data may be stale anyway, so any server may respond.
-    return { ...this.#request, options: { ...options, consistency: "stale", minIndex, maxWaitMs: CACHE_FETCH_WAIT_MS } };
+    return {
+      ...this.#request,
+      options: { ...options, consistency: "stale", minIndex, maxWaitMs: CACHE_FETCH_WAIT_MS },
+    };
   }
 
   #onResponse(answer: MethodResponse<M>, began: number): void {
@@ -215,8 +253,12 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
     this.#failingSince = undefined;
     this.#failures = 0;
     this.#fetching = false;
-    for (const { minIndex, settle } of [...this.#waiters]) if (minIndex === 0 || index > minIndex) settle(undefined);
-    if (this.refreshed) this.#scheduleFetch(same && clock.now() - began < CACHE_QUICK_RESPONSE_MS ? CACHE_QUICK_PAUSE_MS : 0);
+    for (const { minIndex, settle } of [...this.#waiters])
+      if (minIndex === 0 || index > minIndex) settle(undefined);
+    if (this.refreshed)
+      this.#scheduleFetch(
+        same && clock.now() - began < CACHE_QUICK_RESPONSE_MS ? CACHE_QUICK_PAUSE_MS : 0,
+      );
     this.#updateSize();
   }
 
@@ -237,12 +279,18 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
       this.index = 0;
     }
     const hasResponse = this.answer !== undefined;
-    for (const { minIndex, settle } of [...this.#waiters]) if (minIndex === 0 || !hasResponse) settle(error);
+    for (const { minIndex, settle } of [...this.#waiters])
+      if (minIndex === 0 || !hasResponse) settle(error);
     if (!hasResponse) this.#updateSize();
     // Without a cached response there is nothing to refresh. The next caller starts a new query.
     if (!this.refreshed || !hasResponse) return;
-    logger.debug("Failed to refresh cached response", { method: this.#method, error: error.message });
-    const doubled = CACHE_RETRY_MS * 2 ** Math.min(16, Math.max(0, this.#failures - CACHE_RETRIES_BEFORE_BACKOFF));
+    logger.debug("Failed to refresh cached response", {
+      method: this.#method,
+      error: error.message,
+    });
+    const doubled =
+      CACHE_RETRY_MS *
+      2 ** Math.min(16, Math.max(0, this.#failures - CACHE_RETRIES_BEFORE_BACKOFF));
     const pause = Math.min(CACHE_RETRY_MAX_MS, doubled);
     this.#scheduleFetch(pause + random.int(pause));
   }

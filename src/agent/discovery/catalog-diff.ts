@@ -13,20 +13,28 @@ const SERF_CHECK_ID = "serfHealth";
  * Compares the local state with the catalog's entries for this node, and marks every missing,
  * different or extra entry as out of sync.
  */
-export function markDifferences(local: LocalState, remote: { readonly services: readonly LocalService[]; readonly checks: readonly LocalCheck[] }): void {
+export function markDifferences(
+  local: LocalState,
+  remote: { readonly services: readonly LocalService[]; readonly checks: readonly LocalCheck[] },
+): void {
   const services = new Map(remote.services.map((service) => [service.id, service]));
   const checks = new Map(remote.checks.map((check) => [check.checkId, check]));
   for (const own of local.services()) if (!services.has(own.id)) local.markServiceOutOfSync(own.id);
-  for (const own of local.checks()) if (!checks.has(own.checkId)) local.markCheckOutOfSync(own.checkId);
+  for (const own of local.checks())
+    if (!checks.has(own.checkId)) local.markCheckOutOfSync(own.checkId);
   for (const theirs of services.values()) compareService(local, theirs);
   for (const theirs of checks.values()) compareCheck(local, theirs);
 }
 
 /** Reports whether the catalog's node entry matches the agent's. */
 export function sameNode(theirs: CatalogNode, own: LocalNodeInfo): boolean {
-  const text = (map: Readonly<Record<string, string>> | undefined): string => JSON.stringify(Object.entries(map ?? {}).sort());
+  const text = (map: Readonly<Record<string, string>> | undefined): string =>
+    JSON.stringify(Object.entries(map ?? {}).sort());
   return (
-    theirs.id === own.id && theirs.address === own.address && text(theirs.meta) === text(own.meta) && text(theirs.taggedAddresses) === text(own.taggedAddresses)
+    theirs.id === own.id &&
+    theirs.address === own.address &&
+    text(theirs.meta) === text(own.meta) &&
+    text(theirs.taggedAddresses) === text(own.taggedAddresses)
   );
 }
 
@@ -51,7 +59,8 @@ function compareCheck(local: LocalState, theirs: LocalCheck): void {
   const tagsOverridable = local.service(own.serviceId)?.enableTagOverride === true;
   const sameTags = tagsOverridable || deepEqual(own.serviceTags, theirs.serviceTags);
   const sameOutput = own.output === theirs.output || local.isDeferred(theirs.checkId);
-  if (!sameTags || !sameOutput || !sameCheckFields(own, theirs)) local.markCheckOutOfSync(theirs.checkId);
+  if (!sameTags || !sameOutput || !sameCheckFields(own, theirs))
+    local.markCheckOutOfSync(theirs.checkId);
 }
 
 /** Compares field by field for speed, since there can be thousands of checks. */
@@ -69,7 +78,12 @@ function sameCheckFields(own: LocalCheck, theirs: LocalCheck): boolean {
  * The service fields to compare, each with the default that the catalog treats as equal to an unset
  * value. Comparing field by field is faster with thousands of services.
  */
-const FIELD_DEFAULTS: { readonly [K in Exclude<keyof LocalService, "node">]-?: LocalService[K] | Record<string, never> | undefined } = {
+const FIELD_DEFAULTS: {
+  readonly [K in Exclude<keyof LocalService, "node">]-?:
+    | LocalService[K]
+    | Record<string, never>
+    | undefined;
+} = {
   id: undefined,
   kind: undefined,
   service: undefined,
@@ -87,5 +101,7 @@ const FIELD_DEFAULTS: { readonly [K in Exclude<keyof LocalService, "node">]-?: L
 const COMPARED_FIELDS = Object.keys(FIELD_DEFAULTS) as (keyof typeof FIELD_DEFAULTS)[];
 
 function sameService(own: LocalService, theirs: LocalService): boolean {
-  return COMPARED_FIELDS.every((member) => deepEqual(own[member] ?? FIELD_DEFAULTS[member], theirs[member] ?? FIELD_DEFAULTS[member]));
+  return COMPARED_FIELDS.every((member) =>
+    deepEqual(own[member] ?? FIELD_DEFAULTS[member], theirs[member] ?? FIELD_DEFAULTS[member]),
+  );
 }

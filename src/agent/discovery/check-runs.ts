@@ -18,9 +18,13 @@ export class CheckRuns implements Disposable {
   readonly #runs = new Map<string, Run>();
   #closed = false;
 
-  constructor(dependencies: CheckDependencies, limits: { readonly outputMaxBytes: number; readonly deregisterMinMs: number }) {
+  constructor(
+    dependencies: CheckDependencies,
+    limits: { readonly outputMaxBytes: number; readonly deregisterMinMs: number },
+  ) {
     this.#dependencies = dependencies;
-    this.#outputMaxBytes = limits.outputMaxBytes > 0 ? limits.outputMaxBytes : CHECK_OUTPUT_MAX_BYTES;
+    this.#outputMaxBytes =
+      limits.outputMaxBytes > 0 ? limits.outputMaxBytes : CHECK_OUTPUT_MAX_BYTES;
     this.#deregisterMinMs = limits.deregisterMinMs > 0 ? limits.deregisterMinMs : DEREGISTER_MIN_MS;
   }
 

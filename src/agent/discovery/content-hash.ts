@@ -31,19 +31,29 @@ function serviceHash(service: LocalService): bigint {
     ID: textHash(service.id),
     Service: textHash(service.service),
     Tags: listHash((service.tags ?? []).map(textHash)),
-    Meta: mapHash(Object.entries(service.meta ?? {}).map(([name, value]) => [name, textHash(value)])),
+    Meta: mapHash(
+      Object.entries(service.meta ?? {}).map(([name, value]) => [name, textHash(value)]),
+    ),
     Port: intHash(service.port),
     Address: textHash(service.address),
     TaggedAddresses: mapHash(
-      addresses.map(([name, { address, port }]) => [name, structHash("ServiceAddress", { Address: textHash(address), Port: intHash(port) })]),
+      addresses.map(([name, { address, port }]) => [
+        name,
+        structHash("ServiceAddress", { Address: textHash(address), Port: intHash(port) }),
+      ]),
     ),
-    Weights: structHash("AgentWeights", { Passing: intHash(service.weights.passing), Warning: intHash(service.weights.warning) }),
+    Weights: structHash("AgentWeights", {
+      Passing: intHash(service.weights.passing),
+      Warning: intHash(service.weights.warning),
+    }),
     EnableTagOverride: boolHash(service.enableTagOverride),
     CreateIndex: ZERO_HASH,
     ModifyIndex: ZERO_HASH,
     ContentHash: textHash(""),
     Proxy: inMesh ? proxyHash(service.proxy as JsonValue | undefined) : ZERO_HASH,
-    Connect: native ? structHash("AgentServiceConnect", { Native: boolHash(true), SidecarService: ZERO_HASH }) : ZERO_HASH,
+    Connect: native
+      ? structHash("AgentServiceConnect", { Native: boolHash(true), SidecarService: ZERO_HASH })
+      : ZERO_HASH,
   });
 }
 
@@ -59,7 +69,10 @@ function proxyHash(settings: JsonValue | undefined): bigint {
     Config: settingsHash(proxy["Config"]),
     Upstreams: listHash(asArray(proxy["Upstreams"]).map(upstreamHash)),
     MeshGateway: gatewayHash(proxy["MeshGateway"]),
-    Expose: structHash("ExposeConfig", { Checks: boolHash(expose["Checks"] === true), Paths: listHash(asArray(expose["Paths"]).map(pathHash)) }),
+    Expose: structHash("ExposeConfig", {
+      Checks: boolHash(expose["Checks"] === true),
+      Paths: listHash(asArray(expose["Paths"]).map(pathHash)),
+    }),
   });
 }
 
@@ -95,7 +108,9 @@ function gatewayHash(settings: JsonValue | undefined): bigint {
 /** Hashes free-form settings. Numbers are hashed as Go float64 values. */
 function settingsHash(value: JsonValue | undefined): bigint {
   if (value === undefined || value === null) return 0n;
-  return mapHash(Object.entries(asObject(value)).map(([name, each]) => [name, jsonHash(each ?? null)]));
+  return mapHash(
+    Object.entries(asObject(value)).map(([name, each]) => [name, jsonHash(each ?? null)]),
+  );
 }
 
 function jsonHash(value: JsonValue): bigint {
@@ -110,7 +125,10 @@ function jsonHash(value: JsonValue): bigint {
 }
 
 function structHash(name: string, fields: Readonly<Record<string, bigint>>): bigint {
-  return Object.entries(fields).reduce((hash, [field, value]) => hash ^ combineHashes(nameHash(field), value), nameHash(name));
+  return Object.entries(fields).reduce(
+    (hash, [field, value]) => hash ^ combineHashes(nameHash(field), value),
+    nameHash(name),
+  );
 }
 
 function mapHash(entries: readonly (readonly [string, bigint])[]): bigint {

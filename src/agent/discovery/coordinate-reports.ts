@@ -44,7 +44,10 @@ export class CoordinateReporter implements Disposable {
     if (this.#stopped) return;
     const { platform, members, intervalMinMs, ratePerSecond } = this.#options;
     const interval = Math.max(intervalMinMs, Math.ceil((members() / ratePerSecond) * 1_000));
-    this.#timer = platform.clock.after(interval + platform.random.int(interval), () => void this.#report().finally(() => this.#scheduleNext()));
+    this.#timer = platform.clock.after(
+      interval + platform.random.int(interval),
+      () => void this.#report().finally(() => this.#scheduleNext()),
+    );
   }
 
   async #report(): Promise<void> {
@@ -52,7 +55,10 @@ export class CoordinateReporter implements Disposable {
     const coord = coordinate();
     if (coord === undefined) return;
     try {
-      await backend.call("Coordinate.Update", { update: { node: nodeName, segment: "", coord }, options: { datacenter: "", token: "" } });
+      await backend.call("Coordinate.Update", {
+        update: { node: nodeName, segment: "", coord },
+        options: { datacenter: "", token: "" },
+      });
     } catch (error) {
       logger.warn("Failed to update the network coordinate", { error: getErrorMessage(error) });
     }

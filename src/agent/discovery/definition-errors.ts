@@ -1,4 +1,4 @@
-import { BadRequestError, KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { BadRequestError, getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 
 /** Thrown for a check definition that cannot be run. */
 export class InvalidCheckError extends BadRequestError {
@@ -28,12 +28,26 @@ export interface DefinitionFailure {
 
 /** Converts a service registration error to a definition error. */
 export function toServiceDefinitionFailure(name: string, error: unknown): DefinitionFailure {
-  if (error instanceof InvalidCheckError) return { message: `Failed to validate checks for service "${name}": ${error.reason}`, isFatal: true };
-  return { message: `Failed to register service "${name}": ${getErrorMessage(error)}`, isFatal: error instanceof ScriptsDisabledError };
+  if (error instanceof InvalidCheckError)
+    return {
+      message: `Failed to validate checks for service "${name}": ${error.reason}`,
+      isFatal: true,
+    };
+  return {
+    message: `Failed to register service "${name}": ${getErrorMessage(error)}`,
+    isFatal: error instanceof ScriptsDisabledError,
+  };
 }
 
 /** Converts a check registration error to a definition error. */
 export function toCheckDefinitionFailure(name: string, error: unknown): DefinitionFailure {
-  if (error instanceof InvalidCheckError) return { message: `Failed to register check '${name}': Check is not valid: ${error.reason}`, isFatal: true };
-  return { message: `Failed to register check '${name}': ${getErrorMessage(error)}`, isFatal: error instanceof ScriptsDisabledError };
+  if (error instanceof InvalidCheckError)
+    return {
+      message: `Failed to register check '${name}': Check is not valid: ${error.reason}`,
+      isFatal: true,
+    };
+  return {
+    message: `Failed to register check '${name}': ${getErrorMessage(error)}`,
+    isFatal: error instanceof ScriptsDisabledError,
+  };
 }

@@ -6,13 +6,24 @@ import { USER_EVENT_MAX_BYTES } from "./limits.ts";
  * Broadcasts an `Event.Fire` event in a LAN pool. Throws `internal` with Consul's message if the
  * pool rejects it.
  */
-export function broadcastUserEvent(pool: Pick<Gossip, "fireEvent">, name: string, payload: Uint8Array): void {
+export function broadcastUserEvent(
+  pool: Pick<Gossip, "fireEvent">,
+  name: string,
+  payload: Uint8Array,
+): void {
   try {
     pool.fireEvent(name, payload);
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
-    const reason = error.code === "bad-request" ? formatSizeError(Buffer.byteLength(name) + payload.length) : error.message;
-    throw new KvorumError("internal", `1 error occurred:\n\t* error broadcasting event to segment "": ${reason}\n\n`, { cause: error });
+    const reason =
+      error.code === "bad-request"
+        ? formatSizeError(Buffer.byteLength(name) + payload.length)
+        : error.message;
+    throw new KvorumError(
+      "internal",
+      `1 error occurred:\n\t* error broadcasting event to segment "": ${reason}\n\n`,
+      { cause: error },
+    );
   }
 }
 

@@ -1,4 +1,10 @@
-import { decodeUserEvent, encodeUserEvent, type PoolEvent, type UserEventBody, userEventMatches } from "../../cluster/gossip/index.ts";
+import {
+  decodeUserEvent,
+  encodeUserEvent,
+  type PoolEvent,
+  type UserEventBody,
+  userEventMatches,
+} from "../../cluster/gossip/index.ts";
 import type { Logger, Random } from "../../lib/platform/index.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import { LinearPattern } from "../../lib/util/linear-pattern.ts";
@@ -30,7 +36,8 @@ export interface UserEventsOptions {
   readonly logger: Logger;
 }
 
-interface FireEventRequest extends Pick<UserEventBody, "name" | "payload" | "nodeFilter" | "serviceFilter" | "tagFilter"> {
+interface FireEventRequest
+  extends Pick<UserEventBody, "name" | "payload" | "nodeFilter" | "serviceFilter" | "tagFilter"> {
   /** Empty for the local datacenter. */
   readonly datacenter: string;
   readonly token: string;
@@ -59,7 +66,10 @@ export class UserEvents {
     if (event.name === "") throw new BadRequestError("User event missing name");
     validateFilters(event);
     const id = generateUuid(this.#options.random);
-    await this.#options.backend.call("Event.Fire", { ...encodeUserEvent({ ...event, id }), options: { datacenter, token } });
+    await this.#options.backend.call("Event.Fire", {
+      ...encodeUserEvent({ ...event, id }),
+      options: { datacenter, token },
+    });
     return { ...event, id, version: VERSION, ltime: 0n };
   }
 
@@ -70,9 +80,16 @@ export class UserEvents {
     const body = decodeUserEvent(event);
     if (body === undefined) return;
     const { nodeName, services, logger, remoteExec } = this.#options;
-    if (!userEventMatches(body, { node: nodeName, services: body.serviceFilter === "" ? [] : services() })) return;
+    if (
+      !userEventMatches(body, {
+        node: nodeName,
+        services: body.serviceFilter === "" ? [] : services(),
+      })
+    )
+      return;
     if (body.name === REMOTE_EXEC_EVENT) {
-      if (remoteExec === undefined) logger.info("Ignoring remote exec event, disabled", { id: body.id });
+      if (remoteExec === undefined)
+        logger.info("Ignoring remote exec event, disabled", { id: body.id });
       else remoteExec(body);
       return; // exec events are not visible to watchers
     }
@@ -97,9 +114,18 @@ export class UserEvents {
   }
 }
 
-function validateFilters({ nodeFilter, serviceFilter, tagFilter }: FireEventRequest | Omit<FireEventRequest, "datacenter" | "token">): void {
-  if (tagFilter !== "" && serviceFilter === "") throw new KvorumError("internal", "Cannot provide tag filter without service filter");
-  for (const [what, filter] of Object.entries({ node: nodeFilter, service: serviceFilter, tag: tagFilter })) {
+function validateFilters({
+  nodeFilter,
+  serviceFilter,
+  tagFilter,
+}: FireEventRequest | Omit<FireEventRequest, "datacenter" | "token">): void {
+  if (tagFilter !== "" && serviceFilter === "")
+    throw new KvorumError("internal", "Cannot provide tag filter without service filter");
+  for (const [what, filter] of Object.entries({
+    node: nodeFilter,
+    service: serviceFilter,
+    tag: tagFilter,
+  })) {
     const fault = filter === "" ? undefined : LinearPattern.validate(filter);
     if (fault !== undefined) throw new KvorumError("internal", `Invalid ${what} filter: ${fault}`);
   }
@@ -108,5 +134,11 @@ function validateFilters({ nodeFilter, serviceFilter, tagFilter }: FireEventRequ
 /** Formats 16 random bytes as a UUID. As in Consul, the version bits are not set. */
 function generateUuid(random: Random): string {
   const hex = Buffer.from(random.bytes(16)).toString("hex");
-  return [hex.slice(0, 8), hex.slice(8, 12), hex.slice(12, 16), hex.slice(16, 20), hex.slice(20)].join("-");
+  return [
+    hex.slice(0, 8),
+    hex.slice(8, 12),
+    hex.slice(12, 16),
+    hex.slice(16, 20),
+    hex.slice(20),
+  ].join("-");
 }

@@ -1,7 +1,7 @@
 import type { Gossip, KeyResult } from "../../cluster/gossip/index.ts";
 import { unreachable } from "../../lib/util/assert.ts";
-import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
-import type { KeyringPoolResponse, KeyringOperation } from "../../model/index.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import type { KeyringOperation, KeyringPoolResponse } from "../../model/index.ts";
 
 const KEY_SIZES = [16, 24, 32];
 
@@ -18,14 +18,26 @@ export interface KeyringQuery {
  * Runs a keyring operation on every member of a pool. Failures are reported in the response, with
  * Consul's messages.
  */
-export async function queryKeyring(pool: Pick<Gossip, "keys" | "members" | "encrypted">, query: KeyringQuery): Promise<KeyringPoolResponse> {
+export async function queryKeyring(
+  pool: Pick<Gossip, "keys" | "members" | "encrypted">,
+  query: KeyringQuery,
+): Promise<KeyringPoolResponse> {
   const { wan, datacenter, operation, key } = query;
   const poolInfo = { wan, datacenter, segment: "" };
   const nodes = pool.members().filter(({ status }) => status === "alive");
   if (pool.encrypted && operation !== "list" && !KEY_SIZES.includes(key.length)) {
     // The key is invalid, so build the error that every member would return.
-    const messages = Object.fromEntries(nodes.map(({ name }) => [name, "key size must be 16, 24 or 32 bytes"]));
-    return { ...poolInfo, messages, keys: {}, primaryKeys: {}, nodes: nodes.length, error: `${nodes.length}/${nodes.length} nodes reported failure` };
+    const messages = Object.fromEntries(
+      nodes.map(({ name }) => [name, "key size must be 16, 24 or 32 bytes"]),
+    );
+    return {
+      ...poolInfo,
+      messages,
+      keys: {},
+      primaryKeys: {},
+      nodes: nodes.length,
+      error: `${nodes.length}/${nodes.length} nodes reported failure`,
+    };
   }
   try {
     const result = await run(pool, query);
@@ -40,11 +52,21 @@ export async function queryKeyring(pool: Pick<Gossip, "keys" | "members" | "encr
     };
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
-    return { ...poolInfo, messages: {}, keys: {}, primaryKeys: {}, nodes: nodes.length, error: getErrorMessage(error) };
+    return {
+      ...poolInfo,
+      messages: {},
+      keys: {},
+      primaryKeys: {},
+      nodes: nodes.length,
+      error: getErrorMessage(error),
+    };
   }
 }
 
-function run({ keys, encrypted }: Pick<Gossip, "keys" | "encrypted">, { operation, key, relayFactor }: KeyringQuery): Promise<KeyResult> {
+function run(
+  { keys, encrypted }: Pick<Gossip, "keys" | "encrypted">,
+  { operation, key, relayFactor }: KeyringQuery,
+): Promise<KeyResult> {
   const options = { relayFactor };
   // Members without encryption reject any key, so send a placeholder of a valid size.
   const sent = encrypted || KEY_SIZES.includes(key.length) ? key : new Uint8Array(16);

@@ -1,6 +1,11 @@
 import type { Clock, MonotonicMs, Random } from "../../lib/platform/index.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
-import { type CheckTransition, IGNORE_REMOVALS_CUTOFF, type LocalCheck, type LocalService } from "../../model/index.ts";
+import {
+  type CheckTransition,
+  IGNORE_REMOVALS_CUTOFF,
+  type LocalCheck,
+  type LocalService,
+} from "../../model/index.ts";
 import { IdGroups } from "./id-groups.ts";
 import { CHECK_TRANSITIONS_MAX } from "./limits.ts";
 
@@ -42,8 +47,9 @@ export interface LocalStateOptions {
 }
 
 /**
- * The services and checks that this agent answers for: the truth about this node. The catalog follows by anti-entropy, which asks what is
- * out of sync (`pending`) and tells what it found and did. Consul docs, anti-entropy.
+ * The services and checks that this agent answers for: the truth about this node. The catalog
+ * follows by anti-entropy, which asks what is out of sync (`pending`) and tells what it found and
+ * did. Consul docs, anti-entropy.
  */
 export class LocalState {
   readonly #options: LocalStateOptions;
@@ -55,7 +61,10 @@ export class LocalState {
   readonly #checkIds = new IdGroups();
   /** Entries that were removed locally but may still be in the catalog. */
   readonly #removedServices = new Map<string, string>();
-  readonly #removedChecks = new Map<string, { readonly token: string; readonly serviceId: string }>();
+  readonly #removedChecks = new Map<
+    string,
+    { readonly token: string; readonly serviceId: string }
+  >();
   readonly #dirtyServices = new Set<string>();
   readonly #dirtyChecks = new Set<string>();
   /** Timers for the delayed sync of checks whose output changed but whose status did not. */
@@ -106,7 +115,13 @@ export class LocalState {
     const registeredAt = heeds ?? this.#options.clock.wall();
     const old = this.#services.get(service.id);
     const isUnchanged = old !== undefined && old.token === token && deepEqual(old.value, service);
-    this.#services.set(service.id, { value: service, token, inSync: false, heeds: heeds ?? IGNORE_REMOVALS_CUTOFF, registeredAt });
+    this.#services.set(service.id, {
+      value: service,
+      token,
+      inSync: false,
+      heeds: heeds ?? IGNORE_REMOVALS_CUTOFF,
+      registeredAt,
+    });
     this.#removedServices.delete(service.id);
     this.#dirtyServices.add(service.id);
     if (!isUnchanged) this.#notify(this.#serviceWatchers, service.id);
@@ -119,19 +134,35 @@ export class LocalState {
     const old = this.#checks.get(check.checkId);
     const value = this.discardOutput ? { ...check, output: "" } : check;
     if (old !== undefined && old.token === token && deepEqual(old.value, value)) {
-      this.#checks.set(check.checkId, { ...old, value, inSync: false, heeds: heeds ?? IGNORE_REMOVALS_CUTOFF, registeredAt });
+      this.#checks.set(check.checkId, {
+        ...old,
+        value,
+        inSync: false,
+        heeds: heeds ?? IGNORE_REMOVALS_CUTOFF,
+        registeredAt,
+      });
       this.#markCheck(check.checkId);
       return;
     }
     const criticalSince = value.status === "critical" ? old?.criticalSince : undefined;
-    if (old !== undefined && old.value.serviceId !== value.serviceId) this.#checkIds.delete(old.value.serviceId, value.checkId);
+    if (old !== undefined && old.value.serviceId !== value.serviceId)
+      this.#checkIds.delete(old.value.serviceId, value.checkId);
     const transitions = old?.transitions ?? [];
-    this.#checks.set(check.checkId, { value, token, inSync: false, heeds: heeds ?? IGNORE_REMOVALS_CUTOFF, registeredAt, criticalSince, transitions });
+    this.#checks.set(check.checkId, {
+      value,
+      token,
+      inSync: false,
+      heeds: heeds ?? IGNORE_REMOVALS_CUTOFF,
+      registeredAt,
+      criticalSince,
+      transitions,
+    });
     this.#checkIds.add(value.serviceId, value.checkId);
     this.#removedChecks.delete(check.checkId);
     this.#markCheck(check.checkId);
     this.#notify(this.#checkWatchers, value.serviceId);
-    if (old !== undefined && old.value.serviceId !== value.serviceId) this.#notify(this.#checkWatchers, old.value.serviceId);
+    if (old !== undefined && old.value.serviceId !== value.serviceId)
+      this.#notify(this.#checkWatchers, old.value.serviceId);
   }
 
   /**
@@ -163,7 +194,8 @@ export class LocalState {
   /** Resets the time that a check has been critical. Called when the check is restarted. */
   resetCriticalSince(id: string): void {
     const old = this.#checks.get(id);
-    if (old?.criticalSince !== undefined) this.#checks.set(id, { ...old, criticalSince: undefined });
+    if (old?.criticalSince !== undefined)
+      this.#checks.set(id, { ...old, criticalSince: undefined });
   }
 
   /**
@@ -173,7 +205,8 @@ export class LocalState {
   updateCheck(id: string, status: string, rawOutput: string): void {
     const before = this.#checks.get(id);
     if (before === undefined) return;
-    const criticalSince = status === "critical" ? (before.criticalSince ?? this.#options.clock.now()) : undefined;
+    const criticalSince =
+      status === "critical" ? (before.criticalSince ?? this.#options.clock.now()) : undefined;
     const old = before.criticalSince === criticalSince ? before : { ...before, criticalSince };
     if (old !== before) this.#checks.set(id, old);
     const output = this.discardOutput ? "" : rawOutput;
@@ -185,9 +218,15 @@ export class LocalState {
       this.#defer(id);
       return;
     }
-    const newTransitions = value.status === status ? [] : [{ at: clock.wall(), from: value.status, to: status, output }];
+    const newTransitions =
+      value.status === status ? [] : [{ at: clock.wall(), from: value.status, to: status, output }];
     const transitions = [...old.transitions, ...newTransitions].slice(-CHECK_TRANSITIONS_MAX);
-    this.#checks.set(id, { ...old, value: { ...value, status, output }, inSync: false, transitions });
+    this.#checks.set(id, {
+      ...old,
+      value: { ...value, status, output },
+      inSync: false,
+      transitions,
+    });
     this.#markCheck(id);
     this.#notify(this.#checkWatchers, value.serviceId);
   }
@@ -228,19 +267,28 @@ export class LocalState {
    * Records that a write started at `at` has an unknown outcome. Removals after that time now apply
    * to the entries that were new.
    */
-  markMaybeWritten(service: ServiceEntry | undefined, checks: readonly CheckEntry[], at: number): void {
-    if (service?.heeds === IGNORE_REMOVALS_CUTOFF && this.#services.get(service.value.id) === service)
+  markMaybeWritten(
+    service: ServiceEntry | undefined,
+    checks: readonly CheckEntry[],
+    at: number,
+  ): void {
+    if (
+      service?.heeds === IGNORE_REMOVALS_CUTOFF &&
+      this.#services.get(service.value.id) === service
+    )
       this.#services.set(service.value.id, { ...service, heeds: at });
     for (const check of checks) {
       const { checkId } = check.value;
-      if (check.heeds === IGNORE_REMOVALS_CUTOFF && this.#checks.get(checkId) === check) this.#checks.set(checkId, { ...check, heeds: at });
+      if (check.heeds === IGNORE_REMOVALS_CUTOFF && this.#checks.get(checkId) === check)
+        this.#checks.set(checkId, { ...check, heeds: at });
     }
   }
 
   /** Records that a service, and with it its checks, was removed from the catalog. */
   serviceRemoved(id: string): void {
     this.#removedServices.delete(id);
-    for (const [checkId, { serviceId }] of this.#removedChecks) if (serviceId === id) this.#removedChecks.delete(checkId);
+    for (const [checkId, { serviceId }] of this.#removedChecks)
+      if (serviceId === id) this.#removedChecks.delete(checkId);
   }
 
   checkRemoved(id: string): void {
@@ -274,7 +322,13 @@ export class LocalState {
    * Rewrites an entry that may have been deliberately removed from the catalog. The response
    * indicates whether it was.
    */
-  verifyRemoval({ serviceId, checkId }: { readonly serviceId: string; readonly checkId: string }): void {
+  verifyRemoval({
+    serviceId,
+    checkId,
+  }: {
+    readonly serviceId: string;
+    readonly checkId: string;
+  }): void {
     if (serviceId !== "" && this.#services.has(serviceId)) this.markServiceOutOfSync(serviceId);
     else if (serviceId === "" && this.#checks.has(checkId)) this.markCheckOutOfSync(checkId);
     else return;
@@ -327,7 +381,8 @@ export class LocalState {
   #defer(id: string): void {
     if (this.#deferred.has(id)) return;
     const { clock, random, checkUpdateIntervalMs } = this.#options;
-    const after = checkUpdateIntervalMs / 2 + random.int(Math.max(1, Math.trunc(checkUpdateIntervalMs)));
+    const after =
+      checkUpdateIntervalMs / 2 + random.int(Math.max(1, Math.trunc(checkUpdateIntervalMs)));
     const flush = (): void => {
       this.#deferred.delete(id);
       const entry = this.#checks.get(id);

@@ -19,14 +19,21 @@ export function isMaintenanceCheck(checkId: string): boolean {
  * Builds the critical check that puts the node or a service into maintenance. The IDs, names and
  * texts match Consul.
  */
-function buildMaintenanceCheck(node: string, reason: string, service: LocalService | undefined): LocalCheck {
+function buildMaintenanceCheck(
+  node: string,
+  reason: string,
+  service: LocalService | undefined,
+): LocalCheck {
   const what = service === undefined ? "node" : "service";
   return {
     node,
     checkId: service === undefined ? NODE_MAINTENANCE_ID : serviceMaintenanceId(service.id),
     name: service === undefined ? "Node Maintenance Mode" : "Service Maintenance Mode",
     status: "critical",
-    notes: reason === "" ? `Maintenance mode is enabled for this ${what}, but no reason was provided. This is a default message.` : reason,
+    notes:
+      reason === ""
+        ? `Maintenance mode is enabled for this ${what}, but no reason was provided. This is a default message.`
+        : reason,
     output: "",
     serviceId: service?.id ?? "",
     serviceName: service?.service ?? "",
@@ -65,7 +72,8 @@ export class Maintenance {
   /** Sets a service's maintenance mode. Throws `not-found` if the service does not exist. */
   async service(id: string, request: MaintenanceRequest): Promise<void> {
     const service = this.#deps.local.service(id);
-    if (service === undefined) throw new KvorumError("not-found", `No service registered with ID ${goQuote(id)}`);
+    if (service === undefined)
+      throw new KvorumError("not-found", `No service registered with ID ${goQuote(id)}`);
     await this.#change(serviceMaintenanceId(id), service, request);
   }
 
@@ -73,22 +81,43 @@ export class Maintenance {
     await this.#change(NODE_MAINTENANCE_ID, undefined, request);
   }
 
-  async restore(stored: { readonly serviceId: string; readonly reason: string; readonly token: string; readonly at: number }): Promise<void> {
+  async restore(stored: {
+    readonly serviceId: string;
+    readonly reason: string;
+    readonly token: string;
+    readonly at: number;
+  }): Promise<void> {
     const { local, registrationFiles, nodeName } = this.#deps;
     const service = local.service(stored.serviceId);
-    if (stored.serviceId !== "" && service === undefined) await registrationFiles.deleteCheck(serviceMaintenanceId(stored.serviceId));
-    else local.setCheck(buildMaintenanceCheck(nodeName, stored.reason, service), stored.token, stored.at);
+    if (stored.serviceId !== "" && service === undefined)
+      await registrationFiles.deleteCheck(serviceMaintenanceId(stored.serviceId));
+    else
+      local.setCheck(
+        buildMaintenanceCheck(nodeName, stored.reason, service),
+        stored.token,
+        stored.at,
+      );
   }
 
   /**
    * Applies a maintenance request. If maintenance is already enabled, the existing reason is kept.
    */
-  async #change(id: string, service: LocalService | undefined, { enable, reason, token }: MaintenanceRequest): Promise<void> {
+  async #change(
+    id: string,
+    service: LocalService | undefined,
+    { enable, reason, token }: MaintenanceRequest,
+  ): Promise<void> {
     const { local, registrationFiles, nodeName, wall } = this.#deps;
     if (enable === (local.check(id) !== undefined)) return;
     if (enable) {
       local.setCheck(buildMaintenanceCheck(nodeName, reason, service), token);
-      await registrationFiles.saveCheck(id, { kind: "maintenance", serviceId: service?.id ?? "", reason, token, at: wall() });
+      await registrationFiles.saveCheck(id, {
+        kind: "maintenance",
+        serviceId: service?.id ?? "",
+        reason,
+        token,
+        at: wall(),
+      });
     } else {
       local.removeCheck(id);
       await registrationFiles.deleteCheck(id);

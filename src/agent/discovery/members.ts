@@ -2,7 +2,15 @@ import { CLUSTER_TAG, type PoolMember, statusNumber } from "../../cluster/gossip
 import type { AgentMember } from "../../model/index.ts";
 
 /** Converts a pool member to the format of Consul's `agent/members` API. */
-export function toAgentMember({ name, ip, port, tags, status, protocol, delegate }: PoolMember): AgentMember {
+export function toAgentMember({
+  name,
+  ip,
+  port,
+  tags,
+  status,
+  protocol,
+  delegate,
+}: PoolMember): AgentMember {
   return {
     name,
     address: ip,

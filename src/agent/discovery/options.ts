@@ -1,4 +1,12 @@
-import type { Files, GrpcClient, Logger, Platform, Processes, TlsIdentity, WebClient } from "../../lib/platform/index.ts";
+import type {
+  Files,
+  GrpcClient,
+  Logger,
+  Platform,
+  Processes,
+  TlsIdentity,
+  WebClient,
+} from "../../lib/platform/index.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 import type { Backend } from "../../model/index.ts";
 import type { LocalNodeInfo } from "./catalog-diff.ts";

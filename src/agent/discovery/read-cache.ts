@@ -1,6 +1,12 @@
-import type { ReadOptions, MethodRequest, MethodResponse } from "../../model/index.ts";
+import type { MethodRequest, MethodResponse, ReadOptions } from "../../model/index.ts";
 import { type CachedMethod, CacheEntry, type CacheEntryOptions } from "./cache-entry.ts";
-import { CACHE_DEFAULT_WAIT_MS, CACHE_ENTRIES_MAX, CACHE_MAX_BYTES, CACHE_SWEEP_MS, CACHE_TTL_MS } from "./limits.ts";
+import {
+  CACHE_DEFAULT_WAIT_MS,
+  CACHE_ENTRIES_MAX,
+  CACHE_MAX_BYTES,
+  CACHE_SWEEP_MS,
+  CACHE_TTL_MS,
+} from "./limits.ts";
 
 /** A client's freshness requirements for entries that are not refreshed in the background. */
 interface Freshness {
@@ -52,11 +58,21 @@ export class ReadCache implements Disposable {
       // The entry may have been evicted since its response arrived.
       entry = this.#getOrCreateEntry(method, authorized);
     }
-    if (entry.answer !== undefined && (minIndex === 0 || entry.index > minIndex) && !isTooOld(entry, freshness)) return toCacheResult(entry, true);
+    if (
+      entry.answer !== undefined &&
+      (minIndex === 0 || entry.index > minIndex) &&
+      !isTooOld(entry, freshness)
+    )
+      return toCacheResult(entry, true);
     try {
       await entry.next(entry.refreshed ? minIndex : 0, waitMs, onCancel);
     } catch (error) {
-      if (entry.answer === undefined || freshness.staleIfErrorMs === 0 || entry.ageMs > freshness.staleIfErrorMs) throw error;
+      if (
+        entry.answer === undefined ||
+        freshness.staleIfErrorMs === 0 ||
+        entry.ageMs > freshness.staleIfErrorMs
+      )
+        throw error;
       return toCacheResult(entry, true);
     }
     return toCacheResult(entry, false);
@@ -72,14 +88,18 @@ export class ReadCache implements Disposable {
   #withEffectiveToken<R extends object>(request: R): R {
     const { options } = request as { readonly options?: ReadOptions };
     const { acl } = this.#options;
-    return acl === undefined || options?.token !== "" ? request : { ...request, options: { ...options, token: acl.defaultToken() } };
+    return acl === undefined || options?.token !== ""
+      ? request
+      : { ...request, options: { ...options, token: acl.defaultToken() } };
   }
 
   #getOrCreateEntry<M extends CachedMethod>(method: M, request: MethodRequest<M>): CacheEntry<M> {
     const key = buildCacheKey(method, request);
     // The key includes the method, so the cast is safe.
     const cachedEntry = this.#entries.get(key) as CacheEntry<M> | undefined;
-    const entry = cachedEntry ?? new CacheEntry(method, request, this.#options, (growth) => this.#resized(growth));
+    const entry =
+      cachedEntry ??
+      new CacheEntry(method, request, this.#options, (growth) => this.#resized(growth));
     if (cachedEntry === undefined) {
       // Evicts before inserting, so that the new entry cannot be the victim.
       this.#bytes += entry.bytes;
@@ -117,7 +137,10 @@ export class ReadCache implements Disposable {
       if (entry.usedAt > oldest) break;
       if (!entry.waitedFor) this.#evict(key, entry);
     }
-    this.#sweep = this.#entries.size === 0 ? undefined : this.#options.clock.after(CACHE_SWEEP_MS, () => this.#evictExpired());
+    this.#sweep =
+      this.#entries.size === 0
+        ? undefined
+        : this.#options.clock.after(CACHE_SWEEP_MS, () => this.#evictExpired());
   }
 }
 
@@ -125,11 +148,17 @@ export class ReadCache implements Disposable {
  * Reports whether an entry is too old for the client. Entries that are refreshed in the background
  * never are.
  */
-function isTooOld(entry: CacheEntry<CachedMethod>, { maxAgeMs, mustRevalidate }: Freshness): boolean {
+function isTooOld(
+  entry: CacheEntry<CachedMethod>,
+  { maxAgeMs, mustRevalidate }: Freshness,
+): boolean {
   return !entry.refreshed && (mustRevalidate || (maxAgeMs !== undefined && entry.ageMs > maxAgeMs));
 }
 
-function toCacheResult<M extends CachedMethod>(entry: CacheEntry<M>, hit: boolean): CacheResult<MethodResponse<M>> {
+function toCacheResult<M extends CachedMethod>(
+  entry: CacheEntry<M>,
+  hit: boolean,
+): CacheResult<MethodResponse<M>> {
   // The response was either cached or awaited. It is `undefined` only for a prepared query that
   // does not exist.
   return { answer: entry.answer as MethodResponse<M>, hit, ageMs: entry.ageMs };
@@ -138,11 +167,18 @@ function toCacheResult<M extends CachedMethod>(entry: CacheEntry<M>, hit: boolea
 /** Builds the cache key, which excludes the blocking and consistency options. */
 function buildCacheKey(method: CachedMethod, request: object): string {
   const { options } = request as { readonly options?: ReadOptions };
-  const keyOptions = options && { datacenter: options.datacenter, token: options.token, filter: options.filter };
+  const keyOptions = options && {
+    datacenter: options.datacenter,
+    token: options.token,
+    filter: options.filter,
+  };
   return `${method} ${JSON.stringify({ ...request, options: keyOptions })}`;
 }
 
-function getBlockingOptions(request: object): { readonly minIndex: number; readonly waitMs: number } {
+function getBlockingOptions(request: object): {
+  readonly minIndex: number;
+  readonly waitMs: number;
+} {
   const { options } = request as { readonly options?: ReadOptions };
   return { minIndex: options?.minIndex ?? 0, waitMs: options?.maxWaitMs || CACHE_DEFAULT_WAIT_MS };
 }

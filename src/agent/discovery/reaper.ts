@@ -44,9 +44,18 @@ export class Reaper implements Disposable {
     const { runs, local, clock, logger, deregister } = this.#options;
     for (const { id, afterMs } of runs.reapable()) {
       const entry = local.checkEntry(id);
-      if (entry?.criticalSince === undefined || entry.value.serviceId === "" || clock.now() - entry.criticalSince <= afterMs) continue;
+      if (
+        entry?.criticalSince === undefined ||
+        entry.value.serviceId === "" ||
+        clock.now() - entry.criticalSince <= afterMs
+      )
+        continue;
       const service = entry.value.serviceId;
-      logger.info("Check has been critical for too long, deregistering its service", { check: id, service, afterMs });
+      logger.info("Check has been critical for too long, deregistering its service", {
+        check: id,
+        service,
+        afterMs,
+      });
       deregister(service).catch((error: unknown) => {
         crashOnBug(error);
         logger.error("Failed to deregister service", { service, error: getErrorMessage(error) });

@@ -1,11 +1,21 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import { goQuote } from "../../lib/util/go-quote.ts";
-import type { CheckDefinition, LocalCheck, LocalService, ServiceDefinition } from "../../model/index.ts";
+import type {
+  CheckDefinition,
+  LocalCheck,
+  LocalService,
+  ServiceDefinition,
+} from "../../model/index.ts";
 import type { CheckRuns } from "./check-runs.ts";
 import { getCheckType, isCheckStatus, isScriptCheck } from "./checks/kind.ts";
 import type { CheckResult } from "./checks/types.ts";
-import { type DefinitionFailure, ScriptsDisabledError, toCheckDefinitionFailure, toServiceDefinitionFailure } from "./definition-errors.ts";
+import {
+  type DefinitionFailure,
+  ScriptsDisabledError,
+  toCheckDefinitionFailure,
+  toServiceDefinitionFailure,
+} from "./definition-errors.ts";
 import type { LocalState } from "./local-state.ts";
 import { isMaintenanceCheck, type Maintenance } from "./maintenance.ts";
 import type { RegistrationFiles } from "./registration-files.ts";
@@ -34,8 +44,10 @@ export interface RegistrarOptions {
 }
 
 const SCRIPTS_DISABLED_MESSAGES: Readonly<Record<RegistrationSource, string>> = {
-  config: "Scripts are disabled on this agent; to enable, configure 'enable_script_checks' or 'enable_local_script_checks' to true",
-  remote: "Scripts are disabled on this agent from remote calls; to enable, configure 'enable_script_checks' to true",
+  config:
+    "Scripts are disabled on this agent; to enable, configure 'enable_script_checks' or 'enable_local_script_checks' to true",
+  remote:
+    "Scripts are disabled on this agent from remote calls; to enable, configure 'enable_script_checks' to true",
 };
 
 interface Registration {
@@ -67,11 +79,16 @@ export class Registrar {
    */
   async registerService(
     requested: ServiceDefinition,
-    options: { readonly source: RegistrationSource; readonly replaceExistingChecks?: boolean; readonly isTask?: boolean },
+    options: {
+      readonly source: RegistrationSource;
+      readonly replaceExistingChecks?: boolean;
+      readonly isTask?: boolean;
+    },
   ): Promise<void> {
     validateService(requested);
     const sidecar = this.#buildSidecar(requested);
-    for (const check of [...requested.checks, ...(sidecar?.checks ?? [])]) this.#assertScriptsAllowed(check, options.source);
+    for (const check of [...requested.checks, ...(sidecar?.checks ?? [])])
+      this.#assertScriptsAllowed(check, options.source);
     const connect = requested.connect && { native: requested.connect.native, sidecar: undefined };
     // Add both synchronously, so that no other registration can take the sidecar's port.
     const added = [this.#addService({ ...requested, connect }, { ...options, sidecar: false })];
@@ -102,11 +119,13 @@ export class Registrar {
    */
   async registerCheck(requested: CheckDefinition, source: RegistrationSource): Promise<void> {
     if (requested.name === "") throw new BadRequestError("Missing check name");
-    if (requested.status !== "" && !isCheckStatus(requested.status)) throw new BadRequestError("Bad check status");
+    if (requested.status !== "" && !isCheckStatus(requested.status))
+      throw new BadRequestError("Bad check status");
     assertValidCheck(requested);
     this.#assertScriptsAllowed(requested, source);
     const service = this.#options.local.service(requested.serviceId);
-    if (requested.serviceId !== "" && service === undefined) throw new KvorumError("internal", `ServiceID ${goQuote(requested.serviceId)} does not exist`);
+    if (requested.serviceId !== "" && service === undefined)
+      throw new KvorumError("internal", `ServiceID ${goQuote(requested.serviceId)} does not exist`);
     const id = requested.id || requested.name;
     this.#addCheck({ ...requested, id }, { source, service, old: this.#options.local.check(id) });
     await this.#persistCheck(id);
@@ -123,7 +142,8 @@ export class Registrar {
   /** Updates a TTL check. Throws `internal` if there is no TTL check with this ID. */
   async report(id: string, status: CheckResult["status"], text: string): Promise<void> {
     const check = this.#options.runs.ttl(id);
-    if (check === undefined) throw new KvorumError("internal", `CheckID ${goQuote(id)} does not have associated TTL`);
+    if (check === undefined)
+      throw new KvorumError("internal", `CheckID ${goQuote(id)} does not have associated TTL`);
     const output = check.report(status, text);
     await this.#options.reports.record(id, { status, output, ttlMs: check.ttlMs });
   }
@@ -131,14 +151,28 @@ export class Registrar {
   /** Restores the persisted registrations. Definitions in the configuration take precedence. */
   async restore(): Promise<void> {
     const { registrationFiles } = this.#options;
-    const reports = new Map((await this.#options.reports.load()).map((report) => [report.checkId, report]));
+    const reports = new Map(
+      (await this.#options.reports.load()).map((report) => [report.checkId, report]),
+    );
     const add = (definition: CheckDefinition, at: number): void => {
       if (isScriptCheck(definition) && !this.#options.programs.remote) return;
       const service = this.#options.local.service(definition.serviceId);
       const old = this.#options.local.check(definition.id);
-      this.#addCheck(definition, { source: "remote", service, old, restored: { at, report: reports.get(definition.id) } });
+      this.#addCheck(definition, {
+        source: "remote",
+        service,
+        old,
+        restored: { at, report: reports.get(definition.id) },
+      });
     };
-    for (const { definition, checks, sidecar, isTask, at, checksAt } of await registrationFiles.services()) {
+    for (const {
+      definition,
+      checks,
+      sidecar,
+      isTask,
+      at,
+      checksAt,
+    } of await registrationFiles.services()) {
       const id = definition.id || definition.name;
       if (this.#services.get(id)?.source === "config") {
         await registrationFiles.deleteService(id);
@@ -149,7 +183,10 @@ export class Registrar {
     }
     for (const kept of await registrationFiles.checks()) {
       if (kept.kind === "maintenance") await this.#options.maintenance.restore(kept);
-      else if (this.#checks.get(kept.definition.id)?.source === "config" || this.#isOrphan(kept.definition))
+      else if (
+        this.#checks.get(kept.definition.id)?.source === "config" ||
+        this.#isOrphan(kept.definition)
+      )
         await registrationFiles.deleteCheck(kept.definition.id);
       else add(kept.definition, kept.at);
     }
@@ -164,37 +201,62 @@ export class Registrar {
     const definition = this.#options.runs.definition(report.checkId);
     if (definition === undefined || definition.ttlMs === 0 || definition.serviceId !== "") return;
     if (this.#checks.get(report.checkId)?.source !== "config") return;
-    this.#addCheck(definition, { source: "config", service: undefined, old: undefined, restored: { at: this.#options.wall(), report } });
+    this.#addCheck(definition, {
+      source: "config",
+      service: undefined,
+      old: undefined,
+      restored: { at: this.#options.wall(), report },
+    });
   }
 
   /**
    * Registers the configured definitions and removes those that are no longer configured. Skips
    * invalid definitions and returns their errors.
    */
-  async configure(services: readonly ServiceDefinition[], checks: readonly CheckDefinition[]): Promise<readonly DefinitionFailure[]> {
+  async configure(
+    services: readonly ServiceDefinition[],
+    checks: readonly CheckDefinition[],
+  ): Promise<readonly DefinitionFailure[]> {
     const errors: DefinitionFailure[] = [];
-    const before = { services: this.#getConfiguredIds(this.#services), checks: this.#getConfiguredIds(this.#checks) };
+    const before = {
+      services: this.#getConfiguredIds(this.#services),
+      checks: this.#getConfiguredIds(this.#checks),
+    };
     const kept = { services: new Set<string>(), checks: new Set<string>() };
     for (const service of services) {
       const id = service.id || service.name;
-      await this.registerService(service, { source: "config" }).catch((error: unknown) => errors.push(toServiceDefinitionFailure(service.name, error)));
+      await this.registerService(service, { source: "config" }).catch((error: unknown) =>
+        errors.push(toServiceDefinitionFailure(service.name, error)),
+      );
       kept.services.add(id).add(sidecarId(id));
       for (const checkId of resolveCheckIds(id, service.checks)) kept.checks.add(checkId);
     }
     for (const check of checks) {
-      await this.registerCheck(check, "config").catch((error: unknown) => errors.push(toCheckDefinitionFailure(check.name, error)));
+      await this.registerCheck(check, "config").catch((error: unknown) =>
+        errors.push(toCheckDefinitionFailure(check.name, error)),
+      );
       kept.checks.add(check.id || check.name);
     }
-    const isStillConfigured = (registration: Pick<Registration, "source"> | undefined): boolean => registration?.source === "config"; // a client may have registered it meanwhile
-    for (const id of before.services) if (!kept.services.has(id) && isStillConfigured(this.#services.get(id))) await this.#removeService(id);
+    const isStillConfigured = (registration: Pick<Registration, "source"> | undefined): boolean =>
+      registration?.source === "config"; // a client may have registered it meanwhile
+    for (const id of before.services)
+      if (!kept.services.has(id) && isStillConfigured(this.#services.get(id)))
+        await this.#removeService(id);
     for (const id of before.checks) {
       const parent = this.#options.local.check(id)?.serviceId ?? "";
-      if (!kept.checks.has(id) && isStillConfigured(this.#checks.get(id)) && this.#services.get(parent)?.sidecar !== true) await this.#removeCheck(id);
+      if (
+        !kept.checks.has(id) &&
+        isStillConfigured(this.#checks.get(id)) &&
+        this.#services.get(parent)?.sidecar !== true
+      )
+        await this.#removeCheck(id);
     }
     return errors;
   }
 
-  #getConfiguredIds(registration: ReadonlyMap<string, Pick<Registration, "source">>): readonly string[] {
+  #getConfiguredIds(
+    registration: ReadonlyMap<string, Pick<Registration, "source">>,
+  ): readonly string[] {
     return [...registration].filter(([, { source }]) => source === "config").map(([id]) => id);
   }
 
@@ -203,24 +265,39 @@ export class Registrar {
     if (raw === undefined) return undefined;
     const error = validateSidecar(raw);
     if (error !== undefined) throw new KvorumError("internal", `Bad request: ${error}`);
-    return buildSidecarDefinition(requested, this.#options.local.services(), this.#options.sidecarPorts);
+    return buildSidecarDefinition(
+      requested,
+      this.#options.local.services(),
+      this.#options.sidecarPorts,
+    );
   }
 
   /**
    * Adds a service to the local state. `heeds`, the removal cutoff, is set if this is not a new
    * registration.
    */
-  #setService(definition: ServiceDefinition, { heeds, ...options }: Registration & { readonly heeds?: number }): LocalService {
+  #setService(
+    definition: ServiceDefinition,
+    { heeds, ...options }: Registration & { readonly heeds?: number },
+  ): LocalService {
     const service = toLocalService(definition, this.#options.nodeName);
     this.#options.local.setService(service, definition.token, heeds);
     this.#services.set(service.id, { ...options, definition });
     return service;
   }
 
-  async #addService(definition: ServiceDefinition, options: Omit<Registration, "at"> & { readonly replaceExistingChecks?: boolean }): Promise<void> {
+  async #addService(
+    definition: ServiceDefinition,
+    options: Omit<Registration, "at"> & { readonly replaceExistingChecks?: boolean },
+  ): Promise<void> {
     const { local, wall } = this.#options;
     const before = local.getChecksByService(definition.id || definition.name);
-    const service = this.#setService(definition, { source: options.source, sidecar: options.sidecar, isTask: options.isTask ?? false, at: wall() });
+    const service = this.#setService(definition, {
+      source: options.source,
+      sidecar: options.sidecar,
+      isTask: options.isTask ?? false,
+      at: wall(),
+    });
     const { id } = service;
     const ids = resolveCheckIds(id, definition.checks);
     // captured first, so that the last of several checks with one ID does not inherit the first
@@ -230,12 +307,16 @@ export class Registrar {
       const checkId = ids[at] ?? id;
       const name = check.name || `Service '${service.service}' check`;
       const token = check.token || definition.token;
-      this.#addCheck({ ...check, id: checkId, serviceId: id, name, token }, { source: options.source, service, old: old.get(checkId) });
+      this.#addCheck(
+        { ...check, id: checkId, serviceId: id, name, token },
+        { source: options.source, service, old: old.get(checkId) },
+      );
     });
     const saved: Promise<void>[] = [];
     for (const check of before) {
       if (ids.includes(check.checkId)) continue;
-      if (options.replaceExistingChecks === true && !isMaintenanceCheck(check.checkId)) saved.push(this.#removeCheck(check.checkId));
+      if (options.replaceExistingChecks === true && !isMaintenanceCheck(check.checkId))
+        saved.push(this.#removeCheck(check.checkId));
     }
     if (this.#isPersisted(id)) saved.push(this.#persistService(id));
     await Promise.all(saved);
@@ -250,7 +331,9 @@ export class Registrar {
     const { local, runs, registrationFiles } = this.#options;
     const registration = this.#services.get(id);
     if (registration === undefined) return;
-    const checks = local.getChecksByService(id).flatMap(({ checkId }) => runs.definition(checkId) ?? []);
+    const checks = local
+      .getChecksByService(id)
+      .flatMap(({ checkId }) => runs.definition(checkId) ?? []);
     const checksAt = checks.map((check) => this.#checks.get(check.id)?.at ?? registration.at);
     await registrationFiles.saveService(id, { ...registration, checks, checksAt });
   }
@@ -260,7 +343,12 @@ export class Registrar {
     const registration = this.#checks.get(id);
     if (definition === undefined || registration?.source !== "remote") return;
     if (this.#isPersisted(definition.serviceId)) await this.#persistService(definition.serviceId);
-    else await this.#options.registrationFiles.saveCheck(id, { kind: "check", definition, at: registration.at });
+    else
+      await this.#options.registrationFiles.saveCheck(id, {
+        kind: "check",
+        definition,
+        at: registration.at,
+      });
   }
 
   /** Reports whether the check's service no longer exists. */
@@ -290,7 +378,8 @@ export class Registrar {
     const { old } = options;
     const report = options.restored?.report;
     // After a restart, a check is critical until it has run.
-    const first = options.restored === undefined && definition.status !== "" ? definition.status : "critical";
+    const first =
+      options.restored === undefined && definition.status !== "" ? definition.status : "critical";
     const check: LocalCheck = {
       node: nodeName,
       checkId: id,
@@ -308,7 +397,13 @@ export class Registrar {
     local.setCheck(check, definition.token, options.restored?.at);
     this.#checks.set(id, { source: options.source, at: options.restored?.at ?? wall() });
     // The wall clock may have changed since the update, so cap the remaining time at the TTL.
-    if (!same || report !== undefined) runs.start(id, definition.serviceId, definition, report && Math.min(report.remainingMs, definition.ttlMs));
+    if (!same || report !== undefined)
+      runs.start(
+        id,
+        definition.serviceId,
+        definition,
+        report && Math.min(report.remainingMs, definition.ttlMs),
+      );
   }
 
   async #removeCheck(id: string): Promise<void> {
@@ -321,6 +416,7 @@ export class Registrar {
   }
 
   #assertScriptsAllowed(check: CheckDefinition, source: RegistrationSource): void {
-    if (isScriptCheck(check) && !this.#options.programs[source]) throw new ScriptsDisabledError("internal", SCRIPTS_DISABLED_MESSAGES[source]);
+    if (isScriptCheck(check) && !this.#options.programs[source])
+      throw new ScriptsDisabledError("internal", SCRIPTS_DISABLED_MESSAGES[source]);
   }
 }

@@ -1,9 +1,9 @@
 import { createHash } from "node:crypto";
 import type { Files, Logger } from "../../lib/platform/index.ts";
-import { mapConcurrently } from "../../lib/util/map-concurrently.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonObject, writeJson } from "../../lib/util/json.ts";
 import { parseJson } from "../../lib/util/json-parse.ts";
+import { mapConcurrently } from "../../lib/util/map-concurrently.ts";
 import {
   type CheckDefinition,
   decodeCheckDefinition,
@@ -33,7 +33,13 @@ export interface PersistedService {
 /** A check that is not part of a persisted service: a definition or a maintenance marker. */
 export type PersistedCheck =
   | { readonly kind: "check"; readonly definition: CheckDefinition; readonly at: number }
-  | { readonly kind: "maintenance"; readonly serviceId: string; readonly reason: string; readonly token: string; readonly at: number };
+  | {
+      readonly kind: "maintenance";
+      readonly serviceId: string;
+      readonly reason: string;
+      readonly token: string;
+      readonly at: number;
+    };
 
 /** The last update of a TTL check. */
 export interface PersistedTtlReport {
@@ -60,15 +66,31 @@ export class RegistrationFiles {
   /** Files that exist or are about to be written. */
   readonly #knownFiles = new Set<string>();
 
-  constructor(options: { readonly folder: string; readonly files: Files; readonly logger: Logger }) {
+  constructor(options: {
+    readonly folder: string;
+    readonly files: Files;
+    readonly logger: Logger;
+  }) {
     this.#dataDir = options.folder;
     this.#files = options.files;
     this.#logger = options.logger;
   }
 
-  saveService(id: string, { definition, checks, sidecar, isTask, at, checksAt }: PersistedService): Promise<void> {
-    const fields = { Service: encodeServiceDefinition(definition), Checks: checks.map(encodeCheckDefinition), Sidecar: sidecar };
-    return this.#save("services", id, { ...fields, Task: isTask ?? null, Registered: at, ChecksRegistered: checksAt });
+  saveService(
+    id: string,
+    { definition, checks, sidecar, isTask, at, checksAt }: PersistedService,
+  ): Promise<void> {
+    const fields = {
+      Service: encodeServiceDefinition(definition),
+      Checks: checks.map(encodeCheckDefinition),
+      Sidecar: sidecar,
+    };
+    return this.#save("services", id, {
+      ...fields,
+      Task: isTask ?? null,
+      Registered: at,
+      ChecksRegistered: checksAt,
+    });
   }
 
   deleteService(id: string): Promise<void> {
@@ -76,8 +98,15 @@ export class RegistrationFiles {
   }
 
   saveCheck(id: string, check: PersistedCheck): Promise<void> {
-    if (check.kind === "check") return this.#save("checks", id, { Check: encodeCheckDefinition(check.definition), Registered: check.at });
-    return this.#save("checks", id, { Maintenance: { ServiceID: check.serviceId, Reason: check.reason, Token: check.token }, Registered: check.at });
+    if (check.kind === "check")
+      return this.#save("checks", id, {
+        Check: encodeCheckDefinition(check.definition),
+        Registered: check.at,
+      });
+    return this.#save("checks", id, {
+      Maintenance: { ServiceID: check.serviceId, Reason: check.reason, Token: check.token },
+      Registered: check.at,
+    });
   }
 
   async deleteCheck(id: string): Promise<void> {
@@ -87,27 +116,42 @@ export class RegistrationFiles {
 
   saveReport(report: PersistedTtlReport): Promise<void> {
     const { checkId, status, output, expires } = report;
-    return this.#save("checks/state", checkId, { CheckID: checkId, Status: status, Output: output, Expires: expires });
+    return this.#save("checks/state", checkId, {
+      CheckID: checkId,
+      Status: status,
+      Output: output,
+      Expires: expires,
+    });
   }
 
   services(): Promise<readonly PersistedService[]> {
-    return this.#load("services", ({ Service, Checks, Sidecar, Task, Registered, ChecksRegistered }) => ({
-      definition: decodeServiceDefinition(Service ?? null),
-      checks: isJsonArray(Checks) ? Checks.map(decodeCheckDefinition) : [],
-      sidecar: Sidecar === true,
-      isTask: typeof Task === "boolean" ? Task : undefined,
-      at: toTimestamp(Registered),
-      checksAt: isJsonArray(ChecksRegistered) ? ChecksRegistered.map(toTimestamp) : [],
-    }));
+    return this.#load(
+      "services",
+      ({ Service, Checks, Sidecar, Task, Registered, ChecksRegistered }) => ({
+        definition: decodeServiceDefinition(Service ?? null),
+        checks: isJsonArray(Checks) ? Checks.map(decodeCheckDefinition) : [],
+        sidecar: Sidecar === true,
+        isTask: typeof Task === "boolean" ? Task : undefined,
+        at: toTimestamp(Registered),
+        checksAt: isJsonArray(ChecksRegistered) ? ChecksRegistered.map(toTimestamp) : [],
+      }),
+    );
   }
 
   checks(): Promise<readonly PersistedCheck[]> {
     return this.#load("checks", (stored): PersistedCheck => {
       const maintenance = stored["Maintenance"];
       const at = toTimestamp(stored["Registered"]);
-      if (!isJsonObject(maintenance)) return { kind: "check", definition: decodeCheckDefinition(stored["Check"] ?? null), at };
+      if (!isJsonObject(maintenance))
+        return { kind: "check", definition: decodeCheckDefinition(stored["Check"] ?? null), at };
       const { ServiceID, Reason, Token } = maintenance;
-      return { kind: "maintenance", serviceId: asString(ServiceID), reason: asString(Reason), token: asString(Token), at };
+      return {
+        kind: "maintenance",
+        serviceId: asString(ServiceID),
+        reason: asString(Reason),
+        token: asString(Token),
+        at,
+      };
     });
   }
 
@@ -136,7 +180,8 @@ export class RegistrationFiles {
     }
     const done = this.#runSerialized(path, async () => {
       if (this.#queuedWrites.get(path) === next) this.#queuedWrites.delete(path);
-      if (!this.#createdDirs.has(folder)) await this.#files.makeFolder(`${this.#dataDir}/${folder}`, { private: true });
+      if (!this.#createdDirs.has(folder))
+        await this.#files.makeFolder(`${this.#dataDir}/${folder}`, { private: true });
       this.#createdDirs.add(folder);
       await this.#files.replace(path, Buffer.from(`${writeJson(next.content)}\n`));
     });
@@ -175,21 +220,30 @@ export class RegistrationFiles {
   /** Loads all files in a directory. A file that cannot be decoded is logged and left in place. */
   async #load<T>(folder: string, decode: (stored: JsonObject) => T): Promise<readonly T[]> {
     if (this.#dataDir === "") return [];
-    const names = (await this.#files.list(`${this.#dataDir}/${folder}`)).filter((name) => /^[0-9a-f]{64}$/.test(name));
-    const found = await mapConcurrently(names, REGISTRATION_FILE_CONCURRENCY, async (name): Promise<readonly T[]> => {
-      const path = `${this.#dataDir}/${folder}/${name}`;
-      const bytes = await this.#files.read(path);
-      if (bytes === undefined) return [];
-      this.#knownFiles.add(path);
-      try {
-        const value = parseJson(bytes.toString("utf8"));
-        if (!isJsonObject(value)) throw new Error("expected a JSON object");
-        return [decode(value)];
-      } catch (error) {
-        this.#logger.warn("Failed to restore registration file, ignoring it", { file: path, error: getErrorMessage(error) });
-        return [];
-      }
-    });
+    const names = (await this.#files.list(`${this.#dataDir}/${folder}`)).filter((name) =>
+      /^[0-9a-f]{64}$/.test(name),
+    );
+    const found = await mapConcurrently(
+      names,
+      REGISTRATION_FILE_CONCURRENCY,
+      async (name): Promise<readonly T[]> => {
+        const path = `${this.#dataDir}/${folder}/${name}`;
+        const bytes = await this.#files.read(path);
+        if (bytes === undefined) return [];
+        this.#knownFiles.add(path);
+        try {
+          const value = parseJson(bytes.toString("utf8"));
+          if (!isJsonObject(value)) throw new Error("expected a JSON object");
+          return [decode(value)];
+        } catch (error) {
+          this.#logger.warn("Failed to restore registration file, ignoring it", {
+            file: path,
+            error: getErrorMessage(error),
+          });
+          return [];
+        }
+      },
+    );
     return found.flat();
   }
 }

@@ -1,12 +1,17 @@
 import { posix } from "node:path";
 import type { Clock, Logger, Processes } from "../../lib/platform/index.ts";
 import { byteStringToUtf8, utf8ToByteString } from "../../lib/util/byte-string.ts";
-import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonObject } from "../../lib/util/json.ts";
 import { parseWholeJson } from "../../lib/util/json-parse.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import type { Backend, Consistency } from "../../model/index.ts";
-import { REMOTE_EXEC_CONCURRENCY, REMOTE_EXEC_START_FAILED_CODE, REMOTE_EXEC_WAIT_MAX_MS, REMOTE_EXEC_WAIT_MIN_MS } from "./limits.ts";
+import {
+  REMOTE_EXEC_CONCURRENCY,
+  REMOTE_EXEC_START_FAILED_CODE,
+  REMOTE_EXEC_WAIT_MAX_MS,
+  REMOTE_EXEC_WAIT_MIN_MS,
+} from "./limits.ts";
 import { RemoteOutput } from "./remote-output.ts";
 
 export interface RemoteExecOptions {
@@ -52,7 +57,9 @@ export class RemoteExec implements AsyncDisposable {
 
   constructor(options: RemoteExecOptions) {
     this.#options = options;
-    this.#scope = new Scope((_name, error) => options.logger.error("Remote exec failed", { error: getErrorMessage(error) }));
+    this.#scope = new Scope((_name, error) =>
+      options.logger.error("Remote exec failed", { error: getErrorMessage(error) }),
+    );
   }
 
   /** Handles an exec event. Logs and drops it if it is malformed or too many jobs are running. */
@@ -60,7 +67,8 @@ export class RemoteExec implements AsyncDisposable {
     const { logger } = this.#options;
     const location = parseJobLocation(payload);
     if (location === undefined) return logger.error("Failed to decode remote exec event", { id });
-    if (this.#running >= REMOTE_EXEC_CONCURRENCY) return logger.warn("Too many concurrent remote execs, ignoring this one", { id });
+    if (this.#running >= REMOTE_EXEC_CONCURRENCY)
+      return logger.warn("Too many concurrent remote execs, ignoring this one", { id });
     this.#running += 1;
     this.#scope.spawn(`remote exec ${id}`, async (signal) => {
       try {
@@ -82,7 +90,8 @@ export class RemoteExec implements AsyncDisposable {
   async #run(location: JobLocation, signal: AbortSignal): Promise<void> {
     const { logger } = this.#options;
     const job = await this.#readJob(location);
-    if (job === undefined) return logger.error("Remote exec event has no readable job", { session: location.session });
+    if (job === undefined)
+      return logger.error("Remote exec event has no readable job", { session: location.session });
     if (!(await this.#write(location, "ack", Buffer.alloc(0)))) return;
     logger.debug("Starting remote exec", { session: location.session });
     const code = await this.#execute(location, job, signal);
@@ -96,7 +105,15 @@ export class RemoteExec implements AsyncDisposable {
   async #readJob(location: JobLocation): Promise<Job | undefined> {
     const key = utf8ToByteString(posix.join(location.prefix, location.session, "job"));
     for (const consistency of ["stale", "default"] satisfies Consistency[]) {
-      const options = { datacenter: "", token: "", consistency, maxStaleMs: undefined, minIndex: 0, maxWaitMs: 0, filter: "" };
+      const options = {
+        datacenter: "",
+        token: "",
+        consistency,
+        maxStaleMs: undefined,
+        minIndex: 0,
+        maxWaitMs: 0,
+        filter: "",
+      };
       const { value } = await this.#options.backend.call("KV.Get", { key, options });
       if (value !== undefined) return parseJob(byteStringToUtf8(value.value));
     }
@@ -113,10 +130,17 @@ export class RemoteExec implements AsyncDisposable {
     if (shutdownSignal.aborted) stop();
     const output = new RemoteOutput(clock, job.waitMs);
     try {
-      await using script = job.script.length === 0 ? undefined : await processes.scriptFile(job.script);
+      await using script =
+        job.script.length === 0 ? undefined : await processes.scriptFile(job.script);
       const command = job.args.length > 0 ? job.args : processes.shell(script?.path ?? job.command);
       const ended = processes
-        .run({ command, timeoutMs: undefined, keepBytes: 0, signal: end.signal, onOutput: (chunk) => output.add(chunk) })
+        .run({
+          command,
+          timeoutMs: undefined,
+          keepBytes: 0,
+          signal: end.signal,
+          onOutput: (chunk) => output.add(chunk),
+        })
         .finally(() => output.end());
       const sent = this.#send(location, output).catch((error: unknown) => {
         stop();
@@ -138,20 +162,30 @@ export class RemoteExec implements AsyncDisposable {
       const chunk = await output.next();
       if (chunk === undefined) return;
       const key = `out/${number.toString(16).padStart(5, "0")}`;
-      if (!(await this.#write(location, key, chunk))) throw new KvorumError("unavailable", "The remote exec client's session has ended");
+      if (!(await this.#write(location, key, chunk)))
+        throw new KvorumError("unavailable", "The remote exec client's session has ended");
     }
   }
 
-  async #write({ prefix, session }: JobLocation, name: string, value: Uint8Array): Promise<boolean> {
+  async #write(
+    { prefix, session }: JobLocation,
+    name: string,
+    value: Uint8Array,
+  ): Promise<boolean> {
     const key = utf8ToByteString(posix.join(prefix, session, this.#options.nodeName, name));
-    return this.#options.backend.call("KV.Apply", { write: { verb: "lock", key, value, flags: 0n, session }, options: { datacenter: "", token: "" } });
+    return this.#options.backend.call("KV.Apply", {
+      write: { verb: "lock", key, value, flags: 0n, session },
+      options: { datacenter: "", token: "" },
+    });
   }
 }
 
 function parseJobLocation(payload: Uint8Array): JobLocation | undefined {
   const event = tryParseObject(Buffer.from(payload).toString("utf8"));
   const { Prefix: prefix, Session: session } = event ?? {};
-  return typeof prefix === "string" && typeof session === "string" && session !== "" ? { prefix, session } : undefined;
+  return typeof prefix === "string" && typeof session === "string" && session !== ""
+    ? { prefix, session }
+    : undefined;
 }
 
 function parseJob(text: string): Job | undefined {

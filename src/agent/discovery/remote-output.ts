@@ -1,5 +1,9 @@
 import type { Clock } from "../../lib/platform/index.ts";
-import { REMOTE_OUTPUT_CHUNK_BYTES, REMOTE_OUTPUT_IDLE_MS, REMOTE_OUTPUT_PENDING_BYTES } from "./limits.ts";
+import {
+  REMOTE_OUTPUT_CHUNK_BYTES,
+  REMOTE_OUTPUT_IDLE_MS,
+  REMOTE_OUTPUT_PENDING_BYTES,
+} from "./limits.ts";
 
 /**
  * Buffers a command's output for upload to the KV store. A chunk is released when it is full or the
@@ -61,7 +65,11 @@ export class RemoteOutput {
   }
 
   get #ready(): boolean {
-    return this.#ended || this.#pending.length >= REMOTE_OUTPUT_CHUNK_BYTES || (this.#flushDue && this.#pending.length > 0);
+    return (
+      this.#ended ||
+      this.#pending.length >= REMOTE_OUTPUT_CHUNK_BYTES ||
+      (this.#flushDue && this.#pending.length > 0)
+    );
   }
 
   /** Waits for output. Resolves to false if a heartbeat is due first. */

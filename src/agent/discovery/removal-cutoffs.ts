@@ -1,5 +1,9 @@
 import { KvorumError } from "../../lib/util/errors.ts";
-import { IGNORE_REMOVALS_CUTOFF, type RemovalCutoffs, type RemovedCatalogIds } from "../../model/index.ts";
+import {
+  IGNORE_REMOVALS_CUTOFF,
+  type RemovalCutoffs,
+  type RemovedCatalogIds,
+} from "../../model/index.ts";
 
 interface CutoffEntry {
   readonly heeds: number;
@@ -13,10 +17,23 @@ export const NOTHING_REMOVED: RemovedCatalogIds = { services: [], checks: [] };
  * Returns the removal cutoffs to send with a registration, or `undefined` if no removal can apply
  * to it.
  */
-export function buildRemovalCutoffs(service: CutoffEntry | undefined, checks: readonly CutoffEntry[]): RemovalCutoffs | undefined {
-  const registered = { service: service?.registeredAt ?? 0, checks: checks.map(({ registeredAt }) => registeredAt) };
-  const heeds = { service: service?.heeds ?? IGNORE_REMOVALS_CUTOFF, checks: checks.map((check) => check.heeds), registered };
-  return heeds.service === IGNORE_REMOVALS_CUTOFF && heeds.checks.every((cutoff) => cutoff === IGNORE_REMOVALS_CUTOFF) ? undefined : heeds;
+export function buildRemovalCutoffs(
+  service: CutoffEntry | undefined,
+  checks: readonly CutoffEntry[],
+): RemovalCutoffs | undefined {
+  const registered = {
+    service: service?.registeredAt ?? 0,
+    checks: checks.map(({ registeredAt }) => registeredAt),
+  };
+  const heeds = {
+    service: service?.heeds ?? IGNORE_REMOVALS_CUTOFF,
+    checks: checks.map((check) => check.heeds),
+    registered,
+  };
+  return heeds.service === IGNORE_REMOVALS_CUTOFF &&
+    heeds.checks.every((cutoff) => cutoff === IGNORE_REMOVALS_CUTOFF)
+    ? undefined
+    : heeds;
 }
 
 /**
@@ -24,5 +41,7 @@ export function buildRemovalCutoffs(service: CutoffEntry | undefined, checks: re
  * catalog and been removed since.
  */
 export function mayHaveBeenApplied(error: unknown): boolean {
-  return error instanceof KvorumError && (error.code === "leadership-lost" || error.code === "timeout");
+  return (
+    error instanceof KvorumError && (error.code === "leadership-lost" || error.code === "timeout")
+  );
 }

@@ -6,8 +6,13 @@ import type { CheckDefinition, LocalService, ServiceDefinition } from "../../mod
  * Returns the IDs of a service's checks. Checks without an explicit ID are numbered by position if
  * there are several.
  */
-export function resolveCheckIds(serviceId: string, checks: readonly CheckDefinition[]): readonly string[] {
-  return checks.map(({ id }, at) => id || `service:${serviceId}${checks.length > 1 ? `:${at + 1}` : ""}`);
+export function resolveCheckIds(
+  serviceId: string,
+  checks: readonly CheckDefinition[],
+): readonly string[] {
+  return checks.map(
+    ({ id }, at) => id || `service:${serviceId}${checks.length > 1 ? `:${at + 1}` : ""}`,
+  );
 }
 
 /** Converts a definition to a local service, applying defaults. */
@@ -36,20 +41,35 @@ export function toLocalService(definition: ServiceDefinition, node: string): Loc
  * are not validated.
  */
 function withDefaultWeights(configured: ServiceDefinition["weights"]): LocalService["weights"] {
-  return configured === undefined ? { passing: 1, warning: 1 } : { ...configured, passing: configured.passing === 0 ? 1 : configured.passing };
+  return configured === undefined
+    ? { passing: 1, warning: 1 }
+    : { ...configured, passing: configured.passing === 0 ? 1 : configured.passing };
 }
 
 /**
  * Adds default LAN and WAN tagged addresses for the address's IP family, if it is an IP address.
  */
-function withDefaultTaggedAddresses(configured: LocalService["taggedAddresses"], address: string, port: number): LocalService["taggedAddresses"] {
+function withDefaultTaggedAddresses(
+  configured: LocalService["taggedAddresses"],
+  address: string,
+  port: number,
+): LocalService["taggedAddresses"] {
   const family = isIPv4(address) ? "ipv4" : isIPv6(address) ? "ipv6" : undefined;
   if (family === undefined) return configured;
-  return { [`lan_${family}`]: { address, port }, [`wan_${family}`]: { address, port }, ...configured };
+  return {
+    [`lan_${family}`]: { address, port },
+    [`wan_${family}`]: { address, port },
+    ...configured,
+  };
 }
 
 function withUpstreamTypes(proxy: JsonObject | undefined): JsonObject | undefined {
   const upstreams = proxy?.["Upstreams"];
   if (proxy === undefined || !isJsonArray(upstreams)) return proxy;
-  return { ...proxy, Upstreams: upstreams.map((one) => (isJsonObject(one) ? { ...one, DestinationType: one["DestinationType"] || "service" } : one)) };
+  return {
+    ...proxy,
+    Upstreams: upstreams.map((one) =>
+      isJsonObject(one) ? { ...one, DestinationType: one["DestinationType"] || "service" } : one,
+    ),
+  };
 }

@@ -1,5 +1,13 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
-import { type CheckDefinition, isAnyAddress, formatErrorList, getServiceMetaError, type ServiceDefinition, getMeshServiceErrors, getWeightsError } from "../../model/index.ts";
+import {
+  type CheckDefinition,
+  formatErrorList,
+  getMeshServiceErrors,
+  getServiceMetaError,
+  getWeightsError,
+  isAnyAddress,
+  type ServiceDefinition,
+} from "../../model/index.ts";
 import { isCheckStatus, validateCheckDefinition } from "./checks/kind.ts";
 import { InvalidCheckError } from "./definition-errors.ts";
 
@@ -16,7 +24,8 @@ export function validateService(service: ServiceDefinition): void {
   throwIfInvalid("Invalid Service Meta: ", getServiceMetaError(service.meta, service.kind));
   throwIfInvalid("", formatErrorList(getMeshServiceErrors(service)));
   for (const check of service.checks) assertValidCheck(check);
-  for (const { status } of service.checks) if (status !== "" && !isCheckStatus(status)) throw new BadRequestError(INVALID_STATUS_MESSAGE);
+  for (const { status } of service.checks)
+    if (status !== "" && !isCheckStatus(status)) throw new BadRequestError(INVALID_STATUS_MESSAGE);
 }
 
 /**
@@ -26,7 +35,8 @@ export function validateService(service: ServiceDefinition): void {
 export function validateSidecar(sidecar: ServiceDefinition): string | undefined {
   const check = sidecar.checks.map(validateCheckDefinition).find((each) => each !== undefined);
   if (check !== undefined) return `Invalid check in sidecar_service: ${check}`;
-  if (sidecar.checks.some(({ status }) => status !== "" && !isCheckStatus(status))) return INVALID_STATUS_MESSAGE;
+  if (sidecar.checks.some(({ status }) => status !== "" && !isCheckStatus(status)))
+    return INVALID_STATUS_MESSAGE;
   const meta = getServiceMetaError(sidecar.meta, sidecar.kind);
   return meta === undefined ? undefined : `Invalid SidecarService: ${meta}`;
 }

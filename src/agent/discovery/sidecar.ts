@@ -18,7 +18,11 @@ export function sidecarId(serviceId: string): string {
  * Builds the sidecar proxy definition for a service. Unset fields are inherited from the service,
  * and the port is allocated from the range. Throws `internal` if the range is exhausted.
  */
-export function buildSidecarDefinition(parent: ServiceDefinition, services: readonly LocalService[], ports: SidecarPorts): ServiceDefinition | undefined {
+export function buildSidecarDefinition(
+  parent: ServiceDefinition,
+  services: readonly LocalService[],
+  ports: SidecarPorts,
+): ServiceDefinition | undefined {
   const sidecar = parent.connect?.sidecar;
   if (sidecar === undefined) return undefined;
   const parentId = parent.id || parent.name;
@@ -27,8 +31,15 @@ export function buildSidecarDefinition(parent: ServiceDefinition, services: read
   const host = textOr(proxy["LocalServiceAddress"], "127.0.0.1");
   const port = sidecar.port > 0 ? sidecar.port : allocatePort(id, services, ports);
   const address = sidecar.address || parent.address;
-  const { DestinationServiceName, DestinationServiceID, LocalServiceAddress: _host, LocalServicePort, ...rest } = proxy;
-  const localPort = typeof LocalServicePort === "number" && LocalServicePort > 0 ? LocalServicePort : parent.port;
+  const {
+    DestinationServiceName,
+    DestinationServiceID,
+    LocalServiceAddress: _host,
+    LocalServicePort,
+    ...rest
+  } = proxy;
+  const localPort =
+    typeof LocalServicePort === "number" && LocalServicePort > 0 ? LocalServicePort : parent.port;
   return {
     ...sidecar,
     kind: sidecar.kind || "connect-proxy",
@@ -49,17 +60,35 @@ export function buildSidecarDefinition(parent: ServiceDefinition, services: read
       MeshGateway: rest["MeshGateway"] ?? {},
       Expose: rest["Expose"] ?? {},
     },
-    checks: sidecar.checks.length > 0 ? sidecar.checks : buildDefaultChecks({ parentId, target: `${bracketIpv6(address || host)}:${port}` }),
+    checks:
+      sidecar.checks.length > 0
+        ? sidecar.checks
+        : buildDefaultChecks({ parentId, target: `${bracketIpv6(address || host)}:${port}` }),
   };
 }
 
 /**
  * Returns the default sidecar checks: a TCP check of the proxy and an alias of the parent service.
  */
-function buildDefaultChecks({ parentId, target }: { readonly parentId: string; readonly target: string }): readonly CheckDefinition[] {
+function buildDefaultChecks({
+  parentId,
+  target,
+}: {
+  readonly parentId: string;
+  readonly target: string;
+}): readonly CheckDefinition[] {
   return [
-    { ...EMPTY_CHECK_DEFINITION, name: "Connect Sidecar Listening", tcp: target, intervalMs: 10_000 },
-    { ...EMPTY_CHECK_DEFINITION, name: `Connect Sidecar Aliasing ${parentId}`, aliasService: parentId },
+    {
+      ...EMPTY_CHECK_DEFINITION,
+      name: "Connect Sidecar Listening",
+      tcp: target,
+      intervalMs: 10_000,
+    },
+    {
+      ...EMPTY_CHECK_DEFINITION,
+      name: `Connect Sidecar Aliasing ${parentId}`,
+      aliasService: parentId,
+    },
   ];
 }
 
@@ -96,13 +125,20 @@ export const EMPTY_CHECK_DEFINITION: CheckDefinition = {
 /**
  * Returns the sidecar's current port, or the first port in the range that no local service uses.
  */
-function allocatePort(id: string, services: readonly LocalService[], { min, max }: SidecarPorts): number {
+function allocatePort(
+  id: string,
+  services: readonly LocalService[],
+  { min, max }: SidecarPorts,
+): number {
   const within = services.filter(({ port }) => port >= min && port <= max);
   const own = within.find((service) => service.id === id);
   if (own !== undefined) return own.port;
   const used = new Set(within.map(({ port }) => port));
   for (let port = min; min > 0 && port <= max; port++) if (!used.has(port)) return port;
-  throw new KvorumError("internal", `Bad request: Invalid SidecarService: No ports left for sidecars in the configured range [${min}, ${max}]`);
+  throw new KvorumError(
+    "internal",
+    `Bad request: Invalid SidecarService: No ports left for sidecars in the configured range [${min}, ${max}]`,
+  );
 }
 
 function textOr(value: unknown, fallback: string): string {

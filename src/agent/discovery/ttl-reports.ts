@@ -31,20 +31,38 @@ export class TtlReports implements AsyncDisposable {
   readonly #registrationFiles: RegistrationFiles;
   readonly #last = new Map<string, LastReport>();
 
-  constructor({ clock, registrationFiles }: { readonly clock: Clock; readonly registrationFiles: RegistrationFiles }) {
+  constructor({
+    clock,
+    registrationFiles,
+  }: { readonly clock: Clock; readonly registrationFiles: RegistrationFiles }) {
     this.#clock = clock;
     this.#registrationFiles = registrationFiles;
   }
 
-  async record(checkId: string, { status, output, ttlMs }: Report & { readonly ttlMs: number }): Promise<void> {
+  async record(
+    checkId: string,
+    { status, output, ttlMs }: Report & { readonly ttlMs: number },
+  ): Promise<void> {
     const at = this.#clock.now();
     const last = this.#last.get(checkId);
     const unwrittenMs = ttlMs / STATE_FILE_TTL_DIVISOR;
     const shouldWrite = last?.status !== status || at - last.writtenAt >= unwrittenMs;
-    this.#last.set(checkId, { status, output, ttlMs, at, writtenAt: shouldWrite ? at : last.writtenAt });
+    this.#last.set(checkId, {
+      status,
+      output,
+      ttlMs,
+      at,
+      writtenAt: shouldWrite ? at : last.writtenAt,
+    });
     // If the agent crashes, later updates may not have been written, so extend the expiry to cover
     // them.
-    if (shouldWrite) await this.#registrationFiles.saveReport({ checkId, status, output, expires: this.#clock.wall() + ttlMs + unwrittenMs });
+    if (shouldWrite)
+      await this.#registrationFiles.saveReport({
+        checkId,
+        status,
+        output,
+        expires: this.#clock.wall() + ttlMs + unwrittenMs,
+      });
   }
 
   forget(checkId: string): void {
@@ -57,13 +75,26 @@ export class TtlReports implements AsyncDisposable {
     const stored = await this.#registrationFiles.reports();
     return stored
       .filter(({ expires }) => expires > now)
-      .map(({ checkId, status, output, expires }) => ({ checkId, status, output, remainingMs: expires - now }));
+      .map(({ checkId, status, output, expires }) => ({
+        checkId,
+        status,
+        output,
+        remainingMs: expires - now,
+      }));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     const [now, wall] = [this.#clock.now(), this.#clock.wall()];
-    await mapConcurrently([...this.#last], REGISTRATION_FILE_CONCURRENCY, ([checkId, { status, output, ttlMs, at }]) =>
-      this.#registrationFiles.saveReport({ checkId, status, output, expires: wall + ttlMs - (now - at) }),
+    await mapConcurrently(
+      [...this.#last],
+      REGISTRATION_FILE_CONCURRENCY,
+      ([checkId, { status, output, ttlMs, at }]) =>
+        this.#registrationFiles.saveReport({
+          checkId,
+          status,
+          output,
+          expires: wall + ttlMs - (now - at),
+        }),
     );
   }
 }

@@ -4,7 +4,13 @@ import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { TaskState, TaskStatus } from "../../model/index.ts";
 import { formatExitError, isTransient } from "./errors.ts";
 import { toTaskInstance } from "./instance.ts";
-import type { Driver, Registrations, TaskAssignment, TaskExit, TaskRuntimeInfo } from "./interfaces.ts";
+import type {
+  Driver,
+  Registrations,
+  TaskAssignment,
+  TaskExit,
+  TaskRuntimeInfo,
+} from "./interfaces.ts";
 import { DEREGISTER_TIMEOUT_MS, RETRY_MAX_MS, RETRY_MIN_MS } from "./limits.ts";
 import { type DriverStep, isFinal, isUnwanted, nextStep } from "./steps.ts";
 
@@ -160,7 +166,8 @@ export class TaskController {
         // The task was started by a previous run of this agent.
         const facts = this.#registered ? undefined : await driver.start(work, signal);
         if (facts !== undefined) this.#register(facts);
-        if (facts !== undefined && this.#status.error !== "") this.#transition("running", { facts });
+        if (facts !== undefined && this.#status.error !== "")
+          this.#transition("running", { facts });
         return this.#finish(await driver.ended(work, signal));
       }
       case "stop": {
@@ -170,7 +177,10 @@ export class TaskController {
           if (this.#mayHaveStarted || !isTransient(error)) throw error;
           return undefined;
         });
-        this.#transition("shutdown", { message: "shutdown", ...(facts === undefined ? {} : { facts }) });
+        this.#transition("shutdown", {
+          message: "shutdown",
+          ...(facts === undefined ? {} : { facts }),
+        });
       }
     }
   }
@@ -179,7 +189,8 @@ export class TaskController {
     // Report the exit without waiting for deregistration, so that a replacement can start.
     const deregistered = this.#deregister();
     const exitCode = facts.exitCode ?? 0;
-    if (exitCode === 0 && fault === "") this.#transition("complete", { message: "finished", facts });
+    if (exitCode === 0 && fault === "")
+      this.#transition("complete", { message: "finished", facts });
     else this.#transition("failed", { error: formatExitError(exitCode, fault), facts });
     await deregistered;
   }
@@ -202,7 +213,10 @@ export class TaskController {
     const { registrations, clock, logger } = this.#options;
     const deregistered = registrations.deregister(this.#work.task.id).catch((error: unknown) => {
       crashOnBug(error);
-      logger.warn("Failed to deregister a task; will retry", { task: this.#work.task.id, error: getErrorMessage(error) });
+      logger.warn("Failed to deregister a task; will retry", {
+        task: this.#work.task.id,
+        error: getErrorMessage(error),
+      });
     });
     await new Promise<void>((resolve, reject) => {
       const timer = clock.after(DEREGISTER_TIMEOUT_MS, resolve);
@@ -213,24 +227,46 @@ export class TaskController {
   /** Deregisters the task and drains its traffic before it is stopped. */
   async #drain(): Promise<void> {
     const { ports, networks } = this.#work.task;
-    const isRoutable = this.#status.state === "running" && (networks.length > 0 || ports.some(({ PublishMode }) => PublishMode !== "host"));
-    await Promise.all([this.#deregister(), isRoutable ? this.#options.registrations.retire(this.#work.task) : undefined]);
+    const isRoutable =
+      this.#status.state === "running" &&
+      (networks.length > 0 || ports.some(({ PublishMode }) => PublishMode !== "host"));
+    await Promise.all([
+      this.#deregister(),
+      isRoutable ? this.#options.registrations.retire(this.#work.task) : undefined,
+    ]);
   }
 
   async #fail(error: unknown): Promise<void> {
     const { state } = this.#status;
-    this.#options.logger.warn("Task failed", { task: this.#work.task.id, state, error: getErrorMessage(error) });
+    this.#options.logger.warn("Task failed", {
+      task: this.#work.task.id,
+      state,
+      error: getErrorMessage(error),
+    });
     await this.#deregister();
-    this.#transition(state === "starting" || state === "running" ? "failed" : "rejected", { error: getErrorMessage(error) });
+    this.#transition(state === "starting" || state === "running" ? "failed" : "rejected", {
+      error: getErrorMessage(error),
+    });
   }
 
   async #backOff(error: unknown, signal: AbortSignal): Promise<void> {
-    this.#options.logger.debug("Retrying a task step", { task: this.#work.task.id, state: this.#status.state, error: getErrorMessage(error) });
+    this.#options.logger.debug("Retrying a task step", {
+      task: this.#work.task.id,
+      state: this.#status.state,
+      error: getErrorMessage(error),
+    });
     await pause(this.#options.clock, this.#retryMs, signal);
     this.#retryMs = Math.min(2 * this.#retryMs, RETRY_MAX_MS);
   }
 
-  #transition(state: TaskState, details: { readonly message?: string; readonly error?: string; readonly facts?: TaskRuntimeInfo }): void {
+  #transition(
+    state: TaskState,
+    details: {
+      readonly message?: string;
+      readonly error?: string;
+      readonly facts?: TaskRuntimeInfo;
+    },
+  ): void {
     const { facts } = details;
     const { message, containerId, pid, exitCode, ports } = this.#status;
     this.#status = {

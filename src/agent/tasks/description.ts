@@ -1,10 +1,15 @@
 import { type Clock, type Logger, type Machine, pause } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
-import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import type { GenericResource, Labels, MissingCapabilities, NodeDescription } from "../../model/index.ts";
+import type {
+  GenericResource,
+  Labels,
+  MissingCapabilities,
+  NodeDescription,
+} from "../../model/index.ts";
 import { getObjectField } from "./docker/container-state.ts";
 import type { EngineInfo, EngineMonitor } from "./docker/monitor.ts";
 import { DESCRIPTION_INTERVAL_MS, RETRY_MAX_MS } from "./limits.ts";
@@ -66,7 +71,9 @@ export class NodeDescriber {
       return true;
     } catch (error) {
       crashOnBug(error);
-      this.#options.logger.warn("Failed to describe this node; retrying", { error: getErrorMessage(error) });
+      this.#options.logger.warn("Failed to describe this node; retrying", {
+        error: getErrorMessage(error),
+      });
       return false;
     }
   }
@@ -74,12 +81,21 @@ export class NodeDescriber {
   async #describe(): Promise<NodeDescription> {
     const { monitor, machine, processes, missingCapabilities, tls } = this.#options;
     const [info, outage] = [monitor?.info, monitor?.outage];
-    const base = info === undefined ? describeFromMachine(await machine.report(), machine.runtime()) : describeFromEngine(info);
-    const missing = { ...(await missingCapabilities()), ...(outage && { containers: { reason: outage.reason } }) };
+    const base =
+      info === undefined
+        ? describeFromMachine(await machine.report(), machine.runtime())
+        : describeFromEngine(info);
+    const missing = {
+      ...(await missingCapabilities()),
+      ...(outage && { containers: { reason: outage.reason } }),
+    };
     const tlsInfo = tls();
     return {
       ...base,
-      Engine: { ...base.Engine, Plugins: [...(base.Engine.Plugins ?? []), ...(processes ? [PROCESS_RUNTIME] : [])] },
+      Engine: {
+        ...base.Engine,
+        Plugins: [...(base.Engine.Plugins ?? []), ...(processes ? [PROCESS_RUNTIME] : [])],
+      },
       ...(tlsInfo && { TLSInfo: tlsInfo }),
       ...(Object.keys(missing).length > 0 && { MissingCapabilities: missing }),
       ...(outage && { EngineOutage: outage.isLost ? "lost" : "recent" }),
@@ -99,14 +115,22 @@ const PLUGIN_TYPES: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** Lists built-in, legacy and enabled managed plugins. `GET /info` omits some of the latter. */
-function listPlugins({ info, plugins }: EngineInfo): NonNullable<NodeDescription["Engine"]["Plugins"]> {
+function listPlugins({
+  info,
+  plugins,
+}: EngineInfo): NonNullable<NodeDescription["Engine"]["Plugins"]> {
   const enabled = plugins.filter(({ Enabled }) => Enabled === true);
   return [...PLUGIN_TYPES].flatMap(([capability, Type]) => {
     const managed = enabled.filter((plugin) => {
-      const interfaces = toStringArray(getObjectField(getObjectField(plugin, "Config"), "Interface")["Types"]);
+      const interfaces = toStringArray(
+        getObjectField(getObjectField(plugin, "Config"), "Interface")["Types"],
+      );
       return interfaces.some((name) => name.startsWith(`docker.${capability}/`));
     });
-    const names = new Set([...toStringArray(getObjectField(info, "Plugins")[Type]), ...managed.map(({ Name }) => String(Name))]);
+    const names = new Set([
+      ...toStringArray(getObjectField(info, "Plugins")[Type]),
+      ...managed.map(({ Name }) => String(Name)),
+    ]);
     return [...names].sort().map((Name) => ({ Type, Name }));
   });
 }
@@ -117,7 +141,10 @@ function describeFromEngine(engine: EngineInfo): NodeDescription {
   const generic = info["GenericResources"];
   return {
     Hostname: String(info["Name"] ?? ""),
-    Platform: { Architecture: String(info["Architecture"] ?? ""), OS: String(info["OSType"] ?? "") },
+    Platform: {
+      Architecture: String(info["Architecture"] ?? ""),
+      OS: String(info["OSType"] ?? ""),
+    },
     Resources: {
       NanoCPUs: Number(info["NCPU"] ?? 0) * 1e9,
       MemoryBytes: Number(info["MemTotal"] ?? 0),
@@ -131,12 +158,18 @@ function describeFromEngine(engine: EngineInfo): NodeDescription {
   };
 }
 
-function describeFromMachine(report: JsonObject, runtime: Readonly<Record<string, string>>): NodeDescription {
+function describeFromMachine(
+  report: JsonObject,
+  runtime: Readonly<Record<string, string>>,
+): NodeDescription {
   const [host, memory] = [report["Host"], report["Memory"]];
   return {
     Hostname: isJsonObject(host) ? String(host["hostname"] ?? "") : "",
     Platform: { Architecture: runtime["arch"] ?? "", OS: runtime["os"] ?? "" },
-    Resources: { NanoCPUs: Number(runtime["cpu_count"] ?? 0) * 1e9, MemoryBytes: isJsonObject(memory) ? Number(memory["total"] ?? 0) : 0 },
+    Resources: {
+      NanoCPUs: Number(runtime["cpu_count"] ?? 0) * 1e9,
+      MemoryBytes: isJsonObject(memory) ? Number(memory["total"] ?? 0) : 0,
+    },
     Engine: { EngineVersion: "" },
   };
 }
@@ -144,8 +177,11 @@ function describeFromMachine(report: JsonObject, runtime: Readonly<Record<string
 function parseGenericResource(value: JsonValue): readonly GenericResource[] {
   if (!isJsonObject(value)) return [];
   const { NamedResourceSpec: named, DiscreteResourceSpec: amount } = value;
-  if (isJsonObject(named)) return [{ NamedResourceSpec: { Kind: String(named["Kind"]), Value: String(named["Value"]) } }];
-  return isJsonObject(amount) ? [{ DiscreteResourceSpec: { Kind: String(amount["Kind"]), Value: Number(amount["Value"]) } }] : [];
+  if (isJsonObject(named))
+    return [{ NamedResourceSpec: { Kind: String(named["Kind"]), Value: String(named["Value"]) } }];
+  return isJsonObject(amount)
+    ? [{ DiscreteResourceSpec: { Kind: String(amount["Kind"]), Value: Number(amount["Value"]) } }]
+    : [];
 }
 
 function toStringArray(value: JsonValue | undefined): readonly string[] {
@@ -153,5 +189,9 @@ function toStringArray(value: JsonValue | undefined): readonly string[] {
 }
 
 function parseLabels(lines: readonly string[]): Labels {
-  return Object.fromEntries(lines.map((line) => line.split(/=(.*)/s).slice(0, 2)).map(([name = "", value = ""]) => [name, value]));
+  return Object.fromEntries(
+    lines
+      .map((line) => line.split(/=(.*)/s).slice(0, 2))
+      .map(([name = "", value = ""]) => [name, value]),
+  );
 }

@@ -8,15 +8,32 @@ const DOCKER_LABEL_PREFIX = "com.docker.";
  * Builds the catalog entry for a running task. It uses the node's address and the first host port
  * if there is one, and otherwise the task's own address and the service's target port.
  */
-export function toTaskInstance({ task }: TaskAssignment, { ports, address, hasHealthCheck }: TaskRuntimeInfo): TaskInstance {
+export function toTaskInstance(
+  { task }: TaskAssignment,
+  { ports, address, hasHealthCheck }: TaskRuntimeInfo,
+): TaskInstance {
   const [hostPort] = ports;
-  const endpoint = hostPort === undefined ? { address, port: task.ports[0]?.TargetPort ?? 0 } : { address: "", port: hostPort.PublishedPort ?? 0 };
-  const all = Object.fromEntries(ports.map(({ TargetPort, PublishedPort }) => [`port-${TargetPort}`, String(PublishedPort)]));
+  const endpoint =
+    hostPort === undefined
+      ? { address, port: task.ports[0]?.TargetPort ?? 0 }
+      : { address: "", port: hostPort.PublishedPort ?? 0 };
+  const all = Object.fromEntries(
+    ports.map(({ TargetPort, PublishedPort }) => [`port-${TargetPort}`, String(PublishedPort)]),
+  );
   return {
     id: task.id,
     service: task.serviceName,
-    tags: [...new Set([...labelsToTags(task.serviceLabels), ...labelsToTags(task.spec.ContainerSpec?.Labels ?? {})])],
-    meta: { "service-id": task.serviceId, slot: String(task.slot), ...(Object.keys(all).length > 1 ? all : {}) },
+    tags: [
+      ...new Set([
+        ...labelsToTags(task.serviceLabels),
+        ...labelsToTags(task.spec.ContainerSpec?.Labels ?? {}),
+      ]),
+    ],
+    meta: {
+      "service-id": task.serviceId,
+      slot: String(task.slot),
+      ...(Object.keys(all).length > 1 ? all : {}),
+    },
     ...endpoint,
     hasHealthCheck,
   };

@@ -1,5 +1,15 @@
 import type { JsonObject } from "../../lib/util/json.ts";
-import type { Assignments, LogLine, MissingCapabilities, NetworkRow, NodeReport, PortConfig, ReadResponse, TaskLogOptions, TaskRow } from "../../model/index.ts";
+import type {
+  Assignments,
+  LogLine,
+  MissingCapabilities,
+  NetworkRow,
+  NodeReport,
+  PortConfig,
+  ReadResponse,
+  TaskLogOptions,
+  TaskRow,
+} from "../../model/index.ts";
 
 /** The server API that the task runner uses. */
 export interface RunnerClient {
@@ -50,7 +60,11 @@ export interface SharedNetworks {
    * Returns the engine settings for creating an overlay network. Rejects with a `KvorumError` if
    * this node cannot support it.
    */
-  getDriverSettings(network: NetworkRow): Promise<{ readonly Driver: string; readonly Options: Readonly<Record<string, string>>; readonly IPAM: JsonObject }>;
+  getDriverSettings(network: NetworkRow): Promise<{
+    readonly Driver: string;
+    readonly Options: Readonly<Record<string, string>>;
+    readonly IPAM: JsonObject;
+  }>;
   /** Passes on entries of the engine's `GET /networks`, from which lost state is recovered. */
   adopt(listed: readonly JsonObject[]): Promise<void>;
   /**
@@ -122,7 +136,11 @@ export interface Driver {
    */
   stop(work: TaskAssignment): Promise<TaskRuntimeInfo | undefined>;
   /** Streams a task's logs in batches, oldest first. */
-  logs(task: TaskRow, options: TaskLogOptions, signal: AbortSignal): AsyncIterable<readonly LogLine[]>;
+  logs(
+    task: TaskRow,
+    options: TaskLogOptions,
+    signal: AbortSignal,
+  ): AsyncIterable<readonly LogLine[]>;
   /** Removes a task and all its resources, even if it is running. */
   remove(taskId: string): Promise<void>;
   /** Returns the IDs of tasks that have resources on this node. */

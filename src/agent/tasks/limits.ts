@@ -40,7 +40,9 @@ export const ENGINE_LOST_MS = 20_000;
 export const KILLED_EXIT_CODE = 137;
 /** How long a task with a local image waits for its registry, which usually needs 1 to 2 s. */
 export const REGISTRY_TIMEOUT_MS = 5_000;
-/** After such a timeout, tasks use their local images for this long, so a rollout waits only once. */
+/**
+ * After such a timeout, tasks use their local images for this long, so a rollout waits only once.
+ */
 export const REGISTRY_BACKOFF_MS = 60_000;
 /** How often a node compares its containers and processes with its tasks: one list request. */
 export const RECONCILE_INTERVAL_MS = 15_000;

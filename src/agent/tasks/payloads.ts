@@ -23,13 +23,39 @@ export interface Payload {
   readonly mode: number;
 }
 
-export function listPayloads({ Secrets: secrets = [], Configs: configs = [] }: ContainerSpec): readonly Payload[] {
+export function listPayloads({
+  Secrets: secrets = [],
+  Configs: configs = [],
+}: ContainerSpec): readonly Payload[] {
   const all = [
-    ...secrets.map(({ File, SecretID, SecretName }) => ({ kind: "secret" as const, id: SecretID, name: SecretName, File })),
-    ...configs.map(({ File, ConfigID, ConfigName }) => ({ kind: "config" as const, id: ConfigID, name: ConfigName, File })),
+    ...secrets.map(({ File, SecretID, SecretName }) => ({
+      kind: "secret" as const,
+      id: SecretID,
+      name: SecretName,
+      File,
+    })),
+    ...configs.map(({ File, ConfigID, ConfigName }) => ({
+      kind: "config" as const,
+      id: ConfigID,
+      name: ConfigName,
+      File,
+    })),
   ];
   return all.flatMap(({ kind, id, name, File: file }, at) =>
-    file === undefined ? [] : [{ kind, id, name, file: `${kind}-${at}`, target: file.Name, uid: file.UID, gid: file.GID, mode: file.Mode }],
+    file === undefined
+      ? []
+      : [
+          {
+            kind,
+            id,
+            name,
+            file: `${kind}-${at}`,
+            target: file.Name,
+            uid: file.UID,
+            gid: file.GID,
+            mode: file.Mode,
+          },
+        ],
   );
 }
 
@@ -49,7 +75,10 @@ export class TaskFiles {
   readonly #directory: Promise<string>;
 
   /** `onDisk` is the fallback directory if no tmpfs is available. */
-  constructor(files: PrivateFiles, { nodeId, onDisk }: { readonly nodeId: string; readonly onDisk: string }) {
+  constructor(
+    files: PrivateFiles,
+    { nodeId, onDisk }: { readonly nodeId: string; readonly onDisk: string },
+  ) {
     this.#files = files;
     this.#directory = files.memoryFolder(`kvorum-${nodeId}`).then((inMemory) => inMemory ?? onDisk);
   }
@@ -64,7 +93,10 @@ export class TaskFiles {
   }
 
   /** Creates the task's directory, accessible only to `owner`. */
-  async createDirectory(taskId: string, owner: { readonly uid: number; readonly gid: number }): Promise<void> {
+  async createDirectory(
+    taskId: string,
+    owner: { readonly uid: number; readonly gid: number },
+  ): Promise<void> {
     await this.#files.makeFolder(await this.getDirectory(taskId), owner);
   }
 
@@ -72,11 +104,27 @@ export class TaskFiles {
    * Writes each file, with templates expanded. Returns the payloads whose owner the agent lacks the
    * privilege to set. Rejects with a `TaskError` that matches Swarm's message.
    */
-  async write(work: TaskAssignment, { spec, context }: ExpandedSpec, getFileName: (payload: Payload) => string): Promise<readonly UnownedPayload[]> {
-    const payloads = listPayloads(spec).map((payload) => ({ ...payload, content: getPayloadContent(work, payload) }));
+  async write(
+    work: TaskAssignment,
+    { spec, context }: ExpandedSpec,
+    getFileName: (payload: Payload) => string,
+  ): Promise<readonly UnownedPayload[]> {
+    const payloads = listPayloads(spec).map((payload) => ({
+      ...payload,
+      content: getPayloadContent(work, payload),
+    }));
     const quotable = (kind: Payload["kind"]): ReadonlyMap<string, string> =>
-      new Map(payloads.filter((one) => one.kind === kind).map(({ target, content }) => [target, content.bytes.toString("utf8")]));
-    const quoting = { ...context, env: spec.Env ?? [], secrets: quotable("secret"), configs: quotable("config") };
+      new Map(
+        payloads
+          .filter((one) => one.kind === kind)
+          .map(({ target, content }) => [target, content.bytes.toString("utf8")]),
+      );
+    const quoting = {
+      ...context,
+      env: spec.Env ?? [],
+      secrets: quotable("secret"),
+      configs: quotable("config"),
+    };
     const directory = await this.getDirectory(work.task.id);
     const unowned: UnownedPayload[] = [];
     for (const payload of payloads) {
@@ -86,11 +134,21 @@ export class TaskFiles {
         try {
           bytes = Buffer.from(expandPayload(bytes.toString("utf8"), quoting));
         } catch (error) {
-          throw new TaskError(`unable to get ${kind} from ${kind} store: failed to expand templated ${kind} ${id}: ${getErrorMessage(error)}`, { cause: error });
+          throw new TaskError(
+            `unable to get ${kind} from ${kind} store: failed to expand templated ${kind} ${id}: ${getErrorMessage(error)}`,
+            { cause: error },
+          );
         }
       }
-      const attributes = { mode: payload.mode & 0o777, uid: parseNumericId(payload.uid), gid: parseNumericId(payload.gid) };
-      await this.#files.write(`${directory}/${getFileName(payload)}`, bytes, { ...attributes, ...this.fixedOwner });
+      const attributes = {
+        mode: payload.mode & 0o777,
+        uid: parseNumericId(payload.uid),
+        gid: parseNumericId(payload.gid),
+      };
+      await this.#files.write(`${directory}/${getFileName(payload)}`, bytes, {
+        ...attributes,
+        ...this.fixedOwner,
+      });
       if (this.fixedOwner !== undefined) unowned.push({ kind, name, file, bytes, ...attributes });
     }
     return unowned;
@@ -98,7 +156,11 @@ export class TaskFiles {
 
   /** Creates an empty placeholder file. */
   async touch(taskId: string, name: string): Promise<void> {
-    await this.#files.write(`${await this.getDirectory(taskId)}/${name}`, new Uint8Array(), { mode: 0o600, uid: -1, gid: -1 });
+    await this.#files.write(`${await this.getDirectory(taskId)}/${name}`, new Uint8Array(), {
+      mode: 0o600,
+      uid: -1,
+      gid: -1,
+    });
   }
 
   async remove(taskId: string): Promise<void> {
@@ -111,10 +173,19 @@ export class TaskFiles {
   }
 }
 
-function getPayloadContent({ assigned }: TaskAssignment, { kind, id, name }: Payload): { readonly bytes: Buffer; readonly isTemplate: boolean } {
-  const row = (kind === "secret" ? assigned.secrets : assigned.configs).find((one) => one.id === id);
-  if (row === undefined) throw new TaskError(`unable to get ${kind} from ${kind} store: ${kind} ${name} not found`);
-  return { bytes: Buffer.from(row.spec.Data ?? "", "base64"), isTemplate: (row.spec.Templating?.Name ?? "") !== "" };
+function getPayloadContent(
+  { assigned }: TaskAssignment,
+  { kind, id, name }: Payload,
+): { readonly bytes: Buffer; readonly isTemplate: boolean } {
+  const row = (kind === "secret" ? assigned.secrets : assigned.configs).find(
+    (one) => one.id === id,
+  );
+  if (row === undefined)
+    throw new TaskError(`unable to get ${kind} from ${kind} store: ${kind} ${name} not found`);
+  return {
+    bytes: Buffer.from(row.spec.Data ?? "", "base64"),
+    isTemplate: (row.spec.Templating?.Name ?? "") !== "",
+  };
 }
 
 /**
@@ -122,6 +193,7 @@ function getPayloadContent({ assigned }: TaskAssignment, { kind, id, name }: Pay
  * container.
  */
 function parseNumericId(text: string): number {
-  if (!/^[+-]?\d+$/.test(text)) throw new TaskError(`strconv.Atoi: parsing ${JSON.stringify(text)}: invalid syntax`);
+  if (!/^[+-]?\d+$/.test(text))
+    throw new TaskError(`strconv.Atoi: parsing ${JSON.stringify(text)}: invalid syntax`);
   return Number(text);
 }

@@ -2,7 +2,12 @@ import { type Clock, type Logger, pause } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { NodeDescription, TaskStatus } from "../../model/index.ts";
 import type { RunnerClient } from "./interfaces.ts";
-import { INTERMEDIATE_STATE_DELAY_MS, REPORT_MAX_STATUSES, RETRY_MAX_MS, RETRY_MIN_MS } from "./limits.ts";
+import {
+  INTERMEDIATE_STATE_DELAY_MS,
+  REPORT_MAX_STATUSES,
+  RETRY_MAX_MS,
+  RETRY_MIN_MS,
+} from "./limits.ts";
 import { isFinal } from "./steps.ts";
 
 export interface ReporterOptions {
@@ -36,7 +41,8 @@ export class Reporter {
 
   status(taskId: string, status: TaskStatus): void {
     this.#statuses.set(taskId, status);
-    if (status.state === "ready" || status.state === "running" || isFinal(status.state)) this.#scheduleSend(0);
+    if (status.state === "ready" || status.state === "running" || isFinal(status.state))
+      this.#scheduleSend(0);
     else this.#scheduleSend(INTERMEDIATE_STATE_DELAY_MS);
   }
 
@@ -63,16 +69,27 @@ export class Reporter {
   async #send(): Promise<void> {
     const { port, nodeId, logger, clock, signal } = this.#options;
     this.#sending = true;
-    for (let waitMs = RETRY_MIN_MS; !signal.aborted && (this.#statuses.size > 0 || this.#description !== undefined); ) {
+    for (
+      let waitMs = RETRY_MIN_MS;
+      !signal.aborted && (this.#statuses.size > 0 || this.#description !== undefined);
+    ) {
       const description = this.#description;
       const statuses = [...this.#statuses].slice(0, REPORT_MAX_STATUSES);
       try {
-        await port.report({ nodeId, description, statuses: statuses.map(([taskId, status]) => ({ taskId, status })) });
+        await port.report({
+          nodeId,
+          description,
+          statuses: statuses.map(([taskId, status]) => ({ taskId, status })),
+        });
         if (this.#description === description) this.#description = undefined;
-        for (const [taskId, status] of statuses) if (this.#statuses.get(taskId) === status) this.#statuses.delete(taskId);
+        for (const [taskId, status] of statuses)
+          if (this.#statuses.get(taskId) === status) this.#statuses.delete(taskId);
         waitMs = RETRY_MIN_MS;
       } catch (error) {
-        logger.debug("Failed to report to the servers; retrying", { tasks: statuses.length, error: getErrorMessage(error) });
+        logger.debug("Failed to report to the servers; retrying", {
+          tasks: statuses.length,
+          error: getErrorMessage(error),
+        });
         await pause(clock, waitMs, signal);
         waitMs = Math.min(2 * waitMs, RETRY_MAX_MS);
       }

@@ -3,7 +3,14 @@ import { resolve } from "node:path";
 import { Engine, parseDockerHost, validateDockerHost } from "../../lib/docker-client/index.ts";
 import type { Logger, RealPlatform } from "../../lib/platform/index.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import { isProcessImage, type LogLine, type MissingCapabilities, type NodeDescription, type TaskLogOptions, type TaskRow } from "../../model/index.ts";
+import {
+  isProcessImage,
+  type LogLine,
+  type MissingCapabilities,
+  type NodeDescription,
+  type TaskLogOptions,
+  type TaskRow,
+} from "../../model/index.ts";
 import { NodeDescriber } from "./description.ts";
 import { EngineDriver } from "./docker/driver.ts";
 import { FormerNodes } from "./docker/former-nodes.ts";
@@ -20,7 +27,17 @@ export interface RunnerOptions {
   readonly nodeId: string;
   readonly platform: Pick<
     RealPlatform,
-    "clock" | "random" | "files" | "network" | "machine" | "detached" | "processes" | "privateFiles" | "accounts" | "limitedGroups" | "growingFiles"
+    | "clock"
+    | "random"
+    | "files"
+    | "network"
+    | "machine"
+    | "detached"
+    | "processes"
+    | "privateFiles"
+    | "accounts"
+    | "limitedGroups"
+    | "growingFiles"
   >;
   readonly logger: Logger;
   readonly port: RunnerClient;
@@ -68,29 +85,51 @@ export interface Runner {
   /** Stops and removes all tasks. Called when the node leaves its cluster. */
   removeAll(): Promise<void>;
   /** Returns the logs of one local task, or of all local tasks of a service. */
-  logs(of: { readonly serviceId: string } | { readonly taskId: string }, logOptions: TaskLogOptions, signal: AbortSignal): readonly TaskOutput[];
+  logs(
+    of: { readonly serviceId: string } | { readonly taskId: string },
+    logOptions: TaskLogOptions,
+    signal: AbortSignal,
+  ): readonly TaskOutput[];
 }
 
-const PROCESSES_OFF = "Process tasks are disabled; start the agent with -enable-process-tasks, or set enable_process_tasks";
-const NO_ENGINE = "The agent is configured without a container engine; set engine to the address of one";
+const PROCESSES_OFF =
+  "Process tasks are disabled; start the agent with -enable-process-tasks, or set enable_process_tasks";
+const NO_ENGINE =
+  "The agent is configured without a container engine; set engine to the address of one";
 
 /**
  * Runs this node's assigned tasks until the scope closes. The tasks then keep running, and the next
  * runner adopts them.
  */
 export function startRunner(scope: Scope, options: RunnerOptions): Runner {
-  const { platform, logger, nodeId, port, registrations, spareSandboxes = 0, tls = () => undefined } = options;
+  const {
+    platform,
+    logger,
+    nodeId,
+    port,
+    registrations,
+    spareSandboxes = 0,
+    tls = () => undefined,
+  } = options;
   const { clock } = platform;
   // Every task that waits for a retry listens to this signal.
   setMaxListeners(0, scope.signal);
   const reporter = new Reporter({ nodeId, port, clock, logger, signal: scope.signal });
   const engineError = options.engine === undefined ? NO_ENGINE : validateDockerHost(options.engine);
-  if (options.engine !== undefined && engineError !== undefined) logger.warn("Cannot run containers", { reason: engineError });
-  const engine = options.engine === undefined || engineError !== undefined ? undefined : scope.use(new Engine(parseDockerHost(options.engine), clock));
+  if (options.engine !== undefined && engineError !== undefined)
+    logger.warn("Cannot run containers", { reason: engineError });
+  const engine =
+    options.engine === undefined || engineError !== undefined
+      ? undefined
+      : scope.use(new Engine(parseDockerHost(options.engine), clock));
   const monitor = engine && new EngineMonitor(scope, { engine, clock, logger });
   const node = (): Promise<NodeDescription> => description.current();
-  const taskFiles = new TaskFiles(platform.privateFiles, { nodeId, onDisk: `${options.folder}/files` });
-  const formerNodes = engine && new FormerNodes({ engine, logger, nodeId, owner: resolve(options.folder), platform });
+  const taskFiles = new TaskFiles(platform.privateFiles, {
+    nodeId,
+    onDisk: `${options.folder}/files`,
+  });
+  const formerNodes =
+    engine && new FormerNodes({ engine, logger, nodeId, owner: resolve(options.folder), platform });
   const containers =
     engine === undefined || monitor === undefined || formerNodes === undefined
       ? undefined
@@ -109,9 +148,17 @@ export function startRunner(scope: Scope, options: RunnerOptions): Runner {
   const processes =
     options.processes === undefined
       ? undefined
-      : new ProcessDriver({ ...platform, ...options.processes, logger, taskFiles, node, folder: `${options.folder}/processes` });
+      : new ProcessDriver({
+          ...platform,
+          ...options.processes,
+          logger,
+          taskFiles,
+          node,
+          folder: `${options.folder}/processes`,
+        });
   const processDriver: Driver = processes ?? unavailableDriver("processes", PROCESSES_OFF);
-  const containerDriver: Driver = containers ?? unavailableDriver("containers", engineError ?? NO_ENGINE);
+  const containerDriver: Driver =
+    containers ?? unavailableDriver("containers", engineError ?? NO_ENGINE);
   const getDriver = (task: TaskRow): Driver => (isProcess(task) ? processDriver : containerDriver);
   const description: NodeDescriber = new NodeDescriber(scope, {
     clock,
@@ -144,8 +191,13 @@ export function startRunner(scope: Scope, options: RunnerOptions): Runner {
     logs: (of, logOptions, signal) =>
       tasks
         .all()
-        .filter((task) => ("taskId" in of ? task.id === of.taskId : task.serviceId === of.serviceId))
-        .map((task) => ({ taskId: task.id, lines: getDriver(task).logs(task, logOptions, signal) })),
+        .filter((task) =>
+          "taskId" in of ? task.id === of.taskId : task.serviceId === of.serviceId,
+        )
+        .map((task) => ({
+          taskId: task.id,
+          lines: getDriver(task).logs(task, logOptions, signal),
+        })),
     removeAll: async () => {
       const hadContainers = tasks.all().some((task) => !isProcess(task));
       const isComplete = await tasks.removeAll();

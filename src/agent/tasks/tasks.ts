@@ -3,7 +3,12 @@ import { unlessAborted } from "../../lib/util/abort.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import { type Assignments, type TaskRow, type TaskStatus, getTaskDependencyIds } from "../../model/index.ts";
+import {
+  type Assignments,
+  getTaskDependencyIds,
+  type TaskRow,
+  type TaskStatus,
+} from "../../model/index.ts";
 import { TaskController } from "./controller.ts";
 import { isTransient } from "./errors.ts";
 import type { Driver, Registrations, RunnerClient, TaskAssignment } from "./interfaces.ts";
@@ -65,7 +70,11 @@ export class TaskManager {
     this.#ending = true;
     this.#usedNetworks = new Set();
     await Promise.all([...this.#running.keys()].map((id) => this.#remove(id)));
-    const results = await Promise.all(this.#options.drivers.map((driver) => this.#retry("remove tasks", () => this.#reconcileDriver(driver))));
+    const results = await Promise.all(
+      this.#options.drivers.map((driver) =>
+        this.#retry("remove tasks", () => this.#reconcileDriver(driver)),
+      ),
+    );
     return results.every((isDone) => isDone);
   }
 
@@ -86,7 +95,10 @@ export class TaskManager {
 
   /** Whether no task is running or starting. False until the first assignments have arrived. */
   get idle(): boolean {
-    return this.#hasAssignments && [...this.#running.values()].every(({ controller }) => isFinal(controller.status.state));
+    return (
+      this.#hasAssignments &&
+      [...this.#running.values()].every(({ controller }) => isFinal(controller.status.state))
+    );
   }
 
   /** Returns all tasks on this node, running or not. */
@@ -115,7 +127,9 @@ export class TaskManager {
         if (isFirst) this.reconcile();
       } catch (error) {
         if (signal.aborted) return;
-        logger.debug("Failed to fetch task assignments; retrying", { error: getErrorMessage(error) });
+        logger.debug("Failed to fetch task assignments; retrying", {
+          error: getErrorMessage(error),
+        });
         await pause(clock, waitMs, signal);
         waitMs = Math.min(2 * waitMs, RETRY_MAX_MS);
       }
@@ -126,7 +140,10 @@ export class TaskManager {
    * Applies new assignments and removes the tasks that they omit. `delta` holds the changes since
    * the previous assignments, if known.
    */
-  #applyAssignments({ tasks, secrets, configs, networks }: Assignments, delta: Assignments["delta"]): void {
+  #applyAssignments(
+    { tasks, secrets, configs, networks }: Assignments,
+    delta: Assignments["delta"],
+  ): void {
     const assigned = { secrets, configs, networks };
     for (const task of delta?.tasks ?? tasks) {
       const known = this.#running.get(task.id);
@@ -134,13 +151,17 @@ export class TaskManager {
       else {
         known.controller.update({ task, assigned });
         // Resend the status, since a report may have been lost in a leader change.
-        if (isPast(known.controller.status.state, task.status.state) && !this.#options.reporter.hasPending(task.id))
+        if (
+          isPast(known.controller.status.state, task.status.state) &&
+          !this.#options.reporter.hasPending(task.id)
+        )
           this.#options.reporter.status(task.id, known.controller.status);
       }
     }
     for (const id of delta?.removed ?? this.#listUnassigned(tasks)) void this.#remove(id);
     this.#hasAssignments = true;
-    if (delta === undefined || networks.length + this.#usedNetworks.size > 0) this.#usedNetworks = getTaskDependencyIds(tasks).networks;
+    if (delta === undefined || networks.length + this.#usedNetworks.size > 0)
+      this.#usedNetworks = getTaskDependencyIds(tasks).networks;
     this.#keepNetworks();
   }
 
@@ -153,7 +174,8 @@ export class TaskManager {
     for (const driver of this.#options.drivers) {
       driver.keepNetworks(this.#usedNetworks).catch((error: unknown) => {
         crashOnBug(error);
-        if (!isTransient(error)) this.#options.logger.warn("Cannot remove a network", { error: getErrorMessage(error) });
+        if (!isTransient(error))
+          this.#options.logger.warn("Cannot remove a network", { error: getErrorMessage(error) });
       });
     }
   }
@@ -164,8 +186,17 @@ export class TaskManager {
     const { clock, logger, registrations } = this.#options;
     const driver = this.#options.getDriver(work.task);
     const onStatus = (status: TaskStatus): void => this.#options.reporter.status(id, status);
-    const waitForSlot = (signal: AbortSignal): Promise<void> => this.#waitForSlot(work.task, driver, signal);
-    const controller = new TaskController(work, { clock, logger, registrations, driver, onStatus, waitForSlot, isInherited: !this.#hasAssignments });
+    const waitForSlot = (signal: AbortSignal): Promise<void> =>
+      this.#waitForSlot(work.task, driver, signal);
+    const controller = new TaskController(work, {
+      clock,
+      logger,
+      registrations,
+      driver,
+      onStatus,
+      waitForSlot,
+      isInherited: !this.#hasAssignments,
+    });
     const ended = controller.run().catch((error: unknown) => {
       crashOnBug(error);
       logger.error("Stopped watching a task", { task: id, error: getErrorMessage(error) });
@@ -181,10 +212,16 @@ export class TaskManager {
     // Let the caller finish applying the assignments that contain this task.
     await Promise.resolve();
     await unlessAborted(this.#reconciling.get(driver) ?? Promise.resolve(), signal);
-    const occupiesSlot = ({ isLive, work }: TaskController): boolean => isLive && work.task.slot === task.slot && work.task.serviceName === task.serviceName;
+    const occupiesSlot = ({ isLive, work }: TaskController): boolean =>
+      isLive && work.task.slot === task.slot && work.task.serviceName === task.serviceName;
     const isOfRemovedService = ({ controller }: Running): boolean =>
-      controller.work.task.serviceId !== task.serviceId && isUnwanted(controller.work.task.desiredState) && occupiesSlot(controller);
-    while ([...this.#removing.values()].some(occupiesSlot) || [...this.#running.values()].some(isOfRemovedService)) {
+      controller.work.task.serviceId !== task.serviceId &&
+      isUnwanted(controller.work.task.desiredState) &&
+      occupiesSlot(controller);
+    while (
+      [...this.#removing.values()].some(occupiesSlot) ||
+      [...this.#running.values()].some(isOfRemovedService)
+    ) {
       await pause(this.#options.clock, RETRY_MIN_MS, signal);
       signal.throwIfAborted();
     }
@@ -205,14 +242,21 @@ export class TaskManager {
 
   async #reconcileDriver(driver: Driver): Promise<void> {
     const controllers = [...this.#running.values()].map(({ controller }) => controller);
-    await driver.reconcile?.(controllers.filter(({ status }) => isFinal(status.state)).map(({ work }) => work.task));
+    await driver.reconcile?.(
+      controllers.filter(({ status }) => isFinal(status.state)).map(({ work }) => work.task),
+    );
     await this.#removeUnassigned(driver);
   }
 
   /** Removes leftover tasks, such as those of an earlier run of the agent, and their networks. */
   async #removeUnassigned(driver: Driver): Promise<void> {
-    const unassigned = (await driver.listTaskIds()).filter((id) => !this.#running.has(id) && !this.#removing.has(id));
-    for (const id of unassigned) this.#options.logger.info("Removing a task that is no longer assigned to this node", { task: id });
+    const unassigned = (await driver.listTaskIds()).filter(
+      (id) => !this.#running.has(id) && !this.#removing.has(id),
+    );
+    for (const id of unassigned)
+      this.#options.logger.info("Removing a task that is no longer assigned to this node", {
+        task: id,
+      });
     await Promise.all(unassigned.map((id) => driver.remove(id)));
     await driver.keepNetworks(this.#usedNetworks);
   }
@@ -235,7 +279,9 @@ export class TaskManager {
   #logFailure(action: string, error: unknown): void {
     crashOnBug(error);
     // The engine monitor logs an outage once.
-    this.#options.logger[isTransient(error) ? "debug" : "warn"](`Cannot ${action} yet`, { error: getErrorMessage(error) });
+    this.#options.logger[isTransient(error) ? "debug" : "warn"](`Cannot ${action} yet`, {
+      error: getErrorMessage(error),
+    });
   }
 
   async #detachAll(): Promise<void> {

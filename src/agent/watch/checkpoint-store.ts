@@ -15,7 +15,11 @@ export class WatchCheckpointStore {
   readonly #logger: Logger;
   readonly #seen = new Map<string, WatchCheckpoint>();
 
-  private constructor({ folder, files, logger }: { readonly folder: string; readonly files: Files; readonly logger: Logger }) {
+  private constructor({
+    folder,
+    files,
+    logger,
+  }: { readonly folder: string; readonly files: Files; readonly logger: Logger }) {
     this.#directory = folder === "" ? "" : `${folder}/watches`;
     this.#files = files;
     this.#logger = logger;
@@ -25,7 +29,11 @@ export class WatchCheckpointStore {
    * Loads the stored checkpoints. An unreadable file is logged and ignored, so its watch fires
    * again.
    */
-  static async open(options: { readonly folder: string; readonly files: Files; readonly logger: Logger }): Promise<WatchCheckpointStore> {
+  static async open(options: {
+    readonly folder: string;
+    readonly files: Files;
+    readonly logger: Logger;
+  }): Promise<WatchCheckpointStore> {
     const store = new WatchCheckpointStore(options);
     await store.#load();
     return store;
@@ -42,9 +50,15 @@ export class WatchCheckpointStore {
     if (this.#directory === "") return;
     try {
       await this.#files.makeFolder(this.#directory);
-      await this.#files.replace(`${this.#directory}/${name}`, Buffer.from(`${writeJson({ Digest: seen.digest, Event: seen.event })}\n`));
+      await this.#files.replace(
+        `${this.#directory}/${name}`,
+        Buffer.from(`${writeJson({ Digest: seen.digest, Event: seen.event })}\n`),
+      );
     } catch (error) {
-      this.#logger.warn("Cannot store the state of a watch: it will fire once more after a restart", { error: getErrorMessage(error) });
+      this.#logger.warn(
+        "Cannot store the state of a watch: it will fire once more after a restart",
+        { error: getErrorMessage(error) },
+      );
     }
   }
 
@@ -65,10 +79,18 @@ export class WatchCheckpointStore {
       const path = `${this.#directory}/${name}`;
       try {
         const stored = parseJson((await this.#files.read(path))?.toString("utf8") ?? "");
-        if (!isJsonObject(stored) || typeof stored["Digest"] !== "string" || typeof stored["Event"] !== "string") throw new Error("invalid watch state format");
+        if (
+          !isJsonObject(stored) ||
+          typeof stored["Digest"] !== "string" ||
+          typeof stored["Event"] !== "string"
+        )
+          throw new Error("invalid watch state format");
         this.#seen.set(name, { digest: stored["Digest"], event: stored["Event"] });
       } catch (error) {
-        this.#logger.warn("Cannot read the state of a watch: it will fire once more", { file: path, error: getErrorMessage(error) });
+        this.#logger.warn("Cannot read the state of a watch: it will fire once more", {
+          file: path,
+          error: getErrorMessage(error),
+        });
       }
     }
   }

@@ -1,6 +1,12 @@
 import { DurationError, durationToMs, parseDuration } from "../../lib/util/duration.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { isJsonArray, isJsonObject, type JsonObject, type JsonValue, writeJson } from "../../lib/util/json.ts";
+import {
+  isJsonArray,
+  isJsonObject,
+  type JsonObject,
+  type JsonValue,
+  writeJson,
+} from "../../lib/util/json.ts";
 import {
   type CommonWatchParams,
   isConnectWatchType,
@@ -16,7 +22,11 @@ import { WATCHES_MAX, WEB_HANDLER_TIMEOUT_MS } from "./limits.ts";
 /** The action to run when a watch fires. */
 export type Handler =
   /** An argument list or a shell command. An undefined `timeoutMs` means no timeout. */
-  | { readonly kind: "program"; readonly command: readonly string[] | string; readonly timeoutMs: number | undefined }
+  | {
+      readonly kind: "program";
+      readonly command: readonly string[] | string;
+      readonly timeoutMs: number | undefined;
+    }
   | {
       readonly kind: "web";
       readonly url: string;
@@ -43,7 +53,10 @@ export interface AgentWatch {
  * one.
  */
 export function decodeWatches(definitions: readonly JsonObject[]): readonly AgentWatch[] {
-  if (definitions.length > WATCHES_MAX) throw new WatchConfigError(`There are ${definitions.length} watches; the maximum is ${WATCHES_MAX}`);
+  if (definitions.length > WATCHES_MAX)
+    throw new WatchConfigError(
+      `There are ${definitions.length} watches; the maximum is ${WATCHES_MAX}`,
+    );
   const counts = new Map<string, number>();
   return definitions.map((definition) => {
     const watch = decodeWatch(definition);
@@ -55,20 +68,36 @@ export function decodeWatches(definitions: readonly JsonObject[]): readonly Agen
 
 function decodeWatch(definition: JsonObject): AgentWatch {
   const { handler_type: type, type: watched } = definition;
-  if (type !== undefined && type !== "script" && type !== "http") throw new WatchConfigError(`Handler type '${formatValue(type)}' not recognized`);
-  if (typeof watched === "string" && isConnectWatchType(watched)) throw new WatchConfigError(`Watch type ${watched} is not allowed in agent config`);
+  if (type !== undefined && type !== "script" && type !== "http")
+    throw new WatchConfigError(`Handler type '${formatValue(type)}' not recognized`);
+  if (typeof watched === "string" && isConnectWatchType(watched))
+    throw new WatchConfigError(`Watch type ${watched} is not allowed in agent config`);
   const isProgram = (name: string): boolean => SCRIPT_FIELDS.includes(name);
-  const params = new WatchParameters({ handler_type: "script", ...pick(definition, (name) => !isProgram(name)) });
+  const params = new WatchParameters({
+    handler_type: "script",
+    ...pick(definition, (name) => !isProgram(name)),
+  });
   const { plan, web, fireAtStart } = parsePlanAndHttpHandler(params);
   const program = parseScriptHandler(new WatchParameters(pick(definition, isProgram)));
-  if (program !== undefined && web !== undefined) throw new WatchConfigError("Only one watch handler allowed");
+  if (program !== undefined && web !== undefined)
+    throw new WatchConfigError("Only one watch handler allowed");
   const handler = program ?? web;
   if (handler === undefined) throw new WatchConfigError("Must define a watch handler");
-  return { id: writeJson(sortKeys(definition)), plan, handler, fireAtStart, usesDeprecatedHandler: definition["handler"] !== undefined };
+  return {
+    id: writeJson(sortKeys(definition)),
+    plan,
+    handler,
+    fireAtStart,
+    usesDeprecatedHandler: definition["handler"] !== undefined,
+  };
 }
 
 /** Parses everything except the script handler fields. */
-function parsePlanAndHttpHandler(params: WatchParameters): { readonly plan: WatchPlan; readonly web: Handler | undefined; readonly fireAtStart: boolean } {
+function parsePlanAndHttpHandler(params: WatchParameters): {
+  readonly plan: WatchPlan;
+  readonly web: Handler | undefined;
+  readonly fireAtStart: boolean;
+} {
   try {
     const common: CommonWatchParams = parseCommonWatchParams(params);
     const web = params.text("handler_type") === "http" ? parseHttpHandler(params) : undefined;
@@ -88,17 +117,25 @@ const SCRIPT_FIELDS = ["handler", "args", "handler_timeout"];
 function parseScriptHandler(params: WatchParameters): Handler | undefined {
   const line = params.take("handler");
   const args = params.take("args");
-  const timeoutMs = params.has("handler_timeout") ? duration(params.take("handler_timeout"), "handler_timeout") : undefined;
-  if (line !== undefined && typeof line !== "string") throw new WatchConfigError("Watch handler must be a string");
+  const timeoutMs = params.has("handler_timeout")
+    ? duration(params.take("handler_timeout"), "handler_timeout")
+    : undefined;
+  if (line !== undefined && typeof line !== "string")
+    throw new WatchConfigError("Watch handler must be a string");
   const argv = args === undefined || isJsonArray(args) ? args : [args];
-  if (argv !== undefined && !argv.every((word) => typeof word === "string")) throw new WatchConfigError("Watch args must be a list of strings");
-  if (line !== undefined && argv !== undefined) throw new WatchConfigError("Only one watch handler allowed");
+  if (argv !== undefined && !argv.every((word) => typeof word === "string"))
+    throw new WatchConfigError("Watch args must be a list of strings");
+  if (line !== undefined && argv !== undefined)
+    throw new WatchConfigError("Only one watch handler allowed");
   const command = line ?? argv;
-  return command === undefined || command.length === 0 ? undefined : { kind: "program", command, timeoutMs };
+  return command === undefined || command.length === 0
+    ? undefined
+    : { kind: "program", command, timeoutMs };
 }
 
 function parseHttpHandler(params: WatchParameters): Handler {
-  if (!params.has("http_handler_config")) throw new WatchConfigError("Handler type 'http' requires 'http_handler_config' to be set");
+  if (!params.has("http_handler_config"))
+    throw new WatchConfigError("Handler type 'http' requires 'http_handler_config' to be set");
   try {
     const raw = params.peek("http_handler_config");
     const config = isJsonArray(raw) && raw.length === 1 ? raw[0] : raw;
@@ -130,10 +167,12 @@ function parseHttpHandlerConfig(config: JsonObject): Handler {
 function parseHeaders(value: JsonValue | undefined): readonly (readonly [string, string])[] {
   if (value === undefined) return [];
   const map = isJsonArray(value) && value.length === 1 ? value[0] : value;
-  if (!isJsonObject(map)) throw new WatchConfigError("Expecting header to be a map of lists of strings");
+  if (!isJsonObject(map))
+    throw new WatchConfigError("Expecting header to be a map of lists of strings");
   return Object.entries(map).flatMap(([name, values]) => {
     const list = isJsonArray(values) ? values : [values ?? null];
-    if (!list.every((each) => typeof each === "string")) throw new WatchConfigError("Expecting header to be a map of lists of strings");
+    if (!list.every((each) => typeof each === "string"))
+      throw new WatchConfigError("Expecting header to be a map of lists of strings");
     return list.map((each) => [name, each] as const);
   });
 }
@@ -142,11 +181,16 @@ function duration(value: JsonValue | undefined, name: string): number {
   try {
     if (typeof value !== "string") throw new WatchConfigError(`Expecting ${name} to be a string`);
     const ms = durationToMs(parseDuration(value));
-    if (ms <= 0) throw new WatchConfigError(`Failed to parse ${name}: ${JSON.stringify(value)} must be longer than 0`);
+    if (ms <= 0)
+      throw new WatchConfigError(
+        `Failed to parse ${name}: ${JSON.stringify(value)} must be longer than 0`,
+      );
     return ms;
   } catch (error) {
     if (!(error instanceof DurationError)) throw error;
-    throw new WatchConfigError(`Failed to parse ${name}: time: invalid duration ${JSON.stringify(value)}`);
+    throw new WatchConfigError(
+      `Failed to parse ${name}: time: invalid duration ${JSON.stringify(value)}`,
+    );
   }
 }
 
@@ -169,6 +213,10 @@ function sortKeys(value: JsonValue): JsonValue {
 }
 
 /** Throws `config` if there are watches but no HTTP endpoint for them to query. */
-export function checkWatchEndpoint(watches: readonly AgentWatch[], httpAddresses: readonly string[]): void {
-  if (watches.length > 0 && httpAddresses.length === 0) throw new KvorumError("config", "watch plans require an HTTP or HTTPS endpoint");
+export function checkWatchEndpoint(
+  watches: readonly AgentWatch[],
+  httpAddresses: readonly string[],
+): void {
+  if (watches.length > 0 && httpAddresses.length === 0)
+    throw new KvorumError("config", "watch plans require an HTTP or HTTPS endpoint");
 }

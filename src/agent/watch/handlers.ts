@@ -1,4 +1,4 @@
-import type { OutputTail, Logger, Processes, WebClient } from "../../lib/platform/index.ts";
+import type { Logger, OutputTail, Processes, WebClient } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Handler } from "./definition.ts";
 import { HANDLER_OUTPUT_BYTES } from "./limits.ts";
@@ -12,19 +12,30 @@ export interface HandlerDependencies {
 }
 
 /** Runs a handler to completion. Failures are logged and not retried. */
-export async function runHandler(handler: Handler, change: Change, dependencies: HandlerDependencies, signal: AbortSignal): Promise<void> {
+export async function runHandler(
+  handler: Handler,
+  change: Change,
+  dependencies: HandlerDependencies,
+  signal: AbortSignal,
+): Promise<void> {
   const body = Buffer.from(`${change.text}\n`);
-  if (handler.kind === "web") return callHttpHandler(handler, { index: change.index, body, signal }, dependencies);
+  if (handler.kind === "web")
+    return callHttpHandler(handler, { index: change.index, body, signal }, dependencies);
   return runProgram(handler, { index: change.index, body, signal }, dependencies);
 }
 
 async function runProgram(
   { command, timeoutMs }: Handler & { readonly kind: "program" },
-  { index, body, signal }: { readonly index: string; readonly body: Buffer; readonly signal: AbortSignal },
+  {
+    index,
+    body,
+    signal,
+  }: { readonly index: string; readonly body: Buffer; readonly signal: AbortSignal },
   { processes, logger }: HandlerDependencies,
 ): Promise<void> {
   const name = typeof command === "string" ? command : `[${command.join(", ")}]`;
-  const failed = (error: string): void => logger.error("Failed to run watch handler", { watch_handler: name, error });
+  const failed = (error: string): void =>
+    logger.error("Failed to run watch handler", { watch_handler: name, error });
   if (processes === undefined) return failed("this agent cannot run programs");
   try {
     const { exitCode, timedOut, output } = await processes.run({
@@ -36,7 +47,8 @@ async function runProgram(
       signal,
     });
     if (timedOut) failed("it timed out and was killed");
-    else if (exitCode !== 0 && !signal.aborted) failed(exitCode === undefined ? "it was terminated by a signal" : `exit status ${exitCode}`);
+    else if (exitCode !== 0 && !signal.aborted)
+      failed(exitCode === undefined ? "it was terminated by a signal" : `exit status ${exitCode}`);
     logger.debug("Watch handler output", { watch_handler: name, output: formatOutput(output) });
   } catch (error) {
     failed(getErrorMessage(error));
@@ -45,10 +57,18 @@ async function runProgram(
 
 async function callHttpHandler(
   { url, method, headers, timeoutMs, skipVerify }: Handler & { readonly kind: "web" },
-  { index, body, signal }: { readonly index: string; readonly body: Buffer; readonly signal: AbortSignal },
+  {
+    index,
+    body,
+    signal,
+  }: { readonly index: string; readonly body: Buffer; readonly signal: AbortSignal },
   { web, logger }: HandlerDependencies,
 ): Promise<void> {
-  if (web === undefined) return logger.error("Failed to invoke http watch handler", { watch: url, error: "this agent cannot make HTTP requests" });
+  if (web === undefined)
+    return logger.error("Failed to invoke http watch handler", {
+      watch: url,
+      error: "this agent cannot make HTTP requests",
+    });
   try {
     const response = await web.ask({
       method,
@@ -68,15 +88,22 @@ async function callHttpHandler(
       signal,
     });
     const fields = { watch: url, status: response.status, output: formatOutput(response.body) };
-    if (response.status >= 200 && response.status < 300) logger.trace("HTTP watch handler succeeded", fields);
+    if (response.status >= 200 && response.status < 300)
+      logger.trace("HTTP watch handler succeeded", fields);
     else logger.error("HTTP watch handler failed with output", fields);
   } catch (error) {
-    if (!signal.aborted) logger.error("Failed to invoke http watch handler", { watch: url, error: getErrorMessage(error) });
+    if (!signal.aborted)
+      logger.error("Failed to invoke http watch handler", {
+        watch: url,
+        error: getErrorMessage(error),
+      });
   }
 }
 
 /** Formats the captured end of the output, noting any truncation. */
 function formatOutput({ kept, totalBytes }: OutputTail): string {
   const text = kept.toString("utf8");
-  return totalBytes > kept.length ? `Captured ${kept.length} of ${totalBytes} bytes\n...\n${text}` : text;
+  return totalBytes > kept.length
+    ? `Captured ${kept.length} of ${totalBytes} bytes\n...\n${text}`
+    : text;
 }

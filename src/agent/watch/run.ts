@@ -1,7 +1,13 @@
 import { unreachable } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
-import type { WatchQuery, WatchCheckpoint, WatchCore, WatchEffect, WatchEvent } from "./core/index.ts";
+import type {
+  WatchCheckpoint,
+  WatchCore,
+  WatchEffect,
+  WatchEvent,
+  WatchQuery,
+} from "./core/index.ts";
 
 /** The input to a handler: the result as a value and as compact JSON, with its index. */
 export interface Change {
@@ -13,7 +19,10 @@ export interface Change {
 /** The I/O that a watch depends on. */
 export interface WatchDeps {
   /** Queries the agent, without blocking if `index` is `undefined`. Rejects with `KvorumError`. */
-  ask(question: WatchQuery, options: { readonly index: string | undefined; readonly signal: AbortSignal }): Promise<{ value: JsonValue; index: string }>;
+  ask(
+    question: WatchQuery,
+    options: { readonly index: string | undefined; readonly signal: AbortSignal },
+  ): Promise<{ value: JsonValue; index: string }>;
   /** Runs the handler and waits for it. Returns false to stop the watch. */
   handle(change: Change, signal: AbortSignal): Promise<boolean>;
   remember(seen: WatchCheckpoint): Promise<void>;
@@ -27,13 +36,21 @@ export interface WatchDeps {
  * Runs a watch until the signal aborts or the handler stops it. Retries on `KvorumError` and
  * rejects on any other error.
  */
-export async function runWatch(core: WatchCore, question: WatchQuery, deps: WatchDeps, signal: AbortSignal): Promise<void> {
+export async function runWatch(
+  core: WatchCore,
+  question: WatchQuery,
+  deps: WatchDeps,
+  signal: AbortSignal,
+): Promise<void> {
   let lastError: KvorumError | undefined;
   const perform = async (effect: WatchEffect): Promise<WatchEvent | undefined | "end"> => {
     switch (effect.kind) {
       case "ask":
         try {
-          return { kind: "answered", ...(await deps.ask(question, { index: effect.index, signal })) };
+          return {
+            kind: "answered",
+            ...(await deps.ask(question, { index: effect.index, signal })),
+          };
         } catch (error) {
           if (!(error instanceof KvorumError)) throw error;
           lastError = error;
@@ -46,7 +63,8 @@ export async function runWatch(core: WatchCore, question: WatchQuery, deps: Watc
         await deps.remember(effect.seen);
         return undefined;
       case "wait":
-        if (effect.failed && lastError !== undefined && !signal.aborted) deps.failed(lastError, effect.ms);
+        if (effect.failed && lastError !== undefined && !signal.aborted)
+          deps.failed(lastError, effect.ms);
         await deps.pause(effect.ms, signal);
         return { kind: "waited" };
       default:

@@ -1,4 +1,11 @@
-import { type Clock, type Files, type Logger, type Processes, pause, type WebClient } from "../../lib/platform/index.ts";
+import {
+  type Clock,
+  type Files,
+  type Logger,
+  type Processes,
+  pause,
+  type WebClient,
+} from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { Slots } from "../../lib/util/slots.ts";
@@ -19,7 +26,12 @@ export interface WatchesOptions {
   readonly createClient: (token: string) => WatchClient;
   /** The data directory, or empty to disable persistence. */
   readonly folder: string;
-  readonly platform: { readonly clock: Clock; readonly files: Files; readonly processes?: Processes; readonly web?: WebClient };
+  readonly platform: {
+    readonly clock: Clock;
+    readonly files: Files;
+    readonly processes?: Processes;
+    readonly web?: WebClient;
+  };
   readonly logger: Logger;
 }
 
@@ -39,12 +51,19 @@ export class Watches implements AsyncDisposable {
   private constructor(options: WatchesOptions, checkpoints: WatchCheckpointStore) {
     this.#options = options;
     this.#checkpoints = checkpoints;
-    this.#slots = new Slots({ count: MAX_CONCURRENT_HANDLERS, patienceMs: HANDLER_SLOT_TIMEOUT_MS, clock: options.platform.clock });
+    this.#slots = new Slots({
+      count: MAX_CONCURRENT_HANDLERS,
+      patienceMs: HANDLER_SLOT_TIMEOUT_MS,
+      clock: options.platform.clock,
+    });
   }
 
   static async open(options: WatchesOptions): Promise<Watches> {
     const { folder, platform, logger } = options;
-    return new Watches(options, await WatchCheckpointStore.open({ folder, files: platform.files, logger }));
+    return new Watches(
+      options,
+      await WatchCheckpointStore.open({ folder, files: platform.files, logger }),
+    );
   }
 
   /**
@@ -71,11 +90,17 @@ export class Watches implements AsyncDisposable {
 
   #start(watch: AgentWatch): void {
     const { logger } = this.#options;
-    if (watch.usesDeprecatedHandler) logger.warn("The 'handler' field of a watch is deprecated; use 'args' instead", { type: watch.plan.type });
+    if (watch.usesDeprecatedHandler)
+      logger.warn("The 'handler' field of a watch is deprecated; use 'args' instead", {
+        type: watch.plan.type,
+      });
     const stop = new AbortController();
     const ended = this.#run(watch, stop.signal).catch((error: unknown) => {
       crashOnBug(error);
-      logger.error("Watch ended unexpectedly", { type: watch.plan.type, error: getErrorMessage(error) });
+      logger.error("Watch ended unexpectedly", {
+        type: watch.plan.type,
+        error: getErrorMessage(error),
+      });
     });
     this.#running.set(watch.id, { stop, ended });
   }
@@ -91,17 +116,29 @@ export class Watches implements AsyncDisposable {
     const { createClient: askerWith, platform, logger } = this.#options;
     using client = askerWith(plan.token);
     const dependencies = { processes: platform.processes, web: platform.web, logger };
-    const core = new WatchCore({ plan, digest: computeWatchDigest, seen: this.#checkpoints.seen(id), fireAtStart });
+    const core = new WatchCore({
+      plan,
+      digest: computeWatchDigest,
+      seen: this.#checkpoints.seen(id),
+      fireAtStart,
+    });
     const inSlot = this.#slots.owner();
     const deps: WatchDeps = {
       ask: client.ask,
       handle: async (change) => {
-        await inSlot(async () => (signal.aborted ? undefined : runHandler(handler, change, dependencies, signal)));
+        await inSlot(async () =>
+          signal.aborted ? undefined : runHandler(handler, change, dependencies, signal),
+        );
         return true;
       },
       remember: (seen) => this.#checkpoints.save(id, seen),
       pause: (ms) => pause(platform.clock, ms, signal),
-      failed: (error, retryInMs) => logger.error("Watch errored", { type: plan.type, error: error.message, retry: `${retryInMs / 1000}s` }),
+      failed: (error, retryInMs) =>
+        logger.error("Watch errored", {
+          type: plan.type,
+          error: error.message,
+          retry: `${retryInMs / 1000}s`,
+        }),
     };
     await runWatch(core, plan.question, deps, signal);
   }

@@ -41,35 +41,64 @@ export interface CallerRequest {
   readonly token: string;
 }
 
-/** Rejects with `permission-denied`, naming the cause and the remedy, unless the caller may proceed. */
-export async function authorizeCaller(policy: CallerPolicy, { request, privilege, token }: CallerRequest): Promise<void> {
+/**
+ * Rejects with `permission-denied`, naming the cause and the remedy, unless the caller may proceed.
+ */
+export async function authorizeCaller(
+  policy: CallerPolicy,
+  { request, privilege, token }: CallerRequest,
+): Promise<void> {
   const aclsDecide = policy.aclsDenyByDefault && privilege !== "bootstrap";
   // A web page cannot know a token, and the route rejects an invalid one.
   if (aclsDecide && token !== "" && token !== ANONYMOUS_SECRET) return;
-  if (privilege !== "registration" || policy.corsOrigin !== "*") rejectUntrustedSite(policy, request);
-  if (privilege === "client" || privilege === "registration" || (aclsDecide && privilege !== "engine")) return;
+  if (privilege !== "registration" || policy.corsOrigin !== "*")
+    rejectUntrustedSite(policy, request);
+  if (
+    privilege === "client" ||
+    privilege === "registration" ||
+    (aclsDecide && privilege !== "engine")
+  )
+    return;
   const reason = await findRejection(policy, request, { always: privilege === "enroll" });
-  if (reason !== undefined) throw new KvorumError("permission-denied", `Permission denied: only root and the agent's user may administer a swarm. ${reason}`);
+  if (reason !== undefined)
+    throw new KvorumError(
+      "permission-denied",
+      `Permission denied: only root and the agent's user may administer a swarm. ${reason}`,
+    );
 }
 
 /** Resolves with whether the caller may administer the cluster, or ACLs decide that instead. */
-export async function isAdministrator(policy: CallerPolicy, request: IncomingMessage): Promise<boolean> {
-  return policy.aclsDenyByDefault || (await findRejection(policy, request, { always: false })) === undefined;
+export async function isAdministrator(
+  policy: CallerPolicy,
+  request: IncomingMessage,
+): Promise<boolean> {
+  return (
+    policy.aclsDenyByDefault ||
+    (await findRejection(policy, request, { always: false })) === undefined
+  );
 }
 
 function rejectUntrustedSite(sites: TrustedSites, { headers, socket }: IncomingMessage): void {
   const site = findUntrustedSite({ headers, isTls: "encrypted" in socket }, sites);
   if (site === undefined) return;
   const remedy = "If you trust that site, add its host name to http_config.allowed_hosts";
-  throw new KvorumError("permission-denied", `Permission denied: web pages of ${site} may not use this endpoint. ${remedy}`);
+  throw new KvorumError(
+    "permission-denied",
+    `Permission denied: web pages of ${site} may not use this endpoint. ${remedy}`,
+  );
 }
 
 /** Returns why the caller is not an administrator, or `undefined` if it is one or need not be. */
-async function findRejection(policy: CallerPolicy, { socket }: IncomingMessage, { always }: { readonly always: boolean }): Promise<string | undefined> {
+async function findRejection(
+  policy: CallerPolicy,
+  { socket }: IncomingMessage,
+  { always }: { readonly always: boolean },
+): Promise<string | undefined> {
   if (!always && !policy.mayBeRestricted()) return undefined;
   const { remoteAddress = "" } = socket;
   const owner = await connectionOwner(socket);
-  const isListed = owner.kind !== "health-check" && matchesAnySubnet(policy.adminNetworks, remoteAddress);
+  const isListed =
+    owner.kind !== "health-check" && matchesAnySubnet(policy.adminNetworks, remoteAddress);
   const reason = isListed ? undefined : describeUnprivileged(owner, remoteAddress);
   return reason !== undefined && (always || (await policy.isRestricted())) ? reason : undefined;
 }

@@ -24,7 +24,10 @@ export interface BrowserRequest {
  * `X-Forwarded-*`. It cannot set `Host`, `Origin` or `Sec-Fetch-*`, and it cannot use HTTPS,
  * because the certificate of the agent or its proxy does not match the page's name.
  */
-export function findUntrustedSite({ headers, isTls }: BrowserRequest, sites: TrustedSites): string | undefined {
+export function findUntrustedSite(
+  { headers, isTls }: BrowserRequest,
+  sites: TrustedSites,
+): string | undefined {
   if (sites.allowedHosts.includes("*")) return undefined;
   const { origin = "", host = "" } = headers;
   if (origin !== "") return isTrustedOrigin(origin, headers, sites) ? undefined : origin;
@@ -33,18 +36,25 @@ export function findUntrustedSite({ headers, isTls }: BrowserRequest, sites: Tru
   const fetchSite = headers["sec-fetch-site"];
   if (fetchSite === "cross-site" || fetchSite === "same-site") return "another site";
   if (!isBrowser(headers)) return undefined;
-  const isHttps = isTls || /\bhttps\b/i.test(`${headers["x-forwarded-proto"]} ${headers["forwarded"]}`);
+  const isHttps =
+    isTls || /\bhttps\b/i.test(`${headers["x-forwarded-proto"]} ${headers["forwarded"]}`);
   if (isHttps && fetchSite !== undefined) return undefined;
   const name = parseUrl(`http://${host}`)?.hostname ?? "";
   return isOwnName(name, sites) || matchesAny(name, sites.allowedHosts) ? undefined : host;
 }
 
-function isTrustedOrigin(origin: string, headers: IncomingHttpHeaders, sites: TrustedSites): boolean {
+function isTrustedOrigin(
+  origin: string,
+  headers: IncomingHttpHeaders,
+  sites: TrustedSites,
+): boolean {
   const page = parseUrl(origin);
   if (page === undefined) return false;
   if (origin === sites.corsOrigin || matchesAny(page.hostname, sites.allowedHosts)) return true;
   // A reverse proxy may have replaced Host.
-  const hosts = [headers.host, headers["x-forwarded-host"]].map((host) => parseUrl(`${page.protocol}//${host ?? ""}`)?.host);
+  const hosts = [headers.host, headers["x-forwarded-host"]].map(
+    (host) => parseUrl(`${page.protocol}//${host ?? ""}`)?.host,
+  );
   const isSameOrigin = headers["sec-fetch-site"] === "same-origin" || hosts.includes(page.host);
   return isSameOrigin && (page.protocol === "https:" || isOwnName(page.hostname, sites));
 }
@@ -56,18 +66,24 @@ function isTrustedOrigin(origin: string, headers: IncomingHttpHeaders, sites: Tr
  */
 function isBrowser(headers: IncomingHttpHeaders): boolean {
   if (headers["sec-fetch-site"] !== undefined || headers.referer !== undefined) return true;
-  if (headers["accept-language"] !== undefined && headers["sec-fetch-mode"] === undefined) return true;
+  if (headers["accept-language"] !== undefined && headers["sec-fetch-mode"] === undefined)
+    return true;
   return /^Mozilla\/(?!.*PowerShell)/.test(headers["user-agent"] ?? "");
 }
 
 /** An IP address cannot be rebound, and browsers resolve `localhost` themselves. */
 function isOwnName(name: string, { ownNames }: TrustedSites): boolean {
-  return isIP(name.replace(/^\[|\]$/g, "")) !== 0 || matchesAny(name, ["localhost", "*.localhost", ...ownNames]);
+  return (
+    isIP(name.replace(/^\[|\]$/g, "")) !== 0 ||
+    matchesAny(name, ["localhost", "*.localhost", ...ownNames])
+  );
 }
 
 function matchesAny(hostname: string, patterns: readonly string[]): boolean {
   const name = hostname.replace(/\.$/, "");
-  return patterns.some((pattern) => (pattern.startsWith("*.") ? name.endsWith(pattern.slice(1)) : name === pattern));
+  return patterns.some((pattern) =>
+    pattern.startsWith("*.") ? name.endsWith(pattern.slice(1)) : name === pattern,
+  );
 }
 
 function parseUrl(text: string): URL | undefined {

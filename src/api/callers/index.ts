@@ -1,1 +1,6 @@
-export { authorizeCaller, type CallerPolicy, isAdministrator, type Privilege } from "./authorize.ts";
+export {
+  authorizeCaller,
+  type CallerPolicy,
+  isAdministrator,
+  type Privilege,
+} from "./authorize.ts";

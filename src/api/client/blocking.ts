@@ -24,9 +24,16 @@ export async function readBlocking(
 ): Promise<{ readonly value: JsonValue; readonly index: string }> {
   const options: CallOptions = { query: { ...query, [blocking]: index }, signal };
   const response = await client.call("GET", path, options);
-  if (response.status !== 200 && !(mayBeAbsent && response.status === 404)) throw statusError(response);
+  if (response.status !== 200 && !(mayBeAbsent && response.status === 404))
+    throw statusError(response);
   const body = response.status === 404 ? null : parseWholeJson(response.body.toString("utf8"));
-  const header = String(response.headers[blocking === "hash" ? "x-consul-contenthash" : "x-consul-index"] ?? "");
-  const hash = isJsonObject(body) && typeof body["ContentHash"] === "string" ? body["ContentHash"] : "";
-  return { value: body, index: blocking === "hash" ? header || hash : /^\d+$/.test(header) ? header : "0" };
+  const header = String(
+    response.headers[blocking === "hash" ? "x-consul-contenthash" : "x-consul-index"] ?? "",
+  );
+  const hash =
+    isJsonObject(body) && typeof body["ContentHash"] === "string" ? body["ContentHash"] : "";
+  return {
+    value: body,
+    index: blocking === "hash" ? header || hash : /^\d+$/.test(header) ? header : "0",
+  };
 }

@@ -27,7 +27,9 @@ export interface ClientOptions {
 }
 
 /** Query parameters. An array value repeats the parameter. */
-export type Query = Readonly<Record<string, string | number | bigint | boolean | readonly string[] | undefined>>;
+export type Query = Readonly<
+  Record<string, string | number | bigint | boolean | readonly string[] | undefined>
+>;
 
 export interface CallOptions {
   readonly query?: Query;
@@ -59,7 +61,10 @@ export class Client implements Disposable {
     this.#options = options;
     this.endpoint = parseEndpoint(options.address ?? "127.0.0.1:8500", options.ssl);
     const { endpoint } = this;
-    this.#agent = endpoint.kind === "unix" ? new Agent({ keepAlive: true }) : new DialAgent(endpoint, toTlsDialOptions(options.tls));
+    this.#agent =
+      endpoint.kind === "unix"
+        ? new Agent({ keepAlive: true })
+        : new DialAgent(endpoint, toTlsDialOptions(options.tls));
   }
 
   [Symbol.dispose](): void {
@@ -77,7 +82,11 @@ export class Client implements Disposable {
    */
   async call(method: string, path: string, options: CallOptions = {}): Promise<Answer> {
     const message = await this.open(method, path, options);
-    return { status: message.statusCode ?? 0, headers: message.headers, body: await this.#body(message, { method, path, options }) };
+    return {
+      status: message.statusCode ?? 0,
+      headers: message.headers,
+      body: await this.#body(message, { method, path, options }),
+    };
   }
 
   /** Like `call`, but throws `StatusError` unless the status is 200. */
@@ -107,35 +116,61 @@ export class Client implements Disposable {
         path: proxy === undefined ? path : proxy.origin + path,
         agent: this.#agent,
         headers: { ...this.#headers(options.body), ...options.headers, ...proxy?.headers },
-        ...(endpoint.kind === "unix" ? { socketPath: endpoint.path } : { host: endpoint.host, port: endpoint.port, defaultPort: endpoint.secure ? 443 : 80 }),
+        ...(endpoint.kind === "unix"
+          ? { socketPath: endpoint.path }
+          : { host: endpoint.host, port: endpoint.port, defaultPort: endpoint.secure ? 443 : 80 }),
         ...buildSignalOption(options),
       });
       sent.on("response", resolve);
-      sent.on("error", (error) => reject(transportError(error, { method, url: this.#displayUrl(url), endpoint })));
-      sendBody(sent, options.body).catch((error: unknown) => sent.destroy(error instanceof Error ? error : new Error(String(error))));
+      sent.on("error", (error) =>
+        reject(transportError(error, { method, url: this.#displayUrl(url), endpoint })),
+      );
+      sendBody(sent, options.body).catch((error: unknown) =>
+        sent.destroy(error instanceof Error ? error : new Error(String(error))),
+      );
     });
   }
 
   async #body(
     message: IncomingMessage,
-    { method, path, options }: { readonly method: string; readonly path: string; readonly options: CallOptions },
+    {
+      method,
+      path,
+      options,
+    }: { readonly method: string; readonly path: string; readonly options: CallOptions },
   ): Promise<Buffer> {
-    const tooLarge = (): Error => new KvorumError("too-large", `The response to ${method} ${path} is larger than ${MAX_CLIENT_RESPONSE_BYTES} bytes`);
+    const tooLarge = (): Error =>
+      new KvorumError(
+        "too-large",
+        `The response to ${method} ${path} is larger than ${MAX_CLIENT_RESPONSE_BYTES} bytes`,
+      );
     try {
       return await collectBytes(message, MAX_CLIENT_RESPONSE_BYTES, tooLarge);
     } catch (error) {
       if (error instanceof KvorumError) throw error;
-      throw transportError(error, { method, url: this.#displayUrl(this.#url(path, options.query)), endpoint: this.endpoint });
+      throw transportError(error, {
+        method,
+        url: this.#displayUrl(this.#url(path, options.query)),
+        endpoint: this.endpoint,
+      });
     }
   }
 
   #url(path: string, query: Query = {}): string {
-    const all: Query = { ...query, ...(this.#options.datacenter ? { dc: this.#options.datacenter } : {}) };
+    const all: Query = {
+      ...query,
+      ...(this.#options.datacenter ? { dc: this.#options.datacenter } : {}),
+    };
     const parts = Object.entries(all)
       .filter(([, value]) => value !== undefined && value !== false)
       .sort(([a], [b]) => (a < b ? -1 : 1))
-      .flatMap(([name, value]) => (isList(value) ? value.map((each) => [name, each] as const) : [[name, value] as const]))
-      .map(([name, value]) => `${encodeURIComponent(name)}=${value === true ? "" : encodeURIComponent(String(value))}`);
+      .flatMap(([name, value]) =>
+        isList(value) ? value.map((each) => [name, each] as const) : [[name, value] as const],
+      )
+      .map(
+        ([name, value]) =>
+          `${encodeURIComponent(name)}=${value === true ? "" : encodeURIComponent(String(value))}`,
+      );
     return parts.length === 0 ? path : `${path}?${parts.join("&")}`;
   }
 
@@ -149,7 +184,8 @@ export class Client implements Disposable {
     const headers: Record<string, string | number> = { "user-agent": "kvorum" };
     if (token) headers["x-consul-token"] = token;
     if (auth) headers["authorization"] = `Basic ${Buffer.from(auth).toString("base64")}`;
-    if (typeof body === "string" || body instanceof Uint8Array) headers["content-length"] = Buffer.byteLength(body);
+    if (typeof body === "string" || body instanceof Uint8Array)
+      headers["content-length"] = Buffer.byteLength(body);
     return headers;
   }
 
@@ -160,8 +196,16 @@ export class Client implements Disposable {
 }
 
 /** Creates the error for an unexpected response status. */
-export function statusError({ status, body, headers = {} }: Pick<Answer, "status" | "body"> & Partial<Answer>): StatusError {
-  return new StatusError(status, body.toString("utf8").slice(0, MAX_ERROR_TEXT_CHARS), missingPermission(headers));
+export function statusError({
+  status,
+  body,
+  headers = {},
+}: Pick<Answer, "status" | "body"> & Partial<Answer>): StatusError {
+  return new StatusError(
+    status,
+    body.toString("utf8").slice(0, MAX_ERROR_TEXT_CHARS),
+    missingPermission(headers),
+  );
 }
 
 /**
@@ -177,7 +221,10 @@ function isList(value: Query[string]): value is readonly string[] {
 }
 
 function buildSignalOption({ timeoutMs, signal }: CallOptions): { readonly signal?: AbortSignal } {
-  const signals = [...(signal === undefined ? [] : [signal]), ...(timeoutMs === undefined ? [] : [createTimeoutSignal(timeoutMs)])];
+  const signals = [
+    ...(signal === undefined ? [] : [signal]),
+    ...(timeoutMs === undefined ? [] : [createTimeoutSignal(timeoutMs)]),
+  ];
   if (signals.length === 0) return {};
   return { signal: AbortSignal.any(signals) };
 }

@@ -1,6 +1,12 @@
 import { Agent } from "node:http";
 import { Duplex } from "node:stream";
-import { createTimeoutSignal, dialUrl, proxyCredentials, proxyFor, type TlsIdentity } from "../../lib/platform/dial/index.ts";
+import {
+  createTimeoutSignal,
+  dialUrl,
+  proxyCredentials,
+  proxyFor,
+  type TlsIdentity,
+} from "../../lib/platform/dial/index.ts";
 import type { Endpoint } from "./address.ts";
 import { CONNECT_TIMEOUT_MS } from "./limits.ts";
 
@@ -25,25 +31,41 @@ const NO_SOCKET = new Duplex();
  */
 export class DialAgent extends Agent {
   /** Set if requests go through a proxy, which needs absolute URLs and may require credentials. */
-  readonly proxy: { readonly origin: string; readonly headers: Readonly<Record<string, string>> } | undefined;
+  readonly proxy:
+    | { readonly origin: string; readonly headers: Readonly<Record<string, string>> }
+    | undefined;
   readonly #url: URL;
   readonly #identity: TlsIdentity | undefined;
   readonly #skipVerify: boolean;
 
-  constructor({ host, port, secure }: Endpoint & { readonly kind: "tcp" }, { identity, skipVerify }: TlsDialOptions) {
+  constructor(
+    { host, port, secure }: Endpoint & { readonly kind: "tcp" },
+    { identity, skipVerify }: TlsDialOptions,
+  ) {
     super({ keepAlive: true });
-    this.#url = new URL(`${secure ? "https" : "http"}://${host.includes(":") ? `[${host}]` : host}:${port}`);
+    this.#url = new URL(
+      `${secure ? "https" : "http"}://${host.includes(":") ? `[${host}]` : host}:${port}`,
+    );
     this.#identity = identity;
     this.#skipVerify = skipVerify;
     const proxy = secure ? undefined : proxyFor(this.#url);
     if (proxy === undefined) return;
     const credentials = proxyCredentials(proxy);
-    this.proxy = { origin: this.#url.origin, headers: credentials === undefined ? {} : { "proxy-authorization": credentials } };
+    this.proxy = {
+      origin: this.#url.origin,
+      headers: credentials === undefined ? {} : { "proxy-authorization": credentials },
+    };
   }
 
   /** Overrides Node's connection factory. The socket is delivered through the callback. */
-  override createConnection(_options: unknown, done?: (error: Error | null, socket: Duplex) => void): undefined {
-    const deadline = { timeoutMs: CONNECT_TIMEOUT_MS, signal: createTimeoutSignal(CONNECT_TIMEOUT_MS) };
+  override createConnection(
+    _options: unknown,
+    done?: (error: Error | null, socket: Duplex) => void,
+  ): undefined {
+    const deadline = {
+      timeoutMs: CONNECT_TIMEOUT_MS,
+      signal: createTimeoutSignal(CONNECT_TIMEOUT_MS),
+    };
     dialUrl(this.#url, { identity: this.#identity, skipVerify: this.#skipVerify }, deadline).then(
       ({ socket }) => done?.(null, socket.setNoDelay(true)),
       (error: Error) => done?.(error, NO_SOCKET),
@@ -57,7 +79,11 @@ interface TlsDialOptions {
 }
 
 /** Converts the client's TLS options to the form that the dialer expects. */
-export function toTlsDialOptions({ authorities, cert, key, serverName = "", skipVerify = false }: TlsClientOptions = { authorities: [] }): TlsDialOptions {
+export function toTlsDialOptions(
+  { authorities, cert, key, serverName = "", skipVerify = false }: TlsClientOptions = {
+    authorities: [],
+  },
+): TlsDialOptions {
   const own = cert === undefined || key === undefined ? undefined : { cert, key };
   return { identity: { authorities, own, serverName }, skipVerify };
 }

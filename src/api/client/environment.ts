@@ -11,7 +11,9 @@ export function getEnvVariable(env: Environment, name: string): string | undefin
 }
 
 /** Reads client options from the same environment variables as the Consul CLI. */
-export function clientOptionsOf(env: Environment): Omit<ClientOptions, "tls"> & { readonly tokenFile?: string } {
+export function clientOptionsOf(
+  env: Environment,
+): Omit<ClientOptions, "tls"> & { readonly tokenFile?: string } {
   const address = getEnvVariable(env, "HTTP_ADDR");
   const token = getEnvVariable(env, "HTTP_TOKEN");
   const tokenFile = getEnvVariable(env, "HTTP_TOKEN_FILE");

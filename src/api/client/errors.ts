@@ -1,4 +1,10 @@
-import { getSystemErrorCode, DialError, describeDialError, getRootCause, describeTlsError } from "../../lib/platform/dial/index.ts";
+import {
+  DialError,
+  describeDialError,
+  describeTlsError,
+  getRootCause,
+  getSystemErrorCode,
+} from "../../lib/platform/dial/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Endpoint } from "./address.ts";
 
@@ -28,7 +34,9 @@ export class TransportError extends KvorumError {
 
 /** Reports whether a request failed because no process listens at the agent's address. */
 export function isConnectionRefused(error: unknown): boolean {
-  return error instanceof TransportError && getSystemErrorCode(getRootCause(error)) === "ECONNREFUSED";
+  return (
+    error instanceof TransportError && getSystemErrorCode(getRootCause(error)) === "ECONNREFUSED"
+  );
 }
 
 /**
@@ -37,19 +45,30 @@ export function isConnectionRefused(error: unknown): boolean {
  */
 export function transportError(
   error: unknown,
-  { method, url, endpoint }: { readonly method: string; readonly url: string; readonly endpoint: Endpoint },
+  {
+    method,
+    url,
+    endpoint,
+  }: { readonly method: string; readonly url: string; readonly endpoint: Endpoint },
 ): TransportError {
   const verb = method.charAt(0) + method.slice(1).toLowerCase();
-  return new TransportError(`${verb} ${JSON.stringify(url)}: ${describeCause(error, endpoint)}`, { cause: error });
+  return new TransportError(`${verb} ${JSON.stringify(url)}: ${describeCause(error, endpoint)}`, {
+    cause: error,
+  });
 }
 
 function describeCause(error: unknown, endpoint: Endpoint): string {
   if (!(error instanceof Error)) return String(error);
-  if (error.name === "TimeoutError" || (error.cause instanceof Error && error.cause.name === "TimeoutError")) return "context deadline exceeded";
+  if (
+    error.name === "TimeoutError" ||
+    (error.cause instanceof Error && error.cause.name === "TimeoutError")
+  )
+    return "context deadline exceeded";
   if (error.name === "AbortError") return "context canceled";
   if (error instanceof DialError) return error.message;
   const code = getSystemErrorCode(error);
-  if (code === "ECONNRESET") return error.message === "socket hang up" ? "EOF" : "read: connection reset by peer";
+  if (code === "ECONNRESET")
+    return error.message === "socket hang up" ? "EOF" : "read: connection reset by peer";
   // In TLS 1.3, a client certificate is rejected after the handshake.
   const refused = describeTlsError(error);
   if (refused !== undefined) return refused;

@@ -1,12 +1,34 @@
 export { type Endpoint, parseEndpoint } from "./address.ts";
 export { type BlockingRead, readBlocking } from "./blocking.ts";
-export { type Answer, type CallOptions, Client, type ClientOptions, missingPermission, type Query, statusError, type TlsClientOptions } from "./client.ts";
-export { clientOptionsOf, type Environment, type TlsFiles, tlsFilesFromEnv, getEnvVariable } from "./environment.ts";
+export {
+  type Answer,
+  type CallOptions,
+  Client,
+  type ClientOptions,
+  missingPermission,
+  type Query,
+  statusError,
+  type TlsClientOptions,
+} from "./client.ts";
+export {
+  clientOptionsOf,
+  type Environment,
+  getEnvVariable,
+  type TlsFiles,
+  tlsFilesFromEnv,
+} from "./environment.ts";
 export { isConnectionRefused, StatusError, TransportError } from "./errors.ts";
-export { type Indexed, KvClient, type KvPair, type KvReadOptions, decodeKvPair, kvPath } from "./kv.ts";
+export {
+  decodeKvPair,
+  type Indexed,
+  KvClient,
+  type KvPair,
+  type KvReadOptions,
+  kvPath,
+} from "./kv.ts";
 export { type DistributedLock, LockConflictError } from "./lock/distributed-lock.ts";
-export { RenewingSession } from "./lock/renewing-session.ts";
 export { type DistributedLockOptions, Mutex } from "./lock/mutex.ts";
+export { RenewingSession } from "./lock/renewing-session.ts";
 export { Semaphore } from "./lock/semaphore.ts";
 export { pause } from "./pause.ts";
 export { createSession, destroySession, renewSession, type SessionRequest } from "./sessions.ts";

@@ -52,14 +52,23 @@ export class KvClient {
    * Lists key names, truncated at the first separator after the prefix. An empty separator returns
    * full names.
    */
-  async keys(prefix: string, separator: string, options: KvReadOptions = {}): Promise<Indexed<readonly string[]>> {
-    const { value, index } = await this.#read(prefix, { keys: true, ...(separator === "" ? {} : { separator }) }, options);
+  async keys(
+    prefix: string,
+    separator: string,
+    options: KvReadOptions = {},
+  ): Promise<Indexed<readonly string[]>> {
+    const { value, index } = await this.#read(
+      prefix,
+      { keys: true, ...(separator === "" ? {} : { separator }) },
+      options,
+    );
     return { value: value.filter((key) => typeof key === "string"), index };
   }
 
   /** Writes a key. Returns false if a condition (cas, acquire or release) was not met. */
   async put(key: string, value: Uint8Array | string, query: Query = {}): Promise<boolean> {
-    if (key.startsWith("/")) throw new BadRequestError(`Invalid key. Key must not begin with a '/': ${key}`);
+    if (key.startsWith("/"))
+      throw new BadRequestError(`Invalid key. Key must not begin with a '/': ${key}`);
     const response = await this.#client.ask("PUT", kvPath(key), { query, body: value });
     return response.body.toString().includes("true");
   }
@@ -69,7 +78,11 @@ export class KvClient {
     return response.body.toString().includes("true");
   }
 
-  async #read(key: string, query: Query, { index, wait, consistent, signal }: KvReadOptions): Promise<Indexed<readonly JsonValue[]>> {
+  async #read(
+    key: string,
+    query: Query,
+    { index, wait, consistent, signal }: KvReadOptions,
+  ): Promise<Indexed<readonly JsonValue[]>> {
     const response = await this.#client.call("GET", kvPath(key), {
       query: { ...query, ...this.#client.readQuery, index, wait, consistent: consistent === true },
       ...(signal === undefined ? {} : { signal }),
@@ -88,7 +101,9 @@ export class KvClient {
  */
 export function kvPath(key: string): string {
   const clean = key.startsWith("/") ? key.slice(1) : key;
-  const parts = clean.split("/").map((part) => (/^\.\.?$/.test(part) ? part.replaceAll(".", "%2E") : encodeURIComponent(part)));
+  const parts = clean
+    .split("/")
+    .map((part) => (/^\.\.?$/.test(part) ? part.replaceAll(".", "%2E") : encodeURIComponent(part)));
   return `/v1/kv/${parts.join("/")}`.replace(/\/(?=\/)/g, "/%2F").replace(/%2F\//g, "%2F");
 }
 
@@ -98,7 +113,9 @@ export function decodeKvPair(value: JsonValue): KvPair {
   return {
     key: text(from["Key"]),
     value: Buffer.from(text(from["Value"]), "base64"),
-    flags: BigInt(typeof from["Flags"] === "number" || typeof from["Flags"] === "bigint" ? from["Flags"] : 0),
+    flags: BigInt(
+      typeof from["Flags"] === "number" || typeof from["Flags"] === "bigint" ? from["Flags"] : 0,
+    ),
     session: text(from["Session"]),
     lockIndex: Number(from["LockIndex"] ?? 0),
     createIndex: Number(from["CreateIndex"] ?? 0),

@@ -14,7 +14,10 @@ export interface SessionRequest {
 }
 
 /** Creates a session and returns its ID. */
-export async function createSession(client: Client, { name, ttl, behavior, node, checks }: SessionRequest): Promise<string> {
+export async function createSession(
+  client: Client,
+  { name, ttl, behavior, node, checks }: SessionRequest,
+): Promise<string> {
   const response = await client.json("PUT", "/v1/session/create", {
     body: writeJson({ Name: name, TTL: ttl, Behavior: behavior, Node: node, Checks: checks }),
   });
@@ -27,7 +30,8 @@ export async function createSession(client: Client, { name, ttl, behavior, node,
 export async function renewSession(client: Client, id: string): Promise<boolean> {
   const response = await client.call("PUT", `/v1/session/renew/${id}`);
   if (response.status === 404) return false;
-  if (response.status !== 200) throw new StatusError(response.status, response.body.toString("utf8"));
+  if (response.status !== 200)
+    throw new StatusError(response.status, response.body.toString("utf8"));
   return true;
 }
 

@@ -1,14 +1,14 @@
 import { KvorumError } from "../../lib/util/errors.ts";
-import { toAwaitable, type MaybeAsync } from "../../lib/util/later.ts";
+import { type MaybeAsync, toAwaitable } from "../../lib/util/later.ts";
 import { STABLE_SHAPE } from "../../lib/util/stable-shape.ts";
 import { ALLOW_ALL, createAuthorizer } from "../../model/acl/index.ts";
 import { authorizeCaller, isAdministrator, type Privilege } from "../callers/index.ts";
-import type { RouteResponse } from "./route-response.ts";
 import type { Call } from "./call.ts";
 import { guardedAgent } from "./guarded-agent.ts";
 import type { AgentAclService } from "./interfaces.ts";
 import { getRequiredPrivilege } from "./privileges.ts";
 import type { Route, RouteContext } from "./route.ts";
+import type { RouteResponse } from "./route-response.ts";
 
 /** Allows everything. Used when ACLs are disabled. */
 export const OPEN_ACCESS: AgentAclService = {
@@ -22,32 +22,57 @@ export const OPEN_ACCESS: AgentAclService = {
 const AGENT_PATH_PREFIXES = ["/v1/agent/", "/v1/event/", "/debug/"];
 
 /** Runs a route after authorizing its caller and, for the agent's own routes, its token. */
-export function handleRoute(route: Route, call: Call, context: RouteContext): MaybeAsync<RouteResponse> {
+export function handleRoute(
+  route: Route,
+  call: Call,
+  context: RouteContext,
+): MaybeAsync<RouteResponse> {
   const privilege = getRequiredPrivilege(route, call);
-  return privilege === undefined ? handleWithAcls(route, call, context) : handlePrivileged(route, call, context, privilege);
+  return privilege === undefined
+    ? handleWithAcls(route, call, context)
+    : handlePrivileged(route, call, context, privilege);
 }
 
 const WITHOUT_HOST_RULE = createAuthorizer([{ named: [], whole: { host: "deny" } }], "allow");
 
-async function handlePrivileged(route: Route, call: Call, context: RouteContext, privilege: Privilege): Promise<RouteResponse> {
+async function handlePrivileged(
+  route: Route,
+  call: Call,
+  context: RouteContext,
+  privilege: Privilege,
+): Promise<RouteResponse> {
   const { callers, agent, config } = context;
   const { request } = call.source;
   if (callers === undefined) return toAwaitable(handleWithAcls(route, call, context));
-  if (request === undefined) throw new KvorumError("permission-denied", "Permission denied: cannot identify the caller");
+  if (request === undefined)
+    throw new KvorumError("permission-denied", "Permission denied: cannot identify the caller");
   await authorizeCaller(callers, { request, privilege, token: call.token });
   // A script check runs as the agent's user, who is an administrator.
-  const deniesScripts = privilege === "registration" && callers.runsScriptChecks && !(await isAdministrator(callers, request));
+  const deniesScripts =
+    privilege === "registration" &&
+    callers.runsScriptChecks &&
+    !(await isAdministrator(callers, request));
   if (!deniesScripts) return toAwaitable(handleWithAcls(route, call, context));
   try {
-    return await toAwaitable(handleWithAcls(route, call, { ...context, agent: guardedAgent(agent, WITHOUT_HOST_RULE, config.nodeName) }));
+    return await toAwaitable(
+      handleWithAcls(route, call, {
+        ...context,
+        agent: guardedAgent(agent, WITHOUT_HOST_RULE, config.nodeName),
+      }),
+    );
   } catch (error) {
     // Report why the caller is not an administrator, instead of an ACL rule that it never had.
-    if (error instanceof KvorumError && error.code === "permission-denied") await authorizeCaller(callers, { request, privilege: "admin", token: call.token });
+    if (error instanceof KvorumError && error.code === "permission-denied")
+      await authorizeCaller(callers, { request, privilege: "admin", token: call.token });
     throw error;
   }
 }
 
-function handleWithAcls(route: Route, call: Call, context: RouteContext): MaybeAsync<RouteResponse> {
+function handleWithAcls(
+  route: Route,
+  call: Call,
+  context: RouteContext,
+): MaybeAsync<RouteResponse> {
   if (!context.config.accessControl || !isAgentRoute(route)) return route.handle(call, context);
   return handleGuarded(route, call, context);
 }
@@ -63,7 +88,18 @@ function isAgentRoute(route: Route): boolean {
   return own;
 }
 
-async function handleGuarded(route: Route, call: Call, context: RouteContext): Promise<RouteResponse> {
+async function handleGuarded(
+  route: Route,
+  call: Call,
+  context: RouteContext,
+): Promise<RouteResponse> {
   const may = await context.access.authorizer(call.token);
-  return toAwaitable(route.handle(call, { ...STABLE_SHAPE, ...context, may, agent: guardedAgent(context.agent, may, context.config.nodeName) }));
+  return toAwaitable(
+    route.handle(call, {
+      ...STABLE_SHAPE,
+      ...context,
+      may,
+      agent: guardedAgent(context.agent, may, context.config.nodeName),
+    }),
+  );
 }

@@ -3,13 +3,13 @@ import Router, { type RouterMiddleware } from "@koa/router";
 import type { Middleware } from "koa";
 import { assert } from "../../lib/util/assert.ts";
 import { Call, NodeSource } from "./call.ts";
-import { allowProbes } from "./half-open.ts";
 import type { HttpContext } from "./context.ts";
+import { allowProbes } from "./half-open.ts";
 import { Query } from "./query.ts";
 import { recordRequest } from "./request-log.ts";
 import type { Resolved } from "./resolve.ts";
 import { handleRequestError, runCall } from "./run.ts";
-import { appendHeaders, setRouteResponse, setResponse } from "./send.ts";
+import { appendHeaders, setResponse, setRouteResponse } from "./send.ts";
 import type { Endpoint } from "./table.ts";
 
 /** The values that middleware stores in `ctx.state`. */
@@ -48,8 +48,13 @@ function createRouter(endpoints: readonly Endpoint[], context: HttpContext): Rou
   // The first matching route handles the request, so the most specific ones come first.
   for (const endpoint of endpoints.toSorted((a, b) => b.pattern.length - a.pattern.length)) {
     const path = endpoint.subtree ? `${endpoint.pattern}{*rest}` : endpoint.pattern;
-    // Every method is routed, because `runCall` applies the access rules before it responds with 405.
-    router.register(path, METHODS, [parse, observeCall(endpoint, context), handleCall(endpoint, context)]);
+    // Every method is routed, because `runCall` applies the access rules before it responds with
+    // 405.
+    router.register(path, METHODS, [
+      parse,
+      observeCall(endpoint, context),
+      handleCall(endpoint, context),
+    ]);
   }
   return router;
 }
@@ -63,7 +68,10 @@ function parseCall({ responseOptions }: HttpContext): Middleware<RequestState> {
       appendHeaders(ctx, ["Vary", "Accept-Encoding", ...responseOptions.extraHeaders]);
       return setResponse(ctx, 500);
     }
-    ctx.state.call = new Call({ path: target.path, rest: target.rest, query }, new NodeSource(ctx.req, ctx.res));
+    ctx.state.call = new Call(
+      { path: target.path, rest: target.rest, query },
+      new NodeSource(ctx.req, ctx.res),
+    );
     return next();
   };
 }

@@ -27,7 +27,8 @@ export function createApp(context: HttpContext): Koa<RequestState> {
   app.on("error", (error: Error & { readonly headerSent?: boolean }) => {
     crashOnBug(error);
     // Koa also reports a client that disconnects before its response is complete.
-    if (error.headerSent !== true) log.error("Request failed unexpectedly", { error: error.message });
+    if (error.headerSent !== true)
+      log.error("Request failed unexpectedly", { error: error.message });
   });
   return app;
 }
@@ -37,10 +38,14 @@ const validateRequest: Middleware<RequestState> = (ctx, next) => {
   const problem = validateRequestHead(ctx.req);
   if (problem !== undefined) return rejectMalformedRequest(ctx, problem);
   if (ctx.url !== "*") return next();
-  return ctx.method === "OPTIONS" ? setResponse(ctx, 200) : setResponse(ctx, 400, { Connection: "close" });
+  return ctx.method === "OPTIONS"
+    ? setResponse(ctx, 200)
+    : setResponse(ctx, 400, { Connection: "close" });
 };
 
-/** Decodes the path for the routers, and redirects to the canonical path as Go's `ServeMux` does. */
+/**
+ * Decodes the path for the routers, and redirects to the canonical path as Go's `ServeMux` does.
+ */
 function resolveTarget(table: RouteTable): Middleware<RequestState> {
   return (ctx, next) => {
     const target = resolveRequestTarget(ctx.url, table);

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import { ByteCollector } from "../../lib/util/byte-collector.ts";
-import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 import { JsonSyntaxError, parseJson } from "../../lib/util/json-parse.ts";
 import { JsonDecodeError } from "../../model/index.ts";
@@ -22,12 +22,18 @@ export function jsonBody(about: string): BodyRule {
  * Parses and decodes a JSON body. Invalid input throws `bad-request`, with `errorPrefix` at the
  * start of the message.
  */
-export function decodeBody<T>(body: Buffer, decode: (value: JsonValue) => T, errorPrefix: string): T {
+export function decodeBody<T>(
+  body: Buffer,
+  decode: (value: JsonValue) => T,
+  errorPrefix: string,
+): T {
   try {
     return decode(parseJson(body.toString("utf8")));
   } catch (error) {
     if (error instanceof JsonSyntaxError || error instanceof JsonDecodeError) {
-      throw new KvorumError("bad-request", `${errorPrefix}${getErrorMessage(error)}`, { cause: error });
+      throw new KvorumError("bad-request", `${errorPrefix}${getErrorMessage(error)}`, {
+        cause: error,
+      });
     }
     throw error;
   }
@@ -46,7 +52,11 @@ export interface BodyLimits {
  * Returns whether the request has a body. If `Content-Length` exceeds the limit, drains the body
  * and throws `too-large`.
  */
-export function expectBody(request: IncomingMessage, rule: BodyRule & { readonly kind: "collect" }, limits: BodyLimits): boolean {
+export function expectBody(
+  request: IncomingMessage,
+  rule: BodyRule & { readonly kind: "collect" },
+  limits: BodyLimits,
+): boolean {
   const length = request.headers["content-length"];
   if (length === undefined) return request.headers["transfer-encoding"] !== undefined;
   const size = Number(length);
@@ -61,7 +71,11 @@ export function expectBody(request: IncomingMessage, rule: BodyRule & { readonly
  * Reads the request body into one buffer. If it exceeds the limit, drains the rest and rejects with
  * `too-large`.
  */
-export function collectBody(request: IncomingMessage, rule: BodyRule & { readonly kind: "collect" }, limits: BodyLimits): Promise<Buffer> {
+export function collectBody(
+  request: IncomingMessage,
+  rule: BodyRule & { readonly kind: "collect" },
+  limits: BodyLimits,
+): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     const body = new ByteCollector();
     const announced = request.headers["content-length"] !== undefined;
@@ -76,7 +90,13 @@ export function collectBody(request: IncomingMessage, rule: BodyRule & { readonl
       }
     });
     request.on("end", () => resolve(body.take()));
-    request.on("error", (error) => reject(new KvorumError("bad-request", "Cannot read the request: the connection ended", { cause: error })));
+    request.on("error", (error) =>
+      reject(
+        new KvorumError("bad-request", "Cannot read the request: the connection ended", {
+          cause: error,
+        }),
+      ),
+    );
   });
 }
 

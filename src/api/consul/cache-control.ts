@@ -18,7 +18,8 @@ export function parseCacheControl(call: Call): CacheControl {
       const ms = parseSecondsAsMs(value);
       if (ms === 0) mustRevalidate = true;
       else if (ms > 0) maxAgeMs = ms;
-    } else if (name === "stale-if-error" && directive.includes("=")) staleIfErrorMs = Math.max(0, parseSecondsAsMs(value));
+    } else if (name === "stale-if-error" && directive.includes("="))
+      staleIfErrorMs = Math.max(0, parseSecondsAsMs(value));
   }
   return { maxAgeMs, staleIfErrorMs, mustRevalidate };
 }

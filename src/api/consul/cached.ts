@@ -1,14 +1,23 @@
-import type { ReadOptions, MethodRequest, MethodResponse } from "../../model/index.ts";
+import type { MethodRequest, MethodResponse, ReadOptions } from "../../model/index.ts";
 import { parseCacheControl } from "./cache-control.ts";
 import type { Call } from "./call.ts";
 import type { CachedMethod } from "./interfaces.ts";
 import { readBackend } from "./reads.ts";
-import { queryParam, type Parameter, type RouteContext } from "./route.ts";
+import { type Parameter, queryParam, type RouteContext } from "./route.ts";
 
 /** Parameters of reads that support agent caching. */
 export const CACHE_PARAMETERS: readonly Parameter[] = [
-  queryParam("cached", "presence", "Allow a response from the agent's cache, which refreshes entries in the background after the first request"),
-  { name: "Cache-Control", in: "header", kind: "text", about: "Used with `cached`. Supports max-age, must-revalidate and stale-if-error" },
+  queryParam(
+    "cached",
+    "presence",
+    "Allow a response from the agent's cache, which refreshes entries in the background after the first request",
+  ),
+  {
+    name: "Cache-Control",
+    in: "header",
+    kind: "text",
+    about: "Used with `cached`. Supports max-age, must-revalidate and stale-if-error",
+  },
 ];
 
 /** A read result and its cache headers, which are empty if the cache was not used. */
@@ -28,8 +37,14 @@ export async function readThroughCache<M extends CachedMethod>(
   request: MethodRequest<M> & { readonly options: ReadOptions },
 ): Promise<CachedRead<MethodResponse<M>>> {
   const { cache } = context;
-  if (cache === undefined || !call.query.has("cached")) return { read: await readBackend(call, context, method, request), source: [] };
-  const { answer, hit, ageMs } = await cache.get(method, request, parseCacheControl(call), call.onGone);
+  if (cache === undefined || !call.query.has("cached"))
+    return { read: await readBackend(call, context, method, request), source: [] };
+  const { answer, hit, ageMs } = await cache.get(
+    method,
+    request,
+    parseCacheControl(call),
+    call.onGone,
+  );
   return { read: answer, source: buildCacheHeaders(hit, ageMs) };
 }
 

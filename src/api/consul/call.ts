@@ -42,7 +42,10 @@ export class Call {
   body: Buffer = NO_BODY;
   readonly source: CallSource;
 
-  constructor(where: { readonly path: ByteString; readonly rest: ByteString; readonly query: Query }, source: CallSource) {
+  constructor(
+    where: { readonly path: ByteString; readonly rest: ByteString; readonly query: Query },
+    source: CallSource,
+  ) {
     this.method = source.method;
     this.path = where.path;
     this.rest = where.rest;

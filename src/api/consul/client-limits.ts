@@ -4,8 +4,8 @@ import type { Clock, Counter, Gauge, Metrics } from "../../lib/platform/index.ts
 import { TokenBucket } from "../../lib/util/token-bucket.ts";
 import { ClientLimitError } from "./errors.ts";
 import { unmapIpv4Address } from "./gate.ts";
-import { COUNT_BYTES_MS, PRUNE_CLIENTS_MS } from "./limits.ts";
 import type { ClientLimitSettings } from "./interfaces.ts";
+import { COUNT_BYTES_MS, PRUNE_CLIENTS_MS } from "./limits.ts";
 
 interface Client {
   /** The client's open connections, each with the number of bytes counted so far. */
@@ -30,14 +30,26 @@ export class ClientLimits {
   #open = 0;
   #prunedAt = 0;
 
-  constructor(settings: ClientLimitSettings, { clock, metrics }: { readonly clock: Pick<Clock, "now">; readonly metrics: Metrics }) {
+  constructor(
+    settings: ClientLimitSettings,
+    { clock, metrics }: { readonly clock: Pick<Clock, "now">; readonly metrics: Metrics },
+  ) {
     this.#settings = settings;
     this.#clock = clock;
     this.#connections = metrics.gauge("http.connections", "Open HTTP connections");
     this.#exceeded = {
-      connections: metrics.counter("http.exceeded.connections", "Connections rejected by limits.http_max_conns_per_client"),
-      requests: metrics.counter("http.exceeded.requests", "Requests rejected by limits.http_max_requests_per_client"),
-      bytes: metrics.counter("http.exceeded.bytes", "Requests rejected by limits.http_max_bytes_per_client"),
+      connections: metrics.counter(
+        "http.exceeded.connections",
+        "Connections rejected by limits.http_max_conns_per_client",
+      ),
+      requests: metrics.counter(
+        "http.exceeded.requests",
+        "Requests rejected by limits.http_max_requests_per_client",
+      ),
+      bytes: metrics.counter(
+        "http.exceeded.bytes",
+        "Requests rejected by limits.http_max_bytes_per_client",
+      ),
     };
   }
 
@@ -66,12 +78,16 @@ export class ClientLimits {
       this.#countBytes(client);
       if (waitMs > 0) throw this.#createLimitError("bytes", waitMs);
     }
-    if (requests > 0 && !client.requests.take()) throw this.#createLimitError("requests", client.requests.waitMs);
+    if (requests > 0 && !client.requests.take())
+      throw this.#createLimitError("requests", client.requests.waitMs);
   }
 
   #createLimitError(limit: "requests" | "bytes", waitMs: number): ClientLimitError {
     this.#exceeded[limit].add(1);
-    return new ClientLimitError(`Too many ${limit}: limits.http_max_${limit}_per_client is ${this.#settings[limit]} a second`, waitMs);
+    return new ClientLimitError(
+      `Too many ${limit}: limits.http_max_${limit}_per_client is ${this.#settings[limit]} a second`,
+      waitMs,
+    );
   }
 
   #onOpen(socket: Socket): void {
@@ -108,7 +124,8 @@ export class ClientLimits {
     countSocket(client, socket);
     client.sockets.delete(socket);
     // Keep the client's usage, so that reconnecting for each request does not evade the limits.
-    if (client.sockets.size === 0 && client.requests.isFull && client.bytes.isFull) this.#clients.delete(address);
+    if (client.sockets.size === 0 && client.requests.isFull && client.bytes.isFull)
+      this.#clients.delete(address);
   }
 
   /** Removes clients that have no connections and whose token buckets are full. */
@@ -140,5 +157,7 @@ function countSocket({ sockets, bytes }: Client, socket: Socket): void {
 
 /** Returns token bucket settings that allow a burst of one second. 0 means unlimited. */
 function toBucketRate(perSecond: number): { readonly perSecond: number; readonly burst: number } {
-  return perSecond === 0 ? { perSecond: Number.POSITIVE_INFINITY, burst: 0 } : { perSecond, burst: Math.max(1, perSecond) };
+  return perSecond === 0
+    ? { perSecond: Number.POSITIVE_INFINITY, burst: 0 }
+    : { perSecond, burst: Math.max(1, perSecond) };
 }

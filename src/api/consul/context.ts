@@ -21,15 +21,37 @@ export interface HttpContext {
 
 /** Returns the headers added to every API response, as alternating names and values. */
 function extraHeaders({ responseHeaders, translateWanAddrs }: HttpConfig): readonly string[] {
-  return [...Object.entries(responseHeaders).flat(), ...(translateWanAddrs ? ["X-Consul-Translate-Addresses", "true"] : [])];
+  return [
+    ...Object.entries(responseHeaders).flat(),
+    ...(translateWanAddrs ? ["X-Consul-Translate-Addresses", "true"] : []),
+  ];
 }
 
 /** Creates the shared context. Throws `config` if a configured CIDR block is invalid. */
-export function createHttpContext({ backend, agent, access = OPEN_ACCESS, callers, cache, config, platform }: Omit<HttpOptions, "listenAddresses">): HttpContext {
+export function createHttpContext({
+  backend,
+  agent,
+  access = OPEN_ACCESS,
+  callers,
+  cache,
+  config,
+  platform,
+}: Omit<HttpOptions, "listenAddresses">): HttpContext {
   const table = new RouteTable(ROUTES);
   const clientLimits = new ClientLimits(config.clientLimits, platform);
   return {
-    routeContext: { backend, agent, access, may: ALLOW_ALL, callers, cache, config, platform, log: platform.log.logger.named("http"), routes: ROUTES },
+    routeContext: {
+      backend,
+      agent,
+      access,
+      may: ALLOW_ALL,
+      callers,
+      cache,
+      config,
+      platform,
+      log: platform.log.logger.named("http"),
+      routes: ROUTES,
+    },
     table,
     gate: new Gate(config, clientLimits),
     clientLimits,

@@ -1,5 +1,5 @@
 import { type ErrorCode, KvorumError } from "../../lib/util/errors.ts";
-import { type RouteResponse, emptyResponse, textResponse } from "./route-response.ts";
+import { emptyResponse, type RouteResponse, textResponse } from "./route-response.ts";
 
 /** Maps each error code to its HTTP status. Consul responds with 500 to most errors. */
 export const STATUS = {
@@ -60,20 +60,41 @@ export function badRequest(reason: string): KvorumError {
 /** Combines several error messages into one error, in Consul's multi-error format. */
 export function combineErrors(messages: readonly string[]): KvorumError {
   const count = messages.length === 1 ? "1 error" : `${messages.length} errors`;
-  return new KvorumError("internal", `${count} occurred:\n${messages.map((message) => `\t* ${message}\n`).join("")}\n`);
+  return new KvorumError(
+    "internal",
+    `${count} occurred:\n${messages.map((message) => `\t* ${message}\n`).join("")}\n`,
+  );
 }
 
 /** Converts an operational error to a response, with optional additional headers. */
 export function errorResponse(error: KvorumError, headers: readonly string[] = []): RouteResponse {
   // As in Consul, a rate-limited response has no body.
-  if (error.code === "rate-limited") return { ...emptyResponse(STATUS[error.code], headers), errorCode: error.code };
+  if (error.code === "rate-limited")
+    return { ...emptyResponse(STATUS[error.code], headers), errorCode: error.code };
   const allow = error instanceof MethodNotAllowedError ? ["Allow", error.allow] : [];
-  const missing = error.code === "permission-denied" && error.detail !== "" ? ["X-Kvorum-Missing-Permission", escapeNonAscii(error.detail)] : [];
-  const retryAfter = error instanceof ClientLimitError ? ["Retry-After", String(Math.ceil(error.waitMs / 1000))] : [];
-  return { ...textResponse(STATUS[error.code], error.message, [...allow, ...missing, ...retryAfter, ...headers]), errorCode: error.code };
+  const missing =
+    error.code === "permission-denied" && error.detail !== ""
+      ? ["X-Kvorum-Missing-Permission", escapeNonAscii(error.detail)]
+      : [];
+  const retryAfter =
+    error instanceof ClientLimitError
+      ? ["Retry-After", String(Math.ceil(error.waitMs / 1000))]
+      : [];
+  return {
+    ...textResponse(STATUS[error.code], error.message, [
+      ...allow,
+      ...missing,
+      ...retryAfter,
+      ...headers,
+    ]),
+    errorCode: error.code,
+  };
 }
 
 /** Replaces characters that are not printable ASCII with JSON escapes, for use in a header. */
 function escapeNonAscii(text: string): string {
-  return text.replace(/[^ -~]/g, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`);
+  return text.replace(
+    /[^ -~]/g,
+    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`,
+  );
 }

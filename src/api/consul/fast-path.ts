@@ -1,16 +1,21 @@
 import type { Socket } from "node:net";
-import type { RouteResponse } from "./route-response.ts";
-import { ResponseEncoder, type ResponseFormat, type EncodedResponse } from "./response-encoder.ts";
 import { Call, type CallSource } from "./call.ts";
-import { probeHalfOpen, getStatusLineByte } from "./half-open.ts";
 import type { HttpContext } from "./context.ts";
+import { getStatusLineByte, probeHalfOpen } from "./half-open.ts";
 import { FAST_PATH_BACKLOG_BYTES, HEAD_TIMEOUT_MS } from "./limits.ts";
 import { normalizeRequestHead } from "./normalize-head.ts";
-import { type PlainHeaders, type PlainRequest, parsePlainRequest, normalizeRequestLine } from "./plain-request.ts";
+import {
+  normalizeRequestLine,
+  type PlainHeaders,
+  type PlainRequest,
+  parsePlainRequest,
+} from "./plain-request.ts";
 import { Query } from "./query.ts";
 import { recordRequest } from "./request-log.ts";
 import { resolveRequestTarget } from "./resolve.ts";
+import { type EncodedResponse, ResponseEncoder, type ResponseFormat } from "./response-encoder.ts";
 import type { Route } from "./route.ts";
+import type { RouteResponse } from "./route-response.ts";
 import { handleRequestError, runCollected } from "./run.ts";
 import { readShared } from "./shared-read.ts";
 import { formatProtocolError } from "./wire.ts";
@@ -85,7 +90,12 @@ class FastPathConnection implements CallSource {
   /** The number of bytes of the next response already sent as half-open probes. */
   #probedBytes = 0;
 
-  constructor(socket: Socket, context: HttpContext, writer: ResponseEncoder, leave: (bytes: Buffer | undefined) => void) {
+  constructor(
+    socket: Socket,
+    context: HttpContext,
+    writer: ResponseEncoder,
+    leave: (bytes: Buffer | undefined) => void,
+  ) {
     this.#socket = socket;
     this.#context = context;
     this.#writer = writer;
@@ -140,24 +150,32 @@ class FastPathConnection implements CallSource {
   readonly #onData = (chunk: Buffer): void => {
     if (this.#busy) {
       this.#socket.pause();
-      // Unread data holds back the stream's "end" event, which would otherwise overtake the request.
+      // Unread data holds back the stream's "end" event, which would otherwise overtake the
+      // request.
       if (!this.#readsShared) this.#socket.unshift(chunk);
-      else this.#waiting = this.#waiting === undefined ? Buffer.from(chunk) : Buffer.concat([this.#waiting, chunk]);
+      else
+        this.#waiting =
+          this.#waiting === undefined ? Buffer.from(chunk) : Buffer.concat([this.#waiting, chunk]);
       return;
     }
-    const request = this.#partialHead === undefined ? parsePlainRequest(chunk, this.#headers) : undefined;
-    if (request === undefined || !this.#serve(request)) this.#handOffWhenComplete(Buffer.from(chunk));
+    const request =
+      this.#partialHead === undefined ? parsePlainRequest(chunk, this.#headers) : undefined;
+    if (request === undefined || !this.#serve(request))
+      this.#handOffWhenComplete(Buffer.from(chunk));
   };
 
   /** Hands a request to node:http once its head is complete. */
   #handOffWhenComplete(more: Buffer): void {
-    const bytes = this.#partialHead === undefined ? more : Buffer.concat([this.#partialHead.bytes, more]);
+    const bytes =
+      this.#partialHead === undefined ? more : Buffer.concat([this.#partialHead.bytes, more]);
     this.#partialHead?.late[Symbol.dispose]();
     this.#partialHead = undefined;
     const whole = normalizeRequestHead(bytes);
     if (whole !== undefined) return this.#handOff(normalizeRequestLine(whole));
     // node:http then applies its own timeout.
-    const late = this.#context.routeContext.platform.clock.after(HEAD_TIMEOUT_MS, () => this.#handOff(bytes));
+    const late = this.#context.routeContext.platform.clock.after(HEAD_TIMEOUT_MS, () =>
+      this.#handOff(bytes),
+    );
     this.#partialHead = { bytes, late };
   }
 
@@ -165,7 +183,10 @@ class FastPathConnection implements CallSource {
   readonly #onEnd = (): void => {
     if (this.#partialHead !== undefined) this.#socket.end(formatProtocolError());
     else this.endWhenIdle();
-    if (this.#busy) probeHalfOpen(this.#socket, this.#context.routeContext.platform.clock, () => (this.#busy ? getStatusLineByte(this.#probedBytes++) : undefined));
+    if (this.#busy)
+      probeHalfOpen(this.#socket, this.#context.routeContext.platform.clock, () =>
+        this.#busy ? getStatusLineByte(this.#probedBytes++) : undefined,
+      );
   };
 
   readonly #onClose = (): void => {
@@ -190,10 +211,19 @@ class FastPathConnection implements CallSource {
   #serve(request: PlainRequest): boolean {
     const { routeContext, table } = this.#context;
     const resolved = resolveRequestTarget(request.target, table);
-    if (resolved.kind !== "endpoint" || !FAST_PATH_PREFIXES.some((path) => resolved.path.startsWith(path))) return false;
+    if (
+      resolved.kind !== "endpoint" ||
+      !FAST_PATH_PREFIXES.some((path) => resolved.path.startsWith(path))
+    )
+      return false;
     const route = resolved.endpoint.byMethod.get(request.method);
     const query = Query.parse(resolved.rawQuery);
-    if (route === undefined || query === undefined || !acceptsBody(route, request.body, this.#context)) return false;
+    if (
+      route === undefined ||
+      query === undefined ||
+      !acceptsBody(route, request.body, this.#context)
+    )
+      return false;
     this.method = request.method;
     this.url = request.target;
     this.#headers = request.headers;
@@ -201,7 +231,10 @@ class FastPathConnection implements CallSource {
     call.body = request.body;
     this.#busy = true;
     const startedAt = routeContext.platform.clock.now();
-    const format = { pretty: query.has("pretty") || routeContext.config.alwaysPretty, zip: request.headers.takesGzip };
+    const format = {
+      pretty: query.has("pretty") || routeContext.config.alwaysPretty,
+      zip: request.headers.takesGzip,
+    };
     runCollected(route, call, routeContext, this.#context.gate, (response) => {
       this.#onDisconnect = undefined;
       let sending: Promise<void> | undefined;
@@ -209,7 +242,10 @@ class FastPathConnection implements CallSource {
         sending = this.#send(response, format);
       } catch (error) {
         // Formatting failed, so nothing was sent yet.
-        sending = this.#send(handleRequestError(error, call, routeContext), { ...format, pretty: false });
+        sending = this.#send(handleRequestError(error, call, routeContext), {
+          ...format,
+          pretty: false,
+        });
       }
       recordRequest(resolved.endpoint, call, response.status, startedAt, this.#context);
       if (sending === undefined) this.#next();
@@ -264,10 +300,14 @@ class FastPathConnection implements CallSource {
 
 function acceptsBody(route: Route, body: Buffer, { routeContext }: HttpContext): boolean {
   if (route.body.kind === "none") return body.length === 0;
-  return route.body.kind === "collect" && body.length <= route.body.limit(routeContext.config).announced;
+  return (
+    route.body.kind === "collect" && body.length <= route.body.limit(routeContext.config).announced
+  );
 }
 
-const NO_STREAM: AsyncIterable<Uint8Array> = { [Symbol.asyncIterator]: () => ({ next: () => Promise.resolve({ done: true, value: undefined }) }) };
+const NO_STREAM: AsyncIterable<Uint8Array> = {
+  [Symbol.asyncIterator]: () => ({ next: () => Promise.resolve({ done: true, value: undefined }) }),
+};
 
 /** Ignores socket errors, because the `close` event that follows handles cleanup. */
 function ignore(): void {}

@@ -16,7 +16,10 @@ export class Gate {
   constructor(config: Pick<HttpConfig, "blockEndpoints" | "allowWriteHttpFrom">, limits?: Limits) {
     this.#limits = limits;
     this.#blocked = config.blockEndpoints;
-    this.#writers = config.allowWriteHttpFrom.length === 0 ? undefined : config.allowWriteHttpFrom.map(parseWriterNetwork);
+    this.#writers =
+      config.allowWriteHttpFrom.length === 0
+        ? undefined
+        : config.allowWriteHttpFrom.map(parseWriterNetwork);
   }
 
   blocks(path: string): boolean {
@@ -44,6 +47,10 @@ export function unmapIpv4Address(address: string): string {
 
 function parseWriterNetwork(cidr: string): Subnet {
   const subnet = parseCidr(cidr);
-  if (subnet === undefined) throw new KvorumError("config", `Cannot read the network ${JSON.stringify(cidr)} in allow_write_http_from`);
+  if (subnet === undefined)
+    throw new KvorumError(
+      "config",
+      `Cannot read the network ${JSON.stringify(cidr)} in allow_write_http_from`,
+    );
   return subnet;
 }

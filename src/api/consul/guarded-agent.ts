@@ -1,11 +1,12 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Authorizer } from "../../model/acl/index.ts";
 import type { CheckDefinition, LocalCheck, ServiceDefinition } from "../../model/index.ts";
-import type { AgentApi, UserEventService, LocalRegistry } from "./interfaces.ts";
+import type { AgentApi, LocalRegistry, UserEventService } from "./interfaces.ts";
 
 /** Wraps the agent so that every operation enforces the token's ACL rules. */
 export function guardedAgent(agent: AgentApi, may: Authorizer, nodeName: string): AgentApi {
-  const requireAgentAccess = (access: "read" | "write"): void => requirePermission(may, may.allows("agent", nodeName, access));
+  const requireAgentAccess = (access: "read" | "write"): void =>
+    requirePermission(may, may.allows("agent", nodeName, access));
   return {
     get metrics() {
       requireAgentAccess("read");
@@ -21,8 +22,10 @@ export function guardedAgent(agent: AgentApi, may: Authorizer, nodeName: string)
       requireAgentAccess("read");
       return agent.self();
     },
-    members: async (options) => (await agent.members(options)).filter(({ name }) => may.allows("node", name, "read")),
-    suspicions: (options) => agent.suspicions(options).filter(({ name }) => may.allows("node", name, "read")),
+    members: async (options) =>
+      (await agent.members(options)).filter(({ name }) => may.allows("node", name, "read")),
+    suspicions: (options) =>
+      agent.suspicions(options).filter(({ name }) => may.allows("node", name, "read")),
     async join(addresses, options) {
       requireAgentAccess("write");
       return agent.join(addresses, options);
@@ -56,10 +59,25 @@ function guardedEvents(events: UserEventService, may: Authorizer): UserEventServ
 }
 
 function guardedLocal(local: LocalRegistry, may: Authorizer, nodeName: string): LocalRegistry {
-  const onService = (name: string): void => requirePermission(may, may.allows("service", name, "write"), `Missing service:write on ${name}`);
-  const requireNodeWrite = (): void => requirePermission(may, may.allows("node", nodeName, "write"), `Missing node:write on ${nodeName}`);
+  const onService = (name: string): void =>
+    requirePermission(
+      may,
+      may.allows("service", name, "write"),
+      `Missing service:write on ${name}`,
+    );
+  const requireNodeWrite = (): void =>
+    requirePermission(
+      may,
+      may.allows("node", nodeName, "write"),
+      `Missing node:write on ${nodeName}`,
+    );
   const authorizeScriptChecks = (checks: readonly CheckDefinition[]): void => {
-    if (checks.some(({ args }) => args.length > 0)) requirePermission(may, may.allowsGlobal("host", "write"), "Missing host:write for a check that runs a program");
+    if (checks.some(({ args }) => args.length > 0))
+      requirePermission(
+        may,
+        may.allowsGlobal("host", "write"),
+        "Missing host:write for a check that runs a program",
+      );
   };
   const getServiceName = (id: string): string | undefined => local.service(id)?.service.service;
   const authorizeCheck = ({ serviceId }: Pick<LocalCheck, "serviceId">): void => {
@@ -76,19 +94,29 @@ function guardedLocal(local: LocalRegistry, may: Authorizer, nodeName: string): 
     if (name !== undefined) onService(name);
   };
   return {
-    services: (filter) => local.services(filter).filter(({ service }) => may.allows("service", service, "read")),
+    services: (filter) =>
+      local.services(filter).filter(({ service }) => may.allows("service", service, "read")),
     checks: (filter) =>
       local
         .checks(filter)
-        .filter(({ serviceId, serviceName }) => (serviceId === "" ? may.allows("node", nodeName, "read") : may.allows("service", serviceName, "read"))),
+        .filter(({ serviceId, serviceName }) =>
+          serviceId === ""
+            ? may.allows("node", nodeName, "read")
+            : may.allows("service", serviceName, "read"),
+        ),
     // Read access to a service includes the node checks that affect its health.
     checksOf(serviceId) {
       const name = getServiceName(serviceId);
-      return name !== undefined && may.allows("service", name, "read") ? local.checksOf(serviceId) : [];
+      return name !== undefined && may.allows("service", name, "read")
+        ? local.checksOf(serviceId)
+        : [];
     },
     service(id) {
       const found = local.service(id);
-      requirePermission(may, found === undefined || may.allows("service", found.service.service, "read"));
+      requirePermission(
+        may,
+        found === undefined || may.allows("service", found.service.service, "read"),
+      );
       return found;
     },
     onService: (id, run) => local.onService(id, run),
@@ -118,7 +146,13 @@ function guardedLocal(local: LocalRegistry, may: Authorizer, nodeName: string): 
     },
     transitions(checkId) {
       const check = local.checks("").find((one) => one.checkId === checkId);
-      requirePermission(may, check === undefined || (check.serviceId === "" ? may.allows("node", nodeName, "read") : may.allows("service", check.serviceName, "read")));
+      requirePermission(
+        may,
+        check === undefined ||
+          (check.serviceId === ""
+            ? may.allows("node", nodeName, "read")
+            : may.allows("service", check.serviceName, "read")),
+      );
       return local.transitions(checkId);
     },
     async serviceMaintenance(id, request) {
@@ -142,5 +176,10 @@ function checksOf({ checks, connect }: ServiceDefinition): readonly CheckDefinit
  * the latest check on `may`.
  */
 export function requirePermission(may: Authorizer, allowed: boolean, missing = ""): void {
-  if (!allowed) throw new KvorumError("permission-denied", missing === "" ? "Permission denied" : `Permission denied: ${missing}`, { detail: may.lastDenial });
+  if (!allowed)
+    throw new KvorumError(
+      "permission-denied",
+      missing === "" ? "Permission denied" : `Permission denied: ${missing}`,
+      { detail: may.lastDenial },
+    );
 }

@@ -31,7 +31,9 @@ export function gzipCached(body: string | Uint8Array): GzipResult {
 
 function compress(bytes: Uint8Array): GzipResult {
   // zlib returns a view of its 16 KiB output buffer, which a cached result would keep alive.
-  return bytes.byteLength <= SYNC_GZIP_BYTES ? exactCopy(gzipSync(bytes)) : gzipAsync(bytes).then(exactCopy);
+  return bytes.byteLength <= SYNC_GZIP_BYTES
+    ? exactCopy(gzipSync(bytes))
+    : gzipAsync(bytes).then(exactCopy);
 }
 
 /**

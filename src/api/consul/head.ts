@@ -11,11 +11,18 @@ export function isValidHostHeader(value: string): boolean {
  * Returns why Go's server would reject a request head that Node's parser accepted, or `undefined`
  * if it is valid.
  */
-export function validateRequestHead({ httpVersionMajor, httpVersionMinor, headers, rawHeaders }: IncomingMessage): string | undefined {
+export function validateRequestHead({
+  httpVersionMajor,
+  httpVersionMinor,
+  headers,
+  rawHeaders,
+}: IncomingMessage): string | undefined {
   if (httpVersionMajor !== 1) return "unsupported protocol version";
-  if (headers.host === undefined) return httpVersionMinor === 0 ? undefined : "missing required Host header";
+  if (headers.host === undefined)
+    return httpVersionMinor === 0 ? undefined : "missing required Host header";
   let hosts = 0;
-  for (let at = 0; at < rawHeaders.length; at += 2) if (rawHeaders[at]?.toLowerCase() === "host") hosts++;
+  for (let at = 0; at < rawHeaders.length; at += 2)
+    if (rawHeaders[at]?.toLowerCase() === "host") hosts++;
   if (hosts > 1) return "too many Host headers";
   return isValidHostHeader(headers.host) ? undefined : "malformed Host header";
 }

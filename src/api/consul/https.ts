@@ -1,6 +1,6 @@
 import type { Socket } from "node:net";
 import { createSecureContext, type SecureVersion, type Server, type TlsOptions } from "node:tls";
-import { withSecurityLevelZero, type Clock } from "../../lib/platform/index.ts";
+import { type Clock, withSecurityLevelZero } from "../../lib/platform/index.ts";
 
 /** TLS settings of an HTTPS listener. Certificates and keys are in PEM format. */
 export interface Credentials {
@@ -26,16 +26,27 @@ export interface HttpsOptions {
 }
 
 /** Converts credentials to Node's TLS options. */
-export function toHttpsTlsOptions({ cert, key, authorities, clientsMustShow, minVersion, ciphers, preferOurCiphers }: Credentials): TlsOptions {
+export function toHttpsTlsOptions({
+  cert,
+  key,
+  authorities,
+  clientsMustShow,
+  minVersion,
+  ciphers,
+  preferOurCiphers,
+}: Credentials): TlsOptions {
   return {
     cert: Buffer.from(cert),
     key: Buffer.from(key),
-    ...(authorities.length === 0 ? {} : { ca: authorities.map((authority) => Buffer.from(authority)) }),
+    ...(authorities.length === 0
+      ? {}
+      : { ca: authorities.map((authority) => Buffer.from(authority)) }),
     // A client certificate is requested only if it is required.
     requestCert: clientsMustShow,
     rejectUnauthorized: clientsMustShow,
     minVersion,
-    ciphers: withSecurityLevelZero(ciphers), // Only the configuration restricts versions and ciphers.
+    // Only the configuration restricts versions and ciphers.
+    ciphers: withSecurityLevelZero(ciphers),
     allowPartialTrustChain: true, // Trust every certificate in `ca_file`, even an intermediate.
     honorCipherOrder: preferOurCiphers,
     ALPNProtocols: ["http/1.1"],
@@ -52,7 +63,8 @@ export function useTlsOptions(server: Server, options: TlsOptions): void {
 }
 
 /** Matches Go's response. */
-const PLAIN_HTTP_RESPONSE = "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n";
+const PLAIN_HTTP_RESPONSE =
+  "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n";
 
 /**
  * Inspects the first bytes of each connection before TLS does, and responds with 400 to plain HTTP.

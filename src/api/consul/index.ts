@@ -1,3 +1,3 @@
-export * from "./interfaces.ts";
 export type { Credentials, HttpsOptions } from "./https.ts";
+export * from "./interfaces.ts";
 export { startHttp } from "./server.ts";

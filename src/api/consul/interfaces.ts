@@ -32,7 +32,8 @@ export interface AgentEvent {
   readonly ltime: bigint;
 }
 
-export interface EventToFire extends Pick<AgentEvent, "name" | "payload" | "nodeFilter" | "serviceFilter" | "tagFilter"> {
+export interface EventToFire
+  extends Pick<AgentEvent, "name" | "payload" | "nodeFilter" | "serviceFilter" | "tagFilter"> {
   /** Empty for the local datacenter. */
   readonly datacenter: string;
   readonly token: string;
@@ -57,11 +58,20 @@ export interface JoinOutcome {
   /** The number of addresses joined successfully. */
   readonly joined: number;
   /** The failed addresses. `resolved` is true if name resolution succeeded. */
-  readonly errors: readonly { readonly address: string; readonly message: string; readonly resolved: boolean }[];
+  readonly errors: readonly {
+    readonly address: string;
+    readonly message: string;
+    readonly resolved: boolean;
+  }[];
 }
 
 /** The RPC methods that support agent caching. */
-export type CachedMethod = "Catalog.Datacenters" | "Catalog.Services" | "Catalog.ServiceNodes" | "Health.ServiceNodes" | "Query.Execute";
+export type CachedMethod =
+  | "Catalog.Datacenters"
+  | "Catalog.Services"
+  | "Catalog.ServiceNodes"
+  | "Health.ServiceNodes"
+  | "Query.Execute";
 
 /** The client's cache directives. They apply only to entries without background refresh. */
 export interface CacheControl {
@@ -111,7 +121,10 @@ export interface LocalRegistry {
   service(id: string): { readonly service: LocalService; readonly hash: string } | undefined;
   /** Calls `run` once when the service is changed or removed. Dispose of the result to cancel. */
   onService(id: string, run: () => void): Disposable;
-  registerService(service: ServiceDefinition, options: { readonly replaceExistingChecks: boolean }): Promise<void>;
+  registerService(
+    service: ServiceDefinition,
+    options: { readonly replaceExistingChecks: boolean },
+  ): Promise<void>;
   deregisterService(id: string): Promise<void>;
   registerCheck(check: CheckDefinition): Promise<void>;
   deregisterCheck(id: string): Promise<void>;
@@ -158,7 +171,10 @@ export interface SwarmMember {
 export interface AgentApi {
   /** Returns the `agent/self` response: Config, DebugConfig, Coord, Member, Stats, Meta. */
   self(): Promise<JsonValue>;
-  members(options: { readonly wan: boolean; readonly segment: string }): Promise<readonly AgentMember[]>;
+  members(options: {
+    readonly wan: boolean;
+    readonly segment: string;
+  }): Promise<readonly AgentMember[]>;
   /** Returns the currently suspected members, or an empty list if the pool does not exist. */
   suspicions(options: { readonly wan: boolean }): readonly MemberSuspicion[];
   /**

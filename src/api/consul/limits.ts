@@ -92,7 +92,9 @@ export const PROFILE_MAX_S = 120;
 /** Default number of events in a journal response. */
 export const JOURNAL_EVENTS = 200;
 export const JOURNAL_EVENTS_MAX = 5_000;
-/** Page size for a follower: more than a journal holds, because a full page omits the oldest events. */
+/**
+ * Page size for a follower: more than a journal holds, because a full page omits the oldest events.
+ */
 export const JOURNAL_FOLLOW_EVENTS = 1_000_000;
 /** Interval between heartbeats on an idle stream, which tell the client that the agent is alive. */
 export const STREAM_HEARTBEAT_MS = 5_000;

@@ -1,15 +1,17 @@
 import type { Writable } from "node:stream";
 import { constants, createGzip, type Gzip } from "node:zlib";
 import { quoteJson } from "../../lib/util/json.ts";
-import type { LiveBody, LiveSink } from "./route-response.ts";
 import { MAX_STREAM_BACKLOG_BYTES } from "./limits.ts";
+import type { LiveBody, LiveSink } from "./route-response.ts";
 
 /** Formats the last server-sent event of a stream that the agent ends. */
 export function formatEndEvent(reason: string): string {
   return `event: end\ndata: ${quoteJson(reason)}\n\n`;
 }
 
-export const SLOW_CLIENT_EVENT = formatEndEvent("The client is reading too slowly; reconnect to resume");
+export const SLOW_CLIENT_EVENT = formatEndEvent(
+  "The client is reading too slowly; reconnect to resume",
+);
 
 /** Creates a compressor that emits each chunk immediately, and is freed when `response` closes. */
 export function createStreamCompressor(response: Writable): Gzip {
@@ -39,7 +41,9 @@ class LiveResponse implements LiveSink {
     this.#response = response;
     this.#compressor = zip ? createStreamCompressor(response) : undefined;
     // Not piped: backpressure would move a slow client's backlog into the compressor.
-    this.#compressor?.on("data", (chunk: Buffer) => response.write(chunk)).on("end", () => response.end());
+    this.#compressor
+      ?.on("data", (chunk: Buffer) => response.write(chunk))
+      .on("end", () => response.end());
     response.once("close", () => this.#stop());
   }
 
@@ -50,7 +54,8 @@ class LiveResponse implements LiveSink {
 
   write(text: string): boolean {
     if (this.#ended) return false;
-    const backlog = this.#response.writableLength + (this.#compressor?.writableLength ?? 0) + this.#queued.length;
+    const backlog =
+      this.#response.writableLength + (this.#compressor?.writableLength ?? 0) + this.#queued.length;
     if (backlog > MAX_STREAM_BACKLOG_BYTES + this.#largestWrite) return false;
     this.#largestWrite = Math.max(Math.min(this.#largestWrite, backlog), Buffer.byteLength(text));
     if (this.#compressor === undefined) {

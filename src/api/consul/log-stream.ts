@@ -1,13 +1,17 @@
 import type { LogLevel, LogLine } from "../../lib/platform/index.ts";
-import type { LiveBody } from "./route-response.ts";
 import { DROPPED_LINES_RETRY_MS } from "./limits.ts";
 import type { RouteContext } from "./route.ts";
+import type { LiveBody } from "./route-response.ts";
 
 /**
  * Streams the agent's log. Logging cannot wait for a slow client, so lines are dropped instead, and
  * a warning with their number takes their place once the client has caught up.
  */
-export function streamLog({ log, clock }: RouteContext["platform"], level: LogLevel, format: (line: LogLine) => string): LiveBody {
+export function streamLog(
+  { log, clock }: RouteContext["platform"],
+  level: LogLevel,
+  format: (line: LogLine) => string,
+): LiveBody {
   return {
     listen(sink) {
       let dropped = 0;
@@ -15,7 +19,12 @@ export function streamLog({ log, clock }: RouteContext["platform"], level: LogLe
       const reportDropped = (): void => {
         if (dropped === 0) return;
         const message = "Dropped log lines because the client is reading too slowly";
-        if (sink.write(`${format({ at: clock.wall(), level: "warn", name: "agent.http", message, fields: { dropped } })}\n`)) dropped = 0;
+        if (
+          sink.write(
+            `${format({ at: clock.wall(), level: "warn", name: "agent.http", message, fields: { dropped } })}\n`,
+          )
+        )
+          dropped = 0;
         else scheduleRetry();
       };
       const scheduleRetry = (): void => {

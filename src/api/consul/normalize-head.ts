@@ -15,11 +15,16 @@ const REQUEST_PREFIX = /^[\r\n]*[!-~]+(?: [^\r\n]*(?:$|HTTP\/\d\.\d+\r?(?:\n|$))
 export function normalizeRequestHead(bytes: Buffer): Buffer | undefined {
   const text = bytes.toString("latin1", 0, MAX_HEAD_BYTES);
   const end = HEAD_END.exec(text);
-  if (end === null) return text.length < MAX_HEAD_BYTES && REQUEST_PREFIX.test(text) ? undefined : bytes;
+  if (end === null)
+    return text.length < MAX_HEAD_BYTES && REQUEST_PREFIX.test(text) ? undefined : bytes;
   const head = text.slice(0, end.index);
   if (end[0] === "\r\n\r\n" && !NONSTANDARD_HEAD.test(head)) return bytes;
   const [line = "", ...lines] = unfoldHeaders(head.split(/\r?\n/));
-  const headers = lines.filter((each, at) => !/^connection:/i.test(each) && !(/^content-length:/i.test(each) && isDuplicateLine(lines, at)));
+  const headers = lines.filter(
+    (each, at) =>
+      !/^connection:/i.test(each) &&
+      !(/^content-length:/i.test(each) && isDuplicateLine(lines, at)),
+  );
   const plain = [line, ...headers, "Connection: close", "", ""].join("\r\n");
   return Buffer.concat([Buffer.from(plain, "latin1"), bytes.subarray(end.index + end[0].length)]);
 }

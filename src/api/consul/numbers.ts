@@ -10,14 +10,18 @@ const UINT64_MAX = (1n << 64n) - 1n;
 export function parseUint(text: string): bigint | string {
   if (!/^[0-9]+$/.test(text)) return `strconv.ParseUint: parsing ${goQuote(text)}: invalid syntax`;
   const value = parseBoundedDigits(text);
-  return value > UINT64_MAX ? `strconv.ParseUint: parsing ${goQuote(text)}: value out of range` : value;
+  return value > UINT64_MAX
+    ? `strconv.ParseUint: parsing ${goQuote(text)}: value out of range`
+    : value;
 }
 
 /** Parses a number like Go's `strconv.Atoi`. Returns Go's error message for invalid input. */
 export function parseInteger(text: string): number | string {
   if (!/^[+-]?[0-9]+$/.test(text)) return `strconv.Atoi: parsing ${goQuote(text)}: invalid syntax`;
   const value = Number(text);
-  return Number.isSafeInteger(value) ? value : `strconv.Atoi: parsing ${goQuote(text)}: value out of range`;
+  return Number.isSafeInteger(value)
+    ? value
+    : `strconv.Atoi: parsing ${goQuote(text)}: value out of range`;
 }
 
 const TRUE = new Set(["1", "t", "T", "TRUE", "true", "True"]);

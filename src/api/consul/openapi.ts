@@ -1,6 +1,6 @@
 import { type JsonObject, writeJson } from "../../lib/util/json.ts";
-import { jsonResponse } from "./route-response.ts";
 import { NO_BODY, type Parameter, type ParameterKind, type Route } from "./route.ts";
+import { jsonResponse } from "./route-response.ts";
 
 /** Serves the OpenAPI document, which is generated from the route table. */
 export const openapiRoute: Route = {
@@ -10,7 +10,8 @@ export const openapiRoute: Route = {
   parameters: [],
   body: NO_BODY,
   answers: { 200: "An OpenAPI document" },
-  handle: (_call, context) => jsonResponse(writeJson(describeRoutes(context.routes, context.config.version))),
+  handle: (_call, context) =>
+    jsonResponse(writeJson(describeRoutes(context.routes, context.config.version))),
 };
 
 /**
@@ -26,7 +27,12 @@ export function describeRoutes(routes: readonly Route[], version: string): JsonO
   }
   return {
     openapi: "3.1.0",
-    info: { title: "Kvorum", summary: "Replicated key-value store with service discovery, compatible with the HTTP API of Consul 1.8.7", version },
+    info: {
+      title: "Kvorum",
+      summary:
+        "Replicated key-value store with service discovery, compatible with the HTTP API of Consul 1.8.7",
+      version,
+    },
     paths,
   };
 }
@@ -37,7 +43,9 @@ function describeOperation(route: Route, path: string): JsonObject {
     summary: route.about,
     parameters: route.parameters.map(describeParameter),
     requestBody: describeBody(route),
-    responses: Object.fromEntries(Object.entries(route.answers).map(([status, about]) => [status, { description: about }])),
+    responses: Object.fromEntries(
+      Object.entries(route.answers).map(([status, about]) => [status, { description: about }]),
+    ),
   };
 }
 

@@ -13,11 +13,19 @@ const CONTENT_SECURITY_POLICY =
  * Renders the HTML shell for every path under `/ui/`; routing happens in the browser. All URLs are
  * relative to the base URL, so a proxy can serve the UI under any path.
  */
-export function renderUiPage(config: Pick<HttpConfig, "nodeName" | "datacenter" | "uiContentPath" | "accessControl">, path: string): string {
+export function renderUiPage(
+  config: Pick<HttpConfig, "nodeName" | "datacenter" | "uiContentPath" | "accessControl">,
+  path: string,
+): string {
   const up = "../".repeat(path.split("/").length - 2);
   const { script, style } = uiFiles();
   const ui = config.uiContentPath.slice(1);
-  const meta = { ui, datacenter: config.datacenter, version, access: config.accessControl ? "on" : "off" };
+  const meta = {
+    ui,
+    datacenter: config.datacenter,
+    version,
+    access: config.accessControl ? "on" : "off",
+  };
   const file = (name: string): string => escapeHtml(`${ui}${UI_ASSETS_PATH}${name}`);
   return `<!doctype html>
 <html lang="en">
@@ -45,7 +53,12 @@ ${Object.entries(meta)
 /** Asset directory under the UI path. It cannot collide with a datacenter name. */
 export const UI_ASSETS_PATH = "_/";
 
-const HTML: Readonly<Record<string, string>> = { "&": "&amp;", "<": "&lt;", ">": "&gt;", '"': "&quot;" };
+const HTML: Readonly<Record<string, string>> = {
+  "&": "&amp;",
+  "<": "&lt;",
+  ">": "&gt;",
+  '"': "&quot;",
+};
 
 function escapeHtml(text: string): string {
   return text.replace(/[&<>"]/g, (char) => HTML[char] ?? char);

@@ -29,7 +29,12 @@ export function parseTarget(raw: string): Target | undefined {
   const path = unescapeBytes(rawPath, false);
   if (path === undefined) return undefined;
   const clean = cleanPath(rawPath);
-  return { origin, path, cleaned: clean === rawPath ? undefined : clean, query: mark === -1 ? "" : raw.slice(mark + 1) };
+  return {
+    origin,
+    path,
+    cleaned: clean === rawPath ? undefined : clean,
+    query: mark === -1 ? "" : raw.slice(mark + 1),
+  };
 }
 
 function parseOrigin(raw: string): string | undefined {
@@ -55,5 +60,8 @@ export function cleanPath<T extends string>(path: T): T {
 
 /** Escapes a path like Go's `URL.EscapedPath`, preserving existing escapes. */
 export function escapePath(path: string): string {
-  return path.replace(/%(?![0-9A-Fa-f]{2})|[^%A-Za-z0-9\-_.~$&+,/:;=@]/g, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase().padStart(2, "0")}`);
+  return path.replace(
+    /%(?![0-9A-Fa-f]{2})|[^%A-Za-z0-9\-_.~$&+,/:;=@]/g,
+    (char) => `%${char.charCodeAt(0).toString(16).toUpperCase().padStart(2, "0")}`,
+  );
 }

@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { Clock } from "../../lib/platform/index.ts";
-import { probeHalfOpen, nextProbeByte } from "./half-open.ts";
+import { nextProbeByte, probeHalfOpen } from "./half-open.ts";
 import { MAX_PIPELINED_REQUESTS } from "./limits.ts";
 
 interface ConnectionQueue {
@@ -37,7 +37,8 @@ export class RequestSequencer {
       withSuccessor.add(queue.waiting.at(-1)?.response ?? queue.current);
       queue.waiting.push({ response, run });
       // Deferred, because node:http resumes the socket at the end of each request in this chunk.
-      if (queue.waiting.length >= MAX_PIPELINED_REQUESTS) queueMicrotask(() => pauseIfFull(queue, socket));
+      if (queue.waiting.length >= MAX_PIPELINED_REQUESTS)
+        queueMicrotask(() => pauseIfFull(queue, socket));
     } else {
       queue.current = response;
       run();
@@ -50,7 +51,11 @@ export class RequestSequencer {
     const queue: ConnectionQueue = { current: undefined, waiting: [] };
     this.#queues.set(socket, queue);
     socket.on("resume", () => pauseIfFull(queue, socket));
-    socket.once("end", () => probeHalfOpen(socket, this.#clock, () => (queue.current === undefined ? undefined : nextProbeByte(queue.current))));
+    socket.once("end", () =>
+      probeHalfOpen(socket, this.#clock, () =>
+        queue.current === undefined ? undefined : nextProbeByte(queue.current),
+      ),
+    );
     return queue;
   }
 

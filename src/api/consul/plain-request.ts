@@ -14,7 +14,12 @@ export class PlainHeaders {
   readonly #names: readonly string[];
   readonly #values: readonly string[];
 
-  private constructor(block: string, names: readonly string[], values: readonly string[], bodyBytes: number) {
+  private constructor(
+    block: string,
+    names: readonly string[],
+    values: readonly string[],
+    bodyBytes: number,
+  ) {
     this.block = block;
     this.#names = names;
     this.#values = values;
@@ -65,7 +70,10 @@ const LINE = /^([!#$%&'*+\-.^_`|~0-9A-Za-z]+):[ \t]*([ -~]*?)[ \t]*$/;
  * Parses a chunk as exactly one simple request, or returns `undefined`. The result does not
  * reference the chunk. `previous` holds the headers of the connection's previous request.
  */
-export function parsePlainRequest(chunk: Buffer, previous: PlainHeaders | undefined): PlainRequest | undefined {
+export function parsePlainRequest(
+  chunk: Buffer,
+  previous: PlainHeaders | undefined,
+): PlainRequest | undefined {
   const text = chunk.toString("latin1", 0, Math.min(chunk.length, FAST_PATH_HEAD_BYTES));
   const lineEnd = text.indexOf("\r\n");
   const end = text.indexOf("\r\n\r\n", lineEnd);
@@ -78,7 +86,12 @@ export function parsePlainRequest(chunk: Buffer, previous: PlainHeaders | undefi
   const [, method = "", raw = ""] = line;
   const target = escapeNonAscii(raw);
   if (headers.bodyBytes > 0 && method !== "PUT") return undefined;
-  return { method, target, headers, body: headers.bodyBytes === 0 ? NO_BODY : Buffer.from(chunk.subarray(end + 4)) };
+  return {
+    method,
+    target,
+    headers,
+    body: headers.bodyBytes === 0 ? NO_BODY : Buffer.from(chunk.subarray(end + 4)),
+  };
 }
 
 /**
@@ -91,7 +104,9 @@ export function normalizeRequestLine(chunk: Buffer): Buffer {
   const [, previous, minor] = RAW_LINE.exec(line) ?? [];
   if (previous === undefined) return chunk;
   const plain = `${escapeNonAscii(previous)}1.${minor === "0" ? "0" : "1"}`;
-  return plain === line ? chunk : Buffer.concat([Buffer.from(plain, "latin1"), chunk.subarray(lineEnd)]);
+  return plain === line
+    ? chunk
+    : Buffer.concat([Buffer.from(plain, "latin1"), chunk.subarray(lineEnd)]);
 }
 
 function escapeNonAscii(latin1: string): string {

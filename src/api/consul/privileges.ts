@@ -15,18 +15,30 @@ const RULES: readonly (readonly [RegExp, Classifier])[] = [
   [/^PUT \/v1\/agent\/(service|check)\/register$/, () => "registration"],
   [/ \/v1\/engine\//, classifyEngineCall],
   [/ \/v1\/event\/fire\//, ({ name }) => (name === REMOTE_EXEC_EVENT ? "admin" : undefined)],
-  [/ \/v1\/internal\/ui\/list\//, ({ name }) => (["services", "nodes", "keys"].includes(name) ? undefined : "admin")],
+  [
+    / \/v1\/internal\/ui\/list\//,
+    ({ name }) => (["services", "nodes", "keys"].includes(name) ? undefined : "admin"),
+  ],
   [/ \/v1\/acl\/bootstrap$/, () => "bootstrap"],
 
   // Routes used by applications. Each read of a watch stream is classified by its own route.
-  [/ \/v1\/(kv|txn|session|catalog|health|query|status|coordinate|event|watch|openapi\.json)(\/|$)/, open],
-  [/ \/v1\/agent\/(self|members|suspicions|metrics|host|journal|maintenance|services?|checks?|health)(\/|$)/, open],
+  [
+    / \/v1\/(kv|txn|session|catalog|health|query|status|coordinate|event|watch|openapi\.json)(\/|$)/,
+    open,
+  ],
+  [
+    / \/v1\/agent\/(self|members|suspicions|metrics|host|journal|maintenance|services?|checks?|health)(\/|$)/,
+    open,
+  ],
   [/ \/v1\/internal\/(ui|acl)\//, open],
   [/ \/v1\/acl\/(login|logout|replication|token\/self)$/, open],
   // Routes used by monitoring.
   [/^GET \/v1\/operator\/(raft|autopilot)\/|^GET \/v1\/operator\/kvorum\/raft$/, open],
   // The service mesh routes have constant responses.
-  [/ \/v1\/(agent\/connect|connect|config|discovery-chain|internal\/federation-states?)(\/|$)/, open],
+  [
+    / \/v1\/(agent\/connect|connect|config|discovery-chain|internal\/federation-states?)(\/|$)/,
+    open,
+  ],
 ];
 
 const classifiers = new WeakMap<Route, Classifier>();
@@ -35,7 +47,8 @@ const classifiers = new WeakMap<Route, Classifier>();
 export function getRequiredPrivilege(route: Route, call: Call): Privilege | undefined {
   let classify = classifiers.get(route);
   if (classify === undefined) {
-    classify = RULES.find(([pattern]) => pattern.test(`${route.method} ${route.path}`))?.[1] ?? admin;
+    classify =
+      RULES.find(([pattern]) => pattern.test(`${route.method} ${route.path}`))?.[1] ?? admin;
     classifiers.set(route, classify);
   }
   return classify(call);

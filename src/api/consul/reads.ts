@@ -1,28 +1,50 @@
 import { DurationError, parseDurationMs } from "../../lib/util/duration.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import { goQuote } from "../../lib/util/go-quote.ts";
-import { toAwaitable, type MaybeAsync } from "../../lib/util/later.ts";
-import type { Consistency, MethodName, ReadMeta, ReadOptions, MethodRequest, MethodResponse, WriteOptions } from "../../model/index.ts";
-import { type RouteResponse, metaHeaders } from "./route-response.ts";
+import { type MaybeAsync, toAwaitable } from "../../lib/util/later.ts";
+import type {
+  Consistency,
+  MethodName,
+  MethodRequest,
+  MethodResponse,
+  ReadMeta,
+  ReadOptions,
+  WriteOptions,
+} from "../../model/index.ts";
 import { parseCacheControl } from "./cache-control.ts";
 import type { Call } from "./call.ts";
 import { badRequest, errorResponse } from "./errors.ts";
 import { parseInteger, parseUint } from "./numbers.ts";
-import { queryParam, type Parameter, type RouteContext } from "./route.ts";
+import { type Parameter, queryParam, type RouteContext } from "./route.ts";
+import { metaHeaders, type RouteResponse } from "./route-response.ts";
 
 /** Parameters common to all reads: blocking queries and consistency modes. */
 export const READ_PARAMETERS: readonly Parameter[] = [
   queryParam("dc", "text", "The datacenter to query. Defaults to the agent's datacenter"),
   queryParam("stale", "presence", "Allow any server to respond, possibly with stale data"),
   queryParam("consistent", "presence", "Make the leader confirm its leadership before responding"),
-  queryParam("index", "integer", "Block until the data's index exceeds this value or `wait` elapses"),
-  queryParam("wait", "duration", "Maximum time to block with `index`. Defaults to 5m and is capped at 10m"),
-  queryParam("max_stale", "duration", "Maximum staleness; implies `stale`. If the data is older, the leader serves the read"),
+  queryParam(
+    "index",
+    "integer",
+    "Block until the data's index exceeds this value or `wait` elapses",
+  ),
+  queryParam(
+    "wait",
+    "duration",
+    "Maximum time to block with `index`. Defaults to 5m and is capped at 10m",
+  ),
+  queryParam(
+    "max_stale",
+    "duration",
+    "Maximum staleness; implies `stale`. If the data is older, the leader serves the read",
+  ),
   queryParam("pretty", "presence", "Indent the JSON response"),
 ];
 
 /** Parameters of every write. */
-export const WRITE_PARAMETERS: readonly Parameter[] = [queryParam("dc", "text", "The datacenter to write to. Defaults to the agent's datacenter")];
+export const WRITE_PARAMETERS: readonly Parameter[] = [
+  queryParam("dc", "text", "The datacenter to write to. Defaults to the agent's datacenter"),
+];
 
 /** Metadata of a failed read. Consul reports index 1 and no leader on all endpoints except KV. */
 const FAILED_READ: ReadMeta = { index: 1, lastContactMs: 0, knownLeader: false };
@@ -59,12 +81,19 @@ export function checkConsistency(call: Call, context: RouteContext): void {
 }
 
 /** Parses `index` and `wait` for endpoints without consistency modes. Throws `BadRequestError`. */
-export function waitOptions(call: Call, context: RouteContext): Pick<ReadOptions, "minIndex" | "maxWaitMs"> {
+export function waitOptions(
+  call: Call,
+  context: RouteContext,
+): Pick<ReadOptions, "minIndex" | "maxWaitMs"> {
   const { query } = call;
   const { config } = context;
   const wait = query.get("wait");
   const maxWaitMs = wait === "" ? 0 : durationMs(wait, "Invalid wait time");
-  return { minIndex: minIndex(query.get("index")), maxWaitMs: maxWaitMs > 0 ? Math.min(maxWaitMs, config.maxQueryTimeMs) : config.defaultQueryTimeMs };
+  return {
+    minIndex: minIndex(query.get("index")),
+    maxWaitMs:
+      maxWaitMs > 0 ? Math.min(maxWaitMs, config.maxQueryTimeMs) : config.defaultQueryTimeMs,
+  };
 }
 
 /** Returns the requested datacenter, or an empty string for the local one. */
@@ -75,8 +104,12 @@ export function getTargetDatacenter(call: Call, context: RouteContext, fallback 
 
 /** Rejects requests that specify a namespace, as Consul's open source edition does. */
 export function rejectNamespace(call: Call): void {
-  if (call.query.get("ns") !== "") throw badRequest('Invalid query parameter: "ns" - Namespaces are a Consul Enterprise feature');
-  if (call.header("x-consul-namespace") !== "") throw badRequest('Invalid header: "X-Consul-Namespace" - Namespaces are a Consul Enterprise feature');
+  if (call.query.get("ns") !== "")
+    throw badRequest('Invalid query parameter: "ns" - Namespaces are a Consul Enterprise feature');
+  if (call.header("x-consul-namespace") !== "")
+    throw badRequest(
+      'Invalid header: "X-Consul-Namespace" - Namespaces are a Consul Enterprise feature',
+    );
 }
 
 /** Sends a read to the backend. A blocking query is canceled if the client disconnects. */
@@ -106,7 +139,9 @@ export function readBackendSoon<M extends MethodName>(
  * Runs a catalog, health, session or query read, and adds the read metadata headers to error
  * responses.
  */
-export async function withReadErrorHeaders(read: () => Promise<RouteResponse>): Promise<RouteResponse> {
+export async function withReadErrorHeaders(
+  read: () => Promise<RouteResponse>,
+): Promise<RouteResponse> {
   try {
     return await read();
   } catch (error) {
@@ -120,7 +155,11 @@ export async function withReadErrorHeaders(read: () => Promise<RouteResponse>): 
  * query reads.
  */
 export function effectiveHeaders(meta: ReadMeta, consistency: Consistency): string[] {
-  return ["X-Consul-Effective-Consistency", consistency === "default" ? "leader" : consistency, ...metaHeaders(meta)];
+  return [
+    "X-Consul-Effective-Consistency",
+    consistency === "default" ? "leader" : consistency,
+    ...metaHeaders(meta),
+  ];
 }
 
 /** Parses the repeatable `node-meta=name:value` parameter. The first value for each name wins. */
@@ -147,13 +186,20 @@ function parseConsistency(
   const { query } = call;
   const stale = query.has("stale") || maxStaleMs !== undefined;
   const consistent = query.has("consistent");
-  if (stale && consistent) throw new BadRequestError("Cannot specify ?stale with ?consistent, conflicting semantics.");
-  if (consistent && query.has("cached")) throw new BadRequestError("Cannot specify ?cached with ?consistent, conflicting semantics.");
+  if (stale && consistent)
+    throw new BadRequestError("Cannot specify ?stale with ?consistent, conflicting semantics.");
+  if (consistent && query.has("cached"))
+    throw new BadRequestError("Cannot specify ?cached with ?consistent, conflicting semantics.");
   if (consistent) return { mode: "consistent", maxStaleMs: undefined };
   if (stale) return { mode: "stale", maxStaleMs };
   const discovery = context.config.discoveryMaxStaleMs;
   const hasExplicitMode = query.has("leader") || query.has("cached");
-  if (discovery > 0 && !hasExplicitMode && (call.path.startsWith("/v1/catalog") || call.path.startsWith("/v1/health"))) return { mode: "stale", maxStaleMs: discovery };
+  if (
+    discovery > 0 &&
+    !hasExplicitMode &&
+    (call.path.startsWith("/v1/catalog") || call.path.startsWith("/v1/health"))
+  )
+    return { mode: "stale", maxStaleMs: discovery };
   return { mode: "default", maxStaleMs: undefined };
 }
 
@@ -176,6 +222,7 @@ export function durationMs(text: string, errorMessage: string): number {
 export function parseLimitParam(call: Call): number {
   const text = call.query.get("limit");
   const limit = text === "" ? 0 : parseInteger(text);
-  if (typeof limit === "string" || limit < 0) throw new BadRequestError(`Invalid "limit": a whole number from 0, not "${text}"`);
+  if (typeof limit === "string" || limit < 0)
+    throw new BadRequestError(`Invalid "limit": a whole number from 0, not "${text}"`);
   return limit;
 }

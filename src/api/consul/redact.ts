@@ -11,7 +11,9 @@ const BY_ID = /^(\/v1\/acl\/token\/[^/?]{0,8})([^/?]+)/;
  * so its accessor ID is not a secret.
  */
 export function redactUrlTokens(path: string, found = false): string {
-  const redacted = path.replace(/([?&;]token=)[^&;]*/g, "$1<hidden>").replace(BY_SECRET, "$1<hidden>");
+  const redacted = path
+    .replace(/([?&;]token=)[^&;]*/g, "$1<hidden>")
+    .replace(BY_SECRET, "$1<hidden>");
   return found ? redacted : redacted.replace(BY_ID, "$1<hidden>");
 }
 

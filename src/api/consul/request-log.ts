@@ -7,12 +7,23 @@ import { redactUrlTokens } from "./redact.ts";
 import type { Endpoint } from "./table.ts";
 
 /** Records a completed API request in the metrics, the audit log and the debug log. */
-export function recordRequest(endpoint: Endpoint, call: Call, status: number, startedAt: number, { routeContext, timers }: HttpContext): void {
+export function recordRequest(
+  endpoint: Endpoint,
+  call: Call,
+  status: number,
+  startedAt: number,
+  { routeContext, timers }: HttpContext,
+): void {
   const latencyMs = routeContext.platform.clock.now() - startedAt;
   timers.observe(endpoint, call.method, latencyMs);
   audit(call, status, routeContext);
   if (routeContext.log.wants?.("debug") !== true) return;
   const { method, url, remoteAddress, remotePort } = call.source;
   const from = formatAddress(remoteAddress, remotePort);
-  routeContext.log.debug("Request finished", { method, url: redactUrlTokens(url), from, latency: formatDurationMs(latencyMs) });
+  routeContext.log.debug("Request finished", {
+    method,
+    url: redactUrlTokens(url),
+    from,
+    latency: formatDurationMs(latencyMs),
+  });
 }

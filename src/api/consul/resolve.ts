@@ -7,7 +7,13 @@ export type Resolved =
   /** An invalid target. Go's server rejects it and closes the connection. */
   | { readonly kind: "malformed" }
   | { readonly kind: "moved"; readonly location: string }
-  | { readonly kind: "endpoint"; readonly endpoint: Endpoint; readonly path: ByteString; readonly rest: ByteString; readonly rawQuery: string }
+  | {
+      readonly kind: "endpoint";
+      readonly endpoint: Endpoint;
+      readonly path: ByteString;
+      readonly rest: ByteString;
+      readonly rawQuery: string;
+    }
   /** A path outside the API. */
   | { readonly kind: "other"; readonly path: ByteString };
 
@@ -25,8 +31,13 @@ export function resolveRequestTarget(url: string, table: RouteTable): Resolved {
   const found = table.find(target.cleaned ?? target.path);
   // Escaped slashes and dots are preserved only in the name that follows an endpoint's prefix.
   const path = found === undefined ? cleanPath(target.path) : target.path;
-  if (found?.kind === "slash") return { kind: "moved", location: `${escapePath(target.cleaned ?? path)}/${query}` };
-  if (target.cleaned !== undefined || path !== target.path) return { kind: "moved", location: `${target.origin}${escapePath(target.cleaned ?? path)}${query}` };
+  if (found?.kind === "slash")
+    return { kind: "moved", location: `${escapePath(target.cleaned ?? path)}/${query}` };
+  if (target.cleaned !== undefined || path !== target.path)
+    return {
+      kind: "moved",
+      location: `${target.origin}${escapePath(target.cleaned ?? path)}${query}`,
+    };
   if (found === undefined) return { kind: "other", path };
   const { endpoint } = found;
   // A slice of a byte string.

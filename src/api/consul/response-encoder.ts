@@ -1,10 +1,10 @@
 import { STATUS_CODES } from "node:http";
 import { type Clock, httpDate } from "../../lib/platform/index.ts";
-import { type RouteResponse, formatBody } from "./route-response.ts";
 import type { HttpContext } from "./context.ts";
 import { gzipCached } from "./gzip.ts";
 import { formatHeaderLines } from "./header-value.ts";
 import { LIST_CACHE_BYTES } from "./limits.ts";
+import { formatBody, type RouteResponse } from "./route-response.ts";
 
 /** A serialized response. A short body is included in `head`. */
 export interface EncodedResponse {
@@ -28,7 +28,14 @@ type EncodeResult = EncodedResponse | Promise<EncodedResponse> | undefined;
 export class ResponseEncoder {
   readonly #extraHeaders: string;
   readonly #date: HttpDate;
-  #last: { readonly answer: RouteResponse; readonly manner: ResponseFormat; readonly date: string; readonly made: EncodeResult } | undefined;
+  #last:
+    | {
+        readonly answer: RouteResponse;
+        readonly manner: ResponseFormat;
+        readonly date: string;
+        readonly made: EncodeResult;
+      }
+    | undefined;
 
   constructor({ routeContext, responseOptions }: HttpContext) {
     this.#extraHeaders = formatHeaderLines(responseOptions.extraHeaders);
@@ -40,10 +47,17 @@ export class ResponseEncoder {
     const date = this.#date.text;
     const last = this.#last;
     const { pretty, zip } = format;
-    if (last?.date === date && last.manner.pretty === pretty && last.manner.zip === zip && isSameResponse(last.answer, answer)) return last.made;
+    if (
+      last?.date === date &&
+      last.manner.pretty === pretty &&
+      last.manner.zip === zip &&
+      isSameResponse(last.answer, answer)
+    )
+      return last.made;
     const text = formatBody(answer, pretty);
     const made = this.#encode(answer, text, zip);
-    const isLong = (typeof text === "string" || text instanceof Uint8Array) && text.length > LIST_CACHE_BYTES;
+    const isLong =
+      (typeof text === "string" || text instanceof Uint8Array) && text.length > LIST_CACHE_BYTES;
     // Do not keep a large body in memory.
     this.#last = isLong ? undefined : { answer, manner: format, date, made };
     return made;
@@ -53,14 +67,22 @@ export class ResponseEncoder {
     if (text === undefined) return { head: this.#encodeHead(answer, 0, ""), body: undefined };
     if (typeof text !== "string" && !(text instanceof Uint8Array)) return undefined;
     if (zip) return this.#encodeGzipped(answer, text);
-    if (text instanceof Uint8Array) return { head: this.#encodeHead(answer, text.length, ""), body: text };
+    if (text instanceof Uint8Array)
+      return { head: this.#encodeHead(answer, text.length, ""), body: text };
     const bytes = Buffer.byteLength(text);
-    if (bytes !== text.length) return { head: this.#encodeHead(answer, bytes, ""), body: Buffer.from(text) };
-    return { head: Buffer.from(this.#formatHead(answer, bytes, "") + text, "latin1"), body: undefined };
+    if (bytes !== text.length)
+      return { head: this.#encodeHead(answer, bytes, ""), body: Buffer.from(text) };
+    return {
+      head: Buffer.from(this.#formatHead(answer, bytes, "") + text, "latin1"),
+      body: undefined,
+    };
   }
 
   #encodeGzipped(answer: RouteResponse, text: string | Uint8Array): EncodeResult {
-    const written = (body: Uint8Array | undefined): EncodedResponse => ({ head: this.#encodeHead(answer, body?.length ?? 0, "gzip"), body });
+    const written = (body: Uint8Array | undefined): EncodedResponse => ({
+      head: this.#encodeHead(answer, body?.length ?? 0, "gzip"),
+      body,
+    });
     if (text.length === 0) return written(undefined);
     const zipped = gzipCached(text);
     return zipped instanceof Promise ? zipped.then(written) : written(zipped);
@@ -82,8 +104,16 @@ export class ResponseEncoder {
 
 function isSameResponse(a: RouteResponse, b: RouteResponse): boolean {
   if (a === b) return true;
-  if (a.body !== b.body || a.status !== b.status || a.contentType !== b.contentType || a.json !== b.json) return false;
-  return a.headers.length === b.headers.length && a.headers.every((part, at) => part === b.headers[at]);
+  if (
+    a.body !== b.body ||
+    a.status !== b.status ||
+    a.contentType !== b.contentType ||
+    a.json !== b.json
+  )
+    return false;
+  return (
+    a.headers.length === b.headers.length && a.headers.every((part, at) => part === b.headers[at])
+  );
 }
 
 /** Caches the value of the `Date` header for one second. */

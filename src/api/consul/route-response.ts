@@ -53,22 +53,37 @@ const JSON_TYPE = "application/json";
 const TEXT_TYPE = "text/plain; charset=utf-8";
 
 /** Creates a response from compact JSON text. */
-export function jsonResponse(text: string | Uint8Array, headers: readonly string[] = NO_HEADERS, status = 200): RouteResponse {
+export function jsonResponse(
+  text: string | Uint8Array,
+  headers: readonly string[] = NO_HEADERS,
+  status = 200,
+): RouteResponse {
   return { status, contentType: JSON_TYPE, headers, body: text, json: true };
 }
 
 export const TRUE_RESPONSE = jsonResponse("true");
 export const FALSE_RESPONSE = jsonResponse("false");
 
-export function textResponse(status: number, text: string, headers: readonly string[] = NO_HEADERS): RouteResponse {
+export function textResponse(
+  status: number,
+  text: string,
+  headers: readonly string[] = NO_HEADERS,
+): RouteResponse {
   return { status, contentType: TEXT_TYPE, headers, body: text, json: false };
 }
 
-export function emptyResponse(status: number, headers: readonly string[] = NO_HEADERS): RouteResponse {
+export function emptyResponse(
+  status: number,
+  headers: readonly string[] = NO_HEADERS,
+): RouteResponse {
   return { status, contentType: "", headers, body: undefined, json: false };
 }
 
-export function bytesResponse(contentType: string, body: Uint8Array | StreamBody | LiveBody | string, headers: readonly string[] = NO_HEADERS): RouteResponse {
+export function bytesResponse(
+  contentType: string,
+  body: Uint8Array | StreamBody | LiveBody | string,
+  headers: readonly string[] = NO_HEADERS,
+): RouteResponse {
   return { status: 200, contentType, headers, body, json: false };
 }
 

@@ -1,12 +1,15 @@
 import type { Logger } from "../../lib/platform/index.ts";
 import type { MaybeAsync } from "../../lib/util/later.ts";
 import type { Authorizer } from "../../model/acl/index.ts";
-import type { RouteResponse } from "./route-response.ts";
 import type { Call } from "./call.ts";
 import type { AgentAclService, HttpConfig, HttpOptions } from "./interfaces.ts";
+import type { RouteResponse } from "./route-response.ts";
 
 /** The dependencies available to route handlers. */
-export type RouteContext = Pick<HttpOptions, "backend" | "agent" | "callers" | "cache" | "config" | "platform"> & {
+export type RouteContext = Pick<
+  HttpOptions,
+  "backend" | "agent" | "callers" | "cache" | "config" | "platform"
+> & {
   readonly access: AgentAclService;
   /**
    * The authorizer for the request's token. Set only for routes that the agent authorizes locally.
@@ -40,7 +43,10 @@ export type BodyRule =
       readonly kind: "collect";
       readonly type: "application/json" | "application/octet-stream";
       readonly about: string;
-      readonly limit: (config: HttpConfig) => { readonly announced: number; readonly collected: number };
+      readonly limit: (config: HttpConfig) => {
+        readonly announced: number;
+        readonly collected: number;
+      };
       readonly tooLarge: (size: number, limit: number) => string;
     }
   /** The route reads the body from `call.stream`. */

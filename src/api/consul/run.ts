@@ -1,23 +1,30 @@
 import type { IncomingMessage } from "node:http";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { byteStringToUtf8 } from "../../lib/util/byte-string.ts";
-import { CancelledError, KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
-import { Later, toAwaitable, type MaybeAsync } from "../../lib/util/later.ts";
+import { CancelledError, getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { Later, type MaybeAsync, toAwaitable } from "../../lib/util/later.ts";
 import { handleRoute } from "./access.ts";
-import { type RouteResponse, emptyResponse, textResponse } from "./route-response.ts";
 import { collectBody, drain, expectBody } from "./body.ts";
 import type { Call } from "./call.ts";
 import { errorResponse, MethodNotAllowedError } from "./errors.ts";
 import type { Gate } from "./gate.ts";
 import { redactErrorTokens, redactUrlTokens } from "./redact.ts";
 import type { Route, RouteContext } from "./route.ts";
+import { emptyResponse, type RouteResponse, textResponse } from "./route-response.ts";
 import type { Endpoint } from "./table.ts";
 
 /** Runs a request through its endpoint and returns the response. Rejects only on a bug. */
-export async function runCall(endpoint: Endpoint, call: Call, request: IncomingMessage, context: RouteContext, gate: Gate): Promise<RouteResponse> {
+export async function runCall(
+  endpoint: Endpoint,
+  call: Call,
+  request: IncomingMessage,
+  context: RouteContext,
+  gate: Gate,
+): Promise<RouteResponse> {
   try {
     gate.admit(call.source.remoteAddress);
-    if (gate.blocks(call.path)) return textResponse(403, "Endpoint is blocked by agent configuration");
+    if (gate.blocks(call.path))
+      return textResponse(403, "Endpoint is blocked by agent configuration");
     const route = endpoint.byMethod.get(call.method) ?? endpoint.otherwise;
     if (route === undefined) return handleUnsupportedMethod(endpoint, call);
     if (call.method !== "GET") gate.checkWrite(call.source.remoteAddress);
@@ -40,7 +47,13 @@ export async function runCall(endpoint: Endpoint, call: Call, request: IncomingM
  * Like `runCall`, for a request whose body is already buffered and within the route's limit. Calls
  * `done` once, synchronously if possible.
  */
-export function runCollected(route: Route, call: Call, context: RouteContext, gate: Gate, done: (response: RouteResponse) => void): void {
+export function runCollected(
+  route: Route,
+  call: Call,
+  context: RouteContext,
+  gate: Gate,
+  done: (response: RouteResponse) => void,
+): void {
   let response: MaybeAsync<RouteResponse>;
   try {
     response = startCollected(route, call, context, gate);
@@ -53,9 +66,15 @@ export function runCollected(route: Route, call: Call, context: RouteContext, ga
   else done(response);
 }
 
-function startCollected(route: Route, call: Call, context: RouteContext, gate: Gate): MaybeAsync<RouteResponse> {
+function startCollected(
+  route: Route,
+  call: Call,
+  context: RouteContext,
+  gate: Gate,
+): MaybeAsync<RouteResponse> {
   gate.admit(call.source.remoteAddress);
-  if (gate.blocks(call.path)) return textResponse(403, "Endpoint is blocked by agent configuration");
+  if (gate.blocks(call.path))
+    return textResponse(403, "Endpoint is blocked by agent configuration");
   if (call.method !== "GET") gate.checkWrite(call.source.remoteAddress);
   return handleRoute(route, call, context);
 }
@@ -64,7 +83,12 @@ function startCollected(route: Route, call: Call, context: RouteContext, gate: G
  * Runs a route that streams its request body. If the route stops reading early, the rest is
  * drained, because the client is still sending.
  */
-async function runStreamed(route: Route, call: Call, request: IncomingMessage, context: RouteContext): Promise<RouteResponse> {
+async function runStreamed(
+  route: Route,
+  call: Call,
+  request: IncomingMessage,
+  context: RouteContext,
+): Promise<RouteResponse> {
   call.source.sendContinue();
   try {
     return await toAwaitable(handleRoute(route, call, context));
@@ -82,17 +106,30 @@ function handleUnsupportedMethod(endpoint: Endpoint, call: Call): RouteResponse 
  * Logs an error from handling a request or serializing its response, and returns the error
  * response.
  */
-export function handleRequestError(error: unknown, call: Call, context: RouteContext): RouteResponse {
+export function handleRequestError(
+  error: unknown,
+  call: Call,
+  context: RouteContext,
+): RouteResponse {
   crashOnBug(error);
   if (error instanceof KvorumError) {
     const response = errorResponse(error);
     const path = byteStringToUtf8(call.path);
-    const fields = { method: call.method, path: redactUrlTokens(path), error: redactErrorTokens(error.message, path) };
-    if (response.status >= 500 && !(error instanceof CancelledError)) context.log.error("Request error", fields);
+    const fields = {
+      method: call.method,
+      path: redactUrlTokens(path),
+      error: redactErrorTokens(error.message, path),
+    };
+    if (response.status >= 500 && !(error instanceof CancelledError))
+      context.log.error("Request error", fields);
     else context.log.debug("Request error", fields);
     return response;
   }
-  context.log.error("Request failed unexpectedly", { method: call.method, path: redactUrlTokens(call.path), error: getErrorMessage(error) });
+  context.log.error("Request failed unexpectedly", {
+    method: call.method,
+    path: redactUrlTokens(call.path),
+    error: getErrorMessage(error),
+  });
   return textResponse(500, getErrorMessage(error));
 }
 

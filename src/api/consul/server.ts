@@ -1,21 +1,41 @@
-import { createServer, type IncomingMessage, type Server, type ServerOptions, type ServerResponse } from "node:http";
+import {
+  createServer,
+  type IncomingMessage,
+  type Server,
+  type ServerOptions,
+  type ServerResponse,
+} from "node:http";
 import { Server as SecureServer } from "node:https";
 import type { Socket } from "node:net";
-import { formatAddress, type HostPort, keepAlive, listenAtPath, parseAddress, type SocketAccess } from "../../lib/platform/index.ts";
+import {
+  formatAddress,
+  type HostPort,
+  keepAlive,
+  listenAtPath,
+  parseAddress,
+  type SocketAccess,
+} from "../../lib/platform/index.ts";
 import { assert } from "../../lib/util/assert.ts";
-import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { createApp } from "./app.ts";
-import { type HttpContext, createHttpContext } from "./context.ts";
+import { createHttpContext, type HttpContext } from "./context.ts";
 import { MethodNotAllowedError } from "./errors.ts";
 import { FastPath } from "./fast-path.ts";
 import { formatHeaderLines } from "./header-value.ts";
-import { CLOSE_GRACE_MS, DEFAULT_HANDSHAKE_TIMEOUT_MS, HEAD_TIMEOUT_MS, MAX_HEAD_BYTES, REQUEST_TIMEOUT_MS, TIMEOUT_CHECK_MS } from "./limits.ts";
-import type { HttpOptions, HttpServer } from "./interfaces.ts";
-import { resolveRequestTarget } from "./resolve.ts";
 import { type HttpsOptions, rejectPlainHttp, toHttpsTlsOptions, useTlsOptions } from "./https.ts";
+import type { HttpOptions, HttpServer } from "./interfaces.ts";
+import {
+  CLOSE_GRACE_MS,
+  DEFAULT_HANDSHAKE_TIMEOUT_MS,
+  HEAD_TIMEOUT_MS,
+  MAX_HEAD_BYTES,
+  REQUEST_TIMEOUT_MS,
+  TIMEOUT_CHECK_MS,
+} from "./limits.ts";
+import { RequestSequencer } from "./pipeline.ts";
+import { resolveRequestTarget } from "./resolve.ts";
 import { writeHead } from "./send.ts";
 import { OpenConnections } from "./surviving-connections.ts";
-import { RequestSequencer } from "./pipeline.ts";
 import { onClientError } from "./wire.ts";
 
 /**
@@ -27,22 +47,32 @@ export async function startHttp(options: HttpOptions): Promise<HttpServer> {
   const { clientLimits: limits } = context;
   const serve = requestHandler(context);
   const servers: Listener[] = [];
-  const open = async (server: Server | SecureServer, address: string, protocol: "http" | "https"): Promise<string> => {
+  const open = async (
+    server: Server | SecureServer,
+    address: string,
+    protocol: "http" | "https",
+  ): Promise<string> => {
     const fastPath = installFastPath(server, context);
     const connections = new OpenConnections();
-    server.on(protocol === "https" ? "secureConnection" : "connection", (socket: Socket) => connections.add(socket));
+    server.on(protocol === "https" ? "secureConnection" : "connection", (socket: Socket) =>
+      connections.add(socket),
+    );
     servers.push({ server, fastPath, connections });
     limits.watch(server);
     server.on("connection", keepAlive);
     const bound = await listen(server, address, options.config.unixSocket);
-    context.routeContext.log.info(`Started ${protocol.toUpperCase()} server`, { address: bound, network: address.startsWith("unix:") ? "unix" : "tcp" });
+    context.routeContext.log.info(`Started ${protocol.toUpperCase()} server`, {
+      address: bound,
+      network: address.startsWith("unix:") ? "unix" : "tcp",
+    });
     return bound;
   };
   try {
     const addresses: string[] = [];
     const secureAddresses: string[] = [];
     const secureServers: SecureServer[] = [];
-    for (const address of options.listenAddresses) addresses.push(await open(createHttpServer(serve, context), address, "http"));
+    for (const address of options.listenAddresses)
+      addresses.push(await open(createHttpServer(serve, context), address, "http"));
     for (const address of options.secure?.listenAddresses ?? []) {
       const server = createHttpsServer(serve, context, options.secure);
       secureServers.push(server);
@@ -53,7 +83,8 @@ export async function startHttp(options: HttpOptions): Promise<HttpServer> {
       secureAddresses,
       limitClients: (settings) => limits.change(settings),
       changeCredentials: (credentials) => {
-        for (const server of secureServers) withTlsConfigErrors(() => useTlsOptions(server, toHttpsTlsOptions(credentials)));
+        for (const server of secureServers)
+          withTlsConfigErrors(() => useTlsOptions(server, toHttpsTlsOptions(credentials)));
       },
       [Symbol.asyncDispose]: () => close(servers, options),
     };
@@ -85,10 +116,13 @@ function installFastPath(server: Server | SecureServer, context: HttpContext): F
   return fastPath;
 }
 
-function requestHandler(context: HttpContext): (request: IncomingMessage, response: ServerResponse) => void {
+function requestHandler(
+  context: HttpContext,
+): (request: IncomingMessage, response: ServerResponse) => void {
   const handle = createApp(context).callback();
   const pipeline = new RequestSequencer(context.routeContext.platform.clock);
-  return (request, response) => pipeline.enqueue(request, response, () => void handle(request, response));
+  return (request, response) =>
+    pipeline.enqueue(request, response, () => void handle(request, response));
 }
 
 const SERVER_OPTIONS: ServerOptions = {
@@ -108,16 +142,26 @@ function createHttpServer(serve: Serve, context: HttpContext): Server {
 }
 
 /** Creates an HTTPS server. Throws `config` if the credentials are invalid. */
-function createHttpsServer(serve: Serve, context: HttpContext, https: HttpsOptions | undefined): SecureServer {
+function createHttpsServer(
+  serve: Serve,
+  context: HttpContext,
+  https: HttpsOptions | undefined,
+): SecureServer {
   assert(https !== undefined, "an HTTPS address requires HTTPS options");
   const { credentials, handshakeTimeoutMs } = https;
-  const handshakeTimeout = handshakeTimeoutMs > 0 ? handshakeTimeoutMs : DEFAULT_HANDSHAKE_TIMEOUT_MS;
+  const handshakeTimeout =
+    handshakeTimeoutMs > 0 ? handshakeTimeoutMs : DEFAULT_HANDSHAKE_TIMEOUT_MS;
   const options = toHttpsTlsOptions(credentials);
-  const server = withTlsConfigErrors(() => new SecureServer({ ...SERVER_OPTIONS, ...options, handshakeTimeout }));
+  const server = withTlsConfigErrors(
+    () => new SecureServer({ ...SERVER_OPTIONS, ...options, handshakeTimeout }),
+  );
   useTlsOptions(server, options);
   rejectPlainHttp(server, context.routeContext.platform.clock, handshakeTimeout);
   server.on("tlsClientError", (error, socket) => {
-    context.routeContext.log.debug("TLS handshake failed", { from: formatAddress(socket.remoteAddress, socket.remotePort), error: getErrorMessage(error) });
+    context.routeContext.log.debug("TLS handshake failed", {
+      from: formatAddress(socket.remoteAddress, socket.remotePort),
+      error: getErrorMessage(error),
+    });
     socket.destroy();
   });
   attachHandlers(server, serve, context);
@@ -129,13 +173,20 @@ function withTlsConfigErrors<T>(load: () => T): T {
   try {
     return load();
   } catch (error) {
-    throw new KvorumError("config", `Failed to load cert/key pair: ${getErrorMessage(error)}`, { cause: error });
+    throw new KvorumError("config", `Failed to load cert/key pair: ${getErrorMessage(error)}`, {
+      cause: error,
+    });
   }
 }
 
-function attachHandlers<S extends Server | SecureServer>(server: S, serve: Serve, context: HttpContext): S {
+function attachHandlers<S extends Server | SecureServer>(
+  server: S,
+  serve: Serve,
+  context: HttpContext,
+): S {
   const { log } = context.routeContext;
-  if (!("httpAllowHalfOpen" in server)) log.warn("This version of Node may not respond to half-closed HTTP connections");
+  if (!("httpAllowHalfOpen" in server))
+    log.warn("This version of Node may not respond to half-closed HTTP connections");
   // Missing from Node's types. Lets half-closed clients receive a response.
   Object.assign(server, { httpAllowHalfOpen: true });
   server.on("request", serve);
@@ -150,8 +201,17 @@ function attachHandlers<S extends Server | SecureServer>(server: S, serve: Serve
     writeHead(response.setHeader("Connection", "close").setHeader("Content-Length", 0), log);
     response.end();
   });
-  server.on("clientError", (error, socket) => onClientError(error, socket, (method, target) => formatUnknownMethodResponse(method, target, context)));
-  server.on("connect", (request: IncomingMessage, socket) => socket.end(formatUnknownMethodResponse("CONNECT", request.url ?? "", context) ?? notFound(), "latin1"));
+  server.on("clientError", (error, socket) =>
+    onClientError(error, socket, (method, target) =>
+      formatUnknownMethodResponse(method, target, context),
+    ),
+  );
+  server.on("connect", (request: IncomingMessage, socket) =>
+    socket.end(
+      formatUnknownMethodResponse("CONNECT", request.url ?? "", context) ?? notFound(),
+      "latin1",
+    ),
+  );
   return server;
 }
 
@@ -159,7 +219,11 @@ function attachHandlers<S extends Server | SecureServer>(server: S, serve: Serve
  * Builds the response to a method that Node's parser does not recognize. No endpoint supports such
  * a method.
  */
-function formatUnknownMethodResponse(method: string, target: string, context: HttpContext): string | undefined {
+function formatUnknownMethodResponse(
+  method: string,
+  target: string,
+  context: HttpContext,
+): string | undefined {
   const resolved = resolveRequestTarget(target, context.table);
   if (resolved.kind === "malformed") return undefined;
   if (resolved.kind !== "endpoint") return notFound();
@@ -173,7 +237,11 @@ function notFound(): string {
 }
 
 /** Listens on an address and returns the bound address. */
-async function listen(server: Server | SecureServer, address: string, access: SocketAccess): Promise<string> {
+async function listen(
+  server: Server | SecureServer,
+  address: string,
+  access: SocketAccess,
+): Promise<string> {
   try {
     const path = /^unix:\/\/(.*)$/.exec(address)?.[1];
     if (path === undefined) return await listenAt(server, parseAddress(address));
@@ -181,7 +249,9 @@ async function listen(server: Server | SecureServer, address: string, access: So
     return address;
   } catch (error) {
     if (error instanceof KvorumError) throw error;
-    throw new KvorumError("unavailable", `Cannot listen on ${address}: ${getErrorMessage(error)}`, { cause: error });
+    throw new KvorumError("unavailable", `Cannot listen on ${address}: ${getErrorMessage(error)}`, {
+      cause: error,
+    });
   }
 }
 
@@ -191,7 +261,11 @@ function listenAt(server: Server | SecureServer, { host, port }: HostPort): Prom
     server.listen({ host, port, backlog: 1024 }, () => {
       server.removeListener("error", reject);
       const bound = server.address();
-      done(bound === null || typeof bound === "string" ? formatAddress(host, port) : formatAddress(bound.address, bound.port));
+      done(
+        bound === null || typeof bound === "string"
+          ? formatAddress(host, port)
+          : formatAddress(bound.address, bound.port),
+      );
     });
   });
 }

@@ -29,11 +29,20 @@ let hasWarned = false;
 export function readShared(socket: Socket, onRead: ReadCallback, log: Logger): boolean {
   if (socket.constructor !== Socket) return false;
   const onread = findOnreadSymbols();
-  const { _handle: handle } = socket as { readonly _handle?: { useUserBuffer?: (buffer: Uint8Array) => void } | null };
+  const { _handle: handle } = socket as {
+    readonly _handle?: { useUserBuffer?: (buffer: Uint8Array) => void } | null;
+  };
   const fields = socket as unknown as Record<symbol, unknown>;
   if (handle === null) return false;
-  if (onread === undefined || fields[onread.buffer] !== null || typeof handle?.useUserBuffer !== "function") {
-    if (!hasWarned) log.warn("Cannot share a read buffer between connections on this version of Node; HTTP requests will use more CPU time");
+  if (
+    onread === undefined ||
+    fields[onread.buffer] !== null ||
+    typeof handle?.useUserBuffer !== "function"
+  ) {
+    if (!hasWarned)
+      log.warn(
+        "Cannot share a read buffer between connections on this version of Node; HTTP requests will use more CPU time",
+      );
     hasWarned = true;
     return false;
   }
@@ -47,14 +56,19 @@ export function readShared(socket: Socket, onRead: ReadCallback, log: Logger): b
 function findOnreadSymbols(): OnreadSymbols | undefined {
   if (known === undefined) {
     const callback = (): boolean => true;
-    const sample = new Socket({ onread: { buffer: SHARED, callback } } as ConstructorParameters<typeof Socket>[0]);
+    const sample = new Socket({ onread: { buffer: SHARED, callback } } as ConstructorParameters<
+      typeof Socket
+    >[0]);
     const fields = sample as unknown as Record<symbol, unknown>;
     const names = Object.getOwnPropertySymbols(sample);
     const ofBuffer = names.filter((name) => fields[name] === SHARED);
     const ofCallback = names.filter((name) => fields[name] === callback);
     const [buffer] = ofBuffer;
     const [call] = ofCallback;
-    known = buffer === undefined || call === undefined || ofBuffer.length + ofCallback.length !== 2 ? "none" : { buffer, callback: call };
+    known =
+      buffer === undefined || call === undefined || ofBuffer.length + ofCallback.length !== 2
+        ? "none"
+        : { buffer, callback: call };
     sample.destroy();
   }
   return known === "none" ? undefined : known;

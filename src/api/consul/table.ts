@@ -14,9 +14,15 @@ export interface Endpoint {
 }
 
 /** The result of a lookup: an endpoint, a redirect that appends a slash, or no match. */
-export type RouteMatch = { readonly kind: "endpoint"; readonly endpoint: Endpoint } | { readonly kind: "slash" } | undefined;
+export type RouteMatch =
+  | { readonly kind: "endpoint"; readonly endpoint: Endpoint }
+  | { readonly kind: "slash" }
+  | undefined;
 
-/** Finds endpoints by decoded, cleaned path, the way Go's `ServeMux` does: exact paths first, then the longest subtree. */
+/**
+ * Finds endpoints by decoded, cleaned path, the way Go's `ServeMux` does: exact paths first, then
+ * the longest subtree.
+ */
 export class RouteTable {
   readonly endpoints: readonly Endpoint[];
   readonly #exact = new Map<string, RouteMatch>();
@@ -30,7 +36,10 @@ export class RouteTable {
     for (const route of routes) {
       const pattern = getPattern(route);
       const same = byPattern.get(pattern) ?? [];
-      assert(!same.some((other) => other.method === route.method), `one route for ${route.method} ${route.path}`);
+      assert(
+        !same.some((other) => other.method === route.method),
+        `one route for ${route.method} ${route.path}`,
+      );
       byPattern.set(pattern, [...same, route]);
     }
     this.endpoints = [...byPattern].map(([pattern, same]) => buildEndpoint(pattern, same));
@@ -40,7 +49,9 @@ export class RouteTable {
       else this.#exact.set(endpoint.pattern, found);
     }
     const subtrees = [...this.#subtrees.keys()];
-    for (const pattern of subtrees) if (!subtrees.some((other) => other !== pattern && other.startsWith(pattern))) this.#leaves.add(pattern);
+    for (const pattern of subtrees)
+      if (!subtrees.some((other) => other !== pattern && other.startsWith(pattern)))
+        this.#leaves.add(pattern);
     for (const pattern of subtrees) {
       const bare = pattern.slice(0, -1);
       if (!this.#exact.has(bare)) this.#exact.set(bare, { kind: "slash" });
@@ -78,7 +89,9 @@ function buildEndpoint(pattern: string, routes: readonly Route[]): Endpoint {
   return {
     pattern,
     subtree: routes.some((route) => route.path.includes("*")),
-    byMethod: new Map(routes.filter((route) => route.method !== "*").map((route) => [route.method, route])),
+    byMethod: new Map(
+      routes.filter((route) => route.method !== "*").map((route) => [route.method, route]),
+    ),
     otherwise: routes.find((route) => route.method === "*"),
     allow: ["OPTIONS", ...named.map((route) => route.method)].join(","),
   };

@@ -13,7 +13,10 @@ export class Timers {
     for (const endpoint of endpoints) {
       const timers = [...endpoint.byMethod.values()].map((route): [string, Histogram] => [
         route.method,
-        metrics.histogram(timerName(endpoint, route), `Latency of ${route.method} ${route.path} in milliseconds, including time spent blocking`),
+        metrics.histogram(
+          timerName(endpoint, route),
+          `Latency of ${route.method} ${route.path} in milliseconds, including time spent blocking`,
+        ),
       ]);
       this.#byEndpoint.set(endpoint, new Map(timers));
     }

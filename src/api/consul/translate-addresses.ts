@@ -1,9 +1,9 @@
 import {
-  getPreferredAddress,
   type CatalogNode,
   type CheckedInstance,
-  nodeAddresses,
   getEffectivePort,
+  getPreferredAddress,
+  nodeAddresses,
   type ServiceInstance,
   type ServiceWithNode,
   serviceAddresses,
@@ -16,7 +16,11 @@ import type { RouteContext } from "./route.ts";
  * results, but not transactions or UI endpoints.
  */
 export function needsWanTranslation(context: RouteContext, datacenter: string): boolean {
-  return context.config.translateWanAddrs && datacenter !== "" && datacenter !== context.config.datacenter;
+  return (
+    context.config.translateWanAddrs &&
+    datacenter !== "" &&
+    datacenter !== context.config.datacenter
+  );
 }
 
 export function translateNode(node: CatalogNode): CatalogNode {
@@ -24,15 +28,28 @@ export function translateNode(node: CatalogNode): CatalogNode {
 }
 
 export function translateService(service: ServiceInstance): ServiceInstance {
-  return { ...service, address: getPreferredAddress(serviceAddresses(service, true)), port: getEffectivePort(service, true) };
+  return {
+    ...service,
+    address: getPreferredAddress(serviceAddresses(service, true)),
+    port: getEffectivePort(service, true),
+  };
 }
 
 /** Translates the node and service addresses of an instance. */
 export function translateInstance<T extends ServiceWithNode | CheckedInstance>(instance: T): T {
-  return { ...instance, node: translateNode(instance.node), service: translateService(instance.service) };
+  return {
+    ...instance,
+    node: translateNode(instance.node),
+    service: translateService(instance.service),
+  };
 }
 
 /** Applies `translate` to each item if results from `datacenter` need translation. */
-export function translateIfRemote<T>(context: RouteContext, datacenter: string, list: readonly T[], translate: (one: T) => T): readonly T[] {
+export function translateIfRemote<T>(
+  context: RouteContext,
+  datacenter: string,
+  list: readonly T[],
+  translate: (one: T) => T,
+): readonly T[] {
   return needsWanTranslation(context, datacenter) ? list.map(translate) : list;
 }

@@ -34,13 +34,22 @@ function loadUiFiles(): UiFiles {
   const directory = [join(here, "ui"), join(here, "..", "..", "..", "dist", "ui")].find(
     (path) => existsSync(path) && readdirSync(path).some((name) => name.endsWith(".css")),
   );
-  if (directory === undefined) throw new KvorumError("config", "The web UI is not built; run npm run build");
+  if (directory === undefined)
+    throw new KvorumError("config", "The web UI is not built; run npm run build");
   const files = new Map(
     readdirSync(directory).map((name): [string, UiFile] => {
       const content = readFileSync(join(directory, name));
-      return [name, { type: `${name.endsWith(".css") ? "text/css" : "text/javascript"}; charset=utf-8`, content, zipped: gzipSync(content) }];
+      return [
+        name,
+        {
+          type: `${name.endsWith(".css") ? "text/css" : "text/javascript"}; charset=utf-8`,
+          content,
+          zipped: gzipSync(content),
+        },
+      ];
     }),
   );
-  const findBySuffix = (ending: string): string => [...files.keys()].find((name) => name.endsWith(ending)) ?? "";
+  const findBySuffix = (ending: string): string =>
+    [...files.keys()].find((name) => name.endsWith(ending)) ?? "";
   return { script: findBySuffix(".js"), style: findBySuffix(".css"), files };
 }

@@ -2,8 +2,8 @@ import { METHODS } from "node:http";
 import Router from "@koa/router";
 import type { Context, Middleware } from "koa";
 import type { RequestState } from "./api-router.ts";
-import { UI_ASSETS_PATH, renderUiPage } from "./page.ts";
 import type { HttpConfig } from "./interfaces.ts";
+import { renderUiPage, UI_ASSETS_PATH } from "./page.ts";
 import { setRedirect, setResponse } from "./send.ts";
 import { uiFile } from "./ui-files.ts";
 
@@ -18,7 +18,8 @@ const PAGE_HEADERS = {
 /** Creates the router of the web UI and its redirects. Like Consul's, it accepts any method. */
 export function createUiRouter(config: HttpConfig): Router<RequestState> {
   const router = new Router<RequestState>({ sensitive: true, strict: true });
-  const route = (path: string, handler: Middleware<RequestState>): void => void router.register(path, METHODS, handler);
+  const route = (path: string, handler: Middleware<RequestState>): void =>
+    void router.register(path, METHODS, handler);
   if (!config.ui) {
     route("/", (ctx) => setResponse(ctx, 200, PLAIN_TEXT, "Consul Agent"));
     return router;
@@ -29,10 +30,16 @@ export function createUiRouter(config: HttpConfig): Router<RequestState> {
   route("/", (ctx) => setRedirect(ctx, base));
   if (base !== "/") route(base.slice(0, -1), (ctx) => setRedirect(ctx, base));
   route("/robots.txt", (ctx) => setResponse(ctx, 200, PLAIN_TEXT, "User-agent: *\nDisallow: /\n"));
-  route(`${base}{*directory/}index.html`, (ctx) => setResponse(ctx, 301, { Location: `./${ctx.search}` }));
-  route(`${base}${UI_ASSETS_PATH}{*name}`, (ctx) => serveAsset(ctx, ctx.state.target.path.slice(base.length + UI_ASSETS_PATH.length)));
+  route(`${base}{*directory/}index.html`, (ctx) =>
+    setResponse(ctx, 301, { Location: `./${ctx.search}` }),
+  );
+  route(`${base}${UI_ASSETS_PATH}{*name}`, (ctx) =>
+    serveAsset(ctx, ctx.state.target.path.slice(base.length + UI_ASSETS_PATH.length)),
+  );
   // The page chooses its view from the URL, so every other path serves the same document.
-  route(`${base}{*view}`, (ctx) => setResponse(ctx, 200, PAGE_HEADERS, renderUiPage(config, ctx.url.replace(/[?#].*/s, ""))));
+  route(`${base}{*view}`, (ctx) =>
+    setResponse(ctx, 200, PAGE_HEADERS, renderUiPage(config, ctx.url.replace(/[?#].*/s, ""))),
+  );
   return router;
 }
 
@@ -45,6 +52,7 @@ function serveAsset(ctx: Context, name: string): void {
     Vary: "Accept-Encoding",
     "X-Content-Type-Options": "nosniff",
   });
-  if (/\bgzip\b/.test(ctx.get("Accept-Encoding"))) setResponse(ctx, 200, { "Content-Encoding": "gzip" }, file.zipped);
+  if (/\bgzip\b/.test(ctx.get("Accept-Encoding")))
+    setResponse(ctx, 200, { "Content-Encoding": "gzip" }, file.zipped);
   else setResponse(ctx, 200, {}, file.content);
 }

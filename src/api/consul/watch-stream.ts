@@ -1,20 +1,35 @@
 import { isUtf8 } from "node:buffer";
 import type { ErrorCode } from "../../lib/util/errors.ts";
 import { quoteJson } from "../../lib/util/json.ts";
-import type { RouteResponse, LiveBody, LiveSink } from "./route-response.ts";
 import { Call, type CallSource } from "./call.ts";
 import { Gate } from "./gate.ts";
-import { STREAM_HEARTBEAT_MS, MAX_RESUMABLE_WATCHES, STREAM_EVENTS_MAX, WATCH_REPEAT_MS, WATCH_FAILED_MS } from "./limits.ts";
+import {
+  MAX_RESUMABLE_WATCHES,
+  STREAM_EVENTS_MAX,
+  STREAM_HEARTBEAT_MS,
+  WATCH_FAILED_MS,
+  WATCH_REPEAT_MS,
+} from "./limits.ts";
 import { SLOW_CLIENT_EVENT } from "./live-response.ts";
 import { Query } from "./query.ts";
 import type { Resolved } from "./resolve.ts";
 import type { Route, RouteContext } from "./route.ts";
+import type { LiveBody, LiveSink, RouteResponse } from "./route-response.ts";
 import { runCollected } from "./run.ts";
 
-const TOO_LARGE = quoteJson(`Pending results on this stream exceed ${STREAM_EVENTS_MAX / 2 ** 20} MiB in total`);
+const TOO_LARGE = quoteJson(
+  `Pending results on this stream exceed ${STREAM_EVENTS_MAX / 2 ** 20} MiB in total`,
+);
 
 /** Transient errors, such as those during an election. Any other error ends the watch. */
-const TRANSIENT_ERRORS = new Set<ErrorCode | undefined>(["no-leader", "not-leader", "leadership-lost", "timeout", "unavailable", "unknown-server"]);
+const TRANSIENT_ERRORS = new Set<ErrorCode | undefined>([
+  "no-leader",
+  "not-leader",
+  "leadership-lost",
+  "timeout",
+  "unavailable",
+  "unknown-server",
+]);
 
 /** A read that a stream repeats to detect changes. */
 export interface WatchSpec {
@@ -65,17 +80,23 @@ export class WatchStream implements LiveBody {
       });
     }
     const emit: EmitEvent = (from, event, data) => {
-      if (event === "change" && waiting.length + data.length * from.watchers > STREAM_EVENTS_MAX) return from.reject(413, TOO_LARGE);
+      if (event === "change" && waiting.length + data.length * from.watchers > STREAM_EVENTS_MAX)
+        return from.reject(413, TOO_LARGE);
       if (event === "change") changed.push(from);
       if (waiting === "") clock.soon(sendWhenReady);
-      const id = pollers.length > MAX_RESUMABLE_WATCHES ? "" : `id: ${pollers.map(({ index }) => index).join(".")}\n`;
+      const id =
+        pollers.length > MAX_RESUMABLE_WATCHES
+          ? ""
+          : `id: ${pollers.map(({ index }) => index).join(".")}\n`;
       waiting += `${id}event: ${event}\ndata: ${data}\n\n`.repeat(from.watchers);
     };
     const gate = new Gate(this.#context.config);
     const reads = new Map<string, WatchPoller>();
     const pollers = this.#watched.map((watched) => {
       const key = `${watched.index} ${watched.name}`;
-      const read = reads.get(key) ?? new WatchPoller({ watched, call: this.#call, context: this.#context, gate, emit });
+      const read =
+        reads.get(key) ??
+        new WatchPoller({ watched, call: this.#call, context: this.#context, gate, emit });
       reads.set(key, read);
       read.watchers += 1;
       return read;
@@ -91,7 +112,11 @@ export class WatchStream implements LiveBody {
   }
 }
 
-type EmitEvent = (from: WatchPoller, event: "change" | "refused" | "retrying" | "resumed", data: string) => void;
+type EmitEvent = (
+  from: WatchPoller,
+  event: "change" | "refused" | "retrying" | "resumed",
+  data: string,
+) => void;
 
 interface WatchPollerOptions {
   readonly watched: WatchSpec;
@@ -157,7 +182,13 @@ class WatchPoller implements CallSource {
     const index = this.#retrying ? 0 : this.index;
     // The first occurrence of a parameter wins, so this overrides the client's `index`.
     const query = Query.parse(`index=${index}&${rawQuery}`) ?? Query.NONE;
-    runCollected(watched.route, new Call({ path, rest, query }, this), context, gate, this.#onResponse);
+    runCollected(
+      watched.route,
+      new Call({ path, rest, query }, this),
+      context,
+      gate,
+      this.#onResponse,
+    );
   };
 
   stop(): void {
@@ -172,7 +203,8 @@ class WatchPoller implements CallSource {
     const { emit, context } = this.#options;
     const { clock } = context.platform;
     if (TRANSIENT_ERRORS.has(response.errorCode)) {
-      if (!this.#retrying) emit(this, "retrying", this.#formatEventData(response.status, formatEventBody(response)));
+      if (!this.#retrying)
+        emit(this, "retrying", this.#formatEventData(response.status, formatEventBody(response)));
       this.#retrying = true;
       this.#pause = clock.after(WATCH_FAILED_MS, this.poll);
       return;
@@ -216,5 +248,7 @@ function formatEventBody({ body, json }: RouteResponse): string {
   if (!(body instanceof Uint8Array)) return "null";
   const bytes = Buffer.from(body.buffer, body.byteOffset, body.byteLength);
   if (json) return bytes.toString();
-  return isUtf8(bytes) ? quoteJson(bytes.toString()) : `"${bytes.toString("base64")}","Encoding":"base64"`;
+  return isUtf8(bytes)
+    ? quoteJson(bytes.toString())
+    : `"${bytes.toString("base64")}","Encoding":"base64"`;
 }

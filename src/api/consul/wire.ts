@@ -12,7 +12,9 @@ export function formatProtocolError(status = "400 Bad Request"): string {
 /** Responds with 400 and closes the connection, for a request head that parsed but is invalid. */
 export function rejectMalformedRequest(ctx: Context, reason?: string): void {
   ctx.respond = false;
-  ctx.socket.end(formatProtocolError(reason === undefined ? undefined : `400 Bad Request: ${reason}`));
+  ctx.socket.end(
+    formatProtocolError(reason === undefined ? undefined : `400 Bad Request: ${reason}`),
+  );
 }
 
 const AMBIGUOUS = /^Duplicate Content-Length|can't be present/;
@@ -57,8 +59,13 @@ export function onClientError(
     socket.end(formatProtocolError(`400 Bad Request: ${error.reason}`));
     return;
   }
-  const line = /^([!#$%&'*+.^_`|~0-9A-Za-z-]+) ([^ \r\n]+) HTTP\/1\.[01]\r?\n/.exec(error.rawPacket?.toString("latin1") ?? "");
-  const response = error.code === "HPE_INVALID_METHOD" && line !== null ? onUnknownMethod(line[1] ?? "", line[2] ?? "") : undefined;
+  const line = /^([!#$%&'*+.^_`|~0-9A-Za-z-]+) ([^ \r\n]+) HTTP\/1\.[01]\r?\n/.exec(
+    error.rawPacket?.toString("latin1") ?? "",
+  );
+  const response =
+    error.code === "HPE_INVALID_METHOD" && line !== null
+      ? onUnknownMethod(line[1] ?? "", line[2] ?? "")
+      : undefined;
   if (response === undefined) {
     socket.end(formatProtocolError());
     return;

@@ -1,21 +1,42 @@
-import { type CatalogNode, nodeAddresses, type OfferedAddresses, getEffectivePort, type ServiceInstance, serviceAddresses } from "../../model/index.ts";
+import {
+  type CatalogNode,
+  getEffectivePort,
+  nodeAddresses,
+  type OfferedAddresses,
+  type ServiceInstance,
+  serviceAddresses,
+} from "../../model/index.ts";
 import { TYPE } from "./codes.ts";
 import type { DnsIdentity } from "./settings.ts";
 
 /**
  * Returns a node's address for the query type: an IP address, a host name, or empty if it has none.
  */
-export function nodeAddress(node: CatalogNode, type: number, datacenter: string, identity: DnsIdentity): string {
+export function nodeAddress(
+  node: CatalogNode,
+  type: number,
+  datacenter: string,
+  identity: DnsIdentity,
+): string {
   return selectAddress(type, nodeAddresses(node, usesWanAddress(datacenter, identity)));
 }
 
 /** Returns a service's address for the query type, or empty if it has no address of its own. */
-export function serviceAddress(service: ServiceInstance, type: number, datacenter: string, identity: DnsIdentity): string {
+export function serviceAddress(
+  service: ServiceInstance,
+  type: number,
+  datacenter: string,
+  identity: DnsIdentity,
+): string {
   return selectAddress(type, serviceAddresses(service, usesWanAddress(datacenter, identity)));
 }
 
 /** Returns the port that corresponds to the service's address. */
-export function servicePort(service: ServiceInstance, datacenter: string, identity: DnsIdentity): number {
+export function servicePort(
+  service: ServiceInstance,
+  datacenter: string,
+  identity: DnsIdentity,
+): number {
   return getEffectivePort(service, usesWanAddress(datacenter, identity));
 }
 

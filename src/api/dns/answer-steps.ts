@@ -28,7 +28,10 @@ export interface ResolveContext extends AnswerContext {
 }
 
 /** Returns a uniformly shuffled copy of the list. */
-export function shuffled<T>(list: readonly T[], randomInt: AnswerContext["randomInt"]): readonly T[] {
+export function shuffled<T>(
+  list: readonly T[],
+  randomInt: AnswerContext["randomInt"],
+): readonly T[] {
   const copy = [...list];
   for (let at = copy.length - 1; at > 0; at--) {
     const other = randomInt(at + 1);

@@ -3,7 +3,12 @@ import { durationToMs, parseDuration } from "../../lib/util/duration.ts";
 import { formatIpBytes } from "../../lib/util/ip.ts";
 import { STABLE_SHAPE } from "../../lib/util/stable-shape.ts";
 import type { CheckedInstance } from "../../model/index.ts";
-import { type AnswerContext, type AnswerSteps, type ResolveContext, shuffled } from "./answer-steps.ts";
+import {
+  type AnswerContext,
+  type AnswerSteps,
+  type ResolveContext,
+  shuffled,
+} from "./answer-steps.ts";
 import { RCODE, TYPE } from "./codes.ts";
 import { ALIAS_DEPTH, NAME_SERVERS_MAX } from "./limits.ts";
 import type { Lookup, LookupResult } from "./lookups.ts";
@@ -45,13 +50,18 @@ export function* answerQuestion(question: Question, context: AnswerContext): Ans
  * Builds the response to a reverse lookup. Returns `undefined` if no node or service has the
  * address.
  */
-export function* answerReverse(question: Question, context: AnswerContext): AnswerSteps<Reply | undefined> {
+export function* answerReverse(
+  question: Question,
+  context: AnswerContext,
+): AnswerSteps<Reply | undefined> {
   const found = yield { kind: "reverse", name: question.name.toLowerCase() };
   if (found.kind !== "reverse" || found.target === undefined) return undefined;
   const reply = emptyReply(question);
   reply.authoritative = true;
   reply.recursionAvailable = context.settings.recursors.length > 0;
-  reply.answers = [{ name: question.name, type: TYPE.PTR, ttl: 0, data: { kind: "name", target: found.target } }];
+  reply.answers = [
+    { name: question.name, type: TYPE.PTR, ttl: 0, data: { kind: "name", target: found.target } },
+  ];
   if (question.type === TYPE.SOA) reply.authorities = [soaRecord(context)];
   reply.edns = ednsReply(question, reply);
   return reply;
@@ -67,7 +77,10 @@ function createResolveContext(context: AnswerContext, depth: number): ResolveCon
         if (depth === 0) return [];
         const question = buildInternalQuestion(name, TYPE.ANY);
         const reply = emptyReply(question);
-        yield* fillReply(reply, question, { ...createResolveContext(context, depth - 1), transport: "udp" });
+        yield* fillReply(reply, question, {
+          ...createResolveContext(context, depth - 1),
+          transport: "udp",
+        });
         return reply.answers;
       }
       if (context.settings.recursors.length === 0) return [];
@@ -98,7 +111,12 @@ function* fillReply(reply: Reply, question: Question, context: ResolveContext): 
   }
 }
 
-function* fillNode(reply: Reply, question: Question, parsed: Extract<ParsedQueryName, { kind: "node" }>, context: ResolveContext): AnswerSteps<void> {
+function* fillNode(
+  reply: Reply,
+  question: Question,
+  parsed: Extract<ParsedQueryName, { kind: "node" }>,
+  context: ResolveContext,
+): AnswerSteps<void> {
   const { type, name } = question;
   if (!NODE_TYPES.has(type)) return;
   const found: LookupResult = yield parsed;
@@ -113,25 +131,64 @@ function* fillNode(reply: Reply, question: Question, parsed: Extract<ParsedQuery
   if (!asAnswers && nodeMetaTxt) reply.additionals = texts;
 }
 
-function* fillService(reply: Reply, question: Question, parsed: Extract<ParsedQueryName, { kind: "service" }>, context: ResolveContext): AnswerSteps<void> {
+function* fillService(
+  reply: Reply,
+  question: Question,
+  parsed: Extract<ParsedQueryName, { kind: "service" }>,
+  context: ResolveContext,
+): AnswerSteps<void> {
   const { service, tag, flavour, datacenter } = parsed;
   // Gateways are bound to services by config entries, which this version has none of.
   if (flavour === "ingress") return setNegativeResponse(reply, RCODE.nameError, context);
-  const found: LookupResult = yield { kind: "instances", service, tag, connect: flavour === "connect", datacenter };
+  const found: LookupResult = yield {
+    kind: "instances",
+    service,
+    tag,
+    connect: flavour === "connect",
+    datacenter,
+  };
   if (found.kind !== "instances") return setServerFailure(reply);
   const instances = filterHealthy(found.instances, context.settings.onlyPassing);
-  yield* fillInstances(reply, question, { instances: shuffled(instances, context.randomInt), ttl: serviceTtl(context.settings, service) }, context);
+  yield* fillInstances(
+    reply,
+    question,
+    {
+      instances: shuffled(instances, context.randomInt),
+      ttl: serviceTtl(context.settings, service),
+    },
+    context,
+  );
 }
 
-function* fillQuery(reply: Reply, question: Question, parsed: Extract<ParsedQueryName, { kind: "query" }>, context: ResolveContext): AnswerSteps<void> {
+function* fillQuery(
+  reply: Reply,
+  question: Question,
+  parsed: Extract<ParsedQueryName, { kind: "query" }>,
+  context: ResolveContext,
+): AnswerSteps<void> {
   const subnet = question.edns?.subnet;
   reply.forEverybody = false;
-  const found: LookupResult = yield { ...STABLE_SHAPE, ...parsed, clientIp: subnet === undefined ? context.clientIp : (formatIpBytes(subnet.address) ?? "") };
+  const found: LookupResult = yield {
+    ...STABLE_SHAPE,
+    ...parsed,
+    clientIp: subnet === undefined ? context.clientIp : (formatIpBytes(subnet.address) ?? ""),
+  };
   if (found.kind !== "query") return setServerFailure(reply);
   if (found.found === undefined) return setNegativeResponse(reply, RCODE.nameError, context);
   const { instances, ttl, service } = found.found;
-  const seconds = ttl === "" ? serviceTtl(context.settings, service) : Math.floor(durationToMs(parseDuration(ttl)) / 1000);
-  yield* fillInstances(reply, question, { instances: found.byChance ? shuffled(instances, context.randomInt) : instances, ttl: seconds }, context);
+  const seconds =
+    ttl === ""
+      ? serviceTtl(context.settings, service)
+      : Math.floor(durationToMs(parseDuration(ttl)) / 1000);
+  yield* fillInstances(
+    reply,
+    question,
+    {
+      instances: found.byChance ? shuffled(instances, context.randomInt) : instances,
+      ttl: seconds,
+    },
+    context,
+  );
 }
 
 interface Instances {
@@ -140,24 +197,42 @@ interface Instances {
   readonly ttl: number;
 }
 
-function* fillInstances(reply: Reply, question: Question, { instances, ttl }: Instances, context: ResolveContext): AnswerSteps<void> {
+function* fillInstances(
+  reply: Reply,
+  question: Question,
+  { instances, ttl }: Instances,
+  context: ResolveContext,
+): AnswerSteps<void> {
   if (instances.length === 0) return setNegativeResponse(reply, RCODE.nameError, context);
   const records = yield* serviceRecords(instances, question, ttl, context);
   reply.answers = records.answers;
   reply.additionals = records.additionals;
   reply.randomized = instances.length > 1;
   truncateReply(reply, question, context);
-  if (reply.answers.length === 0 && !reply.truncated) setNegativeResponse(reply, RCODE.noError, context);
+  if (reply.answers.length === 0 && !reply.truncated)
+    setNegativeResponse(reply, RCODE.noError, context);
 }
 
 /** Answers with the address encoded in the name itself, regardless of the query type. */
-function fillAddress(reply: Reply, labels: readonly string[], hex: string, context: ResolveContext): void {
+function fillAddress(
+  reply: Reply,
+  labels: readonly string[],
+  hex: string,
+  context: ResolveContext,
+): void {
   const name = `${labels.join(".")}.${context.identity.domain}`;
   const size = hex.length >> 1;
   if (size !== 4 && size !== 16) return;
   const bytes = /^([0-9a-f]{2})+$/.test(hex) ? Buffer.from(hex, "hex") : undefined;
   if (bytes === undefined) return setNegativeResponse(reply, RCODE.nameError, context);
-  reply.answers = [{ name, type: size === 4 ? TYPE.A : TYPE.AAAA, ttl: context.settings.nodeTtlS, data: { kind: "bytes", bytes } }];
+  reply.answers = [
+    {
+      name,
+      type: size === 4 ? TYPE.A : TYPE.AAAA,
+      ttl: context.settings.nodeTtlS,
+      data: { kind: "bytes", bytes },
+    },
+  ];
 }
 
 /** Makes the reply a negative response, with an SOA record for negative caching (RFC 2308). */
@@ -174,19 +249,35 @@ function soaRecord({ identity: place, settings, nowS }: AnswerContext): DnsRecor
   const { domain } = place;
   const { refresh, retry, expire, minTtl } = settings.soa;
   const numbers = [nowS, refresh, retry, expire, minTtl] as const;
-  return { name: domain, type: TYPE.SOA, ttl: minTtl, data: { kind: "soa", server: `ns.${domain}`, mailbox: `hostmaster.${domain}`, numbers } };
+  return {
+    name: domain,
+    type: TYPE.SOA,
+    ttl: minTtl,
+    data: { kind: "soa", server: `ns.${domain}`, mailbox: `hostmaster.${domain}`, numbers },
+  };
 }
 
 /** Returns NS records for a random sample of this datacenter's servers, with glue records. */
-function* nameServers(context: ResolveContext): AnswerSteps<readonly [servers: readonly DnsRecord[], glue: readonly DnsRecord[]]> {
+function* nameServers(
+  context: ResolveContext,
+): AnswerSteps<readonly [servers: readonly DnsRecord[], glue: readonly DnsRecord[]]> {
   const { domain, datacenter } = context.identity;
   const ttl = context.settings.nodeTtlS;
-  const lookup: Lookup = { kind: "instances", service: "consul", tag: "", connect: false, datacenter };
+  const lookup: Lookup = {
+    kind: "instances",
+    service: "consul",
+    tag: "",
+    connect: false,
+    datacenter,
+  };
   const found: LookupResult = yield lookup;
   const servers: DnsRecord[] = [];
   const glue: DnsRecord[] = [];
   if (found.kind !== "instances") return [servers, glue];
-  for (const { node } of shuffled(filterHealthy(found.instances, context.settings.onlyPassing), context.randomInt)) {
+  for (const { node } of shuffled(
+    filterHealthy(found.instances, context.settings.onlyPassing),
+    context.randomInt,
+  )) {
     // Skip node names that are not valid host names, since clients could not query them.
     if (!/^[A-Za-z0-9-]+$/.test(node.node)) continue;
     const target = `${node.node}.node.${node.datacenter}.${domain}`.toLowerCase();

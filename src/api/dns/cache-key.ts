@@ -20,7 +20,10 @@ const folded = Buffer.alloc(MAX_CACHEABLE_QUERY_BYTES);
  * use compression pointers into lowercase suffixes of the question name, so the key also includes
  * the number of trailing lowercase labels.
  */
-export function buildResponseCacheKey(bytes: Buffer, transport: "udp" | "tcp"): ResponseCacheKey | undefined {
+export function buildResponseCacheKey(
+  bytes: Buffer,
+  transport: "udp" | "tcp",
+): ResponseCacheKey | undefined {
   if (bytes.length > MAX_CACHEABLE_QUERY_BYTES) return undefined;
   let at = NAME_OFFSET;
   let lowercaseLabels = 0;
@@ -38,8 +41,12 @@ export function buildResponseCacheKey(bytes: Buffer, transport: "udp" | "tcp"): 
   const nameEnd = at + 1;
   if (!mixed) return { key: transport + bytes.toString("latin1", ID_BYTES), nameEnd };
   bytes.copy(folded);
-  for (let byte = NAME_OFFSET; byte < nameEnd; byte++) if (isUpperCase(folded[byte])) folded[byte] = (folded[byte] ?? 0) | 0x20;
-  return { key: `${transport}/${lowercaseLabels}/${folded.toString("latin1", ID_BYTES, bytes.length)}`, nameEnd };
+  for (let byte = NAME_OFFSET; byte < nameEnd; byte++)
+    if (isUpperCase(folded[byte])) folded[byte] = (folded[byte] ?? 0) | 0x20;
+  return {
+    key: `${transport}/${lowercaseLabels}/${folded.toString("latin1", ID_BYTES, bytes.length)}`,
+    nameEnd,
+  };
 }
 
 /** An invalid label length, used as a sentinel when the message ends inside the name. */

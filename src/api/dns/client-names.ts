@@ -21,11 +21,18 @@ export interface ClientNames {
  * Builds a response with the addresses in random order. The TTL is 0 because tasks are short-lived.
  * As in Docker, the response is not authoritative.
  */
-export function buildClientReply(question: Question, addresses: readonly string[], context: AnswerContext): Reply {
+export function buildClientReply(
+  question: Question,
+  addresses: readonly string[],
+  context: AnswerContext,
+): Reply {
   const reply = emptyReply(question);
   const records = addresses.flatMap((address) => addressRecord(question.name, address, 0) ?? []);
-  const answers = records.filter(({ type }) => question.type === type || question.type === TYPE.ANY);
-  for (let left = answers.length; left > 1; left--) answers.push(...answers.splice(context.randomInt(left), 1));
+  const answers = records.filter(
+    ({ type }) => question.type === type || question.type === TYPE.ANY,
+  );
+  for (let left = answers.length; left > 1; left--)
+    answers.push(...answers.splice(context.randomInt(left), 1));
   reply.answers = answers;
   reply.recursionAvailable = context.settings.recursors.length > 0;
   truncateReply(reply, question, context);

@@ -31,7 +31,8 @@ export class CompressionTable {
   find(name: string): number | undefined {
     const before = this.#question.length - name.length;
     if (this.#isPlain && before >= 0 && this.#question.endsWith(name)) {
-      if (before === 0 || (this.#question[before - 1] === "." && !UPPERCASE.test(name))) return HEADER_BYTES + before;
+      if (before === 0 || (this.#question[before - 1] === "." && !UPPERCASE.test(name)))
+        return HEADER_BYTES + before;
     }
     if (this.#table !== undefined) return this.#table.get(name);
     const at = this.#texts.indexOf(name);

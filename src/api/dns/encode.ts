@@ -30,7 +30,9 @@ export function encodeReply(reply: Reply, compress: boolean): Buffer | undefined
  */
 export function encodeCacheableReply(reply: Reply, compress: boolean): EncodedReply | undefined {
   const { at, serials } = write(reply, compress);
-  return at > TCP_MAX_BYTES ? undefined : { message: Buffer.from(scratch.subarray(0, at)), serials };
+  return at > TCP_MAX_BYTES
+    ? undefined
+    : { message: Buffer.from(scratch.subarray(0, at)), serials };
 }
 
 /**
@@ -83,7 +85,10 @@ function write(reply: Reply, compress: boolean): Writer {
   return writer;
 }
 
-function writeHeader(reply: Reply, ...counts: readonly [answers: number, authorities: number, additionals: number]): void {
+function writeHeader(
+  reply: Reply,
+  ...counts: readonly [answers: number, authorities: number, additionals: number]
+): void {
   const { head } = reply;
   const flags =
     0x8000 |
@@ -229,7 +234,8 @@ class Writer {
     if (!this.#compress) return false;
     this.#compressionTable ??= new CompressionTable(this.#questionName, this.#question);
     const there = this.#compressionTable.find(end);
-    if (there === undefined && offset <= POINTER_MAX_OFFSET) this.#compressionTable.add(end, offset);
+    if (there === undefined && offset <= POINTER_MAX_OFFSET)
+      this.#compressionTable.add(end, offset);
     if (there === undefined || !mayPoint) return false;
     this.#pointer(there);
     return true;

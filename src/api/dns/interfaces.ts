@@ -1,7 +1,17 @@
-import type { Backend, MethodName, ReadResponse, ReadMeta, MethodRequest, MethodResponse } from "../../model/index.ts";
+import type {
+  Backend,
+  MethodName,
+  MethodRequest,
+  MethodResponse,
+  ReadMeta,
+  ReadResponse,
+} from "../../model/index.ts";
 
 /** The read methods used by the DNS server. */
-export type LocalMethod = Extract<MethodName, "Catalog.Nodes" | "Catalog.NodeServices" | "Health.ServiceNodes" | "Internal.Services">;
+export type LocalMethod = Extract<
+  MethodName,
+  "Catalog.Nodes" | "Catalog.NodeServices" | "Health.ServiceNodes" | "Internal.Services"
+>;
 
 /** The result of reading local state. */
 export interface LocalRead<M extends LocalMethod> {
@@ -46,7 +56,11 @@ export interface DnsAgentCache {
   get<M extends "Health.ServiceNodes" | "Query.Execute">(
     method: M,
     request: MethodRequest<M>,
-    options: { readonly maxAgeMs: number | undefined; readonly staleIfErrorMs: number; readonly mustRevalidate: boolean },
+    options: {
+      readonly maxAgeMs: number | undefined;
+      readonly staleIfErrorMs: number;
+      readonly mustRevalidate: boolean;
+    },
     onCancel: (cancel: () => void) => void,
   ): Promise<{ readonly answer: MethodResponse<M> }>;
 }

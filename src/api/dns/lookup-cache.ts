@@ -34,8 +34,14 @@ export class LookupCache {
    * Caches a result read in this tick if the key is a repeat and there is space, arming `watch`
    * immediately. Returns a function that subscribes to changes.
    */
-  put(key: string, found: LookupResult, now: MonotonicMs, watch: CachedLookup["watch"]): CachedLookup["watch"] {
-    if (!this.#repeats.isRepeat(key, now, SHORT_CACHE_TTL_MS) || !this.#makeSpace(now)) return watch;
+  put(
+    key: string,
+    found: LookupResult,
+    now: MonotonicMs,
+    watch: CachedLookup["watch"],
+  ): CachedLookup["watch"] {
+    if (!this.#repeats.isRepeat(key, now, SHORT_CACHE_TTL_MS) || !this.#makeSpace(now))
+      return watch;
     const listeners = new Set<() => void>();
     const entry: Entry = {
       found,

@@ -1,9 +1,21 @@
 import type { Clock, Logger } from "../../lib/platform/index.ts";
 import { crashOnBug, unreachable } from "../../lib/util/assert.ts";
-import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
-import type { CheckedInstance, ReadOptions, MethodRequest, MethodResponse } from "../../model/index.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import type {
+  CheckedInstance,
+  MethodRequest,
+  MethodResponse,
+  ReadOptions,
+} from "../../model/index.ts";
 import type { AnswerSources } from "./answer-sources.ts";
-import type { DnsAgentCache, DnsRpcBackend, LocalExecution, LocalMethod, LocalRead, LocalReads } from "./interfaces.ts";
+import type {
+  DnsAgentCache,
+  DnsRpcBackend,
+  LocalExecution,
+  LocalMethod,
+  LocalRead,
+  LocalReads,
+} from "./interfaces.ts";
 import { SHORT_CACHE_TTL_MS, STALE_THRESHOLD_MS } from "./limits.ts";
 import { LookupCache } from "./lookup-cache.ts";
 import type { Lookup, LookupResult } from "./lookups.ts";
@@ -52,7 +64,10 @@ export class LookupResolver {
   /** Returns whether the local state is recent enough to serve without counting as stale. */
   isFresh({ maxStaleMs }: DnsSettings): boolean {
     const { local } = this.#options;
-    return local === undefined || local.contact().lastContactMs <= Math.min(maxStaleMs, STALE_THRESHOLD_MS);
+    return (
+      local === undefined ||
+      local.contact().lastContactMs <= Math.min(maxStaleMs, STALE_THRESHOLD_MS)
+    );
   }
 
   clearCache(): void {
@@ -60,18 +75,35 @@ export class LookupResolver {
     this.#reverse?.forget();
   }
 
-  find(lookup: Lookup, settings: DnsSettings, sources: AnswerSources): LookupResult | Promise<LookupResult> {
-    return this.#findLocal(lookup, settings, sources) ?? this.#findRemote(lookup, settings, sources);
+  find(
+    lookup: Lookup,
+    settings: DnsSettings,
+    sources: AnswerSources,
+  ): LookupResult | Promise<LookupResult> {
+    return (
+      this.#findLocal(lookup, settings, sources) ?? this.#findRemote(lookup, settings, sources)
+    );
   }
 
   /**
    * Looks up local state. Returns `undefined` if it is unavailable, too stale or for another
    * datacenter.
    */
-  #findLocal(lookup: Lookup, settings: DnsSettings, sources: AnswerSources): LookupResult | undefined {
+  #findLocal(
+    lookup: Lookup,
+    settings: DnsSettings,
+    sources: AnswerSources,
+  ): LookupResult | undefined {
     const { local, identity: place, clock } = this.#options;
-    if (local === undefined || !settings.allowStale || settings.useCache || lookup.kind === "elsewhere") return undefined;
-    if (lookup.kind === "reverse") return this.#findLocalReverse(lookup.name, local, settings, sources);
+    if (
+      local === undefined ||
+      !settings.allowStale ||
+      settings.useCache ||
+      lookup.kind === "elsewhere"
+    )
+      return undefined;
+    if (lookup.kind === "reverse")
+      return this.#findLocalReverse(lookup.name, local, settings, sources);
     if (lookup.datacenter !== place.datacenter) return undefined;
     const key = getCacheKey(lookup);
     const now = clock.now();
@@ -92,25 +124,41 @@ export class LookupResolver {
     return found;
   }
 
-  #executeLocalQuery(lookup: Extract<Lookup, { kind: "query" }>, local: LocalReads, settings: DnsSettings, sources: AnswerSources): LookupResult | undefined {
+  #executeLocalQuery(
+    lookup: Extract<Lookup, { kind: "query" }>,
+    local: LocalReads,
+    settings: DnsSettings,
+    sources: AnswerSources,
+  ): LookupResult | undefined {
     let run: LocalExecution | undefined;
     try {
       run = local.execute(queryRequest(lookup, this.#options.identity, settings));
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
       sources.markUncacheable();
-      return error.code === "not-found" ? { kind: "query", found: undefined, byChance: false } : FAILED;
+      return error.code === "not-found"
+        ? { kind: "query", found: undefined, byChance: false }
+        : FAILED;
     }
-    if (run === undefined || run.execution.meta.lastContactMs > settings.maxStaleMs) return undefined;
+    if (run === undefined || run.execution.meta.lastContactMs > settings.maxStaleMs)
+      return undefined;
     this.#countIfStale(run.execution.meta.lastContactMs);
     const { byChance } = run;
     const found: LookupResult = { kind: "query", found: run.execution.found, byChance };
-    if (byChance) sources.reads(this.#lookups.put(getCacheKey(lookup), found, this.#options.clock.now(), run.watch));
+    if (byChance)
+      sources.reads(
+        this.#lookups.put(getCacheKey(lookup), found, this.#options.clock.now(), run.watch),
+      );
     else sources.markUncacheable();
     return found;
   }
 
-  #local<M extends LocalMethod>(local: LocalReads, method: M, request: MethodRequest<M>, { maxStaleMs }: DnsSettings): LocalRead<M> | undefined {
+  #local<M extends LocalMethod>(
+    local: LocalReads,
+    method: M,
+    request: MethodRequest<M>,
+    { maxStaleMs }: DnsSettings,
+  ): LocalRead<M> | undefined {
     const read = local.read(method, request);
     if (read.meta.lastContactMs > maxStaleMs) return undefined;
     this.#countIfStale(read.meta.lastContactMs);
@@ -118,12 +166,22 @@ export class LookupResolver {
   }
 
   /** Resolves a reverse lookup from an index that is rebuilt after a node or service changes. */
-  #findLocalReverse(name: string, local: LocalReads, settings: DnsSettings, sources: AnswerSources): LookupResult | undefined {
+  #findLocalReverse(
+    name: string,
+    local: LocalReads,
+    settings: DnsSettings,
+    sources: AnswerSources,
+  ): LookupResult | undefined {
     const { lastContactMs } = local.contact();
     if (lastContactMs > settings.maxStaleMs) return undefined;
     this.#countIfStale(lastContactMs);
     // No watch fires when permissions change.
-    if (this.isGuarded && this.#reverse !== undefined && this.#options.clock.now() - this.#reverse.createdAt > SHORT_CACHE_TTL_MS) this.#reverse.forget();
+    if (
+      this.isGuarded &&
+      this.#reverse !== undefined &&
+      this.#options.clock.now() - this.#reverse.createdAt > SHORT_CACHE_TTL_MS
+    )
+      this.#reverse.forget();
     const { index, listeners } = this.#reverse ?? this.#buildReverseIndex(local, settings);
     sources.reads((changed) => {
       listeners.add(changed);
@@ -143,18 +201,31 @@ export class LookupResolver {
       for (const changed of [...listeners]) changed();
     };
     const armed = [nodes.watch(forget), services.watch(forget)];
-    this.#reverse = { index: buildReverseIndex(nodes.value, services.value, this.#options.identity), createdAt: this.#options.clock.now(), listeners, forget };
+    this.#reverse = {
+      index: buildReverseIndex(nodes.value, services.value, this.#options.identity),
+      createdAt: this.#options.clock.now(),
+      listeners,
+      forget,
+    };
     return this.#reverse;
   }
 
-  async #findRemote(lookup: Lookup, settings: DnsSettings, sources: AnswerSources): Promise<LookupResult> {
+  async #findRemote(
+    lookup: Lookup,
+    settings: DnsSettings,
+    sources: AnswerSources,
+  ): Promise<LookupResult> {
     sources.markUncacheable();
     try {
       return await this.#fetch(lookup, settings);
     } catch (error) {
       crashOnBug(error);
-      if (error instanceof KvorumError && error.code === "unknown-datacenter") return emptyResult(lookup);
-      this.#options.logger.warn("Lookup failed", { kind: lookup.kind, error: getErrorMessage(error) });
+      if (error instanceof KvorumError && error.code === "unknown-datacenter")
+        return emptyResult(lookup);
+      this.#options.logger.warn("Lookup failed", {
+        kind: lookup.kind,
+        error: getErrorMessage(error),
+      });
       return FAILED;
     }
   }
@@ -163,12 +234,18 @@ export class LookupResolver {
     const { backend, recursors } = this.#options;
     switch (lookup.kind) {
       case "elsewhere":
-        return { kind: "elsewhere", records: await recursors.resolveAddresses(lookup.name, settings) };
+        return {
+          kind: "elsewhere",
+          records: await recursors.resolveAddresses(lookup.name, settings),
+        };
       case "query":
         return this.#query(lookup, settings);
       case "node": {
         const { value } = this.#trackStaleness(
-          await backend.call("Catalog.NodeServices", { node: lookup.node, options: buildReadOptions(lookup.datacenter, settings) }),
+          await backend.call("Catalog.NodeServices", {
+            node: lookup.node,
+            options: buildReadOptions(lookup.datacenter, settings),
+          }),
         );
         return { kind: "node", node: value?.node };
       }
@@ -184,32 +261,46 @@ export class LookupResolver {
   async #findAddressOwner(name: string, settings: DnsSettings): Promise<LookupResult> {
     const { identity: place, backend } = this.#options;
     const options = buildReadOptions(place.datacenter, settings);
-    const nodes = this.#trackStaleness(await backend.call("Catalog.Nodes", { nodeMeta: {}, near: "", options })).value;
+    const nodes = this.#trackStaleness(
+      await backend.call("Catalog.Nodes", { nodeMeta: {}, near: "", options }),
+    ).value;
     const target = buildReverseIndex(nodes, [], place).get(name);
     if (target !== undefined) return { kind: "reverse", target };
-    const instances = this.#trackStaleness(await backend.call("Internal.Services", { options })).value;
+    const instances = this.#trackStaleness(
+      await backend.call("Internal.Services", { options }),
+    ).value;
     return { kind: "reverse", target: buildReverseIndex([], instances, place).get(name) };
   }
 
-  async #instances(lookup: Extract<Lookup, { kind: "instances" }>, settings: DnsSettings): Promise<readonly CheckedInstance[]> {
+  async #instances(
+    lookup: Extract<Lookup, { kind: "instances" }>,
+    settings: DnsSettings,
+  ): Promise<readonly CheckedInstance[]> {
     const { backend, cache } = this.#options;
     const request = instancesRequest(lookup, settings);
-    if (!settings.useCache || cache === undefined) return this.#trackStaleness(await backend.call("Health.ServiceNodes", request)).value;
-    return (await cache.get("Health.ServiceNodes", request, buildCacheOptions(settings), () => {})).answer.value;
+    if (!settings.useCache || cache === undefined)
+      return this.#trackStaleness(await backend.call("Health.ServiceNodes", request)).value;
+    return (await cache.get("Health.ServiceNodes", request, buildCacheOptions(settings), () => {}))
+      .answer.value;
   }
 
-  async #query(lookup: Extract<Lookup, { kind: "query" }>, settings: DnsSettings): Promise<LookupResult> {
+  async #query(
+    lookup: Extract<Lookup, { kind: "query" }>,
+    settings: DnsSettings,
+  ): Promise<LookupResult> {
     const { backend, cache, identity: place } = this.#options;
     const request = queryRequest(lookup, place, settings);
     try {
       const answer =
         settings.useCache && cache !== undefined
-          ? (await cache.get("Query.Execute", request, buildCacheOptions(settings), () => {})).answer
+          ? (await cache.get("Query.Execute", request, buildCacheOptions(settings), () => {}))
+              .answer
           : await backend.call("Query.Execute", request);
       this.#countIfStale(answer.meta.lastContactMs);
       return { kind: "query", found: answer.found, byChance: false };
     } catch (error) {
-      if (error instanceof KvorumError && error.code === "not-found") return { kind: "query", found: undefined, byChance: false };
+      if (error instanceof KvorumError && error.code === "not-found")
+        return { kind: "query", found: undefined, byChance: false };
       throw error;
     }
   }
@@ -243,7 +334,10 @@ function emptyResult(lookup: Lookup): LookupResult {
 }
 
 /** Wraps a read result according to the kind of lookup. */
-function toLookupResult(lookup: Extract<Lookup, { kind: "node" | "instances" }>, value: NodeRead | readonly CheckedInstance[]): LookupResult {
+function toLookupResult(
+  lookup: Extract<Lookup, { kind: "node" | "instances" }>,
+  value: NodeRead | readonly CheckedInstance[],
+): LookupResult {
   if (lookup.kind === "node") return { kind: "node", node: (value as NodeRead)?.node };
   return { kind: "instances", instances: value as readonly CheckedInstance[] };
 }
@@ -281,13 +375,34 @@ function queryRequest(
   };
 }
 
-function buildReadOptions(datacenter: string, { allowStale, maxStaleMs }: DnsSettings): ReadOptions {
-  return { datacenter, token: "", consistency: allowStale ? "stale" : "default", maxStaleMs, minIndex: 0, maxWaitMs: 0, filter: "" };
+function buildReadOptions(
+  datacenter: string,
+  { allowStale, maxStaleMs }: DnsSettings,
+): ReadOptions {
+  return {
+    datacenter,
+    token: "",
+    consistency: allowStale ? "stale" : "default",
+    maxStaleMs,
+    minIndex: 0,
+    maxWaitMs: 0,
+    filter: "",
+  };
 }
 
-function instancesRequest(lookup: Extract<Lookup, { kind: "instances" }>, settings: DnsSettings): MethodRequest<"Health.ServiceNodes"> {
+function instancesRequest(
+  lookup: Extract<Lookup, { kind: "instances" }>,
+  settings: DnsSettings,
+): MethodRequest<"Health.ServiceNodes"> {
   const { service, tag, connect, datacenter } = lookup;
-  return { service, connect, tags: tag === "" ? [] : [tag], nodeMeta: {}, near: "", options: buildReadOptions(datacenter, settings) };
+  return {
+    service,
+    connect,
+    tags: tag === "" ? [] : [tag],
+    nodeMeta: {},
+    near: "",
+    options: buildReadOptions(datacenter, settings),
+  };
 }
 
 function buildCacheOptions({ cacheMaxAgeMs }: DnsSettings): {
@@ -295,5 +410,9 @@ function buildCacheOptions({ cacheMaxAgeMs }: DnsSettings): {
   readonly staleIfErrorMs: number;
   readonly mustRevalidate: boolean;
 } {
-  return { maxAgeMs: cacheMaxAgeMs === 0 ? undefined : cacheMaxAgeMs, staleIfErrorMs: 0, mustRevalidate: false };
+  return {
+    maxAgeMs: cacheMaxAgeMs === 0 ? undefined : cacheMaxAgeMs,
+    staleIfErrorMs: 0,
+    mustRevalidate: false,
+  };
 }

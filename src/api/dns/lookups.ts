@@ -4,8 +4,19 @@ import type { DnsRecord } from "./records.ts";
 /** A request for data needed to build a response. Names are lowercase. */
 export type Lookup =
   | { readonly kind: "node"; readonly node: string; readonly datacenter: string }
-  | { readonly kind: "instances"; readonly service: string; readonly tag: string; readonly connect: boolean; readonly datacenter: string }
-  | { readonly kind: "query"; readonly query: string; readonly datacenter: string; readonly clientIp: string }
+  | {
+      readonly kind: "instances";
+      readonly service: string;
+      readonly tag: string;
+      readonly connect: boolean;
+      readonly datacenter: string;
+    }
+  | {
+      readonly kind: "query";
+      readonly query: string;
+      readonly datacenter: string;
+      readonly clientIp: string;
+    }
   /** Finds the owner of the address in a reverse name such as `4.3.2.1.in-addr.arpa`. */
   | { readonly kind: "reverse"; readonly name: string }
   /**
@@ -22,7 +33,11 @@ export type LookupResult =
    * `shuffle` is true if the instances must be shuffled, and false if they are already in response
    * order.
    */
-  | { readonly kind: "query"; readonly found: PreparedQueryResult | undefined; readonly byChance: boolean }
+  | {
+      readonly kind: "query";
+      readonly found: PreparedQueryResult | undefined;
+      readonly byChance: boolean;
+    }
   | { readonly kind: "reverse"; readonly target: string | undefined }
   | { readonly kind: "elsewhere"; readonly records: readonly DnsRecord[] }
   | { readonly kind: "failed" };

@@ -15,13 +15,33 @@ export interface DnsMetrics {
 export function createDnsMetrics(metrics: Metrics, node: string): DnsMetrics {
   const labels = { node };
   return {
-    domainQuery: metrics.histogram("dns.domain_query", "Time to handle a query for a name in the domain, in ms", labels),
+    domainQuery: metrics.histogram(
+      "dns.domain_query",
+      "Time to handle a query for a name in the domain, in ms",
+      labels,
+    ),
     ptrQuery: metrics.histogram("dns.ptr_query", "Time to handle a reverse lookup, in ms", labels),
-    staleQueries: metrics.counter("dns.stale_queries", "Responses served more than 5 s after the last contact with the leader", labels),
-    malformed: metrics.counter("dns.malformed", "Malformed messages that were rejected or ignored", labels),
-    dropped: metrics.counter("dns.dropped", "Queries and connections dropped because of overload", labels),
+    staleQueries: metrics.counter(
+      "dns.stale_queries",
+      "Responses served more than 5 s after the last contact with the leader",
+      labels,
+    ),
+    malformed: metrics.counter(
+      "dns.malformed",
+      "Malformed messages that were rejected or ignored",
+      labels,
+    ),
+    dropped: metrics.counter(
+      "dns.dropped",
+      "Queries and connections dropped because of overload",
+      labels,
+    ),
     unsent: metrics.counter("dns.unsent", "Responses that could not be sent", labels),
-    recursorFailed: metrics.counter("dns.recursor_failed", "Recursor queries that failed or timed out", labels),
+    recursorFailed: metrics.counter(
+      "dns.recursor_failed",
+      "Recursor queries that failed or timed out",
+      labels,
+    ),
     cacheHits: metrics.counter("dns.kept", "Responses served from the cache", labels),
   };
 }

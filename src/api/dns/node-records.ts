@@ -23,7 +23,11 @@ export interface NodeOwner {
  * Returns a node's address record, or a CNAME and its target's records if the address is a host
  * name. Returns nothing if the address family does not match the query.
  */
-export function* nodeRecords(node: CatalogNode, { name, type, ttl }: NodeOwner, context: ResolveContext): AnswerSteps<readonly DnsRecord[]> {
+export function* nodeRecords(
+  node: CatalogNode,
+  { name, type, ttl }: NodeOwner,
+  context: ResolveContext,
+): AnswerSteps<readonly DnsRecord[]> {
   const address = nodeAddress(node, type, node.datacenter, context.identity);
   if (address !== "" && !(ipBytes(address) !== undefined)) {
     const target = stripTrailingDot(node.address);
@@ -39,9 +43,17 @@ export function matchesQueryType(record: DnsRecord, type: number): boolean {
 }
 
 /** Returns node metadata as `key=value` TXT records, escaped as in RFC 1464 §2. */
-export function metaRecords({ meta }: CatalogNode, name: string, ttl: number): readonly DnsRecord[] {
+export function metaRecords(
+  { meta }: CatalogNode,
+  name: string,
+  ttl: number,
+): readonly DnsRecord[] {
   return Object.entries(meta ?? {}).map(([key, value]) =>
-    textRecord(name, key.toLowerCase().startsWith(RAW_TXT_PREFIX) ? value : `${quotedKey(key)}=${quoted(value)}`, ttl),
+    textRecord(
+      name,
+      key.toLowerCase().startsWith(RAW_TXT_PREFIX) ? value : `${quotedKey(key)}=${quoted(value)}`,
+      ttl,
+    ),
   );
 }
 

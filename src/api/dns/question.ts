@@ -73,20 +73,39 @@ export function decodeQuestion(bytes: Buffer): DecodedQuery {
     questionBytes: EMPTY_BYTES,
     name: "",
   };
-  if (opcode !== OPCODE.query && opcode !== OPCODE.notify) return { kind: "refuse", head, code: RCODE.notImplemented };
+  if (opcode !== OPCODE.query && opcode !== OPCODE.notify)
+    return { kind: "refuse", head, code: RCODE.notImplemented };
   const questions = bytes.readUInt16BE(4);
   const answers = bytes.readUInt16BE(6);
   const authorities = bytes.readUInt16BE(8);
   const additionals = bytes.readUInt16BE(10);
-  if (questions !== 1 || answers > 1 || authorities > 1 || additionals > 2) return { kind: "refuse", head, code: RCODE.formatError };
+  if (questions !== 1 || answers > 1 || authorities > 1 || additionals > 2)
+    return { kind: "refuse", head, code: RCODE.formatError };
   if (bytes.length === HEADER_BYTES) return { kind: "refuse", head, code: RCODE.refused };
   const section = readQuestionSection(bytes);
   if (section === undefined) return { kind: "refuse", head, code: RCODE.formatError };
   const { name, type, end } = section;
   const rest = readRest(bytes, end, answers + authorities + additionals);
-  if (rest === undefined) return { kind: "refuse", head: { ...STABLE_SHAPE, ...head, questionBytes: section.bytes, name }, code: RCODE.formatError };
+  if (rest === undefined)
+    return {
+      kind: "refuse",
+      head: { ...STABLE_SHAPE, ...head, questionBytes: section.bytes, name },
+      code: RCODE.formatError,
+    };
   const echoed = opcode === OPCODE.query ? flags & ECHOED : 0;
-  return { kind: "question", question: { id: head.id, opcode, echoed, questionBytes: section.bytes, name, type, class: section.class, edns: rest.edns } };
+  return {
+    kind: "question",
+    question: {
+      id: head.id,
+      opcode,
+      echoed,
+      questionBytes: section.bytes,
+      name,
+      type,
+      class: section.class,
+      edns: rest.edns,
+    },
+  };
 }
 
 interface QuestionSection {
@@ -109,7 +128,8 @@ function readQuestionSection(bytes: Buffer): QuestionSection | undefined {
   if (left === 1) return undefined;
   const type = left >= 2 ? bytes.readUInt16BE(end) : 0;
   const kind = left >= 4 ? bytes.readUInt16BE(end + 2) : 0;
-  if (left >= 4) return { name, type, class: kind, bytes: bytes.subarray(HEADER_BYTES, end + 4), end: end + 4 };
+  if (left >= 4)
+    return { name, type, class: kind, bytes: bytes.subarray(HEADER_BYTES, end + 4), end: end + 4 };
   const whole = Buffer.alloc(end - HEADER_BYTES + 4);
   bytes.copy(whole, 0, HEADER_BYTES, left >= 2 ? end + 2 : end);
   return { name, type, class: kind, bytes: whole, end: bytes.length };
@@ -170,14 +190,28 @@ export function labelText(bytes: Buffer, from: number, to: number): string {
 }
 
 function isPlain(byte: number): boolean {
-  return byte > 32 && byte < 127 && byte !== 0x2e && byte !== 0x5c && byte !== 0x22 && byte !== 0x28 && byte !== 0x29 && byte !== 0x3b && byte !== 0x40;
+  return (
+    byte > 32 &&
+    byte < 127 &&
+    byte !== 0x2e &&
+    byte !== 0x5c &&
+    byte !== 0x22 &&
+    byte !== 0x28 &&
+    byte !== 0x29 &&
+    byte !== 0x3b &&
+    byte !== 0x40
+  );
 }
 
 /**
  * Scans the records after the question for an OPT record. Returns `undefined` if they are
  * malformed. The message may end between records.
  */
-function readRest(bytes: Buffer, from: number, count: number): { readonly edns: Edns | undefined } | undefined {
+function readRest(
+  bytes: Buffer,
+  from: number,
+  count: number,
+): { readonly edns: Edns | undefined } | undefined {
   let at = from;
   let edns: Edns | undefined;
   for (let left = count; left > 0 && at < bytes.length; left--) {
@@ -206,7 +240,11 @@ function skipName(bytes: Buffer, from: number): number | undefined {
   }
 }
 
-function readOptions(bytes: Buffer, from: number, end: number): { readonly subnet: ClientSubnet | undefined } | undefined {
+function readOptions(
+  bytes: Buffer,
+  from: number,
+  end: number,
+): { readonly subnet: ClientSubnet | undefined } | undefined {
   let subnet: ClientSubnet | undefined;
   for (let at = from; at < end; ) {
     if (at + 4 > end) return undefined;
@@ -233,5 +271,14 @@ function readSubnet(bytes: Buffer): ClientSubnet | undefined {
 
 /** Builds an internal query for following a CNAME. */
 export function buildInternalQuestion(name: string, type: number): Question {
-  return { id: 0, opcode: OPCODE.query, echoed: RD, questionBytes: EMPTY_BYTES, name, type, class: CLASS_IN, edns: undefined };
+  return {
+    id: 0,
+    opcode: OPCODE.query,
+    echoed: RD,
+    questionBytes: EMPTY_BYTES,
+    name,
+    type,
+    class: CLASS_IN,
+    edns: undefined,
+  };
 }

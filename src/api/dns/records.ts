@@ -6,12 +6,24 @@ import { TEXT_MAX_BYTES } from "./limits.ts";
 export type RecordData =
   | { readonly kind: "bytes"; readonly bytes: Uint8Array }
   | { readonly kind: "name"; readonly target: string }
-  | { readonly kind: "srv"; readonly priority: number; readonly weight: number; readonly port: number; readonly target: string }
+  | {
+      readonly kind: "srv";
+      readonly priority: number;
+      readonly weight: number;
+      readonly port: number;
+      readonly target: string;
+    }
   | {
       readonly kind: "soa";
       readonly server: string;
       readonly mailbox: string;
-      readonly numbers: readonly [serial: number, refresh: number, retry: number, expire: number, minTtl: number];
+      readonly numbers: readonly [
+        serial: number,
+        refresh: number,
+        retry: number,
+        expire: number,
+        minTtl: number,
+      ];
     };
 
 /** A resource record of class IN. */
@@ -28,7 +40,12 @@ export interface DnsRecord {
 export function addressRecord(name: string, ip: string, ttl: number): DnsRecord | undefined {
   const bytes = ipBytes(ip);
   if (bytes === undefined) return undefined;
-  return { name, type: bytes.length === 4 ? TYPE.A : TYPE.AAAA, ttl, data: { kind: "bytes", bytes } };
+  return {
+    name,
+    type: bytes.length === 4 ? TYPE.A : TYPE.AAAA,
+    ttl,
+    data: { kind: "bytes", bytes },
+  };
 }
 
 export function cnameRecord(name: string, target: string, ttl: number): DnsRecord {

@@ -1,5 +1,10 @@
 import dnsPacket, { type Answer } from "dns-packet";
-import { type Connection, type Logger, type Platform, parseAddress } from "../../lib/platform/index.ts";
+import {
+  type Connection,
+  type Logger,
+  type Platform,
+  parseAddress,
+} from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { frameDnsMessage, MessageReader } from "./frames.ts";
 import { RECURSIONS_MAX, UDP_MAX_BYTES } from "./limits.ts";
@@ -23,7 +28,11 @@ export class Recursors {
   readonly #logger: Logger;
   #inFlight = 0;
 
-  constructor(platform: Pick<Platform, "network" | "clock" | "random">, metrics: DnsMetrics, logger: Logger) {
+  constructor(
+    platform: Pick<Platform, "network" | "clock" | "random">,
+    metrics: DnsMetrics,
+    logger: Logger,
+  ) {
     this.#platform = platform;
     this.#metrics = metrics;
     this.#logger = logger;
@@ -33,7 +42,11 @@ export class Recursors {
    * Forwards a raw query over the client's transport. Returns the response with the client's ID
    * restored, or `undefined` if all recursors fail.
    */
-  async forward(question: Buffer, transport: "udp" | "tcp", settings: RecursorSettings): Promise<Buffer | undefined> {
+  async forward(
+    question: Buffer,
+    transport: "udp" | "tcp",
+    settings: RecursorSettings,
+  ): Promise<Buffer | undefined> {
     if (this.#inFlight >= RECURSIONS_MAX) {
       this.#metrics.dropped.add(1);
       return undefined;
@@ -41,7 +54,12 @@ export class Recursors {
     this.#inFlight += 1;
     try {
       for (const recursor of settings.recursors) {
-        const answer = await this.#tryRecursor(recursor, question, transport, settings.recursorTimeoutMs);
+        const answer = await this.#tryRecursor(
+          recursor,
+          question,
+          transport,
+          settings.recursorTimeoutMs,
+        );
         if (answer === undefined) continue;
         answer.writeUInt16BE(question.readUInt16BE(0), 0);
         return answer;
@@ -57,13 +75,24 @@ export class Recursors {
    * truncated. Returns an empty list on failure.
    */
   async resolveAddresses(name: string, settings: RecursorSettings): Promise<readonly DnsRecord[]> {
-    const question = dnsPacket.encode({ type: "query", id: 0, flags: dnsPacket.RECURSION_DESIRED, questions: [{ type: "A", name }] });
+    const question = dnsPacket.encode({
+      type: "query",
+      id: 0,
+      flags: dnsPacket.RECURSION_DESIRED,
+      questions: [{ type: "A", name }],
+    });
     let answer = await this.forward(question, "udp", settings);
-    if (answer !== undefined && isTruncated(answer)) answer = (await this.forward(question, "tcp", settings)) ?? answer;
+    if (answer !== undefined && isTruncated(answer))
+      answer = (await this.forward(question, "tcp", settings)) ?? answer;
     return answer === undefined ? [] : decodeRecords(answer);
   }
 
-  async #tryRecursor(recursor: string, question: Buffer, transport: "udp" | "tcp", timeoutMs: number): Promise<Buffer | undefined> {
+  async #tryRecursor(
+    recursor: string,
+    question: Buffer,
+    transport: "udp" | "tcp",
+    timeoutMs: number,
+  ): Promise<Buffer | undefined> {
     try {
       const answer = await this.#exchange(recursor, question, transport, timeoutMs);
       const code = (answer[3] ?? 0) & 15;
@@ -76,12 +105,19 @@ export class Recursors {
     return undefined;
   }
 
-  async #exchange(recursor: string, question: Buffer, transport: "udp" | "tcp", timeoutMs: number): Promise<Buffer> {
+  async #exchange(
+    recursor: string,
+    question: Buffer,
+    transport: "udp" | "tcp",
+    timeoutMs: number,
+  ): Promise<Buffer> {
     const { host, port } = parseAddress(recursor);
     const [ip = host] = await this.#platform.network.resolve(host);
     const query = Buffer.from(question);
     query.writeUInt16BE(this.#platform.random.int(0x1_0000), 0);
-    return transport === "udp" ? this.#overUdp(ip, port, query, timeoutMs) : this.#overTcp(ip, port, query, timeoutMs);
+    return transport === "udp"
+      ? this.#overUdp(ip, port, query, timeoutMs)
+      : this.#overTcp(ip, port, query, timeoutMs);
   }
 
   async #overUdp(host: string, port: number, query: Buffer, timeoutMs: number): Promise<Buffer> {
@@ -89,13 +125,24 @@ export class Recursors {
     const answered = new Promise<Buffer>((resolve, reject) => {
       settle = (answer) => (answer instanceof Error ? reject(answer) : resolve(answer));
     });
-    const socket = await this.#platform.network.bindDatagrams(host.includes(":") ? "[::]:0" : "0.0.0.0:0", {
-      onMessage: (bytes, from) => {
-        if (from.host === host && from.port === port && bytes.length <= UDP_MAX_BYTES && isResponseTo(bytes, query)) settle?.(bytes);
+    const socket = await this.#platform.network.bindDatagrams(
+      host.includes(":") ? "[::]:0" : "0.0.0.0:0",
+      {
+        onMessage: (bytes, from) => {
+          if (
+            from.host === host &&
+            from.port === port &&
+            bytes.length <= UDP_MAX_BYTES &&
+            isResponseTo(bytes, query)
+          )
+            settle?.(bytes);
+        },
+        onSendFailed: (_to, error) => settle?.(error),
       },
-      onSendFailed: (_to, error) => settle?.(error),
-    });
-    const deadline = this.#platform.clock.after(timeoutMs, () => settle?.(new Error(`no response in ${timeoutMs} ms`)));
+    );
+    const deadline = this.#platform.clock.after(timeoutMs, () =>
+      settle?.(new Error(`no response in ${timeoutMs} ms`)),
+    );
     try {
       socket.send(query, { host, port });
       return await answered;
@@ -111,7 +158,9 @@ export class Recursors {
     let over = false;
     try {
       return await new Promise<Buffer>((resolve, reject) => {
-        deadline = this.#platform.clock.after(timeoutMs, () => reject(new Error(`no answer in ${timeoutMs} ms`)));
+        deadline = this.#platform.clock.after(timeoutMs, () =>
+          reject(new Error(`no answer in ${timeoutMs} ms`)),
+        );
         const reader = new MessageReader();
         const onData = (bytes: Buffer): void => {
           reader.push(bytes);
@@ -120,7 +169,10 @@ export class Recursors {
           if (isResponseTo(message, query)) resolve(message);
           else reject(new Error("response does not match the query"));
         };
-        const handlers = { onData, onClose: (error: Error | undefined) => reject(error ?? new Error("EOF")) };
+        const handlers = {
+          onData,
+          onClose: (error: Error | undefined) => reject(error ?? new Error("EOF")),
+        };
         const address = host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
         this.#platform.network
           .connect(address, () => handlers, timeoutMs)
@@ -140,10 +192,18 @@ export class Recursors {
 
 /** Returns whether a message is the response to a query, with the same ID, name, type and class. */
 function isResponseTo(bytes: Buffer, query: Buffer): boolean {
-  if (bytes.length < 12 || bytes.readUInt16BE(0) !== query.readUInt16BE(0) || (bytes.readUInt16BE(2) & 0x8000) === 0) return false;
+  if (
+    bytes.length < 12 ||
+    bytes.readUInt16BE(0) !== query.readUInt16BE(0) ||
+    (bytes.readUInt16BE(2) & 0x8000) === 0
+  )
+    return false;
   const end = questionEnd(query);
   return (
-    bytes.length >= end && bytes.readUInt16BE(4) === 1 && bytes.toString("latin1", 12, end).toLowerCase() === query.toString("latin1", 12, end).toLowerCase()
+    bytes.length >= end &&
+    bytes.readUInt16BE(4) === 1 &&
+    bytes.toString("latin1", 12, end).toLowerCase() ===
+      query.toString("latin1", 12, end).toLowerCase()
   );
 }
 
@@ -170,6 +230,9 @@ function decodeRecords(answer: Buffer): readonly DnsRecord[] {
 }
 
 function toDnsRecord(record: Answer): DnsRecord | undefined {
-  if (record.type === "A" || record.type === "AAAA") return addressRecord(record.name, record.data, record.ttl ?? 0);
-  return record.type === "CNAME" ? cnameRecord(record.name, record.data, record.ttl ?? 0) : undefined;
+  if (record.type === "A" || record.type === "AAAA")
+    return addressRecord(record.name, record.data, record.ttl ?? 0);
+  return record.type === "CNAME"
+    ? cnameRecord(record.name, record.data, record.ttl ?? 0)
+    : undefined;
 }

@@ -46,7 +46,10 @@ export function emptyReply(head: Head, code: ReplyCode = RCODE.noError): Reply {
 }
 
 /** Builds the OPT record, echoing the client's buffer size and subnet with the response's scope. */
-export function ednsReply({ edns }: Pick<Question, "edns">, { code, forEverybody }: Pick<Reply, "code" | "forEverybody">): EdnsReply | undefined {
+export function ednsReply(
+  { edns }: Pick<Question, "edns">,
+  { code, forEverybody }: Pick<Reply, "code" | "forEverybody">,
+): EdnsReply | undefined {
   if (edns === undefined) return undefined;
   const global = forEverybody || (code !== RCODE.noError && code !== RCODE.formatError);
   return { size: edns.size, option: subnetOption(edns, global) };

@@ -75,7 +75,9 @@ export class Responder {
   respond(bytes: Buffer, client: Client): Response | Promise<Response> {
     try {
       const response = this.#respond(bytes, client);
-      return response instanceof Promise ? response.catch((error: unknown) => this.#handleError(error, bytes)) : response;
+      return response instanceof Promise
+        ? response.catch((error: unknown) => this.#handleError(error, bytes))
+        : response;
     } catch (error) {
       return this.#handleError(error, bytes);
     }
@@ -85,7 +87,9 @@ export class Responder {
     crashOnBug(error);
     this.#options.logger.error("Failed to handle DNS query", { error: getErrorMessage(error) });
     const decoded = decodeQuestion(bytes);
-    return decoded.kind === "question" ? encodeReply(emptyReply(decoded.question, RCODE.serverFailure), true) : undefined;
+    return decoded.kind === "question"
+      ? encodeReply(emptyReply(decoded.question, RCODE.serverFailure), true)
+      : undefined;
   }
 
   #respond(bytes: Buffer, client: Client): Response | Promise<Response> {
@@ -93,8 +97,10 @@ export class Responder {
     const startedAt = clock.now();
     const cacheKey = buildResponseCacheKey(bytes, client.transport);
     const place = { key: cacheKey?.key, chance: random.int(256) };
-    if (startedAt - this.#contactCheckedAt >= SHORT_CACHE_TTL_MS) this.#checkLeaderContact(startedAt);
-    const cached = cacheKey === undefined ? undefined : this.#cache.get(cacheKey.key, startedAt, place.chance);
+    if (startedAt - this.#contactCheckedAt >= SHORT_CACHE_TTL_MS)
+      this.#checkLeaderContact(startedAt);
+    const cached =
+      cacheKey === undefined ? undefined : this.#cache.get(cacheKey.key, startedAt, place.chance);
     if (cached !== undefined) {
       const copy = Buffer.allocUnsafe(cached.message.length);
       cached.message.copy(copy);
@@ -109,43 +115,83 @@ export class Responder {
     const decoded = decodeQuestion(bytes);
     if (decoded.kind !== "question") {
       this.#options.metrics.malformed.add(1);
-      return decoded.kind === "ignore" ? undefined : encodeReply(emptyReply(decoded.head, decoded.code), true);
+      return decoded.kind === "ignore"
+        ? undefined
+        : encodeReply(emptyReply(decoded.head, decoded.code), true);
     }
     return this.#answer(decoded.question, bytes, client, place);
   }
 
-  #answer(question: Question, bytes: Buffer, client: Client, place: CacheSlot): Response | Promise<Response> {
+  #answer(
+    question: Question,
+    bytes: Buffer,
+    client: Client,
+    place: CacheSlot,
+  ): Response | Promise<Response> {
     const { domain, altDomain } = this.#options.identity;
-    const context = this.#options.clientNames === undefined ? undefined : this.#createContext(client);
+    const context =
+      this.#options.clientNames === undefined ? undefined : this.#createContext(client);
     const addresses = context && this.#options.clientNames?.find(question.name, context.clientIp);
-    if (context !== undefined && addresses !== undefined) return encodeReply(buildClientReply(question, addresses, context), true);
-    if (labelsWithin(question.name, [domain, altDomain]) !== undefined) return this.#answerDomainQuery(question, client, place);
-    if (labelsWithin(question.name, ["arpa"]) !== undefined) return this.#reverse(question, bytes, client, place);
-    if (this.#settings.recursors.length === 0) return encodeReply(emptyReply(question, RCODE.refused), true);
+    if (context !== undefined && addresses !== undefined)
+      return encodeReply(buildClientReply(question, addresses, context), true);
+    if (labelsWithin(question.name, [domain, altDomain]) !== undefined)
+      return this.#answerDomainQuery(question, client, place);
+    if (labelsWithin(question.name, ["arpa"]) !== undefined)
+      return this.#reverse(question, bytes, client, place);
+    if (this.#settings.recursors.length === 0)
+      return encodeReply(emptyReply(question, RCODE.refused), true);
     return this.#recurse(question, bytes, client);
   }
 
-  #answerDomainQuery(question: Question, client: Client, place: CacheSlot): Response | Promise<Response> {
+  #answerDomainQuery(
+    question: Question,
+    client: Client,
+    place: CacheSlot,
+  ): Response | Promise<Response> {
     const startedAt = this.#options.platform.clock.now();
     const sources = new AnswerSources();
-    const result = this.#run(answerQuestion(question, this.#createContext(client)), this.#settings, sources);
-    if (result instanceof Promise) return result.then((reply) => this.#encodeMessage(reply, startedAt, false));
+    const result = this.#run(
+      answerQuestion(question, this.#createContext(client)),
+      this.#settings,
+      sources,
+    );
+    if (result instanceof Promise)
+      return result.then((reply) => this.#encodeMessage(reply, startedAt, false));
     return this.#encodeAndCache(result, { sources, began: startedAt, reverse: false }, place);
   }
 
-  #reverse(question: Question, bytes: Buffer, client: Client, place: CacheSlot): Response | Promise<Response> {
+  #reverse(
+    question: Question,
+    bytes: Buffer,
+    client: Client,
+    place: CacheSlot,
+  ): Response | Promise<Response> {
     const startedAt = this.#options.platform.clock.now();
     const sources = new AnswerSources();
-    const result = this.#run(answerReverse(question, this.#createContext(client)), this.#settings, sources);
+    const result = this.#run(
+      answerReverse(question, this.#createContext(client)),
+      this.#settings,
+      sources,
+    );
     if (result instanceof Promise)
-      return result.then((reply) => (reply === undefined ? this.#recurse(question, bytes, client) : this.#encodeMessage(reply, startedAt, true)));
-    return result === undefined ? this.#recurse(question, bytes, client) : this.#encodeAndCache(result, { sources, began: startedAt, reverse: true }, place);
+      return result.then((reply) =>
+        reply === undefined
+          ? this.#recurse(question, bytes, client)
+          : this.#encodeMessage(reply, startedAt, true),
+      );
+    return result === undefined
+      ? this.#recurse(question, bytes, client)
+      : this.#encodeAndCache(result, { sources, began: startedAt, reverse: true }, place);
   }
 
   /** Encodes the reply and caches it if it is cacheable. */
   #encodeAndCache(
     reply: Reply,
-    { sources, began: startedAt, reverse }: { readonly sources: AnswerSources; readonly began: MonotonicMs; readonly reverse: boolean },
+    {
+      sources,
+      began: startedAt,
+      reverse,
+    }: { readonly sources: AnswerSources; readonly began: MonotonicMs; readonly reverse: boolean },
     { key, chance }: CacheSlot,
   ): Response {
     const written = this.#encode(reply, startedAt, reverse);
@@ -158,7 +204,10 @@ export class Responder {
           varies: reply.randomized,
           now: startedAt,
           chance,
-          lastsMs: reply.randomized || this.#options.resolver.isGuarded ? SHORT_CACHE_TTL_MS : LONG_CACHE_TTL_MS,
+          lastsMs:
+            reply.randomized || this.#options.resolver.isGuarded
+              ? SHORT_CACHE_TTL_MS
+              : LONG_CACHE_TTL_MS,
         },
       );
     }
@@ -193,9 +242,13 @@ export class Responder {
   async #recurse(question: Question, bytes: Buffer, client: Client): Promise<Response> {
     // Complete a truncated question section before forwarding it.
     const end = HEADER_BYTES + question.questionBytes.length;
-    const whole = bytes.length >= end ? bytes : Buffer.concat([bytes.subarray(0, HEADER_BYTES), question.questionBytes]);
+    const whole =
+      bytes.length >= end
+        ? bytes
+        : Buffer.concat([bytes.subarray(0, HEADER_BYTES), question.questionBytes]);
     const answer = await this.#options.recursors.forward(whole, client.transport, this.#settings);
-    if (answer !== undefined) return client.transport === "udp" ? fitToUdp(answer, question) : answer;
+    if (answer !== undefined)
+      return client.transport === "udp" ? fitToUdp(answer, question) : answer;
     const reply = emptyReply(question, RCODE.serverFailure);
     reply.recursionAvailable = true;
     reply.edns = ednsReply(question, reply);
@@ -230,9 +283,15 @@ export class Responder {
     return step.value;
   }
 
-  async #wait<T>(steps: AnswerSteps<T>, first: Promise<LookupResult>, settings: DnsSettings, sources: AnswerSources): Promise<T> {
+  async #wait<T>(
+    steps: AnswerSteps<T>,
+    first: Promise<LookupResult>,
+    settings: DnsSettings,
+    sources: AnswerSources,
+  ): Promise<T> {
     let step = steps.next(await first);
-    while (step.done !== true) step = steps.next(await this.#options.resolver.find(step.value, settings, sources));
+    while (step.done !== true)
+      step = steps.next(await this.#options.resolver.find(step.value, settings, sources));
     return step.value;
   }
 }

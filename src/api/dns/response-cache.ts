@@ -2,7 +2,13 @@ import type { MonotonicMs } from "../../lib/platform/index.ts";
 import { STABLE_SHAPE } from "../../lib/util/stable-shape.ts";
 import type { AnswerSources } from "./answer-sources.ts";
 import type { EncodedReply } from "./encode.ts";
-import { CACHED_VARIANTS, MAX_CACHED_RESPONSES, MAX_RESPONSE_CACHE_BYTES, MAX_VARIANT_USES, SHORT_CACHE_TTL_MS } from "./limits.ts";
+import {
+  CACHED_VARIANTS,
+  MAX_CACHED_RESPONSES,
+  MAX_RESPONSE_CACHE_BYTES,
+  MAX_VARIANT_USES,
+  SHORT_CACHE_TTL_MS,
+} from "./limits.ts";
 import { RepeatDetector } from "./repeat-detector.ts";
 
 export interface CachedDnsResponse extends EncodedReply {
@@ -69,7 +75,13 @@ export class ResponseCache {
   put(
     key: string,
     answer: CachedDnsResponse,
-    options: { readonly sources: AnswerSources; readonly varies: boolean; readonly now: MonotonicMs; readonly chance: number; readonly lastsMs: number },
+    options: {
+      readonly sources: AnswerSources;
+      readonly varies: boolean;
+      readonly now: MonotonicMs;
+      readonly chance: number;
+      readonly lastsMs: number;
+    },
   ): void {
     const { message } = answer;
     const { varies, now, chance } = options;
@@ -79,7 +91,11 @@ export class ResponseCache {
     const entry = known ?? this.#createEntry(key, options);
     const at = chance % entry.variants.length;
     const before = entry.variants[at]?.message.length ?? 0;
-    entry.variants[at] = { ...STABLE_SHAPE, ...answer, uses: varies ? MAX_VARIANT_USES : Number.POSITIVE_INFINITY };
+    entry.variants[at] = {
+      ...STABLE_SHAPE,
+      ...answer,
+      uses: varies ? MAX_VARIANT_USES : Number.POSITIVE_INFINITY,
+    };
     entry.bytes += message.length - before;
     this.#bytes += message.length - before;
   }
@@ -90,16 +106,29 @@ export class ResponseCache {
 
   #makeSpace(bytes: number, now: MonotonicMs): boolean {
     for (const [oldest, entry] of this.#entries) {
-      if (this.#bytes + bytes <= MAX_RESPONSE_CACHE_BYTES && this.#entries.size < MAX_CACHED_RESPONSES) return true;
+      if (
+        this.#bytes + bytes <= MAX_RESPONSE_CACHE_BYTES &&
+        this.#entries.size < MAX_CACHED_RESPONSES
+      )
+        return true;
       if (now - entry.createdAt < SHORT_CACHE_TTL_MS) return false;
       this.#evict(oldest, entry);
     }
     return true;
   }
 
-  #createEntry(key: string, { sources, varies, now, lastsMs }: Omit<Parameters<ResponseCache["put"]>[2], "chance">): Entry {
+  #createEntry(
+    key: string,
+    { sources, varies, now, lastsMs }: Omit<Parameters<ResponseCache["put"]>[2], "chance">,
+  ): Entry {
     const bytes = key.length + ENTRY_BYTES;
-    const entry: Entry = { createdAt: now, lastsMs, variants: Array.from({ length: varies ? CACHED_VARIANTS : 1 }), bytes, armed: undefined };
+    const entry: Entry = {
+      createdAt: now,
+      lastsMs,
+      variants: Array.from({ length: varies ? CACHED_VARIANTS : 1 }),
+      bytes,
+      armed: undefined,
+    };
     entry.armed = sources.arm(() => this.#evict(key, entry));
     this.#entries.set(key, entry);
     this.#bytes += bytes;

@@ -8,13 +8,18 @@ import type { DnsIdentity } from "./settings.ts";
  */
 export type ReverseIndex = ReadonlyMap<string, string>;
 
-export function buildReverseIndex(nodes: readonly CatalogNode[], instances: readonly CheckedInstance[], { domain }: DnsIdentity): ReverseIndex {
+export function buildReverseIndex(
+  nodes: readonly CatalogNode[],
+  instances: readonly CheckedInstance[],
+  { domain }: DnsIdentity,
+): ReverseIndex {
   const index = new Map<string, string>();
   const note = (address: string, target: string): void => {
     const name = reverseName(address);
     if (name !== undefined && !index.has(name)) index.set(name, target);
   };
-  for (const { address, node, datacenter } of nodes) note(address, `${node}.node.${datacenter}.${domain}`);
+  for (const { address, node, datacenter } of nodes)
+    note(address, `${node}.node.${datacenter}.${domain}`);
   const nodeAddresses = new Set(index.keys());
   const owners = new Map<string, string>();
   for (const { node, service } of instances) {

@@ -45,8 +45,26 @@ export async function startDns(options: DnsOptions): Promise<DnsServer> {
   const logger = platform.log.logger.named("dns");
   const metrics = createDnsMetrics(platform.metrics, identity.nodeName);
   const recursors = new Recursors(platform, metrics, logger);
-  const resolver = new LookupResolver({ identity, local, backend, cache, recursors, metrics, logger, clock: platform.clock });
-  const responder = new Responder({ identity, settings, resolver, recursors, clientNames: options.clientNames, platform, metrics, logger });
+  const resolver = new LookupResolver({
+    identity,
+    local,
+    backend,
+    cache,
+    recursors,
+    metrics,
+    logger,
+    clock: platform.clock,
+  });
+  const responder = new Responder({
+    identity,
+    settings,
+    resolver,
+    recursors,
+    clientNames: options.clientNames,
+    platform,
+    metrics,
+    logger,
+  });
   const scope = new Scope();
   const clearCache = (): void => {
     responder.clearCache();
@@ -59,7 +77,9 @@ export async function startDns(options: DnsOptions): Promise<DnsServer> {
   const addresses: string[] = [];
   try {
     for (const address of listenAddresses) {
-      const listener = scope.use(await listenDnsTcp(address, { network, responder, metrics, clock, connectionCounts }));
+      const listener = scope.use(
+        await listenDnsTcp(address, { network, responder, metrics, clock, connectionCounts }),
+      );
       scope.use(await listenDnsUdp(listener.address, { network, responder, metrics }));
       addresses.push(listener.address);
       logger.info("Started DNS server", { address: listener.address });
@@ -68,5 +88,10 @@ export async function startDns(options: DnsOptions): Promise<DnsServer> {
     await scope[Symbol.asyncDispose]();
     throw error;
   }
-  return { addresses, clearCache, configure: (fresh) => responder.configure(fresh), [Symbol.asyncDispose]: () => scope[Symbol.asyncDispose]() };
+  return {
+    addresses,
+    clearCache,
+    configure: (fresh) => responder.configure(fresh),
+    [Symbol.asyncDispose]: () => scope[Symbol.asyncDispose](),
+  };
 }

@@ -26,19 +26,36 @@ const NO_RECORDS: InstanceRecords = { answers: [], additionals: [] };
 /**
  * Returns the instances without critical checks. With `onlyPassing`, all checks must be passing.
  */
-export function filterHealthy(instances: readonly CheckedInstance[], onlyPassing: boolean): readonly CheckedInstance[] {
-  return instances.filter(({ checks }) => checks.every(({ status }) => status !== "critical" && (!onlyPassing || status === "passing")));
+export function filterHealthy(
+  instances: readonly CheckedInstance[],
+  onlyPassing: boolean,
+): readonly CheckedInstance[] {
+  return instances.filter(({ checks }) =>
+    checks.every(({ status }) => status !== "critical" && (!onlyPassing || status === "passing")),
+  );
 }
 
 /**
  * Converts instances to deduplicated records, preserving order. Uses a CNAME only if no instance
  * has an IP address.
  */
-export function* serviceRecords(instances: readonly CheckedInstance[], question: Question, ttl: number, context: ResolveContext): AnswerSteps<ServiceAnswer> {
-  return yield* question.type === TYPE.SRV ? buildSrvRecords(instances, question, ttl, context) : buildAddressRecords(instances, question, ttl, context);
+export function* serviceRecords(
+  instances: readonly CheckedInstance[],
+  question: Question,
+  ttl: number,
+  context: ResolveContext,
+): AnswerSteps<ServiceAnswer> {
+  return yield* question.type === TYPE.SRV
+    ? buildSrvRecords(instances, question, ttl, context)
+    : buildAddressRecords(instances, question, ttl, context);
 }
 
-function* buildAddressRecords(instances: readonly CheckedInstance[], question: Question, ttl: number, context: ResolveContext): AnswerSteps<ServiceAnswer> {
+function* buildAddressRecords(
+  instances: readonly CheckedInstance[],
+  question: Question,
+  ttl: number,
+  context: ResolveContext,
+): AnswerSteps<ServiceAnswer> {
   const limit = context.settings.aRecordLimit;
   const maxRecords = maxUsefulRecords(question, context.transport);
   const seen = new Set<string | number>();
@@ -46,7 +63,9 @@ function* buildAddressRecords(instances: readonly CheckedInstance[], question: Q
   let alias: readonly DnsRecord[] = [];
   let count = 0;
   for (const instance of instances) {
-    const { answers: records } = buildDirectRecords(instance, question, ttl, context) ?? (yield* buildAliasedRecords(instance, question, ttl, context));
+    const { answers: records } =
+      buildDirectRecords(instance, question, ttl, context) ??
+      (yield* buildAliasedRecords(instance, question, ttl, context));
     const [first] = records;
     if (first === undefined) continue;
     if (first.type === TYPE.CNAME) {
@@ -69,7 +88,12 @@ function getAddressKey({ data }: DnsRecord): string | number {
   return bytes.length === 4 ? bytes.readUInt32BE(0) : bytes.toString("latin1");
 }
 
-function* buildSrvRecords(instances: readonly CheckedInstance[], question: Question, ttl: number, context: ResolveContext): AnswerSteps<ServiceAnswer> {
+function* buildSrvRecords(
+  instances: readonly CheckedInstance[],
+  question: Question,
+  ttl: number,
+  context: ResolveContext,
+): AnswerSteps<ServiceAnswer> {
   const seen = new Set<string>();
   const found: DnsRecord[] = [];
   const additionals: DnsRecord[] = [];
@@ -80,10 +104,13 @@ function* buildSrvRecords(instances: readonly CheckedInstance[], question: Quest
     const place = `${node.node}:${service.address}:${service.port}`;
     if (seen.has(place)) continue;
     seen.add(place);
-    const part = buildDirectRecords(instance, question, ttl, context) ?? (yield* buildAliasedRecords(instance, question, ttl, context));
+    const part =
+      buildDirectRecords(instance, question, ttl, context) ??
+      (yield* buildAliasedRecords(instance, question, ttl, context));
     found.push(...part.answers);
     additionals.push(...part.additionals);
-    if (context.settings.nodeMetaTxt) additionals.push(...metaRecords(node, nodeName(instance, context), ttl));
+    if (context.settings.nodeMetaTxt)
+      additionals.push(...metaRecords(node, nodeName(instance, context), ttl));
   }
   return { answers: found, additionals };
 }
@@ -92,55 +119,105 @@ function* buildSrvRecords(instances: readonly CheckedInstance[], question: Quest
  * Returns the records for an instance's or its node's IP address, or `undefined` if a host name
  * must be resolved.
  */
-function buildDirectRecords(instance: CheckedInstance, question: Question, ttl: number, context: ResolveContext): InstanceRecords | undefined {
+function buildDirectRecords(
+  instance: CheckedInstance,
+  question: Question,
+  ttl: number,
+  context: ResolveContext,
+): InstanceRecords | undefined {
   const { node, service } = instance;
   const own = serviceAddress(service, question.type, node.datacenter, context.identity);
   const outer = nodeAddress(node, question.type, node.datacenter, context.identity);
   if (own === "" && outer === "") return NO_RECORDS;
-  if (own !== "" && ipBytes(own) !== undefined) return recordsForIp(own, instance, question, ttl, context);
+  if (own !== "" && ipBytes(own) !== undefined)
+    return recordsForIp(own, instance, question, ttl, context);
   if (!(ipBytes(outer) !== undefined)) return undefined;
   if (own === "")
-    return outer === node.address ? recordsForNode(outer, instance, question, ttl, context) : recordsForIp(outer, instance, question, ttl, context);
+    return outer === node.address
+      ? recordsForNode(outer, instance, question, ttl, context)
+      : recordsForIp(outer, instance, question, ttl, context);
   // Use the node's address if the service's address is its own name, which would cause a loop.
-  return stripTrailingDot(own).toLowerCase() === question.name.toLowerCase() ? recordsForNode(outer, instance, question, ttl, context) : undefined;
+  return stripTrailingDot(own).toLowerCase() === question.name.toLowerCase()
+    ? recordsForNode(outer, instance, question, ttl, context)
+    : undefined;
 }
 
-function recordsForNode(ip: string, instance: CheckedInstance, question: Question, ttl: number, context: ResolveContext): InstanceRecords {
+function recordsForNode(
+  ip: string,
+  instance: CheckedInstance,
+  question: Question,
+  ttl: number,
+  context: ResolveContext,
+): InstanceRecords {
   const { type, name } = question;
   const target = type === TYPE.SRV ? nodeName(instance, context) : name;
   const record = addressRecord(target, ip, ttl);
   const records = record === undefined || !matchesQueryType(record, type) ? [] : [record];
-  return type === TYPE.SRV ? { answers: [srv(instance, question, target, ttl, context)], additionals: records } : { answers: records, additionals: [] };
+  return type === TYPE.SRV
+    ? { answers: [srv(instance, question, target, ttl, context)], additionals: records }
+    : { answers: records, additionals: [] };
 }
 
-function recordsForIp(ip: string, instance: CheckedInstance, question: Question, ttl: number, context: ResolveContext): InstanceRecords {
+function recordsForIp(
+  ip: string,
+  instance: CheckedInstance,
+  question: Question,
+  ttl: number,
+  context: ResolveContext,
+): InstanceRecords {
   const { type, name } = question;
   if (type !== TYPE.SRV) {
     const record = addressRecord(name, ip, ttl);
-    return record === undefined || !matchesQueryType(record, type) ? NO_RECORDS : { answers: [record], additionals: [] };
+    return record === undefined || !matchesQueryType(record, type)
+      ? NO_RECORDS
+      : { answers: [record], additionals: [] };
   }
   const target = `${ipBytes(ip)?.toString("hex") ?? ""}.addr.${instance.node.datacenter}.${context.identity.domain}`;
   const record = addressRecord(target, ip, ttl);
-  return record === undefined ? NO_RECORDS : { answers: [srv(instance, question, target, ttl, context)], additionals: [record] };
+  return record === undefined
+    ? NO_RECORDS
+    : { answers: [srv(instance, question, target, ttl, context)], additionals: [record] };
 }
 
 /** Returns the records for an instance whose address is a host name. */
-function* buildAliasedRecords(instance: CheckedInstance, question: Question, ttl: number, context: ResolveContext): AnswerSteps<InstanceRecords> {
+function* buildAliasedRecords(
+  instance: CheckedInstance,
+  question: Question,
+  ttl: number,
+  context: ResolveContext,
+): AnswerSteps<InstanceRecords> {
   const { node, service } = instance;
   const { datacenter } = node;
   const target = stripTrailingDot(
-    serviceAddress(service, question.type, datacenter, context.identity) || nodeAddress(node, question.type, datacenter, context.identity),
+    serviceAddress(service, question.type, datacenter, context.identity) ||
+      nodeAddress(node, question.type, datacenter, context.identity),
   );
-  const followed = (yield* context.follow(target)).filter(({ type }) => type === TYPE.CNAME || type === TYPE.A || type === TYPE.AAAA);
-  const taken = followed.slice(0, question.edns === undefined ? ALIAS_RECORDS_MAX : followed.length).map((record) => ({ ...STABLE_SHAPE, ...record, ttl }));
-  if (question.type === TYPE.SRV) return { answers: [srv(instance, question, target, ttl, context)], additionals: taken };
+  const followed = (yield* context.follow(target)).filter(
+    ({ type }) => type === TYPE.CNAME || type === TYPE.A || type === TYPE.AAAA,
+  );
+  const taken = followed
+    .slice(0, question.edns === undefined ? ALIAS_RECORDS_MAX : followed.length)
+    .map((record) => ({ ...STABLE_SHAPE, ...record, ttl }));
+  if (question.type === TYPE.SRV)
+    return { answers: [srv(instance, question, target, ttl, context)], additionals: taken };
   return { answers: [cnameRecord(question.name, target, ttl), ...taken], additionals: [] };
 }
 
-function srv(instance: CheckedInstance, { name }: Question, target: string, ttl: number, context: ResolveContext): DnsRecord {
+function srv(
+  instance: CheckedInstance,
+  { name }: Question,
+  target: string,
+  ttl: number,
+  context: ResolveContext,
+): DnsRecord {
   const { node, service } = instance;
   const port = servicePort(service, node.datacenter, context.identity) & 0xffff;
-  return { name, type: TYPE.SRV, ttl, data: { kind: "srv", priority: 1, weight: getSrvWeight(instance), port, target } };
+  return {
+    name,
+    type: TYPE.SRV,
+    ttl,
+    data: { kind: "srv", priority: 1, weight: getSrvWeight(instance), port, target },
+  };
 }
 
 /**
@@ -149,8 +226,18 @@ function srv(instance: CheckedInstance, { name }: Question, target: string, ttl:
  */
 function getSrvWeight({ service, checks }: CheckedInstance): number {
   const { passing, warning } = service.weights;
-  const own = checks.filter(({ serviceName }) => serviceName === "" || serviceName === service.service);
-  if (own.some(({ status, checkId }) => status === "critical" || checkId === "_node_maintenance" || checkId.startsWith("_service_maintenance:"))) return 0;
+  const own = checks.filter(
+    ({ serviceName }) => serviceName === "" || serviceName === service.service,
+  );
+  if (
+    own.some(
+      ({ status, checkId }) =>
+        status === "critical" ||
+        checkId === "_node_maintenance" ||
+        checkId.startsWith("_service_maintenance:"),
+    )
+  )
+    return 0;
   const weight = own.some(({ status }) => status === "warning") ? warning : passing;
   return Math.min(0xffff, Math.max(0, weight));
 }

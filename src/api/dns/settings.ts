@@ -20,7 +20,12 @@ export interface DnsSettings {
   readonly udpAnswerLimit: number;
   /** Whether to add node metadata as additional TXT records. */
   readonly nodeMetaTxt: boolean;
-  readonly soa: { readonly refresh: number; readonly retry: number; readonly expire: number; readonly minTtl: number };
+  readonly soa: {
+    readonly refresh: number;
+    readonly retry: number;
+    readonly expire: number;
+    readonly minTtl: number;
+  };
   /** Whether to use the agent cache, for entries up to `cacheMaxAgeMs` old (0 for no limit). */
   readonly useCache: boolean;
   readonly cacheMaxAgeMs: number;
@@ -42,13 +47,18 @@ export interface DnsIdentity {
 }
 
 /** Returns the TTL for a service's records, in seconds. */
-export function serviceTtl({ serviceTtlS }: Pick<DnsSettings, "serviceTtlS">, service: string): number {
+export function serviceTtl(
+  { serviceTtlS }: Pick<DnsSettings, "serviceTtlS">,
+  service: string,
+): number {
   // Check own properties only: a service may be named "constructor".
-  if (Object.hasOwn(serviceTtlS, service) && !service.endsWith("*")) return serviceTtlS[service] ?? 0;
+  if (Object.hasOwn(serviceTtlS, service) && !service.endsWith("*"))
+    return serviceTtlS[service] ?? 0;
   let longest = -1;
   let ttl = 0;
   for (const key in serviceTtlS) {
-    if (!key.endsWith("*") || key.length - 1 <= longest || !service.startsWith(key.slice(0, -1))) continue;
+    if (!key.endsWith("*") || key.length - 1 <= longest || !service.startsWith(key.slice(0, -1)))
+      continue;
     longest = key.length - 1;
     ttl = serviceTtlS[key] ?? 0;
   }

@@ -1,4 +1,10 @@
-import { type Clock, type Connection, type ConnectionHandlers, type Listener, parseAddress } from "../../lib/platform/index.ts";
+import {
+  type Clock,
+  type Connection,
+  type ConnectionHandlers,
+  type Listener,
+  parseAddress,
+} from "../../lib/platform/index.ts";
 import { frameDnsMessage, MessageReader } from "./frames.ts";
 import { CONNECTION_IDLE_MS, CONNECTIONS_MAX, UNSENT_MAX_BYTES } from "./limits.ts";
 import type { Client, Response } from "./responder.ts";
@@ -35,7 +41,10 @@ export function listenDnsTcp(
  */
 class DnsConnection implements ConnectionHandlers {
   readonly #connection: Connection;
-  readonly #options: ListenerOptions & { readonly clock: Clock; readonly connectionCounts: ConnectionCounts };
+  readonly #options: ListenerOptions & {
+    readonly clock: Clock;
+    readonly connectionCounts: ConnectionCounts;
+  };
   readonly #client: Client;
   readonly #reader = new MessageReader();
   #working = false;
@@ -46,7 +55,13 @@ class DnsConnection implements ConnectionHandlers {
   /** Whether a response was sent since the idle timer was last set. */
   #madeProgress = false;
 
-  constructor(connection: Connection, options: ListenerOptions & { readonly clock: Clock; readonly connectionCounts: ConnectionCounts }) {
+  constructor(
+    connection: Connection,
+    options: ListenerOptions & {
+      readonly clock: Clock;
+      readonly connectionCounts: ConnectionCounts;
+    },
+  ) {
     this.#connection = connection;
     this.#options = options;
     this.#client = { transport: "tcp", ip: parseAddress(connection.remote).host };
@@ -81,10 +96,12 @@ class DnsConnection implements ConnectionHandlers {
     if (this.#working || this.#closed) return;
     const { connectionCounts, responder } = this.#options;
     for (;;) {
-      if (this.#connection.buffered > UNSENT_MAX_BYTES) return this.#connection.pause(); // until onDrain
+      // until onDrain
+      if (this.#connection.buffered > UNSENT_MAX_BYTES) return this.#connection.pause();
       if (!connectionCounts.timeSlicer.hasTime()) return this.#resumeNextTick();
       const message = this.#reader.next();
-      if (message === undefined) return this.#ended ? this.#connection.end() : this.#connection.resume();
+      if (message === undefined)
+        return this.#ended ? this.#connection.end() : this.#connection.resume();
       const response = responder.respond(message, this.#client);
       if (response instanceof Promise) return this.#waitFor(response);
       this.#send(response);

@@ -1,7 +1,13 @@
 import type { AnswerContext } from "./answer-steps.ts";
 import { TYPE } from "./codes.ts";
 import { replySize, replySizeBound } from "./encode.ts";
-import { SPARE_BYTES, TCP_MAX_BYTES, UDP_ANSWERS_MAX, UDP_DEFAULT_BYTES, UDP_MAX_BYTES } from "./limits.ts";
+import {
+  SPARE_BYTES,
+  TCP_MAX_BYTES,
+  UDP_ANSWERS_MAX,
+  UDP_DEFAULT_BYTES,
+  UDP_MAX_BYTES,
+} from "./limits.ts";
 import type { Question } from "./question.ts";
 import type { DnsRecord } from "./records.ts";
 import { ednsBytes, type Reply } from "./reply.ts";
@@ -12,7 +18,11 @@ import { ednsBytes, type Reply } from "./reply.ts";
  * additional records of the remaining answers. Sets the TC bit if `enable_truncate` is on (RFC 2181
  * §9).
  */
-export function truncateReply(reply: Reply, question: Question, context: Pick<AnswerContext, "settings" | "transport">): void {
+export function truncateReply(
+  reply: Reply,
+  question: Question,
+  context: Pick<AnswerContext, "settings" | "transport">,
+): void {
   const { settings, transport } = context;
   const before = reply.answers.length;
   const byName = additionalsByName(reply.additionals);
@@ -32,7 +42,10 @@ export function truncateReply(reply: Reply, question: Question, context: Pick<An
     }
   }
   const least = transport === "udp" ? 1 : 0;
-  const length = reply.answers.length > least && replySizeBound(reply) > limit.bytes ? replySize(reply, compress) : 0;
+  const length =
+    reply.answers.length > least && replySizeBound(reply) > limit.bytes
+      ? replySize(reply, compress)
+      : 0;
   if (length > limit.bytes) {
     reply.authorities = [];
     const all = reply.answers;
@@ -55,9 +68,13 @@ export function truncateReply(reply: Reply, question: Question, context: Pick<An
  * Returns the client's advertised buffer size and the bytes available before the EDNS record is
  * added.
  */
-function getSizeLimit(question: Question, transport: "udp" | "tcp"): { readonly offered: number; readonly bytes: number } {
+function getSizeLimit(
+  question: Question,
+  transport: "udp" | "tcp",
+): { readonly offered: number; readonly bytes: number } {
   const spare = Math.max(SPARE_BYTES, ednsBytes(question));
-  if (transport === "tcp") return { offered: TCP_MAX_BYTES, bytes: TCP_MAX_BYTES - Math.max(12, spare) };
+  if (transport === "tcp")
+    return { offered: TCP_MAX_BYTES, bytes: TCP_MAX_BYTES - Math.max(12, spare) };
   const offered = Math.min(UDP_MAX_BYTES, Math.max(UDP_DEFAULT_BYTES, question.edns?.size ?? 0));
   return { offered, bytes: offered - spare };
 }
@@ -94,7 +111,10 @@ function findMaxFittingCount({ least, most, room: limit, sizeOf }: FitSearch): n
     else high = count;
     // sizes above the TCP limit are not exact
     const over = size > TCP_MAX_BYTES ? (high - low) * each * 0.5 : size - limit;
-    guess = size <= limit ? count + Math.max(1, Math.floor((limit - size) / each)) : count - Math.max(1, Math.ceil(over / each));
+    guess =
+      size <= limit
+        ? count + Math.max(1, Math.floor((limit - size) / each))
+        : count - Math.max(1, Math.ceil(over / each));
   }
   return low;
 }
@@ -107,7 +127,9 @@ const MIN_RECORD_BYTES = 16;
 const SAMPLE_RECORDS = 16;
 
 /** Indexes the first record of each name by lowercase name. */
-function additionalsByName(additionals: readonly DnsRecord[]): ReadonlyMap<string, DnsRecord> | undefined {
+function additionalsByName(
+  additionals: readonly DnsRecord[],
+): ReadonlyMap<string, DnsRecord> | undefined {
   if (additionals.length === 0) return undefined;
   const index = new Map<string, DnsRecord>();
   for (const record of additionals) {
@@ -118,7 +140,10 @@ function additionalsByName(additionals: readonly DnsRecord[]): ReadonlyMap<strin
 }
 
 /** Returns the additional records for the SRV targets in `answers`, without duplicates. */
-function selectAdditionals(answers: readonly DnsRecord[], byName: ReadonlyMap<string, DnsRecord>): readonly DnsRecord[] {
+function selectAdditionals(
+  answers: readonly DnsRecord[],
+  byName: ReadonlyMap<string, DnsRecord>,
+): readonly DnsRecord[] {
   const taken = new Map<string, DnsRecord>();
   for (const { type, data } of answers) {
     let next = type === TYPE.SRV && data.kind === "srv" ? data.target.toLowerCase() : undefined;
@@ -126,7 +151,10 @@ function selectAdditionals(answers: readonly DnsRecord[], byName: ReadonlyMap<st
       const record = byName.get(next);
       if (record === undefined) break;
       taken.set(next, record);
-      next = record.type === TYPE.CNAME && record.data.kind === "name" ? record.data.target.toLowerCase() : undefined;
+      next =
+        record.type === TYPE.CNAME && record.data.kind === "name"
+          ? record.data.target.toLowerCase()
+          : undefined;
     }
   }
   return [...taken.values()];

@@ -4,7 +4,10 @@ import type { DnsMetrics } from "./metrics.ts";
 import type { Responder, Response } from "./responder.ts";
 
 /** Starts a DNS listener on UDP. Drops new queries while too many are waiting for lookups. */
-export async function listenDnsUdp(address: string, { network, responder, metrics: meters }: ListenerOptions): Promise<DatagramSocket> {
+export async function listenDnsUdp(
+  address: string,
+  { network, responder, metrics: meters }: ListenerOptions,
+): Promise<DatagramSocket> {
   let pending = 0;
   const handlers: DatagramHandlers = {
     onMessage: (bytes, from) => {

@@ -63,14 +63,17 @@ function makeWireName(name: string): WireName | undefined {
   for (let rest = name; rest !== ""; ) {
     const end = labelEnd(rest);
     const label = labelBytes(rest.slice(0, end));
-    if (label.length === 0 || label.length > LABEL_MAX_BYTES || end === rest.length - 1) return undefined;
+    if (label.length === 0 || label.length > LABEL_MAX_BYTES || end === rest.length - 1)
+      return undefined;
     ends.push(rest);
     offsets.push(total);
     parts.push(Buffer.of(label.length), label);
     total += label.length + 1;
     rest = rest.slice(end + 1);
   }
-  return total + 1 > NAME_MAX_BYTES ? undefined : { bytes: Buffer.concat(parts), suffixes: ends, offsets };
+  return total + 1 > NAME_MAX_BYTES
+    ? undefined
+    : { bytes: Buffer.concat(parts), suffixes: ends, offsets };
 }
 
 /** Returns the offset of the first unescaped dot, or the length of the name. */
@@ -88,7 +91,8 @@ function labelBytes(label: string): Uint8Array {
   for (let at = 0; at < label.length; at++) {
     const number = label[at] === "\\" ? /^\d{3}/.exec(label.slice(at + 1, at + 4))?.[0] : undefined;
     if (number !== undefined) bytes.push(Number(number) & 0xff);
-    else bytes.push(...Buffer.from(label[at] === "\\" ? (label[at + 1] ?? "\\") : (label[at] ?? "")));
+    else
+      bytes.push(...Buffer.from(label[at] === "\\" ? (label[at + 1] ?? "\\") : (label[at] ?? "")));
     if (label[at] === "\\") at += number === undefined ? 1 : 3;
   }
   return Buffer.from(bytes);

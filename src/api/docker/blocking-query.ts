@@ -1,10 +1,14 @@
 import type { ServerResponse } from "node:http";
 import { DurationError, parseDurationMs } from "../../lib/util/duration.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { DEFAULT_WAIT_MS, MAX_WAIT_MS } from "./limits.ts";
 import type { SwarmNodeApi } from "./interfaces.ts";
+import { DEFAULT_WAIT_MS, MAX_WAIT_MS } from "./limits.ts";
 
-const TABLES: Readonly<Record<string, "services" | "tasks" | "nodes">> = { "/services": "services", "/tasks": "tasks", "/nodes": "nodes" };
+const TABLES: Readonly<Record<string, "services" | "tasks" | "nodes">> = {
+  "/services": "services",
+  "/tasks": "tasks",
+  "/nodes": "nodes",
+};
 
 /**
  * Implements blocking queries for services, tasks and nodes: `GET /services?index=12&wait=30s`
@@ -20,10 +24,18 @@ export async function waitForIndex(
   const params = new URLSearchParams(query);
   const index = params.get("index");
   if (table === undefined || index === null) return;
-  if (!/^\d{1,15}$/.test(index)) throw new KvorumError("bad-request", `Invalid index ${JSON.stringify(index)}: expected an integer from the X-Consul-Index header`);
+  if (!/^\d{1,15}$/.test(index))
+    throw new KvorumError(
+      "bad-request",
+      `Invalid index ${JSON.stringify(index)}: expected an integer from the X-Consul-Index header`,
+    );
   const disconnect = new AbortController();
   response.once("close", () => disconnect.abort());
-  const found = await swarm.index(table, { minIndex: Number(index), maxWaitMs: parseWaitMs(params.get("wait") ?? ""), signal: disconnect.signal });
+  const found = await swarm.index(table, {
+    minIndex: Number(index),
+    maxWaitMs: parseWaitMs(params.get("wait") ?? ""),
+    signal: disconnect.signal,
+  });
   response.setHeader("X-Consul-Index", String(found));
 }
 
@@ -32,7 +44,8 @@ function parseWaitMs(text: string): number {
   try {
     return Math.min(parseDurationMs(text), MAX_WAIT_MS);
   } catch (error) {
-    if (error instanceof DurationError) throw new KvorumError("bad-request", `Invalid wait time: ${error.message}`);
+    if (error instanceof DurationError)
+      throw new KvorumError("bad-request", `Invalid wait time: ${error.message}`);
     throw error;
   }
 }

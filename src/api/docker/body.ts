@@ -14,7 +14,11 @@ export async function readRequestBody(request: IncomingMessage): Promise<Buffer>
     // Discard the excess instead of aborting, so that the client receives the response.
     if (size <= MAX_BODY_BYTES) body.add(chunk);
   }
-  if (size > MAX_BODY_BYTES) throw new KvorumError("too-large", `Request body of ${size} bytes exceeds the limit of ${MAX_BODY_BYTES} bytes`);
+  if (size > MAX_BODY_BYTES)
+    throw new KvorumError(
+      "too-large",
+      `Request body of ${size} bytes exceeds the limit of ${MAX_BODY_BYTES} bytes`,
+    );
   return body.take();
 }
 

@@ -1,12 +1,16 @@
 import type { EngineRequest, EngineResponse } from "../../model/index.ts";
-import { PAGE_NOT_FOUND, engineApiError } from "./response.ts";
 import { initSwarm } from "./init-swarm.ts";
 import type { LocalSwarm, SwarmNodeApi } from "./interfaces.ts";
+import { engineApiError, PAGE_NOT_FOUND } from "./response.ts";
 
 const CLUSTER = /^\/(swarm|nodes|services|tasks|secrets|configs)(\/|$)/;
 
 /** Requests that this node carries out itself, so that no server checks their token. */
-export const MEMBERSHIP_ROUTES: readonly string[] = ["POST /swarm/init", "POST /swarm/join", "POST /swarm/leave"];
+export const MEMBERSHIP_ROUTES: readonly string[] = [
+  "POST /swarm/init",
+  "POST /swarm/join",
+  "POST /swarm/leave",
+];
 
 /** Returns whether a path refers to the cluster rather than the local engine. */
 export function isClusterPath(path: string): boolean {
@@ -17,18 +21,24 @@ export function isClusterPath(path: string): boolean {
  * Handles a cluster request. Membership and unlock requests are handled locally, and the rest by
  * the leader.
  */
-export async function handleClusterRequest(swarm: SwarmNodeApi, request: EngineRequest): Promise<EngineResponse> {
+export async function handleClusterRequest(
+  swarm: SwarmNodeApi,
+  request: EngineRequest,
+): Promise<EngineResponse> {
   switch (`${request.method} ${request.path}`) {
     case "POST /swarm/init":
       return initSwarm(swarm, request);
     case "POST /swarm/join":
       return swarm.join(request);
     case "POST /swarm/leave":
-      return swarm.leave({ force: /^(1|t|true)$/i.test(new URLSearchParams(request.query).get("force") ?? "") });
+      return swarm.leave({
+        force: /^(1|t|true)$/i.test(new URLSearchParams(request.query).get("force") ?? ""),
+      });
     default: {
       if (request.path.endsWith("/")) return PAGE_NOT_FOUND;
       const local = swarm.state();
-      if (local.state === "locked" && `${request.method} ${request.path}` === "POST /swarm/unlock") return swarm.unlock(request);
+      if (local.state === "locked" && `${request.method} ${request.path}` === "POST /swarm/unlock")
+        return swarm.unlock(request);
       const reason = getNotManagerReason(local);
       if (reason !== undefined) return engineApiError(503, reason);
       return request.path === "/swarm/unlock" ? swarm.unlock(request) : swarm.request(request);
@@ -40,7 +50,8 @@ export async function handleClusterRequest(swarm: SwarmNodeApi, request: EngineR
  * Returns the error message if this node cannot serve cluster requests, or `undefined` if it can.
  */
 export function getNotManagerReason({ state, manager, error }: LocalSwarm): string | undefined {
-  if (state === "locked") return 'Swarm is encrypted and needs to be unlocked before it can be used. Please use "docker swarm unlock" to unlock it.';
+  if (state === "locked")
+    return 'Swarm is encrypted and needs to be unlocked before it can be used. Please use "docker swarm unlock" to unlock it.';
   if (state === "inactive")
     return 'This node is not a swarm manager. Use "docker swarm init" or "docker swarm join" to connect this node to swarm and try again.';
   if (state === "pending" && error !== "") return error; // The swarm has rejected this node.

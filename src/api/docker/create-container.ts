@@ -2,7 +2,7 @@ import type { IncomingMessage } from "node:http";
 import type { Engine } from "../../lib/docker-client/index.ts";
 import { isJsonArray, isJsonObject, type JsonValue, writeJson } from "../../lib/util/json.ts";
 import { parseJson } from "../../lib/util/json-parse.ts";
-import { readRequestBody, parseJsonBody } from "./body.ts";
+import { parseJsonBody, readRequestBody } from "./body.ts";
 
 /**
  * Label with the space-separated DNS servers of a swarm network. The task runner sets it on the
@@ -25,16 +25,25 @@ export async function withResolvers(engine: Engine, request: IncomingMessage): P
   const host = isJsonObject(body) ? body["HostConfig"] : undefined;
   if (!isJsonObject(body) || !isJsonObject(host) || !isMissing(host["Dns"])) return bytes;
   const servers = await getResolvers(engine, host["NetworkMode"]);
-  return servers.length === 0 ? bytes : Buffer.from(writeJson({ ...body, HostConfig: { ...host, Dns: servers } }));
+  return servers.length === 0
+    ? bytes
+    : Buffer.from(writeJson({ ...body, HostConfig: { ...host, Dns: servers } }));
 }
 
 function isMissing(list: JsonValue | undefined): boolean {
   return !isJsonArray(list) || list.length === 0;
 }
 
-async function getResolvers(engine: Engine, network: JsonValue | undefined): Promise<readonly string[]> {
-  if (typeof network !== "string" || /^(|default|bridge|host|none|container:.*)$/.test(network)) return [];
-  const { status, body } = await engine.call({ method: "GET", path: `/networks/${encodeURIComponent(network)}` });
+async function getResolvers(
+  engine: Engine,
+  network: JsonValue | undefined,
+): Promise<readonly string[]> {
+  if (typeof network !== "string" || /^(|default|bridge|host|none|container:.*)$/.test(network))
+    return [];
+  const { status, body } = await engine.call({
+    method: "GET",
+    path: `/networks/${encodeURIComponent(network)}`,
+  });
   const found = status === 200 ? parseJson(body.toString("utf8")) : undefined;
   const labels = isJsonObject(found) ? found["Labels"] : undefined;
   const label = isJsonObject(labels) ? labels[LABEL_RESOLVERS] : undefined;

@@ -1,4 +1,4 @@
-import { type ErrorCode, KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { type ErrorCode, getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { EngineResponse } from "../../model/index.ts";
 import { engineApiError } from "./response.ts";
 
@@ -19,7 +19,9 @@ const NO_LEADER =
 /** Converts an error to an Engine API error response. */
 export function toEngineErrorResponse(error: unknown): EngineResponse {
   if (!(error instanceof KvorumError)) return engineApiError(500, getErrorMessage(error));
-  if (error.code === "no-leader" || error.code === "not-leader") return engineApiError(500, NO_LEADER);
-  const missing = error.code === "permission-denied" && error.detail !== "" ? ` (missing ${error.detail})` : "";
+  if (error.code === "no-leader" || error.code === "not-leader")
+    return engineApiError(500, NO_LEADER);
+  const missing =
+    error.code === "permission-denied" && error.detail !== "" ? ` (missing ${error.detail})` : "";
   return engineApiError(STATUS[error.code] ?? 500, `${error.message}${missing}`);
 }

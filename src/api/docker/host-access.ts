@@ -28,25 +28,38 @@ const PRIVILEGES: ReadonlyMap<string, readonly Privilege[]> = new Map([
 ]);
 
 /** Returns a context that uses the request's token, if it has one, for cluster calls. */
-export function withRequestToken(context: EngineApiContext, { headers }: IncomingMessage): EngineApiContext {
+export function withRequestToken(
+  context: EngineApiContext,
+  { headers }: IncomingMessage,
+): EngineApiContext {
   const token = headers[TOKEN_HEADER];
   const { port } = context;
-  return typeof token !== "string" || token === "" || port.withToken === undefined ? context : { ...context, port: port.withToken(token) };
+  return typeof token !== "string" || token === "" || port.withToken === undefined
+    ? context
+    : { ...context, port: port.withToken(token) };
 }
 
 /** Rejects with `permission-denied` unless the client may send this request to the listener. */
-export async function checkCaller({ port }: EngineApiContext, request: IncomingMessage): Promise<void> {
+export async function checkCaller(
+  { port }: EngineApiContext,
+  request: IncomingMessage,
+): Promise<void> {
   if (port.callers === undefined) return;
   const route = `${request.method} ${parseEngineTarget(request.url ?? "/").path}`;
   const token = String(request.headers[TOKEN_HEADER] ?? "");
-  for (const privilege of PRIVILEGES.get(route) ?? ["engine"]) await authorizeCaller(port.callers(), { request, token, privilege });
+  for (const privilege of PRIVILEGES.get(route) ?? ["engine"])
+    await authorizeCaller(port.callers(), { request, token, privilege });
 }
 
 /**
  * Authorizes a request to the local engine: read-only requests need `host:read`, and all others
  * `host:write`. Rejects with `permission-denied`.
  */
-export async function checkHost({ port }: Pick<EngineApiContext, "port">, method: string, path: string): Promise<void> {
+export async function checkHost(
+  { port }: Pick<EngineApiContext, "port">,
+  method: string,
+  path: string,
+): Promise<void> {
   await port.checkHost?.(isReadOnly(method, path) ? "read" : "write");
 }
 
@@ -54,7 +67,11 @@ export async function checkHost({ port }: Pick<EngineApiContext, "port">, method
  * Returns the context for a request that covers both the cluster and the engine. If the token may
  * not access the engine, the context has none, so only cluster data is returned.
  */
-export async function withVisibleEngine(context: EngineApiContext, method: string, path: string): Promise<EngineApiContext> {
+export async function withVisibleEngine(
+  context: EngineApiContext,
+  method: string,
+  path: string,
+): Promise<EngineApiContext> {
   if (context.engine === undefined) return context;
   try {
     await checkHost(context, method, path);
@@ -75,7 +92,12 @@ export async function withVisibleEvents(context: EngineApiContext): Promise<Engi
     await context.port.checkSwarm?.("events");
     return visible;
   } catch (error) {
-    if (!(error instanceof KvorumError) || error.code !== "permission-denied" || visible.engine === undefined) throw error;
+    if (
+      !(error instanceof KvorumError) ||
+      error.code !== "permission-denied" ||
+      visible.engine === undefined
+    )
+      throw error;
     return { ...visible, events: new EventLog(context.platform.clock) };
   }
 }

@@ -1,25 +1,30 @@
-import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
 import type { EngineResponse } from "../../model/index.ts";
 import { getNotManagerReason } from "./cluster.ts";
 import { toEngineErrorResponse } from "./errors.ts";
+import type { SwarmNodeApi } from "./interfaces.ts";
 import { ENGINE_PROBE_TIMEOUT_MS } from "./limits.ts";
 import type { NodeEngine } from "./node-engine.ts";
-import type { SwarmNodeApi } from "./interfaces.ts";
 import { getFallbackInfo } from "./without-engine.ts";
 
 /**
  * Builds the `GET /info` response from the engine's info and the swarm state. An unreachable or
  * inaccessible engine results in a warning instead of an error.
  */
-export async function getSystemInfo(engine: NodeEngine | KvorumError | undefined, swarm: SwarmNodeApi, version: string): Promise<JsonObject> {
+export async function getSystemInfo(
+  engine: NodeEngine | KvorumError | undefined,
+  swarm: SwarmNodeApi,
+  version: string,
+): Promise<JsonObject> {
   const [own, Swarm] = await Promise.all([engineInfo(engine), swarmInfo(swarm, version)]);
   return { ...own, Swarm };
 }
 
 async function engineInfo(engine: NodeEngine | KvorumError | undefined): Promise<JsonObject> {
   if (engine === undefined) return getFallbackInfo("This node has no container engine");
-  if (engine instanceof KvorumError) return getFallbackInfo(`Cannot show the container engine: ${engine.message}`);
+  if (engine instanceof KvorumError)
+    return getFallbackInfo(`Cannot show the container engine: ${engine.message}`);
   try {
     // Fails on a hung engine long before the request for its information would time out.
     await engine.client.ping(ENGINE_PROBE_TIMEOUT_MS);
@@ -55,7 +60,11 @@ export async function swarmInfo(swarm: SwarmNodeApi, version: string): Promise<J
  */
 async function clusterInfo(swarm: SwarmNodeApi, version: string): Promise<JsonObject> {
   try {
-    const { status, body } = await swarm.request({ ...INFO_REQUEST, version, node: swarm.state().nodeId });
+    const { status, body } = await swarm.request({
+      ...INFO_REQUEST,
+      version,
+      node: swarm.state().nodeId,
+    });
     const result = body as JsonValue;
     return isJsonObject(result) && status === 200 ? result : { Error: textOf({ status, body }) };
   } catch (error) {
@@ -64,7 +73,15 @@ async function clusterInfo(swarm: SwarmNodeApi, version: string): Promise<JsonOb
 }
 
 function textOf({ status, body }: EngineResponse): JsonValue {
-  return isJsonObject(body as JsonValue) ? ((body as JsonObject)["message"] ?? "") : `status ${status}`;
+  return isJsonObject(body as JsonValue)
+    ? ((body as JsonObject)["message"] ?? "")
+    : `status ${status}`;
 }
 
-const INFO_REQUEST = { method: "GET", path: "/info", query: "", body: undefined, registryAuth: "" } as const;
+const INFO_REQUEST = {
+  method: "GET",
+  path: "/info",
+  query: "",
+  body: undefined,
+  registryAuth: "",
+} as const;

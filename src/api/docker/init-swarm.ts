@@ -6,29 +6,51 @@ import type { SwarmNodeApi } from "./interfaces.ts";
  * Handles `POST /swarm/init`: creates the swarm, then applies the requested settings. As in Docker,
  * the swarm remains if the settings are rejected.
  */
-export async function initSwarm(swarm: SwarmNodeApi, request: EngineRequest): Promise<EngineResponse> {
+export async function initSwarm(
+  swarm: SwarmNodeApi,
+  request: EngineRequest,
+): Promise<EngineResponse> {
   const initResponse = await swarm.init(request);
   const spec = getRequestedSettings(request.body as JsonValue | undefined);
   if (initResponse.status !== 200 || spec === undefined) return initResponse;
-  const send = (method: string, path: string, more: { readonly query?: string; readonly body?: JsonObject }): Promise<EngineResponse> =>
-    swarm.request({ ...request, method, path, query: "", body: undefined, node: swarm.state().nodeId, ...more });
+  const send = (
+    method: string,
+    path: string,
+    more: { readonly query?: string; readonly body?: JsonObject },
+  ): Promise<EngineResponse> =>
+    swarm.request({
+      ...request,
+      method,
+      path,
+      query: "",
+      body: undefined,
+      node: swarm.state().nodeId,
+      ...more,
+    });
   const { body: cluster } = await send("GET", "/swarm", {});
-  const version = (cluster as { readonly Version?: { readonly Index?: number } } | undefined)?.Version?.Index;
-  // An update resets what it omits, but `ForceNewCluster` must keep the settings, autolock included.
+  const version = (cluster as { readonly Version?: { readonly Index?: number } } | undefined)
+    ?.Version?.Index;
+  // An update resets what it omits, but `ForceNewCluster` must keep the settings, autolock
+  // included.
   const body = mergeSettings((cluster as { readonly Spec?: JsonValue } | undefined)?.Spec, spec);
   const updated = await send("POST", "/swarm/update", { query: `version=${version}`, body });
   if (updated.status < 400) return initResponse;
   const { message } = updated.body as { readonly message: string };
-  return { status: updated.status, body: { message: `error updating cluster settings: ${message}` } };
+  return {
+    status: updated.status,
+    body: { message: `error updating cluster settings: ${message}` },
+  };
 }
 
 /** Overlays the settings that a request specifies. Clients send null or false for the others. */
 function mergeSettings(current: JsonValue | undefined, requested: JsonObject): JsonObject {
   const base = isJsonObject(current) ? current : {};
-  const changes = Object.entries(requested).flatMap(([name, value]): (readonly [string, JsonValue | undefined])[] => {
-    if (isJsonObject(value)) return [[name, mergeSettings(base[name], value)]];
-    return value === null || value === false ? [] : [[name, value]];
-  });
+  const changes = Object.entries(requested).flatMap(
+    ([name, value]): (readonly [string, JsonValue | undefined])[] => {
+      if (isJsonObject(value)) return [[name, mergeSettings(base[name], value)]];
+      return value === null || value === false ? [] : [[name, value]];
+    },
+  );
   return { ...base, ...Object.fromEntries(changes) };
 }
 
@@ -36,6 +58,7 @@ function mergeSettings(current: JsonValue | undefined, requested: JsonObject): J
 function getRequestedSettings(body: JsonValue | undefined): JsonObject | undefined {
   if (!isJsonObject(body)) return undefined;
   const { Spec, AutoLockManagers } = body;
-  if (AutoLockManagers === true) return { ...(isJsonObject(Spec) ? Spec : {}), EncryptionConfig: { AutoLockManagers } };
+  if (AutoLockManagers === true)
+    return { ...(isJsonObject(Spec) ? Spec : {}), EncryptionConfig: { AutoLockManagers } };
   return isJsonObject(Spec) ? Spec : undefined;
 }

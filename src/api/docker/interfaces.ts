@@ -1,4 +1,12 @@
-import type { ClusterEvent, EngineRequest, EngineResponse, LogSource, ProgrammedNetwork, TaskLogOptions, TaskLogs } from "../../model/index.ts";
+import type {
+  ClusterEvent,
+  EngineRequest,
+  EngineResponse,
+  LogSource,
+  ProgrammedNetwork,
+  TaskLogOptions,
+  TaskLogs,
+} from "../../model/index.ts";
 import type { CallerPolicy } from "../callers/index.ts";
 
 /** This node's local view of the swarm, as reported by `GET /info`. */
@@ -59,12 +67,18 @@ export interface SwarmNodeApi {
    * Unresponsive nodes are reported in the stream. Rejects with `unavailable` if the leader
    * changes. Called only on managers.
    */
-  logs(of: LogSource, options: { readonly wish: TaskLogOptions; readonly signal: AbortSignal }): AsyncIterable<TaskLogs>;
+  logs(
+    of: LogSource,
+    options: { readonly wish: TaskLogOptions; readonly signal: AbortSignal },
+  ): AsyncIterable<TaskLogs>;
   /**
    * Returns a table's index once it exceeds `minIndex` or `maxWaitMs` elapses. Returns immediately
    * if `minIndex` is 0. Called only on managers.
    */
-  index(table: "services" | "tasks" | "nodes", wait: { readonly minIndex: number; readonly maxWaitMs: number; readonly signal: AbortSignal }): Promise<number>;
+  index(
+    table: "services" | "tasks" | "nodes",
+    wait: { readonly minIndex: number; readonly maxWaitMs: number; readonly signal: AbortSignal },
+  ): Promise<number>;
   /**
    * Returns this node's data plane state for a network, or `undefined` if no local container uses
    * it or the node has no overlay networking.

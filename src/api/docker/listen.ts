@@ -1,7 +1,7 @@
 import type { Server } from "node:http";
 import type { ListenOptions } from "node:net";
 import { formatAddress, listenAtPath } from "../../lib/platform/index.ts";
-import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 
 /**
  * Listens on `unix:///PATH` or `tcp://HOST:PORT` and returns the bound address. Rejects with
@@ -15,13 +15,19 @@ export async function listen(server: Server, address: string): Promise<string> {
     return address;
   } catch (error) {
     if (error instanceof KvorumError) throw error;
-    throw new KvorumError("unavailable", `Cannot listen on ${address}: ${getErrorMessage(error)}`, { cause: error });
+    throw new KvorumError("unavailable", `Cannot listen on ${address}: ${getErrorMessage(error)}`, {
+      cause: error,
+    });
   }
 }
 
 function parseTcpAddress(address: string): ListenOptions {
   const [, host = "", port = ""] = /^tcp:\/\/(.*):(\d+)\/?$/.exec(address) ?? [];
-  if (port === "") throw new KvorumError("config", `Cannot listen on ${address}: it is neither unix:///PATH nor tcp://HOST:PORT`);
+  if (port === "")
+    throw new KvorumError(
+      "config",
+      `Cannot listen on ${address}: it is neither unix:///PATH nor tcp://HOST:PORT`,
+    );
   return { host: host.replace(/^\[|\]$/g, "") || "0.0.0.0", port: Number(port) };
 }
 
@@ -31,7 +37,11 @@ function open(server: Server, options: ListenOptions): Promise<string> {
     server.listen(options, () => {
       server.removeListener("error", reject);
       const bound = server.address();
-      resolve(bound === null || typeof bound === "string" ? "" : `tcp://${formatAddress(bound.address, bound.port)}`);
+      resolve(
+        bound === null || typeof bound === "string"
+          ? ""
+          : `tcp://${formatAddress(bound.address, bound.port)}`,
+      );
     });
   });
 }

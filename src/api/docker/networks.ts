@@ -3,12 +3,12 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { parseJson } from "../../lib/util/json-parse.ts";
 import type { EngineResponse } from "../../model/index.ts";
-import { engineApiResponse, engineApiError } from "./response.ts";
-import { readRequestBody, parseJsonBody } from "./body.ts";
+import { parseJsonBody, readRequestBody } from "./body.ts";
 import { API_VERSION } from "./limits.ts";
-import type { EngineApiContext } from "./system-routes.ts";
-import { proxyToEngine } from "./proxy.ts";
 import { withProgrammed } from "./programmed.ts";
+import { proxyToEngine } from "./proxy.ts";
+import { engineApiError, engineApiResponse } from "./response.ts";
+import type { EngineApiContext } from "./system-routes.ts";
 
 /**
  * Label with the swarm network's ID. The task runner sets it on the local engine network that backs
@@ -32,14 +32,19 @@ export interface NetworkCall {
  * to the engine.
  */
 export function isNetworkRequest(method: string, path: string): boolean {
-  return /^(GET \/networks(\/[^/]+)?|DELETE \/networks\/[^/]+|POST \/networks\/(create|prune))$/.test(`${method} ${path}`);
+  return /^(GET \/networks(\/[^/]+)?|DELETE \/networks\/[^/]+|POST \/networks\/(create|prune))$/.test(
+    `${method} ${path}`,
+  );
 }
 
 /**
  * Handles a network request across both swarm and local networks. Returns `undefined` if it was
  * proxied to the engine.
  */
-export async function handleNetworkRequest(context: EngineApiContext, call: NetworkCall): Promise<EngineResponse | undefined> {
+export async function handleNetworkRequest(
+  context: EngineApiContext,
+  call: NetworkCall,
+): Promise<EngineResponse | undefined> {
   const { method, path } = call;
   if (context.port.state().state !== "active") return forwardToEngine(context, call);
   if (method === "GET" && path === "/networks") return list(context, call);
@@ -59,17 +64,28 @@ async function forwardToEngine(
     return undefined;
   }
   if (hidden !== undefined) throw hidden;
-  return method === "GET" && path === "/networks" ? engineApiResponse(200, []) : engineApiError(404, `network ${decodeURIComponent(path.slice("/networks/".length))} not found`);
+  return method === "GET" && path === "/networks"
+    ? engineApiResponse(200, [])
+    : engineApiError(
+        404,
+        `network ${decodeURIComponent(path.slice("/networks/".length))} not found`,
+      );
 }
 
 async function list(context: EngineApiContext, call: NetworkCall): Promise<EngineResponse> {
-  const [cluster, local] = await Promise.all([callCluster(context, call).catch((error: unknown) => ignoreErrorOnWorker(context, error)), callEngine(context, call)]);
+  const [cluster, local] = await Promise.all([
+    callCluster(context, call).catch((error: unknown) => ignoreErrorOnWorker(context, error)),
+    callEngine(context, call),
+  ]);
   if (local !== undefined && local.status !== 200) return local;
   const locals = toObjectList(local?.body as JsonValue);
   if (cluster === undefined) return engineApiResponse(200, locals.map(asSwarmNetwork));
   if (cluster.status !== 200) return cluster;
   const shown = toObjectList(cluster.body as JsonValue);
-  return engineApiResponse(200, [...(await filterVisible(context, shown)), ...locals.filter((network) => getSwarmNetworkId(network) === undefined)]);
+  return engineApiResponse(200, [
+    ...(await filterVisible(context, shown)),
+    ...locals.filter((network) => getSwarmNetworkId(network) === undefined),
+  ]);
 }
 
 /** Ignores cluster errors on a worker, so that it can list its tasks' networks without a leader. */
@@ -88,7 +104,10 @@ function asSwarmNetwork(network: JsonObject): JsonObject {
  * network and those its tasks use. Predefined networks are omitted, because each engine lists its
  * own.
  */
-async function filterVisible(context: EngineApiContext, all: readonly JsonObject[]): Promise<readonly JsonObject[]> {
+async function filterVisible(
+  context: EngineApiContext,
+  all: readonly JsonObject[],
+): Promise<readonly JsonObject[]> {
   const networks = all.filter((network) => !isPredefined(network));
   if (context.port.state().manager) return networks;
   const standing = await context.engine?.client.list({
@@ -103,25 +122,40 @@ function isPredefined({ Labels }: JsonObject): boolean {
   return isJsonObject(Labels) && Labels[LABEL_PREDEFINED] !== undefined;
 }
 
-async function create(context: EngineApiContext, call: NetworkCall): Promise<EngineResponse | undefined> {
+async function create(
+  context: EngineApiContext,
+  call: NetworkCall,
+): Promise<EngineResponse | undefined> {
   const bytes = await readRequestBody(call.request);
   const body = parseJsonBody(bytes);
   const { Driver, Scope, Ingress, Name } = isJsonObject(body) ? body : {};
-  if (Driver !== "overlay" && Scope !== "swarm" && Ingress !== true) return forwardToEngine(context, call, bytes);
+  if (Driver !== "overlay" && Scope !== "swarm" && Ingress !== true)
+    return forwardToEngine(context, call, bytes);
   if (!context.port.state().manager)
-    return engineApiError(403, "Cannot create a multi-host network from a worker node. Please create the network from a manager node.");
+    return engineApiError(
+      403,
+      "Cannot create a multi-host network from a worker node. Please create the network from a manager node.",
+    );
   const taken =
     typeof Name === "string" && Name !== ""
-      ? await callEngine(context, { ...call, method: "GET", path: `/networks/${encodeURIComponent(Name)}`, query: "" })
+      ? await callEngine(context, {
+          ...call,
+          method: "GET",
+          path: `/networks/${encodeURIComponent(Name)}`,
+          query: "",
+        })
       : undefined;
-  if (isLocal(taken) && getBodyObject(taken)["Name"] === Name) return engineApiError(409, `network with name ${Name} already exists`);
+  if (isLocal(taken) && getBodyObject(taken)["Name"] === Name)
+    return engineApiError(409, `network with name ${Name} already exists`);
   return callCluster(context, call, body);
 }
 
 async function prune(context: EngineApiContext, call: NetworkCall): Promise<EngineResponse> {
   const local = await callEngine(context, call);
   if (local !== undefined && local.status !== 200) return local;
-  const cluster = context.port.state().manager ? await callCluster(context, call) : engineApiResponse(200, {});
+  const cluster = context.port.state().manager
+    ? await callCluster(context, call)
+    : engineApiResponse(200, {});
   const deleted = [cluster, local].flatMap((response) => {
     const names = getBodyObject(response)["NetworksDeleted"];
     return isJsonArray(names) ? names : [];
@@ -130,7 +164,10 @@ async function prune(context: EngineApiContext, call: NetworkCall): Promise<Engi
 }
 
 /** Handles `GET` or `DELETE` of a single swarm or local network. */
-async function handleSingleNetwork(context: EngineApiContext, call: NetworkCall): Promise<EngineResponse | undefined> {
+async function handleSingleNetwork(
+  context: EngineApiContext,
+  call: NetworkCall,
+): Promise<EngineResponse | undefined> {
   const text = decodeURIComponent(call.path.slice("/networks/".length));
   const getCall = { ...call, method: "GET" };
   const scope = new URLSearchParams(call.query).get("scope") ?? "";
@@ -140,16 +177,24 @@ async function handleSingleNetwork(context: EngineApiContext, call: NetworkCall)
   ]);
   const found = getBodyObject(cluster?.status === 200 ? cluster : undefined);
   const isMeant = scope === "swarm" || found["Id"] === text;
-  const [shared] = isMeant && isPredefined(found) ? [found] : await filterVisible(context, cluster?.status === 200 ? [found] : []);
+  const [shared] =
+    isMeant && isPredefined(found)
+      ? [found]
+      : await filterVisible(context, cluster?.status === 200 ? [found] : []);
   if (shared === undefined)
-    return isLocal(local) || cluster === undefined || cluster.status !== 200 ? forwardToEngine(context, call) : engineApiError(404, `network ${text} not found`);
+    return isLocal(local) || cluster === undefined || cluster.status !== 200
+      ? forwardToEngine(context, call)
+      : engineApiError(404, `network ${text} not found`);
   if (isLocal(local)) {
     const [wanted, other] = [rank(getBodyObject(local), text), rank(shared, text)];
     if (wanted > other) return forwardToEngine(context, call);
-    if (wanted === other) return engineApiError(400, `network ${text} is ambiguous (2 matches found on name)`);
+    if (wanted === other)
+      return engineApiError(400, `network ${text} is ambiguous (2 matches found on name)`);
   }
-  if (call.method === "GET") return engineApiResponse(200, await withLocalDetails(context, call, shared));
-  if (!context.port.state().manager) return engineApiError(403, `network ${text} belongs to the swarm: remove it on a manager`);
+  if (call.method === "GET")
+    return engineApiResponse(200, await withLocalDetails(context, call, shared));
+  if (!context.port.state().manager)
+    return engineApiError(403, `network ${text} belongs to the swarm: remove it on a manager`);
   return callCluster(context, { ...call, path: `/networks/${String(shared["Id"])}` });
 }
 
@@ -162,22 +207,55 @@ function rank({ Id, Name }: JsonObject, text: string): number {
  * Adds local containers, peers and endpoints to a swarm network, if a container on this node uses
  * it.
  */
-async function withLocalDetails(context: EngineApiContext, call: NetworkCall, { Peers, Services, ...shared }: JsonObject): Promise<JsonObject> {
-  const local = getBodyObject(await callEngine(context, { ...call, path: `/networks/${encodeURIComponent(String(shared["Name"]))}`, query: "" }));
+async function withLocalDetails(
+  context: EngineApiContext,
+  call: NetworkCall,
+  { Peers, Services, ...shared }: JsonObject,
+): Promise<JsonObject> {
+  const local = getBodyObject(
+    await callEngine(context, {
+      ...call,
+      path: `/networks/${encodeURIComponent(String(shared["Name"]))}`,
+      query: "",
+    }),
+  );
   const { Containers } = local;
-  if (getSwarmNetworkId(local) !== shared["Id"] || !isJsonObject(Containers) || Object.keys(Containers).length === 0) return shared;
-  const services = isJsonObject(Services) ? { Services: withEndpoints(Services, Object.values(Containers).filter(isJsonObject)) } : {};
-  const seen = { ...shared, Labels: shared["Labels"] ?? {}, Containers, ...(Peers === undefined ? {} : { Peers }), ...services };
+  if (
+    getSwarmNetworkId(local) !== shared["Id"] ||
+    !isJsonObject(Containers) ||
+    Object.keys(Containers).length === 0
+  )
+    return shared;
+  const services = isJsonObject(Services)
+    ? { Services: withEndpoints(Services, Object.values(Containers).filter(isJsonObject)) }
+    : {};
+  const seen = {
+    ...shared,
+    Labels: shared["Labels"] ?? {},
+    Containers,
+    ...(Peers === undefined ? {} : { Peers }),
+    ...services,
+  };
   const programmed = await context.port.programmed?.(String(shared["Id"]));
-  return programmed === undefined ? seen : withProgrammed(seen, programmed, context.port.state().nodeAddress);
+  return programmed === undefined
+    ? seen
+    : withProgrammed(seen, programmed, context.port.state().nodeAddress);
 }
 
 /** Fills in the endpoint IDs of the tasks that run on this node. */
 function withEndpoints(services: JsonObject, containers: readonly JsonObject[]): JsonObject {
   const endpoints = new Map(containers.map(({ Name, EndpointID = "" }) => [Name, EndpointID]));
-  const known = (task: JsonObject): JsonObject => ({ ...task, EndpointID: endpoints.get(task["Name"]) ?? task["EndpointID"] ?? "" });
+  const known = (task: JsonObject): JsonObject => ({
+    ...task,
+    EndpointID: endpoints.get(task["Name"]) ?? task["EndpointID"] ?? "",
+  });
   return Object.fromEntries(
-    Object.entries(services).map(([name, service]) => [name, isJsonObject(service) ? { ...service, Tasks: toObjectList(service["Tasks"]).map(known) } : service]),
+    Object.entries(services).map(([name, service]) => [
+      name,
+      isJsonObject(service)
+        ? { ...service, Tasks: toObjectList(service["Tasks"]).map(known) }
+        : service,
+    ]),
   );
 }
 
@@ -195,22 +273,50 @@ function getSwarmNetworkId({ Labels }: JsonObject): string | undefined {
 }
 
 /** Looks up a swarm network by name. Returns `undefined` if it does not exist. */
-export async function findSwarmNetwork({ port }: EngineApiContext, name: string): Promise<JsonObject | undefined> {
+export async function findSwarmNetwork(
+  { port }: EngineApiContext,
+  name: string,
+): Promise<JsonObject | undefined> {
   const { nodeId, state } = port.state();
   if (state !== "active") return undefined;
-  const asked = { method: "GET", path: `/networks/${encodeURIComponent(name)}`, query: "", version: API_VERSION, body: undefined, registryAuth: "" };
+  const asked = {
+    method: "GET",
+    path: `/networks/${encodeURIComponent(name)}`,
+    query: "",
+    version: API_VERSION,
+    body: undefined,
+    registryAuth: "",
+  };
   const { status, body } = await port.request({ ...asked, node: nodeId });
   return status === 200 && isJsonObject(body as JsonValue) ? (body as JsonObject) : undefined;
 }
 
-function callCluster({ port }: EngineApiContext, { method, path, query, version }: NetworkCall, body?: JsonValue): Promise<EngineResponse> {
-  return port.request({ method, path, query, version, body, node: port.state().nodeId, registryAuth: "" });
+function callCluster(
+  { port }: EngineApiContext,
+  { method, path, query, version }: NetworkCall,
+  body?: JsonValue,
+): Promise<EngineResponse> {
+  return port.request({
+    method,
+    path,
+    query,
+    version,
+    body,
+    node: port.state().nodeId,
+    registryAuth: "",
+  });
 }
 
 /** Calls the local engine. Returns `undefined` if this node has none. */
-async function callEngine({ engine }: EngineApiContext, { method, path, query }: NetworkCall): Promise<EngineResponse | undefined> {
+async function callEngine(
+  { engine }: EngineApiContext,
+  { method, path, query }: NetworkCall,
+): Promise<EngineResponse | undefined> {
   if (engine === undefined) return undefined;
-  const { status, body } = await engine.client.call({ method, path: query === "" ? path : `${path}?${query}` });
+  const { status, body } = await engine.client.call({
+    method,
+    path: query === "" ? path : `${path}?${query}`,
+  });
   return { status, body: body.length === 0 ? undefined : parseJson(body.toString("utf8")) };
 }
 

@@ -37,7 +37,11 @@ export class NodeEngine implements Disposable {
    * `unavailable` or `timeout`.
    */
   async version(): Promise<JsonObject> {
-    const { headers, body } = await this.client.request({ method: "GET", path: "/version", timeoutMs: ENGINE_PROBE_TIMEOUT_MS });
+    const { headers, body } = await this.client.request({
+      method: "GET",
+      path: "/version",
+      timeoutMs: ENGINE_PROBE_TIMEOUT_MS,
+    });
     const value: JsonValue = parseJson(body.toString("utf8"));
     const info = isJsonObject(value) ? value : {};
     this.#serverInfo = {

@@ -6,20 +6,46 @@ import type { SwarmNodeApi } from "./interfaces.ts";
  * Replaces a swarm network's peers and addresses with this node's data plane state. Peer names
  * still come from the cluster.
  */
-export function withProgrammed(network: JsonObject, { addresses, virtualIps }: ProgrammedNetwork, ownAddress: string): JsonObject {
+export function withProgrammed(
+  network: JsonObject,
+  { addresses, virtualIps }: ProgrammedNetwork,
+  ownAddress: string,
+): JsonObject {
   const known = isJsonArray(network["Peers"]) ? network["Peers"].filter(isJsonObject) : [];
   const nodes = [...new Set([ownAddress, ...Object.values(addresses)])];
-  const Peers = nodes.map((node) => ({ Name: known.find(({ IP }) => IP === node)?.["Name"] ?? "", IP: node }));
-  return { ...network, Peers, Addresses: { ...addresses }, VirtualIPs: Object.fromEntries(Object.entries(virtualIps).map(([ip, tasks]) => [ip, [...tasks]])) };
+  const Peers = nodes.map((node) => ({
+    Name: known.find(({ IP }) => IP === node)?.["Name"] ?? "",
+    IP: node,
+  }));
+  return {
+    ...network,
+    Peers,
+    Addresses: { ...addresses },
+    VirtualIPs: Object.fromEntries(
+      Object.entries(virtualIps).map(([ip, tasks]) => [ip, [...tasks]]),
+    ),
+  };
 }
 
 /**
  * Adds this node's data plane state to the leader's response to `GET /networks/{id}`. Other
  * responses are unchanged.
  */
-export async function addLocalNetworkState(swarm: SwarmNodeApi, { method, path }: EngineRequest, response: EngineResponse): Promise<EngineResponse> {
+export async function addLocalNetworkState(
+  swarm: SwarmNodeApi,
+  { method, path }: EngineRequest,
+  response: EngineResponse,
+): Promise<EngineResponse> {
   const body = response.body as JsonObject | undefined;
-  if (method !== "GET" || response.status !== 200 || !/^\/networks\/[^/]+$/.test(path) || !isJsonObject(body)) return response;
+  if (
+    method !== "GET" ||
+    response.status !== 200 ||
+    !/^\/networks\/[^/]+$/.test(path) ||
+    !isJsonObject(body)
+  )
+    return response;
   const programmed = await swarm.programmed?.(String(body["Id"]));
-  return programmed === undefined ? response : { ...response, body: withProgrammed(body, programmed, swarm.state().nodeAddress) };
+  return programmed === undefined
+    ? response
+    : { ...response, body: withProgrammed(body, programmed, swarm.state().nodeAddress) };
 }

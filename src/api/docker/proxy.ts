@@ -1,14 +1,24 @@
 import { type IncomingMessage, type ServerResponse, request as send } from "node:http";
 import { pipeline } from "node:stream/promises";
 import type { EngineAddress } from "../../lib/docker-client/index.ts";
-import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { TOKEN_HEADER } from "./host-access.ts";
 
 /**
  * Headers that are not forwarded: hop-by-hop headers, `Expect`, which was already handled, and the
  * ACL token.
  */
-const HOP_BY_HOP_HEADERS = new Set(["connection", "keep-alive", "proxy-connection", "te", "trailer", "transfer-encoding", "upgrade", "expect", TOKEN_HEADER]);
+const HOP_BY_HOP_HEADERS = new Set([
+  "connection",
+  "keep-alive",
+  "proxy-connection",
+  "te",
+  "trailer",
+  "transfer-encoding",
+  "upgrade",
+  "expect",
+  TOKEN_HEADER,
+]);
 
 /** A replaced body also needs a new `Content-Length`. */
 const REPLACED_BODY_HEADERS = new Set([...HOP_BY_HOP_HEADERS, "content-length"]);
@@ -18,7 +28,12 @@ const REPLACED_BODY_HEADERS = new Set([...HOP_BY_HOP_HEADERS, "content-length"])
  * request body that was already read. Resolves when the response is complete or either side
  * disconnects. Rejects with `unavailable` if the engine does not respond.
  */
-export async function proxyToEngine(engine: EngineAddress, request: IncomingMessage, response: ServerResponse, body?: Buffer): Promise<void> {
+export async function proxyToEngine(
+  engine: EngineAddress,
+  request: IncomingMessage,
+  response: ServerResponse,
+  body?: Buffer,
+): Promise<void> {
   const chunked = request.headers["transfer-encoding"] !== undefined;
   const upstream = send({
     ...toEngineConnectOptions(engine),
@@ -27,9 +42,16 @@ export async function proxyToEngine(engine: EngineAddress, request: IncomingMess
     // With `Connection: close`, the engine might close before the request is fully sent, and the
     // response would be lost.
     headers: [
-      ...filterHeaders(request.rawHeaders, body === undefined ? HOP_BY_HOP_HEADERS : REPLACED_BODY_HEADERS),
+      ...filterHeaders(
+        request.rawHeaders,
+        body === undefined ? HOP_BY_HOP_HEADERS : REPLACED_BODY_HEADERS,
+      ),
       ...["Connection", "keep-alive"],
-      ...(body !== undefined ? ["Content-Length", String(body.length)] : chunked ? ["Transfer-Encoding", "chunked"] : []),
+      ...(body !== undefined
+        ? ["Content-Length", String(body.length)]
+        : chunked
+          ? ["Transfer-Encoding", "chunked"]
+          : []),
     ],
     agent: false,
   });
@@ -37,26 +59,44 @@ export async function proxyToEngine(engine: EngineAddress, request: IncomingMess
   const upstreamResponse = new Promise<IncomingMessage>((resolve, reject) => {
     upstream.once("response", resolve);
     upstream.on("error", (error) =>
-      reject(new KvorumError("unavailable", `Cannot reach the container engine of this node: ${getErrorMessage(error)}`, { cause: error })),
+      reject(
+        new KvorumError(
+          "unavailable",
+          `Cannot reach the container engine of this node: ${getErrorMessage(error)}`,
+          { cause: error },
+        ),
+      ),
     );
   });
   // The engine may respond before reading the whole body. The rest is then not needed.
   if (body === undefined) request.pipe(upstream);
   else upstream.end(body);
   const message = await upstreamResponse;
-  response.writeHead(message.statusCode ?? 502, message.statusMessage, filterHeaders(message.rawHeaders));
+  response.writeHead(
+    message.statusCode ?? 502,
+    message.statusMessage,
+    filterHeaders(message.rawHeaders),
+  );
   response.flushHeaders();
   // Let the client see that the response is truncated.
   await pipeline(message, response).catch(() => response.destroy());
 }
 
-export function toEngineConnectOptions({ socketPath, url }: EngineAddress): { readonly socketPath: string } | { readonly host: string; readonly port: number } {
+export function toEngineConnectOptions({
+  socketPath,
+  url,
+}: EngineAddress):
+  | { readonly socketPath: string }
+  | { readonly host: string; readonly port: number } {
   if (socketPath !== undefined) return { socketPath };
   const { hostname, port } = new URL(url);
   return { host: hostname.replace(/^\[|\]$/g, ""), port: Number(port || "80") };
 }
 
 /** Filters raw headers, which are alternating names and values. */
-function filterHeaders(raw: readonly string[], without: ReadonlySet<string> = HOP_BY_HOP_HEADERS): string[] {
+function filterHeaders(
+  raw: readonly string[],
+  without: ReadonlySet<string> = HOP_BY_HOP_HEADERS,
+): string[] {
   return raw.filter((_, at) => !without.has((raw[at - (at % 2)] ?? "").toLowerCase()));
 }

@@ -8,36 +8,69 @@ import type { ApiServerInfo } from "./node-engine.ts";
 const JSON_ERRORS_VERSION = "1.24";
 
 /** Creates a response. `body` is sent as JSON, or omitted if `undefined`. */
-export const engineApiResponse = (status: number, body?: unknown): EngineResponse => ({ status, body });
-export const engineApiError = (status: number, message: string): EngineResponse & { readonly body: { readonly message: string } } => ({ status, body: { message } });
+export const engineApiResponse = (status: number, body?: unknown): EngineResponse => ({
+  status,
+  body,
+});
+export const engineApiError = (
+  status: number,
+  message: string,
+): EngineResponse & { readonly body: { readonly message: string } } => ({
+  status,
+  body: { message },
+});
 export const PAGE_NOT_FOUND = engineApiError(404, "page not found");
 
 /**
  * Sends a response in the Docker daemon's format. `version` is the API version that the client
  * requested.
  */
-export function sendEngineResponse(response: ServerResponse, { status, body }: EngineResponse, { facts, version }: { facts: ApiServerInfo; version: string | undefined }): void {
+export function sendEngineResponse(
+  response: ServerResponse,
+  { status, body }: EngineResponse,
+  { facts, version }: { facts: ApiServerInfo; version: string | undefined },
+): void {
   if (response.destroyed || response.headersSent) return;
   // Docker's router sends "page not found" before the middleware that adds the version headers.
   const message = status >= 400 ? getErrorMessage(body) : undefined;
   const api = message === PAGE_NOT_FOUND.body.message ? {} : apiHeaders(facts);
-  const plain = message !== undefined && version !== undefined && isOlderApiVersion(version, JSON_ERRORS_VERSION);
+  const plain =
+    message !== undefined &&
+    version !== undefined &&
+    isOlderApiVersion(version, JSON_ERRORS_VERSION);
   const text = body === undefined ? "" : plain ? `${message}\n` : jsonLine(body);
-  const type = body === undefined ? {} : { "Content-Type": plain ? "text/plain; charset=utf-8" : "application/json" };
-  const length = status === 204 || status === 304 ? {} : { "Content-Length": Buffer.byteLength(text) };
+  const type =
+    body === undefined
+      ? {}
+      : { "Content-Type": plain ? "text/plain; charset=utf-8" : "application/json" };
+  const length =
+    status === 204 || status === 304 ? {} : { "Content-Length": Buffer.byteLength(text) };
   response.writeHead(status, { ...api, ...type, ...length });
   response.end(text);
 }
 
 function jsonLine(body: unknown): string | Buffer {
-  return body instanceof Uint8Array ? Buffer.concat([body, Buffer.from("\n")]) : `${writeJson(body as JsonValue)}\n`;
+  return body instanceof Uint8Array
+    ? Buffer.concat([body, Buffer.from("\n")])
+    : `${writeJson(body as JsonValue)}\n`;
 }
 
-export function apiHeaders({ version, experimental, os, server }: ApiServerInfo): Readonly<Record<string, string>> {
-  return { "Api-Version": version, ...(experimental === undefined ? {} : { "Docker-Experimental": String(experimental) }), Ostype: os, Server: server };
+export function apiHeaders({
+  version,
+  experimental,
+  os,
+  server,
+}: ApiServerInfo): Readonly<Record<string, string>> {
+  return {
+    "Api-Version": version,
+    ...(experimental === undefined ? {} : { "Docker-Experimental": String(experimental) }),
+    Ostype: os,
+    Server: server,
+  };
 }
 
 function getErrorMessage(body: unknown): string | undefined {
-  const message = typeof body === "object" && body !== null && "message" in body ? body.message : undefined;
+  const message =
+    typeof body === "object" && body !== null && "message" in body ? body.message : undefined;
   return typeof message === "string" ? message : undefined;
 }

@@ -2,35 +2,55 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { type AuditRecord, formatAddress } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { EngineResponse } from "../../model/index.ts";
-import { apiHeaders, engineApiError, sendEngineResponse } from "./response.ts";
 import { isOlderApiVersion } from "./api-version.ts";
-import { readRequestBody, parseJsonBody } from "./body.ts";
-import { handleClusterRequest, isClusterPath, MEMBERSHIP_ROUTES, getNotManagerReason } from "./cluster.ts";
+import { waitForIndex } from "./blocking-query.ts";
+import { parseJsonBody, readRequestBody } from "./body.ts";
+import {
+  getNotManagerReason,
+  handleClusterRequest,
+  isClusterPath,
+  MEMBERSHIP_ROUTES,
+} from "./cluster.ts";
 import { isContainerCreate, withResolvers } from "./create-container.ts";
-import { serveEvents } from "./events/serve.ts";
 import { toEngineErrorResponse } from "./errors.ts";
-import { checkCaller, checkHost, withRequestToken, withVisibleEngine, withVisibleEvents } from "./host-access.ts";
+import { serveEvents } from "./events/serve.ts";
+import {
+  checkCaller,
+  checkHost,
+  withRequestToken,
+  withVisibleEngine,
+  withVisibleEvents,
+} from "./host-access.ts";
 import { ENGINE_PROBE_TIMEOUT_MS } from "./limits.ts";
 import { isLogsRequest, serveLogs } from "./logs/serve.ts";
 import { handleNetworkRequest, isNetworkRequest } from "./networks.ts";
 import type { ApiServerInfo, NodeEngine } from "./node-engine.ts";
-import { type EngineApiContext, SYSTEM_ROUTES } from "./system-routes.ts";
 import { proxyToEngine } from "./proxy.ts";
+import { apiHeaders, engineApiError, sendEngineResponse } from "./response.ts";
 import { isContainerStart, startContainer } from "./start-container.ts";
-import { type Target, parseEngineTarget } from "./target.ts";
+import { type EngineApiContext, SYSTEM_ROUTES } from "./system-routes.ts";
+import { parseEngineTarget, type Target } from "./target.ts";
 import { hasIsTaskFilter, listByTask } from "./task-containers.ts";
-import { waitForIndex } from "./blocking-query.ts";
 import { FALLBACK_SERVER_INFO, respondWithoutEngine } from "./without-engine.ts";
 
 /** Returns whether the agent handles a request itself instead of proxying it to the engine. */
 export function isHandledByAgent(method: string, path: string): boolean {
-  return isClusterPath(path) || path === "/events" || SYSTEM_ROUTES[`${asGet(method)} ${path}`] !== undefined || isNetworkRequest(asGet(method), path);
+  return (
+    isClusterPath(path) ||
+    path === "/events" ||
+    SYSTEM_ROUTES[`${asGet(method)} ${path}`] !== undefined ||
+    isNetworkRequest(asGet(method), path)
+  );
 }
 
 /**
  * Handles one Engine API request, through the cluster leader or the local engine. Never rejects.
  */
-export async function serveEngineRequest(api: EngineApiContext, request: IncomingMessage, response: ServerResponse): Promise<void> {
+export async function serveEngineRequest(
+  api: EngineApiContext,
+  request: IncomingMessage,
+  response: ServerResponse,
+): Promise<void> {
   const context = withRequestToken(api, request);
   const target = parseEngineTarget(request.url ?? "/");
   const method = request.method ?? "GET";
@@ -40,21 +60,40 @@ export async function serveEngineRequest(api: EngineApiContext, request: Incomin
     await checkCaller(context, request);
     if (isHandledByAgent(method, target.path)) {
       const versionError = checkApiVersion(target, facts);
-      const result = versionError ?? (await handleInAgent(context, { ...target, facts, request, response }));
-      if (result !== undefined) sendEngineResponse(response, result, versionError === undefined ? sendOptions : { ...sendOptions, facts: { ...facts, experimental: undefined } });
+      const result =
+        versionError ?? (await handleInAgent(context, { ...target, facts, request, response }));
+      if (result !== undefined)
+        sendEngineResponse(
+          response,
+          result,
+          versionError === undefined
+            ? sendOptions
+            : { ...sendOptions, facts: { ...facts, experimental: undefined } },
+        );
     } else if (context.engine !== undefined) {
-      const result = await handleEngineRequest(context, context.engine, { ...target, method, request, response });
+      const result = await handleEngineRequest(context, context.engine, {
+        ...target,
+        method,
+        request,
+        response,
+      });
       if (result !== undefined) sendEngineResponse(response, result, sendOptions);
     } else if (target.path === "/_ping") sendPing(response);
     else sendEngineResponse(response, respondWithoutEngine(method, target.path), sendOptions);
   } catch (error) {
-    context.logger.debug("Request failed", { method, path: target.path, error: getErrorMessage(error) });
+    context.logger.debug("Request failed", {
+      method,
+      path: target.path,
+      error: getErrorMessage(error),
+    });
     if (response.headersSent) response.destroy();
     // Ping must succeed without the engine, so that cluster commands still work.
-    else if (target.path === "/_ping" && toEngineErrorResponse(error).status !== 403) sendPing(response);
+    else if (target.path === "/_ping" && toEngineErrorResponse(error).status !== 403)
+      sendPing(response);
     else sendEngineResponse(response, toEngineErrorResponse(error), sendOptions);
   }
-  if (asGet(method) !== "GET" || response.statusCode === 403) await audit(context, request, { method, path: target.path, status: response.statusCode });
+  if (asGet(method) !== "GET" || response.statusCode === 403)
+    await audit(context, request, { method, path: target.path, status: response.statusCode });
 }
 
 async function audit(
@@ -63,23 +102,46 @@ async function audit(
   what: Pick<AuditRecord, "method" | "path" | "status">,
 ): Promise<void> {
   if (platform.audit === undefined) return;
-  const from = socket.remoteAddress === undefined ? "" : formatAddress(socket.remoteAddress, socket.remotePort);
+  const from =
+    socket.remoteAddress === undefined
+      ? ""
+      : formatAddress(socket.remoteAddress, socket.remotePort);
   const accessorId = (await port.accessorId?.()) ?? "";
-  platform.audit({ ...what, accessorId, from, userAgent: headers["user-agent"] ?? "", host: headers.host ?? "" });
+  platform.audit({
+    ...what,
+    accessorId,
+    from,
+    userAgent: headers["user-agent"] ?? "",
+    host: headers.host ?? "",
+  });
 }
 
 /** Handles a request for the local engine. Returns `undefined` if it was proxied. */
 async function handleEngineRequest(
   context: EngineApiContext,
   { client, address }: NodeEngine,
-  { method, request, response, ...target }: Target & { readonly method: string; readonly request: IncomingMessage; readonly response: ServerResponse },
+  {
+    method,
+    request,
+    response,
+    ...target
+  }: Target & {
+    readonly method: string;
+    readonly request: IncomingMessage;
+    readonly response: ServerResponse;
+  },
 ): Promise<EngineResponse | undefined> {
   // Clients ping before every command, so a hung engine would block the cluster's commands too.
   if (target.path === "/_ping") await client.ping(ENGINE_PROBE_TIMEOUT_MS);
   else await checkHost(context, method, target.path);
   if (hasIsTaskFilter(method, target.path, target.query)) return listByTask(client, target.query);
   if (isContainerStart(method, target.path)) return startContainer(context, client, target);
-  await proxyToEngine(address, request, response, isContainerCreate(method, target.path) ? await withResolvers(client, request) : undefined);
+  await proxyToEngine(
+    address,
+    request,
+    response,
+    isContainerCreate(method, target.path) ? await withResolvers(client, request) : undefined,
+  );
   return undefined;
 }
 
@@ -90,7 +152,10 @@ interface AgentRequest extends Target {
 }
 
 /** Handles a request in the agent. Returns `undefined` if the response has already been sent. */
-async function handleInAgent(context: EngineApiContext, { request, response, facts, ...target }: AgentRequest): Promise<EngineResponse | undefined> {
+async function handleInAgent(
+  context: EngineApiContext,
+  { request, response, facts, ...target }: AgentRequest,
+): Promise<EngineResponse | undefined> {
   const { path, query } = target;
   const method = asGet(request.method ?? "GET");
   const version = target.version ?? facts.version;
@@ -98,12 +163,27 @@ async function handleInAgent(context: EngineApiContext, { request, response, fac
     await serveEvents(await withVisibleEvents(context), response, { query, facts });
     return undefined;
   }
-  if (isNetworkRequest(method, path)) return handleNetworkRequest(await withVisibleEngine(context, method, path), { method, path, query, version, request, response });
-  if (isLogsRequest(method, path)) return serveLogs(context, response, { path, query, version, facts });
+  if (isNetworkRequest(method, path))
+    return handleNetworkRequest(await withVisibleEngine(context, method, path), {
+      method,
+      path,
+      query,
+      version,
+      request,
+      response,
+    });
+  if (isLogsRequest(method, path))
+    return serveLogs(context, response, { path, query, version, facts });
   const systemRoute = SYSTEM_ROUTES[`${method} ${path}`];
-  if (systemRoute !== undefined) return systemRoute(path === "/info" ? await withVisibleEngine(context, method, path) : context, { version, query });
-  if (MEMBERSHIP_ROUTES.includes(`${method} ${path}`)) await context.port.checkSwarm?.("membership");
-  if (method === "GET" && getNotManagerReason(context.port.state()) === undefined) await waitForIndex(context.port, response, { path, query });
+  if (systemRoute !== undefined)
+    return systemRoute(
+      path === "/info" ? await withVisibleEngine(context, method, path) : context,
+      { version, query },
+    );
+  if (MEMBERSHIP_ROUTES.includes(`${method} ${path}`))
+    await context.port.checkSwarm?.("membership");
+  if (method === "GET" && getNotManagerReason(context.port.state()) === undefined)
+    await waitForIndex(context.port, response, { path, query });
   return handleClusterRequest(context.port, {
     method,
     path,
@@ -117,17 +197,35 @@ async function handleInAgent(context: EngineApiContext, { request, response, fac
 }
 
 /** Returns an error response if the client's API version is unsupported, otherwise `undefined`. */
-function checkApiVersion({ version }: Target, { version: newest, minVersion }: ApiServerInfo): EngineResponse | undefined {
+function checkApiVersion(
+  { version }: Target,
+  { version: newest, minVersion }: ApiServerInfo,
+): EngineResponse | undefined {
   if (version === undefined) return undefined;
-  if (isOlderApiVersion(newest, version)) return engineApiError(400, `client version ${version} is too new. Maximum supported API version is ${newest}`);
+  if (isOlderApiVersion(newest, version))
+    return engineApiError(
+      400,
+      `client version ${version} is too new. Maximum supported API version is ${newest}`,
+    );
   if (!isOlderApiVersion(version, minVersion)) return undefined;
-  return engineApiError(400, `client version ${version} is too old. Minimum supported API version is ${minVersion}, please upgrade your client to a newer version`);
+  return engineApiError(
+    400,
+    `client version ${version} is too old. Minimum supported API version is ${minVersion}, please upgrade your client to a newer version`,
+  );
 }
 
 /** Responds to `/_ping`, which clients use to negotiate the API version. */
 function sendPing(response: ServerResponse): void {
-  const headers = { ...apiHeaders(FALLBACK_SERVER_INFO), "Cache-Control": "no-cache, no-store, must-revalidate", Pragma: "no-cache" };
-  response.writeHead(200, { ...headers, "Content-Type": "text/plain; charset=utf-8", "Content-Length": 2 });
+  const headers = {
+    ...apiHeaders(FALLBACK_SERVER_INFO),
+    "Cache-Control": "no-cache, no-store, must-revalidate",
+    Pragma: "no-cache",
+  };
+  response.writeHead(200, {
+    ...headers,
+    "Content-Type": "text/plain; charset=utf-8",
+    "Content-Length": 2,
+  });
   response.end("OK");
 }
 

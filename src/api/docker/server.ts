@@ -6,14 +6,14 @@ import { type Clock, keepAlive, type Platform } from "../../lib/platform/index.t
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { EventLog } from "./events/log.ts";
 import { checkCaller, checkHost, withRequestToken } from "./host-access.ts";
+import type { SwarmNodeApi } from "./interfaces.ts";
 import { CLOSE_GRACE_MS, HEAD_TIMEOUT_MS, MAX_HEAD_BYTES } from "./limits.ts";
 import { listen } from "./listen.ts";
 import { NodeEngine } from "./node-engine.ts";
-import type { EngineApiContext } from "./system-routes.ts";
-import type { SwarmNodeApi } from "./interfaces.ts";
 import { isHandledByAgent, serveEngineRequest } from "./serve.ts";
+import type { EngineApiContext } from "./system-routes.ts";
 import { parseEngineTarget } from "./target.ts";
-import { serializeRequestHead, rejectUpgrade, tunnel } from "./tunnel.ts";
+import { rejectUpgrade, serializeRequestHead, tunnel } from "./tunnel.ts";
 
 export interface EngineApiOptions {
   /** Where the API is served: `unix:///PATH` or `tcp://HOST:PORT`. */
@@ -41,13 +41,24 @@ const SETTINGS: ServerOptions = {
 /**
  * Starts the Docker Engine API server. Rejects with `config` or `unavailable` if it cannot listen.
  */
-export async function openEngineApi({ api, engine: host, port, platform }: EngineApiOptions): Promise<EngineApi> {
+export async function openEngineApi({
+  api,
+  engine: host,
+  port,
+  platform,
+}: EngineApiOptions): Promise<EngineApi> {
   const logger = platform.log.logger.named("engine-api");
-  const engine = host === "" || validateDockerHost(host) !== undefined ? undefined : new NodeEngine(host, platform.clock);
+  const engine =
+    host === "" || validateDockerHost(host) !== undefined
+      ? undefined
+      : new NodeEngine(host, platform.clock);
   const events = new EventLog(platform.clock);
   port.onEvent((event) => events.add(event));
   const context: EngineApiContext = { engine, port, platform, logger, events };
-  const server = createServer(SETTINGS, (request, response) => void serveEngineRequest(context, request, response));
+  const server = createServer(
+    SETTINGS,
+    (request, response) => void serveEngineRequest(context, request, response),
+  );
   const sockets = new Set<Socket>();
   server.on("connection", (socket: Socket) => {
     keepAlive(socket);
@@ -55,18 +66,27 @@ export async function openEngineApi({ api, engine: host, port, platform }: Engin
     socket.once("close", () => sockets.delete(socket));
   });
   server.on("upgrade", (request: IncomingMessage, socket: Duplex, first: Buffer) => {
-    if (engine !== undefined && !isHandledByAgent(request.method ?? "GET", parseEngineTarget(request.url ?? "/").path))
+    if (
+      engine !== undefined &&
+      !isHandledByAgent(request.method ?? "GET", parseEngineTarget(request.url ?? "/").path)
+    )
       void handleUpgrade(context, engine, request, { socket, first });
     else serveWithoutUpgrade(server, request, { socket, first });
   });
   server.on("clientError", (error, socket) => {
     logger.debug("Failed to parse request", { error: getErrorMessage(error) });
-    if (socket.writable) socket.end("HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n400 Bad Request");
+    if (socket.writable)
+      socket.end(
+        "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n400 Bad Request",
+      );
   });
   try {
     const address = await listen(server, api);
     logger.info("Serving the Engine API", { address, ...(host === "" ? {} : { engine: host }) });
-    return { address, [Symbol.asyncDispose]: () => close({ server, sockets, engine, clock: platform.clock }) };
+    return {
+      address,
+      [Symbol.asyncDispose]: () => close({ server, sockets, engine, clock: platform.clock }),
+    };
   } catch (error) {
     engine?.[Symbol.dispose]();
     throw error;
@@ -80,10 +100,16 @@ async function handleUpgrade(
   request: IncomingMessage,
   client: { readonly socket: Duplex; readonly first: Buffer },
 ): Promise<void> {
-  client.socket.on("error", (error) => context.logger.debug("Engine API client disconnected", { error: getErrorMessage(error) }));
+  client.socket.on("error", (error) =>
+    context.logger.debug("Engine API client disconnected", { error: getErrorMessage(error) }),
+  );
   try {
     await checkCaller(context, request);
-    await checkHost(withRequestToken(context, request), request.method ?? "GET", parseEngineTarget(request.url ?? "/").path);
+    await checkHost(
+      withRequestToken(context, request),
+      request.method ?? "GET",
+      parseEngineTarget(request.url ?? "/").path,
+    );
     if (!client.socket.destroyed) tunnel(address, request, client);
   } catch (error) {
     rejectUpgrade(client.socket, error);
@@ -94,8 +120,14 @@ async function handleUpgrade(
  * Serves a request while ignoring its upgrade offer. Clients such as `curl --http2` offer one with
  * every request.
  */
-function serveWithoutUpgrade(server: Server, request: IncomingMessage, { socket, first }: { readonly socket: Duplex; readonly first: Buffer }): void {
-  const head = serializeRequestHead(request, (name, value) => (/^(upgrade|http2-settings|connection)$/i.test(name) ? undefined : value));
+function serveWithoutUpgrade(
+  server: Server,
+  request: IncomingMessage,
+  { socket, first }: { readonly socket: Duplex; readonly first: Buffer },
+): void {
+  const head = serializeRequestHead(request, (name, value) =>
+    /^(upgrade|http2-settings|connection)$/i.test(name) ? undefined : value,
+  );
   socket.unshift(Buffer.concat([Buffer.from(head, "latin1"), first]));
   server.emit("connection", socket);
 }

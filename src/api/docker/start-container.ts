@@ -2,9 +2,9 @@ import type { Engine } from "../../lib/docker-client/index.ts";
 import { isJsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { parseWholeJson } from "../../lib/util/json-parse.ts";
 import type { EngineResponse } from "../../model/index.ts";
-import { engineApiResponse, engineApiError } from "./response.ts";
 import { START_TIMEOUT_MS } from "./limits.ts";
 import { findSwarmNetwork } from "./networks.ts";
+import { engineApiError, engineApiResponse } from "./response.ts";
 import type { EngineApiContext } from "./system-routes.ts";
 import type { Target } from "./target.ts";
 
@@ -16,14 +16,30 @@ export function isContainerStart(method: string, path: string): boolean {
  * Starts a container. The engine reports a non-attachable swarm network as not found, so that error
  * is replaced with Docker's "not manually attachable".
  */
-export async function startContainer(context: EngineApiContext, engine: Engine, { path, query }: Pick<Target, "path" | "query">): Promise<EngineResponse> {
-  const response = await engine.call({ method: "POST", path: query === "" ? path : `${path}?${query}`, timeoutMs: START_TIMEOUT_MS });
-  const body: JsonValue | undefined = response.body.length === 0 ? undefined : parseWholeJson(response.body.toString("utf8"));
+export async function startContainer(
+  context: EngineApiContext,
+  engine: Engine,
+  { path, query }: Pick<Target, "path" | "query">,
+): Promise<EngineResponse> {
+  const response = await engine.call({
+    method: "POST",
+    path: query === "" ? path : `${path}?${query}`,
+    timeoutMs: START_TIMEOUT_MS,
+  });
+  const body: JsonValue | undefined =
+    response.body.length === 0 ? undefined : parseWholeJson(response.body.toString("utf8"));
   const message = isJsonObject(body) ? String(body["message"]) : "";
   // If a local task uses the network, the engine knows it but is denied an address on it.
-  const [, missing, denied] = /^network (\S+) not found$|^remote: network (\S+) not manually attachable$/.exec(message) ?? [];
+  const [, missing, denied] =
+    /^network (\S+) not found$|^remote: network (\S+) not manually attachable$/.exec(message) ?? [];
   const name = missing ?? denied;
-  if (name !== undefined && (denied !== undefined || (await findSwarmNetwork(context, name))?.["Attachable"] === false))
-    return engineApiError(403, `Could not attach to network ${name}: rpc error: code = PermissionDenied desc = network ${name} not manually attachable.`);
+  if (
+    name !== undefined &&
+    (denied !== undefined || (await findSwarmNetwork(context, name))?.["Attachable"] === false)
+  )
+    return engineApiError(
+      403,
+      `Could not attach to network ${name}: rpc error: code = PermissionDenied desc = network ${name} not manually attachable.`,
+    );
   return engineApiResponse(response.status, body);
 }

@@ -1,11 +1,11 @@
 import type { Logger, Platform } from "../../lib/platform/index.ts";
 import type { KvorumError } from "../../lib/util/errors.ts";
 import type { EngineResponse } from "../../model/index.ts";
-import { engineApiResponse } from "./response.ts";
 import type { EventLog } from "./events/log.ts";
 import { getSystemInfo } from "./info.ts";
-import type { NodeEngine } from "./node-engine.ts";
 import type { SwarmNodeApi } from "./interfaces.ts";
+import type { NodeEngine } from "./node-engine.ts";
+import { engineApiResponse } from "./response.ts";
 import { getFallbackVersion } from "./without-engine.ts";
 
 /** The dependencies of Engine API request handlers. */
@@ -27,7 +27,14 @@ export interface SystemRequest {
 }
 
 /** Handlers for node-level endpoints, which combine data from the engine and the agent. */
-export const SYSTEM_ROUTES: Readonly<Record<string, (context: EngineApiContext, asked: SystemRequest) => Promise<EngineResponse>>> = {
-  "GET /info": async ({ engine, hidden, port }, { version }) => engineApiResponse(200, await getSystemInfo(hidden ?? engine, port, version)),
-  "GET /version": async ({ engine }) => engineApiResponse(200, (await engine?.version().catch(() => undefined)) ?? getFallbackVersion()),
+export const SYSTEM_ROUTES: Readonly<
+  Record<string, (context: EngineApiContext, asked: SystemRequest) => Promise<EngineResponse>>
+> = {
+  "GET /info": async ({ engine, hidden, port }, { version }) =>
+    engineApiResponse(200, await getSystemInfo(hidden ?? engine, port, version)),
+  "GET /version": async ({ engine }) =>
+    engineApiResponse(
+      200,
+      (await engine?.version().catch(() => undefined)) ?? getFallbackVersion(),
+    ),
 };

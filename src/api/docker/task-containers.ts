@@ -23,7 +23,11 @@ export async function listByTask(engine: Engine, query: string): Promise<EngineR
   const { status, body } = await engine.call({ method: "GET", path: `/containers/json?${params}` });
   const found = parseJson(body.toString("utf8"));
   if (status !== 200 || !isJsonArray(found)) return engineApiResponse(status, found);
-  const wanted = new Set((isJsonArray(isTask) ? isTask : Object.keys(isJsonObject(isTask) ? isTask : {})).map((text) => /^(1|t|true)$/i.test(String(text))));
+  const wanted = new Set(
+    (isJsonArray(isTask) ? isTask : Object.keys(isJsonObject(isTask) ? isTask : {})).map((text) =>
+      /^(1|t|true)$/i.test(String(text)),
+    ),
+  );
   return engineApiResponse(
     200,
     found.filter((container) => wanted.size === 0 || wanted.has(isTaskContainer(container))),

@@ -2,7 +2,7 @@ import { type IncomingMessage, STATUS_CODES } from "node:http";
 import { connect } from "node:net";
 import type { Duplex } from "node:stream";
 import type { EngineAddress } from "../../lib/docker-client/index.ts";
-import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { toEngineErrorResponse } from "./errors.ts";
 import { TOKEN_HEADER } from "./host-access.ts";
 import { toEngineConnectOptions } from "./proxy.ts";
@@ -12,9 +12,17 @@ import { toEngineConnectOptions } from "./proxy.ts";
  * unchanged in both directions, with backpressure. Half-close is supported, because `echo x |
  * docker run -i` closes its input and then waits for output.
  */
-export function tunnel(engine: EngineAddress, request: IncomingMessage, { socket, first }: { readonly socket: Duplex; readonly first: Buffer }): void {
+export function tunnel(
+  engine: EngineAddress,
+  request: IncomingMessage,
+  { socket, first }: { readonly socket: Duplex; readonly first: Buffer },
+): void {
   const target = toEngineConnectOptions(engine);
-  const upstream = connect("socketPath" in target ? { path: target.socketPath, allowHalfOpen: true } : { ...target, allowHalfOpen: true, noDelay: true });
+  const upstream = connect(
+    "socketPath" in target
+      ? { path: target.socketPath, allowHalfOpen: true }
+      : { ...target, allowHalfOpen: true, noDelay: true },
+  );
   let reached = false;
   upstream.once("connect", () => {
     reached = true;
@@ -25,7 +33,15 @@ export function tunnel(engine: EngineAddress, request: IncomingMessage, { socket
   });
   upstream.on("error", (error) => {
     if (reached) socket.destroy();
-    else rejectUpgrade(socket, new KvorumError("unavailable", `Cannot reach the container engine of this node: ${getErrorMessage(error)}`, { cause: error }));
+    else
+      rejectUpgrade(
+        socket,
+        new KvorumError(
+          "unavailable",
+          `Cannot reach the container engine of this node: ${getErrorMessage(error)}`,
+          { cause: error },
+        ),
+      );
   });
   socket.on("error", () => upstream.destroy());
   // An abrupt close also closes the engine side. After a graceful close, data may still be in
@@ -39,7 +55,10 @@ export function tunnel(engine: EngineAddress, request: IncomingMessage, { socket
  * Serializes a request head, mapping each header value through `change`. Headers mapped to
  * `undefined` are omitted.
  */
-export function serializeRequestHead({ method, url, rawHeaders }: IncomingMessage, change: (name: string, value: string) => string | undefined): string {
+export function serializeRequestHead(
+  { method, url, rawHeaders }: IncomingMessage,
+  change: (name: string, value: string) => string | undefined,
+): string {
   let head = `${method} ${url} HTTP/1.1\r\n`;
   for (let at = 0; at < rawHeaders.length; at += 2) {
     const name = rawHeaders[at] ?? "";

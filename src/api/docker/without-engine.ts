@@ -2,12 +2,18 @@ import { arch, cpus, hostname, release, totalmem } from "node:os";
 import type { JsonObject } from "../../lib/util/json.ts";
 import type { EngineResponse } from "../../model/index.ts";
 import { version } from "../../model/index.ts";
-import { engineApiResponse, engineApiError } from "./response.ts";
 import { API_VERSION, MIN_API_VERSION } from "./limits.ts";
 import type { ApiServerInfo } from "./node-engine.ts";
+import { engineApiError, engineApiResponse } from "./response.ts";
 
 /** The server details to report when no engine is available. */
-export const FALLBACK_SERVER_INFO: ApiServerInfo = { version: API_VERSION, minVersion: MIN_API_VERSION, server: `Kvorum/${version}`, os: "linux", experimental: false };
+export const FALLBACK_SERVER_INFO: ApiServerInfo = {
+  version: API_VERSION,
+  minVersion: MIN_API_VERSION,
+  server: `Kvorum/${version}`,
+  os: "linux",
+  experimental: false,
+};
 
 const ARCHITECTURES: Readonly<Record<string, string>> = { x64: "amd64", ia32: "386" };
 
@@ -25,7 +31,11 @@ export function getFallbackVersion(): JsonObject {
     BuildTime: "",
   };
   const { Version, ...Details } = facts;
-  return { Platform: { Name: "Kvorum" }, Components: [{ Name: "Kvorum", Version, Details }], ...facts };
+  return {
+    Platform: { Name: "Kvorum" },
+    Components: [{ Name: "Kvorum", Version, Details }],
+    ...facts,
+  };
 }
 
 /**
@@ -62,7 +72,14 @@ const EMPTY: Readonly<Record<string, unknown>> = {
   "/images/json": [],
   "/plugins": [],
   "/volumes": { Volumes: [], Warnings: null },
-  "/system/df": { LayersSize: 0, Images: [], Containers: [], Volumes: [], BuildCache: [], BuilderSize: 0 },
+  "/system/df": {
+    LayersSize: 0,
+    Images: [],
+    Containers: [],
+    Volumes: [],
+    BuildCache: [],
+    BuilderSize: 0,
+  },
 };
 
 /**
@@ -71,6 +88,10 @@ const EMPTY: Readonly<Record<string, unknown>> = {
  */
 export function respondWithoutEngine(method: string, path: string): EngineResponse {
   const body = EMPTY[path];
-  if (body !== undefined && (method === "GET" || method === "HEAD")) return engineApiResponse(200, body);
-  return engineApiError(503, 'This node has no container engine. Start its agent with "-engine=unix:///var/run/docker.sock" to give it one.');
+  if (body !== undefined && (method === "GET" || method === "HEAD"))
+    return engineApiResponse(200, body);
+  return engineApiError(
+    503,
+    'This node has no container engine. Start its agent with "-engine=unix:///var/run/docker.sock" to give it one.',
+  );
 }

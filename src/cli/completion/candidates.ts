@@ -1,5 +1,10 @@
 import { CLIENT_FLAGS } from "../api-flags.ts";
-import { COMMANDS, type CommandGroup, type LeafCommand, type UnimplementedCommand } from "../commands.ts";
+import {
+  COMMANDS,
+  type CommandGroup,
+  type LeafCommand,
+  type UnimplementedCommand,
+} from "../commands.ts";
 
 /** A possible completion of the word at the cursor. */
 export interface Candidate {
@@ -22,14 +27,22 @@ const HELP: Candidate = { word: "-help", help: "Shows the help" };
 export async function getCompletionCandidates(line: string): Promise<readonly Candidate[]> {
   const [, ...words] = line.trimStart().split(/\s+/);
   const current = words.pop() ?? "";
-  let commands: Readonly<Record<string, LeafCommand | CommandGroup | UnimplementedCommand>> = COMMANDS;
+  let commands: Readonly<Record<string, LeafCommand | CommandGroup | UnimplementedCommand>> =
+    COMMANDS;
   for (const word of words) {
-    const found: LeafCommand | CommandGroup | UnimplementedCommand | undefined = Object.hasOwn(commands, word) ? commands[word] : undefined;
-    if (found?.kind === "command") return current.startsWith("-") ? filterByPrefix(await getFlagCandidates(found), current) : [];
+    const found: LeafCommand | CommandGroup | UnimplementedCommand | undefined = Object.hasOwn(
+      commands,
+      word,
+    )
+      ? commands[word]
+      : undefined;
+    if (found?.kind === "command")
+      return current.startsWith("-") ? filterByPrefix(await getFlagCandidates(found), current) : [];
     if (found?.kind !== "group") return [];
     ({ commands } = found);
   }
-  if (current.startsWith("-")) return filterByPrefix(commands === COMMANDS ? GLOBAL_FLAGS : [HELP], current);
+  if (current.startsWith("-"))
+    return filterByPrefix(commands === COMMANDS ? GLOBAL_FLAGS : [HELP], current);
   const names = Object.entries(commands).map(([word, { synopsis }]) => ({ word, help: synopsis }));
   return filterByPrefix(names, current);
 }
@@ -38,7 +51,10 @@ async function getFlagCandidates({ load }: LeafCommand): Promise<readonly Candid
   const command = await load();
   const { flags = [] } = command;
   const api = "least" in command ? CLIENT_FLAGS : (command.api ?? []);
-  return [...api, ...flags, { name: "help", help: HELP.help }].map(({ name, help }) => ({ word: `-${name}`, help }));
+  return [...api, ...flags, { name: "help", help: HELP.help }].map(({ name, help }) => ({
+    word: `-${name}`,
+    help,
+  }));
 }
 
 /** Returns the sorted candidates with the specified prefix. Flags match with one or two dashes. */

@@ -18,9 +18,22 @@ interface Shell {
 }
 
 const SHELLS: readonly Shell[] = [
-  { markers: [".bashrc", ".bash_profile", ".bash_login", ".profile"], text: bashScript, installedPattern: /^complete .* kvorum\n/m },
-  { markers: [".zshrc"], text: zshLines, installedPattern: /^autoload -U \+X bashcompinit && bashcompinit\ncomplete .* kvorum\n/m },
-  { markers: [".config/fish"], file: ".config/fish/completions/kvorum.fish", text: fishScript, installedPattern: /^[\s\S]+$/ },
+  {
+    markers: [".bashrc", ".bash_profile", ".bash_login", ".profile"],
+    text: bashScript,
+    installedPattern: /^complete .* kvorum\n/m,
+  },
+  {
+    markers: [".zshrc"],
+    text: zshLines,
+    installedPattern: /^autoload -U \+X bashcompinit && bashcompinit\ncomplete .* kvorum\n/m,
+  },
+  {
+    markers: [".config/fish"],
+    file: ".config/fish/completions/kvorum.fish",
+    text: fishScript,
+    installedPattern: /^[\s\S]+$/,
+  },
 ];
 
 /**
@@ -38,18 +51,24 @@ export async function installCompletion(home: string, program: string): Promise<
 
 /** Reverts `installCompletion` and returns the changed files. */
 export async function uninstallCompletion(home: string): Promise<readonly string[]> {
-  const changed = await editShellConfigs(home, ({ installedPattern: ours }, before) => before.replace(ours, ""));
+  const changed = await editShellConfigs(home, ({ installedPattern: ours }, before) =>
+    before.replace(ours, ""),
+  );
   if (changed.length === 0) throw new FileError("Completion is not on");
   return changed;
 }
 
-async function editShellConfigs(home: string, edit: (shell: Shell, before: string) => string): Promise<readonly string[]> {
+async function editShellConfigs(
+  home: string,
+  edit: (shell: Shell, before: string) => string,
+): Promise<readonly string[]> {
   const changed: string[] = [];
   const found = SHELLS.flatMap((shell) => {
     const marker = shell.markers.find((name) => existsSync(join(home, name)));
     return marker === undefined ? [] : [{ shell, path: join(home, shell.file ?? marker) }];
   });
-  if (found.length === 0) throw new FileError(`No bash, zsh or fish configuration found in ${home}`);
+  if (found.length === 0)
+    throw new FileError(`No bash, zsh or fish configuration found in ${home}`);
   for (const { shell, path } of found) {
     try {
       const before = existsSync(path) ? await readFile(path, "utf8") : "";

@@ -3,10 +3,12 @@
  * `COMP_LINE`, like bash's `complete -C`, and reads one candidate per line. If `KVORUM_COMP_HELP`
  * is set, each candidate is followed by a tab and its description, which zsh and fish display.
  */
-export const bashScript = (program: string): string => `complete -o default -C ${quotePath(program)} kvorum\n`;
+export const bashScript = (program: string): string =>
+  `complete -o default -C ${quotePath(program)} kvorum\n`;
 
 /** Returns the lines to add to `.zshrc`. */
-export const zshLines = (program: string): string => `autoload -U +X bashcompinit && bashcompinit\ncomplete -o default -C ${quotePath(program)} kvorum\n`;
+export const zshLines = (program: string): string =>
+  `autoload -U +X bashcompinit && bashcompinit\ncomplete -o default -C ${quotePath(program)} kvorum\n`;
 
 /** Returns the `_kvorum` script for zsh's function directory. */
 export const zshScript = (program: string): string => `#compdef kvorum

@@ -7,8 +7,12 @@ import { installCompletion, uninstallCompletion } from "./install.ts";
 export async function switchCompletion(on: boolean, terminal: Terminal): Promise<number> {
   const home = terminal.env["HOME"] || homedir();
   try {
-    const changed = await (on ? installCompletion(home, process.argv[1] ?? "kvorum") : uninstallCompletion(home));
-    terminal.print(`Completion is ${on ? "on" : "off"} in new shells: changed ${changed.join(", ")}`);
+    const changed = await (on
+      ? installCompletion(home, process.argv[1] ?? "kvorum")
+      : uninstallCompletion(home));
+    terminal.print(
+      `Completion is ${on ? "on" : "off"} in new shells: changed ${changed.join(", ")}`,
+    );
     return 0;
   } catch (error) {
     if (!(error instanceof FileError)) throw error;

@@ -1,6 +1,6 @@
 import { CLIENT_FLAGS } from "../api-flags.ts";
-import { withApiClient, failCommand } from "../command-helpers.ts";
 import { type Command, formatCommandHelp } from "../command.ts";
+import { failCommand, withApiClient } from "../command-helpers.ts";
 
 export const leave: Command = {
   usage: "leave [options]",

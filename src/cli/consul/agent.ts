@@ -3,17 +3,27 @@ import { setFlagsFromString } from "node:v8";
 import {
   AGENT_FLAGS,
   ConfigError,
+  type ConfigOverride,
   diskFiles,
   type FlagValues,
-  loadConfig,
-  type ConfigOverride,
   KVORUM_AGENT_FLAGS,
+  loadConfig,
   type RuntimeConfig,
   thisHost,
 } from "../../daemon/config/index.ts";
 import { type AgentProcess, startAgentProcess } from "../../daemon/lifecycle/index.ts";
-import { consulVersion, metricOptions, StartupAbortedError, type StopReason, version } from "../../daemon/roles/index.ts";
-import { describeProcess, dumpMetricsOnSignal, createRealPlatform } from "../../lib/platform/index.ts";
+import {
+  consulVersion,
+  metricOptions,
+  StartupAbortedError,
+  type StopReason,
+  version,
+} from "../../daemon/roles/index.ts";
+import {
+  createRealPlatform,
+  describeProcess,
+  dumpMetricsOnSignal,
+} from "../../lib/platform/index.ts";
 import { unreachable } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { FileError, toFileError } from "../../lib/util/file-error.ts";
@@ -30,14 +40,16 @@ import { ShutdownDeadline } from "../shutdown-deadline.ts";
 import { StartupSignals } from "../startup-signals.ts";
 
 /** Flag definitions for the `agent` command. Also used by `validate` and the help text. */
-export const AGENT_FLAG_SPECS: readonly FlagSpec[] = [...AGENT_FLAGS, ...KVORUM_AGENT_FLAGS].map(({ name, kind, help }) => ({
-  name,
-  help,
-  kind: kind === "pairs" ? ("strings" as const) : kind,
-  value: kind === "pairs" ? "key:value" : "value",
-  full: true,
-  ...(name === "config-dir" ? { into: "config-file" } : {}),
-}));
+export const AGENT_FLAG_SPECS: readonly FlagSpec[] = [...AGENT_FLAGS, ...KVORUM_AGENT_FLAGS].map(
+  ({ name, kind, help }) => ({
+    name,
+    help,
+    kind: kind === "pairs" ? ("strings" as const) : kind,
+    value: kind === "pairs" ? "key:value" : "value",
+    full: true,
+    ...(name === "config-dir" ? { into: "config-file" } : {}),
+  }),
+);
 
 export const agent: Command = {
   usage: "agent [options]",
@@ -52,7 +64,8 @@ async function runAgent(flags: Flags, terminal: Terminal): Promise<number> {
     terminal.error(`==> Unexpected extra arguments: [${flags.rest.join(" ")}]`);
     return 1;
   }
-  const read = (override?: ConfigOverride): Promise<RuntimeConfig> => loadConfig({ flags: toConfigFlags(flags), files: diskFiles, host: thisHost, override });
+  const read = (override?: ConfigOverride): Promise<RuntimeConfig> =>
+    loadConfig({ flags: toConfigFlags(flags), files: diskFiles, host: thisHost, override });
   let config: RuntimeConfig;
   try {
     config = await read();
@@ -76,7 +89,9 @@ interface ServeOptions {
 
 async function serve({ config, read, terminal, deadline }: ServeOptions): Promise<number> {
   terminal.print("==> Starting Kvorum agent...");
-  await using scope = new Scope((name, error) => terminal.error(`==> ${name}: ${getErrorMessage(error)}`));
+  await using scope = new Scope((name, error) =>
+    terminal.error(`==> ${name}: ${getErrorMessage(error)}`),
+  );
   const log = new LogOutput(terminal, config.log);
   scope.defer(() => log.close());
   if (config.log.syslog) await log.openSyslog(config.log.syslogFacility);
@@ -88,7 +103,9 @@ async function serve({ config, read, terminal, deadline }: ServeOptions): Promis
   scope.use(dumpMetricsOnSignal(platform.metricsView, (text) => terminal.error(text.trimEnd())));
   for (const warning of config.warnings) platform.log.logger.warn(warning);
   const manager = new ServiceManager(process.env, (error) =>
-    platform.log.logger.warn("Failed to notify systemd of the agent's status", { error: getErrorMessage(error) }),
+    platform.log.logger.warn("Failed to notify systemd of the agent's status", {
+      error: getErrorMessage(error),
+    }),
   );
   const onStopping = (): void => {
     deadline.start();
@@ -135,7 +152,8 @@ async function serve({ config, read, terminal, deadline }: ServeOptions): Promis
   // On a busy machine, parallel garbage collection stalls waiting for its helper threads. Set the
   // flag only after startup, because it makes V8 reject the code cache from the build.
   setFlagsFromString("--no-parallel-scavenge");
-  if (config.devMode && terminal.env["npm_lifecycle_event"] === "start") terminal.print(formatDevSuggestions(running.agent.httpAddresses[0] ?? "127.0.0.1:8500"));
+  if (config.devMode && terminal.env["npm_lifecycle_event"] === "start")
+    terminal.print(formatDevSuggestions(running.agent.httpAddresses[0] ?? "127.0.0.1:8500"));
   const reason = await running.stopped;
   // Ignore further signals: the remaining cleanup is brief and must not be interrupted.
   platform.signals.onSignal(() => undefined);

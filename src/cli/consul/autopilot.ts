@@ -1,8 +1,8 @@
 import { formatDuration } from "../../lib/util/duration.ts";
 import { isJsonObject, type JsonObject, type JsonValue, writeJson } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
-import { withApiClient, failCommand, reportCommandError } from "../command-helpers.ts";
 import type { Command } from "../command.ts";
+import { failCommand, reportCommandError, withApiClient } from "../command-helpers.ts";
 import type { FlagSpec, Flags } from "../flags.ts";
 
 const PATH = "/v1/operator/autopilot/configuration";
@@ -12,21 +12,76 @@ const QUERY_ERROR_PREFIX = "Error querying Autopilot configuration";
 const SETTINGS: readonly { readonly member: string; readonly flag: FlagSpec }[] = [
   {
     member: "CleanupDeadServers",
-    flag: full("cleanup-dead-servers", "boolValue", "true|false", "Whether failed servers are removed automatically."),
+    flag: full(
+      "cleanup-dead-servers",
+      "boolValue",
+      "true|false",
+      "Whether failed servers are removed automatically.",
+    ),
   },
   {
     member: "LastContactThreshold",
-    flag: full("last-contact-threshold", "duration", "200ms", "Maximum time without contact with the leader before a server is considered unhealthy."),
+    flag: full(
+      "last-contact-threshold",
+      "duration",
+      "200ms",
+      "Maximum time without contact with the leader before a server is considered unhealthy.",
+    ),
   },
-  { member: "MaxTrailingLogs", flag: full("max-trailing-logs", "uint", "value", "Maximum number of log entries a server may trail the leader before it is considered unhealthy.") },
-  { member: "MinQuorum", flag: full("min-quorum", "uint", "value", "Minimum number of servers to keep when removing failed servers.") },
-  { member: "ServerStabilizationTime", flag: full("server-stabilization-time", "duration", "10s", "How long a new server must be healthy before it becomes a voter.") },
-  { member: "RedundancyZoneTag", flag: full("redundancy-zone-tag", "string", "value", "Consul Enterprise setting. It is stored but has no effect.") },
+  {
+    member: "MaxTrailingLogs",
+    flag: full(
+      "max-trailing-logs",
+      "uint",
+      "value",
+      "Maximum number of log entries a server may trail the leader before it is considered unhealthy.",
+    ),
+  },
+  {
+    member: "MinQuorum",
+    flag: full(
+      "min-quorum",
+      "uint",
+      "value",
+      "Minimum number of servers to keep when removing failed servers.",
+    ),
+  },
+  {
+    member: "ServerStabilizationTime",
+    flag: full(
+      "server-stabilization-time",
+      "duration",
+      "10s",
+      "How long a new server must be healthy before it becomes a voter.",
+    ),
+  },
+  {
+    member: "RedundancyZoneTag",
+    flag: full(
+      "redundancy-zone-tag",
+      "string",
+      "value",
+      "Consul Enterprise setting. It is stored but has no effect.",
+    ),
+  },
   {
     member: "DisableUpgradeMigration",
-    flag: full("disable-upgrade-migration", "boolValue", "true|false", "Consul Enterprise setting. It is stored but has no effect."),
+    flag: full(
+      "disable-upgrade-migration",
+      "boolValue",
+      "true|false",
+      "Consul Enterprise setting. It is stored but has no effect.",
+    ),
   },
-  { member: "UpgradeVersionTag", flag: full("upgrade-version-tag", "string", "value", "Consul Enterprise setting. It is stored but has no effect.") },
+  {
+    member: "UpgradeVersionTag",
+    flag: full(
+      "upgrade-version-tag",
+      "string",
+      "value",
+      "Consul Enterprise setting. It is stored but has no effect.",
+    ),
+  },
 ];
 
 function full(name: string, kind: FlagSpec["kind"], value: string, help: string): FlagSpec {
@@ -42,7 +97,9 @@ export const getConfig: Command = {
       const config = await client.json("GET", PATH, { query: client.readQuery });
       for (const { member, flag } of SETTINGS) {
         const value = isJsonObject(config) ? config[member] : undefined;
-        terminal.print(`${member} = ${flag.kind === "string" ? JSON.stringify(String(value ?? "")) : String(value ?? 0)}`);
+        terminal.print(
+          `${member} = ${flag.kind === "string" ? JSON.stringify(String(value ?? "")) : String(value ?? 0)}`,
+        );
       }
       return 0;
     }),
@@ -56,10 +113,18 @@ export const setConfig: Command = {
   run: (flags, terminal) =>
     withApiClient({ flags, terminal, fault: QUERY_ERROR_PREFIX }, async (client) => {
       const config = await client.json("GET", PATH);
-      if (!isJsonObject(config)) return failCommand(terminal, `${QUERY_ERROR_PREFIX}: not an object`);
+      if (!isJsonObject(config))
+        return failCommand(terminal, `${QUERY_ERROR_PREFIX}: not an object`);
       try {
-        const response = await client.ask("PUT", PATH, { query: { cas: String(config["ModifyIndex"] ?? 0) }, body: writeJson(applyFlags(config, flags)) });
-        if (!response.body.toString().includes("true")) return failCommand(terminal, "Configuration could not be atomically updated, please try again");
+        const response = await client.ask("PUT", PATH, {
+          query: { cas: String(config["ModifyIndex"] ?? 0) },
+          body: writeJson(applyFlags(config, flags)),
+        });
+        if (!response.body.toString().includes("true"))
+          return failCommand(
+            terminal,
+            "Configuration could not be atomically updated, please try again",
+          );
       } catch (error) {
         return reportCommandError(error, "Error setting Autopilot configuration", terminal);
       }
@@ -72,7 +137,16 @@ function applyFlags(config: JsonObject, flags: Flags): JsonObject {
   const overrides = SETTINGS.flatMap(({ member, flag }): [string, JsonValue][] => {
     const value = flags.values.get(flag.name);
     if (value === undefined || typeof value === "object") return [];
-    return [[member, typeof value === "bigint" ? (flag.kind === "duration" ? formatDuration(value) : Number(value)) : value]];
+    return [
+      [
+        member,
+        typeof value === "bigint"
+          ? flag.kind === "duration"
+            ? formatDuration(value)
+            : Number(value)
+          : value,
+      ],
+    ];
   });
   return { ...config, ...Object.fromEntries(overrides) };
 }

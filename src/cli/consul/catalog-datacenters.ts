@@ -1,7 +1,7 @@
 import { isJsonArray } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
-import { withApiClient, failCommand, formatTooManyArguments } from "../command-helpers.ts";
 import type { Command } from "../command.ts";
+import { failCommand, formatTooManyArguments, withApiClient } from "../command-helpers.ts";
 
 export const catalogDatacenters: Command = {
   usage: "catalog datacenters [options]",
@@ -9,10 +9,14 @@ export const catalogDatacenters: Command = {
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   async run(flags, terminal) {
     if (flags.rest.length > 0) return failCommand(terminal, formatTooManyArguments(flags, "0"));
-    return withApiClient({ flags, terminal, fault: "Error listing datacenters" }, async (client) => {
-      const datacenters = await client.json("GET", "/v1/catalog/datacenters");
-      for (const name of isJsonArray(datacenters) ? datacenters : []) terminal.print(String(name));
-      return 0;
-    });
+    return withApiClient(
+      { flags, terminal, fault: "Error listing datacenters" },
+      async (client) => {
+        const datacenters = await client.json("GET", "/v1/catalog/datacenters");
+        for (const name of isJsonArray(datacenters) ? datacenters : [])
+          terminal.print(String(name));
+        return 0;
+      },
+    );
   },
 };

@@ -1,7 +1,7 @@
 import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
-import { withApiClient } from "../command-helpers.ts";
 import type { Command, Terminal } from "../command.ts";
+import { withApiClient } from "../command-helpers.ts";
 import type { FlagSpec } from "../flags.ts";
 import { parseNodeMetaFlag } from "../pairs.ts";
 import { formatColumns } from "../table.ts";
@@ -10,9 +10,23 @@ const API: readonly FlagSpec[] = [...CLIENT_FLAGS, ...SERVER_FLAGS];
 const COMMAND_FLAGS: readonly FlagSpec[] = [
   { name: "detailed", kind: "bool", help: "Prints full node IDs, tagged addresses and metadata." },
   { name: "filter", kind: "string", help: "Lists only nodes that match this filter expression." },
-  { name: "near", kind: "string", help: "Sorts by estimated round-trip time from this node. Use _agent for the agent's node." },
-  { name: "node-meta", kind: "strings", value: "key=value", help: "Lists only nodes with this metadata. May be specified multiple times." },
-  { name: "service", kind: "string", value: "id or name", help: "Lists only nodes that provide this service." },
+  {
+    name: "near",
+    kind: "string",
+    help: "Sorts by estimated round-trip time from this node. Use _agent for the agent's node.",
+  },
+  {
+    name: "node-meta",
+    kind: "strings",
+    value: "key=value",
+    help: "Lists only nodes with this metadata. May be specified multiple times.",
+  },
+  {
+    name: "service",
+    kind: "string",
+    value: "id or name",
+    help: "Lists only nodes that provide this service.",
+  },
 ];
 
 export const catalogNodes: Command = {
@@ -36,8 +50,16 @@ export const catalogNodes: Command = {
         filter: flags.string("filter") || undefined,
         "node-meta": meta,
       };
-      const response = await client.json("GET", service === "" ? "/v1/catalog/nodes" : `/v1/catalog/service/${encodeURIComponent(service)}`, { query });
-      printNodes((isJsonArray(response) ? response : []).filter(isJsonObject), flags.bool("detailed"), terminal);
+      const response = await client.json(
+        "GET",
+        service === "" ? "/v1/catalog/nodes" : `/v1/catalog/service/${encodeURIComponent(service)}`,
+        { query },
+      );
+      printNodes(
+        (isJsonArray(response) ? response : []).filter(isJsonObject),
+        flags.bool("detailed"),
+        terminal,
+      );
       return 0;
     });
   },
@@ -50,10 +72,26 @@ function printNodes(nodes: readonly JsonObject[], detailed: boolean, terminal: T
     return;
   }
   const head = ["Node", "ID", "Address", "DC", ...(detailed ? ["TaggedAddresses", "Meta"] : [])];
-  const rows = nodes.map(({ Node: node, ID: id, Address: address, Datacenter: datacenter, TaggedAddresses: tagged, Meta: meta, NodeMeta: ofInstance }) => {
-    const shownId = detailed ? toText(id) : (toText(id).split("-")[0] ?? "");
-    return [toText(node), shownId, toText(address), toText(datacenter), ...(detailed ? [formatPairs(tagged), formatPairs(ofInstance ?? meta)] : [])];
-  });
+  const rows = nodes.map(
+    ({
+      Node: node,
+      ID: id,
+      Address: address,
+      Datacenter: datacenter,
+      TaggedAddresses: tagged,
+      Meta: meta,
+      NodeMeta: ofInstance,
+    }) => {
+      const shownId = detailed ? toText(id) : (toText(id).split("-")[0] ?? "");
+      return [
+        toText(node),
+        shownId,
+        toText(address),
+        toText(datacenter),
+        ...(detailed ? [formatPairs(tagged), formatPairs(ofInstance ?? meta)] : []),
+      ];
+    },
+  );
   terminal.print(formatColumns([head, ...rows]));
 }
 

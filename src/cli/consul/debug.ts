@@ -2,15 +2,20 @@ import { mkdir, rm, stat } from "node:fs/promises";
 import { basename } from "node:path";
 import type { Client } from "../../api/client/index.ts";
 import { durationToMs, formatDuration, type Nanoseconds } from "../../lib/util/duration.ts";
-import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { FileError, toFileError } from "../../lib/util/file-error.ts";
 import { isJsonObject, type JsonValue, writeJson } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS } from "../api-flags.ts";
-import { withApiClient, failCommand } from "../command-helpers.ts";
 import type { Command, Terminal } from "../command.ts";
+import { failCommand, withApiClient } from "../command-helpers.ts";
 import type { Flags } from "../flags.ts";
 import { archiveDirectory } from "./debug/archive.ts";
-import { DebugCapture, isCaptureTarget, CAPTURE_TARGETS, type CaptureTarget } from "./debug/capture.ts";
+import {
+  CAPTURE_TARGETS,
+  type CaptureTarget,
+  DebugCapture,
+  isCaptureTarget,
+} from "./debug/capture.ts";
 
 const NS_PER_S = 1_000_000_000n;
 const DEFAULT_DURATION: Nanoseconds = 120n * NS_PER_S;
@@ -25,18 +30,35 @@ export const debug: Command = {
   help: "Captures an agent's configuration, host information, members, metrics and logs over a period of time, and saves them in an\narchive for troubleshooting. If interrupted, it saves the data captured so far.\n\n    $ kvorum debug\n    $ kvorum debug -duration=1m -interval=20s -capture=metrics -capture=logs\n\nThe archive may contain confidential data. Review it before sharing it.",
   api: CLIENT_FLAGS,
   flags: [
-    { name: "archive", kind: "bool", help: "Writes a compressed archive. Enabled by default; use -archive=false to write a directory." },
+    {
+      name: "archive",
+      kind: "bool",
+      help: "Writes a compressed archive. Enabled by default; use -archive=false to write a directory.",
+    },
     {
       name: "capture",
       kind: "strings",
       help: `Data to capture: ${CAPTURE_TARGETS.join(", ")}. Defaults to all. May be specified multiple times. Profiles (pprof) require enable_debug on the agent.`,
     },
-    { name: "duration", kind: "duration", help: "Duration of the capture. Defaults to 2m0s; the minimum is 10s." },
-    { name: "interval", kind: "duration", help: "Interval at which metrics and logs are captured. Defaults to 30s; the minimum is 5s." },
-    { name: "output", kind: "string", help: "Name of the archive, without the extension. Defaults to consul-debug followed by a timestamp." },
+    {
+      name: "duration",
+      kind: "duration",
+      help: "Duration of the capture. Defaults to 2m0s; the minimum is 10s.",
+    },
+    {
+      name: "interval",
+      kind: "duration",
+      help: "Interval at which metrics and logs are captured. Defaults to 30s; the minimum is 5s.",
+    },
+    {
+      name: "output",
+      kind: "string",
+      help: "Name of the archive, without the extension. Defaults to consul-debug followed by a timestamp.",
+    },
   ],
   async run(flags, terminal) {
-    if (flags.rest.length > 0) return failCommand(terminal, `==> debug: Too many arguments provided, expected 0`);
+    if (flags.rest.length > 0)
+      return failCommand(terminal, `==> debug: Too many arguments provided, expected 0`);
     const { realClock } = await import("../../lib/platform/index.ts");
     const output = flags.string("output", `consul-debug-${Math.trunc(realClock.wall() / 1_000)}`);
     return withApiClient({ flags, terminal, fault: "==> Debugging failed" }, async (client) => {
@@ -61,24 +83,43 @@ interface PreparedCapture {
   readonly agentVersion: string;
 }
 
-async function prepareCapture(client: Client, flags: Flags, output: string, terminal: Terminal): Promise<PreparedCapture> {
+async function prepareCapture(
+  client: Client,
+  flags: Flags,
+  output: string,
+  terminal: Terminal,
+): Promise<PreparedCapture> {
   const { duration, interval } = getCaptureTiming(flags);
-  if (duration < DURATION_MIN) throw new CaptureValidationError(`duration must be longer than ${formatDuration(DURATION_MIN)}`);
-  if (interval < INTERVAL_MIN) throw new CaptureValidationError(`interval must be longer than ${formatDuration(DURATION_MIN)}`);
-  if (duration < interval) throw new CaptureValidationError(`duration (${formatDuration(duration)}) must be longer than interval (${formatDuration(interval)})`);
+  if (duration < DURATION_MIN)
+    throw new CaptureValidationError(
+      `duration must be longer than ${formatDuration(DURATION_MIN)}`,
+    );
+  if (interval < INTERVAL_MIN)
+    throw new CaptureValidationError(
+      `interval must be longer than ${formatDuration(DURATION_MIN)}`,
+    );
+  if (duration < interval)
+    throw new CaptureValidationError(
+      `duration (${formatDuration(duration)}) must be longer than interval (${formatDuration(interval)})`,
+    );
   let self: JsonValue;
   try {
     self = await client.json("GET", "/v1/agent/self");
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
-    throw new CaptureValidationError(`error querying target agent: ${error.message}. verify connectivity and agent address`, { cause: error });
+    throw new CaptureValidationError(
+      `error querying target agent: ${error.message}. verify connectivity and agent address`,
+      { cause: error },
+    );
   }
   const requested = flags.has("capture") ? flags.strings("capture") : CAPTURE_TARGETS;
   const unknown = requested.find((target) => !isCaptureTarget(target));
   if (unknown !== undefined) throw new CaptureValidationError(`target not found: ${unknown}`);
   const profiles = getSection(self, "DebugConfig")["EnableDebug"] === true;
   if (!profiles && requested.includes("pprof"))
-    terminal.error("==> [WARN] Unable to capture pprof. Set enable_debug to true on target agent to enable profiling.");
+    terminal.error(
+      "==> [WARN] Unable to capture pprof. Set enable_debug to true on target agent to enable profiling.",
+    );
   await createOutputDirectory(output);
   return {
     targets: requested.filter(isCaptureTarget).filter((target) => target !== "pprof" || profiles),
@@ -93,7 +134,8 @@ async function createOutputDirectory(output: string): Promise<void> {
   );
   if (exists) throw new CaptureValidationError(`output directory already exists: ${output}`);
   // Create each level separately: Node's recursive mkdir hangs in file systems such as /proc.
-  for (const [at, slash] of [...output].entries()) if (slash === "/" && at > 0) await ensureDirectory(output.slice(0, at));
+  for (const [at, slash] of [...output].entries())
+    if (slash === "/" && at > 0) await ensureDirectory(output.slice(0, at));
   await ensureDirectory(output);
 }
 
@@ -102,13 +144,26 @@ async function ensureDirectory(path: string): Promise<void> {
     await mkdir(path);
   } catch (error) {
     if (error instanceof Error && "code" in error && error.code === "EEXIST") return;
-    throw new CaptureValidationError(`could not create output directory: ${toFileError(error, "mkdir", path).message}`, { cause: error });
+    throw new CaptureValidationError(
+      `could not create output directory: ${toFileError(error, "mkdir", path).message}`,
+      { cause: error },
+    );
   }
 }
 
 async function record(
   client: Client,
-  { flags, terminal, output, targets, agentVersion }: PreparedCapture & { readonly flags: Flags; readonly terminal: Terminal; readonly output: string },
+  {
+    flags,
+    terminal,
+    output,
+    targets,
+    agentVersion,
+  }: PreparedCapture & {
+    readonly flags: Flags;
+    readonly terminal: Terminal;
+    readonly output: string;
+  },
 ): Promise<number> {
   const { duration, interval } = getCaptureTiming(flags);
   const archive = flags.bool("archive", true);
@@ -121,7 +176,8 @@ async function record(
     Output: `'${result}'`,
     Capture: `'${targets.join(", ")}'`,
   };
-  for (const [name, value] of Object.entries(summary)) terminal.print(`${name.padStart(18)}: ${value}`);
+  for (const [name, value] of Object.entries(summary))
+    terminal.print(`${name.padStart(18)}: ${value}`);
   const stop = new AbortController();
   using _ = terminal.onInterrupt(() => stop.abort());
   const capture = new DebugCapture({
@@ -136,8 +192,17 @@ async function record(
   try {
     await capture.captureStatic();
     await capture.captureDynamic();
-    if (stop.signal.aborted) terminal.error("==> Error encountered during collection: stopping collection due to shutdown signal");
-    const index = { Version: FORMAT, AgentVersion: agentVersion, Interval: formatDuration(interval), Duration: formatDuration(duration), Targets: targets };
+    if (stop.signal.aborted)
+      terminal.error(
+        "==> Error encountered during collection: stopping collection due to shutdown signal",
+      );
+    const index = {
+      Version: FORMAT,
+      AgentVersion: agentVersion,
+      Interval: formatDuration(interval),
+      Duration: formatDuration(duration),
+      Targets: targets,
+    };
     await capture.write("index.json", writeJson(index));
     if (archive) {
       await archiveDirectory(output, result, basename(output));
@@ -151,15 +216,24 @@ async function record(
   return 0;
 }
 
-function getCaptureTiming(flags: Flags): { readonly duration: Nanoseconds; readonly interval: Nanoseconds } {
-  return { duration: flags.big("duration") ?? DEFAULT_DURATION, interval: flags.big("interval") ?? DEFAULT_INTERVAL };
+function getCaptureTiming(flags: Flags): {
+  readonly duration: Nanoseconds;
+  readonly interval: Nanoseconds;
+} {
+  return {
+    duration: flags.big("duration") ?? DEFAULT_DURATION,
+    interval: flags.big("interval") ?? DEFAULT_INTERVAL,
+  };
 }
 
 function quoteDuration(duration: Nanoseconds): string {
   return `'${formatDuration(duration)}'`;
 }
 
-function getSection(self: JsonValue, name: string): { readonly [name: string]: JsonValue | undefined } {
+function getSection(
+  self: JsonValue,
+  name: string,
+): { readonly [name: string]: JsonValue | undefined } {
   const section = isJsonObject(self) ? self[name] : undefined;
   return isJsonObject(section) ? section : {};
 }

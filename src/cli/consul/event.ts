@@ -1,7 +1,7 @@
 import { isJsonObject } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS } from "../api-flags.ts";
-import { withApiClient, failCommand, reportCommandError } from "../command-helpers.ts";
 import type { Command } from "../command.ts";
+import { failCommand, reportCommandError, withApiClient } from "../command-helpers.ts";
 import { validateEventFilters } from "../event-filters.ts";
 import { failWithUsage } from "../usage-error.ts";
 
@@ -13,25 +13,38 @@ export const fireEvent: Command = {
     { name: "name", kind: "string", help: "Name of the event." },
     { name: "node", kind: "string", help: "Regular expression to filter by node name." },
     { name: "service", kind: "string", help: "Regular expression to filter by service name." },
-    { name: "tag", kind: "string", help: "Regular expression to filter by service tag. Requires -service." },
+    {
+      name: "tag",
+      kind: "string",
+      help: "Regular expression to filter by service tag. Requires -service.",
+    },
   ],
   async run(flags, terminal) {
     const name = flags.string("name");
     if (name === "") return failWithUsage(terminal, fireEvent, "Event name must be specified");
     const fault = validateEventFilters(flags);
     if (fault !== undefined) return failCommand(terminal, fault);
-    if (flags.rest.length > 1) return failWithUsage(terminal, fireEvent, "Too many command line arguments.");
-    return withApiClient({ flags, terminal, fault: "Error querying Consul agent" }, async (client) => {
-      await client.ask("GET", "/v1/agent/self");
-      try {
-        const query = Object.fromEntries(["node", "service", "tag"].map((filter) => [filter, flags.string(filter) || undefined]));
-        const [payload = ""] = flags.rest;
-        const fired = await client.json("PUT", `/v1/event/fire/${encodeURIComponent(name)}`, { query, ...(payload === "" ? {} : { body: payload }) });
-        terminal.print(`Event ID: ${isJsonObject(fired) ? String(fired["ID"]) : ""}`);
-        return 0;
-      } catch (error) {
-        return reportCommandError(error, "Error firing event", terminal);
-      }
-    });
+    if (flags.rest.length > 1)
+      return failWithUsage(terminal, fireEvent, "Too many command line arguments.");
+    return withApiClient(
+      { flags, terminal, fault: "Error querying Consul agent" },
+      async (client) => {
+        await client.ask("GET", "/v1/agent/self");
+        try {
+          const query = Object.fromEntries(
+            ["node", "service", "tag"].map((filter) => [filter, flags.string(filter) || undefined]),
+          );
+          const [payload = ""] = flags.rest;
+          const fired = await client.json("PUT", `/v1/event/fire/${encodeURIComponent(name)}`, {
+            query,
+            ...(payload === "" ? {} : { body: payload }),
+          });
+          terminal.print(`Event ID: ${isJsonObject(fired) ? String(fired["ID"]) : ""}`);
+          return 0;
+        } catch (error) {
+          return reportCommandError(error, "Error firing event", terminal);
+        }
+      },
+    );
   },
 };

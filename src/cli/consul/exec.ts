@@ -1,12 +1,12 @@
-import { type Client, RenewingSession, KvClient, pause } from "../../api/client/index.ts";
+import { type Client, KvClient, pause, RenewingSession } from "../../api/client/index.ts";
 import { durationToMs } from "../../lib/util/duration.ts";
-import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject, writeJson } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
-import { withApiClient, failCommand, reportCommandError } from "../command-helpers.ts";
 import type { Command, Terminal } from "../command.ts";
-import type { FlagSpec, Flags } from "../flags.ts";
+import { failCommand, reportCommandError, withApiClient } from "../command-helpers.ts";
 import { validateEventFilters } from "../event-filters.ts";
+import type { FlagSpec, Flags } from "../flags.ts";
 import { failWithUsage } from "../usage-error.ts";
 import { JobProgress } from "./exec/progress.ts";
 import { watchJobResults } from "./exec/results.ts";
@@ -19,17 +19,37 @@ const EVENT = "_rexec";
 
 const FLAGS: readonly FlagSpec[] = [
   { name: "node", kind: "string", help: "Regular expression to filter by node name." },
-  { name: "prefix", kind: "string", help: "Key prefix under which the job and its results are stored. Defaults to _rexec." },
+  {
+    name: "prefix",
+    kind: "string",
+    help: "Key prefix under which the job and its results are stored. Defaults to _rexec.",
+  },
   { name: "service", kind: "string", help: "Regular expression to filter by service name." },
-  { name: "shell", kind: "bool", help: "Runs the command in a shell on each node. Enabled by default." },
-  { name: "tag", kind: "string", help: "Regular expression to filter by service tag. Requires -service." },
-  { name: "verbose", kind: "bool", help: "Prints each step, including acknowledgments and heartbeats from nodes." },
+  {
+    name: "shell",
+    kind: "bool",
+    help: "Runs the command in a shell on each node. Enabled by default.",
+  },
+  {
+    name: "tag",
+    kind: "string",
+    help: "Regular expression to filter by service tag. Requires -service.",
+  },
+  {
+    name: "verbose",
+    kind: "bool",
+    help: "Prints each step, including acknowledgments and heartbeats from nodes.",
+  },
   {
     name: "wait",
     kind: "duration",
     help: "How long to wait without output before the job is considered finished. Doubled while nodes are still running it. Defaults to 2s.",
   },
-  { name: "wait-repl", kind: "duration", help: "How long to wait for the job to replicate to all servers before notifying the nodes. Defaults to 200ms." },
+  {
+    name: "wait-repl",
+    kind: "duration",
+    help: "How long to wait for the job to replicate to all servers before notifying the nodes. Defaults to 200ms.",
+  },
 ];
 
 export const exec: Command = {
@@ -46,10 +66,13 @@ Exits with 2 if the command failed on a node, or a node that accepted it did not
   async run(flags, terminal) {
     const job = await buildJob(flags, terminal);
     if (typeof job === "number") return job;
-    return withApiClient({ flags, terminal, fault: "Error querying Consul agent" }, async (client) => {
-      const self = await client.json("GET", "/v1/agent/self");
-      return new ExecRun(client, { flags, terminal, job, self: parseAgentIdentity(self) }).run();
-    });
+    return withApiClient(
+      { flags, terminal, fault: "Error querying Consul agent" },
+      async (client) => {
+        const self = await client.json("GET", "/v1/agent/self");
+        return new ExecRun(client, { flags, terminal, job, self: parseAgentIdentity(self) }).run();
+      },
+    );
   },
 };
 
@@ -69,9 +92,11 @@ async function buildJob(flags: Flags, terminal: Terminal): Promise<Job | number>
   const shell = flags.bool("shell", true);
   const line = flags.rest.join(" ");
   const fromInput = line === "-";
-  if (fromInput && !shell) return failCommand(terminal, "Cannot configure -shell=false when reading from stdin");
+  if (fromInput && !shell)
+    return failCommand(terminal, "Cannot configure -shell=false when reading from stdin");
   const script = fromInput ? await terminal.input() : Buffer.alloc(0);
-  if (line === "" || (fromInput && script.length === 0)) return failWithUsage(terminal, exec, "Must specify a command to execute");
+  if (line === "" || (fromInput && script.length === 0))
+    return failWithUsage(terminal, exec, "Must specify a command to execute");
   const fault = validateEventFilters(flags);
   if (fault !== undefined) return failCommand(terminal, fault);
   return {
@@ -120,19 +145,25 @@ class ExecRun {
     const { terminal, flags } = this.#options;
     const jobPrefix = joinPath(flags.string("prefix", EVENT), session);
     try {
-      const put = await this.#kv.put(`${jobPrefix}/job`, writeJson({ ...this.#options.job }), { acquire: session });
+      const put = await this.#kv.put(`${jobPrefix}/job`, writeJson({ ...this.#options.job }), {
+        acquire: session,
+      });
       if (!put) return failCommand(terminal, "Failed to create job file: could not be locked");
     } catch (error) {
       return reportCommandError(error, "Failed to create job file", terminal);
     }
     this.#printVerbose("Uploaded remote execution spec");
     try {
-      await pause(durationToMs(flags.big("wait-repl") ?? DEFAULT_REPLICATION_NS), this.#stop.signal);
+      await pause(
+        durationToMs(flags.big("wait-repl") ?? DEFAULT_REPLICATION_NS),
+        this.#stop.signal,
+      );
       if (this.#stop.signal.aborted) return 1;
       this.#printVerbose(`Fired remote execution event: ${await this.#fire(session)}`);
     } catch (error) {
       const code = reportCommandError(error, "Failed to fire event", terminal);
-      if (error instanceof KvorumError && error.detail !== "") terminal.error(`Missing permission: ${error.detail}`);
+      if (error instanceof KvorumError && error.detail !== "")
+        terminal.error(`Missing permission: ${error.detail}`);
       return code;
     }
     try {
@@ -150,15 +181,23 @@ class ExecRun {
   async #createSession(): Promise<RenewingSession> {
     const { flags, terminal, self } = this.#options;
     const datacenter = flags.string("datacenter");
-    if (datacenter === "" || datacenter === self.datacenter) return RenewingSession.create(this.#client, { name: "Remote Exec", behavior: "delete" });
+    if (datacenter === "" || datacenter === self.datacenter)
+      return RenewingSession.create(this.#client, { name: "Remote Exec", behavior: "delete" });
     const node = await findRemoteServer(this.#client);
     terminal.print("Remote exec in foreign datacenter, using Session TTL");
-    return RenewingSession.create(this.#client, { name: `Remote Exec via ${self.node}@${self.datacenter}`, behavior: "delete", node, checks: [] });
+    return RenewingSession.create(this.#client, {
+      name: `Remote Exec via ${self.node}@${self.datacenter}`,
+      behavior: "delete",
+      node,
+      checks: [],
+    });
   }
 
   async #fire(session: string): Promise<string> {
     const { flags } = this.#options;
-    const query = Object.fromEntries(["node", "service", "tag"].map((filter) => [filter, flags.string(filter) || undefined]));
+    const query = Object.fromEntries(
+      ["node", "service", "tag"].map((filter) => [filter, flags.string(filter) || undefined]),
+    );
     const body = writeJson({ Prefix: flags.string("prefix", EVENT), Session: session });
     const fired = await this.#client.json("PUT", `/v1/event/fire/${EVENT}`, { query, body });
     return isJsonObject(fired) ? String(fired["ID"]) : "";
@@ -166,9 +205,17 @@ class ExecRun {
 
   async #waitForJob(jobPrefix: string): Promise<number> {
     const { terminal, flags, job } = this.#options;
-    const progress = new JobProgress({ terminal, verbose: flags.bool("verbose"), waitMs: durationToMs(job.Wait) });
+    const progress = new JobProgress({
+      terminal,
+      verbose: flags.bool("verbose"),
+      waitMs: durationToMs(job.Wait),
+    });
     const controller = new AbortController();
-    const results = watchJobResults(this.#kv, { folder: `${jobPrefix}/`, waitMs: durationToMs(job.Wait), signal: AbortSignal.any([controller.signal, this.#stop.signal]) });
+    const results = watchJobResults(this.#kv, {
+      folder: `${jobPrefix}/`,
+      waitMs: durationToMs(job.Wait),
+      signal: AbortSignal.any([controller.signal, this.#stop.signal]),
+    });
     try {
       return await progress.follow(results, this.#stop.signal);
     } catch (error) {
@@ -185,21 +232,31 @@ class ExecRun {
 }
 
 function parseAgentIdentity(self: unknown): ExecOptions["self"] {
-  const config = typeof self === "object" && self !== null && "Config" in self ? self.Config : undefined;
-  const { NodeName: node = "", Datacenter: datacenter = "" } = typeof config === "object" && config !== null ? (config as Record<string, unknown>) : {};
+  const config =
+    typeof self === "object" && self !== null && "Config" in self ? self.Config : undefined;
+  const { NodeName: node = "", Datacenter: datacenter = "" } =
+    typeof config === "object" && config !== null ? (config as Record<string, unknown>) : {};
   return { node: String(node), datacenter: String(datacenter) };
 }
 
 async function findRemoteServer(client: Client): Promise<string> {
   try {
-    const servers = await client.json("GET", "/v1/health/service/consul", { query: { passing: "1" } });
+    const servers = await client.json("GET", "/v1/health/service/consul", {
+      query: { passing: "1" },
+    });
     const [first] = isJsonArray(servers) ? servers : [];
-    const node = isJsonObject(first) && isJsonObject(first["Node"]) ? first["Node"]["Node"] : undefined;
-    if (typeof node !== "string") throw new KvorumError("internal", "No Consul servers in remote datacenter");
+    const node =
+      isJsonObject(first) && isJsonObject(first["Node"]) ? first["Node"]["Node"] : undefined;
+    if (typeof node !== "string")
+      throw new KvorumError("internal", "No Consul servers in remote datacenter");
     return node;
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
-    throw new KvorumError(error.code, `Failed to find Consul server in remote datacenter: ${error.message}`, { cause: error });
+    throw new KvorumError(
+      error.code,
+      `Failed to find Consul server in remote datacenter: ${error.message}`,
+      { cause: error },
+    );
   }
 }
 

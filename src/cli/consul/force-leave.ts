@@ -1,6 +1,6 @@
 import { CLIENT_FLAGS } from "../api-flags.ts";
-import { withApiClient } from "../command-helpers.ts";
 import type { Command } from "../command.ts";
+import { withApiClient } from "../command-helpers.ts";
 import { failWithUsage } from "../usage-error.ts";
 
 export const forceLeave: Command = {
@@ -10,9 +10,16 @@ export const forceLeave: Command = {
   flags: [{ name: "prune", kind: "bool", help: "Also removes the member from the member list." }],
   async run(flags, terminal) {
     const [name = ""] = flags.rest;
-    if (flags.rest.length !== 1) return failWithUsage(terminal, forceLeave, "A single node name must be specified to force leave.");
+    if (flags.rest.length !== 1)
+      return failWithUsage(
+        terminal,
+        forceLeave,
+        "A single node name must be specified to force leave.",
+      );
     return withApiClient({ flags, terminal, fault: "Error force leaving" }, async (client) => {
-      await client.ask("PUT", `/v1/agent/force-leave/${encodeURIComponent(name)}`, { query: flags.bool("prune") ? { prune: 1 } : {} });
+      await client.ask("PUT", `/v1/agent/force-leave/${encodeURIComponent(name)}`, {
+        query: flags.bool("prune") ? { prune: 1 } : {},
+      });
       return 0;
     });
   },

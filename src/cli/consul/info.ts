@@ -1,7 +1,7 @@
 import { isJsonObject } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS } from "../api-flags.ts";
-import { withApiClient } from "../command-helpers.ts";
 import type { Command } from "../command.ts";
+import { withApiClient } from "../command-helpers.ts";
 
 export const info: Command = {
   usage: "info [options]",
@@ -18,7 +18,9 @@ export const info: Command = {
       for (const section of Object.keys(stats).sort()) {
         terminal.print(`${section}:`);
         const values = stats[section];
-        if (isJsonObject(values)) for (const name of Object.keys(values).sort()) terminal.print(`\t${name} = ${String(values[name])}`);
+        if (isJsonObject(values))
+          for (const name of Object.keys(values).sort())
+            terminal.print(`\t${name} = ${String(values[name])}`);
       }
       return 0;
     }),

@@ -1,20 +1,29 @@
 import { CLIENT_FLAGS } from "../api-flags.ts";
-import { withApiClient, reportCommandError } from "../command-helpers.ts";
 import type { Command } from "../command.ts";
+import { reportCommandError, withApiClient } from "../command-helpers.ts";
 import { failWithUsage } from "../usage-error.ts";
 
 export const join: Command = {
   usage: "join [options] address ...",
   help: "Joins a running agent to the cluster of an existing member. Succeeds if at least one address is reachable.",
   api: CLIENT_FLAGS,
-  flags: [{ name: "wan", kind: "bool", help: "Joins the WAN pool, which connects the servers of all datacenters." }],
+  flags: [
+    {
+      name: "wan",
+      kind: "bool",
+      help: "Joins the WAN pool, which connects the servers of all datacenters.",
+    },
+  ],
   async run(flags, terminal) {
-    if (flags.rest.length === 0) return failWithUsage(terminal, join, "At least one address to join must be specified.");
+    if (flags.rest.length === 0)
+      return failWithUsage(terminal, join, "At least one address to join must be specified.");
     return withApiClient({ flags, terminal, fault: "Error joining" }, async (client) => {
       let joined = 0;
       for (const address of flags.rest) {
         try {
-          await client.ask("PUT", `/v1/agent/join/${address}`, { query: flags.bool("wan") ? { wan: 1 } : {} });
+          await client.ask("PUT", `/v1/agent/join/${address}`, {
+            query: flags.bool("wan") ? { wan: 1 } : {},
+          });
           joined++;
         } catch (error) {
           reportCommandError(error, `Error joining address '${address}'`, terminal);

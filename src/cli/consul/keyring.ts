@@ -1,8 +1,14 @@
 import type { Client } from "../../api/client/index.ts";
-import { isJsonArray, isJsonObject, type JsonObject, type JsonValue, writeJson } from "../../lib/util/json.ts";
+import {
+  isJsonArray,
+  isJsonObject,
+  type JsonObject,
+  type JsonValue,
+  writeJson,
+} from "../../lib/util/json.ts";
 import { CLIENT_FLAGS } from "../api-flags.ts";
-import { withApiClient, failCommand, reportCommandError } from "../command-helpers.ts";
 import type { Command, Terminal } from "../command.ts";
+import { failCommand, reportCommandError, withApiClient } from "../command-helpers.ts";
 import type { Flags } from "../flags.ts";
 import { readSecretArgument } from "../input.ts";
 import { failWithUsage } from "../usage-error.ts";
@@ -19,8 +25,18 @@ interface Action {
 }
 
 const ACTIONS: readonly Action[] = [
-  { flag: "list", progressMessage: "Gathering installed encryption keys...", method: "GET", outputField: "Keys" },
-  { flag: "list-primary", progressMessage: "Gathering installed primary encryption keys...", method: "GET", outputField: "PrimaryKeys" },
+  {
+    flag: "list",
+    progressMessage: "Gathering installed encryption keys...",
+    method: "GET",
+    outputField: "Keys",
+  },
+  {
+    flag: "list-primary",
+    progressMessage: "Gathering installed primary encryption keys...",
+    method: "GET",
+    outputField: "PrimaryKeys",
+  },
   { flag: "install", progressMessage: "Installing new gossip encryption key...", method: "POST" },
   { flag: "use", progressMessage: "Changing primary gossip encryption key...", method: "PUT" },
   { flag: "remove", progressMessage: "Removing gossip encryption key...", method: "DELETE" },
@@ -32,12 +48,36 @@ export const keyring: Command = {
   api: CLIENT_FLAGS,
   flags: [
     { name: "install", kind: "string", help: "Installs a key on all members." },
-    { name: "list", kind: "bool", help: "Lists the keys, with the number of members that hold each." },
-    { name: "list-primary", kind: "bool", help: "Lists the primary keys, with the number of members that use each." },
-    { name: "local-only", kind: "bool", help: "Queries only members of the local datacenter. Valid only with -list." },
-    { name: "relay-factor", kind: "int", help: "Number of other members that relay each response, from 0 to 5." },
-    { name: "remove", kind: "string", help: "Removes a key from all members. The primary key cannot be removed." },
-    { name: "use", kind: "string", help: "Sets the primary encryption key on all members. The key must already be installed." },
+    {
+      name: "list",
+      kind: "bool",
+      help: "Lists the keys, with the number of members that hold each.",
+    },
+    {
+      name: "list-primary",
+      kind: "bool",
+      help: "Lists the primary keys, with the number of members that use each.",
+    },
+    {
+      name: "local-only",
+      kind: "bool",
+      help: "Queries only members of the local datacenter. Valid only with -list.",
+    },
+    {
+      name: "relay-factor",
+      kind: "int",
+      help: "Number of other members that relay each response, from 0 to 5.",
+    },
+    {
+      name: "remove",
+      kind: "string",
+      help: "Removes a key from all members. The primary key cannot be removed.",
+    },
+    {
+      name: "use",
+      kind: "string",
+      help: "Sets the primary encryption key on all members. The key must already be installed.",
+    },
   ],
   async run(flags, terminal) {
     const requested = ACTIONS.filter(({ flag }) => flags.bool(flag) || flags.string(flag) !== "");
@@ -45,14 +85,22 @@ export const keyring: Command = {
     if (action === undefined) return failWithUsage(terminal, keyring, "");
     if (requested.length > 1) return failCommand(terminal, "Only a single action is allowed");
     const relay = flags.int("relay-factor", 0);
-    if (relay < 0 || relay > RELAY_MAX) return failCommand(terminal, `Error parsing relay factor: Relay factor must be in range: [0, ${RELAY_MAX}]`);
+    if (relay < 0 || relay > RELAY_MAX)
+      return failCommand(
+        terminal,
+        `Error parsing relay factor: Relay factor must be in range: [0, ${RELAY_MAX}]`,
+      );
     if (flags.bool("local-only") && action.flag !== "list")
-      return failCommand(terminal, "Error validating local-only: local-only can only be set for list requests");
+      return failCommand(
+        terminal,
+        "Error validating local-only: local-only can only be set for list requests",
+      );
     terminal.print(`==> ${action.progressMessage}`);
     return withApiClient({ flags, terminal, fault: "error" }, async (client) => {
       try {
         const pools = await perform(client, action, { flags, terminal });
-        if (action.outputField !== undefined) for (const pool of pools) terminal.print(formatPool(pool, action.outputField));
+        if (action.outputField !== undefined)
+          for (const pool of pools) terminal.print(formatPool(pool, action.outputField));
         return 0;
       } catch (error) {
         return reportCommandError(error, "error", terminal);
@@ -67,9 +115,15 @@ async function perform(
   { flags, terminal }: { readonly flags: Flags; readonly terminal: Terminal },
 ): Promise<readonly JsonObject[]> {
   const relay = flags.int("relay-factor", 0);
-  const query = { "relay-factor": relay === 0 ? undefined : relay, "local-only": flags.bool("local-only") ? "true" : undefined };
+  const query = {
+    "relay-factor": relay === 0 ? undefined : relay,
+    "local-only": flags.bool("local-only") ? "true" : undefined,
+  };
   if (shows === undefined) {
-    await client.ask(method, PATH, { query, body: writeJson({ Key: await readSecretArgument(flags.string(flag), terminal) }) });
+    await client.ask(method, PATH, {
+      query,
+      body: writeJson({ Key: await readSecretArgument(flags.string(flag), terminal) }),
+    });
     return [];
   }
   const pools: JsonValue = await client.json(method, PATH, { query });
@@ -78,9 +132,16 @@ async function perform(
 
 function formatPool(pool: JsonObject, shows: "Keys" | "PrimaryKeys"): string {
   const segment = String(pool["Segment"] ?? "");
-  const name = pool["WAN"] === true ? "WAN" : `${String(pool["Datacenter"])} (LAN)${segment === "" ? "" : ` [${segment}]`}`;
+  const name =
+    pool["WAN"] === true
+      ? "WAN"
+      : `${String(pool["Datacenter"])} (LAN)${segment === "" ? "" : ` [${segment}]`}`;
   const { Messages: messages, [shows]: keys } = pool;
-  const messageLines = Object.entries(isJsonObject(messages) ? messages : {}).map(([node, message]) => `  ===> ${node}: ${String(message)}`);
-  const keyLines = Object.entries(isJsonObject(keys) ? keys : {}).map(([key, count]) => `  ${key} [${String(count)}/${String(pool["NumNodes"])}]`);
+  const messageLines = Object.entries(isJsonObject(messages) ? messages : {}).map(
+    ([node, message]) => `  ===> ${node}: ${String(message)}`,
+  );
+  const keyLines = Object.entries(isJsonObject(keys) ? keys : {}).map(
+    ([key, count]) => `  ${key} [${String(count)}/${String(pool["NumNodes"])}]`,
+  );
   return ["", `${name}:`, ...messageLines, ...keyLines].join("\n");
 }

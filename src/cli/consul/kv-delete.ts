@@ -1,14 +1,18 @@
 import { KvClient } from "../../api/client/index.ts";
 import { CLIENT_FLAGS, NAMESPACE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
-import { withApiClient, failCommand, formatTooManyArguments } from "../command-helpers.ts";
 import type { Command } from "../command.ts";
+import { failCommand, formatTooManyArguments, withApiClient } from "../command-helpers.ts";
 
 export const kvDelete: Command = {
   usage: "kv delete [options] KEY_OR_PREFIX",
   help: "Deletes a key. Succeeds even if the key does not exist. With -recurse, deletes all keys with the prefix:\n\n    $ kvorum kv delete config/limit\n    $ kvorum kv delete -recurse config/",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [
-    { name: "cas", kind: "bool", help: "Deletes only if the key has not changed since -modify-index." },
+    {
+      name: "cas",
+      kind: "bool",
+      help: "Deletes only if the key has not changed since -modify-index.",
+    },
     { name: "modify-index", kind: "uint", help: "The ModifyIndex that -cas expects." },
     NAMESPACE_FLAG,
     { name: "recurse", kind: "bool", help: "Deletes all keys with this prefix." },
@@ -21,13 +25,24 @@ export const kvDelete: Command = {
     const key = (flags.rest[0] ?? "").replace(/^\//, "");
     if (key === "" && !recurse) return failCommand(terminal, "Error! Missing KEY argument");
     if (cas && index === 0n) return failCommand(terminal, "Must specify -modify-index with -cas!");
-    if (!cas && index !== 0n) return failCommand(terminal, "Cannot specify -modify-index without -cas!");
+    if (!cas && index !== 0n)
+      return failCommand(terminal, "Cannot specify -modify-index without -cas!");
     if (cas && recurse) return failCommand(terminal, "Cannot specify both -cas and -recurse!");
-    const fault = recurse ? `Error! Did not delete prefix ${key}` : cas ? `Error! Did not delete key ${key}` : `Error deleting key ${key}`;
+    const fault = recurse
+      ? `Error! Did not delete prefix ${key}`
+      : cas
+        ? `Error! Did not delete key ${key}`
+        : `Error deleting key ${key}`;
     return withApiClient({ flags, terminal, fault }, async (client) => {
-      const done = await new KvClient(client).delete(key, { recurse, ...(cas ? { cas: index } : {}) });
-      if (cas && !done) return failCommand(terminal, `Error! Did not delete key ${key}: CAS failed`);
-      terminal.print(recurse ? `Success! Deleted keys with prefix: ${key}` : `Success! Deleted key: ${key}`);
+      const done = await new KvClient(client).delete(key, {
+        recurse,
+        ...(cas ? { cas: index } : {}),
+      });
+      if (cas && !done)
+        return failCommand(terminal, `Error! Did not delete key ${key}: CAS failed`);
+      terminal.print(
+        recurse ? `Success! Deleted keys with prefix: ${key}` : `Success! Deleted key: ${key}`,
+      );
       return 0;
     });
   },

@@ -1,8 +1,8 @@
 import { KvClient } from "../../api/client/index.ts";
 import { indentJson, writeJson } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS, NAMESPACE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
-import { withApiClient, failCommand, formatTooManyArguments } from "../command-helpers.ts";
 import type { Command } from "../command.ts";
+import { failCommand, formatTooManyArguments, withApiClient } from "../command-helpers.ts";
 
 export const kvExport: Command = {
   usage: "kv export [options] [KEY_OR_PREFIX]",
@@ -12,11 +12,18 @@ export const kvExport: Command = {
   async run(flags, terminal) {
     if (flags.rest.length > 1) return failCommand(terminal, formatTooManyArguments(flags, "1"));
     const prefix = (flags.rest[0] ?? "").replace(/^\//, "");
-    return withApiClient({ flags, terminal, fault: "Error querying Consul agent" }, async (client) => {
-      const { value } = await new KvClient(client).list(prefix);
-      const entries = value.map((pair) => ({ key: pair.key, flags: pair.flags, value: pair.value.toString("base64") }));
-      terminal.print(indentJson(writeJson(entries), "\t"));
-      return 0;
-    });
+    return withApiClient(
+      { flags, terminal, fault: "Error querying Consul agent" },
+      async (client) => {
+        const { value } = await new KvClient(client).list(prefix);
+        const entries = value.map((pair) => ({
+          key: pair.key,
+          flags: pair.flags,
+          value: pair.value.toString("base64"),
+        }));
+        terminal.print(indentJson(writeJson(entries), "\t"));
+        return 0;
+      },
+    );
   },
 };

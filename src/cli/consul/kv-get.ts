@@ -1,7 +1,7 @@
 import { KvClient, type KvPair } from "../../api/client/index.ts";
 import { CLIENT_FLAGS, NAMESPACE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
-import { withApiClient, failCommand, formatTooManyArguments } from "../command-helpers.ts";
 import type { Command, Terminal } from "../command.ts";
+import { failCommand, formatTooManyArguments, withApiClient } from "../command-helpers.ts";
 import type { Flags } from "../flags.ts";
 
 export const kvGet: Command = {
@@ -18,31 +18,43 @@ Use -detailed for its metadata, -recurse for all keys with this prefix, and -key
   flags: [
     { name: "base64", kind: "bool", help: "Prints values in base64." },
     { name: "detailed", kind: "bool", help: "Also prints the indexes, flags and session." },
-    { name: "keys", kind: "bool", help: "Prints the names of the keys under the prefix, up to the next separator." },
+    {
+      name: "keys",
+      kind: "bool",
+      help: "Prints the names of the keys under the prefix, up to the next separator.",
+    },
     NAMESPACE_FLAG,
     { name: "recurse", kind: "bool", help: "Prints all keys under the prefix with their values." },
-    { name: "separator", kind: "string", help: "Separator at which -keys truncates key names. Defaults to \"/\"; use \"\" to list full keys." },
+    {
+      name: "separator",
+      kind: "string",
+      help: 'Separator at which -keys truncates key names. Defaults to "/"; use "" to list full keys.',
+    },
   ],
   async run(flags, terminal) {
     const many = flags.bool("recurse") || flags.bool("keys");
     if (flags.rest.length > 1) return failCommand(terminal, formatTooManyArguments(flags, "1"));
     const key = (flags.rest[0] ?? "").replace(/^\//, "");
     if (key === "" && !many) return failCommand(terminal, "Error! Missing KEY argument");
-    return withApiClient({ flags, terminal, fault: "Error querying Consul agent" }, async (client) => {
-      const kv = new KvClient(client);
-      if (flags.bool("keys")) {
-        for (const name of (await kv.keys(key, flags.string("separator", "/"))).value) terminal.print(name);
+    return withApiClient(
+      { flags, terminal, fault: "Error querying Consul agent" },
+      async (client) => {
+        const kv = new KvClient(client);
+        if (flags.bool("keys")) {
+          for (const name of (await kv.keys(key, flags.string("separator", "/"))).value)
+            terminal.print(name);
+          return 0;
+        }
+        if (flags.bool("recurse")) {
+          printAll((await kv.list(key)).value, flags, terminal);
+          return 0;
+        }
+        const { value: pair } = await kv.get(key);
+        if (pair === undefined) return failCommand(terminal, `Error! No key exists at: ${key}`);
+        printOne(pair, flags, terminal);
         return 0;
-      }
-      if (flags.bool("recurse")) {
-        printAll((await kv.list(key)).value, flags, terminal);
-        return 0;
-      }
-      const { value: pair } = await kv.get(key);
-      if (pair === undefined) return failCommand(terminal, `Error! No key exists at: ${key}`);
-      printOne(pair, flags, terminal);
-      return 0;
-    });
+      },
+    );
   },
 };
 
@@ -63,7 +75,13 @@ function printAll(pairs: readonly KvPair[], flags: Flags, terminal: Terminal): v
 
 /** Writes the value as raw bytes, because it may be binary. */
 function printValue(prefix: string, { value }: KvPair, flags: Flags, terminal: Terminal): void {
-  terminal.write(Buffer.concat([Buffer.from(prefix), flags.bool("base64") ? Buffer.from(value.toString("base64")) : value, Buffer.from("\n")]));
+  terminal.write(
+    Buffer.concat([
+      Buffer.from(prefix),
+      flags.bool("base64") ? Buffer.from(value.toString("base64")) : value,
+      Buffer.from("\n"),
+    ]),
+  );
 }
 
 function printDetails(pair: KvPair, flags: Flags, terminal: Terminal): void {

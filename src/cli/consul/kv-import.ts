@@ -5,9 +5,14 @@ import { FileError } from "../../lib/util/file-error.ts";
 import { isJsonArray, isJsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { JsonSyntaxError, parseJsonFile } from "../../lib/util/json-parse.ts";
 import { CLIENT_FLAGS, NAMESPACE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
-import { withApiClient, failCommand, reportCommandError, formatTooManyArguments } from "../command-helpers.ts";
 import { decodeBase64 } from "../base64.ts";
 import type { Command } from "../command.ts";
+import {
+  failCommand,
+  formatTooManyArguments,
+  reportCommandError,
+  withApiClient,
+} from "../command-helpers.ts";
 import { readTextArgument } from "../input.ts";
 
 interface Entry {
@@ -24,34 +29,45 @@ export const kvImport: Command = {
   async run(flags, terminal) {
     const [argument] = flags.rest;
     if (argument === undefined) return failCommand(terminal, "Error! Missing DATA argument");
-    if (flags.rest.length > 1) return failCommand(terminal, `Error! ${formatTooManyArguments(flags, "1")}`);
+    if (flags.rest.length > 1)
+      return failCommand(terminal, `Error! ${formatTooManyArguments(flags, "1")}`);
     let entries: readonly Entry[];
     try {
       entries = readEntries(await readTextArgument(argument, terminal));
     } catch (error) {
-      if (error instanceof FileError) return failCommand(terminal, `Error! Failed to read file: ${error.message}`);
+      if (error instanceof FileError)
+        return failCommand(terminal, `Error! Failed to read file: ${error.message}`);
       if (error instanceof JsonSyntaxError) {
         terminal.error(`Cannot unmarshal data: ${error.message}`);
-        if (existsSync(argument)) terminal.error(`DATA is the JSON itself. To read the file, write @${argument}`);
+        if (existsSync(argument))
+          terminal.error(`DATA is the JSON itself. To read the file, write @${argument}`);
         return 1;
       }
-      if (error instanceof BadRequestError) return failCommand(terminal, `Cannot unmarshal data: ${error.message}`);
+      if (error instanceof BadRequestError)
+        return failCommand(terminal, `Cannot unmarshal data: ${error.message}`);
       throw error;
     }
-    return withApiClient({ flags, terminal, fault: "Error! Failed writing data" }, async (client) => {
-      const kv = new KvClient(client);
-      for (const { key, flags: kvFlags, value } of entries) {
-        const bytes = tryDecodeBase64(value);
-        if (bytes instanceof BadRequestError) return failCommand(terminal, `Error base 64 decoding value for key ${key}: ${bytes.message}`);
-        try {
-          await kv.put(key, bytes, kvFlags === 0n ? {} : { flags: kvFlags });
-        } catch (error) {
-          return reportCommandError(error, `Error! Failed writing data for key ${key}`, terminal);
+    return withApiClient(
+      { flags, terminal, fault: "Error! Failed writing data" },
+      async (client) => {
+        const kv = new KvClient(client);
+        for (const { key, flags: kvFlags, value } of entries) {
+          const bytes = tryDecodeBase64(value);
+          if (bytes instanceof BadRequestError)
+            return failCommand(
+              terminal,
+              `Error base 64 decoding value for key ${key}: ${bytes.message}`,
+            );
+          try {
+            await kv.put(key, bytes, kvFlags === 0n ? {} : { flags: kvFlags });
+          } catch (error) {
+            return reportCommandError(error, `Error! Failed writing data for key ${key}`, terminal);
+          }
+          terminal.print(`Imported: ${key}`);
         }
-        terminal.print(`Imported: ${key}`);
-      }
-      return 0;
-    });
+        return 0;
+      },
+    );
   },
 };
 
@@ -59,17 +75,28 @@ export const kvImport: Command = {
 function readEntries(text: string): readonly Entry[] {
   const list = parseJsonFile(text);
   if (list === null) return [];
-  if (!isJsonArray(list)) throw new BadRequestError("json: cannot unmarshal object into Go value of type []*impexp.Entry");
+  if (!isJsonArray(list))
+    throw new BadRequestError(
+      "json: cannot unmarshal object into Go value of type []*impexp.Entry",
+    );
   return list.map((item) => {
     if (!isJsonObject(item)) throw new BadRequestError("json: an entry is not an object");
-    const getField = (name: string): JsonValue | undefined => Object.entries(item).find(([key]) => key.toLowerCase() === name)?.[1];
-    return { key: parseStringField(getField("key"), "key"), flags: parseFlagsField(getField("flags")), value: parseStringField(getField("value"), "value") };
+    const getField = (name: string): JsonValue | undefined =>
+      Object.entries(item).find(([key]) => key.toLowerCase() === name)?.[1];
+    return {
+      key: parseStringField(getField("key"), "key"),
+      flags: parseFlagsField(getField("flags")),
+      value: parseStringField(getField("value"), "value"),
+    };
   });
 }
 
 function parseStringField(value: JsonValue | undefined, name: string): string {
   if (value === undefined || value === null) return "";
-  if (typeof value !== "string") throw new BadRequestError(`json: cannot unmarshal ${typeof value} into Go struct field Entry.${name} of type string`);
+  if (typeof value !== "string")
+    throw new BadRequestError(
+      `json: cannot unmarshal ${typeof value} into Go struct field Entry.${name} of type string`,
+    );
   return value;
 }
 
@@ -77,7 +104,9 @@ function parseFlagsField(value: JsonValue | undefined): bigint {
   if (value === undefined || value === null) return 0n;
   if (typeof value === "bigint" && value >= 0n) return value;
   if (typeof value === "number" && Number.isSafeInteger(value) && value >= 0) return BigInt(value);
-  throw new BadRequestError(`json: cannot unmarshal ${typeof value} into Go struct field Entry.flags of type uint64`);
+  throw new BadRequestError(
+    `json: cannot unmarshal ${typeof value} into Go struct field Entry.flags of type uint64`,
+  );
 }
 
 function tryDecodeBase64(value: string): Buffer | BadRequestError {

@@ -2,9 +2,9 @@ import { KvClient, type Query } from "../../api/client/index.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
 import { FileError } from "../../lib/util/file-error.ts";
 import { CLIENT_FLAGS, NAMESPACE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
-import { withApiClient, failCommand, formatTooManyArguments } from "../command-helpers.ts";
 import { decodeBase64 } from "../base64.ts";
 import type { Command, Terminal } from "../command.ts";
+import { failCommand, formatTooManyArguments, withApiClient } from "../command-helpers.ts";
 import type { Flags } from "../flags.ts";
 import { readBytesArgument } from "../input.ts";
 
@@ -13,9 +13,17 @@ export const kvPut: Command = {
   help: "Writes a key. DATA is a literal value, @FILE to read a file, or - for standard input. If it is omitted, the value is empty.\n\n    $ kvorum kv put config/limit 10\n    $ kvorum kv put config/logo @logo.png\n    $ date | kvorum kv put config/changed -\n\nWith -cas, the key is written only if its ModifyIndex matches -modify-index:\n\n    $ kvorum kv put -cas -modify-index=844 config/limit 11",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [
-    { name: "acquire", kind: "bool", help: "Acquires a lock on the key for -session, creating the key if necessary." },
+    {
+      name: "acquire",
+      kind: "bool",
+      help: "Acquires a lock on the key for -session, creating the key if necessary.",
+    },
     { name: "base64", kind: "bool", help: "Decodes DATA as base64." },
-    { name: "cas", kind: "bool", help: "Writes only if the key has not changed since -modify-index." },
+    {
+      name: "cas",
+      kind: "bool",
+      help: "Writes only if the key has not changed since -modify-index.",
+    },
     { name: "flags", kind: "uint", help: "Application-defined number to store with the key." },
     { name: "modify-index", kind: "uint", help: "The ModifyIndex that -cas expects." },
     NAMESPACE_FLAG,
@@ -25,8 +33,10 @@ export const kvPut: Command = {
   async run(flags, terminal) {
     const [key, data = ""] = flags.rest;
     if (key === undefined) return failCommand(terminal, "Error! Missing KEY argument");
-    if (flags.rest.length > 2) return failCommand(terminal, `Error! ${formatTooManyArguments(flags, "1 or 2")}`);
-    if (flags.bool("cas") && (flags.big("modify-index") ?? 0n) === 0n) return failCommand(terminal, "Must specify -modify-index with -cas!");
+    if (flags.rest.length > 2)
+      return failCommand(terminal, `Error! ${formatTooManyArguments(flags, "1 or 2")}`);
+    if (flags.bool("cas") && (flags.big("modify-index") ?? 0n) === 0n)
+      return failCommand(terminal, "Must specify -modify-index with -cas!");
     if ((flags.bool("acquire") || flags.bool("release")) && flags.string("session") === "") {
       return failCommand(terminal, "Error! Missing -session (required with -acquire and -release)");
     }
@@ -34,14 +44,19 @@ export const kvPut: Command = {
     try {
       value = await readValue(data, flags, terminal);
     } catch (error) {
-      if (error instanceof FileError) return failCommand(terminal, `Error! Failed to read file: ${error.message}`);
-      if (error instanceof BadRequestError) return failCommand(terminal, `Error! Cannot base 64 decode data: ${error.message}`);
+      if (error instanceof FileError)
+        return failCommand(terminal, `Error! Failed to read file: ${error.message}`);
+      if (error instanceof BadRequestError)
+        return failCommand(terminal, `Error! Cannot base 64 decode data: ${error.message}`);
       throw error;
     }
-    return withApiClient({ flags, terminal, fault: "Error! Failed writing data" }, async (client) => {
-      const written = await new KvClient(client).put(key, value, buildPutQuery(flags));
-      return report(key, written, flags, terminal);
-    });
+    return withApiClient(
+      { flags, terminal, fault: "Error! Failed writing data" },
+      async (client) => {
+        const written = await new KvClient(client).put(key, value, buildPutQuery(flags));
+        return report(key, written, flags, terminal);
+      },
+    );
   },
 };
 

@@ -1,11 +1,19 @@
-import { type Client, type DistributedLock, RenewingSession, KvClient, Mutex, pause, Semaphore } from "../../api/client/index.ts";
+import {
+  type Client,
+  type DistributedLock,
+  KvClient,
+  Mutex,
+  pause,
+  RenewingSession,
+  Semaphore,
+} from "../../api/client/index.ts";
 import { createTimeoutSignal } from "../../lib/platform/index.ts";
 import { waitForAbort } from "../../lib/util/aborted.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
-import { withApiClient, failCommand } from "../command-helpers.ts";
 import { type Child, type ChildResult, startChild } from "../child.ts";
 import type { Command, Terminal } from "../command.ts";
+import { failCommand, withApiClient } from "../command-helpers.ts";
 import type { FlagSpec, Flags } from "../flags.ts";
 
 /** Grace period between SIGTERM and SIGKILL for the child process. Matches Consul. */
@@ -15,13 +23,37 @@ const CHILD_FAILED = 2;
 const NS_PER_MS = 1_000_000n;
 
 const FLAGS: readonly FlagSpec[] = [
-  { name: "child-exit-code", kind: "bool", help: "Exits with 2 if the command failed. Otherwise the exit code is 0." },
-  { name: "monitor-retry", kind: "int", help: "Number of consecutive errors to retry, one second apart, while monitoring the lock. Defaults to 3; 0 disables retries." },
-  { name: "n", kind: "int", help: "Maximum number of concurrent holders. Defaults to 1 (a lock); a higher value uses a semaphore." },
-  { name: "name", kind: "string", help: "Name of the session. By default, it is generated from the command and prefix." },
+  {
+    name: "child-exit-code",
+    kind: "bool",
+    help: "Exits with 2 if the command failed. Otherwise the exit code is 0.",
+  },
+  {
+    name: "monitor-retry",
+    kind: "int",
+    help: "Number of consecutive errors to retry, one second apart, while monitoring the lock. Defaults to 3; 0 disables retries.",
+  },
+  {
+    name: "n",
+    kind: "int",
+    help: "Maximum number of concurrent holders. Defaults to 1 (a lock); a higher value uses a semaphore.",
+  },
+  {
+    name: "name",
+    kind: "string",
+    help: "Name of the session. By default, it is generated from the command and prefix.",
+  },
   { name: "pass-stdin", kind: "bool", help: "Passes standard input to the command." },
-  { name: "shell", kind: "bool", help: "Runs the command in a shell ($SHELL or /bin/sh). Enabled by default." },
-  { name: "timeout", kind: "duration", help: "How long to wait for the lock, such as \"1s\" or \"3h\". By default, waits indefinitely." },
+  {
+    name: "shell",
+    kind: "bool",
+    help: "Runs the command in a shell ($SHELL or /bin/sh). Enabled by default.",
+  },
+  {
+    name: "timeout",
+    kind: "duration",
+    help: 'How long to wait for the lock, such as "1s" or "3h". By default, waits indefinitely.',
+  },
   { name: "try", kind: "duration", help: "Legacy alias for -timeout." },
   { name: "verbose", kind: "bool", help: "Reports each step." },
 ];
@@ -37,10 +69,13 @@ gets SIGTERM, and SIGKILL if it still runs five seconds later.
   async run(flags, terminal) {
     const fault = validateFlags(flags);
     if (fault !== undefined) return failCommand(terminal, fault);
-    return withApiClient({ flags, terminal, fault: "Error querying Consul agent" }, async (client) => {
-      await client.ask("GET", "/v1/agent/self");
-      return new LockRun(client, flags, terminal).run();
-    });
+    return withApiClient(
+      { flags, terminal, fault: "Error querying Consul agent" },
+      async (client) => {
+        await client.ask("GET", "/v1/agent/self");
+        return new LockRun(client, flags, terminal).run();
+      },
+    );
   },
 };
 
@@ -48,7 +83,8 @@ function validateFlags(flags: Flags): string | undefined {
   if (flags.rest.length < 2) return "Key prefix and child command must be specified";
   if (flags.int("n", 1) < 1) return "Lock holder limit must be positive";
   if ((flags.big("timeout") ?? flags.big("try") ?? 0n) < 0n) return "Timeout must be positive";
-  if (flags.int("monitor-retry", DEFAULT_MONITOR_RETRIES) < 0) return "Number for 'monitor-retry' must be >= 0";
+  if (flags.int("monitor-retry", DEFAULT_MONITOR_RETRIES) < 0)
+    return "Number for 'monitor-retry' must be >= 0";
   return undefined;
 }
 
@@ -72,14 +108,32 @@ class LockRun {
   async run(): Promise<number> {
     using _ = this.#terminal.onInterrupt(() => this.#stop.abort());
     const limit = this.#flags.int("n", 1);
-    const name = this.#flags.string("name", `Consul lock for '${this.#words.join(" ")}' at '${this.#prefix}'`);
-    await using session = await RenewingSession.create(this.#client, { name, behavior: limit === 1 ? "release" : "delete" });
-    const options = { kv: new KvClient(this.#client), session, retries: this.#flags.int("monitor-retry", DEFAULT_MONITOR_RETRIES) };
-    this.#printVerbose(limit === 1 ? `Setting up lock at path: ${this.#prefix}/.lock` : `Setting up semaphore (limit ${limit}) at prefix: ${this.#prefix}`);
-    const holder: DistributedLock = limit === 1 ? new Mutex(`${this.#prefix}/.lock`, options) : new Semaphore(this.#prefix, limit, options);
+    const name = this.#flags.string(
+      "name",
+      `Consul lock for '${this.#words.join(" ")}' at '${this.#prefix}'`,
+    );
+    await using session = await RenewingSession.create(this.#client, {
+      name,
+      behavior: limit === 1 ? "release" : "delete",
+    });
+    const options = {
+      kv: new KvClient(this.#client),
+      session,
+      retries: this.#flags.int("monitor-retry", DEFAULT_MONITOR_RETRIES),
+    };
+    this.#printVerbose(
+      limit === 1
+        ? `Setting up lock at path: ${this.#prefix}/.lock`
+        : `Setting up semaphore (limit ${limit}) at prefix: ${this.#prefix}`,
+    );
+    const holder: DistributedLock =
+      limit === 1
+        ? new Mutex(`${this.#prefix}/.lock`, options)
+        : new Semaphore(this.#prefix, limit, options);
     this.#printVerbose("Attempting lock acquisition");
     try {
-      if (!(await this.#acquire(holder))) return failCommand(this.#terminal, "Shutdown triggered or timeout during lock acquisition");
+      if (!(await this.#acquire(holder)))
+        return failCommand(this.#terminal, "Shutdown triggered or timeout during lock acquisition");
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
       return failCommand(this.#terminal, `Lock acquisition failed: ${error.message}`);
@@ -91,7 +145,10 @@ class LockRun {
 
   async #acquire(holder: DistributedLock): Promise<boolean> {
     const timeout = this.#flags.big("timeout") ?? this.#flags.big("try") ?? 0n;
-    const signals = timeout === 0n ? [this.#stop.signal] : [this.#stop.signal, createTimeoutSignal(Number(timeout / NS_PER_MS))];
+    const signals =
+      timeout === 0n
+        ? [this.#stop.signal]
+        : [this.#stop.signal, createTimeoutSignal(Number(timeout / NS_PER_MS))];
     const signal = AbortSignal.any(signals);
     try {
       return await holder.acquire(signal);
@@ -114,19 +171,26 @@ class LockRun {
       input: this.#flags.bool("pass-stdin") ? "inherit" : "none",
     });
     const controller = new AbortController();
-    const lost = holder.lost(AbortSignal.any([controller.signal, sessionLost])).then(() => "lost" as const);
+    const lost = holder
+      .lost(AbortSignal.any([controller.signal, sessionLost]))
+      .then(() => "lost" as const);
     const stopped = waitForAbort(this.#stop.signal).then(() => "stopped" as const);
     const first = await Promise.race([child.ended, lost, stopped]);
     const end = typeof first === "object" ? first : await this.#terminateChild(child, first);
     controller.abort();
     if (end.kind === "done") return false;
     // Do not report an error for a child that this process terminated.
-    if (typeof first === "object") this.#terminal.error(`Error ${end.kind === "failed" ? "running" : "starting"} handler: ${end.why}`);
+    if (typeof first === "object")
+      this.#terminal.error(
+        `Error ${end.kind === "failed" ? "running" : "starting"} handler: ${end.why}`,
+      );
     return true;
   }
 
   async #terminateChild(child: Child, why: "lost" | "stopped"): Promise<ChildResult> {
-    this.#printVerbose(why === "lost" ? "Lock lost, killing child" : "Shutdown triggered, killing child");
+    this.#printVerbose(
+      why === "lost" ? "Lock lost, killing child" : "Shutdown triggered, killing child",
+    );
     child.kill("SIGTERM");
     const controller = new AbortController();
     const killTimer = pause(CHILD_GRACE_MS, controller.signal).then(() => child.kill("SIGKILL"));
@@ -145,7 +209,9 @@ class LockRun {
       return failCommand(this.#terminal, `Lock release failed: ${error.message}`);
     }
     try {
-      this.#printVerbose((await holder.cleanup()) ? "Cleanup succeeded" : "Cleanup aborted, lock in use");
+      this.#printVerbose(
+        (await holder.cleanup()) ? "Cleanup succeeded" : "Cleanup aborted, lock in use",
+      );
       return 0;
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;

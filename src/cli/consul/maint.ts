@@ -2,8 +2,8 @@ import type { Client } from "../../api/client/index.ts";
 import { goQuote } from "../../lib/util/go-quote.ts";
 import { isJsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS } from "../api-flags.ts";
-import { withApiClient, failCommand, reportCommandError } from "../command-helpers.ts";
 import type { Command, Terminal } from "../command.ts";
+import { failCommand, reportCommandError, withApiClient } from "../command-helpers.ts";
 import type { Flags } from "../flags.ts";
 
 const NODE_MAINTENANCE = "_node_maintenance";
@@ -16,17 +16,30 @@ export const maint: Command = {
   flags: [
     { name: "disable", kind: "bool", help: "Disables maintenance mode." },
     { name: "enable", kind: "bool", help: "Enables maintenance mode." },
-    { name: "reason", kind: "string", help: "Reason for the maintenance, shown in the check's notes." },
-    { name: "service", kind: "string", help: "ID of a service to apply maintenance mode to, instead of the whole node." },
+    {
+      name: "reason",
+      kind: "string",
+      help: "Reason for the maintenance, shown in the check's notes.",
+    },
+    {
+      name: "service",
+      kind: "string",
+      help: "ID of a service to apply maintenance mode to, instead of the whole node.",
+    },
   ],
   async run(flags, terminal) {
     const enable = flags.bool("enable");
     const disable = flags.bool("disable");
-    if (enable && disable) return failCommand(terminal, "Only one of -enable or -disable may be provided");
-    if (!enable && flags.string("reason") !== "") return failCommand(terminal, "Reason may only be provided with -enable");
-    if (!enable && !disable && flags.string("service") !== "") return failCommand(terminal, "Service requires either -enable or -disable");
+    if (enable && disable)
+      return failCommand(terminal, "Only one of -enable or -disable may be provided");
+    if (!enable && flags.string("reason") !== "")
+      return failCommand(terminal, "Reason may only be provided with -enable");
+    if (!enable && !disable && flags.string("service") !== "")
+      return failCommand(terminal, "Service requires either -enable or -disable");
     return withApiClient({ flags, terminal, fault: "Error querying Consul agent" }, (client) =>
-      enable || disable ? setMaintenance(client, flags, terminal) : listMaintenance(client, terminal),
+      enable || disable
+        ? setMaintenance(client, flags, terminal)
+        : listMaintenance(client, terminal),
     );
   },
 };
@@ -35,14 +48,27 @@ async function setMaintenance(client: Client, flags: Flags, terminal: Terminal):
   const enable = flags.bool("enable");
   const service = flags.string("service");
   const target = service === "" ? "node" : "service";
-  const path = service === "" ? "/v1/agent/maintenance" : `/v1/agent/service/maintenance/${encodeURIComponent(service)}`;
+  const path =
+    service === ""
+      ? "/v1/agent/maintenance"
+      : `/v1/agent/service/maintenance/${encodeURIComponent(service)}`;
   try {
-    await client.ask("PUT", path, { query: enable ? { enable: "true", reason: flags.string("reason") } : { enable: "false" } });
+    await client.ask("PUT", path, {
+      query: enable ? { enable: "true", reason: flags.string("reason") } : { enable: "false" },
+    });
   } catch (error) {
-    return reportCommandError(error, `Error ${enable ? "enabling" : "disabling"} ${target} maintenance`, terminal);
+    return reportCommandError(
+      error,
+      `Error ${enable ? "enabling" : "disabling"} ${target} maintenance`,
+      terminal,
+    );
   }
   const state = enable ? "enabled" : "disabled";
-  terminal.print(service === "" ? `Node maintenance is now ${state}` : `Service maintenance is now ${state} for ${goQuote(service)}`);
+  terminal.print(
+    service === ""
+      ? `Node maintenance is now ${state}`
+      : `Service maintenance is now ${state} for ${goQuote(service)}`,
+  );
   return 0;
 }
 
@@ -50,9 +76,12 @@ async function listMaintenance(client: Client, terminal: Terminal): Promise<numb
   const self = await client.json("GET", "/v1/agent/self");
   const checks = await client.json("GET", "/v1/agent/checks");
   const all = isJsonObject(checks) ? Object.values(checks).filter(isJsonObject) : [];
-  for (const { CheckID: id, Notes: notes } of all) if (id === NODE_MAINTENANCE) printEntry(terminal, `Node:\n  Name:   ${getNodeName(self)}`, notes);
+  for (const { CheckID: id, Notes: notes } of all)
+    if (id === NODE_MAINTENANCE)
+      printEntry(terminal, `Node:\n  Name:   ${getNodeName(self)}`, notes);
   for (const { CheckID: id, ServiceID: service, Notes: notes } of all) {
-    if (String(id).startsWith(SERVICE_MAINTENANCE)) printEntry(terminal, `Service:\n  ID:     ${String(service)}`, notes);
+    if (String(id).startsWith(SERVICE_MAINTENANCE))
+      printEntry(terminal, `Service:\n  ID:     ${String(service)}`, notes);
   }
   return 0;
 }

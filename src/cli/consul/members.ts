@@ -1,8 +1,8 @@
 import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { LinearPattern } from "../../lib/util/linear-pattern.ts";
 import { CLIENT_FLAGS } from "../api-flags.ts";
-import { withApiClient, failCommand } from "../command-helpers.ts";
 import type { Command } from "../command.ts";
+import { failCommand, withApiClient } from "../command-helpers.ts";
 import { formatColumns } from "../table.ts";
 
 interface Member {
@@ -23,22 +23,40 @@ export const members: Command = {
   api: CLIENT_FLAGS,
   flags: [
     { name: "detailed", kind: "bool", help: "Prints the tags of each member." },
-    { name: "segment", kind: "string", help: "Network segment to list. Segments are a Consul Enterprise feature." },
+    {
+      name: "segment",
+      kind: "string",
+      help: "Network segment to list. Segments are a Consul Enterprise feature.",
+    },
     { name: "status", kind: "string", help: "Regular expression that the status must match." },
-    { name: "wan", kind: "bool", help: "Lists the servers of all datacenters. The agent must be a server." },
+    {
+      name: "wan",
+      kind: "bool",
+      help: "Lists the servers of all datacenters. The agent must be a server.",
+    },
   ],
   run: (flags, terminal) => {
     const status = flags.string("status", ".*");
     const pattern = LinearPattern.parse(status);
-    if (pattern === undefined) return Promise.resolve(failCommand(terminal, `Failed to compile status regexp: ${LinearPattern.validate(status) ?? ""}`));
+    if (pattern === undefined)
+      return Promise.resolve(
+        failCommand(
+          terminal,
+          `Failed to compile status regexp: ${LinearPattern.validate(status) ?? ""}`,
+        ),
+      );
     const segment = flags.string("segment", ALL_SEGMENTS);
     return withApiClient({ flags, terminal, fault: "Error retrieving members" }, async (client) => {
       const query = { segment, ...(flags.bool("wan") ? { wan: 1 } : {}) };
       const response = await client.json("GET", "/v1/agent/members", { query });
-      const all = (isJsonArray(response) ? response : []).flatMap((item) => (isJsonObject(item) ? [parseMember(item, segment)] : []));
+      const all = (isJsonArray(response) ? response : []).flatMap((item) =>
+        isJsonObject(item) ? [parseMember(item, segment)] : [],
+      );
       const found = all.filter((member) => pattern.test(member.status)).sort(bySegmentAndName);
       if (found.length === 0) return NO_MATCH;
-      terminal.print(flags.bool("detailed") ? formatDetailedTable(found) : formatStandardTable(found));
+      terminal.print(
+        flags.bool("detailed") ? formatDetailedTable(found) : formatStandardTable(found),
+      );
       return 0;
     });
   },
@@ -46,13 +64,23 @@ export const members: Command = {
 
 function parseMember(item: JsonObject, segment: string): Member {
   const rawTags = item["Tags"];
-  const tags = Object.fromEntries(Object.entries(isJsonObject(rawTags) ? rawTags : {}).map(([name, value]) => [name, String(value)]));
+  const tags = Object.fromEntries(
+    Object.entries(isJsonObject(rawTags) ? rawTags : {}).map(([name, value]) => [
+      name,
+      String(value),
+    ]),
+  );
   return {
     name: toText(item["Name"]),
     address: hostPort(toText(item["Addr"]), Number(item["Port"] ?? 0)),
     status: STATUSES[Number(item["Status"] ?? 0)] ?? "unknown",
     tags,
-    segment: tags["role"] === "consul" && segment === ALL_SEGMENTS ? "<all>" : (tags["segment"] ?? "") === "" ? "<default>" : (tags["segment"] ?? ""),
+    segment:
+      tags["role"] === "consul" && segment === ALL_SEGMENTS
+        ? "<all>"
+        : (tags["segment"] ?? "") === ""
+          ? "<default>"
+          : (tags["segment"] ?? ""),
   };
 }
 
@@ -67,7 +95,10 @@ function formatStandardTable(list: readonly Member[]): string {
     tags["dc"] ?? "",
     segment,
   ]);
-  return formatColumns([["Node", "Address", "Status", "Type", "Build", "Protocol", "DC", "Segment"], ...rows]);
+  return formatColumns([
+    ["Node", "Address", "Status", "Type", "Build", "Protocol", "DC", "Segment"],
+    ...rows,
+  ]);
 }
 
 function formatDetailedTable(list: readonly Member[]): string {

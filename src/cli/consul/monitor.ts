@@ -1,8 +1,8 @@
 import { createInterface } from "node:readline";
 import { statusError, TransportError } from "../../api/client/index.ts";
 import { CLIENT_FLAGS } from "../api-flags.ts";
-import { withApiClient, failCommand } from "../command-helpers.ts";
 import type { Command } from "../command.ts";
+import { failCommand, withApiClient } from "../command-helpers.ts";
 
 export const monitor: Command = {
   usage: "monitor [options]",
@@ -10,22 +10,37 @@ export const monitor: Command = {
   api: CLIENT_FLAGS,
   flags: [
     { name: "log-json", kind: "bool", help: "Prints JSON." },
-    { name: "log-level", kind: "string", help: "Minimum log level: trace, debug, info, warn or err. Defaults to info." },
+    {
+      name: "log-level",
+      kind: "string",
+      help: "Minimum log level: trace, debug, info, warn or err. Defaults to info.",
+    },
   ],
   run: (flags, terminal) =>
     withApiClient({ flags, terminal, fault: "Error starting monitor" }, async (client) => {
       const stop = new AbortController();
       using _ = terminal.onInterrupt(() => stop.abort());
-      const query = { loglevel: flags.string("log-level", "INFO"), ...(flags.bool("log-json") ? { logjson: true } : {}) };
+      const query = {
+        loglevel: flags.string("log-level", "INFO"),
+        ...(flags.bool("log-json") ? { logjson: true } : {}),
+      };
       const message = await client.open("GET", "/v1/agent/monitor", { query, signal: stop.signal });
-      if (message.statusCode !== 200) throw statusError({ status: message.statusCode ?? 0, body: Buffer.concat(await readChunks(message)) });
+      if (message.statusCode !== 200)
+        throw statusError({
+          status: message.statusCode ?? 0,
+          body: Buffer.concat(await readChunks(message)),
+        });
       try {
         for await (const line of createInterface({ input: message })) terminal.print(line);
       } catch (error) {
-        if (!stop.signal.aborted && !(error instanceof TransportError) && !isConnectionError(error)) throw error;
+        if (!stop.signal.aborted && !(error instanceof TransportError) && !isConnectionError(error))
+          throw error;
       }
       if (stop.signal.aborted) return 0;
-      return failCommand(terminal, "\nRemote side ended the monitor! This usually means that the\nremote side has exited or crashed.");
+      return failCommand(
+        terminal,
+        "\nRemote side ended the monitor! This usually means that the\nremote side has exited or crashed.",
+      );
     }),
 };
 

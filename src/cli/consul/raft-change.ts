@@ -1,11 +1,11 @@
 import { isJsonObject } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
-import { withApiClient, failCommand } from "../command-helpers.ts";
 import type { Command } from "../command.ts";
+import { failCommand, withApiClient } from "../command-helpers.ts";
 
 export const removePeer: Command = {
   usage: "operator raft remove-peer [options]",
-  help: "Removes a server from the Raft configuration by address or ID. Use it for permanently lost servers. To remove a running\nserver, run \"kvorum leave\" on it.",
+  help: 'Removes a server from the Raft configuration by address or ID. Use it for permanently lost servers. To remove a running\nserver, run "kvorum leave" on it.',
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [
     { name: "address", kind: "string", help: "Address of the server, as ip:port." },
@@ -14,11 +14,22 @@ export const removePeer: Command = {
   async run(flags, terminal) {
     const address = flags.string("address");
     const id = flags.string("id");
-    if (address === "" && id === "") return failCommand(terminal, "Error removing peer: an address or id is required for the peer to remove");
-    if (address !== "" && id !== "") return failCommand(terminal, "Error removing peer: cannot give both an address and id");
+    if (address === "" && id === "")
+      return failCommand(
+        terminal,
+        "Error removing peer: an address or id is required for the peer to remove",
+      );
+    if (address !== "" && id !== "")
+      return failCommand(terminal, "Error removing peer: cannot give both an address and id");
     return withApiClient({ flags, terminal, fault: "Error removing peer" }, async (client) => {
-      await client.ask("DELETE", "/v1/operator/raft/peer", { query: id === "" ? { address } : { id } });
-      terminal.print(id === "" ? `Removed peer with address ${JSON.stringify(address)}` : `Removed peer with id ${JSON.stringify(id)}`);
+      await client.ask("DELETE", "/v1/operator/raft/peer", {
+        query: id === "" ? { address } : { id },
+      });
+      terminal.print(
+        id === ""
+          ? `Removed peer with address ${JSON.stringify(address)}`
+          : `Removed peer with id ${JSON.stringify(id)}`,
+      );
       return 0;
     });
   },
@@ -31,10 +42,15 @@ export const addPeer: Command = {
   flags: [{ name: "address", kind: "string", help: "Address of the server, as ip:port." }],
   async run(flags, terminal) {
     const address = flags.string("address", flags.rest[0] ?? "");
-    if (address === "") return failCommand(terminal, "Error adding peer: the address of the server is required");
+    if (address === "")
+      return failCommand(terminal, "Error adding peer: the address of the server is required");
     return withApiClient({ flags, terminal, fault: "Error adding peer" }, async (client) => {
-      const response = await client.json("PUT", "/v1/operator/kvorum/server", { query: { address } });
-      terminal.print(`Added peer ${JSON.stringify(address)} with id ${JSON.stringify(isJsonObject(response) ? String(response["ID"]) : "")}`);
+      const response = await client.json("PUT", "/v1/operator/kvorum/server", {
+        query: { address },
+      });
+      terminal.print(
+        `Added peer ${JSON.stringify(address)} with id ${JSON.stringify(isJsonObject(response) ? String(response["ID"]) : "")}`,
+      );
       return 0;
     });
   },
@@ -44,11 +60,19 @@ export const transferLeader: Command = {
   usage: "operator raft transfer-leader [options]",
   help: "Transfers leadership to another server. No write is lost.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
-  flags: [{ name: "id", kind: "string", help: "ID of the new leader. Defaults to the most up-to-date server." }],
+  flags: [
+    {
+      name: "id",
+      kind: "string",
+      help: "ID of the new leader. Defaults to the most up-to-date server.",
+    },
+  ],
   run: (flags, terminal) =>
     withApiClient({ flags, terminal, fault: "Error transferring leadership" }, async (client) => {
       const id = flags.string("id");
-      await client.ask("PUT", "/v1/operator/kvorum/transfer-leader", { query: id === "" ? {} : { id } });
+      await client.ask("PUT", "/v1/operator/kvorum/transfer-leader", {
+        query: id === "" ? {} : { id },
+      });
       terminal.print("Leadership transferred");
       return 0;
     }),

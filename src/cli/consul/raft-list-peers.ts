@@ -1,7 +1,7 @@
 import { isJsonArray, isJsonObject } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
-import { withApiClient } from "../command-helpers.ts";
 import type { Command } from "../command.ts";
+import { withApiClient } from "../command-helpers.ts";
 import { formatColumns } from "../table.ts";
 
 export const listPeers: Command = {
@@ -9,18 +9,28 @@ export const listPeers: Command = {
   help: "Lists the cluster's servers with their leader and voter status.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   run: (flags, terminal) =>
-    withApiClient({ flags, terminal, fault: "Error getting peers: Failed to retrieve raft configuration" }, async (client) => {
-      const response = await client.json("GET", "/v1/operator/raft/configuration", { query: client.readQuery });
-      const servers = isJsonObject(response) && isJsonArray(response["Servers"]) ? response["Servers"].filter(isJsonObject) : [];
-      const rows = servers.map((server) => [
-        String(server["Node"] ?? ""),
-        String(server["ID"] ?? ""),
-        String(server["Address"] ?? ""),
-        server["Leader"] === true ? "leader" : "follower",
-        String(server["Voter"] === true),
-        String(server["ProtocolVersion"] ?? "") || "<=1",
-      ]);
-      terminal.print(formatColumns([["Node", "ID", "Address", "State", "Voter", "RaftProtocol"], ...rows]));
-      return 0;
-    }),
+    withApiClient(
+      { flags, terminal, fault: "Error getting peers: Failed to retrieve raft configuration" },
+      async (client) => {
+        const response = await client.json("GET", "/v1/operator/raft/configuration", {
+          query: client.readQuery,
+        });
+        const servers =
+          isJsonObject(response) && isJsonArray(response["Servers"])
+            ? response["Servers"].filter(isJsonObject)
+            : [];
+        const rows = servers.map((server) => [
+          String(server["Node"] ?? ""),
+          String(server["ID"] ?? ""),
+          String(server["Address"] ?? ""),
+          server["Leader"] === true ? "leader" : "follower",
+          String(server["Voter"] === true),
+          String(server["ProtocolVersion"] ?? "") || "<=1",
+        ]);
+        terminal.print(
+          formatColumns([["Node", "ID", "Address", "State", "Voter", "RaftProtocol"], ...rows]),
+        );
+        return 0;
+      },
+    ),
 };

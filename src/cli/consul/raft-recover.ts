@@ -1,25 +1,49 @@
-import { planRecovery, type RecoveryOptions, type RecoveryPlan, recoverCluster } from "../../daemon/roles/index.ts";
+import {
+  planRecovery,
+  type RecoveryOptions,
+  type RecoveryPlan,
+  recoverCluster,
+} from "../../daemon/roles/index.ts";
 import { createRealPlatform } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { Scope } from "../../lib/util/scope.ts";
-import { failCommand } from "../command-helpers.ts";
 import type { Command, Terminal } from "../command.ts";
+import { failCommand } from "../command-helpers.ts";
 
 export const recoverCommand: Command = {
   usage: "operator raft recover -data-dir=PATH [options]",
   help: "Recovers a cluster that has permanently lost its quorum by turning one stopped server into a single-server cluster. Writes\nthat were not replicated to this server are lost. Without -yes, it only prints the plan. Afterward, join the other servers with\nempty data directories. (To recover several servers together, create raft/peers.json as described in raft/peers.info.)",
   flags: [
-    { name: "address", kind: "string", help: "New address of this server, as ip:port. Defaults to its last address." },
-    { name: "data-dir", kind: "string", help: "Data directory of the server, which must be stopped." },
-    { name: "data-key-file", kind: "string", help: "File that contains the data directory's encryption key or the swarm's unlock key." },
+    {
+      name: "address",
+      kind: "string",
+      help: "New address of this server, as ip:port. Defaults to its last address.",
+    },
+    {
+      name: "data-dir",
+      kind: "string",
+      help: "Data directory of the server, which must be stopped.",
+    },
+    {
+      name: "data-key-file",
+      kind: "string",
+      help: "File that contains the data directory's encryption key or the swarm's unlock key.",
+    },
     { name: "yes", kind: "bool", help: "Performs the recovery instead of only printing the plan." },
   ],
   async run(flags, terminal) {
     const folder = flags.string("data-dir", flags.rest[0] ?? "");
     if (folder === "") return failCommand(terminal, "Error recovering: -data-dir is required");
     await using scope = new Scope();
-    const platform = createRealPlatform(scope, { log: { level: "warn", write: (text) => terminal.error(text.trimEnd()) } });
-    const options: RecoveryOptions = { platform, folder, address: flags.string("address"), keyFile: flags.string("data-key-file") };
+    const platform = createRealPlatform(scope, {
+      log: { level: "warn", write: (text) => terminal.error(text.trimEnd()) },
+    });
+    const options: RecoveryOptions = {
+      platform,
+      folder,
+      address: flags.string("address"),
+      keyFile: flags.string("data-key-file"),
+    };
     try {
       const plan = await planRecovery(options);
       printPlan(plan, folder, terminal);
@@ -37,12 +61,18 @@ export const recoverCommand: Command = {
   },
 };
 
-function printPlan({ id, before, after, lastIndex, lastTerm, losses }: RecoveryPlan, folder: string, terminal: Terminal): void {
+function printPlan(
+  { id, before, after, lastIndex, lastTerm, losses }: RecoveryPlan,
+  folder: string,
+  terminal: Terminal,
+): void {
   terminal.print(`Server ${id} in ${folder}; its last entry is ${lastIndex} of term ${lastTerm}.`);
   terminal.print("\nServers now:");
-  for (const server of before) terminal.print(`    ${server.name} ${server.address} ${server.suffrage} ${server.id}`);
+  for (const server of before)
+    terminal.print(`    ${server.name} ${server.address} ${server.suffrage} ${server.id}`);
   terminal.print("Servers afterwards:");
-  for (const server of after) terminal.print(`    ${server.name} ${server.address} ${server.suffrage} ${server.id}`);
+  for (const server of after)
+    terminal.print(`    ${server.name} ${server.address} ${server.suffrage} ${server.id}`);
   terminal.print("\nWhat is lost:");
   for (const loss of losses) terminal.print(`    ${loss}`);
 }

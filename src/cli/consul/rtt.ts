@@ -2,43 +2,64 @@ import type { Client } from "../../api/client/index.ts";
 import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { type Coordinate, distanceSeconds } from "../../lib/util/network-coordinate.ts";
 import { CLIENT_FLAGS } from "../api-flags.ts";
-import { withApiClient, failCommand, reportCommandError } from "../command-helpers.ts";
 import type { Command } from "../command.ts";
+import { failCommand, reportCommandError, withApiClient } from "../command-helpers.ts";
 import { failWithUsage } from "../usage-error.ts";
 
 export const rtt: Command = {
   usage: "rtt [options] node1 [node2]",
-  help: "Estimates the round-trip time between two nodes from their network coordinates. The second node defaults to the agent's node.\nUse \"kvorum members\" to list node names. With -wan, specify servers with their datacenter, such as n1.dc1.",
+  help: 'Estimates the round-trip time between two nodes from their network coordinates. The second node defaults to the agent\'s node.\nUse "kvorum members" to list node names. With -wan, specify servers with their datacenter, such as n1.dc1.',
   api: CLIENT_FLAGS,
   flags: [{ name: "wan", kind: "bool", help: "Uses WAN coordinates instead of LAN coordinates." }],
   async run(flags, terminal) {
     const wan = flags.bool("wan");
     const [first, second] = flags.rest;
-    if (first === undefined || flags.rest.length > 2) return failWithUsage(terminal, rtt, "One or two node names must be specified");
+    if (first === undefined || flags.rest.length > 2)
+      return failWithUsage(terminal, rtt, "One or two node names must be specified");
     if (wan && flags.rest.some((name) => name.split(".").length !== 2))
-      return failCommand(terminal, "Node names must be specified as <node name>.<datacenter> with -wan");
-    return withApiClient({ flags, terminal, fault: "Unable to look up agent info" }, async (client) => {
-      const other = second ?? getLocalNodeName(await client.json("GET", "/v1/agent/self"), wan);
-      try {
-        const coordinates = await (wan ? fetchWanCoordinates(client) : fetchLanCoordinates(client));
-        const [a, b] = [coordinates.get(first), coordinates.get(other)];
-        // With -wan, Consul reports the first node regardless of which one is missing.
-        if (a === undefined || (wan && b === undefined)) return failCommand(terminal, `Could not find a coordinate for node ${JSON.stringify(first)}`);
-        if (b === undefined) return failCommand(terminal, `Could not find a coordinate for node ${JSON.stringify(other)}`);
-        const milliseconds = (distanceSeconds(a, b) * 1_000).toFixed(3);
-        terminal.print(`Estimated ${first} <-> ${other} rtt: ${milliseconds} ms (using ${wan ? "WAN" : "LAN"} coordinates)`);
-        return 0;
-      } catch (error) {
-        return reportCommandError(error, "Error getting coordinates", terminal);
-      }
-    });
+      return failCommand(
+        terminal,
+        "Node names must be specified as <node name>.<datacenter> with -wan",
+      );
+    return withApiClient(
+      { flags, terminal, fault: "Unable to look up agent info" },
+      async (client) => {
+        const other = second ?? getLocalNodeName(await client.json("GET", "/v1/agent/self"), wan);
+        try {
+          const coordinates = await (wan
+            ? fetchWanCoordinates(client)
+            : fetchLanCoordinates(client));
+          const [a, b] = [coordinates.get(first), coordinates.get(other)];
+          // With -wan, Consul reports the first node regardless of which one is missing.
+          if (a === undefined || (wan && b === undefined))
+            return failCommand(
+              terminal,
+              `Could not find a coordinate for node ${JSON.stringify(first)}`,
+            );
+          if (b === undefined)
+            return failCommand(
+              terminal,
+              `Could not find a coordinate for node ${JSON.stringify(other)}`,
+            );
+          const milliseconds = (distanceSeconds(a, b) * 1_000).toFixed(3);
+          terminal.print(
+            `Estimated ${first} <-> ${other} rtt: ${milliseconds} ms (using ${wan ? "WAN" : "LAN"} coordinates)`,
+          );
+          return 0;
+        } catch (error) {
+          return reportCommandError(error, "Error getting coordinates", terminal);
+        }
+      },
+    );
   },
 };
 
 function getLocalNodeName(self: JsonValue, wan: boolean): string {
   const config = isJsonObject(self) ? self["Config"] : undefined;
   if (!isJsonObject(config)) return "";
-  return wan ? `${String(config["NodeName"])}.${String(config["Datacenter"])}` : String(config["NodeName"]);
+  return wan
+    ? `${String(config["NodeName"])}.${String(config["Datacenter"])}`
+    : String(config["NodeName"]);
 }
 
 async function fetchLanCoordinates(client: Client): Promise<ReadonlyMap<string, Coordinate>> {
@@ -49,7 +70,10 @@ async function fetchWanCoordinates(client: Client): Promise<ReadonlyMap<string, 
   const datacenters = toObjects(await client.json("GET", "/v1/coordinate/datacenters"));
   return new Map(
     datacenters.flatMap(({ Datacenter: name, Coordinates: list }) =>
-      parseNodeCoordinates(list ?? null).map(([node, coordinate]): [string, Coordinate] => [`${node}.${String(name)}`, coordinate]),
+      parseNodeCoordinates(list ?? null).map(([node, coordinate]): [string, Coordinate] => [
+        `${node}.${String(name)}`,
+        coordinate,
+      ]),
     ),
   );
 }

@@ -1,8 +1,8 @@
 import { goQuote } from "../../lib/util/go-quote.ts";
 import { type JsonObject, writeJson } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS, NAMESPACE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
-import { withApiClient, failCommand, reportCommandError } from "../command-helpers.ts";
 import type { Command, Terminal } from "../command.ts";
+import { failCommand, reportCommandError, withApiClient } from "../command-helpers.ts";
 import { getDefinitionField, loadServiceDefinitions } from "../definition-files.ts";
 import type { FlagSpec, Flags } from "../flags.ts";
 import { parsePairFlag } from "../pairs.ts";
@@ -12,12 +12,27 @@ const COMMAND_FLAGS: readonly FlagSpec[] = [
   { name: "address", kind: "string", help: "Address of the service." },
   { name: "id", kind: "string", help: "ID of the service. Defaults to -name." },
   { name: "kind", kind: "string", help: "Kind of service, such as connect-proxy." },
-  { name: "meta", kind: "strings", value: "value", help: "Service metadata, as key=value. May be specified multiple times." },
+  {
+    name: "meta",
+    kind: "strings",
+    value: "value",
+    help: "Service metadata, as key=value. May be specified multiple times.",
+  },
   { name: "name", kind: "string", help: "Name of the service." },
   NAMESPACE_FLAG,
   { name: "port", kind: "int", help: "Port of the service." },
-  { name: "tag", kind: "strings", value: "value", help: "Tag to add to the service. May be specified multiple times." },
-  { name: "tagged-address", kind: "strings", value: "value", help: "Additional address, as name=ip:port. May be specified multiple times." },
+  {
+    name: "tag",
+    kind: "strings",
+    value: "value",
+    help: "Tag to add to the service. May be specified multiple times.",
+  },
+  {
+    name: "tagged-address",
+    kind: "strings",
+    value: "value",
+    help: "Additional address, as name=ip:port. May be specified multiple times.",
+  },
 ];
 
 export const register: Command = {
@@ -30,22 +45,33 @@ until "kvorum services deregister".
   flags: COMMAND_FLAGS,
   async run(flags, terminal) {
     const usesFlags = flags.string("name") !== "";
-    if (usesFlags && flags.rest.length > 0) return failCommand(terminal, "Service registration requires arguments or -id, not both.");
-    if (!usesFlags && flags.rest.length === 0) return failCommand(terminal, "Service registration requires at least one argument or flags.");
-    const services = usesFlags ? buildServiceFromFlags(flags, terminal) : await loadServiceDefinitions(flags.rest, terminal);
+    if (usesFlags && flags.rest.length > 0)
+      return failCommand(terminal, "Service registration requires arguments or -id, not both.");
+    if (!usesFlags && flags.rest.length === 0)
+      return failCommand(terminal, "Service registration requires at least one argument or flags.");
+    const services = usesFlags
+      ? buildServiceFromFlags(flags, terminal)
+      : await loadServiceDefinitions(flags.rest, terminal);
     if (typeof services === "number") return services;
-    return withApiClient({ flags, terminal, fault: "Error registering service" }, async (client) => {
-      for (const service of services) {
-        const name = getDefinitionField(service, "name");
-        try {
-          await client.ask("PUT", "/v1/agent/service/register", { body: writeJson(service) });
-        } catch (error) {
-          return reportCommandError(error, `Error registering service ${goQuote(name)}`, terminal);
+    return withApiClient(
+      { flags, terminal, fault: "Error registering service" },
+      async (client) => {
+        for (const service of services) {
+          const name = getDefinitionField(service, "name");
+          try {
+            await client.ask("PUT", "/v1/agent/service/register", { body: writeJson(service) });
+          } catch (error) {
+            return reportCommandError(
+              error,
+              `Error registering service ${goQuote(name)}`,
+              terminal,
+            );
+          }
+          terminal.print(`Registered service: ${name}`);
         }
-        terminal.print(`Registered service: ${name}`);
-      }
-      return 0;
-    });
+        return 0;
+      },
+    );
   },
 };
 
@@ -56,12 +82,20 @@ until "kvorum services deregister".
 function buildServiceFromFlags(flags: Flags, terminal: Terminal): readonly JsonObject[] | number {
   const meta = parsePairFlag(flags, { flag: "meta", specs: [...API, ...COMMAND_FLAGS], terminal });
   if (typeof meta === "number") return meta;
-  const tagged = parsePairFlag(flags, { flag: "tagged-address", specs: [...API, ...COMMAND_FLAGS], terminal });
+  const tagged = parsePairFlag(flags, {
+    flag: "tagged-address",
+    specs: [...API, ...COMMAND_FLAGS],
+    terminal,
+  });
   if (typeof tagged === "number") return tagged;
   const addresses: Record<string, JsonObject> = {};
   for (const [name, text] of tagged) {
     const [, host, port] = /^(.*):(\d+)$/.exec(text) ?? [];
-    if (host === undefined || port === undefined) return failCommand(terminal, `Invalid Tagged Address: address ${text}: missing port in address`);
+    if (host === undefined || port === undefined)
+      return failCommand(
+        terminal,
+        `Invalid Tagged Address: address ${text}: missing port in address`,
+      );
     addresses[name] = { Address: host.replace(/^\[|\]$/g, ""), Port: Number(port) };
   }
   return [

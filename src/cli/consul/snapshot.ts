@@ -2,12 +2,12 @@ import { createReadStream, createWriteStream } from "node:fs";
 import { open, rename, rm } from "node:fs/promises";
 import { pipeline } from "node:stream/promises";
 import { type Client, statusError } from "../../api/client/index.ts";
-import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { toFileError } from "../../lib/util/file-error.ts";
 import { type ArchiveHeader, inspectArchive } from "../../server/snapshot-archive/index.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
-import { withApiClient, failCommand, formatTooManyArguments } from "../command-helpers.ts";
 import type { Command, Terminal } from "../command.ts";
+import { failCommand, formatTooManyArguments, withApiClient } from "../command-helpers.ts";
 import type { Flags } from "../flags.ts";
 
 export const snapshotSave: Command = {
@@ -17,19 +17,28 @@ export const snapshotSave: Command = {
   async run(flags, terminal) {
     const path = getFileArgument(flags);
     if (typeof path === "object") return failCommand(terminal, path.fault);
-    return withApiClient({ flags, terminal, fault: "Error saving snapshot" }, (client) => save(client, path, terminal));
+    return withApiClient({ flags, terminal, fault: "Error saving snapshot" }, (client) =>
+      save(client, path, terminal),
+    );
   },
 };
 
 async function save(client: Client, path: string, terminal: Terminal): Promise<number> {
   const message = await client.open("GET", "/v1/snapshot", { query: client.readQuery });
-  if (message.statusCode !== 200) throw statusError({ status: message.statusCode ?? 0, body: Buffer.concat(await readChunks(message)) });
+  if (message.statusCode !== 200)
+    throw statusError({
+      status: message.statusCode ?? 0,
+      body: Buffer.concat(await readChunks(message)),
+    });
   const unverified = `${path}.unverified.tmp${process.pid}`;
   try {
     await writeSynced(message, unverified);
   } catch (error) {
     await rm(unverified, { force: true });
-    return failCommand(terminal, `Error writing unverified snapshot file: ${toFileError(error, "open", unverified).message}`);
+    return failCommand(
+      terminal,
+      `Error writing unverified snapshot file: ${toFileError(error, "open", unverified).message}`,
+    );
   }
   let header: ArchiveHeader;
   try {
@@ -42,7 +51,10 @@ async function save(client: Client, path: string, terminal: Terminal): Promise<n
     await rename(unverified, path);
   } catch (error) {
     await rm(unverified, { force: true });
-    return failCommand(terminal, `Error renaming ${JSON.stringify(unverified)} to ${JSON.stringify(path)}: ${getErrorMessage(error)}`);
+    return failCommand(
+      terminal,
+      `Error renaming ${JSON.stringify(unverified)} to ${JSON.stringify(path)}: ${getErrorMessage(error)}`,
+    );
   }
   terminal.print(`Saved and verified snapshot to index ${header.index}`);
   return 0;
@@ -58,7 +70,10 @@ export const snapshotRestore: Command = {
     try {
       await (await open(path)).close();
     } catch (error) {
-      return failCommand(terminal, `Error opening snapshot file: ${toFileError(error, "open", path).message}`);
+      return failCommand(
+        terminal,
+        `Error opening snapshot file: ${toFileError(error, "open", path).message}`,
+      );
     }
     return withApiClient({ flags, terminal, fault: "Error restoring snapshot" }, async (client) => {
       await client.ask("PUT", "/v1/snapshot", { body: createReadStream(path) });
@@ -88,8 +103,13 @@ export const snapshotInspect: Command = {
       terminal.print("");
       return 0;
     } catch (error) {
-      if (error instanceof KvorumError) return failCommand(terminal, `Error verifying snapshot: ${error.message}`);
-      if (error instanceof Error && "code" in error) return failCommand(terminal, `Error opening snapshot file: ${toFileError(error, "open", path).message}`);
+      if (error instanceof KvorumError)
+        return failCommand(terminal, `Error verifying snapshot: ${error.message}`);
+      if (error instanceof Error && "code" in error)
+        return failCommand(
+          terminal,
+          `Error opening snapshot file: ${toFileError(error, "open", path).message}`,
+        );
       throw error;
     }
   },

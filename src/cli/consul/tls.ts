@@ -1,5 +1,9 @@
 import { readFile, writeFile } from "node:fs/promises";
-import { type CertificateUsage, createAgentAuthority, issueAgentCertificate } from "../../lib/pki/index.ts";
+import {
+  type CertificateUsage,
+  createAgentAuthority,
+  issueAgentCertificate,
+} from "../../lib/pki/index.ts";
 import { realClock } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { toFileError } from "../../lib/util/file-error.ts";
@@ -20,9 +24,23 @@ export const caCreate: Command = {
       value: "name",
       help: "Also allows the CA to sign for this DNS name and its subdomains. Requires -name-constraint. May be specified multiple times.",
     },
-    { name: "days", kind: "int", value: "number", help: "Validity period of the CA in days. Defaults to 1825." },
-    { name: "domain", kind: "string", value: "name", help: "Domain of the cluster. Defaults to consul." },
-    { name: "name-constraint", kind: "bool", help: "Restricts the CA to localhost, the domain and any additional name constraints." },
+    {
+      name: "days",
+      kind: "int",
+      value: "number",
+      help: "Validity period of the CA in days. Defaults to 1825.",
+    },
+    {
+      name: "domain",
+      kind: "string",
+      value: "name",
+      help: "Domain of the cluster. Defaults to consul.",
+    },
+    {
+      name: "name-constraint",
+      kind: "bool",
+      help: "Restricts the CA to localhost, the domain and any additional name constraints.",
+    },
   ],
   async run(flags, terminal) {
     const domain = flags.string("domain", "consul");
@@ -30,8 +48,14 @@ export const caCreate: Command = {
     for (const file of [certFile, keyFile]) {
       if (await fileExists(file)) return fail(terminal, `${file} already exists.`);
     }
-    const onlyFor = flags.bool("name-constraint") ? [domain, "localhost", ...flags.strings("additional-name-constraint")] : [];
-    const { certificate, key } = await createAgentAuthority({ days: flags.int("days", CA_VALIDITY_DAYS), now: realClock.wall(), onlyFor });
+    const onlyFor = flags.bool("name-constraint")
+      ? [domain, "localhost", ...flags.strings("additional-name-constraint")]
+      : [];
+    const { certificate, key } = await createAgentAuthority({
+      days: flags.int("days", CA_VALIDITY_DAYS),
+      now: realClock.wall(),
+      onlyFor,
+    });
     await save(terminal, certFile, certificate, 0o644);
     await save(terminal, keyFile, key, 0o600);
     return 0;
@@ -54,34 +78,79 @@ export const certCreate: Command = {
   usage: "tls cert create [options]",
   help: "Creates a certificate and key for a server, a client agent or the CLI in the current directory.",
   flags: [
-    { name: "additional-dnsname", kind: "strings", value: "name", help: "Additional DNS name for the certificate. May be specified multiple times." },
-    { name: "additional-ipaddress", kind: "strings", value: "ip", help: "Additional IP address for the certificate. May be specified multiple times." },
-    { name: "ca", kind: "string", value: "file", help: "Path to the CA certificate. Defaults to DOMAIN-agent-ca.pem." },
+    {
+      name: "additional-dnsname",
+      kind: "strings",
+      value: "name",
+      help: "Additional DNS name for the certificate. May be specified multiple times.",
+    },
+    {
+      name: "additional-ipaddress",
+      kind: "strings",
+      value: "ip",
+      help: "Additional IP address for the certificate. May be specified multiple times.",
+    },
+    {
+      name: "ca",
+      kind: "string",
+      value: "file",
+      help: "Path to the CA certificate. Defaults to DOMAIN-agent-ca.pem.",
+    },
     { name: "cli", kind: "bool", help: "Creates a CLI certificate." },
     { name: "client", kind: "bool", help: "Creates a client agent certificate." },
-    { name: "days", kind: "int", value: "number", help: "Validity period of the certificate in days. Defaults to 365." },
+    {
+      name: "days",
+      kind: "int",
+      value: "number",
+      help: "Validity period of the certificate in days. Defaults to 365.",
+    },
     { name: "dc", kind: "string", value: "name", help: "Datacenter. Defaults to dc1." },
-    { name: "domain", kind: "string", value: "name", help: "Domain of the cluster. Defaults to consul." },
-    { name: "key", kind: "string", value: "file", help: "Path to the CA's private key. Defaults to DOMAIN-agent-ca-key.pem." },
-    { name: "node", kind: "string", value: "name", help: "Adds NODE.server.DATACENTER.DOMAIN to the certificate. Requires -server." },
+    {
+      name: "domain",
+      kind: "string",
+      value: "name",
+      help: "Domain of the cluster. Defaults to consul.",
+    },
+    {
+      name: "key",
+      kind: "string",
+      value: "file",
+      help: "Path to the CA's private key. Defaults to DOMAIN-agent-ca-key.pem.",
+    },
+    {
+      name: "node",
+      kind: "string",
+      value: "name",
+      help: "Adds NODE.server.DATACENTER.DOMAIN to the certificate. Requires -server.",
+    },
     { name: "server", kind: "bool", help: "Creates a server certificate." },
   ],
   async run(flags, terminal) {
     const kinds = (["server", "client", "cli"] as const).filter((kind) => flags.bool(kind));
     const [kind] = kinds;
-    if (kind === undefined || kinds.length > 1) return fail(terminal, "Please provide either -server, -client, or -cli");
-    if (flags.string("node") !== "" && kind !== "server") return fail(terminal, "-node requires -server");
+    if (kind === undefined || kinds.length > 1)
+      return fail(terminal, "Please provide either -server, -client, or -cli");
+    if (flags.string("node") !== "" && kind !== "server")
+      return fail(terminal, "-node requires -server");
     const domain = flags.string("domain", "consul");
     const datacenterDomain = `${flags.string("dc", "dc1")}.${domain}`;
     const name = await findUnusedName(`${flags.string("dc", "dc1")}-${kind}-${domain}`);
-    const [caFile, caKeyFile] = [flags.string("ca", `${domain}-agent-ca.pem`), flags.string("key", `${domain}-agent-ca-key.pem`)];
+    const [caFile, caKeyFile] = [
+      flags.string("ca", `${domain}-agent-ca.pem`),
+      flags.string("key", `${domain}-agent-ca-key.pem`),
+    ];
     if (kind === "server") terminal.error(WARNING);
     try {
       const ca = { certificate: await readText(caFile), key: await readText(caKeyFile) };
       terminal.print(`==> Using ${caFile} and ${caKeyFile}`);
       const { certificate, key } = await issueAgentCertificate(ca, {
         commonName: `${kind}.${datacenterDomain}`,
-        dnsNames: [...flags.strings("additional-dnsname"), ...getNodeDnsNames(flags, datacenterDomain), `${kind}.${datacenterDomain}`, "localhost"],
+        dnsNames: [
+          ...flags.strings("additional-dnsname"),
+          ...getNodeDnsNames(flags, datacenterDomain),
+          `${kind}.${datacenterDomain}`,
+          "localhost",
+        ],
         ipAddresses: kind === "cli" ? [] : [...flags.strings("additional-ipaddress"), "127.0.0.1"],
         usages: KEY_USAGES[kind],
         days: flags.int("days", CERTIFICATE_DAYS),
@@ -116,7 +185,12 @@ async function fileExists(file: string): Promise<boolean> {
   );
 }
 
-async function save(terminal: Terminal, file: string, content: string, mode: number): Promise<void> {
+async function save(
+  terminal: Terminal,
+  file: string,
+  content: string,
+  mode: number,
+): Promise<void> {
   try {
     await writeFile(file, content, { mode, flag: "wx" });
   } catch (error) {

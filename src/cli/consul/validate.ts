@@ -1,17 +1,22 @@
 import { ConfigError, diskFiles, loadConfig, thisHost } from "../../daemon/config/index.ts";
 import { FileError } from "../../lib/util/file-error.ts";
-import { failCommand } from "../command-helpers.ts";
 import type { Command } from "../command.ts";
+import { failCommand } from "../command-helpers.ts";
 
 export const validate: Command = {
   usage: "validate [options] FILE_OR_DIRECTORY...",
   help: "Validates configuration files without starting an agent. Pass all files together, because a single file is rarely\na complete configuration.",
   flags: [
-    { name: "config-format", kind: "string", help: "Parses all files as 'json' or 'hcl', regardless of their extension." },
+    {
+      name: "config-format",
+      kind: "string",
+      help: "Parses all files as 'json' or 'hcl', regardless of their extension.",
+    },
     { name: "quiet", kind: "bool", help: "Prints nothing if the configuration is valid." },
   ],
   async run(flags, terminal) {
-    if (flags.rest.length === 0) return failCommand(terminal, "Must specify at least one config file or directory");
+    if (flags.rest.length === 0)
+      return failCommand(terminal, "Must specify at least one config file or directory");
     const values = new Map<string, string | readonly string[]>([["config-file", flags.rest]]);
     if (flags.has("config-format")) values.set("config-format", flags.string("config-format"));
     try {

@@ -7,11 +7,24 @@ const PROTOCOL = { Default: 2, Min: 2, Max: 3 } as const;
 export const versionCommand: Command = {
   usage: "version [options]",
   help: "Prints the version of Kvorum and the version of Consul that it is compatible with.",
-  flags: [{ name: "format", kind: "string", value: "pretty|json", help: "Output format: pretty or json." }],
+  flags: [
+    {
+      name: "format",
+      kind: "string",
+      value: "pretty|json",
+      help: "Output format: pretty or json.",
+    },
+  ],
   async run(flags, terminal) {
     const format = flags.string("format", "pretty");
     if (format === "json") {
-      terminal.print(JSON.stringify({ Version: consulVersion, Revision: "", Prerelease: "", RPC: PROTOCOL, Kvorum: version }, null, 3));
+      terminal.print(
+        JSON.stringify(
+          { Version: consulVersion, Revision: "", Prerelease: "", RPC: PROTOCOL, Kvorum: version },
+          null,
+          3,
+        ),
+      );
       return 0;
     }
     if (format !== "pretty") {
@@ -20,7 +33,9 @@ export const versionCommand: Command = {
     }
     terminal.print(`Kvorum v${version}`);
     terminal.print(`Compatible with Consul v${consulVersion}`);
-    terminal.print(`Protocol ${PROTOCOL.Default} spoken by default, understands ${PROTOCOL.Min} to ${PROTOCOL.Max}\n`);
+    terminal.print(
+      `Protocol ${PROTOCOL.Default} spoken by default, understands ${PROTOCOL.Min} to ${PROTOCOL.Max}\n`,
+    );
     return 0;
   },
 };

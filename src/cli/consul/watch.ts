@@ -14,21 +14,50 @@ import { pause, readBlocking } from "../../api/client/index.ts";
 import { waitForAbort } from "../../lib/util/aborted.ts";
 import { indentJson } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
-import { withApiClient, failCommand } from "../command-helpers.ts";
 import { startChild } from "../child.ts";
 import { type Command, formatCommandHelp, type Terminal } from "../command.ts";
+import { failCommand, withApiClient } from "../command-helpers.ts";
 import { type FlagSpec, type Flags, parseFlagBoolean } from "../flags.ts";
 
 const FLAGS: readonly FlagSpec[] = [
   { name: "key", kind: "string", help: "Key to watch, with -type=key." },
-  { name: "name", kind: "string", help: "Event to watch, with -type=event. Defaults to all events." },
-  { name: "passingonly", kind: "string", value: "[true|false]", help: "Includes only instances with passing checks, with -type=service." },
+  {
+    name: "name",
+    kind: "string",
+    help: "Event to watch, with -type=event. Defaults to all events.",
+  },
+  {
+    name: "passingonly",
+    kind: "string",
+    value: "[true|false]",
+    help: "Includes only instances with passing checks, with -type=service.",
+  },
   { name: "prefix", kind: "string", help: "Prefix to watch, with -type=keyprefix." },
-  { name: "service", kind: "string", help: "Service to watch, with -type=service or -type=checks." },
-  { name: "shell", kind: "bool", help: "Runs the command in a shell ($SHELL or /bin/sh). Enabled by default." },
-  { name: "state", kind: "string", help: "Check state to watch, with -type=checks. Defaults to all states." },
-  { name: "tag", kind: "strings", help: "Service tag to filter by, with -type=service. May be specified multiple times." },
-  { name: "type", kind: "string", help: "What to watch: key, keyprefix, services, nodes, service, checks or event." },
+  {
+    name: "service",
+    kind: "string",
+    help: "Service to watch, with -type=service or -type=checks.",
+  },
+  {
+    name: "shell",
+    kind: "bool",
+    help: "Runs the command in a shell ($SHELL or /bin/sh). Enabled by default.",
+  },
+  {
+    name: "state",
+    kind: "string",
+    help: "Check state to watch, with -type=checks. Defaults to all states.",
+  },
+  {
+    name: "tag",
+    kind: "strings",
+    help: "Service tag to filter by, with -type=service. May be specified multiple times.",
+  },
+  {
+    name: "type",
+    kind: "string",
+    help: "What to watch: key, keyprefix, services, nodes, service, checks or event.",
+  },
 ];
 
 export const watch: Command = {
@@ -44,30 +73,44 @@ current state once.
   async run(flags, terminal) {
     const plan = buildWatchPlan(flags);
     if (typeof plan === "string") return failCommand(terminal, plan);
-    return withApiClient({ flags, terminal, fault: "Error querying Consul agent" }, async (client) => {
-      await client.ask("GET", "/v1/agent/self");
-      const stop = new AbortController();
-      using _ = terminal.onInterrupt(() => stop.abort());
-      let code = 0;
-      const core = new WatchCore({ plan, digest: (text) => text, seen: undefined, fireAtStart: true });
-      await runWatch(
-        core,
-        plan.question,
-        {
-          ask: (question, options) => readBlocking(client, question, options),
-          handle: async (change, signal) => {
-            const fault = flags.rest.length === 0 ? printChange(change, terminal) : await runHandler(change, { flags, terminal, signal });
-            if (fault !== undefined) code = failCommand(terminal, fault);
-            return fault === undefined && flags.rest.length > 0;
+    return withApiClient(
+      { flags, terminal, fault: "Error querying Consul agent" },
+      async (client) => {
+        await client.ask("GET", "/v1/agent/self");
+        const stop = new AbortController();
+        using _ = terminal.onInterrupt(() => stop.abort());
+        let code = 0;
+        const core = new WatchCore({
+          plan,
+          digest: (text) => text,
+          seen: undefined,
+          fireAtStart: true,
+        });
+        await runWatch(
+          core,
+          plan.question,
+          {
+            ask: (question, options) => readBlocking(client, question, options),
+            handle: async (change, signal) => {
+              const fault =
+                flags.rest.length === 0
+                  ? printChange(change, terminal)
+                  : await runHandler(change, { flags, terminal, signal });
+              if (fault !== undefined) code = failCommand(terminal, fault);
+              return fault === undefined && flags.rest.length > 0;
+            },
+            remember: async () => undefined,
+            pause,
+            failed: ({ message }, retryInMs) =>
+              terminal.error(
+                `[ERROR] watch: Watch errored: type=${plan.type} error="${message}" retry=${retryInMs / 1000}s`,
+              ),
           },
-          remember: async () => undefined,
-          pause,
-          failed: ({ message }, retryInMs) => terminal.error(`[ERROR] watch: Watch errored: type=${plan.type} error="${message}" retry=${retryInMs / 1000}s`),
-        },
-        stop.signal,
-      );
-      return code;
-    });
+          stop.signal,
+        );
+        return code;
+      },
+    );
   },
 };
 
@@ -75,23 +118,32 @@ current state once.
 function buildWatchPlan(flags: Flags): WatchPlan | string {
   const passing = flags.string("passingonly");
   const passingOnly = passing === "" ? undefined : parseFlagBoolean(passing);
-  if (passing !== "" && passingOnly === undefined) return `Failed to parse passingonly flag: strconv.ParseBool: parsing ${JSON.stringify(passing)}: invalid syntax`;
+  if (passing !== "" && passingOnly === undefined)
+    return `Failed to parse passingonly flag: strconv.ParseBool: parsing ${JSON.stringify(passing)}: invalid syntax`;
   const getOptional = (name: string): string | undefined => flags.string(name) || undefined;
   const from = new WatchParameters({
-    ...Object.fromEntries(["type", "datacenter", "key", "name", "prefix", "service", "state"].map((name) => [name, getOptional(name)])),
+    ...Object.fromEntries(
+      ["type", "datacenter", "key", "name", "prefix", "service", "state"].map((name) => [
+        name,
+        getOptional(name),
+      ]),
+    ),
     tag: flags.has("tag") ? flags.strings("tag") : undefined,
     stale: flags.bool("stale") || undefined,
     passingonly: passingOnly,
   });
   try {
     const common = parseCommonWatchParams(from);
-    if (isConnectWatchType(common.type) || common.type === "agent_service") return `Type ${common.type} is not supported in the CLI tool`;
+    if (isConnectWatchType(common.type) || common.type === "agent_service")
+      return `Type ${common.type} is not supported in the CLI tool`;
     const plan = parseWatchPlan(from, common);
     rejectUnknownWatchParams(from);
     return plan;
   } catch (error) {
     if (!(error instanceof WatchConfigError)) throw error;
-    return from.has("type") || flags.string("type") !== "" ? error.message : `${error.message}\n\n${formatCommandHelp(watch).trimEnd()}`;
+    return from.has("type") || flags.string("type") !== ""
+      ? error.message
+      : `${error.message}\n\n${formatCommandHelp(watch).trimEnd()}`;
   }
 }
 
@@ -105,7 +157,11 @@ function printChange({ text }: Change, terminal: Terminal): undefined {
  */
 async function runHandler(
   { text, index }: Change,
-  { flags, terminal, signal }: { readonly flags: Flags; readonly terminal: Terminal; readonly signal: AbortSignal },
+  {
+    flags,
+    terminal,
+    signal,
+  }: { readonly flags: Flags; readonly terminal: Terminal; readonly signal: AbortSignal },
 ): Promise<string | undefined> {
   const child = startChild({
     words: flags.rest,

@@ -5,7 +5,7 @@ import type { Terminal } from "../command.ts";
 import { withEscapedOutput } from "../escape.ts";
 import { FlagError, Flags, HelpRequest, type ParsedFlags } from "../flags.ts";
 import { wrapText } from "../usage.ts";
-import { EngineApi, EngineResponseError, ENGINE_API_PREFIX } from "./engine-api.ts";
+import { ENGINE_API_PREFIX, EngineApi, EngineResponseError } from "./engine-api.ts";
 import { type DockerFlag, parseDockerFlags } from "./flags.ts";
 
 /** The context passed to a Docker-style command. */
@@ -49,12 +49,18 @@ const CONNECTION_FLAGS: readonly DockerFlag[] = [
 /** Docker's exit code for invalid flags. */
 const BAD_FLAGS = 125;
 
-export async function runDockerCommand(command: DockerCommand, args: readonly string[], rawTerminal: Terminal): Promise<number> {
+export async function runDockerCommand(
+  command: DockerCommand,
+  args: readonly string[],
+  rawTerminal: Terminal,
+): Promise<number> {
   const terminal = command.hasRawOutput === true ? rawTerminal : withEscapedOutput(rawTerminal);
   const name = getCommandName(command);
   let parsed: ParsedFlags;
   try {
-    parsed = parseDockerFlags([...command.flags, ...CONNECTION_FLAGS], args, { interspersed: command.runsProgram !== true });
+    parsed = parseDockerFlags([...command.flags, ...CONNECTION_FLAGS], args, {
+      interspersed: command.runsProgram !== true,
+    });
   } catch (error) {
     if (error instanceof HelpRequest) {
       terminal.write(formatDockerHelp(command));
@@ -66,14 +72,24 @@ export async function runDockerCommand(command: DockerCommand, args: readonly st
   }
   const countError = validateArgumentCount(command, parsed.rest.length);
   if (countError !== undefined) {
-    terminal.error(`"kvorum ${name}" ${countError}.\nSee 'kvorum ${name} --help'.\n\nUsage:  kvorum ${command.usage}\n\n${firstLine(command.help)}`);
+    terminal.error(
+      `"kvorum ${name}" ${countError}.\nSee 'kvorum ${name} --help'.\n\nUsage:  kvorum ${command.usage}\n\n${firstLine(command.help)}`,
+    );
     return 1;
   }
   const flags = new Flags(parsed);
   const socket = flags.string("engine-api", getEnvVariable(terminal.env, "ENGINE_API") ?? "");
-  using client = socket === "" ? await createClientFromFlags(flags, terminal) : new Client({ address: socket.replace(/^tcp:/, "http:") });
+  using client =
+    socket === ""
+      ? await createClientFromFlags(flags, terminal)
+      : new Client({ address: socket.replace(/^tcp:/, "http:") });
   try {
-    return await command.run({ flags, args: parsed.rest, terminal, api: new EngineApi(client, socket === "" ? ENGINE_API_PREFIX : "") });
+    return await command.run({
+      flags,
+      args: parsed.rest,
+      terminal,
+      api: new EngineApi(client, socket === "" ? ENGINE_API_PREFIX : ""),
+    });
   } catch (error) {
     if (error instanceof FlagError) {
       terminal.error(`${error.message}\nSee 'kvorum ${name} --help'.`);
@@ -92,11 +108,17 @@ export async function runDockerCommand(command: DockerCommand, args: readonly st
 export function formatDockerHelp({ usage, help, flags }: DockerCommand): string {
   const list = (specs: readonly DockerFlag[]): string => {
     const names = specs.map(({ name, short, kind, value }) => {
-      const placeholder = kind === "bool" ? "" : ` ${value ?? (kind === "strings" ? "list" : kind)}`;
+      const placeholder =
+        kind === "bool" ? "" : ` ${value ?? (kind === "strings" ? "list" : kind)}`;
       return `${short === undefined ? "    " : `-${short}, `}--${name}${placeholder}`;
     });
     const width = Math.max(...names.map((text) => text.length)) + 3;
-    return specs.map(({ help: about }, at) => `  ${(names[at] ?? "").padEnd(width)}${wrapText(about, 100 - width).join(`\n  ${" ".repeat(width)}`)}`).join("\n");
+    return specs
+      .map(
+        ({ help: about }, at) =>
+          `  ${(names[at] ?? "").padEnd(width)}${wrapText(about, 100 - width).join(`\n  ${" ".repeat(width)}`)}`,
+      )
+      .join("\n");
   };
   const own = flags.length === 0 ? "" : `\nOptions:\n${list(flags)}\n`;
   return `Usage: kvorum ${usage}\n\n${help}\n${own}\nConnection options:\n${list(CONNECTION_FLAGS)}\n`;
@@ -113,7 +135,11 @@ function firstLine(text: string): string {
 function validateArgumentCount({ least, most }: DockerCommand, count: number): string | undefined {
   if (count >= least && (most === undefined || count <= most)) return undefined;
   const formatCount = (number: number): string => `${number} argument${number === 1 ? "" : "s"}`;
-  if (least === most) return least === 0 ? "accepts no arguments" : `requires exactly ${formatCount(least)}`;
-  if (count < least) return most === undefined ? `requires at least ${formatCount(least)}` : `requires at least ${least} and at most ${formatCount(most)}`;
+  if (least === most)
+    return least === 0 ? "accepts no arguments" : `requires exactly ${formatCount(least)}`;
+  if (count < least)
+    return most === undefined
+      ? `requires at least ${formatCount(least)}`
+      : `requires at least ${least} and at most ${formatCount(most)}`;
   return `requires at most ${formatCount(most ?? 0)}`;
 }

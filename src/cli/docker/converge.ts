@@ -16,7 +16,9 @@ const MONITOR_MS = 5_000;
 interface AwaitOptions {
   /** Whether a rollback was requested, in which case a completed rollback is a success. */
   readonly isRollback?: boolean;
-  /** A job's iteration before the edit. If the edit started no run, there is nothing to wait for. */
+  /**
+   * A job's iteration before the edit. If the edit started no run, there is nothing to wait for.
+   */
   readonly previousRun?: number;
 }
 
@@ -25,7 +27,12 @@ interface AwaitOptions {
  * update has stopped, or its job run has ended. Does not wait for a scheduled job. Returns the exit
  * code.
  */
-export async function awaitService(api: EngineApi, id: string, terminal: Terminal, { isRollback = false, previousRun }: AwaitOptions = {}): Promise<number> {
+export async function awaitService(
+  api: EngineApi,
+  id: string,
+  terminal: Terminal,
+  { isRollback = false, previousRun }: AwaitOptions = {},
+): Promise<number> {
   const lastReported = new Map<string, string>();
   const report = (label: string, text: string): void => {
     if (lastReported.get(label) === text) return;
@@ -39,11 +46,15 @@ export async function awaitService(api: EngineApi, id: string, terminal: Termina
     const service = await api.object(`/services/${id}`);
     const tasks = await listCurrentTasks(api, id, service);
     // The per-slot progress below covers only tasks whose desired state is running.
-    const blocked = tasks.find((task) => isBlocked(task) && ["ready", "complete"].includes(getStringAt(task, "DesiredState")));
+    const blocked = tasks.find(
+      (task) =>
+        isBlocked(task) && ["ready", "complete"].includes(getStringAt(task, "DesiredState")),
+    );
     if (blocked !== undefined) report("pending", getStringAt(blocked, "Status.Err"));
     if (getAtPath(service, "JobStatus") !== undefined) {
       const isScheduled = getObjectAt(service, "Spec.Labels")[SCHEDULE_LABEL] !== undefined;
-      if (isScheduled || getNumberAt(service, "JobStatus.JobIteration.Index") === previousRun) return 0;
+      if (isScheduled || getNumberAt(service, "JobStatus.JobIteration.Index") === previousRun)
+        return 0;
       const state = reportJobProgress(service, tasks, report);
       if (state === "failed") terminal.error(`job failed${formatLatestTaskError(tasks)}`);
       if (state !== "running") return state === "complete" ? 0 : 1;
@@ -56,36 +67,66 @@ export async function awaitService(api: EngineApi, id: string, terminal: Termina
       else terminal.error(`${end.text}${formatLatestTaskError(tasks)}`);
       return end.code;
     }
-    const isRollingBack = !isRollback && getStringAt(service, "UpdateStatus.State") === "rollback_started";
+    const isRollingBack =
+      !isRollback && getStringAt(service, "UpdateStatus.State") === "rollback_started";
     if (isRollingBack) report("rollback", getStringAt(service, "UpdateStatus.Message"));
-    const slots = newestBySlot(tasks.filter((task) => getStringAt(task, "DesiredState") === "running"));
+    const slots = newestBySlot(
+      tasks.filter((task) => getStringAt(task, "DesiredState") === "running"),
+    );
     const isGlobal = getAtPath(service, "Spec.Mode.Global") !== undefined;
-    const desired = isGlobal ? Math.max(slots.length, 1) : getNumberAt(service, "Spec.Mode.Replicated.Replicas", 1);
+    const desired = isGlobal
+      ? Math.max(slots.length, 1)
+      : getNumberAt(service, "Spec.Mode.Replicated.Replicas", 1);
     const running = slots.filter((task) => getStringAt(task, "Status.State") === "running").length;
     report("overall progress", `${running} out of ${desired} tasks`);
-    for (const task of slots) report(isGlobal ? getStringAt(task, "NodeID") : `${getNumberAt(task, "Slot")}/${desired}`, describeTaskState(task));
+    for (const task of slots)
+      report(
+        isGlobal ? getStringAt(task, "NodeID") : `${getNumberAt(task, "Slot")}/${desired}`,
+        describeTaskState(task),
+      );
     const now = realClock.now();
     if (running < desired || isRollingBack) since = undefined;
     else since ??= now;
-    const monitorMs = getNumberAt(getAtPath(service, "Spec.UpdateConfig"), "Monitor", MONITOR_MS * 1e6) / 1e6;
-    const isUpdating = ["updating", "rollback_started"].includes(getStringAt(service, "UpdateStatus.State"));
+    const monitorMs =
+      getNumberAt(getAtPath(service, "Spec.UpdateConfig"), "Monitor", MONITOR_MS * 1e6) / 1e6;
+    const isUpdating = ["updating", "rollback_started"].includes(
+      getStringAt(service, "UpdateStatus.State"),
+    );
     if (since !== undefined && now - since >= monitorMs && !isUpdating) {
       report("verify", "Service converged");
       return 0;
     }
     if (since !== undefined && now - since < monitorMs)
-      report("verify", `Waiting ${Math.ceil((monitorMs - (now - since)) / 1000)} seconds to verify that tasks are stable...`);
+      report(
+        "verify",
+        `Waiting ${Math.ceil((monitorMs - (now - since)) / 1000)} seconds to verify that tasks are stable...`,
+      );
     await pause(POLL_INTERVAL_MS);
   }
 }
 
 /** Lists the tasks of the current spec. Global tasks on nodes that are down are not waited for. */
-async function listCurrentTasks(api: EngineApi, id: string, service: JsonObject): Promise<readonly JsonObject[]> {
+async function listCurrentTasks(
+  api: EngineApi,
+  id: string,
+  service: JsonObject,
+): Promise<readonly JsonObject[]> {
   const tasks = await api.list("/tasks", { filters: { service: [id], "_up-to-date": ["true"] } });
-  if (getAtPath(service, "Spec.Mode.Global") === undefined && getAtPath(service, "Spec.Mode.GlobalJob") === undefined) return tasks;
+  if (
+    getAtPath(service, "Spec.Mode.Global") === undefined &&
+    getAtPath(service, "Spec.Mode.GlobalJob") === undefined
+  )
+    return tasks;
   const nodes = await api.list("/nodes");
-  const up = new Set(nodes.filter((node) => getStringAt(node, "Status.State") !== "down").map((node) => getStringAt(node, "ID")));
-  return tasks.filter((task) => up.has(getStringAt(task, "NodeID")) || getStringAt(task, "Status.State") === "complete");
+  const up = new Set(
+    nodes
+      .filter((node) => getStringAt(node, "Status.State") !== "down")
+      .map((node) => getStringAt(node, "ID")),
+  );
+  return tasks.filter(
+    (task) =>
+      up.has(getStringAt(task, "NodeID")) || getStringAt(task, "Status.State") === "complete",
+  );
 }
 
 /**
@@ -93,22 +134,34 @@ async function listCurrentTasks(api: EngineApi, id: string, service: JsonObject)
  * task.
  */
 function formatLatestTaskError(tasks: readonly JsonObject[]): string {
-  const failed = tasks.filter((task) => getStringAt(task, "Status.Err") !== "").sort((a, b) => (getStringAt(a, "CreatedAt") < getStringAt(b, "CreatedAt") ? 1 : -1));
+  const failed = tasks
+    .filter((task) => getStringAt(task, "Status.Err") !== "")
+    .sort((a, b) => (getStringAt(a, "CreatedAt") < getStringAt(b, "CreatedAt") ? 1 : -1));
   return failed[0] === undefined ? "" : `: ${getStringAt(failed[0], "Status.Err")}`;
 }
 
 /** Prints the progress of a job's latest run. It has failed once no slot will try again. */
-function reportJobProgress(service: JsonObject, tasks: readonly JsonObject[], report: (label: string, text: string) => void): "running" | "complete" | "failed" {
+function reportJobProgress(
+  service: JsonObject,
+  tasks: readonly JsonObject[],
+  report: (label: string, text: string) => void,
+): "running" | "complete" | "failed" {
   const run = getNumberAt(service, "JobStatus.JobIteration.Index");
   const runTasks = tasks.filter((task) => getNumberAt(task, "JobIteration.Index") === run);
-  const complete = runTasks.filter((task) => getStringAt(task, "Status.State") === "complete").length;
+  const complete = runTasks.filter(
+    (task) => getStringAt(task, "Status.State") === "complete",
+  ).length;
   const isGlobal = getAtPath(service, "Spec.Mode.GlobalJob") !== undefined;
   const slots = newestBySlot(runTasks);
   const hasGivenUp = (task: JsonObject): boolean =>
-    getStringAt(task, "DesiredState") === "shutdown" && ["failed", "rejected"].includes(getStringAt(task, "Status.State"));
-  const desired = isGlobal ? Math.max(slots.length, 1) : getNumberAt(service, "Spec.Mode.ReplicatedJob.TotalCompletions", 1);
+    getStringAt(task, "DesiredState") === "shutdown" &&
+    ["failed", "rejected"].includes(getStringAt(task, "Status.State"));
+  const desired = isGlobal
+    ? Math.max(slots.length, 1)
+    : getNumberAt(service, "Spec.Mode.ReplicatedJob.TotalCompletions", 1);
   report("job progress", `${complete} out of ${desired} complete`);
-  if (complete < desired) return complete + slots.filter(hasGivenUp).length >= desired ? "failed" : "running";
+  if (complete < desired)
+    return complete + slots.filter(hasGivenUp).length >= desired ? "failed" : "running";
   report("job", "complete");
   return "complete";
 }
@@ -117,9 +170,13 @@ function reportJobProgress(service: JsonObject, tasks: readonly JsonObject[], re
 function newestBySlot(tasks: readonly JsonObject[]): readonly JsonObject[] {
   const slots = new Map<string, JsonObject>();
   for (const task of tasks) {
-    const slot = getNumberAt(task, "Slot") === 0 ? getStringAt(task, "NodeID") : String(getNumberAt(task, "Slot")).padStart(9, "0");
+    const slot =
+      getNumberAt(task, "Slot") === 0
+        ? getStringAt(task, "NodeID")
+        : String(getNumberAt(task, "Slot")).padStart(9, "0");
     const other = slots.get(slot);
-    if (other === undefined || getStringAt(other, "CreatedAt") < getStringAt(task, "CreatedAt")) slots.set(slot, task);
+    if (other === undefined || getStringAt(other, "CreatedAt") < getStringAt(task, "CreatedAt"))
+      slots.set(slot, task);
   }
   return [...slots].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, task]) => task);
 }

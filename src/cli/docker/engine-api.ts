@@ -1,6 +1,12 @@
 import type { IncomingMessage } from "node:http";
 import { type Client, missingPermission } from "../../api/client/index.ts";
-import { isJsonArray, isJsonObject, type JsonObject, type JsonValue, writeJson } from "../../lib/util/json.ts";
+import {
+  isJsonArray,
+  isJsonObject,
+  type JsonObject,
+  type JsonValue,
+  writeJson,
+} from "../../lib/util/json.ts";
 import { parseWholeJson } from "../../lib/util/json-parse.ts";
 
 /** Path prefix of the Engine API within the agent's HTTP API. */
@@ -22,7 +28,9 @@ export class EngineResponseError extends Error {
   }
 }
 
-/** Reports whether an error proves that a request had no effect. After a 500, it may have had one. */
+/**
+ * Reports whether an error proves that a request had no effect. After a 500, it may have had one.
+ */
 export function isRejection(error: unknown): boolean {
   return error instanceof EngineResponseError && (error.status < 500 || error.status === 503);
 }
@@ -56,14 +64,26 @@ export class EngineApi {
   ): Promise<JsonValue | undefined> {
     const activeFilters = Object.entries(filters).filter(([, values]) => values.length > 0);
     const response = await this.client.call(method, this.#root + path, {
-      query: { ...query, ...(activeFilters.length === 0 ? {} : { filters: writeJson(Object.fromEntries(activeFilters.map(([name, values]) => [name, [...values]]))) }) },
+      query: {
+        ...query,
+        ...(activeFilters.length === 0
+          ? {}
+          : {
+              filters: writeJson(
+                Object.fromEntries(activeFilters.map(([name, values]) => [name, [...values]])),
+              ),
+            }),
+      },
       headers,
       ...(body === undefined ? {} : { body: writeJson(body) }),
     });
     const text = response.body.toString("utf8");
     if (response.status >= 400) {
       const missing = missingPermission(response.headers);
-      throw new EngineResponseError(response.status, `${parseErrorMessage(text)}${missing === "" ? "" : ` (missing ${missing})`}`);
+      throw new EngineResponseError(
+        response.status,
+        `${parseErrorMessage(text)}${missing === "" ? "" : ` (missing ${missing})`}`,
+      );
     }
     return text.trim() === "" ? undefined : parseWholeJson(text);
   }

@@ -1,6 +1,13 @@
 import { DurationError, parseDuration } from "../../lib/util/duration.ts";
 import { goQuote } from "../../lib/util/go-quote.ts";
-import { FlagError, type FlagSpec, type FlagValue, parseFlagBoolean, HelpRequest, type ParsedFlags } from "../flags.ts";
+import {
+  FlagError,
+  type FlagSpec,
+  type FlagValue,
+  HelpRequest,
+  type ParsedFlags,
+  parseFlagBoolean,
+} from "../flags.ts";
 
 /** A Docker-style flag, with a long name and an optional one-letter shorthand. */
 export interface DockerFlag extends FlagSpec {
@@ -20,7 +27,11 @@ export interface FlagRules {
  * shorthands. Also accepts Consul-style long names with one dash. Throws `FlagError` with Docker's
  * message, or `HelpRequest`.
  */
-export function parseDockerFlags(specs: readonly DockerFlag[], args: readonly string[], { interspersed }: FlagRules): ParsedFlags {
+export function parseDockerFlags(
+  specs: readonly DockerFlag[],
+  args: readonly string[],
+  { interspersed }: FlagRules,
+): ParsedFlags {
   const reading = new FlagParser(specs, args);
   const rest: string[] = [];
   for (let word = reading.next(); word !== undefined; word = reading.next()) {
@@ -42,7 +53,9 @@ class FlagParser {
   constructor(specs: readonly DockerFlag[], args: readonly string[]) {
     this.#args = args;
     this.#byName = new Map(specs.map((spec) => [spec.name, spec]));
-    this.#byLetter = new Map(specs.flatMap((spec) => (spec.short === undefined ? [] : [[spec.short, spec]])));
+    this.#byLetter = new Map(
+      specs.flatMap((spec) => (spec.short === undefined ? [] : [[spec.short, spec]])),
+    );
   }
 
   next(): string | undefined {
@@ -59,7 +72,8 @@ class FlagParser {
     if (spec !== undefined && (dashes === "--" || name.length > 1)) {
       this.#store(spec, text ?? (spec.kind === "bool" ? "true" : this.#value(`--${name}`)));
     } else if (name === "help" || word === "-h") throw new HelpRequest();
-    else if (dashes === "--") throw new FlagError(name === "" ? `bad flag syntax: ${word}` : `unknown flag: --${name}`);
+    else if (dashes === "--")
+      throw new FlagError(name === "" ? `bad flag syntax: ${word}` : `unknown flag: --${name}`);
     else this.#parseShorthands(word);
   }
 
@@ -67,13 +81,21 @@ class FlagParser {
     for (let at = 1; at < word.length; at++) {
       const letter = word.charAt(at);
       const spec = this.#byLetter.get(letter);
-      if (spec === undefined) throw new FlagError(`unknown shorthand flag: '${letter}' in ${at === 1 ? word : `-${word.slice(at)}`}`);
+      if (spec === undefined)
+        throw new FlagError(
+          `unknown shorthand flag: '${letter}' in ${at === 1 ? word : `-${word.slice(at)}`}`,
+        );
       const remainder = word.slice(at + 1);
       if (spec.kind === "bool" && !remainder.startsWith("=")) {
         this.#store(spec, "true");
         continue;
       }
-      this.#store(spec, remainder === "" ? this.#value(`'${letter}' in -${word.slice(at)}`) : remainder.replace(/^=/, ""));
+      this.#store(
+        spec,
+        remainder === ""
+          ? this.#value(`'${letter}' in -${word.slice(at)}`)
+          : remainder.replace(/^=/, ""),
+      );
       return;
     }
   }
@@ -86,7 +108,8 @@ class FlagParser {
 
   #store(spec: DockerFlag, text: string): void {
     const before = this.values.get(spec.name);
-    if (spec.kind === "strings") this.values.set(spec.name, [...(typeof before === "object" ? before : []), text]);
+    if (spec.kind === "strings")
+      this.values.set(spec.name, [...(typeof before === "object" ? before : []), text]);
     else this.values.set(spec.name, parseValue(spec, text));
   }
 }
@@ -96,14 +119,29 @@ function parseValue(spec: DockerFlag, text: string): FlagValue {
     case "bool":
     case "boolValue": {
       const truth = parseFlagBoolean(text);
-      if (truth === undefined) throw createInvalidFlagError(spec, text, `strconv.ParseBool: parsing ${goQuote(text)}: invalid syntax`);
+      if (truth === undefined)
+        throw createInvalidFlagError(
+          spec,
+          text,
+          `strconv.ParseBool: parsing ${goQuote(text)}: invalid syntax`,
+        );
       return truth;
     }
     case "int":
-      if (!/^[+-]?\d+$/.test(text)) throw createInvalidFlagError(spec, text, `strconv.ParseInt: parsing ${goQuote(text)}: invalid syntax`);
+      if (!/^[+-]?\d+$/.test(text))
+        throw createInvalidFlagError(
+          spec,
+          text,
+          `strconv.ParseInt: parsing ${goQuote(text)}: invalid syntax`,
+        );
       return Number(text);
     case "uint":
-      if (!/^\d+$/.test(text)) throw createInvalidFlagError(spec, text, `strconv.ParseUint: parsing ${goQuote(text)}: invalid syntax`);
+      if (!/^\d+$/.test(text))
+        throw createInvalidFlagError(
+          spec,
+          text,
+          `strconv.ParseUint: parsing ${goQuote(text)}: invalid syntax`,
+        );
       return BigInt(text);
     case "duration":
       try {
@@ -118,6 +156,12 @@ function parseValue(spec: DockerFlag, text: string): FlagValue {
 }
 
 /** Creates Docker's error for an invalid flag value. */
-export function createInvalidFlagError({ name, short }: DockerFlag, text: string, reason: string): FlagError {
-  return new FlagError(`invalid argument ${goQuote(text)} for "${short === undefined ? "" : `-${short}, `}--${name}" flag: ${reason}`);
+export function createInvalidFlagError(
+  { name, short }: DockerFlag,
+  text: string,
+  reason: string,
+): FlagError {
+  return new FlagError(
+    `invalid argument ${goQuote(text)} for "${short === undefined ? "" : `-${short}, `}--${name}" flag: ${reason}`,
+  );
 }

@@ -3,11 +3,17 @@ import { executeTemplate } from "../../lib/template/run.ts";
 import { parseTemplate } from "../../lib/template/syntax.ts";
 import type { TemplateFunction, TemplateValue } from "../../lib/template/values.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { isJsonArray, isJsonObject, type JsonObject, type JsonValue, writeJson } from "../../lib/util/json.ts";
+import {
+  isJsonArray,
+  isJsonObject,
+  type JsonObject,
+  type JsonValue,
+  writeJson,
+} from "../../lib/util/json.ts";
 import type { Flags } from "../flags.ts";
 import type { DockerCommandContext } from "./command.ts";
 import type { Filters } from "./engine-api.ts";
-import { type DockerFlag, createInvalidFlagError } from "./flags.ts";
+import { createInvalidFlagError, type DockerFlag } from "./flags.ts";
 import { formatDockerTable } from "./table.ts";
 
 /** One row of a list, keyed by the field names used in Docker's templates. */
@@ -23,19 +29,36 @@ export interface ListLayout {
 }
 
 export const LIST_FLAGS: readonly DockerFlag[] = [
-  { name: "filter", short: "f", kind: "strings", help: "Filter output based on conditions provided", value: "filter" },
-  { name: "format", kind: "string", help: "Pretty-print using a Go template, such as 'table {{.Name}}' or '{{json .}}'" },
+  {
+    name: "filter",
+    short: "f",
+    kind: "strings",
+    help: "Filter output based on conditions provided",
+    value: "filter",
+  },
+  {
+    name: "format",
+    kind: "string",
+    help: "Pretty-print using a Go template, such as 'table {{.Name}}' or '{{json .}}'",
+  },
   { name: "quiet", short: "q", kind: "bool", help: "Only display IDs" },
 ];
 
 const FUNCTIONS: ReadonlyMap<string, TemplateFunction> = new Map<string, TemplateFunction>([
   ["json", (value) => writeJson(toJson(value))],
   ["split", (text, separator) => String(text).split(String(separator))],
-  ["join", (list, separator) => (list as readonly TemplateValue[]).map(String).join(String(separator))],
+  [
+    "join",
+    (list, separator) => (list as readonly TemplateValue[]).map(String).join(String(separator)),
+  ],
   ["title", (text) => String(text).replace(/\b\w/g, (letter) => letter.toUpperCase())],
   ["lower", (text) => String(text).toLowerCase()],
   ["upper", (text) => String(text).toUpperCase()],
-  ["pad", (text, before, after) => (text === "" ? "" : " ".repeat(Number(before)) + String(text) + " ".repeat(Number(after)))],
+  [
+    "pad",
+    (text, before, after) =>
+      text === "" ? "" : " ".repeat(Number(before)) + String(text) + " ".repeat(Number(after)),
+  ],
   ["truncate", (text, most) => String(text).slice(0, Number(most))],
   ["println", (...values) => `${values.map(String).join(" ")}\n`],
 ]);
@@ -48,7 +71,12 @@ export function parseFilterFlags(flags: Flags): Filters {
   const filters: Record<string, readonly string[]> = {};
   for (const text of flags.strings("filter")) {
     const [, name, value = ""] = /^([^=]*)=(.*)$/s.exec(text) ?? [];
-    if (name === undefined) throw createInvalidFlagError(LIST_FLAGS[0] as DockerFlag, text, "bad format of filter (expected name=value)");
+    if (name === undefined)
+      throw createInvalidFlagError(
+        LIST_FLAGS[0] as DockerFlag,
+        text,
+        "bad format of filter (expected name=value)",
+      );
     const key = name.trim().toLowerCase();
     filters[key] = [...(filters[key] ?? []), value.trim()];
   }
@@ -56,7 +84,11 @@ export function parseFilterFlags(flags: Flags): Filters {
 }
 
 /** Prints rows as a table, as IDs, or with the `--format` template. */
-export function printList({ flags, terminal }: Pick<DockerCommandContext, "flags" | "terminal">, rows: readonly Row[], listing: ListLayout): void {
+export function printList(
+  { flags, terminal }: Pick<DockerCommandContext, "flags" | "terminal">,
+  rows: readonly Row[],
+  listing: ListLayout,
+): void {
   const format = flags.string("format");
   if (flags.bool("quiet") && (format === "" || format === "table")) {
     for (const row of rows) terminal.print(row[listing.quiet ?? "ID"] ?? "");
@@ -64,14 +96,28 @@ export function printList({ flags, terminal }: Pick<DockerCommandContext, "flags
   }
   const names = Object.keys(listing.columns);
   if (format === "" || format === "table") {
-    terminal.write(formatDockerTable([Object.values(listing.columns), ...rows.map((row) => names.map((name) => row[name] ?? ""))]));
+    terminal.write(
+      formatDockerTable([
+        Object.values(listing.columns),
+        ...rows.map((row) => names.map((name) => row[name] ?? "")),
+      ]),
+    );
     return;
   }
   const isTable = /^table(\s|$)/.test(format);
-  const text = (isTable ? format.slice("table".length).trim() : format).replaceAll("\\t", "\t").replaceAll("\\n", "\n");
+  const text = (isTable ? format.slice("table".length).trim() : format)
+    .replaceAll("\\t", "\t")
+    .replaceAll("\\n", "\n");
   const lines = rows.map((row) => renderFormatTemplate(text, sortFields(row)));
   if (!isTable) for (const line of lines) terminal.print(line);
-  else terminal.write(formatDockerTable([renderFormatTemplate(text, { ...listing.columns, ...listing.hidden }), ...lines].map((line) => line.split("\t"))));
+  else
+    terminal.write(
+      formatDockerTable(
+        [renderFormatTemplate(text, { ...listing.columns, ...listing.hidden }), ...lines].map(
+          (line) => line.split("\t"),
+        ),
+      ),
+    );
 }
 
 /** Sorts fields by name, which is the order that `{{json .}}` prints. */
@@ -84,7 +130,10 @@ export function renderFormatTemplate(text: string, data: JsonValue): string {
   try {
     return executeTemplate(parseTemplate("", text), toTemplateValue(data), FUNCTIONS);
   } catch (error) {
-    if (error instanceof TemplateError) throw new KvorumError("bad-request", `Template parsing error: ${error.message}`, { cause: error });
+    if (error instanceof TemplateError)
+      throw new KvorumError("bad-request", `Template parsing error: ${error.message}`, {
+        cause: error,
+      });
     throw error;
   }
 }
@@ -96,13 +145,20 @@ export function renderFormatTemplate(text: string, data: JsonValue): string {
 function toTemplateValue(value: JsonValue | undefined): TemplateValue {
   if (value === null || value === undefined) return undefined;
   if (isJsonArray(value)) return value.map(toTemplateValue);
-  if (isJsonObject(value)) return new Map(Object.entries(value).map(([name, member]) => [name, toTemplateValue(member)]));
+  if (isJsonObject(value))
+    return new Map(Object.entries(value).map(([name, member]) => [name, toTemplateValue(member)]));
   return value as TemplateValue;
 }
 
 function toJson(value: TemplateValue): JsonValue {
   if (value === undefined) return null;
   if (Array.isArray(value)) return (value as readonly TemplateValue[]).map(toJson);
-  if (value instanceof Map) return Object.fromEntries([...(value as ReadonlyMap<string, TemplateValue>)].map(([name, member]) => [name, toJson(member)]));
+  if (value instanceof Map)
+    return Object.fromEntries(
+      [...(value as ReadonlyMap<string, TemplateValue>)].map(([name, member]) => [
+        name,
+        toJson(member),
+      ]),
+    );
   return typeof value === "object" ? (value as JsonObject) : value;
 }

@@ -1,18 +1,29 @@
 import { randomUUID } from "node:crypto";
 import { isConnectionRefused } from "../../api/client/index.ts";
-import type { DockerCommandContext, DockerCommand } from "./command.ts";
-import { EngineApi, ENGINE_API_PREFIX, isRejection } from "./engine-api.ts";
+import type { DockerCommand, DockerCommandContext } from "./command.ts";
+import { ENGINE_API_PREFIX, EngineApi, isRejection } from "./engine-api.ts";
 import { getStringAt } from "./json.ts";
 import { AGENT_CONFIG_FILE, type JoinCommands, prepareAgent } from "./prepare-agent.ts";
-import { SWARM_ADDRESS_FLAGS, parseAddressFlags, buildJoinCommand, changeMembership } from "./swarm.ts";
+import {
+  buildJoinCommand,
+  changeMembership,
+  parseAddressFlags,
+  SWARM_ADDRESS_FLAGS,
+} from "./swarm.ts";
 
 /** Like `swarm init`, but enables ACLs and also works on a machine with no running agent. */
 export const init: DockerCommand = {
   usage: "init [OPTIONS]",
   help: "Initializes a secure cluster with TLS between agents, gossip encryption and ACLs\n\nPrints the management token and the join commands for servers and workers. For example, on three machines with running agents:\n\n    $ kvorum init\n    $ kvorum swarm join --token SWMTKN-1-… 10.0.0.1:2377     # on another server, as printed\n    $ kvorum swarm join --token SWMTKN-1-… 10.0.0.1:2377     # on a worker, as printed\n\nIf no agent is running, it writes an agent configuration file and prints the command to start the agent.",
   flags: [
-    ...SWARM_ADDRESS_FLAGS.filter(({ name }) => name === "advertise-addr" || name === "listen-addr"),
-    { name: "data-dir", kind: "string", help: "Data directory to use if no agent is running (default ./kvorum-data)" },
+    ...SWARM_ADDRESS_FLAGS.filter(
+      ({ name }) => name === "advertise-addr" || name === "listen-addr",
+    ),
+    {
+      name: "data-dir",
+      kind: "string",
+      help: "Data directory to use if no agent is running (default ./kvorum-data)",
+    },
   ],
   least: 0,
   most: 0,
@@ -28,13 +39,23 @@ export const init: DockerCommand = {
     using client = api.client.withToken(accessToken);
     const later = new EngineApi(client, ENGINE_API_PREFIX);
     try {
-      await changeMembership(call, "/swarm/init", { body: { ...parseAddressFlags(flags), Spec: { Labels: {} }, AccessToken: accessToken }, later });
-      const [server, worker] = [await buildJoinCommand(later, "manager"), await buildJoinCommand(later, "worker")];
-      terminal.print(`This agent is now the first server of a new cluster.\n\n${formatNextSteps({ accessToken, server, worker })}`);
+      await changeMembership(call, "/swarm/init", {
+        body: { ...parseAddressFlags(flags), Spec: { Labels: {} }, AccessToken: accessToken },
+        later,
+      });
+      const [server, worker] = [
+        await buildJoinCommand(later, "manager"),
+        await buildJoinCommand(later, "worker"),
+      ];
+      terminal.print(
+        `This agent is now the first server of a new cluster.\n\n${formatNextSteps({ accessToken, server, worker })}`,
+      );
     } catch (error) {
       // The token exists only in this process. Without it, a cluster that did form is inaccessible.
       if (await mayHaveFormed(later, error))
-        terminal.error(`The cluster may have been created despite the error below. Its management token is ${accessToken}`);
+        terminal.error(
+          `The cluster may have been created despite the error below. Its management token is ${accessToken}`,
+        );
       throw error;
     }
     return 0;
@@ -42,7 +63,11 @@ export const init: DockerCommand = {
 };
 
 /** Formats the management token and join commands of a new cluster. */
-function formatNextSteps({ accessToken, server, worker }: JoinCommands & { readonly accessToken: string }): string {
+function formatNextSteps({
+  accessToken,
+  server,
+  worker,
+}: JoinCommands & { readonly accessToken: string }): string {
   return `Requests need a token. This one may do everything, and is not shown again:
 
     export KVORUM_HTTP_TOKEN=${accessToken}

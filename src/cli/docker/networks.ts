@@ -2,13 +2,13 @@ import { BadRequestError } from "../../lib/util/errors.ts";
 import type { JsonObject } from "../../lib/util/json.ts";
 import type { Flags } from "../flags.ts";
 import type { DockerCommand } from "./command.ts";
-import { parseFilterFlags, LIST_FLAGS, printList } from "./format.ts";
-import { getAtPath, getObjectAt, getStringAt } from "./json.ts";
-import { omitEmpty } from "./service-spec.ts";
 import { compareNaturally, shortId } from "./display.ts";
+import { LIST_FLAGS, parseFilterFlags, printList } from "./format.ts";
+import { getAtPath, getObjectAt, getStringAt } from "./json.ts";
+import { createInspectCommand, createRemoveCommand, SWARM_OBJECT_KINDS } from "./objects.ts";
+import { omitEmpty } from "./service-spec.ts";
 import { buildIpamConfigs } from "./spec/subnets.ts";
 import { parseKeyValuePairs } from "./spec/values.ts";
-import { createInspectCommand, SWARM_OBJECT_KINDS, createRemoveCommand } from "./objects.ts";
 
 export const networkInspect = createInspectCommand({ kind: SWARM_OBJECT_KINDS.network });
 export const networkRemove = createRemoveCommand(SWARM_OBJECT_KINDS.network);
@@ -18,8 +18,18 @@ export const networkCreate: DockerCommand = {
   help: "Create a network",
   flags: [
     { name: "attachable", kind: "bool", help: "Enable manual container attachment" },
-    { name: "aux-address", kind: "strings", help: "Auxiliary IPv4 or IPv6 addresses used by Network driver", value: "map" },
-    { name: "driver", short: "d", kind: "string", help: 'Driver to manage the Network (default "overlay")' },
+    {
+      name: "aux-address",
+      kind: "strings",
+      help: "Auxiliary IPv4 or IPv6 addresses used by Network driver",
+      value: "map",
+    },
+    {
+      name: "driver",
+      short: "d",
+      kind: "string",
+      help: 'Driver to manage the Network (default "overlay")',
+    },
     { name: "gateway", kind: "strings", help: "IPv4 or IPv6 Gateway for the master subnet" },
     { name: "ingress", kind: "bool", help: "Create swarm routing-mesh network" },
     { name: "internal", kind: "bool", help: "Restrict external access to the network" },
@@ -30,20 +40,28 @@ export const networkCreate: DockerCommand = {
     { name: "label", kind: "strings", help: "Set metadata on a network" },
     { name: "opt", short: "o", kind: "strings", help: "Set driver specific options", value: "map" },
     { name: "scope", kind: "string", help: "Control the network's scope" },
-    { name: "subnet", kind: "strings", help: "Subnet in CIDR format that represents a network segment" },
+    {
+      name: "subnet",
+      kind: "strings",
+      help: "Subnet in CIDR format that represents a network segment",
+    },
   ],
   least: 1,
   most: 1,
   async run({ flags, args, api, terminal }) {
-    const created = await api.request("POST", "/networks/create", { body: buildNetworkRequest(flags, args[0] ?? "") });
+    const created = await api.request("POST", "/networks/create", {
+      body: buildNetworkRequest(flags, args[0] ?? ""),
+    });
     terminal.print(getStringAt(created, "Id"));
-    if (getStringAt(created, "Warning") !== "") terminal.error(`Warning: ${getStringAt(created, "Warning")}`);
+    if (getStringAt(created, "Warning") !== "")
+      terminal.error(`Warning: ${getStringAt(created, "Warning")}`);
     return 0;
   },
 };
 
 function buildNetworkRequest(flags: Flags, name: string): JsonObject {
-  if (flags.bool("ingress") && flags.has("attachable")) throw new BadRequestError("ingress network cannot be attachable");
+  if (flags.bool("ingress") && flags.has("attachable"))
+    throw new BadRequestError("ingress network cannot be attachable");
   return {
     Name: name,
     CheckDuplicate: true,
@@ -53,7 +71,11 @@ function buildNetworkRequest(flags: Flags, name: string): JsonObject {
     Ingress: flags.bool("ingress"),
     EnableIPv6: flags.bool("ipv6"),
     Scope: flags.string("scope"),
-    IPAM: { Driver: flags.string("ipam-driver", "default"), Options: parseKeyValuePairs(flags.strings("ipam-opt")), Config: [...buildIpamConfigs(flags)] },
+    IPAM: {
+      Driver: flags.string("ipam-driver", "default"),
+      Options: parseKeyValuePairs(flags.strings("ipam-opt")),
+      Config: [...buildIpamConfigs(flags)],
+    },
     Options: parseKeyValuePairs(flags.strings("opt")),
     ...omitEmpty({ Labels: parseKeyValuePairs(flags.strings("label")) }),
   };
@@ -67,18 +89,22 @@ export const networkList: DockerCommand = {
   most: 0,
   async run(call) {
     const { api, flags } = call;
-    const rows = (await api.list("/networks", { filters: parseFilterFlags(flags) })).map((network) => ({
-      ID: flags.bool("no-trunc") ? getStringAt(network, "Id") : shortId(getStringAt(network, "Id")),
-      Name: getStringAt(network, "Name"),
-      Driver: getStringAt(network, "Driver"),
-      Scope: getStringAt(network, "Scope"),
-      IPv6: String(getAtPath(network, "EnableIPv6") === true),
-      Internal: String(getAtPath(network, "Internal") === true),
-      Labels: Object.entries(getObjectAt(network, "Labels"))
-        .map(([name, value]) => `${name}=${String(value)}`)
-        .join(","),
-      CreatedAt: getStringAt(network, "Created"),
-    }));
+    const rows = (await api.list("/networks", { filters: parseFilterFlags(flags) })).map(
+      (network) => ({
+        ID: flags.bool("no-trunc")
+          ? getStringAt(network, "Id")
+          : shortId(getStringAt(network, "Id")),
+        Name: getStringAt(network, "Name"),
+        Driver: getStringAt(network, "Driver"),
+        Scope: getStringAt(network, "Scope"),
+        IPv6: String(getAtPath(network, "EnableIPv6") === true),
+        Internal: String(getAtPath(network, "Internal") === true),
+        Labels: Object.entries(getObjectAt(network, "Labels"))
+          .map(([name, value]) => `${name}=${String(value)}`)
+          .join(","),
+        CreatedAt: getStringAt(network, "Created"),
+      }),
+    );
     printList(
       call,
       rows.sort((a, b) => compareNaturally(a.Name, b.Name)),

@@ -1,13 +1,19 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
 import type { JsonObject } from "../../lib/util/json.ts";
-import type { DockerCommandContext, DockerCommand } from "./command.ts";
-import { parseFilterFlags, LIST_FLAGS, printList } from "./format.ts";
-import { getArrayAt, getNumberAt, getObjectAt, getStringAt } from "./json.ts";
-import { prettyNode } from "./pretty/node.ts";
+import type { DockerCommand, DockerCommandContext } from "./command.ts";
 import { capitalize, compareNaturally } from "./display.ts";
+import { LIST_FLAGS, parseFilterFlags, printList } from "./format.ts";
+import { getArrayAt, getNumberAt, getObjectAt, getStringAt } from "./json.ts";
+import {
+  createInspectCommand,
+  createRemoveCommand,
+  getSwarmObject,
+  SWARM_OBJECT_KINDS,
+  withNotFoundError,
+} from "./objects.ts";
+import { prettyNode } from "./pretty/node.ts";
 import { parseKeyValuePairs } from "./spec/values.ts";
 import { printTasks, TASK_LIST_FLAGS } from "./task-list.ts";
-import { createInspectCommand, SWARM_OBJECT_KINDS, withNotFoundError, createRemoveCommand, getSwarmObject } from "./objects.ts";
 
 /** Returns the ID of the connected node, which the argument `self` refers to. */
 async function getLocalNodeId({ api }: Pick<DockerCommandContext, "api">): Promise<string> {
@@ -25,13 +31,23 @@ export const nodeList: DockerCommand = {
   least: 0,
   most: 0,
   async run(call) {
-    const nodes = await call.api.list("/nodes", { filters: parseFilterFlags(call.flags), query: { capabilities: 1 } });
+    const nodes = await call.api.list("/nodes", {
+      filters: parseFilterFlags(call.flags),
+      query: { capabilities: 1 },
+    });
     const self = await getLocalNodeId(call);
-    const isTable = call.flags.string("format", "table").startsWith("table") && !call.flags.bool("quiet");
-    // Process tasks are disabled by default, which alone is no reason to differ from Docker's table.
-    const isDegraded = nodes.some((node) => getArrayAt(node, "MissingCapabilities").some((missing) => getStringAt(missing, "Name") !== "processes"));
+    const isTable =
+      call.flags.string("format", "table").startsWith("table") && !call.flags.bool("quiet");
+    // Process tasks are disabled by default, which alone is no reason to differ from Docker's
+    // table.
+    const isDegraded = nodes.some((node) =>
+      getArrayAt(node, "MissingCapabilities").some(
+        (missing) => getStringAt(missing, "Name") !== "processes",
+      ),
+    );
     const format = call.flags.string("format");
-    const showsUnavailable = format === "" || format === "table" ? isDegraded : format.includes(".Unavailable");
+    const showsUnavailable =
+      format === "" || format === "table" ? isDegraded : format.includes(".Unavailable");
     const rows = nodes.map((node) => {
       const id = getStringAt(node, "ID");
       return {
@@ -76,7 +92,9 @@ function formatMissingCapabilities(node: JsonObject): string {
 }
 
 function formatManagerStatus(node: JsonObject): string {
-  return getObjectAt(node, "ManagerStatus")["Leader"] === true ? "Leader" : capitalize(getStringAt(node, "ManagerStatus.Reachability"));
+  return getObjectAt(node, "ManagerStatus")["Leader"] === true
+    ? "Leader"
+    : capitalize(getStringAt(node, "ManagerStatus.Reachability"));
 }
 
 export const nodePs: DockerCommand = {
@@ -86,21 +104,41 @@ export const nodePs: DockerCommand = {
   least: 0,
   async run(call) {
     const nodes = await Promise.all(
-      (call.args.length === 0 ? ["self"] : call.args).map(async (nameOrId) => getSwarmObject(call, SWARM_OBJECT_KINDS.node, await resolveNodeName(nameOrId, call))),
+      (call.args.length === 0 ? ["self"] : call.args).map(async (nameOrId) =>
+        getSwarmObject(call, SWARM_OBJECT_KINDS.node, await resolveNodeName(nameOrId, call)),
+      ),
     );
-    await printTasks(call, await call.api.list("/tasks", { filters: { ...parseFilterFlags(call.flags), node: nodes.map((node) => getStringAt(node, "ID")) } }));
+    await printTasks(
+      call,
+      await call.api.list("/tasks", {
+        filters: {
+          ...parseFilterFlags(call.flags),
+          node: nodes.map((node) => getStringAt(node, "ID")),
+        },
+      }),
+    );
     return 0;
   },
 };
 
-export const nodeInspect = createInspectCommand({ kind: SWARM_OBJECT_KINDS.node, pretty: prettyNode, resolve: resolveNodeName });
-export const nodeRemove = createRemoveCommand(SWARM_OBJECT_KINDS.node, [{ name: "force", short: "f", kind: "bool", help: "Force remove a node from the swarm" }]);
+export const nodeInspect = createInspectCommand({
+  kind: SWARM_OBJECT_KINDS.node,
+  pretty: prettyNode,
+  resolve: resolveNodeName,
+});
+export const nodeRemove = createRemoveCommand(SWARM_OBJECT_KINDS.node, [
+  { name: "force", short: "f", kind: "bool", help: "Force remove a node from the swarm" },
+]);
 
 export const nodeUpdate: DockerCommand = {
   usage: "node update [OPTIONS] NODE",
   help: "Update a node",
   flags: [
-    { name: "availability", kind: "string", help: 'Availability of the node ("active"|"pause"|"drain")' },
+    {
+      name: "availability",
+      kind: "string",
+      help: 'Availability of the node ("active"|"pause"|"drain")',
+    },
     { name: "label-add", kind: "strings", help: "Add or update a node label (key=value)" },
     { name: "label-rm", kind: "strings", help: "Remove a node label if exists" },
     { name: "role", kind: "string", help: 'Role of the node ("worker"|"manager")' },
@@ -111,9 +149,13 @@ export const nodeUpdate: DockerCommand = {
     const { flags, terminal } = call;
     const [nameOrId = ""] = call.args;
     await changeNode(call, nameOrId, (spec) => {
-      const labels: Record<string, string> = { ...(getObjectAt(spec, "Labels") as Readonly<Record<string, string>>), ...parseKeyValuePairs(flags.strings("label-add")) };
+      const labels: Record<string, string> = {
+        ...(getObjectAt(spec, "Labels") as Readonly<Record<string, string>>),
+        ...parseKeyValuePairs(flags.strings("label-add")),
+      };
       for (const name of flags.strings("label-rm")) {
-        if (labels[name] === undefined) throw new BadRequestError(`key ${name} doesn't exist in node's labels`);
+        if (labels[name] === undefined)
+          throw new BadRequestError(`key ${name} doesn't exist in node's labels`);
         delete labels[name];
       }
       return {
@@ -141,7 +183,12 @@ export const nodeDemote = roleCommand(
   (node) => `Manager ${node} demoted in the swarm.`,
 );
 
-function roleCommand(role: "worker" | "manager", verb: string, help: string, done: (node: string) => string): DockerCommand {
+function roleCommand(
+  role: "worker" | "manager",
+  verb: string,
+  help: string,
+  done: (node: string) => string,
+): DockerCommand {
   return {
     usage: `node ${verb} NODE [NODE...]`,
     help,
@@ -162,8 +209,17 @@ function roleCommand(role: "worker" | "manager", verb: string, help: string, don
   };
 }
 
-async function changeNode(call: DockerCommandContext, nameOrId: string, change: (spec: JsonObject) => JsonObject): Promise<void> {
+async function changeNode(
+  call: DockerCommandContext,
+  nameOrId: string,
+  change: (spec: JsonObject) => JsonObject,
+): Promise<void> {
   const node = await getSwarmObject(call, SWARM_OBJECT_KINDS.node, nameOrId);
-  const request = { query: { version: getNumberAt(node, "Version.Index") }, body: change(getObjectAt(node, "Spec")) };
-  await withNotFoundError(SWARM_OBJECT_KINDS.node, nameOrId, () => call.api.request("POST", `/nodes/${getStringAt(node, "ID")}/update`, request));
+  const request = {
+    query: { version: getNumberAt(node, "Version.Index") },
+    body: change(getObjectAt(node, "Spec")),
+  };
+  await withNotFoundError(SWARM_OBJECT_KINDS.node, nameOrId, () =>
+    call.api.request("POST", `/nodes/${getStringAt(node, "ID")}/update`, request),
+  );
 }

@@ -1,5 +1,5 @@
 import { indentJson, type JsonObject, writeJson } from "../../lib/util/json.ts";
-import type { DockerCommandContext, DockerCommand } from "./command.ts";
+import type { DockerCommand, DockerCommandContext } from "./command.ts";
 import { EngineResponseError } from "./engine-api.ts";
 import type { DockerFlag } from "./flags.ts";
 import { renderFormatTemplate } from "./format.ts";
@@ -38,17 +38,29 @@ export function getObjectPath({ path }: SwarmObjectKind, nameOrId: string): stri
 }
 
 /** Runs a request for a named object, and converts a 404 response to Docker's "No such" error. */
-export async function withNotFoundError<T>(kind: SwarmObjectKind, nameOrId: string, request: () => Promise<T>): Promise<T> {
+export async function withNotFoundError<T>(
+  kind: SwarmObjectKind,
+  nameOrId: string,
+  request: () => Promise<T>,
+): Promise<T> {
   try {
     return await request();
   } catch (error) {
-    if (error instanceof EngineResponseError && error.status === 404) throw new NoSuchObjectError(kind, nameOrId);
+    if (error instanceof EngineResponseError && error.status === 404)
+      throw new NoSuchObjectError(kind, nameOrId);
     throw error;
   }
 }
 
-export function getSwarmObject({ api }: Pick<DockerCommandContext, "api">, kind: SwarmObjectKind, nameOrId: string, query: Readonly<Record<string, string>> = {}): Promise<JsonObject> {
-  return withNotFoundError(kind, nameOrId, () => api.object(getObjectPath(kind, nameOrId), { query }));
+export function getSwarmObject(
+  { api }: Pick<DockerCommandContext, "api">,
+  kind: SwarmObjectKind,
+  nameOrId: string,
+  query: Readonly<Record<string, string>> = {},
+): Promise<JsonObject> {
+  return withNotFoundError(kind, nameOrId, () =>
+    api.object(getObjectPath(kind, nameOrId), { query }),
+  );
 }
 
 /**
@@ -73,16 +85,26 @@ export async function runForEachArgument(
   return errors.length > 0 ? 1 : 0;
 }
 
-export function createRemoveCommand(kind: SwarmObjectKind, flags: readonly DockerFlag[] = []): DockerCommand {
+export function createRemoveCommand(
+  kind: SwarmObjectKind,
+  flags: readonly DockerFlag[] = [],
+): DockerCommand {
   const NAME = kind.name.toUpperCase();
   return {
     usage: `${kind.name} rm ${flags.length === 0 ? "" : "[OPTIONS] "}${NAME} [${NAME}...]`,
-    help: kind.name === "node" ? "Remove one or more nodes from the swarm" : `Remove one or more ${kind.name}s`,
+    help:
+      kind.name === "node"
+        ? "Remove one or more nodes from the swarm"
+        : `Remove one or more ${kind.name}s`,
     flags,
     least: 1,
     run: (call) =>
       runForEachArgument(call, async (nameOrId) => {
-        await withNotFoundError(kind, nameOrId, () => call.api.request("DELETE", getObjectPath(kind, nameOrId), { query: call.flags.bool("force") ? { force: "1" } : {} }));
+        await withNotFoundError(kind, nameOrId, () =>
+          call.api.request("DELETE", getObjectPath(kind, nameOrId), {
+            query: call.flags.bool("force") ? { force: "1" } : {},
+          }),
+        );
         return nameOrId;
       }),
   };
@@ -97,14 +119,32 @@ export interface InspectCommandOptions {
   readonly query?: Readonly<Record<string, string>>;
 }
 
-export function createInspectCommand({ kind, pretty, resolve, query = {} }: InspectCommandOptions): DockerCommand {
+export function createInspectCommand({
+  kind,
+  pretty,
+  resolve,
+  query = {},
+}: InspectCommandOptions): DockerCommand {
   const NAME = kind.name.toUpperCase();
   return {
     usage: `${kind.name} inspect [OPTIONS] ${kind.name === "node" ? "self|" : ""}${NAME} [${NAME}...]`,
     help: `Display detailed information on one or more ${kind.name}s`,
     flags: [
-      { name: "format", short: "f", kind: "string", help: "Format the output using the given Go template" },
-      ...(pretty === undefined ? [] : [{ name: "pretty", kind: "bool", help: "Print the information in a human friendly format" } as const]),
+      {
+        name: "format",
+        short: "f",
+        kind: "string",
+        help: "Format the output using the given Go template",
+      },
+      ...(pretty === undefined
+        ? []
+        : [
+            {
+              name: "pretty",
+              kind: "bool",
+              help: "Print the information in a human friendly format",
+            } as const,
+          ]),
     ],
     least: 1,
     async run(call) {
@@ -118,17 +158,26 @@ export function createInspectCommand({ kind, pretty, resolve, query = {} }: Insp
       let errorMessage = "";
       for (const nameOrId of args) {
         try {
-          found.push(await getSwarmObject(call, kind, (await resolve?.(nameOrId, call)) ?? nameOrId, query));
+          found.push(
+            await getSwarmObject(call, kind, (await resolve?.(nameOrId, call)) ?? nameOrId, query),
+          );
         } catch (error) {
           if (!(error instanceof EngineResponseError)) throw error;
           // Match Docker: the message is lowercase for services, and has no status for networks.
-          const text = kind.name === "service" ? error.displayMessage.replace("No such", "no such") : error.displayMessage;
-          errorMessage = error instanceof NoSuchObjectError && kind.name !== "network" ? `Status: ${text}, Code: 1` : text;
+          const text =
+            kind.name === "service"
+              ? error.displayMessage.replace("No such", "no such")
+              : error.displayMessage;
+          errorMessage =
+            error instanceof NoSuchObjectError && kind.name !== "network"
+              ? `Status: ${text}, Code: 1`
+              : text;
           break;
         }
       }
       const format = flags.string("format");
-      if (isPretty && pretty !== undefined) for (const object of found) terminal.write(await pretty(object, call));
+      if (isPretty && pretty !== undefined)
+        for (const object of found) terminal.write(await pretty(object, call));
       else if (format === "") terminal.print(indentJson(writeJson(found)));
       else for (const object of found) terminal.print(renderFormatTemplate(format, object));
       if (errorMessage !== "") terminal.error(errorMessage);

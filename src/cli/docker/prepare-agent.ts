@@ -25,17 +25,37 @@ export const AGENT_CONFIG_FILE = "kvorum.json";
 /**
  * Writes the configuration and data that an agent needs to bootstrap a cluster on its first start.
  */
-export async function prepareAgent({ flags, api, terminal }: DockerCommandContext, accessToken: string): Promise<JoinCommands> {
+export async function prepareAgent(
+  { flags, api, terminal }: DockerCommandContext,
+  accessToken: string,
+): Promise<JoinCommands> {
   const { endpoint } = api.client;
   const settings = buildAgentSettings(flags, endpoint);
   if ((await diskFiles.kind(AGENT_CONFIG_FILE)) !== "none")
-    throw new BadRequestError(`No agent runs at ${endpoint.origin}, and ${AGENT_CONFIG_FILE} is there already: start one with it`);
+    throw new BadRequestError(
+      `No agent runs at ${endpoint.origin}, and ${AGENT_CONFIG_FILE} is there already: start one with it`,
+    );
   await using scope = new Scope();
-  const platform = createRealPlatform(scope, { log: { level: "warn", write: (text) => terminal.error(text.trimEnd()) } });
-  const config = await loadConfig({ flags: new Map([["hcl", [JSON.stringify(settings)]]]), files: diskFiles, host: thisHost });
+  const platform = createRealPlatform(scope, {
+    log: { level: "warn", write: (text) => terminal.error(text.trimEnd()) },
+  });
+  const config = await loadConfig({
+    flags: new Map([["hcl", [JSON.stringify(settings)]]]),
+    files: diskFiles,
+    host: thisHost,
+  });
   const { ListenAddr: listen, AdvertiseAddr: advertise } = parseAddressFlags(flags);
-  const { joinTokens, address } = await prepareCluster({ config, platform, interfaces: thisHost.interfaces(), listen, advertise, accessToken });
-  await writeFile(AGENT_CONFIG_FILE, `${JSON.stringify(settings, undefined, 2)}\n`, { flag: "wx" }).catch((error: unknown) => {
+  const { joinTokens, address } = await prepareCluster({
+    config,
+    platform,
+    interfaces: thisHost.interfaces(),
+    listen,
+    advertise,
+    accessToken,
+  });
+  await writeFile(AGENT_CONFIG_FILE, `${JSON.stringify(settings, undefined, 2)}\n`, {
+    flag: "wx",
+  }).catch((error: unknown) => {
     throw toFileError(error, "open", AGENT_CONFIG_FILE);
   });
   const join = (token: string): string => `kvorum swarm join --token ${token} ${address}`;
@@ -44,13 +64,20 @@ export async function prepareAgent({ flags, api, terminal }: DockerCommandContex
 
 function buildAgentSettings(flags: Flags, endpoint: Endpoint): JsonObject {
   if (endpoint.kind === "unix" || !/^(127\.|localhost$|::1$)/.test(endpoint.host))
-    throw new KvorumError("config", `No agent runs at ${endpoint.kind === "unix" ? endpoint.path : endpoint.origin}: run this on the machine itself`);
-  const [bind, advertise] = ["listen-addr", "advertise-addr"].map((name) => flags.string(name).replace(/:\d+$/, ""));
+    throw new KvorumError(
+      "config",
+      `No agent runs at ${endpoint.kind === "unix" ? endpoint.path : endpoint.origin}: run this on the machine itself`,
+    );
+  const [bind, advertise] = ["listen-addr", "advertise-addr"].map((name) =>
+    flags.string(name).replace(/:\d+$/, ""),
+  );
   return {
     data_dir: resolve(flags.string("data-dir", "kvorum-data")),
     ...(isSpecificAddress(bind) ? { bind_addr: bind } : {}),
     ...(isSpecificAddress(advertise) ? { advertise_addr: advertise } : {}),
-    ...(endpoint.host === "127.0.0.1" || endpoint.host === "localhost" ? {} : { client_addr: endpoint.host }),
+    ...(endpoint.host === "127.0.0.1" || endpoint.host === "localhost"
+      ? {}
+      : { client_addr: endpoint.host }),
     ...(endpoint.port === 8500 ? {} : { ports: { http: endpoint.port } }),
   };
 }

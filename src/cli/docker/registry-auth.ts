@@ -18,25 +18,40 @@ const TOKEN_USER = "<token>";
 /** Generous, because a credential helper may prompt the user to unlock a keyring. */
 const HELPER_TIMEOUT_MS = 60_000;
 
-export const WITH_REGISTRY_AUTH: DockerFlag = { name: "with-registry-auth", kind: "bool", help: "Send registry authentication details to swarm agents" };
+export const WITH_REGISTRY_AUTH: DockerFlag = {
+  name: "with-registry-auth",
+  kind: "bool",
+  help: "Send registry authentication details to swarm agents",
+};
 
 /**
  * Returns the header that passes the `docker login` credentials for a service's image to the nodes,
  * if `--with-registry-auth` is set. Prints a warning if there are no credentials.
  */
-export async function buildRegistryAuthHeaders(service: JsonObject, { flags, terminal }: Pick<DockerCommandContext, "flags" | "terminal">): Promise<Readonly<Record<string, string>>> {
+export async function buildRegistryAuthHeaders(
+  service: JsonObject,
+  { flags, terminal }: Pick<DockerCommandContext, "flags" | "terminal">,
+): Promise<Readonly<Record<string, string>>> {
   if (!flags.bool(WITH_REGISTRY_AUTH.name)) return {};
   const image = getStringAt(service, "TaskTemplate.ContainerSpec.Image");
   const registry = getRegistry(image);
   const { env } = terminal;
-  const file = join(env["DOCKER_CONFIG"] || join(env["HOME"] || homedir(), ".docker"), "config.json");
+  const file = join(
+    env["DOCKER_CONFIG"] || join(env["HOME"] || homedir(), ".docker"),
+    "config.json",
+  );
   const login = findCredentials(await readDockerConfig(file), registry, env);
   if (login === undefined) {
     terminal.error(`No login for ${registry} in ${file}: nodes pull ${image} without one`);
     return {};
   }
   const text = writeJson({ ...login, serveraddress: registry });
-  return { "x-registry-auth": Buffer.from(text).toString("base64").replaceAll("+", "-").replaceAll("/", "_") };
+  return {
+    "x-registry-auth": Buffer.from(text)
+      .toString("base64")
+      .replaceAll("+", "-")
+      .replaceAll("/", "_"),
+  };
 }
 
 /**
@@ -55,18 +70,29 @@ async function readDockerConfig(file: string): Promise<JsonObject> {
     const config = parseJsonFile(await readText(file));
     return isJsonObject(config) ? config : {};
   } catch (error) {
-    if (error instanceof JsonSyntaxError) throw new BadRequestError(`Cannot read ${file}: ${error.message}`, { cause: error });
+    if (error instanceof JsonSyntaxError)
+      throw new BadRequestError(`Cannot read ${file}: ${error.message}`, { cause: error });
     throw error;
   }
 }
 
-function findCredentials(config: JsonObject, registry: string, env: Environment): JsonObject | undefined {
+function findCredentials(
+  config: JsonObject,
+  registry: string,
+  env: Environment,
+): JsonObject | undefined {
   const helpers = config["credHelpers"];
   const helper = (isJsonObject(helpers) ? helpers[registry] : undefined) ?? config["credsStore"];
-  if (typeof helper === "string" && helper !== "") return queryCredentialHelper(`docker-credential-${helper}`, registry, env);
-  const [, login] = Object.entries(getObjectAt(config, "auths")).find(([address]) => getRegistryHost(address) === getRegistryHost(registry)) ?? [];
+  if (typeof helper === "string" && helper !== "")
+    return queryCredentialHelper(`docker-credential-${helper}`, registry, env);
+  const [, login] =
+    Object.entries(getObjectAt(config, "auths")).find(
+      ([address]) => getRegistryHost(address) === getRegistryHost(registry),
+    ) ?? [];
   if (!isJsonObject(login)) return undefined;
-  const [username, password = ""] = Buffer.from(getStringAt(login, "auth"), "base64").toString("utf8").split(/:(.*)/s);
+  const [username, password = ""] = Buffer.from(getStringAt(login, "auth"), "base64")
+    .toString("utf8")
+    .split(/:(.*)/s);
   const identitytoken = getStringAt(login, "identitytoken");
   if (identitytoken !== "") return { identitytoken };
   return username === undefined || username === "" ? undefined : { username, password };
@@ -81,13 +107,28 @@ function getRegistryHost(address: string): string {
  * Queries a helper using the docker-credential-helpers protocol. Returns `undefined` if it has no
  * credentials for the registry.
  */
-function queryCredentialHelper(program: string, registry: string, env: Environment): JsonObject | undefined {
-  const { error, status, stdout, stderr } = spawnSync(program, ["get"], { input: registry, env: { ...env }, encoding: "utf8", timeout: HELPER_TIMEOUT_MS });
-  if (error !== undefined) throw new BadRequestError(`Failed to get credentials for ${registry} from ${program}: ${error.message}`, { cause: error });
+function queryCredentialHelper(
+  program: string,
+  registry: string,
+  env: Environment,
+): JsonObject | undefined {
+  const { error, status, stdout, stderr } = spawnSync(program, ["get"], {
+    input: registry,
+    env: { ...env },
+    encoding: "utf8",
+    timeout: HELPER_TIMEOUT_MS,
+  });
+  if (error !== undefined)
+    throw new BadRequestError(
+      `Failed to get credentials for ${registry} from ${program}: ${error.message}`,
+      { cause: error },
+    );
   if (status !== 0) {
     // The protocol reports a missing login only by this text. Anything else is a real failure.
     if (stdout.includes("credentials not found")) return undefined;
-    throw new BadRequestError(`${program} failed for ${registry}: ${`${stdout} ${stderr}`.trim() || `exit status ${status}`}`);
+    throw new BadRequestError(
+      `${program} failed for ${registry}: ${`${stdout} ${stderr}`.trim() || `exit status ${status}`}`,
+    );
   }
   const response = parseWholeJson(stdout);
   if (!isJsonObject(response)) return undefined;

@@ -3,12 +3,12 @@ import { FileError } from "../../lib/util/file-error.ts";
 import type { JsonObject } from "../../lib/util/json.ts";
 import { readBytes } from "../input.ts";
 import type { DockerCommand } from "./command.ts";
-import { parseFilterFlags, LIST_FLAGS, printList } from "./format.ts";
-import { getObjectAt, getStringAt } from "./json.ts";
-import { formatLabelLines, prettyTime } from "./pretty/values.ts";
 import { compareNaturally, humanDuration } from "./display.ts";
+import { LIST_FLAGS, parseFilterFlags, printList } from "./format.ts";
+import { getObjectAt, getStringAt } from "./json.ts";
+import { createInspectCommand, createRemoveCommand, SWARM_OBJECT_KINDS } from "./objects.ts";
+import { formatLabelLines, prettyTime } from "./pretty/values.ts";
 import { parseKeyValuePairs } from "./spec/values.ts";
-import { createInspectCommand, SWARM_OBJECT_KINDS, createRemoveCommand } from "./objects.ts";
 
 export const secretCreate = createCommand("secret");
 export const configCreate = createCommand("config");
@@ -16,17 +16,34 @@ export const secretList = listCommand("secret");
 export const configList = listCommand("config");
 export const secretRemove = createRemoveCommand(SWARM_OBJECT_KINDS.secret);
 export const configRemove = createRemoveCommand(SWARM_OBJECT_KINDS.config);
-export const secretInspect = createInspectCommand({ kind: SWARM_OBJECT_KINDS.secret, pretty: prettySecret });
-export const configInspect = createInspectCommand({ kind: SWARM_OBJECT_KINDS.config, pretty: prettyConfig });
+export const secretInspect = createInspectCommand({
+  kind: SWARM_OBJECT_KINDS.secret,
+  pretty: prettySecret,
+});
+export const configInspect = createInspectCommand({
+  kind: SWARM_OBJECT_KINDS.config,
+  pretty: prettyConfig,
+});
 
 function createCommand(kind: "secret" | "config"): DockerCommand {
   const isSecret = kind === "secret";
   return {
-    usage: isSecret ? "secret create [OPTIONS] SECRET [file|-]" : "config create [OPTIONS] CONFIG file|-",
-    help: isSecret ? "Create a secret from a file or STDIN as content" : "Create a config from a file or STDIN",
+    usage: isSecret
+      ? "secret create [OPTIONS] SECRET [file|-]"
+      : "config create [OPTIONS] CONFIG file|-",
+    help: isSecret
+      ? "Create a secret from a file or STDIN as content"
+      : "Create a config from a file or STDIN",
     flags: [
-      ...(isSecret ? [{ name: "driver", short: "d", kind: "string", help: "Secret driver" } as const] : []),
-      { name: "label", short: "l", kind: "strings", help: `${isSecret ? "Secret" : "Config"} labels` },
+      ...(isSecret
+        ? [{ name: "driver", short: "d", kind: "string", help: "Secret driver" } as const]
+        : []),
+      {
+        name: "label",
+        short: "l",
+        kind: "strings",
+        help: `${isSecret ? "Secret" : "Config"} labels`,
+      },
       { name: "template-driver", kind: "string", help: "Template driver" },
     ],
     least: isSecret ? 1 : 2,
@@ -34,14 +51,22 @@ function createCommand(kind: "secret" | "config"): DockerCommand {
     async run({ flags, args, api, terminal }) {
       const [name = "", file = ""] = args;
       const driver = flags.string("driver");
-      if (driver !== "" && file !== "") throw new BadRequestError("When using secret driver secret data must be empty");
-      const data = file === "" ? undefined : file === "-" ? await terminal.input() : await readContent(file, isSecret);
+      if (driver !== "" && file !== "")
+        throw new BadRequestError("When using secret driver secret data must be empty");
+      const data =
+        file === ""
+          ? undefined
+          : file === "-"
+            ? await terminal.input()
+            : await readContent(file, isSecret);
       const body = {
         Name: name,
         Labels: parseKeyValuePairs(flags.strings("label")),
         ...(data === undefined ? {} : { Data: data.toString("base64") }),
         ...(driver === "" ? {} : { Driver: { Name: driver } }),
-        ...(flags.has("template-driver") ? { Templating: { Name: flags.string("template-driver") } } : {}),
+        ...(flags.has("template-driver")
+          ? { Templating: { Name: flags.string("template-driver") } }
+          : {}),
       };
       terminal.print(getStringAt(await api.request("POST", `/${kind}s/create`, { body }), "ID"));
       return 0;
@@ -54,14 +79,23 @@ async function readContent(file: string, isSecret: boolean): Promise<Buffer> {
     return await readBytes(file);
   } catch (error) {
     if (error instanceof FileError && isSecret)
-      throw new BadRequestError(`Error reading content from ${JSON.stringify(file)}: ${error.message}`, { cause: error });
+      throw new BadRequestError(
+        `Error reading content from ${JSON.stringify(file)}: ${error.message}`,
+        { cause: error },
+      );
     if (error instanceof FileError) throw new BadRequestError(error.message, { cause: error });
     throw error;
   }
 }
 
 function listCommand(kind: "secret" | "config"): DockerCommand {
-  const columns = { ID: "ID", Name: "NAME", ...(kind === "secret" ? { Driver: "DRIVER" } : {}), CreatedAt: "CREATED", UpdatedAt: "UPDATED" };
+  const columns = {
+    ID: "ID",
+    Name: "NAME",
+    ...(kind === "secret" ? { Driver: "DRIVER" } : {}),
+    CreatedAt: "CREATED",
+    UpdatedAt: "UPDATED",
+  };
   return {
     usage: `${kind} ls [OPTIONS]`,
     help: `List ${kind}s`,
@@ -71,7 +105,9 @@ function listCommand(kind: "secret" | "config"): DockerCommand {
     async run(call) {
       const { parseJsonTime, realClock } = await import("../../lib/platform/index.ts");
       const now = realClock.wall();
-      const rows = (await call.api.list(`/${kind}s`, { filters: parseFilterFlags(call.flags) })).map((row) => ({
+      const rows = (
+        await call.api.list(`/${kind}s`, { filters: parseFilterFlags(call.flags) })
+      ).map((row) => ({
         ID: getStringAt(row, "ID"),
         Name: getStringAt(row, "Spec.Name"),
         Driver: getStringAt(row, "Spec.Driver.Name"),

@@ -7,16 +7,25 @@ import { buildServiceSpec } from "./service-spec.ts";
 
 export const serviceCreate: DockerCommand = {
   usage: "service create [OPTIONS] IMAGE [COMMAND] [ARG...]",
-  help: "Create a new service: a program that the cluster keeps running with the specified number of replicas\n\nIf the image name is \"process\", the remaining arguments run as a plain process instead of a container. The PORT environment\nvariable contains a free port for the process to use.",
+  help: 'Create a new service: a program that the cluster keeps running with the specified number of replicas\n\nIf the image name is "process", the remaining arguments run as a plain process instead of a container. The PORT environment\nvariable contains a free port for the process to use.',
   flags: CREATE_FLAGS,
   least: 1,
   runsProgram: true,
   async run({ flags, args, terminal, api }) {
     const body = await buildServiceSpec({ flags, args, api, env: terminal.env });
-    const created = await api.request("POST", "/services/create", { body, headers: await buildRegistryAuthHeaders(body, { flags, terminal }) });
+    const created = await api.request("POST", "/services/create", {
+      body,
+      headers: await buildRegistryAuthHeaders(body, { flags, terminal }),
+    });
     for (const warning of getArrayAt(created, "Warnings")) terminal.error(String(warning));
     const id = getStringAt(created, "ID");
     terminal.print(id);
-    return flags.bool("detach") ? 0 : awaitService(api, id, flags.bool("quiet") ? { ...terminal, print: () => undefined } : terminal);
+    return flags.bool("detach")
+      ? 0
+      : awaitService(
+          api,
+          id,
+          flags.bool("quiet") ? { ...terminal, print: () => undefined } : terminal,
+        );
   },
 };

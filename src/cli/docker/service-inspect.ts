@@ -1,13 +1,18 @@
 import { getStringAt } from "./json.ts";
+import { createInspectCommand, createRemoveCommand, SWARM_OBJECT_KINDS } from "./objects.ts";
 import { prettyService } from "./pretty/service.ts";
-import { createInspectCommand, SWARM_OBJECT_KINDS, createRemoveCommand } from "./objects.ts";
 
 export const serviceInspect = createInspectCommand({
   kind: SWARM_OBJECT_KINDS.service,
   query: { insertDefaults: "true" },
   pretty: async (service, { api }) => {
     const networks = await api.list("/networks");
-    return prettyService(service, new Map(networks.map((network) => [getStringAt(network, "Id"), getStringAt(network, "Name")])));
+    return prettyService(
+      service,
+      new Map(
+        networks.map((network) => [getStringAt(network, "Id"), getStringAt(network, "Name")]),
+      ),
+    );
   },
 });
 

@@ -1,5 +1,5 @@
 import { FrameReader } from "../../lib/docker-client/index.ts";
-import type { DockerCommandContext, DockerCommand } from "./command.ts";
+import type { DockerCommand, DockerCommandContext } from "./command.ts";
 import { EngineResponseError } from "./engine-api.ts";
 import { getNumberAt, getObjectAt, getStringAt } from "./json.ts";
 
@@ -7,7 +7,8 @@ import { getNumberAt, getObjectAt, getStringAt } from "./json.ts";
  * Matches the node, service and task IDs that prefix a log line. They are displayed as
  * `web.1.2ca6a8ee4a29@node-1`.
  */
-const LOG_PREFIX = /^(\S+Z )?com\.docker\.swarm\.node\.id=[^,]*,com\.docker\.swarm\.service\.id=[^,]*,com\.docker\.swarm\.task\.id=(\S*) /;
+const LOG_PREFIX =
+  /^(\S+Z )?com\.docker\.swarm\.node\.id=[^,]*,com\.docker\.swarm\.service\.id=[^,]*,com\.docker\.swarm\.task\.id=(\S*) /;
 const STDERR_STREAM = 2;
 const SYSTEM_ERROR_STREAM = 3;
 
@@ -19,8 +20,17 @@ export const serviceLogs: DockerCommand = {
     { name: "no-task-ids", kind: "bool", help: "Do not include task IDs in output" },
     { name: "no-trunc", kind: "bool", help: "Do not truncate output" },
     { name: "raw", kind: "bool", help: "Do not neatly format logs" },
-    { name: "since", kind: "string", help: 'Show logs since timestamp (e.g. "2013-01-02T13:23:37Z") or relative (e.g. "42m" for 42 minutes)' },
-    { name: "tail", short: "n", kind: "string", help: "Number of lines to show from the end of the logs" },
+    {
+      name: "since",
+      kind: "string",
+      help: 'Show logs since timestamp (e.g. "2013-01-02T13:23:37Z") or relative (e.g. "42m" for 42 minutes)',
+    },
+    {
+      name: "tail",
+      short: "n",
+      kind: "string",
+      help: "Number of lines to show from the end of the logs",
+    },
     { name: "timestamps", short: "t", kind: "bool", help: "Show timestamps" },
   ],
   hasRawOutput: true,
@@ -46,7 +56,12 @@ export const serviceLogs: DockerCommand = {
     }
     if (message.statusCode !== 200) {
       message.resume();
-      throw new EngineResponseError(message.statusCode ?? 500, message.statusCode === 404 ? `no such task or service: ${name}` : `status ${message.statusCode}`);
+      throw new EngineResponseError(
+        message.statusCode ?? 500,
+        message.statusCode === 404
+          ? `no such task or service: ${name}`
+          : `status ${message.statusCode}`,
+      );
     }
     const frames = new FrameReader();
     for await (const chunk of message) {
@@ -91,7 +106,9 @@ class LogLineFormatter {
     const service = await api.object(`/services/${getStringAt(task, "ServiceID")}`);
     const node = await api.object(`/nodes/${getStringAt(task, "NodeID")}`);
     const slot = getNumberAt(task, "Slot") || getStringAt(task, "NodeID");
-    const id = flags.bool("no-task-ids") ? "" : `.${flags.bool("no-trunc") ? taskId : taskId.slice(0, 12)}`;
+    const id = flags.bool("no-task-ids")
+      ? ""
+      : `.${flags.bool("no-trunc") ? taskId : taskId.slice(0, 12)}`;
     return `${getStringAt(getObjectAt(service, "Spec"), "Name")}.${slot}${id}@${getStringAt(getObjectAt(node, "Description"), "Hostname")}`;
   }
 }

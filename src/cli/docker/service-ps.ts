@@ -23,8 +23,15 @@ export const servicePs: DockerCommand = {
       }
     }
     if (found.length > 0) {
-      const filters = { ...parseFilterFlags(flags), service: found.map((service) => getStringAt(service, "ID")) };
-      await printTasks(call, await api.list("/tasks", { filters }), flags.bool("no-trunc") || flags.bool("quiet"));
+      const filters = {
+        ...parseFilterFlags(flags),
+        service: found.map((service) => getStringAt(service, "ID")),
+      };
+      await printTasks(
+        call,
+        await api.list("/tasks", { filters }),
+        flags.bool("no-trunc") || flags.bool("quiet"),
+      );
     }
     if (missing.length === 0) return 0;
     terminal.error(missing.join("\n"));

@@ -12,16 +12,34 @@ the old task keeps running there until the node reconnects.
     $ kvorum service release db                   every replica that waits for its node
     $ kvorum service release db.2                 one replica
     $ kvorum service release --node node-3 db.2   after copying the data to node-3`,
-  flags: [{ name: "node", kind: "string", value: "node", help: "Bind the replica to this node instead of letting the scheduler choose" }],
+  flags: [
+    {
+      name: "node",
+      kind: "string",
+      value: "node",
+      help: "Bind the replica to this node instead of letting the scheduler choose",
+    },
+  ],
   least: 1,
   most: 1,
   async run({ args: [name = ""], api, flags, terminal }) {
     const [, service = name, slot] = /^(.+)\.(\d+)$/.exec(name) ?? [];
-    const query = { ...(slot === undefined ? {} : { slot }), ...(flags.has("node") ? { node: flags.string("node") } : {}) };
-    const result = await api.request("POST", `/services/${encodeURIComponent(service)}/release`, { query });
+    const query = {
+      ...(slot === undefined ? {} : { slot }),
+      ...(flags.has("node") ? { node: flags.string("node") } : {}),
+    };
+    const result = await api.request("POST", `/services/${encodeURIComponent(service)}/release`, {
+      query,
+    });
     for (const entry of getArrayAt(result, "released").filter(isJsonObject)) {
-      const [slotName, from, to] = [getStringAt(entry, "slot"), getStringAt(entry, "from"), getStringAt(entry, "to")];
-      terminal.print(to === "" ? `${slotName} released from ${from}` : `${slotName} bound to ${to}`);
+      const [slotName, from, to] = [
+        getStringAt(entry, "slot"),
+        getStringAt(entry, "from"),
+        getStringAt(entry, "to"),
+      ];
+      terminal.print(
+        to === "" ? `${slotName} released from ${from}` : `${slotName} bound to ${to}`,
+      );
     }
     return 0;
   },

@@ -1,21 +1,30 @@
 import { goQuote } from "../../lib/util/go-quote.ts";
-import type { DockerCommandContext, DockerCommand } from "./command.ts";
+import type { DockerCommand, DockerCommandContext } from "./command.ts";
 import { awaitService } from "./converge.ts";
 import { EngineResponseError } from "./engine-api.ts";
 import { getNumberAt, getObjectAt, getStringAt } from "./json.ts";
+import { getSwarmObject, SWARM_OBJECT_KINDS } from "./objects.ts";
 import { setAtPath } from "./spec/edit.ts";
-import { SWARM_OBJECT_KINDS, getSwarmObject } from "./objects.ts";
 
 export const serviceScale: DockerCommand = {
   usage: "service scale SERVICE=REPLICAS [SERVICE=REPLICAS...]",
   help: "Scale one or multiple replicated services",
-  flags: [{ name: "detach", short: "d", kind: "bool", help: "Exit immediately instead of waiting for the service to converge" }],
+  flags: [
+    {
+      name: "detach",
+      short: "d",
+      kind: "bool",
+      help: "Exit immediately instead of waiting for the service to converge",
+    },
+  ],
   least: 1,
   async run(call) {
     const { args, flags, api, terminal } = call;
     const malformed = args.find((arg) => !/^[^=]+=/.test(arg));
     if (malformed !== undefined) {
-      terminal.error(`Invalid scale specifier '${malformed}'.\nSee 'kvorum service scale --help'.\n\nUsage:  kvorum ${this.usage}\n\n${this.help}`);
+      terminal.error(
+        `Invalid scale specifier '${malformed}'.\nSee 'kvorum service scale --help'.\n\nUsage:  kvorum ${this.usage}\n\n${this.help}`,
+      );
       return 1;
     }
     const errors: string[] = [];
@@ -30,20 +39,32 @@ export const serviceScale: DockerCommand = {
       }
     }
     let code = 0;
-    if (!flags.bool("detach")) for (const id of scaled) code = Math.max(code, await awaitService(api, id, terminal));
+    if (!flags.bool("detach"))
+      for (const id of scaled) code = Math.max(code, await awaitService(api, id, terminal));
     if (errors.length > 0) terminal.error(errors.join("\n"));
     return errors.length > 0 ? 1 : code;
   },
 };
 
-async function scale(call: DockerCommandContext, name: string, replicas: string): Promise<{ readonly id: string } | { readonly fault: string }> {
-  if (!/^\d+$/.test(replicas)) return { fault: `invalid replicas value ${replicas}: strconv.ParseUint: parsing ${goQuote(replicas)}: invalid syntax` };
+async function scale(
+  call: DockerCommandContext,
+  name: string,
+  replicas: string,
+): Promise<{ readonly id: string } | { readonly fault: string }> {
+  if (!/^\d+$/.test(replicas))
+    return {
+      fault: `invalid replicas value ${replicas}: strconv.ParseUint: parsing ${goQuote(replicas)}: invalid syntax`,
+    };
   try {
     const service = await getSwarmObject(call, SWARM_OBJECT_KINDS.service, name);
     const spec = getObjectAt(service, "Spec");
     const [mode = ""] = Object.keys(getObjectAt(spec, "Mode"));
-    const path = { Replicated: "Mode.Replicated.Replicas", ReplicatedJob: "Mode.ReplicatedJob.TotalCompletions" }[mode];
-    if (path === undefined) return { fault: "scale can only be used with replicated or replicated-job mode" };
+    const path = {
+      Replicated: "Mode.Replicated.Replicas",
+      ReplicatedJob: "Mode.ReplicatedJob.TotalCompletions",
+    }[mode];
+    if (path === undefined)
+      return { fault: "scale can only be used with replicated or replicated-job mode" };
     const id = getStringAt(service, "ID");
     await call.api.request("POST", `/services/${id}/update`, {
       query: { version: getNumberAt(service, "Version.Index") },

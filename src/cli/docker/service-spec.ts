@@ -7,28 +7,63 @@ import { createInvalidFlagError } from "./flags.ts";
 import { CREATE_FLAGS } from "./service-flags.ts";
 import { loadEnvironmentVariables } from "./spec/environment.ts";
 import { parseMountFlag } from "./spec/mounts.ts";
-import { buildHealthcheck, getDurationFlagNs, buildRestartPolicy, buildUpdateConfig } from "./spec/policies.ts";
+import {
+  buildHealthcheck,
+  buildRestartPolicy,
+  buildUpdateConfig,
+  getDurationFlagNs,
+} from "./spec/policies.ts";
 import { parsePublishFlag } from "./spec/ports.ts";
-import { resolveFileReferences, parseGenericResourceFlag, resolveNetworkAttachments, parseNetworkFlag, parseFileReference } from "./spec/references.ts";
-import { parseByteSize, parseNanoCpus, parseKeyValuePairs, splitAt, splitShellWords } from "./spec/values.ts";
+import {
+  parseFileReference,
+  parseGenericResourceFlag,
+  parseNetworkFlag,
+  resolveFileReferences,
+  resolveNetworkAttachments,
+} from "./spec/references.ts";
+import {
+  parseByteSize,
+  parseKeyValuePairs,
+  parseNanoCpus,
+  splitAt,
+  splitShellWords,
+} from "./spec/values.ts";
 
 /** Parses a flag's value, and converts any error to Docker's invalid argument error. */
 export function parseFlagValue<T>(flag: string, text: string, read: (text: string) => T): T {
   try {
     return read(text);
   } catch (error) {
-    const spec = CREATE_FLAGS.find(({ name }) => name === flag) ?? { name: flag, kind: "string", help: "" };
-    throw createInvalidFlagError(spec, text, error instanceof Error ? error.message : String(error));
+    const spec = CREATE_FLAGS.find(({ name }) => name === flag) ?? {
+      name: flag,
+      kind: "string",
+      help: "",
+    };
+    throw createInvalidFlagError(
+      spec,
+      text,
+      error instanceof Error ? error.message : String(error),
+    );
   }
 }
 
 /** Omits fields that are undefined, false or empty. */
-export function omitEmpty(fields: Readonly<Record<string, JsonValue | undefined>>): Record<string, JsonValue> {
-  return Object.fromEntries(Object.entries(fields).filter((entry): entry is [string, JsonValue] => entry[1] !== undefined && !isEmpty(entry[1])));
+export function omitEmpty(
+  fields: Readonly<Record<string, JsonValue | undefined>>,
+): Record<string, JsonValue> {
+  return Object.fromEntries(
+    Object.entries(fields).filter(
+      (entry): entry is [string, JsonValue] => entry[1] !== undefined && !isEmpty(entry[1]),
+    ),
+  );
 }
 
 function isEmpty(value: JsonValue): boolean {
-  return value === "" || value === false || (typeof value === "object" && value !== null && Object.keys(value).length === 0);
+  return (
+    value === "" ||
+    value === false ||
+    (typeof value === "object" && value !== null && Object.keys(value).length === 0)
+  );
 }
 
 interface ServiceSpecInput {
@@ -39,37 +74,63 @@ interface ServiceSpecInput {
 }
 
 /** Builds the Engine API spec of a new service from the command line. */
-export async function buildServiceSpec({ flags, args, api, env }: ServiceSpecInput): Promise<JsonObject> {
+export async function buildServiceSpec({
+  flags,
+  args,
+  api,
+  env,
+}: ServiceSpecInput): Promise<JsonObject> {
   const job = flags.string("mode").endsWith("-job");
   const constraints = flags.strings("constraint");
-  const preferences = flags.strings("placement-pref").map((text) => parseFlagValue("placement-pref", text, parsePlacementPreference));
+  const preferences = flags
+    .strings("placement-pref")
+    .map((text) => parseFlagValue("placement-pref", text, parsePlacementPreference));
   const networks = await resolveNetworkAttachments(
     api,
     flags.strings("network").map((text) => parseFlagValue("network", text, parseNetworkFlag)),
   );
   const maxReplicas = Number(flags.big("replicas-max-per-node") ?? 0n);
-  const ports = flags.strings("publish").flatMap((text) => parseFlagValue("publish", text, parsePublishFlag));
+  const ports = flags
+    .strings("publish")
+    .flatMap((text) => parseFlagValue("publish", text, parsePublishFlag));
   const update = buildUpdateConfig(flags, "update");
   const rollback = buildUpdateConfig(flags, "rollback");
-  if (job && (update !== undefined || rollback !== undefined)) throw new BadRequestError("update and rollback configuration is not supported for jobs");
+  if (job && (update !== undefined || rollback !== undefined))
+    throw new BadRequestError("update and rollback configuration is not supported for jobs");
   return {
     ...omitEmpty({ Name: flags.string("name") }),
     Labels: parseKeyValuePairs(flags.strings("label")),
     TaskTemplate: {
       ContainerSpec: await buildContainerSpec({ flags, args, api, env }),
-      ...omitEmpty({ Networks: networks, RestartPolicy: buildRestartPolicy(flags), LogDriver: buildLogDriver(flags) }),
+      ...omitEmpty({
+        Networks: networks,
+        RestartPolicy: buildRestartPolicy(flags),
+        LogDriver: buildLogDriver(flags),
+      }),
       Resources: buildResourceRequirements(flags),
-      Placement: omitEmpty({ Constraints: [...constraints], Preferences: preferences, MaxReplicas: maxReplicas === 0 ? undefined : maxReplicas }),
+      Placement: omitEmpty({
+        Constraints: [...constraints],
+        Preferences: preferences,
+        MaxReplicas: maxReplicas === 0 ? undefined : maxReplicas,
+      }),
       ForceUpdate: 0,
     },
     Mode: buildMode(flags),
     ...(update === undefined ? {} : { UpdateConfig: update }),
     ...(rollback === undefined ? {} : { RollbackConfig: rollback }),
-    EndpointSpec: { Mode: flags.string("endpoint-mode", "vip").toLowerCase(), ...(ports.length === 0 ? {} : { Ports: ports.map((port) => ({ ...port })) }) },
+    EndpointSpec: {
+      Mode: flags.string("endpoint-mode", "vip").toLowerCase(),
+      ...(ports.length === 0 ? {} : { Ports: ports.map((port) => ({ ...port })) }),
+    },
   };
 }
 
-async function buildContainerSpec({ flags, args: [image = "", ...args], api, env }: ServiceSpecInput): Promise<JsonObject> {
+async function buildContainerSpec({
+  flags,
+  args: [image = "", ...args],
+  api,
+  env,
+}: ServiceSpecInput): Promise<JsonObject> {
   const resolveReferences = (kind: "secret" | "config"): ReturnType<typeof resolveFileReferences> =>
     resolveFileReferences(
       api,
@@ -81,9 +142,13 @@ async function buildContainerSpec({ flags, args: [image = "", ...args], api, env
     Init: flags.bool("init"),
     ...omitEmpty({
       Labels: parseKeyValuePairs(flags.strings("container-label")),
-      Command: flags.has("entrypoint") ? parseFlagValue("entrypoint", flags.string("entrypoint"), splitShellWords) : undefined,
+      Command: flags.has("entrypoint")
+        ? parseFlagValue("entrypoint", flags.string("entrypoint"), splitShellWords)
+        : undefined,
       Args: args,
-      Env: [...(await loadEnvironmentVariables(flags.strings("env-file"), flags.strings("env"), env))],
+      Env: [
+        ...(await loadEnvironmentVariables(flags.strings("env-file"), flags.strings("env"), env)),
+      ],
       Hostname: flags.string("hostname"),
       Dir: flags.string("workdir"),
       User: flags.string("user"),
@@ -102,8 +167,14 @@ async function buildContainerSpec({ flags, args: [image = "", ...args], api, env
       CapabilityDrop: normalizeCapabilities(flags.strings("cap-drop")),
       Ulimits: flags.strings("ulimit").map((text) => parseFlagValue("ulimit", text, parseUlimit)),
     }),
-    DNSConfig: omitEmpty({ Nameservers: [...flags.strings("dns")], Search: [...flags.strings("dns-search")], Options: [...flags.strings("dns-option")] }),
-    ...(flags.has("stop-grace-period") ? { StopGracePeriod: getDurationFlagNs(flags, "stop-grace-period") ?? 0 } : {}),
+    DNSConfig: omitEmpty({
+      Nameservers: [...flags.strings("dns")],
+      Search: [...flags.strings("dns-search")],
+      Options: [...flags.strings("dns-option")],
+    }),
+    ...(flags.has("stop-grace-period")
+      ? { StopGracePeriod: getDurationFlagNs(flags, "stop-grace-period") ?? 0 }
+      : {}),
   };
 }
 
@@ -112,7 +183,9 @@ async function buildContainerSpec({ flags, args: [image = "", ...args], api, env
  * unchanged.
  */
 export function withDefaultTag(image: string): string {
-  return image === "process" || image.includes("@") || /:[^/]*$/.test(image) ? image : `${image}:latest`;
+  return image === "process" || image.includes("@") || /:[^/]*$/.test(image)
+    ? image
+    : `${image}:latest`;
 }
 
 function buildMode(flags: Flags): JsonObject {
@@ -120,10 +193,14 @@ function buildMode(flags: Flags): JsonObject {
   const replicas = flags.big("replicas");
   const concurrent = flags.big("max-concurrent");
   const isGlobal = mode === "global" || mode === "global-job";
-  if (isGlobal && replicas !== undefined) throw new BadRequestError("replicas can only be used with replicated or replicated-job mode");
+  if (isGlobal && replicas !== undefined)
+    throw new BadRequestError("replicas can only be used with replicated or replicated-job mode");
   if (isGlobal && flags.has("replicas-max-per-node"))
-    throw new BadRequestError("replicas-max-per-node can only be used with replicated or replicated-job mode");
-  if (mode !== "replicated-job" && concurrent !== undefined) throw new BadRequestError("max-concurrent can only be used with replicated-job mode");
+    throw new BadRequestError(
+      "replicas-max-per-node can only be used with replicated or replicated-job mode",
+    );
+  if (mode !== "replicated-job" && concurrent !== undefined)
+    throw new BadRequestError("max-concurrent can only be used with replicated-job mode");
   switch (mode) {
     case "global":
       return { Global: {} };
@@ -147,8 +224,12 @@ function buildMode(flags: Flags): JsonObject {
 
 /** Applies the limit and reservation flags to the existing resource requirements. */
 export function buildResourceRequirements(flags: Flags, before: JsonObject = {}): JsonObject {
-  const [limits, reservations] = [before["Limits"], before["Reservations"]] as readonly (JsonObject | undefined)[];
-  const amount = (flag: string, read: (text: string) => number): number | undefined => (flags.has(flag) ? parseFlagValue(flag, flags.string(flag), read) : undefined);
+  const [limits, reservations] = [before["Limits"], before["Reservations"]] as readonly (
+    | JsonObject
+    | undefined
+  )[];
+  const amount = (flag: string, read: (text: string) => number): number | undefined =>
+    flags.has(flag) ? parseFlagValue(flag, flags.string(flag), read) : undefined;
   const generic = flags.strings("generic-resource").flatMap(parseGenericResourceFlag);
   const both = {
     Limits: {
@@ -161,7 +242,11 @@ export function buildResourceRequirements(flags: Flags, before: JsonObject = {})
     },
     Reservations: {
       ...reservations,
-      ...omitEmpty({ NanoCPUs: amount("reserve-cpu", parseNanoCpus), MemoryBytes: amount("reserve-memory", parseByteSize), GenericResources: generic }),
+      ...omitEmpty({
+        NanoCPUs: amount("reserve-cpu", parseNanoCpus),
+        MemoryBytes: amount("reserve-memory", parseByteSize),
+        GenericResources: generic,
+      }),
     },
   };
   return both;
@@ -175,19 +260,26 @@ export function buildLogDriver(flags: Flags): JsonObject | undefined {
 
 export function parsePlacementPreference(text: string): JsonObject {
   const [strategy, value] = splitAt(text);
-  if (!text.includes("=")) throw new Error('placement preference must be of the format "<strategy>=<arg>"');
-  if (strategy !== "spread") throw new Error(`unsupported placement preference ${strategy} (only spread is supported)`);
+  if (!text.includes("="))
+    throw new Error('placement preference must be of the format "<strategy>=<arg>"');
+  if (strategy !== "spread")
+    throw new Error(`unsupported placement preference ${strategy} (only spread is supported)`);
   return { Spread: { SpreadDescriptor: value } };
 }
 
 /** Converts `name:address` to an `/etc/hosts` line. */
 export function parseHostEntry(text: string): string {
   const [name, address] = splitAt(text, ":");
-  if (address === "" || name === "") throw new Error(`bad format for add-host: ${JSON.stringify(text)}`);
+  if (address === "" || name === "")
+    throw new Error(`bad format for add-host: ${JSON.stringify(text)}`);
   return `${address} ${name}`;
 }
 
-const ULIMITS = new Set("core cpu data fsize locks memlock msgqueue nice nofile nproc rss rtprio rttime sigpending stack".split(" "));
+const ULIMITS = new Set(
+  "core cpu data fsize locks memlock msgqueue nice nofile nproc rss rtprio rttime sigpending stack".split(
+    " ",
+  ),
+);
 
 export function parseUlimit(text: string): JsonObject {
   const [name, value] = splitAt(text);
@@ -195,8 +287,13 @@ export function parseUlimit(text: string): JsonObject {
   if (value === "") throw new Error(`invalid ulimit argument: ${text}`);
   if (!ULIMITS.has(name)) throw new Error(`invalid ulimit type: ${name}`);
   if (!/^-?\d+$/.test(soft) || !/^-?\d+$/.test(hard))
-    throw new Error(`strconv.ParseInt: parsing ${JSON.stringify(/^-?\d+$/.test(soft) ? hard : soft)}: invalid syntax`);
-  if (Number(hard) !== -1 && Number(soft) > Number(hard)) throw new Error(`ulimit soft limit must be less than or equal to hard limit: ${soft} > ${hard}`);
+    throw new Error(
+      `strconv.ParseInt: parsing ${JSON.stringify(/^-?\d+$/.test(soft) ? hard : soft)}: invalid syntax`,
+    );
+  if (Number(hard) !== -1 && Number(soft) > Number(hard))
+    throw new Error(
+      `ulimit soft limit must be less than or equal to hard limit: ${soft} > ${hard}`,
+    );
   return { Name: name, Hard: Number(hard), Soft: Number(soft) };
 }
 
@@ -205,6 +302,8 @@ export function parseUlimit(text: string): JsonObject {
  * `CAP_NET_ADMIN`.
  */
 export function normalizeCapabilities(names: readonly string[]): string[] {
-  const all = names.map((name) => name.trim().toUpperCase()).map((name) => (name === "ALL" || name.startsWith("CAP_") ? name : `CAP_${name}`));
+  const all = names
+    .map((name) => name.trim().toUpperCase())
+    .map((name) => (name === "ALL" || name.startsWith("CAP_") ? name : `CAP_${name}`));
   return [...new Set(all)].sort();
 }

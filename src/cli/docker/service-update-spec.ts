@@ -4,13 +4,33 @@ import type { JsonObject, JsonValue } from "../../lib/util/json.ts";
 import type { Flags } from "../flags.ts";
 import type { EngineApi } from "./engine-api.ts";
 import { getAtPath, getNumberAt, getObjectAt, getStringAt } from "./json.ts";
-import { normalizeCapabilities, parseHostEntry, buildLogDriver, parsePlacementPreference, parseFlagValue, buildResourceRequirements, withDefaultTag, parseUlimit } from "./service-spec.ts";
-import { setAtPath, editSpecList, editSpecMap, type ListEdit } from "./spec/edit.ts";
+import {
+  buildLogDriver,
+  buildResourceRequirements,
+  normalizeCapabilities,
+  parseFlagValue,
+  parseHostEntry,
+  parsePlacementPreference,
+  parseUlimit,
+  withDefaultTag,
+} from "./service-spec.ts";
+import { editSpecList, editSpecMap, type ListEdit, setAtPath } from "./spec/edit.ts";
 import { loadEnvironmentVariables } from "./spec/environment.ts";
 import { parseMountFlag } from "./spec/mounts.ts";
-import { buildHealthcheck, getDurationFlagNs, buildRestartPolicy, buildUpdateConfig } from "./spec/policies.ts";
+import {
+  buildHealthcheck,
+  buildRestartPolicy,
+  buildUpdateConfig,
+  getDurationFlagNs,
+} from "./spec/policies.ts";
 import { parsePublishFlag } from "./spec/ports.ts";
-import { resolveFileReferences, parseGenericResourceFlag, resolveNetworkAttachments, parseNetworkFlag, parseFileReference } from "./spec/references.ts";
+import {
+  parseFileReference,
+  parseGenericResourceFlag,
+  parseNetworkFlag,
+  resolveFileReferences,
+  resolveNetworkAttachments,
+} from "./spec/references.ts";
 import { parseKeyValuePairs, splitShellWords } from "./spec/values.ts";
 
 const CONTAINER = "TaskTemplate.ContainerSpec";
@@ -27,13 +47,21 @@ export async function applyUpdateFlags(before: JsonObject, change: Change): Prom
   let spec = withSimpleFields(before, flags);
   spec = withPolicies(spec, flags);
   spec = withMode(spec, flags);
-  for (const [name, path] of PAIRS) spec = editSpecMap(spec, path, { add: parseKeyValuePairs(flags.strings(`${name}-add`)), remove: flags.strings(`${name}-rm`) });
+  for (const [name, path] of PAIRS)
+    spec = editSpecMap(spec, path, {
+      add: parseKeyValuePairs(flags.strings(`${name}-add`)),
+      remove: flags.strings(`${name}-rm`),
+    });
   for (const [name, { read, ...edit }] of Object.entries(LISTS)) {
-    const add = flags.strings(`${name}-add`).flatMap((text) => parseFlagValue(`${name}-add`, text, read));
+    const add = flags
+      .strings(`${name}-add`)
+      .flatMap((text) => parseFlagValue(`${name}-add`, text, read));
     spec = editSpecList(spec, edit, { add, remove: flags.strings(`${name}-rm`) });
   }
   spec = await withReferences(spec, change);
-  return flags.bool("force") ? setAtPath(spec, "TaskTemplate.ForceUpdate", getNumberAt(spec, "TaskTemplate.ForceUpdate") + 1) : spec;
+  return flags.bool("force")
+    ? setAtPath(spec, "TaskTemplate.ForceUpdate", getNumberAt(spec, "TaskTemplate.ForceUpdate") + 1)
+    : spec;
 }
 
 /** Flags whose value is copied into the spec unchanged. */
@@ -45,31 +73,57 @@ const STRING_FLAGS: Readonly<Record<string, string>> = {
   workdir: `${CONTAINER}.Dir`,
   "endpoint-mode": "EndpointSpec.Mode",
 };
-const BOOLEAN_FLAGS: Readonly<Record<string, string>> = { init: `${CONTAINER}.Init`, "read-only": `${CONTAINER}.ReadOnly`, tty: `${CONTAINER}.TTY` };
-const COMMAND_FLAGS: Readonly<Record<string, string>> = { args: `${CONTAINER}.Args`, entrypoint: `${CONTAINER}.Command` };
+const BOOLEAN_FLAGS: Readonly<Record<string, string>> = {
+  init: `${CONTAINER}.Init`,
+  "read-only": `${CONTAINER}.ReadOnly`,
+  tty: `${CONTAINER}.TTY`,
+};
+const COMMAND_FLAGS: Readonly<Record<string, string>> = {
+  args: `${CONTAINER}.Args`,
+  entrypoint: `${CONTAINER}.Command`,
+};
 
 function withSimpleFields(before: JsonObject, flags: Flags): JsonObject {
   let spec = before;
-  for (const [name, path] of Object.entries(STRING_FLAGS)) if (flags.has(name)) spec = setAtPath(spec, path, flags.string(name));
-  for (const [name, path] of Object.entries(BOOLEAN_FLAGS)) if (flags.has(name)) spec = setAtPath(spec, path, flags.bool(name));
-  for (const [name, path] of Object.entries(COMMAND_FLAGS)) if (flags.has(name)) spec = setAtPath(spec, path, parseFlagValue(name, flags.string(name), splitShellWords));
-  if (flags.has("image")) spec = setAtPath(spec, `${CONTAINER}.Image`, withDefaultTag(flags.string("image")));
-  if (flags.has("stop-grace-period")) spec = setAtPath(spec, `${CONTAINER}.StopGracePeriod`, getDurationFlagNs(flags, "stop-grace-period"));
+  for (const [name, path] of Object.entries(STRING_FLAGS))
+    if (flags.has(name)) spec = setAtPath(spec, path, flags.string(name));
+  for (const [name, path] of Object.entries(BOOLEAN_FLAGS))
+    if (flags.has(name)) spec = setAtPath(spec, path, flags.bool(name));
+  for (const [name, path] of Object.entries(COMMAND_FLAGS))
+    if (flags.has(name))
+      spec = setAtPath(spec, path, parseFlagValue(name, flags.string(name), splitShellWords));
+  if (flags.has("image"))
+    spec = setAtPath(spec, `${CONTAINER}.Image`, withDefaultTag(flags.string("image")));
+  if (flags.has("stop-grace-period"))
+    spec = setAtPath(
+      spec,
+      `${CONTAINER}.StopGracePeriod`,
+      getDurationFlagNs(flags, "stop-grace-period"),
+    );
   return spec;
 }
 
 function withPolicies(before: JsonObject, flags: Flags): JsonObject {
-  const own = (path: string): JsonObject | undefined => (getAtPath(before, path) === undefined ? undefined : getObjectAt(before, path));
+  const own = (path: string): JsonObject | undefined =>
+    getAtPath(before, path) === undefined ? undefined : getObjectAt(before, path);
   let spec = before;
   const put = (path: string, value: JsonObject | undefined): void => {
-    if (value !== undefined && value !== getAtPath(before, path)) spec = setAtPath(spec, path, value);
+    if (value !== undefined && value !== getAtPath(before, path))
+      spec = setAtPath(spec, path, value);
   };
   put("UpdateConfig", buildUpdateConfig(flags, "update", own("UpdateConfig")));
   put("RollbackConfig", buildUpdateConfig(flags, "rollback", own("RollbackConfig")));
   put("TaskTemplate.RestartPolicy", buildRestartPolicy(flags, own("TaskTemplate.RestartPolicy")));
   put(`${CONTAINER}.Healthcheck`, buildHealthcheck(flags, own(`${CONTAINER}.Healthcheck`)));
-  if (["limit-cpu", "limit-memory", "limit-pids", "reserve-cpu", "reserve-memory"].some((name) => flags.has(name)))
-    put("TaskTemplate.Resources", buildResourceRequirements(flags, getObjectAt(before, "TaskTemplate.Resources")));
+  if (
+    ["limit-cpu", "limit-memory", "limit-pids", "reserve-cpu", "reserve-memory"].some((name) =>
+      flags.has(name),
+    )
+  )
+    put(
+      "TaskTemplate.Resources",
+      buildResourceRequirements(flags, getObjectAt(before, "TaskTemplate.Resources")),
+    );
   put("TaskTemplate.LogDriver", buildLogDriver(flags));
   return spec;
 }
@@ -79,13 +133,21 @@ function withMode(before: JsonObject, flags: Flags): JsonObject {
   const replicas = flags.big("replicas");
   const [mode = ""] = Object.keys(getObjectAt(before, "Mode"));
   if (replicas !== undefined) {
-    if (mode !== "Replicated" && mode !== "ReplicatedJob") throw new BadRequestError("replicas can only be used with replicated or replicated-job mode");
-    spec = setAtPath(spec, mode === "Replicated" ? "Mode.Replicated.Replicas" : "Mode.ReplicatedJob.TotalCompletions", Number(replicas));
+    if (mode !== "Replicated" && mode !== "ReplicatedJob")
+      throw new BadRequestError("replicas can only be used with replicated or replicated-job mode");
+    spec = setAtPath(
+      spec,
+      mode === "Replicated" ? "Mode.Replicated.Replicas" : "Mode.ReplicatedJob.TotalCompletions",
+      Number(replicas),
+    );
   }
   const concurrent = flags.big("max-concurrent");
-  if (concurrent !== undefined && mode === "ReplicatedJob") spec = setAtPath(spec, "Mode.ReplicatedJob.MaxConcurrent", Number(concurrent));
+  if (concurrent !== undefined && mode === "ReplicatedJob")
+    spec = setAtPath(spec, "Mode.ReplicatedJob.MaxConcurrent", Number(concurrent));
   const most = flags.big("replicas-max-per-node");
-  return most === undefined ? spec : setAtPath(spec, "TaskTemplate.Placement.MaxReplicas", Number(most));
+  return most === undefined
+    ? spec
+    : setAtPath(spec, "TaskTemplate.Placement.MaxReplicas", Number(most));
 }
 
 const PAIRS: readonly (readonly [flag: string, path: string])[] = [
@@ -95,14 +157,18 @@ const PAIRS: readonly (readonly [flag: string, path: string])[] = [
 ];
 
 const asText = (item: JsonValue): string => String(item);
-const plain = (path: string): ListEdit & { readonly read: (text: string) => readonly JsonValue[] } => ({
+const plain = (
+  path: string,
+): ListEdit & { readonly read: (text: string) => readonly JsonValue[] } => ({
   path,
   keyOf: asText,
   sorted: true,
   read: (text) => [text],
 });
 
-const LISTS: Readonly<Record<string, ListEdit & { readonly read: (text: string) => readonly JsonValue[] }>> = {
+const LISTS: Readonly<
+  Record<string, ListEdit & { readonly read: (text: string) => readonly JsonValue[] }>
+> = {
   constraint: plain("TaskTemplate.Placement.Constraints"),
   group: plain(`${CONTAINER}.Groups`),
   dns: plain(`${CONTAINER}.DNSConfig.Nameservers`),
@@ -116,7 +182,10 @@ const LISTS: Readonly<Record<string, ListEdit & { readonly read: (text: string) 
   host: {
     path: `${CONTAINER}.Hosts`,
     keyOf: asText,
-    removes: (text) => (item) => (text.includes(":") ? item === parseHostEntry(text) : asText(item).split(/\s+/).slice(1).includes(text)),
+    removes: (text) => (item) =>
+      text.includes(":")
+        ? item === parseHostEntry(text)
+        : asText(item).split(/\s+/).slice(1).includes(text),
     read: (text) => [parseHostEntry(text)],
   },
   mount: {
@@ -126,11 +195,16 @@ const LISTS: Readonly<Record<string, ListEdit & { readonly read: (text: string) 
   },
   publish: {
     path: "EndpointSpec.Ports",
-    keyOf: (item) => `${getNumberAt(item, "PublishedPort")}:${getNumberAt(item, "TargetPort")}/${getStringAt(item, "Protocol")}/${getStringAt(item, "PublishMode")}`,
+    keyOf: (item) =>
+      `${getNumberAt(item, "PublishedPort")}:${getNumberAt(item, "TargetPort")}/${getStringAt(item, "Protocol")}/${getStringAt(item, "PublishMode")}`,
     removes: (text) => {
       const ports = parsePublishFlag(text);
       return (item) =>
-        ports.some(({ TargetPort, Protocol }) => getNumberAt(item, "TargetPort") === TargetPort && (getStringAt(item, "Protocol") || "tcp") === Protocol);
+        ports.some(
+          ({ TargetPort, Protocol }) =>
+            getNumberAt(item, "TargetPort") === TargetPort &&
+            (getStringAt(item, "Protocol") || "tcp") === Protocol,
+        );
     },
     read: (text) => parsePublishFlag(text).map((port) => ({ ...port })),
   },
@@ -142,42 +216,73 @@ const LISTS: Readonly<Record<string, ListEdit & { readonly read: (text: string) 
   },
   "generic-resource": {
     path: "TaskTemplate.Resources.Reservations.GenericResources",
-    keyOf: (item) => getStringAt(item, "DiscreteResourceSpec.Kind") || getStringAt(item, "NamedResourceSpec.Kind"),
+    keyOf: (item) =>
+      getStringAt(item, "DiscreteResourceSpec.Kind") || getStringAt(item, "NamedResourceSpec.Kind"),
     read: parseGenericResourceFlag,
   },
 };
 
 /** Applies the flags that require a lookup in the cluster or the local environment. */
-async function withReferences(before: JsonObject, { flags, api, env }: Change): Promise<JsonObject> {
+async function withReferences(
+  before: JsonObject,
+  { flags, api, env }: Change,
+): Promise<JsonObject> {
   let spec = before;
   const added = await loadEnvironmentVariables([], flags.strings("env-add"), env);
-  spec = editSpecList(spec, { path: `${CONTAINER}.Env`, keyOf: (line) => asText(line).split("=")[0] ?? "" }, { add: added, remove: flags.strings("env-rm") });
+  spec = editSpecList(
+    spec,
+    { path: `${CONTAINER}.Env`, keyOf: (line) => asText(line).split("=")[0] ?? "" },
+    { add: added, remove: flags.strings("env-rm") },
+  );
   for (const [kind, path, name] of [
     ["secret", `${CONTAINER}.Secrets`, "SecretName"],
     ["config", `${CONTAINER}.Configs`, "ConfigName"],
   ] as const) {
-    const requested = flags.strings(`${kind}-add`).map((text) => parseFlagValue(`${kind}-add`, text, parseFileReference));
+    const requested = flags
+      .strings(`${kind}-add`)
+      .map((text) => parseFlagValue(`${kind}-add`, text, parseFileReference));
     const edit = {
       path,
       keyOf: (item: JsonValue) => getStringAt(item, "File.Name"),
       removes: (text: string) => (item: JsonValue) => getStringAt(item, name) === text,
     };
-    spec = editSpecList(spec, edit, { add: await resolveFileReferences(api, kind, requested), remove: flags.strings(`${kind}-rm`) });
+    spec = editSpecList(spec, edit, {
+      add: await resolveFileReferences(api, kind, requested),
+      remove: flags.strings(`${kind}-rm`),
+    });
   }
-  const requested = flags.strings("network-add").map((text) => parseFlagValue("network-add", text, parseNetworkFlag));
+  const requested = flags
+    .strings("network-add")
+    .map((text) => parseFlagValue("network-add", text, parseNetworkFlag));
   const removed = await resolveNetworkAttachments(
     api,
     flags.strings("network-rm").map((target) => ({ target, aliases: [], options: {} })),
   );
-  const networks = { path: "TaskTemplate.Networks", keyOf: (item: JsonValue) => getStringAt(item, "Target"), sorted: true };
-  spec = editSpecList(spec, networks, { add: await resolveNetworkAttachments(api, requested), remove: removed.map((network) => getStringAt(network, "Target")) });
+  const networks = {
+    path: "TaskTemplate.Networks",
+    keyOf: (item: JsonValue) => getStringAt(item, "Target"),
+    sorted: true,
+  };
+  spec = editSpecList(spec, networks, {
+    add: await resolveNetworkAttachments(api, requested),
+    remove: removed.map((network) => getStringAt(network, "Target")),
+  });
   return withCapabilities(spec, flags);
 }
 
 /** Applies `--cap-add` and `--cap-drop`, removing each capability from the opposite list. */
 function withCapabilities(before: JsonObject, flags: Flags): JsonObject {
-  const [add, drop] = [normalizeCapabilities(flags.strings("cap-add")), normalizeCapabilities(flags.strings("cap-drop"))];
+  const [add, drop] = [
+    normalizeCapabilities(flags.strings("cap-add")),
+    normalizeCapabilities(flags.strings("cap-drop")),
+  ];
   const edit = (path: string): ListEdit => ({ path, keyOf: asText, sorted: true });
-  const spec = editSpecList(before, edit(`${CONTAINER}.CapabilityAdd`), { add: add.filter((name) => !drop.includes(name)), remove: drop });
-  return editSpecList(spec, edit(`${CONTAINER}.CapabilityDrop`), { add: drop, remove: add.filter((name) => !drop.includes(name)) });
+  const spec = editSpecList(before, edit(`${CONTAINER}.CapabilityAdd`), {
+    add: add.filter((name) => !drop.includes(name)),
+    remove: drop,
+  });
+  return editSpecList(spec, edit(`${CONTAINER}.CapabilityDrop`), {
+    add: drop,
+    remove: add.filter((name) => !drop.includes(name)),
+  });
 }

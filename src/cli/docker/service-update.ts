@@ -1,7 +1,7 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
 import type { JsonObject } from "../../lib/util/json.ts";
 import { FlagError } from "../flags.ts";
-import type { DockerCommandContext, DockerCommand } from "./command.ts";
+import type { DockerCommand, DockerCommandContext } from "./command.ts";
 import { awaitService } from "./converge.ts";
 import { getArrayAt, getNumberAt, getObjectAt, getStringAt } from "./json.ts";
 import { buildRegistryAuthHeaders } from "./registry-auth.ts";
@@ -21,12 +21,26 @@ export const serviceUpdate: DockerCommand = {
     const { flags, args, api, terminal } = call;
     const [name = ""] = args;
     const isRollback = flags.bool("rollback");
-    if (isRollback && [...flags.values.keys()].some((flag) => UPDATE_FLAGS.some((own) => own.name === flag) && !WITH_ROLLBACK.has(flag)))
+    if (
+      isRollback &&
+      [...flags.values.keys()].some(
+        (flag) => UPDATE_FLAGS.some((own) => own.name === flag) && !WITH_ROLLBACK.has(flag),
+      )
+    )
       throw new BadRequestError("other flags may not be combined with --rollback");
-    const service = await api.object(`/services/${encodeURIComponent(name)}`, { query: { insertDefaults: "false" } });
+    const service = await api.object(`/services/${encodeURIComponent(name)}`, {
+      query: { insertDefaults: "false" },
+    });
     const spec = getObjectAt(service, "Spec");
-    const changed = isRollback ? spec : await applyUpdateFlags(spec, { flags, api, env: terminal.env });
-    return changeService(call, { service, name, spec: changed, rollback: isRollback ? "previous" : undefined });
+    const changed = isRollback
+      ? spec
+      : await applyUpdateFlags(spec, { flags, api, env: terminal.env });
+    return changeService(call, {
+      service,
+      name,
+      spec: changed,
+      rollback: isRollback ? "previous" : undefined,
+    });
   },
 };
 
@@ -41,15 +55,25 @@ The cluster keeps the last ten versions:
     $ kvorum service rollback --to 3 web`,
   flags: [
     ...UPDATE_FLAGS.filter(({ name }) => name === "detach" || name === "quiet"),
-    { name: "to", kind: "string", value: "version", help: "Version to roll back to; the replica count is not changed" },
+    {
+      name: "to",
+      kind: "string",
+      value: "version",
+      help: "Version to roll back to; the replica count is not changed",
+    },
   ],
   least: 1,
   most: 1,
   async run(call) {
     const [name = ""] = call.args;
     const to = call.flags.string("to", "previous");
-    if (to !== "previous" && !/^\d+$/.test(to)) throw new FlagError(`invalid version "${to}" for --to: it is a number that "kvorum service versions" shows`);
-    const service = await call.api.object(`/services/${encodeURIComponent(name)}`, { query: { insertDefaults: "false" } });
+    if (to !== "previous" && !/^\d+$/.test(to))
+      throw new FlagError(
+        `invalid version "${to}" for --to: it is a number that "kvorum service versions" shows`,
+      );
+    const service = await call.api.object(`/services/${encodeURIComponent(name)}`, {
+      query: { insertDefaults: "false" },
+    });
     return changeService(call, { service, name, spec: getObjectAt(service, "Spec"), rollback: to });
   },
 };
@@ -67,11 +91,17 @@ interface ServiceChange {
  * Submits the new spec, prints the service name, and waits for convergence unless `--detach` is
  * set.
  */
-async function changeService({ flags, api, terminal }: DockerCommandContext, { service, name, spec, rollback }: ServiceChange): Promise<number> {
+async function changeService(
+  { flags, api, terminal }: DockerCommandContext,
+  { service, name, spec, rollback }: ServiceChange,
+): Promise<number> {
   const id = getStringAt(service, "ID");
   const isRollback = rollback !== undefined;
   const updated = await api.request("POST", `/services/${id}/update`, {
-    query: { version: getNumberAt(service, "Version.Index"), ...(isRollback ? { rollback } : { registryAuthFrom: "spec" }) },
+    query: {
+      version: getNumberAt(service, "Version.Index"),
+      ...(isRollback ? { rollback } : { registryAuthFrom: "spec" }),
+    },
     body: spec,
     headers: isRollback ? {} : await buildRegistryAuthHeaders(spec, { flags, terminal }),
   });
@@ -80,5 +110,10 @@ async function changeService({ flags, api, terminal }: DockerCommandContext, { s
   const previousRun = getNumberAt(service, "JobStatus.JobIteration.Index");
   return flags.bool("detach")
     ? 0
-    : awaitService(api, id, flags.bool("quiet") ? { ...terminal, print: () => undefined } : terminal, { isRollback, previousRun });
+    : awaitService(
+        api,
+        id,
+        flags.bool("quiet") ? { ...terminal, print: () => undefined } : terminal,
+        { isRollback, previousRun },
+      );
 }

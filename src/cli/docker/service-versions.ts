@@ -1,11 +1,11 @@
 import { isJsonObject, type JsonObject } from "../../lib/util/json.ts";
 import type { DockerCommand } from "./command.ts";
 import { awaitService } from "./converge.ts";
-import { getArrayAt, getNumberAt, getStringAt } from "./json.ts";
-import { UPDATE_FLAGS } from "./service-flags.ts";
 import { humanDuration } from "./display.ts";
+import { getArrayAt, getNumberAt, getStringAt } from "./json.ts";
+import { getSwarmObject, SWARM_OBJECT_KINDS } from "./objects.ts";
+import { UPDATE_FLAGS } from "./service-flags.ts";
 import { formatDockerTable } from "./table.ts";
-import { SWARM_OBJECT_KINDS, getSwarmObject } from "./objects.ts";
 
 export const serviceVersions: DockerCommand = {
   usage: "service versions SERVICE",
@@ -19,7 +19,10 @@ export const serviceVersions: DockerCommand = {
     const now = realClock.wall();
     const rows = versions.map((version) => {
       const container = "Spec.TaskTemplate.ContainerSpec";
-      const command = [...getArrayAt(version, `${container}.Command`), ...getArrayAt(version, `${container}.Args`)].join(" ");
+      const command = [
+        ...getArrayAt(version, `${container}.Command`),
+        ...getArrayAt(version, `${container}.Args`),
+      ].join(" ");
       return [
         String(getNumberAt(version, "Number")),
         `${humanDuration(now - parseJsonTime(getStringAt(version, "ReplacedAt")))} ago`,
@@ -44,22 +47,35 @@ export const servicePromote: DockerCommand = {
     const id = getStringAt(await getSwarmObject(call, SWARM_OBJECT_KINDS.service, name), "ID");
     await api.request("POST", `/services/${id}/promote`);
     terminal.print(name);
-    return flags.bool("detach") ? 0 : awaitService(api, id, flags.bool("quiet") ? { ...terminal, print: () => undefined } : terminal);
+    return flags.bool("detach")
+      ? 0
+      : awaitService(
+          api,
+          id,
+          flags.bool("quiet") ? { ...terminal, print: () => undefined } : terminal,
+        );
   },
 };
 
 export const serviceRebalance: DockerCommand = {
   usage: "service rebalance [OPTIONS] [SERVICE...]",
   help: "Move tasks to nodes with more free capacity, for example after adding a node\n\nIf no service is specified, all services are rebalanced. Services with the label kvorum.rebalance=auto are rebalanced automatically.",
-  flags: [{ name: "dry-run", kind: "bool", help: "Show which tasks would move without moving them" }],
+  flags: [
+    { name: "dry-run", kind: "bool", help: "Show which tasks would move without moving them" },
+  ],
   least: 0,
   async run({ args, api, terminal, flags }) {
     const isDryRun = flags.bool("dry-run");
-    const plan = await api.request(isDryRun ? "GET" : "POST", "/swarm/rebalance", { query: { service: args } });
+    const plan = await api.request(isDryRun ? "GET" : "POST", "/swarm/rebalance", {
+      query: { service: args },
+    });
     const moves = getArrayAt(plan, "moves").filter(isJsonObject);
     for (const move of moves) terminal.print(formatMove(move, isDryRun));
     if (moves.length === 0) terminal.print("No task has to move");
-    for (const one of getArrayAt(plan, "fixed").filter(isJsonObject)) terminal.print(`${getStringAt(one, "service")} stays as it is: ${getStringAt(one, "because")}`);
+    for (const one of getArrayAt(plan, "fixed").filter(isJsonObject))
+      terminal.print(
+        `${getStringAt(one, "service")} stays as it is: ${getStringAt(one, "because")}`,
+      );
     return 0;
   },
 };

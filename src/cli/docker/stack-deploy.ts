@@ -1,18 +1,32 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
-import type { DockerCommandContext, DockerCommand } from "./command.ts";
+import type { DockerCommand, DockerCommandContext } from "./command.ts";
 import type { DockerFlag } from "./flags.ts";
 import { WITH_REGISTRY_AUTH } from "./registry-auth.ts";
 
-const FILES: DockerFlag = { name: "compose-file", short: "c", kind: "strings", help: 'Path to a Compose file, or "-" to read from stdin' };
+const FILES: DockerFlag = {
+  name: "compose-file",
+  short: "c",
+  kind: "strings",
+  help: 'Path to a Compose file, or "-" to read from stdin',
+};
 
 export const stackDeploy: DockerCommand = {
   usage: "stack deploy [OPTIONS] STACK",
   help: "Deploy a new stack or update an existing stack\n\nMultiple Compose files are merged, and later files override earlier ones.",
   flags: [
     FILES,
-    { name: "detach", short: "d", kind: "bool", help: "Exit immediately; the command never waits for the services to converge" },
+    {
+      name: "detach",
+      short: "d",
+      kind: "bool",
+      help: "Exit immediately; the command never waits for the services to converge",
+    },
     { name: "prune", kind: "bool", help: "Prune services that are no longer referenced" },
-    { name: "resolve-image", kind: "string", help: "Accepted for compatibility (\"always\", \"changed\", \"never\"); image names are always used as written" },
+    {
+      name: "resolve-image",
+      kind: "string",
+      help: 'Accepted for compatibility ("always", "changed", "never"); image names are always used as written',
+    },
     WITH_REGISTRY_AUTH,
   ],
   least: 1,
@@ -21,7 +35,8 @@ export const stackDeploy: DockerCommand = {
     const [name = ""] = call.args;
     if (!/\S/.test(name)) throw new BadRequestError(`invalid stack name: ${JSON.stringify(name)}`);
     const resolves = call.flags.string("resolve-image", "always");
-    if (!["always", "changed", "never"].includes(resolves)) throw new BadRequestError(`Invalid option ${resolves} for flag --resolve-image`);
+    if (!["always", "changed", "never"].includes(resolves))
+      throw new BadRequestError(`Invalid option ${resolves} for flag --resolve-image`);
     const stack = await loadComposeFiles(call);
     const { deploy } = await import("./compose/deploy.ts");
     await deploy({ call, stack, name, prunes: call.flags.bool("prune") });
@@ -44,13 +59,22 @@ export const stackConfig: DockerCommand = {
 };
 
 /** Loads the Compose files and warns about ignored keys. */
-async function loadComposeFiles({ flags, terminal }: DockerCommandContext): Promise<import("./compose/load.ts").Stack> {
+async function loadComposeFiles({
+  flags,
+  terminal,
+}: DockerCommandContext): Promise<import("./compose/load.ts").Stack> {
   const files = flags.strings("compose-file");
-  if (files.length === 0) throw new BadRequestError("Please specify a Compose file (with --compose-file)");
-  const [{ loadStack }, { IGNORED_SERVICE_KEYS: WITHOUT_EFFECT }] = await Promise.all([import("./compose/load.ts"), import("./compose/schema.ts")]);
+  if (files.length === 0)
+    throw new BadRequestError("Please specify a Compose file (with --compose-file)");
+  const [{ loadStack }, { IGNORED_SERVICE_KEYS: WITHOUT_EFFECT }] = await Promise.all([
+    import("./compose/load.ts"),
+    import("./compose/schema.ts"),
+  ]);
   const stack = await loadStack(files, terminal);
   const services = Object.values(stack.compose.services ?? {});
-  const ignored = WITHOUT_EFFECT.filter((key) => services.some((service) => service[key] !== undefined));
+  const ignored = WITHOUT_EFFECT.filter((key) =>
+    services.some((service) => service[key] !== undefined),
+  );
   if (ignored.length > 0) terminal.error(`Ignoring unsupported options: ${ignored.join(", ")}\n`);
   return stack;
 }

@@ -1,18 +1,23 @@
 import type { JsonObject } from "../../lib/util/json.ts";
-import type { DockerCommandContext, DockerCommand } from "./command.ts";
+import type { DockerCommand, DockerCommandContext } from "./command.ts";
+import { compareNaturally } from "./display.ts";
 import { EngineResponseError } from "./engine-api.ts";
-import { parseFilterFlags, LIST_FLAGS, printList } from "./format.ts";
+import { LIST_FLAGS, parseFilterFlags, printList } from "./format.ts";
 import { getObjectAt, getStringAt } from "./json.ts";
 import { printServices } from "./service-list.ts";
-import { compareNaturally } from "./display.ts";
 import { printTasks, TASK_LIST_FLAGS } from "./task-list.ts";
 
 /** Label that holds the name of the stack that a resource belongs to. */
 const NAMESPACE = "com.docker.stack.namespace";
 
-const buildStackFilter = (stack: string): { readonly label: readonly string[] } => ({ label: [`${NAMESPACE}=${stack}`] });
+const buildStackFilter = (stack: string): { readonly label: readonly string[] } => ({
+  label: [`${NAMESPACE}=${stack}`],
+});
 
-function listStackServices({ api }: DockerCommandContext, stack: string): Promise<readonly JsonObject[]> {
+function listStackServices(
+  { api }: DockerCommandContext,
+  stack: string,
+): Promise<readonly JsonObject[]> {
   return api.list("/services", { query: { status: "true" }, filters: buildStackFilter(stack) });
 }
 
@@ -28,8 +33,12 @@ export const stackList: DockerCommand = {
       const name = String(getObjectAt(service, "Spec.Labels")[NAMESPACE] ?? "");
       counts.set(name, (counts.get(name) ?? 0) + 1);
     }
-    const rows = [...counts].sort(([a], [b]) => compareNaturally(a, b)).map(([Name, count]) => ({ Name, Services: String(count), Orchestrator: "Swarm" }));
-    printList(call, rows, { columns: { Name: "NAME", Services: "SERVICES", Orchestrator: "ORCHESTRATOR" } });
+    const rows = [...counts]
+      .sort(([a], [b]) => compareNaturally(a, b))
+      .map(([Name, count]) => ({ Name, Services: String(count), Orchestrator: "Swarm" }));
+    printList(call, rows, {
+      columns: { Name: "NAME", Services: "SERVICES", Orchestrator: "ORCHESTRATOR" },
+    });
     return 0;
   },
 };
@@ -43,7 +52,10 @@ export const stackServices: DockerCommand = {
   async run(call) {
     const [stack = ""] = call.args;
     const userFilters = parseFilterFlags(call.flags);
-    const filters = { ...userFilters, label: [...(userFilters["label"] ?? []), ...buildStackFilter(stack).label] };
+    const filters = {
+      ...userFilters,
+      label: [...(userFilters["label"] ?? []), ...buildStackFilter(stack).label],
+    };
     const services = await call.api.list("/services", { query: { status: "true" }, filters });
     if (services.length === 0) call.terminal.error(`Nothing found in stack: ${stack}`);
     else printServices(call, services);
@@ -64,7 +76,10 @@ export const stackPs: DockerCommand = {
       call.terminal.error(`nothing found in stack: ${stack}`);
       return 1;
     }
-    const filters = { ...parseFilterFlags(call.flags), service: services.map((service) => getStringAt(service, "ID")) };
+    const filters = {
+      ...parseFilterFlags(call.flags),
+      service: services.map((service) => getStringAt(service, "ID")),
+    };
     await printTasks(call, await call.api.list("/tasks", { filters }));
     return 0;
   },
@@ -78,7 +93,10 @@ export const stackRemove: DockerCommand = {
   async run(call) {
     const failed: string[] = [];
     for (const stack of call.args) {
-      const all = { service: await listStackServices(call, stack), ...(await listOtherResources(call, stack)) };
+      const all = {
+        service: await listStackServices(call, stack),
+        ...(await listOtherResources(call, stack)),
+      };
       if (Object.values(all).every((rows) => rows.length === 0)) {
         call.terminal.error(`Nothing found in stack: ${stack}`);
         continue;
@@ -98,14 +116,22 @@ export const stackRemove: DockerCommand = {
         }
       }
     }
-    for (const stack of failed) call.terminal.error(`Failed to remove some resources from stack: ${stack}`);
+    for (const stack of failed)
+      call.terminal.error(`Failed to remove some resources from stack: ${stack}`);
     return failed.length === 0 ? 0 : 1;
   },
 };
 
-async function listOtherResources({ api }: DockerCommandContext, stack: string): Promise<Readonly<Record<"secret" | "config" | "network", readonly JsonObject[]>>> {
+async function listOtherResources(
+  { api }: DockerCommandContext,
+  stack: string,
+): Promise<Readonly<Record<"secret" | "config" | "network", readonly JsonObject[]>>> {
   const options = { filters: buildStackFilter(stack) };
-  return { secret: await api.list("/secrets", options), config: await api.list("/configs", options), network: await api.list("/networks", options) };
+  return {
+    secret: await api.list("/secrets", options),
+    config: await api.list("/configs", options),
+    network: await api.list("/networks", options),
+  };
 }
 
 function getName(row: JsonObject): string {

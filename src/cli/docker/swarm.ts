@@ -3,12 +3,12 @@ import { formatDuration } from "../../lib/util/duration.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
 import type { JsonObject } from "../../lib/util/json.ts";
 import type { Flags } from "../flags.ts";
-import { readStdinText, readSecretArgument } from "../input.ts";
-import type { DockerCommandContext, DockerCommand } from "./command.ts";
+import { readSecretArgument, readStdinText } from "../input.ts";
+import type { DockerCommand, DockerCommandContext } from "./command.ts";
 import { type EngineApi, type EngineRequestOptions, EngineResponseError } from "./engine-api.ts";
 import type { DockerFlag } from "./flags.ts";
-import { getAtPath, getArrayAt, getNumberAt, getObjectAt, getStringAt } from "./json.ts";
-import { setAtPath, editSpecMap } from "./spec/edit.ts";
+import { getArrayAt, getAtPath, getNumberAt, getObjectAt, getStringAt } from "./json.ts";
+import { editSpecMap, setAtPath } from "./spec/edit.ts";
 import { getDurationFlagNs } from "./spec/policies.ts";
 import { withNewUnlockKey } from "./unlock-key.ts";
 
@@ -18,19 +18,52 @@ const MAX_MEMBERSHIP_POLLS = 150;
 const UNLOCK_KEY_TRIES = 50;
 
 export const SWARM_ADDRESS_FLAGS: readonly DockerFlag[] = [
-  { name: "advertise-addr", kind: "string", help: "Advertised address (format: <ip|interface>[:port])" },
-  { name: "availability", kind: "string", help: 'Availability of the node ("active"|"pause"|"drain") (default "active")' },
-  { name: "data-path-addr", kind: "string", help: "Address or interface to use for data path traffic (format: <ip|interface>)" },
-  { name: "listen-addr", kind: "string", help: "Listen address (format: <ip|interface>[:port]) (default 0.0.0.0:2377)", value: "node-addr" },
+  {
+    name: "advertise-addr",
+    kind: "string",
+    help: "Advertised address (format: <ip|interface>[:port])",
+  },
+  {
+    name: "availability",
+    kind: "string",
+    help: 'Availability of the node ("active"|"pause"|"drain") (default "active")',
+  },
+  {
+    name: "data-path-addr",
+    kind: "string",
+    help: "Address or interface to use for data path traffic (format: <ip|interface>)",
+  },
+  {
+    name: "listen-addr",
+    kind: "string",
+    help: "Listen address (format: <ip|interface>[:port]) (default 0.0.0.0:2377)",
+    value: "node-addr",
+  },
 ];
 
 const SETTINGS: readonly DockerFlag[] = [
   { name: "autolock", kind: "bool", help: "Change manager autolocking setting (true|false)" },
-  { name: "cert-expiry", kind: "duration", help: "Validity period for node certificates (ns|us|ms|s|m|h) (default 2160h0m0s)" },
-  { name: "dispatcher-heartbeat", kind: "duration", help: "Dispatcher heartbeat period (ns|us|ms|s|m|h) (default 5s)" },
+  {
+    name: "cert-expiry",
+    kind: "duration",
+    help: "Validity period for node certificates (ns|us|ms|s|m|h) (default 2160h0m0s)",
+  },
+  {
+    name: "dispatcher-heartbeat",
+    kind: "duration",
+    help: "Dispatcher heartbeat period (ns|us|ms|s|m|h) (default 5s)",
+  },
   { name: "max-snapshots", kind: "uint", help: "Number of additional Raft snapshots to retain" },
-  { name: "restart-grace", kind: "duration", help: "How long a node keeps its tasks after its agent is stopped (ns|us|ms|s|m|h) (default 30s)" },
-  { name: "snapshot-interval", kind: "uint", help: "Number of log entries between Raft snapshots (default 10000)" },
+  {
+    name: "restart-grace",
+    kind: "duration",
+    help: "How long a node keeps its tasks after its agent is stopped (ns|us|ms|s|m|h) (default 30s)",
+  },
+  {
+    name: "snapshot-interval",
+    kind: "uint",
+    help: "Number of log entries between Raft snapshots (default 10000)",
+  },
   { name: "task-history-limit", kind: "int", help: "Task history retention limit (default 5)" },
 ];
 
@@ -40,10 +73,27 @@ export const swarmInit: DockerCommand = {
   flags: [
     ...SWARM_ADDRESS_FLAGS,
     ...SETTINGS,
-    { name: "data-path-port", kind: "uint", help: "Port number to use for data path traffic (1024 - 49151; default 4789)" },
-    { name: "default-addr-pool", kind: "strings", help: "Default address pool in CIDR format", value: "ipNet" },
-    { name: "default-addr-pool-mask-length", kind: "uint", help: "Default address pool subnet mask length (default 24)" },
-    { name: "force-new-cluster", kind: "bool", help: "Force create a new cluster from current state" },
+    {
+      name: "data-path-port",
+      kind: "uint",
+      help: "Port number to use for data path traffic (1024 - 49151; default 4789)",
+    },
+    {
+      name: "default-addr-pool",
+      kind: "strings",
+      help: "Default address pool in CIDR format",
+      value: "ipNet",
+    },
+    {
+      name: "default-addr-pool-mask-length",
+      kind: "uint",
+      help: "Default address pool subnet mask length (default 24)",
+    },
+    {
+      name: "force-new-cluster",
+      kind: "bool",
+      help: "Force create a new cluster from current state",
+    },
   ],
   least: 0,
   most: 0,
@@ -60,7 +110,9 @@ export const swarmInit: DockerCommand = {
       Spec: withSettings({ Labels: {} }, flags),
     };
     const initialize = async (fields: JsonObject): Promise<void> => {
-      await changeMembership(call, "/swarm/init", { body: { ...body, Spec: { ...body.Spec, ...fields } } });
+      await changeMembership(call, "/swarm/init", {
+        body: { ...body, Spec: { ...body.Spec, ...fields } },
+      });
       try {
         const nodeId = getStringAt(await api.object("/info"), "Swarm.NodeID");
         terminal.print(`Swarm initialized: current node (${nodeId}) is now a manager.\n`);
@@ -78,12 +130,25 @@ export const swarmInit: DockerCommand = {
 export const swarmJoin: DockerCommand = {
   usage: "swarm join [OPTIONS] HOST:PORT",
   help: "Join a swarm as a node and/or manager",
-  flags: [...SWARM_ADDRESS_FLAGS, { name: "token", kind: "string", help: "Token for entry into the swarm, @FILE, or - for standard input" }],
+  flags: [
+    ...SWARM_ADDRESS_FLAGS,
+    {
+      name: "token",
+      kind: "string",
+      help: "Token for entry into the swarm, @FILE, or - for standard input",
+    },
+  ],
   least: 1,
   most: 1,
   async run(call) {
     const { flags, api, args, terminal } = call;
-    await changeMembership(call, "/swarm/join", { body: { ...parseAddressFlags(flags), RemoteAddrs: [...args], JoinToken: await readSecretArgument(flags.string("token"), terminal) } });
+    await changeMembership(call, "/swarm/join", {
+      body: {
+        ...parseAddressFlags(flags),
+        RemoteAddrs: [...args],
+        JoinToken: await readSecretArgument(flags.string("token"), terminal),
+      },
+    });
     const isManager = getAtPath(await api.object("/info"), "Swarm.ControlAvailable") === true;
     terminal.print(`This node joined a swarm as a ${isManager ? "manager" : "worker"}.`);
     return 0;
@@ -93,11 +158,20 @@ export const swarmJoin: DockerCommand = {
 export const swarmLeave: DockerCommand = {
   usage: "swarm leave [OPTIONS]",
   help: "Leave the swarm",
-  flags: [{ name: "force", short: "f", kind: "bool", help: "Force this node to leave the swarm, ignoring warnings" }],
+  flags: [
+    {
+      name: "force",
+      short: "f",
+      kind: "bool",
+      help: "Force this node to leave the swarm, ignoring warnings",
+    },
+  ],
   least: 0,
   most: 0,
   async run(call) {
-    await changeMembership(call, "/swarm/leave", { query: call.flags.bool("force") ? { force: "1" } : {} });
+    await changeMembership(call, "/swarm/leave", {
+      query: call.flags.bool("force") ? { force: "1" } : {},
+    });
     call.terminal.print("Node left the swarm.");
     return 0;
   },
@@ -121,10 +195,18 @@ export const swarmJoinToken: DockerCommand = {
     }
     if (flags.bool("rotate")) {
       const swarm = await api.object("/swarm");
-      await update(call, swarm, getObjectAt(swarm, "Spec"), { [`rotate${role === "worker" ? "Worker" : "Manager"}Token`]: "true" });
+      await update(call, swarm, getObjectAt(swarm, "Spec"), {
+        [`rotate${role === "worker" ? "Worker" : "Manager"}Token`]: "true",
+      });
       if (!flags.bool("quiet")) terminal.print(`Successfully rotated ${role} join token.\n`);
     }
-    if (flags.bool("quiet")) terminal.print(getStringAt(await api.object("/swarm"), `JoinTokens.${role === "worker" ? "Worker" : "Manager"}`));
+    if (flags.bool("quiet"))
+      terminal.print(
+        getStringAt(
+          await api.object("/swarm"),
+          `JoinTokens.${role === "worker" ? "Worker" : "Manager"}`,
+        ),
+      );
     else await printJoin(call, role);
     return 0;
   },
@@ -133,7 +215,14 @@ export const swarmJoinToken: DockerCommand = {
 export const swarmUpdate: DockerCommand = {
   usage: "swarm update [OPTIONS]",
   help: "Update the swarm",
-  flags: [...SETTINGS, { name: "restrict-access", kind: "bool", help: "Let only root and the agent's user on a manager administer the swarm (true|false)" }],
+  flags: [
+    ...SETTINGS,
+    {
+      name: "restrict-access",
+      kind: "bool",
+      help: "Let only root and the agent's user on a manager administer the swarm (true|false)",
+    },
+  ],
   least: 0,
   most: 0,
   async run(call) {
@@ -160,10 +249,23 @@ export const swarmCa: DockerCommand = {
   usage: "swarm ca [OPTIONS]",
   help: "Display and rotate the root CA",
   flags: [
-    { name: "cert-expiry", kind: "duration", help: "Validity period for node certificates (ns|us|ms|s|m|h) (default 2160h0m0s)" },
-    { name: "detach", short: "d", kind: "bool", help: "Exit immediately; the new root CA takes effect without delay" },
+    {
+      name: "cert-expiry",
+      kind: "duration",
+      help: "Validity period for node certificates (ns|us|ms|s|m|h) (default 2160h0m0s)",
+    },
+    {
+      name: "detach",
+      short: "d",
+      kind: "bool",
+      help: "Exit immediately; the new root CA takes effect without delay",
+    },
     { name: "quiet", short: "q", kind: "bool", help: "Do not print the new certificate" },
-    { name: "rotate", kind: "bool", help: "Rotate the swarm CA, which also changes the join tokens" },
+    {
+      name: "rotate",
+      kind: "bool",
+      help: "Rotate the swarm CA, which also changes the join tokens",
+    },
   ],
   least: 0,
   most: 0,
@@ -171,13 +273,22 @@ export const swarmCa: DockerCommand = {
     const { flags, api, terminal } = call;
     const swarm = await api.object("/swarm");
     if (!flags.bool("rotate")) {
-      if (flags.has("cert-expiry")) throw new BadRequestError("`--cert-expiry` flag requires the `--rotate` flag to update the CA");
+      if (flags.has("cert-expiry"))
+        throw new BadRequestError(
+          "`--cert-expiry` flag requires the `--rotate` flag to update the CA",
+        );
       terminal.write(getStringAt(swarm, "TLSInfo.TrustRoot"));
       return 0;
     }
     const spec = withSettings(getObjectAt(swarm, "Spec"), flags);
-    await update(call, swarm, setAtPath(spec, "CAConfig.ForceRotate", getNumberAt(spec, "CAConfig.ForceRotate") + 1), {});
-    if (!flags.bool("detach") && !flags.bool("quiet")) terminal.write(getStringAt(await api.object("/swarm"), "TLSInfo.TrustRoot"));
+    await update(
+      call,
+      swarm,
+      setAtPath(spec, "CAConfig.ForceRotate", getNumberAt(spec, "CAConfig.ForceRotate") + 1),
+      {},
+    );
+    if (!flags.bool("detach") && !flags.bool("quiet"))
+      terminal.write(getStringAt(await api.object("/swarm"), "TLSInfo.TrustRoot"));
     return 0;
   },
 };
@@ -204,9 +315,15 @@ export const swarmUnlockKey: DockerCommand = {
       return 0;
     }
     const swarm = await api.object("/swarm");
-    if (getAtPath(swarm, "Spec.EncryptionConfig.AutoLockManagers") !== true) throw new BadRequestError("cannot rotate because autolock is not turned on");
+    if (getAtPath(swarm, "Spec.EncryptionConfig.AutoLockManagers") !== true)
+      throw new BadRequestError("cannot rotate because autolock is not turned on");
     await withNewUnlockKey(terminal, async (fields) => {
-      await update(call, swarm, { ...getObjectAt(swarm, "Spec"), ...fields }, { rotateManagerUnlockKey: "true" });
+      await update(
+        call,
+        swarm,
+        { ...getObjectAt(swarm, "Spec"), ...fields },
+        { rotateManagerUnlockKey: "true" },
+      );
       if (!flags.bool("quiet")) terminal.print("Successfully rotated manager unlock key.\n");
       await show();
     });
@@ -233,10 +350,14 @@ export const swarmUnlock: DockerCommand = {
   },
 };
 
-export function parseAddressFlags(flags: Flags): Readonly<Record<"ListenAddr" | "AdvertiseAddr" | "DataPathAddr" | "Availability", string>> {
+export function parseAddressFlags(
+  flags: Flags,
+): Readonly<Record<"ListenAddr" | "AdvertiseAddr" | "DataPathAddr" | "Availability", string>> {
   const availability = flags.string("availability", "active").toLowerCase();
   if (!["active", "pause", "drain"].includes(availability))
-    throw new BadRequestError(`invalid availability ${JSON.stringify(flags.string("availability"))}, only active, pause and drain are supported`);
+    throw new BadRequestError(
+      `invalid availability ${JSON.stringify(flags.string("availability"))}, only active, pause and drain are supported`,
+    );
   return {
     ListenAddr: withPort(flags.string("listen-addr", "0.0.0.0:2377")),
     AdvertiseAddr: flags.string("advertise-addr"),
@@ -252,17 +373,32 @@ function withPort(address: string): string {
 
 function withSettings(spec: JsonObject, flags: Flags): JsonObject {
   const settings: readonly (readonly [string, number | boolean | undefined])[] = [
-    ["EncryptionConfig.AutoLockManagers", flags.has("autolock") ? flags.bool("autolock") : undefined],
+    [
+      "EncryptionConfig.AutoLockManagers",
+      flags.has("autolock") ? flags.bool("autolock") : undefined,
+    ],
     ["CAConfig.NodeCertExpiry", getDurationFlagNs(flags, "cert-expiry")],
     ["Dispatcher.HeartbeatPeriod", getDurationFlagNs(flags, "dispatcher-heartbeat")],
-    ["Raft.KeepOldSnapshots", flags.has("max-snapshots") ? Number(flags.big("max-snapshots")) : undefined],
-    ["Raft.SnapshotInterval", flags.has("snapshot-interval") ? Number(flags.big("snapshot-interval")) : undefined],
-    ["Orchestration.TaskHistoryRetentionLimit", flags.has("task-history-limit") ? flags.int("task-history-limit", 5) : undefined],
+    [
+      "Raft.KeepOldSnapshots",
+      flags.has("max-snapshots") ? Number(flags.big("max-snapshots")) : undefined,
+    ],
+    [
+      "Raft.SnapshotInterval",
+      flags.has("snapshot-interval") ? Number(flags.big("snapshot-interval")) : undefined,
+    ],
+    [
+      "Orchestration.TaskHistoryRetentionLimit",
+      flags.has("task-history-limit") ? flags.int("task-history-limit", 5) : undefined,
+    ],
   ];
   const grace = flags.big("restart-grace");
   const labels = grace === undefined ? {} : { "kvorum.restart-grace": formatDuration(grace) };
   const labelled = editSpecMap(spec, "Labels", { add: labels, remove: [] });
-  return settings.reduce((all, [path, value]) => (value === undefined ? all : setAtPath(all, path, value)), labelled);
+  return settings.reduce(
+    (all, [path, value]) => (value === undefined ? all : setAtPath(all, path, value)),
+    labelled,
+  );
 }
 
 async function restrictAccess({ api }: DockerCommandContext, enabled: boolean): Promise<void> {
@@ -270,18 +406,29 @@ async function restrictAccess({ api }: DockerCommandContext, enabled: boolean): 
     await api.request("POST", "/swarm/restrict", { query: { enabled: String(enabled) } });
   } catch (error) {
     if (!(error instanceof EngineResponseError) || error.status !== 404) throw error;
-    throw new BadRequestError("The leader does not support --restrict-access: upgrade all managers first");
+    throw new BadRequestError(
+      "The leader does not support --restrict-access: upgrade all managers first",
+    );
   }
 }
 
-async function update({ api }: DockerCommandContext, swarm: JsonObject, spec: JsonObject, query: Readonly<Record<string, string>>): Promise<void> {
-  await api.request("POST", "/swarm/update", { query: { version: getNumberAt(swarm, "Version.Index"), ...query }, body: spec });
+async function update(
+  { api }: DockerCommandContext,
+  swarm: JsonObject,
+  spec: JsonObject,
+  query: Readonly<Record<string, string>>,
+): Promise<void> {
+  await api.request("POST", "/swarm/update", {
+    query: { version: getNumberAt(swarm, "Version.Index"), ...query },
+    body: spec,
+  });
 }
 
 /**
  * Sends a request that changes the agent's membership. The agent responds after it has restarted in
- * its new role. If the connection is lost instead, because the agent crashed or is an older version,
- * this polls the agent's state (through `later`, if the token changes) and prints a warning.
+ * its new role. If the connection is lost instead, because the agent crashed or is an older
+ * version, this polls the agent's state (through `later`, if the token changes) and prints a
+ * warning.
  */
 export async function changeMembership(
   { api, terminal }: DockerCommandContext,
@@ -294,14 +441,21 @@ export async function changeMembership(
     if (!(error instanceof TransportError) || isConnectionRefused(error)) throw error;
     await waitForMembership(later, path);
     if (path === "/swarm/init")
-      terminal.error("Warning: the agent closed the connection before it confirmed the request. The swarm exists, but check its settings with `kvorum info`.");
+      terminal.error(
+        "Warning: the agent closed the connection before it confirmed the request. The swarm exists, but check its settings with `kvorum info`.",
+      );
   }
 }
 
 async function waitForMembership(api: EngineApi, path: string): Promise<void> {
   const unlocks = path === "/swarm/unlock";
   // Other managers may still be locked, so an unlocked one need not become active.
-  const isDone = (state: string): boolean => (path === "/swarm/leave" ? state === "inactive" : unlocks ? state !== "locked" : state === "active");
+  const isDone = (state: string): boolean =>
+    path === "/swarm/leave"
+      ? state === "inactive"
+      : unlocks
+        ? state !== "locked"
+        : state === "active";
   for (let tries = 0; tries < MAX_MEMBERSHIP_POLLS; tries++) {
     await pause(POLL_INTERVAL_MS);
     try {
@@ -312,18 +466,34 @@ async function waitForMembership(api: EngineApi, path: string): Promise<void> {
       throw error;
     }
   }
-  throw new BadRequestError("The agent closed the connection, and the outcome of the request is unknown. Check its log and `kvorum info`");
+  throw new BadRequestError(
+    "The agent closed the connection, and the outcome of the request is unknown. Check its log and `kvorum info`",
+  );
 }
 
-async function printJoin({ api, terminal }: DockerCommandContext, role: "worker" | "manager"): Promise<void> {
-  terminal.print(`To add a ${role} to this swarm, run the following command:\n\n    ${await buildJoinCommand(api, role)}\n`);
+async function printJoin(
+  { api, terminal }: DockerCommandContext,
+  role: "worker" | "manager",
+): Promise<void> {
+  terminal.print(
+    `To add a ${role} to this swarm, run the following command:\n\n    ${await buildJoinCommand(api, role)}\n`,
+  );
 }
 
 /** Returns the command that joins a new node to the swarm. */
-export async function buildJoinCommand(api: EngineApi, role: "worker" | "manager"): Promise<string> {
-  const token = getStringAt(await api.object("/swarm"), `JoinTokens.${role === "worker" ? "Worker" : "Manager"}`);
+export async function buildJoinCommand(
+  api: EngineApi,
+  role: "worker" | "manager",
+): Promise<string> {
+  const token = getStringAt(
+    await api.object("/swarm"),
+    `JoinTokens.${role === "worker" ? "Worker" : "Manager"}`,
+  );
   const { Swarm: swarm = {} } = await api.object("/info");
-  const own = getArrayAt(swarm, "RemoteManagers").find((manager) => getStringAt(manager, "NodeID") === getStringAt(swarm, "NodeID")) ?? getArrayAt(swarm, "RemoteManagers")[0];
+  const own =
+    getArrayAt(swarm, "RemoteManagers").find(
+      (manager) => getStringAt(manager, "NodeID") === getStringAt(swarm, "NodeID"),
+    ) ?? getArrayAt(swarm, "RemoteManagers")[0];
   return `kvorum swarm join --token ${token} ${getStringAt(own, "Addr")}`;
 }
 
@@ -332,14 +502,17 @@ export async function buildJoinCommand(api: EngineApi, role: "worker" | "manager
  * `swarm init`.
  */
 async function printUnlockKey({ api, terminal }: DockerCommandContext): Promise<void> {
-  const read = async (): Promise<string> => getStringAt(await api.object("/swarm/unlockkey"), "UnlockKey");
+  const read = async (): Promise<string> =>
+    getStringAt(await api.object("/swarm/unlockkey"), "UnlockKey");
   let key = await read();
   for (let tries = 0; key === "" && tries < UNLOCK_KEY_TRIES; tries++) {
     await pause(POLL_INTERVAL_MS);
     key = await read();
   }
   if (key === "")
-    throw new BadRequestError("The swarm has no unlock key: autolock is not on. Run `kvorum swarm update --autolock` before you restart a manager");
+    throw new BadRequestError(
+      "The swarm has no unlock key: autolock is not on. Run `kvorum swarm update --autolock` before you restart a manager",
+    );
   terminal.print(
     `To unlock a swarm manager after it restarts, run the \`kvorum swarm unlock\`\ncommand and provide the following key:\n\n    ${key}\n\nPlease remember to store this key in a password manager, since without it you\nwill not be able to restart the manager.`,
   );

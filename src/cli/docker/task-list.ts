@@ -1,9 +1,15 @@
 import type { JsonObject } from "../../lib/util/json.ts";
 import type { DockerCommandContext } from "./command.ts";
+import {
+  capitalize,
+  compareNaturally,
+  humanDuration,
+  shortId,
+  truncateWithEllipsis,
+} from "./display.ts";
 import type { DockerFlag } from "./flags.ts";
 import { LIST_FLAGS, printList, type Row } from "./format.ts";
 import { getArrayAt, getNumberAt, getStringAt } from "./json.ts";
-import { capitalize, compareNaturally, truncateWithEllipsis, humanDuration, shortId } from "./display.ts";
 
 export const TASK_LIST_FLAGS: readonly DockerFlag[] = [
   ...LIST_FLAGS,
@@ -28,12 +34,20 @@ const LISTING = {
  * Prints tasks like `service ps`, sorted by name. Each slot's newest task comes first, and older
  * ones are indented. `noTruncate` prints full IDs and errors.
  */
-export async function printTasks(call: DockerCommandContext, tasks: readonly JsonObject[], noTruncate = call.flags.bool("no-trunc")): Promise<void> {
+export async function printTasks(
+  call: DockerCommandContext,
+  tasks: readonly JsonObject[],
+  noTruncate = call.flags.bool("no-trunc"),
+): Promise<void> {
   const { flags, api } = call;
   const isTable = flags.string("format", "table").startsWith("table");
   const resolve = !flags.bool("no-resolve");
   const fetchNames = async (path: string, name: string): Promise<ReadonlyMap<string, string>> =>
-    new Map(resolve ? (await api.list(path)).map((row) => [getStringAt(row, "ID"), getStringAt(row, name)]) : []);
+    new Map(
+      resolve
+        ? (await api.list(path)).map((row) => [getStringAt(row, "ID"), getStringAt(row, name)])
+        : [],
+    );
   const services = await fetchNames("/services", "Spec.Name");
   const hosts = await fetchNames("/nodes", "Description.Hostname");
   const { parseJsonTime, realClock } = await import("../../lib/platform/index.ts");
@@ -43,13 +57,21 @@ export async function printTasks(call: DockerCommandContext, tasks: readonly Jso
     const slot = getNumberAt(task, "Slot");
     return `${services.get(service) || service}.${slot === 0 ? getStringAt(task, "NodeID") : slot}`;
   };
-  const sorted = [...tasks].sort((a, b) => compareNaturally(getTaskName(a), getTaskName(b)) || (getStringAt(a, "CreatedAt") < getStringAt(b, "CreatedAt") ? 1 : -1));
+  const sorted = [...tasks].sort(
+    (a, b) =>
+      compareNaturally(getTaskName(a), getTaskName(b)) ||
+      (getStringAt(a, "CreatedAt") < getStringAt(b, "CreatedAt") ? 1 : -1),
+  );
   let before = "";
   const rows = sorted.map((task): Row => {
     const name = getTaskName(task);
     const isHistory = isTable && name === before;
     before = name;
-    const [id, node, taskError] = [getStringAt(task, "ID"), getStringAt(task, "NodeID"), getStringAt(task, "Status.Err")];
+    const [id, node, taskError] = [
+      getStringAt(task, "ID"),
+      getStringAt(task, "NodeID"),
+      getStringAt(task, "Status.Err"),
+    ];
     const image = getStringAt(task, "Spec.ContainerSpec.Image");
     return {
       ID: noTruncate ? id : shortId(id),
@@ -58,7 +80,8 @@ export async function printTasks(call: DockerCommandContext, tasks: readonly Jso
       Node: hosts.get(node) || node,
       DesiredState: capitalize(getStringAt(task, "DesiredState")),
       CurrentState: `${capitalize(getStringAt(task, "Status.State"))} ${humanDuration(now - parseJsonTime(getStringAt(task, "Status.Timestamp"))).toLowerCase()} ago`,
-      Error: taskError === "" ? "" : `"${noTruncate ? taskError : truncateWithEllipsis(taskError, 30)}"`,
+      Error:
+        taskError === "" ? "" : `"${noTruncate ? taskError : truncateWithEllipsis(taskError, 30)}"`,
       Ports: formatPorts(task),
     };
   });
@@ -67,6 +90,9 @@ export async function printTasks(call: DockerCommandContext, tasks: readonly Jso
 
 function formatPorts(task: JsonObject): string {
   return getArrayAt(task, "Status.PortStatus.Ports")
-    .map((port) => `*:${getNumberAt(port, "PublishedPort")}->${getNumberAt(port, "TargetPort")}/${getStringAt(port, "Protocol")}`)
+    .map(
+      (port) =>
+        `*:${getNumberAt(port, "PublishedPort")}->${getNumberAt(port, "TargetPort")}/${getStringAt(port, "Protocol")}`,
+    )
     .join(",");
 }

@@ -12,11 +12,19 @@ export interface StoppedUpdate {
  * Returns the result of a stopped update, or `undefined` if it is in progress or succeeded. The
  * messages match Docker's. A pause after canaries is not a failure.
  */
-export async function checkUpdateStopped(api: EngineApi, service: JsonObject, { isRollback }: { readonly isRollback: boolean }): Promise<StoppedUpdate | undefined> {
+export async function checkUpdateStopped(
+  api: EngineApi,
+  service: JsonObject,
+  { isRollback }: { readonly isRollback: boolean },
+): Promise<StoppedUpdate | undefined> {
   const message = getStringAt(service, "UpdateStatus.Message");
   switch (getStringAt(service, "UpdateStatus.State")) {
     case "paused":
-      if (await awaitsPromotion(api, service)) return { text: `update: ${message}\n    $ kvorum service promote ${getStringAt(service, "Spec.Name")}`, code: 0 };
+      if (await awaitsPromotion(api, service))
+        return {
+          text: `update: ${message}\n    $ kvorum service promote ${getStringAt(service, "Spec.Name")}`,
+          code: 0,
+        };
       return { text: `service update paused: ${message}`, code: 1 };
     case "rollback_paused":
       return { text: `service rollback paused: ${message}`, code: 1 };
@@ -32,6 +40,8 @@ async function awaitsPromotion(api: EngineApi, service: JsonObject): Promise<boo
   // Earlier versions stored only the message.
   if (getStringAt(service, "UpdateStatus.Message").includes(" as canaries: ")) return true;
   if (getObjectAt(service, "Spec.Labels")["kvorum.update.canary"] === undefined) return false;
-  const explanation = await api.object("/swarm/why", { query: { name: getStringAt(service, "ID"), kind: "service" } });
+  const explanation = await api.object("/swarm/why", {
+    query: { name: getStringAt(service, "ID"), kind: "service" },
+  });
   return getAtPath(explanation, "awaitsPromotion") === true;
 }

@@ -10,17 +10,29 @@ export const why: DockerCommand = {
   usage: "why [OPTIONS] SERVICE[:PORT]|TASK|NODE",
   help: "Explains task placement, why tasks are not running, and where ports are routed\n\n    $ kvorum why web       all tasks of the service\n    $ kvorum why web.2     a single task\n    $ kvorum why node-3    the tasks on a node\n    $ kvorum why web:8080  where this node routes connections to port 8080\n    $ kvorum why :8080     the same, for whichever service publishes the port",
   flags: [
-    { name: "format", kind: "string", help: "Output format: text or json (default text)", value: "text|json" },
-    { name: "kind", kind: "string", help: "Type of object to look up if the name is ambiguous", value: "service|task|node" },
+    {
+      name: "format",
+      kind: "string",
+      help: "Output format: text or json (default text)",
+      value: "text|json",
+    },
+    {
+      name: "kind",
+      kind: "string",
+      help: "Type of object to look up if the name is ambiguous",
+      value: "service|task|node",
+    },
   ],
   least: 1,
   most: 1,
   async run({ args: [name = ""], api, flags, terminal }) {
     const kind = flags.string("kind");
     const [, service = "", port] = /^(.*):(\d+)$/.exec(name) ?? [];
-    const about = port === undefined ? { name, ...(kind === "" ? {} : { kind }) } : { name: service, port };
+    const about =
+      port === undefined ? { name, ...(kind === "" ? {} : { kind }) } : { name: service, port };
     const explanation = await api.object("/swarm/why", { query: about });
-    if (flags.string("format") === "json") terminal.print(JSON.stringify(explanation, undefined, 2));
+    if (flags.string("format") === "json")
+      terminal.print(JSON.stringify(explanation, undefined, 2));
     else for (const line of formatExplanation(explanation)) terminal.print(escapeLine(line));
     return 0;
   },
@@ -31,7 +43,9 @@ function formatExplanation(explanation: JsonObject): readonly string[] {
   const omitted = getNumberAt(explanation, "omitted");
   return [
     `${getStringAt(explanation, "name")}: ${getStringAt(explanation, "summary")}`,
-    ...(getStringAt(explanation, "kind") === "task" ? tasks.flatMap(formatRemedies) : mergeRepeats(tasks)),
+    ...(getStringAt(explanation, "kind") === "task"
+      ? tasks.flatMap(formatRemedies)
+      : mergeRepeats(tasks)),
     ...(omitted === 0 ? [] : [`  … and ${omitted} more`]),
   ];
 }
@@ -41,18 +55,27 @@ function mergeRepeats(tasks: readonly JsonObject[]): readonly string[] {
   const groups = new Map<string, { readonly task: JsonObject; readonly names: string[] }>();
   for (const [index, task] of tasks.entries()) {
     const isDistinct = getStringAt(task, "state") === "running";
-    const key = isDistinct ? String(index) : JSON.stringify([getStringAt(task, "text"), formatRemedies(task)]);
+    const key = isDistinct
+      ? String(index)
+      : JSON.stringify([getStringAt(task, "text"), formatRemedies(task)]);
     const group = groups.get(key) ?? { task, names: [] };
     group.names.push(getStringAt(task, "name"));
     groups.set(key, group);
   }
-  return [...groups.values()].flatMap(({ task, names }) => [`  ${summarizeNames(names)}  ${getStringAt(task, "text")}`, ...formatRemedies(task)]);
+  return [...groups.values()].flatMap(({ task, names }) => [
+    `  ${summarizeNames(names)}  ${getStringAt(task, "text")}`,
+    ...formatRemedies(task),
+  ]);
 }
 
 function summarizeNames(names: readonly string[]): string {
   const distinct = [...new Set(names)];
-  const shown = distinct.slice(0, MAX_MERGED_NAMES).join(", ") + (distinct.length > MAX_MERGED_NAMES ? ", …" : "");
-  return names.length > Math.min(distinct.length, MAX_MERGED_NAMES) ? `${shown} (${names.length} tasks)` : shown;
+  const shown =
+    distinct.slice(0, MAX_MERGED_NAMES).join(", ") +
+    (distinct.length > MAX_MERGED_NAMES ? ", …" : "");
+  return names.length > Math.min(distinct.length, MAX_MERGED_NAMES)
+    ? `${shown} (${names.length} tasks)`
+    : shown;
 }
 
 function formatRemedies(task: JsonValue): readonly string[] {

@@ -8,7 +8,11 @@ import { decodeSerf } from "./wire/serf.ts";
  * Resolves a name conflict by querying the pool. Returns true if a majority of respondents map the
  * name to this node's address, or none respond.
  */
-export async function winsNameConflict(queries: QueryManager, name: string, own: Address): Promise<boolean> {
+export async function winsNameConflict(
+  queries: QueryManager,
+  name: string,
+  own: Address,
+): Promise<boolean> {
   let responses = 0;
   let matching = 0;
   using run = queries.send({ name: CONFLICT_QUERY, payload: Buffer.from(name) });

@@ -40,9 +40,12 @@ export class Coordinates {
       const other = decodeCoordinate(payload);
       if (other === undefined) return;
       const before = this.#client.coordinate;
-      if (!this.#client.update(name, other, rttMs / 1000)) return this.#metrics.coordinateRejected.add(1);
+      if (!this.#client.update(name, other, rttMs / 1000))
+        return this.#metrics.coordinateRejected.add(1);
       this.#others.set(name, other);
-      this.#metrics.coordinateAdjustment.observe(distanceSeconds(before, this.#client.coordinate) * 1000);
+      this.#metrics.coordinateAdjustment.observe(
+        distanceSeconds(before, this.#client.coordinate) * 1000,
+      );
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
       this.#metrics.coordinateRejected.add(1);

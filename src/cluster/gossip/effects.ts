@@ -2,7 +2,13 @@ import { unreachable } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { winsNameConflict } from "./conflict.ts";
 import type { Coordinates } from "./coordinates.ts";
-import { type GossipEffect, type Relay, type SerfEffect, type SerfMessage, sortEventsByTime } from "./core/index.ts";
+import {
+  type GossipEffect,
+  type Relay,
+  type SerfEffect,
+  type SerfMessage,
+  sortEventsByTime,
+} from "./core/index.ts";
 import type { GossipPoolDeps } from "./deps.ts";
 import type { Engine, EngineHooks } from "./engine.ts";
 import { Feed } from "./feed.ts";
@@ -52,18 +58,34 @@ export class PoolEffects implements EngineHooks {
     this.#coordinates = coordinates;
     this.#getInternals = getInternals;
     const lost = (): void => deps.metrics.lostItems.add(1);
-    [this.members, this.events, this.conflicts, this.incomingQueries] = [new Feed(lost), new Feed(lost), new Feed(lost), new Feed(lost)];
+    [this.members, this.events, this.conflicts, this.incomingQueries] = [
+      new Feed(lost),
+      new Feed(lost),
+      new Feed(lost),
+      new Feed(lost),
+    ];
     this.suspicions = new Feed(lost);
   }
 
   close(): void {
-    for (const feed of [this.members, this.events, this.conflicts, this.incomingQueries, this.suspicions]) feed.close();
+    for (const feed of [
+      this.members,
+      this.events,
+      this.conflicts,
+      this.incomingQueries,
+      this.suspicions,
+    ])
+      feed.close();
     for (const wake of this.waiting.values()) wake();
   }
 
   stalled(ms: number): void {
     this.#deps.metrics.stalls.add(1);
-    this.#deps.rateLog.warn("stall", "Event loop was blocked; not counting it against other members", { ms: Math.round(ms) });
+    this.#deps.rateLog.warn(
+      "stall",
+      "Event loop was blocked; not counting it against other members",
+      { ms: Math.round(ms) },
+    );
   }
 
   ticked(ms: number): void {
@@ -87,7 +109,11 @@ export class PoolEffects implements EngineHooks {
       case "stream-ping":
         return this.#streamPing(effect);
       case "push-pull":
-        return this.#background(this.#getInternals().pushPulls.exchange(effect.to, { join: false, ignoreOld: false }), "Push/pull failed", effect.name);
+        return this.#background(
+          this.#getInternals().pushPulls.exchange(effect.to, { join: false, ignoreOld: false }),
+          "Push/pull failed",
+          effect.name,
+        );
       case "member":
         return (effect.change === "leave" ? metrics.dead : metrics.alive).add(1);
       case "conflict":
@@ -95,7 +121,8 @@ export class PoolEffects implements EngineHooks {
       case "refused":
       case "merge-refused":
         metrics.refused.add(1);
-        if (effect.kind === "refused") rateLog.warn("refused", "Rejected a node", { name: effect.name, reason: effect.reason });
+        if (effect.kind === "refused")
+          rateLog.warn("refused", "Rejected a node", { name: effect.name, reason: effect.reason });
         return;
       case "user":
         return this.user(effect.payloads);
@@ -145,10 +172,13 @@ export class PoolEffects implements EngineHooks {
     const { change, member } = event;
     const address = `${member.ip.includes(":") ? `[${member.ip}]` : member.ip}:${member.port}`;
     metrics.member(change);
-    log.info(`Member ${{ join: "joined", leave: "left", failed: "failed", update: "changed its tags", reap: "is forgotten" }[change]}`, {
-      name: member.name,
-      address,
-    });
+    log.info(
+      `Member ${{ join: "joined", leave: "left", failed: "failed", update: "changed its tags", reap: "is forgotten" }[change]}`,
+      {
+        name: member.name,
+        address,
+      },
+    );
     switch (change) {
       case "join":
       case "update":
@@ -171,18 +201,31 @@ export class PoolEffects implements EngineHooks {
     const { metrics, rateLog } = this.#deps;
     switch (note) {
       case "suspected":
-        return this.#suspected(name, this.#getInternals().engine.gossip.member(name)?.accusers ?? []);
+        return this.#suspected(
+          name,
+          this.#getInternals().engine.gossip.member(name)?.accusers ?? [],
+        );
       case "refuted":
         metrics.refuted.add(1);
-        return rateLog.warn("refuted", "Refuted a suspicion about this node", { incarnation: this.#getInternals().engine.gossip.incarnation });
+        return rateLog.warn("refuted", "Refuted a suspicion about this node", {
+          incarnation: this.#getInternals().engine.gossip.incarnation,
+        });
       case "probe-failed":
         return metrics.probeFailed.add(1);
       case "only-stream-works":
         metrics.onlyStream.add(1);
-        return rateLog.warn("only-stream", "A member answers on TCP but not on UDP: is UDP blocked?", { name });
+        return rateLog.warn(
+          "only-stream",
+          "A member answers on TCP but not on UDP: is UDP blocked?",
+          { name },
+        );
       case "held-back":
         metrics.suspicionExtended.add(1);
-        return rateLog.warn("held-back", "Most members appear to have failed at once; delaying because the problem may be local", { name });
+        return rateLog.warn(
+          "held-back",
+          "Most members appear to have failed at once; delaying because the problem may be local",
+          { name },
+        );
       case "confirmed":
       case "degraded":
         return;
@@ -199,7 +242,8 @@ export class PoolEffects implements EngineHooks {
   /** Handles Serf messages that arrived together. */
   user(payloads: readonly Uint8Array[]): void {
     const messages = payloads.flatMap((payload) => this.#tryDecode(payload) ?? []);
-    for (const message of sortEventsByTime(messages)) this.#getInternals().engine.serfStep({ kind: "message", message });
+    for (const message of sortEventsByTime(messages))
+      this.#getInternals().engine.serfStep({ kind: "message", message });
   }
 
   #tryDecode(payload: Uint8Array): SerfMessage | undefined {
@@ -219,8 +263,14 @@ export class PoolEffects implements EngineHooks {
     const { metrics, keyring, log } = this.#deps;
     metrics.queries.add(1);
     if (!query.name.startsWith(INTERNAL_PREFIX)) {
-      const respond = (payload: Uint8Array): void => this.#getInternals().queries.respond(query, deadlineMs, payload);
-      return this.incomingQueries.push({ name: query.name, payload: query.payload ?? NO_BYTES, from: query.sourceNode, respond });
+      const respond = (payload: Uint8Array): void =>
+        this.#getInternals().queries.respond(query, deadlineMs, payload);
+      return this.incomingQueries.push({
+        name: query.name,
+        payload: query.payload ?? NO_BYTES,
+        from: query.sourceNode,
+        respond,
+      });
     }
     const deps = {
       name: this.#deps.settings.name,
@@ -237,15 +287,27 @@ export class PoolEffects implements EngineHooks {
   #relay({ to, toName, message, factor }: SerfEffect & { kind: "relay" }): void {
     const { gossip } = this.#getInternals().engine;
     if (gossip.size < factor + 1) return;
-    const relay: Relay = { kind: "relay", ip: to.ip, port: to.port, zone: "", name: toName, inner: encodeSerf(message) };
+    const relay: Relay = {
+      kind: "relay",
+      ip: to.ip,
+      port: to.port,
+      zone: "",
+      name: toName,
+      inner: encodeSerf(message),
+    };
     const bytes = encodeMessage({ kind: "user", payload: encodeSerf(relay) });
-    for (const member of gossip.randomAlive(factor, ({ versions }) => (versions?.[1] ?? 0) >= RELAY_VERSION)) this.#deps.transport.send(member, [bytes], true);
+    for (const member of gossip.randomAlive(
+      factor,
+      ({ versions }) => (versions?.[1] ?? 0) >= RELAY_VERSION,
+    ))
+      this.#deps.transport.send(member, [bytes], true);
   }
 
   #streamPing({ to, ping, deadlineMs }: GossipEffect & { kind: "stream-ping" }): void {
     const leftMs = Math.max(1, deadlineMs - this.#deps.platform.clock.now());
     const request = this.#deps.transport.request(to, ping, leftMs).then((response) => {
-      if (response.kind === "ack" && response.seqNo === ping.seqNo) this.#getInternals().engine.step({ kind: "stream-ack", seqNo: ping.seqNo });
+      if (response.kind === "ack" && response.seqNo === ping.seqNo)
+        this.#getInternals().engine.step({ kind: "stream-ack", seqNo: ping.seqNo });
     });
     this.#background(request, "TCP ping failed", ping.node);
   }
@@ -253,21 +315,38 @@ export class PoolEffects implements EngineHooks {
   #conflict({ existing, other }: GossipEffect & { kind: "conflict" }): void {
     const { rateLog, metrics, platform, settings } = this.#deps;
     const own = existing.name === this.#deps.settings.name;
-    const conflict = { name: existing.name, holder: addressText(existing), claimant: addressText({ ip: other.addr ?? NO_BYTES, port: other.port }), own };
+    const conflict = {
+      name: existing.name,
+      holder: addressText(existing),
+      claimant: addressText({ ip: other.addr ?? NO_BYTES, port: other.port }),
+      own,
+    };
     metrics.conflicts.add(1);
     const seconds = Math.round((platform.clock.now() - existing.sinceMs) / 1000);
     const remedy = `if that machine is gone: kvorum force-leave ${existing.name}`;
-    rateLog.warn("conflict", `The name "${existing.name}" is taken`, { ...conflict, state: existing.state, forSeconds: seconds, remedy });
+    rateLog.warn("conflict", `The name "${existing.name}" is taken`, {
+      ...conflict,
+      state: existing.state,
+      forSeconds: seconds,
+      remedy,
+    });
     this.conflicts.push(conflict);
-    if (own && settings.resolveNameConflicts === true && !this.#resolvingConflict) this.#deps.scope.spawn("name", () => this.#resolveNameConflict());
+    if (own && settings.resolveNameConflicts === true && !this.#resolvingConflict)
+      this.#deps.scope.spawn("name", () => this.#resolveNameConflict());
   }
 
   async #resolveNameConflict(): Promise<void> {
     this.#resolvingConflict = true;
-    const won = await winsNameConflict(this.#getInternals().queries, this.#deps.settings.name, this.#deps.address);
+    const won = await winsNameConflict(
+      this.#getInternals().queries,
+      this.#deps.settings.name,
+      this.#deps.address,
+    );
     this.#resolvingConflict = false;
     if (won || this.#deps.scope.closed) return;
-    this.#deps.log.error("Lost a node name conflict; stopping gossip", { name: this.#deps.settings.name });
+    this.#deps.log.error("Lost a node name conflict; stopping gossip", {
+      name: this.#deps.settings.name,
+    });
     this.lostName = true;
     // stops gossip; the owner sees `stopped` and disposes the pool
     this.#getInternals().engine[Symbol.dispose]();

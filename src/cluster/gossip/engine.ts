@@ -46,8 +46,14 @@ export class Engine implements Disposable {
     const now = options.clock.now();
     this.#clock = options.clock;
     this.#hooks = options.hooks;
-    this.#stallMs = Math.max(STALL_MIN_MS, options.gossip.timing.probeTimeoutMs * STALL_SHARE_OF_PROBE_TIMEOUT);
-    this.gossip = new GossipCore({ ...options.gossip, moreBroadcasts: (room) => this.serf.broadcasts(room) }, now);
+    this.#stallMs = Math.max(
+      STALL_MIN_MS,
+      options.gossip.timing.probeTimeoutMs * STALL_SHARE_OF_PROBE_TIMEOUT,
+    );
+    this.gossip = new GossipCore(
+      { ...options.gossip, moreBroadcasts: (room) => this.serf.broadcasts(room) },
+      now,
+    );
     this.serf = new SerfCore({ ...options.serf, poolSize: () => this.gossip.size }, now);
   }
 
@@ -98,7 +104,9 @@ export class Engine implements Disposable {
     if (due >= this.#wakeAtMs) return;
     this.#timer?.[Symbol.dispose]();
     this.#wakeAtMs = due;
-    this.#timer = this.#clock.after(Math.max(1, Math.ceil(due - this.#clock.now())), () => this.#wake());
+    this.#timer = this.#clock.after(Math.max(1, Math.ceil(due - this.#clock.now())), () =>
+      this.#wake(),
+    );
   }
 
   #wake(): void {

@@ -7,11 +7,19 @@ import { decodeFilter } from "./wire/serf.ts";
  * Returns whether all of a query's filters match a node's name and tags. A malformed filter matches
  * nothing.
  */
-export function filtersMatch(filters: Query["filters"], name: string, tags: ReadonlyMap<string, string>): boolean {
+export function filtersMatch(
+  filters: Query["filters"],
+  name: string,
+  tags: ReadonlyMap<string, string>,
+): boolean {
   return (filters ?? []).every((each) => matches(each, name, tags));
 }
 
-function matches(bytes: Uint8Array | undefined, name: string, tags: ReadonlyMap<string, string>): boolean {
+function matches(
+  bytes: Uint8Array | undefined,
+  name: string,
+  tags: ReadonlyMap<string, string>,
+): boolean {
   try {
     const filter = decodeFilter(bytes);
     if (filter === undefined) return false;

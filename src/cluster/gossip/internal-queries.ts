@@ -9,7 +9,12 @@ import { decodeSerf, encodeSerf } from "./wire/serf.ts";
 /** Prefix of Serf's internal queries, which are not delivered to listeners. */
 export const INTERNAL_PREFIX = "_serf_";
 export const CONFLICT_QUERY = "_serf_conflict";
-export const KEY_QUERIES = { install: "_serf_install-key", use: "_serf_use-key", remove: "_serf_remove-key", list: "_serf_list-keys" } as const;
+export const KEY_QUERIES = {
+  install: "_serf_install-key",
+  use: "_serf_use-key",
+  remove: "_serf_remove-key",
+  list: "_serf_list-keys",
+} as const;
 const CHANGES: ReadonlyMap<string, KeyChange> = new Map([
   [KEY_QUERIES.install, "install"],
   [KEY_QUERIES.use, "use"],
@@ -29,18 +34,27 @@ export interface InternalQueryDeps {
  * Handles an internal query. Returns the response payload, or `undefined` if there is no response
  * beyond the ack.
  */
-export async function handleInternalQuery(query: Query, deps: InternalQueryDeps): Promise<Uint8Array | undefined> {
+export async function handleInternalQuery(
+  query: Query,
+  deps: InternalQueryDeps,
+): Promise<Uint8Array | undefined> {
   const change = CHANGES.get(query.name);
   if (change !== undefined) {
     const key = decodeKeyRequest(query.payload);
-    const problem = key === undefined ? "The request holds no key" : await deps.keyring.change(change, key);
-    deps.log(problem === undefined ? "Changed the gossip keyring" : "Cannot change the gossip keyring", { change, from: query.sourceNode, problem });
+    const problem =
+      key === undefined ? "The request holds no key" : await deps.keyring.change(change, key);
+    deps.log(
+      problem === undefined ? "Changed the gossip keyring" : "Cannot change the gossip keyring",
+      { change, from: query.sourceNode, problem },
+    );
     return encodeKeyResponse({ result: problem === undefined, message: problem ?? "" });
   }
   if (query.name === KEY_QUERIES.list) return encodeKeyList(deps);
   if (query.name === CONFLICT_QUERY) {
     const name = Buffer.from(query.payload ?? []).toString("utf8");
-    return name === deps.name ? undefined : encodeSerf({ kind: "conflict", member: toMemberRecord(deps.member(name)) });
+    return name === deps.name
+      ? undefined
+      : encodeSerf({ kind: "conflict", member: toMemberRecord(deps.member(name)) });
   }
   return undefined;
 }
@@ -56,32 +70,74 @@ function decodeKeyRequest(payload: Uint8Array | undefined): Uint8Array | undefin
   }
 }
 
-function encodeKeyResponse(response: { readonly result: boolean; readonly message: string } & Partial<KeyResponse>): Uint8Array {
+function encodeKeyResponse(
+  response: { readonly result: boolean; readonly message: string } & Partial<KeyResponse>,
+): Uint8Array {
   return encodeSerf({ keys: undefined, primaryKey: "", ...response, kind: "key-response" });
 }
 
 /** Lists as many keys as fit in a response, with a message if the list is truncated. */
 function encodeKeyList({ keyring, name }: InternalQueryDeps): Uint8Array {
-  if (!keyring.encrypted) return encodeKeyResponse({ result: false, message: "Keyring is empty (encryption not enabled)" });
+  if (!keyring.encrypted)
+    return encodeKeyResponse({
+      result: false,
+      message: "Keyring is empty (encryption not enabled)",
+    });
   const all = keyring.list;
   const primaryKey = all[0] ?? "";
   for (let count = all.length; ; count--) {
-    const message = count === all.length ? "" : `The list was cut to ${count} of ${all.length} keys`;
-    const response = encodeKeyResponse({ result: true, message, keys: all.slice(0, count), primaryKey });
-    if (count === 0 || response.length + Buffer.byteLength(name) + RESPONSE_OVERHEAD_BYTES <= QUERY_RESPONSE_MAX_BYTES) return response;
+    const message =
+      count === all.length ? "" : `The list was cut to ${count} of ${all.length} keys`;
+    const response = encodeKeyResponse({
+      result: true,
+      message,
+      keys: all.slice(0, count),
+      primaryKey,
+    });
+    if (
+      count === 0 ||
+      response.length + Buffer.byteLength(name) + RESPONSE_OVERHEAD_BYTES <=
+        QUERY_RESPONSE_MAX_BYTES
+    )
+      return response;
   }
 }
 
 function toMemberRecord(member: SerfMember | undefined): MemberRecord | undefined {
   if (member === undefined) return undefined;
-  const [protocolMin = 0, protocolMax = 0, protocolCur = 0, delegateMin = 0, delegateMax = 0, delegateCur = 0] = member.versions ?? [];
+  const [
+    protocolMin = 0,
+    protocolMax = 0,
+    protocolCur = 0,
+    delegateMin = 0,
+    delegateMax = 0,
+    delegateCur = 0,
+  ] = member.versions ?? [];
   const { name, ip: addr, port, tags } = member;
-  return { name, addr, port, tags, status: statusNumber(member.status), protocolMin, protocolMax, protocolCur, delegateMin, delegateMax, delegateCur };
+  return {
+    name,
+    addr,
+    port,
+    tags,
+    status: statusNumber(member.status),
+    protocolMin,
+    protocolMax,
+    protocolCur,
+    delegateMin,
+    delegateMax,
+    delegateCur,
+  };
 }
 
 /** Decodes a key response. A malformed one is reported as a failure of its sender. */
 export function decodeKeyResponse(payload: Uint8Array): KeyResponse {
-  const failed = (message: string): KeyResponse => ({ kind: "key-response", result: false, message, keys: undefined, primaryKey: "" });
+  const failed = (message: string): KeyResponse => ({
+    kind: "key-response",
+    result: false,
+    message,
+    keys: undefined,
+    primaryKey: "",
+  });
   try {
     const response = decodeSerf(payload);
     return response.kind === "key-response" ? response : failed("Invalid key response type");

@@ -21,6 +21,7 @@ export function addressText(address: Address): string {
 
 export function toGossipAddress(host: string, port: number): Address {
   const ip = ipBytes(host);
-  if (ip === undefined) throw new BadRequestError(`Cannot use address "${host}": it is not an IP address`);
+  if (ip === undefined)
+    throw new BadRequestError(`Cannot use address "${host}": it is not an IP address`);
   return { ip, port };
 }

@@ -1,5 +1,11 @@
-import { type Clock, ConnectError, getSystemErrorCode, describeDialError, type Network } from "../../lib/platform/index.ts";
-import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import {
+  type Clock,
+  ConnectError,
+  describeDialError,
+  getSystemErrorCode,
+  type Network,
+} from "../../lib/platform/index.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { Address, PushPull } from "./core/index.ts";
 import type { Engine } from "./engine.ts";
 import { addressText, ipBytes, toGossipAddress } from "./ip.ts";
@@ -44,28 +50,49 @@ export class PushPulls {
         for (const target of await this.#targets(address)) {
           await this.exchange(target, { join: true, ignoreOld }).then(
             () => void joined++,
-            (error: unknown) => void errors.push({ address, message: formatJoinError(error, target), resolved: true }),
+            (error: unknown) =>
+              void errors.push({
+                address,
+                message: formatJoinError(error, target),
+                resolved: true,
+              }),
           );
         }
       } catch (error) {
         errors.push({ address, message: formatLookupError(error, address), resolved: false });
       }
     };
-    for (let at = 0; at < addresses.length; at += JOIN_CONCURRENCY) await Promise.all(addresses.slice(at, at + JOIN_CONCURRENCY).map(joinOne));
+    for (let at = 0; at < addresses.length; at += JOIN_CONCURRENCY)
+      await Promise.all(addresses.slice(at, at + JOIN_CONCURRENCY).map(joinOne));
     return { joined, errors };
   }
 
   /**
    * Performs one push/pull. Rejects if the peer does not respond or its member list is rejected.
    */
-  async exchange(to: Address, options: { readonly join: boolean; readonly ignoreOld: boolean }): Promise<void> {
+  async exchange(
+    to: Address,
+    options: { readonly join: boolean; readonly ignoreOld: boolean },
+  ): Promise<void> {
     const { transport, clock, metrics, streamTimeoutMs } = this.#deps;
-    if (this.#inFlight >= PUSH_PULLS_MAX) throw new KvorumError("too-many-requests", `${PUSH_PULLS_MAX} push/pulls are already running`);
+    if (this.#inFlight >= PUSH_PULLS_MAX)
+      throw new KvorumError(
+        "too-many-requests",
+        `${PUSH_PULLS_MAX} push/pulls are already running`,
+      );
     const began = clock.now();
     this.#inFlight++;
     try {
-      const response = await transport().request(to, this.localState(options.join), streamTimeoutMs);
-      if (response.kind !== "push-pull") throw new KvorumError("unavailable", `Unexpected "${response.kind}" response to a push/pull`);
+      const response = await transport().request(
+        to,
+        this.localState(options.join),
+        streamTimeoutMs,
+      );
+      if (response.kind !== "push-pull")
+        throw new KvorumError(
+          "unavailable",
+          `Unexpected "${response.kind}" response to a push/pull`,
+        );
       const rejection = this.merge(response, options.join, options.ignoreOld);
       if (rejection !== undefined) throw new KvorumError("conflict", rejection);
       metrics.pushPull.observe(clock.now() - began);
@@ -76,7 +103,12 @@ export class PushPulls {
 
   localState(join: boolean): PushPull {
     const { gossip, serf } = this.#deps.engine;
-    return { kind: "push-pull", join, nodes: gossip.localState(), userState: encodeSerf(serf.localState()) };
+    return {
+      kind: "push-pull",
+      join,
+      nodes: gossip.localState(),
+      userState: encodeSerf(serf.localState()),
+    };
   }
 
   /** Merges a peer's state. Returns the reason for rejecting it, or `undefined` on success. */
@@ -84,7 +116,8 @@ export class PushPulls {
     const { engine, metrics, log } = this.#deps;
     const effects = engine.step({ kind: "merge", join, nodes: message.nodes });
     const rejection = effects.find((effect) => effect.kind === "merge-refused");
-    if (rejection !== undefined) return `Member "${rejection.name}" is refused: ${rejection.reason}`;
+    if (rejection !== undefined)
+      return `Member "${rejection.name}" is refused: ${rejection.reason}`;
     if (message.userState.length === 0) return undefined;
     try {
       const state = decodeSerf(message.userState);
@@ -108,13 +141,18 @@ export class PushPulls {
 /** Formats a join failure. Connection errors match Go's messages, as in Consul. */
 function formatJoinError(error: unknown, to: Address): string {
   if (!(error instanceof ConnectError)) return getErrorMessage(error);
-  return getSystemErrorCode(error.cause) === "" ? `dial tcp ${addressText(to)}: i/o timeout` : describeDialError(error, addressText(to));
+  return getSystemErrorCode(error.cause) === ""
+    ? `dial tcp ${addressText(to)}: i/o timeout`
+    : describeDialError(error, addressText(to));
 }
 
 /** Formats a name resolution failure. Unknown hosts match Go's message, as in Consul. */
 function formatLookupError(error: unknown, address: string): string {
   const cause = error instanceof Error ? error.cause : undefined;
-  const unknown = address.trim() === "" || getSystemErrorCode(cause) === "ENOTFOUND" || getSystemErrorCode(cause) === "EAI_AGAIN";
+  const unknown =
+    address.trim() === "" ||
+    getSystemErrorCode(cause) === "ENOTFOUND" ||
+    getSystemErrorCode(cause) === "EAI_AGAIN";
   const host = address.slice(address.lastIndexOf("/") + 1).replace(/:\d+$/, "");
   return unknown ? `lookup ${host}: no such host` : getErrorMessage(error);
 }
@@ -123,12 +161,16 @@ function formatLookupError(error: unknown, address: string): string {
  * Parses `ip`, `ip:port`, `host`, `host:port` or `[v6]:port`, with an optional `name/` prefix.
  * Throws `bad-request`.
  */
-export function splitJoinAddress(text: string, defaultPort: number): { readonly host: string; readonly port: number } {
+export function splitJoinAddress(
+  text: string,
+  defaultPort: number,
+): { readonly host: string; readonly port: number } {
   const address = text.slice(text.lastIndexOf("/") + 1);
   if (ipBytes(address) !== undefined) return { host: address, port: defaultPort };
   const match = /^(?:\[([^\]]+)\]|([^:[\]]+))(?::(\d{1,5}))?$/.exec(address);
   const host = match?.[1] ?? match?.[2];
   const port = match?.[3] === undefined ? defaultPort : Number(match[3]);
-  if (host === undefined || port < 1 || port > 65_535) throw new KvorumError("bad-request", `Cannot join "${text}": it is not an address`);
+  if (host === undefined || port < 1 || port > 65_535)
+    throw new KvorumError("bad-request", `Cannot join "${text}": it is not an address`);
   return { host, port };
 }

@@ -38,11 +38,19 @@ export class KeyManager implements Keys {
    * Sends a key query and waits for every live member. Members that do not respond in time are not
    * counted.
    */
-  async #sendKeyQuery(name: string, key: Uint8Array | undefined, options: KeyOptions = {}): Promise<KeyResult> {
+  async #sendKeyQuery(
+    name: string,
+    key: Uint8Array | undefined,
+    options: KeyOptions = {},
+  ): Promise<KeyResult> {
     const nodes = this.#engine.gossip.aliveCount;
     const payload = encodeSerf({ kind: "key-request", key: key ?? new Uint8Array() });
     const counted = { answers: 0, errors: 0 };
-    const [messages, keys, primaryKeys] = [new Map<string, string>(), new Map<string, number>(), new Map<string, number>()];
+    const [messages, keys, primaryKeys] = [
+      new Map<string, string>(),
+      new Map<string, number>(),
+      new Map<string, number>(),
+    ];
     using run = this.#queries.send({ name, payload, relayFactor: options.relayFactor ?? 0 });
     for await (const { from, ack, payload: answered } of run) {
       if (ack) continue;
@@ -51,7 +59,8 @@ export class KeyManager implements Keys {
       if (!response.result) counted.errors++;
       if (!response.result || response.message !== "") messages.set(from, response.message);
       for (const each of response.keys ?? []) keys.set(each, (keys.get(each) ?? 0) + 1);
-      if (response.result && response.primaryKey !== "") primaryKeys.set(response.primaryKey, (primaryKeys.get(response.primaryKey) ?? 0) + 1);
+      if (response.result && response.primaryKey !== "")
+        primaryKeys.set(response.primaryKey, (primaryKeys.get(response.primaryKey) ?? 0) + 1);
       if (counted.answers >= nodes) break;
     }
     return { nodes, ...counted, messages, keys, primaryKeys };

@@ -1,6 +1,6 @@
 import { dirname } from "node:path";
 import type { Files } from "../../lib/platform/index.ts";
-import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { decodeText } from "../../lib/util/text-file.ts";
 import { checkKey } from "./keyring.ts";
 
@@ -8,15 +8,25 @@ import { checkKey } from "./keyring.ts";
  * Reads a keyring file, primary key first. Returns `undefined` if it does not exist, and rejects
  * with `config` if it is invalid.
  */
-export async function readKeyringFile(files: Files, path: string): Promise<readonly Uint8Array[] | undefined> {
+export async function readKeyringFile(
+  files: Files,
+  path: string,
+): Promise<readonly Uint8Array[] | undefined> {
   const content = await files.read(path);
   if (content === undefined) return undefined;
   try {
     const list: unknown = JSON.parse(decodeText(content, path));
-    if (!Array.isArray(list) || list.length === 0 || !list.every((each) => typeof each === "string")) throw new TypeError("it is not a list of keys");
+    if (
+      !Array.isArray(list) ||
+      list.length === 0 ||
+      !list.every((each) => typeof each === "string")
+    )
+      throw new TypeError("it is not a list of keys");
     return list.map(decodeGossipKey);
   } catch (error) {
-    throw new KvorumError("config", `Cannot read keyring "${path}": ${getErrorMessage(error)}`, { cause: error });
+    throw new KvorumError("config", `Cannot read keyring "${path}": ${getErrorMessage(error)}`, {
+      cause: error,
+    });
   }
 }
 

@@ -17,8 +17,12 @@ export class Keyring {
   #keys: readonly Uint8Array[];
   #writing: Promise<void> = Promise.resolve();
 
-  constructor(settings: EncryptionSettings | undefined, deps: { readonly files: Files; readonly nonce: () => Uint8Array }) {
-    if (settings !== undefined && settings.keys.length === 0) throw new BadRequestError("Cannot encrypt gossip: there is no key");
+  constructor(
+    settings: EncryptionSettings | undefined,
+    deps: { readonly files: Files; readonly nonce: () => Uint8Array },
+  ) {
+    if (settings !== undefined && settings.keys.length === 0)
+      throw new BadRequestError("Cannot encrypt gossip: there is no key");
     for (const key of settings?.keys ?? []) checkKey(key);
     this.#settings = settings;
     this.#files = deps.files;
@@ -42,7 +46,9 @@ export class Keyring {
   /** Encryption parameters for outgoing messages, or `undefined` to send plaintext. */
   get encryption(): EncryptionParams | undefined {
     const key = this.#keys[0];
-    return key === undefined || this.#settings?.verifyOutgoing === false ? undefined : { key, nonce: this.#nonce };
+    return key === undefined || this.#settings?.verifyOutgoing === false
+      ? undefined
+      : { key, nonce: this.#nonce };
   }
 
   /** Encryption overhead per datagram. */
@@ -68,7 +74,8 @@ export class Keyring {
         this.#keys = [existing, ...others];
         break;
       case "remove":
-        if (existing !== undefined && existing === this.#keys[0]) return "Removing the primary key is not allowed";
+        if (existing !== undefined && existing === this.#keys[0])
+          return "Removing the primary key is not allowed";
         this.#keys = others;
         break;
       default:
@@ -95,7 +102,10 @@ export class Keyring {
 
 /** Throws `bad-request` if the key has an invalid length. */
 export function checkKey(key: Uint8Array): void {
-  if (!isValidGossipKey(key)) throw new BadRequestError(`Cannot use gossip key: it has ${key.length} bytes, not 16, 24 or 32`);
+  if (!isValidGossipKey(key))
+    throw new BadRequestError(
+      `Cannot use gossip key: it has ${key.length} bytes, not 16, 24 or 32`,
+    );
 }
 
 function same(a: Uint8Array, b: Uint8Array): boolean {

@@ -17,13 +17,32 @@ export function statusNumber(status: SerfStatus): number {
 /** Converts a `SerfMember` to a `PoolMember`, memoized by object identity. */
 export const toPoolMember = memoizeByObject((member: SerfMember): PoolMember => {
   const { name, port, tags, status, versions, goneMs } = member;
-  const range = (at: number): VersionRange => ({ min: versions?.[at] ?? 0, max: versions?.[at + 1] ?? 0, current: versions?.[at + 2] ?? 0 });
-  return { name, ip: ipText(member.ip) ?? "", port, tags, status, protocol: range(0), delegate: range(3), goneSinceMs: goneMs === 0 ? undefined : goneMs };
+  const range = (at: number): VersionRange => ({
+    min: versions?.[at] ?? 0,
+    max: versions?.[at + 1] ?? 0,
+    current: versions?.[at + 2] ?? 0,
+  });
+  return {
+    name,
+    ip: ipText(member.ip) ?? "",
+    port,
+    tags,
+    status,
+    protocol: range(0),
+    delegate: range(3),
+    goneSinceMs: goneMs === 0 ? undefined : goneMs,
+  };
 });
 
 /** Converts a node to the form that merge guards check. Port 0 means the local port. */
 export function toMergeCandidate(node: Alive | PushPullNode, own: Address): Candidate {
   const name = "name" in node ? node.name : node.node;
   const gone = "state" in node && (node.state === "left" || node.state === "dead");
-  return { name, ip: ipText(node.addr ?? new Uint8Array()) ?? "", port: node.port === 0 ? own.port : node.port, tags: decodeTags(node.meta), gone };
+  return {
+    name,
+    ip: ipText(node.addr ?? new Uint8Array()) ?? "",
+    port: node.port === 0 ? own.port : node.port,
+    tags: decodeTags(node.meta),
+    gone,
+  };
 }

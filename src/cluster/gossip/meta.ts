@@ -5,6 +5,9 @@ import { encodeTags } from "./wire/serf.ts";
 /** Encodes tags as node metadata. Throws `bad-request` if they exceed the size limit. */
 export function encodeNodeMeta(tags: ReadonlyMap<string, string>): Uint8Array {
   const meta = encodeTags(tags);
-  if (meta.length > META_BYTES_MAX) throw new BadRequestError(`Cannot use tags: they have ${meta.length} bytes packed, at most ${META_BYTES_MAX} are allowed`);
+  if (meta.length > META_BYTES_MAX)
+    throw new BadRequestError(
+      `Cannot use tags: they have ${meta.length} bytes packed, at most ${META_BYTES_MAX} are allowed`,
+    );
   return Uint8Array.from(meta);
 }

@@ -5,14 +5,21 @@ import type { Timing } from "./core/index.ts";
  * Timing parameters that `gossip_lan` and `gossip_wan` can override. `undefined` keeps the default.
  */
 export type TimingOverrides = {
-  readonly [K in "gossipIntervalMs" | "gossipNodes" | "probeIntervalMs" | "probeTimeoutMs" | "suspicionMult" | "retransmitMult" | "reclaimMs"]?:
-    | number
-    | undefined;
+  readonly [K in
+    | "gossipIntervalMs"
+    | "gossipNodes"
+    | "probeIntervalMs"
+    | "probeTimeoutMs"
+    | "suspicionMult"
+    | "retransmitMult"
+    | "reclaimMs"]?: number | undefined;
 };
 
 /** Applies overrides to a timing preset. Throws `bad-request` if a value is not positive. */
 export function withOverrides(timing: Timing, overrides: TimingOverrides): Timing {
   const defined = Object.entries(overrides).filter(([, value]) => value !== undefined);
-  for (const [name, value] of defined) if (!((value ?? 0) > 0)) throw new BadRequestError(`Cannot use gossip setting ${name}: ${value} is not above 0`);
+  for (const [name, value] of defined)
+    if (!((value ?? 0) > 0))
+      throw new BadRequestError(`Cannot use gossip setting ${name}: ${value} is not above 0`);
   return { ...timing, ...Object.fromEntries(defined) };
 }

@@ -1,7 +1,14 @@
 import { pause } from "../../lib/platform/index.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import { Coordinates } from "./coordinates.ts";
-import { type Address, type Coordinate, type DatagramMessage, distanceSeconds, estimateConvergenceMs, type StreamMessage } from "./core/index.ts";
+import {
+  type Address,
+  type Coordinate,
+  type DatagramMessage,
+  distanceSeconds,
+  estimateConvergenceMs,
+  type StreamMessage,
+} from "./core/index.ts";
 import type { GossipPoolDeps } from "./deps.ts";
 import { PoolEffects } from "./effects.ts";
 import { Engine } from "./engine.ts";
@@ -9,7 +16,13 @@ import { filtersMatch } from "./filters.ts";
 import { addressText } from "./ip.ts";
 import { PushPulls } from "./join.ts";
 import { KeyManager } from "./key-manager.ts";
-import { BROADCAST_TIMEOUT_MS, EVENT_BYTES, LEAVE_PROPAGATE_MS, RECONNECT_INTERVAL_MS, STREAM_USER_BYTES_MAX } from "./limits.ts";
+import {
+  BROADCAST_TIMEOUT_MS,
+  EVENT_BYTES,
+  LEAVE_PROPAGATE_MS,
+  RECONNECT_INTERVAL_MS,
+  STREAM_USER_BYTES_MAX,
+} from "./limits.ts";
 import { toMergeCandidate, toPoolMember } from "./members.ts";
 import { encodeNodeMeta } from "./meta.ts";
 import { QueryManager } from "./queries.ts";
@@ -54,7 +67,8 @@ export class Pool implements Gossip {
   readonly #effects: PoolEffects;
   #tags: ReadonlyMap<string, string>;
   #leaving: Promise<void> | undefined;
-  readonly onSuspicion: Gossip["onSuspicion"] = (listener) => this.#effects.suspicions.listen(listener);
+  readonly onSuspicion: Gossip["onSuspicion"] = (listener) =>
+    this.#effects.suspicions.listen(listener);
   #stopped = false;
 
   constructor(deps: GossipPoolDeps) {
@@ -64,10 +78,20 @@ export class Pool implements Gossip {
     this.address = addressText(deps.address);
     this.#tags = settings.tags;
     this.#coordinates = new Coordinates(platform.random, metrics);
-    this.#effects = new PoolEffects(deps, this.#coordinates, () => ({ engine: this.#engine, queries: this.#queries, pushPulls: this.#pushPulls }));
+    this.#effects = new PoolEffects(deps, this.#coordinates, () => ({
+      engine: this.#engine,
+      queries: this.#queries,
+      pushPulls: this.#pushPulls,
+    }));
     this.#engine = this.#createEngine();
     const { clock, random, network } = platform;
-    this.#queries = new QueryManager({ engine: this.#engine, clock, random, gossipIntervalMs: settings.timing.gossipIntervalMs, name: this.name });
+    this.#queries = new QueryManager({
+      engine: this.#engine,
+      clock,
+      random,
+      gossipIntervalMs: settings.timing.gossipIntervalMs,
+      name: this.name,
+    });
     this.keys = new KeyManager(this.#engine, this.#queries);
     this.#pushPulls = new PushPulls({
       engine: this.#engine,
@@ -94,10 +118,15 @@ export class Pool implements Gossip {
   }
 
   start(): void {
-    this.#deps.log.info("Started", { name: this.name, address: this.address, encrypted: this.encrypted });
+    this.#deps.log.info("Started", {
+      name: this.name,
+      address: this.address,
+      encrypted: this.encrypted,
+    });
     this.#engine.start();
     const { scope, savedMembers: remembered } = this.#deps;
-    if (remembered !== undefined) scope.spawn("rejoin", (signal) => rejoin(remembered, this.#buildRejoinDeps(), signal));
+    if (remembered !== undefined)
+      scope.spawn("rejoin", (signal) => rejoin(remembered, this.#buildRejoinDeps(), signal));
   }
 
   members(): readonly PoolMember[] {
@@ -111,17 +140,32 @@ export class Pool implements Gossip {
 
   localMember(): PoolMember {
     const { ip, port } = this.#deps.address;
-    const none = { name: this.name, ip, port, tags: this.#tags, status: "none", statusLTime: 0n, versions: VERSIONS, goneMs: 0 } as const;
+    const none = {
+      name: this.name,
+      ip,
+      port,
+      tags: this.#tags,
+      status: "none",
+      statusLTime: 0n,
+      versions: VERSIONS,
+      goneMs: 0,
+    } as const;
     return this.member(this.name) ?? toPoolMember(none);
   }
 
   accusations(): readonly SuspicionNotice[] {
-    return this.#engine.gossip.suspects().map(({ name, sinceMs, accusers }) => ({ name, sinceMs, accusers }));
+    return this.#engine.gossip
+      .suspects()
+      .map(({ name, sinceMs, accusers }) => ({ name, sinceMs, accusers }));
   }
 
-  async join(addresses: readonly string[], options: { readonly ignoreOld?: boolean } = {}): Promise<JoinResult> {
+  async join(
+    addresses: readonly string[],
+    options: { readonly ignoreOld?: boolean } = {},
+  ): Promise<JoinResult> {
     const result = await this.#pushPulls.join(addresses, options.ignoreOld ?? true);
-    for (const { address, message } of result.errors) this.#deps.rateLog.warn("join", "Cannot join", { address, error: message });
+    for (const { address, message } of result.errors)
+      this.#deps.rateLog.warn("join", "Cannot join", { address, error: message });
     if (result.joined > 0) this.#engine.serfStep({ kind: "joined" });
     return result;
   }
@@ -132,7 +176,8 @@ export class Pool implements Gossip {
   }
 
   async forceLeave(name: string, options: { readonly prune?: boolean } = {}): Promise<void> {
-    if (this.#engine.serf.member(name) === undefined) throw new KvorumError("not-found", `No member is named "${name}"`);
+    if (this.#engine.serf.member(name) === undefined)
+      throw new KvorumError("not-found", `No member is named "${name}"`);
     this.#engine.serfStep({ kind: "force-leave", node: name, prune: options.prune ?? false });
   }
 
@@ -142,12 +187,24 @@ export class Pool implements Gossip {
     this.#engine.step({ kind: "update-meta", meta });
   }
 
-  fireEvent(name: string, payload: Uint8Array, options: { readonly coalesce?: boolean } = {}): void {
+  fireEvent(
+    name: string,
+    payload: Uint8Array,
+    options: { readonly coalesce?: boolean } = {},
+  ): void {
     const bytes = Buffer.byteLength(name) + payload.length;
     const maxBytes = this.#deps.settings.eventBytesMax ?? EVENT_BYTES;
-    const message = { kind: "event", ltime: this.#engine.serf.clocks.event, name, payload, coalesce: options.coalesce ?? false } as const;
+    const message = {
+      kind: "event",
+      ltime: this.#engine.serf.clocks.event,
+      name,
+      payload,
+      coalesce: options.coalesce ?? false,
+    } as const;
     if (bytes > maxBytes || encodeSerf(message).length > maxBytes)
-      throw new BadRequestError(`Cannot fire event "${name}": it has ${bytes} bytes, at most ${maxBytes} are allowed, packing included`);
+      throw new BadRequestError(
+        `Cannot fire event "${name}": it has ${bytes} bytes, at most ${maxBytes} are allowed, packing included`,
+      );
     this.#engine.serfStep({ ...message, kind: "fire" });
   }
 
@@ -210,12 +267,23 @@ export class Pool implements Gossip {
     this.#engine.step({ kind: "send-failed", to });
   }
 
-  onStream(message: StreamMessage): { readonly answer: StreamMessage | undefined; readonly after?: () => void } {
+  onStream(message: StreamMessage): {
+    readonly answer: StreamMessage | undefined;
+    readonly after?: () => void;
+  } {
     switch (message.kind) {
       case "push-pull":
-        return { answer: this.#pushPulls.localState(message.join), after: () => void this.#mergeRemoteState(message) };
+        return {
+          answer: this.#pushPulls.localState(message.join),
+          after: () => void this.#mergeRemoteState(message),
+        };
       case "ping":
-        return { answer: message.node === "" || message.node === this.name ? { kind: "ack", seqNo: message.seqNo, payload: undefined } : undefined };
+        return {
+          answer:
+            message.node === "" || message.node === this.name
+              ? { kind: "ack", seqNo: message.seqNo, payload: undefined }
+              : undefined,
+        };
       case "user":
         if (message.payload.length <= STREAM_USER_BYTES_MAX) this.#effects.user([message.payload]);
         return { answer: undefined };
@@ -227,7 +295,8 @@ export class Pool implements Gossip {
 
   #mergeRemoteState(message: StreamMessage & { kind: "push-pull" }): void {
     const rejection = this.#pushPulls.merge(message, message.join, false);
-    if (rejection !== undefined) this.#deps.rateLog.warn("merge", "Rejected a peer's member list", { reason: rejection });
+    if (rejection !== undefined)
+      this.#deps.rateLog.warn("merge", "Rejected a peer's member list", { reason: rejection });
   }
 
   #createEngine(): Engine {
@@ -249,7 +318,8 @@ export class Pool implements Gossip {
           ? {}
           : {
               refuse: (node) => guard.refuse(toMergeCandidate(node, address)),
-              refuseList: (nodes) => guard.refuseList?.(nodes.map((node) => toMergeCandidate(node, address))),
+              refuseList: (nodes) =>
+                guard.refuseList?.(nodes.map((node) => toMergeCandidate(node, address))),
             }),
       },
       serf: {
@@ -262,7 +332,9 @@ export class Pool implements Gossip {
         wrap: (message) => encodeMessage({ kind: "user", payload: encodeSerf(message) }),
         decodeTags,
         matches: (filters) => filtersMatch(filters, this.name, this.#tags),
-        ...(remembered === undefined || remembered.clocks.member === 0n ? {} : { clocks: remembered.clocks }),
+        ...(remembered === undefined || remembered.clocks.member === 0n
+          ? {}
+          : { clocks: remembered.clocks }),
       },
       hooks: this.#effects,
     });
@@ -272,7 +344,15 @@ export class Pool implements Gossip {
     const { log, platform, settings } = this.#deps;
     const { clock, random } = platform;
     const againMs = settings.reconnectIntervalMs ?? RECONNECT_INTERVAL_MS;
-    return { self: this.name, pushPulls: this.#pushPulls, clock, random, log, retryIntervalMs: againMs, alone: () => this.#engine.gossip.aliveCount < 2 };
+    return {
+      self: this.name,
+      pushPulls: this.#pushPulls,
+      clock,
+      random,
+      log,
+      retryIntervalMs: againMs,
+      alone: () => this.#engine.gossip.aliveCount < 2,
+    };
   }
 
   async #leave(): Promise<void> {
@@ -282,15 +362,31 @@ export class Pool implements Gossip {
     const alone = this.#engine.gossip.aliveCount < 2;
     file?.leave();
     this.#engine.step({ kind: "hurry" });
-    await this.#broadcastAndWait("leave-told", () => this.#engine.serfStep({ kind: "leave" }), alone);
+    await this.#broadcastAndWait(
+      "leave-told",
+      () => this.#engine.serfStep({ kind: "leave" }),
+      alone,
+    );
     await this.#broadcastAndWait("left", () => void this.#engine.step({ kind: "leave" }), false);
-    const spread = Math.min(LEAVE_PROPAGATE_MS, estimateConvergenceMs(settings.timing, this.#engine.gossip.size));
-    if (!alone) await pause(this.#deps.platform.clock, settings.leavePropagateMs ?? spread, this.#deps.scope.signal);
+    const spread = Math.min(
+      LEAVE_PROPAGATE_MS,
+      estimateConvergenceMs(settings.timing, this.#engine.gossip.size),
+    );
+    if (!alone)
+      await pause(
+        this.#deps.platform.clock,
+        settings.leavePropagateMs ?? spread,
+        this.#deps.scope.signal,
+      );
     await this[Symbol.asyncDispose]();
   }
 
   /** Starts a broadcast and waits until it completes or times out. */
-  async #broadcastAndWait(what: "left" | "leave-told", begin: () => void, alone: boolean): Promise<void> {
+  async #broadcastAndWait(
+    what: "left" | "leave-told",
+    begin: () => void,
+    alone: boolean,
+  ): Promise<void> {
     await new Promise<void>((resolve) => {
       const timer = this.#deps.platform.clock.after(alone ? 0 : BROADCAST_TIMEOUT_MS, resolve);
       this.#effects.waiting.set(what, () => {

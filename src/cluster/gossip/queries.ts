@@ -2,7 +2,12 @@ import type { Clock, Random } from "../../lib/platform/index.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import { defaultQueryTimeoutMs, type Query } from "./core/index.ts";
 import type { Engine } from "./engine.ts";
-import { OPEN_QUERIES_MAX, QUERY_BYTES_MAX, QUERY_RESPONSE_MAX_BYTES, RELAY_FACTOR_MAX } from "./limits.ts";
+import {
+  OPEN_QUERIES_MAX,
+  QUERY_BYTES_MAX,
+  QUERY_RESPONSE_MAX_BYTES,
+  RELAY_FACTOR_MAX,
+} from "./limits.ts";
 import { QueryResponseStream } from "./query-run.ts";
 import type { QueryOptions } from "./types.ts";
 import { encodeFilter, encodeSerf } from "./wire/serf.ts";
@@ -20,7 +25,13 @@ export class QueryManager {
   readonly #name: string;
   readonly #open = new Map<number, QueryResponseStream>();
 
-  constructor(deps: { readonly engine: Engine; readonly clock: Clock; readonly random: Random; readonly gossipIntervalMs: number; readonly name: string }) {
+  constructor(deps: {
+    readonly engine: Engine;
+    readonly clock: Clock;
+    readonly random: Random;
+    readonly gossipIntervalMs: number;
+    readonly name: string;
+  }) {
     this.#engine = deps.engine;
     this.#clock = deps.clock;
     this.#random = deps.random;
@@ -32,13 +43,33 @@ export class QueryManager {
     const { gossip, serf } = this.#engine;
     const relayFactor = options.relayFactor ?? 0;
     if (!Number.isInteger(relayFactor) || relayFactor < 0 || relayFactor > RELAY_FACTOR_MAX)
-      throw new BadRequestError(`Cannot send query: relay factor ${relayFactor} is not between 0 and ${RELAY_FACTOR_MAX}`);
-    if (this.#open.size >= OPEN_QUERIES_MAX) throw new KvorumError("too-many-requests", `Cannot send query: ${OPEN_QUERIES_MAX} queries are already running`);
-    const timeoutMs = Math.max(1, options.timeoutMs ?? defaultQueryTimeoutMs(this.#gossipIntervalMs, gossip.aliveCount));
+      throw new BadRequestError(
+        `Cannot send query: relay factor ${relayFactor} is not between 0 and ${RELAY_FACTOR_MAX}`,
+      );
+    if (this.#open.size >= OPEN_QUERIES_MAX)
+      throw new KvorumError(
+        "too-many-requests",
+        `Cannot send query: ${OPEN_QUERIES_MAX} queries are already running`,
+      );
+    const timeoutMs = Math.max(
+      1,
+      options.timeoutMs ?? defaultQueryTimeoutMs(this.#gossipIntervalMs, gossip.aliveCount),
+    );
     let id = this.#random.int(ID_LIMIT);
     while (this.#open.has(id)) id = this.#random.int(ID_LIMIT);
-    const filters = options.filters === undefined || options.filters.length === 0 ? undefined : options.filters.map(encodeFilter);
-    const request = { id, name: options.name, payload: options.payload, filters, wantAcks: options.wantAcks ?? false, relayFactor, timeoutMs };
+    const filters =
+      options.filters === undefined || options.filters.length === 0
+        ? undefined
+        : options.filters.map(encodeFilter);
+    const request = {
+      id,
+      name: options.name,
+      payload: options.payload,
+      filters,
+      wantAcks: options.wantAcks ?? false,
+      relayFactor,
+      timeoutMs,
+    };
     const bytes = encodeSerf({
       kind: "query",
       ltime: serf.clocks.query,
@@ -50,15 +81,24 @@ export class QueryManager {
       ...request,
     }).length;
     if (bytes > QUERY_BYTES_MAX)
-      throw new BadRequestError(`Cannot send query "${options.name}": it has ${bytes} bytes, at most ${QUERY_BYTES_MAX} are allowed`);
+      throw new BadRequestError(
+        `Cannot send query "${options.name}": it has ${bytes} bytes, at most ${QUERY_BYTES_MAX} are allowed`,
+      );
     const responses = new QueryResponseStream(timeoutMs, () => void this.#open.delete(id));
     this.#open.set(id, responses);
     this.#engine.serfStep({ kind: "ask", query: request });
     return responses;
   }
 
-  handleResponse(response: { readonly id: number; readonly from: string; readonly ack: boolean; readonly payload: Uint8Array | undefined }): void {
-    this.#open.get(response.id)?.push({ from: response.from, ack: response.ack, payload: response.payload ?? NO_BYTES });
+  handleResponse(response: {
+    readonly id: number;
+    readonly from: string;
+    readonly ack: boolean;
+    readonly payload: Uint8Array | undefined;
+  }): void {
+    this.#open
+      .get(response.id)
+      ?.push({ from: response.from, ack: response.ack, payload: response.payload ?? NO_BYTES });
   }
 
   done(id: number): void {
@@ -73,10 +113,23 @@ export class QueryManager {
 
   /** Sends a response to a received query. */
   respond(query: Query, deadlineMs: number, payload: Uint8Array): void {
-    if (this.#clock.now() > deadlineMs) throw new KvorumError("timeout", `Cannot respond to query "${query.name}": its deadline has passed`);
-    const bytes = encodeSerf({ kind: "response", ltime: query.ltime, id: query.id, from: this.#name, flags: 0, payload }).length;
+    if (this.#clock.now() > deadlineMs)
+      throw new KvorumError(
+        "timeout",
+        `Cannot respond to query "${query.name}": its deadline has passed`,
+      );
+    const bytes = encodeSerf({
+      kind: "response",
+      ltime: query.ltime,
+      id: query.id,
+      from: this.#name,
+      flags: 0,
+      payload,
+    }).length;
     if (bytes > QUERY_RESPONSE_MAX_BYTES)
-      throw new BadRequestError(`Cannot respond to query "${query.name}": the response has ${bytes} bytes, at most ${QUERY_RESPONSE_MAX_BYTES} are allowed`);
+      throw new BadRequestError(
+        `Cannot respond to query "${query.name}": the response has ${bytes} bytes, at most ${QUERY_RESPONSE_MAX_BYTES} are allowed`,
+      );
     this.#engine.serfStep({ kind: "answer", query, payload });
   }
 }

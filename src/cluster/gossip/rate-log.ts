@@ -29,7 +29,8 @@ export class GossipRateLimitedLog {
     const now = this.#clock.now();
     let state = this.#kinds.get(kind);
     if (state === undefined || now - state.sinceMs >= LOG_WINDOW_MS) {
-      if (state !== undefined && state.suppressed > 0) this.#log.warn("Suppressed repeated log messages", { kind, times: state.suppressed });
+      if (state !== undefined && state.suppressed > 0)
+        this.#log.warn("Suppressed repeated log messages", { kind, times: state.suppressed });
       state = { sinceMs: now, logged: 0, suppressed: 0 };
       this.#kinds.set(kind, state);
     }

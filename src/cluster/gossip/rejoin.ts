@@ -18,9 +18,15 @@ interface RejoinDeps {
  * Rejoins the pool from the snapshot, trying previously alive members first and then failed ones.
  * Repeats until one responds or this node is no longer alone.
  */
-export async function rejoin(saved: Pick<SavedMembers, "alive" | "failed">, deps: RejoinDeps, signal: AbortSignal): Promise<void> {
+export async function rejoin(
+  saved: Pick<SavedMembers, "alive" | "failed">,
+  deps: RejoinDeps,
+  signal: AbortSignal,
+): Promise<void> {
   const { pushPulls, random, log, self } = deps;
-  const [alive = [], failed = []] = [saved.alive, saved.failed].map((map) => [...map].filter(([name]) => name !== self));
+  const [alive = [], failed = []] = [saved.alive, saved.failed].map((map) =>
+    [...map].filter(([name]) => name !== self),
+  );
   const members = alive.length + failed.length;
   const candidates: (readonly [name: string, address: string])[] = [];
   let aliveRemaining = 0;
@@ -29,14 +35,24 @@ export async function rejoin(saved: Pick<SavedMembers, "alive" | "failed">, deps
       candidates.push(...alive, ...failed);
       aliveRemaining = alive.length;
     }
-    const [name, address] = candidates.splice(random.int(aliveRemaining > 0 ? aliveRemaining-- : candidates.length), 1)[0] ?? ["", ""];
+    const [name, address] = candidates.splice(
+      random.int(aliveRemaining > 0 ? aliveRemaining-- : candidates.length),
+      1,
+    )[0] ?? ["", ""];
     try {
       const colon = address.lastIndexOf(":");
-      const to = toGossipAddress(address.slice(0, colon).replace(/^\[|\]$/g, ""), Number(address.slice(colon + 1)));
+      const to = toGossipAddress(
+        address.slice(0, colon).replace(/^\[|\]$/g, ""),
+        Number(address.slice(colon + 1)),
+      );
       await pushPulls.exchange(to, { join: true, ignoreOld: false });
       return log.info("Rejoined the pool", { by: name, address });
     } catch (error) {
-      log.debug("Failed to rejoin through a previously known member", { name, address, error: getErrorMessage(error) });
+      log.debug("Failed to rejoin through a previously known member", {
+        name,
+        address,
+        error: getErrorMessage(error),
+      });
     }
     if (candidates.length > 0) continue;
     log.warn("No known member answered, trying again", { members });

@@ -3,7 +3,12 @@ import type { Clock, Files, FileWriter } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { LamportTime } from "./core/index.ts";
-import { SNAPSHOT_BYTES_MAX, SNAPSHOT_BYTES_PER_MEMBER, SNAPSHOT_COMPACT_BYTES, SNAPSHOT_FLUSH_MS } from "./limits.ts";
+import {
+  SNAPSHOT_BYTES_MAX,
+  SNAPSHOT_BYTES_PER_MEMBER,
+  SNAPSHOT_COMPACT_BYTES,
+  SNAPSHOT_FLUSH_MS,
+} from "./limits.ts";
 import type { GossipMetrics } from "./metrics.ts";
 import type { GossipRateLimitedLog } from "./rate-log.ts";
 
@@ -92,10 +97,14 @@ export class SnapshotFile implements AsyncDisposable {
    * Opens the file and returns its saved state. Rejects with `disk` if it exists but cannot be
    * read.
    */
-  static async open(path: string, deps: SnapshotFileDeps): Promise<{ readonly file: SnapshotFile; readonly remembered: SavedMembers }> {
+  static async open(
+    path: string,
+    deps: SnapshotFileDeps,
+  ): Promise<{ readonly file: SnapshotFile; readonly remembered: SavedMembers }> {
     await deps.files.makeFolder(dirname(path));
     const size = (await deps.files.size(path)) ?? 0;
-    const text = size > SNAPSHOT_BYTES_MAX ? "" : ((await deps.files.read(path))?.toString("utf8") ?? "");
+    const text =
+      size > SNAPSHOT_BYTES_MAX ? "" : ((await deps.files.read(path))?.toString("utf8") ?? "");
     const remembered = readSnapshot(text, deps.rejoinAfterLeave);
     const file = new SnapshotFile(path, deps);
     for (const [name, address] of remembered.alive) file.#alive.set(name, address);
@@ -155,7 +164,10 @@ export class SnapshotFile implements AsyncDisposable {
       .catch((error: unknown) => {
         crashOnBug(error);
         this.#writer = undefined; // forces a rewrite on the next flush
-        log.warn("snapshot", "Failed to write the Serf snapshot", { path: this.#path, error: getErrorMessage(error) });
+        log.warn("snapshot", "Failed to write the Serf snapshot", {
+          path: this.#path,
+          error: getErrorMessage(error),
+        });
       });
   }
 
@@ -164,7 +176,10 @@ export class SnapshotFile implements AsyncDisposable {
     const began = clock.now();
     const lines = this.#pending;
     this.#pending = [];
-    const maxBytes = Math.max(SNAPSHOT_COMPACT_BYTES, SNAPSHOT_BYTES_PER_MEMBER * (this.#alive.size + this.#failed.size));
+    const maxBytes = Math.max(
+      SNAPSHOT_COMPACT_BYTES,
+      SNAPSHOT_BYTES_PER_MEMBER * (this.#alive.size + this.#failed.size),
+    );
     if (this.#writer === undefined || this.#bytes > maxBytes) {
       await this.#compact(lines.includes("leave"));
       metrics.snapshotCompact.observe(clock.now() - began);
@@ -186,8 +201,14 @@ export class SnapshotFile implements AsyncDisposable {
     await this.#writer?.close();
     this.#writer = undefined;
     this.#written = { member: -1n, event: -1n, query: -1n };
-    const listed = (kind: string, map: ReadonlyMap<string, string>): readonly string[] => [...map].map(([name, address]) => `${kind}: ${name} ${address}`);
-    const lines = [...listed("alive", this.#alive), ...listed("# failed", this.#failed), ...this.#clockLines(), ...(left ? ["leave"] : [])];
+    const listed = (kind: string, map: ReadonlyMap<string, string>): readonly string[] =>
+      [...map].map(([name, address]) => `${kind}: ${name} ${address}`);
+    const lines = [
+      ...listed("alive", this.#alive),
+      ...listed("# failed", this.#failed),
+      ...this.#clockLines(),
+      ...(left ? ["leave"] : []),
+    ];
     const content = Buffer.from(lines.map((line) => `${line}\n`).join(""));
     const writer = await files.create(`${this.#path}.compact`);
     await writer.write(content);

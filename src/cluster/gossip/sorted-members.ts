@@ -20,7 +20,9 @@ export class SortedMembers<Source extends Named, Member extends Named> {
    * object identity.
    */
   update(source: readonly Source[]): readonly Member[] {
-    this.#sorted = this.#updateIncrementally(source) ?? source.map((one) => this.#convert(one)).sort((a, b) => (a.name < b.name ? -1 : 1));
+    this.#sorted =
+      this.#updateIncrementally(source) ??
+      source.map((one) => this.#convert(one)).sort((a, b) => (a.name < b.name ? -1 : 1));
     this.#source = source;
     return this.#sorted;
   }
@@ -29,7 +31,8 @@ export class SortedMembers<Source extends Named, Member extends Named> {
    * Updates the list incrementally. Returns `undefined` if a member was removed or most are new.
    */
   #updateIncrementally(source: readonly Source[]): readonly Member[] | undefined {
-    if (source.length < this.#source.length || source.length > 2 * this.#source.length) return undefined;
+    if (source.length < this.#source.length || source.length > 2 * this.#source.length)
+      return undefined;
     let sorted: Member[] | undefined;
     for (let at = 0; at < source.length; at++) {
       const before = this.#source[at];
@@ -37,7 +40,11 @@ export class SortedMembers<Source extends Named, Member extends Named> {
       if (Object.is(before, after)) continue;
       if (before !== undefined && before.name !== after.name) return undefined;
       sorted ??= this.#sorted.slice();
-      sorted.splice(findInsertionIndex(sorted, after.name), before === undefined ? 0 : 1, this.#convert(after));
+      sorted.splice(
+        findInsertionIndex(sorted, after.name),
+        before === undefined ? 0 : 1,
+        this.#convert(after),
+      );
     }
     return sorted ?? this.#sorted;
   }

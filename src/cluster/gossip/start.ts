@@ -22,13 +22,25 @@ export async function startGossip(settings: GossipSettings, platform: Platform):
   checkSettings(settings);
   const log = platform.log.logger.named("gossip").named(settings.label);
   const metrics = new GossipMetrics(platform.metrics);
-  const keyring = new Keyring(settings.encryption, { files: platform.files, nonce: () => platform.random.bytes(12) });
+  const keyring = new Keyring(settings.encryption, {
+    files: platform.files,
+    nonce: () => platform.random.bytes(12),
+  });
   const rateLog = new GossipRateLimitedLog(log, platform.clock);
-  const scope = new Scope((name, error) => log.error("A background task failed", { name, error: String(error) }));
+  const scope = new Scope((name, error) =>
+    log.error("A background task failed", { name, error: String(error) }),
+  );
   let pool: Pool | undefined; // messages that arrive before the pool exists are dropped
   const transport = await Transport.open(
     settings.bind,
-    { platform, keyring, metrics, log: rateLog, compress: settings.compress ?? true, streamTimeoutMs: settings.timing.streamTimeoutMs },
+    {
+      platform,
+      keyring,
+      metrics,
+      log: rateLog,
+      compress: settings.compress ?? true,
+      streamTimeoutMs: settings.timing.streamTimeoutMs,
+    },
     {
       onDatagram: (from, messages) => pool?.onDatagram(from, messages),
       onSendFailed: (to) => pool?.onSendFailed(to),
@@ -38,7 +50,12 @@ export async function startGossip(settings: GossipSettings, platform: Platform):
   scope.use(transport);
   try {
     const address = getAdvertiseAddress(settings, transport.address);
-    const snapshot = await openSnapshot(settings, { platform, metrics, log: rateLog, clocks: () => pool?.clocksSeen() });
+    const snapshot = await openSnapshot(settings, {
+      platform,
+      metrics,
+      log: rateLog,
+      clocks: () => pool?.clocksSeen(),
+    });
     if (snapshot !== undefined) scope.use(snapshot.file);
     pool = new Pool({
       settings,
@@ -75,19 +92,33 @@ function openSnapshot(
   if (settings.snapshotFile === undefined) return undefined;
   const { files, clock } = deps.platform;
   const rejoinAfterLeave = settings.rejoinAfterLeave ?? false;
-  return SnapshotFile.open(settings.snapshotFile, { files, clock, ...deps, rejoinAfterLeave, clocks: () => deps.clocks() ?? NO_CLOCKS });
+  return SnapshotFile.open(settings.snapshotFile, {
+    files,
+    clock,
+    ...deps,
+    rejoinAfterLeave,
+    clocks: () => deps.clocks() ?? NO_CLOCKS,
+  });
 }
 
 function checkSettings({ name, tags, eventBytesMax = 0 }: GossipSettings): void {
-  if (name === "" || name.includes("\n")) throw new BadRequestError(`Cannot use member name ${JSON.stringify(name)}: it is empty or contains a newline`);
+  if (name === "" || name.includes("\n"))
+    throw new BadRequestError(
+      `Cannot use member name ${JSON.stringify(name)}: it is empty or contains a newline`,
+    );
   if (eventBytesMax > EVENT_BYTES_LIMIT)
-    throw new BadRequestError(`Cannot allow events of ${eventBytesMax} bytes: at most ${EVENT_BYTES_LIMIT} fit a datagram`);
+    throw new BadRequestError(
+      `Cannot allow events of ${eventBytesMax} bytes: at most ${EVENT_BYTES_LIMIT} fit a datagram`,
+    );
   encodeNodeMeta(tags);
 }
 
 function getAdvertiseAddress(settings: GossipSettings, bound: string): Address {
   const own = parseAddress(bound);
   const { host, port } = parseAddress(settings.advertise ?? bound);
-  if (host === "0.0.0.0" || host === "::") throw new BadRequestError(`Cannot advertise the address "${host}": set an explicit advertise address`);
+  if (host === "0.0.0.0" || host === "::")
+    throw new BadRequestError(
+      `Cannot advertise the address "${host}": set an explicit advertise address`,
+    );
   return toGossipAddress(host, port === 0 ? own.port : port);
 }

@@ -2,10 +2,15 @@ import type { Coordinates } from "./coordinates.ts";
 import type { Engine } from "./engine.ts";
 
 /** Returns pool statistics with Serf's key names. */
-export function poolStats({ gossip, serf }: Engine, coordinates: Coordinates, encrypted: boolean): Readonly<Record<string, string>> {
+export function poolStats(
+  { gossip, serf }: Engine,
+  coordinates: Coordinates,
+  encrypted: boolean,
+): Readonly<Record<string, string>> {
   const members = serf.members();
   const { clocks, queued } = serf;
-  const count = (status: string): string => String(members.filter((member) => member.status === status).length);
+  const count = (status: string): string =>
+    String(members.filter((member) => member.status === status).length);
   return {
     coordinate_resets: String(coordinates.resets),
     encrypted: String(encrypted),

@@ -1,5 +1,5 @@
 import type { Connection, ConnectionHandlers, Platform } from "../../lib/platform/index.ts";
-import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { StreamMessage } from "./core/index.ts";
 import type { Keyring } from "./keyring.ts";
 import { STREAM_BYTES_MAX, STREAMS_MAX } from "./limits.ts";
@@ -20,7 +20,10 @@ export interface GossipTransportDeps {
 
 const NO_BYTES = new Uint8Array();
 
-type Serve = (message: StreamMessage) => { readonly answer: StreamMessage | undefined; readonly after?: () => void };
+type Serve = (message: StreamMessage) => {
+  readonly answer: StreamMessage | undefined;
+  readonly after?: () => void;
+};
 
 /**
  * Serves inbound TCP streams, each with one request and at most one response. Limits their count,
@@ -68,7 +71,8 @@ export class StreamServer {
       },
       onClose: () => {
         this.#open--;
-        if (!done && bufferedBytes > 0) this.#reportBadStream(connection, "it ended in the middle of a message");
+        if (!done && bufferedBytes > 0)
+          this.#reportBadStream(connection, "it ended in the middle of a message");
         done = true;
         release();
         deadline[Symbol.dispose]();
@@ -78,11 +82,15 @@ export class StreamServer {
 
   #rejectOverload(connection: Connection): void {
     this.#deps.metrics.streamsRefused.add(1);
-    this.#deps.log.warn("streams", "Rejected a stream because the connection or buffer limit was reached", {
-      from: connection.remote,
-      open: this.#open,
-      bytes: this.#bytes,
-    });
+    this.#deps.log.warn(
+      "streams",
+      "Rejected a stream because the connection or buffer limit was reached",
+      {
+        from: connection.remote,
+        open: this.#open,
+        bytes: this.#bytes,
+      },
+    );
     connection.destroy();
   }
 
@@ -103,7 +111,8 @@ export class StreamServer {
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
       this.#reportBadStream(connection, error.message);
-      if (error instanceof StreamRejectedError) this.#respond(connection, { kind: "error", error: error.message });
+      if (error instanceof StreamRejectedError)
+        this.#respond(connection, { kind: "error", error: error.message });
       else connection.destroy();
     }
     return true;
@@ -125,7 +134,11 @@ interface StreamRequestOptions extends GossipTransportDeps {
 }
 
 /** Opens a stream, sends `message` and waits for the response, all within `timeoutMs`. */
-export function streamRequest(address: string, message: StreamMessage, deps: StreamRequestOptions): Promise<StreamMessage> {
+export function streamRequest(
+  address: string,
+  message: StreamMessage,
+  deps: StreamRequestOptions,
+): Promise<StreamMessage> {
   const { platform, keyring, compress, metrics, timeoutMs, inFlight: underWay } = deps;
   metrics.tcpConnect.add(1);
   return new Promise((resolve, reject) => {
@@ -145,11 +158,14 @@ export function streamRequest(address: string, message: StreamMessage, deps: Str
     };
     const abort = (): void => settle(new KvorumError("unavailable", "The pool was closed"));
     underWay.add(abort);
-    const deadline = platform.clock.after(timeoutMs, () => settle(new KvorumError("timeout", `No response from ${address} in ${timeoutMs} ms`)));
+    const deadline = platform.clock.after(timeoutMs, () =>
+      settle(new KvorumError("timeout", `No response from ${address} in ${timeoutMs} ms`)),
+    );
     const take = (bytes: Uint8Array, ended: boolean): void => {
       try {
         const answer = reader.push(bytes, ended);
-        if (answer?.kind === "error") settle(new KvorumError("unavailable", `${address} refused: ${answer.error}`));
+        if (answer?.kind === "error")
+          settle(new KvorumError("unavailable", `${address} refused: ${answer.error}`));
         else if (answer !== undefined) settle(answer);
       } catch (error) {
         if (!(error instanceof WireError)) throw error;
@@ -165,9 +181,13 @@ export function streamRequest(address: string, message: StreamMessage, deps: Str
         if (settled) return;
         if (error === undefined) take(NO_BYTES, true);
         settle(
-          new KvorumError("unavailable", `${address} closed the stream without an answer${error === undefined ? "" : `: ${getErrorMessage(error)}`}`, {
-            cause: error,
-          }),
+          new KvorumError(
+            "unavailable",
+            `${address} closed the stream without an answer${error === undefined ? "" : `: ${getErrorMessage(error)}`}`,
+            {
+              cause: error,
+            },
+          ),
         );
       },
     };
@@ -188,7 +208,12 @@ export function streamRequest(address: string, message: StreamMessage, deps: Str
           metrics.tcpSent.add(bytes.length);
           connection.write(bytes);
         },
-        (error: unknown) => settle(error instanceof KvorumError ? error : new KvorumError("unavailable", getErrorMessage(error), { cause: error })),
+        (error: unknown) =>
+          settle(
+            error instanceof KvorumError
+              ? error
+              : new KvorumError("unavailable", getErrorMessage(error), { cause: error }),
+          ),
       );
   });
 }

@@ -1,4 +1,9 @@
-import { type DatagramSocket, formatAddress, type Listener, parseAddress } from "../../lib/platform/index.ts";
+import {
+  type DatagramSocket,
+  formatAddress,
+  type Listener,
+  parseAddress,
+} from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Address, DatagramMessage, StreamMessage } from "./core/index.ts";
 import { addressText, ipBytes, ipText, toGossipAddress } from "./ip.ts";
@@ -13,7 +18,10 @@ export interface TransportHandlers {
    * Handles an inbound stream's request and returns the response, if any. `after` runs once the
    * response is written.
    */
-  onStream(message: StreamMessage): { readonly answer: StreamMessage | undefined; readonly after?: () => void };
+  onStream(message: StreamMessage): {
+    readonly answer: StreamMessage | undefined;
+    readonly after?: () => void;
+  };
 }
 
 /**
@@ -36,7 +44,11 @@ export class Transport implements AsyncDisposable {
   }
 
   /** Binds both sockets. Rejects with `unavailable` if the address is in use. */
-  static async open(bind: string, deps: GossipTransportDeps, handlers: TransportHandlers): Promise<Transport> {
+  static async open(
+    bind: string,
+    deps: GossipTransportDeps,
+    handlers: TransportHandlers,
+  ): Promise<Transport> {
     const { network } = deps.platform;
     const server = new StreamServer(deps, (message) => handlers.onStream(message));
     const { host, port } = parseAddress(bind);
@@ -70,7 +82,11 @@ export class Transport implements AsyncDisposable {
     if (host === undefined || to.port < 1 || to.port > 65_535 || messages.length === 0) return;
     const { keyring, compress, metrics } = this.#deps;
     const size = messages.reduce((sum, message) => sum + message.length, 0);
-    const bytes = encodeDatagram(messages, { compress: compress && size >= COMPRESS_FROM_BYTES, crc, sealing: keyring.encryption });
+    const bytes = encodeDatagram(messages, {
+      compress: compress && size >= COMPRESS_FROM_BYTES,
+      crc,
+      sealing: keyring.encryption,
+    });
     metrics.udpSent.add(bytes.length);
     this.#socket.send(bytes, { host, port: to.port });
   }
@@ -80,7 +96,11 @@ export class Transport implements AsyncDisposable {
    * `bad-request`.
    */
   request(to: Address, message: StreamMessage, timeoutMs: number): Promise<StreamMessage> {
-    return streamRequest(addressText(to), message, { ...this.#deps, timeoutMs, inFlight: this.#inFlight });
+    return streamRequest(addressText(to), message, {
+      ...this.#deps,
+      timeoutMs,
+      inFlight: this.#inFlight,
+    });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -89,13 +109,21 @@ export class Transport implements AsyncDisposable {
   }
 }
 
-function receive(bytes: Buffer, from: { readonly host: string; readonly port: number }, deps: GossipTransportDeps, handlers: TransportHandlers): void {
+function receive(
+  bytes: Buffer,
+  from: { readonly host: string; readonly port: number },
+  deps: GossipTransportDeps,
+  handlers: TransportHandlers,
+): void {
   const ip = ipBytes(from.host);
   if (ip === undefined) return;
   deps.metrics.udpReceived.add(bytes.length);
   const messages = decodeDatagram(bytes, deps.keyring.decryption, (error) => {
     deps.metrics.badMessages.add(1);
-    deps.log.warn("datagram", "Failed to decode a datagram", { from: formatAddress(from.host, from.port), error: error.message });
+    deps.log.warn("datagram", "Failed to decode a datagram", {
+      from: formatAddress(from.host, from.port),
+      error: error.message,
+    });
   });
   if (messages.length > 0) handlers.onDatagram({ ip, port: from.port }, messages);
 }

@@ -236,7 +236,10 @@ export interface Gossip extends AsyncDisposable {
    * Joins `ip`, `ip:port`, `host` or `host:port` addresses, with an optional `name/` prefix. One
    * success is sufficient. Never rejects.
    */
-  join(addresses: readonly string[], options?: { readonly ignoreOld?: boolean }): Promise<JoinResult>;
+  join(
+    addresses: readonly string[],
+    options?: { readonly ignoreOld?: boolean },
+  ): Promise<JoinResult>;
   /** Broadcasts a leave, waits for it to propagate, and stops. */
   leave(): Promise<void>;
   /**
@@ -261,7 +264,9 @@ export interface Gossip extends AsyncDisposable {
    */
   onMember(listener: (event: MemberEvent) => void | Promise<void>): Disposable;
   /** Subscribes to new suspicions, whether raised locally or by a peer. */
-  onSuspicion(listener: (suspicion: Omit<SuspicionNotice, "sinceMs">) => void | Promise<void>): Disposable;
+  onSuspicion(
+    listener: (suspicion: Omit<SuspicionNotice, "sinceMs">) => void | Promise<void>,
+  ): Disposable;
   onEvent(listener: (event: PoolEvent) => void | Promise<void>): Disposable;
   onConflict(listener: (conflict: NameConflict) => void | Promise<void>): Disposable;
   onQuery(listener: (query: PoolQuery) => void | Promise<void>): Disposable;

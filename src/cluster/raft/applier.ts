@@ -76,7 +76,12 @@ export class Applier {
       proposal.resolve(results[at]);
       settled(proposal);
     }
-    this.#options.applied(this.#appliedIndex, this.#appliedIndex - from, bytes, clock.now() - start);
+    this.#options.applied(
+      this.#appliedIndex,
+      this.#appliedIndex - from,
+      bytes,
+      clock.now() - start,
+    );
     if (this.#appliedIndex < this.#target) {
       this.#scheduled = true;
       clock.soon(() => this.#run());

@@ -59,10 +59,15 @@ export class ChunkSender {
       const source = await this.#source(meta.index);
       if (source === undefined) return this.#options.missing(to, meta.index);
       const data = length === 0 ? new Uint8Array(0) : await source.readAt(offset, length);
-      if (!this.#stopped) this.#options.send(to, { kind: "snapshot", term, meta, sizeBytes, offset, data });
+      if (!this.#stopped)
+        this.#options.send(to, { kind: "snapshot", term, meta, sizeBytes, offset, data });
     } catch (error) {
       crashOnBug(error);
-      this.#options.log.error("Cannot read a snapshot for another server", { index: meta.index, to, error: getErrorMessage(error) });
+      this.#options.log.error("Cannot read a snapshot for another server", {
+        index: meta.index,
+        to,
+        error: getErrorMessage(error),
+      });
       this.#options.missing(to, meta.index);
       this.#options.damaged();
     }
@@ -85,7 +90,10 @@ export class ChunkSender {
     try {
       await source.close();
     } catch (error) {
-      this.#options.log.warn("Cannot close a snapshot", { index: source.meta.index, error: getErrorMessage(error) });
+      this.#options.log.warn("Cannot close a snapshot", {
+        index: source.meta.index,
+        error: getErrorMessage(error),
+      });
     }
   }
 }

@@ -34,7 +34,8 @@ export class CommitNoticeCoalescer {
       return false;
     }
     if (message.kind === "append" && message !== this.#append) this.#recordAppend(message);
-    if ("commit" in message && message.commit >= (this.#waiting.get(to)?.message.commit ?? 0)) this.#waiting.delete(to);
+    if ("commit" in message && message.commit >= (this.#waiting.get(to)?.message.commit ?? 0))
+      this.#waiting.delete(to);
     return true;
   }
 

@@ -147,7 +147,10 @@ function merge(write: Write, later: Persist): void {
   const first = write.entries[0]?.index;
   if (truncateFrom !== undefined) {
     if (first === undefined || truncateFrom <= first) {
-      write.truncateFrom = write.truncateFrom === undefined || truncateFrom < write.truncateFrom ? truncateFrom : write.truncateFrom;
+      write.truncateFrom =
+        write.truncateFrom === undefined || truncateFrom < write.truncateFrom
+          ? truncateFrom
+          : write.truncateFrom;
       write.entries = [];
       write.own = false;
     } else {

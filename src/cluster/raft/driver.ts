@@ -1,5 +1,5 @@
 import type { MonotonicMs } from "../../lib/platform/index.ts";
-import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { asIndex, type Index, type NodeId } from "../../lib/util/ids.ts";
 import { ContactTracker } from "./contacts.ts";
 import {
@@ -13,7 +13,15 @@ import {
   type SnapshotMeta,
 } from "./core/index.ts";
 import { Engine, type RaftRequestOutcome } from "./engine.ts";
-import { CHANGE_WAIT_MS, DEFAULT_MULTIPLIER, DISK_STALL_TICKS, EARLY_FLUSH_PROPOSALS, LOOP_STALL_TICKS, TICK_MS, TRANSFER_TICKS } from "./limits.ts";
+import {
+  CHANGE_WAIT_MS,
+  DEFAULT_MULTIPLIER,
+  DISK_STALL_TICKS,
+  EARLY_FLUSH_PROPOSALS,
+  LOOP_STALL_TICKS,
+  TICK_MS,
+  TRANSFER_TICKS,
+} from "./limits.ts";
 import { Listeners } from "./listeners.ts";
 import { createRaftMetrics, type RaftMetrics } from "./metrics.ts";
 import type { LeadershipView, RaftNode, RaftStatus } from "./node.ts";
@@ -44,7 +52,8 @@ export class RaftDriver implements RaftNode {
   readonly #ticker: Ticker;
   readonly #leadership = new Listeners<LeadershipView>();
   readonly #configuration = new Listeners<Configuration>();
-  readonly traceNext = (listener: (trace: Trace) => void): Disposable => this.#engine.tracer.next(listener);
+  readonly traceNext = (listener: (trace: Trace) => void): Disposable =>
+    this.#engine.tracer.next(listener);
   #flushDue = false;
   #slowWriteAt = 0 as MonotonicMs;
   /** The reason that the node stopped, if it has. */
@@ -58,7 +67,10 @@ export class RaftDriver implements RaftNode {
     this.#metrics = createRaftMetrics(metrics);
     this.#contacts = new ContactTracker(clock);
     this.#waiters = new Waiters(clock);
-    this.#transferWaiter = new LeadershipTransferWaiter({ clock, timeoutMs: TRANSFER_TICKS * this.#tickMs });
+    this.#transferWaiter = new LeadershipTransferWaiter({
+      clock,
+      timeoutMs: TRANSFER_TICKS * this.#tickMs,
+    });
     this.#reads = new ReadBarriers({
       // only a rejection is reported synchronously
       requestReadIndex: (batch) => this.#step({ kind: "read", batch }, () => this.#reads.failAll()),
@@ -73,7 +85,10 @@ export class RaftDriver implements RaftNode {
         role: (effect) => this.#roleChanged(effect),
         configuration: (effect) => this.#configurationChanged(effect),
         readReady: (batch, index) => this.#reads.ready(batch, index),
-        transferFailed: (to, reason) => this.#transferWaiter.fail(new KvorumError("timeout", `Cannot transfer leadership to "${to}": ${reason}`)),
+        transferFailed: (to, reason) =>
+          this.#transferWaiter.fail(
+            new KvorumError("timeout", `Cannot transfer leadership to "${to}": ${reason}`),
+          ),
         applied: (upTo) => this.#waiters.applied(upTo),
         persisted: () => {
           if (this.#proposals.gathered > 0) this.#flushSoon();
@@ -81,7 +96,12 @@ export class RaftDriver implements RaftNode {
         diskFailed: (error) => this.#diskFailed(error),
       },
     });
-    this.#ticker = new Ticker({ clock, tickMs: this.#tickMs, tick: (ticks) => this.#tick(ticks), quiet: () => this.#engine.core.quietTicks });
+    this.#ticker = new Ticker({
+      clock,
+      tickMs: this.#tickMs,
+      tick: (ticks) => this.#tick(ticks),
+      quiet: () => this.#engine.core.quietTicks,
+    });
     transport.receive(
       (from, message) => this.#receive(from, message),
       (id) => this.#step({ kind: "unreachable", id }),
@@ -124,7 +144,12 @@ export class RaftDriver implements RaftNode {
     const at = this.#options.clock.now();
     await new Promise((resolve, reject) => {
       this.#submit({ kind: "change", change }, reject, ({ first, last, term }) => {
-        if (last > before) this.#proposals.markAppended([{ data: new Uint8Array(), at, term, resolve, reject }], first, term);
+        if (last > before)
+          this.#proposals.markAppended(
+            [{ data: new Uint8Array(), at, term, resolve, reject }],
+            first,
+            term,
+          );
         else this.#untilApplied(last, undefined).then(resolve, reject);
       });
     });
@@ -133,18 +158,24 @@ export class RaftDriver implements RaftNode {
   async transferLeadership(to?: NodeId): Promise<void> {
     if (to === this.#options.id && this.#engine.core.role === "leader") return;
     await new Promise<void>((resolve, reject) => {
-      this.#submit({ kind: "transfer", to }, reject, () => this.#transferWaiter.wait().then(resolve, reject));
+      this.#submit({ kind: "transfer", to }, reject, () =>
+        this.#transferWaiter.wait().then(resolve, reject),
+      );
     });
   }
 
   async bootstrap(servers: readonly ServerEntry[]): Promise<void> {
     await new Promise<void>((resolve, reject) => {
-      this.#submit({ kind: "bootstrap", servers }, reject, ({ last }) => this.#engine.waitUntilStable(last).then(resolve, reject));
+      this.#submit({ kind: "bootstrap", servers }, reject, ({ last }) =>
+        this.#engine.waitUntilStable(last).then(resolve, reject),
+      );
     });
   }
 
   snapshotNow(): Promise<SnapshotMeta> {
-    return this.#ended === undefined ? this.#engine.snapshotter.take() : Promise.reject(this.#ended);
+    return this.#ended === undefined
+      ? this.#engine.snapshotter.take()
+      : Promise.reject(this.#ended);
   }
 
   status(): RaftStatus {
@@ -177,7 +208,10 @@ export class RaftDriver implements RaftNode {
     try {
       message = decodeRaftMessage(raw);
     } catch (error) {
-      this.#options.log.warn("Rejected an invalid message", { from, error: getErrorMessage(error) });
+      this.#options.log.warn("Rejected an invalid message", {
+        from,
+        error: getErrorMessage(error),
+      });
       return;
     }
     this.#step({ kind: "receive", from, message });
@@ -199,19 +233,27 @@ export class RaftDriver implements RaftNode {
     const now = this.#options.clock.now();
     if (lateMs > LOOP_STALL_TICKS * this.#tickMs) this.#stalled("loop", lateMs);
     const writing = disk.startedAt;
-    if (writing !== undefined && now - Math.max(writing, this.#slowWriteAt) > DISK_STALL_TICKS * this.#tickMs) {
+    if (
+      writing !== undefined &&
+      now - Math.max(writing, this.#slowWriteAt) > DISK_STALL_TICKS * this.#tickMs
+    ) {
       this.#slowWriteAt = now;
       this.#stalled("disk", now - writing);
     }
     this.#engine.step({ kind: "tick", elapsed, counted });
-    if (core.role === "leader") this.#metrics.leaderLastContact.observe(this.#contacts.quorumMs(core.configuration, this.#options.id));
+    if (core.role === "leader")
+      this.#metrics.leaderLastContact.observe(
+        this.#contacts.quorumMs(core.configuration, this.#options.id),
+      );
     this.#engine.closeUnusedSnapshots();
     this.#flush();
   }
 
   #stalled(what: "disk" | "loop", ms: number): void {
     this.#metrics.stalls.add(1);
-    this.#options.log.warn(what === "disk" ? "Disk write is stalled" : "Event loop was blocked", { ms: Math.round(ms) });
+    this.#options.log.warn(what === "disk" ? "Disk write is stalled" : "Event loop was blocked", {
+      ms: Math.round(ms),
+    });
     this.#engine.step({ kind: "stalled", what });
   }
 
@@ -224,7 +266,11 @@ export class RaftDriver implements RaftNode {
     this.#flushDue = true;
     this.#options.clock.soon(() => {
       this.#flushDue = false;
-      if (this.#engine.disk.startedAt === undefined || this.#proposals.gathered >= EARLY_FLUSH_PROPOSALS) this.#flush();
+      if (
+        this.#engine.disk.startedAt === undefined ||
+        this.#proposals.gathered >= EARLY_FLUSH_PROPOSALS
+      )
+        this.#flush();
       this.#reads.flush();
     });
   }
@@ -232,16 +278,23 @@ export class RaftDriver implements RaftNode {
   #flush(): void {
     while (this.#proposals.gathered > 0 && this.#ended === undefined) {
       const batch = this.#proposals.take();
-      this.#step({ kind: "propose", commands: batch.map((proposal) => proposal.data) }, (outcome) => this.#proposed(batch, outcome));
+      this.#step({ kind: "propose", commands: batch.map((proposal) => proposal.data) }, (outcome) =>
+        this.#proposed(batch, outcome),
+      );
     }
   }
 
   #proposed(batch: readonly Proposal[], outcome: RaftRequestOutcome): void {
-    if (outcome.kind === "accepted") this.#proposals.markAppended(batch, outcome.first, outcome.term);
+    if (outcome.kind === "accepted")
+      this.#proposals.markAppended(batch, outcome.first, outcome.term);
     else this.#proposals.rejectBatch(batch, new KvorumError(outcome.code, outcome.reason));
   }
 
-  #submit(event: RaftEvent, refused: (error: KvorumError) => void, accepted: (outcome: Effect & { readonly kind: "accepted" }) => void): void {
+  #submit(
+    event: RaftEvent,
+    refused: (error: KvorumError) => void,
+    accepted: (outcome: Effect & { readonly kind: "accepted" }) => void,
+  ): void {
     if (this.#ended !== undefined) return refused(this.#ended);
     this.#step(event, (outcome) => {
       if (outcome.kind === "accepted") accepted(outcome);
@@ -251,7 +304,9 @@ export class RaftDriver implements RaftNode {
 
   #getRejection(action: string): KvorumError | undefined {
     if (this.#ended !== undefined) return this.#ended;
-    return this.#engine.core.role === "leader" ? undefined : new KvorumError("not-leader", `Cannot ${action}: this server is not the leader`);
+    return this.#engine.core.role === "leader"
+      ? undefined
+      : new KvorumError("not-leader", `Cannot ${action}: this server is not the leader`);
   }
 
   /** Waits for any pending membership change, such as one by autopilot, to commit. */
@@ -283,18 +338,29 @@ export class RaftDriver implements RaftNode {
     this.#leadership.emit({ role, term, leader: getRaftLeader(this.#engine.core) });
   }
 
-  #configurationChanged({ index, configuration }: Effect & { readonly kind: "configuration" }): void {
-    const servers = configuration.servers.map((server) => `${server.name}=${server.suffrage}`).join(" ");
+  #configurationChanged({
+    index,
+    configuration,
+  }: Effect & { readonly kind: "configuration" }): void {
+    const servers = configuration.servers
+      .map((server) => `${server.name}=${server.suffrage}`)
+      .join(" ");
     this.#options.log.info("Configuration", { index, servers });
     this.#configuration.emit(configuration);
   }
 
   /** Hands off leadership and stops the node after a disk failure. */
   #diskFailed(error: unknown): void {
-    this.#options.log.error("The disk failed; this server no longer takes part", { error: getErrorMessage(error) });
+    this.#options.log.error("The disk failed; this server no longer takes part", {
+      error: getErrorMessage(error),
+    });
     this.#ticker.stop();
     this.#engine.step({ kind: "resign" });
-    this.#end(new KvorumError("disk", `The raft log cannot be written: ${getErrorMessage(error)}`, { cause: error }));
+    this.#end(
+      new KvorumError("disk", `The raft log cannot be written: ${getErrorMessage(error)}`, {
+        cause: error,
+      }),
+    );
     this.#options.onDiskFailure?.(error);
   }
 

@@ -3,10 +3,24 @@ import type { Index, NodeId } from "../../lib/util/ids.ts";
 import { Applier } from "./applier.ts";
 import { ChunkSender } from "./chunk-sender.ts";
 import { CommitNoticeCoalescer } from "./commit-coalescer.ts";
-import { DEFAULT_TIMING, type Effect, findServer, RaftCore, type RaftEvent, type RaftMessage } from "./core/index.ts";
+import {
+  DEFAULT_TIMING,
+  type Effect,
+  findServer,
+  RaftCore,
+  type RaftEvent,
+  type RaftMessage,
+} from "./core/index.ts";
 import { DiskQueue } from "./disk-queue.ts";
 import { Installer } from "./installer.ts";
-import { DEFAULT_MULTIPLIER, HEARTBEAT_MS, SNAPSHOT_ENTRIES, TAIL_BYTES, TAIL_ENTRIES, TICK_MS } from "./limits.ts";
+import {
+  DEFAULT_MULTIPLIER,
+  HEARTBEAT_MS,
+  SNAPSHOT_ENTRIES,
+  TAIL_BYTES,
+  TAIL_ENTRIES,
+  TICK_MS,
+} from "./limits.ts";
 import type { RaftMetrics } from "./metrics.ts";
 import type { RaftOptions } from "./options.ts";
 import type { Proposals } from "./proposals.ts";
@@ -36,7 +50,10 @@ export interface RaftEngineDeps {
   readonly hooks: EngineHooks;
 }
 
-/** Steps the core, one event at a time, and performs its effects in order: disk, transport, state machine, snapshots. */
+/**
+ * Steps the core, one event at a time, and performs its effects in order: disk, transport, state
+ * machine, snapshots.
+ */
 export class Engine {
   readonly core: RaftCore;
   readonly disk: DiskQueue;
@@ -48,7 +65,10 @@ export class Engine {
   readonly #sender: ChunkSender;
   readonly #installer: Installer;
   readonly #stable: Waiters;
-  readonly #inbox: { readonly event: RaftEvent; readonly answer: ((onOutcome: RaftRequestOutcome) => void) | undefined }[] = [];
+  readonly #inbox: {
+    readonly event: RaftEvent;
+    readonly answer: ((onOutcome: RaftRequestOutcome) => void) | undefined;
+  }[] = [];
   #stepping = false;
   #stopped = false;
 
@@ -57,7 +77,9 @@ export class Engine {
     const { clock, log, storage } = deps.options;
     this.core = openCore(deps.options, deps.restored);
     this.#stable = new Waiters(clock);
-    this.#commitCoalescer = new CommitNoticeCoalescer(clock, (to, message) => this.#transmit(to, message));
+    this.#commitCoalescer = new CommitNoticeCoalescer(clock, (to, message) =>
+      this.#transmit(to, message),
+    );
     this.disk = new DiskQueue({
       log: storage.log,
       clock,
@@ -72,7 +94,11 @@ export class Engine {
       },
     });
     this.applier = this.#createApplier();
-    this.tracer = new Tracer({ clock, core: this.core, appliedIndex: () => this.applier.appliedIndex });
+    this.tracer = new Tracer({
+      clock,
+      core: this.core,
+      appliedIndex: () => this.applier.appliedIndex,
+    });
     this.snapshotter = this.#createSnapshotter();
     this.#sender = new ChunkSender({
       snapshots: storage.snapshots,
@@ -98,7 +124,8 @@ export class Engine {
         if (this.#stopped) continue;
         const effects = this.core.step(next.event);
         if (this.tracer.isActive) this.tracer.observe(next.event, effects);
-        for (let at = 0; at < effects.length; at++) this.#perform(effects[at] as Effect, next.answer);
+        for (let at = 0; at < effects.length; at++)
+          this.#perform(effects[at] as Effect, next.answer);
       }
     } finally {
       this.#stepping = false;
@@ -125,14 +152,21 @@ export class Engine {
 
   /** Waits for in-progress disk and snapshot work to finish. */
   async close(): Promise<void> {
-    await Promise.all([this.disk.close(), this.snapshotter.stop(), this.#sender.stop(), this.#installer.stop()]);
+    await Promise.all([
+      this.disk.close(),
+      this.snapshotter.stop(),
+      this.#sender.stop(),
+      this.#installer.stop(),
+    ]);
   }
 
   #perform(effect: Effect, onOutcome: ((onOutcome: RaftRequestOutcome) => void) | undefined): void {
     const { hooks } = this.#deps;
     switch (effect.kind) {
       case "send":
-        return effect.when === "now" ? this.#send(effect.to, effect.message) : this.disk.sendPersisted(effect.to, effect.message);
+        return effect.when === "now"
+          ? this.#send(effect.to, effect.message)
+          : this.disk.sendPersisted(effect.to, effect.message);
       case "persist":
         return this.disk.persist(effect);
       case "apply":
@@ -164,7 +198,11 @@ export class Engine {
   }
 
   #transmit(to: NodeId, message: RaftMessage): void {
-    this.#deps.options.transport.send(to, findServer(this.core.configuration, to)?.address ?? "", message);
+    this.#deps.options.transport.send(
+      to,
+      findServer(this.core.configuration, to)?.address ?? "",
+      message,
+    );
   }
 
   #persisted(sequence: number, tookMs: number, entries: number): void {
@@ -254,6 +292,10 @@ function openCore(options: RaftOptions, { stored, snapshotBytes }: Restored): Ra
     timing: { ...DEFAULT_TIMING, heartbeatTicks: Math.max(1, Math.floor(HEARTBEAT_MS / tickMs)) },
     random: (below) => options.random.int(below),
     tail: { entries: options.tailEntries ?? TAIL_ENTRIES, bytes: TAIL_BYTES },
-    stored: { hardState, entries, snapshot: snapshot === undefined ? undefined : { meta: snapshot, sizeBytes: snapshotBytes } },
+    stored: {
+      hardState,
+      entries,
+      snapshot: snapshot === undefined ? undefined : { meta: snapshot, sizeBytes: snapshotBytes },
+    },
   });
 }

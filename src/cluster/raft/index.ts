@@ -1,4 +1,11 @@
-export { buildRaftConfiguration, decodeConfiguration, decodeEntry, decodeRaftMessage, decodeSnapshotMeta, validateRaftConfiguration } from "./core/index.ts";
+export {
+  buildRaftConfiguration,
+  decodeConfiguration,
+  decodeEntry,
+  decodeRaftMessage,
+  decodeSnapshotMeta,
+  validateRaftConfiguration,
+} from "./core/index.ts";
 export type * from "./core/messages.ts";
 export type * from "./core/types.ts";
 export type * from "./interfaces.ts";

@@ -1,6 +1,6 @@
 import type { Clock, Logger } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
-import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { Index } from "../../lib/util/ids.ts";
 import type { Effect, SnapshotMeta } from "./core/index.ts";
 import type { SnapshotSink, SnapshotSource, SnapshotStore, StateMachine } from "./interfaces.ts";
@@ -62,7 +62,10 @@ export class Installer {
       if (chunk.last) await this.#finish(meta);
     } catch (error) {
       crashOnBug(error);
-      this.#options.log.error("Cannot install a snapshot", { index: meta.index, error: getErrorMessage(error) });
+      this.#options.log.error("Cannot install a snapshot", {
+        index: meta.index,
+        error: getErrorMessage(error),
+      });
       await this.#abort();
       this.#options.failed(meta.index);
     }
@@ -101,7 +104,11 @@ export class Installer {
     this.#options.installed(meta, sizeBytes);
     this.#options.resumeAt(meta.index);
     metrics.installSnapshot.observe(clock.now() - start);
-    log.info("Snapshot installed", { index: meta.index, bytes: sizeBytes, ms: Math.round(clock.now() - start) });
+    log.info("Snapshot installed", {
+      index: meta.index,
+      bytes: sizeBytes,
+      ms: Math.round(clock.now() - start),
+    });
   }
 
   async #abort(): Promise<void> {
@@ -109,7 +116,9 @@ export class Installer {
     this.#sink = undefined;
     await sink?.abort().catch((error: unknown) => {
       crashOnBug(error);
-      this.#options.log.warn("Cannot remove an unfinished snapshot", { error: getErrorMessage(error) });
+      this.#options.log.warn("Cannot remove an unfinished snapshot", {
+        error: getErrorMessage(error),
+      });
     });
   }
 }

@@ -81,7 +81,10 @@ export interface RaftTransport {
    * in either direction is refused or breaks, which speeds up failover. Messages are passed
    * unvalidated.
    */
-  receive(handler: (from: NodeId, message: unknown) => void, onUnreachable: (id: NodeId) => void): void;
+  receive(
+    handler: (from: NodeId, message: unknown) => void,
+    onUnreachable: (id: NodeId) => void,
+  ): void;
 }
 
 /** The replicated state machine. The driver calls it sequentially, in log order. */

@@ -1,5 +1,11 @@
 import type { Index, NodeId, Term } from "../../lib/util/ids.ts";
-import type { Configuration, MembershipChange, Role, ServerEntry, SnapshotMeta } from "./core/types.ts";
+import type {
+  Configuration,
+  MembershipChange,
+  Role,
+  ServerEntry,
+  SnapshotMeta,
+} from "./core/types.ts";
 import type { Trace } from "./tracer.ts";
 
 /** A point-in-time copy of a server's Raft status. */
@@ -16,7 +22,10 @@ export interface RaftStatus {
   readonly snapshotTerm: Term;
   readonly configuration: Configuration;
   readonly configurationIndex: Index;
-  /** Milliseconds since this server last heard from a leader; 0 on the leader, `undefined` when it never has. */
+  /**
+   * Milliseconds since this server last heard from a leader; 0 on the leader, `undefined` when it
+   * never has.
+   */
   readonly lastContactMs: number | undefined;
   /** Replication status of each peer. Empty on non-leaders. */
   readonly peers: readonly PeerStatus[];

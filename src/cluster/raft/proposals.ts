@@ -29,10 +29,21 @@ export class Proposals {
    * neither has any effect.
    */
   add(data: Uint8Array, at: MonotonicMs): Promise<unknown> {
-    if (data.length > MAX_ENTRY_BYTES) return Promise.reject(new KvorumError("too-large", `Cannot propose ${data.length} bytes: at most ${MAX_ENTRY_BYTES}`));
+    if (data.length > MAX_ENTRY_BYTES)
+      return Promise.reject(
+        new KvorumError(
+          "too-large",
+          `Cannot propose ${data.length} bytes: at most ${MAX_ENTRY_BYTES}`,
+        ),
+      );
     const waiting = this.#queued.length + this.#appended.size;
-    if (waiting >= MAX_WAITING_PROPOSALS || (waiting > 0 && this.#bytes + data.length > MAX_WAITING_BYTES)) {
-      return Promise.reject(new KvorumError("unavailable", `Cannot propose: ${waiting} proposals are already waiting`));
+    if (
+      waiting >= MAX_WAITING_PROPOSALS ||
+      (waiting > 0 && this.#bytes + data.length > MAX_WAITING_BYTES)
+    ) {
+      return Promise.reject(
+        new KvorumError("unavailable", `Cannot propose: ${waiting} proposals are already waiting`),
+      );
     }
     this.#bytes += data.length;
     return new Promise((resolve, reject) => {
@@ -97,7 +108,8 @@ export class Proposals {
   #rejectWhere(matches: (index: number) => boolean, error: KvorumError): void {
     const rejected: Proposal[] = [];
     for (const [index, proposal] of this.#appended) if (matches(index)) rejected.push(proposal);
-    for (const index of [...this.#appended.keys()]) if (matches(index)) this.#appended.delete(index);
+    for (const index of [...this.#appended.keys()])
+      if (matches(index)) this.#appended.delete(index);
     this.rejectBatch(rejected, error);
   }
 

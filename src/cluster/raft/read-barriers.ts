@@ -60,7 +60,9 @@ export class ReadBarriers {
   }
 
   /** Rejects all barriers after losing leadership. Callers can safely retry on the new leader. */
-  failAll(error = new KvorumError("not-leader", "Cannot read: this server is not the leader")): void {
+  failAll(
+    error = new KvorumError("not-leader", "Cannot read: this server is not the leader"),
+  ): void {
     const all = [...this.#inFlight, ...this.#queued];
     this.#inFlight = [];
     this.#queued = [];

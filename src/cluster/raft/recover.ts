@@ -40,14 +40,21 @@ export async function restoreRaft({ storage, machine }: RestoreOptions): Promise
   if (entries.length < loaded.entries.length) {
     const last = loaded.entries[loaded.entries.length - 1];
     if (last !== undefined && last.index > snapshot.index) {
-      await storage.log.write({ hardState: undefined, truncateFrom: asIndex(snapshot.index + 1), entries: [] });
+      await storage.log.write({
+        hardState: undefined,
+        truncateFrom: asIndex(snapshot.index + 1),
+        entries: [],
+      });
     }
     await storage.log.compact(snapshot.index);
   }
   const source = await storage.snapshots.latest();
   if (source === undefined || source.meta.index !== snapshot.index) {
     await source?.close();
-    throw new KvorumError("corrupt", `Cannot restore the state: the log continues from a snapshot at ${snapshot.index}, which is missing`);
+    throw new KvorumError(
+      "corrupt",
+      `Cannot restore the state: the log continues from a snapshot at ${snapshot.index}, which is missing`,
+    );
   }
   try {
     await machine.restore(createSnapshotReader(source), snapshot);
@@ -66,29 +73,48 @@ export async function restoreRaft({ storage, machine }: RestoreOptions): Promise
  * Rejects with `conflict` if there is no state to recover, or `bad-request` if the configuration is
  * invalid.
  */
-export async function recoverRaft(options: RestoreOptions & { readonly configuration: Configuration }): Promise<Restored> {
+export async function recoverRaft(
+  options: RestoreOptions & { readonly configuration: Configuration },
+): Promise<Restored> {
   const { storage, machine } = options;
   const problem = validateRaftConfiguration(options.configuration.servers);
   if (problem !== undefined) throw new KvorumError("bad-request", `Cannot recover: ${problem}`);
   const { stored, appliedIndex } = await restoreRaft(options);
   const meta = recoveredMeta(stored, options.configuration);
-  if (meta === undefined) throw new KvorumError("conflict", "Cannot recover: this server has no log and no snapshot");
+  if (meta === undefined)
+    throw new KvorumError("conflict", "Cannot recover: this server has no log and no snapshot");
   await applyAll(options, stored.entries, appliedIndex);
   machine.applied(meta.index);
   const snapshotBytes = await storeSnapshot(options, meta);
   await storage.log.compact(meta.index);
-  return { stored: { hardState: stored.hardState, snapshot: meta, entries: [] }, snapshotBytes, appliedIndex: meta.index };
+  return {
+    stored: { hardState: stored.hardState, snapshot: meta, entries: [] },
+    snapshotBytes,
+    appliedIndex: meta.index,
+  };
 }
 
 /** Returns the metadata of the recovery snapshot, or `undefined` if there is no stored state. */
-export function recoveredMeta(stored: StoredRaft, configuration: Configuration): SnapshotMeta | undefined {
+export function recoveredMeta(
+  stored: StoredRaft,
+  configuration: Configuration,
+): SnapshotMeta | undefined {
   const last = stored.entries[stored.entries.length - 1] ?? stored.snapshot;
   if (last === undefined) return undefined;
   const { index, term } = last;
-  return { index, term: asTerm(term), configuration: buildRaftConfiguration(configuration.servers), configurationIndex: index };
+  return {
+    index,
+    term: asTerm(term),
+    configuration: buildRaftConfiguration(configuration.servers),
+    configurationIndex: index,
+  };
 }
 
-async function applyAll({ machine, clock }: RestoreOptions, entries: readonly Entry[], after: Index): Promise<void> {
+async function applyAll(
+  { machine, clock }: RestoreOptions,
+  entries: readonly Entry[],
+  after: Index,
+): Promise<void> {
   let start = clock.now();
   for (const [at, entry] of entries.entries()) {
     if (entry.kind === "command" && entry.index > after) machine.apply(entry.index, entry.data);
@@ -98,7 +124,10 @@ async function applyAll({ machine, clock }: RestoreOptions, entries: readonly En
   }
 }
 
-async function storeSnapshot({ storage, machine }: RestoreOptions, meta: SnapshotMeta): Promise<number> {
+async function storeSnapshot(
+  { storage, machine }: RestoreOptions,
+  meta: SnapshotMeta,
+): Promise<number> {
   const view = machine.snapshot();
   const sink = await storage.snapshots.create(meta);
   let bytes = 0;

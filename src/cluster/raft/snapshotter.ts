@@ -1,6 +1,6 @@
 import { type Clock, type Logger, type MonotonicMs, pause } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
-import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { Index } from "../../lib/util/ids.ts";
 import type { SnapshotMeta } from "./core/index.ts";
 import type { SnapshotSink, SnapshotStore, StateMachine, StateSnapshot } from "./interfaces.ts";
@@ -89,7 +89,8 @@ export class Snapshotter {
   async #run(): Promise<SnapshotMeta> {
     const { clock, machine, metrics, log, metaAt, appliedIndex } = this.#options;
     const meta = metaAt(appliedIndex());
-    if (meta === undefined) throw new KvorumError("conflict", "Cannot take a snapshot: nothing has been applied yet");
+    if (meta === undefined)
+      throw new KvorumError("conflict", "Cannot take a snapshot: nothing has been applied yet");
     if (meta.index === this.#options.snapshotIndex()) return meta;
     const start = clock.now();
     const view = machine.snapshot();
@@ -98,12 +99,20 @@ export class Snapshotter {
     try {
       const sizeBytes = await this.#write(meta, view);
       metrics.takeSnapshot.observe(clock.now() - start);
-      log.info("Snapshot stored", { index: meta.index, bytes: sizeBytes, ms: Math.round(clock.now() - start) });
+      log.info("Snapshot stored", {
+        index: meta.index,
+        bytes: sizeBytes,
+        ms: Math.round(clock.now() - start),
+      });
       return meta;
     } catch (error) {
       crashOnBug(error);
       this.#notBefore = (clock.now() + SNAPSHOT_RETRY_MS) as MonotonicMs;
-      if (!this.#stopped) log.error("Cannot store a snapshot; the log keeps growing", { index: meta.index, error: getErrorMessage(error) });
+      if (!this.#stopped)
+        log.error("Cannot store a snapshot; the log keeps growing", {
+          index: meta.index,
+          error: getErrorMessage(error),
+        });
       throw error;
     } finally {
       view.release();
@@ -119,7 +128,11 @@ export class Snapshotter {
       const sizeBytes = await this.#copy(view, sink, meta.index);
       await this.#options.stable(meta.index);
       if (this.#stopped) throw new KvorumError("unavailable", "Cannot take a snapshot: closing");
-      if (this.#options.snapshotIndex() >= meta.index) throw new KvorumError("conflict", "Cannot store a snapshot: a newer one was received meanwhile");
+      if (this.#options.snapshotIndex() >= meta.index)
+        throw new KvorumError(
+          "conflict",
+          "Cannot store a snapshot: a newer one was received meanwhile",
+        );
       await sink.commit();
       metrics.snapshotPersist.observe(clock.now() - createdAt);
       this.#options.saved(meta, sizeBytes);
@@ -140,7 +153,9 @@ export class Snapshotter {
       await sink.write(chunk);
       if (clock.now() - sliceStart < APPLY_SLICE_MS) continue;
       const grown = this.#bytes + (appliedIndex() - index) * ENTRY_OVERHEAD_BYTES;
-      await (this.#awaited || grown >= SNAPSHOT_UNTHROTTLE_BYTES ? yieldToEventLoop(clock) : pause(clock, SNAPSHOT_THROTTLE_MS));
+      await (this.#awaited || grown >= SNAPSHOT_UNTHROTTLE_BYTES
+        ? yieldToEventLoop(clock)
+        : pause(clock, SNAPSHOT_THROTTLE_MS));
       sliceStart = clock.now();
     }
     return sizeBytes;

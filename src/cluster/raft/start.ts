@@ -9,12 +9,21 @@ import { recoverRaft, restoreRaft } from "./recover.ts";
  */
 export async function startRaft(options: RaftOptions): Promise<RaftNode> {
   const { storage, machine, clock, log, metrics, recover } = options;
-  const restore = metrics.counter("raft.restore", "Times the state was restored from a snapshot at the start");
+  const restore = metrics.counter(
+    "raft.restore",
+    "Times the state was restored from a snapshot at the start",
+  );
   const from = { storage, machine, clock };
-  const restored = recover === undefined ? await restoreRaft(from) : await recoverRaft({ ...from, configuration: recover });
+  const restored =
+    recover === undefined
+      ? await restoreRaft(from)
+      : await recoverRaft({ ...from, configuration: recover });
   if (restored.appliedIndex > 0) {
     restore.add(1);
-    log.info(recover === undefined ? "State restored" : "Recovered with a new configuration", { index: restored.appliedIndex, bytes: restored.snapshotBytes });
+    log.info(recover === undefined ? "State restored" : "Recovered with a new configuration", {
+      index: restored.appliedIndex,
+      bytes: restored.snapshotBytes,
+    });
   }
   return new RaftDriver(options, restored);
 }

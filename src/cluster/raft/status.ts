@@ -7,10 +7,16 @@ import type { RaftStatus } from "./node.ts";
 /** Returns the known leader. Its address is empty if it is not in the configuration. */
 export function getRaftLeader(core: RaftCore): RaftStatus["leader"] {
   const { leader, configuration } = core;
-  return leader === undefined ? undefined : { id: leader, address: findServer(configuration, leader)?.address ?? "" };
+  return leader === undefined
+    ? undefined
+    : { id: leader, address: findServer(configuration, leader)?.address ?? "" };
 }
 
-export function buildRaftStatus(id: NodeId, { core, applier }: Engine, contacts: ContactTracker): RaftStatus {
+export function buildRaftStatus(
+  id: NodeId,
+  { core, applier }: Engine,
+  contacts: ContactTracker,
+): RaftStatus {
   return {
     id,
     role: core.role,

@@ -38,7 +38,11 @@ export class Tracer {
   #listeners: ((trace: Trace) => void)[] = [];
   #traced: Traced | undefined;
 
-  constructor({ clock, core, appliedIndex }: { readonly clock: Clock; readonly core: RaftCore; readonly appliedIndex: () => Index }) {
+  constructor({
+    clock,
+    core,
+    appliedIndex,
+  }: { readonly clock: Clock; readonly core: RaftCore; readonly appliedIndex: () => Index }) {
     this.#clock = clock;
     this.#core = core;
     this.#appliedIndex = appliedIndex;
@@ -76,26 +80,37 @@ export class Tracer {
       return;
     }
     if (stableIndex >= index) traced.syncedMs ??= ms;
-    for (const { id, matchIndex } of peers) if (matchIndex >= index && !followers.some((each) => each.id === id)) followers.push({ id, ms });
+    for (const { id, matchIndex } of peers)
+      if (matchIndex >= index && !followers.some((each) => each.id === id))
+        followers.push({ id, ms });
     if (commitIndex >= index) traced.committedMs ??= ms;
     if (this.#appliedIndex() >= index) traced.appliedMs ??= ms;
     const { committedMs, appliedMs } = traced;
     if (committedMs === undefined || appliedMs === undefined) return;
     const isComplete = traced.syncedMs !== undefined && followers.length >= peers.length;
-    if (isComplete || ms - appliedMs > TRACE_FOLLOWER_WAIT_MS) this.#end({ ...traced, syncedMs: traced.syncedMs, committedMs, appliedMs });
+    if (isComplete || ms - appliedMs > TRACE_FOLLOWER_WAIT_MS)
+      this.#end({ ...traced, syncedMs: traced.syncedMs, committedMs, appliedMs });
   }
 
   #begin(commands: readonly Uint8Array[], effects: readonly Effect[]): void {
     const accepted = effects.find((effect) => effect.kind === "accepted");
     if (this.#traced !== undefined || accepted === undefined) return;
     const { first: index, term } = accepted;
-    this.#traced = { began: this.#clock.now(), index, term, bytes: commands[0]?.length ?? 0, batch: commands.length, followers: [] };
+    this.#traced = {
+      began: this.#clock.now(),
+      index,
+      term,
+      bytes: commands[0]?.length ?? 0,
+      batch: commands.length,
+      followers: [],
+    };
   }
 
   #end({ index, term, bytes, batch, syncedMs, followers, committedMs, appliedMs }: Trace): void {
     const listeners = this.#listeners;
     this.#listeners = [];
     this.#traced = undefined;
-    for (const listener of listeners) listener({ index, term, bytes, batch, syncedMs, followers, committedMs, appliedMs });
+    for (const listener of listeners)
+      listener({ index, term, bytes, batch, syncedMs, followers, committedMs, appliedMs });
   }
 }

@@ -23,7 +23,9 @@ export class LeadershipTransferWaiter {
   wait(): Promise<void> {
     this.fail(new KvorumError("conflict", "Another leadership transfer has started"));
     return new Promise((resolve, reject) => {
-      const timer = this.#clock.after(this.#timeoutMs, () => this.fail(new KvorumError("timeout", "No new leader appeared in time")));
+      const timer = this.#clock.after(this.#timeoutMs, () =>
+        this.fail(new KvorumError("timeout", "No new leader appeared in time")),
+      );
       this.#waiting = { resolve, reject, timer };
     });
   }

@@ -33,7 +33,8 @@ export class Waiters {
 
   applied(upTo: Index): void {
     if (this.#waiting.size === 0) return;
-    for (const waiter of this.#waiting) if (waiter.index <= upTo) this.#end(waiter, () => waiter.resolve(waiter.index));
+    for (const waiter of this.#waiting)
+      if (waiter.index <= upTo) this.#end(waiter, () => waiter.resolve(waiter.index));
   }
 
   failAll(error: KvorumError): void {

@@ -32,7 +32,9 @@ export class AddressBook {
   /** Returns the distinct addresses to try, best first. */
   addresses(id: NodeId): readonly string[] {
     const entry = this.#known.get(id);
-    return [...new Set([entry?.announced, entry?.member, entry?.hearsay, entry?.configured])].filter((address) => address !== undefined);
+    return [
+      ...new Set([entry?.announced, entry?.member, entry?.hearsay, entry?.configured]),
+    ].filter((address) => address !== undefined);
   }
 
   announced(id: NodeId): string | undefined {
@@ -55,7 +57,8 @@ export class AddressBook {
   /** Returns the IDs and addresses that servers announced directly, for relaying to others. */
   listAnnounced(): readonly (readonly [string, string])[] {
     const entries: (readonly [string, string])[] = [];
-    for (const [id, entry] of this.#known) if (entry.announced !== undefined) entries.push([id, entry.announced]);
+    for (const [id, entry] of this.#known)
+      if (entry.announced !== undefined) entries.push([id, entry.announced]);
     return entries;
   }
 

@@ -49,11 +49,17 @@ export class OutgoingCalls {
    * Sends a call. Rejects with `too-large`, without sending anything, if the request exceeds the
    * peer's size limit.
    */
-  call(method: MethodName | typeof SIGN_CERTIFICATE, request: unknown, options: CallOptions): Promise<unknown> {
+  call(
+    method: MethodName | typeof SIGN_CERTIFICATE,
+    request: unknown,
+    options: CallOptions,
+  ): Promise<unknown> {
     const id = this.#newId();
     return new Promise((resolve, reject) => {
       const body = encodeMessage([id, method, request], "Request");
-      const deadline = this.#deadlines.add(options.timeoutMs, () => this.#abort(id, new KvorumError("timeout", "rpc call timed out")));
+      const deadline = this.#deadlines.add(options.timeoutMs, () =>
+        this.#abort(id, new KvorumError("timeout", "rpc call timed out")),
+      );
       this.#calls.set(id, { resolve, reject, deadline });
       options.onCancel?.(() => this.#abort(id, new CancelledError()));
       if (this.#calls.has(id)) this.#outbox.bulk(FRAME.call, body);
@@ -64,7 +70,9 @@ export class OutgoingCalls {
    * Opens a snapshot download. Resolves with the stream's metadata as soon as the peer starts
    * sending.
    */
-  download(request: Streams["Snapshot.Save"]["request"]): Promise<Streams["Snapshot.Save"]["response"]> {
+  download(
+    request: Streams["Snapshot.Save"]["request"],
+  ): Promise<Streams["Snapshot.Save"]["response"]> {
     const id = this.#newId();
     return new Promise((resolve, reject) => {
       const body = new InStream({
@@ -72,7 +80,8 @@ export class OutgoingCalls {
         abandon: () => this.#cancel(id),
       });
       // Like any response, the metadata is trusted without validation.
-      const started = (meta: unknown): void => resolve({ meta: meta as Streams["Snapshot.Save"]["response"]["meta"], chunks: body });
+      const started = (meta: unknown): void =>
+        resolve({ meta: meta as Streams["Snapshot.Save"]["response"]["meta"], chunks: body });
       this.#downloads.set(id, { resolve: started, reject, body, deadline: undefined });
       this.#outbox.bulk(FRAME.open, encodeMsgpack([id, "Snapshot.Save", request]));
     });
@@ -90,7 +99,8 @@ export class OutgoingCalls {
         .pump(chunks, (chunk) => this.#outbox.bulkFrame(encodeData(FRAME.dataUp, id, chunk)))
         .then(
           () => this.#outbox.bulk(FRAME.endUp, encodeMsgpack([id])),
-          (error: unknown) => this.#abort(id, error instanceof Error ? error : new Error(String(error))),
+          (error: unknown) =>
+            this.#abort(id, error instanceof Error ? error : new Error(String(error))),
         );
     });
   }
@@ -113,7 +123,9 @@ export class OutgoingCalls {
 
   /** Handles the end of a download, which may carry an error. */
   ended(id: number, code: unknown, text: unknown, detail: unknown): void {
-    this.#downloads.get(id)?.body.end(code === undefined ? undefined : decodeError(code, text, detail));
+    this.#downloads
+      .get(id)
+      ?.body.end(code === undefined ? undefined : decodeError(code, text, detail));
     this.#downloads.delete(id);
   }
 

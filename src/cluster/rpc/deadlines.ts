@@ -53,14 +53,20 @@ export class Deadlines implements Disposable {
     if (next === undefined || this.#closed) return;
     this.#timerAt = next.at;
     // System timers may fire slightly early, so round up to a whole millisecond.
-    this.#timer = this.#clock.after(Math.ceil(Math.max(0, next.at - this.#clock.now())), () => this.#fire());
+    this.#timer = this.#clock.after(Math.ceil(Math.max(0, next.at - this.#clock.now())), () =>
+      this.#fire(),
+    );
   }
 
   #fire(): void {
     this.#timer = undefined;
     this.#timerAt = Number.POSITIVE_INFINITY;
     const now = this.#clock.now();
-    for (let next = this.#heap.peek(); next !== undefined && next.at <= now; next = this.#heap.peek()) {
+    for (
+      let next = this.#heap.peek();
+      next !== undefined && next.at <= now;
+      next = this.#heap.peek()
+    ) {
       this.#heap.remove(next);
       next.run();
     }

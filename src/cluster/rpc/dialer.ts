@@ -1,5 +1,5 @@
 import type { Connection, Platform } from "../../lib/platform/index.ts";
-import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import * as limits from "./limits.ts";
 import type { Link } from "./link.ts";
 import type { DialTarget } from "./link-host.ts";
@@ -18,7 +18,10 @@ export class Dialer {
   /** Pending dials that several calls share, keyed by purpose and address. */
   readonly #shared = new Map<string, Promise<Link>>();
 
-  constructor(network: Platform["network"], link: (connection: Connection, to: DialTarget) => Link) {
+  constructor(
+    network: Platform["network"],
+    link: (connection: Connection, to: DialTarget) => Link,
+  ) {
     this.#network = network;
     this.#link = link;
   }
@@ -67,14 +70,22 @@ export class Dialer {
   closed(link: Link, error: Error | undefined): void {
     const waiting = this.#waiting.get(link);
     this.#waiting.delete(link);
-    waiting?.failed(new KvorumError("unavailable", `Cannot reach server at ${link.remote}: ${error === undefined ? "connection closed" : getErrorMessage(error)}`));
+    waiting?.failed(
+      new KvorumError(
+        "unavailable",
+        `Cannot reach server at ${link.remote}: ${error === undefined ? "connection closed" : getErrorMessage(error)}`,
+      ),
+    );
   }
 
   async #dialDatacenter(to: DialTarget): Promise<Link> {
     const link = await this.dial(to);
     const { datacenter } = to;
     if (link.hello?.datacenter === datacenter) return link;
-    const error = new KvorumError("unavailable", `Server at ${to.address} is in datacenter "${link.hello?.datacenter ?? ""}", not "${datacenter}"`);
+    const error = new KvorumError(
+      "unavailable",
+      `Server at ${to.address} is in datacenter "${link.hello?.datacenter ?? ""}", not "${datacenter}"`,
+    );
     link.fail(error);
     throw error;
   }

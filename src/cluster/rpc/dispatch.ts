@@ -13,7 +13,11 @@ export interface FrameTargets {
  * Routes a frame to its call. Returns false if the frame kind is unknown. Throws `corrupt` if it is
  * malformed.
  */
-export function dispatch({ calls, serving }: FrameTargets, kind: number, fields: readonly unknown[]): boolean {
+export function dispatch(
+  { calls, serving }: FrameTargets,
+  kind: number,
+  fields: readonly unknown[],
+): boolean {
   const id = asCount(fields[0]);
   switch (kind) {
     case FRAME.call:
@@ -50,7 +54,8 @@ export function dispatch({ calls, serving }: FrameTargets, kind: number, fields:
 
 /** Routes a stream data frame, which consists of the stream ID followed by the bytes. */
 export function dispatchData({ calls, serving }: FrameTargets, kind: number, body: Buffer): void {
-  if (body.byteLength < 4) throw new KvorumError("corrupt", "Cannot read stream frame: missing stream ID");
+  if (body.byteLength < 4)
+    throw new KvorumError("corrupt", "Cannot read stream frame: missing stream ID");
   const id = body.readUInt32BE(0);
   if (kind === FRAME.dataUp) serving.data(id, body.subarray(4));
   else calls.data(id, body.subarray(4));
@@ -62,6 +67,7 @@ export function asList(value: unknown): readonly unknown[] {
 }
 
 function asCount(value: unknown): number {
-  if (typeof value !== "number" || !Number.isSafeInteger(value) || value < 0) throw new KvorumError("corrupt", "Cannot read frame: not a count");
+  if (typeof value !== "number" || !Number.isSafeInteger(value) || value < 0)
+    throw new KvorumError("corrupt", "Cannot read frame: not a count");
   return value;
 }

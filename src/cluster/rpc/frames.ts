@@ -1,7 +1,12 @@
 import { ByteCollector } from "../../lib/util/byte-collector.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { encodeMsgpack } from "../../lib/util/msgpack.ts";
-import { MAX_FRAME_BYTES, MAX_PARTIAL_BYTES, MAX_PARTIAL_MESSAGES, MAX_RPC_MESSAGE_BYTES } from "./limits.ts";
+import {
+  MAX_FRAME_BYTES,
+  MAX_PARTIAL_BYTES,
+  MAX_PARTIAL_MESSAGES,
+  MAX_RPC_MESSAGE_BYTES,
+} from "./limits.ts";
 
 /**
  * The frame kinds. This list is append-only, because servers of different versions interoperate. A
@@ -47,7 +52,8 @@ export function encodeFrame(kind: number, body: Uint8Array): Buffer {
  */
 export function encodeMessage(fields: readonly unknown[], what: "Answer" | "Request"): Buffer {
   const body = encodeMsgpack(fields);
-  if (body.byteLength > MAX_RPC_MESSAGE_BYTES - 1) throw new KvorumError("too-large", `${what} of ${body.byteLength} bytes is too large`);
+  if (body.byteLength > MAX_RPC_MESSAGE_BYTES - 1)
+    throw new KvorumError("too-large", `${what} of ${body.byteLength} bytes is too large`);
   return body;
 }
 
@@ -60,7 +66,11 @@ export function fitsFrame(bodyBytes: number): boolean {
  * Encodes one part of a message that is too large for a frame. `id` distinguishes interleaved
  * messages. The first part's bytes start with the frame kind.
  */
-export function encodePart(part: { readonly id: number; readonly last: boolean; readonly bytes: Uint8Array }): Buffer {
+export function encodePart(part: {
+  readonly id: number;
+  readonly last: boolean;
+  readonly bytes: Uint8Array;
+}): Buffer {
   const body = Buffer.allocUnsafe(partHeaderBytes + part.bytes.byteLength);
   body.writeUInt32BE(part.id, 0);
   body[4] = part.last ? 1 : 0;
@@ -116,7 +126,10 @@ export class FrameReader {
       }
       const length = bytes.readUInt32BE(at);
       if (length < 1 || length > this.#limit + headerBytes)
-        throw new KvorumError("corrupt", `Cannot read frame: length ${length} is not between 1 and ${this.#limit}`);
+        throw new KvorumError(
+          "corrupt",
+          `Cannot read frame: length ${length} is not between 1 and ${this.#limit}`,
+        );
       if (bytes.byteLength - at < 4 + length) {
         this.#needed = 4 + length;
         return at;
@@ -132,24 +145,32 @@ export class FrameReader {
   }
 
   #handlePart(body: Buffer): void {
-    if (body.byteLength < partHeaderBytes) throw new KvorumError("corrupt", "Cannot read part: it has no header");
+    if (body.byteLength < partHeaderBytes)
+      throw new KvorumError("corrupt", "Cannot read part: it has no header");
     const id = body.readUInt32BE(0);
     const chunk = body.subarray(partHeaderBytes);
     const message = this.#parts.get(id) ?? new ByteCollector();
     message.add(chunk);
     this.#partialBytes += chunk.byteLength;
     if (message.size > MAX_RPC_MESSAGE_BYTES || this.#partialBytes > MAX_PARTIAL_BYTES)
-      throw new KvorumError("too-large", `Cannot join parts: more than ${MAX_RPC_MESSAGE_BYTES} bytes`);
+      throw new KvorumError(
+        "too-large",
+        `Cannot join parts: more than ${MAX_RPC_MESSAGE_BYTES} bytes`,
+      );
     if (body[4] !== 1) {
       this.#parts.set(id, message);
       if (this.#parts.size > MAX_PARTIAL_MESSAGES)
-        throw new KvorumError("too-large", `Cannot join parts: more than ${MAX_PARTIAL_MESSAGES} incomplete messages`);
+        throw new KvorumError(
+          "too-large",
+          `Cannot join parts: more than ${MAX_PARTIAL_MESSAGES} incomplete messages`,
+        );
       return;
     }
     this.#parts.delete(id);
     this.#partialBytes -= message.size;
     const complete = message.take();
-    if (complete.byteLength === 0 || complete[0] === FRAME.part) throw new KvorumError("corrupt", "Cannot join parts: no message in them");
+    if (complete.byteLength === 0 || complete[0] === FRAME.part)
+      throw new KvorumError("corrupt", "Cannot join parts: no message in them");
     this.#onFrame(complete[0] ?? 0, complete.subarray(1));
   }
 }

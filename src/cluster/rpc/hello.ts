@@ -40,7 +40,10 @@ const CONSUL_RPC_TYPES = { least: 1, most: 8 } as const;
 export function rejectConsulProtocol(first: Uint8Array): void {
   const kind = first[0] ?? 0;
   if (kind < CONSUL_RPC_TYPES.least || kind > CONSUL_RPC_TYPES.most) return;
-  throw new KvorumError("corrupt", `Cannot serve a Consul agent: it may be in the gossip pool, but Kvorum does not speak its RPC protocol (type ${kind})`);
+  throw new KvorumError(
+    "corrupt",
+    `Cannot serve a Consul agent: it may be in the gossip pool, but Kvorum does not speak its RPC protocol (type ${kind})`,
+  );
 }
 
 export function encodeHello(hello: Hello): Buffer {
@@ -54,11 +57,28 @@ export function encodeHello(hello: Hello): Buffer {
 export function decodeHello(bytes: Uint8Array): Hello {
   const value = decodeMsgpack(bytes);
   if (typeof value !== "object" || value === null) throw invalidHelloError();
-  const { magic: peerMagic, version, purpose, id, name, datacenter, address } = value as Readonly<Record<string, unknown>>;
+  const {
+    magic: peerMagic,
+    version,
+    purpose,
+    id,
+    name,
+    datacenter,
+    address,
+  } = value as Readonly<Record<string, unknown>>;
   if (peerMagic !== MAGIC || !isPurpose(purpose)) throw invalidHelloError();
   if (version !== RPC_PROTOCOL_VERSION)
-    throw new KvorumError("unavailable", `Cannot speak with server: its protocol version is ${String(version)}, not ${RPC_PROTOCOL_VERSION}`);
-  if (typeof id !== "string" || id === "" || typeof name !== "string" || typeof datacenter !== "string" || typeof address !== "string")
+    throw new KvorumError(
+      "unavailable",
+      `Cannot speak with server: its protocol version is ${String(version)}, not ${RPC_PROTOCOL_VERSION}`,
+    );
+  if (
+    typeof id !== "string" ||
+    id === "" ||
+    typeof name !== "string" ||
+    typeof datacenter !== "string" ||
+    typeof address !== "string"
+  )
     throw invalidHelloError();
   return { purpose, id: asNodeId(id), name, datacenter, address };
 }
@@ -67,10 +87,16 @@ export function decodeHello(bytes: Uint8Array): Hello {
  * Validates the peer's hello. Returns the reason to reject it, or `undefined`. `dialed` is the
  * connection's purpose if this end opened it.
  */
-export function validatePeerHello(self: Pick<Hello, "id" | "datacenter">, other: Hello, dialed: Purpose | undefined): string | undefined {
+export function validatePeerHello(
+  self: Pick<Hello, "id" | "datacenter">,
+  other: Hello,
+  dialed: Purpose | undefined,
+): string | undefined {
   if (other.id === self.id) return `Node id "${other.id}" is my own`;
-  if (dialed !== undefined && other.purpose !== "cluster") return `A ${other.purpose} answers no calls`;
-  if ((dialed ?? other.purpose) === "datacenter" || other.datacenter === self.datacenter) return undefined;
+  if (dialed !== undefined && other.purpose !== "cluster")
+    return `A ${other.purpose} answers no calls`;
+  if ((dialed ?? other.purpose) === "datacenter" || other.datacenter === self.datacenter)
+    return undefined;
   return `Datacenter "${other.datacenter}" is not "${self.datacenter}"`;
 }
 

@@ -24,7 +24,12 @@ export class LinkTable {
   /** Returns a usable connection to this address, if any. */
   find(address: string, purpose: Purpose): Link | undefined {
     for (const link of this.#links)
-      if (link.usable && link.hello !== undefined && link.purpose === purpose && (link.hello.address === address || link.dialed?.address === address))
+      if (
+        link.usable &&
+        link.hello !== undefined &&
+        link.purpose === purpose &&
+        (link.hello.address === address || link.dialed?.address === address)
+      )
         return link;
     return undefined;
   }

@@ -7,7 +7,13 @@ import { type CallOptions, getOverloadReason, OutgoingCalls } from "./calls.ts";
 import type { Deadline } from "./deadlines.ts";
 import { asList, dispatch, dispatchData, type FrameTargets } from "./dispatch.ts";
 import { FRAME, FrameReader } from "./frames.ts";
-import { decodeHello, encodeHello, type Hello, type Purpose, rejectConsulProtocol } from "./hello.ts";
+import {
+  decodeHello,
+  encodeHello,
+  type Hello,
+  type Purpose,
+  rejectConsulProtocol,
+} from "./hello.ts";
 import * as limits from "./limits.ts";
 import type { DialTarget, LinkHost } from "./link-host.ts";
 import { Outbox } from "./outbox.ts";
@@ -63,7 +69,9 @@ export class Link {
     this.dialed = dialed;
     this.remote = remote;
     this.#outbox = new Outbox(connection);
-    this.#reader = new FrameReader(limits.MAX_HELLO_BYTES, (kind, body) => this.#onFrame(kind, body));
+    this.#reader = new FrameReader(limits.MAX_HELLO_BYTES, (kind, body) =>
+      this.#onFrame(kind, body),
+    );
     this.#calls = new OutgoingCalls(this.#outbox, host.deadlines);
     this.#serving = new IncomingCalls({
       outbox: this.#outbox,
@@ -82,7 +90,9 @@ export class Link {
     });
     this.#frameTargets = { calls: this.#calls, serving: this.#serving };
     this.#lastReceivedAt = host.clock.now();
-    this.#watch = host.deadlines.add(host.helloTimeoutMs, () => this.fail(new KvorumError("unavailable", "Handshake timed out")));
+    this.#watch = host.deadlines.add(host.helloTimeoutMs, () =>
+      this.fail(new KvorumError("unavailable", "Handshake timed out")),
+    );
     if (dialed === undefined) return;
     if (host.security.verifyOutgoing) this.#startClientTls(dialed);
     else this.#outbox.urgent(FRAME.hello, encodeHello(host.self(dialed.purpose)));
@@ -151,13 +161,21 @@ export class Link {
     this.#outbox.urgent(FRAME.book, encodeMsgpack(entries));
   }
 
-  call(method: MethodName | typeof SIGN_CERTIFICATE, request: unknown, options: CallOptions): Promise<unknown> {
+  call(
+    method: MethodName | typeof SIGN_CERTIFICATE,
+    request: unknown,
+    options: CallOptions,
+  ): Promise<unknown> {
     const refused = this.#getSendError();
-    return refused === undefined ? this.#calls.call(method, request, options) : Promise.reject(refused);
+    return refused === undefined
+      ? this.#calls.call(method, request, options)
+      : Promise.reject(refused);
   }
 
   /** See `OutgoingCalls.download`. */
-  download(request: Streams["Snapshot.Save"]["request"]): Promise<Streams["Snapshot.Save"]["response"]> {
+  download(
+    request: Streams["Snapshot.Save"]["request"],
+  ): Promise<Streams["Snapshot.Save"]["response"]> {
     const refused = this.#getSendError();
     return refused === undefined ? this.#calls.download(request) : Promise.reject(refused);
   }
@@ -169,8 +187,13 @@ export class Link {
   }
 
   #getSendError(): KvorumError | undefined {
-    const reason = this.#closed || this.#hello === undefined ? "Not connected" : getOverloadReason(this.#calls, this.#outbox);
-    return reason === undefined ? undefined : new KvorumError("unavailable", `${reason}: ${this.remote}`);
+    const reason =
+      this.#closed || this.#hello === undefined
+        ? "Not connected"
+        : getOverloadReason(this.#calls, this.#outbox);
+    return reason === undefined
+      ? undefined
+      : new KvorumError("unavailable", `${reason}: ${this.remote}`);
   }
 
   /** Starts TLS, and sends the hello only after the server's certificate has been verified. */
@@ -189,8 +212,15 @@ export class Link {
 
   #secure(first: Buffer | undefined, name: string, onSecure: (peer: TlsPeer) => void): void {
     const { context } = this.#host.security;
-    if (context === undefined || this.#connection.secure === undefined || (first !== undefined && !context.canAnswer))
-      throw new KvorumError("unavailable", "Cannot speak TLS: this agent has no certificate (cert_file, key_file)");
+    if (
+      context === undefined ||
+      this.#connection.secure === undefined ||
+      (first !== undefined && !context.canAnswer)
+    )
+      throw new KvorumError(
+        "unavailable",
+        "Cannot speak TLS: this agent has no certificate (cert_file, key_file)",
+      );
     this.#securing = true;
     this.#connection.secure({
       context,
@@ -238,20 +268,31 @@ export class Link {
 
   #isUnwantedPlaintext(): boolean {
     const awaitsHello = this.#hello === undefined && this.#reason === undefined;
-    return awaitsHello && this.dialed === undefined && this.#peer === undefined && this.#host.security.verifyIncoming;
+    return (
+      awaitsHello &&
+      this.dialed === undefined &&
+      this.#peer === undefined &&
+      this.#host.security.verifyIncoming
+    );
   }
 
   #onFrame(kind: number, body: Buffer): void {
     if (this.#closed || this.#reason !== undefined) return;
     if (this.#hello === undefined) this.#handleHandshake(kind, body);
     else if (kind === FRAME.raft) this.#onRaftMessage(body, this.#hello.id);
-    else if (kind === FRAME.dataUp || kind === FRAME.dataDown) dispatchData(this.#frameTargets, kind, body);
-    else this.#onControlFrame(kind, kind === FRAME.reply ? this.#replies.read(body) : decodeMsgpack(body));
+    else if (kind === FRAME.dataUp || kind === FRAME.dataDown)
+      dispatchData(this.#frameTargets, kind, body);
+    else
+      this.#onControlFrame(
+        kind,
+        kind === FRAME.reply ? this.#replies.read(body) : decodeMsgpack(body),
+      );
   }
 
   /** Accepts Raft messages only from servers of this cluster. */
   #onRaftMessage(body: Buffer, from: NodeId): void {
-    if (this.purpose !== "cluster") throw new KvorumError("corrupt", `Cannot take a raft message from a ${this.purpose}`);
+    if (this.purpose !== "cluster")
+      throw new KvorumError("corrupt", `Cannot take a raft message from a ${this.purpose}`);
     this.#host.raft(from, decodeMsgpack(body));
   }
 
@@ -263,7 +304,8 @@ export class Link {
       this.fail(new KvorumError("unavailable", reason));
       return;
     }
-    if (kind !== FRAME.hello) throw new KvorumError("corrupt", `Cannot read handshake: frame ${kind} came first`);
+    if (kind !== FRAME.hello)
+      throw new KvorumError("corrupt", `Cannot read handshake: frame ${kind} came first`);
     const hello = decodeHello(body);
     const rejection = this.#host.refuse(hello, this);
     if (rejection !== undefined) {
@@ -272,7 +314,8 @@ export class Link {
     }
     this.#hello = hello;
     this.#reader.setLimit(limits.MAX_FRAME_BYTES);
-    if (this.dialed === undefined) this.#outbox.urgent(FRAME.hello, encodeHello(this.#host.self("cluster")));
+    if (this.dialed === undefined)
+      this.#outbox.urgent(FRAME.hello, encodeHello(this.#host.self("cluster")));
     this.#watchSilence();
     this.#host.opened(this, hello);
   }
@@ -283,7 +326,12 @@ export class Link {
     this.#watch = this.#host.deadlines.add(limits.PING_AFTER_MS, () => {
       const silentMs = this.#host.clock.now() - this.#lastReceivedAt;
       if (silentMs >= limits.PEER_SILENCE_TIMEOUT_MS)
-        this.fail(new KvorumError("unavailable", `No data received from ${this.remote} for ${Math.round(silentMs)} ms`));
+        this.fail(
+          new KvorumError(
+            "unavailable",
+            `No data received from ${this.remote} for ${Math.round(silentMs)} ms`,
+          ),
+        );
       else {
         this.#retirement.poll();
         if (silentMs >= limits.PING_AFTER_MS) this.#outbox.urgent(FRAME.ping, encodeMsgpack([]));
@@ -315,7 +363,8 @@ export class Link {
     const reason = new ConnectionLostError(this.#reason ?? error);
     this.#calls.close(reason);
     this.#serving.close(reason);
-    if (this.#securing && this.dialed === undefined && error !== undefined) this.#host.insecure(this.remote, error.message);
+    if (this.#securing && this.dialed === undefined && error !== undefined)
+      this.#host.insecure(this.remote, error.message);
     this.#host.closed(this, this.#reason ?? error);
   }
 }

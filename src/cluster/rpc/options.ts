@@ -28,7 +28,9 @@ export interface RpcOptions {
  * The target of a call: a server ID, wherever that server is, or an address with an optional
  * datacenter.
  */
-export type Callee = { readonly id: NodeId; readonly address: string } | { readonly address: string; readonly datacenter?: string };
+export type Callee =
+  | { readonly id: NodeId; readonly address: string }
+  | { readonly address: string; readonly datacenter?: string };
 
 export interface RpcCallOptions {
   /** The call's timeout. Defaults to the method's. */

@@ -109,7 +109,9 @@ export class Outbox {
       this.#urgent = [];
       this.#urgentBytes = 0;
       bytes += this.#takeBulk(frames, COALESCE_BYTES - bytes);
-      this.#full = !this.#connection.write(frames.length === 1 && frames[0] !== undefined ? frames[0] : Buffer.concat(frames, bytes));
+      this.#full = !this.#connection.write(
+        frames.length === 1 && frames[0] !== undefined ? frames[0] : Buffer.concat(frames, bytes),
+      );
     }
   }
 
@@ -125,7 +127,8 @@ export class Outbox {
       const part = next.whole ? next.bytes : encodeNextPart(next);
       taken += part.byteLength;
       into.push(part);
-      if (next.whole || next.offset >= next.bytes.byteLength) this.#bulkBytes -= next.bytes.byteLength;
+      if (next.whole || next.offset >= next.bytes.byteLength)
+        this.#bulkBytes -= next.bytes.byteLength;
       else unfinished.push(next);
     }
     this.#bulk.splice(0, at);
@@ -143,7 +146,11 @@ function withKind(kind: number, body: Uint8Array): Buffer {
 
 function encodeNextPart(message: BulkMessage): Buffer {
   const end = Math.min(message.bytes.byteLength, message.offset + PART_BYTES);
-  const part = encodePart({ id: message.id, last: end === message.bytes.byteLength, bytes: message.bytes.subarray(message.offset, end) });
+  const part = encodePart({
+    id: message.id,
+    last: end === message.bytes.byteLength,
+    bytes: message.bytes.subarray(message.offset, end),
+  });
   message.offset = end;
   return part;
 }

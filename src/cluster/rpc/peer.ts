@@ -1,4 +1,4 @@
-import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
 import * as limits from "./limits.ts";
 import type { Link } from "./link.ts";
@@ -21,7 +21,10 @@ export class Peer {
   readonly #host: PeerHost;
   readonly #links: Link[] = [];
   #queue: Uint8Array[] = [];
-  #waiting: { readonly resolve: (link: Link) => void; readonly reject: (error: KvorumError) => void }[] = [];
+  #waiting: {
+    readonly resolve: (link: Link) => void;
+    readonly reject: (error: KvorumError) => void;
+  }[] = [];
   #dialing = false;
   #backoff: Disposable | undefined;
   #failures = 0;
@@ -69,7 +72,8 @@ export class Peer {
       return;
     }
     this.#dial();
-    if (this.#dialing && this.#queue.length < limits.MAX_RAFT_MESSAGES_WHILE_DIALING) this.#queue.push(message);
+    if (this.#dialing && this.#queue.length < limits.MAX_RAFT_MESSAGES_WHILE_DIALING)
+      this.#queue.push(message);
     else this.#host.dropped();
   }
 
@@ -96,8 +100,10 @@ export class Peer {
     this.#closed = true;
     this.#backoff?.[Symbol.dispose]();
     this.#queue = [];
-    for (const waiter of this.#waiting.splice(0)) waiter.reject(new KvorumError("unavailable", "Server is closing"));
-    for (const link of [...this.#links]) link.fail(new KvorumError("unavailable", "Server is closing"));
+    for (const waiter of this.#waiting.splice(0))
+      waiter.reject(new KvorumError("unavailable", "Server is closing"));
+    for (const link of [...this.#links])
+      link.fail(new KvorumError("unavailable", "Server is closing"));
   }
 
   #dial(): void {
@@ -125,7 +131,10 @@ export class Peer {
     if (this.#closed || this.link !== undefined) return;
     this.#lastError = reason;
     this.#queue = [];
-    const wait = Math.min(limits.MAX_DIAL_BACKOFF_MS, limits.MIN_DIAL_BACKOFF_MS * 2 ** Math.min(this.#failures, 16));
+    const wait = Math.min(
+      limits.MAX_DIAL_BACKOFF_MS,
+      limits.MIN_DIAL_BACKOFF_MS * 2 ** Math.min(this.#failures, 16),
+    );
     this.#failures++;
     this.#backoff = this.#host.after(wait + this.#host.random(Math.ceil(wait / 2)), () => {
       this.#backoff = undefined;

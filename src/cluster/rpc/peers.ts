@@ -35,7 +35,8 @@ export class Peers {
 
   /** Records the addresses relayed by another server. */
   handleRelayedAddresses(entries: unknown): void {
-    for (const id of this.book.mergeRelayed(entries)) if (id !== this.#self) this.#peers.get(id)?.redialNow();
+    for (const id of this.book.mergeRelayed(entries))
+      if (id !== this.#self) this.#peers.get(id)?.redialNow();
   }
 
   /**

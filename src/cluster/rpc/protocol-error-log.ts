@@ -18,7 +18,11 @@ export class ProtocolErrorLog {
   report(remote: string, reason: string): void {
     const host = remote.slice(0, remote.lastIndexOf(":"));
     const now = this.#clock.now();
-    if (now - (this.#lastLoggedAt.get(host) ?? Number.NEGATIVE_INFINITY) < PROTOCOL_ERROR_LOG_INTERVAL_MS) return;
+    if (
+      now - (this.#lastLoggedAt.get(host) ?? Number.NEGATIVE_INFINITY) <
+      PROTOCOL_ERROR_LOG_INTERVAL_MS
+    )
+      return;
     if (this.#lastLoggedAt.size >= MAX_PROTOCOL_ERROR_HOSTS) this.#lastLoggedAt.clear();
     this.#lastLoggedAt.set(host, now);
     this.#logger.warn("Connection closed", { remote, error: reason });

@@ -1,4 +1,4 @@
-import { type ErrorCode, KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { type ErrorCode, getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 
 const CODES: Readonly<Record<ErrorCode, true>> = {
   "bad-request": true,
@@ -41,11 +41,16 @@ export class ConnectionLostError extends KvorumError {
  */
 export function encodeError(error: unknown): readonly [ErrorCode, string, detail?: string] {
   if (!(error instanceof KvorumError)) return ["internal", getErrorMessage(error)];
-  return error.detail === "" ? [error.code, error.message] : [error.code, error.message, error.detail];
+  return error.detail === ""
+    ? [error.code, error.message]
+    : [error.code, error.message, error.detail];
 }
 
 /** Reconstructs a remote error. An unknown code becomes `internal`. */
 export function decodeError(code: unknown, text: unknown, detail: unknown): KvorumError {
-  const known = typeof code === "string" && Object.hasOwn(CODES, code) ? (code as ErrorCode) : "internal";
-  return new KvorumError(known, typeof text === "string" ? text : "Unknown error", { detail: typeof detail === "string" ? detail : "" });
+  const known =
+    typeof code === "string" && Object.hasOwn(CODES, code) ? (code as ErrorCode) : "internal";
+  return new KvorumError(known, typeof text === "string" ? text : "Unknown error", {
+    detail: typeof detail === "string" ? detail : "",
+  });
 }

@@ -17,7 +17,8 @@ export class ReplyWriter {
 
   /** Encodes a response. Throws `too-large` if it exceeds the message limit. */
   write(id: number, value: unknown): Buffer {
-    if (this.#last !== undefined && this.#last.value === value) return Buffer.concat([encodeMsgpack([id, false]).subarray(0, -1), this.#last.bytes]);
+    if (this.#last !== undefined && this.#last.value === value)
+      return Buffer.concat([encodeMsgpack([id, false]).subarray(0, -1), this.#last.bytes]);
     const encoded = encodeMessage([id, value], "Answer");
     this.#last = isStateRead(value) ? toCachedReply(encoded, value) : undefined;
     return encoded;
@@ -33,7 +34,11 @@ export class ReplyReader {
    */
   read(body: Buffer): unknown {
     const from = getValueOffset(body);
-    if (this.#last !== undefined && from !== undefined && this.#last.bytes.equals(body.subarray(from))) {
+    if (
+      this.#last !== undefined &&
+      from !== undefined &&
+      this.#last.bytes.equals(body.subarray(from))
+    ) {
       return [from === 2 ? body[1] : body.readUIntBE(2, from - 2), this.#last.value];
     }
     const fields = decodeMsgpack(body);
@@ -53,7 +58,9 @@ function isStateRead(value: unknown): boolean {
 /** Returns the cache entry for a response, or `undefined` if it is larger than one frame. */
 function toCachedReply(encoded: Buffer, value: unknown): Reply | undefined {
   const from = getValueOffset(encoded);
-  return from === undefined || encoded.length > MAX_FRAME_BYTES ? undefined : { value, bytes: encoded.subarray(from) };
+  return from === undefined || encoded.length > MAX_FRAME_BYTES
+    ? undefined
+    : { value, bytes: encoded.subarray(from) };
 }
 
 /**

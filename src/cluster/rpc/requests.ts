@@ -1,6 +1,13 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
 import { record, type Schema, SchemaError } from "../../lib/util/schema.ts";
-import { METHODS, type MethodName, type MethodRequest, readOptionsSchema, type Streams, writeOptionsSchema } from "../../model/index.ts";
+import {
+  METHODS,
+  type MethodName,
+  type MethodRequest,
+  readOptionsSchema,
+  type Streams,
+  writeOptionsSchema,
+} from "../../model/index.ts";
 
 export function isMethod(name: unknown): name is MethodName {
   return typeof name === "string" && Object.hasOwn(METHODS, name);
@@ -20,24 +27,32 @@ function decode<T>(what: string, schema: Schema<T>, value: unknown): T {
   try {
     return schema(value, "request");
   } catch (error) {
-    if (error instanceof SchemaError) throw new BadRequestError(`Cannot read ${what}: ${error.fault}`, { cause: error });
+    if (error instanceof SchemaError)
+      throw new BadRequestError(`Cannot read ${what}: ${error.fault}`, { cause: error });
     throw error;
   }
 }
 
 type StreamRequest =
   | { readonly name: "Snapshot.Save"; readonly request: Streams["Snapshot.Save"]["request"] }
-  | { readonly name: "Snapshot.Restore"; readonly request: Omit<Streams["Snapshot.Restore"]["request"], "body"> };
+  | {
+      readonly name: "Snapshot.Restore";
+      readonly request: Omit<Streams["Snapshot.Restore"]["request"], "body">;
+    };
 
 const save = record<Streams["Snapshot.Save"]["request"]>({ options: readOptionsSchema });
-const restore = record<Omit<Streams["Snapshot.Restore"]["request"], "body">>({ options: writeOptionsSchema });
+const restore = record<Omit<Streams["Snapshot.Restore"]["request"], "body">>({
+  options: writeOptionsSchema,
+});
 
 /**
  * Validates a stream request. Throws `bad-request` if the stream is unknown or the request is
  * invalid.
  */
 export function decodeStreamRequest(name: unknown, value: unknown): StreamRequest {
-  if (name === "Snapshot.Save") return { name, request: decode(`request of stream ${name}`, save, value) };
-  if (name === "Snapshot.Restore") return { name, request: decode(`request of stream ${name}`, restore, value) };
+  if (name === "Snapshot.Save")
+    return { name, request: decode(`request of stream ${name}`, save, value) };
+  if (name === "Snapshot.Restore")
+    return { name, request: decode(`request of stream ${name}`, restore, value) };
   throw new BadRequestError(`Unknown stream "${String(name).slice(0, 100)}"`);
 }

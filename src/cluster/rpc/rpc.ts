@@ -1,10 +1,17 @@
 import type { Connection, ConnectionHandlers, Listener, Logger } from "../../lib/platform/index.ts";
 import { runInBackground } from "../../lib/util/background.ts";
-import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
 import { encodeMsgpack } from "../../lib/util/msgpack.ts";
 import { Scope } from "../../lib/util/scope.ts";
-import { type Backend, METHODS, type MethodName, type MethodRequest, type MethodResponse, type Streams } from "../../model/index.ts";
+import {
+  type Backend,
+  METHODS,
+  type MethodName,
+  type MethodRequest,
+  type MethodResponse,
+  type Streams,
+} from "../../model/index.ts";
 import type { AddressBook } from "./address-book.ts";
 import { Deadlines } from "./deadlines.ts";
 import { Dialer } from "./dialer.ts";
@@ -17,8 +24,22 @@ import { createRpcMetrics, type RpcMetrics } from "./metrics.ts";
 import type { Callee, RpcCallOptions, RpcOptions } from "./options.ts";
 import { Peers } from "./peers.ts";
 import { ProtocolErrorLog } from "./protocol-error-log.ts";
-import { mayRequestCertificate, type PeerGuard, PLAINTEXT_SECURITY, type RpcPeer, type RpcSecurity, verifyIncomingPeer } from "./security.ts";
-import { type CertificateSigner, decodeSigningRequest, SIGN_CERTIFICATE, SIGN_TIMEOUT_MS, type SignedCertificate, type SigningRequest } from "./signing.ts";
+import {
+  mayRequestCertificate,
+  type PeerGuard,
+  PLAINTEXT_SECURITY,
+  type RpcPeer,
+  type RpcSecurity,
+  verifyIncomingPeer,
+} from "./security.ts";
+import {
+  type CertificateSigner,
+  decodeSigningRequest,
+  SIGN_CERTIFICATE,
+  SIGN_TIMEOUT_MS,
+  type SignedCertificate,
+  type SigningRequest,
+} from "./signing.ts";
 
 /**
  * The RPC transport. Carries calls in both directions and Raft messages (it implements
@@ -39,12 +60,18 @@ export class Rpc implements AsyncDisposable {
   readonly #host: LinkHost<Link>;
   #address = "";
   #security: RpcSecurity;
-  #signer: CertificateSigner = () => Promise.reject(new KvorumError("permission-denied", "No certificates are given here"));
+  #signer: CertificateSigner = () =>
+    Promise.reject(new KvorumError("permission-denied", "No certificates are given here"));
   #encoded: { readonly message: unknown; readonly bytes: Uint8Array } | undefined;
   #handler: Backend | undefined;
   #externalHandler: Backend | undefined;
   #guard: PeerGuard | undefined;
-  #raft: { readonly handler: (from: NodeId, message: unknown) => void; readonly onUnreachable: (id: NodeId) => void } | undefined;
+  #raft:
+    | {
+        readonly handler: (from: NodeId, message: unknown) => void;
+        readonly onUnreachable: (id: NodeId) => void;
+      }
+    | undefined;
 
   private constructor(options: RpcOptions) {
     const { platform } = options;
@@ -60,7 +87,8 @@ export class Rpc implements AsyncDisposable {
       return link;
     });
     this.#peers = new Peers(options.id, {
-      dial: (address) => this.#dialer.dial({ address, purpose: this.#purpose, datacenter: options.datacenter }),
+      dial: (address) =>
+        this.#dialer.dial({ address, purpose: this.#purpose, datacenter: options.datacenter }),
       after: (ms, run) => platform.clock.after(ms, run),
       random: (below) => platform.random.int(below),
       unreachable: (id) => this.#raft?.onUnreachable(id),
@@ -96,7 +124,13 @@ export class Rpc implements AsyncDisposable {
   /** Starts the transport. Rejects with `unavailable` if the address is in use or not local. */
   static async start(options: RpcOptions): Promise<Rpc> {
     const rpc = new Rpc(options);
-    rpc.#open(options.bind === "" ? undefined : await options.platform.network.listen(options.bind, (connection) => rpc.#accept(connection)));
+    rpc.#open(
+      options.bind === ""
+        ? undefined
+        : await options.platform.network.listen(options.bind, (connection) =>
+            rpc.#accept(connection),
+          ),
+    );
     return rpc;
   }
 
@@ -140,16 +174,25 @@ export class Rpc implements AsyncDisposable {
   /** Closes the connections to the matching peers. Calls in flight on them fail. */
   disconnect(matches: (peer: RpcPeer) => boolean, reason: string): void {
     for (const link of this.#links.all())
-      if (link.hello !== undefined && matches({ hello: link.hello, certificate: link.peer })) link.fail(new KvorumError("unavailable", reason));
+      if (link.hello !== undefined && matches({ hello: link.hello, certificate: link.peer }))
+        link.fail(new KvorumError("unavailable", reason));
   }
 
   #getHandler({ purpose, hello, peer }: Link): Backend | undefined {
     if (purpose === "cluster") return this.#handler;
-    if (this.#externalHandler === undefined || this.#guard === undefined || hello?.purpose !== "client") return this.#externalHandler;
+    if (
+      this.#externalHandler === undefined ||
+      this.#guard === undefined ||
+      hello?.purpose !== "client"
+    )
+      return this.#externalHandler;
     return this.#guard.restrict(this.#externalHandler, { hello, certificate: peer });
   }
 
-  receive(handler: (from: NodeId, message: unknown) => void, onUnreachable: (id: NodeId) => void): void {
+  receive(
+    handler: (from: NodeId, message: unknown) => void,
+    onUnreachable: (id: NodeId) => void,
+  ): void {
     this.#raft = { handler, onUnreachable };
   }
 
@@ -178,7 +221,9 @@ export class Rpc implements AsyncDisposable {
    */
   contact(id: NodeId, address: string): void {
     if (id === this.#options.id || this.#scope.closed) return;
-    runInBackground(this.#peers.configured(id, address).connected(), (error) => this.#logger.debug("Failed to contact server", { id, error: getErrorMessage(error) }));
+    runInBackground(this.#peers.configured(id, address).connected(), (error) =>
+      this.#logger.debug("Failed to contact server", { id, error: getErrorMessage(error) }),
+    );
   }
 
   /** Records a server's address from gossip, and redials immediately if it is new. */
@@ -187,19 +232,33 @@ export class Rpc implements AsyncDisposable {
     this.#peers.located(id, address);
   }
 
-  async call<M extends MethodName>(to: Callee, method: M, request: MethodRequest<M>, options: RpcCallOptions = {}): Promise<MethodResponse<M>> {
+  async call<M extends MethodName>(
+    to: Callee,
+    method: M,
+    request: MethodRequest<M>,
+    options: RpcCallOptions = {},
+  ): Promise<MethodResponse<M>> {
     const link = await this.#getLink(to);
     // Responses are not validated: servers of one cluster trust them just as they trust each
     // other's log entries.
     const timeoutMs = options.timeoutMs ?? METHODS[method].timeoutMs + 1.1 * (options.waitMs ?? 0);
-    return (await link.call(method, request, { timeoutMs, onCancel: options.onCancel })) as MethodResponse<M>;
+    return (await link.call(method, request, {
+      timeoutMs,
+      onCancel: options.onCancel,
+    })) as MethodResponse<M>;
   }
 
-  async saveSnapshot(to: Callee, request: Streams["Snapshot.Save"]["request"]): Promise<Streams["Snapshot.Save"]["response"]> {
+  async saveSnapshot(
+    to: Callee,
+    request: Streams["Snapshot.Save"]["request"],
+  ): Promise<Streams["Snapshot.Save"]["response"]> {
     return (await this.#getLink(to)).download(request);
   }
 
-  async restoreSnapshot(to: Callee, request: Streams["Snapshot.Restore"]["request"]): Promise<void> {
+  async restoreSnapshot(
+    to: Callee,
+    request: Streams["Snapshot.Restore"]["request"],
+  ): Promise<void> {
     const { body, ...rest } = request;
     await (await this.#getLink(to)).upload(rest, body);
   }
@@ -213,16 +272,28 @@ export class Rpc implements AsyncDisposable {
    * Requests a certificate for this agent. Rejects with `permission-denied` if the server does not
    * issue one.
    */
-  async requestCertificate(address: string, request: string, introduction?: SigningRequest["introduction"]): Promise<SignedCertificate> {
+  async requestCertificate(
+    address: string,
+    request: string,
+    introduction?: SigningRequest["introduction"],
+  ): Promise<SignedCertificate> {
     const link = await this.#getLink({ address });
-    const signingRequest = { request, agentId: this.#options.id, ...(introduction === undefined ? {} : { introduction }) } satisfies SigningRequest;
-    return (await link.call(SIGN_CERTIFICATE, signingRequest, { timeoutMs: SIGN_TIMEOUT_MS, onCancel: undefined })) as SignedCertificate;
+    const signingRequest = {
+      request,
+      agentId: this.#options.id,
+      ...(introduction === undefined ? {} : { introduction }),
+    } satisfies SigningRequest;
+    return (await link.call(SIGN_CERTIFICATE, signingRequest, {
+      timeoutMs: SIGN_TIMEOUT_MS,
+      onCancel: undefined,
+    })) as SignedCertificate;
   }
 
   /** Connects to an address and returns the server's hello. */
   async greet(address: string): Promise<Hello> {
     const hello = (await this.#getLink({ address })).hello;
-    if (hello === undefined) throw new KvorumError("unavailable", `Cannot reach server at ${address}`);
+    if (hello === undefined)
+      throw new KvorumError("unavailable", `Cannot reach server at ${address}`);
     return hello;
   }
 
@@ -234,7 +305,9 @@ export class Rpc implements AsyncDisposable {
     this.#scope.use(this.#deadlines);
     if (listener !== undefined) {
       const { advertise } = this.#options;
-      this.#address = advertise.endsWith(":0") ? advertise.slice(0, -1) + listener.address.slice(listener.address.lastIndexOf(":") + 1) : advertise;
+      this.#address = advertise.endsWith(":0")
+        ? advertise.slice(0, -1) + listener.address.slice(listener.address.lastIndexOf(":") + 1)
+        : advertise;
       this.#scope.use(listener);
     }
     this.#scope.defer(() => {
@@ -244,12 +317,15 @@ export class Rpc implements AsyncDisposable {
   }
 
   #getLink(to: Callee): Promise<Link> {
-    if (this.#scope.closed) return Promise.reject(new KvorumError("unavailable", "Server is closing"));
+    if (this.#scope.closed)
+      return Promise.reject(new KvorumError("unavailable", "Server is closing"));
     if ("id" in to) return this.#peers.configured(to.id, to.address).connected();
     const { address, datacenter = this.#options.datacenter } = to;
     const purpose = datacenter === this.#options.datacenter ? this.#purpose : "datacenter";
     const link = this.#links.find(address, purpose);
-    return link === undefined ? this.#dialer.shared({ address, purpose, datacenter }) : Promise.resolve(link);
+    return link === undefined
+      ? this.#dialer.shared({ address, purpose, datacenter })
+      : Promise.resolve(link);
   }
 
   /**
@@ -265,7 +341,8 @@ export class Rpc implements AsyncDisposable {
    */
   secure(security: RpcSecurity): void {
     this.#security = security;
-    for (const link of this.#links.all()) if (link.hello !== undefined && link.usable) this.#replace(link, link.hello);
+    for (const link of this.#links.all())
+      if (link.hello !== undefined && link.usable) this.#replace(link, link.hello);
   }
 
   #replace(link: Link, hello: Hello): void {
@@ -277,8 +354,14 @@ export class Rpc implements AsyncDisposable {
       return;
     }
     runInBackground(
-      this.#dialer.dial({ address, purpose: link.purpose, datacenter: hello.datacenter }).then(() => link.retire()),
-      (error) => this.#logger.warn("Failed to open a replacement connection; keeping the existing one", { remote: link.remote, error: getErrorMessage(error) }),
+      this.#dialer
+        .dial({ address, purpose: link.purpose, datacenter: hello.datacenter })
+        .then(() => link.retire()),
+      (error) =>
+        this.#logger.warn("Failed to open a replacement connection; keeping the existing one", {
+          remote: link.remote,
+          error: getErrorMessage(error),
+        }),
     );
   }
 
@@ -293,14 +376,16 @@ export class Rpc implements AsyncDisposable {
     if (full === "host") {
       this.#protocolErrors.report(connection.remote, "rpc_max_conns_per_client exceeded");
       link.fail(new KvorumError("unavailable", "Too many connections from this client"));
-    } else if (full === "all" || this.#scope.closed) link.fail(new KvorumError("unavailable", "Too many connections"));
+    } else if (full === "all" || this.#scope.closed)
+      link.fail(new KvorumError("unavailable", "Too many connections"));
     return link.handlers;
   }
 
   #validatePeer(hello: Hello, link: Link): string | undefined {
     const helloError = validatePeerHello(this.#options, hello, link.dialed?.purpose);
     if (helloError !== undefined) return helloError;
-    const tlsError = link.dialed === undefined ? verifyIncomingPeer(this.#security, link.peer, hello) : undefined;
+    const tlsError =
+      link.dialed === undefined ? verifyIncomingPeer(this.#security, link.peer, hello) : undefined;
     if (tlsError === undefined) return this.#guard?.reject({ hello, certificate: link.peer });
     if (mayRequestCertificate(this.#security, link.peer, hello)) {
       link.restrict(tlsError);
@@ -323,12 +408,19 @@ export class Rpc implements AsyncDisposable {
     // through a third.
     if (moved)
       for (const other of this.#links.all())
-        if (other !== link && other.hello !== undefined && other.purpose === "cluster" && !other.closed) other.sendBook([[hello.id, hello.address]]);
+        if (
+          other !== link &&
+          other.hello !== undefined &&
+          other.purpose === "cluster" &&
+          !other.closed
+        )
+          other.sendBook([[hello.id, hello.address]]);
   }
 
   #closed(link: Link, error: Error | undefined): void {
     this.#links.closed(link);
     this.#dialer.closed(link, error);
-    if (link.hello !== undefined && link.purpose === "cluster") this.#peers.detach(link, link.hello.id);
+    if (link.hello !== undefined && link.purpose === "cluster")
+      this.#peers.detach(link, link.hello.id);
   }
 }

@@ -40,10 +40,16 @@ export function serverName({ domain }: RpcSecurity, datacenter: string): string 
 }
 
 /** Verifies a server's certificate. Returns the reason to reject it, or `undefined`. */
-export function verifyServerPeer(security: RpcSecurity, peer: TlsPeer, datacenter: string): string | undefined {
+export function verifyServerPeer(
+  security: RpcSecurity,
+  peer: TlsPeer,
+  datacenter: string,
+): string | undefined {
   if (peer.fault !== undefined) return formatRejection(peer, peer.fault);
   const name = serverName(security, datacenter);
-  return security.verifyServerHostname && !peer.isFor(name) ? formatRejection(peer, `it is not for ${name}`) : undefined;
+  return security.verifyServerHostname && !peer.isFor(name)
+    ? formatRejection(peer, `it is not for ${name}`)
+    : undefined;
 }
 
 export const TLS_REQUIRED = "TLS is required here (verify_incoming)";
@@ -52,11 +58,17 @@ export const TLS_REQUIRED = "TLS is required here (verify_incoming)";
  * Verifies an incoming connection. Returns the reason to reject it, or `undefined`. `peer` is
  * `undefined` for plaintext.
  */
-export function verifyIncomingPeer(security: RpcSecurity, peer: TlsPeer | undefined, { purpose, datacenter }: Hello): string | undefined {
+export function verifyIncomingPeer(
+  security: RpcSecurity,
+  peer: TlsPeer | undefined,
+  { purpose, datacenter }: Hello,
+): string | undefined {
   if (!security.verifyIncoming) return undefined;
   if (peer === undefined) return TLS_REQUIRED;
   // Verify the server name too, since a client posing as a server would receive all stored data.
-  return purpose === "client" && peer.fault === undefined ? undefined : verifyServerPeer(security, peer, datacenter);
+  return purpose === "client" && peer.fault === undefined
+    ? undefined
+    : verifyServerPeer(security, peer, datacenter);
 }
 
 function formatRejection({ name }: TlsPeer, reason: string): string {
@@ -64,7 +76,11 @@ function formatRejection({ name }: TlsPeer, reason: string): string {
 }
 
 /** Reports whether a peer that failed verification may stay connected to request a certificate. */
-export function mayRequestCertificate({ givesCertificates }: RpcSecurity, peer: TlsPeer | undefined, { purpose }: Hello): boolean {
+export function mayRequestCertificate(
+  { givesCertificates }: RpcSecurity,
+  peer: TlsPeer | undefined,
+  { purpose }: Hello,
+): boolean {
   return givesCertificates && purpose === "client" && peer?.name === "";
 }
 

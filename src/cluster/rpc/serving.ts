@@ -51,7 +51,10 @@ export class IncomingCalls {
     const handler = this.#admit(id);
     if (handler === undefined) return;
     if (!isMethod(method)) {
-      this.#fail(id, new KvorumError("not-found", `Unknown method "${String(method).slice(0, 100)}"`));
+      this.#fail(
+        id,
+        new KvorumError("not-found", `Unknown method "${String(method).slice(0, 100)}"`),
+      );
       return;
     }
     let decoded: ReturnType<typeof decodeRequest>;
@@ -137,8 +140,10 @@ export class IncomingCalls {
     const handler = this.#options.handler();
     const restriction = this.#options.restriction();
     if (restriction !== undefined) this.#fail(id, new KvorumError("unavailable", restriction));
-    else if (handler === undefined) this.#fail(id, new KvorumError("no-leader", "Server is starting"));
-    else if (this.#cancels.size >= limits.MAX_CALLS_IN_FLIGHT) this.#fail(id, new KvorumError("unavailable", "Too many calls in flight"));
+    else if (handler === undefined)
+      this.#fail(id, new KvorumError("no-leader", "Server is starting"));
+    else if (this.#cancels.size >= limits.MAX_CALLS_IN_FLIGHT)
+      this.#fail(id, new KvorumError("unavailable", "Too many calls in flight"));
     else return handler;
     return undefined;
   }
@@ -152,7 +157,8 @@ export class IncomingCalls {
       this.#fail(id, error);
       return;
     }
-    if (outbox.bulkBytes > limits.MAX_QUEUED_REPLY_BYTES) fail(new KvorumError("unavailable", `${remote} is not reading its responses`));
+    if (outbox.bulkBytes > limits.MAX_QUEUED_REPLY_BYTES)
+      fail(new KvorumError("unavailable", `${remote} is not reading its responses`));
   }
 
   #fail(id: number, error: unknown): void {
@@ -184,7 +190,11 @@ export class IncomingCalls {
       .catch(noop);
   }
 
-  async #stream(id: number, out: OutStream, saving: Promise<Streams["Snapshot.Save"]["response"]>): Promise<void> {
+  async #stream(
+    id: number,
+    out: OutStream,
+    saving: Promise<Streams["Snapshot.Save"]["response"]>,
+  ): Promise<void> {
     const { meta, chunks } = await saving;
     const { outbox } = this.#options;
     if (this.#closed) return;
@@ -199,7 +209,11 @@ export class IncomingCalls {
     if (!this.#closed) outbox.bulk(FRAME.endDown, encodeMsgpack(end));
   }
 
-  #receive(id: number, handler: Backend, request: Omit<Streams["Snapshot.Restore"]["request"], "body">): void {
+  #receive(
+    id: number,
+    handler: Backend,
+    request: Omit<Streams["Snapshot.Restore"]["request"], "body">,
+  ): void {
     const body = new InStream({
       grant: (bytes) => {
         if (!this.#closed) this.#options.outbox.urgent(FRAME.creditUp, encodeMsgpack([id, bytes]));

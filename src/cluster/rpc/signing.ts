@@ -33,7 +33,10 @@ export interface SignedCertificate {
  * Signs a request or rejects it. `caller` is the connection's TLS identity, or `undefined` without
  * TLS.
  */
-export type CertificateSigner = (request: SigningRequest, caller: TlsPeer | undefined) => Promise<SignedCertificate>;
+export type CertificateSigner = (
+  request: SigningRequest,
+  caller: TlsPeer | undefined,
+) => Promise<SignedCertificate>;
 
 /** Validates a signing request. Throws `bad-request` if it is malformed. */
 export function decodeSigningRequest(value: unknown): SigningRequest {
@@ -46,7 +49,9 @@ export function decodeSigningRequest(value: unknown): SigningRequest {
 }
 
 function asObject(value: unknown): Readonly<Record<string, unknown>> {
-  return (typeof value === "object" && value !== null ? value : {}) as Readonly<Record<string, unknown>>;
+  return (typeof value === "object" && value !== null ? value : {}) as Readonly<
+    Record<string, unknown>
+  >;
 }
 
 function malformedRequestError(): KvorumError {

@@ -26,7 +26,8 @@ export class InStream implements AsyncIterable<Uint8Array> {
   push(bytes: Uint8Array): void {
     if (this.#ended) return;
     this.#waitingBytes += bytes.byteLength;
-    if (this.#waitingBytes > STREAM_WINDOW_BYTES + MAX_FRAME_BYTES) throw new KvorumError("too-large", "Cannot take stream: the sender overran the window");
+    if (this.#waitingBytes > STREAM_WINDOW_BYTES + MAX_FRAME_BYTES)
+      throw new KvorumError("too-large", "Cannot take stream: the sender overran the window");
     this.#chunks.push(bytes);
     this.#wake?.();
   }

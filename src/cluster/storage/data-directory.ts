@@ -46,13 +46,16 @@ export async function openDataDirectory(options: DataDirectoryOptions): Promise<
   let owned: AsyncDisposable | undefined;
   try {
     const { isNew } = await checkFormat(options);
-    const uploads = (await platform.files.list(folder)).filter((name) => STALE_UPLOAD_PATTERN.test(name));
+    const uploads = (await platform.files.list(folder)).filter((name) =>
+      STALE_UPLOAD_PATTERN.test(name),
+    );
     await afterStart(encryption, async () => {
       for (const name of uploads) await platform.files.remove(join(folder, name));
     });
     for (const name of PRIVATE_DIRECTORIES) {
       const path = join(folder, name);
-      if ((await platform.files.list(path)).length > 0) await platform.files.makeFolder(path, { private: true });
+      if ((await platform.files.list(path)).length > 0)
+        await platform.files.makeFolder(path, { private: true });
     }
     owned = await encryption?.own({ isNew });
   } catch (error) {
@@ -70,11 +73,18 @@ export async function openDataDirectory(options: DataDirectoryOptions): Promise<
 }
 
 /** Applies a change once the agent has started, or immediately if no start is in progress. */
-export function afterStart(encryption: DataEncryption | undefined, change: () => Promise<void>): Promise<void> {
+export function afterStart(
+  encryption: DataEncryption | undefined,
+  change: () => Promise<void>,
+): Promise<void> {
   return encryption === undefined ? change() : encryption.changes.apply(change);
 }
 
-async function checkFormat({ platform: { files }, folder, encryption }: DataDirectoryOptions): Promise<{ readonly isNew: boolean }> {
+async function checkFormat({
+  platform: { files },
+  folder,
+  encryption,
+}: DataDirectoryOptions): Promise<{ readonly isNew: boolean }> {
   if ((await files.size(join(folder, "raft", "raft.db"))) !== undefined) {
     throw new KvorumError(
       "disk",
@@ -85,24 +95,33 @@ async function checkFormat({ platform: { files }, folder, encryption }: DataDire
   const file = encryption?.format ?? new FormatFile(files, folder);
   const format = await file.read();
   if (format === undefined) {
-    if ((await files.list(join(folder, "raft", "log"))).length > 0) throw new CorruptError(file.path, "it is missing");
+    if ((await files.list(join(folder, "raft", "log"))).length > 0)
+      throw new CorruptError(file.path, "it is missing");
     await file.update();
     return { isNew: true };
   }
   if (format.encrypted && encryption === undefined)
-    throw new KvorumError("config", `Cannot open data directory "${folder}": it is encrypted, and no key was given`);
+    throw new KvorumError(
+      "config",
+      `Cannot open data directory "${folder}": it is encrypted, and no key was given`,
+    );
   return { isNew: false };
 }
 
-async function findNodeId({ platform, folder, encryption }: DataDirectoryOptions, wanted: string | undefined): Promise<NodeId> {
+async function findNodeId(
+  { platform, folder, encryption }: DataDirectoryOptions,
+  wanted: string | undefined,
+): Promise<NodeId> {
   const path = join(folder, "node-id");
   const stored = (await platform.files.read(path))?.toString("utf8").trim().toLowerCase();
   if (wanted === undefined && stored !== undefined) {
-    if (!UUID.test(stored)) throw new CorruptError(path, `"${stored.slice(0, 40)}" is not a node id`);
+    if (!UUID.test(stored))
+      throw new CorruptError(path, `"${stored.slice(0, 40)}" is not a node id`);
     return asNodeId(stored);
   }
   const id = wanted?.toLowerCase() ?? newUuid(platform.random.bytes(16));
-  if (!UUID.test(id)) throw new KvorumError("config", `Cannot use node id "${wanted}": it is not a UUID`);
+  if (!UUID.test(id))
+    throw new KvorumError("config", `Cannot use node id "${wanted}": it is not a UUID`);
   const store = (): Promise<void> => platform.files.replace(path, Buffer.from(id));
   if (stored === undefined) await store();
   else if (id !== stored) await afterStart(encryption, store);

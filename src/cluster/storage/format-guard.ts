@@ -25,8 +25,12 @@ export class FormatGuard {
   wrapWrite(write: RaftLog["write"]): RaftLog["write"] {
     return (batch) => {
       let version = 0;
-      for (const entry of batch.entries) if (entry.kind === "command") version = Math.max(version, this.#versions.entryVersion(entry.data));
-      return version <= this.#covered ? write(batch) : this.#cover(version).then(() => write(batch));
+      for (const entry of batch.entries)
+        if (entry.kind === "command")
+          version = Math.max(version, this.#versions.entryVersion(entry.data));
+      return version <= this.#covered
+        ? write(batch)
+        : this.#cover(version).then(() => write(batch));
     };
   }
 

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import type { Files } from "../../lib/platform/index.ts";
-import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { CorruptError } from "./errors.ts";
 
 /**
@@ -23,7 +23,9 @@ export interface Format {
 /** A new data directory can be opened by every build, until it stores something newer. */
 const INITIAL_FORMAT: Format = { logVersion: 1, encrypted: false };
 
-/** The file `format.json`. Updates are serialized, so a process needs one instance per directory. */
+/**
+ * The file `format.json`. Updates are serialized, so a process needs one instance per directory.
+ */
 export class FormatFile {
   readonly path: string;
   readonly #files: Files;
@@ -59,7 +61,10 @@ export class FormatFile {
       const logVersion = Math.max(before.logVersion, change.logVersion ?? 0);
       const encrypted = change.encrypted ?? before.encrypted;
       if (stored?.logVersion === logVersion && stored.encrypted === encrypted) return;
-      const json = logVersion > INITIAL_FORMAT.logVersion ? { version: logVersion + 1, encrypted } : { version: encrypted ? ENCRYPTED_FORMAT : PLAIN_FORMAT };
+      const json =
+        logVersion > INITIAL_FORMAT.logVersion
+          ? { version: logVersion + 1, encrypted }
+          : { version: encrypted ? ENCRYPTED_FORMAT : PLAIN_FORMAT };
       await this.#files.replace(this.path, Buffer.from(`${JSON.stringify(json)}\n`));
     });
     this.#lastUpdate = done.catch(() => undefined); // The caller handles the error.
@@ -73,8 +78,12 @@ export class FormatFile {
     } catch (error) {
       throw new CorruptError(this.path, getErrorMessage(error), { cause: error });
     }
-    const { version, encrypted } = (json ?? {}) as { readonly version?: unknown; readonly encrypted?: unknown };
-    if (typeof version !== "number" || !Number.isSafeInteger(version) || version < 1) throw new CorruptError(this.path, "it names no version");
+    const { version, encrypted } = (json ?? {}) as {
+      readonly version?: unknown;
+      readonly encrypted?: unknown;
+    };
+    if (typeof version !== "number" || !Number.isSafeInteger(version) || version < 1)
+      throw new CorruptError(this.path, "it names no version");
     return { version, encrypted: encrypted === true };
   }
 }

@@ -1,5 +1,5 @@
 import { assert, crashOnBug } from "../../lib/util/assert.ts";
-import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { asIndex, asTerm, type Index } from "../../lib/util/ids.ts";
 import { STABLE_SHAPE } from "../../lib/util/stable-shape.ts";
 import type { Entry, LogWrite, RaftLog, SnapshotMeta, StoredRaft } from "../raft/index.ts";
@@ -8,9 +8,16 @@ import { COMPACT_SLICE_SEGMENTS, ENCRYPT_SLICE_BYTES, RECLAIM_BYTES } from "./li
 import { loadLog } from "./load-log.ts";
 import type { LevelLogOptions, LogDatabase } from "./log-options.ts";
 import { encodeHead, type Head } from "./record.ts";
-import { encodeSegments, getSegmentLastIndex, getSegmentLocation, type Segment } from "./segments.ts";
+import {
+  encodeSegments,
+  getSegmentLastIndex,
+  getSegmentLocation,
+  type Segment,
+} from "./segments.ts";
 
-type Operation = { readonly type: "put"; readonly key: Buffer; readonly value: Buffer } | { readonly type: "del"; readonly key: Buffer };
+type Operation =
+  | { readonly type: "put"; readonly key: Buffer; readonly value: Buffer }
+  | { readonly type: "del"; readonly key: Buffer };
 
 const EMPTY_HEAD: Head = {
   sequence: 0,
@@ -47,7 +54,11 @@ export class LevelLog implements RaftLog {
     this.#segments = content.segments;
     this.#state = "loaded";
     const snapshot = await this.#reconcileWithSnapshot(content.entries);
-    return { hardState: this.#head.hardState, snapshot, entries: this.#segments.length === 0 ? [] : content.entries };
+    return {
+      hardState: this.#head.hardState,
+      snapshot,
+      entries: this.#segments.length === 0 ? [] : content.entries,
+    };
   }
 
   write(batch: LogWrite): Promise<void> {
@@ -55,7 +66,8 @@ export class LevelLog implements RaftLog {
   }
 
   async compact(upTo: Index): Promise<void> {
-    for (let done = false; !done; ) done = await this.#exclusive(() => this.#deleteOldestSegments(upTo));
+    for (let done = false; !done; )
+      done = await this.#exclusive(() => this.#deleteOldestSegments(upTo));
     this.#reclaim();
   }
 
@@ -67,7 +79,8 @@ export class LevelLog implements RaftLog {
     // A table keeps all versions of a key that were flushed to it together. Flush the old versions
     // to their own tables first, so that compaction with newer tables drops them.
     await this.#rewriteTables();
-    for (let done = false; !done && !signal.aborted; ) done = await this.#exclusive(() => this.#encryptSlice());
+    for (let done = false; !done && !signal.aborted; )
+      done = await this.#exclusive(() => this.#encryptSlice());
     if (!signal.aborted) await this.#rewriteTables();
   }
 
@@ -87,8 +100,11 @@ export class LevelLog implements RaftLog {
   async #reconcileWithSnapshot(entries: readonly Entry[]): Promise<SnapshotMeta | undefined> {
     const snapshot = this.#options.snapshots[0];
     if (this.#head.compactedTo > (snapshot?.index ?? 0)) {
-      const found = snapshot === undefined ? "none is there" : `the newest whole one ends at ${snapshot.index}`;
-      throw await this.#options.blame(`the log was cut up to index ${this.#head.compactedTo}, but of the snapshots ${found}`);
+      const found =
+        snapshot === undefined ? "none is there" : `the newest whole one ends at ${snapshot.index}`;
+      throw await this.#options.blame(
+        `the log was cut up to index ${this.#head.compactedTo}, but of the snapshots ${found}`,
+      );
     }
     if (snapshot === undefined) return undefined;
     const first = entries[0]?.index ?? asIndex(this.#head.lastIndex + 1);
@@ -96,7 +112,9 @@ export class LevelLog implements RaftLog {
     const disagrees = at !== undefined && at.term !== snapshot.term;
     if (disagrees) {
       const truncateFrom = asIndex(Math.max(first, this.#head.compactedTo + 1));
-      await this.#exclusive(() => this.#append({ hardState: undefined, truncateFrom, entries: [] }));
+      await this.#exclusive(() =>
+        this.#append({ hardState: undefined, truncateFrom, entries: [] }),
+      );
     }
     if (disagrees || this.#head.lastIndex < snapshot.index) await this.compact(snapshot.index);
     return snapshot;
@@ -104,13 +122,24 @@ export class LevelLog implements RaftLog {
 
   async #append(batch: LogWrite): Promise<void> {
     const operations: Operation[] = [];
-    const from = Math.min(batch.truncateFrom ?? Number.POSITIVE_INFINITY, batch.entries[0]?.index ?? Number.POSITIVE_INFINITY, this.#head.lastIndex + 1);
+    const from = Math.min(
+      batch.truncateFrom ?? Number.POSITIVE_INFINITY,
+      batch.entries[0]?.index ?? Number.POSITIVE_INFINITY,
+      this.#head.lastIndex + 1,
+    );
     assert(from > this.#head.compactedTo, "compacted entries are committed and never truncated");
     assert((batch.entries[0]?.index ?? from) === from, "entries are stored without a gap");
-    const kept = from > this.#head.lastIndex ? this.#segments : this.#segments.filter(({ first }) => first < from);
-    for (const { first } of this.#segments.slice(kept.length)) operations.push({ type: "del", key: entryKey(first) });
+    const kept =
+      from > this.#head.lastIndex
+        ? this.#segments
+        : this.#segments.filter(({ first }) => first < from);
+    for (const { first } of this.#segments.slice(kept.length))
+      operations.push({ type: "del", key: entryKey(first) });
     const newest = kept.at(-1);
-    let lastCrc = from > this.#head.lastIndex ? this.#head.lastCrc : (newest?.crcs[from - 1 - newest.first] ?? 0);
+    let lastCrc =
+      from > this.#head.lastIndex
+        ? this.#head.lastCrc
+        : (newest?.crcs[from - 1 - newest.first] ?? 0);
     const added: Segment[] = [];
     for (const { segment, bytes } of encodeSegments(batch.entries, lastCrc, this.#options.cipher)) {
       operations.push({ type: "put", key: entryKey(segment.first), value: bytes });
@@ -118,8 +147,15 @@ export class LevelLog implements RaftLog {
       lastCrc = segment.crcs.at(-1) ?? lastCrc;
     }
     const lastIndex = asIndex(from - 1 + batch.entries.length);
-    await this.#commit(operations, { ...STABLE_SHAPE, ...this.#head, hardState: batch.hardState ?? this.#head.hardState, lastIndex, lastCrc });
-    if (newest !== undefined && getSegmentLastIndex(newest) >= from) newest.crcs.length = from - newest.first;
+    await this.#commit(operations, {
+      ...STABLE_SHAPE,
+      ...this.#head,
+      hardState: batch.hardState ?? this.#head.hardState,
+      lastIndex,
+      lastCrc,
+    });
+    if (newest !== undefined && getSegmentLastIndex(newest) >= from)
+      newest.crcs.length = from - newest.first;
     if (kept !== this.#segments) this.#segments = kept;
     for (const segment of added) this.#segments.push(segment);
   }
@@ -136,7 +172,8 @@ export class LevelLog implements RaftLog {
     const compactedTo = done || newest === undefined ? upTo : asIndex(getSegmentLastIndex(newest));
     if (compactedTo <= this.#head.compactedTo && count === 0) return true;
     const operations: Operation[] = [];
-    for (const { first } of this.#segments.slice(0, count)) operations.push({ type: "del", key: entryKey(first) });
+    for (const { first } of this.#segments.slice(0, count))
+      operations.push({ type: "del", key: entryKey(first) });
     await this.#commit(operations, {
       ...STABLE_SHAPE,
       ...this.#head,
@@ -165,8 +202,13 @@ export class LevelLog implements RaftLog {
     const { current } = cipher;
     const operations = slice.map(({ first }, at): Operation => {
       const plain = cipher.open(getSegmentLocation(first), stored[at] ?? Buffer.alloc(0));
-      if (plain === undefined || plain.length === 0) throw new KvorumError("corrupt", `Failed to re-encrypt entry ${first}: it cannot be read`);
-      return { type: "put", key: entryKey(first), value: cipher.seal(getSegmentLocation(first), plain) };
+      if (plain === undefined || plain.length === 0)
+        throw new KvorumError("corrupt", `Failed to re-encrypt entry ${first}: it cannot be read`);
+      return {
+        type: "put",
+        key: entryKey(first),
+        value: cipher.seal(getSegmentLocation(first), plain),
+      };
     });
     await this.#commit(operations, this.#head);
     for (const segment of slice) segment.keyNumber = current;
@@ -187,12 +229,20 @@ export class LevelLog implements RaftLog {
 
   async #commit(operations: Operation[], next: Omit<Head, "sequence">): Promise<void> {
     const head: Head = { ...STABLE_SHAPE, ...next, sequence: this.#head.sequence + 1 };
-    operations.push({ type: "put", key: HEAD_KEY, value: this.#options.cipher.seal(HEAD_LOCATION, encodeHead(head)) });
+    operations.push({
+      type: "put",
+      key: HEAD_KEY,
+      value: this.#options.cipher.seal(HEAD_LOCATION, encodeHead(head)),
+    });
     try {
       await writeBatch(this.#options.database, operations);
     } catch (error) {
       this.#state = "failed";
-      throw new KvorumError("disk", `Cannot write the raft log in "${this.#options.folder}": ${getErrorMessage(error)}`, { cause: error });
+      throw new KvorumError(
+        "disk",
+        `Cannot write the raft log in "${this.#options.folder}": ${getErrorMessage(error)}`,
+        { cause: error },
+      );
     }
     this.#head = head;
     this.#options.mark.advance(head.sequence);
@@ -202,8 +252,13 @@ export class LevelLog implements RaftLog {
   #exclusive<T>(work: () => Promise<T>): Promise<T> {
     const run = async (): Promise<T> => {
       assert(this.#state !== "opened", "a log is loaded before it is written");
-      if (this.#state === "failed") throw new KvorumError("disk", `Cannot write the raft log in "${this.#options.folder}": an earlier write failed, reopen it`);
-      if (this.#state === "closed") throw new KvorumError("unavailable", "Cannot write the raft log: it is closed");
+      if (this.#state === "failed")
+        throw new KvorumError(
+          "disk",
+          `Cannot write the raft log in "${this.#options.folder}": an earlier write failed, reopen it`,
+        );
+      if (this.#state === "closed")
+        throw new KvorumError("unavailable", "Cannot write the raft log: it is closed");
       return await work();
     };
     const result = this.#queue.then(run, run);
@@ -219,11 +274,16 @@ export class LevelLog implements RaftLog {
     if (this.#reclaiming !== undefined || this.#state !== "loaded") return;
     const shouldCompact = this.#reclaimable >= RECLAIM_BYTES;
     if (shouldCompact) this.#reclaimable = 0;
-    this.#reclaiming = (shouldCompact ? compactRange(this.#options.database, entryKey(0), upTo) : Promise.resolve())
+    this.#reclaiming = (
+      shouldCompact ? compactRange(this.#options.database, entryKey(0), upTo) : Promise.resolve()
+    )
       .then(() => this.#options.onSpaceChanged())
       .catch((error: unknown) => {
         crashOnBug(error);
-        this.#options.logger.warn("Failed to reclaim disk space", { folder: this.#options.folder, error: getErrorMessage(error) });
+        this.#options.logger.warn("Failed to reclaim disk space", {
+          folder: this.#options.folder,
+          error: getErrorMessage(error),
+        });
       })
       .finally(() => {
         this.#reclaiming = undefined;
@@ -236,12 +296,16 @@ export class LevelLog implements RaftLog {
  * operations costs a tenth of a follower's work for a single write.
  */
 function writeBatch(database: LogDatabase, operations: readonly Operation[]): Promise<void> {
-  const store = database as LogDatabase & { _batch(operations: readonly Operation[], options: { readonly sync: boolean }): Promise<void> };
+  const store = database as LogDatabase & {
+    _batch(operations: readonly Operation[], options: { readonly sync: boolean }): Promise<void>;
+  };
   return store._batch(operations, { sync: true });
 }
 
 /** Calls LevelDB's `compactRange`, which the `level` types omit because browsers lack it. */
 async function compactRange(database: LogDatabase, start: Buffer, end: Buffer): Promise<void> {
-  const compactable = database as LogDatabase & { compactRange(start: Buffer, end: Buffer): Promise<void> };
+  const compactable = database as LogDatabase & {
+    compactRange(start: Buffer, end: Buffer): Promise<void>;
+  };
   await compactable.compactRange(start, end);
 }

@@ -30,14 +30,20 @@ export async function loadLog(options: LevelLogOptions): Promise<LogContent> {
     await deleteStaleSegments(options, chain.old);
     return { head, entries: chain.entries, segments: chain.segments };
   } catch (error) {
-    throw error instanceof LogIntegrityError || isCorruption(error) ? await options.blame(getErrorMessage(error), error) : error;
+    throw error instanceof LogIntegrityError || isCorruption(error)
+      ? await options.blame(getErrorMessage(error), error)
+      : error;
   }
 }
 
 /** An inconsistency in the log's contents. The caller attributes it to a file. */
 class LogIntegrityError extends Error {}
 
-async function readHead({ database, markedSequence, cipher }: LevelLogOptions): Promise<Head | undefined> {
+async function readHead({
+  database,
+  markedSequence,
+  cipher,
+}: LevelLogOptions): Promise<Head | undefined> {
   const marked = markedSequence ?? 0;
   const bytes: Buffer | undefined = await database.get(HEAD_KEY);
   if (bytes === undefined) {
@@ -47,7 +53,10 @@ async function readHead({ database, markedSequence, cipher }: LevelLogOptions): 
   // a plaintext head may start with the encryption marker by chance
   const head = decodeHead(cipher.open(HEAD_LOCATION, bytes) ?? bytes);
   if (head === undefined) throw new LogIntegrityError("the head record fails its checksum");
-  if (marked > head.sequence) throw new LogIntegrityError(`the last ${marked - head.sequence} acknowledged batches are missing`);
+  if (marked > head.sequence)
+    throw new LogIntegrityError(
+      `the last ${marked - head.sequence} acknowledged batches are missing`,
+    );
   return head;
 }
 
@@ -72,14 +81,23 @@ class SegmentChain {
   }
 
   add(first: number, stored: Buffer): void {
-    if (first > this.#last) throw new LogIntegrityError(`entry ${first} is behind the end at ${this.#last}`);
+    if (first > this.#last)
+      throw new LogIntegrityError(`entry ${first} is behind the end at ${this.#last}`);
     this.#truncate(first);
-    const segment: Segment = { first: asIndex(first), crcs: [], sizeBytes: stored.length, keyNumber: readKeyNumber(stored) };
+    const segment: Segment = {
+      first: asIndex(first),
+      crcs: [],
+      sizeBytes: stored.length,
+      keyNumber: readKeyNumber(stored),
+    };
     let index = first;
-    for (const record of decodeSegment(this.#cipher.open(getSegmentLocation(first), stored) ?? stored)) {
+    for (const record of decodeSegment(
+      this.#cipher.open(getSegmentLocation(first), stored) ?? stored,
+    )) {
       if (index > this.#last) break; // truncated, but stays on disk until its segment is deleted
       if (record === undefined || record.entry.index !== index) {
-        if (index > this.#compactedTo) throw new LogIntegrityError(`entry ${index} fails its checksum`);
+        if (index > this.#compactedTo)
+          throw new LogIntegrityError(`entry ${index} fails its checksum`);
         this.#discardAll();
         this.old.push(first);
         return;
@@ -96,10 +114,17 @@ class SegmentChain {
   end(): void {
     const last = this.entries.at(-1);
     const reached = last?.index ?? 0;
-    if (this.#last > this.#compactedTo && reached !== this.#last) throw new LogIntegrityError(`entries ${reached + 1} to ${this.#last} are missing`);
+    if (this.#last > this.#compactedTo && reached !== this.#last)
+      throw new LogIntegrityError(`entries ${reached + 1} to ${this.#last} are missing`);
     if (last === undefined || this.#head === undefined) return;
-    if (reached === this.#last && this.#crcs.at(-1) === this.#head.lastCrc && last.term <= this.#head.hardState.term) return;
-    if (this.#last > this.#compactedTo) throw new LogIntegrityError(`entry ${reached} is not the one that was written last`);
+    if (
+      reached === this.#last &&
+      this.#crcs.at(-1) === this.#head.lastCrc &&
+      last.term <= this.#head.hardState.term
+    )
+      return;
+    if (this.#last > this.#compactedTo)
+      throw new LogIntegrityError(`entry ${reached} is not the one that was written last`);
     this.#discardAll();
   }
 
@@ -113,13 +138,17 @@ class SegmentChain {
     this.entries.length = keep;
     this.#crcs.length = keep;
     const segment = this.segments.at(-1);
-    if (segment !== undefined && segment.first + segment.crcs.length > first) segment.crcs.length = Math.max(0, first - segment.first);
+    if (segment !== undefined && segment.first + segment.crcs.length > first)
+      segment.crcs.length = Math.max(0, first - segment.first);
   }
 
   #follows(record: EntryRecord): boolean {
     const previous = this.entries.at(-1);
     return (
-      previous !== undefined && record.entry.index === previous.index + 1 && record.previousCrc === this.#crcs.at(-1) && record.entry.term >= previous.term
+      previous !== undefined &&
+      record.entry.index === previous.index + 1 &&
+      record.previousCrc === this.#crcs.at(-1) &&
+      record.entry.term >= previous.term
     );
   }
 
@@ -127,7 +156,11 @@ class SegmentChain {
   #begin(index: number): void {
     if (index > this.#compactedTo + 1) {
       const expected = Math.max(this.#compactedTo, this.entries.at(-1)?.index ?? 0) + 1;
-      throw new LogIntegrityError(expected === index ? `entry ${index} does not fit the one before it` : `entries ${expected} to ${index - 1} are missing`);
+      throw new LogIntegrityError(
+        expected === index
+          ? `entry ${index} does not fit the one before it`
+          : `entries ${expected} to ${index - 1} are missing`,
+      );
     }
     this.#discardAll();
   }
@@ -140,15 +173,23 @@ class SegmentChain {
   }
 }
 
-async function forEachSegment({ database }: LevelLogOptions, onSegment: (first: number, bytes: Buffer) => void): Promise<void> {
-  const iterator = database.iterator({ gte: entryKey(0), lt: HEAD_KEY, highWaterMarkBytes: LOAD_BATCH_BYTES });
+async function forEachSegment(
+  { database }: LevelLogOptions,
+  onSegment: (first: number, bytes: Buffer) => void,
+): Promise<void> {
+  const iterator = database.iterator({
+    gte: entryKey(0),
+    lt: HEAD_KEY,
+    highWaterMarkBytes: LOAD_BATCH_BYTES,
+  });
   try {
     for (;;) {
       const rows = await iterator.nextv(LOAD_BATCH_SEGMENTS);
       if (rows.length === 0) return;
       for (const [key, value] of rows) {
         const index = parseEntryKey(key);
-        if (index === undefined) throw new LogIntegrityError("found a key that does not belong to the log");
+        if (index === undefined)
+          throw new LogIntegrityError("found a key that does not belong to the log");
         onSegment(index, value);
       }
     }
@@ -158,8 +199,12 @@ async function forEachSegment({ database }: LevelLogOptions, onSegment: (first: 
 }
 
 /** Finishes a compaction that a crash interrupted. */
-async function deleteStaleSegments({ database }: LevelLogOptions, firsts: readonly number[]): Promise<void> {
-  if (firsts.length > 0) await database.batch(firsts.map((first) => ({ type: "del" as const, key: entryKey(first) })));
+async function deleteStaleSegments(
+  { database }: LevelLogOptions,
+  firsts: readonly number[],
+): Promise<void> {
+  if (firsts.length > 0)
+    await database.batch(firsts.map((first) => ({ type: "del" as const, key: entryKey(first) })));
 }
 
 function isCorruption(error: unknown): boolean {

@@ -1,5 +1,11 @@
 import { asTerm } from "../../lib/util/ids.ts";
-import type { RaftStorage, SnapshotMeta, SnapshotSink, SnapshotSource, SnapshotStore } from "../raft/index.ts";
+import type {
+  RaftStorage,
+  SnapshotMeta,
+  SnapshotSink,
+  SnapshotSource,
+  SnapshotStore,
+} from "../raft/index.ts";
 
 /**
  * Opens non-persistent storage for `agent -dev`. Raft already holds the log in memory, so only the
@@ -8,7 +14,11 @@ import type { RaftStorage, SnapshotMeta, SnapshotSink, SnapshotSource, SnapshotS
 export function openMemory(): RaftStorage {
   return {
     log: {
-      load: async () => ({ hardState: { term: asTerm(0), votedFor: undefined }, snapshot: undefined, entries: [] }),
+      load: async () => ({
+        hardState: { term: asTerm(0), votedFor: undefined },
+        snapshot: undefined,
+        entries: [],
+      }),
       write: async () => {},
       compact: async () => {},
       [Symbol.asyncDispose]: async () => {},

@@ -1,7 +1,7 @@
 import { copyFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 import type { Files, Platform } from "../../lib/platform/index.ts";
-import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { RaftStorage } from "../raft/index.ts";
 import { afterStart } from "./data-directory.ts";
 import type { DataEncryption } from "./encryption/data-encryption.ts";
@@ -41,9 +41,14 @@ export async function openLevel(options: LevelOptions): Promise<RaftStorage> {
   for (const path of [raftDir, logDir]) await files.makeFolder(path, { private: true });
 
   const condition = await inspectLevel(files, logDir);
-  if (condition.isNew && ((await files.size(markPath)) ?? 0) > 0) throw new CorruptError(logDir, "it is empty, but there was a log in it");
+  if (condition.isNew && ((await files.size(markPath)) ?? 0) > 0)
+    throw new CorruptError(logDir, "it is empty, but there was a log in it");
   const backupPath = await backUpTornLog(condition, raftDir);
-  const snapshots = await FileSnapshotStore.open({ files, folder: join(raftDir, "snapshots"), logger });
+  const snapshots = await FileSnapshotStore.open({
+    files,
+    folder: join(raftDir, "snapshots"),
+    logger,
+  });
   const used = options.platform.metrics?.gauge(
     "raft.storage.disk_bytes",
     "Size in bytes of the Raft log's LevelDB files, as of the last start or log compaction",
@@ -53,14 +58,20 @@ export async function openLevel(options: LevelOptions): Promise<RaftStorage> {
   const database = await openDatabase(logDir, condition);
   const { mark, sequence } = await SyncedMark.open(markPath).catch(async (error: unknown) => {
     await database.close();
-    throw new KvorumError("disk", `Cannot open "${markPath}": ${getErrorMessage(error)}`, { cause: error });
+    throw new KvorumError("disk", `Cannot open "${markPath}": ${getErrorMessage(error)}`, {
+      cause: error,
+    });
   });
 
   const blame = async (problem: string, cause?: unknown): Promise<KvorumError> => {
     // the original problem is still reported
     const table = await findDamagedTable(files, logDir).catch(() => undefined);
-    if (table !== undefined) return new CorruptError(table.path, `${table.fault}, and ${problem}`, { cause });
-    const backupNote = backupPath === undefined ? "" : ` (the write-ahead log as it was found is kept in "${backupPath}")`;
+    if (table !== undefined)
+      return new CorruptError(table.path, `${table.fault}, and ${problem}`, { cause });
+    const backupNote =
+      backupPath === undefined
+        ? ""
+        : ` (the write-ahead log as it was found is kept in "${backupPath}")`;
     return new CorruptError(condition.torn?.path ?? logDir, `${problem}${backupNote}`, { cause });
   };
   const levelLog = new LevelLog({
@@ -74,7 +85,10 @@ export async function openLevel(options: LevelOptions): Promise<RaftStorage> {
     blame,
     onSpaceChanged: measure,
   });
-  const guard = new FormatGuard(options.encryption?.format ?? new FormatFile(files, options.folder), options.versions ?? UNVERSIONED);
+  const guard = new FormatGuard(
+    options.encryption?.format ?? new FormatFile(files, options.folder),
+    options.versions ?? UNVERSIONED,
+  );
   let attached: Disposable | undefined;
   const close = async (): Promise<void> => {
     attached?.[Symbol.dispose]();
@@ -88,7 +102,10 @@ export async function openLevel(options: LevelOptions): Promise<RaftStorage> {
         attached ??= options.encryption?.attach(levelLog);
         if (condition.torn !== undefined && backupPath !== undefined) {
           const { path, brokenAt, sizeBytes } = condition.torn;
-          logger.warn("Dropped a torn write at the end of the log; nothing in it had been acknowledged", { file: path, bytes: sizeBytes - brokenAt });
+          logger.warn(
+            "Dropped a torn write at the end of the log; nothing in it had been acknowledged",
+            { file: path, bytes: sizeBytes - brokenAt },
+          );
           await files.remove(backupPath);
         }
         return stored;
@@ -106,11 +123,18 @@ export async function openLevel(options: LevelOptions): Promise<RaftStorage> {
  * Copies a write-ahead log with a torn tail, because LevelDB rewrites it before we can tell whether
  * acknowledged data was lost.
  */
-async function backUpTornLog(condition: LevelDbStatus, raftDir: string): Promise<string | undefined> {
+async function backUpTornLog(
+  condition: LevelDbStatus,
+  raftDir: string,
+): Promise<string | undefined> {
   if (condition.torn === undefined) return undefined;
   const copy = join(raftDir, `torn-${basename(condition.torn.path)}`);
   await copyFile(condition.torn.path, copy).catch((error: unknown) => {
-    throw new KvorumError("disk", `Cannot keep a copy of "${condition.torn?.path}": ${getErrorMessage(error)}`, { cause: error });
+    throw new KvorumError(
+      "disk",
+      `Cannot keep a copy of "${condition.torn?.path}": ${getErrorMessage(error)}`,
+      { cause: error },
+    );
   });
   return copy;
 }
@@ -137,7 +161,8 @@ async function openDatabase(folder: string, condition: LevelDbStatus): Promise<L
   } catch (error) {
     const cause = error instanceof Error && error.cause instanceof Error ? error.cause : error;
     const code = cause instanceof Error && "code" in cause ? cause.code : undefined;
-    if (code === "LEVEL_CORRUPTION") throw new CorruptError(condition.tornManifest ?? folder, getErrorMessage(cause), { cause });
+    if (code === "LEVEL_CORRUPTION")
+      throw new CorruptError(condition.tornManifest ?? folder, getErrorMessage(cause), { cause });
     const reason = code === "LEVEL_LOCKED" ? "another process uses it" : getErrorMessage(cause);
     throw new KvorumError("disk", `Cannot open the raft log in "${folder}": ${reason}`, { cause });
   }
@@ -145,6 +170,7 @@ async function openDatabase(folder: string, condition: LevelDbStatus): Promise<L
 
 async function getDirectorySize(files: Files, folder: string): Promise<number> {
   let sizeBytes = 0;
-  for (const name of await files.list(folder)) sizeBytes += (await files.size(join(folder, name))) ?? 0;
+  for (const name of await files.list(folder))
+    sizeBytes += (await files.size(join(folder, name))) ?? 0;
   return sizeBytes;
 }

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { type Files, parseAddress } from "../../lib/platform/index.ts";
-import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { asNodeId } from "../../lib/util/ids.ts";
 import { decodeText } from "../../lib/util/text-file.ts";
 import type { Configuration, ServerEntry } from "../raft/index.ts";
@@ -43,7 +43,9 @@ export async function readPeersFile(files: Files, dataDir: string): Promise<Peer
   try {
     return decodePeers(JSON.parse(decodeText(content, path)));
   } catch (error) {
-    throw new KvorumError("config", `Cannot recover from "${path}": ${getErrorMessage(error)}`, { cause: error });
+    throw new KvorumError("config", `Cannot recover from "${path}": ${getErrorMessage(error)}`, {
+      cause: error,
+    });
   }
 }
 
@@ -53,7 +55,9 @@ export async function readPeersFile(files: Files, dataDir: string): Promise<Peer
  */
 export function toRaftConfiguration(file: PeersFile, known: Configuration): Configuration {
   const servers =
-    file.kind === "servers" ? file.servers.map((server) => withKnownName(server, known)) : file.addresses.map((address) => findByAddress(address, known));
+    file.kind === "servers"
+      ? file.servers.map((server) => withKnownName(server, known))
+      : file.addresses.map((address) => findByAddress(address, known));
   return { servers: [...servers].sort((a, b) => (a.id < b.id ? -1 : 1)) };
 }
 
@@ -65,7 +69,8 @@ export async function deletePeersFile(files: Files, dataDir: string): Promise<vo
 /** Writes `peers.info`, which explains `peers.json` to operators, as Consul does. */
 export async function writePeersInfo(files: Files, dataDir: string): Promise<void> {
   const path = join(dataDir, "raft", "peers.info");
-  if ((await files.size(path)) === undefined) await files.replace(path, Buffer.from(PEERS_INFO_TEXT));
+  if ((await files.size(path)) === undefined)
+    await files.replace(path, Buffer.from(PEERS_INFO_TEXT));
 }
 
 function decodePeers(json: unknown): PeersFile {
@@ -73,19 +78,33 @@ function decodePeers(json: unknown): PeersFile {
   const rows: readonly unknown[] = json;
   const addresses = rows.filter((row) => typeof row === "string");
   const file: PeersFile =
-    addresses.length === rows.length ? { kind: "addresses", addresses: addresses.map(checkAddress) } : { kind: "servers", servers: rows.map(decodeServer) };
-  rejectDuplicates(file.kind === "addresses" ? file.addresses : file.servers.flatMap(({ id, address }) => [id, address]));
-  if (file.kind === "servers" && !file.servers.some(({ suffrage }) => suffrage === "voter")) throw new Error("none of the servers is a voter");
+    addresses.length === rows.length
+      ? { kind: "addresses", addresses: addresses.map(checkAddress) }
+      : { kind: "servers", servers: rows.map(decodeServer) };
+  rejectDuplicates(
+    file.kind === "addresses"
+      ? file.addresses
+      : file.servers.flatMap(({ id, address }) => [id, address]),
+  );
+  if (file.kind === "servers" && !file.servers.some(({ suffrage }) => suffrage === "voter"))
+    throw new Error("none of the servers is a voter");
   return file;
 }
 
 function decodeServer(json: unknown, at: number): ServerEntry {
-  if (typeof json !== "object" || json === null) throw new Error(`server ${at + 1} is not an object`);
+  if (typeof json !== "object" || json === null)
+    throw new Error(`server ${at + 1} is not an object`);
   const { id, address, non_voter: nonVoter = false } = json as Readonly<Record<string, unknown>>;
   if (typeof id !== "string" || id === "") throw new Error(`server ${at + 1} has no id`);
   if (typeof address !== "string") throw new Error(`server ${at + 1} has no address`);
-  if (typeof nonVoter !== "boolean") throw new Error(`server ${at + 1}: non_voter is neither true nor false`);
-  return { id: asNodeId(id.toLowerCase()), address: checkAddress(address), suffrage: nonVoter ? "learner" : "voter", name: "" };
+  if (typeof nonVoter !== "boolean")
+    throw new Error(`server ${at + 1}: non_voter is neither true nor false`);
+  return {
+    id: asNodeId(id.toLowerCase()),
+    address: checkAddress(address),
+    suffrage: nonVoter ? "learner" : "voter",
+    name: "",
+  };
 }
 
 function checkAddress(address: string): string {
@@ -107,7 +126,11 @@ function withKnownName(server: ServerEntry, known: Configuration): ServerEntry {
 
 function findByAddress(address: string, known: Configuration): ServerEntry {
   const server = known.servers.find((candidate) => candidate.address === address);
-  if (server === undefined) throw new KvorumError("config", `Cannot recover: the log has no server at "${address}"; give its id as well`);
+  if (server === undefined)
+    throw new KvorumError(
+      "config",
+      `Cannot recover: the log has no server at "${address}"; give its id as well`,
+    );
   return { ...server, suffrage: "voter" };
 }
 

@@ -5,12 +5,13 @@ import { STABLE_SHAPE } from "../../lib/util/stable-shape.ts";
 import type { Configuration, Entry, HardState, ServerEntry } from "../raft/index.ts";
 
 /*
- * A segment: its entries one after the other, each with its length u32 before it
- * An entry:  crc u32 | previous crc u32 | kind u8 | term u48 | index u48 | payload
- * The head:  crc u32 | sequence u48 | term u48 | last index u48 | last crc u32 | compacted to u48 | vote (UTF-8, the rest)
+ * A segment: its entries one after the other, each with its length u32 before it An entry: crc u32
+ * | previous crc u32 | kind u8 | term u48 | index u48 | payload The head: crc u32 | sequence u48 |
+ * term u48 | last index u48 | last crc u32 | compacted to u48 | vote (UTF-8, the rest)
  *
- * The crc covers all that follows it. Each entry names the crc of the entry before it, and the head that of the last one:
- * an entry that was lost, or that came back from before a truncation, does not fit its neighbours.
+ * The crc covers all that follows it. Each entry names the crc of the entry before it, and the head
+ * that of the last one: an entry that was lost, or that came back from before a truncation, does
+ * not fit its neighbours.
  */
 
 const KIND = { noop: 0, command: 1, config: 2 } as const;
@@ -39,9 +40,15 @@ export interface Head {
 }
 
 /** Encodes consecutive entries into one new buffer, copying each payload once. */
-export function encodeSegment(entries: readonly Entry[], previousCrc: number): { readonly bytes: Buffer; readonly crcs: readonly number[] } {
+export function encodeSegment(
+  entries: readonly Entry[],
+  previousCrc: number,
+): { readonly bytes: Buffer; readonly crcs: readonly number[] } {
   const payloads = entries.map(encodePayload);
-  const sizeBytes = payloads.reduce((sum, payload) => sum + LENGTH_BYTES + ENTRY_HEADER_BYTES + payload.length, 0);
+  const sizeBytes = payloads.reduce(
+    (sum, payload) => sum + LENGTH_BYTES + ENTRY_HEADER_BYTES + payload.length,
+    0,
+  );
   const bytes = Buffer.allocUnsafe(sizeBytes);
   const crcs: number[] = [];
   let at = 0;
@@ -64,7 +71,8 @@ export function encodeSegment(entries: readonly Entry[], previousCrc: number): {
  */
 export function* decodeSegment(bytes: Buffer): Generator<EntryRecord | undefined> {
   for (let at = 0; at < bytes.length; ) {
-    const length = at + LENGTH_BYTES <= bytes.length ? bytes.readUInt32BE(at) : Number.POSITIVE_INFINITY;
+    const length =
+      at + LENGTH_BYTES <= bytes.length ? bytes.readUInt32BE(at) : Number.POSITIVE_INFINITY;
     at += LENGTH_BYTES + length;
     const record = at <= bytes.length ? decodeEntry(bytes.subarray(at - length, at)) : undefined;
     yield record;
@@ -73,7 +81,11 @@ export function* decodeSegment(bytes: Buffer): Generator<EntryRecord | undefined
 }
 
 /** Encodes an entry into `record`, which must have the exact length, and returns its checksum. */
-function encodeEntry(record: Buffer, entry: Entry, from: { readonly payload: Uint8Array; readonly previousCrc: number }): number {
+function encodeEntry(
+  record: Buffer,
+  entry: Entry,
+  from: { readonly payload: Uint8Array; readonly previousCrc: number },
+): number {
   record.writeUInt32BE(from.previousCrc, 4);
   record[8] = KIND[entry.kind];
   record.writeUIntBE(entry.term, 9, 6);
@@ -98,7 +110,16 @@ function decodeEntry(bytes: Buffer): EntryRecord | undefined {
     case KIND.command:
       return { ...STABLE_SHAPE, ...base, entry: { kind: "command", term, index, data: payload } };
     case KIND.config:
-      return { ...STABLE_SHAPE, ...base, entry: { kind: "config", term, index, configuration: decodeConfiguration(JSON.parse(payload.toString("utf8"))) } };
+      return {
+        ...STABLE_SHAPE,
+        ...base,
+        entry: {
+          kind: "config",
+          term,
+          index,
+          configuration: decodeConfiguration(JSON.parse(payload.toString("utf8"))),
+        },
+      };
     default:
       return undefined;
   }
@@ -123,7 +144,10 @@ export function decodeHead(bytes: Buffer): Head | undefined {
   const vote = bytes.toString("utf8", HEAD_HEADER_BYTES);
   return {
     sequence: bytes.readUIntBE(4, 6),
-    hardState: { term: asTerm(bytes.readUIntBE(10, 6)), votedFor: vote === "" ? undefined : asNodeId(vote) },
+    hardState: {
+      term: asTerm(bytes.readUIntBE(10, 6)),
+      votedFor: vote === "" ? undefined : asNodeId(vote),
+    },
     lastIndex: asIndex(bytes.readUIntBE(16, 6)),
     lastCrc: bytes.readUInt32BE(22),
     compactedTo: asIndex(bytes.readUIntBE(26, 6)),
@@ -139,8 +163,14 @@ export function decodeConfiguration(json: unknown): Configuration {
 
 function decodeServer(json: unknown): ServerEntry {
   const suffrage = field(json, "suffrage");
-  if (suffrage !== "voter" && suffrage !== "learner") throw new Error("suffrage is neither voter nor learner");
-  return { id: nodeId(textField(json, "id")), address: textField(json, "address"), suffrage, name: textField(json, "name") };
+  if (suffrage !== "voter" && suffrage !== "learner")
+    throw new Error("suffrage is neither voter nor learner");
+  return {
+    id: nodeId(textField(json, "id")),
+    address: textField(json, "address"),
+    suffrage,
+    name: textField(json, "name"),
+  };
 }
 
 function nodeId(text: string): NodeId {

@@ -35,12 +35,16 @@ export function* encodeSegments(
   let crc = previousCrc;
   for (let from = 0; from < entries.length; ) {
     let to = from;
-    for (let size = 0; to < entries.length && (to === from || size < SEGMENT_BYTES); to++) size += sizeHint(entries[to]);
+    for (let size = 0; to < entries.length && (to === from || size < SEGMENT_BYTES); to++)
+      size += sizeHint(entries[to]);
     const part = entries.slice(from, to);
     const { bytes: plain, crcs } = encodeSegment(part, crc);
     const first = asIndex(part[0]?.index ?? 0);
     const bytes = cipher.seal(getSegmentLocation(first), plain);
-    yield { segment: { first, crcs: [...crcs], sizeBytes: bytes.length, keyNumber: cipher.current }, bytes };
+    yield {
+      segment: { first, crcs: [...crcs], sizeBytes: bytes.length, keyNumber: cipher.current },
+      bytes,
+    };
     crc = crcs.at(-1) ?? crc;
     from = to;
   }

@@ -43,18 +43,27 @@ export class BlockChecksums {
 }
 
 /** Encodes `meta.json`, which includes a checksum over the JSON text of its `snapshot` field. */
-export function encodeStoredSnapshot({ meta, sizeBytes, blockBytes, blockCrcs }: StoredSnapshot): Buffer {
+export function encodeStoredSnapshot({
+  meta,
+  sizeBytes,
+  blockBytes,
+  blockCrcs,
+}: StoredSnapshot): Buffer {
   const blocks = Buffer.alloc(blockCrcs.length * 4);
   blockCrcs.forEach((crc, at) => void blocks.writeUInt32BE(crc, at * 4));
   const snapshot = { ...meta, sizeBytes, blockBytes, blockCrcs: blocks.toString("base64") };
-  return Buffer.from(`${JSON.stringify({ checksum: crc32(JSON.stringify(snapshot)), snapshot })}\n`, "utf8");
+  return Buffer.from(
+    `${JSON.stringify({ checksum: crc32(JSON.stringify(snapshot)), snapshot })}\n`,
+    "utf8",
+  );
 }
 
 /** Decodes `meta.json`. Throws a plain `Error` if it is malformed. */
 export function decodeStoredSnapshot(bytes: Buffer): StoredSnapshot {
   const { checksum, snapshot } = asObject(JSON.parse(bytes.toString("utf8")));
   if (crc32(JSON.stringify(snapshot)) !== checksum) throw new Error("it fails its checksum");
-  const { index, term, configuration, configurationIndex, sizeBytes, blockBytes, blockCrcs } = asObject(snapshot);
+  const { index, term, configuration, configurationIndex, sizeBytes, blockBytes, blockCrcs } =
+    asObject(snapshot);
   if (typeof blockCrcs !== "string") throw new Error("it holds no checksums");
   const blocks = Buffer.from(blockCrcs, "base64");
   return {
@@ -76,6 +85,7 @@ function asObject(json: unknown): Readonly<Record<string, unknown>> {
 }
 
 function asCount(value: unknown): number {
-  if (typeof value !== "number" || !Number.isSafeInteger(value) || value < 0) throw new Error("it contains a number that is not a non-negative integer");
+  if (typeof value !== "number" || !Number.isSafeInteger(value) || value < 0)
+    throw new Error("it contains a number that is not a non-negative integer");
   return value;
 }

@@ -33,7 +33,11 @@ export class FileSnapshotSink implements SnapshotSink {
   static async create(options: SinkOptions): Promise<FileSnapshotSink> {
     const temporary = join(options.folder, `tmp-${getSnapshotName(options)}`);
     await options.files.makeFolder(temporary);
-    return new FileSnapshotSink(options, temporary, await options.files.create(join(temporary, "state.bin")));
+    return new FileSnapshotSink(
+      options,
+      temporary,
+      await options.files.create(join(temporary, "state.bin")),
+    );
   }
 
   async write(chunk: Uint8Array): Promise<void> {
@@ -51,7 +55,12 @@ export class FileSnapshotSink implements SnapshotSink {
     await this.#state.sync();
     await this.#state.close();
     this.#checksums.end();
-    const stored: StoredSnapshot = { meta, sizeBytes: this.#sizeBytes, blockBytes: SNAPSHOT_BLOCK_BYTES, blockCrcs: this.#checksums.crcs };
+    const stored: StoredSnapshot = {
+      meta,
+      sizeBytes: this.#sizeBytes,
+      blockBytes: SNAPSHOT_BLOCK_BYTES,
+      blockCrcs: this.#checksums.crcs,
+    };
     await files.replace(join(this.#temporary, "meta.json"), encodeStoredSnapshot(stored));
     const name = getSnapshotName(this.#options);
     await files.rename(this.#temporary, join(folder, name));

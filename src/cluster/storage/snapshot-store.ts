@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import type { Files, Logger } from "../../lib/platform/index.ts";
-import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { SnapshotMeta, SnapshotSink, SnapshotSource, SnapshotStore } from "../raft/index.ts";
 import { CorruptError } from "./errors.ts";
 import { SNAPSHOTS_RETAINED } from "./limits.ts";
@@ -33,11 +33,18 @@ export class FileSnapshotStore implements SnapshotStore {
   #unusable: readonly string[];
   #nextNumber: number;
 
-  private constructor(options: SnapshotStoreOptions, snapshots: readonly SnapshotEntry[], unusable: readonly string[]) {
+  private constructor(
+    options: SnapshotStoreOptions,
+    snapshots: readonly SnapshotEntry[],
+    unusable: readonly string[],
+  ) {
     this.#options = options;
     this.#snapshots = snapshots;
     this.#unusable = unusable;
-    const numbers = [...snapshots.map(({ number }) => number), ...unusable.map((name) => Number(/\d+$/.exec(name)?.[0] ?? 0))];
+    const numbers = [
+      ...snapshots.map(({ number }) => number),
+      ...unusable.map((name) => Number(/\d+$/.exec(name)?.[0] ?? 0)),
+    ];
     this.#nextNumber = 1 + Math.max(0, ...numbers);
   }
 
@@ -55,17 +62,26 @@ export class FileSnapshotStore implements SnapshotStore {
       const number = /^\d+-\d+-(\d+)$/.exec(name)?.[1];
       if (number === undefined) continue;
       try {
-        snapshots.push({ ...(await verify(files, join(folder, name))), name, number: Number(number) });
+        snapshots.push({
+          ...(await verify(files, join(folder, name))),
+          name,
+          number: Number(number),
+        });
       } catch (error) {
         if (error instanceof KvorumError && error.code === "disk") throw error;
-        logger.warn("Found a damaged snapshot", { snapshot: join(folder, name), error: getErrorMessage(error) });
+        logger.warn("Found a damaged snapshot", {
+          snapshot: join(folder, name),
+          error: getErrorMessage(error),
+        });
         unusable.push(name);
       }
     }
     return new FileSnapshotStore(options, newestFirst(snapshots), unusable);
   }
 
-  /** Removes the half-written snapshots that `open` found, and renames damaged ones to `damaged-…`. */
+  /**
+   * Removes the half-written snapshots that `open` found, and renames damaged ones to `damaged-…`.
+   */
   async cleanUp(): Promise<void> {
     const { files, folder, logger } = this.#options;
     const names = this.#unusable;
@@ -87,7 +103,12 @@ export class FileSnapshotStore implements SnapshotStore {
 
   create(meta: SnapshotMeta): Promise<SnapshotSink> {
     const number = this.#nextNumber++;
-    return FileSnapshotSink.create({ ...this.#options, meta, number, onCommitted: (name, stored) => this.#add({ ...stored, name, number }) });
+    return FileSnapshotSink.create({
+      ...this.#options,
+      meta,
+      number,
+      onCommitted: (name, stored) => this.#add({ ...stored, name, number }),
+    });
   }
 
   async latest(): Promise<SnapshotSource | undefined> {
@@ -95,7 +116,9 @@ export class FileSnapshotStore implements SnapshotStore {
     if (newest === undefined) return undefined;
     this.#readers.set(newest.name, (this.#readers.get(newest.name) ?? 0) + 1);
     const path = join(this.#options.folder, newest.name, "state.bin");
-    return new FileSnapshotSource(this.#options.files, path, newest, () => this.#release(newest.name));
+    return new FileSnapshotSource(this.#options.files, path, newest, () =>
+      this.#release(newest.name),
+    );
   }
 
   async #add(added: SnapshotEntry): Promise<void> {
@@ -112,7 +135,9 @@ export class FileSnapshotStore implements SnapshotStore {
 
   /** Removes old snapshots that have no open readers. */
   async #prune(): Promise<void> {
-    const old = this.#snapshots.slice(SNAPSHOTS_RETAINED).filter(({ name }) => !this.#readers.has(name));
+    const old = this.#snapshots
+      .slice(SNAPSHOTS_RETAINED)
+      .filter(({ name }) => !this.#readers.has(name));
     this.#snapshots = this.#snapshots.filter((snapshots) => !old.includes(snapshots));
     for (const { name } of old) await this.#options.files.remove(join(this.#options.folder, name));
   }
@@ -173,18 +198,32 @@ async function verify(files: Files, folder: string): Promise<StoredSnapshot> {
   const stored = decodeStoredSnapshot(meta);
   const path = join(folder, "state.bin");
   const sizeBytes = await files.size(path);
-  if (sizeBytes !== stored.sizeBytes) throw new Error(`state.bin has ${sizeBytes ?? "no"} bytes instead of ${stored.sizeBytes}`);
-  for (let number = 0; number < stored.blockCrcs.length; number++) await readBlock(files, path, stored, number);
+  if (sizeBytes !== stored.sizeBytes)
+    throw new Error(`state.bin has ${sizeBytes ?? "no"} bytes instead of ${stored.sizeBytes}`);
+  for (let number = 0; number < stored.blockCrcs.length; number++)
+    await readBlock(files, path, stored, number);
   return stored;
 }
 
-async function readBlock(files: Files, path: string, stored: StoredSnapshot, number: number): Promise<Buffer> {
+async function readBlock(
+  files: Files,
+  path: string,
+  stored: StoredSnapshot,
+  number: number,
+): Promise<Buffer> {
   const offset = number * stored.blockBytes;
-  const bytes = await files.readAt(path, offset, Math.min(stored.blockBytes, stored.sizeBytes - offset));
-  if (crc32(bytes) !== stored.blockCrcs[number]) throw new CorruptError(path, `the block at byte ${offset} fails its checksum`);
+  const bytes = await files.readAt(
+    path,
+    offset,
+    Math.min(stored.blockBytes, stored.sizeBytes - offset),
+  );
+  if (crc32(bytes) !== stored.blockCrcs[number])
+    throw new CorruptError(path, `the block at byte ${offset} fails its checksum`);
   return bytes;
 }
 
 function newestFirst(snapshots: readonly SnapshotEntry[]): readonly SnapshotEntry[] {
-  return [...snapshots].sort((a, b) => b.meta.index - a.meta.index || b.meta.term - a.meta.term || b.number - a.number);
+  return [...snapshots].sort(
+    (a, b) => b.meta.index - a.meta.index || b.meta.term - a.meta.term || b.number - a.number,
+  );
 }

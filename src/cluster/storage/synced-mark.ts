@@ -23,13 +23,18 @@ export class SyncedMark {
   }
 
   /** Opens the mark. `sequence` is `undefined` if the mark is missing or invalid. */
-  static async open(path: string): Promise<{ readonly mark: SyncedMark; readonly sequence: number | undefined }> {
+  static async open(
+    path: string,
+  ): Promise<{ readonly mark: SyncedMark; readonly sequence: number | undefined }> {
     const file = await open(path, "a+").then(async (created) => {
       await created.close();
       return open(path, "r+");
     });
     const { buffer, bytesRead } = await file.read(Buffer.alloc(MARK_BYTES), 0, MARK_BYTES, 0);
-    const isValid = bytesRead === MARK_BYTES && buffer.readUInt32BE(0) === MAGIC && buffer.readUInt32BE(12) === crc32(buffer.subarray(0, 12));
+    const isValid =
+      bytesRead === MARK_BYTES &&
+      buffer.readUInt32BE(0) === MAGIC &&
+      buffer.readUInt32BE(12) === crc32(buffer.subarray(0, 12));
     return { mark: new SyncedMark(file), sequence: isValid ? buffer.readUIntBE(4, 6) : undefined };
   }
 

@@ -10,16 +10,28 @@ const KEYS = ["recursors", "start_join", "start_join_wan", "retry_join", "retry_
  * Expands the templates in address lists. A template may yield any number of addresses; `warn` is
  * called if it yields none. Throws a `ConfigError` that names the key.
  */
-export function expandAddressLists(settings: Definition, interfaces: ListInterfaces, warn: (text: string) => void): Definition {
+export function expandAddressLists(
+  settings: Definition,
+  interfaces: ListInterfaces,
+  warn: (text: string) => void,
+): Definition {
   const expanded: Record<string, Setting> = {};
   for (const key of KEYS) {
     const list = settings[key];
-    if (isList(list)) expanded[key] = list.flatMap((item) => (typeof item === "string" ? expandItem(key, item, interfaces, warn) : []));
+    if (isList(list))
+      expanded[key] = list.flatMap((item) =>
+        typeof item === "string" ? expandItem(key, item, interfaces, warn) : [],
+      );
   }
   return { ...settings, ...expanded };
 }
 
-function expandItem(key: string, item: string, interfaces: ListInterfaces, warn: (text: string) => void): readonly string[] {
+function expandItem(
+  key: string,
+  item: string,
+  interfaces: ListInterfaces,
+  warn: (text: string) => void,
+): readonly string[] {
   if (!item.includes("{{")) return [item];
   try {
     const found = expandAddressTemplate(item, interfaces)
@@ -28,7 +40,8 @@ function expandItem(key: string, item: string, interfaces: ListInterfaces, warn:
     if (found.length === 0) warn(`${key}: ${item} gives no address`);
     return found;
   } catch (error) {
-    if (error instanceof ConfigError) throw new ConfigError(`${key}: ${error.message}`, { cause: error });
+    if (error instanceof ConfigError)
+      throw new ConfigError(`${key}: ${error.message}`, { cause: error });
     throw error;
   }
 }

@@ -1,10 +1,10 @@
 import { ConfigError } from "./decode.ts";
 import type { ListInterfaces, NetInterface } from "./interfaces.ts";
-import { stripIpBrackets, ipFamily, isAnyAddress, joinHostPort } from "./ip.ts";
+import { ipFamily, isAnyAddress, joinHostPort, stripIpBrackets } from "./ip.ts";
 import { ADDRESSES_SHOWN_MAX } from "./limits.ts";
 import type { ConfigReader } from "./reader.ts";
 import type { Ports } from "./runtime.ts";
-import { expandAddressTemplate, privateAddresses, extractPipelines } from "./sockaddr/template.ts";
+import { expandAddressTemplate, extractPipelines, privateAddresses } from "./sockaddr/template.ts";
 
 export interface Addresses {
   readonly bindAddr: string;
@@ -35,7 +35,8 @@ export function readPorts(from: ConfigReader): Ports {
     if (value > 65_535) from.errors.push(`ports.${name}: invalid port: ${value}`);
     return value <= 0 ? -1 : value;
   };
-  for (const range of ["proxy", "sidecar", "expose"]) for (const end of ["min", "max"]) port(`${range}_${end}_port`);
+  for (const range of ["proxy", "sidecar", "expose"])
+    for (const end of ["min", "max"]) port(`${range}_${end}_port`);
   return {
     server: port("server"),
     http: port("http"),
@@ -55,19 +56,36 @@ export function readAddresses(from: ConfigReader, ports: Ports, host: AddressHos
   const { interfaces } = host;
   const bindAddr = bindAddress(from, interfaces);
   const clientAddrs = from.has("client_addr") ? expand(from, "client_addr", interfaces) : [];
-  if (clientAddrs.some((address) => address.startsWith("unix://"))) from.errors.push("client_addr cannot be a unix socket");
+  if (clientAddrs.some((address) => address.startsWith("unix://")))
+    from.errors.push("client_addr cannot be a unix socket");
   const advertiseAddr = advertiseAddress(from, bindAddr, host);
   const advertiseAddrWan = advertiseWan(from, advertiseAddr, interfaces);
-  if (from.string("addresses.dns").includes("unix://")) throw new ConfigError("DNS address cannot be a unix socket");
+  if (from.string("addresses.dns").includes("unix://"))
+    throw new ConfigError("DNS address cannot be a unix socket");
   if (from.has("addresses.grpc")) expand(from, "addresses.grpc", interfaces);
   return {
     bindAddr,
     clientAddrs,
     advertiseAddr,
     advertiseAddrWan,
-    httpListen: getListenAddresses(from, { key: "addresses.http", others: clientAddrs, port: ports.http, interfaces }),
-    httpsListen: getListenAddresses(from, { key: "addresses.https", others: clientAddrs, port: ports.https, interfaces }),
-    dnsListen: getListenAddresses(from, { key: "addresses.dns", others: clientAddrs, port: ports.dns, interfaces }),
+    httpListen: getListenAddresses(from, {
+      key: "addresses.http",
+      others: clientAddrs,
+      port: ports.http,
+      interfaces,
+    }),
+    httpsListen: getListenAddresses(from, {
+      key: "addresses.https",
+      others: clientAddrs,
+      port: ports.https,
+      interfaces,
+    }),
+    dnsListen: getListenAddresses(from, {
+      key: "addresses.dns",
+      others: clientAddrs,
+      port: ports.dns,
+      interfaces,
+    }),
     taggedAddresses: buildTaggedAddresses(from, advertiseAddr, advertiseAddrWan),
   };
 }
@@ -76,7 +94,10 @@ function bindAddress(from: ConfigReader, interfaces: ListInterfaces): string {
   const found = expandTemplate(from, "bind_addr", interfaces)
     .split(/\s+/)
     .filter((part) => part !== "");
-  if (found.length > 1) throw new ConfigError("bind_addr cannot contain multiple addresses. Use 'addresses.{dns,http,https}' instead.");
+  if (found.length > 1)
+    throw new ConfigError(
+      "bind_addr cannot contain multiple addresses. Use 'addresses.{dns,http,https}' instead.",
+    );
   const [address = ""] = found;
   if (address.startsWith("unix://")) throw new ConfigError("bind_addr cannot be a unix socket");
   if (ipFamily(address) === undefined) {
@@ -90,10 +111,15 @@ function bindAddress(from: ConfigReader, interfaces: ListInterfaces): string {
 
 function advertiseAddress(from: ConfigReader, bindAddr: string, host: AddressHost): string {
   const { interfaces } = host;
-  const byFamily = [4, 6].map((family) => readSingleAddress(from, `advertise_addr_ipv${family}`, interfaces));
-  const configured = readSingleAddress(from, "advertise_addr", interfaces) ?? byFamily[bindAddr.includes(":") ? 1 : 0];
+  const byFamily = [4, 6].map((family) =>
+    readSingleAddress(from, `advertise_addr_ipv${family}`, interfaces),
+  );
+  const configured =
+    readSingleAddress(from, "advertise_addr", interfaces) ??
+    byFamily[bindAddr.includes(":") ? 1 : 0];
   if (configured !== undefined) {
-    if (isAnyAddress(configured)) throw new ConfigError("Advertise address cannot be 0.0.0.0, :: or [::]");
+    if (isAnyAddress(configured))
+      throw new ConfigError("Advertise address cannot be 0.0.0.0, :: or [::]");
     return configured;
   }
   if (!isAnyAddress(bindAddr)) return bindAddr;
@@ -101,27 +127,47 @@ function advertiseAddress(from: ConfigReader, bindAddr: string, host: AddressHos
 }
 
 function advertiseWan(from: ConfigReader, lan: string, interfaces: ListInterfaces): string {
-  const byFamily = [4, 6].map((family) => readSingleAddress(from, `advertise_addr_wan_ipv${family}`, interfaces));
-  const configured = readSingleAddress(from, "advertise_addr_wan", interfaces) ?? byFamily[lan.includes(":") ? 1 : 0];
-  if (configured !== undefined && isAnyAddress(configured)) throw new ConfigError("Advertise WAN address cannot be 0.0.0.0, :: or [::]");
+  const byFamily = [4, 6].map((family) =>
+    readSingleAddress(from, `advertise_addr_wan_ipv${family}`, interfaces),
+  );
+  const configured =
+    readSingleAddress(from, "advertise_addr_wan", interfaces) ??
+    byFamily[lan.includes(":") ? 1 : 0];
+  if (configured !== undefined && isAnyAddress(configured))
+    throw new ConfigError("Advertise WAN address cannot be 0.0.0.0, :: or [::]");
   return configured ?? lan;
 }
 
-function detectAdvertiseAddress(from: ConfigReader, bindAddr: string, { interfaces, lastAddress }: AddressHost): string {
+function detectAdvertiseAddress(
+  from: ConfigReader,
+  bindAddr: string,
+  { interfaces, lastAddress }: AddressHost,
+): string {
   if (bindAddr === "0.0.0.0") {
     const found = candidateAddresses(interfaces, lastAddress?.(from.string("data_dir")));
     const [first, second] = found;
     const loopback = onlyLoopback(interfaces);
     if (loopback !== undefined) {
-      from.warn(`Only the loopback interface has an address: advertising ${loopback}, which other machines cannot reach`);
+      from.warn(
+        `Only the loopback interface has an address: advertising ${loopback}, which other machines cannot reach`,
+      );
       return loopback;
     }
-    if (first === undefined) throw new ConfigError("No private IPv4 address found: please configure one with 'bind' and/or 'advertise'");
+    if (first === undefined)
+      throw new ConfigError(
+        "No private IPv4 address found: please configure one with 'bind' and/or 'advertise'",
+      );
     if (second !== undefined) throw new ConfigError(formatMultipleAddressesError(found));
     return first.address;
   }
-  const found = expandAddressTemplate('{{ GetPublicInterfaces | include "type" "IPv6" | limit 1 | attr "address" }}', interfaces);
-  if (found === "") throw new ConfigError("No public IPv6 address found: please configure one with 'bind' and/or 'advertise'");
+  const found = expandAddressTemplate(
+    '{{ GetPublicInterfaces | include "type" "IPv6" | limit 1 | attr "address" }}',
+    interfaces,
+  );
+  if (found === "")
+    throw new ConfigError(
+      "No public IPv6 address found: please configure one with 'bind' and/or 'advertise'",
+    );
   return found;
 }
 
@@ -129,7 +175,10 @@ function detectAdvertiseAddress(from: ConfigReader, bindAddr: string, { interfac
  * Narrows the private addresses to those that the agent could mean. An interface that appears
  * later, such as a bridge for the agent's own containers or a VPN, must not prevent the next start.
  */
-function candidateAddresses(interfaces: ListInterfaces, last: string | undefined): readonly NetInterface[] {
+function candidateAddresses(
+  interfaces: ListInterfaces,
+  last: string | undefined,
+): readonly NetInterface[] {
   const all = privateAddresses(interfaces);
   const external = all.filter(({ name }) => !CONTAINER_BRIDGE.test(name));
   const candidates = external.length > 0 ? external : all;
@@ -165,7 +214,11 @@ function formatMultipleAddressesError(found: readonly NetInterface[]): string {
  * Returns the single IP address in a setting after expanding templates, or `undefined` if it is not
  * set.
  */
-export function readSingleAddress(from: ConfigReader, key: string, interfaces: ListInterfaces): string | undefined {
+export function readSingleAddress(
+  from: ConfigReader,
+  key: string,
+  interfaces: ListInterfaces,
+): string | undefined {
   if (!from.has(key)) return undefined;
   const [first, ...more] = expandTemplate(from, key, interfaces)
     .split(/\s+/)
@@ -174,17 +227,30 @@ export function readSingleAddress(from: ConfigReader, key: string, interfaces: L
   const invalid = [first, ...more].find((part) => ipFamily(part) === undefined);
   if (invalid?.startsWith("unix://") === true) from.errors.push(`${key} cannot be a unix socket`);
   else if (invalid !== undefined) from.errors.push(`${key}: invalid ip address: ${invalid}`);
-  else if (more.length > 0) from.errors.push(`${key}: multiple addresses found: ${[first, ...more].join(" ")}`);
+  else if (more.length > 0)
+    from.errors.push(`${key}: multiple addresses found: ${[first, ...more].join(" ")}`);
   else return stripIpBrackets(first);
   return undefined;
 }
 
 function getListenAddresses(
   from: ConfigReader,
-  { key, others, port, interfaces }: { readonly key: string; readonly others: readonly string[]; readonly port: number; readonly interfaces: ListInterfaces },
+  {
+    key,
+    others,
+    port,
+    interfaces,
+  }: {
+    readonly key: string;
+    readonly others: readonly string[];
+    readonly port: number;
+    readonly interfaces: ListInterfaces;
+  },
 ): readonly string[] {
   const own = from.has(key) ? expand(from, key, interfaces) : others;
-  return own.flatMap((address) => (address.startsWith("unix://") ? [address] : port > 0 ? [joinHostPort(address, port)] : []));
+  return own.flatMap((address) =>
+    address.startsWith("unix://") ? [address] : port > 0 ? [joinHostPort(address, port)] : [],
+  );
 }
 
 function expand(from: ConfigReader, key: string, interfaces: ListInterfaces): readonly string[] {
@@ -193,13 +259,17 @@ function expand(from: ConfigReader, key: string, interfaces: ListInterfaces): re
     .filter((part) => part !== "");
   const invalid = parts.find((part) => !part.startsWith("unix://") && ipFamily(part) === undefined);
   if (invalid !== undefined) from.errors.push(`${key}: invalid ip address: ${invalid}`);
-  return invalid === undefined ? parts.map((part) => (part.startsWith("unix://") ? part : stripIpBrackets(part))) : [];
+  return invalid === undefined
+    ? parts.map((part) => (part.startsWith("unix://") ? part : stripIpBrackets(part)))
+    : [];
 }
 
 function expandTemplate(from: ConfigReader, key: string, interfaces: ListInterfaces): string {
   const text = from.string(key);
   try {
-    for (const pipe of extractPipelines(text)) if (expandAddressTemplate(pipe, interfaces) === "") from.warn(`${key}: ${pipe} gives no address`);
+    for (const pipe of extractPipelines(text))
+      if (expandAddressTemplate(pipe, interfaces) === "")
+        from.warn(`${key}: ${pipe} gives no address`);
     return expandAddressTemplate(text, interfaces);
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
@@ -208,7 +278,11 @@ function expandTemplate(from: ConfigReader, key: string, interfaces: ListInterfa
   }
 }
 
-function buildTaggedAddresses(from: ConfigReader, lan: string, wan: string): Readonly<Record<string, string>> {
+function buildTaggedAddresses(
+  from: ConfigReader,
+  lan: string,
+  wan: string,
+): Readonly<Record<string, string>> {
   const tags: Record<string, string> = { ...from.stringMap("tagged_addresses"), lan, wan };
   tags[`lan_ipv${lan.includes(":") ? 6 : 4}`] = lan;
   tags[`wan_ipv${wan.includes(":") ? 6 : 4}`] = wan;

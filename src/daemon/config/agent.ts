@@ -1,5 +1,5 @@
 import type { ConfigReader } from "./reader.ts";
-import { type SettingValues, readSettings } from "./table/entry.ts";
+import { readSettings, type SettingValues } from "./table/entry.ts";
 import { AGENT } from "./table/node.ts";
 
 /** Settings for the agent's local services and checks. Durations are in milliseconds. */
@@ -18,6 +18,9 @@ export function agentSettings(from: ConfigReader): AgentSettings {
     ...values,
     localPrograms: values.remotePrograms || from.bool("enable_local_script_checks"),
     remoteExec: !from.bool("disable_remote_exec", true),
-    sidecarPorts: { min: from.number("ports.sidecar_min_port", 0), max: from.number("ports.sidecar_max_port", 0) },
+    sidecarPorts: {
+      min: from.number("ports.sidecar_min_port", 0),
+      max: from.number("ports.sidecar_max_port", 0),
+    },
   };
 }

@@ -12,21 +12,30 @@ export interface AuditSink {
 }
 
 /** Sink options from Consul Enterprise's `audit` block that have only one supported value. */
-const FIXED_OPTIONS: Readonly<Record<string, string>> = { type: "file", format: "json", delivery_guarantee: "best-effort" };
+const FIXED_OPTIONS: Readonly<Record<string, string>> = {
+  type: "file",
+  format: "json",
+  delivery_guarantee: "best-effort",
+};
 
 /** Returns the configured audit sinks, or an empty list if auditing is disabled. */
 export function auditSinks(from: ConfigReader): readonly AuditSink[] {
   if (!from.bool("audit.enabled")) return [];
   const sinks = from.trees("audit.sink").flatMap((named) => Object.entries(named));
   if (sinks.length === 0) from.errors.push("audit: it is enabled, but no sink says where to write");
-  return sinks.flatMap(([name, sink]) => (isTree(sink) ? [parseSink(from, `audit.sink.${name}`, sink)] : []));
+  return sinks.flatMap(([name, sink]) =>
+    isTree(sink) ? [parseSink(from, `audit.sink.${name}`, sink)] : [],
+  );
 }
 
 function parseSink(from: ConfigReader, key: string, sink: Definition): AuditSink {
   const text = (name: string): string => (typeof sink[name] === "string" ? sink[name] : "");
   const number = (name: string): number => (typeof sink[name] === "number" ? sink[name] : 0);
   for (const [name, only] of Object.entries(FIXED_OPTIONS))
-    if (text(name) !== "" && text(name) !== only) from.errors.push(`${key}.${name}: must be ${JSON.stringify(only)}, not ${JSON.stringify(text(name))}`);
+    if (text(name) !== "" && text(name) !== only)
+      from.errors.push(
+        `${key}.${name}: must be ${JSON.stringify(only)}, not ${JSON.stringify(text(name))}`,
+      );
   if (text("path") === "") from.errors.push(`${key}.path: missing`);
   return {
     path: text("path"),

@@ -2,7 +2,7 @@ import { formatDurationMs } from "../../lib/util/duration.ts";
 import { ConfigError } from "./decode.ts";
 import type { ConfigReader } from "./reader.ts";
 import { AUTHORIZATION, AUTO_CONFIG, JWT_METHOD } from "./table/auto-config.ts";
-import { type SettingValues, readSettings } from "./table/entry.ts";
+import { readSettings, type SettingValues } from "./table/entry.ts";
 import type { TlsSettings } from "./tls.ts";
 
 /**
@@ -23,7 +23,10 @@ export interface AutoConfigAuthorization {
 
 export function autoConfig(from: ConfigReader): AutoConfig {
   const { enabled, claimAssertions } = readSettings(from, AUTHORIZATION);
-  return { ...readSettings(from, AUTO_CONFIG), authorization: enabled ? { method: readJwtMethod(from), claimAssertions } : undefined };
+  return {
+    ...readSettings(from, AUTO_CONFIG),
+    authorization: enabled ? { method: readJwtMethod(from), claimAssertions } : undefined,
+  };
 }
 
 interface AutoConfigCheckInput {
@@ -33,21 +36,49 @@ interface AutoConfigCheckInput {
 }
 
 /** Throws `ConfigError` for an invalid combination of settings. The messages match Consul's. */
-export function checkAutoConfig({ server, tls, autoConfig: { enabled, serverAddresses, authorization } }: AutoConfigCheckInput): void {
+export function checkAutoConfig({
+  server,
+  tls,
+  autoConfig: { enabled, serverAddresses, authorization },
+}: AutoConfigCheckInput): void {
   const rules: readonly (readonly [isAtFault: boolean, why: string])[] = [
     [enabled && server, "auto_config.enabled cannot be set to true for server agents."],
-    [enabled && !tls.verifyOutgoing, "auto_config.enabled cannot be set without configuring TLS for server communications"],
-    [enabled && serverAddresses.length === 0, "auto_config.enabled is set without providing a list of addresses"],
-    [authorization !== undefined && !server, "auto_config.authorization.enabled cannot be set to true for client agents"],
-    [authorization !== undefined && tls.certFile === "", "auto_config.authorization.enabled cannot be set without providing a TLS certificate for the server"],
+    [
+      enabled && !tls.verifyOutgoing,
+      "auto_config.enabled cannot be set without configuring TLS for server communications",
+    ],
+    [
+      enabled && serverAddresses.length === 0,
+      "auto_config.enabled is set without providing a list of addresses",
+    ],
+    [
+      authorization !== undefined && !server,
+      "auto_config.authorization.enabled cannot be set to true for client agents",
+    ],
+    [
+      authorization !== undefined && tls.certFile === "",
+      "auto_config.authorization.enabled cannot be set without providing a TLS certificate for the server",
+    ],
   ];
   const found = rules.find(([isViolated]) => isViolated);
   if (found !== undefined) throw new ConfigError(found[1]);
 }
 
 function readJwtMethod(from: ConfigReader): AutoConfigAuthorization["method"] {
-  const { expirationLeewayMs, notBeforeLeewayMs, clockSkewLeewayMs, ...method } = readSettings(from, JWT_METHOD);
-  const leeways = { ExpirationLeeway: expirationLeewayMs, NotBeforeLeeway: notBeforeLeewayMs, ClockSkewLeeway: clockSkewLeewayMs };
+  const { expirationLeewayMs, notBeforeLeewayMs, clockSkewLeewayMs, ...method } = readSettings(
+    from,
+    JWT_METHOD,
+  );
+  const leeways = {
+    ExpirationLeeway: expirationLeewayMs,
+    NotBeforeLeeway: notBeforeLeewayMs,
+    ClockSkewLeeway: clockSkewLeewayMs,
+  };
   const nonEmpty = Object.entries(method).filter(([, value]) => value.length !== 0);
-  return { ...Object.fromEntries(nonEmpty), ...Object.fromEntries(Object.entries(leeways).map(([name, ms]) => [name, formatDurationMs(ms)])) };
+  return {
+    ...Object.fromEntries(nonEmpty),
+    ...Object.fromEntries(
+      Object.entries(leeways).map(([name, ms]) => [name, formatDurationMs(ms)]),
+    ),
+  };
 }

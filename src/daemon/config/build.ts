@@ -22,7 +22,13 @@ import { HTTP, LIMITS, UI, UNIX_SOCKETS } from "./table/http.ts";
 import { LOG, TELEMETRY } from "./table/log.ts";
 import { GENERAL } from "./table/node.ts";
 import { tlsSettings } from "./tls.ts";
-import { checkDistinctAddresses, checkOpenFiles, checkServerPort, getStartupWarnings, validate } from "./validate.ts";
+import {
+  checkDistinctAddresses,
+  checkOpenFiles,
+  checkServerPort,
+  getStartupWarnings,
+  validate,
+} from "./validate.ts";
 
 /** Information about the host that is needed to build a configuration. */
 export interface Host extends AddressHost {
@@ -31,7 +37,14 @@ export interface Host extends AddressHost {
   readonly openFilesMax?: () => number | undefined;
 }
 
-const LOG_LEVELS: Readonly<Record<string, LogLevel>> = { trace: "trace", debug: "debug", info: "info", warn: "warn", err: "error", error: "error" };
+const LOG_LEVELS: Readonly<Record<string, LogLevel>> = {
+  trace: "trace",
+  debug: "debug",
+  info: "info",
+  warn: "warn",
+  err: "error",
+  error: "error",
+};
 
 /**
  * Builds the agent's configuration by merging the sources in order, with later ones taking
@@ -49,22 +62,54 @@ export function buildConfig({
 }): RuntimeConfig {
   const explicit = mergeSettings(settings);
   const emptyLists: string[] = [];
-  const merged = expandAddressLists(mergeSettings([DEFAULTS, ...(devMode ? [DEV_DEFAULTS] : []), explicit]), host.interfaces, (text) => emptyLists.push(text));
+  const merged = expandAddressLists(
+    mergeSettings([DEFAULTS, ...(devMode ? [DEV_DEFAULTS] : []), explicit]),
+    host.interfaces,
+    (text) => emptyLists.push(text),
+  );
   const from = new ConfigReader(merged);
-  const nodeName = from.has("node_name") && from.string("node_name") !== "" ? from.string("node_name") : host.hostName();
+  const nodeName =
+    from.has("node_name") && from.string("node_name") !== ""
+      ? from.string("node_name")
+      : host.hostName();
   const datacenter = from.string("datacenter").toLowerCase();
-  const contentPath = `/${from.string("ui_content_path").replace(/^\/+|\/+$/g, "")}/`.replace("//", "/");
+  const contentPath = `/${from.string("ui_content_path").replace(/^\/+|\/+$/g, "")}/`.replace(
+    "//",
+    "/",
+  );
   const ports = readPorts(from);
   const addresses = readAddresses(from, ports, host);
-  const gossip = gossipSettings(from, { ports, places: addresses, interfaces: host.interfaces, devMode, server: from.bool("server") });
-  const config = assemble(from, { devMode, nodeName, datacenter, contentPath, ports, addresses, gossip });
+  const gossip = gossipSettings(from, {
+    ports,
+    places: addresses,
+    interfaces: host.interfaces,
+    devMode,
+    server: from.bool("server"),
+  });
+  const config = assemble(from, {
+    devMode,
+    nodeName,
+    datacenter,
+    contentPath,
+    ports,
+    addresses,
+    gossip,
+  });
   validate(from, { devMode, nodeName, datacenter, contentPath });
   if (from.errors.length > 0) throw new ConfigError(listErrors(from.errors));
   checkServerPort(config.server, ports);
   checkAutoConfig(config);
   checkOpenFiles(config.limits.httpMaxConnsPerClient, host.openFilesMax?.());
   checkDistinctAddresses({ addresses, config });
-  return deepFreeze({ ...config, warnings: [...emptyLists, ...from.warnings, ...getStartupWarnings(from, nodeName), ...getIgnoredKeyWarnings(explicit)] });
+  return deepFreeze({
+    ...config,
+    warnings: [
+      ...emptyLists,
+      ...from.warnings,
+      ...getStartupWarnings(from, nodeName),
+      ...getIgnoredKeyWarnings(explicit),
+    ],
+  });
 }
 
 interface ResolvedSettings {
@@ -77,7 +122,10 @@ interface ResolvedSettings {
   readonly gossip: RuntimeConfig["gossip"];
 }
 
-function assemble(from: ConfigReader, { devMode, nodeName, datacenter, contentPath, ports, addresses, gossip }: ResolvedSettings): RuntimeConfig {
+function assemble(
+  from: ConfigReader,
+  { devMode, nodeName, datacenter, contentPath, ports, addresses, gossip }: ResolvedSettings,
+): RuntimeConfig {
   const expect = from.number("bootstrap_expect", 0);
   return {
     ...readSettings(from, GENERAL),
@@ -124,22 +172,36 @@ function assemble(from: ConfigReader, { devMode, nodeName, datacenter, contentPa
   };
 }
 
-function httpSettings(from: ConfigReader, { httpListen, httpsListen }: ReturnType<typeof readAddresses>): HttpSettings {
-  return { ...readSettings(from, HTTP), listen: httpListen, secureListen: httpsListen, unixSocket: readSettings(from, UNIX_SOCKETS) };
+function httpSettings(
+  from: ConfigReader,
+  { httpListen, httpsListen }: ReturnType<typeof readAddresses>,
+): HttpSettings {
+  return {
+    ...readSettings(from, HTTP),
+    listen: httpListen,
+    secureListen: httpsListen,
+    unixSocket: readSettings(from, UNIX_SOCKETS),
+  };
 }
 
 function logSettings(from: ConfigReader): LogSettings {
   const level = LOG_LEVELS[from.string("log_level").toLowerCase()];
-  if (level === undefined) from.errors.push(`Invalid log level: ${from.string("log_level")}. Valid log levels are: TRACE, DEBUG, INFO, WARN, ERR`);
+  if (level === undefined)
+    from.errors.push(
+      `Invalid log level: ${from.string("log_level")}. Valid log levels are: TRACE, DEBUG, INFO, WARN, ERR`,
+    );
   return { ...readSettings(from, LOG), level: level ?? "info" };
 }
 
 function getIgnoredKeyWarnings(explicit: Definition): readonly string[] {
   const keys = keysWithEffect(explicit, "none");
-  return keys.length === 0 ? [] : [`These settings have no effect in this version: ${keys.join(", ")}`];
+  return keys.length === 0
+    ? []
+    : [`These settings have no effect in this version: ${keys.join(", ")}`];
 }
 
 function deepFreeze<T extends object>(value: T): T {
-  for (const part of Object.values(value)) if (typeof part === "object" && part !== null && !Object.isFrozen(part)) deepFreeze(part);
+  for (const part of Object.values(value))
+    if (typeof part === "object" && part !== null && !Object.isFrozen(part)) deepFreeze(part);
   return Object.freeze(value);
 }

@@ -12,8 +12,13 @@ const SECRET_KEY = /token|secret|password|encrypt_key|private_key|authorization/
  * settings that define a `shown` name with derived values. Secrets are redacted because the output
  * is widely readable.
  */
-export function debugConfig(config: RuntimeConfig, known: { readonly nodeId: string; readonly version: string }): JsonObject {
-  const { Telemetry, Logging, AutoConfig, ...plain } = getDebugSettings(new ConfigReader(config.merged));
+export function debugConfig(
+  config: RuntimeConfig,
+  known: { readonly nodeId: string; readonly version: string },
+): JsonObject {
+  const { Telemetry, Logging, AutoConfig, ...plain } = getDebugSettings(
+    new ConfigReader(config.merged),
+  );
   const { log, telemetry } = config;
   return {
     ...plain,
@@ -25,7 +30,11 @@ export function debugConfig(config: RuntimeConfig, known: { readonly nodeId: str
     ...access(config),
     ...tlsOverrides(new ConfigReader(config.merged)),
     AutoConfig: { ...(AutoConfig as JsonObject), Authorizer: NO_AUTHORIZER },
-    Logging: { ...(Logging as JsonObject), LogLevel: log.level === "error" ? "ERR" : log.level.toUpperCase(), Name: "" },
+    Logging: {
+      ...(Logging as JsonObject),
+      LogLevel: log.level === "error" ? "ERR" : log.level.toUpperCase(),
+      Name: "",
+    },
     Telemetry: {
       ...(Telemetry as JsonObject),
       AllowedPrefixes: prefixes(telemetry.prefixFilter, "+"),
@@ -45,12 +54,17 @@ function getDebugSettings(from: ConfigReader): JsonObject {
   for (const { shown, show } of SETTINGS) {
     if (shown === undefined) continue;
     const [first = "", inner] = shown.split(".");
-    all[first] = inner === undefined ? show(from) : { ...(all[first] as JsonObject | undefined), [inner]: show(from) };
+    all[first] =
+      inner === undefined
+        ? show(from)
+        : { ...(all[first] as JsonObject | undefined), [inner]: show(from) };
   }
   return all;
 }
 
-/** Returns the switches set under `tls.<interface>`, by the names of their top-level equivalents. */
+/**
+ * Returns the switches set under `tls.<interface>`, by the names of their top-level equivalents.
+ */
 function tlsOverrides(from: ConfigReader): JsonObject {
   const keys = Object.entries({
     VerifyIncomingHTTPS: "tls.https.verify_incoming",
@@ -58,10 +72,15 @@ function tlsOverrides(from: ConfigReader): JsonObject {
     VerifyOutgoing: "tls.internal_rpc.verify_outgoing",
     VerifyServerHostname: "tls.internal_rpc.verify_server_hostname",
   });
-  return Object.fromEntries(keys.filter(([, key]) => from.has(key)).map(([name, key]) => [name, from.bool(key)]));
+  return Object.fromEntries(
+    keys.filter(([, key]) => from.has(key)).map(([name, key]) => [name, from.bool(key)]),
+  );
 }
 
-function node(config: RuntimeConfig, { nodeId, version }: { readonly nodeId: string; readonly version: string }): JsonObject {
+function node(
+  config: RuntimeConfig,
+  { nodeId, version }: { readonly nodeId: string; readonly version: string },
+): JsonObject {
   return {
     Bootstrap: config.bootstrap,
     BootstrapExpect: config.bootstrapExpect,
@@ -121,14 +140,19 @@ function poolAddresses(kind: "LAN" | "WAN", pool: PoolSettings | undefined): Jso
   };
 }
 
-function dns({ dns: { listen, domain, altDomain, nodeTtlS, serviceTtlS }, ports }: RuntimeConfig): JsonObject {
+function dns({
+  dns: { listen, domain, altDomain, nodeTtlS, serviceTtlS },
+  ports,
+}: RuntimeConfig): JsonObject {
   return {
     DNSAddrs: listen.flatMap((address) => [`tcp://${address}`, `udp://${address}`]),
     DNSAltDomain: altDomain === "" ? "" : `${altDomain}.`,
     DNSDomain: `${domain}.`,
     DNSNodeTTL: formatDurationMs(nodeTtlS * 1000),
     DNSPort: ports.dns,
-    DNSServiceTTL: Object.fromEntries(Object.entries(serviceTtlS).map(([name, ttl]) => [name, formatDurationMs(ttl * 1000)])),
+    DNSServiceTTL: Object.fromEntries(
+      Object.entries(serviceTtlS).map(([name, ttl]) => [name, formatDurationMs(ttl * 1000)]),
+    ),
   };
 }
 
@@ -142,7 +166,11 @@ function raft({ raft: { multiplier } }: RuntimeConfig): JsonObject {
 
 function access({ access: { enabled }, primaryDatacenter, merged }: RuntimeConfig): JsonObject {
   const ciphers = new ConfigReader(merged).string("tls_cipher_suites");
-  return { ACLDatacenter: primaryDatacenter, ACLsEnabled: enabled, TLSCipherSuites: ciphers === "" ? [] : ciphers.split(",") };
+  return {
+    ACLDatacenter: primaryDatacenter,
+    ACLsEnabled: enabled,
+    TLSCipherSuites: ciphers === "" ? [] : ciphers.split(","),
+  };
 }
 
 /** An empty authorizer. Consul reports every field even if none is set. */
@@ -179,14 +207,21 @@ const NO_AUTHORIZER: JsonObject = {
 };
 
 function prefixes(rules: readonly string[], sign: string): readonly string[] {
-  return rules.filter((rule) => rule.startsWith(sign) && rule.length > 1).map((rule) => rule.slice(1));
+  return rules
+    .filter((rule) => rule.startsWith(sign) && rule.length > 1)
+    .map((rule) => rule.slice(1));
 }
 
 /** Returns the value with possible secrets redacted. */
 function redact(value: Setting | readonly Definition[]): JsonValue {
   if (isList(value)) return value.map((item) => redact(item));
   if (!isTree(value)) return value;
-  return Object.fromEntries(Object.entries(value).map(([key, inner]) => [key, SECRET_KEY.test(key) ? "hidden" : redact(inner)]));
+  return Object.fromEntries(
+    Object.entries(value).map(([key, inner]) => [
+      key,
+      SECRET_KEY.test(key) ? "hidden" : redact(inner),
+    ]),
+  );
 }
 
 function formatAddress(address: string): string {

@@ -28,9 +28,16 @@ interface DecodeContext {
  * lists all type errors or, if there are none, all unknown keys.
  */
 export function decodeConfig(raw: JsonValue, format: "json" | "hcl"): Definition {
-  if (!isObject(raw)) throw new ConfigError(`json: cannot unmarshal ${jsonName(raw)} into Go value of type map[string]interface {}`);
+  if (!isObject(raw))
+    throw new ConfigError(
+      `json: cannot unmarshal ${jsonName(raw)} into Go value of type map[string]interface {}`,
+    );
   const { settings, unknown } = translateKeyAliases(raw);
-  const context: DecodeContext = { unknown: [...unknown], wrong: [], numberName: format === "hcl" ? "int" : "float64" };
+  const context: DecodeContext = {
+    unknown: [...unknown],
+    wrong: [],
+    numberName: format === "hcl" ? "int" : "float64",
+  };
   const decoded = decodeObject(settings, ROOT, "", context);
   if (context.wrong.length > 0)
     throw new ConfigError(
@@ -39,7 +46,8 @@ export function decodeConfig(raw: JsonValue, format: "json" | "hcl"): Definition
         .map((text) => `* ${text}`)
         .join("\n")}`,
     );
-  if (context.unknown.length > 0) throw new ConfigError(listErrors(context.unknown.map((key) => `invalid config key ${key}`)));
+  if (context.unknown.length > 0)
+    throw new ConfigError(listErrors(context.unknown.map((key) => `invalid config key ${key}`)));
   return decoded;
 }
 
@@ -49,13 +57,19 @@ export function listErrors(messages: readonly string[]): string {
   return `${head}\n${messages.map((message) => `\t* ${message}`).join("\n")}\n\n`;
 }
 
-function decodeObject(raw: { readonly [key: string]: JsonValue | undefined }, keys: KeySchema, path: string, context: DecodeContext): Definition {
+function decodeObject(
+  raw: { readonly [key: string]: JsonValue | undefined },
+  keys: KeySchema,
+  path: string,
+  context: DecodeContext,
+): Definition {
   const out: Record<string, Setting> = {};
   for (const [written, value] of Object.entries(raw)) {
     const named = getCanonicalKey(written, keys);
     // If a key appears in two spellings, the canonical one wins and the other is reported as
     // unknown.
-    const key = named !== undefined && named !== written && Object.hasOwn(raw, named) ? undefined : named;
+    const key =
+      named !== undefined && named !== written && Object.hasOwn(raw, named) ? undefined : named;
     const kind = key === undefined ? undefined : keys.kinds.get(key);
     if (key === undefined || kind === undefined) {
       context.unknown.push(join(path, written));
@@ -74,14 +88,29 @@ function getCanonicalKey(written: string, keys: KeySchema): string | undefined {
   return keys.kinds.has(lower) ? lower : keys.aliases.get(lower);
 }
 
-function decodeValue(raw: JsonValue, kind: SettingKind, path: string, context: DecodeContext): Setting | undefined {
+function decodeValue(
+  raw: JsonValue,
+  kind: SettingKind,
+  path: string,
+  context: DecodeContext,
+): Setting | undefined {
   const value = kind.kind === "list" || kind.kind === "opaque" ? raw : unwrapSingleton(raw);
   if (value === undefined || value === null) return undefined;
   switch (kind.kind) {
     case "string":
-      return typeof value === "string" ? value : addTypeError(`'${path}' expected type 'string', got unconvertible type '${goType(value, context)}'`, context);
+      return typeof value === "string"
+        ? value
+        : addTypeError(
+            `'${path}' expected type 'string', got unconvertible type '${goType(value, context)}'`,
+            context,
+          );
     case "bool":
-      return typeof value === "boolean" ? value : addTypeError(`'${path}' expected type 'bool', got unconvertible type '${goType(value, context)}'`, context);
+      return typeof value === "boolean"
+        ? value
+        : addTypeError(
+            `'${path}' expected type 'bool', got unconvertible type '${goType(value, context)}'`,
+            context,
+          );
     case "int":
     case "uint":
     case "uint32":
@@ -93,7 +122,11 @@ function decodeValue(raw: JsonValue, kind: SettingKind, path: string, context: D
     case "map":
       return decodeMap(value, kind.of, path, context);
     case "object":
-      if (!isObject(value)) return addTypeError(`'${path}' expected a map, got '${shortType(value, context)}'`, context);
+      if (!isObject(value))
+        return addTypeError(
+          `'${path}' expected a map, got '${shortType(value, context)}'`,
+          context,
+        );
       return decodeObject(value, kind.keys(), path, context);
     case "opaque":
       return opaque(value);
@@ -102,22 +135,43 @@ function decodeValue(raw: JsonValue, kind: SettingKind, path: string, context: D
   }
 }
 
-function decodeNumber(value: JsonValue, kind: "int" | "uint" | "uint32" | "uint64" | "float", path: string, context: DecodeContext): Setting | undefined {
+function decodeNumber(
+  value: JsonValue,
+  kind: "int" | "uint" | "uint32" | "uint64" | "float",
+  path: string,
+  context: DecodeContext,
+): Setting | undefined {
   if (typeof value !== "number" && typeof value !== "bigint") {
     const name = kind === "float" ? "float64" : kind;
-    return addTypeError(`'${path}' expected type '${name}', got unconvertible type '${goType(value, context)}'`, context);
+    return addTypeError(
+      `'${path}' expected type '${name}', got unconvertible type '${goType(value, context)}'`,
+      context,
+    );
   }
   const number = Number(value);
   if (kind === "float") return number;
   const whole = Math.trunc(number);
   if (kind !== "int" && whole < 0)
-    return addTypeError(`cannot parse '${path}', ${context.numberName === "int" && Number.isInteger(number) ? whole : number.toFixed(6)} overflows uint`, context);
-  if (!Number.isSafeInteger(whole)) return addTypeError(`cannot parse '${path}', ${value} is too large`, context);
+    return addTypeError(
+      `cannot parse '${path}', ${context.numberName === "int" && Number.isInteger(number) ? whole : number.toFixed(6)} overflows uint`,
+      context,
+    );
+  if (!Number.isSafeInteger(whole))
+    return addTypeError(`cannot parse '${path}', ${value} is too large`, context);
   return whole;
 }
 
-function decodeList(value: JsonValue, of: SettingKind, path: string, context: DecodeContext): Setting | undefined {
-  if (!Array.isArray(value)) return addTypeError(`'${path}': source data must be an array or slice, got ${shortType(value, context)}`, context);
+function decodeList(
+  value: JsonValue,
+  of: SettingKind,
+  path: string,
+  context: DecodeContext,
+): Setting | undefined {
+  if (!Array.isArray(value))
+    return addTypeError(
+      `'${path}': source data must be an array or slice, got ${shortType(value, context)}`,
+      context,
+    );
   const out: Setting[] = [];
   for (const [at, item] of (value as readonly JsonValue[]).entries()) {
     const decoded = decodeValue(item, of, `${path}[${at}]`, context);
@@ -126,8 +180,14 @@ function decodeList(value: JsonValue, of: SettingKind, path: string, context: De
   return out;
 }
 
-function decodeMap(value: JsonValue, of: SettingKind, path: string, context: DecodeContext): Setting | undefined {
-  if (!isObject(value)) return addTypeError(`'${path}' expected a map, got '${shortType(value, context)}'`, context);
+function decodeMap(
+  value: JsonValue,
+  of: SettingKind,
+  path: string,
+  context: DecodeContext,
+): Setting | undefined {
+  if (!isObject(value))
+    return addTypeError(`'${path}' expected a map, got '${shortType(value, context)}'`, context);
   const out: [string, Setting][] = [];
   for (const [key, item] of Object.entries(value)) {
     if (item === undefined || item === null) continue;
@@ -174,12 +234,14 @@ function join(path: string, key: string): string {
 }
 
 function goType(value: JsonValue, context: DecodeContext): string {
-  if (typeof value === "object") return isList(value) ? "[]interface {}" : "map[string]interface {}";
+  if (typeof value === "object")
+    return isList(value) ? "[]interface {}" : "map[string]interface {}";
   return shortType(value, context);
 }
 
 function shortType(value: JsonValue, context: DecodeContext): string {
-  if (typeof value === "number" || typeof value === "bigint") return Number.isInteger(Number(value)) ? context.numberName : "float64";
+  if (typeof value === "number" || typeof value === "bigint")
+    return Number.isInteger(Number(value)) ? context.numberName : "float64";
   if (typeof value === "boolean") return "bool";
   if (typeof value === "string") return "string";
   return isList(value) ? "slice" : "map";

@@ -1,4 +1,4 @@
-import { type Definition, type Setting, buildSettingsTree } from "./settings.ts";
+import { buildSettingsTree, type Definition, type Setting } from "./settings.ts";
 import { SETTINGS } from "./table/index.ts";
 
 /**

@@ -1,4 +1,11 @@
-import { decodeServiceDefinition, toApiDefinition, JsonDecodeError, getServiceMetaError, getMeshServiceErrors, getWeightsError } from "../../model/index.ts";
+import {
+  decodeServiceDefinition,
+  getMeshServiceErrors,
+  getServiceMetaError,
+  getWeightsError,
+  JsonDecodeError,
+  toApiDefinition,
+} from "../../model/index.ts";
 import { ConfigError, listErrors } from "./decode.ts";
 import type { ConfigReader } from "./reader.ts";
 import { type Definition, isList, isTree, type Setting } from "./settings.ts";
@@ -10,28 +17,36 @@ const CHECK_DURATIONS = ["interval", "timeout", "ttl", "deregister_critical_serv
  * using Consul's messages.
  */
 export function checkDefinitions(from: ConfigReader): void {
-  for (const check of [...from.trees("checks"), ...from.trees("check")]) checkDurations(from, check);
-  for (const service of [...from.trees("services"), ...from.trees("service")]) checkService(from, service);
+  for (const check of [...from.trees("checks"), ...from.trees("check")])
+    checkDurations(from, check);
+  for (const service of [...from.trees("services"), ...from.trees("service")])
+    checkService(from, service);
 }
 
 function checkService(from: ConfigReader, service: Definition): void {
   const name = typeof service["name"] === "string" ? service["name"] : "";
   const errors = from.errors.length;
   for (const check of getBlocks(service, "check", "checks")) checkDurations(from, check);
-  const meta = getServiceMetaError(toStringMap(service["meta"]), typeof service["kind"] === "string" ? service["kind"] : "");
+  const meta = getServiceMetaError(
+    toStringMap(service["meta"]),
+    typeof service["kind"] === "string" ? service["kind"] : "",
+  );
   if (meta !== undefined) from.errors.push(`invalid meta for service ${name}: ${meta}`);
   const weights = readWeights(service["weights"]);
   const weight = getWeightsError(weights);
-  if (weight !== undefined) from.errors.push(`Invalid weight definition for service ${name}: ${weight}`);
+  if (weight !== undefined)
+    from.errors.push(`Invalid weight definition for service ${name}: ${weight}`);
   const sidecar = isTree(service["connect"]) ? service["connect"]["sidecar_service"] : undefined;
   if (isTree(sidecar)) {
-    if (typeof sidecar["id"] === "string" && sidecar["id"] !== "") from.errors.push("sidecar_service can't specify an ID");
+    if (typeof sidecar["id"] === "string" && sidecar["id"] !== "")
+      from.errors.push("sidecar_service can't specify an ID");
     if (isTree(sidecar["connect"]) && sidecar["connect"]["sidecar_service"] !== undefined)
       from.errors.push("sidecar_service can't have a nested sidecar_service");
   }
   if (from.errors.length > errors) return;
   const proxyErrors = getProxyErrors(service);
-  if (proxyErrors.length > 0) throw new ConfigError(`service ${JSON.stringify(name)}: ${listErrors(proxyErrors)}`);
+  if (proxyErrors.length > 0)
+    throw new ConfigError(`service ${JSON.stringify(name)}: ${listErrors(proxyErrors)}`);
 }
 
 function checkDurations(from: ConfigReader, check: Definition): void {
@@ -51,14 +66,22 @@ function getProxyErrors(service: Definition): readonly string[] {
 }
 
 /** Reads service weights. As in Consul, an omitted weight defaults to 1. */
-function readWeights(value: Setting | undefined): { readonly passing: number; readonly warning: number } | undefined {
+function readWeights(
+  value: Setting | undefined,
+): { readonly passing: number; readonly warning: number } | undefined {
   if (!isTree(value)) return undefined;
   const { passing = 1, warning = 1 } = value;
   return { passing: Number(passing), warning: Number(warning) };
 }
 
 function toStringMap(value: Setting | undefined): Readonly<Record<string, string>> {
-  return isTree(value) ? Object.fromEntries(Object.entries(value).filter((pair): pair is [string, string] => typeof pair[1] === "string")) : {};
+  return isTree(value)
+    ? Object.fromEntries(
+        Object.entries(value).filter(
+          (pair): pair is [string, string] => typeof pair[1] === "string",
+        ),
+      )
+    : {};
 }
 
 function getBlocks(tree: Definition, ...keys: readonly string[]): readonly Definition[] {

@@ -1,8 +1,8 @@
 import { DurationError, durationToMs, parseDuration } from "../../lib/util/duration.ts";
-import { stripIpBrackets, ipFamily, joinHostPort, type ListenAddress } from "./ip.ts";
+import { ipFamily, joinHostPort, type ListenAddress, stripIpBrackets } from "./ip.ts";
 import type { ConfigReader } from "./reader.ts";
 import { DNS, SOA } from "./table/dns.ts";
-import { type SettingValues, readSettings } from "./table/entry.ts";
+import { readSettings, type SettingValues } from "./table/entry.ts";
 
 /**
  * DNS settings (Consul's `dns_config`). Durations are in milliseconds, except TTLs, which are in
@@ -39,7 +39,12 @@ function normalizeDomain(text: string): string {
 }
 
 function serviceTtls(from: ConfigReader): Readonly<Record<string, number>> {
-  return Object.fromEntries(Object.entries(from.stringMap("dns_config.service_ttl")).map(([service, text]) => [service, seconds(ttlMs(text))]));
+  return Object.fromEntries(
+    Object.entries(from.stringMap("dns_config.service_ttl")).map(([service, text]) => [
+      service,
+      seconds(ttlMs(text)),
+    ]),
+  );
 }
 
 /** Parses a TTL. Returns 0 for an invalid duration, which `section-rules.ts` reports. */

@@ -1,6 +1,6 @@
 import { ConfigError } from "./decode.ts";
 import type { SettingKind } from "./schema/kinds.ts";
-import { type Definition, type Setting, buildSettingsTree } from "./settings.ts";
+import { buildSettingsTree, type Definition, type Setting } from "./settings.ts";
 import type { SettingEntry } from "./table/entry.ts";
 import { SETTINGS } from "./table/index.ts";
 
@@ -19,9 +19,21 @@ export interface AgentFlag {
 
 /** Flags that select configuration sources instead of setting a key. */
 const SOURCES: readonly AgentFlag[] = [
-  flag("config-dir", "strings", "Directory of .json and .hcl configuration files, which are loaded in alphabetical order. Can be specified multiple times."),
-  flag("config-file", "strings", "Path to a .json or .hcl configuration file. Can be specified multiple times."),
-  flag("config-format", "string", "Parses all configuration files as 'json' or 'hcl', regardless of their extension."),
+  flag(
+    "config-dir",
+    "strings",
+    "Directory of .json and .hcl configuration files, which are loaded in alphabetical order. Can be specified multiple times.",
+  ),
+  flag(
+    "config-file",
+    "strings",
+    "Path to a .json or .hcl configuration file. Can be specified multiple times.",
+  ),
+  flag(
+    "config-format",
+    "string",
+    "Parses all configuration files as 'json' or 'hcl', regardless of their extension.",
+  ),
   flag("dev", "bool", "Starts a development server that keeps all state in memory."),
   flag("hcl", "strings", "HCL configuration fragment. Can be specified multiple times."),
 ];
@@ -31,18 +43,31 @@ function flag(name: string, kind: AgentFlagKind, help: string): AgentFlag {
 }
 
 /** All flags of `consul agent` 1.8.7. */
-export const AGENT_FLAGS: readonly AgentFlag[] = [...SOURCES, ...buildFlags(SETTINGS.filter(({ own = false }) => !own))].sort((a, b) =>
-  a.name < b.name ? -1 : 1,
-);
+export const AGENT_FLAGS: readonly AgentFlag[] = [
+  ...SOURCES,
+  ...buildFlags(SETTINGS.filter(({ own = false }) => !own)),
+].sort((a, b) => (a.name < b.name ? -1 : 1));
 
 /** Flags that are specific to Kvorum. */
-export const KVORUM_AGENT_FLAGS: readonly AgentFlag[] = buildFlags(SETTINGS.filter(({ own = false }) => own));
+export const KVORUM_AGENT_FLAGS: readonly AgentFlag[] = buildFlags(
+  SETTINGS.filter(({ own = false }) => own),
+);
 
 function buildFlags(settings: readonly SettingEntry[]): readonly AgentFlag[] {
   return settings.flatMap(({ flag: name, key, about, kind }) => {
     if (name === undefined) return [];
     const how = flagKind(kind);
-    return [{ name, kind: how, key, help: how === "strings" || how === "pairs" ? `${about} Can be specified multiple times.` : about }];
+    return [
+      {
+        name,
+        kind: how,
+        key,
+        help:
+          how === "strings" || how === "pairs"
+            ? `${about} Can be specified multiple times.`
+            : about,
+      },
+    ];
   });
 }
 
@@ -70,7 +95,8 @@ export function flagsToSettings(values: FlagValues): Definition {
 }
 
 function parsePairs(value: string | number | boolean | readonly string[]): Setting {
-  if (typeof value !== "object") throw new ConfigError(`-node-meta takes key:value, not "${String(value)}"`);
+  if (typeof value !== "object")
+    throw new ConfigError(`-node-meta takes key:value, not "${String(value)}"`);
   return Object.fromEntries(
     value.map((text) => {
       const colon = text.indexOf(":");

@@ -5,7 +5,7 @@ import type { ListInterfaces } from "./interfaces.ts";
 import { joinHostPort } from "./ip.ts";
 import type { ConfigReader } from "./reader.ts";
 import type { GossipSettings, PoolSettings, Ports } from "./runtime.ts";
-import { type SettingEntry, type SettingValues, readSettings } from "./table/entry.ts";
+import { readSettings, type SettingEntry, type SettingValues } from "./table/entry.ts";
 import { COORDINATES, LAN_TIMING, RECONNECT, WAN_TIMING } from "./table/gossip.ts";
 
 interface GossipAddresses {
@@ -23,7 +23,19 @@ const RECONNECT_MIN_MS = 8 * 3_600_000;
  */
 export function gossipSettings(
   from: ConfigReader,
-  { ports, places, interfaces, devMode, server }: { ports: Ports; places: GossipAddresses; interfaces: ListInterfaces; devMode: boolean; server: boolean },
+  {
+    ports,
+    places,
+    interfaces,
+    devMode,
+    server,
+  }: {
+    ports: Ports;
+    places: GossipAddresses;
+    interfaces: ListInterfaces;
+    devMode: boolean;
+    server: boolean;
+  },
 ): GossipSettings {
   const pool = (kind: "lan" | "wan", advertise: string): PoolSettings | undefined => {
     const port = kind === "lan" ? ports.serfLan : ports.serfWan;
@@ -51,7 +63,9 @@ export function gossipSettings(
 
 /** Drops values of 0 or less, so that the pool's default timing applies. */
 function toTimingOverrides(configured: SettingValues<typeof LAN_TIMING>): PoolSettings["timing"] {
-  return Object.fromEntries(Object.entries(configured).map(([name, value]) => [name, value > 0 ? value : undefined])) as unknown as PoolSettings["timing"];
+  return Object.fromEntries(
+    Object.entries(configured).map(([name, value]) => [name, value > 0 ? value : undefined]),
+  ) as unknown as PoolSettings["timing"];
 }
 
 function reconnectTimeout(from: ConfigReader, { key, read }: SettingEntry<number>): number {
@@ -63,6 +77,7 @@ function reconnectTimeout(from: ConfigReader, { key, read }: SettingEntry<number
 function cidrs(from: ConfigReader, key: string): readonly string[] {
   const configured = from.strings(key);
   const invalid = configured.filter((cidr) => parseCidr(cidr) === undefined);
-  if (invalid.length > 0) throw new ConfigError(`${key}: ${listErrors(invalid.map((cidr) => `invalid cidr: ${cidr}`))}`);
+  if (invalid.length > 0)
+    throw new ConfigError(`${key}: ${listErrors(invalid.map((cidr) => `invalid cidr: ${cidr}`))}`);
   return configured;
 }

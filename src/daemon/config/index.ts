@@ -6,12 +6,25 @@ export { debugConfig } from "./debug-config.ts";
 export { ConfigError } from "./decode.ts";
 export type { DnsConfig } from "./dns.ts";
 export { getKeysRequiringRestart } from "./effects.ts";
-export { AGENT_FLAGS, type AgentFlag, type AgentFlagKind, type FlagValues, KVORUM_AGENT_FLAGS } from "./flags.ts";
+export {
+  AGENT_FLAGS,
+  type AgentFlag,
+  type AgentFlagKind,
+  type FlagValues,
+  KVORUM_AGENT_FLAGS,
+} from "./flags.ts";
 export type { ListInterfaces, NetInterface } from "./interfaces.ts";
 export { inNetwork, ipFamily, joinHostPort, type ListenAddress } from "./ip.ts";
-export { type ConfigFiles, type LoadRequest, loadConfig, loadDefinitions, type ConfigOverride, parseSource } from "./load.ts";
+export {
+  type ConfigFiles,
+  type ConfigOverride,
+  type LoadRequest,
+  loadConfig,
+  loadDefinitions,
+  parseSource,
+} from "./load.ts";
+export { diskFiles, thisHost } from "./local-host.ts";
 export type * from "./runtime.ts";
 export type { Definition, Setting } from "./settings.ts";
 export { expandAddressTemplate } from "./sockaddr/template.ts";
-export { diskFiles, thisHost } from "./local-host.ts";
 export type { InterfaceTls, TlsSettings } from "./tls.ts";

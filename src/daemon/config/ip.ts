@@ -1,5 +1,5 @@
 import { isIP } from "node:net";
-import { parseIpBytes, ipToBigInt } from "../../lib/util/ip.ts";
+import { ipToBigInt, parseIpBytes } from "../../lib/util/ip.ts";
 import { containsAddress, parseCidr } from "../../lib/util/subnet.ts";
 
 /**

@@ -55,7 +55,10 @@ const FOREIGN_SECTIONS = ["ui_config", "rpc"];
  * Translates keys from other Consul versions to their canonical names. Also returns the paths of
  * keys that have no equivalent.
  */
-export function translateKeyAliases(raw: JsonObject): { readonly settings: JsonObject; readonly unknown: readonly string[] } {
+export function translateKeyAliases(raw: JsonObject): {
+  readonly settings: JsonObject;
+  readonly unknown: readonly string[];
+} {
   const settings: Tree = { ...raw };
   for (const { from, to, value = (same: JsonValue) => same } of KEY_ALIASES) {
     const path = from.split(".");
@@ -63,11 +66,18 @@ export function translateKeyAliases(raw: JsonObject): { readonly settings: JsonO
     const converted = found === undefined || found === null ? undefined : value(unwrapBlock(found));
     if (converted === undefined) continue;
     take(settings, path);
-    if (to !== undefined && getAtPath(settings, to.split(".")) === undefined) put(settings, to.split("."), converted);
+    if (to !== undefined && getAtPath(settings, to.split(".")) === undefined)
+      put(settings, to.split("."), converted);
   }
-  for (const key of Object.keys(settings)) if (DEFINITIONS.has(key.toLowerCase())) settings[key] = withArgs(key, settings[key] ?? null);
-  const tlsDefaults = isJsonObject(unwrapBlock(getAtPath(settings, ["tls"]) ?? null)) ? take(settings, ["tls", "defaults"]) : undefined;
-  const unknown = [...getLeafPaths(tlsDefaults, "tls.defaults"), ...FOREIGN_SECTIONS.flatMap((name) => getLeafPaths(take(settings, [name]), name))];
+  for (const key of Object.keys(settings))
+    if (DEFINITIONS.has(key.toLowerCase())) settings[key] = withArgs(key, settings[key] ?? null);
+  const tlsDefaults = isJsonObject(unwrapBlock(getAtPath(settings, ["tls"]) ?? null))
+    ? take(settings, ["tls", "defaults"])
+    : undefined;
+  const unknown = [
+    ...getLeafPaths(tlsDefaults, "tls.defaults"),
+    ...FOREIGN_SECTIONS.flatMap((name) => getLeafPaths(take(settings, [name]), name)),
+  ];
   return { settings, unknown };
 }
 
@@ -85,15 +95,23 @@ function withArgs(key: string, value: JsonValue): JsonValue {
   if (!isJsonObject(value)) return value;
   const tree: Tree = { ...value };
   const script = getAtPath(tree, ["script"]);
-  if (CHECKS.has(key.toLowerCase()) && typeof script === "string" && getAtPath(tree, ["args"]) === undefined) {
+  if (
+    CHECKS.has(key.toLowerCase()) &&
+    typeof script === "string" &&
+    getAtPath(tree, ["args"]) === undefined
+  ) {
     take(tree, ["script"]);
     tree["args"] = ["sh", "-c", script];
   }
-  for (const inner of Object.keys(tree)) if (DEFINITIONS.has(inner.toLowerCase())) tree[inner] = withArgs(inner, tree[inner] ?? null);
+  for (const inner of Object.keys(tree))
+    if (DEFINITIONS.has(inner.toLowerCase())) tree[inner] = withArgs(inner, tree[inner] ?? null);
   return tree;
 }
 
-function getAtPath(tree: JsonObject, [name = "", ...rest]: readonly string[]): JsonValue | undefined {
+function getAtPath(
+  tree: JsonObject,
+  [name = "", ...rest]: readonly string[],
+): JsonValue | undefined {
   const key = findKey(tree, name);
   const value = key === undefined ? undefined : tree[key];
   if (rest.length === 0 || value === undefined) return value;
@@ -135,14 +153,20 @@ function put(tree: Tree, [name = "", ...rest]: readonly string[], value: JsonVal
 function getLeafPaths(value: JsonValue | undefined, path: string): readonly string[] {
   if (value === undefined || value === null) return [];
   const inner = unwrapBlock(value);
-  return isJsonObject(inner) ? Object.entries(inner).flatMap(([key, each]) => getLeafPaths(each, `${path}.${key}`)) : [path];
+  return isJsonObject(inner)
+    ? Object.entries(inner).flatMap(([key, each]) => getLeafPaths(each, `${path}.${key}`))
+    : [path];
 }
 
 function findKey(tree: JsonObject, name: string): string | undefined {
-  return Object.hasOwn(tree, name) ? name : Object.keys(tree).find((key) => key.toLowerCase() === name);
+  return Object.hasOwn(tree, name)
+    ? name
+    : Object.keys(tree).find((key) => key.toLowerCase() === name);
 }
 
 /** Unwraps an HCL block, which is parsed as a one-element list. */
 function unwrapBlock(value: JsonValue): JsonValue {
-  return isJsonArray(value) && value.length === 1 && isJsonObject(value[0] ?? null) ? (value[0] ?? null) : value;
+  return isJsonArray(value) && value.length === 1 && isJsonObject(value[0] ?? null)
+    ? (value[0] ?? null)
+    : value;
 }

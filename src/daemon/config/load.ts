@@ -47,18 +47,36 @@ export interface ConfigOverride {
  * specified (a directory's files by name), flags, and `-hcl` fragments. Rejects with a
  * `ConfigError` that names the file and key.
  */
-export async function loadConfig({ flags, files, host, override }: LoadRequest): Promise<RuntimeConfig> {
+export async function loadConfig({
+  flags,
+  files,
+  host,
+  override,
+}: LoadRequest): Promise<RuntimeConfig> {
   const format = parseFormat(flags.get("config-format"));
   const read: Source[] = [];
   const skipped: string[] = [];
-  for (const path of toStringList(flags.get("config-file"))) read.push(...(await readPath(path, { files, format, skipped })));
-  const hcl = toStringList(flags.get("hcl")).map((text, at) => parseSource(`flags-${at}.hcl`, text, "hcl"));
+  for (const path of toStringList(flags.get("config-file")))
+    read.push(...(await readPath(path, { files, format, skipped })));
+  const hcl = toStringList(flags.get("hcl")).map((text, at) =>
+    parseSource(`flags-${at}.hcl`, text, "hcl"),
+  );
   const fromFlags = flagsToSettings(flags);
-  const settings = listsFirst(fromFlags, [...read.map((source) => source.settings), fromFlags, ...hcl.map((source) => source.settings)]);
-  const config = buildConfig({ settings: applyOverride(settings, override), devMode: flags.get("dev") === true, host });
+  const settings = listsFirst(fromFlags, [
+    ...read.map((source) => source.settings),
+    fromFlags,
+    ...hcl.map((source) => source.settings),
+  ]);
+  const config = buildConfig({
+    settings: applyOverride(settings, override),
+    devMode: flags.get("dev") === true,
+    host,
+  });
   if (config.dataDir !== "" && (await files.kind(config.dataDir)) === "file")
     throw new ConfigError(`data_dir ${JSON.stringify(config.dataDir)} is not a directory`);
-  return skipped.length === 0 ? config : Object.freeze({ ...config, warnings: Object.freeze([...skipped, ...config.warnings]) });
+  return skipped.length === 0
+    ? config
+    : Object.freeze({ ...config, warnings: Object.freeze([...skipped, ...config.warnings]) });
 }
 
 /**
@@ -66,10 +84,14 @@ export async function loadConfig({ flags, files, host, override }: LoadRequest):
  * body of an API registration request: one service without an enclosing `service` key. Rejects with
  * a `ConfigError` that names the file and key.
  */
-export async function loadDefinitions(paths: readonly string[], files: ConfigFiles): Promise<Pick<RuntimeConfig, "services" | "checks" | "warnings">> {
+export async function loadDefinitions(
+  paths: readonly string[],
+  files: ConfigFiles,
+): Promise<Pick<RuntimeConfig, "services" | "checks" | "warnings">> {
   const read: Source[] = [];
   const skipped: string[] = [];
-  for (const path of paths) read.push(...(await readPath(path, { files, format: undefined, skipped, bodies: true })));
+  for (const path of paths)
+    read.push(...(await readPath(path, { files, format: undefined, skipped, bodies: true })));
   const each = read.map(({ settings }) => new ConfigReader(settings));
   return {
     warnings: skipped,
@@ -78,10 +100,15 @@ export async function loadDefinitions(paths: readonly string[], files: ConfigFil
   };
 }
 
-function applyOverride(sources: readonly Definition[], override: ConfigOverride | undefined): readonly Definition[] {
+function applyOverride(
+  sources: readonly Definition[],
+  override: ConfigOverride | undefined,
+): readonly Definition[] {
   if (override === undefined) return sources;
   const { drop, defaults, settings } = override;
-  const kept = sources.map((source) => Object.fromEntries(Object.entries(source).filter(([key]) => !drop.includes(key))));
+  const kept = sources.map((source) =>
+    Object.fromEntries(Object.entries(source).filter(([key]) => !drop.includes(key))),
+  );
   return [defaults, ...kept, settings];
 }
 
@@ -92,7 +119,8 @@ function applyOverride(sources: readonly Definition[], override: ConfigOverride 
 function listsFirst(flags: Definition, inOrder: readonly Definition[]): readonly Definition[] {
   const lists: Record<string, Definition[string]> = {};
   const rest: Record<string, Definition[string]> = {};
-  for (const [key, value] of Object.entries(flags)) (Array.isArray(value) ? lists : rest)[key] = value;
+  for (const [key, value] of Object.entries(flags))
+    (Array.isArray(value) ? lists : rest)[key] = value;
   return [lists, ...inOrder.map((settings) => (settings === flags ? rest : settings))];
 }
 
@@ -109,33 +137,46 @@ interface ReadOptions {
 async function readPath(path: string, options: ReadOptions): Promise<readonly Source[]> {
   const { files } = options;
   const kind = await files.kind(path);
-  if (kind === "none") throw new ConfigError(`config: Open failed on ${path}. open ${path}: no such file or directory`);
+  if (kind === "none")
+    throw new ConfigError(
+      `config: Open failed on ${path}. open ${path}: no such file or directory`,
+    );
   if (kind === "file") return readFile(path, options, true);
   const found: Source[] = [];
   for (const name of [...(await files.list(path))].sort()) {
     const inner = `${path.replace(/\/+$/, "")}/${name}`.replace(/^(\.\/+)+/, "");
-    if ((await files.kind(inner)) === "file") found.push(...(await readFile(inner, options, false)));
+    if ((await files.kind(inner)) === "file")
+      found.push(...(await readFile(inner, options, false)));
   }
   return found;
 }
 
 /** `isNamed` means that the user named the file itself, rather than its directory. */
-async function readFile(path: string, { files, format, skipped, bodies = false }: ReadOptions, isNamed: boolean): Promise<readonly Source[]> {
+async function readFile(
+  path: string,
+  { files, format, skipped, bodies = false }: ReadOptions,
+  isNamed: boolean,
+): Promise<readonly Source[]> {
   const chosen = format ?? formatFromExtension(isNamed ? path.toLowerCase() : path);
   if (chosen === undefined && !(isNamed && bodies)) {
-    skipped.push(`skipping file ${path}, extension must be .hcl or .json, or config format must be set`);
+    skipped.push(
+      `skipping file ${path}, extension must be .hcl or .json, or config format must be set`,
+    );
     return [];
   }
   const content = await files.read(path);
-  if (content.length > MAX_CONFIG_FILE_BYTES) throw new ConfigError(`config: ${path} is larger than ${MAX_CONFIG_FILE_BYTES} bytes`);
-  const parse = (text: string): Source => parseSource(path, text, chosen ?? (/^\s*\{/.test(text) ? "json" : "hcl"), bodies);
+  if (content.length > MAX_CONFIG_FILE_BYTES)
+    throw new ConfigError(`config: ${path} is larger than ${MAX_CONFIG_FILE_BYTES} bytes`);
+  const parse = (text: string): Source =>
+    parseSource(path, text, chosen ?? (/^\s*\{/.test(text) ? "json" : "hcl"), bodies);
   try {
     return [parse(decodeText(content, path))];
   } catch (error) {
     if (!(error instanceof FileError)) throw error;
     // Invalid UTF-8 in a comment does no harm, and must not stop an agent after an upgrade.
     const lossy = content.toString("utf8");
-    const isInCommentsOnly = chosen === "hcl" && !lossy.replace(/^\s*(#|\/\/).*/gm, "").includes("\ufffd");
+    const isInCommentsOnly =
+      chosen === "hcl" && !lossy.replace(/^\s*(#|\/\/).*/gm, "").includes("\ufffd");
     if (isInCommentsOnly) return [parse(lossy.replaceAll("\r\n", "\n"))];
     throw new ConfigError(error.message, { cause: error });
   }
@@ -146,9 +187,14 @@ export function parseSource(name: string, text: string, format: Format, bodies =
   try {
     const raw = format === "hcl" ? parseHcl(text) : parseJsonSettings(text);
     // A bare service definition is validated later, by its consumer.
-    return { name, settings: bodies && isBareService(raw) ? { service: raw as Definition } : decodeConfig(raw, format) };
+    return {
+      name,
+      settings:
+        bodies && isBareService(raw) ? { service: raw as Definition } : decodeConfig(raw, format),
+    };
   } catch (error) {
-    if (error instanceof ConfigError || error instanceof HclError) throw new ConfigError(`failed to parse ${name}: ${error.message}`, { cause: error });
+    if (error instanceof ConfigError || error instanceof HclError)
+      throw new ConfigError(`failed to parse ${name}: ${error.message}`, { cause: error });
     throw error;
   }
 }

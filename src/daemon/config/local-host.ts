@@ -9,7 +9,12 @@ import type { ConfigFiles } from "./load.ts";
 import { findNoCarrierAddresses, readNetTables } from "./no-carrier-interfaces.ts";
 
 /** The `Host` implementation for the local machine. */
-export const thisHost: Host = { hostName: hostname, interfaces: listInterfaces, openFilesMax, lastAddress };
+export const thisHost: Host = {
+  hostName: hostname,
+  interfaces: listInterfaces,
+  openFilesMax,
+  lastAddress,
+};
 
 function lastAddress(dataDir: string): string | undefined {
   return dataDir === "" ? undefined : tryReadFile(`${dataDir}/${LAST_ADDRESS_FILE}`)?.trim();
@@ -21,7 +26,12 @@ export const diskFiles: ConfigFiles = {
     try {
       return (await stat(path)).isDirectory() ? "folder" : "file";
     } catch (error) {
-      if (error instanceof Error && "code" in error && (error.code === "ENOENT" || error.code === "ENOTDIR")) return "none";
+      if (
+        error instanceof Error &&
+        "code" in error &&
+        (error.code === "ENOENT" || error.code === "ENOTDIR")
+      )
+        return "none";
       throw toFileError(error, "stat", path);
     }
   },
@@ -44,7 +54,8 @@ function openFilesMax(): number | undefined {
 function listInterfaces(): readonly NetInterface[] {
   const routed = defaultRouteInterface();
   const order = interfaceNames();
-  const position = (name: string): number => (order.includes(name) ? order.indexOf(name) : order.length);
+  const position = (name: string): number =>
+    order.includes(name) ? order.indexOf(name) : order.length;
   const withCarrier = Object.entries(networkInterfaces()).flatMap(([name, addresses = []]) =>
     addresses.map(({ address, family, cidr, internal }) => ({
       name,
@@ -56,16 +67,29 @@ function listInterfaces(): readonly NetInterface[] {
       ...readFlags(name),
     })),
   );
-  return [...withCarrier, ...withoutCarrier(withCarrier, order)].sort((a, b) => position(a.name) - position(b.name));
+  return [...withCarrier, ...withoutCarrier(withCarrier, order)].sort(
+    (a, b) => position(a.name) - position(b.name),
+  );
 }
 
 /** Returns the addresses of interfaces that are up but have no carrier. */
-function withoutCarrier(withCarrier: readonly NetInterface[], names: readonly string[]): readonly NetInterface[] {
-  const noCarrierNames = names.filter((name) => !withCarrier.some((one) => one.name === name) && readFlags(name).flags?.up !== false);
+function withoutCarrier(
+  withCarrier: readonly NetInterface[],
+  names: readonly string[],
+): readonly NetInterface[] {
+  const noCarrierNames = names.filter(
+    (name) => !withCarrier.some((one) => one.name === name) && readFlags(name).flags?.up !== false,
+  );
   // The common case. Skip the routing tables, which can be large on a router.
   if (noCarrierNames.length === 0) return [];
   const known = withCarrier.map(({ address }) => address);
-  return findNoCarrierAddresses(readNetTables(), noCarrierNames, known).map((one) => ({ ...one, loopback: false, defaultRoute: false, noCarrier: true, ...readFlags(one.name) }));
+  return findNoCarrierAddresses(readNetTables(), noCarrierNames, known).map((one) => ({
+    ...one,
+    loopback: false,
+    defaultRoute: false,
+    noCarrier: true,
+    ...readFlags(one.name),
+  }));
 }
 
 /** Interface flags from Linux's if.h. */
@@ -78,12 +102,21 @@ function readFlags(name: string): Pick<NetInterface, "flags"> {
   const bits = Number(tryReadFile(`/sys/class/net/${name}/flags`) ?? Number.NaN);
   if (Number.isNaN(bits)) return {};
   const has = (bit: number): boolean => (bits & bit) !== 0;
-  return { flags: { up: has(IFF_UP), broadcast: has(IFF_BROADCAST), pointToPoint: has(IFF_POINTOPOINT), multicast: has(IFF_MULTICAST) } };
+  return {
+    flags: {
+      up: has(IFF_UP),
+      broadcast: has(IFF_BROADCAST),
+      pointToPoint: has(IFF_POINTOPOINT),
+      multicast: has(IFF_MULTICAST),
+    },
+  };
 }
 
 /** Returns the interface names in the kernel's order, or an empty list if they are unavailable. */
 function interfaceNames(): readonly string[] {
-  return [...(tryReadFile("/proc/net/dev") ?? "").matchAll(/^\s*([^:\s]+):/gm)].flatMap(([, name]) => name ?? []);
+  return [...(tryReadFile("/proc/net/dev") ?? "").matchAll(/^\s*([^:\s]+):/gm)].flatMap(
+    ([, name]) => name ?? [],
+  );
 }
 
 /**
@@ -107,5 +140,7 @@ function defaultRouteInterface(): string | undefined {
     .split("\n")
     .slice(1)
     .map((line) => line.split("\t"));
-  return rows.find(([, destination, , , , , , mask]) => destination === "00000000" && mask === "00000000")?.[0];
+  return rows.find(
+    ([, destination, , , , , , mask]) => destination === "00000000" && mask === "00000000",
+  )?.[0];
 }

@@ -22,7 +22,8 @@ export function mergeSettings(sources: readonly Definition[]): Definition {
 
 function mergeTwo(before: Definition, after: Definition): Definition {
   const out = new Map<string, Setting>(Object.entries(before));
-  for (const [key, value] of Object.entries(after)) out.set(key, REPLACED_KEYS.has(key) ? value : mergeSetting(out.get(key), value));
+  for (const [key, value] of Object.entries(after))
+    out.set(key, REPLACED_KEYS.has(key) ? value : mergeSetting(out.get(key), value));
   return Object.fromEntries(out);
 }
 

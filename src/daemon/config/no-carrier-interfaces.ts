@@ -20,9 +20,19 @@ export interface NetTables {
  * which Node omits from its list. `noCarrierNames` lists those interfaces, and `known` lists the
  * addresses that Node did report.
  */
-export function findNoCarrierAddresses(tables: NetTables, noCarrierNames: readonly string[], known: readonly string[]): readonly NoCarrierAddress[] {
+export function findNoCarrierAddresses(
+  tables: NetTables,
+  noCarrierNames: readonly string[],
+  known: readonly string[],
+): readonly NoCarrierAddress[] {
   const taken = new Set(known);
-  const local = [...new Set([...tables.trie.matchAll(/\|-- ([\d.]+)\n\s+\/32 host LOCAL/g)].map(([, address = ""]) => address))];
+  const local = [
+    ...new Set(
+      [...tables.trie.matchAll(/\|-- ([\d.]+)\n\s+\/32 host LOCAL/g)].map(
+        ([, address = ""]) => address,
+      ),
+    ),
+  ];
   const networks = parseNetworks(tables.routes);
   const found = local
     .filter((address) => !taken.has(address) && !address.startsWith("127."))
@@ -31,9 +41,21 @@ export function findNoCarrierAddresses(tables: NetTables, noCarrierNames: readon
       const network = networks.find(({ to, mask }) => (number & mask) >>> 0 === to);
       // An address without a subnet has no route that identifies its interface.
       const name = network?.name ?? (noCarrierNames.length === 1 ? noCarrierNames[0] : undefined);
-      return name === undefined || !noCarrierNames.includes(name) ? [] : [{ name, address, family: 4, prefixLength: network === undefined ? 32 : countMaskBits(network.mask) }];
+      return name === undefined || !noCarrierNames.includes(name)
+        ? []
+        : [
+            {
+              name,
+              address,
+              family: 4,
+              prefixLength: network === undefined ? 32 : countMaskBits(network.mask),
+            },
+          ];
     });
-  return [...found, ...parseIpv6Table(tables.ipv6).filter(({ name }) => noCarrierNames.includes(name))];
+  return [
+    ...found,
+    ...parseIpv6Table(tables.ipv6).filter(({ name }) => noCarrierNames.includes(name)),
+  ];
 }
 
 interface Network {
@@ -48,8 +70,15 @@ function parseNetworks(routes: string): readonly Network[] {
     .split("\n")
     .slice(1)
     .map((line) => line.trim().split(/\s+/))
-    .filter(([, , gateway, , , , , mask]) => gateway === "00000000" && mask !== undefined && mask !== "00000000")
-    .map(([name = "", to = "", , , , , , mask = ""]) => ({ name, to: fromHex(to), mask: fromHex(mask) }))
+    .filter(
+      ([, , gateway, , , , , mask]) =>
+        gateway === "00000000" && mask !== undefined && mask !== "00000000",
+    )
+    .map(([name = "", to = "", , , , , , mask = ""]) => ({
+      name,
+      to: fromHex(to),
+      mask: fromHex(mask),
+    }))
     .sort((a, b) => b.mask - a.mask);
 }
 
@@ -59,13 +88,24 @@ function parseIpv6Table(table: string): readonly NoCarrierAddress[] {
     if (bytes === undefined || name === undefined) return [];
     // Produces the canonical short form (RFC 5952).
     const url = new URL(`http://[${bytes.replace(/(.{4})(?!$)/g, "$1:")}]`);
-    return [{ name, address: url.hostname.slice(1, -1), family: 6, prefixLength: Number.parseInt(length ?? "", 16) }];
+    return [
+      {
+        name,
+        address: url.hostname.slice(1, -1),
+        family: 6,
+        prefixLength: Number.parseInt(length ?? "", 16),
+      },
+    ];
   });
 }
 
 /** Reads the network tables from `/proc`. They are empty on systems other than Linux. */
 export function readNetTables(): NetTables {
-  return { routes: readFileOrEmpty("/proc/net/route"), trie: readFileOrEmpty("/proc/net/fib_trie"), ipv6: readFileOrEmpty("/proc/net/if_inet6") };
+  return {
+    routes: readFileOrEmpty("/proc/net/route"),
+    trie: readFileOrEmpty("/proc/net/fib_trie"),
+    ipv6: readFileOrEmpty("/proc/net/if_inet6"),
+  };
 }
 
 function readFileOrEmpty(path: string): string {

@@ -1,5 +1,5 @@
 import { DurationError, durationToMs, parseDuration } from "../../lib/util/duration.ts";
-import { type Definition, isList, isTree, type Setting, getSetting } from "./settings.ts";
+import { type Definition, getSetting, isList, isTree, type Setting } from "./settings.ts";
 
 /** Reads typed values from validated settings by dotted key, and collects errors and warnings. */
 export class ConfigReader {
@@ -72,7 +72,9 @@ export class ConfigReader {
   stringMap(key: string): Readonly<Record<string, string>> {
     const value = getSetting(this.settings, key);
     if (!isTree(value)) return {};
-    return Object.fromEntries(Object.entries(value).filter((pair): pair is [string, string] => typeof pair[1] === "string"));
+    return Object.fromEntries(
+      Object.entries(value).filter((pair): pair is [string, string] => typeof pair[1] === "string"),
+    );
   }
 
   trees(key: string): readonly Definition[] {

@@ -102,7 +102,9 @@ export interface EngineSettings {
   readonly spareSandboxes: number;
   /** Selects whether the agent or the kernel forwards connections from published ports to tasks. */
   readonly publishPath: "auto" | "agent" | "kernel";
-  /** CIDR blocks that may connect to the node ports of tasks, in addition to the cluster's nodes. */
+  /**
+   * CIDR blocks that may connect to the node ports of tasks, in addition to the cluster's nodes.
+   */
   readonly taskPortAllowedCidrs: readonly string[];
 }
 

@@ -6,7 +6,9 @@ import { SETTINGS } from "./table/index.ts";
 /** The `tls_cipher_suites` values that Consul 1.8.7 accepts, determined by testing each one. */
 const CIPHERS: ReadonlySet<string> = new Set(
   ["RSA", "ECDSA"].flatMap((by) =>
-    words("AES_128_CBC_SHA AES_256_CBC_SHA AES_128_CBC_SHA256 AES_128_GCM_SHA256 AES_256_GCM_SHA384").map((how) => `TLS_ECDHE_${by}_WITH_${how}`),
+    words(
+      "AES_128_CBC_SHA AES_256_CBC_SHA AES_128_CBC_SHA256 AES_128_GCM_SHA256 AES_256_GCM_SHA384",
+    ).map((how) => `TLS_ECDHE_${by}_WITH_${how}`),
   ),
 );
 
@@ -19,7 +21,10 @@ export function checkSections(from: ConfigReader): void {
   for (const { key } of SETTINGS.filter((setting) => setting.key.endsWith("tls_cipher_suites"))) {
     const ciphers = from.string(key).split(",");
     for (const cipher of ciphers.map((name) => name.trim())) {
-      if (cipher !== "" && !CIPHERS.has(cipher)) from.errors.push(`${key}: invalid tls cipher suites: unsupported cipher ${JSON.stringify(cipher)}`);
+      if (cipher !== "" && !CIPHERS.has(cipher))
+        from.errors.push(
+          `${key}: invalid tls cipher suites: unsupported cipher ${JSON.stringify(cipher)}`,
+        );
     }
   }
 }
@@ -30,11 +35,14 @@ export function checkSections(from: ConfigReader): void {
  */
 export function checkCombinations(from: ConfigReader, datacenter: string): void {
   for (const recursor of from.strings("recursors")) {
-    if (ipFamily(recursor) !== undefined && isAnyAddress(recursor)) throw new ConfigError("DNS recursor address cannot be 0.0.0.0, :: or [::]");
+    if (ipFamily(recursor) !== undefined && isAnyAddress(recursor))
+      throw new ConfigError("DNS recursor address cannot be 0.0.0.0, :: or [::]");
   }
   for (const range of ["proxy", "sidecar", "expose"]) {
     if (from.number(`ports.${range}_max_port`, 0) < from.number(`ports.${range}_min_port`, 0))
-      throw new ConfigError(`${range}_min_port must be less than ${range}_max_port. To disable, set both to zero.`);
+      throw new ConfigError(
+        `${range}_min_port must be less than ${range}_max_port. To disable, set both to zero.`,
+      );
   }
   for (const key of ["cache.entry_fetch_max_burst", "cache.entry_fetch_rate"]) {
     const value = from.number(key, 1);
@@ -42,9 +50,11 @@ export function checkCombinations(from: ConfigReader, datacenter: string): void 
   }
   for (const segment of from.trees("segments")) {
     const { name = "", port = 0 } = segment;
-    if (typeof port !== "number" || port <= 0) throw new ConfigError(`Port for segment ${JSON.stringify(name)} cannot be <= 0`);
+    if (typeof port !== "number" || port <= 0)
+      throw new ConfigError(`Port for segment ${JSON.stringify(name)} cannot be <= 0`);
   }
-  if (from.string("segment") !== "" || from.trees("segments").length > 0) throw new ConfigError("Network segments are not supported in this version of Consul");
+  if (from.string("segment") !== "" || from.trees("segments").length > 0)
+    throw new ConfigError("Network segments are not supported in this version of Consul");
   checkGateways(from, datacenter);
   checkConnect(from);
 }
@@ -58,9 +68,12 @@ function checkGateways(from: ConfigReader, datacenter: string): void {
 
 function checkConnect(from: ConfigReader): void {
   const provider = from.string("connect.ca_provider");
-  if (!["", "consul", "vault", "aws-pca"].includes(provider)) throw new ConfigError(`${provider} is not a valid CA provider`);
+  if (!["", "consul", "vault", "aws-pca"].includes(provider))
+    throw new ConfigError(`${provider} is not a valid CA provider`);
   if (from.bool("connect.enable_mesh_gateway_wan_federation") && !from.bool("connect.enabled"))
-    throw new ConfigError("'connect.enable_mesh_gateway_wan_federation=true' requires 'connect.enabled=true'");
+    throw new ConfigError(
+      "'connect.enable_mesh_gateway_wan_federation=true' requires 'connect.enabled=true'",
+    );
 }
 
 function words(text: string): readonly string[] {

@@ -23,13 +23,19 @@ export function getSetting(settings: Definition, path: string): Setting | undefi
 }
 
 /** Builds a nested settings object from dotted keys and their values. */
-export function buildSettingsTree(values: readonly (readonly [path: string, value: Setting])[]): Definition {
+export function buildSettingsTree(
+  values: readonly (readonly [path: string, value: Setting])[],
+): Definition {
   const tree: Record<string, Setting> = {};
   const inner = new Map<string, [string, Setting][]>();
   for (const [path, value] of values) {
     const dot = path.indexOf(".");
     if (dot < 0) tree[path] = value;
-    else inner.set(path.slice(0, dot), [...(inner.get(path.slice(0, dot)) ?? []), [path.slice(dot + 1), value]]);
+    else
+      inner.set(path.slice(0, dot), [
+        ...(inner.get(path.slice(0, dot)) ?? []),
+        [path.slice(dot + 1), value],
+      ]);
   }
   for (const [name, section] of inner) tree[name] = buildSettingsTree(section);
   return tree;

@@ -1,5 +1,5 @@
 import type { ConfigReader } from "./reader.ts";
-import { type SettingValues, readSettings } from "./table/entry.ts";
+import { readSettings, type SettingValues } from "./table/entry.ts";
 import { TLS } from "./table/tls.ts";
 
 type TlsVersion = "TLSv1" | "TLSv1.1" | "TLSv1.2" | "TLSv1.3";
@@ -46,25 +46,35 @@ export function tlsSettings(from: ConfigReader): TlsSettings {
     from.warn(
       "if auto_encrypt.allow_tls is turned on, either verify_incoming or verify_incoming_rpc should be enabled. It is necessary to turn it off during a migration to TLS, but it should definitely be turned on afterwards.",
     );
-  const verifyServerHostname = from.bool("tls.internal_rpc.verify_server_hostname", values.verifyServerHostname);
+  const verifyServerHostname = from.bool(
+    "tls.internal_rpc.verify_server_hostname",
+    values.verifyServerHostname,
+  );
   return {
     ...values,
     ...rpc,
     verifyServerHostname,
-    verifyOutgoing: from.bool("tls.internal_rpc.verify_outgoing", values.verifyOutgoing) || verifyServerHostname,
+    verifyOutgoing:
+      from.bool("tls.internal_rpc.verify_outgoing", values.verifyOutgoing) || verifyServerHostname,
     https: resolveInterface(from, "https", defaultMinVersion),
     defaultMinVersion,
   };
 }
 
-function resolveInterface(from: ConfigReader, name: "https" | "internal_rpc", defaultMinVersion: TlsVersion): InterfaceTls {
+function resolveInterface(
+  from: ConfigReader,
+  name: "https" | "internal_rpc",
+  defaultMinVersion: TlsVersion,
+): InterfaceTls {
   const section = `tls.${name}.`;
   const inherit = (key: string): string => from.string(section + key, from.string(key));
   // The two CA keys are overridden together. Otherwise an inherited ca_file would hide the
   // interface's own ca_path, and the interface would trust the wrong CA.
   const caSection = from.has(`${section}ca_file`) || from.has(`${section}ca_path`) ? section : "";
   // As in Consul 1.8, the top-level switches can only turn verification on.
-  const verifiesByDefault = from.bool("verify_incoming") || from.bool(name === "https" ? "verify_incoming_https" : "verify_incoming_rpc");
+  const verifiesByDefault =
+    from.bool("verify_incoming") ||
+    from.bool(name === "https" ? "verify_incoming_https" : "verify_incoming_rpc");
   return {
     certFile: inherit("cert_file"),
     keyFile: inherit("key_file"),
@@ -87,7 +97,10 @@ function readMinVersion(from: ConfigReader, key: string): TlsVersion | undefined
   if (raw === "") return undefined;
   const version = VERSIONS.get(raw.replace(/^tlsv1_/, "tls1"));
   const name = key === "tls_min_version" ? "TLSMinVersion" : key;
-  if (version === undefined) from.errors.push(`${name}: value ${raw} not supported, please specify one of [tls10, tls11, tls12, tls13]`);
+  if (version === undefined)
+    from.errors.push(
+      `${name}: value ${raw} not supported, please specify one of [tls10, tls11, tls12, tls13]`,
+    );
   return version;
 }
 
@@ -96,5 +109,9 @@ function readMinVersion(from: ConfigReader, key: string): TlsVersion | undefined
  * `ECDHE-RSA-AES128-GCM-SHA256`. OpenSSL names omit CBC.
  */
 function openSslName(name: string): string {
-  return name.replace(/^TLS_/, "").replace("_WITH_AES_", "-AES").replace("_CBC", "").replaceAll("_", "-");
+  return name
+    .replace(/^TLS_/, "")
+    .replace("_WITH_AES_", "-AES")
+    .replace("_CBC", "")
+    .replaceAll("_", "-");
 }

@@ -25,31 +25,50 @@ const MAX_META_VALUE_CHARS = 512;
  */
 export function validate(
   from: ConfigReader,
-  resolved: { readonly devMode: boolean; readonly datacenter: string; readonly nodeName: string; readonly contentPath: string },
+  resolved: {
+    readonly devMode: boolean;
+    readonly datacenter: string;
+    readonly nodeName: string;
+    readonly contentPath: string;
+  },
 ): void {
   const { devMode, datacenter, nodeName, contentPath } = resolved;
   const primary = from.string("primary_datacenter", datacenter).toLowerCase();
   if (datacenter === "") throw new ConfigError("datacenter cannot be empty");
-  if (!DATACENTER.test(datacenter)) throw new ConfigError(`datacenter cannot be ${JSON.stringify(datacenter)}. Please use only [a-z0-9-_]`);
-  if (primary !== "" && !DATACENTER.test(primary)) throw new ConfigError(`primary_datacenter cannot be ${JSON.stringify(primary)}. Please use only [a-z0-9-_]`);
+  if (!DATACENTER.test(datacenter))
+    throw new ConfigError(
+      `datacenter cannot be ${JSON.stringify(datacenter)}. Please use only [a-z0-9-_]`,
+    );
+  if (primary !== "" && !DATACENTER.test(primary))
+    throw new ConfigError(
+      `primary_datacenter cannot be ${JSON.stringify(primary)}. Please use only [a-z0-9-_]`,
+    );
   if (from.string("data_dir") === "" && !devMode) throw new ConfigError("data_dir cannot be empty");
   if (nodeName === "") throw new ConfigError("node_name cannot be empty");
-  if (!/^[A-Za-z0-9/_-]*$/.test(contentPath)) throw new ConfigError(`ui-content-path can only contain alphanumeric, -, _, or /. received: ${contentPath}`);
+  if (!/^[A-Za-z0-9/_-]*$/.test(contentPath))
+    throw new ConfigError(
+      `ui-content-path can only contain alphanumeric, -, _, or /. received: ${contentPath}`,
+    );
   checkUi(from);
   checkBootstrap(from, devMode);
   checkNumbers(from);
   checkNodeMeta(from);
   const id = from.string("node_id");
-  if (id !== "" && !UUID.test(id)) throw new ConfigError(`node_id ${JSON.stringify(id)} is not a UUID`);
+  if (id !== "" && !UUID.test(id))
+    throw new ConfigError(`node_id ${JSON.stringify(id)} is not a UUID`);
   for (const cidr of from.strings("http_config.allow_admin_from")) {
-    if (parseCidr(cidr) === undefined) from.errors.push(`http_config.allow_admin_from: invalid cidr: ${cidr}`);
+    if (parseCidr(cidr) === undefined)
+      from.errors.push(`http_config.allow_admin_from: invalid cidr: ${cidr}`);
   }
   for (const host of from.strings("http_config.allowed_hosts")) {
     if (!/^(\*|(\*\.)?[\w-]+(\.[\w-]+)*\.?)$/.test(host))
-      from.errors.push(`http_config.allowed_hosts: ${JSON.stringify(host)} is not a host name: omit the scheme, port and path`);
+      from.errors.push(
+        `http_config.allowed_hosts: ${JSON.stringify(host)} is not a host name: omit the scheme, port and path`,
+      );
   }
   for (const cidr of from.strings("http_config.allow_write_http_from")) {
-    if (parseCidr(cidr) === undefined) from.errors.push(`allow_write_http_from: invalid cidr: ${cidr}`);
+    if (parseCidr(cidr) === undefined)
+      from.errors.push(`allow_write_http_from: invalid cidr: ${cidr}`);
   }
   checkResponseHeaders(from);
   checkKey(from.string("encrypt"));
@@ -61,8 +80,12 @@ export function validate(
 function checkKey(key: string): void {
   if (key === "") return;
   const errorOffset = findBase64Error(key);
-  if (errorOffset !== undefined) throw new ConfigError(`encrypt has invalid key: illegal base64 data at input byte ${errorOffset}`);
-  if (![16, 24, 32].includes(Buffer.from(key, "base64").length)) throw new ConfigError("encrypt has invalid key: it must be 16, 24 or 32 bytes in base64");
+  if (errorOffset !== undefined)
+    throw new ConfigError(
+      `encrypt has invalid key: illegal base64 data at input byte ${errorOffset}`,
+    );
+  if (![16, 24, 32].includes(Buffer.from(key, "base64").length))
+    throw new ConfigError("encrypt has invalid key: it must be 16, 24 or 32 bytes in base64");
 }
 
 function checkUi(from: ConfigReader): void {
@@ -77,40 +100,66 @@ function checkUi(from: ConfigReader): void {
 function checkBootstrap(from: ConfigReader, devMode: boolean): void {
   const expect = from.number("bootstrap_expect", 0);
   const server = from.bool("server");
-  if (expect > 0 && devMode) throw new ConfigError("'bootstrap_expect > 0' not allowed in dev mode");
-  if (expect < 0) throw new ConfigError(`bootstrap_expect cannot be ${expect}. Must be greater than or equal to zero`);
-  if (expect > 0 && !server) throw new ConfigError("'bootstrap_expect > 0' requires 'server = true'");
-  if (from.bool("bootstrap") && !server) throw new ConfigError("'bootstrap = true' requires 'server = true'");
-  if (expect > 1 && from.bool("bootstrap")) throw new ConfigError("'bootstrap_expect > 0' and 'bootstrap = true' are mutually exclusive");
+  if (expect > 0 && devMode)
+    throw new ConfigError("'bootstrap_expect > 0' not allowed in dev mode");
+  if (expect < 0)
+    throw new ConfigError(
+      `bootstrap_expect cannot be ${expect}. Must be greater than or equal to zero`,
+    );
+  if (expect > 0 && !server)
+    throw new ConfigError("'bootstrap_expect > 0' requires 'server = true'");
+  if (from.bool("bootstrap") && !server)
+    throw new ConfigError("'bootstrap = true' requires 'server = true'");
+  if (expect > 1 && from.bool("bootstrap"))
+    throw new ConfigError("'bootstrap_expect > 0' and 'bootstrap = true' are mutually exclusive");
 }
 
 function checkNumbers(from: ConfigReader): void {
   const multiplier = from.number("performance.raft_multiplier", 5);
-  if (multiplier < 1 || multiplier > 10) throw new ConfigError(`performance.raft_multiplier cannot be ${multiplier}. Must be between 1 and 10`);
-  for (const key of ["autopilot.max_trailing_logs", "dns_config.a_record_limit", "dns_config.udp_answer_limit"]) {
+  if (multiplier < 1 || multiplier > 10)
+    throw new ConfigError(
+      `performance.raft_multiplier cannot be ${multiplier}. Must be between 1 and 10`,
+    );
+  for (const key of [
+    "autopilot.max_trailing_logs",
+    "dns_config.a_record_limit",
+    "dns_config.udp_answer_limit",
+  ]) {
     const value = from.number(key, 0);
-    if (value < 0) throw new ConfigError(`${key} cannot be ${value}. Must be greater than or equal to zero`);
+    if (value < 0)
+      throw new ConfigError(`${key} cannot be ${value}. Must be greater than or equal to zero`);
   }
   if (from.has("check_output_max_size") && from.number("check_output_max_size", 1) < 1) {
-    throw new ConfigError("check_output_max_size must be positive, to discard check output use the discard_check_output flag");
+    throw new ConfigError(
+      "check_output_max_size must be positive, to discard check output use the discard_check_output flag",
+    );
   }
 }
 
 function checkNodeMeta(from: ConfigReader): void {
   const pairs = Object.entries(from.stringMap("node_meta"));
-  if (pairs.length > MAX_META_PAIRS) throw new ConfigError(`node_meta invalid: Node metadata cannot contain more than ${MAX_META_PAIRS} key/value pairs`);
+  if (pairs.length > MAX_META_PAIRS)
+    throw new ConfigError(
+      `node_meta invalid: Node metadata cannot contain more than ${MAX_META_PAIRS} key/value pairs`,
+    );
   for (const [key, value] of pairs) {
     const why = getNodeMetaError(key, value);
-    if (why !== undefined) throw new ConfigError(`node_meta invalid: Couldn't load metadata pair ('${key}', '${value}'): ${why}`);
+    if (why !== undefined)
+      throw new ConfigError(
+        `node_meta invalid: Couldn't load metadata pair ('${key}', '${value}'): ${why}`,
+      );
   }
 }
 
 function getNodeMetaError(key: string, value: string): string | undefined {
   if (key === "") return "Key cannot be blank";
   if (!NODE_META_KEY.test(key)) return "Key contains invalid characters";
-  if (key.length > MAX_META_KEY_CHARS) return `Key is too long (limit: ${MAX_META_KEY_CHARS} characters)`;
+  if (key.length > MAX_META_KEY_CHARS)
+    return `Key is too long (limit: ${MAX_META_KEY_CHARS} characters)`;
   if (key.startsWith("consul-")) return "Key prefix 'consul-' is reserved for internal use";
-  return value.length > MAX_META_VALUE_CHARS ? `Value is too long (limit: ${MAX_META_VALUE_CHARS} characters)` : undefined;
+  return value.length > MAX_META_VALUE_CHARS
+    ? `Value is too long (limit: ${MAX_META_VALUE_CHARS} characters)`
+    : undefined;
 }
 
 const NODE_META_KEY = /^[a-zA-Z0-9_-]+$/;
@@ -127,7 +176,10 @@ export function checkDistinctAddresses({
   const seen = new Map<string, string>();
   const claim = (address: string, use: string): void => {
     const before = seen.get(address);
-    if (before !== undefined) throw new ConfigError(`${use} address ${address.replace(/^unix:\/\//, "")} already configured for ${before}`);
+    if (before !== undefined)
+      throw new ConfigError(
+        `${use} address ${address.replace(/^unix:\/\//, "")} already configured for ${before}`,
+      );
     seen.set(address, use);
   };
   for (const address of dnsListen) claim(address, "DNS");
@@ -144,38 +196,61 @@ export function checkDistinctAddresses({
 export function checkOpenFiles(connections: number, limit: number | undefined): void {
   const needed = connections + SPARE_FILES;
   if (limit === undefined || needed <= limit) return;
-  throw new ConfigError(`system allows a max of ${limit} file descriptors, but limits.http_max_conns_per_client: ${connections} needs at least ${needed}`);
+  throw new ConfigError(
+    `system allows a max of ${limit} file descriptors, but limits.http_max_conns_per_client: ${connections} needs at least ${needed}`,
+  );
 }
 
 /** Throws `ConfigError` if a server has its RPC port disabled. */
 export function checkServerPort(server: boolean, ports: Ports): void {
-  if (server && ports.server < 0) throw new ConfigError("ports.server cannot be off on a server: other servers need it");
+  if (server && ports.server < 0)
+    throw new ConfigError("ports.server cannot be off on a server: other servers need it");
 }
 
 /** Returns the startup warnings that Consul also emits, with identical text. */
 export function getStartupWarnings(from: ConfigReader, nodeName: string): readonly string[] {
   const out: string[] = [];
   const expect = from.number("bootstrap_expect", 0);
-  if (from.has("acl_datacenter")) out.push("The 'acl_datacenter' field is deprecated. Use the 'primary_datacenter' field instead.");
+  if (from.has("acl_datacenter"))
+    out.push(
+      "The 'acl_datacenter' field is deprecated. Use the 'primary_datacenter' field instead.",
+    );
   if (nodeName.length > 63)
-    out.push(`Node name ${JSON.stringify(nodeName)} will not be discoverable via DNS due to it being too long. Valid lengths are between 1 and 63 bytes.`);
+    out.push(
+      `Node name ${JSON.stringify(nodeName)} will not be discoverable via DNS due to it being too long. Valid lengths are between 1 and 63 bytes.`,
+    );
   else if (!NODE_NAME.test(nodeName)) {
     out.push(
       `Node name ${JSON.stringify(nodeName)} will not be discoverable via DNS due to invalid characters. Valid characters include all alpha-numerics and dashes.`,
     );
   }
-  out.push(...keysWithEffect(from.settings, "enterprise").map((key) => `${JSON.stringify(key)} is a Consul Enterprise configuration and will have no effect`));
+  out.push(
+    ...keysWithEffect(from.settings, "enterprise").map(
+      (key) =>
+        `${JSON.stringify(key)} is a Consul Enterprise configuration and will have no effect`,
+    ),
+  );
   for (const rule of from.strings("telemetry.prefix_filter")) {
     if (rule === "") out.push("Cannot have empty filter rule in prefix_filter");
-    else if (!/^[+-]/.test(rule)) out.push(`Filter rule must begin with either '+' or '-': ${JSON.stringify(rule)}`);
+    else if (!/^[+-]/.test(rule))
+      out.push(`Filter rule must begin with either '+' or '-': ${JSON.stringify(rule)}`);
   }
-  if (from.bool("enable_script_checks") && from.strings("http_config.allow_write_http_from").length === 0)
-    out.push("using enable-script-checks without ACLs and without allow_write_http_from is DANGEROUS, use enable-local-script-checks instead");
+  if (
+    from.bool("enable_script_checks") &&
+    from.strings("http_config.allow_write_http_from").length === 0
+  )
+    out.push(
+      "using enable-script-checks without ACLs and without allow_write_http_from is DANGEROUS, use enable-local-script-checks instead",
+    );
   if (expect === 1) out.push("BootstrapExpect is set to 1; this is the same as Bootstrap mode.");
-  if (expect === 1 || from.bool("bootstrap")) out.push("bootstrap = true: do not enable unless necessary");
-  if (expect === 2) out.push("bootstrap_expect = 2: A cluster with 2 servers will provide no failure tolerance");
+  if (expect === 1 || from.bool("bootstrap"))
+    out.push("bootstrap = true: do not enable unless necessary");
+  if (expect === 2)
+    out.push("bootstrap_expect = 2: A cluster with 2 servers will provide no failure tolerance");
   if (expect > 2 && expect % 2 === 0)
-    out.push("bootstrap_expect is even number: A cluster with an even number of servers does not achieve optimum fault tolerance");
+    out.push(
+      "bootstrap_expect is even number: A cluster with an even number of servers does not achieve optimum fault tolerance",
+    );
   if (expect > 1) out.push(`bootstrap_expect > 0: expecting ${expect} servers`);
   return out;
 }
@@ -187,7 +262,8 @@ export function getStartupWarnings(from: ConfigReader, nodeName: string): readon
 function findBase64Error(text: string): number | undefined {
   const validLength = /^[A-Za-z0-9+/]*/.exec(text)?.[0].length ?? 0;
   const padding = text.slice(validLength);
-  if (padding === "" || (/^={1,2}$/.test(padding) && text.length % 4 === 0)) return text.length % 4 === 0 ? undefined : validLength - (validLength % 4);
+  if (padding === "" || (/^={1,2}$/.test(padding) && text.length % 4 === 0))
+    return text.length % 4 === 0 ? undefined : validLength - (validLength % 4);
   return validLength;
 }
 
@@ -196,9 +272,13 @@ function checkResponseHeaders(from: ConfigReader): void {
   const setting = "http_config.response_headers";
   for (const name of Object.keys(from.stringMap(setting))) {
     if (!/^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/.test(name)) {
-      from.errors.push(`${setting}: ${JSON.stringify(name)} is not a valid header name: use ASCII letters, digits and hyphens`);
+      from.errors.push(
+        `${setting}: ${JSON.stringify(name)} is not a valid header name: use ASCII letters, digits and hyphens`,
+      );
     } else if (/^(content-length|transfer-encoding|trailer)$/i.test(name)) {
-      from.errors.push(`${setting}: ${name} cannot be configured, because it depends on the response body`);
+      from.errors.push(
+        `${setting}: ${name} cannot be configured, because it depends on the response body`,
+      );
     }
   }
 }

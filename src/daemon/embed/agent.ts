@@ -1,12 +1,23 @@
-import { type Clock, describeProcess, pause, createRealPlatform } from "../../lib/platform/index.ts";
-import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import {
+  type Clock,
+  createRealPlatform,
+  describeProcess,
+  pause,
+} from "../../lib/platform/index.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { asPromise } from "../../lib/util/later.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import { thisHost } from "../config/index.ts";
 import { type AgentProcess, startAgentProcess } from "../lifecycle/index.ts";
 import { metricOptions, type RunningAgent } from "../roles/index.ts";
 import { Client } from "./client.ts";
-import { type LoadedConfig, loadConfig, getLoadedConfig, loadWithPorts, loadWithFreePorts } from "./config.ts";
+import {
+  getLoadedConfig,
+  type LoadedConfig,
+  loadConfig,
+  loadWithFreePorts,
+  loadWithPorts,
+} from "./config.ts";
 import type { Agent, AgentOptions, ClientRequest } from "./types.ts";
 
 /** Maximum number of start attempts when another process takes an auto-selected port first. */
@@ -22,14 +33,18 @@ const CATALOG_POLL_INTERVAL_MS = 10;
  * failure, it cleans up and rejects with a `KvorumError` (`config`, `disk`, `corrupt`, or
  * `unavailable` if an address is in use).
  */
-export async function startAgent({ config, log = () => undefined }: AgentOptions = {}): Promise<Agent> {
+export async function startAgent({
+  config,
+  log = () => undefined,
+}: AgentOptions = {}): Promise<Agent> {
   let loaded = getLoadedConfig(config ?? (await loadConfig({ dev: true })));
   for (let tries = 1; ; tries += 1) {
     try {
       return await start(loaded, log);
     } catch (error) {
       const inUse = error instanceof KvorumError && error.code === "unavailable";
-      if (!inUse || tries === MAX_PORT_ATTEMPTS || Object.keys(loaded.free).length === 0) throw error;
+      if (!inUse || tries === MAX_PORT_ATTEMPTS || Object.keys(loaded.free).length === 0)
+        throw error;
       loaded = await loadWithFreePorts(loaded.request);
     }
   }
@@ -40,7 +55,11 @@ async function start(loaded: LoadedConfig, log: (line: string) => void): Promise
   const scope = new Scope((name, error) => log(`${name}: ${getErrorMessage(error)}`));
   try {
     const { signals: _, ...platform } = createRealPlatform(scope, {
-      log: { level: runtime.log.level, json: runtime.log.json, write: (text) => log(text.trimEnd()) },
+      log: {
+        level: runtime.log.level,
+        json: runtime.log.json,
+        write: (text) => log(text.trimEnd()),
+      },
       metrics: metricOptions(runtime),
     });
     for (const warning of runtime.warnings) platform.log.logger.warn(warning);
@@ -55,7 +74,8 @@ async function start(loaded: LoadedConfig, log: (line: string) => void): Promise
         environment: describeProcess(),
       }),
     );
-    if (runtime.server && (runtime.devMode || runtime.bootstrap)) await waitForCatalogRegistration(running.agent, platform.clock);
+    if (runtime.server && (runtime.devMode || runtime.bootstrap))
+      await waitForCatalogRegistration(running.agent, platform.clock);
     return new EmbeddedAgent(running, scope);
   } catch (error) {
     await scope[Symbol.asyncDispose]();
@@ -67,10 +87,23 @@ async function start(loaded: LoadedConfig, log: (line: string) => void): Promise
  * Waits until the node and its health check are in the catalog, which sessions and locks require.
  * This takes a moment after a single server starts.
  */
-async function waitForCatalogRegistration({ ownBackend, name }: RunningAgent, clock: Clock): Promise<void> {
-  const options = { datacenter: "", token: "", consistency: "stale", maxStaleMs: undefined, minIndex: 0, maxWaitMs: 0, filter: "" } as const;
+async function waitForCatalogRegistration(
+  { ownBackend, name }: RunningAgent,
+  clock: Clock,
+): Promise<void> {
+  const options = {
+    datacenter: "",
+    token: "",
+    consistency: "stale",
+    maxStaleMs: undefined,
+    minIndex: 0,
+    maxWaitMs: 0,
+    filter: "",
+  } as const;
   for (const until = clock.now() + CATALOG_WAIT_MS; clock.now() < until; ) {
-    const checks = await asPromise(() => ownBackend.call("Health.Node", { node: name, options })).catch(() => undefined);
+    const checks = await asPromise(() =>
+      ownBackend.call("Health.Node", { node: name, options }),
+    ).catch(() => undefined);
     if (checks?.value.some(({ checkId }) => checkId === "serfHealth") === true) return;
     await pause(clock, CATALOG_POLL_INTERVAL_MS);
   }
@@ -115,7 +148,8 @@ class EmbeddedAgent implements Agent {
   }
 
   client(options: ClientRequest = {}): Client {
-    if (this.httpAddress === "") throw new KvorumError("config", "The agent has no HTTP API: ports.http is off");
+    if (this.httpAddress === "")
+      throw new KvorumError("config", "The agent has no HTTP API: ports.http is off");
     return new Client({ ...options, address: this.httpAddress });
   }
 

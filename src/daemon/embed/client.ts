@@ -1,6 +1,11 @@
-import { Client as HttpClient, KvClient, type KvPair, decodeKvPair } from "../../api/client/index.ts";
+import {
+  decodeKvPair,
+  Client as HttpClient,
+  KvClient,
+  type KvPair,
+} from "../../api/client/index.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
-import { type Lock, type LockOptions, acquireLock } from "./lock.ts";
+import { acquireLock, type Lock, type LockOptions } from "./lock.ts";
 import { type WatchRequest, watch } from "./watch.ts";
 
 /**
@@ -18,7 +23,10 @@ export class Client extends HttpClient {
    *
    * Example: `for await (const instances of client.watch({ type: "service", service: "web" })) …`
    */
-  watch(request: WatchRequest, options: { readonly signal?: AbortSignal } = {}): AsyncGenerator<JsonValue, void, undefined> {
+  watch(
+    request: WatchRequest,
+    options: { readonly signal?: AbortSignal } = {},
+  ): AsyncGenerator<JsonValue, void, undefined> {
     return watch(this, request, options.signal);
   }
 
@@ -27,8 +35,12 @@ export class Client extends HttpClient {
    *
    * Example: `for await (const pair of client.watchKey("config/limit")) …`
    */
-  async *watchKey(key: string, options: { readonly signal?: AbortSignal } = {}): AsyncGenerator<KvPair | undefined, void, undefined> {
-    for await (const row of this.watch({ type: "key", key }, options)) yield row === null ? undefined : decodeKvPair(row);
+  async *watchKey(
+    key: string,
+    options: { readonly signal?: AbortSignal } = {},
+  ): AsyncGenerator<KvPair | undefined, void, undefined> {
+    for await (const row of this.watch({ type: "key", key }, options))
+      yield row === null ? undefined : decodeKvPair(row);
   }
 
   /**

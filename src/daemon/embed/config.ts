@@ -1,5 +1,12 @@
 import { KvorumError } from "../../lib/util/errors.ts";
-import { type ConfigFiles, diskFiles, type ConfigOverride, type RuntimeConfig, loadConfig as readConfig, thisHost } from "../config/index.ts";
+import {
+  type ConfigFiles,
+  type ConfigOverride,
+  diskFiles,
+  type RuntimeConfig,
+  loadConfig as readConfig,
+  thisHost,
+} from "../config/index.ts";
 import { freePorts } from "./free-ports.ts";
 import type { AgentConfig, ConfigRequest, Settings } from "./types.ts";
 
@@ -43,13 +50,16 @@ export async function loadConfig(request: ConfigRequest = {}): Promise<AgentConf
  */
 export function getLoadedConfig(config: AgentConfig): LoadedConfig {
   const found = loaded.get(config);
-  if (found === undefined) throw new KvorumError("config", "The configuration of startAgent must come from loadConfig");
+  if (found === undefined)
+    throw new KvorumError("config", "The configuration of startAgent must come from loadConfig");
   return found;
 }
 
 /** Selects free ports and loads the configuration with them. */
 export async function loadWithFreePorts(request: ConfigRequest): Promise<LoadedConfig> {
-  const requested = Object.entries(getPorts(request.settings)).flatMap(([name, port]) => (port === 0 ? [name] : []));
+  const requested = Object.entries(getPorts(request.settings)).flatMap(([name, port]) =>
+    port === 0 ? [name] : [],
+  );
   const names = [...new Set([...(request.dev === true ? DEV_PORTS : []), ...requested])];
   const numbers = await freePorts(names.length);
   const free = Object.fromEntries(names.map((name, at) => [name, numbers[at]]));
@@ -58,10 +68,18 @@ export async function loadWithFreePorts(request: ConfigRequest): Promise<LoadedC
 
 /** Loads the configuration, reusing the ports that were already selected. */
 export function loadWithPorts(
-  { request: { dev = false, files = [], settings = {} }, free }: Pick<LoadedConfig, "request" | "free">,
+  {
+    request: { dev = false, files = [], settings = {} },
+    free,
+  }: Pick<LoadedConfig, "request" | "free">,
   override?: ConfigOverride,
 ): Promise<RuntimeConfig> {
-  const ports = Object.fromEntries(Object.entries(getPorts(settings)).map(([name, port]) => [name, port === 0 ? free[name] : port]));
+  const ports = Object.fromEntries(
+    Object.entries(getPorts(settings)).map(([name, port]) => [
+      name,
+      port === 0 ? free[name] : port,
+    ]),
+  );
   const virtualFiles = new Map<string, Settings>([
     // A library must not take over the host's Docker Engine unless it is configured to.
     [DEFAULTS_FILE, { engine: "none" }],

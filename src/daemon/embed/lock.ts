@@ -1,4 +1,11 @@
-import { type Client, type DistributedLock, RenewingSession, KvClient, Mutex, Semaphore } from "../../api/client/index.ts";
+import {
+  type Client,
+  type DistributedLock,
+  KvClient,
+  Mutex,
+  RenewingSession,
+  Semaphore,
+} from "../../api/client/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 
 export interface LockOptions {
@@ -35,14 +42,26 @@ export interface Lock extends AsyncDisposable {
 const MONITOR_RETRIES = 3;
 
 /** Acquires the lock, waiting if necessary. */
-export async function acquireLock(client: Client, key: string, { signal, value = "", limit = 1, name = `Lock of ${key}` }: LockOptions = {}): Promise<Lock> {
+export async function acquireLock(
+  client: Client,
+  key: string,
+  { signal, value = "", limit = 1, name = `Lock of ${key}` }: LockOptions = {},
+): Promise<Lock> {
   for (;;) {
     signal?.throwIfAborted();
-    const session = await RenewingSession.create(client, { name, behavior: limit === 1 ? "release" : "delete" });
+    const session = await RenewingSession.create(client, {
+      name,
+      behavior: limit === 1 ? "release" : "delete",
+    });
     try {
       const options = { kv: new KvClient(client), session, retries: MONITOR_RETRIES, value };
       const holder = limit === 1 ? new Mutex(key, options) : new Semaphore(key, limit, options);
-      if (await holder.acquire(AbortSignal.any([session.lost, ...(signal === undefined ? [] : [signal])]))) return new HeldLock(key, holder, session);
+      if (
+        await holder.acquire(
+          AbortSignal.any([session.lost, ...(signal === undefined ? [] : [signal])]),
+        )
+      )
+        return new HeldLock(key, holder, session);
     } catch (error) {
       if (!session.lost.aborted) {
         await session[Symbol.asyncDispose]();
@@ -67,9 +86,12 @@ class HeldLock implements Lock {
     this.key = key;
     this.#holder = holder;
     this.#session = session;
-    this.#watching = holder.lost(AbortSignal.any([this.#released.signal, session.lost])).then(() => {
-      if (!this.#released.signal.aborted) this.#lost.abort(new KvorumError("conflict", `The lock of ${key} was lost`));
-    });
+    this.#watching = holder
+      .lost(AbortSignal.any([this.#released.signal, session.lost]))
+      .then(() => {
+        if (!this.#released.signal.aborted)
+          this.#lost.abort(new KvorumError("conflict", `The lock of ${key} was lost`));
+      });
   }
 
   get lost(): AbortSignal {

@@ -1,4 +1,11 @@
-import { parseCommonWatchParams, parseWatchPlan, rejectUnknownWatchParams, WatchCore, type WatchEvent, WatchParameters } from "../../agent/watch/index.ts";
+import {
+  parseCommonWatchParams,
+  parseWatchPlan,
+  rejectUnknownWatchParams,
+  WatchCore,
+  type WatchEvent,
+  WatchParameters,
+} from "../../agent/watch/index.ts";
 import { type Client, pause, readBlocking } from "../../api/client/index.ts";
 import { unreachable } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
@@ -13,7 +20,12 @@ export type WatchRequest = {
   | { readonly type: "key"; readonly key: string }
   | { readonly type: "keyprefix"; readonly prefix: string }
   | { readonly type: "services" | "nodes" }
-  | { readonly type: "service"; readonly service: string; readonly tag?: string | readonly string[]; readonly passingonly?: boolean }
+  | {
+      readonly type: "service";
+      readonly service: string;
+      readonly tag?: string | readonly string[];
+      readonly passingonly?: boolean;
+    }
   | { readonly type: "checks"; readonly service?: string; readonly state?: string }
   | { readonly type: "event"; readonly name?: string }
 );
@@ -39,7 +51,10 @@ export async function* watch(
       switch (effect.kind) {
         case "ask":
           try {
-            event = { kind: "answered", ...(await readBlocking(client, plan.question, { index: effect.index, signal })) };
+            event = {
+              kind: "answered",
+              ...(await readBlocking(client, plan.question, { index: effect.index, signal })),
+            };
             hasResponded = true;
           } catch (error) {
             if (signal.aborted) return;

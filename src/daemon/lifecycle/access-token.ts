@@ -1,5 +1,5 @@
 import { type Clock, type Logger, pause } from "../../lib/platform/index.ts";
-import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { NodeAccess } from "../../model/index.ts";
 import type { RunningClient, RunningNode } from "../roles/index.ts";
 import { ADMISSION_RETRY_MS, REJECTED_RETRY_MS } from "./limits.ts";
@@ -16,16 +16,27 @@ export interface AccessTokenOptions {
 }
 
 /** Renews the node's ACL token whenever the join token for its role is rotated. */
-export async function runTokenRenewal({ agent, nodeId, access, store, clock, logger }: AccessTokenOptions, signal: AbortSignal): Promise<void> {
+export async function runTokenRenewal(
+  { agent, nodeId, access, store, clock, logger }: AccessTokenOptions,
+  signal: AbortSignal,
+): Promise<void> {
   let lastLoggedError = "";
   for (let minIndex = 0; !signal.aborted; ) {
     const current = access();
     if (current === undefined) return;
     const { secretId: token } = current;
     try {
-      const { value, meta } = await fetchJoinVersion(agent.ownBackend, { nodeId, minIndex, signal, token });
+      const { value, meta } = await fetchJoinVersion(agent.ownBackend, {
+        nodeId,
+        minIndex,
+        signal,
+        token,
+      });
       if (value !== "" && value !== current.joinVersion) {
-        const next = await agent.ownBackend.call("Swarm.RenewToken", { nodeId, options: { datacenter: "", token } });
+        const next = await agent.ownBackend.call("Swarm.RenewToken", {
+          nodeId,
+          options: { datacenter: "", token },
+        });
         // An operator may have set a different agent token.
         if (agent.tokens.all.agent === token) agent.tokens.set({ agent: next.secretId });
         await store(next);
@@ -37,9 +48,15 @@ export async function runTokenRenewal({ agent, nodeId, access, store, clock, log
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
       if (error.code === "permission-denied" && lastLoggedError !== error.message)
-        logger.warn("Failed to renew the access token of this node", { error: getErrorMessage(error) });
+        logger.warn("Failed to renew the access token of this node", {
+          error: getErrorMessage(error),
+        });
       lastLoggedError = error.message;
-      await pause(clock, error.code === "permission-denied" ? REJECTED_RETRY_MS : ADMISSION_RETRY_MS, signal);
+      await pause(
+        clock,
+        error.code === "permission-denied" ? REJECTED_RETRY_MS : ADMISSION_RETRY_MS,
+        signal,
+      );
     }
   }
 }
@@ -48,7 +65,10 @@ export async function runTokenRenewal({ agent, nodeId, access, store, clock, log
  * Revokes one of this node's tokens. Ignores `permission-denied`, which means that the token was
  * not issued to the node.
  */
-export async function revokeNodeToken({ ownBackend }: RunningNode | RunningClient, token: string): Promise<void> {
+export async function revokeNodeToken(
+  { ownBackend }: RunningNode | RunningClient,
+  token: string,
+): Promise<void> {
   try {
     await ownBackend.call("Acl.Logout", { options: { datacenter: "", token } });
   } catch (error) {

@@ -8,7 +8,10 @@ const UNIDENTIFIED =
   "This system does not report the owners of connections, so every local user can administer the swarm. Serve the HTTP API only on a unix socket (addresses.http), or enable ACLs.";
 
 /** Returns a warning about insecure access to a swarm manager, if there is one. */
-export function accessWarning(agent: RunningNode | RunningClient, membership: Membership | undefined): string | undefined {
+export function accessWarning(
+  agent: RunningNode | RunningClient,
+  membership: Membership | undefined,
+): string | undefined {
   const cluster = "state" in agent ? agent.state.swarm.cluster().value : undefined;
   // A cluster that was formed from configuration files has no swarm certificates.
   if (cluster === undefined || membership?.identity === undefined) return undefined;
@@ -17,8 +20,13 @@ export function accessWarning(agent: RunningNode | RunningClient, membership: Me
 }
 
 /** Logs the warning, after checking with the leader that the local state is not merely stale. */
-export async function logAccessWarning(agent: RunningNode | RunningClient, membership: Membership | undefined, logger: Logger): Promise<void> {
+export async function logAccessWarning(
+  agent: RunningNode | RunningClient,
+  membership: Membership | undefined,
+  logger: Logger,
+): Promise<void> {
   const warning = accessWarning(agent, membership);
-  if (warning === undefined || (warning === UNRESTRICTED && (await agent.callers.isRestricted()))) return;
+  if (warning === undefined || (warning === UNRESTRICTED && (await agent.callers.isRestricted())))
+    return;
   logger.warn(warning);
 }

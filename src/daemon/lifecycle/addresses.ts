@@ -26,18 +26,36 @@ export interface AddressRequest {
 /**
  * Resolves a manager's listen and advertise addresses. Throws Docker's error if they are invalid.
  */
-export function resolveManagerAddresses({ listen, advertise, own, interfaces }: AddressRequest): ManagerAddresses {
-  if (listen === "") throw new SwarmRequestError(400, 'invalid ListenAddr "": invalid empty address');
+export function resolveManagerAddresses({
+  listen,
+  advertise,
+  own,
+  interfaces,
+}: AddressRequest): ManagerAddresses {
+  if (listen === "")
+    throw new SwarmRequestError(400, 'invalid ListenAddr "": invalid empty address');
   const [listenHost, listenPort] = splitManagerAddress(listen, MANAGER_PORT);
   const listenIp = resolveHostOrInterface(listenHost, interfaces);
-  if (listenIp === undefined) throw new SwarmRequestError(400, "listen address must be an IP address or network interface (with optional port number)");
+  if (listenIp === undefined)
+    throw new SwarmRequestError(
+      400,
+      "listen address must be an IP address or network interface (with optional port number)",
+    );
   // The Docker CLI sends 0.0.0.0 by default, which Docker treats as all IPv4 and IPv6 addresses.
-  const listenFor = (advertised: string): string => joinHostPort(isUnspecified(listenIp) && isIP(advertised) === 6 ? "::" : listenIp, listenPort);
-  if (advertise === "") return { listen: listenFor(own), advertise: joinHostPort(isUnspecified(listenIp) ? own : listenIp, listenPort) };
+  const listenFor = (advertised: string): string =>
+    joinHostPort(isUnspecified(listenIp) && isIP(advertised) === 6 ? "::" : listenIp, listenPort);
+  if (advertise === "")
+    return {
+      listen: listenFor(own),
+      advertise: joinHostPort(isUnspecified(listenIp) ? own : listenIp, listenPort),
+    };
   const [host, port] = splitManagerAddress(advertise, listenPort);
   const ip = resolveHostOrInterface(host, interfaces);
   if (ip === undefined || isUnspecified(ip))
-    throw new SwarmRequestError(400, "advertise address must be a non-zero IP address or network interface (with optional port number)");
+    throw new SwarmRequestError(
+      400,
+      "advertise address must be a non-zero IP address or network interface (with optional port number)",
+    );
   return { listen: listenFor(ip), advertise: joinHostPort(ip, port) };
 }
 
@@ -57,19 +75,30 @@ export function assertCanListen(listen: string): Promise<void> {
     const server = createServer();
     server.once("error", (error: NodeJS.ErrnoException) => {
       const reason = LISTEN_ERROR_MESSAGES[error.code ?? ""] ?? error.message;
-      reject(new SwarmRequestError(500, `manager stopped: failed to listen on remote API address: listen tcp ${listen}: bind: ${reason}`));
+      reject(
+        new SwarmRequestError(
+          500,
+          `manager stopped: failed to listen on remote API address: listen tcp ${listen}: bind: ${reason}`,
+        ),
+      );
     });
     server.listen({ host, port }, () => server.close(() => resolve()));
   });
 }
 
 /** Splits an address into host and port, using `defaultPort` if it has none. */
-export function splitManagerAddress(address: string, defaultPort: string): readonly [string, string] {
+export function splitManagerAddress(
+  address: string,
+  defaultPort: string,
+): readonly [string, string] {
   const [, inner, plain, port] = /^(?:\[([^\]]+)\]|([^:]*))(?::([^:]*))?$/.exec(address) ?? [];
   return [inner ?? plain ?? address, port ?? defaultPort];
 }
 
-function resolveHostOrInterface(host: string, interfaces: readonly NetInterface[]): string | undefined {
+function resolveHostOrInterface(
+  host: string,
+  interfaces: readonly NetInterface[],
+): string | undefined {
   if (isIP(host) !== 0) return host;
   const own = interfaces.filter(({ name }) => name === host);
   return (own.find(({ family }) => family === 4) ?? own[0])?.address;

@@ -1,6 +1,14 @@
 import { type Clock, pause } from "../../lib/platform/index.ts";
 import { unlessAborted } from "../../lib/util/abort.ts";
-import { type Assignments, type Backend, getHeldDependencyIds, type ReadResponse, type TaskRow, applyAssignmentChanges, applyAssignmentDelta } from "../../model/index.ts";
+import {
+  type Assignments,
+  applyAssignmentChanges,
+  applyAssignmentDelta,
+  type Backend,
+  getHeldDependencyIds,
+  type ReadResponse,
+  type TaskRow,
+} from "../../model/index.ts";
 import { fetchAssignments } from "./node-calls.ts";
 
 export interface AssignmentWatcherOptions {
@@ -39,8 +47,12 @@ export class AssignmentWatcher {
 
   async #fetch(): Promise<ReadResponse<Assignments>> {
     const known = this.#known;
-    const response = known === undefined ? await this.#fetchAll() : ((await this.#fetchChanges(known)) ?? (await this.#fetchAll()));
-    if (response.value.delta === undefined) this.#byId = new Map(response.value.tasks.map((task) => [task.id, task]));
+    const response =
+      known === undefined
+        ? await this.#fetchAll()
+        : ((await this.#fetchChanges(known)) ?? (await this.#fetchAll()));
+    if (response.value.delta === undefined)
+      this.#byId = new Map(response.value.tasks.map((task) => [task.id, task]));
     this.#known = response.value.node === undefined ? undefined : response;
     return response;
   }
@@ -54,12 +66,22 @@ export class AssignmentWatcher {
    * example because this server lags behind the previous one. The caller then reads from the
    * leader.
    */
-  async #fetchChanges({ value: known, meta: { index } }: ReadResponse<Assignments>): Promise<ReadResponse<Assignments> | undefined> {
+  async #fetchChanges({
+    value: known,
+    meta: { index },
+  }: ReadResponse<Assignments>): Promise<ReadResponse<Assignments> | undefined> {
     const pauseMs = known.delta?.pauseMs ?? 0;
     if (pauseMs > 0) await pause(this.#options.clock, pauseMs, this.#options.signal);
-    const { value, meta } = await fetchAssignments(this.#options.backend, { ...this.#options, minIndex: index, held: getHeldDependencyIds(known) });
+    const { value, meta } = await fetchAssignments(this.#options.backend, {
+      ...this.#options,
+      minIndex: index,
+      held: getHeldDependencyIds(known),
+    });
     if (meta.index < index) return undefined;
-    const merged = value.delta === undefined ? applyAssignmentChanges(known, value) : applyAssignmentDelta(known, value, this.#byId);
+    const merged =
+      value.delta === undefined
+        ? applyAssignmentChanges(known, value)
+        : applyAssignmentDelta(known, value, this.#byId);
     return merged && { value: merged, meta };
   }
 }

@@ -1,7 +1,7 @@
 import type { DataEncryption } from "../../cluster/storage/index.ts";
 import { type Clock, type Logger, pause } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
-import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { followTables } from "../../orchestrator/index.ts";
 import type { RunningNode } from "../roles/index.ts";
 import { ADMISSION_RETRY_MS, CATCH_UP_POLL_MS, CATCH_UP_TIMEOUT_MS } from "./limits.ts";
@@ -45,7 +45,10 @@ export class Autolock implements Disposable {
     try {
       // The index of this read is that of the cluster row, which also holds the unlock key.
       const { meta } = await fetchTrustedCas(agent.ownBackend, { minIndex: 0, signal });
-      for (const deadline = clock.now() + CATCH_UP_TIMEOUT_MS; agent.state.lastIndex < meta.index; ) {
+      for (
+        const deadline = clock.now() + CATCH_UP_TIMEOUT_MS;
+        agent.state.lastIndex < meta.index;
+      ) {
         if (signal.aborted || clock.now() > deadline) return false;
         await pause(clock, CATCH_UP_POLL_MS, signal);
       }
@@ -65,16 +68,24 @@ export class Autolock implements Disposable {
   async #apply(): Promise<void> {
     const { agent, encryption, logger, signal } = this.#options;
     const { cluster } = agent.state.swarm.view();
-    if (cluster !== undefined && !signal.aborted) await setUnlockKey(encryption, cluster.unlockKey, logger);
+    if (cluster !== undefined && !signal.aborted)
+      await setUnlockKey(encryption, cluster.unlockKey, logger);
   }
 }
 
 /** Applies an unlock key, or turns autolock off if it is empty. Logs a failure. */
-export async function setUnlockKey(encryption: DataEncryption, key: string, logger: Logger): Promise<void> {
+export async function setUnlockKey(
+  encryption: DataEncryption,
+  key: string,
+  logger: Logger,
+): Promise<void> {
   try {
     await encryption.autolock(key);
   } catch (error) {
     crashOnBug(error);
-    logger.error("Failed to change the key of the data directory; it still opens with the previous key", { error: getErrorMessage(error) });
+    logger.error(
+      "Failed to change the key of the data directory; it still opens with the previous key",
+      { error: getErrorMessage(error) },
+    );
   }
 }

@@ -1,6 +1,6 @@
 import { createCa } from "../../lib/pki/index.ts";
 import type { Random } from "../../lib/platform/index.ts";
-import { type NodeAdmissionRequest, type NodeAccess, newSwarmId } from "../../model/index.ts";
+import { type NodeAccess, type NodeAdmissionRequest, newSwarmId } from "../../model/index.ts";
 import type { ClusterOptions } from "../../orchestrator/index.ts";
 import { certificateLifeMs } from "../roles/index.ts";
 import type { ManagerAddresses } from "./addresses.ts";
@@ -41,17 +41,43 @@ export interface BootstrapMembership extends Membership {
 /**
  * Generates a new cluster's CA, join tokens and gossip key, and the membership of its first server.
  */
-export async function createBootstrapMembership(request: BootstrapMembershipRequest): Promise<BootstrapMembership> {
-  const { agentId, datacenter, addresses, availability, options, secured, accessToken, now, random } = request;
+export async function createBootstrapMembership(
+  request: BootstrapMembershipRequest,
+): Promise<BootstrapMembership> {
+  const {
+    agentId,
+    datacenter,
+    addresses,
+    availability,
+    options,
+    secured,
+    accessToken,
+    now,
+    random,
+  } = request;
   const authority = await createCa("swarm-ca", now);
   const lifeMs = certificateLifeMs(request.certificateExpiryNs);
-  const identity = secured ? await issueIdentity(authority, { agentId, role: "manager", clusterId: "swarm", datacenter, now, lifeMs }) : undefined;
+  const identity = secured
+    ? await issueIdentity(authority, {
+        agentId,
+        role: "manager",
+        clusterId: "swarm",
+        datacenter,
+        now,
+        lifeMs,
+      })
+    : undefined;
   return {
     role: "manager",
     nodeId: "",
     datacenter,
     founds: true,
-    founding: { ...options, restricted: true, authority, joinSecrets: { worker: newSwarmId(random), manager: newSwarmId(random) } },
+    founding: {
+      ...options,
+      restricted: true,
+      authority,
+      joinSecrets: { worker: newSwarmId(random), manager: newSwarmId(random) },
+    },
     servers: [],
     gossipKey: Buffer.from(random.bytes(GOSSIP_KEY_BYTES)).toString("base64"),
     identity,

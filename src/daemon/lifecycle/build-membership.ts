@@ -11,9 +11,14 @@ export interface CurrentMemberInfo {
 }
 
 /** Builds the membership to persist for a running agent, with its current list of servers. */
-export function buildMembership(agent: RunningNode | RunningClient, { nodeId, addresses, membership }: CurrentMemberInfo): Membership {
+export function buildMembership(
+  agent: RunningNode | RunningClient,
+  { nodeId, addresses, membership }: CurrentMemberInfo,
+): Membership {
   const { lan } = agent.pools ?? {};
-  const others = getLiveServerAddresses(lan?.members() ?? []).filter((address) => address !== lan?.address);
+  const others = getLiveServerAddresses(lan?.members() ?? []).filter(
+    (address) => address !== lan?.address,
+  );
   return {
     role: "raft" in agent ? "manager" : "worker",
     nodeId,

@@ -17,20 +17,30 @@ export interface CaRotationOptions {
  * Renews this node's certificate whenever the cluster's CA is rotated, and reports the current
  * issuer to the cluster.
  */
-export async function watchCaRotation({ agent, nodeId, renew, clock, logger }: CaRotationOptions, signal: AbortSignal): Promise<void> {
+export async function watchCaRotation(
+  { agent, nodeId, renew, clock, logger }: CaRotationOptions,
+  signal: AbortSignal,
+): Promise<void> {
   const issuer = (): string => agent.identity?.authorities[0] ?? "";
   let [seen, reportedIssuer] = ["", ""];
   for (let minIndex = 0; !signal.aborted; ) {
     try {
-      if (agent.identity === undefined) throw new KvorumError("unavailable", "The servers have not issued a certificate yet");
+      if (agent.identity === undefined)
+        throw new KvorumError("unavailable", "The servers have not issued a certificate yet");
       const { value, meta } = await fetchTrustedCas(agent.ownBackend, { minIndex, signal });
       if (issuer() !== value[0] || (seen !== "" && seen !== value.join())) {
         await renew();
-        if (issuer() !== value[0]) throw new KvorumError("unavailable", "The server does not have the new CA yet");
+        if (issuer() !== value[0])
+          throw new KvorumError("unavailable", "The server does not have the new CA yet");
         logger.info("Renewed the certificate of this node after a CA rotation");
       }
       seen = value.join();
-      if (reportedIssuer !== issuer()) await sendNodeReport(agent.ownBackend, { nodeId, statuses: [], issuer: getCertificateDigest(issuer()) });
+      if (reportedIssuer !== issuer())
+        await sendNodeReport(agent.ownBackend, {
+          nodeId,
+          statuses: [],
+          issuer: getCertificateDigest(issuer()),
+        });
       reportedIssuer = issuer();
       minIndex = meta.index;
     } catch (error) {

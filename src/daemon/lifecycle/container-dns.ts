@@ -36,11 +36,20 @@ export async function startContainerDns(
   const servers = await readNameServers(platform.files);
   const reachable = servers.filter((server) => !isLoopback(server));
   // Containers cannot reach loopback name servers, so the agent forwards to them.
-  const recursors = reachable.length > 0 ? [] : servers.map((server) => (server.includes(":") ? `[${server}]:53` : `${server}:53`));
+  const recursors =
+    reachable.length > 0
+      ? []
+      : servers.map((server) => (server.includes(":") ? `[${server}]:53` : `${server}:53`));
   try {
     scope.use(
       await startDns({
-        identity: { domain, altDomain, translateWanAddrs, datacenter: config.datacenter, nodeName: config.nodeName },
+        identity: {
+          domain,
+          altDomain,
+          translateWanAddrs,
+          datacenter: config.datacenter,
+          nodeName: config.nodeName,
+        },
         settings: { ...config.dns, recursors, udpAnswerLimit: CONTAINER_DNS_ANSWER_LIMIT },
         listenAddresses: ["0.0.0.0:53"],
         listenOn: overlay.network,
@@ -54,7 +63,10 @@ export async function startContainerDns(
     return reachable;
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
-    logger.warn("Failed to start DNS for containers; they can resolve only services on their own node", { error: error.message });
+    logger.warn(
+      "Failed to start DNS for containers; they can resolve only services on their own node",
+      { error: error.message },
+    );
     return undefined;
   }
 }

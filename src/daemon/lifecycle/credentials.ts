@@ -31,16 +31,27 @@ export class NodeCredentials {
 
   runCertificateRenewal(agent: RunningNode | RunningClient, signal: AbortSignal): Promise<void> {
     const { membership, clock, logger } = this.#options;
-    return runIdentityRenewal({ identity: () => membership()?.identity, renew: () => this.#renew(agent), clock, logger }, signal);
+    return runIdentityRenewal(
+      { identity: () => membership()?.identity, renew: () => this.#renew(agent), clock, logger },
+      signal,
+    );
   }
 
   /** Starts watching for CA and join token rotations. Call this once the node has been admitted. */
-  watchRotations(agent: RunningNode | RunningClient, { nodeId, scope }: { readonly nodeId: string; readonly scope: Scope }): void {
+  watchRotations(
+    agent: RunningNode | RunningClient,
+    { nodeId, scope }: { readonly nodeId: string; readonly scope: Scope },
+  ): void {
     const { membership, describe, clock, logger } = this.#options;
     const common = { agent, nodeId, clock, logger };
     if (this.areUsedBy(agent) || agent.config.tls.autoEncrypt)
-      scope.spawn("authority", (signal) => watchCaRotation({ ...common, renew: () => this.#renewAny(agent) }, signal));
-    const store = { access: () => membership()?.access, store: (access: Membership["access"]) => describe({ access }) };
+      scope.spawn("authority", (signal) =>
+        watchCaRotation({ ...common, renew: () => this.#renewAny(agent) }, signal),
+      );
+    const store = {
+      access: () => membership()?.access,
+      store: (access: Membership["access"]) => describe({ access }),
+    };
     scope.spawn("access token", (signal) => runTokenRenewal({ ...common, ...store }, signal));
   }
 
@@ -50,7 +61,11 @@ export class NodeCredentials {
   }
 
   async #renew(agent: RunningNode | RunningClient): Promise<void> {
-    const identity = await renewIdentity(agent, "raft" in agent ? "manager" : "worker", this.#options.clock);
+    const identity = await renewIdentity(
+      agent,
+      "raft" in agent ? "manager" : "worker",
+      this.#options.clock,
+    );
     await agent.identify(identity);
     await this.#options.describe({ identity });
   }

@@ -20,27 +20,45 @@ export interface DepartureContext {
  * Has this node's tasks moved to other nodes. Never rejects; on failure the tasks stop with the
  * node.
  */
-export async function handOverTasks({ agent, admission, tasks, logger }: DepartureContext): Promise<void> {
-  if (admission.rejection !== "" || isAloneOrLeaderless(agent)) return; // removing a node also removes its tasks
+export async function handOverTasks({
+  agent,
+  admission,
+  tasks,
+  logger,
+}: DepartureContext): Promise<void> {
+  // removing a node also removes its tasks
+  if (admission.rejection !== "" || isAloneOrLeaderless(agent)) return;
   try {
     // After a recent role change, wait for the agent to resume its tasks first.
     await admission.wait(HAND_OVER_MS);
     await tasks?.handOver();
   } catch (error) {
     crashOnBug(error);
-    logger.warn("Leaving before others have taken over the tasks of this node", { error: getErrorMessage(error) });
+    logger.warn("Leaving before others have taken over the tasks of this node", {
+      error: getErrorMessage(error),
+    });
   }
 }
 
 /** Notifies the leader that the agent is stopping. Times out quickly and never rejects. */
-export async function announceStop({ agent, admission, tasks, logger }: DepartureContext, clock: Clock, isPermanent: boolean): Promise<void> {
+export async function announceStop(
+  { agent, admission, tasks, logger }: DepartureContext,
+  clock: Clock,
+  isPermanent: boolean,
+): Promise<void> {
   const nodeId = admission.admitted?.nodeId;
   // Without a data directory the next agent is a different node, so there is nothing to keep.
   if (nodeId === undefined || (!isPermanent && agent.config.dataDir === "")) return;
   const done = new AbortController();
   const announce = async (): Promise<void> => {
     try {
-      if ((await tasks?.isIdle()) === false) await sendNodeReport(agent.ownBackend, { nodeId, leaving: isPermanent, stopping: !isPermanent, statuses: [] });
+      if ((await tasks?.isIdle()) === false)
+        await sendNodeReport(agent.ownBackend, {
+          nodeId,
+          leaving: isPermanent,
+          stopping: !isPermanent,
+          statuses: [],
+        });
     } catch (error) {
       crashOnBug(error);
       logger.warn("Failed to announce the stop to the leader", { error: getErrorMessage(error) });
@@ -52,17 +70,26 @@ export async function announceStop({ agent, admission, tasks, logger }: Departur
 }
 
 /** Revokes the ACL token of a node that is leaving. */
-export async function revokeAccessOnLeave({ agent, logger }: DepartureContext, membership: Membership | undefined): Promise<void> {
+export async function revokeAccessOnLeave(
+  { agent, logger }: DepartureContext,
+  membership: Membership | undefined,
+): Promise<void> {
   if (membership?.access === undefined || isAloneOrLeaderless(agent)) return;
   try {
     await revokeNodeToken(agent, membership.access.secretId);
   } catch (error) {
     crashOnBug(error);
-    logger.warn("Failed to revoke the access token of this node: remove the node to revoke it", { error: getErrorMessage(error) });
+    logger.warn("Failed to revoke the access token of this node: remove the node to revoke it", {
+      error: getErrorMessage(error),
+    });
   }
 }
 
 /** Reports whether there is no leader or no other live node to hand over to. */
 function isAloneOrLeaderless(agent: RunningNode | RunningClient): boolean {
-  return "raft" in agent && (agent.raft.status().leader === undefined || agent.members().every(({ id, status }) => id === agent.id || status !== "alive"));
+  return (
+    "raft" in agent &&
+    (agent.raft.status().leader === undefined ||
+      agent.members().every(({ id, status }) => id === agent.id || status !== "alive"))
+  );
 }

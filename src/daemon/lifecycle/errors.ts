@@ -15,7 +15,9 @@ export class SwarmRequestError extends Error {
  * Returns the result of `run`, converting a `SwarmRequestError` to an error response. Other errors
  * propagate.
  */
-export async function catchRequestErrors(run: () => Promise<EngineResponse>): Promise<EngineResponse> {
+export async function catchRequestErrors(
+  run: () => Promise<EngineResponse>,
+): Promise<EngineResponse> {
   try {
     return await run();
   } catch (error) {

@@ -2,10 +2,10 @@ import type { Clock, Random } from "../../lib/platform/index.ts";
 import {
   type Backend,
   LOGS_EVENT,
-  type TaskLogChunk,
   type LogSource,
   type NodeRow,
   newSwarmId,
+  type TaskLogChunk,
   type TaskLogOptions,
   type TaskLogs,
   type TaskRow,
@@ -20,9 +20,24 @@ export interface GatherOptions {
 }
 
 const WRITE = { datacenter: "", token: "" } as const;
-const READ = { ...WRITE, consistency: "default", maxStaleMs: undefined, minIndex: 0, maxWaitMs: 0, filter: "" } as const;
+const READ = {
+  ...WRITE,
+  consistency: "default",
+  maxStaleMs: undefined,
+  minIndex: 0,
+  maxWaitMs: 0,
+  filter: "",
+} as const;
 /** Task states in which there is no output yet. */
-const STATES_WITHOUT_OUTPUT: readonly TaskRow["status"]["state"][] = ["new", "pending", "assigned", "accepted", "preparing", "ready", "rejected"];
+const STATES_WITHOUT_OUTPUT: readonly TaskRow["status"]["state"][] = [
+  "new",
+  "pending",
+  "assigned",
+  "accepted",
+  "preparing",
+  "ready",
+  "rejected",
+];
 
 /**
  * Streams task logs from all nodes as they arrive, in order per task. Unresponsive nodes are
@@ -36,20 +51,34 @@ export async function* gatherLogs(
 ): AsyncGenerator<TaskLogs> {
   const session = newSwarmId(random);
   const take = async (begin: boolean): Promise<readonly TaskLogChunk[]> =>
-    backend.call("Swarm.TakeLogs", { session, begin, waitMs: begin ? 0 : LOG_WAIT_MS, options: WRITE });
+    backend.call("Swarm.TakeLogs", {
+      session,
+      begin,
+      waitMs: begin ? 0 : LOG_WAIT_MS,
+      options: WRITE,
+    });
   const pending = new PendingTasks(wish.follow);
   await take(true);
   for (let first = true; !signal.aborted; first = false) {
     // Following a service includes tasks that are created later.
     if ((first || wish.follow) && pending.add(await listTasksWithOutput(backend, source)))
-      await backend.call("Event.Fire", { name: LOGS_EVENT, payload: encodeLogRequest({ session, of: source, wish }), options: WRITE });
+      await backend.call("Event.Fire", {
+        name: LOGS_EVENT,
+        payload: encodeLogRequest({ session, of: source, wish }),
+        options: WRITE,
+      });
     const { value: nodes } = await backend.call("Swarm.Nodes", { options: READ });
     // A service's history may name nodes that were removed or left behind by a restore. Their
     // output can never be read, so it does not make the service's log incomplete.
-    const lost = pending.giveUp(nodes).filter(({ id }) => "taskId" in source || nodes.some((node) => node.id === id));
-    if (lost.length > 0) yield { kind: "missing", nodes: lost.map(({ id, name }) => ({ id, name })) };
+    const lost = pending
+      .giveUp(nodes)
+      .filter(({ id }) => "taskId" in source || nodes.some((node) => node.id === id));
+    if (lost.length > 0)
+      yield { kind: "missing", nodes: lost.map(({ id, name }) => ({ id, name })) };
     // Missing nodes are listed when the stream ends, which a follower would never see.
-    if (wish.follow) for (const { id, name, taskId } of lost) yield { kind: "fault", taskId, fault: `node ${name || id} is not available` };
+    if (wish.follow)
+      for (const { id, name, taskId } of lost)
+        yield { kind: "fault", taskId, fault: `node ${name || id} is not available` };
     if (pending.isOver && !wish.follow) return;
     const began = clock.now();
     const chunks = await take(false);
@@ -112,7 +141,8 @@ class PendingTasks {
 
   recordWait(ms: number): void {
     // A followed task may stay idle indefinitely once its node has responded.
-    for (const task of this.#open.values()) if (!this.#follow || !task.wasHeard) task.silentMs += ms;
+    for (const task of this.#open.values())
+      if (!this.#follow || !task.wasHeard) task.silentMs += ms;
   }
 
   /**
@@ -133,9 +163,14 @@ class PendingTasks {
   }
 }
 
-async function listTasksWithOutput(backend: Backend, source: LogSource): Promise<readonly TaskRow[]> {
+async function listTasksWithOutput(
+  backend: Backend,
+  source: LogSource,
+): Promise<readonly TaskRow[]> {
   const { value } = await backend.call("Swarm.Tasks", { options: READ });
   return value.filter(
-    (task) => ("taskId" in source ? task.id === source.taskId : task.serviceId === source.serviceId) && !STATES_WITHOUT_OUTPUT.includes(task.status.state),
+    (task) =>
+      ("taskId" in source ? task.id === source.taskId : task.serviceId === source.serviceId) &&
+      !STATES_WITHOUT_OUTPUT.includes(task.status.state),
   );
 }

@@ -33,19 +33,35 @@ export function usesSwarmIdentity({ config: { tls } }: Pick<Agent, "config">): b
 }
 
 /** Issues a certificate and key for an agent directly from the CA. */
-export async function issueIdentity(authority: CertificateAuthority, request: IdentityRequest): Promise<AgentIdentity> {
-  return { ...(await issueCertificate(authority, buildIssueRequest({ ...request, domain: SWARM_DOMAIN }))), authorities: [authority.certificate] };
+export async function issueIdentity(
+  authority: CertificateAuthority,
+  request: IdentityRequest,
+): Promise<AgentIdentity> {
+  return {
+    ...(await issueCertificate(authority, buildIssueRequest({ ...request, domain: SWARM_DOMAIN }))),
+    authorities: [authority.certificate],
+  };
 }
 
 /**
  * Obtains a new certificate for a swarm node. A manager issues its own, and a worker requests one.
  * Rejects with `unavailable` or `permission-denied`.
  */
-export async function renewIdentity(agent: Agent, role: NodeRole, clock: Pick<Clock, "wall">): Promise<AgentIdentity> {
+export async function renewIdentity(
+  agent: Agent,
+  role: NodeRole,
+  clock: Pick<Clock, "wall">,
+): Promise<AgentIdentity> {
   const cluster = "raft" in agent ? agent.state.swarm.view().cluster : undefined;
   if (cluster !== undefined) {
     const { id: agentId, datacenter } = agent;
-    const issued = await issueIdentity(getAgentCa(cluster), { agentId, role, ...getIssuanceSettings(cluster), datacenter, now: clock.wall() });
+    const issued = await issueIdentity(getAgentCa(cluster), {
+      agentId,
+      role,
+      ...getIssuanceSettings(cluster),
+      datacenter,
+      now: clock.wall(),
+    });
     return { ...issued, ...toSignedCertificate(cluster, issued.certificate) };
   }
   if ("requestIdentity" in agent) return agent.requestIdentity();
@@ -60,7 +76,10 @@ export interface RenewalOptions {
 }
 
 /** Renews the certificate whenever half of its lifetime has passed. */
-export async function runIdentityRenewal({ identity, renew, clock, logger }: RenewalOptions, signal: AbortSignal): Promise<void> {
+export async function runIdentityRenewal(
+  { identity, renew, clock, logger }: RenewalOptions,
+  signal: AbortSignal,
+): Promise<void> {
   const isNeeded = (): boolean => {
     const current = identity();
     return current !== undefined && isRenewalDue(current.certificate, clock.wall());
@@ -69,6 +88,7 @@ export async function runIdentityRenewal({ identity, renew, clock, logger }: Ren
     await renew();
     logger.info("Renewed the certificate of this node");
   };
-  const onError = (error: string): void => logger.warn("Failed to renew the certificate of this node; will retry", { error });
+  const onError = (error: string): void =>
+    logger.warn("Failed to renew the certificate of this node; will retry", { error });
   await runRenewalLoop({ clock, isNeeded, renew: renewAndLog, onError }, signal);
 }

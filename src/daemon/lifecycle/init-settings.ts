@@ -15,15 +15,22 @@ export interface SwarmInitSettings {
 export function parseInitSettings(body: EngineRequestBody): SwarmInitSettings {
   const spec = body.object("Spec");
   const name = spec?.["Name"] ?? "";
-  if (name !== "" && name !== "default") throw new SwarmRequestError(400, 'swarm spec must be named "default"');
+  if (name !== "" && name !== "default")
+    throw new SwarmRequestError(400, 'swarm spec must be named "default"');
   const pools = body.texts("DefaultAddrPool");
   const subnetSize = body.number("SubnetSize");
   for (const pool of pools) validateAddressPool(pool, subnetSize);
   const port = body.number("DataPathPort");
-  if (port !== 0 && !(port >= 1024 && port <= 49_151)) throw new SwarmRequestError(500, `Datapath port number is not in valid range (1024-49151) : ${port}`);
+  if (port !== 0 && !(port >= 1024 && port <= 49_151))
+    throw new SwarmRequestError(
+      500,
+      `Datapath port number is not in valid range (1024-49151) : ${port}`,
+    );
   return {
     options: {
-      ...(pools.length === 0 ? {} : { defaultAddressPools: pools, ...(subnetSize === 0 ? {} : { subnetSize }) }),
+      ...(pools.length === 0
+        ? {}
+        : { defaultAddressPools: pools, ...(subnetSize === 0 ? {} : { subnetSize }) }),
       ...(port === 0 ? {} : { dataPathPort: port }),
     },
     availability: parseAvailability(body),
@@ -34,12 +41,19 @@ export function parseAvailability(body: EngineRequestBody): NodeAdmissionRequest
   const value = body.text("Availability").toLowerCase();
   if (value === "" || value === "active") return "active";
   if (value === "pause" || value === "drain") return value;
-  throw new SwarmRequestError(500, `invalid Availability: ${JSON.stringify(body.text("Availability"))}`);
+  throw new SwarmRequestError(
+    500,
+    `invalid Availability: ${JSON.stringify(body.text("Availability"))}`,
+  );
 }
 
 function validateAddressPool(pool: string, subnetSize: number): void {
   const [, ip = "", size = ""] = /^([^/]+)\/(\d{1,3})$/.exec(pool) ?? [];
-  if (ipFamily(ip) !== 4 || Number(size) > 32) throw new SwarmRequestError(500, `invalid CIDR address: ${pool}`);
+  if (ipFamily(ip) !== 4 || Number(size) > 32)
+    throw new SwarmRequestError(500, `invalid CIDR address: ${pool}`);
   if (subnetSize !== 0 && (subnetSize < Number(size) || subnetSize > 32))
-    throw new SwarmRequestError(500, `invalid CIDR: ${JSON.stringify(pool)}. Subnet size is too small for pool: ${subnetSize}`);
+    throw new SwarmRequestError(
+      500,
+      `invalid CIDR: ${JSON.stringify(pool)}. Subnet size is too small for pool: ${subnetSize}`,
+    );
 }

@@ -18,11 +18,16 @@ const UUID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 export async function initSwarm(node: SwarmNode, request: EngineRequest): Promise<EngineResponse> {
   const body = new EngineRequestBody(request.body);
   const { config, id: agentId } = node.agent;
-  const requested = { listen: body.text("ListenAddr"), advertise: body.text("AdvertiseAddr"), own: config.advertiseAddr };
+  const requested = {
+    listen: body.text("ListenAddr"),
+    advertise: body.text("AdvertiseAddr"),
+    own: config.advertiseAddr,
+  };
   const addresses = resolveManagerAddresses({ ...requested, interfaces: node.interfaces() });
   const { options, availability } = parseInitSettings(body);
   const accessToken = body.text("AccessToken");
-  if (accessToken !== "" && !UUID.test(accessToken)) throw new SwarmRequestError(400, "AccessToken is not a UUID");
+  if (accessToken !== "" && !UUID.test(accessToken))
+    throw new SwarmRequestError(400, "AccessToken is not a UUID");
   if (body.flag("ForceNewCluster") && node.manager) {
     await node.forceNewCluster();
     const { nodeId } = await node.settled();
@@ -33,8 +38,21 @@ export async function initSwarm(node: SwarmNode, request: EngineRequest): Promis
   const secured = usesSwarmIdentity(node.agent);
   const authority = body.object("Spec")?.["CAConfig"];
   const certificateExpiryNs = isJsonObject(authority) ? authority["NodeCertExpiry"] : undefined;
-  const cluster = { datacenter: config.datacenter, options, secured, accessToken, certificateExpiryNs };
-  const state = await createBootstrapMembership({ ...cluster, agentId, addresses, availability, now: node.clock.wall(), random: node.random });
+  const cluster = {
+    datacenter: config.datacenter,
+    options,
+    secured,
+    accessToken,
+    certificateExpiryNs,
+  };
+  const state = await createBootstrapMembership({
+    ...cluster,
+    agentId,
+    addresses,
+    availability,
+    now: node.clock.wall(),
+    random: node.random,
+  });
   await node.change({ state, leaves: false });
   const { nodeId } = await node.settled();
   return { status: 200, body: nodeId };

@@ -21,11 +21,18 @@ export interface JoinRequest extends Omit<NodeAdmissionRequest, "secret"> {
  * token's digest. Without a token, the request is still sent and the manager rejects it. Throws
  * `SwarmRequestError` with Docker's message.
  */
-export async function requestJoin(address: string, token: JoinToken | undefined, joinRequest: JoinRequest): Promise<JoinGrant> {
+export async function requestJoin(
+  address: string,
+  token: JoinToken | undefined,
+  joinRequest: JoinRequest,
+): Promise<JoinGrant> {
   const socket = await dial(address);
   try {
     if (token !== undefined) verifyManagerCa(socket, token);
-    const { status, text } = await post(socket, JSON.stringify({ ...joinRequest, secret: token?.secret ?? "" }));
+    const { status, text } = await post(
+      socket,
+      JSON.stringify({ ...joinRequest, secret: token?.secret ?? "" }),
+    );
     if (status === 200) return JSON.parse(text) as JoinGrant;
     throw toJoinError(text);
   } finally {
@@ -39,12 +46,17 @@ async function dial(address: string): Promise<TLSSocket> {
     const tcp = await connectTo(host, port, { timeoutMs: JOIN_REQUEST_TIMEOUT_MS });
     // The join token names the CA to trust, so `verifyManagerCa` verifies the peer instead.
     const socket = connect({ socket: tcp, rejectUnauthorized: false });
-    socket.setTimeout(JOIN_REQUEST_TIMEOUT_MS, () => socket.destroy(Object.assign(new Error("timeout"), { code: "ETIMEDOUT" })));
+    socket.setTimeout(JOIN_REQUEST_TIMEOUT_MS, () =>
+      socket.destroy(Object.assign(new Error("timeout"), { code: "ETIMEDOUT" })),
+    );
     await once(socket, "secureConnect");
     return socket;
   } catch (error) {
     const cause = describeDialError(error, address);
-    throw new SwarmRequestError(500, `rpc error: code = Unavailable desc = connection error: desc = "transport: Error while dialing ${cause}"`);
+    throw new SwarmRequestError(
+      500,
+      `rpc error: code = Unavailable desc = connection error: desc = "transport: Error while dialing ${cause}"`,
+    );
   }
 }
 
@@ -56,11 +68,18 @@ function verifyManagerCa(socket: TLSSocket, { digest }: JoinToken): void {
   const own = socket.getPeerCertificate(true);
   const authority = own.issuerCertificate;
   const caCertificate = authority === undefined ? undefined : new X509Certificate(authority.raw);
-  if (caCertificate === undefined || getCertificateDigest(authority.raw) !== digest || !new X509Certificate(own.raw).verify(caCertificate.publicKey))
+  if (
+    caCertificate === undefined ||
+    getCertificateDigest(authority.raw) !== digest ||
+    !new X509Certificate(own.raw).verify(caCertificate.publicKey)
+  )
     throw new SwarmRequestError(500, `remote CA does not match fingerprint. Expected: ${digest}`);
 }
 
-function post(socket: TLSSocket, body: string): Promise<{ readonly status: number; readonly text: string }> {
+function post(
+  socket: TLSSocket,
+  body: string,
+): Promise<{ readonly status: number; readonly text: string }> {
   return new Promise((resolve, reject) => {
     const httpRequest = request({
       createConnection: () => socket,
@@ -68,11 +87,18 @@ function post(socket: TLSSocket, body: string): Promise<{ readonly status: numbe
       path: "/join",
       headers: { Host: "manager", "Content-Length": Buffer.byteLength(body) },
     });
-    const fail = (): void => reject(new SwarmRequestError(500, "rpc error: code = Unavailable desc = transport is closing"));
+    const fail = (): void =>
+      reject(
+        new SwarmRequestError(500, "rpc error: code = Unavailable desc = transport is closing"),
+      );
     socket.once("timeout", fail);
     httpRequest.on("error", fail);
     httpRequest.on("response", (response) => {
-      const tooLarge = (): SwarmRequestError => new SwarmRequestError(500, `The manager's response exceeds ${MAX_JOIN_RESPONSE_BYTES} bytes`);
+      const tooLarge = (): SwarmRequestError =>
+        new SwarmRequestError(
+          500,
+          `The manager's response exceeds ${MAX_JOIN_RESPONSE_BYTES} bytes`,
+        );
       collectBytes(response, MAX_JOIN_RESPONSE_BYTES, tooLarge).then(
         (bytes) => resolve({ status: response.statusCode ?? 0, text: bytes.toString("utf8") }),
         (error: unknown) => (error instanceof SwarmRequestError ? reject(error) : fail()),
@@ -85,6 +111,10 @@ function post(socket: TLSSocket, body: string): Promise<{ readonly status: numbe
 function toJoinError(text: string): SwarmRequestError {
   const { code, message } = JSON.parse(text) as { readonly code: string; readonly message: string };
   const grpc =
-    code === "permission-denied" ? "InvalidArgument" : code === "no-leader" || code === "unavailable" || code === "timeout" ? "Unavailable" : "Unknown";
+    code === "permission-denied"
+      ? "InvalidArgument"
+      : code === "no-leader" || code === "unavailable" || code === "timeout"
+        ? "Unavailable"
+        : "Unknown";
   return new SwarmRequestError(500, `rpc error: code = ${grpc} desc = ${message}`);
 }

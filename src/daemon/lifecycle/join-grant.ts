@@ -10,7 +10,9 @@ export interface JoinGrant {
   /** The Base64 gossip key, or empty if gossip is not encrypted. */
   readonly gossipKey: string;
   /** The signed certificate and the CAs to trust, in PEM format. Absent if agents use plaintext. */
-  readonly signed?: { readonly certificate: string; readonly authorities: readonly string[] } | undefined;
+  readonly signed?:
+    | { readonly certificate: string; readonly authorities: readonly string[] }
+    | undefined;
   /** Absent if the cluster has no ACLs. */
   readonly access?: NodeAccess | undefined;
 }

@@ -5,10 +5,16 @@ import { issueCertificate, signCsr } from "../../lib/pki/index.ts";
 import { type Logger, type Platform, parseAddress } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { collectBytes } from "../../lib/util/byte-collector.ts";
-import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
-import { type NodeAdmissionRequest, getAgentCa, type ClusterRow } from "../../model/index.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { type ClusterRow, getAgentCa, type NodeAdmissionRequest } from "../../model/index.ts";
 import { followTables } from "../../orchestrator/index.ts";
-import { buildIssueRequest, getIssuanceSettings, type RunningNode, SWARM_DOMAIN, toSignedCertificate } from "../roles/index.ts";
+import {
+  buildIssueRequest,
+  getIssuanceSettings,
+  type RunningNode,
+  SWARM_DOMAIN,
+  toSignedCertificate,
+} from "../roles/index.ts";
 import type { JoinGrant } from "./join-grant.ts";
 import { CERTIFICATE_DAYS, JOIN_REQUEST_TIMEOUT_MS, MAX_JOIN_REQUEST_BYTES } from "./limits.ts";
 import { getLiveServerAddresses } from "./servers.ts";
@@ -38,14 +44,18 @@ const NO_CAS = { ca: [] };
  * Starts the join listener. On failure, logs a warning and returns `undefined`, since a manager
  * also works without it.
  */
-export async function startJoinListener(options: JoinListenerOptions, logger: Logger): Promise<AsyncDisposable | undefined> {
+export async function startJoinListener(
+  options: JoinListenerOptions,
+  logger: Logger,
+): Promise<AsyncDisposable | undefined> {
   try {
     const listener = await listen(options);
     logger.info("Accepting new nodes", { address: options.listen });
     return listener;
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
-    if (!options.signal.aborted) logger.warn("No node can join through this manager", { error: error.message });
+    if (!options.signal.aborted)
+      logger.warn("No node can join through this manager", { error: error.message });
     return undefined;
   }
 }
@@ -59,8 +69,15 @@ async function listen(options: JoinListenerOptions): Promise<AsyncDisposable> {
   const cluster = await waitForCluster(agent, signal);
   const server = createServer(NO_CAS, (request, response) => {
     handleJoinRequest(options, request)
-      .catch((error: unknown) => ({ code: error instanceof KvorumError ? error.code : "internal", message: getErrorMessage(error) }))
-      .then((body) => response.writeHead("nodeId" in body ? 200 : 403, { "Content-Type": "application/json" }).end(JSON.stringify(body)))
+      .catch((error: unknown) => ({
+        code: error instanceof KvorumError ? error.code : "internal",
+        message: getErrorMessage(error),
+      }))
+      .then((body) =>
+        response
+          .writeHead("nodeId" in body ? 200 : 403, { "Content-Type": "application/json" })
+          .end(JSON.stringify(body)),
+      )
       .catch(() => response.destroy());
   });
   server.requestTimeout = JOIN_REQUEST_TIMEOUT_MS;
@@ -128,9 +145,19 @@ interface Credentials {
  * Returns a function that ensures the listener has a certificate from the current CA with at least
  * half its lifetime left. Certificates are issued lazily, on the first connection.
  */
-function createCertificateRefresher(options: JoinListenerOptions, first: ClusterRow, server: Server): () => Promise<void> {
+function createCertificateRefresher(
+  options: JoinListenerOptions,
+  first: ClusterRow,
+  server: Server,
+): () => Promise<void> {
   const { agent, platform } = options;
-  let issued: { readonly authority: string; readonly renewAt: number; readonly credentials: Promise<Credentials> } | undefined;
+  let issued:
+    | {
+        readonly authority: string;
+        readonly renewAt: number;
+        readonly credentials: Promise<Credentials>;
+      }
+    | undefined;
   let inUse: Credentials | undefined;
   return async () => {
     const cluster = agent.state.swarm.view().cluster ?? first;
@@ -147,16 +174,24 @@ function createCertificateRefresher(options: JoinListenerOptions, first: Cluster
       inUse = present;
     } catch (error) {
       issued = undefined;
-      platform.log.logger.named("swarm").warn("Failed to issue the join listener's certificate", { error: getErrorMessage(error) });
+      platform.log.logger
+        .named("swarm")
+        .warn("Failed to issue the join listener's certificate", { error: getErrorMessage(error) });
       throw error;
     }
   };
 }
 
-async function issueListenerCredentials({ nodeId, advertise, platform }: JoinListenerOptions, { id, authority }: ClusterRow): Promise<Credentials> {
+async function issueListenerCredentials(
+  { nodeId, advertise, platform }: JoinListenerOptions,
+  { id, authority }: ClusterRow,
+): Promise<Credentials> {
   const { certificate, key } = await issueCertificate(authority, {
     subject: { commonName: nodeId, unit: "swarm-manager", organization: id },
-    addresses: [advertise.slice(0, advertise.lastIndexOf(":")).replace(/^\[|\]$/g, ""), "swarm-manager"],
+    addresses: [
+      advertise.slice(0, advertise.lastIndexOf(":")).replace(/^\[|\]$/g, ""),
+      "swarm-manager",
+    ],
     now: platform.clock.wall(),
     lifeMs: CERTIFICATE_DAYS * DAY_MS,
   });
@@ -166,16 +201,28 @@ async function issueListenerCredentials({ nodeId, advertise, platform }: JoinLis
 function bindServer(server: Server, listen: string): Promise<void> {
   const { host, port } = parseAddress(listen);
   return new Promise((resolve, reject) => {
-    server.once("error", (error) => reject(new KvorumError("unavailable", `Cannot listen on ${listen}: ${getErrorMessage(error)}`, { cause: error })));
+    server.once("error", (error) =>
+      reject(
+        new KvorumError("unavailable", `Cannot listen on ${listen}: ${getErrorMessage(error)}`, {
+          cause: error,
+        }),
+      ),
+    );
     server.listen({ host, port }, resolve);
   });
 }
 
-async function handleJoinRequest(options: JoinListenerOptions, request: IncomingMessage): Promise<JoinGrant> {
+async function handleJoinRequest(
+  options: JoinListenerOptions,
+  request: IncomingMessage,
+): Promise<JoinGrant> {
   const { agent } = options;
   const body = JSON.parse(await readBody(request)) as Readonly<Record<string, unknown>>;
   const admission = parseAdmission(body);
-  const { nodeId, role, datacenter, access } = await agent.ownBackend.call("Swarm.Admit", { admission, options: WRITE });
+  const { nodeId, role, datacenter, access } = await agent.ownBackend.call("Swarm.Admit", {
+    admission,
+    options: WRITE,
+  });
   const { lan } = agent.pools ?? {};
   return {
     nodeId,
@@ -184,7 +231,10 @@ async function handleJoinRequest(options: JoinListenerOptions, request: Incoming
     servers: getLiveServerAddresses(lan?.members() ?? []),
     gossipKey: lan?.primaryKey ?? "",
     access,
-    signed: await signJoinCertificate(options, body["certificateRequest"], { role, agentId: admission.agentId }),
+    signed: await signJoinCertificate(options, body["certificateRequest"], {
+      role,
+      agentId: admission.agentId,
+    }),
   };
 }
 
@@ -197,7 +247,14 @@ async function signJoinCertificate(
   const { cluster } = agent.state.swarm.view();
   if (!secured() || typeof request !== "string" || cluster === undefined) return undefined;
   const { datacenter } = agent;
-  const fields = buildIssueRequest({ agentId, role, ...getIssuanceSettings(cluster), datacenter, domain: SWARM_DOMAIN, now: platform.clock.wall() });
+  const fields = buildIssueRequest({
+    agentId,
+    role,
+    ...getIssuanceSettings(cluster),
+    datacenter,
+    domain: SWARM_DOMAIN,
+    now: platform.clock.wall(),
+  });
   return toSignedCertificate(cluster, await signCsr(getAgentCa(cluster), request, fields));
 }
 
@@ -207,7 +264,11 @@ async function signJoinCertificate(
  */
 function parseAdmission(body: Readonly<Record<string, unknown>>): NodeAdmissionRequest {
   const field = (name: keyof NodeAdmissionRequest): string => String(body[name] ?? "");
-  if (field("secret") === "") throw new KvorumError("permission-denied", "A valid join token is necessary to join this cluster");
+  if (field("secret") === "")
+    throw new KvorumError(
+      "permission-denied",
+      "A valid join token is necessary to join this cluster",
+    );
   const availability = field("availability");
   return {
     secret: field("secret"),
@@ -220,6 +281,10 @@ function parseAdmission(body: Readonly<Record<string, unknown>>): NodeAdmissionR
 }
 
 async function readBody(request: IncomingMessage): Promise<string> {
-  const body = await collectBytes(request, MAX_JOIN_REQUEST_BYTES, () => new KvorumError("too-large", "The request is too large"));
+  const body = await collectBytes(
+    request,
+    MAX_JOIN_REQUEST_BYTES,
+    () => new KvorumError("too-large", "The request is too large"),
+  );
   return body.toString("utf8");
 }

@@ -23,12 +23,14 @@ export async function joinSwarm(node: SwarmNode, request: EngineRequest): Promis
     interfaces: node.interfaces(),
   });
   const managers = body.texts("RemoteAddrs");
-  if (managers.length === 0) throw new SwarmRequestError(400, "at least 1 RemoteAddr is required to join");
+  if (managers.length === 0)
+    throw new SwarmRequestError(400, "at least 1 RemoteAddr is required to join");
   const availability = parseAvailability(body);
   node.assertNotInSwarm();
   const rawToken = body.text("JoinToken");
   const token = parseJoinToken(rawToken);
-  if (token === undefined && rawToken !== "") throw new SwarmRequestError(400, "invalid join token");
+  if (token === undefined && rawToken !== "")
+    throw new SwarmRequestError(400, "invalid join token");
   const nodeInfo = {
     agentName: agent.name,
     agentId: agent.id,
@@ -38,17 +40,31 @@ export async function joinSwarm(node: SwarmNode, request: EngineRequest): Promis
   };
   // Only the signing request is sent; the private key stays on this node.
   const { request: certificateRequest, key } = await createCsr();
-  const grant = await tryManagers(managers, (address) => requestJoin(address, token, { ...nodeInfo, certificateRequest }));
+  const grant = await tryManagers(managers, (address) =>
+    requestJoin(address, token, { ...nodeInfo, certificateRequest }),
+  );
   const { role, nodeId, datacenter, servers, gossipKey, signed, access } = grant;
   const identity = signed && { ...signed, key };
-  const membership = { role, nodeId, datacenter, founds: false, servers, gossipKey, identity, access };
+  const membership = {
+    role,
+    nodeId,
+    datacenter,
+    founds: false,
+    servers,
+    gossipKey,
+    identity,
+    access,
+  };
   await node.change({ state: { ...membership, ...addresses, availability }, leaves: false });
   await waitForAdmission(node);
   return { status: 200, body: undefined };
 }
 
 /** Tries each manager until one accepts the join. If all fail, throws the last error. */
-async function tryManagers(managers: readonly string[], attempt: (address: string) => Promise<JoinGrant>): Promise<JoinGrant> {
+async function tryManagers(
+  managers: readonly string[],
+  attempt: (address: string) => Promise<JoinGrant>,
+): Promise<JoinGrant> {
   let lastError: unknown;
   for (const manager of managers) {
     const [host, port] = splitManagerAddress(manager, MANAGER_PORT);
@@ -58,7 +74,9 @@ async function tryManagers(managers: readonly string[], attempt: (address: strin
       lastError = error;
     }
   }
-  throw lastError instanceof SwarmRequestError ? lastError : new SwarmRequestError(500, getErrorMessage(lastError));
+  throw lastError instanceof SwarmRequestError
+    ? lastError
+    : new SwarmRequestError(500, getErrorMessage(lastError));
 }
 
 async function waitForAdmission(node: SwarmNode): Promise<void> {

@@ -16,12 +16,21 @@ export interface LocalOverlayOptions {
 }
 
 /** The node's overlay networks, or the reason why they are unavailable. */
-export type OverlayStatus = { readonly overlay: Overlay; readonly overlayError: undefined } | { readonly overlay: undefined; readonly overlayError: string };
+export type OverlayStatus =
+  | { readonly overlay: Overlay; readonly overlayError: undefined }
+  | { readonly overlay: undefined; readonly overlayError: string };
 
 /** Sets up overlay networks if the agent's privileges, tools and kernel allow it. */
-export async function openLocalOverlay(scope: Scope, { platform, environment, dataDir, engine }: LocalOverlayOptions): Promise<OverlayStatus> {
+export async function openLocalOverlay(
+  scope: Scope,
+  { platform, environment, dataDir, engine }: LocalOverlayOptions,
+): Promise<OverlayStatus> {
   if (engine === undefined || !engine.startsWith("unix:"))
-    return { overlay: undefined, overlayError: "Overlay networks need a local engine; set engine to its unix socket and restart the agent" };
+    return {
+      overlay: undefined,
+      overlayError:
+        "Overlay networks need a local engine; set engine to its unix socket and restart the agent",
+    };
   const logger = platform.log.logger.named("overlay");
   const overlayScope = scope.use(new Scope());
   try {
@@ -29,13 +38,20 @@ export async function openLocalOverlay(scope: Scope, { platform, environment, da
     // The packaged unit links Docker's plugin directory, which only root can enter, to this one.
     const runtimeDir = environment.userId === 0 ? undefined : environment.env["KVORUM_RUNTIME_DIR"];
     const socketFolder = runtimeDir ? join(runtimeDir, "plugins") : undefined;
-    const overlay = await Overlay.open(overlayScope, { platform, logger, folder, socketFolder, processId: environment.processId });
+    const overlay = await Overlay.open(overlayScope, {
+      platform,
+      logger,
+      folder,
+      socketFolder,
+      processId: environment.processId,
+    });
     return { overlay, overlayError: undefined };
   } catch (error) {
     // An overlay failure must not prevent the store or the node's other tasks from starting.
     crashOnBug(error);
     await overlayScope[Symbol.asyncDispose]();
-    const remedy = "install iproute2, and restart the agent as root or with CAP_NET_ADMIN and CAP_SYS_ADMIN";
+    const remedy =
+      "install iproute2, and restart the agent as root or with CAP_NET_ADMIN and CAP_SYS_ADMIN";
     const overlayError = `Overlay networks are unavailable (${getErrorMessage(error)}); ${remedy}`;
     logger.warn(overlayError);
     return { overlay: undefined, overlayError };

@@ -1,9 +1,20 @@
-import { handleClusterRequest, MEMBERSHIP_ROUTES, type SwarmNodeApi, swarmInfo } from "../../api/docker/index.ts";
+import {
+  handleClusterRequest,
+  MEMBERSHIP_ROUTES,
+  type SwarmNodeApi,
+  swarmInfo,
+} from "../../api/docker/index.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
 import type { EngineRequest, EngineResponse } from "../../model/index.ts";
 
 /** The routes that a node handles itself. */
-const LOCAL_ROUTES = new Set(["POST /swarm/init", "POST /swarm/join", "POST /swarm/leave", "POST /swarm/unlock", "GET /swarm/unlockkey"]);
+const LOCAL_ROUTES = new Set([
+  "POST /swarm/init",
+  "POST /swarm/join",
+  "POST /swarm/leave",
+  "POST /swarm/unlock",
+  "GET /swarm/unlockkey",
+]);
 
 /**
  * Reports whether a locked manager handles this request without a token, which it could not verify.
@@ -18,10 +29,16 @@ export function isOpenWhileLocked(port: SwarmNodeApi, { method, path }: EngineRe
  * requests that go to the leader, also from a worker. For `GET /info`, returns only the swarm
  * section.
  */
-export function handleLocalSwarmRequest(port: SwarmNodeApi, request: EngineRequest): Promise<EngineResponse> | undefined {
+export function handleLocalSwarmRequest(
+  port: SwarmNodeApi,
+  request: EngineRequest,
+): Promise<EngineResponse> | undefined {
   const route = `${request.method} ${request.path}`;
-  if (route === "GET /info") return swarmInfo(port, request.version).then((Swarm) => ({ status: 200, body: { Swarm } }));
-  return LOCAL_ROUTES.has(route) || ["inactive", "locked"].includes(port.state().state) ? handleClusterRequest(port, request) : undefined;
+  if (route === "GET /info")
+    return swarmInfo(port, request.version).then((Swarm) => ({ status: 200, body: { Swarm } }));
+  return LOCAL_ROUTES.has(route) || ["inactive", "locked"].includes(port.state().state)
+    ? handleClusterRequest(port, request)
+    : undefined;
 }
 
 /**
@@ -29,6 +46,9 @@ export function handleLocalSwarmRequest(port: SwarmNodeApi, request: EngineReque
  * bootstrap.
  */
 export function getInitialAccessToken({ path, body }: EngineRequest): string {
-  const token = path === "/swarm/init" && isJsonObject(body as JsonValue) ? (body as JsonObject)["AccessToken"] : undefined;
+  const token =
+    path === "/swarm/init" && isJsonObject(body as JsonValue)
+      ? (body as JsonObject)["AccessToken"]
+      : undefined;
   return typeof token === "string" ? token : "";
 }

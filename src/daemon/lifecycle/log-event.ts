@@ -13,7 +13,17 @@ export interface LogRequestEvent {
 export function encodeLogRequest({ session, of, wish }: LogRequestEvent): Buffer {
   const streams = (wish.stdout ? 1 : 0) + (wish.stderr ? 2 : 0);
   const source = "taskId" in of ? { T: of.taskId } : { S: of.serviceId };
-  return Buffer.from(writeJson({ ID: session, ...source, O: streams, N: wish.tail, A: wish.sinceMs, B: wish.untilMs, F: wish.follow }));
+  return Buffer.from(
+    writeJson({
+      ID: session,
+      ...source,
+      O: streams,
+      N: wish.tail,
+      A: wish.sinceMs,
+      B: wish.untilMs,
+      F: wish.follow,
+    }),
+  );
 }
 
 /** Decodes a log request, or returns `undefined` if it is malformed. Any member can send events. */
@@ -25,10 +35,42 @@ export function decodeLogRequest(payload: Uint8Array): LogRequestEvent | undefin
     return undefined;
   }
   if (!isJsonObject(json)) return undefined;
-  const { ID: session, T: taskId, S: serviceId, O: streams, N: tail, A: sinceMs, B: untilMs, F: follow } = json;
-  const of = typeof taskId === "string" ? { taskId } : typeof serviceId === "string" ? { serviceId } : undefined;
+  const {
+    ID: session,
+    T: taskId,
+    S: serviceId,
+    O: streams,
+    N: tail,
+    A: sinceMs,
+    B: untilMs,
+    F: follow,
+  } = json;
+  const of =
+    typeof taskId === "string"
+      ? { taskId }
+      : typeof serviceId === "string"
+        ? { serviceId }
+        : undefined;
   if (typeof session !== "string" || of === undefined) return undefined;
   const [all, last, from, to] = [streams, tail, sinceMs, untilMs].map(Number);
-  if (all === undefined || last === undefined || from === undefined || to === undefined || [all, last, from, to].some(Number.isNaN)) return undefined;
-  return { session, of, wish: { stdout: (all & 1) !== 0, stderr: (all & 2) !== 0, tail: last, sinceMs: from, untilMs: to, follow: follow === true } };
+  if (
+    all === undefined ||
+    last === undefined ||
+    from === undefined ||
+    to === undefined ||
+    [all, last, from, to].some(Number.isNaN)
+  )
+    return undefined;
+  return {
+    session,
+    of,
+    wish: {
+      stdout: (all & 1) !== 0,
+      stderr: (all & 2) !== 0,
+      tail: last,
+      sinceMs: from,
+      untilMs: to,
+      follow: follow === true,
+    },
+  };
 }

@@ -45,7 +45,10 @@ export class LogSender {
       try {
         await this.#sendOutput(logRequest.session, output);
       } catch (error) {
-        logger.debug("Failed to send task logs", { task: output.taskId, error: getErrorMessage(error) });
+        logger.debug("Failed to send task logs", {
+          task: output.taskId,
+          error: getErrorMessage(error),
+        });
       } finally {
         this.#activeStreams.delete(key);
       }
@@ -67,14 +70,18 @@ export class LogSender {
       if (end.signal.aborted) return;
       const request = { nodeId, session, pieces: [], options: WRITE };
       // unknown, so check again next time
-      const { isWanted } = await asPromise(() => backend.call("Swarm.TellLogs", request)).catch(() => ({ isWanted: true }));
+      const { isWanted } = await asPromise(() => backend.call("Swarm.TellLogs", request)).catch(
+        () => ({ isWanted: true }),
+      );
       if (!isWanted) end.abort();
     }
   }
 
   async #sendOutput(session: string, { taskId, lines }: TaskOutput): Promise<void> {
     const { backend, nodeId } = this.#options;
-    const send = async (chunk: Pick<TaskLogChunk, "lines" | "isLast" | "fault">): Promise<boolean> => {
+    const send = async (
+      chunk: Pick<TaskLogChunk, "lines" | "isLast" | "fault">,
+    ): Promise<boolean> => {
       const request = { nodeId, session, pieces: [{ taskId, ...chunk }], options: WRITE };
       return (await backend.call("Swarm.TellLogs", request)).isWanted;
     };
@@ -83,7 +90,8 @@ export class LogSender {
     let fault = "";
     try {
       for await (const batch of lines) {
-        for (const part of splitIntoChunks(batch)) if (!(await send({ lines: part, isLast: false, fault: "" }))) return;
+        for (const part of splitIntoChunks(batch))
+          if (!(await send({ lines: part, isLast: false, fault: "" }))) return;
       }
     } catch (error) {
       fault = getErrorMessage(error);

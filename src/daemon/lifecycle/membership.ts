@@ -2,7 +2,7 @@ import { join } from "node:path";
 import type { Files } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { SerialQueue } from "../../lib/util/serial-queue.ts";
-import type { NodeAdmissionRequest, NodeAccess, NodeRole } from "../../model/index.ts";
+import type { NodeAccess, NodeAdmissionRequest, NodeRole } from "../../model/index.ts";
 import type { ClusterOptions } from "../../orchestrator/index.ts";
 import type { AgentIdentity } from "../roles/index.ts";
 import { MAX_QUEUED_MEMBERSHIP_CHANGES } from "./limits.ts";
@@ -74,7 +74,9 @@ export class MembershipFile {
     try {
       return JSON.parse(text) as Membership;
     } catch (error) {
-      throw new KvorumError("corrupt", `${this.#path} is damaged: it is not JSON`, { cause: error });
+      throw new KvorumError("corrupt", `${this.#path} is damaged: it is not JSON`, {
+        cause: error,
+      });
     }
   }
 
@@ -82,7 +84,10 @@ export class MembershipFile {
     if (this.#dataDir === "") return;
     await this.#writes.run(async () => {
       await this.#files.makeFolder(this.#dataDir);
-      await this.#files.replace(this.#path, Buffer.from(`${JSON.stringify(membership, undefined, 2)}\n`));
+      await this.#files.replace(
+        this.#path,
+        Buffer.from(`${JSON.stringify(membership, undefined, 2)}\n`),
+      );
     });
   }
 
@@ -91,10 +96,15 @@ export class MembershipFile {
     if (this.#dataDir === "") return async () => undefined;
     const hadStore = (await this.#files.list(join(this.#dataDir, "raft"))).length > 0;
     const paths = CLUSTER_FILES.map((name) => join(this.#dataDir, name));
-    const saved = await Promise.all(paths.map(async (path) => ({ path, content: await this.#files.read(path) })));
+    const saved = await Promise.all(
+      paths.map(async (path) => ({ path, content: await this.#files.read(path) })),
+    );
     return () =>
       this.#writes.run(async () => {
-        for (const { path, content } of saved) await (content === undefined ? this.#files.remove(path) : this.#files.replace(path, content));
+        for (const { path, content } of saved)
+          await (content === undefined
+            ? this.#files.remove(path)
+            : this.#files.replace(path, content));
         if (!hadStore) await this.deleteRaftData();
       });
   }

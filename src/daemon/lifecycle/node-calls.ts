@@ -1,9 +1,22 @@
 import type { MaybeAsync } from "../../lib/util/later.ts";
-import type { Assignments, Backend, NodeNetworks, NodeReport, ReadResponse, ReadOptions } from "../../model/index.ts";
+import type {
+  Assignments,
+  Backend,
+  NodeNetworks,
+  NodeReport,
+  ReadOptions,
+  ReadResponse,
+} from "../../model/index.ts";
 import { FOLLOW_STALE_MS } from "./limits.ts";
 
 const WRITE = { datacenter: "", token: "" } as const;
-const READ = { ...WRITE, consistency: "default", maxStaleMs: undefined, maxWaitMs: 0, filter: "" } as const;
+const READ = {
+  ...WRITE,
+  consistency: "default",
+  maxStaleMs: undefined,
+  maxWaitMs: 0,
+  filter: "",
+} as const;
 /**
  * Stale reads let any server that is in contact with the leader serve watches. With thousands of
  * nodes, they would overload the leader.
@@ -20,39 +33,66 @@ export interface AssignmentsRequest {
  * Reads a node's assignments. If `held` is set, the caller has them as of `minIndex`, along with
  * those secrets, configs and networks, and waits for changes. Otherwise the leader serves the read.
  */
-export function fetchAssignments(backend: Backend, request: AssignmentsRequest & { readonly held?: readonly string[] }): Promise<ReadResponse<Assignments>> {
+export function fetchAssignments(
+  backend: Backend,
+  request: AssignmentsRequest & { readonly held?: readonly string[] },
+): Promise<ReadResponse<Assignments>> {
   const { nodeId, held } = request;
   const changesOnly = held !== undefined;
   const consistency = changesOnly ? STALE_READ : READ;
   return runBlockingQuery(request, (options, onCancel) =>
-    backend.call("Swarm.Assignments", { nodeId, changesOnly, held, options: { ...options, ...consistency } }, onCancel),
+    backend.call(
+      "Swarm.Assignments",
+      { nodeId, changesOnly, held, options: { ...options, ...consistency } },
+      onCancel,
+    ),
   );
 }
 
 /** Runs a blocking query for the networks of a node's tasks. */
-export function fetchNodeNetworks(backend: Backend, request: AssignmentsRequest): Promise<ReadResponse<NodeNetworks>> {
-  return runBlockingQuery(request, (options, onCancel) => backend.call("Swarm.Networks", { nodeId: request.nodeId, options }, onCancel));
+export function fetchNodeNetworks(
+  backend: Backend,
+  request: AssignmentsRequest,
+): Promise<ReadResponse<NodeNetworks>> {
+  return runBlockingQuery(request, (options, onCancel) =>
+    backend.call("Swarm.Networks", { nodeId: request.nodeId, options }, onCancel),
+  );
 }
 
 /** Runs a blocking query for the version of the join token for a node's role. */
-export function fetchJoinVersion(backend: Backend, request: AssignmentsRequest & { readonly token: string }): Promise<ReadResponse<string>> {
+export function fetchJoinVersion(
+  backend: Backend,
+  request: AssignmentsRequest & { readonly token: string },
+): Promise<ReadResponse<string>> {
   const { nodeId, minIndex, token } = request;
   const consistency = minIndex > 0 ? STALE_READ : {};
   return runBlockingQuery(request, (options, onCancel) =>
-    backend.call("Swarm.JoinVersion", { nodeId, options: { ...options, ...consistency, token } }, onCancel),
+    backend.call(
+      "Swarm.JoinVersion",
+      { nodeId, options: { ...options, ...consistency, token } },
+      onCancel,
+    ),
   );
 }
 
 /** Runs a blocking query for the CA certificates that agents trust. */
-export function fetchTrustedCas(backend: Backend, request: Omit<AssignmentsRequest, "nodeId">): Promise<ReadResponse<readonly string[]>> {
+export function fetchTrustedCas(
+  backend: Backend,
+  request: Omit<AssignmentsRequest, "nodeId">,
+): Promise<ReadResponse<readonly string[]>> {
   const consistency = request.minIndex > 0 ? STALE_READ : {};
-  return runBlockingQuery(request, (options, onCancel) => backend.call("Swarm.Authorities", { options: { ...options, ...consistency } }, onCancel));
+  return runBlockingQuery(request, (options, onCancel) =>
+    backend.call("Swarm.Authorities", { options: { ...options, ...consistency } }, onCancel),
+  );
 }
 
 type Query<T> = (options: ReadOptions, onCancel: (run: () => void) => void) => MaybeAsync<T>;
 
 /** Runs a blocking query that is cancelled when the signal aborts. */
-async function runBlockingQuery<T>({ minIndex, signal }: Omit<AssignmentsRequest, "nodeId">, query: Query<T>): Promise<T> {
+async function runBlockingQuery<T>(
+  { minIndex, signal }: Omit<AssignmentsRequest, "nodeId">,
+  query: Query<T>,
+): Promise<T> {
   let cancel = (): void => undefined;
   const abort = (): void => cancel();
   signal.addEventListener("abort", abort);
@@ -67,6 +107,9 @@ async function runBlockingQuery<T>({ minIndex, signal }: Omit<AssignmentsRequest
 }
 
 /** Sends a node's status report to the leader. */
-export async function sendNodeReport(backend: Backend, nodeReport: NodeReport): Promise<{ readonly known: boolean }> {
+export async function sendNodeReport(
+  backend: Backend,
+  nodeReport: NodeReport,
+): Promise<{ readonly known: boolean }> {
   return backend.call("Swarm.Report", { report: nodeReport, options: WRITE });
 }

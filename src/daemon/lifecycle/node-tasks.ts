@@ -25,14 +25,23 @@ export class NodeTasks implements AsyncDisposable {
     this.#logger = options.logger;
     // Containers that outlived the previous agent need DNS before any server is reachable.
     if (options.overlay?.hasContainers === true)
-      runInBackground(this.#startContainerDns(), (error) => this.#logger.error("Failed to start DNS for containers", { error: getErrorMessage(error) }));
+      runInBackground(this.#startContainerDns(), (error) =>
+        this.#logger.error("Failed to start DNS for containers", { error: getErrorMessage(error) }),
+      );
   }
 
   /** Starts running the tasks assigned to this node ID, replacing the previous runner. */
   runAs(nodeId: string, work: TaskRunnerOptions["work"]): void {
     const before = this.#scope;
-    this.#scope = new Scope((name, error) => this.#logger.error("Task failed", { task: name, error: getErrorMessage(error) }));
-    this.#runner = this.#start(before, this.#scope, { ...this.#options, nodeId, work, nameServers: this.#startContainerDns() });
+    this.#scope = new Scope((name, error) =>
+      this.#logger.error("Task failed", { task: name, error: getErrorMessage(error) }),
+    );
+    this.#runner = this.#start(before, this.#scope, {
+      ...this.#options,
+      nodeId,
+      work,
+      nameServers: this.#startContainerDns(),
+    });
   }
 
   /** Resolves once the node's description has been reported to the cluster. */
@@ -73,12 +82,20 @@ export class NodeTasks implements AsyncDisposable {
   #startContainerDns(): TaskRunnerOptions["nameServers"] {
     const { overlay, traffic } = this.#options;
     if (overlay === undefined) return Promise.resolve(undefined);
-    this.#nameServers ??= startContainerDns(this.#dnsScope, { ...this.#options, overlay, names: traffic.names });
+    this.#nameServers ??= startContainerDns(this.#dnsScope, {
+      ...this.#options,
+      overlay,
+      names: traffic.names,
+    });
     return this.#nameServers;
   }
 
   /** Starts the runner. On failure, logs the error and returns `undefined`. */
-  async #start(before: Scope, scope: Scope, options: TaskRunnerOptions): Promise<TaskRunner | undefined> {
+  async #start(
+    before: Scope,
+    scope: Scope,
+    options: TaskRunnerOptions,
+  ): Promise<TaskRunner | undefined> {
     try {
       await before[Symbol.asyncDispose]();
       return await runTasks(scope, options);

@@ -3,16 +3,29 @@ import type { ConfigOverride, RuntimeConfig } from "../config/index.ts";
 import type { MembershipState } from "./membership.ts";
 
 /** The settings that determine an agent's cluster. Swarm commands override them. */
-const CLUSTER_SETTINGS = ["server", "bootstrap", "bootstrap_expect", "start_join", "retry_join", "start_join_wan", "retry_join_wan", "encrypt"];
+const CLUSTER_SETTINGS = [
+  "server",
+  "bootstrap",
+  "bootstrap_expect",
+  "start_join",
+  "retry_join",
+  "start_join_wan",
+  "retry_join_wan",
+  "encrypt",
+];
 
 /**
  * Returns the configuration override for a membership state. `id` preserves the agent's node ID
  * when there is no data directory.
  */
-export function buildConfigOverride(state: MembershipState, { id }: { readonly id: string }): ConfigOverride | undefined {
+export function buildConfigOverride(
+  state: MembershipState,
+  { id }: { readonly id: string },
+): ConfigOverride | undefined {
   const own = id === "" ? {} : { node_id: id };
   if (state === "configured") return undefined;
-  if (state === "alone" || state === "locked") return { drop: CLUSTER_SETTINGS, defaults: {}, settings: { ...own, server: false } };
+  if (state === "alone" || state === "locked")
+    return { drop: CLUSTER_SETTINGS, defaults: {}, settings: { ...own, server: false } };
   const { role, datacenter, founds, servers, gossipKey, access } = state;
   return {
     drop: [...CLUSTER_SETTINGS, "datacenter"],
@@ -38,14 +51,26 @@ export function buildConfigOverride(state: MembershipState, { id }: { readonly i
   };
 }
 
-function accessSettings({ secretId, joinVersion, defaultPolicy, needsKeyList, needsHost }: NodeAccess): ConfigOverride["settings"] {
+function accessSettings({
+  secretId,
+  joinVersion,
+  defaultPolicy,
+  needsKeyList,
+  needsHost,
+}: NodeAccess): ConfigOverride["settings"] {
   // Only the bootstrap node's token has no join version. The first leader installs it as the master
   // token.
   const tokens = joinVersion === "" ? { agent: secretId, master: secretId } : { agent: secretId };
   // Never set this to false, because the agent's own configuration may be stricter than the cluster
   // was at join time.
   const host = needsHost === true ? { enable_host_policy: true } : {};
-  return { enabled: true, default_policy: defaultPolicy, enable_key_list_policy: needsKeyList, ...host, tokens };
+  return {
+    enabled: true,
+    default_policy: defaultPolicy,
+    enable_key_list_policy: needsKeyList,
+    ...host,
+    tokens,
+  };
 }
 
 /** Reports whether the configuration alone makes the agent a cluster member. */

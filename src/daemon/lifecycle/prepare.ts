@@ -1,6 +1,6 @@
 import { openDataDirectory } from "../../cluster/storage/index.ts";
 import { formatJoinToken } from "../../lib/pki/index.ts";
-import { runAsDirectoryOwner, type Platform } from "../../lib/platform/index.ts";
+import { type Platform, runAsDirectoryOwner } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { NetInterface, RuntimeConfig } from "../config/index.ts";
 import { assertCanListen, type ManagerAddresses, resolveManagerAddresses } from "./addresses.ts";
@@ -31,10 +31,24 @@ export interface PreparedCluster {
  * directory. Rejects with `config` if the addresses are unusable or the directory already belongs
  * to a cluster, and with `disk` if it is in use.
  */
-export async function prepareCluster({ config, platform, interfaces, listen, advertise, accessToken }: PrepareRequest): Promise<PreparedCluster> {
+export async function prepareCluster({
+  config,
+  platform,
+  interfaces,
+  listen,
+  advertise,
+  accessToken,
+}: PrepareRequest): Promise<PreparedCluster> {
   const { dataDir, advertiseAddr } = config;
-  const addresses = await resolveAvailableAddresses({ listen, advertise, own: advertiseAddr, interfaces });
-  return runAsDirectoryOwner(dataDir, () => writeMembership({ config, platform, accessToken }, addresses));
+  const addresses = await resolveAvailableAddresses({
+    listen,
+    advertise,
+    own: advertiseAddr,
+    interfaces,
+  });
+  return runAsDirectoryOwner(dataDir, () =>
+    writeMembership({ config, platform, accessToken }, addresses),
+  );
 }
 
 async function writeMembership(
@@ -44,19 +58,37 @@ async function writeMembership(
   const { dataDir, datacenter } = config;
   await using folder = await openDataDirectory({ platform, folder: dataDir });
   const file = new MembershipFile(platform.files, dataDir);
-  const isUsed = (await file.read()) !== undefined || (await platform.files.list(`${dataDir}/raft`)).length > 0;
-  if (isUsed) throw new KvorumError("config", `Data directory ${JSON.stringify(dataDir)} belongs to a cluster already`);
+  const isUsed =
+    (await file.read()) !== undefined || (await platform.files.list(`${dataDir}/raft`)).length > 0;
+  if (isUsed)
+    throw new KvorumError(
+      "config",
+      `Data directory ${JSON.stringify(dataDir)} belongs to a cluster already`,
+    );
   const cluster = { datacenter, options: {}, secured: usesSwarmIdentity({ config }), accessToken };
   const agentId = await folder.nodeId(undefined);
   const { clock, random } = platform;
-  const membership = await createBootstrapMembership({ ...cluster, agentId, addresses, availability: "active", now: clock.wall(), random });
+  const membership = await createBootstrapMembership({
+    ...cluster,
+    agentId,
+    addresses,
+    availability: "active",
+    now: clock.wall(),
+    random,
+  });
   await file.write(membership);
   const { authority, joinSecrets } = membership.founding;
-  const formatToken = (role: "worker" | "manager"): string => formatJoinToken(authority.certificate, joinSecrets[role]);
-  return { joinTokens: { worker: formatToken("worker"), manager: formatToken("manager") }, address: addresses.advertise };
+  const formatToken = (role: "worker" | "manager"): string =>
+    formatJoinToken(authority.certificate, joinSecrets[role]);
+  return {
+    joinTokens: { worker: formatToken("worker"), manager: formatToken("manager") },
+    address: addresses.advertise,
+  };
 }
 
-async function resolveAvailableAddresses(request: Parameters<typeof resolveManagerAddresses>[0]): Promise<ManagerAddresses> {
+async function resolveAvailableAddresses(
+  request: Parameters<typeof resolveManagerAddresses>[0],
+): Promise<ManagerAddresses> {
   try {
     const addresses = resolveManagerAddresses(request);
     await assertCanListen(addresses.listen);

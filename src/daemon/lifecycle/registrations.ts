@@ -4,7 +4,13 @@ import type { Registrations, TaskInstance } from "../../agent/tasks/index.ts";
 import type { Clock, Logger } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import { type CheckDefinition, isSwarmId, type LocalService, type ServiceDefinition, type TaskRow } from "../../model/index.ts";
+import {
+  type CheckDefinition,
+  isSwarmId,
+  type LocalService,
+  type ServiceDefinition,
+  type TaskRow,
+} from "../../model/index.ts";
 import type { RunningClient, RunningNode } from "../roles/index.ts";
 import { RETIRE_CALL_WAIT_MS } from "./limits.ts";
 
@@ -20,17 +26,28 @@ export class TaskRegistrations implements Registrations {
   readonly #clock: Clock;
   readonly #logger: Logger;
 
-  constructor(agent: RunningNode | RunningClient, { clock, logger }: { readonly clock: Clock; readonly logger: Logger }) {
+  constructor(
+    agent: RunningNode | RunningClient,
+    { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
+  ) {
     this.#agent = agent;
     this.#clock = clock;
     this.#logger = logger;
   }
 
   register(instance: TaskInstance): void {
-    this.#agent.local?.registerService(toServiceDefinition(instance), { replaceExistingChecks: true, isTask: true }).catch((error: unknown) => {
-      crashOnBug(error);
-      this.#logger.warn("Failed to register task as a service", { task: instance.id, error: getErrorMessage(error) });
-    });
+    this.#agent.local
+      ?.registerService(toServiceDefinition(instance), {
+        replaceExistingChecks: true,
+        isTask: true,
+      })
+      .catch((error: unknown) => {
+        crashOnBug(error);
+        this.#logger.warn("Failed to register task as a service", {
+          task: instance.id,
+          error: getErrorMessage(error),
+        });
+      });
   }
 
   async deregister(id: string): Promise<void> {
@@ -42,12 +59,23 @@ export class TaskRegistrations implements Registrations {
     try {
       for (let leftMs = end - this.#clock.now(); leftMs > 0; leftMs = end - this.#clock.now()) {
         const waitMs = Math.min(leftMs, RETIRE_CALL_WAIT_MS);
-        if (await this.#agent.ownBackend.call("Swarm.Retire", { nodeId, taskId, waitMs, options: { datacenter: "", token: "" } })) return;
+        if (
+          await this.#agent.ownBackend.call("Swarm.Retire", {
+            nodeId,
+            taskId,
+            waitMs,
+            options: { datacenter: "", token: "" },
+          })
+        )
+          return;
       }
       this.#logger.info("Stopping a task that is still serving requests", { task: taskId });
     } catch (error) {
       crashOnBug(error);
-      this.#logger.warn("Stopping a task that other nodes may still send requests to", { task: taskId, error: getErrorMessage(error) });
+      this.#logger.warn("Stopping a task that other nodes may still send requests to", {
+        task: taskId,
+        error: getErrorMessage(error),
+      });
     }
   }
 
@@ -57,7 +85,9 @@ export class TaskRegistrations implements Registrations {
    */
   async keepOnly(taskIds: ReadonlySet<string>): Promise<void> {
     const { local } = this.#agent;
-    const tasks = local?.services().filter((service) => local.isTask(service.id) ?? looksLikeTask(service)) ?? [];
+    const tasks =
+      local?.services().filter((service) => local.isTask(service.id) ?? looksLikeTask(service)) ??
+      [];
     const gone = tasks.filter(({ id }) => !taskIds.has(id));
     await Promise.all(gone.map(({ id }) => this.deregister(id)));
   }
@@ -66,16 +96,34 @@ export class TaskRegistrations implements Registrations {
 /** Recognizes the registration of a task from a version that did not record who registered it. */
 function looksLikeTask({ id, meta }: LocalService): boolean {
   const { "service-id": serviceId = "", slot = "", ...others } = meta ?? {};
-  return isSwarmId(id) && isSwarmId(serviceId) && /^\d+$/.test(slot) && Object.keys(others).every((key) => /^port-\d+$/.test(key));
+  return (
+    isSwarmId(id) &&
+    isSwarmId(serviceId) &&
+    /^\d+$/.test(slot) &&
+    Object.keys(others).every((key) => /^port-\d+$/.test(key))
+  );
 }
 
 /**
  * A check that always passes. The runner performs the real health check and deregisters unhealthy
  * tasks.
  */
-const TASK_CHECK: CheckDefinition = { ...EMPTY_CHECK_DEFINITION, name: "Health check of the task", status: "passing", ttlMs: NEVER_EXPIRES_MS };
+const TASK_CHECK: CheckDefinition = {
+  ...EMPTY_CHECK_DEFINITION,
+  name: "Health check of the task",
+  status: "passing",
+  ttlMs: NEVER_EXPIRES_MS,
+};
 
-function toServiceDefinition({ id, service, tags, meta, address, port, hasHealthCheck }: TaskInstance): ServiceDefinition {
+function toServiceDefinition({
+  id,
+  service,
+  tags,
+  meta,
+  address,
+  port,
+  hasHealthCheck,
+}: TaskInstance): ServiceDefinition {
   return {
     kind: "",
     id,

@@ -10,8 +10,11 @@ export class EngineRequestBody {
   readonly #fields: ReadonlyMap<string, JsonValue | undefined>;
 
   constructor(body: unknown) {
-    if (!isJsonObject(body as JsonValue)) throw new SwarmRequestError(400, "got EOF while reading request body");
-    this.#fields = new Map(Object.entries(body as JsonObject).map(([name, value]) => [name.toLowerCase(), value]));
+    if (!isJsonObject(body as JsonValue))
+      throw new SwarmRequestError(400, "got EOF while reading request body");
+    this.#fields = new Map(
+      Object.entries(body as JsonObject).map(([name, value]) => [name.toLowerCase(), value]),
+    );
   }
 
   text(name: string): string {
@@ -23,21 +26,40 @@ export class EngineRequestBody {
   }
 
   number(name: string): number {
-    return this.#getField(name, "uint32", (value): value is number => typeof value === "number" && Number.isInteger(value) && value >= 0) ?? 0;
+    return (
+      this.#getField(
+        name,
+        "uint32",
+        (value): value is number =>
+          typeof value === "number" && Number.isInteger(value) && value >= 0,
+      ) ?? 0
+    );
   }
 
   texts(name: string): readonly string[] {
-    return this.#getField(name, "string", (value): value is string[] => Array.isArray(value) && value.every((item) => typeof item === "string")) ?? [];
+    return (
+      this.#getField(
+        name,
+        "string",
+        (value): value is string[] =>
+          Array.isArray(value) && value.every((item) => typeof item === "string"),
+      ) ?? []
+    );
   }
 
   object(name: string): JsonObject | undefined {
     return this.#getField(name, "object", (value): value is JsonObject => isJsonObject(value));
   }
 
-  #getField<T extends JsonValue>(name: string, type: string, is: (value: JsonValue) => value is T): T | undefined {
+  #getField<T extends JsonValue>(
+    name: string,
+    type: string,
+    is: (value: JsonValue) => value is T,
+  ): T | undefined {
     const value = this.#fields.get(name.toLowerCase());
     if (value === undefined || value === null) return undefined;
-    if (!is(value)) throw new SwarmRequestError(400, formatGoTypeError(value, { type, struct: "", path: name }));
+    if (!is(value))
+      throw new SwarmRequestError(400, formatGoTypeError(value, { type, struct: "", path: name }));
     return value;
   }
 }

@@ -1,12 +1,21 @@
 import { crashOnBug } from "../../lib/util/assert.ts";
-import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { createOrchestrator } from "../../orchestrator/index.ts";
 import type { ConfigOverride, RuntimeConfig } from "../config/index.ts";
-import { type AutoConfigResult, type NodeOptions, type RunningClient, type RunningNode, runAutoConfig, type StopReason, startAgent } from "../roles/index.ts";
+import {
+  type AutoConfigResult,
+  type NodeOptions,
+  type RunningClient,
+  type RunningNode,
+  runAutoConfig,
+  type StopReason,
+  startAgent,
+} from "../roles/index.ts";
 import type { MembershipState } from "./membership.ts";
 import { buildConfigOverride, isConfiguredToJoin } from "./override.ts";
 
-export interface RestartableAgentOptions extends Omit<NodeOptions, "config" | "readConfig" | "orchestrator" | "identity"> {
+export interface RestartableAgentOptions
+  extends Omit<NodeOptions, "config" | "readConfig" | "orchestrator" | "identity"> {
   /** Re-reads the configuration files and flags. Throws `config` if they are invalid. */
   readonly readConfig: (override: ConfigOverride | undefined) => Promise<RuntimeConfig>;
   /** The environment, from which `auto_config` can read its intro token. */
@@ -39,7 +48,11 @@ export class RestartableAgent implements AsyncDisposable {
   #changing = false;
   #stop: (reason: StopReason) => void = () => undefined;
 
-  private constructor(options: RestartableAgentOptions, state: MembershipState, agent: RunningNode | RunningClient) {
+  private constructor(
+    options: RestartableAgentOptions,
+    state: MembershipState,
+    agent: RunningNode | RunningClient,
+  ) {
     this.#options = options;
     this.#state = state;
     this.#agent = agent;
@@ -53,7 +66,11 @@ export class RestartableAgent implements AsyncDisposable {
    * Starts the agent. `id` is its node ID, for when it cannot read that itself. Rejects as
    * `startAgent` does.
    */
-  static async start(options: RestartableAgentOptions, state: MembershipState, id: string): Promise<RestartableAgent> {
+  static async start(
+    options: RestartableAgentOptions,
+    state: MembershipState,
+    id: string,
+  ): Promise<RestartableAgent> {
     return new RestartableAgent(options, state, await startWithMembership(options, state, { id }));
   }
 
@@ -166,7 +183,8 @@ async function startWithMembership(
 ): Promise<RunningNode | RunningClient> {
   const own = buildConfigOverride(state, { id });
   const autoConfig = state === "configured" ? await loadAutoConfig(options) : undefined;
-  const override = autoConfig === undefined ? own : { drop: [], defaults: {}, settings: autoConfig.settings };
+  const override =
+    autoConfig === undefined ? own : { drop: [], defaults: {}, settings: autoConfig.settings };
   const readConfig = async (): Promise<RuntimeConfig> => {
     const config = await options.readConfig(override);
     return state === "locked" ? { ...config, dataDir: "" } : config;
@@ -184,7 +202,11 @@ async function startWithMembership(
 }
 
 /** Returns the agent's `auto_config` result, or `undefined` if `auto_config` is disabled. */
-async function loadAutoConfig(options: RestartableAgentOptions): Promise<AutoConfigResult | undefined> {
+async function loadAutoConfig(
+  options: RestartableAgentOptions,
+): Promise<AutoConfigResult | undefined> {
   const config = await options.readConfig(undefined);
-  return config.autoConfig.enabled ? runAutoConfig({ ...options, config, env: options.environment?.env ?? {} }) : undefined;
+  return config.autoConfig.enabled
+    ? runAutoConfig({ ...options, config, env: options.environment?.env ?? {} })
+    : undefined;
 }

@@ -3,7 +3,9 @@ import type { PoolMember, RunningClient, RunningNode } from "../roles/index.ts";
 
 /** Returns the gossip addresses of a pool's live servers. */
 export function getLiveServerAddresses(members: readonly PoolMember[]): readonly string[] {
-  return members.flatMap(({ ip, port, status, tags }) => (status === "alive" && tags.get("role") === "consul" ? [formatAddress(ip, port)] : []));
+  return members.flatMap(({ ip, port, status, tags }) =>
+    status === "alive" && tags.get("role") === "consul" ? [formatAddress(ip, port)] : [],
+  );
 }
 
 interface ManagerCounts {
@@ -17,7 +19,13 @@ interface ManagerCounts {
 export function countManagers(agent: RunningNode | RunningClient): ManagerCounts {
   if (!("raft" in agent)) return { reachable: 0, unreachable: 0, leader: false };
   const { configuration, leader } = agent.raft.status();
-  const alive = new Set(agent.members().flatMap(({ id, status }) => (status === "alive" ? [id] : [])));
+  const alive = new Set(
+    agent.members().flatMap(({ id, status }) => (status === "alive" ? [id] : [])),
+  );
   const reachable = configuration.servers.filter(({ id }) => alive.has(id)).length;
-  return { reachable, unreachable: configuration.servers.length - reachable, leader: leader !== undefined };
+  return {
+    reachable,
+    unreachable: configuration.servers.length - reachable,
+    leader: leader !== undefined,
+  };
 }

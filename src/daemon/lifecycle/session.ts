@@ -1,7 +1,7 @@
 import { type Logger, type Platform, pause } from "../../lib/platform/index.ts";
-import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { Scope } from "../../lib/util/scope.ts";
-import type { NodeAdmissionRequest, NodeAdmissionResult, AssignedNode } from "../../model/index.ts";
+import type { AssignedNode, NodeAdmissionRequest, NodeAdmissionResult } from "../../model/index.ts";
 import type { RunningClient, RunningNode } from "../roles/index.ts";
 import { AssignmentWatcher } from "./assignment-watcher.ts";
 import { ADMISSION_RETRY_MS, REJECTED_RETRY_MS } from "./limits.ts";
@@ -43,7 +43,9 @@ export class NodeSession implements AsyncDisposable {
   constructor(options: NodeSessionOptions) {
     this.#options = options;
     this.#nodeId = options.previousNodeId;
-    this.#scope = new Scope((name, error) => options.logger.error("Task failed", { task: name, error: getErrorMessage(error) }));
+    this.#scope = new Scope((name, error) =>
+      options.logger.error("Task failed", { task: name, error: getErrorMessage(error) }),
+    );
     this.#scope.spawn("node of the swarm", (signal) => this.#run(signal));
   }
 
@@ -58,7 +60,12 @@ export class NodeSession implements AsyncDisposable {
       if (admitted === undefined) return;
       this.#nodeId = admitted.nodeId;
       this.#isUnknown = false;
-      const work = new AssignmentWatcher({ backend: agent.ownBackend, clock: this.#options.platform.clock, nodeId: admitted.nodeId, signal });
+      const work = new AssignmentWatcher({
+        backend: agent.ownBackend,
+        clock: this.#options.platform.clock,
+        nodeId: admitted.nodeId,
+        signal,
+      });
       onAdmitted(admitted, work);
       let index = 0;
       for (let known = true; known && !signal.aborted; ) {
@@ -86,11 +93,15 @@ export class NodeSession implements AsyncDisposable {
     if (nodeId === undefined) return;
     try {
       // An older leader rejects this request once the node's token has been revoked.
-      this.#isUnknown ||= (await fetchAssignments(agent.ownBackend, { nodeId, minIndex: 0, signal })).value.node === undefined;
+      this.#isUnknown ||=
+        (await fetchAssignments(agent.ownBackend, { nodeId, minIndex: 0, signal })).value.node ===
+        undefined;
       if (!this.#isUnknown || signal.aborted) return;
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
-      logger.debug("Failed to check whether this node was removed", { error: getErrorMessage(error) });
+      logger.debug("Failed to check whether this node was removed", {
+        error: getErrorMessage(error),
+      });
       return;
     }
     this.#nodeId = undefined;
@@ -111,7 +122,8 @@ export class NodeSession implements AsyncDisposable {
     while (!signal.aborted) {
       let retryMs = ADMISSION_RETRY_MS;
       try {
-        if (!("knownServers" in agent) || agent.knownServers() > 0) return await agent.ownBackend.call("Swarm.Admit", { admission, options: WRITE });
+        if (!("knownServers" in agent) || agent.knownServers() > 0)
+          return await agent.ownBackend.call("Swarm.Admit", { admission, options: WRITE });
       } catch (error) {
         if (!(error instanceof KvorumError)) throw error;
         logger.debug("Node is not admitted yet", { error: getErrorMessage(error) });

@@ -1,5 +1,10 @@
 import { join } from "node:path";
-import { addLocalNetworkState, isLogsRequest, openEngineApi, readLogs } from "../../api/docker/index.ts";
+import {
+  addLocalNetworkState,
+  isLogsRequest,
+  openEngineApi,
+  readLogs,
+} from "../../api/docker/index.ts";
 import { DataEncryption } from "../../cluster/storage/index.ts";
 import type { RealPlatform } from "../../lib/platform/index.ts";
 import { Scope } from "../../lib/util/scope.ts";
@@ -7,7 +12,11 @@ import type { NetInterface } from "../config/index.ts";
 import type { RunningAgent, StopReason } from "../roles/index.ts";
 import { findLocalEngine } from "./local-engine.ts";
 import { openLocalOverlay } from "./local-overlay.ts";
-import { getInitialAccessToken, handleLocalSwarmRequest, isOpenWhileLocked } from "./local-requests.ts";
+import {
+  getInitialAccessToken,
+  handleLocalSwarmRequest,
+  isOpenWhileLocked,
+} from "./local-requests.ts";
 import { MembershipFile } from "./membership.ts";
 import { RestartableAgent, type RestartableAgentOptions } from "./restartable-agent.ts";
 import { SwarmNode } from "./swarm-node.ts";
@@ -37,7 +46,10 @@ export interface AgentProcess extends AsyncDisposable {
  */
 export async function startAgentProcess(options: AgentProcessOptions): Promise<AgentProcess> {
   const { dataDir, dataKeyFile: keyFile, interfaces, engine, environment } = options;
-  const encryption = dataDir === "" ? undefined : await DataEncryption.open({ platform: options.platform, folder: dataDir, keyFile });
+  const encryption =
+    dataDir === ""
+      ? undefined
+      : await DataEncryption.open({ platform: options.platform, folder: dataDir, keyFile });
   const platform = { ...options.platform, files: encryption?.files ?? options.platform.files };
   const host = await findLocalEngine(engine.host, environment.env["DOCKER_HOST"]);
   const file = new MembershipFile(platform.files, dataDir);
@@ -47,33 +59,76 @@ export async function startAgentProcess(options: AgentProcessOptions): Promise<A
       return member?.state().nodeId ?? "";
     },
     answer: (request, token) =>
-      member === undefined ? undefined : handleLocalSwarmRequest(createSwarmService(member, getInitialAccessToken(request) || token), request),
+      member === undefined
+        ? undefined
+        : handleLocalSwarmRequest(
+            createSwarmService(member, getInitialAccessToken(request) || token),
+            request,
+          ),
     refine: async (request, response) => {
       if (concernsUnlockKey(request)) await member?.syncUnlockKey();
-      return member === undefined ? response : addLocalNetworkState(createSwarmService(member), request, response);
+      return member === undefined
+        ? response
+        : addLocalNetworkState(createSwarmService(member), request, response);
     },
-    needsNoToken: (request) => member !== undefined && isOpenWhileLocked(createSwarmService(member), request),
+    needsNoToken: (request) =>
+      member !== undefined && isOpenWhileLocked(createSwarmService(member), request),
     logs: (request, { token, signal }) =>
       member !== undefined && isLogsRequest(request.method, request.path)
-        ? readLogs(createSwarmService(member, token), request, { signal, clock: options.platform.clock })
+        ? readLogs(createSwarmService(member, token), request, {
+            signal,
+            clock: options.platform.clock,
+          })
         : undefined,
   };
-  const beforeStop = async (cause: "signal" | "leave"): Promise<void> => member?.announceStop(cause);
+  const beforeStop = async (cause: "signal" | "leave"): Promise<void> =>
+    member?.announceStop(cause);
   const scope = new Scope();
   // The engine queries its networks at startup, whether or not there is a cluster yet.
-  const { overlay, overlayError } = await openLocalOverlay(scope, { platform, environment, dataDir, engine: host });
+  const { overlay, overlayError } = await openLocalOverlay(scope, {
+    platform,
+    environment,
+    dataDir,
+    engine: host,
+  });
   const locked = encryption?.locked === true;
   const state = locked ? "locked" : ((await file.read()) ?? "configured");
-  const id = locked ? ((await platform.files.read(join(dataDir, "node-id")))?.toString("utf8").trim() ?? "") : "";
-  const inner = await RestartableAgent.start({ ...options, platform, encryption, swarm, beforeStop }, state, id).catch(async (error: unknown) => {
+  const id = locked
+    ? ((await platform.files.read(join(dataDir, "node-id")))?.toString("utf8").trim() ?? "")
+    : "";
+  const inner = await RestartableAgent.start(
+    { ...options, platform, encryption, swarm, beforeStop },
+    state,
+    id,
+  ).catch(async (error: unknown) => {
     await scope[Symbol.asyncDispose]();
     throw error;
   });
   scope.use(inner);
   try {
-    const node = scope.use(new SwarmNode({ inner, file, platform, interfaces, environment, engine: host, overlay, overlayError, encryption }));
+    const node = scope.use(
+      new SwarmNode({
+        inner,
+        file,
+        platform,
+        interfaces,
+        environment,
+        engine: host,
+        overlay,
+        overlayError,
+        encryption,
+      }),
+    );
     member = node;
-    const engineApi = engine.api === "" ? undefined : await openEngineApi({ api: engine.api, engine: host ?? "", port: createSwarmService(node), platform });
+    const engineApi =
+      engine.api === ""
+        ? undefined
+        : await openEngineApi({
+            api: engine.api,
+            engine: host ?? "",
+            port: createSwarmService(node),
+            platform,
+          });
     return {
       get agent() {
         return inner.agent;

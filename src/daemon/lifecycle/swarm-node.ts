@@ -2,17 +2,23 @@ import type { Overlay } from "../../agent/network/overlay/index.ts";
 import { Traffic } from "../../agent/network/proxy/index.ts";
 import type { LocalSwarm } from "../../api/docker/index.ts";
 import type { DataEncryption } from "../../cluster/storage/index.ts";
-import { type Clock, type Logger, pause, type Random, type RealPlatform } from "../../lib/platform/index.ts";
+import {
+  type Clock,
+  type Logger,
+  pause,
+  type Random,
+  type RealPlatform,
+} from "../../lib/platform/index.ts";
 import { runInBackground } from "../../lib/util/background.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import { SerialQueue } from "../../lib/util/serial-queue.ts";
 import {
-  type NodeAdmissionResult,
   type AssignedNode,
   type Backend,
   type ClusterEvent,
   type LogSource,
+  type NodeAdmissionResult,
   type NodeRole,
   newSwarmId,
   type TaskLogOptions,
@@ -22,7 +28,11 @@ import { followCluster } from "../../orchestrator/index.ts";
 import type { NetInterface } from "../config/index.ts";
 import { type RunningClient, type RunningNode, recoverCluster } from "../roles/index.ts";
 import { accessWarning, logAccessWarning } from "./access-warning.ts";
-import { type ManagerAddresses, resolveManagerAddresses, splitManagerAddress } from "./addresses.ts";
+import {
+  type ManagerAddresses,
+  resolveManagerAddresses,
+  splitManagerAddress,
+} from "./addresses.ts";
 import { Autolock, setUnlockKey } from "./autolock.ts";
 import { buildMembership } from "./build-membership.ts";
 import { NodeCredentials } from "./credentials.ts";
@@ -75,10 +85,22 @@ export class SwarmNode implements AsyncDisposable {
     this.#logger = deps.platform.log.logger.named("swarm");
     const { platform, overlay } = deps;
     this.#admission = new NodeAdmission(platform.clock);
-    const store = { membership: () => this.membership, describe: (changed: Partial<Membership>) => this.#updateMembership(changed) };
-    this.#credentials = new NodeCredentials({ ...store, clock: platform.clock, logger: this.#logger });
+    const store = {
+      membership: () => this.membership,
+      describe: (changed: Partial<Membership>) => this.#updateMembership(changed),
+    };
+    this.#credentials = new NodeCredentials({
+      ...store,
+      clock: platform.clock,
+      logger: this.#logger,
+    });
     const virtualAddresses = overlay?.virtualAddresses;
-    this.#traffic = new Traffic({ ...platform, logger: this.#logger.named("traffic"), virtualAddresses, ...getPublishOptions(this.agent.config) });
+    this.#traffic = new Traffic({
+      ...platform,
+      logger: this.#logger.named("traffic"),
+      virtualAddresses,
+      ...getPublishOptions(this.agent.config),
+    });
     deps.inner.onAgent((agent) => this.#attach(agent));
     // Release all waiters, or the process could not exit.
     void deps.inner.stopped.then(() => this.#admission.end());
@@ -117,7 +139,14 @@ export class SwarmNode implements AsyncDisposable {
   state(): LocalSwarm {
     const { inner } = this.#deps;
     if (!inner.joined || inner.state === "locked")
-      return { state: inner.joined ? "locked" : "inactive", nodeId: "", nodeAddress: "", manager: false, error: "", managers: [] };
+      return {
+        state: inner.joined ? "locked" : "inactive",
+        nodeId: "",
+        nodeAddress: "",
+        manager: false,
+        error: "",
+        managers: [],
+      };
     const { admitted, rejection: refused } = this.#admission;
     return {
       state: admitted === undefined ? "pending" : "active",
@@ -132,11 +161,22 @@ export class SwarmNode implements AsyncDisposable {
 
   /** Calls `listener` for every change to cluster objects whenever this node is a manager. */
   onEvent(listener: (event: ClusterEvent) => void): void {
-    this.#deps.inner.onAgent((agent) => ("raft" in agent ? followCluster(agent.state, listener) : { [Symbol.dispose]: () => undefined }));
+    this.#deps.inner.onAgent((agent) =>
+      "raft" in agent
+        ? followCluster(agent.state, listener)
+        : { [Symbol.dispose]: () => undefined },
+    );
   }
 
   /** Streams task logs from all nodes. */
-  logs(of: LogSource, options: { readonly wish: TaskLogOptions; readonly signal: AbortSignal; readonly backend: Backend }): AsyncIterable<TaskLogs> {
+  logs(
+    of: LogSource,
+    options: {
+      readonly wish: TaskLogOptions;
+      readonly signal: AbortSignal;
+      readonly backend: Backend;
+    },
+  ): AsyncIterable<TaskLogs> {
     const { clock, random } = this.#deps.platform;
     return gatherLogs(of, options, { backend: options.backend, clock, random });
   }
@@ -144,7 +184,13 @@ export class SwarmNode implements AsyncDisposable {
   /** Returns the addresses at which this node accepts join requests as a manager. */
   addresses(): ManagerAddresses {
     return (
-      this.membership ?? resolveManagerAddresses({ listen: this.agent.config.bindAddr, advertise: "", own: this.agent.config.advertiseAddr, interfaces: [] })
+      this.membership ??
+      resolveManagerAddresses({
+        listen: this.agent.config.bindAddr,
+        advertise: "",
+        own: this.agent.config.advertiseAddr,
+        interfaces: [],
+      })
     );
   }
 
@@ -160,14 +206,20 @@ export class SwarmNode implements AsyncDisposable {
   /** Throws `SwarmRequestError` if the node is already in a swarm. */
   assertNotInSwarm(): void {
     if (this.#deps.inner.joined)
-      throw new SwarmRequestError(503, 'This node is already part of a swarm. Use "docker swarm leave" to leave this swarm and join another one.');
+      throw new SwarmRequestError(
+        503,
+        'This node is already part of a swarm. Use "docker swarm leave" to leave this swarm and join another one.',
+      );
   }
 
   /**
    * Restarts the agent with its persisted membership after the data directory has been unlocked.
    */
   async resumeAfterUnlock(): Promise<void> {
-    await this.#deps.inner.change({ state: (await this.#deps.file.read()) ?? "configured", leaves: false });
+    await this.#deps.inner.change({
+      state: (await this.#deps.file.read()) ?? "configured",
+      leaves: false,
+    });
   }
 
   /**
@@ -181,12 +233,21 @@ export class SwarmNode implements AsyncDisposable {
 
   /** Leaves the cluster and deletes its local state. */
   async leaveCluster(): Promise<void> {
-    const context = { agent: this.agent, admission: this.#admission, tasks: this.#tasks, logger: this.#logger };
+    const context = {
+      agent: this.agent,
+      admission: this.#admission,
+      tasks: this.#tasks,
+      logger: this.#logger,
+    };
     await handOverTasks(context);
     await this.endTasks();
     await revokeAccessOnLeave(context, this.membership);
     this.#traffic.forget();
-    await this.#deps.inner.change({ state: "alone", leaves: true, between: () => this.#deleteClusterState() });
+    await this.#deps.inner.change({
+      state: "alone",
+      leaves: true,
+      between: () => this.#deleteClusterState(),
+    });
     await this.syncUnlockKey();
   }
 
@@ -200,7 +261,12 @@ export class SwarmNode implements AsyncDisposable {
   async announceStop(cause: "signal" | "leave"): Promise<void> {
     // A role change or `swarm leave` restarts the agent, and takes care of the tasks itself.
     if (this.#deps.inner.changing) return;
-    const context = { agent: this.agent, admission: this.#admission, tasks: this.#tasks, logger: this.#logger };
+    const context = {
+      agent: this.agent,
+      admission: this.#admission,
+      tasks: this.#tasks,
+      logger: this.#logger,
+    };
     await announceStop(context, this.clock, cause === "leave");
   }
 
@@ -214,7 +280,9 @@ export class SwarmNode implements AsyncDisposable {
     await this.#traffic[Symbol.asyncDispose]();
   }
 
-  /** Changes the agent's role and stores it for the next start. A failure leaves both as they were. */
+  /**
+   * Changes the agent's role and stores it for the next start. A failure leaves both as they were.
+   */
   async change(change: MembershipChange): Promise<void> {
     const { inner, file } = this.#deps;
     let restoreFiles: (() => Promise<void>) | undefined;
@@ -225,7 +293,8 @@ export class SwarmNode implements AsyncDisposable {
         await change.between?.();
         if (typeof change.state !== "object") return;
         restoreFiles = await file.checkpoint();
-        if (this.membership === undefined && change.state.access !== undefined) await file.deleteTokens();
+        if (this.membership === undefined && change.state.access !== undefined)
+          await file.deleteTokens();
         await file.write(change.state);
       },
     });
@@ -238,9 +307,19 @@ export class SwarmNode implements AsyncDisposable {
   async forceNewCluster(): Promise<void> {
     const { inner, platform, encryption } = this.#deps;
     const { dataDir } = this.agent.config;
-    if (dataDir === "") throw new SwarmRequestError(400, "This node has no data directory, so there is no state to recover from");
-    const state = this.membership === undefined ? inner.state : { ...this.#currentMembership(), servers: [] };
-    await this.change({ state, leaves: false, between: async () => void (await recoverCluster({ platform, folder: dataDir, address: "", encryption })) });
+    if (dataDir === "")
+      throw new SwarmRequestError(
+        400,
+        "This node has no data directory, so there is no state to recover from",
+      );
+    const state =
+      this.membership === undefined ? inner.state : { ...this.#currentMembership(), servers: [] };
+    await this.change({
+      state,
+      leaves: false,
+      between: async () =>
+        void (await recoverCluster({ platform, folder: dataDir, address: "", encryption })),
+    });
   }
 
   /**
@@ -266,11 +345,24 @@ export class SwarmNode implements AsyncDisposable {
 
   #attach(agent: RunningNode | RunningClient): Disposable {
     this.#admission.reset();
-    const scope = new Scope((name, error) => this.#logger.error("Task failed", { task: name, error: getErrorMessage(error) }));
+    const scope = new Scope((name, error) =>
+      this.#logger.error("Task failed", { task: name, error: getErrorMessage(error) }),
+    );
     scope.spawn("certificate", (signal) => this.#credentials.runCertificateRenewal(agent, signal));
     const { platform, environment, engine, overlay, overlayError } = this.#deps;
     const autolock = this.#startAutolock(agent, scope);
-    const tasks = scope.use(new NodeTasks({ agent, platform, logger: this.#logger, environment, engine, overlay, overlayError, traffic: this.#traffic }));
+    const tasks = scope.use(
+      new NodeTasks({
+        agent,
+        platform,
+        logger: this.#logger,
+        environment,
+        engine,
+        overlay,
+        overlayError,
+        traffic: this.#traffic,
+      }),
+    );
     this.#tasks = tasks;
     scope.use(
       new NodeSession({
@@ -281,30 +373,40 @@ export class SwarmNode implements AsyncDisposable {
         availability: this.membership?.availability ?? "active",
         onAdmitted: (admitted, work) => {
           this.#admission.accept(admitted);
-          scope.spawn("access warning", () => logAccessWarning(agent, this.membership, this.#logger));
+          scope.spawn("access warning", () =>
+            logAccessWarning(agent, this.membership, this.#logger),
+          );
           void this.#recordAdmission(admitted);
           if (autolock !== undefined) scope.spawn("autolock", () => autolock.follow());
           scope.use(this.#traffic.follow(createTrafficClient(agent, admitted.nodeId)));
           tasks.runAs(admitted.nodeId, work);
           this.#credentials.watchRotations(agent, { nodeId: admitted.nodeId, scope });
-          if ("raft" in agent) scope.spawn("join listener", (signal) => this.#startJoinListener(agent, scope, signal));
+          if ("raft" in agent)
+            scope.spawn("join listener", (signal) => this.#startJoinListener(agent, scope, signal));
         },
         onRefused: (reason) => {
-          if (this.#admission.rejection !== reason) this.#logger.warn("The swarm refuses this node", { error: reason });
+          if (this.#admission.rejection !== reason)
+            this.#logger.warn("The swarm refuses this node", { error: reason });
           this.#admission.markRejected(reason);
         },
         previousNodeId: this.membership?.nodeId || newSwarmId(platform.random),
         onRemoved: (nodeId) => {
           this.#logger.warn("This node was removed from the swarm; stopping its tasks");
           this.#traffic.forget();
-          runInBackground(tasks.evict(nodeId), (error) => this.#logger.error("Failed to stop the tasks of this node", { error: getErrorMessage(error) }));
+          runInBackground(tasks.evict(nodeId), (error) =>
+            this.#logger.error("Failed to stop the tasks of this node", {
+              error: getErrorMessage(error),
+            }),
+          );
         },
         onNode: (assigned) => this.#reconcileRole(assigned),
       }),
     );
     return {
       [Symbol.dispose]: () =>
-        runInBackground(scope[Symbol.asyncDispose](), (error) => this.#logger.error("Failed to shut down cleanly", { error: getErrorMessage(error) })),
+        runInBackground(scope[Symbol.asyncDispose](), (error) =>
+          this.#logger.error("Failed to shut down cleanly", { error: getErrorMessage(error) }),
+        ),
     };
   }
 
@@ -313,7 +415,16 @@ export class SwarmNode implements AsyncDisposable {
     const { encryption, inner } = this.#deps;
     this.#autolock = undefined;
     if (encryption === undefined || inner.state === "locked") return undefined;
-    if ("raft" in agent) this.#autolock = scope.use(new Autolock({ agent, encryption, clock: this.clock, logger: this.#logger, signal: scope.signal }));
+    if ("raft" in agent)
+      this.#autolock = scope.use(
+        new Autolock({
+          agent,
+          encryption,
+          clock: this.clock,
+          logger: this.#logger,
+          signal: scope.signal,
+        }),
+      );
     else this.#autolockEnded = setUnlockKey(encryption, "", this.#logger);
     return this.#autolock;
   }
@@ -326,7 +437,8 @@ export class SwarmNode implements AsyncDisposable {
     if (role === this.#role || observedRole !== this.#role) return;
     runInBackground(
       this.exclusively(() => this.#changeRole(role)),
-      (error) => this.#logger.error("Failed to change the role", { role, error: getErrorMessage(error) }),
+      (error) =>
+        this.#logger.error("Failed to change the role", { role, error: getErrorMessage(error) }),
     );
   }
 
@@ -336,7 +448,11 @@ export class SwarmNode implements AsyncDisposable {
     const member = this.#currentMembership();
     // Peers distinguish managers from workers by their certificates.
     const identity = member.identity && (await renewIdentity(this.agent, role, this.clock));
-    await this.change({ state: { ...member, role, identity }, leaves: this.manager, between: () => this.#deps.file.deleteRaftData() });
+    await this.change({
+      state: { ...member, role, identity },
+      leaves: this.manager,
+      between: () => this.#deps.file.deleteRaftData(),
+    });
   }
 
   get #role(): NodeRole {
@@ -344,7 +460,11 @@ export class SwarmNode implements AsyncDisposable {
   }
 
   #currentMembership(): Membership {
-    return buildMembership(this.agent, { nodeId: this.#admission.admitted?.nodeId ?? "", addresses: this.addresses(), membership: this.membership });
+    return buildMembership(this.agent, {
+      nodeId: this.#admission.admitted?.nodeId ?? "",
+      addresses: this.addresses(),
+      membership: this.membership,
+    });
   }
 
   /** Starts the join listener once per agent, even if it is admitted repeatedly. */
@@ -352,8 +472,15 @@ export class SwarmNode implements AsyncDisposable {
     const { admitted } = this.#admission;
     if (this.#joinListenerAgent === agent || admitted === undefined) return;
     this.#joinListenerAgent = agent;
-    const listenerOptions = { nodeId: admitted.nodeId, ...this.addresses(), secured: () => this.#credentials.areUsedBy(agent) };
-    const listener = await startJoinListener({ agent, ...listenerOptions, platform: this.#deps.platform, signal }, this.#logger);
+    const listenerOptions = {
+      nodeId: admitted.nodeId,
+      ...this.addresses(),
+      secured: () => this.#credentials.areUsedBy(agent),
+    };
+    const listener = await startJoinListener(
+      { agent, ...listenerOptions, platform: this.#deps.platform, signal },
+      this.#logger,
+    );
     if (listener !== undefined) scope.use(listener);
   }
 

@@ -18,8 +18,10 @@ const WRITE = { datacenter: "", token: "" } as const;
  * is empty, the agent's own is used.
  */
 export function createSwarmService(node: SwarmNode, token = ""): SwarmNodeApi {
-  const backend = (): Backend => withToken(node.agent.ownBackend, () => token || node.agent.tokens.forRequests);
-  const serialized = (run: () => Promise<EngineResponse>): Promise<EngineResponse> => catchRequestErrors(() => node.exclusively(run));
+  const backend = (): Backend =>
+    withToken(node.agent.ownBackend, () => token || node.agent.tokens.forRequests);
+  const serialized = (run: () => Promise<EngineResponse>): Promise<EngineResponse> =>
+    catchRequestErrors(() => node.exclusively(run));
   return {
     state: () => node.state(),
     callers: () => node.agent.callers,
@@ -54,14 +56,27 @@ export function concernsUnlockKey({ path }: EngineRequest): boolean {
  */
 async function forwardToLeader(
   agent: SwarmNode["agent"],
-  { backend, request, token }: { readonly backend: Backend; readonly request: EngineRequest; readonly token: string },
+  {
+    backend,
+    request,
+    token,
+  }: { readonly backend: Backend; readonly request: EngineRequest; readonly token: string },
 ): Promise<EngineResponse> {
   try {
     return await backend.call("Swarm.Request", { request, options: WRITE });
   } catch (error) {
     const isList = request.method === "GET" && request.path === "/networks";
-    if (!isList || !("raft" in agent) || !(error instanceof KvorumError) || error.code !== "no-leader") throw error;
+    if (
+      !isList ||
+      !("raft" in agent) ||
+      !(error instanceof KvorumError) ||
+      error.code !== "no-leader"
+    )
+      throw error;
     await agent.access?.checkSwarm(token, "events"); // the same permission as any other swarm read
-    return listNetworks({ view: agent.state.swarm.view(), query: new URLSearchParams(request.query) });
+    return listNetworks({
+      view: agent.state.swarm.view(),
+      query: new URLSearchParams(request.query),
+    });
   }
 }

@@ -12,8 +12,20 @@ export interface IndexWait {
  * Returns a swarm table's index once it exceeds `minIndex` or `maxWaitMs` has passed. Returns
  * immediately if `minIndex` is 0.
  */
-export async function waitForTableIndex(backend: Backend, table: keyof typeof METHODS, { minIndex, maxWaitMs, signal }: IndexWait): Promise<number> {
-  const options = { datacenter: "", token: "", consistency: "default", maxStaleMs: undefined, filter: "", minIndex, maxWaitMs } as const;
+export async function waitForTableIndex(
+  backend: Backend,
+  table: keyof typeof METHODS,
+  { minIndex, maxWaitMs, signal }: IndexWait,
+): Promise<number> {
+  const options = {
+    datacenter: "",
+    token: "",
+    consistency: "default",
+    maxStaleMs: undefined,
+    filter: "",
+    minIndex,
+    maxWaitMs,
+  } as const;
   const { meta } = await backend.call(METHODS[table], { indexOnly: true, options }, (cancel) => {
     if (signal.aborted) cancel();
     else signal.addEventListener("abort", cancel, { once: true });

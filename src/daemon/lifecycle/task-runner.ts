@@ -63,7 +63,9 @@ export interface TaskRunner {
 }
 
 /** An assignment source that never delivers, for a node that is not in the cluster. */
-export const NO_WORK: TaskRunnerOptions["work"] = { read: (_index, signal) => rejectOnAbort(signal) };
+export const NO_WORK: TaskRunnerOptions["work"] = {
+  read: (_index, signal) => rejectOnAbort(signal),
+};
 
 const WRITE = { datacenter: "", token: "" } as const;
 
@@ -76,7 +78,9 @@ export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promis
   const folder = getTaskDirectory(config, environment.userId);
   await platform.files.makeFolder(folder, { private: true });
   // Removing the package finds this node's containers and secrets by this ID.
-  await platform.privateFiles.write(join(folder, "swarm-node-id"), Buffer.from(nodeId), { mode: 0o600, uid: -1, gid: -1 }).catch(crashOnBug);
+  await platform.privateFiles
+    .write(join(folder, "swarm-node-id"), Buffer.from(nodeId), { mode: 0o600, uid: -1, gid: -1 })
+    .catch(crashOnBug);
   const registrations = new TaskRegistrations(agent, { clock: platform.clock, logger });
   overlay?.follow(scope, {
     nodeId,
@@ -86,8 +90,10 @@ export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promis
       traffic.names.networks = response.value.networks.map(({ network }) => network);
       return response;
     },
-    attach: async (networkId, address) => (await backend.call("Swarm.Attach", { nodeId, networkId, address, options: WRITE })).address,
-    detach: async (networkId, address) => backend.call("Swarm.Detach", { nodeId, networkId, address, options: WRITE }),
+    attach: async (networkId, address) =>
+      (await backend.call("Swarm.Attach", { nodeId, networkId, address, options: WRITE })).address,
+    detach: async (networkId, address) =>
+      backend.call("Swarm.Detach", { nodeId, networkId, address, options: WRITE }),
     publish: (tunnelKey) => sendNodeReport(backend, { nodeId, statuses: [], tunnelKey }),
   });
   const nameServers = await options.nameServers;
@@ -114,7 +120,10 @@ export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promis
       // Report the agent's name as the host name. It differs from the machine's if several agents
       // share a machine.
       report: async ({ description, ...fields }) => {
-        const fullDescription = description && { ...withDataPaths(description, await traffic.path(), overlay), Hostname: agent.name };
+        const fullDescription = description && {
+          ...withDataPaths(description, await traffic.path(), overlay),
+          Hostname: agent.name,
+        };
         const outcome = await sendNodeReport(backend, { ...fields, description: fullDescription });
         if (outcome.known && fullDescription !== undefined) markDescribed();
         return outcome;
@@ -122,24 +131,35 @@ export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promis
     },
     registrations,
     tls: () => undefined,
-    // Docker may be installed or started later, so its default socket is probed even if it is absent.
+    // Docker may be installed or started later, so its default socket is probed even if it is
+    // absent.
     engine: engine ?? (config.engine.host === "none" ? undefined : DEFAULT_DOCKER_HOST),
-    missingCapabilities: () => overlay?.missingCapabilities() ?? { overlay: { reason: options.overlayError ?? "" } },
+    missingCapabilities: () =>
+      overlay?.missingCapabilities() ?? { overlay: { reason: options.overlayError ?? "" } },
     sharedNetworks: overlay && {
       nameServers,
       getDriverSettings: (network) => overlay.getEngineSettings(network),
       adopt: (listed) => overlay.adopt(listed),
       expect: (networkId, address) => overlay.expect(networkId, address),
       keepAddresses: (networkId, addresses) => overlay.keepAddresses(networkId, addresses),
-      nameAttached: async (networkId, address, names) => backend.call("Swarm.NameAttached", { nodeId, networkId, address, names, options: WRITE }),
+      nameAttached: async (networkId, address, names) =>
+        backend.call("Swarm.NameAttached", { nodeId, networkId, address, names, options: WRITE }),
       onAttachable: (listener) => overlay.onAttachable(listener),
     },
     folder,
     spareSandboxes: config.engine.spareSandboxes,
     processes: config.engine.processes ? environment : undefined,
   });
-  const logSender = new LogSender({ nodeId, backend, runner, logger, clock: platform.clock, signal: scope.signal });
-  if (agent.pools !== undefined) scope.use(agent.pools.lan.onEvent((event) => logSender.receive(event)));
+  const logSender = new LogSender({
+    nodeId,
+    backend,
+    runner,
+    logger,
+    clock: platform.clock,
+    signal: scope.signal,
+  });
+  if (agent.pools !== undefined)
+    scope.use(agent.pools.lan.onEvent((event) => logSender.receive(event)));
   const { clock } = platform;
   return {
     described,
@@ -147,7 +167,8 @@ export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promis
     async handOver() {
       const until = clock.now() + HAND_OVER_MS;
       await sendNodeReport(backend, { nodeId, leaving: true, statuses: [] });
-      while (!runner.idle && clock.now() < until && !scope.closed) await pause(clock, HAND_OVER_POLL_MS, scope.signal);
+      while (!runner.idle && clock.now() < until && !scope.closed)
+        await pause(clock, HAND_OVER_POLL_MS, scope.signal);
     },
     async end() {
       ending = true;
@@ -163,13 +184,19 @@ export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promis
  * Adds non-default data paths to the node's description as plugins. By default the kernel balances
  * virtual IPs and the agent proxies published ports.
  */
-function withDataPaths(description: NodeDescription, published: TrafficPath, overlay: Overlay | undefined): NodeDescription {
+function withDataPaths(
+  description: NodeDescription,
+  published: TrafficPath,
+  overlay: Overlay | undefined,
+): NodeDescription {
   const { Engine } = description;
   const paths = [
     ...(published === "agent" ? [] : [{ Type: "Publish", Name: published }]),
     ...(overlay?.virtualAddresses.path === "none" ? [{ Type: "VirtualIP", Name: "none" }] : []),
   ];
-  return paths.length === 0 ? description : { ...description, Engine: { ...Engine, Plugins: [...(Engine.Plugins ?? []), ...paths] } };
+  return paths.length === 0
+    ? description
+    : { ...description, Engine: { ...Engine, Plugins: [...(Engine.Plugins ?? []), ...paths] } };
 }
 
 /**
@@ -177,7 +204,10 @@ function withDataPaths(description: NodeDescription, published: TrafficPath, ove
  * without being deregistered.
  */
 function getRunningTaskIds(tasks: readonly TaskRow[]): ReadonlySet<string> {
-  const running = tasks.filter(({ status, desiredState }) => status.state === "running" && (desiredState === "running" || desiredState === "complete"));
+  const running = tasks.filter(
+    ({ status, desiredState }) =>
+      status.state === "running" && (desiredState === "running" || desiredState === "complete"),
+  );
   return new Set(running.map(({ id }) => id));
 }
 
@@ -186,13 +216,16 @@ function getRunningTaskIds(tasks: readonly TaskRow[]): ReadonlySet<string> {
  * that the next agent there can clean up after a crash.
  */
 function getTaskDirectory({ dataDir, bindAddr, ports }: RuntimeConfig, userId: number): string {
-  return dataDir === "" ? join(tmpdir(), `kvorum-${userId}-${bindAddr}-${ports.serfLan}`) : join(dataDir, "tasks");
+  return dataDir === ""
+    ? join(tmpdir(), `kvorum-${userId}-${bindAddr}-${ports.serfLan}`)
+    : join(dataDir, "tasks");
 }
 
 /** Returns a promise that only rejects, when the signal aborts. */
 function rejectOnAbort(signal: AbortSignal): Promise<never> {
   return new Promise((_, reject) => {
-    const end = (): void => reject(new KvorumError("unavailable", "The tasks of this node have been stopped"));
+    const end = (): void =>
+      reject(new KvorumError("unavailable", "The tasks of this node have been stopped"));
     if (signal.aborted) end();
     else signal.addEventListener("abort", end, { once: true });
   });

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import type { TrafficOptions, TrafficClient } from "../../agent/network/proxy/index.ts";
+import type { TrafficClient, TrafficOptions } from "../../agent/network/proxy/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import type { RunningClient, RunningNode } from "../roles/index.ts";
 
@@ -9,13 +9,28 @@ const WRITE = { datacenter: "", token: "" } as const;
  * Returns the settings for published ports. They listen on all addresses unless the agent is bound
  * to loopback, in which case no firewall rules are needed.
  */
-export function getPublishOptions({ bindAddr, dataDir, engine }: RuntimeConfig): Pick<TrafficOptions, "file" | "hosts" | "firewall"> {
+export function getPublishOptions({
+  bindAddr,
+  dataDir,
+  engine,
+}: RuntimeConfig): Pick<TrafficOptions, "file" | "hosts" | "firewall"> {
   const file = dataDir === "" ? "" : join(dataDir, "traffic");
   if (/^127\.|^::1$/.test(bindAddr)) return { file, hosts: [bindAddr], firewall: undefined };
-  return { file, hosts: ["::", "0.0.0.0"], firewall: { path: engine.publishPath, allowedCidrs: engine.taskPortAllowedCidrs } };
+  return {
+    file,
+    hosts: ["::", "0.0.0.0"],
+    firewall: { path: engine.publishPath, allowedCidrs: engine.taskPortAllowedCidrs },
+  };
 }
 
 /** Creates the client through which the load balancer fetches this node's routing changes. */
-export function createTrafficClient({ ownBackend }: RunningNode | RunningClient, nodeId: string): TrafficClient {
-  return { nodeId, changes: async (request) => ownBackend.call("Swarm.Traffic", { ...request, nodeId, options: WRITE }) };
+export function createTrafficClient(
+  { ownBackend }: RunningNode | RunningClient,
+  nodeId: string,
+): TrafficClient {
+  return {
+    nodeId,
+    changes: async (request) =>
+      ownBackend.call("Swarm.Traffic", { ...request, nodeId, options: WRITE }),
+  };
 }

@@ -9,9 +9,13 @@ import type { SwarmNode } from "./swarm-node.ts";
  * Handles `POST /swarm/unlock`: unlocks a manager's data directory and rejoins its cluster. Throws
  * `SwarmRequestError` with Docker's message.
  */
-export async function unlockSwarm(node: SwarmNode, request: EngineRequest): Promise<EngineResponse> {
+export async function unlockSwarm(
+  node: SwarmNode,
+  request: EngineRequest,
+): Promise<EngineResponse> {
   const { encryption } = node;
-  if (node.state().state !== "locked" || encryption === undefined) throw new SwarmRequestError(409, "swarm is not locked");
+  if (node.state().state !== "locked" || encryption === undefined)
+    throw new SwarmRequestError(409, "swarm is not locked");
   if (!tryUnlock(encryption, new EngineRequestBody(request.body).text("UnlockKey")))
     throw new SwarmRequestError(400, "swarm could not be unlocked: invalid key provided");
   await node.resumeAfterUnlock();
@@ -22,7 +26,8 @@ function tryUnlock(encryption: DataEncryption, key: string): boolean {
   try {
     return encryption.unlock(key.trim());
   } catch (error) {
-    if (error instanceof KvorumError && error.code === "bad-request") throw new SwarmRequestError(400, error.message);
+    if (error instanceof KvorumError && error.code === "bad-request")
+      throw new SwarmRequestError(400, error.message);
     throw error;
   }
 }

@@ -1,4 +1,10 @@
-import { type AgentService, type LocalAgent, type RemoteExec, toAgentMember, UserEvents } from "../../agent/discovery/index.ts";
+import {
+  type AgentService,
+  type LocalAgent,
+  type RemoteExec,
+  toAgentMember,
+  UserEvents,
+} from "../../agent/discovery/index.ts";
 import type { AgentApi } from "../../api/consul/index.ts";
 import { type Gossip, type PoolMember, wanName } from "../../cluster/gossip/index.ts";
 import { type MetricsView, parseAddress } from "../../lib/platform/index.ts";
@@ -20,7 +26,10 @@ const SERF_STATUS = { alive: 1, leaving: 2, left: 3, failed: 4 } as const;
 export function createAgentApi(
   agent: RunningNode | RunningClient,
   { config, platform, swarm }: NodeOptions,
-  { local, remoteExec }: { readonly local: LocalAgent; readonly remoteExec: RemoteExec | undefined },
+  {
+    local,
+    remoteExec,
+  }: { readonly local: LocalAgent; readonly remoteExec: RemoteExec | undefined },
 ): AgentApi & Pick<UserEvents, "receive"> {
   const { name: nodeName, backend, pools } = agent;
   const events = new UserEvents({
@@ -37,15 +46,24 @@ export function createAgentApi(
     suspicions: ({ wan }) => {
       const now = platform.clock.now();
       const accused = (wan ? pools?.wan : pools?.lan)?.accusations() ?? [];
-      return accused.map(({ name, sinceMs, accusers }) => ({ name, forMs: now - sinceMs, accusers }));
+      return accused.map(({ name, sinceMs, accusers }) => ({
+        name,
+        forMs: now - sinceMs,
+        accusers,
+      }));
     },
     join: (addresses, { wan }) => requirePool(agent, wan).join(addresses),
     forceLeave: async (name, options) => {
-      const leftWan = await awaitForceLeave(pools?.wan?.forceLeave(toWanName(name, config.datacenter), options));
-      const leftLan = await awaitForceLeave(requirePool(agent, false).forceLeave(toLanName(name, config.datacenter), options));
+      const leftWan = await awaitForceLeave(
+        pools?.wan?.forceLeave(toWanName(name, config.datacenter), options),
+      );
+      const leftLan = await awaitForceLeave(
+        requirePool(agent, false).forceLeave(toLanName(name, config.datacenter), options),
+      );
       // As in Consul, a name without a datacenter refers to the LAN pool, even if the WAN pool
       // still lists it.
-      if (!leftLan && !(leftWan && name.includes("."))) throw new KvorumError("not-found", `No member is named "${name}"`);
+      if (!leftLan && !(leftWan && name.includes(".")))
+        throw new KvorumError("not-found", `No member is named "${name}"`);
     },
     events,
     local,
@@ -72,7 +90,11 @@ const NO_METRICS: MetricsView = {
 
 function requirePool({ pools }: RunningNode | RunningClient, wan: boolean): Gossip {
   const pool = wan ? pools?.wan : pools?.lan;
-  if (pool === undefined) throw new KvorumError("internal", wan && pools !== undefined ? "Must be a server to join WAN cluster" : "Gossip is off");
+  if (pool === undefined)
+    throw new KvorumError(
+      "internal",
+      wan && pools !== undefined ? "Must be a server to join WAN cluster" : "Gossip is off",
+    );
   return pool;
 }
 
@@ -96,21 +118,37 @@ async function awaitForceLeave(leaving: Promise<void> | undefined): Promise<bool
   }
 }
 
-function listMembers(agent: RunningNode | RunningClient, config: RuntimeConfig, wan: boolean): readonly AgentMember[] {
+function listMembers(
+  agent: RunningNode | RunningClient,
+  config: RuntimeConfig,
+  wan: boolean,
+): readonly AgentMember[] {
   const { pools } = agent;
-  if (pools !== undefined) return ((wan ? pools.wan : pools.lan)?.members() ?? []).map(toAgentMember);
+  if (pools !== undefined)
+    return ((wan ? pools.wan : pools.lan)?.members() ?? []).map(toAgentMember);
   if (!("raft" in agent)) return [];
   return agent.members().map((member) => raftServerToMember(member, config));
 }
 
 /** Describes a Raft server as a pool member, for use when gossip is disabled. */
-function raftServerToMember(member: ReturnType<RunningNode["members"]>[number], config: RuntimeConfig): AgentMember {
+function raftServerToMember(
+  member: ReturnType<RunningNode["members"]>[number],
+  config: RuntimeConfig,
+): AgentMember {
   const { host, port } = parseAddress(member.address);
   return {
     name: member.name,
     address: host,
     port: config.ports.serfLan,
-    tags: { dc: config.datacenter, id: member.id, port: String(port), role: "consul", segment: "", vsn: "2", build: `${consulVersion}:` },
+    tags: {
+      dc: config.datacenter,
+      id: member.id,
+      port: String(port),
+      role: "consul",
+      segment: "",
+      vsn: "2",
+      build: `${consulVersion}:`,
+    },
     status: SERF_STATUS[member.status],
     protocolMin: 1,
     protocolMax: 5,
@@ -121,12 +159,26 @@ function raftServerToMember(member: ReturnType<RunningNode["members"]>[number], 
   };
 }
 
-function describeSelf(agent: RunningNode | RunningClient, config: RuntimeConfig, runtime: Readonly<Record<string, string>> | undefined): JsonValue {
+function describeSelf(
+  agent: RunningNode | RunningClient,
+  config: RuntimeConfig,
+  runtime: Readonly<Record<string, string>> | undefined,
+): JsonValue {
   const own: PoolMember | undefined = agent.pools?.lan.localMember();
-  const member = own === undefined ? listMembers(agent, config, false).find(({ name }) => name === agent.name) : toAgentMember(own);
+  const member =
+    own === undefined
+      ? listMembers(agent, config, false).find(({ name }) => name === agent.name)
+      : toAgentMember(own);
   const coordinate = agent.pools?.lan.coordinate();
   return {
-    Config: { Datacenter: config.datacenter, NodeName: config.nodeName, NodeID: agent.id, Revision: "", Server: config.server, Version: consulVersion },
+    Config: {
+      Datacenter: config.datacenter,
+      NodeName: config.nodeName,
+      NodeID: agent.id,
+      Revision: "",
+      Server: config.server,
+      Version: consulVersion,
+    },
     // Any client may read this and the raw configuration contains secrets, so expose only safe
     // settings.
     DebugConfig: debugConfig(config, { nodeId: agent.id, version: consulVersion }),

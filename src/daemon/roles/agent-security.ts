@@ -19,7 +19,8 @@ export interface AgentIdentity {
   readonly key: string;
 }
 
-type TlsConfig = Pick<RuntimeConfig, "tls" | "dns" | "server"> & Partial<Pick<RuntimeConfig, "autoConfig">>;
+type TlsConfig = Pick<RuntimeConfig, "tls" | "dns" | "server"> &
+  Partial<Pick<RuntimeConfig, "autoConfig">>;
 
 /**
  * The resolved TLS settings from which a TLS context is built. Certificates and keys are in PEM
@@ -57,7 +58,11 @@ export class AgentSecurity {
   }
 
   /** Loads the TLS settings. Rejects with `config`, using Consul's message where there is one. */
-  static async open(config: TlsConfig, files: Files, identity?: AgentIdentity): Promise<AgentSecurity> {
+  static async open(
+    config: TlsConfig,
+    files: Files,
+    identity?: AgentIdentity,
+  ): Promise<AgentSecurity> {
     const sources = { config, files, identity };
     return new AgentSecurity(sources, await resolveTls(sources));
   }
@@ -78,7 +83,9 @@ export class AgentSecurity {
 
   /** Additional trusted CA certificates from the agent's configuration, in PEM format. */
   get configuredCas(): readonly string[] {
-    return this.#resolved.domain === SWARM_DOMAIN ? [] : this.#resolved.authorities.filter((authority) => !this.#clusterCas.includes(authority));
+    return this.#resolved.domain === SWARM_DOMAIN
+      ? []
+      : this.#resolved.authorities.filter((authority) => !this.#clusterCas.includes(authority));
   }
 
   /** Applies all future TLS changes to this RPC transport. */
@@ -90,7 +97,12 @@ export class AgentSecurity {
    * Validates a new configuration and returns a function that applies it. Rejects with `config`.
    */
   async prepare(config: TlsConfig): Promise<() => void> {
-    const resolved = await resolveTls({ config, files: this.#files, identity: this.#identity, clusterAuthorities: this.#clusterCas });
+    const resolved = await resolveTls({
+      config,
+      files: this.#files,
+      identity: this.#identity,
+      clusterAuthorities: this.#clusterCas,
+    });
     const next = deepEqual(resolved, this.#resolved) ? undefined : buildRpcSecurity(resolved);
     return () => {
       this.#config = config;
@@ -121,40 +133,105 @@ interface Sources {
   readonly clusterAuthorities?: readonly string[];
 }
 
-async function resolveTls({ config, files, identity, clusterAuthorities = [] }: Sources): Promise<ResolvedTls> {
+async function resolveTls({
+  config,
+  files,
+  identity,
+  clusterAuthorities = [],
+}: Sources): Promise<ResolvedTls> {
   const { tls, dns, autoConfig } = config;
-  const { minVersion, ciphers, preferOurCiphers, verifyIncoming, verifyOutgoing, verifyServerHostname, autoEncrypt } = tls;
+  const {
+    minVersion,
+    ciphers,
+    preferOurCiphers,
+    verifyIncoming,
+    verifyOutgoing,
+    verifyServerHostname,
+    autoEncrypt,
+  } = tls;
   const givesCertificates = tls.givesCertificates || autoConfig?.authorization !== undefined;
   const common = { minVersion, ciphers, preferOurCiphers, domain: dns.domain };
-  const issued = identity === undefined ? undefined : { cert: identity.certificate, key: identity.key };
+  const issued =
+    identity === undefined ? undefined : { cert: identity.certificate, key: identity.key };
   if (identity !== undefined && !autoEncrypt && !verifyIncoming && !verifyOutgoing) {
-    const verifyAll = { verifyIncoming: true, verifyOutgoing: true, verifyServerHostname: true, givesCertificates: false };
-    return { ...common, ...verifyAll, domain: SWARM_DOMAIN, authorities: identity.authorities, own: issued, hasGrace: true };
+    const verifyAll = {
+      verifyIncoming: true,
+      verifyOutgoing: true,
+      verifyServerHostname: true,
+      givesCertificates: false,
+    };
+    return {
+      ...common,
+      ...verifyAll,
+      domain: SWARM_DOMAIN,
+      authorities: identity.authorities,
+      own: issued,
+      hasGrace: true,
+    };
   }
   const configured = (await loadCaCertificates(tls, files)).map(String);
   const fromFiles = await certificateFilesOf(tls, files);
-  const own = autoEncrypt && issued !== undefined ? issued : fromFiles && { cert: String(fromFiles.cert), key: String(fromFiles.key) };
+  const own =
+    autoEncrypt && issued !== undefined
+      ? issued
+      : fromFiles && { cert: String(fromFiles.cert), key: String(fromFiles.key) };
   validateTlsConfig(config, { authorities: configured.length, own: own !== undefined });
-  const authorities = [...configured, ...(autoEncrypt ? (identity?.authorities ?? []) : []), ...(givesCertificates ? clusterAuthorities : [])];
-  const rules = { verifyIncoming, verifyOutgoing: verifyOutgoing || autoEncrypt, verifyServerHostname, givesCertificates };
+  const authorities = [
+    ...configured,
+    ...(autoEncrypt ? (identity?.authorities ?? []) : []),
+    ...(givesCertificates ? clusterAuthorities : []),
+  ];
+  const rules = {
+    verifyIncoming,
+    verifyOutgoing: verifyOutgoing || autoEncrypt,
+    verifyServerHostname,
+    givesCertificates,
+  };
   return { ...common, ...rules, authorities: [...new Set(authorities)], own, hasGrace: false };
 }
 
 /** Throws `config` if the TLS settings are inconsistent. */
-function validateTlsConfig({ tls, server }: TlsConfig, has: { readonly authorities: number; readonly own: boolean }): void {
+function validateTlsConfig(
+  { tls, server }: TlsConfig,
+  has: { readonly authorities: number; readonly own: boolean },
+): void {
   const { verifyIncoming, verifyOutgoing, autoEncrypt } = tls;
   const fail = (reason: string): never => {
     throw new KvorumError("config", reason);
   };
   if (autoEncrypt && server) fail("auto_encrypt.tls can only be used on a client.");
-  if (has.authorities === 0 && verifyIncoming) fail("VerifyIncoming set but no CA certificates were provided");
-  if (has.authorities === 0 && (verifyOutgoing || autoEncrypt)) fail("VerifyOutgoing set, and no CA certificate provided!");
+  if (has.authorities === 0 && verifyIncoming)
+    fail("VerifyIncoming set but no CA certificates were provided");
+  if (has.authorities === 0 && (verifyOutgoing || autoEncrypt))
+    fail("VerifyOutgoing set, and no CA certificate provided!");
   if (verifyIncoming && !has.own && !autoEncrypt)
-    fail("VerifyIncoming requires either a Cert and Key pair in the configuration file, or auto_encrypt/auto_config be enabled");
+    fail(
+      "VerifyIncoming requires either a Cert and Key pair in the configuration file, or auto_encrypt/auto_config be enabled",
+    );
 }
 
-function buildRpcSecurity({ authorities, own, minVersion, ciphers, preferOurCiphers, hasGrace, ...rules }: ResolvedTls): RpcSecurity {
+function buildRpcSecurity({
+  authorities,
+  own,
+  minVersion,
+  ciphers,
+  preferOurCiphers,
+  hasGrace,
+  ...rules
+}: ResolvedTls): RpcSecurity {
   if (authorities.length === 0 && own === undefined) return { ...rules, context: undefined };
-  const pems = { authorities: authorities.map((pem) => Buffer.from(pem)), own: own && { cert: Buffer.from(own.cert), key: Buffer.from(own.key) } };
-  return { ...rules, context: new TlsContext({ ...pems, minVersion, ciphers, preferOurCiphers, graceMs: hasGrace ? swarmGraceMs : undefined }) };
+  const pems = {
+    authorities: authorities.map((pem) => Buffer.from(pem)),
+    own: own && { cert: Buffer.from(own.cert), key: Buffer.from(own.key) },
+  };
+  return {
+    ...rules,
+    context: new TlsContext({
+      ...pems,
+      minVersion,
+      ciphers,
+      preferOurCiphers,
+      graceMs: hasGrace ? swarmGraceMs : undefined,
+    }),
+  };
 }

@@ -14,7 +14,8 @@ export function announceCluster(lan: Gossip, state: StateStore): Disposable {
     const id = state.swarm.cluster(watch).value?.id;
     subscription = watch.wait(update);
     const { tags } = lan.localMember();
-    if (id !== undefined && tags.get(CLUSTER_TAG) !== id && !lan.stopped) lan.setTags(new Map([...tags, [CLUSTER_TAG, id]]));
+    if (id !== undefined && tags.get(CLUSTER_TAG) !== id && !lan.stopped)
+      lan.setTags(new Map([...tags, [CLUSTER_TAG, id]]));
   };
   update();
   return { [Symbol.dispose]: () => subscription[Symbol.dispose]() };
@@ -36,6 +37,7 @@ export function announceLeader(lan: Gossip, raft: RaftNode): Disposable {
  */
 export function announceRestore(lan: Gossip, raft: RaftNode, hub: StateHub): Disposable {
   return hub.onReplaced(() => {
-    if (raft.status().role === "leader" && !lan.stopped) lan.fireEvent(NEW_LEADER_EVENT, Buffer.from(lan.name));
+    if (raft.status().role === "leader" && !lan.stopped)
+      lan.fireEvent(NEW_LEADER_EVENT, Buffer.from(lan.name));
   });
 }

@@ -1,5 +1,5 @@
 import type { Counter, Metrics } from "../../lib/platform/index.ts";
-import { observeOutcome, type MaybeAsync } from "../../lib/util/later.ts";
+import { type MaybeAsync, observeOutcome } from "../../lib/util/later.ts";
 import type { Backend, MethodName, MethodRequest, MethodResponse } from "../../model/index.ts";
 
 /** The methods that Consul counts on the receiving agent, with their metric names. */
@@ -34,18 +34,28 @@ export class ApiMetricsBackend implements Backend {
         method,
         {
           asked: metrics.counter(`client.api.${name}`, `Requests for ${name} at this agent`),
-          answered: metrics.counter(`client.api.success.${name}`, `Successful requests for ${name}`),
+          answered: metrics.counter(
+            `client.api.success.${name}`,
+            `Successful requests for ${name}`,
+          ),
           failed: metrics.counter(`client.rpc.error.${name}`, `Failed requests for ${name}`),
         },
       ]),
     );
   }
 
-  call<M extends MethodName>(method: M, request: MethodRequest<M>, onCancel?: (cancel: () => void) => void): MaybeAsync<MethodResponse<M>> {
+  call<M extends MethodName>(
+    method: M,
+    request: MethodRequest<M>,
+    onCancel?: (cancel: () => void) => void,
+  ): MaybeAsync<MethodResponse<M>> {
     const counters = this.#meters.get(method);
     if (counters === undefined) return this.#inner.call(method, request, onCancel);
     counters.asked.add(1);
-    return observeOutcome(() => this.#inner.call(method, request, onCancel), { done: () => counters.answered.add(1), failed: () => counters.failed.add(1) });
+    return observeOutcome(() => this.#inner.call(method, request, onCancel), {
+      done: () => counters.answered.add(1),
+      failed: () => counters.failed.add(1),
+    });
   }
 
   saveSnapshot: Backend["saveSnapshot"] = (request) => this.#inner.saveSnapshot(request);

@@ -22,7 +22,10 @@ export class AutoConfigServer {
    * Returns `undefined` if `auto_config.authorization` is not configured. Rejects with `config` if
    * it is invalid.
    */
-  static async open(config: RuntimeConfig, clock: Pick<Clock, "wall">): Promise<AutoConfigServer | undefined> {
+  static async open(
+    config: RuntimeConfig,
+    clock: Pick<Clock, "wall">,
+  ): Promise<AutoConfigServer | undefined> {
     const { authorization } = config.autoConfig;
     if (authorization === undefined) return undefined;
     const logins = createAuthMethods(clock);
@@ -30,10 +33,15 @@ export class AutoConfigServer {
     try {
       // A key server that is down must not prevent the agent from starting.
       await logins.check(method, { offline: true });
-      for (const assertion of authorization.claimAssertions) logins.checkSelector(method, assertion.replace(/\$\{\s*(node|segment)\s*\}/g, "x"));
+      for (const assertion of authorization.claimAssertions)
+        logins.checkSelector(method, assertion.replace(/\$\{\s*(node|segment)\s*\}/g, "x"));
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
-      throw new KvorumError("config", `auto_config.authorization.static has invalid configuration: ${error.message}`, { cause: error });
+      throw new KvorumError(
+        "config",
+        `auto_config.authorization.static has invalid configuration: ${error.message}`,
+        { cause: error },
+      );
     }
     return new AutoConfigServer(config);
   }
@@ -47,12 +55,24 @@ export class AutoConfigServer {
    * Returns a node's settings in configuration file format. The leader validates the token. Rejects
    * with `permission-denied` or `unavailable`.
    */
-  async getSettings({ node, token: bearerToken }: { readonly node: string; readonly token: string }): Promise<Definition> {
+  async getSettings({
+    node,
+    token: bearerToken,
+  }: {
+    readonly node: string;
+    readonly token: string;
+  }): Promise<Definition> {
     if (this.#deps === undefined) throw new KvorumError("unavailable", "Server is starting");
     const { backend, lan } = this.#deps;
-    const { secretId } = await backend.call("Acl.Introduce", { node, bearerToken, options: { datacenter: "", token: "" } });
+    const { secretId } = await backend.call("Acl.Introduce", {
+      node,
+      bearerToken,
+      options: { datacenter: "", token: "" },
+    });
     const { datacenter, primaryDatacenter, gossip, tls } = this.#config;
-    const servers = lan.members().filter(({ tags, status }) => tags.get("role") === "consul" && status === "alive");
+    const servers = lan
+      .members()
+      .filter(({ tags, status }) => tags.get("role") === "consul" && status === "alive");
     return {
       datacenter,
       primary_datacenter: primaryDatacenter,
@@ -71,7 +91,14 @@ export class AutoConfigServer {
   }
 
   #buildAclSettings(secretId: string): Definition {
-    const { enabled, defaultPolicy, downPolicy, tokenTtlMs, enableKeyListPolicy, enableHostPolicy } = this.#config.access;
+    const {
+      enabled,
+      defaultPolicy,
+      downPolicy,
+      tokenTtlMs,
+      enableKeyListPolicy,
+      enableHostPolicy,
+    } = this.#config.access;
     if (!enabled) return { enabled };
     return {
       enabled,

@@ -3,7 +3,7 @@ import { splitJoinAddress } from "../../cluster/gossip/index.ts";
 import { Rpc, type SigningRequest } from "../../cluster/rpc/index.ts";
 import { createCsr, isCertificateExpired } from "../../lib/pki/index.ts";
 import { type Files, formatAddress, pause } from "../../lib/platform/index.ts";
-import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import { decodeText } from "../../lib/util/text-file.ts";
 import type { Definition } from "../config/index.ts";
@@ -35,17 +35,36 @@ export interface AutoConfigOptions extends Pick<NodeOptions, "config" | "platfor
 export async function runAutoConfig(options: AutoConfigOptions): Promise<AutoConfigResult> {
   const { config, platform } = options;
   const stored = await readStoredResult(platform.files, config.dataDir);
-  if (stored !== undefined && !isCertificateExpired(stored.identity.certificate, platform.clock.wall())) return stored;
+  if (
+    stored !== undefined &&
+    !isCertificateExpired(stored.identity.certificate, platform.clock.wall())
+  )
+    return stored;
   await using scope = new Scope();
   const ended = abortOnSignal(platform, scope);
   const id = await loadAgentId(options, scope);
   // Connect without a client certificate, as with `auto_encrypt`.
-  const security = await AgentSecurity.open({ ...config, tls: { ...config.tls, autoEncrypt: true } }, platform.files);
+  const security = await AgentSecurity.open(
+    { ...config, tls: { ...config.tls, autoEncrypt: true } },
+    platform.files,
+  );
   const rpc = scope.use(
-    await Rpc.start({ platform, id, name: config.nodeName, datacenter: config.datacenter, bind: "", advertise: "", security: security.current }),
+    await Rpc.start({
+      platform,
+      id,
+      name: config.nodeName,
+      datacenter: config.datacenter,
+      bind: "",
+      advertise: "",
+      security: security.current,
+    }),
   );
   const logger = platform.log.logger.named("auto_config");
-  for (let pauseMs = AUTO_CONFIG_RETRY_MS; ; pauseMs = Math.min(2 * pauseMs, AUTO_CONFIG_RETRY_MAX_MS)) {
+  for (
+    let pauseMs = AUTO_CONFIG_RETRY_MS;
+    ;
+    pauseMs = Math.min(2 * pauseMs, AUTO_CONFIG_RETRY_MAX_MS)
+  ) {
     const introduction = { node: config.nodeName, token: await readIntroToken(options) };
     for (const address of await resolveServerAddresses(options)) {
       try {
@@ -55,7 +74,10 @@ export async function runAutoConfig(options: AutoConfigOptions): Promise<AutoCon
         return result;
       } catch (error) {
         if (!(error instanceof KvorumError)) throw error;
-        logger.error("Failed to get auto_config settings from server", { server: address, error: getErrorMessage(error) });
+        logger.error("Failed to get auto_config settings from server", {
+          server: address,
+          error: getErrorMessage(error),
+        });
       }
       if (ended.reason !== undefined) throw new StartupAbortedError(ended.reason);
     }
@@ -65,7 +87,11 @@ export async function runAutoConfig(options: AutoConfigOptions): Promise<AutoCon
 }
 
 /** Stores a renewed certificate in the auto-config file. */
-export async function saveRenewedIdentity(files: Files, dataDir: string, identity: AgentIdentity): Promise<void> {
+export async function saveRenewedIdentity(
+  files: Files,
+  dataDir: string,
+  identity: AgentIdentity,
+): Promise<void> {
   const stored = await readStoredResult(files, dataDir);
   if (stored !== undefined) await saveResult(files, dataDir, { ...stored, identity });
 }
@@ -76,56 +102,87 @@ interface AutoConfigRequest {
   readonly id: string;
 }
 
-async function requestAutoConfig(rpc: Rpc, { address, introduction, id }: AutoConfigRequest): Promise<AutoConfigResult> {
+async function requestAutoConfig(
+  rpc: Rpc,
+  { address, introduction, id }: AutoConfigRequest,
+): Promise<AutoConfigResult> {
   const { request, key } = await createCsr();
   const { settings = {}, ...signed } = await rpc.requestCertificate(address, request, introduction);
   return { settings: { ...(settings as Definition), node_id: id }, identity: { ...signed, key } };
 }
 
 /** Returns the intro token from the configuration, the environment or the token file. */
-async function readIntroToken({ config: { autoConfig }, platform, env }: AutoConfigOptions): Promise<string> {
+async function readIntroToken({
+  config: { autoConfig },
+  platform,
+  env,
+}: AutoConfigOptions): Promise<string> {
   const configured = autoConfig.introToken || env["CONSUL_INTRO_TOKEN"];
   if (configured) return configured;
   const file = autoConfig.introTokenFile || env["CONSUL_INTRO_TOKEN_FILE"];
   if (!file) {
-    const ways = "auto_config.intro_token, auto_config.intro_token_file or the CONSUL_INTRO_TOKEN environment variable";
+    const ways =
+      "auto_config.intro_token, auto_config.intro_token_file or the CONSUL_INTRO_TOKEN environment variable";
     throw new KvorumError("config", `One of ${ways} must be set to enable auto_config`);
   }
   const token = decodeText((await platform.files.read(file)) ?? Buffer.alloc(0), file).trim();
-  if (token === "") throw new KvorumError("config", `auto_config.intro_token_file ${JSON.stringify(file)} has no token`);
+  if (token === "")
+    throw new KvorumError(
+      "config",
+      `auto_config.intro_token_file ${JSON.stringify(file)} has no token`,
+    );
   return token;
 }
 
-async function resolveServerAddresses({ config, platform }: AutoConfigOptions): Promise<readonly string[]> {
+async function resolveServerAddresses({
+  config,
+  platform,
+}: AutoConfigOptions): Promise<readonly string[]> {
   const logger = platform.log.logger.named("auto_config");
   const each = config.autoConfig.serverAddresses.map(async (text) => {
     const { host, port } = splitJoinAddress(text, SERVER_PORT);
     try {
       return (await platform.network.resolve(host)).map((ip) => formatAddress(ip, port));
     } catch (error) {
-      logger.warn("Failed to resolve server address", { server: text, error: getErrorMessage(error) });
+      logger.warn("Failed to resolve server address", {
+        server: text,
+        error: getErrorMessage(error),
+      });
       return [];
     }
   });
   return [...new Set((await Promise.all(each)).flat())];
 }
 
-async function readStoredResult(files: Files, dataDir: string): Promise<AutoConfigResult | undefined> {
-  const text = dataDir === "" ? undefined : (await files.read(join(dataDir, FILE)))?.toString("utf8");
+async function readStoredResult(
+  files: Files,
+  dataDir: string,
+): Promise<AutoConfigResult | undefined> {
+  const text =
+    dataDir === "" ? undefined : (await files.read(join(dataDir, FILE)))?.toString("utf8");
   try {
     const stored = text === undefined ? undefined : (JSON.parse(text) as Partial<AutoConfigResult>);
     // Consul writes a file with the same name but different contents.
-    return stored?.settings === undefined || stored.identity === undefined ? undefined : { settings: stored.settings, identity: stored.identity };
+    return stored?.settings === undefined || stored.identity === undefined
+      ? undefined
+      : { settings: stored.settings, identity: stored.identity };
   } catch {
     return undefined; // request the settings again
   }
 }
 
 async function saveResult(files: Files, dataDir: string, result: AutoConfigResult): Promise<void> {
-  if (dataDir !== "") await files.replace(join(dataDir, FILE), Buffer.from(`${JSON.stringify(result, undefined, 2)}\n`));
+  if (dataDir !== "")
+    await files.replace(
+      join(dataDir, FILE),
+      Buffer.from(`${JSON.stringify(result, undefined, 2)}\n`),
+    );
 }
 
-function abortOnSignal({ signals }: NodePlatform, scope: Scope): { readonly signal: AbortSignal; readonly reason: "interrupt" | "terminate" | undefined } {
+function abortOnSignal(
+  { signals }: NodePlatform,
+  scope: Scope,
+): { readonly signal: AbortSignal; readonly reason: "interrupt" | "terminate" | undefined } {
   const end = new AbortController();
   let reason: "interrupt" | "terminate" | undefined;
   const watch = signals?.onSignal((signal) => {

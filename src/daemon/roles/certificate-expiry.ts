@@ -1,14 +1,21 @@
 import type { X509Certificate } from "node:crypto";
 import { lifetimeMs } from "../../lib/pki/index.ts";
-import { AGENT_CERTIFICATE_LIFETIME_MS, CERTIFICATE_GRACE_MS, MIN_AGENT_CERTIFICATE_LIFETIME_MS } from "./limits.ts";
+import {
+  AGENT_CERTIFICATE_LIFETIME_MS,
+  CERTIFICATE_GRACE_MS,
+  MIN_AGENT_CERTIFICATE_LIFETIME_MS,
+} from "./limits.ts";
 
 /**
  * Returns the lifetime of new certificates from a swarm's `NodeCertExpiry` (`--cert-expiry`), or
  * the default if that is missing or invalid.
  */
 export function certificateLifeMs(expiryNs: unknown): number {
-  const ms = typeof expiryNs === "number" || typeof expiryNs === "bigint" ? Number(expiryNs) / 1e6 : 0;
-  return ms >= MIN_AGENT_CERTIFICATE_LIFETIME_MS && ms <= 2 ** 63 / 1e6 ? ms : AGENT_CERTIFICATE_LIFETIME_MS;
+  const ms =
+    typeof expiryNs === "number" || typeof expiryNs === "bigint" ? Number(expiryNs) / 1e6 : 0;
+  return ms >= MIN_AGENT_CERTIFICATE_LIFETIME_MS && ms <= 2 ** 63 / 1e6
+    ? ms
+    : AGENT_CERTIFICATE_LIFETIME_MS;
 }
 
 /**
@@ -17,5 +24,7 @@ export function certificateLifeMs(expiryNs: unknown): number {
  * each other after an outage could never elect a leader.
  */
 export function swarmGraceMs(certificate: X509Certificate): number {
-  return /^OU=swarm-manager$/m.test(certificate.subject) ? CERTIFICATE_GRACE_MS : Math.min(lifetimeMs(certificate), CERTIFICATE_GRACE_MS);
+  return /^OU=swarm-manager$/m.test(certificate.subject)
+    ? CERTIFICATE_GRACE_MS
+    : Math.min(lifetimeMs(certificate), CERTIFICATE_GRACE_MS);
 }

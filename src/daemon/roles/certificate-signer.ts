@@ -1,9 +1,19 @@
-import type { CertificateSigner, Rpc, SignedCertificate, SigningRequest } from "../../cluster/rpc/index.ts";
+import type {
+  CertificateSigner,
+  Rpc,
+  SignedCertificate,
+  SigningRequest,
+} from "../../cluster/rpc/index.ts";
 import { type IssueRequest, signCsr } from "../../lib/pki/index.ts";
 import type { Clock, TlsPeer } from "../../lib/platform/index.ts";
 import { runInBackground } from "../../lib/util/background.ts";
-import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
-import { getAgentCa, type ClusterRow, type NodeRole, getTrustedCaCertificates } from "../../model/index.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import {
+  type ClusterRow,
+  getAgentCa,
+  getTrustedCaCertificates,
+  type NodeRole,
+} from "../../model/index.ts";
 import { type StateStore, type SwarmView, WatchSet } from "../../server/state/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import { type AgentSecurity, SWARM_DOMAIN } from "./agent-security.ts";
@@ -24,7 +34,10 @@ export interface CertifiedAgent {
 }
 
 /** Returns the cluster ID and lifetime to use for new certificates. */
-export function getIssuanceSettings({ id, spec }: ClusterRow): Pick<CertifiedAgent, "clusterId" | "lifeMs"> {
+export function getIssuanceSettings({
+  id,
+  spec,
+}: ClusterRow): Pick<CertifiedAgent, "clusterId" | "lifeMs"> {
   return { clusterId: id, lifeMs: certificateLifeMs(spec.CAConfig.NodeCertExpiry) };
 }
 
@@ -32,7 +45,15 @@ export function getIssuanceSettings({ id, spec }: ClusterRow): Pick<CertifiedAge
  * Builds the fields of an agent's certificate. Its DNS name distinguishes servers from clients
  * (`verify_server_hostname`).
  */
-export function buildIssueRequest({ agentId, role, clusterId, datacenter, domain, now, lifeMs }: CertifiedAgent): IssueRequest {
+export function buildIssueRequest({
+  agentId,
+  role,
+  clusterId,
+  datacenter,
+  domain,
+  now,
+  lifeMs,
+}: CertifiedAgent): IssueRequest {
   const kind = role === "manager" ? "server" : "client";
   return {
     subject: { commonName: agentId, unit: `swarm-${role}`, organization: clusterId },
@@ -70,26 +91,60 @@ export function createCertificateSigner(options: SignerOptions): CertificateSign
     rejectServerImpersonation(nodes, { agentId, caller });
     if (introduction !== undefined) {
       const settings = await getAutoConfigSettings(options, introduction, caller);
-      const fields = buildIssueRequest({ agentId, role: "worker", domain, ...getIssuanceSettings(cluster), datacenter, now: clock.wall() });
-      return { ...toSignedCertificate(cluster, await signCsr(getAgentCa(cluster), request, fields), authorities()), settings };
+      const fields = buildIssueRequest({
+        agentId,
+        role: "worker",
+        domain,
+        ...getIssuanceSettings(cluster),
+        datacenter,
+        now: clock.wall(),
+      });
+      return {
+        ...toSignedCertificate(
+          cluster,
+          await signCsr(getAgentCa(cluster), request, fields),
+          authorities(),
+        ),
+        settings,
+      };
     }
-    const node = [...nodes.entries()].map(([, row]) => row).find((row) => row.agentId === caller?.name);
-    const isSwarmNode = node !== undefined && caller?.fault === undefined && node.agentId === agentId;
+    const node = [...nodes.entries()]
+      .map(([, row]) => row)
+      .find((row) => row.agentId === caller?.name);
+    const isSwarmNode =
+      node !== undefined && caller?.fault === undefined && node.agentId === agentId;
     if (!isSwarmNode && !mayBeClient(options, { agentId, caller }))
-      throw new KvorumError("permission-denied", "No certificates are given to clients here (auto_encrypt.allow_tls)");
-    const fields = isSwarmNode ? { agentId, role: node.spec.Role, domain: SWARM_DOMAIN } : { agentId, role: "worker" as const, domain };
+      throw new KvorumError(
+        "permission-denied",
+        "No certificates are given to clients here (auto_encrypt.allow_tls)",
+      );
+    const fields = isSwarmNode
+      ? { agentId, role: node.spec.Role, domain: SWARM_DOMAIN }
+      : { agentId, role: "worker" as const, domain };
     const certificate = await signCsr(
       getAgentCa(cluster),
       request,
-      buildIssueRequest({ ...fields, ...getIssuanceSettings(cluster), datacenter, now: clock.wall() }),
+      buildIssueRequest({
+        ...fields,
+        ...getIssuanceSettings(cluster),
+        datacenter,
+        now: clock.wall(),
+      }),
     );
     return toSignedCertificate(cluster, certificate, authorities());
   };
 }
 
 /** Returns the certificate chain that an agent presents and the CAs that it should trust. */
-export function toSignedCertificate(cluster: ClusterRow, certificate: string, others: readonly string[] = []): SignedCertificate {
-  return { certificate: certificate + (cluster.rotation?.crossSigned ?? ""), authorities: [...new Set([...getTrustedCaCertificates(cluster), ...others])] };
+export function toSignedCertificate(
+  cluster: ClusterRow,
+  certificate: string,
+  others: readonly string[] = [],
+): SignedCertificate {
+  return {
+    certificate: certificate + (cluster.rotation?.crossSigned ?? ""),
+    authorities: [...new Set([...getTrustedCaCertificates(cluster), ...others])],
+  };
 }
 
 /**
@@ -97,11 +152,17 @@ export function toSignedCertificate(cluster: ClusterRow, certificate: string, ot
  * caller could obtain that server's next one. A client that is still being promoted does not count
  * as a server.
  */
-function rejectServerImpersonation(nodes: SwarmView["nodes"], { agentId, caller }: { readonly agentId: string; readonly caller: TlsPeer | undefined }): void {
+function rejectServerImpersonation(
+  nodes: SwarmView["nodes"],
+  { agentId, caller }: { readonly agentId: string; readonly caller: TlsPeer | undefined },
+): void {
   if (caller?.fault === undefined && caller?.name === agentId) return;
   for (const [, node] of nodes.entries())
     if (node.agentId === agentId && node.spec.Role === "manager" && node.observedRole !== "worker")
-      throw new KvorumError("permission-denied", `Agent ID ${agentId} belongs to server ${node.agentName}`);
+      throw new KvorumError(
+        "permission-denied",
+        `Agent ID ${agentId} belongs to server ${node.agentName}`,
+      );
 }
 
 /**
@@ -113,7 +174,11 @@ function mayBeClient(
   { agentId, caller }: { readonly agentId: string; readonly caller: TlsPeer | undefined },
 ): boolean {
   if (caller === undefined) return false;
-  const renews = introductions !== undefined && caller.fault === undefined && caller.name !== "" && caller.name === agentId;
+  const renews =
+    introductions !== undefined &&
+    caller.fault === undefined &&
+    caller.name !== "" &&
+    caller.name === agentId;
   return renews || givesToClients();
 }
 
@@ -123,8 +188,13 @@ async function getAutoConfigSettings(
   introduction: NonNullable<SigningRequest["introduction"]>,
   caller: TlsPeer | undefined,
 ): Promise<Readonly<Record<string, unknown>>> {
-  if (introductions === undefined) throw new KvorumError("permission-denied", "Permission denied: Auto Config is disabled");
-  if (caller === undefined) throw new KvorumError("permission-denied", "Permission denied: settings are given by TLS alone");
+  if (introductions === undefined)
+    throw new KvorumError("permission-denied", "Permission denied: Auto Config is disabled");
+  if (caller === undefined)
+    throw new KvorumError(
+      "permission-denied",
+      "Permission denied: settings are given by TLS alone",
+    );
   return introductions.getSettings(introduction);
 }
 
@@ -138,7 +208,14 @@ export interface CertificateServiceOptions {
 }
 
 /** Makes a server handle signing requests and trust the cluster's CAs. */
-export function serveCertificateRequests({ config, platform, rpc, security, state, introductions }: CertificateServiceOptions): Disposable {
+export function serveCertificateRequests({
+  config,
+  platform,
+  rpc,
+  security,
+  state,
+  introductions,
+}: CertificateServiceOptions): Disposable {
   const logger = platform.log.logger.named("server");
   rpc.signCertificates(
     createCertificateSigner({
@@ -158,7 +235,9 @@ export function serveCertificateRequests({ config, platform, rpc, security, stat
     subscription = watch.wait(update);
     const { cluster } = state.swarm.view();
     if (cluster !== undefined)
-      runInBackground(security.trust(getTrustedCaCertificates(cluster)), (error) => logger.warn("Failed to trust the cluster's CA", { error: getErrorMessage(error) }));
+      runInBackground(security.trust(getTrustedCaCertificates(cluster)), (error) =>
+        logger.warn("Failed to trust the cluster's CA", { error: getErrorMessage(error) }),
+      );
   };
   update();
   return { [Symbol.dispose]: () => subscription?.[Symbol.dispose]() };

@@ -1,7 +1,7 @@
 import { Rpc } from "../../cluster/rpc/index.ts";
-import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
-import type { NodeId } from "../../lib/util/ids.ts";
 import { coalesceRuns } from "../../lib/util/coalesce-runs.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import type { NodeId } from "../../lib/util/ids.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import type { Backend } from "../../model/index.ts";
 import { buildCallerPolicy } from "./access/caller-policy.ts";
@@ -30,7 +30,9 @@ import { ShutdownController } from "./shutdown.ts";
 export async function startClient(options: NodeOptions): Promise<RunningClient> {
   const { config, platform } = options;
   const logger = platform.log.logger.named("client");
-  const scope = new Scope((name, error) => logger.error("Task failed", { task: name, error: getErrorMessage(error) }));
+  const scope = new Scope((name, error) =>
+    logger.error("Task failed", { task: name, error: getErrorMessage(error) }),
+  );
   const stopping = new ShutdownController(scope, platform.log.logger);
   stopping.listen(platform.signals, config);
   try {
@@ -38,13 +40,25 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
     stopping.checkpoint();
     const security = await AgentSecurity.open(config, platform.files, options.identity);
     const rpc = scope.use(
-      await Rpc.start({ platform, id, name: config.nodeName, datacenter: config.datacenter, bind: "", advertise: "", security: security.current }),
+      await Rpc.start({
+        platform,
+        id,
+        name: config.nodeName,
+        datacenter: config.datacenter,
+        bind: "",
+        advertise: "",
+        security: security.current,
+      }),
     );
     security.attach(rpc);
     stopping.checkpoint();
     const live = new LiveSettings(config, platform, rpc);
     const pools = await openPools({ config, platform, id, rpcAddress: undefined });
-    if (pools === undefined) throw new KvorumError("config", "A client finds its servers by gossip: ports.serf_lan cannot be off");
+    if (pools === undefined)
+      throw new KvorumError(
+        "config",
+        "A client finds its servers by gossip: ports.serf_lan cannot be off",
+      );
     scope.use(pools.lan);
     stopping.checkpoint();
     const servers = new ServerList(platform.random);
@@ -58,14 +72,39 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
       defaultWaitMs: config.defaultQueryTimeMs,
       noServersError: () => new KvorumError("internal", "No known Consul servers"),
     });
-    const client = createRunningClient(options, { id, pools, servers, backend: live.withRateLimit(remote), live, stopping, security, rpc });
+    const client = createRunningClient(options, {
+      id,
+      pools,
+      servers,
+      backend: live.withRateLimit(remote),
+      live,
+      stopping,
+      security,
+      rpc,
+    });
     client.opened(await startAgentComponents(client, options, scope));
     stopping.checkpoint();
     if (config.tls.autoEncrypt)
-      scope.spawn("certificate", (signal) => runCertificateRenewal(client, { clock: platform.clock, logger, store: createIdentityStore(options) }, signal));
-    await startJoins({ config, platform, pools, scope, giveUp: () => stopping.begin("not-joined") });
+      scope.spawn("certificate", (signal) =>
+        runCertificateRenewal(
+          client,
+          { clock: platform.clock, logger, store: createIdentityStore(options) },
+          signal,
+        ),
+      );
+    await startJoins({
+      config,
+      platform,
+      pools,
+      scope,
+      giveUp: () => stopping.begin("not-joined"),
+    });
     stopping.checkpoint();
-    stopping.markStarted({ depart: () => leavePools(pools), reload: () => client.reload(), beforeStop: options.beforeStop });
+    stopping.markStarted({
+      depart: () => leavePools(pools),
+      reload: () => client.reload(),
+      beforeStop: options.beforeStop,
+    });
     logger.info("Client started", { id, name: config.nodeName, address: pools.lan.address });
     return client;
   } catch (error) {
@@ -77,10 +116,16 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
  * Keeps the server list in sync with the pool, and shuffles it periodically so that clients
  * rebalance onto servers that have returned.
  */
-function trackServers({ lan }: Pools, servers: ServerList, { config, platform }: NodeOptions): Disposable {
+function trackServers(
+  { lan }: Pools,
+  servers: ServerList,
+  { config, platform }: NodeOptions,
+): Disposable {
   const { clock, random } = platform;
   const update = (): void => {
-    const agents = lan.members().flatMap((member) => toPoolAgent(member, config.datacenter, clock.now()) ?? []);
+    const agents = lan
+      .members()
+      .flatMap((member) => toPoolAgent(member, config.datacenter, clock.now()) ?? []);
     servers.update(agents.filter(({ server, status }) => server && status === "alive"));
   };
   let timer: Disposable;
@@ -103,9 +148,13 @@ function trackServers({ lan }: Pools, servers: ServerList, { config, platform }:
  * Returns a function that persists renewed certificates, so that an `auto_config` agent restarts
  * with the latest one.
  */
-function createIdentityStore({ config, platform }: NodeOptions): (identity: AgentIdentity) => Promise<void> {
+function createIdentityStore({
+  config,
+  platform,
+}: NodeOptions): (identity: AgentIdentity) => Promise<void> {
   return async (identity) => {
-    if (config.autoConfig.enabled) await saveRenewedIdentity(platform.files, config.dataDir, identity);
+    if (config.autoConfig.enabled)
+      await saveRenewedIdentity(platform.files, config.dataDir, identity);
   };
 }
 

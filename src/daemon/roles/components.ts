@@ -1,4 +1,9 @@
-import { CoordinateReporter, type LocalAgent, ReadCache, RemoteExec } from "../../agent/discovery/index.ts";
+import {
+  CoordinateReporter,
+  type LocalAgent,
+  ReadCache,
+  RemoteExec,
+} from "../../agent/discovery/index.ts";
 import type { Watches } from "../../agent/watch/index.ts";
 import { type HttpServer, startHttp } from "../../api/consul/index.ts";
 import type { DnsServer, LocalReads } from "../../api/dns/index.ts";
@@ -42,7 +47,10 @@ export async function startAgentComponents(
   const backends = await openAccess({ backend: agent.backend, tokens, config, platform });
   const backend = backends.asked;
   const local = await startLocalAgent(agent, backends.own, options, scope);
-  const agentApi = createAgentApi(agent, options, { local, remoteExec: config.agent.remoteExec ? scope.use(remoteExec(backends.own, options)) : undefined });
+  const agentApi = createAgentApi(agent, options, {
+    local,
+    remoteExec: config.agent.remoteExec ? scope.use(remoteExec(backends.own, options)) : undefined,
+  });
   if (pools !== undefined) {
     const { lan } = pools;
     scope.use(lan.onEvent((event) => agentApi.receive(event)));
@@ -61,17 +69,37 @@ export async function startAgentComponents(
       );
   }
   const { clock, random, log } = platform;
-  const acl = config.access.enabled ? { defaultToken: () => tokens.forRequests, tokenTtlMs: config.access.tokenTtlMs } : undefined;
-  const readCache = new ReadCache({ backend: agent.backend, acl, clock, random, logger: log.logger.named("agent.cache") });
+  const acl = config.access.enabled
+    ? { defaultToken: () => tokens.forRequests, tokenTtlMs: config.access.tokenTtlMs }
+    : undefined;
+  const readCache = new ReadCache({
+    backend: agent.backend,
+    acl,
+    clock,
+    random,
+    logger: log.logger.named("agent.cache"),
+  });
   scope.use(readCache);
-  const dns = await openDns({ options, backend, cache: readCache, local: reads && backends.guardReads(reads), scope });
+  const dns = await openDns({
+    options,
+    backend,
+    cache: readCache,
+    local: reads && backends.guardReads(reads),
+    scope,
+  });
   scope.use(tokens.onChange(() => dns?.clearCache()));
   const secure = await loadHttpsOptions(config, platform.files);
   if (config.http.secureListen.length > 0 && secure === undefined)
-    platform.log.logger.named("agent").warn("HTTPS is off: ports.https is set, but neither cert_file nor key_file");
-  if (config.http.listen.length === 0 && secure === undefined) return { local, access: backends.access, http: undefined, dns, watches: undefined };
+    platform.log.logger
+      .named("agent")
+      .warn("HTTPS is off: ports.https is set, but neither cert_file nor key_file");
+  if (config.http.listen.length === 0 && secure === undefined)
+    return { local, access: backends.access, http: undefined, dns, watches: undefined };
   const cache = config.http.useCache ? readCache : undefined;
-  const httpBackend = new ApiMetricsBackend(new RemovalNotifier(backend, { nodeName: config.nodeName, local }, platform.log.logger), platform.metrics);
+  const httpBackend = new ApiMetricsBackend(
+    new RemovalNotifier(backend, { nodeName: config.nodeName, local }, platform.log.logger),
+    platform.metrics,
+  );
   const http = scope.use(
     await startHttp({
       backend: httpBackend,
@@ -85,10 +113,22 @@ export async function startAgentComponents(
       secure,
     }),
   );
-  return { local, access: backends.access, http, dns, watches: http.addresses.length === 0 ? undefined : await startWatches(http, options, scope) };
+  return {
+    local,
+    access: backends.access,
+    http,
+    dns,
+    watches: http.addresses.length === 0 ? undefined : await startWatches(http, options, scope),
+  };
 }
 
 function remoteExec(backend: Backend, { config, platform }: NodeOptions): RemoteExec {
   const { clock, processes, log } = platform;
-  return new RemoteExec({ nodeName: config.nodeName, backend, clock, processes, logger: log.logger.named("agent") });
+  return new RemoteExec({
+    nodeName: config.nodeName,
+    backend,
+    clock,
+    processes,
+    logger: log.logger.named("agent"),
+  });
 }

@@ -7,23 +7,33 @@ import type { Pools } from "./options.ts";
 import { RemoteBackend, type RemoteBackendOptions } from "./remote-backend.ts";
 import { ServerList } from "./server-list.ts";
 
-type DatacentersDeps = Pick<RemoteBackendOptions, "rpc" | "platform" | "holdMs" | "defaultWaitMs"> & { readonly pools: Pools; readonly datacenter: string };
+type DatacentersDeps = Pick<
+  RemoteBackendOptions,
+  "rpc" | "platform" | "holdMs" | "defaultWaitMs"
+> & { readonly pools: Pools; readonly datacenter: string };
 
 /** Tracks the datacenters in the WAN pool and their servers. */
 export class Datacenters implements DatacenterRouter {
   readonly #deps: DatacentersDeps;
-  readonly #backends = new Map<string, { readonly servers: ServerList; readonly backend: Backend }>();
+  readonly #backends = new Map<
+    string,
+    { readonly servers: ServerList; readonly backend: Backend }
+  >();
 
   constructor(deps: DatacentersDeps) {
     this.#deps = deps;
   }
 
   of(datacenter: string): Backend {
-    const servers = this.#servers().filter((server) => server.datacenter === datacenter && server.status === "alive");
+    const servers = this.#servers().filter(
+      (server) => server.datacenter === datacenter && server.status === "alive",
+    );
     if (servers.length === 0) throw noPathError();
     const known = this.#backends.get(datacenter) ?? this.#newBackend(datacenter);
     this.#backends.set(datacenter, known);
-    known.servers.update(servers.map(({ name, ip, port }) => ({ name, address: formatAddress(ip, port) })));
+    known.servers.update(
+      servers.map(({ name, ip, port }) => ({ name, address: formatAddress(ip, port) })),
+    );
     return known.backend;
   }
 
@@ -38,11 +48,19 @@ export class Datacenters implements DatacenterRouter {
     for (const server of this.#servers()) {
       if (server.status === "left") continue;
       const there = pools.wan?.coordinate(server.name);
-      const distance = own === undefined || there === undefined ? Number.POSITIVE_INFINITY : distanceSeconds(own, there);
-      if (server.datacenter !== datacenter) distances.set(server.datacenter, [...(distances.get(server.datacenter) ?? []), distance]);
+      const distance =
+        own === undefined || there === undefined
+          ? Number.POSITIVE_INFINITY
+          : distanceSeconds(own, there);
+      if (server.datacenter !== datacenter)
+        distances.set(server.datacenter, [...(distances.get(server.datacenter) ?? []), distance]);
     }
     const ordered = [...distances].map(([name, all]) => ({ name, distance: median(all) }));
-    return ordered.sort((a, b) => (a.distance === b.distance ? (a.name < b.name ? -1 : 1) : a.distance - b.distance)).map(({ name }) => name);
+    return ordered
+      .sort((a, b) =>
+        a.distance === b.distance ? (a.name < b.name ? -1 : 1) : a.distance - b.distance,
+      )
+      .map(({ name }) => name);
   }
 
   /** Returns the servers' WAN coordinates, grouped by datacenter. */
@@ -51,19 +69,38 @@ export class Datacenters implements DatacenterRouter {
     for (const { name, datacenter } of this.#servers()) {
       const coord = this.#deps.pools.wan?.coordinate(name);
       const there = found.get(datacenter) ?? [];
-      if (coord !== undefined) there.push({ node: name.endsWith(`.${datacenter}`) ? name.slice(0, -datacenter.length - 1) : name, segment: "", coord });
+      if (coord !== undefined)
+        there.push({
+          node: name.endsWith(`.${datacenter}`) ? name.slice(0, -datacenter.length - 1) : name,
+          segment: "",
+          coord,
+        });
       found.set(datacenter, there);
     }
-    return [...found].map(([datacenter, coordinates]) => ({ datacenter, areaId: "wan", coordinates }));
+    return [...found].map(([datacenter, coordinates]) => ({
+      datacenter,
+      areaId: "wan",
+      coordinates,
+    }));
   }
 
   #servers(): readonly ServerInfo[] {
-    return (this.#deps.pools.wan?.members() ?? []).flatMap((member) => parseServerTags(member) ?? []);
+    return (this.#deps.pools.wan?.members() ?? []).flatMap(
+      (member) => parseServerTags(member) ?? [],
+    );
   }
 
   #newBackend(datacenter: string): { readonly servers: ServerList; readonly backend: Backend } {
     const servers = new ServerList(this.#deps.platform.random);
-    return { servers, backend: new RemoteBackend({ ...this.#deps, datacenter, servers, noServersError: noPathError }) };
+    return {
+      servers,
+      backend: new RemoteBackend({
+        ...this.#deps,
+        datacenter,
+        servers,
+        noServersError: noPathError,
+      }),
+    };
   }
 }
 

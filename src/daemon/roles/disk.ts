@@ -1,4 +1,9 @@
-import { openDataDirectory, openLevel, openMemory, writePeersInfo } from "../../cluster/storage/index.ts";
+import {
+  openDataDirectory,
+  openLevel,
+  openMemory,
+  writePeersInfo,
+} from "../../cluster/storage/index.ts";
 import { asNodeId } from "../../lib/util/ids.ts";
 import { newUuid } from "../../server/index.ts";
 import { entryVersion, snapshotVersion } from "../../server/state/index.ts";
@@ -8,7 +13,12 @@ import type { OpenedStorage, StorageRequest } from "./options.ts";
  * Opens on-disk storage, or in-memory storage if there is no data directory. Rejects with `disk`,
  * `corrupt` or `config`.
  */
-export async function openDisk({ folder, wantedId, platform, encryption }: StorageRequest): Promise<OpenedStorage> {
+export async function openDisk({
+  folder,
+  wantedId,
+  platform,
+  encryption,
+}: StorageRequest): Promise<OpenedStorage> {
   if (folder === "") {
     const memory = openMemory();
     return {
@@ -20,7 +30,12 @@ export async function openDisk({ folder, wantedId, platform, encryption }: Stora
   const data = await openDataDirectory({ platform, folder, encryption });
   try {
     const id = await data.nodeId(wantedId === "" ? undefined : wantedId);
-    const raft = await openLevel({ platform, folder, encryption, versions: { entryVersion, snapshotVersion } });
+    const raft = await openLevel({
+      platform,
+      folder,
+      encryption,
+      versions: { entryVersion, snapshotVersion },
+    });
     await writePeersInfo(platform.files, folder);
     const close = async (): Promise<void> => {
       await raft[Symbol.asyncDispose]();

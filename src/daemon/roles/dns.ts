@@ -1,5 +1,10 @@
 import type { ReadCache } from "../../agent/discovery/index.ts";
-import { type DnsServer, type DnsSettings, type LocalReads, startDns } from "../../api/dns/index.ts";
+import {
+  type DnsServer,
+  type DnsSettings,
+  type LocalReads,
+  startDns,
+} from "../../api/dns/index.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { Backend } from "../../model/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
@@ -14,12 +19,34 @@ interface DnsDeps {
 }
 
 /** Starts the DNS server if the configuration has listen addresses for it. */
-export async function openDns({ options, backend, cache, local, scope }: DnsDeps): Promise<DnsServer | undefined> {
+export async function openDns({
+  options,
+  backend,
+  cache,
+  local,
+  scope,
+}: DnsDeps): Promise<DnsServer | undefined> {
   const { config, platform } = options;
   if (config.dns.listen.length === 0) return undefined;
   const { domain, altDomain, translateWanAddrs } = config.dns;
-  const place = { domain, altDomain, translateWanAddrs, datacenter: config.datacenter, nodeName: config.nodeName };
-  return scope.use(await startDns({ identity: place, settings: dnsSettings(config), listenAddresses: config.dns.listen, local, backend, cache, platform }));
+  const place = {
+    domain,
+    altDomain,
+    translateWanAddrs,
+    datacenter: config.datacenter,
+    nodeName: config.nodeName,
+  };
+  return scope.use(
+    await startDns({
+      identity: place,
+      settings: dnsSettings(config),
+      listenAddresses: config.dns.listen,
+      local,
+      backend,
+      cache,
+      platform,
+    }),
+  );
 }
 
 /** Returns the reloadable DNS settings. */

@@ -32,7 +32,8 @@ export function floodJoin({ lan, wan, datacenter, clock }: FloodJoinOptions): Di
       .catch(() => undefined); // join never rejects
   };
   const watch = lan.onMember(({ change, member }) => {
-    if ((change === "join" || change === "update") && parseServerTags(member) !== undefined) joinMissing();
+    if ((change === "join" || change === "update") && parseServerTags(member) !== undefined)
+      joinMissing();
   });
   joinMissing();
   return {
@@ -47,8 +48,16 @@ export function floodJoin({ lan, wan, datacenter, clock }: FloodJoinOptions): Di
 function findMissingServers(lan: Gossip, wan: Gossip, datacenter: string): readonly string[] {
   return lan.members().flatMap((member) => {
     const server = parseServerTags(member);
-    if (server?.wanJoinPort === undefined || member.status !== "alive" || server.datacenter !== datacenter || member.name === lan.name) return [];
+    if (
+      server?.wanJoinPort === undefined ||
+      member.status !== "alive" ||
+      server.datacenter !== datacenter ||
+      member.name === lan.name
+    )
+      return [];
     const name = wanName(member.name, datacenter);
-    return wan.member(name)?.status === "alive" ? [] : [`${name}/${formatAddress(member.ip, server.wanJoinPort)}`];
+    return wan.member(name)?.status === "alive"
+      ? []
+      : [`${name}/${formatAddress(member.ip, server.wanJoinPort)}`];
   });
 }

@@ -4,7 +4,11 @@ import { consulVersion } from "./version.ts";
 
 /** Returns the limits that apply per client address. */
 export function clientLimits({ limits }: RuntimeConfig): HttpConfig["clientLimits"] {
-  return { connections: limits.httpMaxConnsPerClient, requests: limits.httpMaxRequestsPerClient, bytes: limits.httpMaxBytesPerClient };
+  return {
+    connections: limits.httpMaxConnsPerClient,
+    requests: limits.httpMaxRequestsPerClient,
+    bytes: limits.httpMaxBytesPerClient,
+  };
 }
 
 /** Extracts the HTTP module's settings from the runtime configuration. */

@@ -1,6 +1,6 @@
 import type { Credentials, HttpsOptions } from "../../api/consul/index.ts";
 import type { Files, TlsIdentity } from "../../lib/platform/index.ts";
-import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { decodeAsciiText } from "../../lib/util/text-file.ts";
 import type { InterfaceTls, RuntimeConfig } from "../config/index.ts";
 
@@ -8,10 +8,17 @@ import type { InterfaceTls, RuntimeConfig } from "../config/index.ts";
  * Returns the HTTPS listener options, or `undefined` if HTTPS is not configured. Rejects with
  * `config` if the certificate files are unusable.
  */
-export async function loadHttpsOptions(config: RuntimeConfig, files: Files): Promise<HttpsOptions | undefined> {
+export async function loadHttpsOptions(
+  config: RuntimeConfig,
+  files: Files,
+): Promise<HttpsOptions | undefined> {
   const { http, limits } = config;
   if (!isHttpsEnabled(config)) return undefined;
-  return { listenAddresses: http.secureListen, credentials: await loadHttpsCredentials(config, files), handshakeTimeoutMs: limits.httpsHandshakeTimeoutMs };
+  return {
+    listenAddresses: http.secureListen,
+    credentials: await loadHttpsCredentials(config, files),
+    handshakeTimeoutMs: limits.httpsHandshakeTimeoutMs,
+  };
 }
 
 /**
@@ -27,13 +34,29 @@ export function isHttpsEnabled({ http, tls }: Pick<RuntimeConfig, "http" | "tls"
  * Loads the HTTPS certificate, key and CAs. Rejects with `config`, naming the setting and using
  * Consul's message where there is one.
  */
-export async function loadHttpsCredentials({ tls: { https: tls, preferOurCiphers } }: RuntimeConfig, files: Files): Promise<Credentials> {
-  if (tls.certFile === "" || tls.keyFile === "") throw new KvorumError("config", "ports.https needs cert_file and key_file");
-  const [cert, key] = [await readPemFile("cert_file", tls.certFile, files), await readPemFile("key_file", tls.keyFile, files)];
+export async function loadHttpsCredentials(
+  { tls: { https: tls, preferOurCiphers } }: RuntimeConfig,
+  files: Files,
+): Promise<Credentials> {
+  if (tls.certFile === "" || tls.keyFile === "")
+    throw new KvorumError("config", "ports.https needs cert_file and key_file");
+  const [cert, key] = [
+    await readPemFile("cert_file", tls.certFile, files),
+    await readPemFile("key_file", tls.keyFile, files),
+  ];
   const authorities = await loadCaCertificates(tls, files);
-  if (tls.verifyIncoming && authorities.length === 0) throw new KvorumError("config", "VerifyIncoming set, and no CA certificate provided!");
+  if (tls.verifyIncoming && authorities.length === 0)
+    throw new KvorumError("config", "VerifyIncoming set, and no CA certificate provided!");
   const { minVersion, ciphers } = tls;
-  return { cert, key, authorities, clientsMustShow: tls.verifyIncoming, minVersion, ciphers, preferOurCiphers };
+  return {
+    cert,
+    key,
+    authorities,
+    clientsMustShow: tls.verifyIncoming,
+    minVersion,
+    ciphers,
+    preferOurCiphers,
+  };
 }
 
 /**
@@ -41,7 +64,10 @@ export async function loadHttpsCredentials({ tls: { https: tls, preferOurCiphers
  * `enable_agent_tls_for_checks` is set. As in Consul 1.8.7, the target's certificate must match
  * `server_name` (by default the node name), regardless of its address. Rejects with `config`.
  */
-export async function loadCheckTlsIdentity({ tls, nodeName }: RuntimeConfig, files: Files): Promise<TlsIdentity | undefined> {
+export async function loadCheckTlsIdentity(
+  { tls, nodeName }: RuntimeConfig,
+  files: Files,
+): Promise<TlsIdentity | undefined> {
   if (!tls.forChecks) return undefined;
   return {
     authorities: await loadCaCertificates(tls, files),
@@ -55,20 +81,33 @@ export async function loadCheckTlsIdentity({ tls, nodeName }: RuntimeConfig, fil
  * Loads `cert_file` and `key_file`, or returns `undefined` unless both are set. Rejects with
  * `config`.
  */
-export async function loadKeyPair({ certFile, keyFile }: InterfaceTls, files: Files): Promise<TlsIdentity["own"]> {
+export async function loadKeyPair(
+  { certFile, keyFile }: InterfaceTls,
+  files: Files,
+): Promise<TlsIdentity["own"]> {
   if (certFile === "" || keyFile === "") return undefined;
-  return { cert: await readPemFile("cert_file", certFile, files), key: await readPemFile("key_file", keyFile, files) };
+  return {
+    cert: await readPemFile("cert_file", certFile, files),
+    key: await readPemFile("key_file", keyFile, files),
+  };
 }
 
 /** Loads the CA certificates from `ca_file` or `ca_path`. Rejects with `config`. */
-export async function loadCaCertificates({ caFile, caPath }: InterfaceTls, files: Files): Promise<readonly Buffer[]> {
-  return caFile === "" ? loadCaDirectory(caPath, files) : [await readPemFile("ca_file", caFile, files)];
+export async function loadCaCertificates(
+  { caFile, caPath }: InterfaceTls,
+  files: Files,
+): Promise<readonly Buffer[]> {
+  return caFile === ""
+    ? loadCaDirectory(caPath, files)
+    : [await readPemFile("ca_file", caFile, files)];
 }
 
 async function loadCaDirectory(directory: string, files: Files): Promise<readonly Buffer[]> {
   if (directory === "") return [];
   const names = await files.list(directory);
-  return Promise.all(names.map((name) => readPemFile("ca_path", `${directory.replace(/\/+$/, "")}/${name}`, files)));
+  return Promise.all(
+    names.map((name) => readPemFile("ca_path", `${directory.replace(/\/+$/, "")}/${name}`, files)),
+  );
 }
 
 async function readPemFile(key: string, path: string, files: Files): Promise<Buffer> {
@@ -78,8 +117,10 @@ async function readPemFile(key: string, path: string, files: Files): Promise<Buf
   } catch (error) {
     throw new KvorumError("config", `${key}: ${getErrorMessage(error)}`, { cause: error });
   }
-  if (content === undefined) throw new KvorumError("config", `${key}: open ${path}: no such file or directory`);
+  if (content === undefined)
+    throw new KvorumError("config", `${key}: open ${path}: no such file or directory`);
   const text = decodeAsciiText(content, path);
-  if (!text.includes("-----BEGIN ")) throw new KvorumError("config", `${key}: ${path} contains no PEM data`);
+  if (!text.includes("-----BEGIN "))
+    throw new KvorumError("config", `${key}: ${path} contains no PEM data`);
   return Buffer.from(text);
 }

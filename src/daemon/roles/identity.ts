@@ -32,11 +32,20 @@ export async function requestIdentity(rpc: Rpc, servers: ServerList): Promise<Ag
 /** Obtains a certificate from the servers and renews it before it expires (`auto_encrypt.tls`). */
 export async function runCertificateRenewal(
   client: RunningClient,
-  { clock, logger, store }: { readonly clock: Clock; readonly logger: Logger; readonly store: (identity: AgentIdentity) => Promise<void> },
+  {
+    clock,
+    logger,
+    store,
+  }: {
+    readonly clock: Clock;
+    readonly logger: Logger;
+    readonly store: (identity: AgentIdentity) => Promise<void>;
+  },
   signal: AbortSignal,
 ): Promise<void> {
   // Re-read each time, because a CA rotation may replace the certificate with a shorter-lived one.
-  const isNeeded = (): boolean => client.identity === undefined || isRenewalDue(client.identity.certificate, clock.wall());
+  const isNeeded = (): boolean =>
+    client.identity === undefined || isRenewalDue(client.identity.certificate, clock.wall());
   const renew = async (): Promise<void> => {
     if (client.knownServers() === 0) return;
     const identity = await client.requestIdentity();
@@ -44,7 +53,8 @@ export async function runCertificateRenewal(
     await store(identity);
     logger.info("Received a certificate from the servers", { agent: client.id });
   };
-  const onError = (error: string): void => logger.warn("Failed to get a certificate from the servers", { error });
+  const onError = (error: string): void =>
+    logger.warn("Failed to get a certificate from the servers", { error });
   await runRenewalLoop({ clock, isNeeded, renew, retryMs: RENEWAL_RETRY_MS, onError }, signal);
 }
 
@@ -52,9 +62,13 @@ export async function runCertificateRenewal(
  * Returns this agent's node ID, which is stored in the data directory. Holds the directory lock
  * until `scope` closes.
  */
-export async function loadAgentId({ config, platform, encryption }: Pick<NodeOptions, "config" | "platform" | "encryption">, scope: Scope): Promise<NodeId> {
+export async function loadAgentId(
+  { config, platform, encryption }: Pick<NodeOptions, "config" | "platform" | "encryption">,
+  scope: Scope,
+): Promise<NodeId> {
   const { dataDir, nodeId } = config;
-  if (dataDir === "") return asNodeId(nodeId === "" ? newUuid(platform.random) : nodeId.toLowerCase());
+  if (dataDir === "")
+    return asNodeId(nodeId === "" ? newUuid(platform.random) : nodeId.toLowerCase());
   const data = scope.use(await openDataDirectory({ platform, folder: dataDir, encryption }));
   return data.nodeId(nodeId === "" ? undefined : nodeId);
 }

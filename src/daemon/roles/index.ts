@@ -3,12 +3,31 @@ export { withToken } from "./access/default-token.ts";
 export { type AgentIdentity, SWARM_DOMAIN } from "./agent-security.ts";
 export { type AutoConfigResult, runAutoConfig } from "./auto-config.ts";
 export { certificateLifeMs } from "./certificate-expiry.ts";
-export { buildIssueRequest, getIssuanceSettings, toSignedCertificate } from "./certificate-signer.ts";
+export {
+  buildIssueRequest,
+  getIssuanceSettings,
+  toSignedCertificate,
+} from "./certificate-signer.ts";
 export { startClient } from "./client.ts";
 export { openDisk } from "./disk.ts";
 export { metricOptions } from "./metric-options.ts";
-export type { NodeOptions, NodePlatform, OpenedStorage, OpenStorage, RunningAgent, RunningClient, RunningNode, StopReason, StorageRequest } from "./options.ts";
-export { planRecovery, type RecoveryOptions, type RecoveryPlan, recoverCluster } from "./recovery.ts";
+export type {
+  NodeOptions,
+  NodePlatform,
+  OpenedStorage,
+  OpenStorage,
+  RunningAgent,
+  RunningClient,
+  RunningNode,
+  StopReason,
+  StorageRequest,
+} from "./options.ts";
+export {
+  planRecovery,
+  type RecoveryOptions,
+  type RecoveryPlan,
+  recoverCluster,
+} from "./recovery.ts";
 export { runRenewalLoop } from "./renewal.ts";
 export { StartupAbortedError } from "./shutdown.ts";
 export { startAgent, startNode } from "./start.ts";

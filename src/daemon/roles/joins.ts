@@ -19,7 +19,13 @@ interface StartJoinsOptions {
  * Runs the configured joins: `start_join` immediately and `retry_join` in the background. Rejects
  * as `joinNow` does.
  */
-export async function startJoins({ config, platform, pools, scope, giveUp }: StartJoinsOptions): Promise<void> {
+export async function startJoins({
+  config,
+  platform,
+  pools,
+  scope,
+  giveUp,
+}: StartJoinsOptions): Promise<void> {
   const { join, datacenter } = config;
   const logger = platform.log.logger.named("agent");
   const { clock } = platform;

@@ -1,12 +1,14 @@
 import type { Configuration, RaftNode, RaftStatus } from "../../cluster/raft/index.ts";
 import type { Clock, Logger } from "../../lib/platform/index.ts";
-import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { Backend } from "../../model/index.ts";
 import { LEAVE_STEP_MS } from "./limits.ts";
 import type { Pools } from "./options.ts";
 
 interface LeaveServerOptions {
-  readonly raft: Pick<RaftNode, "onConfiguration"> & { status(): Pick<RaftStatus, "id" | "configuration"> };
+  readonly raft: Pick<RaftNode, "onConfiguration"> & {
+    status(): Pick<RaftStatus, "id" | "configuration">;
+  };
   /** Sends requests with the agent's own token. */
   readonly backend: Backend;
   readonly pools: Pools | undefined;
@@ -23,7 +25,15 @@ interface LeaveServerOptions {
  * leaves the Raft configuration (unless it is the last voter) and drains requests. A failed step
  * does not block the next.
  */
-export async function leaveAsServer({ raft, backend, pools, clock, logger, handOver, drainMs }: LeaveServerOptions): Promise<void> {
+export async function leaveAsServer({
+  raft,
+  backend,
+  pools,
+  clock,
+  logger,
+  handOver,
+  drainMs,
+}: LeaveServerOptions): Promise<void> {
   const step = async (what: string, run: () => Promise<void>): Promise<void> => {
     try {
       await withTimeout(clock, LEAVE_STEP_MS, run());
@@ -50,12 +60,22 @@ export async function leavePools(pools: Pools | undefined): Promise<void> {
  */
 async function leaveRaft(raft: LeaveServerOptions["raft"], backend: Backend): Promise<void> {
   const { id, configuration } = raft.status();
-  const others = configuration.servers.filter((server) => server.id !== id && server.suffrage === "voter");
+  const others = configuration.servers.filter(
+    (server) => server.id !== id && server.suffrage === "voter",
+  );
   if (others.length === 0 || !hasServer(configuration, id)) return;
   try {
-    await backend.call("Operator.RaftRemovePeer", { id, address: "", options: { datacenter: "", token: "" } });
+    await backend.call("Operator.RaftRemovePeer", {
+      id,
+      address: "",
+      options: { datacenter: "", token: "" },
+    });
   } catch (error) {
-    if (!(error instanceof KvorumError) || (error.code !== "unknown-server" && error.code !== "permission-denied")) throw error;
+    if (
+      !(error instanceof KvorumError) ||
+      (error.code !== "unknown-server" && error.code !== "permission-denied")
+    )
+      throw error;
     // If the agent's token lacks permission, wait for the leader to remove this server. Stopping
     // earlier would leave an absent voter in the configuration.
     if (error.code === "permission-denied") await waitForRemoval(raft);
@@ -81,7 +101,9 @@ function hasServer({ servers }: Configuration, id: string): boolean {
 
 function withTimeout(clock: Clock, ms: number, run: Promise<void>): Promise<void> {
   return new Promise((resolve, reject) => {
-    const timer = clock.after(ms, () => reject(new KvorumError("timeout", `Timed out after ${ms} ms`)));
+    const timer = clock.after(ms, () =>
+      reject(new KvorumError("timeout", `Timed out after ${ms} ms`)),
+    );
     run.then(resolve, reject).finally(() => timer[Symbol.dispose]());
   });
 }

@@ -32,7 +32,10 @@ export class LiveSettings {
   change(fresh: RuntimeConfig): void {
     const { log, telemetry, limits, nodeMeta, dataKeyFile, agent } = fresh;
     this.#platform.setLogLevel?.(log.level);
-    this.#platform.setMetricRules?.({ passByDefault: telemetry.filterDefault, rules: telemetry.prefixFilter });
+    this.#platform.setMetricRules?.({
+      passByDefault: telemetry.filterDefault,
+      rules: telemetry.prefixFilter,
+    });
     this.#bucket.setRate(getRpcRate(fresh));
     this.#rpc.limitConnections(limits.rpcMaxConnsPerClient);
     const now = this.#config;
@@ -41,7 +44,11 @@ export class LiveSettings {
       nodeMeta,
       dataKeyFile,
       log: { ...now.log, level: log.level },
-      telemetry: { ...now.telemetry, filterDefault: telemetry.filterDefault, prefixFilter: telemetry.prefixFilter },
+      telemetry: {
+        ...now.telemetry,
+        filterDefault: telemetry.filterDefault,
+        prefixFilter: telemetry.prefixFilter,
+      },
       limits: {
         ...now.limits,
         rpcRate: limits.rpcRate,
@@ -51,7 +58,12 @@ export class LiveSettings {
         httpMaxRequestsPerClient: limits.httpMaxRequestsPerClient,
         httpMaxBytesPerClient: limits.httpMaxBytesPerClient,
       },
-      dns: { ...fresh.dns, listen: now.dns.listen, domain: now.dns.domain, altDomain: now.dns.altDomain },
+      dns: {
+        ...fresh.dns,
+        listen: now.dns.listen,
+        domain: now.dns.domain,
+        altDomain: now.dns.altDomain,
+      },
       agent: { ...now.agent, discardCheckOutput: agent.discardCheckOutput },
       services: fresh.services,
       checks: fresh.checks,

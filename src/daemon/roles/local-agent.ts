@@ -41,7 +41,8 @@ export async function startLocalAgent(
       members: () => pools?.lan.members().length ?? 1,
     }),
   );
-  if ("raft" in agent) scope.use(agent.raft.onLeadership(({ leader }) => leader !== undefined && local.serverUp()));
+  if ("raft" in agent)
+    scope.use(agent.raft.onLeadership(({ leader }) => leader !== undefined && local.serverUp()));
   if (pools !== undefined) {
     scope.use(
       pools.lan.onMember((event) => {
@@ -59,7 +60,9 @@ export async function startLocalAgent(
 }
 
 function isServerUpEvent({ change, member }: MemberEvent, datacenter: string): boolean {
-  return (change === "join" || change === "update") && parseServerTags(member)?.datacenter === datacenter;
+  return (
+    (change === "join" || change === "update") && parseServerTags(member)?.datacenter === datacenter
+  );
 }
 
 /** Returns the node metadata in the form stored in the catalog. */
@@ -68,6 +71,9 @@ export function getCatalogNodeMeta({ nodeMeta }: RuntimeConfig): Readonly<Record
 }
 
 /** Returns the configured service and check definitions. */
-export function getConfiguredDefinitions({ services, checks }: RuntimeConfig): ConfiguredDefinitions {
+export function getConfiguredDefinitions({
+  services,
+  checks,
+}: RuntimeConfig): ConfiguredDefinitions {
   return { services: services as readonly JsonValue[], checks: checks as readonly JsonValue[] };
 }

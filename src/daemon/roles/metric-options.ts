@@ -3,9 +3,13 @@ import type { RealPlatformOptions } from "../../lib/platform/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 
 /** Converts the telemetry configuration to the platform's metrics options. */
-export function metricOptions({ telemetry }: RuntimeConfig): NonNullable<RealPlatformOptions["metrics"]> {
+export function metricOptions({
+  telemetry,
+}: RuntimeConfig): NonNullable<RealPlatformOptions["metrics"]> {
   const hasExternalSink =
-    [telemetry.statsdAddress, telemetry.dogstatsdAddress, telemetry.statsiteAddress].some((address) => address !== "") || telemetry.prometheusRetentionMs > 0;
+    [telemetry.statsdAddress, telemetry.dogstatsdAddress, telemetry.statsiteAddress].some(
+      (address) => address !== "",
+    ) || telemetry.prometheusRetentionMs > 0;
   return {
     prefix: telemetry.metricsPrefix,
     // As in Consul, gauges include the host name only when they are exported to an external sink.

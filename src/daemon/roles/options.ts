@@ -110,12 +110,21 @@ export interface NodeOptions {
   readonly swarmState?: "member" | "locked" | undefined;
   /** Gives the HTTP API access to this agent's swarm membership. */
   readonly swarm?: SwarmMember | undefined;
-  /** Called on SIGINT, SIGTERM or a request to leave, while servers are reachable. Must not reject. */
+  /**
+   * Called on SIGINT, SIGTERM or a request to leave, while servers are reachable. Must not reject.
+   */
   readonly beforeStop?: ((cause: "signal" | "leave") => Promise<void>) | undefined;
 }
 
 /** Why a node stopped. */
-export type StopReason = "asked" | "left" | "interrupt" | "terminate" | "hurried" | "disk" | "not-joined";
+export type StopReason =
+  | "asked"
+  | "left"
+  | "interrupt"
+  | "terminate"
+  | "hurried"
+  | "disk"
+  | "not-joined";
 
 /** Authorizes access to containers on this host. */
 export interface HostAccess {

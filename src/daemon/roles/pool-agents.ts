@@ -22,7 +22,13 @@ export class PoolAgents implements MemberSource {
    * The cached list. Several server components read it on every change, and a pool can have
    * thousands of members.
    */
-  #list: { readonly madeAt: number; readonly from: readonly PoolMember[]; readonly agents: readonly PoolAgent[] } | undefined;
+  #list:
+    | {
+        readonly madeAt: number;
+        readonly from: readonly PoolMember[];
+        readonly agents: readonly PoolAgent[];
+      }
+    | undefined;
   /** Whether the list contains a failed member, whose failure duration changes with time. */
   #hasFailed = false;
 
@@ -30,7 +36,9 @@ export class PoolAgents implements MemberSource {
     this.#pools = pools;
     this.#datacenter = datacenter;
     this.#clock = clock;
-    this.#convertCached = memoizeByObject((member) => ({ agent: toPoolAgent(member, datacenter, 0) }));
+    this.#convertCached = memoizeByObject((member) => ({
+      agent: toPoolAgent(member, datacenter, 0),
+    }));
     pools.lan.onMember(() => {
       this.#list = undefined;
     });
@@ -42,7 +50,13 @@ export class PoolAgents implements MemberSource {
       const from = this.#pools.lan.members();
       const same = this.#list?.from === from && !this.#hasFailed ? this.#list.agents : undefined;
       this.#hasFailed = false;
-      this.#list = { madeAt: now, from, agents: same ?? from.map((member) => this.#toAgent(member, now)).filter((agent) => agent !== undefined) };
+      this.#list = {
+        madeAt: now,
+        from,
+        agents:
+          same ??
+          from.map((member) => this.#toAgent(member, now)).filter((agent) => agent !== undefined),
+      };
     }
     return this.#list.agents;
   }
@@ -53,7 +67,11 @@ export class PoolAgents implements MemberSource {
 
   suspicions(): readonly Suspicion[] {
     const now = this.#clock.now();
-    return this.#pools.lan.accusations().map(({ name, sinceMs, accusers }) => ({ name, forMs: now - sinceMs, accusers: accusers.length }));
+    return this.#pools.lan.accusations().map(({ name, sinceMs, accusers }) => ({
+      name,
+      forMs: now - sinceMs,
+      accusers: accusers.length,
+    }));
   }
 
   onSuspicion(listener: () => void): Disposable {
@@ -63,9 +81,16 @@ export class PoolAgents implements MemberSource {
   onNews(listener: (news: JournalPayload) => void): Disposable {
     const { lan } = this.#pools;
     const members = lan.onMember(({ change, member }) => {
-      if (change !== "update") listener({ kind: "member", node: member.name, change: change === "reap" ? "forgotten" : change });
+      if (change !== "update")
+        listener({
+          kind: "member",
+          node: member.name,
+          change: change === "reap" ? "forgotten" : change,
+        });
     });
-    const suspicions = lan.onSuspicion(({ name, accusers }) => listener({ kind: "suspicion", node: name, accusers }));
+    const suspicions = lan.onSuspicion(({ name, accusers }) =>
+      listener({ kind: "suspicion", node: name, accusers }),
+    );
     return {
       [Symbol.dispose]: () => {
         members[Symbol.dispose]();
@@ -76,12 +101,17 @@ export class PoolAgents implements MemberSource {
 
   async dismiss(name: string): Promise<void> {
     const { lan, wan } = this.#pools;
-    await Promise.all([ignoreNotFound(lan.forceLeave(name)), ignoreNotFound(wan?.forceLeave(wanName(name, this.#datacenter)))]);
+    await Promise.all([
+      ignoreNotFound(lan.forceLeave(name)),
+      ignoreNotFound(wan?.forceLeave(wanName(name, this.#datacenter))),
+    ]);
   }
 
   #toAgent(member: PoolMember, now: number): PoolAgent | undefined {
     this.#hasFailed ||= member.status === "failed";
-    return member.status === "failed" ? toPoolAgent(member, this.#datacenter, now) : this.#convertCached(member).agent;
+    return member.status === "failed"
+      ? toPoolAgent(member, this.#datacenter, now)
+      : this.#convertCached(member).agent;
   }
 }
 
@@ -89,7 +119,11 @@ export class PoolAgents implements MemberSource {
  * Converts a LAN pool member to an agent, or returns `undefined` if it is not an agent of the
  * datacenter.
  */
-export function toPoolAgent(member: PoolMember, datacenter: string, now: number): PoolAgent | undefined {
+export function toPoolAgent(
+  member: PoolMember,
+  datacenter: string,
+  now: number,
+): PoolAgent | undefined {
   const { name, tags, status, goneSinceMs, ip, port } = member;
   if (status === "none" || tags.get("dc") !== datacenter) return undefined;
   const server = parseServerTags(member);
@@ -100,7 +134,8 @@ export function toPoolAgent(member: PoolMember, datacenter: string, now: number)
     address: formatAddress(ip, server?.port ?? port),
     server: server !== undefined,
     status,
-    failedForMs: status === "failed" && goneSinceMs !== undefined ? Math.max(0, now - goneSinceMs) : 0,
+    failedForMs:
+      status === "failed" && goneSinceMs !== undefined ? Math.max(0, now - goneSinceMs) : 0,
     version: server?.build ?? "",
     expect: server?.expect ?? 0,
     bootstrap: server?.bootstrap ?? false,

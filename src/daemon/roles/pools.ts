@@ -38,7 +38,10 @@ export interface PoolsRequest {
 export async function openPools(request: PoolsRequest): Promise<Pools | undefined> {
   const { lan, wan } = request.config.gossip;
   if (lan === undefined) return undefined;
-  const wanPool = wan === undefined || request.rpcAddress === undefined ? undefined : await openPool("wan", wan, request);
+  const wanPool =
+    wan === undefined || request.rpcAddress === undefined
+      ? undefined
+      : await openPool("wan", wan, request);
   try {
     const wanJoinPort = wanPool === undefined ? undefined : parseAddress(wanPool.address).port;
     return { lan: await openPool("lan", lan, request, wanJoinPort), wan: wanPool };
@@ -48,15 +51,25 @@ export async function openPools(request: PoolsRequest): Promise<Pools | undefine
   }
 }
 
-async function openPool(kind: PoolKind, pool: PoolSettings, request: PoolsRequest, wanJoinPort?: number): Promise<Gossip> {
+async function openPool(
+  kind: PoolKind,
+  pool: PoolSettings,
+  request: PoolsRequest,
+  wanJoinPort?: number,
+): Promise<Gossip> {
   const { config, platform, id } = request;
   const { datacenter, nodeName, dataDir, devMode, gossip } = config;
   const files = dataDir === "" ? undefined : poolFiles(dataDir, kind);
-  if (files !== undefined) await platform.files.makeFolder(dirname(files.snapshot), { private: true });
+  if (files !== undefined)
+    await platform.files.makeFolder(dirname(files.snapshot), { private: true });
   const keyring = gossip.keyringFile ? files?.keyring : undefined;
-  const keys = await loadInitialGossipKeys(platform.files, { path: keyring, encrypt: gossip.encrypt });
+  const keys = await loadInitialGossipKeys(platform.files, {
+    path: keyring,
+    encrypt: gossip.encrypt,
+  });
   const { verifyIncoming, verifyOutgoing } = gossip;
-  const guard = kind === "lan" ? lanGuard({ datacenter, name: nodeName, id, pool: () => opened }) : wanGuard();
+  const guard =
+    kind === "lan" ? lanGuard({ datacenter, name: nodeName, id, pool: () => opened }) : wanGuard();
   let opened: Gossip | undefined;
   opened = await startGossip(
     {
@@ -65,7 +78,15 @@ async function openPool(kind: PoolKind, pool: PoolSettings, request: PoolsReques
       advertise: pool.advertise,
       tags: buildTags(kind, request, wanJoinPort),
       timing: withOverrides(devMode ? DEV : kind === "lan" ? LAN : WAN, pool.timing),
-      encryption: keys === undefined ? undefined : { keys, ...(keyring === undefined ? {} : { file: keyring }), verifyIncoming, verifyOutgoing },
+      encryption:
+        keys === undefined
+          ? undefined
+          : {
+              keys,
+              ...(keyring === undefined ? {} : { file: keyring }),
+              verifyIncoming,
+              verifyOutgoing,
+            },
       guard: restrictToNetworks(pool.allowedNetworks, guard),
       snapshotFile: files?.snapshot,
       rejoinAfterLeave: config.join.rejoinAfterLeave,
@@ -77,12 +98,23 @@ async function openPool(kind: PoolKind, pool: PoolSettings, request: PoolsReques
   return opened;
 }
 
-function buildTags(kind: PoolKind, { config, id, rpcAddress }: PoolsRequest, wanJoinPort: number | undefined): ReadonlyMap<string, string> {
+function buildTags(
+  kind: PoolKind,
+  { config, id, rpcAddress }: PoolsRequest,
+  wanJoinPort: number | undefined,
+): ReadonlyMap<string, string> {
   const { datacenter, bootstrap, devMode, bootstrapExpect } = config;
   const acls = config.access.enabled ? 1 : 0;
   if (rpcAddress === undefined) return clientTags({ datacenter, id, acls });
   const { port } = parseAddress(rpcAddress);
-  const server: ServerTags = { datacenter, id, acls, port, expect: bootstrapExpect, bootstrap: bootstrap && !devMode };
+  const server: ServerTags = {
+    datacenter,
+    id,
+    acls,
+    port,
+    expect: bootstrapExpect,
+    bootstrap: bootstrap && !devMode,
+  };
   return kind === "lan" ? lanServerTags({ ...server, wanJoinPort }) : wanServerTags(server);
 }
 
@@ -92,7 +124,9 @@ function restrictToNetworks(networks: readonly string[], guard: MergeGuard): Mer
   const { refuseList } = guard;
   return {
     refuse: (node) =>
-      networks.some((network) => inNetwork(node.ip, network)) ? guard.refuse(node) : `its address ${node.ip} is in none of the allowed networks`,
+      networks.some((network) => inNetwork(node.ip, network))
+        ? guard.refuse(node)
+        : `its address ${node.ip} is in none of the allowed networks`,
     ...(refuseList === undefined ? {} : { refuseList: (nodes) => refuseList(nodes) }),
   };
 }

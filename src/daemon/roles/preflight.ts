@@ -1,6 +1,10 @@
 import { poolFiles, readKeyringFile } from "../../cluster/gossip/index.ts";
 import { readPeersFile } from "../../cluster/storage/index.ts";
-import { type ConnectionHandlers, type DatagramHandlers, parseAddress } from "../../lib/platform/index.ts";
+import {
+  type ConnectionHandlers,
+  type DatagramHandlers,
+  parseAddress,
+} from "../../lib/platform/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import { AgentSecurity } from "./agent-security.ts";
 import { loadHttpsOptions } from "./https.ts";
@@ -8,7 +12,10 @@ import type { NodeOptions } from "./options.ts";
 
 const POOLS = ["lan", "wan"] as const;
 const IGNORE_CONNECTION: ConnectionHandlers = { onData: () => undefined, onClose: () => undefined };
-const IGNORE_DATAGRAMS: DatagramHandlers = { onMessage: () => undefined, onSendFailed: () => undefined };
+const IGNORE_DATAGRAMS: DatagramHandlers = {
+  onMessage: () => undefined,
+  onSendFailed: () => undefined,
+};
 
 /**
  * Checks TLS files, keyrings, `peers.json` and listen addresses before the Raft log is opened.
@@ -19,16 +26,29 @@ export async function preflight({ config, platform, identity }: NodeOptions): Pr
   await AgentSecurity.open(config, platform.files, identity);
   const https = await loadHttpsOptions(config, platform.files);
   if (config.gossip.keyringFile)
-    for (const kind of config.server ? POOLS : POOLS.slice(0, 1)) await readKeyringFile(platform.files, poolFiles(config.dataDir, kind).keyring);
+    for (const kind of config.server ? POOLS : POOLS.slice(0, 1))
+      await readKeyringFile(platform.files, poolFiles(config.dataDir, kind).keyring);
   if (config.server) await readPeersFile(platform.files, config.dataDir);
   const shared = [...gossipAddresses(config), ...config.dns.listen];
-  const streams = [...(config.server ? [config.rpcBind] : []), ...shared, ...config.http.listen, ...(https?.listenAddresses ?? [])];
+  const streams = [
+    ...(config.server ? [config.rpcBind] : []),
+    ...shared,
+    ...config.http.listen,
+    ...(https?.listenAddresses ?? []),
+  ];
   try {
-    for (const address of streams.filter(isFixedPort)) await (await platform.network.listen(address, () => IGNORE_CONNECTION))[Symbol.asyncDispose]();
-    for (const address of shared.filter(isFixedPort)) await (await platform.network.bindDatagrams(address, IGNORE_DATAGRAMS))[Symbol.asyncDispose]();
+    for (const address of streams.filter(isFixedPort))
+      await (await platform.network.listen(address, () => IGNORE_CONNECTION))[
+        Symbol.asyncDispose
+      ]();
+    for (const address of shared.filter(isFixedPort))
+      await (await platform.network.bindDatagrams(address, IGNORE_DATAGRAMS))[
+        Symbol.asyncDispose
+      ]();
   } catch (error) {
     // If the same agent is already running, the lock names its process, which is more helpful.
-    if ((await platform.files.list(config.dataDir)).includes("lock")) await (await platform.files.lock(config.dataDir))[Symbol.asyncDispose]();
+    if ((await platform.files.list(config.dataDir)).includes("lock"))
+      await (await platform.files.lock(config.dataDir))[Symbol.asyncDispose]();
     throw error;
   }
 }

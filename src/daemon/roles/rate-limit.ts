@@ -2,7 +2,13 @@ import type { Counter, Metrics } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { MaybeAsync } from "../../lib/util/later.ts";
 import type { TokenBucket } from "../../lib/util/token-bucket.ts";
-import type { Backend, MethodName, MethodRequest, MethodResponse, Streams } from "../../model/index.ts";
+import type {
+  Backend,
+  MethodName,
+  MethodRequest,
+  MethodResponse,
+  Streams,
+} from "../../model/index.ts";
 
 interface CallMeters {
   readonly calls: Counter;
@@ -24,15 +30,24 @@ export class RateLimitedBackend implements Backend {
     this.#bucket = bucket;
     this.#metrics = {
       calls: metrics.counter("client.rpc", "RPC calls that this agent made to servers"),
-      exceeded: metrics.counter("client.rpc.exceeded", "RPC calls rejected by the rate limit (limits.rpc_rate)"),
+      exceeded: metrics.counter(
+        "client.rpc.exceeded",
+        "RPC calls rejected by the rate limit (limits.rpc_rate)",
+      ),
     };
   }
 
-  call<M extends MethodName>(method: M, request: MethodRequest<M>, onCancel?: (cancel: () => void) => void): MaybeAsync<MethodResponse<M>> {
+  call<M extends MethodName>(
+    method: M,
+    request: MethodRequest<M>,
+    onCancel?: (cancel: () => void) => void,
+  ): MaybeAsync<MethodResponse<M>> {
     return this.#tryAcquire() ? this.#backend.call(method, request, onCancel) : rejectRateLimited();
   }
 
-  saveSnapshot(request: Streams["Snapshot.Save"]["request"]): Promise<Streams["Snapshot.Save"]["response"]> {
+  saveSnapshot(
+    request: Streams["Snapshot.Save"]["request"],
+  ): Promise<Streams["Snapshot.Save"]["response"]> {
     return this.#tryAcquire() ? this.#backend.saveSnapshot(request) : rejectRateLimited();
   }
 

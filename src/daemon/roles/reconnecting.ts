@@ -1,7 +1,12 @@
 import type { Gossip } from "../../cluster/gossip/index.ts";
 import type { RaftNode } from "../../cluster/raft/index.ts";
 import type { Rpc } from "../../cluster/rpc/index.ts";
-import { type Clock, formatAddress, parseAddress, msUntilNextPeriod } from "../../lib/platform/index.ts";
+import {
+  type Clock,
+  formatAddress,
+  msUntilNextPeriod,
+  parseAddress,
+} from "../../lib/platform/index.ts";
 import { RECONNECT_MS } from "./limits.ts";
 import type { PoolAgents } from "./pool-agents.ts";
 
@@ -21,11 +26,19 @@ interface ReconnectOptions {
  * killed before saving its member list has no other addresses. Those are assumed to use the local
  * gossip port.
  */
-export function rejoinConnectedServers({ lan, agents, rpc, raft, clock }: ReconnectOptions): Disposable {
+export function rejoinConnectedServers({
+  lan,
+  agents,
+  rpc,
+  raft,
+  clock,
+}: ReconnectOptions): Disposable {
   let stopped = false;
   let timer: Disposable | undefined;
   const rejoin = (): void => {
-    const reconnected = agents.members().filter(({ id, server, status }) => server && status === "failed" && rpc.connectedTo(id));
+    const reconnected = agents
+      .members()
+      .filter(({ id, server, status }) => server && status === "failed" && rpc.connectedTo(id));
     const failed = reconnected.flatMap(({ name }) => {
       const member = lan.member(name);
       return member === undefined ? [] : [`${name}/${formatAddress(member.ip, member.port)}`];
@@ -33,10 +46,15 @@ export function rejoinConnectedServers({ lan, agents, rpc, raft, clock }: Reconn
     const { id: ownId, configuration } = raft.status();
     const { port } = parseAddress(lan.address);
     const unknown = configuration.servers
-      .filter(({ id, name }) => id !== ownId && lan.member(name) === undefined && rpc.connectedTo(id))
+      .filter(
+        ({ id, name }) => id !== ownId && lan.member(name) === undefined && rpc.connectedTo(id),
+      )
       .map(({ name, address }) => `${name}/${formatAddress(parseAddress(address).host, port)}`);
     const addresses = [...failed, ...unknown];
-    const joined = addresses.length === 0 || lan.stopped ? Promise.resolve() : lan.join(addresses).then(() => undefined);
+    const joined =
+      addresses.length === 0 || lan.stopped
+        ? Promise.resolve()
+        : lan.join(addresses).then(() => undefined);
     joined
       .finally(() => {
         if (!stopped) timer = clock.after(msUntilNextPeriod(clock.now(), RECONNECT_MS), rejoin);

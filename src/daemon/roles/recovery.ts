@@ -1,7 +1,21 @@
 import { join } from "node:path";
-import { type Configuration, type RaftStorage, recoverRaft, type ServerEntry, type StoredRaft } from "../../cluster/raft/index.ts";
-import { DataEncryption, deletePeersFile, loadLevelDb, openDataDirectory, openLevel, readPeersFile, toRaftConfiguration } from "../../cluster/storage/index.ts";
-import { runAsDirectoryOwner, type Platform } from "../../lib/platform/index.ts";
+import {
+  type Configuration,
+  type RaftStorage,
+  recoverRaft,
+  type ServerEntry,
+  type StoredRaft,
+} from "../../cluster/raft/index.ts";
+import {
+  DataEncryption,
+  deletePeersFile,
+  loadLevelDb,
+  openDataDirectory,
+  openLevel,
+  readPeersFile,
+  toRaftConfiguration,
+} from "../../cluster/storage/index.ts";
+import { type Platform, runAsDirectoryOwner } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import { StateHub } from "../../server/index.ts";
@@ -51,7 +65,12 @@ export function planRecovery(options: RecoveryOptions): Promise<RecoveryPlan> {
 export function recoverCluster(options: RecoveryOptions): Promise<RecoveryPlan> {
   return withRecoveryContext(options, async ({ plan, storage }) => {
     const { clock, files } = options.platform;
-    await recoverRaft({ storage, machine: new StateHub({ clock }).state, clock, configuration: { servers: plan.after } });
+    await recoverRaft({
+      storage,
+      machine: new StateHub({ clock }).state,
+      clock,
+      configuration: { servers: plan.after },
+    });
     await deletePeersFile(files, options.folder);
     return plan;
   });
@@ -67,7 +86,9 @@ export async function readRecoveryConfiguration(at: {
   readonly storage: RaftStorage;
 }): Promise<Configuration | undefined> {
   const file = at.folder === "" ? undefined : await readPeersFile(at.files, at.folder);
-  return file === undefined ? undefined : toRaftConfiguration(file, lastConfiguration(await at.storage.log.load()));
+  return file === undefined
+    ? undefined
+    : toRaftConfiguration(file, lastConfiguration(await at.storage.log.load()));
 }
 
 /** Returns the latest configuration in the log or snapshot. */
@@ -84,10 +105,15 @@ interface RecoveryContext {
   readonly storage: Awaited<ReturnType<typeof openLevel>>;
 }
 
-async function withRecoveryContext(options: RecoveryOptions, run: (found: RecoveryContext) => Promise<RecoveryPlan>): Promise<RecoveryPlan> {
+async function withRecoveryContext(
+  options: RecoveryOptions,
+  run: (found: RecoveryContext) => Promise<RecoveryPlan>,
+): Promise<RecoveryPlan> {
   const { folder, keyFile = "" } = options;
   // The key file may be readable by root only.
-  const encryption = options.encryption ?? (await DataEncryption.open({ platform: options.platform, folder, keyFile, keepsKeys: true }));
+  const encryption =
+    options.encryption ??
+    (await DataEncryption.open({ platform: options.platform, folder, keyFile, keepsKeys: true }));
   const platform = { ...options.platform, files: encryption.files };
   const open = async (): Promise<RecoveryPlan> => {
     // Cleanups are left to the next start.
@@ -95,25 +121,42 @@ async function withRecoveryContext(options: RecoveryOptions, run: (found: Recove
     await using scope = new Scope();
     const data = scope.use(await openDataDirectory({ platform, folder, encryption }));
     const id = await data.nodeId(undefined);
-    const storage = scope.use(await openLevel({ platform, folder, encryption, versions: { entryVersion, snapshotVersion } }));
+    const storage = scope.use(
+      await openLevel({
+        platform,
+        folder,
+        encryption,
+        versions: { entryVersion, snapshotVersion },
+      }),
+    );
     // Awaited here, or the scope would close first.
     return await run({ plan: buildPlan(id, await storage.log.load(), options), storage });
   };
   if (options.encryption !== undefined) return open();
   // Opening would turn a mistyped path into a new data directory.
   const raftDirectory = join(folder, "raft");
-  if ((await platform.files.list(raftDirectory)).length === 0) throw new KvorumError("conflict", `Cannot recover from "${folder}": this server has no log`);
+  if ((await platform.files.list(raftDirectory)).length === 0)
+    throw new KvorumError("conflict", `Cannot recover from "${folder}": this server has no log`);
   await loadLevelDb(); // The owner may be unable to read this installation.
   return runAsDirectoryOwner(raftDirectory, open);
 }
 
-function buildPlan(id: ServerEntry["id"], stored: StoredRaft, { folder, address }: RecoveryOptions): RecoveryPlan {
+function buildPlan(
+  id: ServerEntry["id"],
+  stored: StoredRaft,
+  { folder, address }: RecoveryOptions,
+): RecoveryPlan {
   const before = lastConfiguration(stored).servers;
   const own = before.find((server) => server.id === id);
   const last = stored.entries[stored.entries.length - 1] ?? stored.snapshot;
-  if (last === undefined) throw new KvorumError("conflict", `Cannot recover from "${folder}": this server has no log`);
+  if (last === undefined)
+    throw new KvorumError("conflict", `Cannot recover from "${folder}": this server has no log`);
   const at = address === "" ? own?.address : address;
-  if (at === undefined) throw new KvorumError("bad-request", `Cannot recover from "${folder}": the log does not know this server; give its address`);
+  if (at === undefined)
+    throw new KvorumError(
+      "bad-request",
+      `Cannot recover from "${folder}": the log does not know this server; give its address`,
+    );
   const others = before.filter((server) => server.id !== id);
   return {
     id,
@@ -124,7 +167,10 @@ function buildPlan(id: ServerEntry["id"], stored: StoredRaft, { folder, address 
     losses: [
       `Writes that other servers acknowledged after index ${last.index} (term ${last.term}) are lost`,
       `Writes up to index ${last.index} that were never acknowledged take effect`,
-      ...others.map((server) => `Server "${server.name}" (${server.id}, ${server.address}) leaves the cluster; it must come back with an empty data directory`),
+      ...others.map(
+        (server) =>
+          `Server "${server.name}" (${server.id}, ${server.address}) leaves the cluster; it must come back with an empty data directory`,
+      ),
     ],
   };
 }

@@ -33,14 +33,19 @@ export async function reload(options: NodeOptions, targets: ReloadTargets): Prom
   await options.onReloaded?.(undefined);
 }
 
-async function applyConfig({ config, readConfig, platform, onReload, encryption }: NodeOptions, { live, security, interfaces }: ReloadTargets): Promise<void> {
+async function applyConfig(
+  { config, readConfig, platform, onReload, encryption }: NodeOptions,
+  { live, security, interfaces }: ReloadTargets,
+): Promise<void> {
   if (readConfig === undefined) return;
   using _reloading = onReload?.();
   const { logger } = platform.log;
   const fresh = await readConfig();
   // validated first, so that an error aborts the reload before any change
   const watches = parseConfiguredWatches(fresh);
-  const credentials = isHttpsEnabled(config) ? await loadHttpsCredentials(fresh, platform.files) : undefined;
+  const credentials = isHttpsEnabled(config)
+    ? await loadHttpsCredentials(fresh, platform.files)
+    : undefined;
   const encrypt = await encryption?.prepare(fresh.dataKeyFile);
   const applySecurity = await security.prepare(fresh);
   if (credentials !== undefined) interfaces?.http?.changeCredentials(credentials);
@@ -48,12 +53,22 @@ async function applyConfig({ config, readConfig, platform, onReload, encryption 
   applySecurity();
   await encrypt?.();
   interfaces?.http?.limitClients(clientLimits(fresh));
-  interfaces?.local.updateNodeSettings({ meta: getCatalogNodeMeta(fresh), discardCheckOutput: fresh.agent.discardCheckOutput });
+  interfaces?.local.updateNodeSettings({
+    meta: getCatalogNodeMeta(fresh),
+    discardCheckOutput: fresh.agent.discardCheckOutput,
+  });
   const errors = (await interfaces?.local.configure(getConfiguredDefinitions(fresh))) ?? [];
   await interfaces?.watches?.configure(watches);
   interfaces?.dns?.configure(dnsSettings(fresh));
   const pendingRestart = getKeysRequiringRestart(config.merged, fresh.merged);
-  if (pendingRestart.length > 0) logger.warn("Changed settings take effect at the next start", { settings: pendingRestart.join(", ") });
+  if (pendingRestart.length > 0)
+    logger.warn("Changed settings take effect at the next start", {
+      settings: pendingRestart.join(", "),
+    });
   logger.info("Configuration reloaded", { level: fresh.log.level });
-  if (errors.length > 0) throw new KvorumError("config", `Failed reloading services and checks: ${errors.map(({ message }) => message).join("; ")}`);
+  if (errors.length > 0)
+    throw new KvorumError(
+      "config",
+      `Failed reloading services and checks: ${errors.map(({ message }) => message).join("; ")}`,
+    );
 }

@@ -1,7 +1,15 @@
 import { ConnectionLostError, type Rpc } from "../../cluster/rpc/index.ts";
 import type { Platform } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { type Backend, METHODS, type MethodName, type ReadOptions, type MethodRequest, type MethodResponse, type Streams } from "../../model/index.ts";
+import {
+  type Backend,
+  METHODS,
+  type MethodName,
+  type MethodRequest,
+  type MethodResponse,
+  type ReadOptions,
+  type Streams,
+} from "../../model/index.ts";
 import { MAX_QUERY_WAIT_MS } from "../../server/index.ts";
 import { PAUSE_BETWEEN_ROUNDS_MS } from "./limits.ts";
 import type { KnownServer, ServerList } from "./server-list.ts";
@@ -44,7 +52,11 @@ export class RemoteBackend implements Backend {
     this.#options = options;
   }
 
-  call<M extends MethodName>(method: M, request: MethodRequest<M>, onCancel?: (cancel: () => void) => void): Promise<MethodResponse<M>> {
+  call<M extends MethodName>(
+    method: M,
+    request: MethodRequest<M>,
+    onCancel?: (cancel: () => void) => void,
+  ): Promise<MethodResponse<M>> {
     const { rpc, datacenter, platform } = this.#options;
     const began = platform.clock.now();
     let gone = false;
@@ -53,19 +65,30 @@ export class RemoteBackend implements Backend {
       gone = true;
       stop?.();
     });
-    return this.#callWithRetries({ isIdempotent: METHODS[method].looks, gone: () => gone }, ({ address }) => {
-      const adjusted = this.#withRemainingWait(request, platform.clock.now() - began);
-      const registerCancel = (cancel: () => void): void => {
-        stop = cancel;
-        if (gone) cancel();
-      };
-      return rpc.call({ address, datacenter }, method, adjusted.request, { waitMs: adjusted.waitMs, onCancel: registerCancel });
-    });
+    return this.#callWithRetries(
+      { isIdempotent: METHODS[method].looks, gone: () => gone },
+      ({ address }) => {
+        const adjusted = this.#withRemainingWait(request, platform.clock.now() - began);
+        const registerCancel = (cancel: () => void): void => {
+          stop = cancel;
+          if (gone) cancel();
+        };
+        return rpc.call({ address, datacenter }, method, adjusted.request, {
+          waitMs: adjusted.waitMs,
+          onCancel: registerCancel,
+        });
+      },
+    );
   }
 
-  saveSnapshot(request: Streams["Snapshot.Save"]["request"]): Promise<Streams["Snapshot.Save"]["response"]> {
+  saveSnapshot(
+    request: Streams["Snapshot.Save"]["request"],
+  ): Promise<Streams["Snapshot.Save"]["response"]> {
     const { rpc, datacenter } = this.#options;
-    return this.#callWithRetries({ isIdempotent: true, gone: () => false, plain: true }, ({ address }) => rpc.saveSnapshot({ address, datacenter }, request));
+    return this.#callWithRetries(
+      { isIdempotent: true, gone: () => false, plain: true },
+      ({ address }) => rpc.saveSnapshot({ address, datacenter }, request),
+    );
   }
 
   restoreSnapshot(request: Streams["Snapshot.Restore"]["request"]): Promise<void> {
@@ -79,12 +102,16 @@ export class RemoteBackend implements Backend {
       },
     };
     // A partly consumed body cannot be resent.
-    return this.#callWithRetries({ isIdempotent: false, gone: () => false, isBodyConsumed: () => begun, plain: true }, ({ address }) =>
-      rpc.restoreSnapshot({ address, datacenter }, { ...request, body: once }),
+    return this.#callWithRetries(
+      { isIdempotent: false, gone: () => false, isBodyConsumed: () => begun, plain: true },
+      ({ address }) => rpc.restoreSnapshot({ address, datacenter }, { ...request, body: once }),
     );
   }
 
-  async #callWithRetries<T>(call: RetryPolicy, run: (server: KnownServer) => Promise<T>): Promise<T> {
+  async #callWithRetries<T>(
+    call: RetryPolicy,
+    run: (server: KnownServer) => Promise<T>,
+  ): Promise<T> {
     const { servers, platform, holdMs, noServersError: nobody } = this.#options;
     let failingSince: number | undefined;
     for (let tried = 1; ; tried++) {
@@ -101,14 +128,22 @@ export class RemoteBackend implements Backend {
         if (unsent || broken || error.code === "no-leader") servers.markFailed(server);
         const now = platform.clock.now();
         // A blocking query may have waited a long time before its server failed.
-        if (failingSince === undefined || now - began > holdMs) failingSince = now - began > holdMs ? now : began;
-        const mayRetry = call.isBodyConsumed?.() !== true && (unsent || (broken && call.isIdempotent)) && now - failingSince < holdMs;
+        if (failingSince === undefined || now - began > holdMs)
+          failingSince = now - began > holdMs ? now : began;
+        const mayRetry =
+          call.isBodyConsumed?.() !== true &&
+          (unsent || (broken && call.isIdempotent)) &&
+          now - failingSince < holdMs;
         if (!mayRetry && call.plain === true && !unsent) throw error;
         if (!mayRetry)
-          throw new KvorumError(error.code, `${unsent ? "rpc error getting client" : "rpc error making call"}: ${error.message}`, {
-            cause: error,
-            detail: error.detail,
-          });
+          throw new KvorumError(
+            error.code,
+            `${unsent ? "rpc error getting client" : "rpc error making call"}: ${error.message}`,
+            {
+              cause: error,
+              detail: error.detail,
+            },
+          );
         if (tried % Math.max(1, servers.size) === 0) await this.#pause();
       }
     }
@@ -116,14 +151,27 @@ export class RemoteBackend implements Backend {
 
   #pause(): Promise<void> {
     const { clock, random } = this.#options.platform;
-    return new Promise((resolve) => clock.after(PAUSE_BETWEEN_ROUNDS_MS / 2 + random.int(PAUSE_BETWEEN_ROUNDS_MS / 2), resolve));
+    return new Promise((resolve) =>
+      clock.after(PAUSE_BETWEEN_ROUNDS_MS / 2 + random.int(PAUSE_BETWEEN_ROUNDS_MS / 2), resolve),
+    );
   }
 
   /** Reduces a retried blocking query's wait by the time already spent. */
-  #withRemainingWait<M extends MethodName>(request: MethodRequest<M>, elapsedMs: number): { readonly request: MethodRequest<M>; readonly waitMs: number } {
+  #withRemainingWait<M extends MethodName>(
+    request: MethodRequest<M>,
+    elapsedMs: number,
+  ): { readonly request: MethodRequest<M>; readonly waitMs: number } {
     const { options } = request as { readonly options?: Partial<ReadOptions> };
-    if (options?.minIndex === undefined || options.minIndex === 0 || options.maxWaitMs === undefined) return { request, waitMs: 0 };
-    const wanted = options.maxWaitMs === 0 ? this.#options.defaultWaitMs : Math.min(MAX_QUERY_WAIT_MS, options.maxWaitMs);
+    if (
+      options?.minIndex === undefined ||
+      options.minIndex === 0 ||
+      options.maxWaitMs === undefined
+    )
+      return { request, waitMs: 0 };
+    const wanted =
+      options.maxWaitMs === 0
+        ? this.#options.defaultWaitMs
+        : Math.min(MAX_QUERY_WAIT_MS, options.maxWaitMs);
     const left = Math.max(1, Math.ceil(wanted - elapsedMs)); // 0 would select the default
     return { request: { ...request, options: { ...options, maxWaitMs: left } }, waitMs: left };
   }

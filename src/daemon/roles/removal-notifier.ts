@@ -24,14 +24,22 @@ export class RemovalNotifier implements Backend {
   readonly #own: { readonly nodeName: string; readonly local: LocalAgent };
   readonly #logger: Logger;
 
-  constructor(inner: Backend, own: { readonly nodeName: string; readonly local: LocalAgent }, logger: Logger) {
+  constructor(
+    inner: Backend,
+    own: { readonly nodeName: string; readonly local: LocalAgent },
+    logger: Logger,
+  ) {
     this.#inner = inner;
     this.#own = own;
     this.#logger = logger;
   }
 
   /** Handles a removal event. Ignores events for other nodes. */
-  static receive(event: Pick<PoolEvent, "name" | "payload">, nodeName: string, local: LocalAgent): void {
+  static receive(
+    event: Pick<PoolEvent, "name" | "payload">,
+    nodeName: string,
+    local: LocalAgent,
+  ): void {
     if (event.name !== REMOVED_EVENT) return;
     const removal = decode(event.payload);
     if (removal?.node.toLowerCase() === nodeName.toLowerCase()) local.verifyRemoval(removal);
@@ -40,20 +48,31 @@ export class RemovalNotifier implements Backend {
   call: Backend["call"] = (method, request, onCancel) => {
     const response = this.#inner.call(method, request, onCancel);
     // TypeScript does not narrow the request along with the method.
-    if (method === "Catalog.Deregister") return this.#notifyAfter(response, [request as MethodRequest<"Catalog.Deregister">]);
-    return method === "Txn.Apply" ? this.#notifyAfter(response, getTxnRemovals(request as MethodRequest<"Txn.Apply">)) : response;
+    if (method === "Catalog.Deregister")
+      return this.#notifyAfter(response, [request as MethodRequest<"Catalog.Deregister">]);
+    return method === "Txn.Apply"
+      ? this.#notifyAfter(response, getTxnRemovals(request as MethodRequest<"Txn.Apply">))
+      : response;
   };
 
   saveSnapshot: Backend["saveSnapshot"] = (request) => this.#inner.saveSnapshot(request);
   restoreSnapshot: Backend["restoreSnapshot"] = (request) => this.#inner.restoreSnapshot(request);
 
-  async #notifyAfter<T>(response: MaybeAsync<T>, removals: readonly MethodRequest<"Catalog.Deregister">[]): Promise<T> {
+  async #notifyAfter<T>(
+    response: MaybeAsync<T>,
+    removals: readonly MethodRequest<"Catalog.Deregister">[],
+  ): Promise<T> {
     const value = await response;
     for (const removal of removals) await this.#notifyOwner(removal);
     return value;
   }
 
-  async #notifyOwner({ node, serviceId, checkId, options }: MethodRequest<"Catalog.Deregister">): Promise<void> {
+  async #notifyOwner({
+    node,
+    serviceId,
+    checkId,
+    options,
+  }: MethodRequest<"Catalog.Deregister">): Promise<void> {
     if (serviceId === "" && checkId === "") return;
     const { nodeName, local } = this.#own;
     if (node.toLowerCase() === nodeName.toLowerCase() && options.datacenter === "") {
@@ -61,11 +80,18 @@ export class RemovalNotifier implements Backend {
       return;
     }
     try {
-      const payload = Buffer.from(writeJson({ Node: node, ServiceID: serviceId, CheckID: serviceId === "" ? checkId : "" }));
+      const payload = Buffer.from(
+        writeJson({ Node: node, ServiceID: serviceId, CheckID: serviceId === "" ? checkId : "" }),
+      );
       await this.#inner.call("Event.Fire", { name: REMOVED_EVENT, payload, options });
     } catch (error) {
       // The removal still holds, and the owner learns of it at its next full sync.
-      this.#logger.warn("Failed to announce a catalog removal", { node, service: serviceId, check: checkId, error: getErrorMessage(error) });
+      this.#logger.warn("Failed to announce a catalog removal", {
+        node,
+        service: serviceId,
+        check: checkId,
+        error: getErrorMessage(error),
+      });
     }
   }
 }
@@ -74,9 +100,16 @@ export class RemovalNotifier implements Backend {
  * Returns the removals in a transaction. If it was rolled back, the owner only makes an unnecessary
  * check.
  */
-function getTxnRemovals({ ops, options }: MethodRequest<"Txn.Apply">): readonly MethodRequest<"Catalog.Deregister">[] {
+function getTxnRemovals({
+  ops,
+  options,
+}: MethodRequest<"Txn.Apply">): readonly MethodRequest<"Catalog.Deregister">[] {
   return ops.flatMap((op) => {
-    if ((op.kind !== "service" && op.kind !== "check") || (op.verb !== "delete" && op.verb !== "delete-cas")) return [];
+    if (
+      (op.kind !== "service" && op.kind !== "check") ||
+      (op.verb !== "delete" && op.verb !== "delete-cas")
+    )
+      return [];
     return op.kind === "service"
       ? [{ node: op.service.node, serviceId: op.service.id, checkId: "", options }]
       : [{ node: op.check.node, serviceId: "", checkId: op.check.checkId, options }];
@@ -84,12 +117,16 @@ function getTxnRemovals({ ops, options }: MethodRequest<"Txn.Apply">): readonly 
 }
 
 /** Decodes a removal event defensively, since any member can send any payload. */
-function decode(payload: Uint8Array): { readonly node: string; readonly serviceId: string; readonly checkId: string } | undefined {
+function decode(
+  payload: Uint8Array,
+): { readonly node: string; readonly serviceId: string; readonly checkId: string } | undefined {
   try {
     const value = parseJson(Buffer.from(payload).toString("utf8"));
     if (!isJsonObject(value)) return undefined;
     const { Node: node, ServiceID: serviceId, CheckID: checkId } = value;
-    return typeof node === "string" && typeof serviceId === "string" && typeof checkId === "string" ? { node, serviceId, checkId } : undefined;
+    return typeof node === "string" && typeof serviceId === "string" && typeof checkId === "string"
+      ? { node, serviceId, checkId }
+      : undefined;
   } catch {
     return undefined; // not a valid removal event
   }

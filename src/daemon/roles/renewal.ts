@@ -12,8 +12,13 @@ export interface RenewalLoopOptions {
   readonly onError: (message: string) => void;
 }
 
-/** Renews a certificate whenever it is needed, until `signal` aborts. Retries operational errors. */
-export async function runRenewalLoop(options: RenewalLoopOptions, signal: AbortSignal): Promise<void> {
+/**
+ * Renews a certificate whenever it is needed, until `signal` aborts. Retries operational errors.
+ */
+export async function runRenewalLoop(
+  options: RenewalLoopOptions,
+  signal: AbortSignal,
+): Promise<void> {
   const { clock, isNeeded, renew, retryMs = RENEWAL_CHECK_INTERVAL_MS, onError } = options;
   let lastError = "";
   while (!signal.aborted) {

@@ -22,7 +22,8 @@ export interface JoinPlan {
 export async function joinNow({ pool, now, label, logger }: JoinPlan): Promise<void> {
   if (now.length === 0) return;
   const { joined, errors } = await pool.join(now);
-  if (joined === 0) throw new KvorumError("unavailable", `Cannot join ${label} pool: ${formatJoinErrors(errors)}`);
+  if (joined === 0)
+    throw new KvorumError("unavailable", `Cannot join ${label} pool: ${formatJoinErrors(errors)}`);
   logger.info("Join completed", { pool: label, members: joined });
 }
 
@@ -42,11 +43,24 @@ export async function retryJoinLoop(plan: JoinPlan, signal: AbortSignal): Promis
         logger.info("Join completed", { pool: label, members: joined });
         hasJoined = true;
       } else if (!hasJoined && joined === 0 && most > 0 && attempt >= most) {
-        throw new KvorumError("unavailable", `Cannot join ${label} pool: ${most} attempts failed, the last with ${formatJoinErrors(errors)}`);
-      } else if (joined === 0) logger.warn("Join failed, will retry", { pool: label, afterMs: intervalMs, error: formatJoinErrors(errors) });
+        throw new KvorumError(
+          "unavailable",
+          `Cannot join ${label} pool: ${most} attempts failed, the last with ${formatJoinErrors(errors)}`,
+        );
+      } else if (joined === 0)
+        logger.warn("Join failed, will retry", {
+          pool: label,
+          afterMs: intervalMs,
+          error: formatJoinErrors(errors),
+        });
     } else hasJoined = true;
     if (attempt === 1 && !hasJoined) await retryDuringFirstInterval(plan, signal);
-    else await pause(plan.clock, hasJoined ? Math.max(REJOIN_WHEN_ALONE_MS, intervalMs) : intervalMs, signal);
+    else
+      await pause(
+        plan.clock,
+        hasJoined ? Math.max(REJOIN_WHEN_ALONE_MS, intervalMs) : intervalMs,
+        signal,
+      );
   }
 }
 
@@ -54,9 +68,16 @@ export async function retryJoinLoop(plan: JoinPlan, signal: AbortSignal): Promis
  * Retries with a short backoff during the first interval, because servers that start together may
  * each try before the others are up. These retries count as part of the first attempt.
  */
-async function retryDuringFirstInterval({ pool, retry, intervalMs, clock }: JoinPlan, signal: AbortSignal): Promise<void> {
+async function retryDuringFirstInterval(
+  { pool, retry, intervalMs, clock }: JoinPlan,
+  signal: AbortSignal,
+): Promise<void> {
   let left = intervalMs;
-  for (let pauseMs = FIRST_JOIN_PAUSE_MS; left > 0 && !signal.aborted && !pool.stopped; pauseMs *= 2) {
+  for (
+    let pauseMs = FIRST_JOIN_PAUSE_MS;
+    left > 0 && !signal.aborted && !pool.stopped;
+    pauseMs *= 2
+  ) {
     await pause(clock, Math.min(pauseMs, left), signal);
     left -= pauseMs;
     if (!isAlone(pool)) return;

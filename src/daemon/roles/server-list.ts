@@ -41,7 +41,9 @@ export class ServerList {
     const now = new Map(servers.map((server) => [server.name, server]));
     this.#servers = this.#servers.flatMap(({ name }) => now.get(name) ?? []);
     const known = new Set(this.#servers.map(({ name }) => name));
-    for (const server of servers) if (!known.has(server.name)) this.#servers.splice(this.#random.int(this.#servers.length + 1), 0, server);
+    for (const server of servers)
+      if (!known.has(server.name))
+        this.#servers.splice(this.#random.int(this.#servers.length + 1), 0, server);
   }
 
   /** Moves a failed server to the end of the list. */

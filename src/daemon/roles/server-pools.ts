@@ -6,28 +6,63 @@ import type { Datacenters } from "./datacenters.ts";
 import type { Pools } from "./options.ts";
 
 /** Creates the gossip operations that a server's RPC endpoints use. */
-export function createServerPools(pools: Pools, datacenters: Datacenters, datacenter: string): GossipPoolService {
+export function createServerPools(
+  pools: Pools,
+  datacenters: Datacenters,
+  datacenter: string,
+): GossipPoolService {
   const queryLocal = async (request: KeyringRequest): Promise<readonly KeyringPoolResponse[]> => {
     const lan = queryKeyring(pools.lan, { ...request, wan: false, datacenter });
-    const wan = request.localOnly || pools.wan === undefined ? [] : [queryKeyring(pools.wan, { ...request, wan: true, datacenter })];
+    const wan =
+      request.localOnly || pools.wan === undefined
+        ? []
+        : [queryKeyring(pools.wan, { ...request, wan: true, datacenter })];
     return Promise.all([...wan, lan]);
   };
-  const queryRemote = async (name: string, request: KeyringRequest): Promise<readonly KeyringPoolResponse[]> => {
+  const queryRemote = async (
+    name: string,
+    request: KeyringRequest,
+  ): Promise<readonly KeyringPoolResponse[]> => {
     try {
-      return await datacenters.of(name).call("Operator.Keyring", { ...request, localOnly: true, options: { ...request.options, datacenter: name } });
+      return await datacenters.of(name).call("Operator.Keyring", {
+        ...request,
+        localOnly: true,
+        options: { ...request.options, datacenter: name },
+      });
     } catch (error) {
-      return [{ wan: false, datacenter: name, segment: "", messages: {}, keys: {}, primaryKeys: {}, nodes: 0, error: getErrorMessage(error) }];
+      return [
+        {
+          wan: false,
+          datacenter: name,
+          segment: "",
+          messages: {},
+          keys: {},
+          primaryKeys: {},
+          nodes: 0,
+          error: getErrorMessage(error),
+        },
+      ];
     }
   };
   return {
     fireEvent: (name, payload) => broadcastUserEvent(pools.lan, name, payload),
     async keyring(request) {
-      const others = request.localOnly ? [] : datacenters.names().filter((name) => name !== datacenter);
-      return (await Promise.all([queryLocal(request), ...others.map((name) => queryRemote(name, request))])).flat();
+      const others = request.localOnly
+        ? []
+        : datacenters.names().filter((name) => name !== datacenter);
+      return (
+        await Promise.all([
+          queryLocal(request),
+          ...others.map((name) => queryRemote(name, request)),
+        ])
+      ).flat();
     },
     datacenters: () => datacenters.names(),
     datacenterCoordinates: () => datacenters.coordinates(),
   };
 }
 
-type KeyringRequest = Pick<MethodRequest<"Operator.Keyring">, "operation" | "key" | "relayFactor" | "localOnly" | "options">;
+type KeyringRequest = Pick<
+  MethodRequest<"Operator.Keyring">,
+  "operation" | "key" | "relayFactor" | "localOnly" | "options"
+>;

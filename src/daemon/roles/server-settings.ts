@@ -1,5 +1,10 @@
 import type { Files } from "../../lib/platform/index.ts";
-import { type AccessSettings, DEAD_SERVER_TIMEOUT_MS, SERVER_FAILURE_TIMEOUT_MS, type ServerSettings } from "../../server/index.ts";
+import {
+  type AccessSettings,
+  DEAD_SERVER_TIMEOUT_MS,
+  SERVER_FAILURE_TIMEOUT_MS,
+  type ServerSettings,
+} from "../../server/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import { openAclResetFile } from "./access/reset-file.ts";
 import { consulVersion } from "./version.ts";
@@ -7,7 +12,14 @@ import { consulVersion } from "./version.ts";
 /** Extracts the server module's settings from the runtime configuration. */
 export function serverSettings(
   config: RuntimeConfig,
-  { id, files, replicationToken }: Pick<ServerSettings, "id"> & { readonly files: Files; readonly replicationToken: () => string },
+  {
+    id,
+    files,
+    replicationToken,
+  }: Pick<ServerSettings, "id"> & {
+    readonly files: Files;
+    readonly replicationToken: () => string;
+  },
 ): ServerSettings {
   return {
     id,
@@ -28,10 +40,30 @@ export function serverSettings(
   };
 }
 
-function accessSettings({ access, datacenter, primaryDatacenter, dataDir }: RuntimeConfig, files: Files): AccessSettings {
-  const { enabled, defaultPolicy, enableKeyListPolicy: needsKeyList, enableHostPolicy: needsHost, replicatesTokens, tokens } = access;
-  const primary = replicatesTokens && primaryDatacenter !== datacenter ? primaryDatacenter : undefined;
+function accessSettings(
+  { access, datacenter, primaryDatacenter, dataDir }: RuntimeConfig,
+  files: Files,
+): AccessSettings {
+  const {
+    enabled,
+    defaultPolicy,
+    enableKeyListPolicy: needsKeyList,
+    enableHostPolicy: needsHost,
+    replicatesTokens,
+    tokens,
+  } = access;
+  const primary =
+    replicatesTokens && primaryDatacenter !== datacenter ? primaryDatacenter : undefined;
   const masterToken = tokens.master === "" || primary !== undefined ? undefined : tokens.master;
   const reset = dataDir === "" ? undefined : openAclResetFile(files, dataDir);
-  return { enabled, defaultPolicy, needsKeyList, needsHost, datacenter, masterToken, primary, reset };
+  return {
+    enabled,
+    defaultPolicy,
+    needsKeyList,
+    needsHost,
+    datacenter,
+    masterToken,
+    primary,
+    reset,
+  };
 }

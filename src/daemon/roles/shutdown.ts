@@ -74,7 +74,10 @@ export class ShutdownController {
 
   #handleReloadSignal(): void {
     if (this.#hooks === undefined) {
-      this.#logger.error("Caught a signal", { signal: "SIGHUP", error: "cannot reload before the agent has started" });
+      this.#logger.error("Caught a signal", {
+        signal: "SIGHUP",
+        error: "cannot reload before the agent has started",
+      });
       return;
     }
     this.#hooks.reload().catch((error: unknown) => {
@@ -100,8 +103,12 @@ export class ShutdownController {
     const leaves = signal === "SIGINT" ? !config.skipLeaveOnInterrupt : config.leaveOnTerminate;
     this.#logger.info("Stopping on a signal", { signal, leaves });
     const { depart, beforeStop } = this.#hooks;
-    const departIfConfigured = async (): Promise<void> => (leaves && this.#closing === undefined ? depart() : undefined);
-    const left = beforeStop === undefined ? departIfConfigured() : beforeStop("signal").then(departIfConfigured);
+    const departIfConfigured = async (): Promise<void> =>
+      leaves && this.#closing === undefined ? depart() : undefined;
+    const left =
+      beforeStop === undefined
+        ? departIfConfigured()
+        : beforeStop("signal").then(departIfConfigured);
     left
       .catch((error: unknown) => {
         crashOnBug(error);

@@ -3,8 +3,8 @@ import { type PoolMember, parseServerTags } from "../../cluster/gossip/index.ts"
 import { type RaftNode, startRaft } from "../../cluster/raft/index.ts";
 import { Rpc } from "../../cluster/rpc/index.ts";
 import { DataEncryption, deletePeersFile } from "../../cluster/storage/index.ts";
-import { getErrorMessage } from "../../lib/util/errors.ts";
 import { coalesceRuns } from "../../lib/util/coalesce-runs.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import { createAuthMethods } from "../../server/auth-methods/index.ts";
 import { createServer, type Server, type ServerSettings, StateHub } from "../../server/index.ts";
@@ -65,11 +65,20 @@ export async function startAgent(options: NodeOptions): Promise<RunningNode | Ru
 export async function startNode(options: NodeOptions): Promise<RunningNode> {
   const { config, platform, encryption } = options;
   const logger = platform.log.logger;
-  const scope = new Scope((name, error) => logger.error("Task failed", { task: name, error: getErrorMessage(error) }));
+  const scope = new Scope((name, error) =>
+    logger.error("Task failed", { task: name, error: getErrorMessage(error) }),
+  );
   const stopping = new ShutdownController(scope, logger);
   stopping.listen(platform.signals, config);
   try {
-    const storage = scope.use(await (options.openStorage ?? openDisk)({ folder: config.dataDir, wantedId: config.nodeId, platform, encryption }));
+    const storage = scope.use(
+      await (options.openStorage ?? openDisk)({
+        folder: config.dataDir,
+        wantedId: config.nodeId,
+        platform,
+        encryption,
+      }),
+    );
     stopping.checkpoint();
     const { id } = storage;
     const security = await AgentSecurity.open(config, platform.files, options.identity);
@@ -89,31 +98,80 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
     stopping.checkpoint();
     const hub = new StateHub(platform);
     security.attach(rpc);
-    const usesSwarmCertificates = (): boolean => security.identity !== undefined && security.current.domain === SWARM_DOMAIN;
-    scope.use(guardPeers(rpc, { state: hub.state, aclsDenyByDefault: aclsDenyByDefault(config), usesSwarmCertificates }));
+    const usesSwarmCertificates = (): boolean =>
+      security.identity !== undefined && security.current.domain === SWARM_DOMAIN;
+    scope.use(
+      guardPeers(rpc, {
+        state: hub.state,
+        aclsDenyByDefault: aclsDenyByDefault(config),
+        usesSwarmCertificates,
+      }),
+    );
     const introductions = await AutoConfigServer.open(config, platform.clock);
-    scope.use(serveCertificateRequests({ config, platform, rpc, security, state: hub.state, introductions }));
+    scope.use(
+      serveCertificateRequests({
+        config,
+        platform,
+        rpc,
+        security,
+        state: hub.state,
+        introductions,
+      }),
+    );
     const raft = scope.use(await startRaftNode(options, { storage, rpc, hub, stopping }));
     stopping.checkpoint();
     const pools = await startPools(options, { id, rpc, hub, raft, scope });
     stopping.checkpoint();
     const own: { tokens?: AgentTokenStore } = {};
     const server = scope.use(
-      buildServer(options, { storage, rpc, hub, raft, pools, replicationToken: () => (own.tokens?.all ?? config.access.tokens).replication }),
+      buildServer(options, {
+        storage,
+        rpc,
+        hub,
+        raft,
+        pools,
+        replicationToken: () => (own.tokens?.all ?? config.access.tokens).replication,
+      }),
     );
     scope.defer(() => handOver(server, options));
-    const joinsFirst = pools !== undefined && config.devMode && [...config.join.startJoin, ...config.join.retryJoin].length > 0;
+    const joinsFirst =
+      pools !== undefined &&
+      config.devMode &&
+      [...config.join.startJoin, ...config.join.retryJoin].length > 0;
     if (!joinsFirst) await bootstrap(config, raft, rpc);
-    const node = createRunningNode(options, { storage, rpc, hub, raft, server, stopping, pools, security });
+    const node = createRunningNode(options, {
+      storage,
+      rpc,
+      hub,
+      raft,
+      server,
+      stopping,
+      pools,
+      security,
+    });
     own.tokens = node.tokens;
     introductions?.begin(node.backend, pools?.lan);
     node.opened(await startAgentComponents(node, options, scope, server.local));
     stopping.checkpoint();
-    if (pools !== undefined) await startJoins({ config, platform, pools, scope, giveUp: () => stopping.begin("not-joined") });
-    if (joinsFirst && !(await foundExistingServers(pools, config))) await bootstrap(config, raft, rpc);
+    if (pools !== undefined)
+      await startJoins({
+        config,
+        platform,
+        pools,
+        scope,
+        giveUp: () => stopping.begin("not-joined"),
+      });
+    if (joinsFirst && !(await foundExistingServers(pools, config)))
+      await bootstrap(config, raft, rpc);
     stopping.checkpoint();
-    stopping.markStarted({ depart: () => node.depart(), reload: () => node.reload(), beforeStop: options.beforeStop });
-    logger.named("server").info("Server started", { id, name: config.nodeName, address: rpc.address });
+    stopping.markStarted({
+      depart: () => node.depart(),
+      reload: () => node.reload(),
+      beforeStop: options.beforeStop,
+    });
+    logger
+      .named("server")
+      .info("Server started", { id, name: config.nodeName, address: rpc.address });
     return node;
   } catch (error) {
     throw await stopping.cleanUpFailedStart(error);
@@ -126,8 +184,13 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
  */
 async function withEncryption(options: NodeOptions): Promise<NodeOptions> {
   const { config, platform, openStorage } = options;
-  if (options.encryption !== undefined || openStorage !== undefined || config.dataDir === "") return options;
-  const encryption = await DataEncryption.open({ platform, folder: config.dataDir, keyFile: config.dataKeyFile });
+  if (options.encryption !== undefined || openStorage !== undefined || config.dataDir === "")
+    return options;
+  const encryption = await DataEncryption.open({
+    platform,
+    folder: config.dataDir,
+    keyFile: config.dataKeyFile,
+  });
   return { ...options, encryption, platform: { ...platform, files: encryption.files } };
 }
 
@@ -151,15 +214,27 @@ function buildServer(
     raft,
     pools,
     replicationToken,
-  }: Omit<ServerComponents, "server" | "stopping" | "security"> & { readonly replicationToken: () => string },
+  }: Omit<ServerComponents, "server" | "stopping" | "security"> & {
+    readonly replicationToken: () => string;
+  },
 ): Server {
   const { datacenter } = config;
   const remoteDatacenters =
     pools === undefined
       ? undefined
-      : new Datacenters({ pools, datacenter, rpc, platform, holdMs: config.rpcHoldTimeoutMs, defaultWaitMs: config.defaultQueryTimeMs });
+      : new Datacenters({
+          pools,
+          datacenter,
+          rpc,
+          platform,
+          holdMs: config.rpcHoldTimeoutMs,
+          defaultWaitMs: config.defaultQueryTimeMs,
+        });
   return createServer({
-    settings: { ...serverSettings(config, { id: storage.id, files: platform.files, replicationToken }), usesSwarmCertificates: identity !== undefined },
+    settings: {
+      ...serverSettings(config, { id: storage.id, files: platform.files, replicationToken }),
+      usesSwarmCertificates: identity !== undefined,
+    },
     platform,
     raft,
     rpc,
@@ -185,7 +260,16 @@ function buildServer(
  */
 async function startPools(
   { config, platform }: NodeOptions,
-  { id, rpc, hub, raft, scope }: Pick<ServerComponents, "rpc" | "hub" | "raft"> & { readonly id: ServerSettings["id"]; readonly scope: Scope },
+  {
+    id,
+    rpc,
+    hub,
+    raft,
+    scope,
+  }: Pick<ServerComponents, "rpc" | "hub" | "raft"> & {
+    readonly id: ServerSettings["id"];
+    readonly scope: Scope;
+  },
 ): Promise<Pools | undefined> {
   const pools = await openPools({ config, platform, id, rpcAddress: rpc.address });
   if (pools === undefined) return undefined;
@@ -212,9 +296,15 @@ async function startRaftNode(
   { storage, rpc, hub, stopping }: Omit<ServerComponents, "raft" | "server" | "pools" | "security">,
 ): Promise<RaftNode> {
   const logger = platform.log.logger.named("server").named("raft");
-  const recoveryConfig = await readRecoveryConfiguration({ files: platform.files, folder: config.dataDir, storage: storage.raft });
+  const recoveryConfig = await readRecoveryConfiguration({
+    files: platform.files,
+    folder: config.dataDir,
+    storage: storage.raft,
+  });
   if (recoveryConfig !== undefined)
-    logger.warn("Recovering from peers.json: writes that only the removed servers had are lost", { servers: recoveryConfig.servers.length });
+    logger.warn("Recovering from peers.json: writes that only the removed servers had are lost", {
+      servers: recoveryConfig.servers.length,
+    });
   const raft = await startRaft({
     recover: recoveryConfig,
     id: storage.id,
@@ -241,9 +331,19 @@ async function startRaftNode(
  * Reports whether a dev agent with join addresses found existing servers. If so, it joins them
  * instead of bootstrapping.
  */
-async function foundExistingServers({ lan }: Pools, { join, datacenter }: RuntimeConfig): Promise<boolean> {
+async function foundExistingServers(
+  { lan }: Pools,
+  { join, datacenter }: RuntimeConfig,
+): Promise<boolean> {
   if (join.retryJoin.length > 0) await lan.join(join.retryJoin);
-  return lan.members().some((member) => member.name !== lan.name && member.status === "alive" && parseServerTags(member)?.datacenter === datacenter);
+  return lan
+    .members()
+    .some(
+      (member) =>
+        member.name !== lan.name &&
+        member.status === "alive" &&
+        parseServerTags(member)?.datacenter === datacenter,
+    );
 }
 
 /** Bootstraps a new cluster if the server is configured to and has no Raft state. */
@@ -269,7 +369,9 @@ async function handOver(server: Server, { platform }: NodeOptions): Promise<void
   try {
     await server.handOver();
   } catch (error) {
-    platform.log.logger.named("server").warn("Failed to transfer leadership", { error: getErrorMessage(error) });
+    platform.log.logger
+      .named("server")
+      .warn("Failed to transfer leadership", { error: getErrorMessage(error) });
   }
 }
 
@@ -289,7 +391,13 @@ function createRunningNode(options: NodeOptions, components: ServerComponents): 
   const own = createAgentTokenBackend(config, backend);
   const depart = (): Promise<void> =>
     leaveAsServer({
-      ...{ raft, backend: withToken(server.backend, () => own.tokens.forAgent), pools, clock: platform.clock, logger },
+      ...{
+        raft,
+        backend: withToken(server.backend, () => own.tokens.forAgent),
+        pools,
+        clock: platform.clock,
+        logger,
+      },
       handOver: () => server.handOver(),
       drainMs: config.leaveDrainTimeMs,
     });

@@ -1,4 +1,9 @@
-import { type AgentWatch, checkWatchEndpoint, decodeWatches, Watches } from "../../agent/watch/index.ts";
+import {
+  type AgentWatch,
+  checkWatchEndpoint,
+  decodeWatches,
+  Watches,
+} from "../../agent/watch/index.ts";
 import { Client, readBlocking } from "../../api/client/index.ts";
 import type { HttpServer } from "../../api/consul/index.ts";
 import { parseAddress } from "../../lib/platform/index.ts";
@@ -18,7 +23,11 @@ export function parseConfiguredWatches({ watches, http }: RuntimeConfig): readon
 }
 
 /** Starts the agent's watches, which query its own HTTP API like any other client. */
-export async function startWatches(http: HttpServer, { config, platform }: NodeOptions, scope: Scope): Promise<Watches> {
+export async function startWatches(
+  http: HttpServer,
+  { config, platform }: NodeOptions,
+  scope: Scope,
+): Promise<Watches> {
   const address = toLocalAddress(http.addresses[0] ?? "");
   const watches = scope.use(
     await Watches.open({
@@ -27,7 +36,10 @@ export async function startWatches(http: HttpServer, { config, platform }: NodeO
       logger: platform.log.logger.named("watch"),
       createClient: (token) => {
         const client = new Client({ address, token });
-        return { ask: (question, options) => readBlocking(client, question, options), [Symbol.dispose]: () => client[Symbol.dispose]() };
+        return {
+          ask: (question, options) => readBlocking(client, question, options),
+          [Symbol.dispose]: () => client[Symbol.dispose](),
+        };
       },
     }),
   );

@@ -13,11 +13,20 @@ export interface EngineAddress {
  * default socket. Throws `unavailable` for anything else.
  */
 export function parseDockerHost(dockerHost: string): EngineAddress {
-  const [, scheme, rest = ""] = /^(unix|tcp|http):\/\/(.+)$/.exec(dockerHost === "" ? DEFAULT_DOCKER_HOST : dockerHost) ?? [];
-  if (scheme === undefined) throw new KvorumError("unavailable", `Invalid Docker host "${dockerHost}": it begins with neither unix:// nor tcp://`);
+  const [, scheme, rest = ""] =
+    /^(unix|tcp|http):\/\/(.+)$/.exec(dockerHost === "" ? DEFAULT_DOCKER_HOST : dockerHost) ?? [];
+  if (scheme === undefined)
+    throw new KvorumError(
+      "unavailable",
+      `Invalid Docker host "${dockerHost}": it begins with neither unix:// nor tcp://`,
+    );
   if (scheme === "unix") return { url: "http://docker", socketPath: rest };
   const url = `http://${rest.replace(/\/+$/, "")}`;
-  if (!URL.canParse(url)) throw new KvorumError("unavailable", `Invalid Docker host "${dockerHost}": expected tcp://HOST:PORT`);
+  if (!URL.canParse(url))
+    throw new KvorumError(
+      "unavailable",
+      `Invalid Docker host "${dockerHost}": expected tcp://HOST:PORT`,
+    );
   return { url, socketPath: undefined };
 }
 

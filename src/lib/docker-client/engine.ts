@@ -7,7 +7,15 @@ import { parseJson } from "../util/json-parse.ts";
 import type { EngineAddress } from "./address.ts";
 import { parseDockerError } from "./errors.ts";
 import { API_VERSION, CALL_TIMEOUT_MS } from "./limits.ts";
-import { type Body, createUnreachableError, endRequest, readResponseBody, type SendOptions, send, startRequest } from "./transport.ts";
+import {
+  type Body,
+  createUnreachableError,
+  endRequest,
+  readResponseBody,
+  type SendOptions,
+  send,
+  startRequest,
+} from "./transport.ts";
 
 export interface DockerRequest {
   readonly method: string;
@@ -76,7 +84,10 @@ export class Engine implements Disposable {
 
   /** Checks that the engine responds, and negotiates the API version again. */
   async ping(timeoutMs: number): Promise<void> {
-    const { status, headers, body } = await this.#sendBuffered({ method: "GET", path: "/_ping", timeoutMs }, "");
+    const { status, headers, body } = await this.#sendBuffered(
+      { method: "GET", path: "/_ping", timeoutMs },
+      "",
+    );
     if (status >= 400) throw parseDockerError(status, body);
     this.#version = Promise.resolve(negotiateVersion(headers));
   }
@@ -108,14 +119,22 @@ export class Engine implements Disposable {
   /** Sends a request and parses the response as a JSON object. */
   async object(call: DockerRequest): Promise<JsonObject> {
     const value = parseJson((await this.request(call)).body.toString("utf8"));
-    if (!isJsonObject(value)) throw new KvorumError("internal", `The engine's response to ${call.method} ${call.path} is not an object`);
+    if (!isJsonObject(value))
+      throw new KvorumError(
+        "internal",
+        `The engine's response to ${call.method} ${call.path} is not an object`,
+      );
     return value;
   }
 
   /** Sends a request and parses the response as a JSON array. */
   async list(call: DockerRequest): Promise<readonly JsonValue[]> {
     const value = parseJson((await this.request(call)).body.toString("utf8"));
-    if (value !== null && !isJsonArray(value)) throw new KvorumError("internal", `The engine's response to ${call.method} ${call.path} is not a list`);
+    if (value !== null && !isJsonArray(value))
+      throw new KvorumError(
+        "internal",
+        `The engine's response to ${call.method} ${call.path} is not a list`,
+      );
     return value ?? [];
   }
 
@@ -132,9 +151,14 @@ export class Engine implements Disposable {
     try {
       return await this.#withDeadline(call, undefined, async (signal) => {
         signal.addEventListener("abort", end, { once: true });
-        const message = await send(this.address, { ...toSendOptions(call, prefix), agent: false, signal: controller.signal });
+        const message = await send(this.address, {
+          ...toSendOptions(call, prefix),
+          agent: false,
+          signal: controller.signal,
+        });
         message.once("close", () => call.signal?.removeEventListener("abort", end));
-        if ((message.statusCode ?? 0) >= 400) throw parseDockerError(message.statusCode ?? 0, await readResponseBody(message));
+        if ((message.statusCode ?? 0) >= 400)
+          throw parseDockerError(message.statusCode ?? 0, await readResponseBody(message));
         return message;
       });
     } catch (error) {
@@ -148,17 +172,33 @@ export class Engine implements Disposable {
     const { headers, ...rest } = toSendOptions(call, `/v${await this.version()}`);
     return this.#withDeadline(call, call.signal, (signal) => {
       return new Promise<HijackedConnection>((resolve, reject) => {
-        const sent = startRequest(this.address, { ...rest, headers: { ...headers, Connection: "Upgrade", Upgrade: "tcp" }, agent: false, signal });
+        const sent = startRequest(this.address, {
+          ...rest,
+          headers: { ...headers, Connection: "Upgrade", Upgrade: "tcp" },
+          agent: false,
+          signal,
+        });
         sent.on("error", (error) => reject(createUnreachableError(this.address, error)));
         sent.on("upgrade", (head, connection, first) => resolve({ head, connection, first }));
-        sent.on("response", (message) => void readResponseBody(message).then((body) => reject(parseDockerError(message.statusCode ?? 0, body)), reject));
+        sent.on(
+          "response",
+          (message) =>
+            void readResponseBody(message).then(
+              (body) => reject(parseDockerError(message.statusCode ?? 0, body)),
+              reject,
+            ),
+        );
         endRequest(sent, call.body);
       });
     });
   }
 
   /** Runs a request with a signal that aborts on timeout, on `suspend`, or with `parent`. */
-  async #withDeadline<T>(call: DockerRequest, parent: AbortSignal | undefined, run: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  async #withDeadline<T>(
+    call: DockerRequest,
+    parent: AbortSignal | undefined,
+    run: (signal: AbortSignal) => Promise<T>,
+  ): Promise<T> {
     if (this.#suspension !== undefined) throw this.#suspension;
     const { method, path, timeoutMs = CALL_TIMEOUT_MS } = call;
     using deadline = new Deadline(this.#clock, timeoutMs, parent);
@@ -172,7 +212,11 @@ export class Engine implements Disposable {
       return await run(deadline.signal);
     } catch (error) {
       if (!deadline.hasExpired) throw cancelledWith ?? error;
-      throw new KvorumError("timeout", `The engine did not answer within ${timeoutMs / 1000} s: ${method} ${path}`, { cause: error });
+      throw new KvorumError(
+        "timeout",
+        `The engine did not answer within ${timeoutMs / 1000} s: ${method} ${path}`,
+        { cause: error },
+      );
     } finally {
       this.#pending.delete(cancel);
     }
@@ -180,7 +224,11 @@ export class Engine implements Disposable {
 
   async #sendBuffered(call: DockerRequest, prefix: string): Promise<DockerResponse> {
     return this.#withDeadline(call, call.signal, async (signal) => {
-      const message = await send(this.address, { ...toSendOptions(call, prefix), agent: this.#keepAliveAgent, signal });
+      const message = await send(this.address, {
+        ...toSendOptions(call, prefix),
+        agent: this.#keepAliveAgent,
+        signal,
+      });
       const status = message.statusCode ?? 0;
       call.onResponse?.(status);
       const body = await readResponseBody(message).catch((error: unknown) => {
@@ -191,7 +239,10 @@ export class Engine implements Disposable {
   }
 }
 
-function toSendOptions({ method, path, headers, body }: DockerRequest, prefix: string): Omit<SendOptions, "agent" | "signal"> & { readonly signal: undefined } {
+function toSendOptions(
+  { method, path, headers, body }: DockerRequest,
+  prefix: string,
+): Omit<SendOptions, "agent" | "signal"> & { readonly signal: undefined } {
   return { method, path: prefix + path, headers: headers ?? {}, body, signal: undefined };
 }
 

@@ -13,7 +13,13 @@ export class DockerApiError extends KvorumError {
   }
 }
 
-const CODES: Readonly<Record<number, ErrorCode>> = { 400: "bad-request", 403: "permission-denied", 404: "not-found", 409: "conflict", 503: "unavailable" };
+const CODES: Readonly<Record<number, ErrorCode>> = {
+  400: "bad-request",
+  403: "permission-denied",
+  404: "not-found",
+  409: "conflict",
+  503: "unavailable",
+};
 
 function toErrorCode(status: number): ErrorCode {
   return CODES[status] ?? "internal";
@@ -23,7 +29,10 @@ function toErrorCode(status: number): ErrorCode {
 export function parseDockerError(status: number, body: Buffer): DockerApiError {
   const text = body.toString("utf8").trim();
   const message = parseErrorMessage(text);
-  return new DockerApiError(status, message ?? (text === "" ? `The engine answered with status ${status}` : text));
+  return new DockerApiError(
+    status,
+    message ?? (text === "" ? `The engine answered with status ${status}` : text),
+  );
 }
 
 function parseErrorMessage(text: string): string | undefined {

@@ -2,7 +2,12 @@ import { type Clock, pause } from "../platform/index.ts";
 import { isJsonObject, type JsonValue } from "../util/json.ts";
 import { parseJson } from "../util/json-parse.ts";
 import type { Engine } from "./engine.ts";
-import { EVENT_MAX_BYTES, EVENTS_RETRY_MAX_MS, EVENTS_RETRY_MIN_MS, EVENTS_SILENCE_MS } from "./limits.ts";
+import {
+  EVENT_MAX_BYTES,
+  EVENTS_RETRY_MAX_MS,
+  EVENTS_RETRY_MIN_MS,
+  EVENTS_SILENCE_MS,
+} from "./limits.ts";
 
 export interface EngineEvent {
   /** `container`, `image`, `network` … */
@@ -38,7 +43,11 @@ export interface EventsOptions {
 export async function followEvents(engine: Engine, options: EventsOptions): Promise<void> {
   const { clock, signal } = options;
   const sources = new EventPosition();
-  for (let waitMs = EVENTS_RETRY_MIN_MS; !signal.aborted; waitMs = Math.min(2 * waitMs, EVENTS_RETRY_MAX_MS)) {
+  for (
+    let waitMs = EVENTS_RETRY_MIN_MS;
+    !signal.aborted;
+    waitMs = Math.min(2 * waitMs, EVENTS_RETRY_MAX_MS)
+  ) {
     let connected = false;
     const error = await readEventStream(engine, options, {
       sources,
@@ -60,14 +69,20 @@ interface EventStreamState {
 }
 
 /** Reads events from one connection until it closes. */
-async function readEventStream(engine: Engine, { clock, filters, signal, onEvent }: EventsOptions, { sources, onOpen }: EventStreamState): Promise<void> {
+async function readEventStream(
+  engine: Engine,
+  { clock, filters, signal, onEvent }: EventsOptions,
+  { sources, onOpen }: EventStreamState,
+): Promise<void> {
   const query = new URLSearchParams({ filters: JSON.stringify(filters), ...sources.since() });
   const stream = await engine.stream({ method: "GET", path: `/events?${query}`, signal });
   let timer: Disposable | undefined;
   const resetIdleTimer = (): void => {
     timer?.[Symbol.dispose]();
     timer = clock.after(EVENTS_SILENCE_MS, () => {
-      engine.call({ method: "GET", path: "/_ping", timeoutMs: EVENTS_SILENCE_MS, signal }).then(resetIdleTimer, (error: Error) => stream.destroy(error));
+      engine
+        .call({ method: "GET", path: "/_ping", timeoutMs: EVENTS_SILENCE_MS, signal })
+        .then(resetIdleTimer, (error: Error) => stream.destroy(error));
     });
   };
   try {
@@ -79,7 +94,8 @@ async function readEventStream(engine: Engine, { clock, filters, signal, onEvent
       resetIdleTimer();
       const lines = (rest + chunk).split("\n");
       rest = lines.pop() ?? "";
-      if (rest.length > EVENT_MAX_BYTES) throw new Error(`The engine sent an event of more than ${EVENT_MAX_BYTES} bytes`);
+      if (rest.length > EVENT_MAX_BYTES)
+        throw new Error(`The engine sent an event of more than ${EVENT_MAX_BYTES} bytes`);
       for (const line of lines) {
         const event = line.trim() === "" ? undefined : parseEvent(parseJson(line));
         if (event !== undefined && sources.isNew(event)) onEvent(event);
@@ -100,7 +116,11 @@ class EventPosition {
   readonly #last = new Set<string>();
 
   since(): { readonly since?: string } {
-    return this.#at === 0n ? {} : { since: `${this.#at / 1_000_000_000n}.${String(this.#at % 1_000_000_000n).padStart(9, "0")}` };
+    return this.#at === 0n
+      ? {}
+      : {
+          since: `${this.#at / 1_000_000_000n}.${String(this.#at % 1_000_000_000n).padStart(9, "0")}`,
+        };
   }
 
   isNew({ at, id, action }: EngineEvent): boolean {
@@ -118,13 +138,16 @@ class EventPosition {
 function parseEvent(value: JsonValue): EngineEvent | undefined {
   if (!isJsonObject(value)) return undefined;
   const { Type: type, Action: action, Actor: actor, timeNano } = value;
-  if (typeof type !== "string" || typeof action !== "string" || !isJsonObject(actor)) return undefined;
+  if (typeof type !== "string" || typeof action !== "string" || !isJsonObject(actor))
+    return undefined;
   const attributes = isJsonObject(actor["Attributes"]) ? actor["Attributes"] : {};
   return {
     type,
     action,
     id: String(actor["ID"] ?? ""),
-    attributes: Object.fromEntries(Object.entries(attributes).map(([name, one]) => [name, String(one)])),
+    attributes: Object.fromEntries(
+      Object.entries(attributes).map(([name, one]) => [name, String(one)]),
+    ),
     at: typeof timeNano === "bigint" || typeof timeNano === "number" ? BigInt(timeNano) : 0n,
   };
 }

@@ -34,10 +34,14 @@ export class FrameReader {
     let at = 0;
     while (at + HEADER_BYTES <= this.#rest.length) {
       const length = this.#rest.readUInt32BE(at + 4);
-      if (length > FRAME_MAX_BYTES) throw new KvorumError("internal", `The engine sent a frame of ${length} bytes`);
+      if (length > FRAME_MAX_BYTES)
+        throw new KvorumError("internal", `The engine sent a frame of ${length} bytes`);
       const end = at + HEADER_BYTES + length;
       if (end > this.#rest.length) break;
-      frames.push({ stream: this.#rest.readUInt8(at), payload: this.#rest.subarray(at + HEADER_BYTES, end) });
+      frames.push({
+        stream: this.#rest.readUInt8(at),
+        payload: this.#rest.subarray(at + HEADER_BYTES, end),
+      });
       at = end;
     }
     this.#rest = this.#rest.subarray(at);

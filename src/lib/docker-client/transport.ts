@@ -2,7 +2,7 @@ import type { Agent, ClientRequest, IncomingMessage } from "node:http";
 import { request } from "node:http";
 import { pipeline } from "node:stream/promises";
 import { collectBytes } from "../util/byte-collector.ts";
-import { KvorumError, getErrorMessage } from "../util/errors.ts";
+import { getErrorMessage, KvorumError } from "../util/errors.ts";
 import { type JsonObject, writeJson } from "../util/json.ts";
 import type { EngineAddress } from "./address.ts";
 import { RESPONSE_MAX_BYTES } from "./limits.ts";
@@ -29,7 +29,11 @@ export function send(to: EngineAddress, options: SendOptions): Promise<IncomingM
     sent.on("error", (error) => {
       // The engine may close a keep-alive connection just as it is reused. The request was not
       // processed, so it is safe to retry.
-      const stale = sent.reusedSocket && "code" in error && error.code === "ECONNRESET" && !isStream(options.body);
+      const stale =
+        sent.reusedSocket &&
+        "code" in error &&
+        error.code === "ECONNRESET" &&
+        !isStream(options.body);
       if (stale) send(to, { ...options, agent: false }).then(resolve, reject);
       else reject(createUnreachableError(to, error));
     });
@@ -38,24 +42,52 @@ export function send(to: EngineAddress, options: SendOptions): Promise<IncomingM
 }
 
 /** Creates the request with its headers. `endRequest` sends the body. */
-export function startRequest({ socketPath, url }: EngineAddress, { method, path, headers, body, signal, agent }: SendOptions): ClientRequest {
+export function startRequest(
+  { socketPath, url }: EngineAddress,
+  { method, path, headers, body, signal, agent }: SendOptions,
+): ClientRequest {
   const { hostname, port } = new URL(url);
-  const target = socketPath === undefined ? { host: hostname.replace(/^\[|\]$/g, ""), port: port || "80" } : { socketPath };
-  return request({ method, path, agent, ...target, headers: { ...bodyHeaders(body), ...headers }, ...(signal === undefined ? {} : { signal }) });
+  const target =
+    socketPath === undefined
+      ? { host: hostname.replace(/^\[|\]$/g, ""), port: port || "80" }
+      : { socketPath };
+  return request({
+    method,
+    path,
+    agent,
+    ...target,
+    headers: { ...bodyHeaders(body), ...headers },
+    ...(signal === undefined ? {} : { signal }),
+  });
 }
 
 export function endRequest(sent: ClientRequest, body: Body | undefined): void {
-  if (isStream(body)) pipeline(body, sent).catch((error: unknown) => sent.destroy(error instanceof Error ? error : new Error(String(error))));
+  if (isStream(body))
+    pipeline(body, sent).catch((error: unknown) =>
+      sent.destroy(error instanceof Error ? error : new Error(String(error))),
+    );
   else sent.end(body === undefined ? undefined : encodeBody(body));
 }
 
 /** Reads the whole response body. Rejects with `too-large` if it exceeds the limit. */
 export async function readResponseBody(message: IncomingMessage): Promise<Buffer> {
-  return collectBytes(message, RESPONSE_MAX_BYTES, () => new KvorumError("too-large", `The engine's response is longer than ${RESPONSE_MAX_BYTES} bytes`));
+  return collectBytes(
+    message,
+    RESPONSE_MAX_BYTES,
+    () =>
+      new KvorumError(
+        "too-large",
+        `The engine's response is longer than ${RESPONSE_MAX_BYTES} bytes`,
+      ),
+  );
 }
 
 export function createUnreachableError(to: EngineAddress, error: unknown): KvorumError {
-  return new KvorumError("unavailable", `Cannot reach the Docker Engine at ${to.socketPath ?? to.url}: ${getErrorMessage(error)}`, { cause: error });
+  return new KvorumError(
+    "unavailable",
+    `Cannot reach the Docker Engine at ${to.socketPath ?? to.url}: ${getErrorMessage(error)}`,
+    { cause: error },
+  );
 }
 
 function bodyHeaders(body: Body | undefined): Readonly<Record<string, string>> {

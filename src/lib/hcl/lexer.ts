@@ -1,6 +1,19 @@
 import { HclError } from "./error.ts";
 
-export type TokenKind = "identifier" | "string" | "heredoc" | "number" | "bool" | "{" | "}" | "[" | "]" | "=" | "," | ":" | "end";
+export type TokenKind =
+  | "identifier"
+  | "string"
+  | "heredoc"
+  | "number"
+  | "bool"
+  | "{"
+  | "}"
+  | "["
+  | "]"
+  | "="
+  | ","
+  | ":"
+  | "end";
 
 export interface Token {
   readonly kind: TokenKind;
@@ -14,7 +27,17 @@ export interface Token {
 const IDENTIFIER = /[\p{L}_][\p{L}\p{N}_.-]*/uy;
 const NUMBER = /-?(?:0x[0-9a-fA-F]+|\d+(?:\.\d+)?(?:[eE][+-]?\d+)?)/y;
 const HEREDOC = /<<(-?)([\p{L}_][\p{L}\p{N}_]*)\r?\n/uy;
-const ESCAPES: Readonly<Record<string, string>> = { n: "\n", t: "\t", r: "\r", a: "\x07", b: "\b", f: "\f", v: "\v", '"': '"', "\\": "\\" };
+const ESCAPES: Readonly<Record<string, string>> = {
+  n: "\n",
+  t: "\t",
+  r: "\r",
+  a: "\x07",
+  b: "\b",
+  f: "\f",
+  v: "\v",
+  '"': '"',
+  "\\": "\\",
+};
 
 /** Tokenizes HCL version 1, skipping `#`, `//` and block comments. */
 export function tokenizeHcl(text: string): Token[] {
@@ -41,7 +64,12 @@ class Lexer {
     this.#skipWhitespace();
     const position = { line: this.#line, column: this.#at - this.#lineStart + 1 };
     const start = this.#at;
-    const make = (kind: TokenKind, text: string): Token => ({ kind, text, raw: this.#text.slice(start, this.#at), ...position });
+    const make = (kind: TokenKind, text: string): Token => ({
+      kind,
+      text,
+      raw: this.#text.slice(start, this.#at),
+      ...position,
+    });
     const first = this.#text[this.#at];
     if (first === undefined) return make("end", "");
     if (first === '"') return make("string", this.#string(position));
@@ -53,7 +81,8 @@ class Lexer {
     const number = this.#match(NUMBER);
     if (number !== undefined) return make("number", number[0]);
     const name = this.#match(IDENTIFIER);
-    if (name === undefined) throw new HclError(position, `illegal character ${JSON.stringify(first)}`);
+    if (name === undefined)
+      throw new HclError(position, `illegal character ${JSON.stringify(first)}`);
     return make(name[0] === "true" || name[0] === "false" ? "bool" : "identifier", name[0]);
   }
 
@@ -81,7 +110,11 @@ class Lexer {
       if (whitespace !== undefined) continue;
       if (!this.#text.startsWith("/*", this.#at)) return;
       const end = this.#text.indexOf("*/", this.#at + 2);
-      if (end < 0) throw new HclError({ line: this.#line, column: this.#at - this.#lineStart + 1 }, "comment not terminated");
+      if (end < 0)
+        throw new HclError(
+          { line: this.#line, column: this.#at - this.#lineStart + 1 },
+          "comment not terminated",
+        );
       this.#advance(end + 2 - this.#at);
     }
   }
@@ -93,7 +126,8 @@ class Lexer {
     let braces = 0;
     for (;;) {
       const char = this.#text[this.#at];
-      if (char === undefined || (char === "\n" && braces === 0)) throw new HclError(position, "literal not terminated");
+      if (char === undefined || (char === "\n" && braces === 0))
+        throw new HclError(position, "literal not terminated");
       this.#advance(1);
       if (char === '"' && braces === 0) return out;
       if (char === "$" && braces === 0 && this.#text[this.#at] === "{") {
@@ -116,7 +150,10 @@ class Lexer {
     }
     const code = this.#match(/u([0-9a-fA-F]{4})|U([0-9a-fA-F]{8})|x([0-9a-fA-F]{2})|([0-7]{3})/y);
     if (code === undefined) throw new HclError(position, "illegal char escape");
-    const point = code[4] === undefined ? Number.parseInt(code[1] ?? code[2] ?? code[3] ?? "", 16) : Number.parseInt(code[4], 8);
+    const point =
+      code[4] === undefined
+        ? Number.parseInt(code[1] ?? code[2] ?? code[3] ?? "", 16)
+        : Number.parseInt(code[4], 8);
     if (point > 0x10ffff) throw new HclError(position, "illegal char escape");
     return String.fromCodePoint(point);
   }
@@ -134,7 +171,16 @@ class Lexer {
       if (line.trim() === head[2]) break;
       lines.push(line);
     }
-    const indent = head[1] === "-" ? Math.min(...lines.filter((line) => line.trim() !== "").map((line) => line.length - line.trimStart().length)) : 0;
-    return lines.map((line) => `${indent === 0 || indent === Infinity ? line : line.slice(indent)}\n`).join("");
+    const indent =
+      head[1] === "-"
+        ? Math.min(
+            ...lines
+              .filter((line) => line.trim() !== "")
+              .map((line) => line.length - line.trimStart().length),
+          )
+        : 0;
+    return lines
+      .map((line) => `${indent === 0 || indent === Infinity ? line : line.slice(indent)}\n`)
+      .join("");
   }
 }

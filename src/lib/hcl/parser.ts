@@ -48,7 +48,8 @@ class Parser {
     for (;;) {
       const token = this.#peek();
       if (token.kind === end) return tree;
-      if (token.kind === "end") throw new HclError(token, "object expected closing RBRACE got: EOF");
+      if (token.kind === "end")
+        throw new HclError(token, "object expected closing RBRACE got: EOF");
       if (token.kind === ",") {
         this.#take();
         continue;
@@ -63,14 +64,23 @@ class Parser {
     const first = names[0];
     if (first === undefined) throw new HclError(token, "no object keys found!");
     if (token.kind === "{") {
-      if (depth + names.length > MAX_HCL_DEPTH) throw new HclError(first, `nested deeper than ${MAX_HCL_DEPTH} levels`);
-      const block = names.slice(1).reduceRight<JsonValue>((inner, name) => ({ [name.text]: [inner] }), this.#object(depth + 1));
+      if (depth + names.length > MAX_HCL_DEPTH)
+        throw new HclError(first, `nested deeper than ${MAX_HCL_DEPTH} levels`);
+      const block = names
+        .slice(1)
+        .reduceRight<JsonValue>(
+          (inner, name) => ({ [name.text]: [inner] }),
+          this.#object(depth + 1),
+        );
       add(tree, first.text, [block]);
       return;
     }
     if ((token.kind !== "=" && token.kind !== ":") || names.length > 1) {
       const text = names.map((name) => name.raw).join(" ");
-      throw new HclError(token.kind === "end" ? (names.at(-1) ?? token) : token, `key '${text}' expected start of object ('{') or assignment ('=')`);
+      throw new HclError(
+        token.kind === "end" ? (names.at(-1) ?? token) : token,
+        `key '${text}' expected start of object ('{') or assignment ('=')`,
+      );
     }
     this.#take();
     add(tree, first.text, this.#value(depth + 1));
@@ -78,7 +88,12 @@ class Parser {
 
   #names(): Token[] {
     const names: Token[] = [];
-    while (this.#peek().kind === "identifier" || this.#peek().kind === "string" || this.#peek().kind === "bool") names.push(this.#take());
+    while (
+      this.#peek().kind === "identifier" ||
+      this.#peek().kind === "string" ||
+      this.#peek().kind === "bool"
+    )
+      names.push(this.#take());
     return names;
   }
 
@@ -88,14 +103,19 @@ class Parser {
     if (token.kind === "[") return this.#list(depth);
     this.#take();
     if (token.kind === "string" || token.kind === "heredoc") return token.text;
-    if (token.kind === "number") return Number(token.text.startsWith("-0x") ? -Number(token.text.slice(1)) : token.text);
+    if (token.kind === "number")
+      return Number(token.text.startsWith("-0x") ? -Number(token.text.slice(1)) : token.text);
     if (token.kind === "bool") return token.text === "true";
-    throw new HclError(token, `Unknown token: ${token.line}:${token.column} ${getTokenName(token)} ${token.raw}`);
+    throw new HclError(
+      token,
+      `Unknown token: ${token.line}:${token.column} ${getTokenName(token)} ${token.raw}`,
+    );
   }
 
   #object(depth: number): JsonValue {
     const open = this.#take();
-    if (depth > MAX_HCL_DEPTH) throw new HclError(open, `nested deeper than ${MAX_HCL_DEPTH} levels`);
+    if (depth > MAX_HCL_DEPTH)
+      throw new HclError(open, `nested deeper than ${MAX_HCL_DEPTH} levels`);
     const tree = this.#items("}", depth);
     this.#take();
     return tree;
@@ -103,14 +123,19 @@ class Parser {
 
   #list(depth: number): JsonValue {
     const open = this.#take();
-    if (depth > MAX_HCL_DEPTH) throw new HclError(open, `nested deeper than ${MAX_HCL_DEPTH} levels`);
+    if (depth > MAX_HCL_DEPTH)
+      throw new HclError(open, `nested deeper than ${MAX_HCL_DEPTH} levels`);
     const out: JsonValue[] = [];
     for (;;) {
       if (this.#peek().kind === "]") break;
       out.push(...asItems(this.#value(depth + 1)));
       const token = this.#peek();
       if (token.kind === ",") this.#take();
-      else if (token.kind !== "]") throw new HclError(token, `error parsing list, expected comma or list end, got: ${getTokenName(token)}`);
+      else if (token.kind !== "]")
+        throw new HclError(
+          token,
+          `error parsing list, expected comma or list end, got: ${getTokenName(token)}`,
+        );
     }
     this.#take();
     return out;
@@ -118,23 +143,38 @@ class Parser {
 
   #expectEnd(): void {
     const token = this.#peek();
-    if (token.kind !== "end") throw new HclError(token, `expected the end of the file, got: ${getTokenName(token)}`);
+    if (token.kind !== "end")
+      throw new HclError(token, `expected the end of the file, got: ${getTokenName(token)}`);
   }
 }
 
 /** Unwraps an object inside a list from its single-element list. */
 function asItems(value: JsonValue): readonly JsonValue[] {
-  return Array.isArray(value) && value.length === 1 && typeof value[0] === "object" && !Array.isArray(value[0]) ? value : [value];
+  return Array.isArray(value) &&
+    value.length === 1 &&
+    typeof value[0] === "object" &&
+    !Array.isArray(value[0])
+    ? value
+    : [value];
 }
 
 function add(tree: Tree, name: string, value: JsonValue): void {
   const before = Object.hasOwn(tree, name) ? tree[name] : undefined;
   const joined = isBlocks(before) && isBlocks(value) ? [...before, ...value] : value;
-  Object.defineProperty(tree, name, { value: joined, enumerable: true, writable: true, configurable: true });
+  Object.defineProperty(tree, name, {
+    value: joined,
+    enumerable: true,
+    writable: true,
+    configurable: true,
+  });
 }
 
 function isBlocks(value: JsonValue | undefined): value is readonly JsonValue[] {
-  return Array.isArray(value) && value.length > 0 && value.every((item) => typeof item === "object" && item !== null && !Array.isArray(item));
+  return (
+    Array.isArray(value) &&
+    value.length > 0 &&
+    value.every((item) => typeof item === "object" && item !== null && !Array.isArray(item))
+  );
 }
 
 function getTokenName(token: Token): string {

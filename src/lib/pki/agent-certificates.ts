@@ -1,4 +1,9 @@
-import { createPrivateKey, KeyObject, X509Certificate as SystemCertificate, webcrypto } from "node:crypto";
+import {
+  createPrivateKey,
+  KeyObject,
+  X509Certificate as SystemCertificate,
+  webcrypto,
+} from "node:crypto";
 import { KvorumError } from "../util/errors.ts";
 import type { CertificateAuthority, CertificateKeyPair } from "./types.ts";
 import { newKeys, newSerial, signCertificate } from "./x509.ts";
@@ -29,7 +34,11 @@ export interface AgentCertificateRequest {
 }
 
 /** Creates a CA for a cluster's agents (`tls ca create`). */
-export async function createAgentCa({ days, now, onlyFor }: AgentCaRequest): Promise<CertificateAuthority> {
+export async function createAgentCa({
+  days,
+  now,
+  onlyFor,
+}: AgentCaRequest): Promise<CertificateAuthority> {
   const keys = await newKeys();
   const serialNumber = newSerial();
   const subject = [{ CN: [`Kvorum Agent CA ${BigInt(`0x${serialNumber}`)}`] }];
@@ -43,9 +52,16 @@ export async function createAgentCa({ days, now, onlyFor }: AgentCaRequest): Pro
     signingKey: keys.privateKey,
     extensions: [
       new x509.BasicConstraintsExtension(true, undefined, true),
-      new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature | x509.KeyUsageFlags.keyCertSign | x509.KeyUsageFlags.cRLSign, true),
+      new x509.KeyUsagesExtension(
+        x509.KeyUsageFlags.digitalSignature |
+          x509.KeyUsageFlags.keyCertSign |
+          x509.KeyUsageFlags.cRLSign,
+        true,
+      ),
       await x509.SubjectKeyIdentifierExtension.create(keys.publicKey),
-      ...(onlyFor.length === 0 ? [] : [new x509.Extension(NAME_CONSTRAINTS, true, encodeNameConstraints(onlyFor))]),
+      ...(onlyFor.length === 0
+        ? []
+        : [new x509.Extension(NAME_CONSTRAINTS, true, encodeNameConstraints(onlyFor))]),
     ],
   });
   return { certificate, key: exportSec1(keys.privateKey) };
@@ -55,7 +71,10 @@ export async function createAgentCa({ days, now, onlyFor }: AgentCaRequest): Pro
  * Issues an agent certificate (`tls cert create`). The CA key may be EC or RSA, in any PEM format.
  * Rejects with `config` if it does not match the CA certificate.
  */
-export async function issueAgentCertificate(ca: CertificateAuthority, request: AgentCertificateRequest): Promise<CertificateKeyPair> {
+export async function issueAgentCertificate(
+  ca: CertificateAuthority,
+  request: AgentCertificateRequest,
+): Promise<CertificateKeyPair> {
   const keys = await newKeys();
   const signer = loadSigningKey(ca);
   const issuer = new x509.X509Certificate(ca.certificate);
@@ -69,15 +88,32 @@ export async function issueAgentCertificate(ca: CertificateAuthority, request: A
     notAfter: new Date(request.now + request.days * DAY_MS),
     signingAlgorithm: algorithm,
     publicKey: keys.publicKey,
-    signingKey: await webcrypto.subtle.importKey("pkcs8", signer.export({ format: "der", type: "pkcs8" }), algorithm, false, ["sign"]),
+    signingKey: await webcrypto.subtle.importKey(
+      "pkcs8",
+      signer.export({ format: "der", type: "pkcs8" }),
+      algorithm,
+      false,
+      ["sign"],
+    ),
     extensions: [
       new x509.BasicConstraintsExtension(false, undefined, true),
-      new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature | x509.KeyUsageFlags.keyEncipherment, true),
+      new x509.KeyUsagesExtension(
+        x509.KeyUsageFlags.digitalSignature | x509.KeyUsageFlags.keyEncipherment,
+        true,
+      ),
       ...(request.usages.length === 0
         ? []
-        : [new x509.ExtendedKeyUsageExtension(request.usages.map((usage) => x509.ExtendedKeyUsage[usage === "server" ? "serverAuth" : "clientAuth"]))]),
+        : [
+            new x509.ExtendedKeyUsageExtension(
+              request.usages.map(
+                (usage) => x509.ExtendedKeyUsage[usage === "server" ? "serverAuth" : "clientAuth"],
+              ),
+            ),
+          ]),
       await x509.SubjectKeyIdentifierExtension.create(keys.publicKey),
-      issuerKeyId === undefined ? await x509.AuthorityKeyIdentifierExtension.create(issuer.publicKey) : new x509.AuthorityKeyIdentifierExtension(issuerKeyId),
+      issuerKeyId === undefined
+        ? await x509.AuthorityKeyIdentifierExtension.create(issuer.publicKey)
+        : new x509.AuthorityKeyIdentifierExtension(issuerKeyId),
       new x509.SubjectAlternativeNameExtension([
         ...request.dnsNames.map((value) => ({ type: "dns" as const, value })),
         ...request.ipAddresses.map((value) => ({ type: "ip" as const, value })),
@@ -87,7 +123,11 @@ export async function issueAgentCertificate(ca: CertificateAuthority, request: A
   return { certificate, key: exportSec1(keys.privateKey) };
 }
 
-const CURVES: Readonly<Record<string, string>> = { prime256v1: "P-256", secp384r1: "P-384", secp521r1: "P-521" };
+const CURVES: Readonly<Record<string, string>> = {
+  prime256v1: "P-256",
+  secp384r1: "P-384",
+  secp521r1: "P-521",
+};
 /** RFC 5280 §4.2.1.10. */
 const NAME_CONSTRAINTS = "2.5.29.30";
 
@@ -103,10 +143,17 @@ interface SigningAlgorithm {
   readonly namedCurve?: string;
 }
 
-function getSigningAlgorithm({ asymmetricKeyType: type, asymmetricKeyDetails: details }: KeyObject): SigningAlgorithm {
+function getSigningAlgorithm({
+  asymmetricKeyType: type,
+  asymmetricKeyDetails: details,
+}: KeyObject): SigningAlgorithm {
   if (type === "rsa") return { name: "RSASSA-PKCS1-v1_5", hash: "SHA-256" };
   const namedCurve = type === "ec" ? CURVES[details?.namedCurve ?? ""] : undefined;
-  if (namedCurve === undefined) throw new KvorumError("config", `Cannot sign with a key of type ${details?.namedCurve ?? type}: use an EC or RSA key`);
+  if (namedCurve === undefined)
+    throw new KvorumError(
+      "config",
+      `Cannot sign with a key of type ${details?.namedCurve ?? type}: use an EC or RSA key`,
+    );
   return { name: "ECDSA", namedCurve, hash: "SHA-256" };
 }
 
@@ -119,7 +166,16 @@ function exportSec1(key: webcrypto.CryptoKey): string {
 function encodeNameConstraints(names: readonly string[]): Buffer {
   const wrap = (tag: number, content: Buffer): Buffer => {
     const { length } = content;
-    return Buffer.concat([Buffer.from(length < 128 ? [tag, length] : [tag, 0x82, length >> 8, length & 0xff]), content]);
+    return Buffer.concat([
+      Buffer.from(length < 128 ? [tag, length] : [tag, 0x82, length >> 8, length & 0xff]),
+      content,
+    ]);
   };
-  return wrap(0x30, wrap(0xa0, Buffer.concat(names.map((name) => wrap(0x30, wrap(0x82, Buffer.from(name, "latin1")))))));
+  return wrap(
+    0x30,
+    wrap(
+      0xa0,
+      Buffer.concat(names.map((name) => wrap(0x30, wrap(0x82, Buffer.from(name, "latin1"))))),
+    ),
+  );
 }

@@ -1,5 +1,11 @@
 import type { AgentCaRequest, AgentCertificateRequest } from "./agent-certificates.ts";
-import type { CaInfo, CertificateAuthority, CertificateKeyPair, CertificateRequest, IssueRequest } from "./types.ts";
+import type {
+  CaInfo,
+  CertificateAuthority,
+  CertificateKeyPair,
+  CertificateRequest,
+  IssueRequest,
+} from "./types.ts";
 
 /** Creates a self-signed CA with `name` as its common name. `now` is Unix time in milliseconds. */
 export async function createCa(name: string, now: number): Promise<CertificateAuthority> {
@@ -10,12 +16,19 @@ export async function createCa(name: string, now: number): Promise<CertificateAu
  * Cross-signs another CA. A peer that trusts only the first CA then accepts certificates from the
  * other, if the returned certificate is in the chain.
  */
-export async function crossSign(ca: CertificateAuthority, other: CertificateAuthority, now: number): Promise<string> {
+export async function crossSign(
+  ca: CertificateAuthority,
+  other: CertificateAuthority,
+  now: number,
+): Promise<string> {
   return (await loadX509()).crossSign(ca, other, now);
 }
 
 /** Issues a certificate and key for both TLS server and client authentication. */
-export async function issueCertificate(ca: CertificateAuthority, request: IssueRequest): Promise<CertificateKeyPair> {
+export async function issueCertificate(
+  ca: CertificateAuthority,
+  request: IssueRequest,
+): Promise<CertificateKeyPair> {
   return (await loadX509()).issue(ca, request);
 }
 
@@ -28,7 +41,11 @@ export async function createCsr(): Promise<CertificateRequest> {
  * Signs a certificate signing request. Only its public key is used; the CA sets all other fields.
  * Rejects with `bad-request` if it is invalid.
  */
-export async function signCsr(ca: CertificateAuthority, request: string, fields: IssueRequest): Promise<string> {
+export async function signCsr(
+  ca: CertificateAuthority,
+  request: string,
+  fields: IssueRequest,
+): Promise<string> {
   return (await loadX509()).sign(ca, request, fields);
 }
 
@@ -38,7 +55,10 @@ export async function createAgentAuthority(request: AgentCaRequest): Promise<Cer
 }
 
 /** Issues a certificate for `tls cert create`. Rejects with `config` if the CA key is unusable. */
-export async function issueAgentCertificate(ca: CertificateAuthority, request: AgentCertificateRequest): Promise<CertificateKeyPair> {
+export async function issueAgentCertificate(
+  ca: CertificateAuthority,
+  request: AgentCertificateRequest,
+): Promise<CertificateKeyPair> {
   return (await loadX509()).issueAgentCertificate(ca, request);
 }
 
@@ -47,7 +67,8 @@ let cachedInfo: CaInfo | undefined;
 /** Parses a PEM-encoded CA certificate. */
 export async function parseCaInfo(certificate: string): Promise<CaInfo> {
   // Cached because a cluster has one CA, which is requested often.
-  if (cachedInfo?.certificate !== certificate) cachedInfo = (await loadX509()).describe(certificate);
+  if (cachedInfo?.certificate !== certificate)
+    cachedInfo = (await loadX509()).describe(certificate);
   return cachedInfo;
 }
 

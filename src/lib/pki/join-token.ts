@@ -27,7 +27,10 @@ export function formatJoinToken(certificate: string, secret: string): string {
 
 /** Parses a join token, ignoring surrounding whitespace. Returns `undefined` if it is malformed. */
 export function parseJoinToken(text: string): JoinToken | undefined {
-  const [, digits = "", secret = ""] = new RegExp(`^SWMTKN-1-([0-9a-z]{${DIGEST_DIGITS}})-([0-9a-z]{${SECRET_DIGITS}})$`).exec(text.trim()) ?? [];
+  const [, digits = "", secret = ""] =
+    new RegExp(`^SWMTKN-1-([0-9a-z]{${DIGEST_DIGITS}})-([0-9a-z]{${SECRET_DIGITS}})$`).exec(
+      text.trim(),
+    ) ?? [];
   if (secret === "") return undefined;
   let digest = 0n;
   for (const digit of digits) digest = digest * BigInt(BASE) + BigInt(Number.parseInt(digit, BASE));

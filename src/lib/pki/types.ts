@@ -16,7 +16,11 @@ export interface CertificateRequest {
 
 export interface IssueRequest {
   /** The subject: the agent's identity, role and cluster. */
-  readonly subject: { readonly commonName: string; readonly unit: string; readonly organization: string };
+  readonly subject: {
+    readonly commonName: string;
+    readonly unit: string;
+    readonly organization: string;
+  };
   /** IP addresses and DNS names for the subject alternative names. */
   readonly addresses: readonly string[];
   /** Unix time in milliseconds. */

@@ -1,7 +1,13 @@
 import { randomBytes, webcrypto } from "node:crypto";
 import { KvorumError } from "../util/errors.ts";
 import { BACKDATED_MS, CA_LIFETIME_YEARS } from "./limits.ts";
-import type { CaInfo, CertificateAuthority, CertificateKeyPair, CertificateRequest, IssueRequest } from "./types.ts";
+import type {
+  CaInfo,
+  CertificateAuthority,
+  CertificateKeyPair,
+  CertificateRequest,
+  IssueRequest,
+} from "./types.ts";
 import {
   AuthorityKeyIdentifierExtension,
   BasicConstraintsExtension,
@@ -24,9 +30,17 @@ import {
 const ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" } as const;
 const YEAR_MS = 365.25 * 86_400_000;
 
-/** Signs a certificate and returns it as PEM. Defaults to a random serial number and ECDSA P-256. */
-export async function signCertificate(template: X509CertificateCreateWithKeyParams): Promise<string> {
-  const certificate = await X509CertificateGenerator.create({ serialNumber: newSerial(), signingAlgorithm: ALGORITHM, ...template });
+/**
+ * Signs a certificate and returns it as PEM. Defaults to a random serial number and ECDSA P-256.
+ */
+export async function signCertificate(
+  template: X509CertificateCreateWithKeyParams,
+): Promise<string> {
+  const certificate = await X509CertificateGenerator.create({
+    serialNumber: newSerial(),
+    signingAlgorithm: ALGORITHM,
+    ...template,
+  });
   return `${certificate.toString("pem").trim()}\n`;
 }
 
@@ -40,13 +54,23 @@ export async function createAuthority(name: string, now: number): Promise<Certif
     notAfter: new Date(now + CA_LIFETIME_YEARS * YEAR_MS),
     publicKey: keys.publicKey,
     signingKey: keys.privateKey,
-    extensions: [...buildCaExtensions(1), await SubjectKeyIdentifierExtension.create(keys.publicKey)],
+    extensions: [
+      ...buildCaExtensions(1),
+      await SubjectKeyIdentifierExtension.create(keys.publicKey),
+    ],
   });
   return { certificate, key: await keyPem(keys) };
 }
 
-export async function crossSign({ certificate, key }: CertificateAuthority, other: CertificateAuthority, now: number): Promise<string> {
-  const [signer, subject] = [new X509Certificate(certificate), new X509Certificate(other.certificate)];
+export async function crossSign(
+  { certificate, key }: CertificateAuthority,
+  other: CertificateAuthority,
+  now: number,
+): Promise<string> {
+  const [signer, subject] = [
+    new X509Certificate(certificate),
+    new X509Certificate(other.certificate),
+  ];
   return signCertificate({
     subject: subject.subjectName,
     issuer: signer.subjectName,
@@ -58,26 +82,40 @@ export async function crossSign({ certificate, key }: CertificateAuthority, othe
   });
 }
 
-export async function issue(ca: CertificateAuthority, request: IssueRequest): Promise<CertificateKeyPair> {
+export async function issue(
+  ca: CertificateAuthority,
+  request: IssueRequest,
+): Promise<CertificateKeyPair> {
   const keys = await newKeys();
   return { certificate: await certify(ca, keys.publicKey, request), key: await keyPem(keys) };
 }
 
 export async function createRequest(): Promise<CertificateRequest> {
   const keys = await newKeys();
-  const request = await Pkcs10CertificateRequestGenerator.create({ name: "", keys, signingAlgorithm: ALGORITHM });
+  const request = await Pkcs10CertificateRequestGenerator.create({
+    name: "",
+    keys,
+    signingAlgorithm: ALGORITHM,
+  });
   return { request: request.toString("pem"), key: await keyPem(keys) };
 }
 
-export async function sign(ca: CertificateAuthority, text: string, request: IssueRequest): Promise<string> {
+export async function sign(
+  ca: CertificateAuthority,
+  text: string,
+  request: IssueRequest,
+): Promise<string> {
   let publicKey: webcrypto.CryptoKey | undefined;
   try {
     const csr = new Pkcs10CertificateRequest(text);
     if (await csr.verify()) publicKey = await csr.publicKey.export();
   } catch (error) {
-    throw new KvorumError("bad-request", "Failed to parse the certificate request", { cause: error });
+    throw new KvorumError("bad-request", "Failed to parse the certificate request", {
+      cause: error,
+    });
   }
-  if (publicKey === undefined) throw new KvorumError("bad-request", "Certificate request is not signed with its own key");
+  if (publicKey === undefined)
+    throw new KvorumError("bad-request", "Certificate request is not signed with its own key");
   return certify(ca, publicKey, request);
 }
 
@@ -86,22 +124,37 @@ export async function sign(ca: CertificateAuthority, text: string, request: Issu
  * CAs below it.
  */
 function buildCaExtensions(pathLength: number): Extension[] {
-  return [new BasicConstraintsExtension(true, pathLength, true), new KeyUsagesExtension(KeyUsageFlags.keyCertSign | KeyUsageFlags.cRLSign, true)];
+  return [
+    new BasicConstraintsExtension(true, pathLength, true),
+    new KeyUsagesExtension(KeyUsageFlags.keyCertSign | KeyUsageFlags.cRLSign, true),
+  ];
 }
 
 /**
  * Returns the subject and authority key identifiers (RFC 5280 §4.2.1.1-2). Both are derived from
  * the public keys, so an issuer certificate that lacks the extension works too.
  */
-async function keyIdentifiers(subjectKey: PublicKey | webcrypto.CryptoKey, issuer: X509Certificate): Promise<Extension[]> {
-  return [await SubjectKeyIdentifierExtension.create(subjectKey), await AuthorityKeyIdentifierExtension.create(issuer.publicKey)];
+async function keyIdentifiers(
+  subjectKey: PublicKey | webcrypto.CryptoKey,
+  issuer: X509Certificate,
+): Promise<Extension[]> {
+  return [
+    await SubjectKeyIdentifierExtension.create(subjectKey),
+    await AuthorityKeyIdentifierExtension.create(issuer.publicKey),
+  ];
 }
 
 function importSigningKey(key: string): Promise<webcrypto.CryptoKey> {
-  return webcrypto.subtle.importKey("pkcs8", PemConverter.decodeFirst(key), ALGORITHM, false, ["sign"]);
+  return webcrypto.subtle.importKey("pkcs8", PemConverter.decodeFirst(key), ALGORITHM, false, [
+    "sign",
+  ]);
 }
 
-async function certify(ca: CertificateAuthority, publicKey: webcrypto.CryptoKey, { subject, addresses, now, lifeMs }: IssueRequest): Promise<string> {
+async function certify(
+  ca: CertificateAuthority,
+  publicKey: webcrypto.CryptoKey,
+  { subject, addresses, now, lifeMs }: IssueRequest,
+): Promise<string> {
   const issuer = new X509Certificate(ca.certificate);
   const signingKey = await importSigningKey(ca.key);
   return signCertificate({
@@ -115,7 +168,9 @@ async function certify(ca: CertificateAuthority, publicKey: webcrypto.CryptoKey,
       new BasicConstraintsExtension(false, undefined, true),
       new KeyUsagesExtension(KeyUsageFlags.digitalSignature, true),
       new ExtendedKeyUsageExtension([ExtendedKeyUsage.serverAuth, ExtendedKeyUsage.clientAuth]),
-      new SubjectAlternativeNameExtension(addresses.map((value) => ({ type: /^[\d.]+$|:/.test(value) ? "ip" : "dns", value }))),
+      new SubjectAlternativeNameExtension(
+        addresses.map((value) => ({ type: /^[\d.]+$|:/.test(value) ? "ip" : "dns", value })),
+      ),
       ...(await keyIdentifiers(publicKey, issuer)),
     ],
   });
@@ -139,5 +194,9 @@ async function keyPem({ privateKey }: webcrypto.CryptoKeyPair): Promise<string> 
 export function describe(certificate: string): CaInfo {
   const { subjectName, publicKey } = new X509Certificate(certificate);
   const base64 = (bytes: ArrayBuffer): string => Buffer.from(bytes).toString("base64");
-  return { certificate, subject: base64(subjectName.toArrayBuffer()), publicKey: base64(publicKey.rawData) };
+  return {
+    certificate,
+    subject: base64(subjectName.toArrayBuffer()),
+    publicKey: base64(publicKey.rawData),
+  };
 }

@@ -11,20 +11,29 @@ export class RealAccounts implements Accounts {
       const entries = (await readEntries(path)).filter((fields) => fields[2] === id);
       return [id, ...entries.map(([name = ""]) => name)];
     };
-    const [users, groups] = await Promise.all([aliases("/etc/passwd", uid), aliases("/etc/group", gid)]);
+    const [users, groups] = await Promise.all([
+      aliases("/etc/passwd", uid),
+      aliases("/etc/group", gid),
+    ]);
     return users.flatMap((user) => [user, ...groups.map((group) => `${user}:${group}`)]);
   }
 
   async find(user: string, groups: readonly string[]): Promise<Account> {
     const [users, all] = await Promise.all(["/etc/passwd", "/etc/group"].map(readEntries));
     const [name = "", groupName] = user.split(/:(.*)/s);
-    const known = users?.find((fields) => fields[0] === name) ?? users?.find((fields) => fields[2] === name);
+    const known =
+      users?.find((fields) => fields[0] === name) ?? users?.find((fields) => fields[2] === name);
     const uid = known === undefined ? parseNumericId(name, "user", "passwd") : Number(known[2]);
     const groupId = (group: string): number => {
       const found = all?.find((fields) => fields[0] === group);
       return found === undefined ? parseNumericId(group, "group", "group") : Number(found[2]);
     };
-    const own = all?.filter((fields) => known !== undefined && (fields[3] ?? "").split(",").includes(known[0] ?? "")).map((fields) => Number(fields[2])) ?? [];
+    const own =
+      all
+        ?.filter(
+          (fields) => known !== undefined && (fields[3] ?? "").split(",").includes(known[0] ?? ""),
+        )
+        .map((fields) => Number(fields[2])) ?? [];
     return {
       uid,
       gid: groupName === undefined ? Number(known?.[3] ?? defaultGroup(uid)) : groupId(groupName),

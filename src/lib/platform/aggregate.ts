@@ -40,7 +40,8 @@ export class Aggregate {
    */
   #deviation(): number {
     if (this.#count < 2) return 0;
-    const variance = (this.#sumOfSquares - (this.#sum * this.#sum) / this.#count) / (this.#count - 1);
+    const variance =
+      (this.#sumOfSquares - (this.#sum * this.#sum) / this.#count) / (this.#count - 1);
     return Math.sqrt(Math.max(0, variance)); // Rounding can make the variance slightly negative.
   }
 }

@@ -1,10 +1,10 @@
 import { access, constants, mkdir, readdir, readFile, rmdir, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { KvorumError, getErrorMessage } from "../util/errors.ts";
+import { getErrorMessage, KvorumError } from "../util/errors.ts";
 import { getSystemErrorCode } from "./dial/index.ts";
-import { GROUP_EMPTY_MS, GROUP_POLL_MS } from "./limits.ts";
 import type { Cgroups, ProcessLimits, UnavailableLimits } from "./host-interfaces.ts";
+import { GROUP_EMPTY_MS, GROUP_POLL_MS } from "./limits.ts";
 import { sendSignal } from "./process-table.ts";
 
 const ROOT = "/sys/fs/cgroup";
@@ -25,7 +25,10 @@ export class RealCgroups implements Cgroups {
   readonly #delegated: string | undefined;
   readonly #root: string;
 
-  constructor({ delegated = process.env[DELEGATED_VARIABLE], root = ROOT }: { readonly delegated?: string | undefined; readonly root?: string } = {}) {
+  constructor({
+    delegated = process.env[DELEGATED_VARIABLE],
+    root = ROOT,
+  }: { readonly delegated?: string | undefined; readonly root?: string } = {}) {
     this.#delegated = delegated || undefined;
     this.#root = root;
   }
@@ -52,7 +55,8 @@ export class RealCgroups implements Cgroups {
     const { isV2, parent } = await this.#layout();
     const settings = isV2 ? settingsV2(limits) : settingsV1(limits);
     if (settings.length === 0 && parent === DEFAULT_PARENT) return;
-    const getDirectory = (controller: string): string => join(this.#root, isV2 ? "" : controller, parent, name);
+    const getDirectory = (controller: string): string =>
+      join(this.#root, isV2 ? "" : controller, parent, name);
     const controllers = [...new Set(settings.map(([controller]) => controller))];
     const directories = isV2 ? [getDirectory("")] : controllers.map(getDirectory);
     try {
@@ -62,14 +66,22 @@ export class RealCgroups implements Cgroups {
         const path = join(getDirectory(controller), file);
         if (!SWAP_FILES.includes(file) || (await exists(path))) await writeFile(path, value);
       }
-      for (const directory of directories) await writeFile(join(directory, "cgroup.procs"), String(pid));
+      for (const directory of directories)
+        await writeFile(join(directory, "cgroup.procs"), String(pid));
     } catch (error) {
-      throw new KvorumError("unavailable", `Control groups cannot be used: ${getErrorMessage(error)}`, { cause: error });
+      throw new KvorumError(
+        "unavailable",
+        `Control groups cannot be used: ${getErrorMessage(error)}`,
+        { cause: error },
+      );
     }
   }
 
   async ranOutOfMemory(name: string): Promise<boolean> {
-    const paths = this.#candidates(name).flatMap((directory) => [join(directory, "memory.events"), join(directory, "memory.oom_control")]);
+    const paths = this.#candidates(name).flatMap((directory) => [
+      join(directory, "memory.events"),
+      join(directory, "memory.oom_control"),
+    ]);
     const texts = await Promise.all(paths.map(readIfPresent));
     return texts.some((text) => /^oom_kill [1-9]/m.test(text));
   }
@@ -93,8 +105,12 @@ export class RealCgroups implements Cgroups {
 
   /** Lists where a task's cgroups can be. An adopted task may predate the delegation. */
   #candidates(name: string): readonly string[] {
-    const defaults = ["", ...CONTROLLERS].map((controller) => join(this.#root, controller, DEFAULT_PARENT, name));
-    return this.#delegated === undefined ? defaults : [join(this.#root, this.#delegated, name), ...defaults];
+    const defaults = ["", ...CONTROLLERS].map((controller) =>
+      join(this.#root, controller, DEFAULT_PARENT, name),
+    );
+    return this.#delegated === undefined
+      ? defaults
+      : [join(this.#root, this.#delegated, name), ...defaults];
   }
 
   /** Enables cgroup v2 controllers for the children of `parent`. */
@@ -128,10 +144,16 @@ export async function moveToHelperCgroup(pid: number): Promise<void> {
 function settingsV1({ memoryBytes, processors, processes }: ProcessLimits): readonly Setting[] {
   const settings: Setting[] = [];
   if (memoryBytes !== undefined) {
-    settings.push(["memory", "memory.limit_in_bytes", String(memoryBytes)], ["memory", "memory.memsw.limit_in_bytes", String(2 * memoryBytes)]);
+    settings.push(
+      ["memory", "memory.limit_in_bytes", String(memoryBytes)],
+      ["memory", "memory.memsw.limit_in_bytes", String(2 * memoryBytes)],
+    );
   }
   if (processors !== undefined) {
-    settings.push(["cpu", "cpu.cfs_period_us", String(PERIOD_US)], ["cpu", "cpu.cfs_quota_us", String(Math.round(processors * PERIOD_US))]);
+    settings.push(
+      ["cpu", "cpu.cfs_period_us", String(PERIOD_US)],
+      ["cpu", "cpu.cfs_quota_us", String(Math.round(processors * PERIOD_US))],
+    );
   }
   if (processes !== undefined) settings.push(["pids", "pids.max", String(processes)]);
   return settings;
@@ -140,8 +162,13 @@ function settingsV1({ memoryBytes, processors, processes }: ProcessLimits): read
 /** Like Docker, allows as much swap as memory. */
 function settingsV2({ memoryBytes, processors, processes }: ProcessLimits): readonly Setting[] {
   const settings: Setting[] = [];
-  if (memoryBytes !== undefined) settings.push(["memory", "memory.max", String(memoryBytes)], ["memory", "memory.swap.max", String(memoryBytes)]);
-  if (processors !== undefined) settings.push(["cpu", "cpu.max", `${Math.round(processors * PERIOD_US)} ${PERIOD_US}`]);
+  if (memoryBytes !== undefined)
+    settings.push(
+      ["memory", "memory.max", String(memoryBytes)],
+      ["memory", "memory.swap.max", String(memoryBytes)],
+    );
+  if (processors !== undefined)
+    settings.push(["cpu", "cpu.max", `${Math.round(processors * PERIOD_US)} ${PERIOD_US}`]);
   if (processes !== undefined) settings.push(["pids", "pids.max", String(processes)]);
   return settings;
 }
@@ -157,10 +184,15 @@ async function destroyCgroup(directory: string): Promise<void> {
     }
     // cgroup.kill (Linux 5.14) is atomic, and also reaches processes of other users.
     await writeFile(join(directory, "cgroup.kill"), "1", { flag: "r+" }).catch(async () => {
-      for (const pid of (await readIfPresent(join(directory, "cgroup.procs"))).split("\n")) sendSignal(Number(pid), "SIGKILL");
+      for (const pid of (await readIfPresent(join(directory, "cgroup.procs"))).split("\n"))
+        sendSignal(Number(pid), "SIGKILL");
     });
     const entries = await readdir(directory, { withFileTypes: true }).catch(() => []);
-    await Promise.all(entries.filter((entry) => entry.isDirectory()).map(({ name }) => destroyCgroup(join(directory, name))));
+    await Promise.all(
+      entries
+        .filter((entry) => entry.isDirectory())
+        .map(({ name }) => destroyCgroup(join(directory, name))),
+    );
   }
 }
 

@@ -1,4 +1,4 @@
-import { KvorumError, getErrorMessage } from "../util/errors.ts";
+import { getErrorMessage, KvorumError } from "../util/errors.ts";
 
 /** A connection attempt failed. `cause` holds the system error. */
 export class ConnectError extends KvorumError {

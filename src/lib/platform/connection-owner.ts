@@ -74,7 +74,12 @@ async function identifyUnixPeer(socket: Socket, path: string): Promise<Connectio
   const ucred = Buffer.alloc(12); // pid, uid, gid
   const size = Buffer.alloc(4);
   size.writeUInt32LE(ucred.length);
-  if (calls === undefined || fd < 0 || calls.getsockopt(fd, SOL_SOCKET, SO_PEERCRED, ucred, size) < 0) return { kind: "unknown" };
+  if (
+    calls === undefined ||
+    fd < 0 ||
+    calls.getsockopt(fd, SOL_SOCKET, SO_PEERCRED, ucred, size) < 0
+  )
+    return { kind: "unknown" };
   return ownerWithUid(ucred.readUInt32LE(4));
 }
 
@@ -84,7 +89,9 @@ function ownerWithUid(uid: number): ConnectionOwner {
 
 function isLocalAddress(address: string): boolean {
   if (address.startsWith("127.") || address === "::1") return true;
-  return Object.values(networkInterfaces()).some((each) => each?.some((own) => canonicalAddress(own.address) === address));
+  return Object.values(networkInterfaces()).some((each) =>
+    each?.some((own) => canonicalAddress(own.address) === address),
+  );
 }
 
 let lastRead: Promise<unknown> = Promise.resolve();
@@ -98,7 +105,9 @@ function readSocketTables(): Promise<string> {
   nextRead ??= lastRead.then(async () => {
     nextRead = undefined;
     // A system without IPv6 has no second table.
-    const tables = ["/proc/net/tcp", "/proc/net/tcp6"].map((path) => readFile(path, "latin1").catch(() => ""));
+    const tables = ["/proc/net/tcp", "/proc/net/tcp6"].map((path) =>
+      readFile(path, "latin1").catch(() => ""),
+    );
     return (await Promise.all(tables)).join("\n");
   });
   lastRead = nextRead.then(() => undefined);
@@ -109,13 +118,18 @@ function readSocketTables(): Promise<string> {
  * Returns the uid that owns the socket connected from `client` to `server` (both `address:port`)
  * in the text of `/proc/net/tcp` or `tcp6`, or `undefined` if no process has it open.
  */
-export function findSocketOwner(tables: string, client: string, server: string): number | undefined {
+export function findSocketOwner(
+  tables: string,
+  client: string,
+  server: string,
+): number | undefined {
   const clientPort = Number(client.slice(client.lastIndexOf(":") + 1));
   const hexPort = clientPort.toString(16).toUpperCase().padStart(4, "0");
   for (const [line] of tables.matchAll(new RegExp(`^ *\\d+: \\w+:${hexPort} .*`, "gm"))) {
     const [, local = "", remote = "", , , , , uid, , inode] = line.trim().split(/ +/);
     // The kernel lists a socket that its process has closed with inode 0, and often with uid 0.
-    if (inode !== "0" && decodeEndpoint(local) === client && decodeEndpoint(remote) === server) return Number(uid);
+    if (inode !== "0" && decodeEndpoint(local) === client && decodeEndpoint(remote) === server)
+      return Number(uid);
   }
   return undefined;
 }
@@ -125,17 +139,21 @@ function decodeEndpoint(text: string): string | undefined {
   const [hex = "", port = ""] = text.split(":");
   const bytes = Buffer.from(hex, "hex");
   if (endianness() === "LE") bytes.swap32();
-  const address = bytes.length === 4 ? bytes.join(".") : bytes.toString("hex").replace(/(.{4})(?!$)/g, "$1:");
+  const address =
+    bytes.length === 4 ? bytes.join(".") : bytes.toString("hex").replace(/(.{4})(?!$)/g, "$1:");
   return endpointOf(address, Number.parseInt(port, 16));
 }
 
 function endpointOf(address: string | undefined, port: number | undefined): string | undefined {
-  return address === undefined || port === undefined ? undefined : `${canonicalAddress(address)}:${port}`;
+  return address === undefined || port === undefined
+    ? undefined
+    : `${canonicalAddress(address)}:${port}`;
 }
 
 /** Compresses an IPv6 address, drops its zone, and unwraps an IPv4-mapped address. */
 function canonicalAddress(address: string): string {
   if (isIPv4(address)) return address;
-  const compressed = new SocketAddress({ address: address.replace(/%.*/, ""), family: "ipv6" }).address;
+  const compressed = new SocketAddress({ address: address.replace(/%.*/, ""), family: "ipv6" })
+    .address;
   return compressed.replace(/^::ffff:(?=\d+\.)/, "");
 }

@@ -12,14 +12,24 @@ interface CronSchedule {
  * Returns the next scheduled time after `after` in Unix milliseconds, or `undefined` if there is
  * none. Throws `BadRequestError` for an invalid schedule.
  */
-export function nextCronTime({ expression, timeZone }: CronSchedule, after: number): number | undefined {
+export function nextCronTime(
+  { expression, timeZone }: CronSchedule,
+  after: number,
+): number | undefined {
   try {
     // `sloppyRanges` accepts a step without a range, such as `0/15`, as Kubernetes does.
-    const options = { timezone: timeZone === "" ? "UTC" : timeZone, paused: true, sloppyRanges: true, domAndDow: hasWildcardDay(expression) };
+    const options = {
+      timezone: timeZone === "" ? "UTC" : timeZone,
+      paused: true,
+      sloppyRanges: true,
+      domAndDow: hasWildcardDay(expression),
+    };
     return new Cron(expression, options).nextRun(new Date(after))?.getTime();
   } catch (error) {
     const zone = timeZone === "" ? "" : ` in time zone "${timeZone}"`;
-    throw new BadRequestError(`Cannot read schedule "${expression}"${zone}: ${getErrorMessage(error)}`);
+    throw new BadRequestError(
+      `Cannot read schedule "${expression}"${zone}: ${getErrorMessage(error)}`,
+    );
   }
 }
 

@@ -1,11 +1,14 @@
 import dgram from "node:dgram";
-import { KvorumError, getErrorMessage } from "../util/errors.ts";
+import { getErrorMessage, KvorumError } from "../util/errors.ts";
 import { formatAddress, parseAddress } from "./dial/index.ts";
-import { DATAGRAM_RECEIVE_BYTES } from "./limits.ts";
 import type { DatagramHandlers, DatagramSocket } from "./interfaces.ts";
+import { DATAGRAM_RECEIVE_BYTES } from "./limits.ts";
 
 /** Binds a UDP socket with a receive buffer large enough to absorb event-loop stalls. */
-export function bindDatagrams(address: string, handlers: DatagramHandlers): Promise<DatagramSocket> {
+export function bindDatagrams(
+  address: string,
+  handlers: DatagramHandlers,
+): Promise<DatagramSocket> {
   return new Promise((resolve, reject) => {
     const { host, port } = parseAddress(address);
     const family = host.includes(":") ? 6 : 4;
@@ -17,7 +20,11 @@ export function bindDatagrams(address: string, handlers: DatagramHandlers): Prom
     });
     socket.once("error", (error) => {
       socket.close();
-      reject(new KvorumError("unavailable", `Cannot bind to ${address}: ${getErrorMessage(error)}`, { cause: error }));
+      reject(
+        new KvorumError("unavailable", `Cannot bind to ${address}: ${getErrorMessage(error)}`, {
+          cause: error,
+        }),
+      );
     });
     socket.bind({ address: host, port, exclusive: true }, () => {
       socket.removeAllListeners("error");
@@ -27,9 +34,14 @@ export function bindDatagrams(address: string, handlers: DatagramHandlers): Prom
 }
 
 /** Wraps a UDP socket that is already bound. */
-export function wrapDatagramSocket(socket: dgram.Socket, handlers: DatagramHandlers): DatagramSocket {
+export function wrapDatagramSocket(
+  socket: dgram.Socket,
+  handlers: DatagramHandlers,
+): DatagramSocket {
   socket.on("error", () => {}); // An error affects only one datagram; the socket remains usable.
-  socket.on("message", (bytes, from) => handlers.onMessage(bytes, { host: from.address, port: from.port }));
+  socket.on("message", (bytes, from) =>
+    handlers.onMessage(bytes, { host: from.address, port: from.port }),
+  );
   return new RealDatagramSocket(socket, handlers);
 }
 
@@ -49,7 +61,14 @@ class RealDatagramSocket implements DatagramSocket {
   send(bytes: Uint8Array, to: { readonly host: string; readonly port: number }): void {
     if (!this.#open) return;
     const failed = (error: unknown): void => {
-      if (this.#open) this.#handlers.onSendFailed(to, new KvorumError("unavailable", `Cannot send to ${formatAddress(to.host, to.port)}: ${getErrorMessage(error)}`));
+      if (this.#open)
+        this.#handlers.onSendFailed(
+          to,
+          new KvorumError(
+            "unavailable",
+            `Cannot send to ${formatAddress(to.host, to.port)}: ${getErrorMessage(error)}`,
+          ),
+        );
     };
     try {
       this.#socket.send(bytes, to.port, to.host, (error) => {

@@ -8,14 +8,20 @@ import { createInterface } from "node:readline";
 import type { Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import { waitForAbort } from "../util/aborted.ts";
-import { KvorumError, getErrorMessage } from "../util/errors.ts";
-import { resolveExecutable } from "./executable.ts";
+import { getErrorMessage, KvorumError } from "../util/errors.ts";
 import { moveToHelperCgroup } from "./cgroups.ts";
+import { resolveExecutable } from "./executable.ts";
+import type {
+  DetachedProcess,
+  DetachedProcesses,
+  DetachedRequest,
+  HeldProcess,
+  SupervisedTask,
+} from "./host-interfaces.ts";
 import { DETACHED_POLL_MS, LOG_DRAIN_MS, TREE_KILL_MS } from "./limits.ts";
-import type { DetachedProcess, DetachedProcesses, DetachedRequest, HeldProcess, SupervisedTask } from "./host-interfaces.ts";
 import { describeProcess, isAlive } from "./process-identity.ts";
 import { buildLaunch, DEFAULT_PATH } from "./process-launch.ts";
-import { listProcesses, type ProcessEntry, getParentPid, sendSignal } from "./process-table.ts";
+import { getParentPid, listProcesses, type ProcessEntry, sendSignal } from "./process-table.ts";
 import { supervisorArguments } from "./supervisor-script.ts";
 
 const PIPES = ["output.pipe", "errors.pipe"];
@@ -35,24 +41,41 @@ export class RealDetachedProcesses implements DetachedProcesses {
   async start(request: DetachedRequest): Promise<HeldProcess> {
     const { command, env, workingFolder, folder } = request;
     const [name = "", ...args] = command;
-    const path = await resolveExecutable(name, { path: env["PATH"] ?? DEFAULT_PATH, folder: workingFolder });
-    const launch = await buildLaunch([env["PATH"] === undefined ? path : name, ...args], env, request);
-    await removeFiles(folder, [...PIPES, "pid", "exit"]); // Left by a start that a crash interrupted.
-    await Promise.all(["output", "errors"].map((file) => appendFile(join(folder, file), "")));
-    const child = spawn("/bin/sh", supervisorArguments(resolve(folder), computeTaskMark(folder), launch.argv), {
-      detached: true,
-      cwd: workingFolder,
-      env: launch.env,
-      stdio: ["pipe", "pipe", "ignore"],
+    const path = await resolveExecutable(name, {
+      path: env["PATH"] ?? DEFAULT_PATH,
+      folder: workingFolder,
     });
+    const launch = await buildLaunch(
+      [env["PATH"] === undefined ? path : name, ...args],
+      env,
+      request,
+    );
+    // Left by a start that a crash interrupted.
+    await removeFiles(folder, [...PIPES, "pid", "exit"]);
+    await Promise.all(["output", "errors"].map((file) => appendFile(join(folder, file), "")));
+    const child = spawn(
+      "/bin/sh",
+      supervisorArguments(resolve(folder), computeTaskMark(folder), launch.argv),
+      {
+        detached: true,
+        cwd: workingFolder,
+        env: launch.env,
+        stdio: ["pipe", "pipe", "ignore"],
+      },
+    );
     await once(child, "spawn").catch((error: unknown) => {
-      throw new KvorumError("internal", `Cannot start a process in "${workingFolder}": ${getErrorMessage(error)}`, { cause: error });
+      throw new KvorumError(
+        "internal",
+        `Cannot start a process in "${workingFolder}": ${getErrorMessage(error)}`,
+        { cause: error },
+      );
     });
     child.stdin.on("error", () => undefined); // The supervisor was killed, which `ended` reports.
     const firstLine = readLine(child.stdout);
     const pid = child.pid ?? 0;
     const cancel = (): void => {
-      if (child.exitCode === null && child.signalCode === null && pid > 0) process.kill(-pid, "SIGKILL");
+      if (child.exitCode === null && child.signalCode === null && pid > 0)
+        process.kill(-pid, "SIGKILL");
     };
     try {
       const identity = await describeProcess(pid);
@@ -64,9 +87,16 @@ export class RealDetachedProcesses implements DetachedProcesses {
       await moveToHelperCgroup(pid);
       child.stdin.write("prepare\n");
       const line = await firstLine;
-      if (!line.startsWith("ready ")) throw new KvorumError("internal", `Cannot start the supervisor of the process: ${line || "it exited"}`);
+      if (!line.startsWith("ready "))
+        throw new KvorumError(
+          "internal",
+          `Cannot start the supervisor of the process: ${line || "it exited"}`,
+        );
       const [mainPid = 0, ...writers] = line.split(" ").slice(1).map(Number);
-      await Promise.all([writeFile(join(folder, "pid"), `${mainPid}\n`), removeFiles(folder, PIPES)]);
+      await Promise.all([
+        writeFile(join(folder, "pid"), `${mainPid}\n`),
+        removeFiles(folder, PIPES),
+      ]);
       const logWriters = await Promise.all(writers.map(describeProcess));
       const release = async (): Promise<void> => {
         this.#observed.add(identity);
@@ -82,9 +112,13 @@ export class RealDetachedProcesses implements DetachedProcesses {
     }
   }
 
-  async outcome(folder: string): Promise<{ readonly pid: number; readonly exitCode: number | undefined }> {
+  async outcome(
+    folder: string,
+  ): Promise<{ readonly pid: number; readonly exitCode: number | undefined }> {
     // Supervisors of earlier versions leave the code in exit.new if the task's PATH has no `mv`.
-    const [pid, exit, unrenamed] = await Promise.all(["pid", "exit", "exit.new"].map((name) => readNumber(join(folder, name))));
+    const [pid, exit, unrenamed] = await Promise.all(
+      ["pid", "exit", "exit.new"].map((name) => readNumber(join(folder, name))),
+    );
     return { pid: pid ?? 0, exitCode: exit ?? unrenamed ?? this.#exitCodes.get(folder) };
   }
 
@@ -105,7 +139,10 @@ export class RealDetachedProcesses implements DetachedProcesses {
   async ended(supervisor: DetachedProcess, signal: AbortSignal): Promise<void> {
     const child = this.#children.get(supervisor.identity);
     if (child !== undefined && child.exitCode === null && child.signalCode === null) {
-      await Promise.race([new Promise<void>((done) => child.once("exit", () => done())), waitForAbort(signal)]);
+      await Promise.race([
+        new Promise<void>((done) => child.once("exit", () => done())),
+        waitForAbort(signal),
+      ]);
       return;
     }
     // An adopted supervisor is not a child of this process, so it has to be polled.
@@ -116,8 +153,15 @@ export class RealDetachedProcesses implements DetachedProcesses {
     return signalNumber(name) !== undefined;
   }
 
-  async recordStopPolicy({ folder, identity }: SupervisedTask, signal: string, graceMs: number): Promise<void> {
-    await writeFile(join(folder, "stop"), `${signalNumber(signal) ?? constants.signals.SIGTERM} ${Math.ceil(graceMs / 1000)} ${identity}`);
+  async recordStopPolicy(
+    { folder, identity }: SupervisedTask,
+    signal: string,
+    graceMs: number,
+  ): Promise<void> {
+    await writeFile(
+      join(folder, "stop"),
+      `${signalNumber(signal) ?? constants.signals.SIGTERM} ${Math.ceil(graceMs / 1000)} ${identity}`,
+    );
   }
 
   async stop(task: SupervisedTask, name: string, deadline: AbortSignal): Promise<void> {
@@ -141,18 +185,28 @@ export class RealDetachedProcesses implements DetachedProcesses {
     await this.isAlive(task);
     const killDeadline = performance.now() + TREE_KILL_MS;
     let survivors = await this.#members(task);
-    for (let delayMs = 1; survivors.length > 0 && performance.now() < killDeadline; delayMs = nextDelay(delayMs)) {
+    for (
+      let delayMs = 1;
+      survivors.length > 0 && performance.now() < killDeadline;
+      delayMs = nextDelay(delayMs)
+    ) {
       for (const pid of survivors) sendSignal(pid, "SIGKILL");
       await sleep(delayMs);
       survivors = await this.#members(task);
     }
     // The supervisor and the log writers exit by themselves once everything is written.
     const drainDeadline = performance.now() + LOG_DRAIN_MS;
-    for (let delayMs = 1; (await this.isLogging(task)) && performance.now() < drainDeadline; delayMs = nextDelay(delayMs)) await sleep(delayMs);
+    for (
+      let delayMs = 1;
+      (await this.isLogging(task)) && performance.now() < drainDeadline;
+      delayMs = nextDelay(delayMs)
+    )
+      await sleep(delayMs);
     const stuck = await livePids([task.identity, ...task.logWriters]);
     if (stuck.length > 0) {
       const children = (await listProcesses()).filter(({ parent }) => stuck.includes(parent));
-      for (const pid of [...stuck, ...children.map((child) => child.pid)]) sendSignal(pid, "SIGKILL");
+      for (const pid of [...stuck, ...children.map((child) => child.pid)])
+        sendSignal(pid, "SIGKILL");
     }
     this.#observed.delete(task.identity);
     return survivors;
@@ -164,8 +218,16 @@ export class RealDetachedProcesses implements DetachedProcesses {
     const writers = await livePids(task.logWriters);
     const mark = computeTaskMark(task.folder);
     const session = this.#observed.has(task.identity) ? task.pid : undefined;
-    const table = (await listProcesses()).filter(({ pid, parent }) => ![process.pid, supervisor, ...writers].includes(pid) && !writers.includes(parent));
-    const marked = table.filter((entry) => entry.session === session || entry.taskId === task.id || (mark !== "" && entry.lockLimit === mark));
+    const table = (await listProcesses()).filter(
+      ({ pid, parent }) =>
+        ![process.pid, supervisor, ...writers].includes(pid) && !writers.includes(parent),
+    );
+    const marked = table.filter(
+      (entry) =>
+        entry.session === session ||
+        entry.taskId === task.id ||
+        (mark !== "" && entry.lockLimit === mark),
+    );
     return withDescendants(marked, table);
   }
 }
@@ -180,7 +242,10 @@ function computeTaskMark(folder: string): string {
   return String(2 ** 52 + createHash("sha256").update(resolve(folder)).digest().readUIntBE(0, 6));
 }
 
-function withDescendants(roots: readonly ProcessEntry[], table: readonly ProcessEntry[]): readonly number[] {
+function withDescendants(
+  roots: readonly ProcessEntry[],
+  table: readonly ProcessEntry[],
+): readonly number[] {
   const pids = new Set(roots.map(({ pid }) => pid));
   for (let size = 0; size < pids.size; ) {
     size = pids.size;
@@ -191,7 +256,9 @@ function withDescendants(roots: readonly ProcessEntry[], table: readonly Process
 
 async function livePids(identities: readonly string[]): Promise<readonly number[]> {
   const alive = await Promise.all(identities.map(isAlive));
-  return identities.filter((_, index) => alive[index]).map((identity) => Number.parseInt(identity, 10));
+  return identities
+    .filter((_, index) => alive[index])
+    .map((identity) => Number.parseInt(identity, 10));
 }
 
 function nextDelay(delayMs: number): number {
@@ -201,7 +268,9 @@ function nextDelay(delayMs: number): number {
 /** Parses `SIGTERM`, `TERM` or `15`. */
 function signalNumber(name: string): number | undefined {
   const known: Readonly<Record<string, number>> = constants.signals;
-  const number = /^\d+$/.test(name) ? Number(name) : known[name.toUpperCase().replace(/^(SIG)?/, "SIG")];
+  const number = /^\d+$/.test(name)
+    ? Number(name)
+    : known[name.toUpperCase().replace(/^(SIG)?/, "SIG")];
   return number === undefined || number < 1 || number > 64 ? undefined : number;
 }
 

@@ -39,16 +39,26 @@ export async function lockDataDirectory(directory: string): Promise<AsyncDisposa
       if (await tryCreate(path, own)) return hold(directory, path, own);
       continue;
     }
-    const isCopy = ((await readText(join(directory, DIRECTORY_ID_NAME))) ?? directoryId) !== directoryId;
+    const isCopy =
+      ((await readText(join(directory, DIRECTORY_ID_NAME))) ?? directoryId) !== directoryId;
     if (!isCopy && (held === own || (await staysAlive(held)))) {
-      throw new KvorumError("disk", `Cannot lock data directory "${directory}": process ${Number.parseInt(held, 10)} uses it`);
+      throw new KvorumError(
+        "disk",
+        `Cannot lock data directory "${directory}": process ${Number.parseInt(held, 10)} uses it`,
+      );
     }
     if (await isHolderListening(directory)) {
-      throw new KvorumError("disk", `Cannot lock data directory "${directory}": process ${Number.parseInt(held, 10)} of another container uses it`);
+      throw new KvorumError(
+        "disk",
+        `Cannot lock data directory "${directory}": process ${Number.parseInt(held, 10)} of another container uses it`,
+      );
     }
     await removeStaleLock(path, held);
   }
-  throw new KvorumError("disk", `Cannot lock data directory "${directory}": other processes keep taking it`);
+  throw new KvorumError(
+    "disk",
+    `Cannot lock data directory "${directory}": other processes keep taking it`,
+  );
 }
 
 async function hold(directory: string, path: string, own: string): Promise<AsyncDisposable> {
@@ -56,7 +66,9 @@ async function hold(directory: string, path: string, own: string): Promise<Async
   return {
     async [Symbol.asyncDispose]() {
       server?.close();
-      if ((await readText(path)) === own) for (const name of [SOCKET_NAME, DIRECTORY_ID_NAME, LOCK_NAME]) await rm(join(directory, name), { force: true });
+      if ((await readText(path)) === own)
+        for (const name of [SOCKET_NAME, DIRECTORY_ID_NAME, LOCK_NAME])
+          await rm(join(directory, name), { force: true });
     },
   };
 }
@@ -130,7 +142,13 @@ async function listenOnLockSocket(directory: string): Promise<Server | undefined
   await rm(join(directory, SOCKET_NAME), { force: true });
   const server = createServer((socket) => socket.destroy());
   server.unref();
-  return withShortPath(directory, (path) => new Promise((resolve) => server.once("error", () => resolve(undefined)).listen(path, () => resolve(server))));
+  return withShortPath(
+    directory,
+    (path) =>
+      new Promise((resolve) =>
+        server.once("error", () => resolve(undefined)).listen(path, () => resolve(server)),
+      ),
+  );
 }
 
 function isHolderListening(directory: string): Promise<boolean> {
@@ -144,7 +162,9 @@ function isHolderListening(directory: string): Promise<boolean> {
           resolve(alive);
         };
         // EAGAIN means that the listen queue is full.
-        socket.once("connect", () => end(true)).once("error", (error) => end(getSystemErrorCode(error) === "EAGAIN"));
+        socket
+          .once("connect", () => end(true))
+          .once("error", (error) => end(getSystemErrorCode(error) === "EAGAIN"));
       }),
   );
 }

@@ -6,15 +6,22 @@ import { KvorumError } from "../util/errors.ts";
  * This changes the effective user of the whole process, so only short-lived commands may call it.
  * Rejects with `config` if the caller is neither root nor the owner.
  */
-export async function runAsDirectoryOwner<T>(directory: string, work: () => Promise<T>): Promise<T> {
+export async function runAsDirectoryOwner<T>(
+  directory: string,
+  work: () => Promise<T>,
+): Promise<T> {
   // If the directory is missing or inaccessible, `work` creates it or reports the error.
   const owner = await stat(directory).catch(() => undefined);
   const [uid, gid] = [process.geteuid?.(), process.getegid?.()];
-  if (owner === undefined || uid === undefined || gid === undefined || uid === owner.uid) return work();
+  if (owner === undefined || uid === undefined || gid === undefined || uid === owner.uid)
+    return work();
   if (uid !== 0) {
     // A volume that root owns may be shared with the agent's user by its group or mode.
     if (owner.uid === 0) return work();
-    throw new KvorumError("config", `"${directory}" belongs to user ${owner.uid}, who could not use the new files. Run this command as that user or as root`);
+    throw new KvorumError(
+      "config",
+      `"${directory}" belongs to user ${owner.uid}, who could not use the new files. Run this command as that user or as root`,
+    );
   }
   process.setegid?.(owner.gid);
   process.seteuid?.(owner.uid);

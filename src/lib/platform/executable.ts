@@ -11,26 +11,42 @@ export async function requireInPath(program: string, path: string): Promise<void
   for (const folder of path.split(":")) {
     if (await isExecutable(`${folder}/${program}`)) return;
   }
-  throw new KvorumError("unavailable", `exec: ${JSON.stringify(program)}: executable file not found in $PATH`);
+  throw new KvorumError(
+    "unavailable",
+    `exec: ${JSON.stringify(program)}: executable file not found in $PATH`,
+  );
 }
 
 /** Returns the absolute path of a program as seen from `folder`. Rejects if it cannot be run. */
-export async function resolveExecutable(program: string, { path, folder }: { readonly path: string; readonly folder: string }): Promise<string> {
+export async function resolveExecutable(
+  program: string,
+  { path, folder }: { readonly path: string; readonly folder: string },
+): Promise<string> {
   const isDirectory = await stat(folder).then(
     (found) => found.isDirectory(),
     () => false,
   );
   if (!isDirectory) throw new KvorumError("unavailable", `chdir ${folder}: no such directory`);
   if (!program.includes("/")) {
-    for (const candidate of path.split(":").map((directory) => resolve(folder, directory, program))) {
+    for (const candidate of path
+      .split(":")
+      .map((directory) => resolve(folder, directory, program))) {
       if ((await isExecutable(candidate)) && (await stat(candidate)).isFile()) return candidate;
     }
-    throw new KvorumError("unavailable", `exec: ${JSON.stringify(program)}: executable file not found in $PATH`);
+    throw new KvorumError(
+      "unavailable",
+      `exec: ${JSON.stringify(program)}: executable file not found in $PATH`,
+    );
   }
   const absolutePath = resolve(folder, program);
   const found = await stat(absolutePath).catch(() => undefined);
-  if (found === undefined) throw new KvorumError("unavailable", `exec: ${JSON.stringify(program)}: no such file or directory`);
-  if (found.isDirectory() || !(await isExecutable(absolutePath))) throw new KvorumError("unavailable", `exec: ${JSON.stringify(program)}: permission denied`);
+  if (found === undefined)
+    throw new KvorumError(
+      "unavailable",
+      `exec: ${JSON.stringify(program)}: no such file or directory`,
+    );
+  if (found.isDirectory() || !(await isExecutable(absolutePath)))
+    throw new KvorumError("unavailable", `exec: ${JSON.stringify(program)}: permission denied`);
   return absolutePath;
 }
 

@@ -1,6 +1,16 @@
-import { chmod, type FileHandle, mkdir, open, readdir, readFile, rename, rm, stat } from "node:fs/promises";
+import {
+  chmod,
+  type FileHandle,
+  mkdir,
+  open,
+  readdir,
+  readFile,
+  rename,
+  rm,
+  stat,
+} from "node:fs/promises";
 import { dirname } from "node:path";
-import { KvorumError, getErrorMessage } from "../util/errors.ts";
+import { getErrorMessage, KvorumError } from "../util/errors.ts";
 import { lockDataDirectory } from "./directory-lock.ts";
 import type { Files, FileWriter } from "./interfaces.ts";
 
@@ -30,7 +40,11 @@ export class RealFiles implements Files {
   }
 
   async create(path: string): Promise<FileWriter> {
-    return withDiskError("create", path, async () => new RealFileWriter(path, await open(path, "w", PRIVATE_FILE_MODE)));
+    return withDiskError(
+      "create",
+      path,
+      async () => new RealFileWriter(path, await open(path, "w", PRIVATE_FILE_MODE)),
+    );
   }
 
   async replace(path: string, content: Uint8Array): Promise<void> {
@@ -56,9 +70,15 @@ export class RealFiles implements Files {
     await withDiskError("remove", path, () => rm(path, { recursive: true, force: true }));
   }
 
-  async makeFolder(path: string, { private: isPrivate = false }: { readonly private?: boolean } = {}): Promise<void> {
+  async makeFolder(
+    path: string,
+    { private: isPrivate = false }: { readonly private?: boolean } = {},
+  ): Promise<void> {
     await withDiskError("create directory", path, async () => {
-      const first = await mkdir(path, { recursive: true, mode: isPrivate ? PRIVATE_DIRECTORY_MODE : 0o755 });
+      const first = await mkdir(path, {
+        recursive: true,
+        mode: isPrivate ? PRIVATE_DIRECTORY_MODE : 0o755,
+      });
       if (first !== undefined) await syncDirectory(dirname(path));
       else if (isPrivate) await restrictToOwner(path);
     });
@@ -107,7 +127,8 @@ class RealFileWriter implements FileWriter {
  */
 async function restrictToOwner(path: string): Promise<void> {
   const { mode, uid } = await stat(path);
-  if ((mode & 0o077) !== 0 && uid === process.getuid?.()) await chmod(path, mode & PRIVATE_DIRECTORY_MODE);
+  if ((mode & 0o077) !== 0 && uid === process.getuid?.())
+    await chmod(path, mode & PRIVATE_DIRECTORY_MODE);
 }
 
 /** Syncs a directory to make its entries durable. */
@@ -145,6 +166,8 @@ async function withDiskError<T>(action: string, path: string, work: () => Promis
     return await work();
   } catch (error) {
     if (error instanceof KvorumError) throw error;
-    throw new KvorumError("disk", `Cannot ${action} "${path}": ${getErrorMessage(error)}`, { cause: error });
+    throw new KvorumError("disk", `Cannot ${action} "${path}": ${getErrorMessage(error)}`, {
+      cause: error,
+    });
   }
 }

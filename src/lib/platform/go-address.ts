@@ -13,9 +13,15 @@ const PORT_NAMES: Readonly<Record<string, number>> = { http: 80, https: 443, dom
 export function parseGoAddress(text: string): GoAddress | string {
   const parts = split(text);
   if (typeof parts === "string") return `dial tcp: address ${text}: ${parts}`;
-  const port = /^\d+$/.test(parts.port) ? Number(parts.port) : parts.port === "" ? 0 : PORT_NAMES[parts.port];
+  const port = /^\d+$/.test(parts.port)
+    ? Number(parts.port)
+    : parts.port === ""
+      ? 0
+      : PORT_NAMES[parts.port];
   if (port === undefined) return `dial tcp: address tcp/${parts.port}: unknown port`;
-  return port > 0xffff ? `dial tcp: address ${parts.port}: invalid port` : { host: parts.host, port };
+  return port > 0xffff
+    ? `dial tcp: address ${parts.port}: invalid port`
+    : { host: parts.host, port };
 }
 
 function split(text: string): { readonly host: string; readonly port: string } | string {
@@ -29,7 +35,8 @@ function split(text: string): { readonly host: string; readonly port: string } |
   }
   const end = text.indexOf("]");
   if (end === -1) return "missing ']' in address";
-  if (end + 1 !== colon) return text[end + 1] === ":" ? "too many colons in address" : "missing port in address";
+  if (end + 1 !== colon)
+    return text[end + 1] === ":" ? "too many colons in address" : "missing port in address";
   return strayBracket(text.slice(1, end) + port) ?? { host: text.slice(1, end), port };
 }
 

@@ -1,8 +1,8 @@
 import { closeSync, ftruncateSync, openSync, readSync, watch, writeSync } from "node:fs";
 import { appendFile, type FileHandle, open, rename, stat, writeFile } from "node:fs/promises";
-import { FALLOC_FL_COLLAPSE_RANGE } from "./linux.ts";
 import type { GrowingFiles } from "./host-interfaces.ts";
-import { type SystemCalls, loadSystemCalls } from "./system-calls.ts";
+import { FALLOC_FL_COLLAPSE_RANGE } from "./linux.ts";
+import { loadSystemCalls, type SystemCalls } from "./system-calls.ts";
 
 const LINE_END = 10;
 /** File systems can only remove whole blocks. This is a multiple of the common block sizes. */
@@ -39,19 +39,30 @@ export class RealGrowingFiles implements GrowingFiles {
     await rename(`${path}.new`, path);
   }
 
-  async moveBeginning(path: string, older: string, maxBytes: number): Promise<{ readonly from: number; readonly to: number }> {
+  async moveBeginning(
+    path: string,
+    older: string,
+    maxBytes: number,
+  ): Promise<{ readonly from: number; readonly to: number }> {
     await using file = await open(path, "r+");
     const { size } = await file.stat();
     // File systems cannot collapse an entire file.
     const to = Math.max(0, Math.floor((size - 1) / BLOCKS_BYTES) * BLOCKS_BYTES);
     const from = Math.max(0, to - maxBytes);
     const bytes = await readRange(file, from, to);
-    const before = from > 0 ? await readRange(file, from - 1, from) : await this.read(older, Math.max(0, (await this.size(older)) - 1));
+    const before =
+      from > 0
+        ? await readRange(file, from - 1, from)
+        : await this.read(older, Math.max(0, (await this.size(older)) - 1));
     const begin = (before[0] ?? LINE_END) === LINE_END ? 0 : bytes.indexOf(LINE_END) + 1;
     await writeFile(`${older}.new`, bytes.subarray(begin));
     await rename(`${older}.new`, older);
-    const isMoved = (await (await this.#calls())?.fallocate(file.fd, FALLOC_FL_COLLAPSE_RANGE, 0, to)) === 0;
-    return { from: from + begin, to: isMoved ? to : copyAndTruncate(file.fd, { from: to, older, maxBytes }) };
+    const isMoved =
+      (await (await this.#calls())?.fallocate(file.fd, FALLOC_FL_COLLAPSE_RANGE, 0, to)) === 0;
+    return {
+      from: from + begin,
+      to: isMoved ? to : copyAndTruncate(file.fd, { from: to, older, maxBytes }),
+    };
   }
 
   watch(folder: string, changed: () => void): Disposable | undefined {
@@ -74,7 +85,14 @@ async function readRange(file: FileHandle, from: number, to: number): Promise<Bu
  * Copies the rest of a file and truncates it, for file systems that cannot collapse a range. Data
  * written in the short window between the last read and the truncation is lost.
  */
-function copyAndTruncate(fd: number, { from, older, maxBytes }: { readonly from: number; readonly older: string; readonly maxBytes: number }): number {
+function copyAndTruncate(
+  fd: number,
+  {
+    from,
+    older,
+    maxBytes,
+  }: { readonly from: number; readonly older: string; readonly maxBytes: number },
+): number {
   const to = openSync(older, "a");
   try {
     const buffer = Buffer.allocUnsafe(BLOCKS_BYTES);

@@ -5,9 +5,14 @@ import { realClock } from "./clock.ts";
 import { Deadline } from "./deadline.ts";
 import { DialError, type DialLimits, dial, dialSecure } from "./dial/index.ts";
 import { parseGoAddress } from "./go-address.ts";
-import { createGrpcFailure, GRPC, parseGrpcResponse, createResetResponse } from "./grpc-response.ts";
+import {
+  createGrpcFailure,
+  createResetResponse,
+  GRPC,
+  parseGrpcResponse,
+} from "./grpc-response.ts";
+import type { GrpcClient, GrpcRequest, GrpcResponse } from "./host-interfaces.ts";
 import { GRPC_REPLY_MAX_BYTES } from "./limits.ts";
-import type { GrpcResponse, GrpcClient, GrpcRequest } from "./host-interfaces.ts";
 
 const DEADLINE_EXCEEDED = createGrpcFailure(GRPC.deadlineExceeded, "context deadline exceeded");
 
@@ -16,25 +21,42 @@ export class RealGrpcClient implements GrpcClient {
   async call(request: GrpcRequest): Promise<GrpcResponse> {
     using deadline = new Deadline(realClock, request.timeoutMs, request.signal);
     try {
-      return await exchange(await openConnection(request, { timeoutMs: request.timeoutMs, signal: deadline.signal }), request, deadline.signal);
+      return await exchange(
+        await openConnection(request, { timeoutMs: request.timeoutMs, signal: deadline.signal }),
+        request,
+        deadline.signal,
+      );
     } catch (error) {
       if (deadline.signal.aborted) return DEADLINE_EXCEEDED;
       if (!(error instanceof DialError)) throw error;
-      const step = error.phase === "dial" ? "Error while dialing " : "authentication handshake failed: ";
-      return createGrpcFailure(GRPC.unavailable, `connection error: desc = "transport: ${step}${error.message}"`);
+      const step =
+        error.phase === "dial" ? "Error while dialing " : "authentication handshake failed: ";
+      return createGrpcFailure(
+        GRPC.unavailable,
+        `connection error: desc = "transport: ${step}${error.message}"`,
+      );
     }
   }
 }
 
-async function openConnection({ target, tls, skipVerify, identity }: GrpcRequest, limits: DialLimits): Promise<Socket> {
+async function openConnection(
+  { target, tls, skipVerify, identity }: GrpcRequest,
+  limits: DialLimits,
+): Promise<Socket> {
   // In a check's target, the first slash starts the service name.
   if (target.startsWith("unix:")) throw new DialError("dial", "dial unix: missing address");
   const address = parseGoAddress(target);
   if (typeof address === "string") throw new DialError("dial", address);
-  return tls ? dialSecure({ ...address, identity, skipVerify, protocols: ["h2"] }, limits) : dial(address, limits);
+  return tls
+    ? dialSecure({ ...address, identity, skipVerify, protocols: ["h2"] }, limits)
+    : dial(address, limits);
 }
 
-function exchange(socket: Socket, request: GrpcRequest, deadline: AbortSignal): Promise<GrpcResponse> {
+function exchange(
+  socket: Socket,
+  request: GrpcRequest,
+  deadline: AbortSignal,
+): Promise<GrpcResponse> {
   return new Promise((resolve) => {
     let hasSettings = false;
     const finish = (answer: GrpcResponse): void => {
@@ -44,18 +66,29 @@ function exchange(socket: Socket, request: GrpcRequest, deadline: AbortSignal): 
       resolve(answer);
     };
     const onDeadline = (): void => finish(DEADLINE_EXCEEDED);
-    const lost = (): void => finish(createGrpcFailure(GRPC.unavailable, hasSettings ? "transport is closing" : "connection closed"));
+    const lost = (): void =>
+      finish(
+        createGrpcFailure(
+          GRPC.unavailable,
+          hasSettings ? "transport is closing" : "connection closed",
+        ),
+      );
     // Must run before the HTTP/2 session reports the stream as canceled.
     socket.once("close", lost);
-    const session = connect(`${request.tls ? "https" : "http"}://host`, { createConnection: () => socket });
+    const session = connect(`${request.tls ? "https" : "http"}://host`, {
+      createConnection: () => socket,
+    });
     session.once("remoteSettings", () => {
       hasSettings = true;
     });
     session.on("error", lost);
     session.on("close", lost);
     deadline.addEventListener("abort", onDeadline);
-    const reset = (error: number): void => (hasSettings ? finish(createResetResponse(error)) : lost());
-    collectResponse(session.request(buildHeaders(request)), { finish, lost, reset }).end(frameMessage(request.message));
+    const reset = (error: number): void =>
+      hasSettings ? finish(createResetResponse(error)) : lost();
+    collectResponse(session.request(buildHeaders(request)), { finish, lost, reset }).end(
+      frameMessage(request.message),
+    );
   });
 }
 
@@ -79,12 +112,16 @@ interface StreamCallbacks {
 }
 
 /** Collects the stream's response and reports it when the stream closes. */
-function collectResponse(stream: ClientHttp2Stream, { finish, lost, reset }: StreamCallbacks): ClientHttp2Stream {
+function collectResponse(
+  stream: ClientHttp2Stream,
+  { finish, lost, reset }: StreamCallbacks,
+): ClientHttp2Stream {
   const body = new ByteCollector();
   let headers: Readonly<Record<string, unknown>> | undefined;
   let trailers: Readonly<Record<string, unknown>> | undefined;
   let headersOnly = false;
-  const buildResponse = (): GrpcResponse => parseGrpcResponse({ headers: headers ?? {}, trailers, headersOnly, body: body.take() });
+  const buildResponse = (): GrpcResponse =>
+    parseGrpcResponse({ headers: headers ?? {}, trailers, headersOnly, body: body.take() });
   stream.on("response", (received, flags) => {
     headers = { ...received };
     headersOnly = (flags & constants.NGHTTP2_FLAG_END_STREAM) !== 0;

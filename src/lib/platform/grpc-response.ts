@@ -1,7 +1,7 @@
 import { STATUS_CODES } from "node:http";
 import { goQuote } from "../util/go-quote.ts";
-import { GRPC_REPLY_MAX_BYTES } from "./limits.ts";
 import type { GrpcResponse } from "./host-interfaces.ts";
+import { GRPC_REPLY_MAX_BYTES } from "./limits.ts";
 
 /** The gRPC status codes that this client reports. */
 export const GRPC = {
@@ -60,21 +60,39 @@ const RESETS: readonly (readonly [name: string, code: number])[] = [
 ];
 
 /** Interprets a complete response as grpc-go does in the health checks of Consul 1.8.7. */
-export function parseGrpcResponse({ headers, trailers, headersOnly, body }: GrpcExchange): GrpcResponse {
+export function parseGrpcResponse({
+  headers,
+  trailers,
+  headersOnly,
+  body,
+}: GrpcExchange): GrpcResponse {
   const type = headers["content-type"];
-  if (!/^application\/grpc($|[+;])/i.test(String(type ?? ""))) return createGrpcFailure(...describeNonGrpcResponse(Number(headers[":status"] ?? 0), type));
+  if (!/^application\/grpc($|[+;])/i.test(String(type ?? "")))
+    return createGrpcFailure(...describeNonGrpcResponse(Number(headers[":status"] ?? 0), type));
   const message = extractMessage(body);
   if (message !== undefined && "code" in message) return message;
-  if (trailers === undefined && !headersOnly) return createGrpcFailure(GRPC.internal, "server closed the stream without sending trailers");
+  if (trailers === undefined && !headersOnly)
+    return createGrpcFailure(GRPC.internal, "server closed the stream without sending trailers");
   const status = { ...headers, ...trailers };
   const statusText = String(status["grpc-status"] ?? GRPC.unknown);
-  if (!/^[+-]?\d+$/.test(statusText)) return createGrpcFailure(GRPC.internal, `transport: malformed grpc-status: strconv.Atoi: parsing ${goQuote(statusText)}: invalid syntax`);
-  return { code: Number(statusText), message: percentDecode(String(status["grpc-message"] ?? "")), reply: Number(statusText) === 0 ? message?.reply : undefined };
+  if (!/^[+-]?\d+$/.test(statusText))
+    return createGrpcFailure(
+      GRPC.internal,
+      `transport: malformed grpc-status: strconv.Atoi: parsing ${goQuote(statusText)}: invalid syntax`,
+    );
+  return {
+    code: Number(statusText),
+    message: percentDecode(String(status["grpc-message"] ?? "")),
+    reply: Number(statusText) === 0 ? message?.reply : undefined,
+  };
 }
 
 /** Returns the result that grpc-go reports when the peer resets the stream. */
 export function createResetResponse(error: number): GrpcResponse {
-  const [name, code] = RESETS[error] ?? [`unknown error code 0x${error.toString(16)}`, GRPC.unknown];
+  const [name, code] = RESETS[error] ?? [
+    `unknown error code 0x${error.toString(16)}`,
+    GRPC.unknown,
+  ];
   return createGrpcFailure(code, `stream terminated by RST_STREAM with error code: ${name}`);
 }
 
@@ -83,8 +101,14 @@ export function createGrpcFailure(code: number, message: string): GrpcResponse {
 }
 
 function describeNonGrpcResponse(status: number, type: unknown): [code: number, message: string] {
-  const detail = type === undefined ? "missing content-type field" : `received the unexpected content-type ${goQuote(String(type))}`;
-  return [BY_HTTP_STATUS[status] ?? GRPC.unknown, `${STATUS_CODES[status] ?? ""}: HTTP status code ${status}; transport: ${detail}`];
+  const detail =
+    type === undefined
+      ? "missing content-type field"
+      : `received the unexpected content-type ${goQuote(String(type))}`;
+  return [
+    BY_HTTP_STATUS[status] ?? GRPC.unknown,
+    `${STATUS_CODES[status] ?? ""}: HTTP status code ${status}; transport: ${detail}`,
+  ];
 }
 
 /**
@@ -95,15 +119,29 @@ function extractMessage(body: Buffer): GrpcResponse | { readonly reply: Buffer }
   if (body.length === 0) return undefined;
   if (body.length < 5) return createGrpcFailure(GRPC.internal, "unexpected EOF");
   const length = body.readUInt32BE(1);
-  if (length > GRPC_REPLY_MAX_BYTES) return createGrpcFailure(GRPC.resourceExhausted, `grpc: received message larger than max (${length} vs. ${GRPC_REPLY_MAX_BYTES})`);
+  if (length > GRPC_REPLY_MAX_BYTES)
+    return createGrpcFailure(
+      GRPC.resourceExhausted,
+      `grpc: received message larger than max (${length} vs. ${GRPC_REPLY_MAX_BYTES})`,
+    );
   if (body.length < 5 + length) return createGrpcFailure(GRPC.internal, "unexpected EOF");
-  if (body[0] !== 0) return createGrpcFailure(GRPC.internal, "grpc: compressed flag set with identity or empty encoding");
-  if (body.length > 5 + length) return createGrpcFailure(GRPC.unknown, "grpc: client streaming protocol violation: get <nil>, want <EOF>");
+  if (body[0] !== 0)
+    return createGrpcFailure(
+      GRPC.internal,
+      "grpc: compressed flag set with identity or empty encoding",
+    );
+  if (body.length > 5 + length)
+    return createGrpcFailure(
+      GRPC.unknown,
+      "grpc: client streaming protocol violation: get <nil>, want <EOF>",
+    );
   return { reply: body.subarray(5) };
 }
 
 /** Decodes valid percent escapes and leaves all other text unchanged. */
 function percentDecode(text: string): string {
-  const bytes = text.replace(/%([0-9a-fA-F]{2})/g, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)));
+  const bytes = text.replace(/%([0-9a-fA-F]{2})/g, (_, hex: string) =>
+    String.fromCharCode(Number.parseInt(hex, 16)),
+  );
   return Buffer.from(bytes, "latin1").toString("utf8");
 }

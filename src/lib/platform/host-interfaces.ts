@@ -40,7 +40,11 @@ export interface ProcessContext {
 /** Resource limits and Linux capabilities of a process, with Docker's names. */
 export interface ProcessRestrictions {
   /** A negative value means unlimited. */
-  readonly ulimits: readonly { readonly name: string; readonly soft: number; readonly hard: number }[];
+  readonly ulimits: readonly {
+    readonly name: string;
+    readonly soft: number;
+    readonly hard: number;
+  }[];
   readonly capabilityAdd: readonly string[];
   readonly capabilityDrop: readonly string[];
 }
@@ -177,7 +181,11 @@ export interface GrowingFiles {
    * boundary. Writers can keep appending. Returns the byte range that was moved; `to` is the former
    * offset of the file's new start.
    */
-  moveBeginning(path: string, older: string, maxBytes: number): Promise<{ readonly from: number; readonly to: number }>;
+  moveBeginning(
+    path: string,
+    older: string,
+    maxBytes: number,
+  ): Promise<{ readonly from: number; readonly to: number }>;
   /**
    * Calls `changed` when a file in the directory changes. Returns `undefined` if watching is
    * unavailable.
@@ -231,7 +239,11 @@ export interface PrivateFiles {
    * Writes a file with the given owner and mode. Missing parent directories are created so that
    * other users can traverse but not list them. Rejects with `disk`.
    */
-  write(path: string, content: Uint8Array, to: { readonly mode: number; readonly uid: number; readonly gid: number }): Promise<void>;
+  write(
+    path: string,
+    content: Uint8Array,
+    to: { readonly mode: number; readonly uid: number; readonly gid: number },
+  ): Promise<void>;
   /** Removes a file or directory tree. A missing path is not an error. */
   remove(path: string): Promise<void>;
 }

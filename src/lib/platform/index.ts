@@ -1,26 +1,44 @@
 export { msUntilNextPeriod } from "./aligned.ts";
 export { realClock } from "./clock.ts";
 export { ConnectError } from "./connect-error.ts";
-export { type ConnectionOwner, connectionOwner, REPORTS_CONNECTION_OWNERS } from "./connection-owner.ts";
+export {
+  type ConnectionOwner,
+  connectionOwner,
+  REPORTS_CONNECTION_OWNERS,
+} from "./connection-owner.ts";
 export { nextCronTime } from "./cron.ts";
 export { Deadline } from "./deadline.ts";
-export { withSecurityLevelZero, getSystemErrorCode, connectTo, createTimeoutSignal, describeDialError, formatAddress, type HostPort, parseAddress, Timer } from "./dial/index.ts";
+export {
+  connectTo,
+  createTimeoutSignal,
+  describeDialError,
+  formatAddress,
+  getSystemErrorCode,
+  type HostPort,
+  parseAddress,
+  Timer,
+  withSecurityLevelZero,
+} from "./dial/index.ts";
 export { runAsDirectoryOwner } from "./directory-owner.ts";
 export { parseGoAddress } from "./go-address.ts";
 export { goJsonTime, goTime, parseJsonTime, parseTime } from "./go-time.ts";
+export type * from "./host-interfaces.ts";
 export { httpDate } from "./http-date.ts";
+export type * from "./interfaces.ts";
 export { keepAlive } from "./keep-alive.ts";
 export { formatLogJson, formatLogLine, isLevelAtLeast } from "./log-format.ts";
 export { LostTime } from "./lost-time.ts";
 export type { MetricRules } from "./metric-filter.ts";
 export { dumpMetricsOnSignal } from "./metrics-dump.ts";
 export { NamespaceNetwork } from "./namespace-network.ts";
-export type * from "./host-interfaces.ts";
 export { pause } from "./pause.ts";
-export type * from "./interfaces.ts";
-export { type RealPlatform, type RealPlatformOptions, createRealPlatform } from "./real.ts";
-export { RecurringTask, type RecurringOptions } from "./recurring.ts";
-export { startStandbyServer, stopStandbyServer, type StandbyServerOptions } from "./standby-server.ts";
+export { createRealPlatform, type RealPlatform, type RealPlatformOptions } from "./real.ts";
+export { type RecurringOptions, RecurringTask } from "./recurring.ts";
+export {
+  type StandbyServerOptions,
+  startStandbyServer,
+  stopStandbyServer,
+} from "./standby-server.ts";
 export { describeProcess } from "./this-process.ts";
 export { TlsContext, type TlsContextOptions, type TlsPeer } from "./tls-context.ts";
 export { openUnixDatagramSocket, type UnixDatagramSocket } from "./unix-datagram.ts";

@@ -122,13 +122,20 @@ export interface Network {
    * With `answers`, the socket only sends replies, each from the address its request was sent to,
    * and truncates incoming datagrams to `maxBytes`.
    */
-  bindDatagrams(address: string, handlers: DatagramHandlers, options?: { readonly answers?: boolean; readonly maxBytes?: number }): Promise<DatagramSocket>;
+  bindDatagrams(
+    address: string,
+    handlers: DatagramHandlers,
+    options?: { readonly answers?: boolean; readonly maxBytes?: number },
+  ): Promise<DatagramSocket>;
   /**
    * Returns a host's IP addresses in order of preference. An IP address resolves to itself. Rejects
    * with `unavailable` if there are none.
    */
   resolve(host: string): Promise<readonly string[]>;
-  /** Resolves when connected. Rejects with `ConnectError` when refused or not connected in `timeoutMs`. */
+  /**
+   * Resolves when connected. Rejects with `ConnectError` when refused or not connected in
+   * `timeoutMs`.
+   */
   connect(
     address: string,
     handlers: (connection: Connection) => ConnectionHandlers,
@@ -143,7 +150,10 @@ export interface Network {
    * Listens on `ip:port` (port 0 picks a free port). Rejects with `unavailable` if the address is
    * in use or not local.
    */
-  listen(address: string, onConnection: (connection: Connection) => ConnectionHandlers): Promise<Listener>;
+  listen(
+    address: string,
+    onConnection: (connection: Connection) => ConnectionHandlers,
+  ): Promise<Listener>;
 }
 
 /** A file open for writing. Data is not durable until `sync` resolves. */
@@ -271,7 +281,11 @@ export interface MetricsSeries {
 export interface MetricsReport {
   /** Start of the interval: `2026-11-20 10:48:30 +0000 UTC`. */
   readonly Timestamp: string;
-  readonly Gauges: readonly { readonly Name: string; readonly Value: number; readonly Labels: MetricLabels }[];
+  readonly Gauges: readonly {
+    readonly Name: string;
+    readonly Value: number;
+    readonly Labels: MetricLabels;
+  }[];
   /** Always empty: Consul 1.8.7 emits none. */
   readonly Points: readonly never[];
   readonly Counters: readonly MetricsSeries[];

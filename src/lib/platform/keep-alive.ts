@@ -1,8 +1,15 @@
 import type { Socket } from "node:net";
 import { KEEPALIVE_AFTER_MS, KEEPALIVE_FALLBACK_IDLE_MS, KEEPALIVE_PROBES } from "./limits.ts";
-import { IPPROTO_TCP, SO_KEEPALIVE, SOL_SOCKET, TCP_KEEPCNT, TCP_KEEPIDLE, TCP_KEEPINTVL } from "./linux.ts";
+import {
+  IPPROTO_TCP,
+  SO_KEEPALIVE,
+  SOL_SOCKET,
+  TCP_KEEPCNT,
+  TCP_KEEPIDLE,
+  TCP_KEEPINTVL,
+} from "./linux.ts";
 import { getSocketFd } from "./socket-fd.ts";
-import { type SystemCalls, loadSystemCalls } from "./system-calls.ts";
+import { loadSystemCalls, type SystemCalls } from "./system-calls.ts";
 
 let calls: SystemCalls | undefined;
 let isLoadStarted = false;
@@ -33,7 +40,13 @@ export function keepAlive(socket: Socket): void {
 
 const VALUE = Buffer.alloc(4);
 
-function setSocketOption({ setsockopt }: SystemCalls, fd: number, level: number, name: number, value: number): void {
+function setSocketOption(
+  { setsockopt }: SystemCalls,
+  fd: number,
+  level: number,
+  name: number,
+  value: number,
+): void {
   VALUE.writeInt32LE(value);
   setsockopt(fd, level, name, VALUE, VALUE.length);
 }

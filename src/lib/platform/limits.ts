@@ -17,7 +17,10 @@ export const KEEPALIVE_PROBES = 20;
  */
 export const KEEPALIVE_FALLBACK_IDLE_MS = 290_000;
 
-/** Connections waiting for `accept`. Ten thousand clients may come back at once after a restart; the kernel caps it at its own limit. */
+/**
+ * Connections waiting for `accept`. Ten thousand clients may come back at once after a restart; the
+ * kernel caps it at its own limit.
+ */
 export const LISTEN_BACKLOG = 4096;
 
 /**

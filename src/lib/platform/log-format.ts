@@ -7,7 +7,13 @@ const PADDED: { readonly [K in LogLevel]: string } = {
   warn: "[WARN] ",
   error: "[ERROR]",
 };
-const RANKS: { readonly [K in LogLevel]: number } = { trace: 0, debug: 1, info: 2, warn: 3, error: 4 };
+const RANKS: { readonly [K in LogLevel]: number } = {
+  trace: 0,
+  debug: 1,
+  info: 2,
+  warn: 3,
+  error: 4,
+};
 
 /** Reports whether `level` is at least as severe as `minLevel`. */
 export function isLevelAtLeast(level: LogLevel, minLevel: LogLevel): boolean {

@@ -1,5 +1,5 @@
-import { isLevelAtLeast } from "./log-format.ts";
 import type { Clock, LogFields, Logger, LogHub, LogLevel, LogLine } from "./interfaces.ts";
+import { isLevelAtLeast } from "./log-format.ts";
 
 interface Listener {
   readonly level: LogLevel;
@@ -36,7 +36,8 @@ export class RealLogHub implements LogHub {
   publish(level: LogLevel, name: string, message: string, fields: LogFields | undefined): void {
     if (this.#minLevel === undefined || !isLevelAtLeast(level, this.#minLevel)) return;
     const line: LogLine = { at: this.#clock.wall(), level, name, message, fields };
-    for (const listener of this.#listeners) if (isLevelAtLeast(level, listener.level)) listener.onLine(line);
+    for (const listener of this.#listeners)
+      if (isLevelAtLeast(level, listener.level)) listener.onLine(line);
   }
 
   wants(level: LogLevel): boolean {
@@ -45,7 +46,9 @@ export class RealLogHub implements LogHub {
 
   #updateMinLevel(): void {
     this.#minLevel = undefined;
-    for (const { level } of this.#listeners) if (this.#minLevel === undefined || isLevelAtLeast(this.#minLevel, level)) this.#minLevel = level;
+    for (const { level } of this.#listeners)
+      if (this.#minLevel === undefined || isLevelAtLeast(this.#minLevel, level))
+        this.#minLevel = level;
   }
 }
 

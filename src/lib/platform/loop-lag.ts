@@ -1,6 +1,6 @@
 import { msUntilNextPeriod } from "./aligned.ts";
-import { LAG_PROBE_MS, STALL_MS } from "./limits.ts";
 import type { Histogram, LoopLag } from "./interfaces.ts";
+import { LAG_PROBE_MS, STALL_MS } from "./limits.ts";
 
 /** Measures event-loop lag four times per second. */
 export class LoopLagProbe implements LoopLag, Disposable {

@@ -1,6 +1,6 @@
 import { msUntilNextPeriod } from "./aligned.ts";
-import { LOST_TIME_PROBE_MS } from "./limits.ts";
 import type { Clock } from "./interfaces.ts";
+import { LOST_TIME_PROBE_MS } from "./limits.ts";
 
 /**
  * Tracks how long this process was suspended or starved of CPU. It could not receive messages

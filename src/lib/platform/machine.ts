@@ -29,7 +29,9 @@ export class RealMachine implements Machine {
     });
     return {
       Memory: memory,
-      CPU: os.cpus().map(({ model, speed }, at) => ({ cpu: at, modelName: model, mhz: speed, cores: 1 })),
+      CPU: os
+        .cpus()
+        .map(({ model, speed }, at) => ({ cpu: at, modelName: model, mhz: speed, cores: 1 })),
       Host: await readHostInfo(),
       Disk: disk,
       CollectionTime: BigInt(Date.now()) * 1_000_000n,
@@ -54,7 +56,16 @@ async function readMemoryInfo(): Promise<JsonObject> {
   const cached = (lines.get("Cached") ?? 0) + (lines.get("SReclaimable") ?? 0);
   const used = total - free - buffers - cached;
   const available = lines.get("MemAvailable") ?? free;
-  return { total, available, used, usedPercent: (used / total) * 100, free, buffers, cached, swaptotal: lines.get("SwapTotal") ?? 0 };
+  return {
+    total,
+    available,
+    used,
+    usedPercent: (used / total) * 100,
+    free,
+    buffers,
+    cached,
+    swaptotal: lines.get("SwapTotal") ?? 0,
+  };
 }
 
 async function readHostInfo(): Promise<JsonObject> {

@@ -32,7 +32,10 @@ export class CounterSeries implements Counter {
   total = 0;
   readonly #outlet: SampleSink;
 
-  constructor(name: string, { labels, outlet }: { readonly labels: MetricLabels; readonly outlet: SampleSink }) {
+  constructor(
+    name: string,
+    { labels, outlet }: { readonly labels: MetricLabels; readonly outlet: SampleSink },
+  ) {
     this.name = name;
     this.labels = labels;
     this.#outlet = outlet;
@@ -61,7 +64,10 @@ export class GaugeSeries implements Gauge {
   muted = false;
   readonly #outlet: SampleSink;
 
-  constructor(name: string, { labels, outlet }: { readonly labels: MetricLabels; readonly outlet: SampleSink }) {
+  constructor(
+    name: string,
+    { labels, outlet }: { readonly labels: MetricLabels; readonly outlet: SampleSink },
+  ) {
     this.name = name;
     this.labels = labels;
     this.#outlet = outlet;
@@ -89,7 +95,18 @@ export class HistogramSeries implements Histogram {
   readonly summary: SummarySeries;
   readonly #outlet: SampleSink;
 
-  constructor(name: string, { labels, summary, outlet }: { readonly labels: MetricLabels; readonly summary: SummarySeries; readonly outlet: SampleSink }) {
+  constructor(
+    name: string,
+    {
+      labels,
+      summary,
+      outlet,
+    }: {
+      readonly labels: MetricLabels;
+      readonly summary: SummarySeries;
+      readonly outlet: SampleSink;
+    },
+  ) {
     this.name = name;
     this.labels = labels;
     this.#outlet = outlet;

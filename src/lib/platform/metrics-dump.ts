@@ -14,7 +14,9 @@ export function dumpMetricsOnSignal(view: MetricsView, write: (text: string) => 
 export function formatMetrics({ Timestamp, Gauges, Counters, Samples }: MetricsReport): string {
   const lines = Gauges.map((gauge) => `[G] '${formatName(gauge)}': ${gauge.Value.toFixed(3)}`);
   const addActiveSeries = (kind: string, all: readonly MetricsSeries[]): void => {
-    for (const series of all) if (series.Count > 0) lines.push(`[${kind}] '${formatName(series)}': ${formatSeries(series)}`);
+    for (const series of all)
+      if (series.Count > 0)
+        lines.push(`[${kind}] '${formatName(series)}': ${formatSeries(series)}`);
   };
   addActiveSeries("C", Counters);
   addActiveSeries("S", Samples);
@@ -26,6 +28,9 @@ function formatName({ Name, Labels }: Pick<MetricsSeries, "Name" | "Labels">): s
 }
 
 function formatSeries({ Count, Min, Mean, Max, Stddev, Sum }: MetricsSeries): string {
-  const spread = Stddev === 0 ? "" : ` Min: ${Min.toFixed(3)} Mean: ${Mean.toFixed(3)} Max: ${Max.toFixed(3)} Stddev: ${Stddev.toFixed(3)}`;
+  const spread =
+    Stddev === 0
+      ? ""
+      : ` Min: ${Min.toFixed(3)} Mean: ${Mean.toFixed(3)} Max: ${Max.toFixed(3)} Stddev: ${Stddev.toFixed(3)}`;
   return `Count: ${Count}${spread} Sum: ${Sum.toFixed(3)}`;
 }

@@ -1,9 +1,26 @@
 import { assert } from "../util/assert.ts";
 import { goTime } from "./go-time.ts";
+import type {
+  Clock,
+  Counter,
+  Gauge,
+  Histogram,
+  MetricLabels,
+  Metrics,
+  MetricsReport,
+  MetricsView,
+} from "./interfaces.ts";
 import { METRICS_INTERVAL_MS } from "./limits.ts";
 import { MetricFilter } from "./metric-filter.ts";
-import { CounterSeries, GaugeSeries, HistogramSeries, type MetricFamily, type MetricKind, type SampleSink, type Series } from "./metric-series.ts";
-import type { Clock, Counter, Gauge, Histogram, MetricLabels, Metrics, MetricsReport, MetricsView } from "./interfaces.ts";
+import {
+  CounterSeries,
+  GaugeSeries,
+  HistogramSeries,
+  type MetricFamily,
+  type MetricKind,
+  type SampleSink,
+  type Series,
+} from "./metric-series.ts";
 import { SummarySeries } from "./summary.ts";
 import type { TelemetrySink } from "./telemetry/sink.ts";
 
@@ -34,15 +51,28 @@ export class RealMetrics implements Metrics, MetricsView {
   }
 
   counter(name: string, help: string, labels: MetricLabels = {}): Counter {
-    return this.#declare("counter", { name, help, labels }, () => new CounterSeries(name, { labels, outlet: this.#outlet }));
+    return this.#declare(
+      "counter",
+      { name, help, labels },
+      () => new CounterSeries(name, { labels, outlet: this.#outlet }),
+    );
   }
 
   gauge(name: string, help: string, labels: MetricLabels = {}): Gauge {
-    return this.#declare("gauge", { name, help, labels }, () => new GaugeSeries(name, { labels, outlet: this.#outlet }));
+    return this.#declare(
+      "gauge",
+      { name, help, labels },
+      () => new GaugeSeries(name, { labels, outlet: this.#outlet }),
+    );
   }
 
   histogram(name: string, help: string, labels: MetricLabels = {}): Histogram {
-    const make = (): HistogramSeries => new HistogramSeries(name, { labels, summary: new SummarySeries(labels, this.#options.clock), outlet: this.#outlet });
+    const make = (): HistogramSeries =>
+      new HistogramSeries(name, {
+        labels,
+        summary: new SummarySeries(labels, this.#options.clock),
+        outlet: this.#outlet,
+      });
     return this.#declare("histogram", { name, help, labels }, make);
   }
 
@@ -69,13 +99,20 @@ export class RealMetrics implements Metrics, MetricsView {
   /** Replaces the filter and applies it to the existing series. */
   filter(filter: MetricFilter): void {
     this.#filter = filter;
-    for (const series of this.#series.values()) series.muted = !this.#passes(series.name, series instanceof GaugeSeries ? "gauge" : "counter");
+    for (const series of this.#series.values())
+      series.muted = !this.#passes(
+        series.name,
+        series instanceof GaugeSeries ? "gauge" : "counter",
+      );
   }
 
   /** Applies the filter. A rule can also match a gauge's name with the host name included. */
   #passes(name: string, kind: MetricKind): boolean {
     const { prefix, hostName } = this.#options;
-    return this.#filter.passes([`${prefix}.${name}`, ...(hostName === undefined || kind !== "gauge" ? [] : [`${prefix}.${hostName}.${name}`])]);
+    return this.#filter.passes([
+      `${prefix}.${name}`,
+      ...(hostName === undefined || kind !== "gauge" ? [] : [`${prefix}.${hostName}.${name}`]),
+    ]);
   }
 
   #promName(name: string): string {
@@ -97,16 +134,26 @@ export class RealMetrics implements Metrics, MetricsView {
   report(): MetricsReport {
     this.refresh();
     const { prefix, hostName } = this.#options;
-    const all = [...this.#series.values()].filter(({ muted }) => !muted).sort((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : 0));
+    const all = [...this.#series.values()]
+      .filter(({ muted }) => !muted)
+      .sort((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : 0));
     const closed = this.#shown !== this.#interval;
     const gaugePrefix = hostName === undefined ? prefix : `${prefix}.${hostName}`;
     const show = (series: CounterSeries | HistogramSeries) =>
-      (closed ? series.closed : series.open).toSeries(`${prefix}.${series.name}`, series.labels, METRICS_INTERVAL_MS);
+      (closed ? series.closed : series.open).toSeries(
+        `${prefix}.${series.name}`,
+        series.labels,
+        METRICS_INTERVAL_MS,
+      );
     return {
       Timestamp: goTime(this.#shown * METRICS_INTERVAL_MS),
       Gauges: all
         .filter((series) => series instanceof GaugeSeries)
-        .map((series) => ({ Name: `${gaugePrefix}.${series.name}`, Value: series.value, Labels: series.labels })),
+        .map((series) => ({
+          Name: `${gaugePrefix}.${series.name}`,
+          Value: series.value,
+          Labels: series.labels,
+        })),
       Points: [],
       Counters: all.filter((series) => series instanceof CounterSeries).map(show),
       Samples: all.filter((series) => series instanceof HistogramSeries).map(show),
@@ -121,7 +168,11 @@ export class RealMetrics implements Metrics, MetricsView {
   }
 
   /** Returns the series with this name and labels, creating it if necessary. */
-  #declare<T extends Series>(kind: MetricKind, { name, help, labels }: Declaration, make: () => T): T {
+  #declare<T extends Series>(
+    kind: MetricKind,
+    { name, help, labels }: Declaration,
+    make: () => T,
+  ): T {
     const key = `${kind} ${name} ${JSON.stringify(labels)}`;
     const known = this.#series.get(key);
     if (known !== undefined) return known as T; // the kind is part of the key

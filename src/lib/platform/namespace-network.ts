@@ -4,8 +4,14 @@ import net from "node:net";
 import { KvorumError } from "../util/errors.ts";
 import { wrapDatagramSocket } from "./datagrams.ts";
 import { parseAddress } from "./dial/index.ts";
+import type {
+  Connection,
+  ConnectionHandlers,
+  DatagramHandlers,
+  DatagramSocket,
+  Listener,
+} from "./interfaces.ts";
 import { RealNetwork } from "./network.ts";
-import type { Connection, ConnectionHandlers, DatagramHandlers, DatagramSocket, Listener } from "./interfaces.ts";
 
 /**
  * Script for a helper process that opens a socket inside the namespace, passes it to the parent and
@@ -36,29 +42,49 @@ export class NamespaceNetwork extends RealNetwork {
     this.#path = path;
   }
 
-  override async bindDatagrams(address: string, handlers: DatagramHandlers): Promise<DatagramSocket> {
+  override async bindDatagrams(
+    address: string,
+    handlers: DatagramHandlers,
+  ): Promise<DatagramSocket> {
     const socket = await this.#open("udp", address);
-    if (!(socket instanceof dgram.Socket)) throw new KvorumError("unavailable", `Cannot bind to ${address} in ${this.#path}`);
+    if (!(socket instanceof dgram.Socket))
+      throw new KvorumError("unavailable", `Cannot bind to ${address} in ${this.#path}`);
     return wrapDatagramSocket(socket, handlers);
   }
 
-  override async listen(address: string, onConnection: (connection: Connection) => ConnectionHandlers): Promise<Listener> {
+  override async listen(
+    address: string,
+    onConnection: (connection: Connection) => ConnectionHandlers,
+  ): Promise<Listener> {
     const server = await this.#open("tcp", address);
-    if (!(server instanceof net.Server)) throw new KvorumError("unavailable", `Cannot listen on ${address} in ${this.#path}`);
+    if (!(server instanceof net.Server))
+      throw new KvorumError("unavailable", `Cannot listen on ${address} in ${this.#path}`);
     return this.listenAt(server, address, onConnection);
   }
 
   #open(kind: "udp" | "tcp", address: string): Promise<unknown> {
     const { host, port } = parseAddress(address);
     return new Promise((resolve, reject) => {
-      const fail = (reason: string): void => reject(new KvorumError("unavailable", `Cannot listen on ${address} in ${this.#path}: ${reason}`));
-      const args = [`--net=${this.#path}`, process.execPath, "-e", OPEN_SOCKET_SCRIPT, kind, host, String(port)];
+      const fail = (reason: string): void =>
+        reject(
+          new KvorumError("unavailable", `Cannot listen on ${address} in ${this.#path}: ${reason}`),
+        );
+      const args = [
+        `--net=${this.#path}`,
+        process.execPath,
+        "-e",
+        OPEN_SOCKET_SCRIPT,
+        kind,
+        host,
+        String(port),
+      ];
       const child = spawn("nsenter", args, { stdio: ["ignore", "ignore", "pipe", "ipc"] });
       let stderr = "";
       child.stderr?.on("data", (chunk: Buffer) => (stderr += chunk.toString()));
       child.once("error", (error) => fail(error.message));
       child.once("message", (message, handle) => {
-        if (handle === undefined || handle === null) fail(String((message as { readonly error?: string }).error));
+        if (handle === undefined || handle === null)
+          fail(String((message as { readonly error?: string }).error));
         else resolve(handle);
       });
       // Has no effect if the socket was already received.

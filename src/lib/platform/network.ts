@@ -1,12 +1,19 @@
 import net from "node:net";
-import { KvorumError, getErrorMessage } from "../util/errors.ts";
-import { bindReplySocket } from "./reply-socket.ts";
+import { getErrorMessage, KvorumError } from "../util/errors.ts";
 import { ConnectError } from "./connect-error.ts";
 import { bindDatagrams } from "./datagrams.ts";
 import { connectTo, formatAddress, parseAddress, systemResolver } from "./dial/index.ts";
+import type {
+  Connection,
+  ConnectionHandlers,
+  DatagramHandlers,
+  DatagramSocket,
+  Listener,
+  Network,
+} from "./interfaces.ts";
 import { keepAlive } from "./keep-alive.ts";
 import { LISTEN_BACKLOG, SEND_HIGH_WATER_BYTES } from "./limits.ts";
-import type { Connection, ConnectionHandlers, DatagramHandlers, DatagramSocket, Listener, Network } from "./interfaces.ts";
+import { bindReplySocket } from "./reply-socket.ts";
 import { SocketConnection } from "./socket-connection.ts";
 import { loadSystemCalls } from "./system-calls.ts";
 
@@ -23,17 +30,26 @@ const SOCKET_OPTIONS = {
  * idle timeout.
  */
 export class RealNetwork implements Network {
-  async bindDatagrams(address: string, handlers: DatagramHandlers, { answers = false, maxBytes = REQUEST_MAX_BYTES } = {}): Promise<DatagramSocket> {
+  async bindDatagrams(
+    address: string,
+    handlers: DatagramHandlers,
+    { answers = false, maxBytes = REQUEST_MAX_BYTES } = {},
+  ): Promise<DatagramSocket> {
     const { host, port } = parseAddress(address);
-    const calls = answers && port > 0 && ["0.0.0.0", "::"].includes(host) ? await loadSystemCalls() : undefined;
-    return calls === undefined ? bindDatagrams(address, handlers) : bindReplySocket(calls, address, { handlers, maxBytes });
+    const calls =
+      answers && port > 0 && ["0.0.0.0", "::"].includes(host) ? await loadSystemCalls() : undefined;
+    return calls === undefined
+      ? bindDatagrams(address, handlers)
+      : bindReplySocket(calls, address, { handlers, maxBytes });
   }
 
   async resolve(host: string): Promise<readonly string[]> {
     try {
       return await systemResolver.lookUp(host);
     } catch (error) {
-      throw new KvorumError("unavailable", `Cannot resolve "${host}": ${getErrorMessage(error)}`, { cause: error });
+      throw new KvorumError("unavailable", `Cannot resolve "${host}": ${getErrorMessage(error)}`, {
+        cause: error,
+      });
     }
   }
 
@@ -47,13 +63,23 @@ export class RealNetwork implements Network {
     const controller = new AbortController();
     onCancel?.(() => controller.abort(new Error("given up")));
     try {
-      return attach(await connectTo(host, port, { timeoutMs, signal: controller.signal, socket: SOCKET_OPTIONS }), handlers);
+      return attach(
+        await connectTo(host, port, {
+          timeoutMs,
+          signal: controller.signal,
+          socket: SOCKET_OPTIONS,
+        }),
+        handlers,
+      );
     } catch (error) {
       throw new ConnectError(address, error);
     }
   }
 
-  listen(address: string, onConnection: (connection: Connection) => ConnectionHandlers): Promise<Listener> {
+  listen(
+    address: string,
+    onConnection: (connection: Connection) => ConnectionHandlers,
+  ): Promise<Listener> {
     const { host, port } = parseAddress(address);
     return this.listenAt({ host, port, backlog: LISTEN_BACKLOG }, address, onConnection);
   }
@@ -62,7 +88,11 @@ export class RealNetwork implements Network {
    * Listens on `target`, which is an address or a listening server whose handle is taken over.
    * `address` is only used in error messages.
    */
-  protected listenAt(target: net.ListenOptions | net.Server, address: string, onConnection: (connection: Connection) => ConnectionHandlers): Promise<Listener> {
+  protected listenAt(
+    target: net.ListenOptions | net.Server,
+    address: string,
+    onConnection: (connection: Connection) => ConnectionHandlers,
+  ): Promise<Listener> {
     return new Promise((resolve, reject) => {
       const open = new Set<net.Socket>();
       const server = net.createServer({ ...SOCKET_OPTIONS, allowHalfOpen: true }, (socket) => {
@@ -71,7 +101,11 @@ export class RealNetwork implements Network {
         attach(socket, onConnection);
       });
       server.once("error", (error) => {
-        reject(new KvorumError("unavailable", `Cannot listen on ${address}: ${getErrorMessage(error)}`, { cause: error }));
+        reject(
+          new KvorumError("unavailable", `Cannot listen on ${address}: ${getErrorMessage(error)}`, {
+            cause: error,
+          }),
+        );
       });
       server.listen(target, () => {
         server.removeAllListeners("error");
@@ -89,7 +123,10 @@ class RealListener implements Listener {
 
   constructor(server: net.Server, open: ReadonlySet<net.Socket>) {
     const bound = server.address();
-    this.address = typeof bound === "object" && bound !== null ? formatAddress(bound.address, bound.port) : "?:0";
+    this.address =
+      typeof bound === "object" && bound !== null
+        ? formatAddress(bound.address, bound.port)
+        : "?:0";
     this.#server = server;
     this.#open = open;
   }
@@ -102,7 +139,10 @@ class RealListener implements Listener {
   }
 }
 
-function attach(socket: net.Socket, handlersFor: (connection: Connection) => ConnectionHandlers): Connection {
+function attach(
+  socket: net.Socket,
+  handlersFor: (connection: Connection) => ConnectionHandlers,
+): Connection {
   keepAlive(socket);
   const connection = new SocketConnection(socket);
   connection.open(handlersFor(connection));

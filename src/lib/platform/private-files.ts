@@ -1,6 +1,6 @@
 import { chmod, chown, lstat, mkdir, open, rm, rmdir, stat, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { KvorumError, getErrorMessage } from "../util/errors.ts";
+import { getErrorMessage, KvorumError } from "../util/errors.ts";
 import type { PrivateFiles } from "./host-interfaces.ts";
 
 /** Linux `statfs` types of the in-memory file systems tmpfs and ramfs. */
@@ -15,11 +15,18 @@ interface Owner {
 
 /** Writes local files with a specific owner and mode. */
 export class RealPrivateFiles implements PrivateFiles {
-  readonly fixedOwner = process.getuid?.() === 0 ? undefined : { uid: process.getuid?.() ?? -1, gid: process.getgid?.() ?? -1 };
+  readonly fixedOwner =
+    process.getuid?.() === 0
+      ? undefined
+      : { uid: process.getuid?.() ?? -1, gid: process.getgid?.() ?? -1 };
 
   async memoryFolder(name: string): Promise<string | undefined> {
     const uid = process.getuid?.() ?? 0;
-    for (const parent of [process.env["XDG_RUNTIME_DIR"], uid === 0 ? "/run" : undefined, "/dev/shm"]) {
+    for (const parent of [
+      process.env["XDG_RUNTIME_DIR"],
+      uid === 0 ? "/run" : undefined,
+      "/dev/shm",
+    ]) {
       if (parent === undefined || parent === "" || !(await isInMemory(parent))) continue;
       const directory = join(parent, name);
       try {
@@ -45,7 +52,11 @@ export class RealPrivateFiles implements PrivateFiles {
     });
   }
 
-  async write(path: string, content: Uint8Array, { mode, ...owner }: Owner & { readonly mode: number }): Promise<void> {
+  async write(
+    path: string,
+    content: Uint8Array,
+    { mode, ...owner }: Owner & { readonly mode: number },
+  ): Promise<void> {
     await withDiskError(path, async () => {
       await mkdir(dirname(path), { recursive: true, mode: TRAVERSE_ONLY_MODE });
       // Without root, a read-only file from an earlier attempt cannot be opened for writing.
@@ -74,13 +85,16 @@ async function isInMemory(directory: string): Promise<boolean> {
 /** Changes the owner only if it differs, because `chown` needs privileges. */
 async function ensureOwner(path: string, { uid, gid }: Owner): Promise<void> {
   const now = await stat(path);
-  if ((uid !== -1 && uid !== now.uid) || (gid !== -1 && gid !== now.gid)) await chown(path, uid, gid);
+  if ((uid !== -1 && uid !== now.uid) || (gid !== -1 && gid !== now.gid))
+    await chown(path, uid, gid);
 }
 
 async function withDiskError(path: string, run: () => Promise<void>): Promise<void> {
   try {
     await run();
   } catch (error) {
-    throw new KvorumError("disk", `Cannot write "${path}": ${getErrorMessage(error)}`, { cause: error });
+    throw new KvorumError("disk", `Cannot write "${path}": ${getErrorMessage(error)}`, {
+      cause: error,
+    });
   }
 }

@@ -1,7 +1,7 @@
 import { execFile } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { promisify } from "node:util";
-import { KvorumError, getErrorMessage } from "../util/errors.ts";
+import { getErrorMessage, KvorumError } from "../util/errors.ts";
 import type { Account, ProcessContext, ProcessRestrictions } from "./host-interfaces.ts";
 
 /** The search path for programs when PATH is not set. */
@@ -24,11 +24,19 @@ export interface Launch {
  * The variables travel as the values of E0, E1, ... and are unpacked in the last step. They cannot
  * affect the privileged steps (PATH, LD_PRELOAD), no shell filters them, and `ps` cannot see them.
  */
-export async function buildLaunch(command: readonly string[], env: Readonly<Record<string, string>>, context: ProcessContext): Promise<Launch> {
-  const packed = Object.fromEntries(Object.entries(env).map(([name, value], index) => [`E${index}`, `${name}=${value}`]));
+export async function buildLaunch(
+  command: readonly string[],
+  env: Readonly<Record<string, string>>,
+  context: ProcessContext,
+): Promise<Launch> {
+  const packed = Object.fromEntries(
+    Object.entries(env).map(([name, value], index) => [`E${index}`, `${name}=${value}`]),
+  );
   const references = Object.keys(packed).map((name) => `"\${${name}}"`);
   const unpack = ["-i", "--", ...references].join(" ");
-  const withEnv = (await supportsSplitString()) ? [ENV, "-S", unpack] : ["/bin/sh", "-c", `exec ${ENV} ${unpack} "$@"`, "sh"];
+  const withEnv = (await supportsSplitString())
+    ? [ENV, "-S", unpack]
+    : ["/bin/sh", "-c", `exec ${ENV} ${unpack} "$@"`, "sh"];
   const restrict = [...ulimitPrefix(context.restrictions), ...privilegePrefix(context)];
   if (context.restrictions !== undefined) await checkPrefix(restrict);
   // env(1) would take a program whose path contains "=" for another variable.
@@ -49,7 +57,9 @@ let ambient: bigint | undefined;
 /** Returns the administrative capabilities that a child of a non-root agent would inherit. */
 function ambientAdminCapabilities(): bigint {
   if (ambient === undefined) {
-    const status = existsSync("/proc/self/status") ? readFileSync("/proc/self/status", "latin1") : "";
+    const status = existsSync("/proc/self/status")
+      ? readFileSync("/proc/self/status", "latin1")
+      : "";
     const [, mask = "0"] = /^CapAmb:\s*([0-9a-f]+)$/m.exec(status) ?? [];
     ambient = BigInt(`0x${mask}`) & ADMIN_CAPABILITIES;
   }
@@ -57,43 +67,69 @@ function ambientAdminCapabilities(): bigint {
 }
 
 function privilegePrefix({ user, restrictions }: Partial<ProcessContext>): readonly string[] {
-  const options = process.getuid?.() === 0 ? rootOptions(user, restrictions) : unprivilegedOptions(user, restrictions);
+  const options =
+    process.getuid?.() === 0
+      ? rootOptions(user, restrictions)
+      : unprivilegedOptions(user, restrictions);
   return options.length === 0 ? [] : [findTool("setpriv"), ...options, "--"];
 }
 
-function rootOptions(user: Account | undefined, restrictions: ProcessRestrictions | undefined): readonly string[] {
+function rootOptions(
+  user: Account | undefined,
+  restrictions: ProcessRestrictions | undefined,
+): readonly string[] {
   const added = capabilityNames(restrictions?.capabilityAdd);
   const dropped = capabilityNames(restrictions?.capabilityDrop);
   const options: string[] = [];
   if (user !== undefined) {
-    const groups = user.groups.length === 0 ? "--clear-groups" : `--groups=${user.groups.join(",")}`;
+    const groups =
+      user.groups.length === 0 ? "--clear-groups" : `--groups=${user.groups.join(",")}`;
     options.push(`--reuid=${user.uid}`, `--regid=${user.gid}`, groups);
   }
   // As in Docker, a capability that is named overrides ALL in the other list.
-  const changes = [...dropped.map((name) => `-${name}`), ...added.filter((name) => name !== "all").map((name) => `+${name}`)];
+  const changes = [
+    ...dropped.map((name) => `-${name}`),
+    ...added.filter((name) => name !== "all").map((name) => `+${name}`),
+  ];
   if (dropped.length > 0) options.push(`--bounding-set=${changes.join(",")}`);
   // Root gets the whole bounding set. Another user only gets ambient capabilities.
   const granted = user === undefined || user.uid === 0 ? [] : added.map((name) => `+${name}`);
-  if (dropped.length + granted.length > 0) options.push(`--inh-caps=${["-all", ...granted].join(",")}`);
+  if (dropped.length + granted.length > 0)
+    options.push(`--inh-caps=${["-all", ...granted].join(",")}`);
   if (granted.length > 0) options.push(`--ambient-caps=${granted.join(",")}`);
   return options;
 }
 
-function unprivilegedOptions(user: Account | undefined, restrictions: ProcessRestrictions | undefined): readonly string[] {
+function unprivilegedOptions(
+  user: Account | undefined,
+  restrictions: ProcessRestrictions | undefined,
+): readonly string[] {
   const uid = process.getuid?.();
   const ownGroups = [process.getgid?.(), ...(process.getgroups?.() ?? [])];
   if (user !== undefined && (user.uid !== uid || user.gid !== process.getgid?.())) {
-    throw new KvorumError("unavailable", `Only root can run a program as user ${user.name}; this agent runs as user ${uid}`);
+    throw new KvorumError(
+      "unavailable",
+      `Only root can run a program as user ${user.name}; this agent runs as user ${uid}`,
+    );
   }
   const missingGroup = user?.groups.find((gid) => !ownGroups.includes(gid));
   if (missingGroup !== undefined) {
-    throw new KvorumError("unavailable", `Only root can add group ${missingGroup} to a process; this agent runs as user ${uid}`);
+    throw new KvorumError(
+      "unavailable",
+      `Only root can add group ${missingGroup} to a process; this agent runs as user ${uid}`,
+    );
   }
   if ((restrictions?.capabilityAdd.length ?? 0) > 0) {
-    throw new KvorumError("unavailable", `Only root can add capabilities to a process; this agent runs as user ${uid}`);
+    throw new KvorumError(
+      "unavailable",
+      `Only root can add capabilities to a process; this agent runs as user ${uid}`,
+    );
   }
   const dropped = capabilityNames(restrictions?.capabilityDrop);
-  const removed = [...dropped, ...(ambientAdminCapabilities() === 0n ? [] : ["net_admin", "sys_admin"])];
+  const removed = [
+    ...dropped,
+    ...(ambientAdminCapabilities() === 0n ? [] : ["net_admin", "sys_admin"]),
+  ];
   return [
     ...(removed.length === 0 ? [] : [`--inh-caps=${removed.map((name) => `-${name}`).join(",")}`]),
     // Only root can shrink the bounding set. This keeps setuid programs from gaining privileges.
@@ -108,7 +144,9 @@ function capabilityNames(names: readonly string[] = []): readonly string[] {
 
 function ulimitPrefix(restrictions: ProcessRestrictions | undefined): readonly string[] {
   const format = (value: number): string => (value < 0 ? "unlimited" : String(value));
-  const options = (restrictions?.ulimits ?? []).map(({ name, soft, hard }) => `--${name}=${format(soft)}:${format(hard)}`);
+  const options = (restrictions?.ulimits ?? []).map(
+    ({ name, soft, hard }) => `--${name}=${format(soft)}:${format(hard)}`,
+  );
   return options.length === 0 ? [] : [findTool("prlimit"), ...options, "--"];
 }
 
@@ -119,13 +157,23 @@ async function checkPrefix([program, ...args]: readonly string[]): Promise<void>
     await promisify(execFile)(program, [...args, "/bin/sh", "-c", ":"], { env: {} });
   } catch (error) {
     const stderr = error instanceof Error && "stderr" in error ? String(error.stderr).trim() : "";
-    throw new KvorumError("unavailable", `Cannot apply the task's ulimits and capabilities: ${stderr || getErrorMessage(error)}`, { cause: error });
+    throw new KvorumError(
+      "unavailable",
+      `Cannot apply the task's ulimits and capabilities: ${stderr || getErrorMessage(error)}`,
+      { cause: error },
+    );
   }
 }
 
 function findTool(name: string): string {
-  const path = ["/usr/bin", "/bin"].map((directory) => `${directory}/${name}`).find((candidate) => existsSync(candidate));
-  if (path === undefined) throw new KvorumError("unavailable", `Cannot apply the settings of the process: ${name} is not installed in /usr/bin or /bin`);
+  const path = ["/usr/bin", "/bin"]
+    .map((directory) => `${directory}/${name}`)
+    .find((candidate) => existsSync(candidate));
+  if (path === undefined)
+    throw new KvorumError(
+      "unavailable",
+      `Cannot apply the settings of the process: ${name} is not installed in /usr/bin or /bin`,
+    );
   return path;
 }
 
@@ -133,6 +181,8 @@ let splitString: Promise<boolean> | undefined;
 
 /** Reports whether env(1) has the -S option. BusyBox and coreutils before 8.30 do not. */
 function supportsSplitString(): Promise<boolean> {
-  splitString ??= new Promise((resolve) => execFile(ENV, ["-S", "-i -- A=1"], { env: {} }, (error) => resolve(error === null)));
+  splitString ??= new Promise((resolve) =>
+    execFile(ENV, ["-S", "-i -- A=1"], { env: {} }, (error) => resolve(error === null)),
+  );
   return splitString;
 }

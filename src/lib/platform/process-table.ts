@@ -66,7 +66,9 @@ async function readEntry(pid: number): Promise<ProcessEntry | undefined> {
 }
 
 /** Parses /proc/PID/stat (proc(5)). Returns `undefined` for exited processes and kernel threads. */
-async function readStat(pid: number): Promise<Pick<ProcessEntry, "parent" | "session"> | undefined> {
+async function readStat(
+  pid: number,
+): Promise<Pick<ProcessEntry, "parent" | "session"> | undefined> {
   const text = await readProc(pid, "stat");
   if (text === "") return undefined;
   const fields = text.slice(text.lastIndexOf(")") + 2).split(" ");
@@ -74,7 +76,9 @@ async function readStat(pid: number): Promise<Pick<ProcessEntry, "parent" | "ses
   const isKernelThread = (Number(flags) & 0x200000) !== 0;
   // A process whose first thread has exited is shown as a zombie while its other threads run.
   const hasExited = (state === "Z" || state === "X") && Number(fields[17]) <= 1;
-  return isKernelThread || hasExited ? undefined : { parent: Number(parent), session: Number(session) };
+  return isKernelThread || hasExited
+    ? undefined
+    : { parent: Number(parent), session: Number(session) };
 }
 
 async function readProc(pid: number, name: string): Promise<string> {
@@ -82,19 +86,24 @@ async function readProc(pid: number, name: string): Promise<string> {
     return await readFile(`/proc/${pid}/${name}`, "latin1");
   } catch (error) {
     // Running out of file descriptors must not look like a process that has exited.
-    if (getSystemErrorCode(error) === "EMFILE" || getSystemErrorCode(error) === "ENFILE") throw error;
+    if (getSystemErrorCode(error) === "EMFILE" || getSystemErrorCode(error) === "ENFILE")
+      throw error;
     return "";
   }
 }
 
 async function scanWithPs(): Promise<readonly ProcessEntry[]> {
   const columns = ["pid=", "ppid=", "pgid=", "stat="].flatMap((column) => ["-o", column]);
-  const { stdout } = await promisify(execFile)("/bin/ps", ["-A", ...columns], { maxBuffer: 1 << 26 });
-  return [...stdout.matchAll(/^\s*(\d+)\s+(\d+)\s+(\d+)\s+[^Z\s]/gm)].map(([, pid, parent, group]) => ({
-    pid: Number(pid),
-    parent: Number(parent),
-    session: Number(group),
-    lockLimit: "",
-    taskId: "",
-  }));
+  const { stdout } = await promisify(execFile)("/bin/ps", ["-A", ...columns], {
+    maxBuffer: 1 << 26,
+  });
+  return [...stdout.matchAll(/^\s*(\d+)\s+(\d+)\s+(\d+)\s+[^Z\s]/gm)].map(
+    ([, pid, parent, group]) => ({
+      pid: Number(pid),
+      parent: Number(parent),
+      session: Number(group),
+      lockLimit: "",
+      taskId: "",
+    }),
+  );
 }

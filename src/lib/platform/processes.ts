@@ -2,12 +2,12 @@ import { spawn } from "node:child_process";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { KvorumError, getErrorMessage } from "../util/errors.ts";
+import { getErrorMessage, KvorumError } from "../util/errors.ts";
 import { selectShell } from "../util/shell.ts";
 import { getSystemErrorCode, Timer } from "./dial/index.ts";
 import { requireInPath } from "./executable.ts";
-import { PROCESS_GRACE_MS, PROCESS_LINGER_MS } from "./limits.ts";
 import type { Processes, ProcessRequest, ProcessResult } from "./host-interfaces.ts";
+import { PROCESS_GRACE_MS, PROCESS_LINGER_MS } from "./limits.ts";
 import { buildLaunch, type Launch, withoutAdminCapabilities } from "./process-launch.ts";
 import { TailBuffer } from "./tail-buffer.ts";
 
@@ -30,9 +30,14 @@ export class RealProcesses implements Processes {
     const { stdin, timeoutMs, keepBytes, signal, onOutput, place, separateStderr } = request;
     const { argv, env } = await prepareLaunch(request);
     const [program = "", ...args] = argv;
-    const spawnOptions = place === undefined ? { env: { ...process.env, ...env } } : { env, cwd: place.workingFolder };
+    const spawnOptions =
+      place === undefined ? { env: { ...process.env, ...env } } : { env, cwd: place.workingFolder };
     return new Promise((resolve, reject) => {
-      const child = spawn(program, args, { detached: true, stdio: ["pipe", "pipe", "pipe"], ...spawnOptions });
+      const child = spawn(program, args, {
+        detached: true,
+        stdio: ["pipe", "pipe", "pipe"],
+        ...spawnOptions,
+      });
       const output = new TailBuffer(keepBytes);
       const stderr = separateStderr === true ? new TailBuffer(keepBytes) : undefined;
       const onChunk = (chunk: Buffer): void => {
@@ -58,28 +63,48 @@ export class RealProcesses implements Processes {
       const timer = timeoutMs === undefined ? undefined : new Timer(timeoutMs, late);
       const abortListener = terminateOnAbort(signal, () => child.pid, kill);
       child.stdout.on("data", onChunk);
-      child.stderr.on("data", stderr === undefined ? onChunk : (chunk: Buffer) => stderr.add(chunk));
+      child.stderr.on(
+        "data",
+        stderr === undefined ? onChunk : (chunk: Buffer) => stderr.add(chunk),
+      );
       child.stdin.on("error", () => undefined); // The program is not required to read its input.
       child.stdin.end(stdin);
       child.on("error", (error) => {
         timer?.[Symbol.dispose]();
         abortListener[Symbol.dispose]();
-        reject(new KvorumError("unavailable", `fork/exec ${program}: ${describeSpawnError(error)}`, { cause: error }));
+        reject(
+          new KvorumError("unavailable", `fork/exec ${program}: ${describeSpawnError(error)}`, {
+            cause: error,
+          }),
+        );
       });
       // Background children may keep the pipes open. Leave them running, and wait for them only if
       // the caller streams the output. After a stall, timers run before pending I/O; setImmediate
       // lets the pipes be read first.
-      if (onOutput === undefined) child.on("exit", () => setTimeout(() => setImmediate(closePipes), PROCESS_LINGER_MS).unref());
+      if (onOutput === undefined)
+        child.on("exit", () =>
+          setTimeout(() => setImmediate(closePipes), PROCESS_LINGER_MS).unref(),
+        );
       child.on("close", (code) => {
         timer?.[Symbol.dispose]();
         abortListener[Symbol.dispose]();
-        resolve({ exitCode: code ?? undefined, output: output.take(), timedOut, ...(stderr && { stderr: stderr.take() }) });
+        resolve({
+          exitCode: code ?? undefined,
+          output: output.take(),
+          timedOut,
+          ...(stderr && { stderr: stderr.take() }),
+        });
       });
     });
   }
 }
 
-async function prepareLaunch({ command, env = {}, place, privileged }: ProcessRequest): Promise<Launch> {
+async function prepareLaunch({
+  command,
+  env = {},
+  place,
+  privileged,
+}: ProcessRequest): Promise<Launch> {
   await requireInPath(command[0] ?? "", (place === undefined ? process.env : env)["PATH"] ?? "");
   if (place !== undefined) return buildLaunch(command, env, place);
   return { argv: privileged === true ? command : withoutAdminCapabilities(command), env };
@@ -89,7 +114,11 @@ async function prepareLaunch({ command, env = {}, place, privileged }: ProcessRe
  * Stops a process group when `signal` aborts: sends SIGTERM, then calls `kill` after the grace
  * period.
  */
-function terminateOnAbort(signal: AbortSignal | undefined, pid: () => number | undefined, kill: () => void): Disposable {
+function terminateOnAbort(
+  signal: AbortSignal | undefined,
+  pid: () => number | undefined,
+  kill: () => void,
+): Disposable {
   let late: NodeJS.Timeout | undefined;
   const end = (): void => {
     const group = pid();

@@ -10,7 +10,11 @@ export class RealProfiler implements Profiler {
   #busy = false;
 
   async processor(ms: number, onCancel: (cancel: () => void) => void): Promise<string> {
-    if (this.#busy) throw new KvorumError("internal", "Could not enable CPU profiling: cpu profiling already in use");
+    if (this.#busy)
+      throw new KvorumError(
+        "internal",
+        "Could not enable CPU profiling: cpu profiling already in use",
+      );
     this.#busy = true;
     const session = new Session();
     try {
@@ -33,13 +37,24 @@ export class RealProfiler implements Profiler {
   }
 
   memory(): string {
-    const spaces = getHeapSpaceStatistics().map(({ space_name: name, space_size: size, space_used_size: used, physical_space_size: physical }) => ({
-      Name: name,
-      SizeBytes: size,
-      UsedBytes: used,
-      PhysicalBytes: physical,
-    }));
-    return writeJson({ Process: { ...process.memoryUsage() }, Heap: { ...getHeapStatistics() }, Spaces: spaces });
+    const spaces = getHeapSpaceStatistics().map(
+      ({
+        space_name: name,
+        space_size: size,
+        space_used_size: used,
+        physical_space_size: physical,
+      }) => ({
+        Name: name,
+        SizeBytes: size,
+        UsedBytes: used,
+        PhysicalBytes: physical,
+      }),
+    );
+    return writeJson({
+      Process: { ...process.memoryUsage() },
+      Heap: { ...getHeapStatistics() },
+      Spaces: spaces,
+    });
   }
 
   waits(): string {

@@ -1,4 +1,11 @@
-import { Counter, Gauge, type MetricObjectWithValues, type MetricValue, Registry, Summary } from "prom-client";
+import {
+  Counter,
+  Gauge,
+  type MetricObjectWithValues,
+  type MetricValue,
+  Registry,
+  Summary,
+} from "prom-client";
 import { unreachable } from "../util/assert.ts";
 import { CounterSeries, GaugeSeries, HistogramSeries, type MetricFamily } from "./metric-series.ts";
 
@@ -6,16 +13,24 @@ import { CounterSeries, GaugeSeries, HistogramSeries, type MetricFamily } from "
  * Formats metrics as Prometheus text. The registry is built per scrape, so that recording a value
  * costs only an addition.
  */
-export async function formatPrometheusText(families: Iterable<MetricFamily>): Promise<{ readonly contentType: string; readonly text: string }> {
+export async function formatPrometheusText(
+  families: Iterable<MetricFamily>,
+): Promise<{ readonly contentType: string; readonly text: string }> {
   const registry = new Registry();
   for (const { kind, name, help, series: all } of families) {
     const series = all.filter(({ muted }) => !muted);
     if (series.length === 0) continue;
-    const options = { name, help, labelNames: [...new Set(series.flatMap(({ labels }) => Object.keys(labels)))], registers: [registry] };
+    const options = {
+      name,
+      help,
+      labelNames: [...new Set(series.flatMap(({ labels }) => Object.keys(labels)))],
+      registers: [registry],
+    };
     switch (kind) {
       case "counter": {
         const counter = new Counter(options);
-        for (const one of series) if (one instanceof CounterSeries) counter.inc(one.labels, one.total);
+        for (const one of series)
+          if (one instanceof CounterSeries) counter.inc(one.labels, one.total);
         break;
       }
       case "gauge": {
@@ -24,7 +39,9 @@ export async function formatPrometheusText(families: Iterable<MetricFamily>): Pr
         break;
       }
       case "histogram":
-        new PrecomputedSummary(options).values = series.flatMap((one) => (one instanceof HistogramSeries ? one.summary.toMetricValues(name) : []));
+        new PrecomputedSummary(options).values = series.flatMap((one) =>
+          one instanceof HistogramSeries ? one.summary.toMetricValues(name) : [],
+        );
         break;
       default:
         unreachable(kind);

@@ -1,7 +1,7 @@
 import { randomBytes, randomFillSync } from "node:crypto";
 import { assert } from "../util/assert.ts";
-import { RANDOM_POOL_BYTES } from "./limits.ts";
 import type { Random } from "./interfaces.ts";
+import { RANDOM_POOL_BYTES } from "./limits.ts";
 
 const MAX_WORD = 2 ** 48;
 const WORD_BYTES = 6;
@@ -12,7 +12,10 @@ export class SystemRandom implements Random {
   #used = RANDOM_POOL_BYTES;
 
   int(below: number): number {
-    assert(Number.isSafeInteger(below) && below > 0 && below <= MAX_WORD, "the upper bound must be an integer from 1 to 2^48");
+    assert(
+      Number.isSafeInteger(below) && below > 0 && below <= MAX_WORD,
+      "the upper bound must be an integer from 1 to 2^48",
+    );
     // Reject values from this limit upward to avoid modulo bias.
     const unbiasedLimit = MAX_WORD - (MAX_WORD % below);
     for (;;) {
@@ -22,7 +25,9 @@ export class SystemRandom implements Random {
   }
 
   bytes(count: number): Uint8Array {
-    return count > RANDOM_POOL_BYTES / 4 ? new Uint8Array(randomBytes(count)) : new Uint8Array(this.#pool.subarray(this.#reserve(count), this.#used));
+    return count > RANDOM_POOL_BYTES / 4
+      ? new Uint8Array(randomBytes(count))
+      : new Uint8Array(this.#pool.subarray(this.#reserve(count), this.#used));
   }
 
   /** Reserves `count` unused bytes, refilling the pool if necessary, and returns their offset. */

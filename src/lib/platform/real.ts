@@ -1,24 +1,17 @@
 import type { Scope } from "../util/scope.ts";
 import { RealAccounts } from "./accounts.ts";
 import { formatAuditRecord } from "./audit-format.ts";
+import { RealCgroups } from "./cgroups.ts";
 import { realClock } from "./clock.ts";
 import { RealDetachedProcesses } from "./detached.ts";
 import { RealFiles } from "./files.ts";
 import { RealGrowingFiles } from "./growing-files.ts";
-import { RealCgroups } from "./cgroups.ts";
-import { RealLogHub } from "./log.ts";
-import { formatLogJson, formatLogLine } from "./log-format.ts";
-import { LoopLagProbe } from "./loop-lag.ts";
-import { RealMachine } from "./machine.ts";
-import { MetricFilter, type MetricRules } from "./metric-filter.ts";
-import { RealMetrics } from "./metrics.ts";
-import { RealNetwork } from "./network.ts";
 import type {
   Accounts,
+  Cgroups,
   DetachedProcesses,
   GrowingFiles,
   GrpcClient,
-  Cgroups,
   Machine,
   PrivateFiles,
   Processes,
@@ -26,6 +19,13 @@ import type {
   WebClient,
 } from "./host-interfaces.ts";
 import type { LogLevel, LoopLag, MetricsView, Platform, Signals } from "./interfaces.ts";
+import { RealLogHub } from "./log.ts";
+import { formatLogJson, formatLogLine } from "./log-format.ts";
+import { LoopLagProbe } from "./loop-lag.ts";
+import { RealMachine } from "./machine.ts";
+import { MetricFilter, type MetricRules } from "./metric-filter.ts";
+import { RealMetrics } from "./metrics.ts";
+import { RealNetwork } from "./network.ts";
 import { RealPrivateFiles } from "./private-files.ts";
 import { RealProcesses } from "./processes.ts";
 import { RealProfiler } from "./profiler.ts";
@@ -85,19 +85,45 @@ export interface RealPlatform extends Platform {
 export function createRealPlatform(scope: Scope, options: RealPlatformOptions): RealPlatform {
   const log = new RealLogHub(realClock, "agent");
   const format = options.log.json === true ? formatLogJson : formatLogLine;
-  const listen = (level: LogLevel): Disposable => log.listen(level, (line) => options.log.write(`${format(line)}\n`, line.level));
+  const listen = (level: LogLevel): Disposable =>
+    log.listen(level, (line) => options.log.write(`${format(line)}\n`, line.level));
   let printing = listen(options.log.level);
   scope.defer(() => printing[Symbol.dispose]());
 
-  const metrics = new RealMetrics({ clock: realClock, prefix: options.metrics?.prefix ?? "consul", hostName: options.metrics?.hostName });
+  const metrics = new RealMetrics({
+    clock: realClock,
+    prefix: options.metrics?.prefix ?? "consul",
+    hostName: options.metrics?.hostName,
+  });
   if (options.metrics?.rules !== undefined) metrics.filter(new MetricFilter(options.metrics.rules));
   scope.use(declareRuntimeMetrics(metrics));
   const network = new RealNetwork();
-  const loopLag = scope.use(new LoopLagProbe(metrics.histogram("runtime.loop_lag", "Event-loop lag in milliseconds")));
+  const loopLag = scope.use(
+    new LoopLagProbe(metrics.histogram("runtime.loop_lag", "Event-loop lag in milliseconds")),
+  );
   const { targets } = options.metrics ?? {};
-  if (targets !== undefined && [targets.statsdAddress, targets.dogstatsdAddress, targets.statsiteAddress].some((address) => address !== "")) {
-    const style = { prefix: options.metrics?.prefix ?? "consul", hostName: options.metrics?.hostName };
-    metrics.setSink(scope.use(new TelemetryExporter({ targets, style, network, clock: realClock, logger: log.logger.named("telemetry"), metrics })));
+  if (
+    targets !== undefined &&
+    [targets.statsdAddress, targets.dogstatsdAddress, targets.statsiteAddress].some(
+      (address) => address !== "",
+    )
+  ) {
+    const style = {
+      prefix: options.metrics?.prefix ?? "consul",
+      hostName: options.metrics?.hostName,
+    };
+    metrics.setSink(
+      scope.use(
+        new TelemetryExporter({
+          targets,
+          style,
+          network,
+          clock: realClock,
+          logger: log.logger.named("telemetry"),
+          metrics,
+        }),
+      ),
+    );
   }
   const { audit } = options;
   return {

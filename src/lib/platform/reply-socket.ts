@@ -1,6 +1,7 @@
 import { isIPv6 } from "node:net";
 import { KvorumError } from "../util/errors.ts";
 import { formatAddress, parseAddress } from "./dial/index.ts";
+import type { DatagramHandlers, DatagramPeer, DatagramSocket } from "./interfaces.ts";
 import { DATAGRAM_RECEIVE_BYTES } from "./limits.ts";
 import {
   AF_INET,
@@ -15,7 +16,6 @@ import {
   SOCK_NONBLOCK_CLOEXEC,
   SOL_SOCKET,
 } from "./linux.ts";
-import type { DatagramHandlers, DatagramSocket, DatagramPeer } from "./interfaces.ts";
 import type { NativeMemory, SystemCalls } from "./system-calls.ts";
 
 /** Maximum number of datagrams per system call. */
@@ -42,17 +42,29 @@ export interface ReplySocketOptions {
  * Binds a UDP socket on a wildcard address that replies from the address each request was sent to
  * (RFC 2181 §4). This needs IP_PKTINFO (ip(7)), which Node does not expose. Throws `unavailable`.
  */
-export function bindReplySocket(calls: SystemCalls, address: string, options: ReplySocketOptions): DatagramSocket {
+export function bindReplySocket(
+  calls: SystemCalls,
+  address: string,
+  options: ReplySocketOptions,
+): DatagramSocket {
   const { host, port } = parseAddress(address);
   const isV6 = isIPv6(host);
   const fail = (): never => {
-    throw new KvorumError("unavailable", `Cannot bind to ${address}: bind ${calls.lastError()} ${address}`);
+    throw new KvorumError(
+      "unavailable",
+      `Cannot bind to ${address}: bind ${calls.lastError()} ${address}`,
+    );
   };
   const fd = calls.socket(isV6 ? AF_INET6 : AF_INET, SOCK_DGRAM | SOCK_NONBLOCK_CLOEXEC, 0);
   if (fd < 0) return fail();
-  const set = (level: number, name: number, value: number): number => calls.setsockopt(fd, level, name, new Uint8Array(Int32Array.of(value).buffer), 4);
+  const set = (level: number, name: number, value: number): number =>
+    calls.setsockopt(fd, level, name, new Uint8Array(Int32Array.of(value).buffer), 4);
   set(SOL_SOCKET, SO_RCVBUF, DATAGRAM_RECEIVE_BYTES);
-  const packetInfoResult = set(isV6 ? IPPROTO_IPV6 : IPPROTO_IP, isV6 ? IPV6_RECVPKTINFO : IP_PKTINFO, 1);
+  const packetInfoResult = set(
+    isV6 ? IPPROTO_IPV6 : IPPROTO_IP,
+    isV6 ? IPV6_RECVPKTINFO : IP_PKTINFO,
+    1,
+  );
   const name = Buffer.alloc(isV6 ? 28 : 16);
   name.writeUInt16LE(isV6 ? AF_INET6 : AF_INET, 0);
   name.writeUInt16BE(port, 2);
@@ -77,7 +89,11 @@ class ReplySocket implements DatagramSocket {
   readonly #watch: { close(): void };
   #open = true;
 
-  constructor(calls: SystemCalls, fd: number, { address, handlers, maxBytes }: ReplySocketOptions & { readonly address: string }) {
+  constructor(
+    calls: SystemCalls,
+    fd: number,
+    { address, handlers, maxBytes }: ReplySocketOptions & { readonly address: string },
+  ) {
     this.address = address;
     this.#calls = calls;
     this.#fd = fd;
@@ -91,15 +107,28 @@ class ReplySocket implements DatagramSocket {
   #receive(): void {
     if (!this.#open) return;
     this.#incoming.reset();
-    const count = this.#calls.recvmmsg(this.#fd, this.#incoming.address, BATCH, MSG_DONTWAIT_NOSIGNAL, null);
-    for (let at = 0; at < count; at++) this.#handlers.onMessage(this.#incoming.data(at), this.#incoming.from(at));
+    const count = this.#calls.recvmmsg(
+      this.#fd,
+      this.#incoming.address,
+      BATCH,
+      MSG_DONTWAIT_NOSIGNAL,
+      null,
+    );
+    for (let at = 0; at < count; at++)
+      this.#handlers.onMessage(this.#incoming.data(at), this.#incoming.from(at));
     this.#flush();
   }
 
   send(bytes: Uint8Array, to: DatagramPeer): void {
     if (!this.#open) return;
     if (!isPacketSource(to) || bytes.length > SEND_BUFFER_BYTES) {
-      this.#handlers.onSendFailed(to, new KvorumError("unavailable", `Cannot send to ${formatAddress(to.host, to.port)}: no request was received from that address`));
+      this.#handlers.onSendFailed(
+        to,
+        new KvorumError(
+          "unavailable",
+          `Cannot send to ${formatAddress(to.host, to.port)}: no request was received from that address`,
+        ),
+      );
       return;
     }
     this.#outgoing.put(this.#waiting.length, bytes, to);
@@ -111,11 +140,22 @@ class ReplySocket implements DatagramSocket {
   #flush(): void {
     let first = 0;
     while (this.#open && first < this.#waiting.length) {
-      const sent = this.#calls.sendmmsg(this.#fd, this.#outgoing.address + BigInt(first * HEADER_BYTES), this.#waiting.length - first, MSG_DONTWAIT_NOSIGNAL);
+      const sent = this.#calls.sendmmsg(
+        this.#fd,
+        this.#outgoing.address + BigInt(first * HEADER_BYTES),
+        this.#waiting.length - first,
+        MSG_DONTWAIT_NOSIGNAL,
+      );
       first += Math.max(0, sent);
       const failed = this.#waiting[first];
       if (sent > 0 || failed === undefined) continue;
-      this.#handlers.onSendFailed(failed, new KvorumError("unavailable", `Cannot send to ${formatAddress(failed.host, failed.port)}: ${this.#calls.lastError()}`));
+      this.#handlers.onSendFailed(
+        failed,
+        new KvorumError(
+          "unavailable",
+          `Cannot send to ${formatAddress(failed.host, failed.port)}: ${this.#calls.lastError()}`,
+        ),
+      );
       first++;
     }
     this.#waiting.length = 0;
@@ -146,7 +186,9 @@ class MessageBatch {
 
   constructor(calls: SystemCalls, dataBytes: number) {
     this.#dataBytes = dataBytes;
-    this.#memory = calls.memory(BATCH * (HEADER_BYTES + VECTOR_BYTES + NAME_BYTES + CONTROL_BYTES + dataBytes));
+    this.#memory = calls.memory(
+      BATCH * (HEADER_BYTES + VECTOR_BYTES + NAME_BYTES + CONTROL_BYTES + dataBytes),
+    );
     for (let at = 0; at < BATCH; at++) {
       const { bytes, address } = this.#memory;
       const head = at * HEADER_BYTES;
@@ -175,7 +217,9 @@ class MessageBatch {
     return BATCH * (HEADER_BYTES + VECTOR_BYTES + NAME_BYTES) + at * CONTROL_BYTES;
   }
   #data(at: number): number {
-    return BATCH * (HEADER_BYTES + VECTOR_BYTES + NAME_BYTES + CONTROL_BYTES) + at * this.#dataBytes;
+    return (
+      BATCH * (HEADER_BYTES + VECTOR_BYTES + NAME_BYTES + CONTROL_BYTES) + at * this.#dataBytes
+    );
   }
 
   /** Restores the buffer sizes, which the kernel overwrites with the received lengths. */
@@ -191,15 +235,32 @@ class MessageBatch {
   /** Returns a copy of the payload, because the buffer is reused. */
   data(at: number): Buffer {
     const start = this.#data(at);
-    return Buffer.from(this.#memory.bytes.subarray(start, start + this.#memory.bytes.readUInt32LE(at * HEADER_BYTES + 56)));
+    return Buffer.from(
+      this.#memory.bytes.subarray(
+        start,
+        start + this.#memory.bytes.readUInt32LE(at * HEADER_BYTES + 56),
+      ),
+    );
   }
 
   from(at: number): PacketSource {
     const { bytes } = this.#memory;
-    const name = Buffer.from(bytes.subarray(this.#name(at), this.#name(at) + bytes.readUInt32LE(at * HEADER_BYTES + 8)));
-    const control = Buffer.from(bytes.subarray(this.#control(at), this.#control(at) + bytes.readUInt32LE(at * HEADER_BYTES + 40)));
+    const name = Buffer.from(
+      bytes.subarray(this.#name(at), this.#name(at) + bytes.readUInt32LE(at * HEADER_BYTES + 8)),
+    );
+    const control = Buffer.from(
+      bytes.subarray(
+        this.#control(at),
+        this.#control(at) + bytes.readUInt32LE(at * HEADER_BYTES + 40),
+      ),
+    );
     // Clear the interface index so that the reply follows the routing table.
-    if (control.length >= 28 && control.readInt32LE(8) === IPPROTO_IP && control.readInt32LE(12) === IP_PKTINFO) control.writeInt32LE(0, 16);
+    if (
+      control.length >= 28 &&
+      control.readInt32LE(8) === IPPROTO_IP &&
+      control.readInt32LE(12) === IP_PKTINFO
+    )
+      control.writeInt32LE(0, 16);
     return { host: formatSockaddrHost(name), port: name.readUInt16BE(2), name, control };
   }
 
@@ -221,7 +282,8 @@ class MessageBatch {
 function formatSockaddrHost(name: Buffer): string {
   if (name.readUInt16LE(0) === AF_INET) return `${name[4]}.${name[5]}.${name[6]}.${name[7]}`;
   const groups = Array.from({ length: 8 }, (_, at) => name.readUInt16BE(8 + 2 * at));
-  if (groups.slice(0, 5).every((group) => group === 0) && groups[5] === 0xffff) return `::ffff:${name[20]}.${name[21]}.${name[22]}.${name[23]}`;
+  if (groups.slice(0, 5).every((group) => group === 0) && groups[5] === 0xffff)
+    return `::ffff:${name[20]}.${name[21]}.${name[22]}.${name[23]}`;
   // Compresses the address (RFC 5952).
   const url = new URL(`http://[${groups.map((group) => group.toString(16)).join(":")}]`);
   return url.hostname.slice(1, -1);

@@ -13,7 +13,8 @@ export class Reservoir {
 
   add(value: number): void {
     if (this.#samples === EMPTY) this.#samples = new Float64Array(this.#size);
-    const at = this.#seen < this.#samples.length ? this.#seen : Math.floor(Math.random() * (this.#seen + 1));
+    const at =
+      this.#seen < this.#samples.length ? this.#seen : Math.floor(Math.random() * (this.#seen + 1));
     this.#seen++;
     if (at < this.#samples.length) this.#samples[at] = value;
   }

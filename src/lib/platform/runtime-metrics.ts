@@ -11,7 +11,8 @@ export function declareRuntimeMetrics(metrics: RealMetrics): Disposable {
   declareMemory(metrics);
   declareProcess(metrics);
   const gc = observeGarbageCollection(metrics);
-  const schedule = (): NodeJS.Timeout => setTimeout(rotate, msUntilNextPeriod(performance.now(), ROTATE_INTERVAL_MS)).unref();
+  const schedule = (): NodeJS.Timeout =>
+    setTimeout(rotate, msUntilNextPeriod(performance.now(), ROTATE_INTERVAL_MS)).unref();
   const rotate = (): void => {
     timer = schedule();
     metrics.rotateInterval();
@@ -40,11 +41,22 @@ function declareMemory(metrics: RealMetrics): void {
 }
 
 function declareProcess(metrics: RealMetrics): void {
-  const cpu = metrics.gauge("process.cpu_seconds", "User and system CPU time since startup, in seconds");
+  const cpu = metrics.gauge(
+    "process.cpu_seconds",
+    "User and system CPU time since startup, in seconds",
+  );
   const started = metrics.gauge("process.start_time_seconds", "Process start time in Unix seconds");
-  const openFiles = metrics.gauge("process.open_fds", "Open file descriptors, or 0 if the system does not report them");
-  const busy = metrics.gauge("runtime.loop_utilization", "Fraction of time the event loop has been busy since startup, from 0 to 1");
-  const info = metrics.gauge("runtime.info", "Always 1; the label holds the Node version", { version: process.version });
+  const openFiles = metrics.gauge(
+    "process.open_fds",
+    "Open file descriptors, or 0 if the system does not report them",
+  );
+  const busy = metrics.gauge(
+    "runtime.loop_utilization",
+    "Fraction of time the event loop has been busy since startup, from 0 to 1",
+  );
+  const info = metrics.gauge("runtime.info", "Always 1; the label holds the Node version", {
+    version: process.version,
+  });
   started.set(Math.round(Date.now() / 1000 - process.uptime()));
   metrics.beforeReading(() => {
     const { user, system } = process.cpuUsage();
@@ -56,8 +68,14 @@ function declareProcess(metrics: RealMetrics): void {
 }
 
 function observeGarbageCollection(metrics: RealMetrics): PerformanceObserver {
-  const pause = metrics.histogram("runtime.gc_pause_ns", "Garbage collection pauses in nanoseconds");
-  const pauses = metrics.gauge("runtime.total_gc_pause_ns", "Total garbage collection pause time since startup, in nanoseconds");
+  const pause = metrics.histogram(
+    "runtime.gc_pause_ns",
+    "Garbage collection pauses in nanoseconds",
+  );
+  const pauses = metrics.gauge(
+    "runtime.total_gc_pause_ns",
+    "Total garbage collection pause time since startup, in nanoseconds",
+  );
   const runs = metrics.gauge("runtime.total_gc_runs", "Garbage collections since startup");
   let totalNs = 0;
   let count = 0;

@@ -32,7 +32,11 @@ export interface StandbyServerOptions {
  * `stopStandbyServer` is called.
  */
 export function startStandbyServer({ path, answers, otherwise }: StandbyServerOptions): void {
-  const child = spawn(process.execPath, ["-e", SERVER_SCRIPT, path, JSON.stringify(answers), otherwise], { detached: true, stdio: "ignore", cwd: "/", env: {} });
+  const child = spawn(
+    process.execPath,
+    ["-e", SERVER_SCRIPT, path, JSON.stringify(answers), otherwise],
+    { detached: true, stdio: "ignore", cwd: "/", env: {} },
+  );
   child.once("error", () => undefined); // Clients will get a connection error instead.
   child.unref();
   if (child.pid !== undefined) void moveToHelperCgroup(child.pid);
@@ -41,7 +45,13 @@ export function startStandbyServer({ path, answers, otherwise }: StandbyServerOp
 /** Stops the standby server on a socket, if there is one. Other listeners are unaffected. */
 export function stopStandbyServer(path: string): Promise<void> {
   return new Promise((resolve) => {
-    const sent = request({ socketPath: path, method: "POST", path: STOP_PATH, agent: false, timeout: SOCKET_HANDOVER_TIMEOUT_MS });
+    const sent = request({
+      socketPath: path,
+      method: "POST",
+      path: STOP_PATH,
+      agent: false,
+      timeout: SOCKET_HANDOVER_TIMEOUT_MS,
+    });
     sent.once("response", (response) => response.resume().once("close", resolve));
     sent.once("timeout", () => sent.destroy());
     sent.once("error", () => resolve());

@@ -1,6 +1,6 @@
 import type { MetricValue } from "prom-client";
-import { QUANTILE_SAMPLES, QUANTILE_WINDOW_S } from "./limits.ts";
 import type { Clock, MetricLabels } from "./interfaces.ts";
+import { QUANTILE_SAMPLES, QUANTILE_WINDOW_S } from "./limits.ts";
 import { computeQuantile, Reservoir } from "./reservoir.ts";
 
 const QUANTILES = [0.5, 0.9, 0.99] as const; // Same as Consul.
@@ -37,8 +37,14 @@ export class SummarySeries {
 
   toMetricValues(name: string): (MetricValue<string> & { metricName?: string })[] {
     this.#rotateWindow();
-    const sorted = Float64Array.from([...this.#current.values(), ...this.#previous.values()]).sort();
-    const quantiles = QUANTILES.map((quantile) => ({ labels: { ...this.#labels, quantile }, value: computeQuantile(sorted, quantile) }));
+    const sorted = Float64Array.from([
+      ...this.#current.values(),
+      ...this.#previous.values(),
+    ]).sort();
+    const quantiles = QUANTILES.map((quantile) => ({
+      labels: { ...this.#labels, quantile },
+      value: computeQuantile(sorted, quantile),
+    }));
     return [
       ...quantiles,
       { metricName: `${name}_sum`, labels: this.#labels, value: this.#sum },

@@ -43,6 +43,10 @@ const SUPERVISOR = [
 ].join("; ");
 
 /** Returns the arguments of /bin/sh that supervise `argv`. `mark` is empty outside Linux. */
-export function supervisorArguments(directory: string, mark: string, argv: readonly string[]): readonly string[] {
+export function supervisorArguments(
+  directory: string,
+  mark: string,
+  argv: readonly string[],
+): readonly string[] {
   return ["-c", SUPERVISOR, "kvorum-task", MAIN, directory, mark, ...argv];
 }

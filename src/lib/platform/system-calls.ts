@@ -11,10 +11,35 @@ export interface SystemCalls {
   readonly socket: (family: number, type: number, protocol: number) => number;
   readonly close: (fd: number) => number;
   readonly bind: (fd: number, address: Uint8Array, bytes: number) => number;
-  readonly setsockopt: (fd: number, level: number, name: number, value: Uint8Array, bytes: number) => number;
-  readonly getsockopt: (fd: number, level: number, name: number, value: Uint8Array, bytes: Uint8Array) => number;
-  readonly sendto: (fd: number, data: Uint8Array, bytes: number, flags: number, address: Uint8Array, addressBytes: number) => number;
-  readonly recvmmsg: (fd: number, messages: bigint, count: number, flags: number, timeout: null) => number;
+  readonly setsockopt: (
+    fd: number,
+    level: number,
+    name: number,
+    value: Uint8Array,
+    bytes: number,
+  ) => number;
+  readonly getsockopt: (
+    fd: number,
+    level: number,
+    name: number,
+    value: Uint8Array,
+    bytes: Uint8Array,
+  ) => number;
+  readonly sendto: (
+    fd: number,
+    data: Uint8Array,
+    bytes: number,
+    flags: number,
+    address: Uint8Array,
+    addressBytes: number,
+  ) => number;
+  readonly recvmmsg: (
+    fd: number,
+    messages: bigint,
+    count: number,
+    flags: number,
+    timeout: null,
+  ) => number;
   readonly sendmmsg: (fd: number, messages: bigint, count: number, flags: number) => number;
   readonly recv: (fd: number, data: Uint8Array, bytes: number, flags: number) => number;
   /** Runs on a worker thread because it can block on disk I/O. Does not set `lastError`. */
@@ -42,7 +67,10 @@ let found: Promise<SystemCalls | undefined> | undefined;
  * `koffi` package is not installed.
  */
 export function loadSystemCalls(): Promise<SystemCalls | undefined> {
-  found ??= process.platform === "linux" && ["x64", "arm64", "riscv64", "loong64"].includes(process.arch) ? load() : Promise.resolve(undefined);
+  found ??=
+    process.platform === "linux" && ["x64", "arm64", "riscv64", "loong64"].includes(process.arch)
+      ? load()
+      : Promise.resolve(undefined);
   return found;
 }
 
@@ -60,11 +88,17 @@ async function load(): Promise<SystemCalls | undefined> {
       recvmmsg: libc.func("int recvmmsg(int, void *, unsigned int, int, void *)"),
       sendmmsg: libc.func("int sendmmsg(int, void *, unsigned int, int)"),
       recv: libc.func("intptr_t recv(int, void *, size_t, int)"),
-      fallocate: promisify<number, number, number, number, number>(libc.func("int fallocate(int, int, int64_t, int64_t)").async),
+      fallocate: promisify<number, number, number, number, number>(
+        libc.func("int fallocate(int, int, int64_t, int64_t)").async,
+      ),
       lastError: () => getSystemErrorName(-koffi.errno()),
       memory: (length) => {
         const address = koffi.alloc("uint8_t", length);
-        return { address, bytes: Buffer.from(koffi.view(address, length)), free: () => koffi.free(address) };
+        return {
+          address,
+          bytes: Buffer.from(koffi.view(address, length)),
+          free: () => koffi.free(address),
+        };
       },
       whenReadable: (fd, run) => koffi.node.poll(fd, { readable: true }, run),
     };

@@ -15,7 +15,11 @@ export class TailBuffer {
     this.#total += chunk.length;
     this.#chunks.push(chunk);
     this.#held += chunk.length;
-    for (let first = this.#chunks[0]; first !== undefined && this.#held - first.length >= this.#limit; first = this.#chunks[0]) {
+    for (
+      let first = this.#chunks[0];
+      first !== undefined && this.#held - first.length >= this.#limit;
+      first = this.#chunks[0]
+    ) {
       this.#chunks.shift();
       this.#held -= first.length;
     }

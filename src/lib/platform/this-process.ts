@@ -6,7 +6,12 @@ export interface ProcessInfo {
 }
 
 export function describeProcess(): ProcessInfo {
-  return { env: process.env, workingFolder: getWorkingDirectory(), userId: process.getuid?.() ?? 0, processId: process.pid };
+  return {
+    env: process.env,
+    workingFolder: getWorkingDirectory(),
+    userId: process.getuid?.() ?? 0,
+    processId: process.pid,
+  };
 }
 
 /** Falls back to the root if the directory has been removed. */

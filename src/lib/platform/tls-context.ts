@@ -1,8 +1,12 @@
 import { X509Certificate } from "node:crypto";
 import type { Socket } from "node:net";
 import { connect, createSecureContext, type SecureVersion, Server, type TLSSocket } from "node:tls";
-import { KvorumError, getErrorMessage } from "../util/errors.ts";
-import { withSecurityLevelZero, describeHandshakeError, checkCertificateTrust } from "./dial/index.ts";
+import { getErrorMessage, KvorumError } from "../util/errors.ts";
+import {
+  checkCertificateTrust,
+  describeHandshakeError,
+  withSecurityLevelZero,
+} from "./dial/index.ts";
 
 /**
  * An agent's TLS certificate, trusted CAs and protocol settings. Certificates and keys are in PEM
@@ -55,7 +59,14 @@ export class TlsContext {
   readonly #pending = new Map<string, TlsOutcome>();
 
   /** Throws `config` if the certificate or key is unusable. */
-  constructor({ authorities, own, minVersion, ciphers, preferOurCiphers, graceMs }: TlsContextOptions) {
+  constructor({
+    authorities,
+    own,
+    minVersion,
+    ciphers,
+    preferOurCiphers,
+    graceMs,
+  }: TlsContextOptions) {
     const options = {
       // An empty list trusts no CA; it does not fall back to the system's.
       ca: authorities.map((authority) => Buffer.from(authority)),
@@ -68,16 +79,28 @@ export class TlsContext {
     try {
       this.#secureContext = createSecureContext(options);
     } catch (error) {
-      throw new KvorumError("config", `Failed to load cert/key pair: ${describeKeyPairError(error)}`, { cause: error });
+      throw new KvorumError(
+        "config",
+        `Failed to load cert/key pair: ${describeKeyPairError(error)}`,
+        { cause: error },
+      );
     }
-    this.#grace = { ms: graceMs, authorities: graceMs === undefined ? [] : authorities.map((authority) => new X509Certificate(authority)) };
+    this.#grace = {
+      ms: graceMs,
+      authorities:
+        graceMs === undefined ? [] : authorities.map((authority) => new X509Certificate(authority)),
+    };
     this.canAnswer = own !== undefined;
     // This server never listens. It is handed connections that have started a TLS handshake.
     this.#server = new Server({ ...options, requestCert: true, rejectUnauthorized: false });
     // The server's own context lacks `allowPartialTrustChain`.
     if ("_sharedCreds" in this.#server) this.#server._sharedCreds = this.#secureContext;
-    this.#server.on("secureConnection", (socket) => this.#take(socket)?.onSecure(socket, identifyPeer(socket, this.#grace)));
-    this.#server.on("tlsClientError", (error, socket) => this.#take(socket)?.onFailed(handshakeError(error)));
+    this.#server.on("secureConnection", (socket) =>
+      this.#take(socket)?.onSecure(socket, identifyPeer(socket, this.#grace)),
+    );
+    this.#server.on("tlsClientError", (error, socket) =>
+      this.#take(socket)?.onFailed(handshakeError(error)),
+    );
   }
 
   /**
@@ -136,7 +159,11 @@ function reportOnce(tcp: Socket, outcome: TlsOutcome): TlsOutcome {
     onFailed: (error) => once(() => outcome.onFailed(error)),
   };
   // Defer by one tick, because a more specific TLS error arrives after the TCP close event.
-  tcp.once("close", () => setImmediate(() => guarded.onFailed(new KvorumError("unavailable", "TLS handshake failed: connection closed"))));
+  tcp.once("close", () =>
+    setImmediate(() =>
+      guarded.onFailed(new KvorumError("unavailable", "TLS handshake failed: connection closed")),
+    ),
+  );
   return guarded;
 }
 
@@ -154,7 +181,11 @@ interface Grace {
  */
 function isWithinGracePeriod(leaf: X509Certificate, { ms, authorities }: Grace): boolean {
   const expiredMs = Date.now() - Date.parse(leaf.validTo);
-  return expiredMs > 0 && expiredMs < (ms?.(leaf) ?? 0) && authorities.some((authority) => leaf.checkIssued(authority) && leaf.verify(authority.publicKey));
+  return (
+    expiredMs > 0 &&
+    expiredMs < (ms?.(leaf) ?? 0) &&
+    authorities.some((authority) => leaf.checkIssued(authority) && leaf.verify(authority.publicKey))
+  );
 }
 
 function identifyPeer(socket: TLSSocket, grace: Grace): TlsPeer {
@@ -169,10 +200,14 @@ function identifyPeer(socket: TLSSocket, grace: Grace): TlsPeer {
 }
 
 function handshakeError(error: Error): KvorumError {
-  return new KvorumError("unavailable", `TLS handshake failed: ${describeHandshakeError(error)}`, { cause: error });
+  return new KvorumError("unavailable", `TLS handshake failed: ${describeHandshakeError(error)}`, {
+    cause: error,
+  });
 }
 
 function describeKeyPairError(error: unknown): string {
   const message = getErrorMessage(error);
-  return message.includes("key values mismatch") ? "tls: private key does not match public key" : message;
+  return message.includes("key values mismatch")
+    ? "tls: private key does not match public key"
+    : message;
 }

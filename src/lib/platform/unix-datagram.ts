@@ -12,15 +12,29 @@ export interface UnixDatagramSocket extends Disposable {
 /** The receiver need not exist yet. Rejects with `unavailable` if this system cannot send to it. */
 export async function openUnixDatagramSocket(path: string): Promise<UnixDatagramSocket> {
   if (Buffer.byteLength(path) > SOCKET_PATH_MAX_BYTES) {
-    throw new KvorumError("unavailable", `the socket path is longer than ${SOCKET_PATH_MAX_BYTES} bytes`);
+    throw new KvorumError(
+      "unavailable",
+      `the socket path is longer than ${SOCKET_PATH_MAX_BYTES} bytes`,
+    );
   }
   const calls = await loadSystemCalls();
   const fd = calls?.socket(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK_CLOEXEC, 0) ?? -1;
-  if (calls === undefined || fd < 0) throw new KvorumError("unavailable", "unix datagram sockets need Linux and the npm package koffi");
+  if (calls === undefined || fd < 0)
+    throw new KvorumError(
+      "unavailable",
+      "unix datagram sockets need Linux and the npm package koffi",
+    );
   // An abstract name starts with a NUL byte and, unlike a path, has no terminator.
-  const address = Buffer.concat([Buffer.from([AF_UNIX, 0]), Buffer.from(path.startsWith("\0") ? path : `${path}\0`)]);
+  const address = Buffer.concat([
+    Buffer.from([AF_UNIX, 0]),
+    Buffer.from(path.startsWith("\0") ? path : `${path}\0`),
+  ]);
   return {
-    send: (datagram) => (calls.sendto(fd, datagram, datagram.length, MSG_DONTWAIT_NOSIGNAL, address, address.length) < 0 ? calls.lastError() : undefined),
+    send: (datagram) =>
+      calls.sendto(fd, datagram, datagram.length, MSG_DONTWAIT_NOSIGNAL, address, address.length) <
+      0
+        ? calls.lastError()
+        : undefined,
     [Symbol.dispose]: () => void calls.close(fd),
   };
 }

@@ -1,6 +1,6 @@
 import { chmod, chown, lstat, rm } from "node:fs/promises";
 import { connect, type Server } from "node:net";
-import { KvorumError, getErrorMessage } from "../util/errors.ts";
+import { getErrorMessage, KvorumError } from "../util/errors.ts";
 import { RealAccounts } from "./accounts.ts";
 import { getSystemErrorCode } from "./dial/index.ts";
 
@@ -18,7 +18,11 @@ export interface SocketAccess {
  * is in use. Rejects with `config` for an invalid user, group or mode, and otherwise with the
  * system error.
  */
-export async function listenAtPath(server: Server, path: string, access?: SocketAccess): Promise<void> {
+export async function listenAtPath(
+  server: Server,
+  path: string,
+  access?: SocketAccess,
+): Promise<void> {
   const applyAccess = access === undefined ? undefined : await prepareAccess(access);
   try {
     await open(server, path);
@@ -56,12 +60,25 @@ async function isStaleSocket(path: string): Promise<boolean> {
  * Validates and resolves the settings before the socket is opened. Returns a function that applies
  * them.
  */
-async function prepareAccess({ user, group, mode }: SocketAccess): Promise<(path: string) => Promise<void>> {
-  if (!/^[0-7]{0,4}$/.test(mode)) throw new KvorumError("config", `invalid unix_sockets.mode ${JSON.stringify(mode)}: expected an octal number such as 0660`);
+async function prepareAccess({
+  user,
+  group,
+  mode,
+}: SocketAccess): Promise<(path: string) => Promise<void>> {
+  if (!/^[0-7]{0,4}$/.test(mode))
+    throw new KvorumError(
+      "config",
+      `invalid unix_sockets.mode ${JSON.stringify(mode)}: expected an octal number such as 0660`,
+    );
   const accounts = new RealAccounts();
-  const find = async (key: string, name: string): Promise<{ readonly uid: number; readonly gid: number }> =>
+  const find = async (
+    key: string,
+    name: string,
+  ): Promise<{ readonly uid: number; readonly gid: number }> =>
     accounts.find(name, []).catch((error: unknown) => {
-      throw new KvorumError("config", `invalid unix_sockets.${key}: ${getErrorMessage(error)}`, { cause: error });
+      throw new KvorumError("config", `invalid unix_sockets.${key}: ${getErrorMessage(error)}`, {
+        cause: error,
+      });
     });
   const uid = user === "" ? -1 : (await find("user", user)).uid;
   const gid = group === "" ? -1 : (await find("group", `0:${group}`)).gid;

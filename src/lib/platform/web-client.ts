@@ -1,14 +1,22 @@
 import http from "node:http";
 import { unescape as percentDecode } from "node:querystring";
 import { bracketIpv6Url } from "../util/bare-ipv6.ts";
-import { KvorumError, getErrorMessage } from "../util/errors.ts";
+import { getErrorMessage, KvorumError } from "../util/errors.ts";
 import { redactUrl } from "../util/redact-url.ts";
 import { realClock } from "./clock.ts";
 import { markAsHealthCheck } from "./connection-owner.ts";
 import { Deadline } from "./deadline.ts";
-import { getSystemErrorCode, DialError, type DialLimits, describeDialError, dialUrl, getRootCause, describeTlsError } from "./dial/index.ts";
+import {
+  DialError,
+  type DialLimits,
+  describeDialError,
+  describeTlsError,
+  dialUrl,
+  getRootCause,
+  getSystemErrorCode,
+} from "./dial/index.ts";
+import type { WebClient, WebRequest, WebResponse } from "./host-interfaces.ts";
 import { WEB_HEADERS_MAX_BYTES, WEB_REDIRECTS_MAX } from "./limits.ts";
-import type { WebResponse, WebClient, WebRequest } from "./host-interfaces.ts";
 import { TailBuffer } from "./tail-buffer.ts";
 
 /** An HTTP client that opens a new connection for each request, as health checks require. */
@@ -19,7 +27,8 @@ export class RealWebClient implements WebClient {
     for (let redirects = 0; ; redirects++) {
       const result = await sendOnce(next, deadline);
       if (result.kind === "answer") return result;
-      if (redirects === WEB_REDIRECTS_MAX) throw createRequestError(next, `stopped after ${WEB_REDIRECTS_MAX} redirects`);
+      if (redirects === WEB_REDIRECTS_MAX)
+        throw createRequestError(next, `stopped after ${WEB_REDIRECTS_MAX} redirects`);
       next = buildRedirectRequest(next, result);
     }
   }
@@ -35,15 +44,23 @@ type Outcome = (WebResponse & { readonly kind: "answer" }) | Redirect;
 
 async function sendOnce(request: WebRequest, deadline: number): Promise<Outcome> {
   const url = parseRequestUrl(request);
-  const validation = METHOD.test(request.method) ? url : `net/http: invalid method ${JSON.stringify(request.method)}`;
-  if (typeof url === "string" || typeof validation === "string") throw new KvorumError("unavailable", String(validation));
+  const validation = METHOD.test(request.method)
+    ? url
+    : `net/http: invalid method ${JSON.stringify(request.method)}`;
+  if (typeof url === "string" || typeof validation === "string")
+    throw new KvorumError("unavailable", String(validation));
   const timeoutMs = Math.max(0, deadline - performance.now());
   using timeout = new Deadline(realClock, timeoutMs, request.signal);
   try {
     return await exchange(request, url, { timeoutMs, signal: timeout.signal });
   } catch (error) {
-    const abortReason = request.signal?.aborted === true ? CANCELED : timeout.signal.aborted ? TIMED_OUT : undefined;
-    throw createRequestError(request, abortReason ?? describeRequestError(error, request, url), error);
+    const abortReason =
+      request.signal?.aborted === true ? CANCELED : timeout.signal.aborted ? TIMED_OUT : undefined;
+    throw createRequestError(
+      request,
+      abortReason ?? describeRequestError(error, request, url),
+      error,
+    );
   }
 }
 
@@ -53,19 +70,28 @@ async function sendOnce(request: WebRequest, deadline: number): Promise<Outcome>
  */
 async function exchange(request: WebRequest, url: URL, limits: DialLimits): Promise<Outcome> {
   const { identity, skipVerify = false, socketPath } = request;
-  const connection = socketPath === undefined ? await dialUrl(url, { identity, skipVerify }, limits) : undefined;
+  const connection =
+    socketPath === undefined ? await dialUrl(url, { identity, skipVerify }, limits) : undefined;
   if (connection !== undefined) markAsHealthCheck(connection.socket);
-  const headers = [...withBasicAuth(withHost(request.headers, url), url), ...(connection?.proxy?.headers ?? [])];
+  const headers = [
+    ...withBasicAuth(withHost(request.headers, url), url),
+    ...(connection?.proxy?.headers ?? []),
+  ];
   return new Promise((resolve, reject) => {
     const sent = http.request({
       method: request.method,
-      path: connection?.proxy === undefined ? url.pathname + url.search : url.origin + url.pathname + url.search,
+      path:
+        connection?.proxy === undefined
+          ? url.pathname + url.search
+          : url.origin + url.pathname + url.search,
       headers: headers.flat(),
       signal: limits.signal,
       // Lenient parsing is safe here, because each connection carries only one response.
       insecureHTTPParser: true,
       maxHeaderSize: WEB_HEADERS_MAX_BYTES,
-      ...(connection === undefined ? { agent: false, socketPath } : { createConnection: () => connection.socket }),
+      ...(connection === undefined
+        ? { agent: false, socketPath }
+        : { createConnection: () => connection.socket }),
     });
     sent.on("error", reject);
     sent.on("response", (response) => {
@@ -82,9 +108,18 @@ async function exchange(request: WebRequest, url: URL, limits: DialLimits): Prom
         return;
       }
       const body = new TailBuffer(request.keepBytes);
-      const done = (): void => resolve({ kind: "answer", status, statusText: response.statusMessage || (http.STATUS_CODES[status] ?? ""), body: body.take() });
+      const done = (): void =>
+        resolve({
+          kind: "answer",
+          status,
+          statusText: response.statusMessage || (http.STATUS_CODES[status] ?? ""),
+          body: body.take(),
+        });
       response.on("data", (chunk: Buffer) => body.add(chunk));
-      for (const part of [sent, response]) part.off("error", reject).on("error", (error) => (request.signal?.aborted === true ? reject(error) : done()));
+      for (const part of [sent, response])
+        part
+          .off("error", reject)
+          .on("error", (error) => (request.signal?.aborted === true ? reject(error) : done()));
       response.on("end", done);
     });
     sent.end(request.body);
@@ -93,12 +128,21 @@ async function exchange(request: WebRequest, url: URL, limits: DialLimits): Prom
 
 /** Adds a Host header if there is none. Node does not add one when headers are passed as a list. */
 function withHost(headers: WebRequest["headers"], url: URL): WebRequest["headers"] {
-  return headers.some(([name]) => name.toLowerCase() === "host") ? headers : [["Host", url.host], ...headers];
+  return headers.some(([name]) => name.toLowerCase() === "host")
+    ? headers
+    : [["Host", url.host], ...headers];
 }
 
 /** Sends the credentials in a URL as basic authentication, unless the request has its own. */
-function withBasicAuth(headers: WebRequest["headers"], { username, password }: URL): WebRequest["headers"] {
-  if (username + password === "" || headers.some(([name]) => name.toLowerCase() === "authorization")) return headers;
+function withBasicAuth(
+  headers: WebRequest["headers"],
+  { username, password }: URL,
+): WebRequest["headers"] {
+  if (
+    username + password === "" ||
+    headers.some(([name]) => name.toLowerCase() === "authorization")
+  )
+    return headers;
   const credentials = Buffer.from(percentDecode(`${username}:${password}`)).toString("base64");
   return [...headers, ["Authorization", `Basic ${credentials}`]];
 }
@@ -118,7 +162,10 @@ const CREDENTIALS = ["authorization", "cookie", "cookie2", "www-authenticate"];
 function buildRedirectRequest(request: WebRequest, { status, location }: Redirect): WebRequest {
   const before = new URL(bracketIpv6Url(request.url));
   const after = new URL(location, before);
-  const dropped = after.host === before.host ? [] : ["host", ...(isSameOrSubdomain(after, before) ? [] : CREDENTIALS)];
+  const dropped =
+    after.host === before.host
+      ? []
+      : ["host", ...(isSameOrSubdomain(after, before) ? [] : CREDENTIALS)];
   const repeatsRequest = status === 307 || status === 308;
   if (!repeatsRequest) dropped.push("content-length", "content-type");
   const headers = request.headers.filter(([name]) => !dropped.includes(name.toLowerCase()));
@@ -129,17 +176,24 @@ function buildRedirectRequest(request: WebRequest, { status, location }: Redirec
 
 /** Reports whether `after` has the same port as `before`, and the same host or a subdomain. */
 function isSameOrSubdomain(after: URL, before: URL): boolean {
-  const portOf = ({ port, protocol }: URL): string => port || (protocol === "https:" ? "443" : "80");
+  const portOf = ({ port, protocol }: URL): string =>
+    port || (protocol === "https:" ? "443" : "80");
   if (portOf(after) !== portOf(before)) return false;
-  return after.hostname === before.hostname || (/[a-z]/i.test(before.hostname) && after.hostname.endsWith(`.${before.hostname}`));
+  return (
+    after.hostname === before.hostname ||
+    (/[a-z]/i.test(before.hostname) && after.hostname.endsWith(`.${before.hostname}`))
+  );
 }
 
 /** Parses the request's URL. Returns Go's error message if it is invalid. */
 function parseRequestUrl(request: WebRequest): URL | string {
   const { url: text } = request;
-  if (text.startsWith(":")) return `parse ${JSON.stringify(redactUrl(text))}: missing protocol scheme`;
+  if (text.startsWith(":"))
+    return `parse ${JSON.stringify(redactUrl(text))}: missing protocol scheme`;
   const scheme = /^([a-zA-Z][a-zA-Z0-9+.-]*):/.exec(text)?.[1]?.toLowerCase() ?? "";
-  if (scheme !== "http" && scheme !== "https") return createRequestError(request, `unsupported protocol scheme ${JSON.stringify(scheme)}`).message;
+  if (scheme !== "http" && scheme !== "https")
+    return createRequestError(request, `unsupported protocol scheme ${JSON.stringify(scheme)}`)
+      .message;
   try {
     return new URL(bracketIpv6Url(text));
   } catch {
@@ -150,18 +204,31 @@ function parseRequestUrl(request: WebRequest): URL | string {
 function describeRequestError(error: unknown, request: WebRequest, url: URL): string {
   const cause = getRootCause(error);
   const code = getSystemErrorCode(cause);
-  if (getErrorMessage(cause).includes("wrong version number")) return "http: server gave HTTP response to HTTPS client";
+  if (getErrorMessage(cause).includes("wrong version number"))
+    return "http: server gave HTTP response to HTTPS client";
   if (error instanceof DialError) return error.message;
   const tlsMessage = describeTlsError(cause);
   if (tlsMessage !== undefined) return tlsMessage;
-  if (code === "ECONNRESET") return getErrorMessage(cause) === "socket hang up" ? "EOF" : "read: connection reset by peer";
-  if (code === "" || code.startsWith("HPE_") || code.includes("CERT") || code.startsWith("ERR_")) return getErrorMessage(cause);
+  if (code === "ECONNRESET")
+    return getErrorMessage(cause) === "socket hang up" ? "EOF" : "read: connection reset by peer";
+  if (code === "" || code.startsWith("HPE_") || code.includes("CERT") || code.startsWith("ERR_"))
+    return getErrorMessage(cause);
   if (request.socketPath !== undefined) return describeDialError(error, request.socketPath, "unix");
-  return describeDialError(error, `${url.hostname}:${url.port || (url.protocol === "https:" ? "443" : "80")}`);
+  return describeDialError(
+    error,
+    `${url.hostname}:${url.port || (url.protocol === "https:" ? "443" : "80")}`,
+  );
 }
 
-function createRequestError({ method, url, socketPath }: WebRequest, reason: string, cause?: unknown): KvorumError {
+function createRequestError(
+  { method, url, socketPath }: WebRequest,
+  reason: string,
+  cause?: unknown,
+): KvorumError {
   const verb = method.charAt(0) + method.slice(1).toLowerCase();
-  const shown = socketPath === undefined ? redactUrl(url) : url.replace(/^http:\/\/[^/]*/, `http://${encodeURIComponent(socketPath)}`);
+  const shown =
+    socketPath === undefined
+      ? redactUrl(url)
+      : url.replace(/^http:\/\/[^/]*/, `http://${encodeURIComponent(socketPath)}`);
   return new KvorumError("unavailable", `${verb} ${JSON.stringify(shown)}: ${reason}`, { cause });
 }

@@ -19,12 +19,17 @@ export class TemplateBudget {
   /** Charges characters to the budget. Throws `TemplateError` once the total exceeds the limit. */
   spend(characters: number): void {
     this.#spent += characters;
-    if (this.#spent > this.#limit) throw new TemplateError(`template: expansion exceeds the limit of ${this.#limit} characters`);
+    if (this.#spent > this.#limit)
+      throw new TemplateError(`template: expansion exceeds the limit of ${this.#limit} characters`);
   }
 }
 
 /** Formats and joins items. Throws `TemplateError` before the text exceeds the maximum length. */
-export function joinBounded<T>(items: readonly T[], separator: string, format: (item: T, index: number) => string): string {
+export function joinBounded<T>(
+  items: readonly T[],
+  separator: string,
+  format: (item: T, index: number) => string,
+): string {
   const budget = new TemplateBudget();
   const parts = items.map((item, index) => {
     const part = format(item, index);

@@ -1,12 +1,23 @@
 import { goQuote } from "../util/go-quote.ts";
 import { joinBounded, MAX_FORMAT_WIDTH, TemplateBudget } from "./budget.ts";
-import { isList, isMap, isStruct, isTrue, formatTemplateValue, type TemplateFunction, type TemplateValue } from "./values.ts";
+import {
+  formatTemplateValue,
+  isList,
+  isMap,
+  isStruct,
+  isTrue,
+  type TemplateFunction,
+  type TemplateValue,
+} from "./values.ts";
 
 /**
  * Go's built-in template functions, except `call`, `html`, `js` and `urlquery`. `and` and `or` do
  * not short-circuit.
  */
-export const BUILT_IN_FUNCTIONS: ReadonlyMap<string, TemplateFunction> = new Map<string, TemplateFunction>([
+export const BUILT_IN_FUNCTIONS: ReadonlyMap<string, TemplateFunction> = new Map<
+  string,
+  TemplateFunction
+>([
   ["and", (...args) => args.find((one) => !isTrue(one)) ?? args.at(-1)],
   ["or", (...args) => args.find(isTrue) ?? args.at(-1)],
   ["not", (one) => !isTrue(one)],
@@ -15,7 +26,15 @@ export const BUILT_IN_FUNCTIONS: ReadonlyMap<string, TemplateFunction> = new Map
   ["slice", slice],
   [
     "print",
-    (...args) => joinBounded(args, "", (one, position) => (position > 0 && typeof one !== "string" && typeof args[position - 1] !== "string" ? " " : "") + formatTemplateValue(one)),
+    (...args) =>
+      joinBounded(
+        args,
+        "",
+        (one, position) =>
+          (position > 0 && typeof one !== "string" && typeof args[position - 1] !== "string"
+            ? " "
+            : "") + formatTemplateValue(one),
+      ),
   ],
   ["println", (...args) => `${joinBounded(args, " ", formatTemplateValue)}\n`],
   ["printf", (format, ...args) => sprintf(String(format), args)],
@@ -36,28 +55,42 @@ function getLength(value: TemplateValue): number {
 
 function indexInto(from: TemplateValue, key: TemplateValue): TemplateValue {
   if (isMap(from)) return from.get(String(key)) ?? "";
-  if (!isList(from)) throw new Error(from === undefined ? "index of untyped nil" : `can't index item of type ${typeName(from)}`);
+  if (!isList(from))
+    throw new Error(
+      from === undefined ? "index of untyped nil" : `can't index item of type ${typeName(from)}`,
+    );
   const position = Number(key);
-  if (typeof key === "string" || !Number.isInteger(position)) throw new Error(`cannot index slice/array with type ${typeName(key)}`);
+  if (typeof key === "string" || !Number.isInteger(position))
+    throw new Error(`cannot index slice/array with type ${typeName(key)}`);
   if (position < 0 || position >= from.length) throw new Error(`index out of range: ${position}`);
   return from[position];
 }
 
 function slice(from: TemplateValue, begin: TemplateValue = 0, end?: TemplateValue): TemplateValue {
-  if (typeof from !== "string" && !isList(from)) throw new Error(`can't slice item of type ${typeName(from)}`);
+  if (typeof from !== "string" && !isList(from))
+    throw new Error(`can't slice item of type ${typeName(from)}`);
   const [first, last] = [Number(begin), end === undefined ? from.length : Number(end)];
-  if (first < 0 || last > from.length) throw new Error(`index out of range: ${first < 0 ? first : last}`);
+  if (first < 0 || last > from.length)
+    throw new Error(`index out of range: ${first < 0 ? first : last}`);
   if (first > last) throw new Error(`invalid slice index: ${first} > ${last}`);
   return from.slice(first, last);
 }
 
 function compare(one: TemplateValue, other: TemplateValue): number {
-  if (typeof one === "string" && typeof other === "string") return one < other ? -1 : one > other ? 1 : 0;
+  if (typeof one === "string" && typeof other === "string")
+    return one < other ? -1 : one > other ? 1 : 0;
   const numbers = [one, other].map((value) =>
-    typeof value === "boolean" || typeof value === "number" || typeof value === "bigint" ? Number(value) : Number.NaN,
+    typeof value === "boolean" || typeof value === "number" || typeof value === "bigint"
+      ? Number(value)
+      : Number.NaN,
   );
   const [a = 0, b = 0] = numbers;
-  if ((typeof one === "boolean") !== (typeof other === "boolean") || Number.isNaN(a) || Number.isNaN(b)) throw new Error("incompatible types for comparison");
+  if (
+    (typeof one === "boolean") !== (typeof other === "boolean") ||
+    Number.isNaN(a) ||
+    Number.isNaN(b)
+  )
+    throw new Error("incompatible types for comparison");
   return Math.sign(a - b);
 }
 
@@ -86,16 +119,20 @@ export function typeName(value: TemplateValue): string {
 function sprintf(format: string, args: readonly TemplateValue[]): string {
   let next = 0;
   const budget = new TemplateBudget();
-  const text = format.replace(/%([-0]*)(\d*)(?:\.(\d+))?([a-zA-Z%])/g, (_, flags: string, width: string, precision: string | undefined, verb: string) => {
-    if (verb === "%") return "%";
-    if (next >= args.length) return `%!${verb}(MISSING)`;
-    const shown = formatVerb(verb, args[next++], precision);
-    const pad = Number(width || 0);
-    if (pad > MAX_FORMAT_WIDTH) throw new Error(`width ${width} exceeds the limit of ${MAX_FORMAT_WIDTH}`);
-    budget.spend(Math.max(pad, shown.length));
-    if (flags.includes("-")) return shown.padEnd(pad);
-    return shown.padStart(pad, flags.includes("0") ? "0" : " ");
-  });
+  const text = format.replace(
+    /%([-0]*)(\d*)(?:\.(\d+))?([a-zA-Z%])/g,
+    (_, flags: string, width: string, precision: string | undefined, verb: string) => {
+      if (verb === "%") return "%";
+      if (next >= args.length) return `%!${verb}(MISSING)`;
+      const shown = formatVerb(verb, args[next++], precision);
+      const pad = Number(width || 0);
+      if (pad > MAX_FORMAT_WIDTH)
+        throw new Error(`width ${width} exceeds the limit of ${MAX_FORMAT_WIDTH}`);
+      budget.spend(Math.max(pad, shown.length));
+      if (flags.includes("-")) return shown.padEnd(pad);
+      return shown.padStart(pad, flags.includes("0") ? "0" : " ");
+    },
+  );
   if (next === args.length) return text;
   return `${text}%!(EXTRA ${joinBounded(args.slice(next), ", ", (one) => `${typeName(one)}=${formatTemplateValue(one)}`)})`;
 }
@@ -105,14 +142,18 @@ function formatVerb(verb: string, value: TemplateValue, precision: string | unde
     case "q":
       return goQuote(formatTemplateValue(value));
     case "x":
-      return typeof value === "number" || typeof value === "bigint" ? value.toString(16) : Buffer.from(formatTemplateValue(value)).toString("hex");
+      return typeof value === "number" || typeof value === "bigint"
+        ? value.toString(16)
+        : Buffer.from(formatTemplateValue(value)).toString("hex");
     case "f":
       return Number(value).toFixed(precision === undefined ? 6 : Number(precision));
     case "s":
     case "v":
     case "d":
     case "t":
-      return precision !== undefined && typeof value === "string" ? value.slice(0, Number(precision)) : formatTemplateValue(value);
+      return precision !== undefined && typeof value === "string"
+        ? value.slice(0, Number(precision))
+        : formatTemplateValue(value);
     default:
       return `%!${verb}(${typeName(value)}=${formatTemplateValue(value)})`;
   }

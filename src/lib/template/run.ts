@@ -3,7 +3,15 @@ import { STEP_COST, TemplateBudget } from "./budget.ts";
 import { formatTemplatePosition, TemplateError } from "./errors.ts";
 import { BUILT_IN_FUNCTIONS, typeName } from "./functions.ts";
 import type { Branch, Command, Node, Operand, Pipe, Template } from "./syntax.ts";
-import { isList, isMap, isStruct, isTrue, formatTemplateValue, type TemplateFunction, type TemplateValue } from "./values.ts";
+import {
+  formatTemplateValue,
+  isList,
+  isMap,
+  isStruct,
+  isTrue,
+  type TemplateFunction,
+  type TemplateValue,
+} from "./values.ts";
 
 /** An evaluation error and the operand that caused it. */
 class EvaluationError extends Error {
@@ -42,7 +50,12 @@ class TemplateEvaluator {
   /** Variables in scope, innermost last. */
   readonly #variables: [name: string, value: TemplateValue][];
 
-  constructor(text: string, functions: ReadonlyMap<string, TemplateFunction>, data: TemplateValue, budget: TemplateBudget) {
+  constructor(
+    text: string,
+    functions: ReadonlyMap<string, TemplateFunction>,
+    data: TemplateValue,
+    budget: TemplateBudget,
+  ) {
     this.#budget = budget;
     this.#text = text;
     this.#functions = functions;
@@ -71,7 +84,9 @@ class TemplateEvaluator {
       case "with": {
         const scope = this.#variables.length;
         const value = this.#pipe(node.pipe, dot);
-        const text = isTrue(value) ? this.list(node.then, node.kind === "with" ? value : dot) : this.list(node.otherwise, dot);
+        const text = isTrue(value)
+          ? this.list(node.then, node.kind === "with" ? value : dot)
+          : this.list(node.otherwise, dot);
         this.#variables.length = scope;
         return text;
       }
@@ -86,11 +101,16 @@ class TemplateEvaluator {
     const scope = this.#variables.length;
     const value = this.#commands(pipe, dot);
     const entries = getRangeEntries(value);
-    if (entries === undefined) throw new EvaluationError(`range can't iterate over ${formatTemplateValue(value)}`, getFirstOperand(pipe));
+    if (entries === undefined)
+      throw new EvaluationError(
+        `range can't iterate over ${formatTemplateValue(value)}`,
+        getFirstOperand(pipe),
+      );
     const [first, second] = pipe.variables;
     const texts = entries.map(([key, one]) => {
       this.#variables.length = scope;
-      if (second !== undefined && first !== undefined) this.#variables.push([first, key], [second, one]);
+      if (second !== undefined && first !== undefined)
+        this.#variables.push([first, key], [second, one]);
       else if (first !== undefined) this.#variables.push([first, one]);
       return this.list(then, one);
     });
@@ -103,7 +123,11 @@ class TemplateEvaluator {
     for (const name of pipe.variables) {
       const known = this.#variables.findLast(([one]) => one === name);
       if (pipe.declares) this.#variables.push([name, value]);
-      else if (known === undefined) throw new EvaluationError(`undefined variable ${JSON.stringify(name)}`, getFirstOperand(pipe));
+      else if (known === undefined)
+        throw new EvaluationError(
+          `undefined variable ${JSON.stringify(name)}`,
+          getFirstOperand(pipe),
+        );
       else known[1] = value;
     }
     return value;
@@ -118,15 +142,26 @@ class TemplateEvaluator {
   }
 
   /** Evaluates one command. The previous command's result is passed as the last argument. */
-  #command([head, ...operands]: Command, { dot, piped }: { readonly dot: TemplateValue; readonly piped: readonly TemplateValue[] }): TemplateValue {
+  #command(
+    [head, ...operands]: Command,
+    { dot, piped }: { readonly dot: TemplateValue; readonly piped: readonly TemplateValue[] },
+  ): TemplateValue {
     if (head === undefined) return undefined;
     if (head.kind !== "function") {
-      if (operands.length + piped.length > 0) throw new EvaluationError(`can't give argument to non-function ${this.#text.slice(head.at, head.end)}`, head);
+      if (operands.length + piped.length > 0)
+        throw new EvaluationError(
+          `can't give argument to non-function ${this.#text.slice(head.at, head.end)}`,
+          head,
+        );
       return this.#operand(head, dot);
     }
     const call = this.#functions.get(head.name) ?? BUILT_IN_FUNCTIONS.get(head.name);
-    if (call === undefined) throw new EvaluationError(`${JSON.stringify(head.name)} is not a defined function`, head);
-    const args = [...operands.map((operand) => this.#charge(this.#operand(operand, dot))), ...piped];
+    if (call === undefined)
+      throw new EvaluationError(`${JSON.stringify(head.name)} is not a defined function`, head);
+    const args = [
+      ...operands.map((operand) => this.#charge(this.#operand(operand, dot))),
+      ...piped,
+    ];
     try {
       return this.#charge(call(...args));
     } catch (error) {
@@ -143,7 +178,8 @@ class TemplateEvaluator {
         return resolveFields(dot, operand.path, operand);
       case "variable": {
         const known = this.#variables.findLast(([name]) => name === operand.name);
-        if (known === undefined) throw new EvaluationError(`undefined variable ${JSON.stringify(operand.name)}`, operand);
+        if (known === undefined)
+          throw new EvaluationError(`undefined variable ${JSON.stringify(operand.name)}`, operand);
         return resolveFields(known[1], operand.path, operand);
       }
       case "pipe":
@@ -156,17 +192,24 @@ class TemplateEvaluator {
   }
 }
 
-function resolveFields(from: TemplateValue, path: readonly string[], operand: Operand): TemplateValue {
+function resolveFields(
+  from: TemplateValue,
+  path: readonly string[],
+  operand: Operand,
+): TemplateValue {
   let value = from;
   for (const name of path) {
     if (isMap(value)) {
-      if (!value.has(name)) throw new EvaluationError(`map has no entry for key ${JSON.stringify(name)}`, operand);
+      if (!value.has(name))
+        throw new EvaluationError(`map has no entry for key ${JSON.stringify(name)}`, operand);
       value = value.get(name);
     } else if (isStruct(value) && Object.hasOwn(value, name)) {
       value = value[name];
     } else {
       throw new EvaluationError(
-        value === undefined ? `nil data; no entry for key ${JSON.stringify(name)}` : `can't evaluate field ${name} in type ${typeName(value)}`,
+        value === undefined
+          ? `nil data; no entry for key ${JSON.stringify(name)}`
+          : `can't evaluate field ${name} in type ${typeName(value)}`,
         operand,
       );
     }
@@ -174,7 +217,9 @@ function resolveFields(from: TemplateValue, path: readonly string[], operand: Op
   return value;
 }
 
-function getRangeEntries(value: TemplateValue): readonly (readonly [TemplateValue, TemplateValue])[] | undefined {
+function getRangeEntries(
+  value: TemplateValue,
+): readonly (readonly [TemplateValue, TemplateValue])[] | undefined {
   if (value === undefined) return [];
   if (isList(value)) return value.map((one, index) => [index, one]);
   if (!isMap(value)) return undefined;

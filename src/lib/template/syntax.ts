@@ -1,5 +1,5 @@
 import { formatTemplatePosition, TemplateError } from "./errors.ts";
-import { type Part, tokenizeTemplate, TemplateSyntaxError, type Token } from "./tokens.ts";
+import { type Part, TemplateSyntaxError, type Token, tokenizeTemplate } from "./tokens.ts";
 
 interface SourceSpan {
   /** Start offset in the template. Errors quote the text from here to `end`. */
@@ -29,7 +29,10 @@ export interface Pipe {
   readonly declares: boolean;
   readonly commands: readonly Command[];
 }
-export type Node = { readonly kind: "text"; readonly text: string } | { readonly kind: "print"; readonly pipe: Pipe } | Branch;
+export type Node =
+  | { readonly kind: "text"; readonly text: string }
+  | { readonly kind: "print"; readonly pipe: Pipe }
+  | Branch;
 export interface Branch {
   readonly kind: "if" | "with" | "range";
   readonly pipe: Pipe;
@@ -65,7 +68,8 @@ export function parseTemplate(name: string, text: string): Template {
  */
 export function parseNodes(text: string): readonly Node[] {
   const { nodes, stopped } = new TemplateParser(tokenizeTemplate(text), text.length).list(0);
-  if (stopped !== undefined) throw new TemplateSyntaxError(`unexpected {{${stopped.word}}}`, stopped.at);
+  if (stopped !== undefined)
+    throw new TemplateSyntaxError(`unexpected {{${stopped.word}}}`, stopped.at);
   return nodes;
 }
 
@@ -87,8 +91,12 @@ class TemplateParser {
   }
 
   /** Parses nodes up to the next `end` or `else`, or the end of the input. */
-  list(depth: number): { readonly nodes: readonly Node[]; readonly stopped: Terminator | undefined } {
-    if (depth > DEPTH_MAX) throw new TemplateSyntaxError("exceeded maximum nesting depth", this.#end, "too-deep");
+  list(depth: number): {
+    readonly nodes: readonly Node[];
+    readonly stopped: Terminator | undefined;
+  } {
+    if (depth > DEPTH_MAX)
+      throw new TemplateSyntaxError("exceeded maximum nesting depth", this.#end, "too-deep");
     const nodes: Node[] = [];
     for (;;) {
       const part = this.#parts[this.#next++];
@@ -100,30 +108,50 @@ class TemplateParser {
       const tokens = trimSpaces(part.tokens);
       const [first, ...rest] = tokens;
       const word = first?.kind === "name" ? first.text : "";
-      if (word === "end" || word === "else") return { nodes, stopped: { word, at: part.at, rest: trimSpaces(rest) } };
-      if (word === "if" || word === "with" || word === "range") nodes.push(this.#branch(word, trimSpaces(rest), { at: part.at, depth }));
+      if (word === "end" || word === "else")
+        return { nodes, stopped: { word, at: part.at, rest: trimSpaces(rest) } };
+      if (word === "if" || word === "with" || word === "range")
+        nodes.push(this.#branch(word, trimSpaces(rest), { at: part.at, depth }));
       else nodes.push({ kind: "print", pipe: new PipelineParser(tokens, part.end - 2).parse() });
     }
   }
 
-  #branch(kind: "if" | "with" | "range", tokens: readonly Token[], { at, depth }: { readonly at: number; readonly depth: number }): Node {
+  #branch(
+    kind: "if" | "with" | "range",
+    tokens: readonly Token[],
+    { at, depth }: { readonly at: number; readonly depth: number },
+  ): Node {
     const pipe = new PipelineParser(tokens, at).parse();
     const { nodes: then, stopped } = this.list(depth + 1);
     if (stopped === undefined) throw new TemplateSyntaxError("unexpected EOF", this.#end);
     if (stopped.word === "end") return { kind, pipe, then, otherwise: [] };
     const [again, ...rest] = stopped.rest;
     if (again?.text === "if" || again?.text === "with") {
-      return { kind, pipe, then, otherwise: [this.#branch(again.text, trimSpaces(rest), { at: stopped.at, depth: depth + 1 })] };
+      return {
+        kind,
+        pipe,
+        then,
+        otherwise: [
+          this.#branch(again.text, trimSpaces(rest), { at: stopped.at, depth: depth + 1 }),
+        ],
+      };
     }
     const last = this.list(depth + 1);
-    if (last.stopped?.word !== "end") throw new TemplateSyntaxError(last.stopped === undefined ? "unexpected EOF" : "expected end; found {{else}}", this.#end);
+    if (last.stopped?.word !== "end")
+      throw new TemplateSyntaxError(
+        last.stopped === undefined ? "unexpected EOF" : "expected end; found {{else}}",
+        this.#end,
+      );
     return { kind, pipe, then, otherwise: last.nodes };
   }
 }
 
 function trimSpaces(tokens: readonly Token[]): readonly Token[] {
   const from = tokens[0]?.kind === "space" ? 1 : 0;
-  return tokens.slice(from, tokens.length > from && tokens.at(-1)?.kind === "space" ? -1 : undefined);
+  return tokens.slice(
+    from,
+    tokens.length > from && tokens.at(-1)?.kind === "space" ? -1 : undefined,
+  );
 }
 
 class PipelineParser {
@@ -139,12 +167,14 @@ class PipelineParser {
   parse(): Pipe {
     const pipe = this.#pipe(0);
     const left = this.#tokens[this.#next];
-    if (left !== undefined) throw new TemplateSyntaxError(`unexpected ${JSON.stringify(left.text)} in command`, left.at);
+    if (left !== undefined)
+      throw new TemplateSyntaxError(`unexpected ${JSON.stringify(left.text)} in command`, left.at);
     return pipe;
   }
 
   #pipe(depth: number): Pipe {
-    if (depth > DEPTH_MAX) throw new TemplateSyntaxError("exceeded maximum nesting depth", this.#end, "too-deep");
+    if (depth > DEPTH_MAX)
+      throw new TemplateSyntaxError("exceeded maximum nesting depth", this.#end, "too-deep");
     const { variables, declares } = this.#variables();
     const commands: Operand[][] = [[]];
     for (;;) {
@@ -152,14 +182,16 @@ class PipelineParser {
       const token = this.#tokens[this.#next];
       if (token === undefined || (token.kind === "mark" && token.text === ")")) break;
       if (token.kind === "mark" && token.text === "|") {
-        if (commands.at(-1)?.length === 0) throw new TemplateSyntaxError('unexpected "|" in command', token.at);
+        if (commands.at(-1)?.length === 0)
+          throw new TemplateSyntaxError('unexpected "|" in command', token.at);
         this.#next++;
         commands.push([]);
       } else commands.at(-1)?.push(this.#operand(depth));
     }
     // Go accepts a trailing "|".
     if (commands.length > 1 && commands.at(-1)?.length === 0) commands.pop();
-    if (commands.at(-1)?.length === 0) throw new TemplateSyntaxError("missing value for command", this.#end);
+    if (commands.at(-1)?.length === 0)
+      throw new TemplateSyntaxError("missing value for command", this.#end);
     return { variables, declares, commands };
   }
 
@@ -189,13 +221,20 @@ class PipelineParser {
     const end = at + text.length;
     switch (token.kind) {
       case "text":
-        return { kind: "constant", value: text.startsWith("`") ? text.slice(1, -1) : unquote(text), at, end, errorAt: at };
+        return {
+          kind: "constant",
+          value: text.startsWith("`") ? text.slice(1, -1) : unquote(text),
+          at,
+          end,
+          errorAt: at,
+        };
       case "character":
         return { kind: "constant", value: unquote(text).codePointAt(0) ?? 0, at, end, errorAt: at };
       case "number":
         return { kind: "constant", value: Number(text.replace(/_/g, "")), at, end, errorAt: at };
       case "name":
-        if (text === "true" || text === "false") return { kind: "constant", value: text === "true", at, end, errorAt: at };
+        if (text === "true" || text === "false")
+          return { kind: "constant", value: text === "true", at, end, errorAt: at };
         if (text === "nil") return { kind: "constant", value: undefined, at, end, errorAt: at };
         return { kind: "function", name: text, at, end, errorAt: at };
       case "dot":
@@ -206,7 +245,11 @@ class PipelineParser {
       case "variable":
         return { kind: "variable", name: text, ...this.#path(at, 0, end) };
       case "mark":
-        if (text !== "(") throw new TemplateSyntaxError(`unexpected ${JSON.stringify(text)} in ${text === ")" ? "input" : "operand"}`, at);
+        if (text !== "(")
+          throw new TemplateSyntaxError(
+            `unexpected ${JSON.stringify(text)} in ${text === ")" ? "input" : "operand"}`,
+            at,
+          );
         return this.#brackets(token, depth);
       default:
         throw new TemplateSyntaxError(`unexpected ${JSON.stringify(text)} in command`, at);
@@ -228,7 +271,11 @@ class PipelineParser {
     const path: string[] = [];
     let end = from;
     let told = at;
-    for (let token = this.#tokens[this.#next]; token?.kind === "field"; token = this.#tokens[this.#next]) {
+    for (
+      let token = this.#tokens[this.#next];
+      token?.kind === "field";
+      token = this.#tokens[this.#next]
+    ) {
       path.push(token.text.slice(1));
       if (path.length === before + 1) told = token.at;
       end = token.at + token.text.length;
@@ -242,7 +289,15 @@ class PipelineParser {
   }
 }
 
-const ESCAPES: Readonly<Record<string, string>> = { a: "\x07", b: "\b", f: "\f", n: "\n", r: "\r", t: "\t", v: "\v" };
+const ESCAPES: Readonly<Record<string, string>> = {
+  a: "\x07",
+  b: "\b",
+  f: "\f",
+  n: "\n",
+  r: "\r",
+  t: "\t",
+  v: "\v",
+};
 
 /** Decodes a Go string or character literal. */
 function unquote(quoted: string): string {
@@ -253,7 +308,9 @@ function unquote(quoted: string): string {
       (_, x?: string, u?: string, U?: string, octal?: string, char = "") => {
         const hex = x ?? u ?? U;
         if (hex !== undefined) return String.fromCodePoint(Number.parseInt(hex, 16));
-        return octal === undefined ? (ESCAPES[char] ?? char) : String.fromCodePoint(Number.parseInt(octal, 8));
+        return octal === undefined
+          ? (ESCAPES[char] ?? char)
+          : String.fromCodePoint(Number.parseInt(octal, 8));
       },
     );
 }

@@ -1,13 +1,27 @@
 /** A token within an action, and its offset in the template. */
 export interface Token {
-  readonly kind: "text" | "character" | "number" | "name" | "variable" | "field" | "dot" | "mark" | "space";
+  readonly kind:
+    | "text"
+    | "character"
+    | "number"
+    | "name"
+    | "variable"
+    | "field"
+    | "dot"
+    | "mark"
+    | "space";
   readonly text: string;
   readonly at: number;
 }
 
 export type Part =
   | { readonly kind: "text"; readonly text: string }
-  | { readonly kind: "action"; readonly tokens: readonly Token[]; readonly at: number; readonly end: number };
+  | {
+      readonly kind: "action";
+      readonly tokens: readonly Token[];
+      readonly at: number;
+      readonly end: number;
+    };
 
 /** A template syntax error and its offset. */
 export class TemplateSyntaxError extends Error {
@@ -62,7 +76,10 @@ export function tokenizeTemplate(text: string): readonly Part[] {
   }
 }
 
-function scanAction(text: string, from: number): { readonly tokens: readonly Token[]; readonly end: number; readonly trims: boolean } {
+function scanAction(
+  text: string,
+  from: number,
+): { readonly tokens: readonly Token[]; readonly end: number; readonly trims: boolean } {
   const tokens: Token[] = [];
   for (let at = from; ; ) {
     if (text.startsWith("}}", at)) return { tokens, end: at + 2, trims: false };
@@ -80,7 +97,12 @@ function scanToken(text: string, at: number): Token {
     const found = pattern.exec(text);
     if (found !== null) return { kind, text: found[0], at };
   }
-  if (text[at] === '"' || text[at] === "`") throw new TemplateSyntaxError(`unterminated ${text[at] === '"' ? "" : "raw "}quoted string`, at, "unterminated-string");
+  if (text[at] === '"' || text[at] === "`")
+    throw new TemplateSyntaxError(
+      `unterminated ${text[at] === '"' ? "" : "raw "}quoted string`,
+      at,
+      "unterminated-string",
+    );
   const [character = ""] = text.slice(at, at + 2);
   throw new TemplateSyntaxError(`unexpected ${JSON.stringify(character)} in command`, at);
 }

@@ -2,7 +2,15 @@
 export type TemplateFunction = (...args: readonly TemplateValue[]) => TemplateValue;
 
 /** A value in a template. A `Map` represents a Go map, an object a struct, and `undefined` nil. */
-export type TemplateValue = undefined | boolean | number | bigint | string | readonly TemplateValue[] | ReadonlyMap<string, TemplateValue> | TemplateStruct;
+export type TemplateValue =
+  | undefined
+  | boolean
+  | number
+  | bigint
+  | string
+  | readonly TemplateValue[]
+  | ReadonlyMap<string, TemplateValue>
+  | TemplateStruct;
 export interface TemplateStruct {
   /** The Go type name, for error messages. */
   readonly [Symbol.toStringTag]?: string;

@@ -4,11 +4,13 @@
  */
 export function findInvalidBase64Offset(text: string): number | undefined {
   const plain = text.replace(/[\r\n]/g, "");
-  if (/^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/.test(plain)) return undefined;
+  if (/^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/.test(plain))
+    return undefined;
   const invalidAt = plain.search(/[^A-Za-z0-9+/]/);
   if (invalidAt === -1) return plain.length - (plain.length % 4);
   const groupOffset = invalidAt % 4;
   if (plain[invalidAt] !== "=" || groupOffset < 2) return invalidAt;
-  if (groupOffset === 2 && plain[invalidAt + 1] !== "=") return invalidAt + 1 === plain.length ? plain.length : invalidAt;
+  if (groupOffset === 2 && plain[invalidAt + 1] !== "=")
+    return invalidAt + 1 === plain.length ? plain.length : invalidAt;
   return groupOffset === 2 ? invalidAt + 2 : invalidAt + 1;
 }

@@ -25,7 +25,8 @@ export class ByteCollector {
     this.#chunks.push(chunk);
     this.#size += chunk.length;
     if (previous === undefined) return;
-    const unusedBytes = chunk.buffer === previous.buffer ? 0 : chunk.buffer.byteLength - chunk.length;
+    const unusedBytes =
+      chunk.buffer === previous.buffer ? 0 : chunk.buffer.byteLength - chunk.length;
     this.#overheadBytes += CHUNK_OVERHEAD_BYTES + unusedBytes;
     if (this.#overheadBytes <= Math.max(MIN_OVERHEAD_BYTES, this.#size)) return;
     this.#chunks = [Buffer.concat(this.#chunks, this.#size)];
@@ -35,7 +36,10 @@ export class ByteCollector {
   /** Returns the bytes collected so far and empties the collector. */
   take(): Buffer {
     const [first = EMPTY] = this.#chunks;
-    const bytes = this.#chunks.length <= 1 && Buffer.isBuffer(first) ? first : Buffer.concat(this.#chunks, this.#size);
+    const bytes =
+      this.#chunks.length <= 1 && Buffer.isBuffer(first)
+        ? first
+        : Buffer.concat(this.#chunks, this.#size);
     this.#chunks = [];
     this.#size = 0;
     this.#overheadBytes = 0;
@@ -44,7 +48,11 @@ export class ByteCollector {
 }
 
 /** Reads a stream to its end. Stops and throws `tooLarge()` as soon as it exceeds `maxBytes`. */
-export async function collectBytes(source: AsyncIterable<Uint8Array>, maxBytes: number, tooLarge: () => Error): Promise<Buffer> {
+export async function collectBytes(
+  source: AsyncIterable<Uint8Array>,
+  maxBytes: number,
+  tooLarge: () => Error,
+): Promise<Buffer> {
   const collector = new ByteCollector();
   for await (const chunk of source) {
     if (collector.size + chunk.length > maxBytes) throw tooLarge();

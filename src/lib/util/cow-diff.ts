@@ -15,14 +15,21 @@ export interface Difference<V> {
  * Yields the differences between two snapshots of one tree, in key order. Shared nodes are skipped,
  * so the cost is proportional to the changes, not the tree size. Values are compared by identity.
  */
-export function* diffTrees<V>(before: FrozenTree<V>, after: FrozenTree<V>): Generator<Difference<V>> {
+export function* diffTrees<V>(
+  before: FrozenTree<V>,
+  after: FrozenTree<V>,
+): Generator<Difference<V>> {
   const old = new Cursor(before.root);
   const now = new Cursor(after.root);
   while (!old.ended || !now.ended) {
     if (old.node !== undefined && old.node === now.node) {
       old.skip();
       now.skip();
-    } else if (old.node?.leaf === true && now.node?.leaf === true && old.node.keys.at(-1) === now.node.keys.at(-1)) {
+    } else if (
+      old.node?.leaf === true &&
+      now.node?.leaf === true &&
+      old.node.keys.at(-1) === now.node.keys.at(-1)
+    ) {
       yield* diffLeaves(old.node, now.node);
       old.skip();
       now.skip();
@@ -45,7 +52,8 @@ function diffLeaves<V>(old: TreeNode<V>, now: TreeNode<V>): Difference<V>[] {
       const before = old.values[oldAt++];
       const after = now.values[nowAt++];
       if (!Object.is(before, after)) found.push({ key: oldKey, before, after });
-    } else if (oldKey < nowKey) found.push({ key: oldKey, before: old.values[oldAt++], after: undefined });
+    } else if (oldKey < nowKey)
+      found.push({ key: oldKey, before: old.values[oldAt++], after: undefined });
     else found.push({ key: nowKey, before: undefined, after: now.values[nowAt++] });
   }
   return found;
@@ -55,18 +63,33 @@ function diffLeaves<V>(old: TreeNode<V>, now: TreeNode<V>): Difference<V>[] {
 function* diffNextEntry<V>(old: Cursor<V>, now: Cursor<V>): Generator<Difference<V>> {
   const before = old.entry;
   const after = now.entry;
-  const order = before === undefined ? 1 : after === undefined ? -1 : before.key < after.key ? -1 : before.key > after.key ? 1 : 0;
+  const order =
+    before === undefined
+      ? 1
+      : after === undefined
+        ? -1
+        : before.key < after.key
+          ? -1
+          : before.key > after.key
+            ? 1
+            : 0;
   if (order <= 0) old.skip();
   if (order >= 0) now.skip();
   if (order === 0 && before?.value === after?.value) return;
-  yield { key: (order <= 0 ? before?.key : after?.key) ?? "", before: order <= 0 ? before?.value : undefined, after: order >= 0 ? after?.value : undefined };
+  yield {
+    key: (order <= 0 ? before?.key : after?.key) ?? "",
+    before: order <= 0 ? before?.value : undefined,
+    after: order >= 0 ? after?.value : undefined,
+  };
 }
 
 interface Entry<V> {
   readonly key: string;
   readonly value: V;
 }
-type Item<V> = { readonly node: TreeNode<V>; readonly height: number } | { readonly entry: Entry<V> };
+type Item<V> =
+  | { readonly node: TreeNode<V>; readonly height: number }
+  | { readonly entry: Entry<V> };
 
 /** A stack of the unvisited parts of a tree. Nodes are expanded only when needed. */
 class Cursor<V> {
@@ -108,13 +131,19 @@ class Cursor<V> {
     for (let at = node.keys.length - 1; at >= 0; at--) {
       const child = node.children[at];
       if (!node.leaf && child !== undefined) this.#rest.push({ node: child, height: height - 1 });
-      else if (node.leaf) this.#rest.push({ entry: { key: node.keys[at] as string, value: node.values[at] as V } });
+      else if (node.leaf)
+        this.#rest.push({ entry: { key: node.keys[at] as string, value: node.values[at] as V } });
     }
   }
 }
 
 function getHeight(root: TreeNode<unknown>): number {
   let height = 1;
-  for (let node: TreeNode<unknown> | undefined = root; node !== undefined && !node.leaf; node = node.children[0]) height += 1;
+  for (
+    let node: TreeNode<unknown> | undefined = root;
+    node !== undefined && !node.leaf;
+    node = node.children[0]
+  )
+    height += 1;
   return height;
 }

@@ -74,7 +74,12 @@ export function findChildIndex(keys: readonly string[], key: string): number {
  * Splits a full, writable node and returns the right half. When appending at the end, the left node
  * stays full, so that sorted inserts, such as a snapshot restore, produce full nodes.
  */
-export function splitNode<V>(node: TreeNode<V>, adding: number, edition: number, weigh: Weigh<V> | undefined): TreeNode<V> {
+export function splitNode<V>(
+  node: TreeNode<V>,
+  adding: number,
+  edition: number,
+  weigh: Weigh<V> | undefined,
+): TreeNode<V> {
   const at = adding === node.keys.length ? node.keys.length : node.keys.length >>> 1;
   const right: TreeNode<V> = {
     edition,
@@ -119,13 +124,20 @@ export function rebalanceChild<V>(node: TreeNode<V>, at: number, edition: number
   const left = at > 0 ? at - 1 : at;
   const first = node.children[left];
   const second = node.children[left + 1];
-  if (first === undefined || second === undefined || first.keys.length + second.keys.length > MERGED_MAX_ENTRIES) return;
+  if (
+    first === undefined ||
+    second === undefined ||
+    first.keys.length + second.keys.length > MERGED_MAX_ENTRIES
+  )
+    return;
   const joined: TreeNode<V> = {
     edition,
     leaf: first.leaf,
     // Use the parent's separator key, because the second node's first key is unused and may be
     // stale.
-    keys: first.leaf ? first.keys.concat(second.keys) : first.keys.concat(node.keys[left + 1] ?? "", second.keys.slice(1)),
+    keys: first.leaf
+      ? first.keys.concat(second.keys)
+      : first.keys.concat(node.keys[left + 1] ?? "", second.keys.slice(1)),
     values: first.leaf ? first.values.concat(second.values) : NONE,
     children: first.leaf ? NONE : first.children.concat(second.children),
     max: Math.max(first.max, second.max),

@@ -1,4 +1,10 @@
-import { createTreeNode, lowerBound, findChildIndex, type TreeNode, type Weigh } from "./cow-node.ts";
+import {
+  createTreeNode,
+  findChildIndex,
+  lowerBound,
+  type TreeNode,
+  type Weigh,
+} from "./cow-node.ts";
 
 /** Returns the value stored under `key`. */
 export function findValue<V>(root: TreeNode<V>, key: string): V | undefined {
@@ -13,7 +19,12 @@ export function findValue<V>(root: TreeNode<V>, key: string): V | undefined {
 }
 
 /** Returns the maximum weight of the entries with `from <= key < to`, or 0 if there are none. */
-export function maxBetween<V>(node: TreeNode<V>, from: string, to: string | undefined, weigh: Weigh<V>): number {
+export function maxBetween<V>(
+  node: TreeNode<V>,
+  from: string,
+  to: string | undefined,
+  weigh: Weigh<V>,
+): number {
   let max = 0;
   if (node.leaf) {
     for (let at = lowerBound(node.keys, from); at < node.keys.length; at++) {
@@ -28,7 +39,10 @@ export function maxBetween<V>(node: TreeNode<V>, from: string, to: string | unde
   for (let at = first; at <= last; at++) {
     const child = node.children[at];
     if (child === undefined || child.max <= max) continue;
-    max = Math.max(max, at === first || at === last ? maxBetween(child, from, to, weigh) : child.max);
+    max = Math.max(
+      max,
+      at === first || at === last ? maxBetween(child, from, to, weigh) : child.max,
+    );
   }
   return max;
 }
@@ -59,7 +73,11 @@ export function findLowerKey<V>(node: TreeNode<V>, key: string): string | undefi
  * Visits entries in order, starting at `from`. Stops and returns false as soon as `visit` returns
  * false.
  */
-export function scanFrom<V>(node: TreeNode<V>, from: string, visit: (key: string, value: V) => boolean): boolean {
+export function scanFrom<V>(
+  node: TreeNode<V>,
+  from: string,
+  visit: (key: string, value: V) => boolean,
+): boolean {
   if (node.leaf) {
     for (let at = lowerBound(node.keys, from); at < node.keys.length; at++) {
       const key = node.keys[at];
@@ -80,7 +98,12 @@ export function scanFrom<V>(node: TreeNode<V>, from: string, visit: (key: string
  * Appends the values with `from <= key < to` in key order. Only the two boundary leaves need a
  * search.
  */
-export function collectValues<V>(node: TreeNode<V>, from: string, to: string | undefined, into: V[]): void {
+export function collectValues<V>(
+  node: TreeNode<V>,
+  from: string,
+  to: string | undefined,
+  into: V[],
+): void {
   if (node.leaf) {
     const end = to === undefined ? node.keys.length : lowerBound(node.keys, to);
     for (let at = lowerBound(node.keys, from); at < end; at++) into.push(node.values[at] as V);
@@ -88,11 +111,21 @@ export function collectValues<V>(node: TreeNode<V>, from: string, to: string | u
   }
   const first = findChildIndex(node.keys, from);
   const last = to === undefined ? node.children.length - 1 : findChildIndex(node.keys, to);
-  for (let at = first; at <= last; at++) collectValues(node.children[at] as TreeNode<V>, at === first ? from : "", at === last ? to : undefined, into);
+  for (let at = first; at <= last; at++)
+    collectValues(
+      node.children[at] as TreeNode<V>,
+      at === first ? from : "",
+      at === last ? to : undefined,
+      into,
+    );
 }
 
 /** Yields the entries with `from <= key < to` in key order. */
-export function* iterateRange<V>(root: TreeNode<V>, from: string, to: string | undefined): Generator<readonly [string, V]> {
+export function* iterateRange<V>(
+  root: TreeNode<V>,
+  from: string,
+  to: string | undefined,
+): Generator<readonly [string, V]> {
   // An explicit stack of ancestors and their next child index avoids nested generators.
   const ancestors: { readonly node: TreeNode<V>; next: number }[] = [];
   let node = root;

@@ -1,6 +1,26 @@
 import { assert } from "./assert.ts";
-import { countEntries, updateMaxWeight, createTreeNode, lowerBound, MAX_ENTRIES, rebalanceChild, makeWritable, findChildIndex, splitNode, type TreeNode, type Weigh } from "./cow-node.ts";
-import { findLowerKey, findCeilingKey, collectValues, findValue, maxBetween, scanFrom, iterateRange } from "./cow-search.ts";
+import {
+  countEntries,
+  createTreeNode,
+  findChildIndex,
+  lowerBound,
+  MAX_ENTRIES,
+  makeWritable,
+  rebalanceChild,
+  splitNode,
+  type TreeNode,
+  updateMaxWeight,
+  type Weigh,
+} from "./cow-node.ts";
+import {
+  collectValues,
+  findCeilingKey,
+  findLowerKey,
+  findValue,
+  iterateRange,
+  maxBetween,
+  scanFrom,
+} from "./cow-search.ts";
 
 /**
  * An immutable snapshot of a tree. Its only memory cost is the nodes that have been replaced since.
@@ -108,7 +128,9 @@ export class CowTree<V> {
   /** Returns the maximum weight under a prefix, or 0 if no key matches. Requires `weigh`. */
   maxUnder(prefix: string): number {
     assert(this.#weigh !== undefined, "maxUnder requires a tree with weights");
-    return prefix === "" ? this.#root.max : maxBetween(this.#root, prefix, prefixEnd(prefix), this.#weigh);
+    return prefix === ""
+      ? this.#root.max
+      : maxBetween(this.#root, prefix, prefixEnd(prefix), this.#weigh);
   }
 
   /** Returns the smallest key that is greater than or equal to `key`. */
@@ -143,7 +165,12 @@ export class CowTree<V> {
   /** Returns a snapshot in O(1). */
   freeze(): FrozenTree<V> {
     const { root, size } = this.save();
-    return { root, size, get: (key) => findValue(root, key), entries: (from = "", to?: string) => iterateRange(root, from, to) };
+    return {
+      root,
+      size,
+      get: (key) => findValue(root, key),
+      entries: (from = "", to?: string) => iterateRange(root, from, to),
+    };
   }
 
   save(): SavePoint<V> {
@@ -170,8 +197,12 @@ export class CowTree<V> {
       else updateMaxWeight(node, this.#weigh);
       return undefined;
     }
-    const right = node.keys.length < MAX_ENTRIES ? undefined : splitNode(node, at, this.#edition, this.#weigh);
-    const target = right !== undefined && (at > node.keys.length || node.keys.length === MAX_ENTRIES) ? right : node;
+    const right =
+      node.keys.length < MAX_ENTRIES ? undefined : splitNode(node, at, this.#edition, this.#weigh);
+    const target =
+      right !== undefined && (at > node.keys.length || node.keys.length === MAX_ENTRIES)
+        ? right
+        : node;
     const index = target === node ? at : at - node.keys.length;
     target.keys.splice(index, 0, key);
     target.values.splice(index, 0, value);
@@ -190,8 +221,16 @@ export class CowTree<V> {
       }
       return undefined;
     }
-    const right = node.keys.length < MAX_ENTRIES ? undefined : splitNode(node, at + 1, this.#edition, this.#weigh);
-    const target = right !== undefined && at + 1 > node.keys.length ? right : right !== undefined && node.keys.length === MAX_ENTRIES ? right : node;
+    const right =
+      node.keys.length < MAX_ENTRIES
+        ? undefined
+        : splitNode(node, at + 1, this.#edition, this.#weigh);
+    const target =
+      right !== undefined && at + 1 > node.keys.length
+        ? right
+        : right !== undefined && node.keys.length === MAX_ENTRIES
+          ? right
+          : node;
     const index = target === node ? at + 1 : at + 1 - node.keys.length;
     target.keys.splice(index, 0, added.keys[0] ?? "");
     target.children.splice(index, 0, added);
@@ -213,7 +252,12 @@ export class CowTree<V> {
     updateMaxWeight(node, this.#weigh);
   }
 
-  #removeRange(node: TreeNode<V>, from: string, to: string | undefined, bounds: { low: string | undefined; high: string | undefined }): number {
+  #removeRange(
+    node: TreeNode<V>,
+    from: string,
+    to: string | undefined,
+    bounds: { low: string | undefined; high: string | undefined },
+  ): number {
     if (node.leaf) {
       const start = lowerBound(node.keys, from);
       const end = to === undefined ? node.keys.length : lowerBound(node.keys, to);
@@ -226,8 +270,15 @@ export class CowTree<V> {
     for (let at = node.keys.length - 1; at >= 0; at--) {
       const low = at === 0 ? bounds.low : node.keys[at];
       const high = at + 1 < node.keys.length ? node.keys[at + 1] : bounds.high;
-      if ((to !== undefined && low !== undefined && low >= to) || (high !== undefined && high <= from)) continue;
-      const isCovered = low !== undefined && low >= from && (to === undefined || (high !== undefined && high <= to));
+      if (
+        (to !== undefined && low !== undefined && low >= to) ||
+        (high !== undefined && high <= from)
+      )
+        continue;
+      const isCovered =
+        low !== undefined &&
+        low >= from &&
+        (to === undefined || (high !== undefined && high <= to));
       if (isCovered) {
         removed += countEntries(node.children[at]);
         node.keys.splice(at, 1);
@@ -265,6 +316,7 @@ export function prefixEnd(prefix: string): string | undefined {
 
 function collapse<V>(root: TreeNode<V>, edition: number): TreeNode<V> {
   let node = root;
-  while (!node.leaf && node.children.length <= 1) node = node.children[0] ?? createTreeNode<V>(edition, true);
+  while (!node.leaf && node.children.length <= 1)
+    node = node.children[0] ?? createTreeNode<V>(edition, true);
   return node;
 }

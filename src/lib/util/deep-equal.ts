@@ -5,8 +5,12 @@
 export function deepEqual(a: unknown, b: unknown): boolean {
   if (Object.is(a, b)) return true;
   if (typeof a !== "object" || typeof b !== "object" || a === null || b === null) return false;
-  if (Array.isArray(a) || Array.isArray(b)) return Array.isArray(a) && Array.isArray(b) && areArraysEqual(a, b);
-  return areObjectsEqual(a as Readonly<Record<string, unknown>>, b as Readonly<Record<string, unknown>>);
+  if (Array.isArray(a) || Array.isArray(b))
+    return Array.isArray(a) && Array.isArray(b) && areArraysEqual(a, b);
+  return areObjectsEqual(
+    a as Readonly<Record<string, unknown>>,
+    b as Readonly<Record<string, unknown>>,
+  );
 }
 
 function areArraysEqual(a: readonly unknown[], b: readonly unknown[]): boolean {
@@ -19,7 +23,10 @@ function areArraysEqual(a: readonly unknown[], b: readonly unknown[]): boolean {
  * Compares objects without copying them, because agents compare thousands of services and checks in
  * one tick.
  */
-function areObjectsEqual(a: Readonly<Record<string, unknown>>, b: Readonly<Record<string, unknown>>): boolean {
+function areObjectsEqual(
+  a: Readonly<Record<string, unknown>>,
+  b: Readonly<Record<string, unknown>>,
+): boolean {
   let keyBalance = 0;
   for (const key of Object.keys(a)) {
     if (a[key] === undefined) continue;

@@ -43,9 +43,12 @@ export function parseDuration(text: string): Nanoseconds {
     const name = /^[^.\d]*/.exec(rest)?.[0] ?? "";
     if (name === "") throw new DurationError(`time: missing unit in duration ${quote(text)}`);
     const unit = UNITS.get(name);
-    if (unit === undefined) throw new DurationError(`time: unknown unit ${quote(name)} in duration ${quote(text)}`);
+    if (unit === undefined)
+      throw new DurationError(`time: unknown unit ${quote(name)} in duration ${quote(text)}`);
     rest = rest.slice(name.length);
-    total += parseBoundedDigits(whole === "" ? "0" : whole) * unit + fractionToNanoseconds(fraction ?? "", unit);
+    total +=
+      parseBoundedDigits(whole === "" ? "0" : whole) * unit +
+      fractionToNanoseconds(fraction ?? "", unit);
     if (total > LARGEST) throw invalid(text);
   }
   return sign === "-" ? -total : total;
@@ -63,7 +66,9 @@ export function formatDuration(duration: Nanoseconds): string {
   const seconds = `${formatDecimal(size % 60_000_000_000n, 1_000_000_000n)}s`;
   if (minutes === 0n) return sign + seconds;
   const hours = minutes / 60n;
-  return hours === 0n ? `${sign}${minutes}m${seconds}` : `${sign}${hours}h${minutes % 60n}m${seconds}`;
+  return hours === 0n
+    ? `${sign}${minutes}m${seconds}`
+    : `${sign}${hours}h${minutes % 60n}m${seconds}`;
 }
 
 /** Converts to fractional milliseconds. Loses precision above 2^53 ns. */

@@ -1,8 +1,10 @@
 /**
- * Codes of operational errors, sent unchanged over RPC. `http/errors.ts` maps each to an HTTP status. Append only.
+ * Codes of operational errors, sent unchanged over RPC. `http/errors.ts` maps each to an HTTP
+ * status. Append only.
  *
  * - `bad-request`: the input is invalid; the message names the field
- * - `permission-denied`, `not-found`, `method-not-allowed`, `conflict`, `too-large`, `too-many-requests`
+ * - `permission-denied`, `not-found`, `method-not-allowed`, `conflict`, `too-large`,
+ *   `too-many-requests`
  * - `no-leader`: no leader is known, or it was lost; nothing was done
  * - `not-leader`: the server is not, or is no longer, the leader; nothing was done
  * - `leadership-lost`: leadership was lost during the write, which may or may not have been applied
@@ -14,7 +16,8 @@
  * - `corrupt`: stored data failed checksum or schema validation
  * - `config`: the configuration is invalid
  * - `rate-limited`: this agent exceeded its RPC rate limit (`limits.rpc_rate`); nothing was done
- * - `unknown-service`: a check names a service that its node does not have in the catalog; nothing was done
+ * - `unknown-service`: a check names a service that its node does not have in the catalog; nothing
+ *   was done
  * - `internal`: an error that Consul reports as HTTP 500 with its own message
  */
 export type ErrorCode =
@@ -52,7 +55,11 @@ export class KvorumError extends Error {
    */
   readonly detail: string;
 
-  constructor(code: ErrorCode, message: string, options?: { readonly cause?: unknown; readonly detail?: string }) {
+  constructor(
+    code: ErrorCode,
+    message: string,
+    options?: { readonly cause?: unknown; readonly detail?: string },
+  ) {
     super(message, options);
     this.code = code;
     this.detail = options?.detail ?? "";

@@ -10,7 +10,10 @@ export function estimateSize(value: unknown): number {
   if (typeof value === "string") return HEADER_BYTES + value.length;
   if (typeof value !== "object" || value === null) return 0;
   if (ArrayBuffer.isView(value)) return HEADER_BYTES + value.byteLength;
-  const children: Iterable<unknown> = Array.isArray(value) || value instanceof Map || value instanceof Set ? value : Object.values(value);
+  const children: Iterable<unknown> =
+    Array.isArray(value) || value instanceof Map || value instanceof Set
+      ? value
+      : Object.values(value);
   let bytes = HEADER_BYTES;
   for (const child of children) bytes += POINTER_BYTES + estimateSize(child);
   return bytes;

@@ -14,6 +14,10 @@ export class FileError extends Error {
 
 /** Converts a system error to a `FileError` with Go's wording. */
 export function toFileError(error: unknown, operation: string, path: string): FileError {
-  const code = error instanceof Error && "code" in error && typeof error.code === "string" ? error.code : "";
-  return new FileError(`${operation} ${path}: ${REASONS[code] ?? (error instanceof Error ? error.message : String(error))}`, { cause: error });
+  const code =
+    error instanceof Error && "code" in error && typeof error.code === "string" ? error.code : "";
+  return new FileError(
+    `${operation} ${path}: ${REASONS[code] ?? (error instanceof Error ? error.message : String(error))}`,
+    { cause: error },
+  );
 }

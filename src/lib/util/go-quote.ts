@@ -47,10 +47,23 @@ function quoteChar(char: string): string {
 /** Returns the length of the UTF-8 sequence at `at`, or 0 if it is invalid. */
 function sequenceLength(buffer: Buffer, at: number): number {
   const first = buffer[at] ?? 0;
-  const length = first < 0x80 ? 1 : first < 0xc2 ? 0 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : first < 0xf5 ? 4 : 0;
+  const length =
+    first < 0x80
+      ? 1
+      : first < 0xc2
+        ? 0
+        : first < 0xe0
+          ? 2
+          : first < 0xf0
+            ? 3
+            : first < 0xf5
+              ? 4
+              : 0;
   if (length <= 1) return length;
   if (at + length > buffer.length) return 0;
-  return buffer.toString("utf8", at, at + length).includes("\ufffd") && !isReplacement(buffer, at) ? 0 : length;
+  return buffer.toString("utf8", at, at + length).includes("\ufffd") && !isReplacement(buffer, at)
+    ? 0
+    : length;
 }
 
 /** Reports whether the bytes at `at` are a literal U+FFFD. */

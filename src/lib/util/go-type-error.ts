@@ -11,7 +11,10 @@ export interface GoTarget {
 }
 
 /** Returns the message of Go's `json.UnmarshalTypeError` for a value of the wrong type. */
-export function formatGoTypeError(value: JsonValue, { type, struct, path, showsNumber = false }: GoTarget): string {
+export function formatGoTypeError(
+  value: JsonValue,
+  { type, struct, path, showsNumber = false }: GoTarget,
+): string {
   const kind = getJsonKind(value);
   const found = kind === "number" && showsNumber ? `number ${value}` : kind;
   const target = path === "" ? "Go value" : `Go struct field ${struct}.${path}`;

@@ -65,7 +65,8 @@ export class Heap<T extends HeapItem> {
     for (;;) {
       const left = this.#items[2 * at + 1];
       const right = this.#items[2 * at + 2];
-      const child = right !== undefined && left !== undefined && this.#before(right, left) ? right : left;
+      const child =
+        right !== undefined && left !== undefined && this.#before(right, left) ? right : left;
       if (child === undefined || !this.#before(child, item)) break;
       const childAt = child.heapAt;
       this.#put(child, at);

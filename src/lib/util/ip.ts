@@ -18,8 +18,12 @@ export function parseIpBytes(text: string): Buffer | undefined {
 export function formatIpBytes(bytes: Uint8Array): string | undefined {
   if (bytes.length === 4) return bytes.join(".");
   if (bytes.length !== 16) return undefined;
-  const groups = Array.from({ length: 8 }, (_, at) => (((bytes[2 * at] ?? 0) << 8) | (bytes[2 * at + 1] ?? 0)).toString(16));
-  const runs = groups.map((_, at) => groups.slice(at).findIndex((group) => group !== "0")).map((run, at) => (run === -1 ? 8 - at : run));
+  const groups = Array.from({ length: 8 }, (_, at) =>
+    (((bytes[2 * at] ?? 0) << 8) | (bytes[2 * at + 1] ?? 0)).toString(16),
+  );
+  const runs = groups
+    .map((_, at) => groups.slice(at).findIndex((group) => group !== "0"))
+    .map((run, at) => (run === -1 ? 8 - at : run));
   const longest = Math.max(...runs);
   if (longest < 2) return groups.join(":");
   const from = runs.indexOf(longest);
@@ -30,7 +34,11 @@ export function formatIpBytes(bytes: Uint8Array): string | undefined {
  * Converts an IPv4-mapped IPv6 address to IPv4 (RFC 4291 §2.5.5.2). Other addresses are unchanged.
  */
 export function unmapIpv4<B extends Uint8Array>(bytes: B): B {
-  const isMapped = bytes.length === 16 && bytes[10] === 0xff && bytes[11] === 0xff && bytes.subarray(0, 10).every((byte) => byte === 0);
+  const isMapped =
+    bytes.length === 16 &&
+    bytes[10] === 0xff &&
+    bytes[11] === 0xff &&
+    bytes.subarray(0, 10).every((byte) => byte === 0);
   return isMapped ? (bytes.subarray(12) as B) : bytes;
 }
 
@@ -40,7 +48,9 @@ export function ipToBigInt(bytes: Buffer): bigint {
 }
 
 export function formatIpNumber(value: bigint, family: 4 | 6): string {
-  return formatIpBytes(Buffer.from(value.toString(16).padStart(family === 4 ? 8 : 32, "0"), "hex")) ?? "";
+  return (
+    formatIpBytes(Buffer.from(value.toString(16).padStart(family === 4 ? 8 : 32, "0"), "hex")) ?? ""
+  );
 }
 
 /**
@@ -69,7 +79,10 @@ function parseIpv4Number(text: string): number | undefined {
 function parseIpv6Bytes(text: string): Buffer | undefined {
   const dotted = text.lastIndexOf(":") + 1;
   const last = text.includes(".", dotted) ? parseIpv4Number(text.slice(dotted)) : undefined;
-  const plain = last === undefined ? text : `${text.slice(0, dotted)}${(last >>> 16).toString(16)}:${(last & 0xffff).toString(16)}`;
+  const plain =
+    last === undefined
+      ? text
+      : `${text.slice(0, dotted)}${(last >>> 16).toString(16)}:${(last & 0xffff).toString(16)}`;
   const [left = "", right, more] = plain.split("::");
   const before = left === "" ? [] : left.split(":");
   const after = right === undefined || right === "" ? [] : right.split(":");
@@ -78,6 +91,7 @@ function parseIpv6Bytes(text: string): Buffer | undefined {
   const groups = [...before, ...Array<string>(zeros).fill("0"), ...after];
   if (!groups.every((group) => /^[0-9a-f]{1,4}$/i.test(group))) return undefined;
   const bytes = Buffer.allocUnsafe(16);
-  for (const [at, group] of groups.entries()) bytes.writeUInt16BE(Number.parseInt(group, 16), at * 2);
+  for (const [at, group] of groups.entries())
+    bytes.writeUInt16BE(Number.parseInt(group, 16), at * 2);
   return bytes;
 }

@@ -9,7 +9,10 @@ const INITIAL_CAPACITY_BYTES = 64 * 1024;
 const ZERO_COPY_MIN_BYTES = 1024 * 1024;
 const ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 /** Maps each 12-bit value to two base64 characters, with the first in the low byte. */
-const PAIRS = Uint16Array.from({ length: 4096 }, (_, bits) => ALPHABET.charCodeAt(bits >> 6) | (ALPHABET.charCodeAt(bits & 63) << 8));
+const PAIRS = Uint16Array.from(
+  { length: 4096 },
+  (_, bits) => ALPHABET.charCodeAt(bits >> 6) | (ALPHABET.charCodeAt(bits & 63) << 8),
+);
 const PADDING = "=".charCodeAt(0);
 const ZERO = "0".charCodeAt(0);
 
@@ -58,12 +61,15 @@ export class JsonByteWriter {
     const whole = length - (length % 3);
     let to = this.#size;
     for (let at = 0; at < whole; at += 3, to += 4) {
-      const bits = (value.charCodeAt(at) << 16) | (value.charCodeAt(at + 1) << 8) | value.charCodeAt(at + 2);
+      const bits =
+        (value.charCodeAt(at) << 16) | (value.charCodeAt(at + 1) << 8) | value.charCodeAt(at + 2);
       writePair(bytes, to, bits >> 12);
       writePair(bytes, to + 2, bits & 0xfff);
     }
     if (whole < length) {
-      const bits = (value.charCodeAt(whole) << 16) | (whole + 1 < length ? value.charCodeAt(whole + 1) << 8 : 0);
+      const bits =
+        (value.charCodeAt(whole) << 16) |
+        (whole + 1 < length ? value.charCodeAt(whole + 1) << 8 : 0);
       writePair(bytes, to, bits >> 12);
       writePair(bytes, to + 2, bits & 0xfff);
       bytes[to + 3] = PADDING;

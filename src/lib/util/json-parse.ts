@@ -37,14 +37,19 @@ export function parseWholeJson(text: string): JsonValue {
   return value;
 }
 
-/** Like `parseWholeJson`, but errors name the line and column. Use it for files that users write. */
+/**
+ * Like `parseWholeJson`, but errors name the line and column. Use it for files that users write.
+ */
 export function parseJsonFile(text: string): JsonValue {
   try {
     return parseWholeJson(text);
   } catch (error) {
     if (!(error instanceof JsonSyntaxError) || error.offset === undefined) throw error;
     if (error.offset >= text.length) throw new JsonSyntaxError("unexpected end of JSON input");
-    throw new JsonSyntaxError(`${error.message} at ${describePosition(text, error.offset)}`, error.offset);
+    throw new JsonSyntaxError(
+      `${error.message} at ${describePosition(text, error.offset)}`,
+      error.offset,
+    );
   }
 }
 
@@ -54,7 +59,16 @@ export function parseJsonFile(text: string): JsonValue {
  */
 const MAX_DIGITS = 1_000;
 
-const ESCAPES: Readonly<Record<string, string>> = { '"': '"', "\\": "\\", "/": "/", b: "\b", f: "\f", n: "\n", r: "\r", t: "\t" };
+const ESCAPES: Readonly<Record<string, string>> = {
+  '"': '"',
+  "\\": "\\",
+  "/": "/",
+  b: "\b",
+  f: "\f",
+  n: "\n",
+  r: "\r",
+  t: "\t",
+};
 const LONE_SURROGATE = /\p{Surrogate}/gu;
 const NUMBER_START = /[-0-9]/;
 
@@ -77,7 +91,10 @@ class Parser {
 
   unexpected(context: string): JsonSyntaxError {
     const char = this.#text[this.#at];
-    return new JsonSyntaxError(char === undefined ? "unexpected EOF" : `invalid character ${quoteChar(char)} ${context}`, this.#at);
+    return new JsonSyntaxError(
+      char === undefined ? "unexpected EOF" : `invalid character ${quoteChar(char)} ${context}`,
+      this.#at,
+    );
   }
 
   value(context: string, depth: number): JsonValue {
@@ -102,7 +119,8 @@ class Parser {
       return object;
     }
     for (;;) {
-      if (this.#next("looking for beginning of object key string") !== '"') throw this.unexpected("looking for beginning of object key string");
+      if (this.#next("looking for beginning of object key string") !== '"')
+        throw this.unexpected("looking for beginning of object key string");
       const name = this.#string();
       if (this.#next("after object key") !== ":") throw this.unexpected("after object key");
       this.#at++;
@@ -140,7 +158,8 @@ class Parser {
     for (let more = 1; more < word.length; more++) {
       this.#at++;
       const wanted = word[more] ?? "";
-      if (this.#text[this.#at] !== wanted) throw this.unexpected(`in literal ${word} (expecting ${quoteChar(wanted)})`);
+      if (this.#text[this.#at] !== wanted)
+        throw this.unexpected(`in literal ${word} (expecting ${quoteChar(wanted)})`);
     }
     this.#at++;
     return value;
@@ -202,8 +221,12 @@ class Parser {
     }
     const literal = this.#text.slice(start, this.#at);
     const value = Number(literal);
-    if (isInteger && literal.length > MAX_DIGITS) throw new JsonSyntaxError(`cannot unmarshal a number of ${literal.length} digits`);
-    if (!isInteger && !Number.isFinite(value)) throw new JsonSyntaxError(`json: cannot unmarshal number ${literal.slice(0, 100)} into Go value of type float64`);
+    if (isInteger && literal.length > MAX_DIGITS)
+      throw new JsonSyntaxError(`cannot unmarshal a number of ${literal.length} digits`);
+    if (!isInteger && !Number.isFinite(value))
+      throw new JsonSyntaxError(
+        `json: cannot unmarshal number ${literal.slice(0, 100)} into Go value of type float64`,
+      );
     return isInteger && !Number.isSafeInteger(value) ? BigInt(literal) : value;
   }
 
@@ -224,10 +247,20 @@ function quoteChar(char: string): string {
   if (char === '"') return "'\"'";
   const code = char.charCodeAt(0);
   if (char === "\\") return "'\\\\'";
-  const named: Readonly<Record<string, string>> = { "\n": "\\n", "\r": "\\r", "\t": "\\t", "\b": "\\b", "\f": "\\f", "\v": "\\v", "\u0007": "\\a" };
+  const named: Readonly<Record<string, string>> = {
+    "\n": "\\n",
+    "\r": "\\r",
+    "\t": "\\t",
+    "\b": "\\b",
+    "\f": "\\f",
+    "\v": "\\v",
+    "\u0007": "\\a",
+  };
   const name = named[char];
   if (name !== undefined) return `'${name}'`;
   if (code < 0x20 || code === 0x7f) return `'\\x${code.toString(16).padStart(2, "0")}'`;
   // Go scans bytes, so it prints the first UTF-8 byte as if it were a character.
-  return code < 0x80 ? `'${char}'` : `'${String.fromCharCode(Buffer.from(char, "utf8")[0] ?? code)}'`;
+  return code < 0x80
+    ? `'${char}'`
+    : `'${String.fromCharCode(Buffer.from(char, "utf8")[0] ?? code)}'`;
 }

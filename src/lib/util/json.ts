@@ -4,7 +4,14 @@ import { type ByteString, byteStringToUtf8 } from "./byte-string.ts";
  * A JSON value. Integers beyond 2^53 are `bigint`s, so that uint64 values stay exact. `undefined`
  * properties are omitted on output and never produced by parsing.
  */
-export type JsonValue = null | boolean | number | bigint | string | readonly JsonValue[] | JsonObject;
+export type JsonValue =
+  | null
+  | boolean
+  | number
+  | bigint
+  | string
+  | readonly JsonValue[]
+  | JsonObject;
 export interface JsonObject {
   readonly [name: string]: JsonValue | undefined;
 }
@@ -27,13 +34,15 @@ export function writeJson(value: JsonValue): string {
   if (value === null || typeof value !== "object") return String(value);
   if (isJsonArray(value)) {
     let text = "[";
-    for (let at = 0; at < value.length; at++) text += (at === 0 ? "" : ",") + writeJson(value[at] ?? null);
+    for (let at = 0; at < value.length; at++)
+      text += (at === 0 ? "" : ",") + writeJson(value[at] ?? null);
     return `${text}]`;
   }
   let text = "{";
   for (const name of Object.keys(value)) {
     const member = value[name];
-    if (member !== undefined) text += `${text.length === 1 ? "" : ","}${quoteJson(name)}:${writeJson(member)}`;
+    if (member !== undefined)
+      text += `${text.length === 1 ? "" : ","}${quoteJson(name)}:${writeJson(member)}`;
   }
   return `${text}}`;
 }
@@ -123,7 +132,11 @@ export function indentJson(text: string, indent = "    "): string {
 
 /** Returns the index of the quote that closes the string starting at `open`. */
 function endOfString(text: string, open: number): number {
-  for (let close = text.indexOf('"', open + 1); close !== -1; close = text.indexOf('"', close + 1)) {
+  for (
+    let close = text.indexOf('"', open + 1);
+    close !== -1;
+    close = text.indexOf('"', close + 1)
+  ) {
     let slashes = 0;
     while (text.charCodeAt(close - 1 - slashes) === 0x5c) slashes++;
     if (slashes % 2 === 0) return close;
@@ -140,7 +153,14 @@ function getEscape(code: number): string | undefined {
   if (code === 0x0a) return "\\n";
   if (code === 0x0d) return "\\r";
   if (code === 0x09) return "\\t";
-  if (code < 0x20 || code === 0x3c || code === 0x3e || code === 0x26 || code === 0x2028 || code === 0x2029) {
+  if (
+    code < 0x20 ||
+    code === 0x3c ||
+    code === 0x3e ||
+    code === 0x26 ||
+    code === 0x2028 ||
+    code === 0x2029
+  ) {
     return `\\u${code.toString(16).padStart(4, "0")}`;
   }
   return undefined;
@@ -150,7 +170,10 @@ function quoteInvalidUtf8(bytes: ByteString): string {
   let out = "";
   for (let at = 0; at < bytes.length; ) {
     const length = runeLength(bytes, at);
-    out += length === 0 ? "\\ufffd" : quoteJson(byteStringToUtf8(bytes.slice(at, at + length) as ByteString)).slice(1, -1);
+    out +=
+      length === 0
+        ? "\\ufffd"
+        : quoteJson(byteStringToUtf8(bytes.slice(at, at + length) as ByteString)).slice(1, -1);
     at += length === 0 ? 1 : length;
   }
   return `"${out}"`;
@@ -166,6 +189,7 @@ function runeLength(bytes: string, at: number): number {
   const low = first === 0xe0 ? 0xa0 : first === 0xf0 ? 0x90 : 0x80;
   const high = first === 0xed ? 0x9f : first === 0xf4 ? 0x8f : 0xbf;
   if (second < low || second > high) return 0;
-  for (let more = 2; more < length; more++) if ((bytes.charCodeAt(at + more) & 0xc0) !== 0x80) return 0;
+  for (let more = 2; more < length; more++)
+    if ((bytes.charCodeAt(at + more) & 0xc0) !== 0x80) return 0;
   return length;
 }

@@ -59,7 +59,10 @@ export class Later<T> implements PromiseLike<T> {
 
   /** Supports `await`, for code that is not latency-sensitive. */
   // biome-ignore lint/suspicious/noThenProperty: lets callers await any `MaybeAsync` value
-  then<U = T, V = never>(done?: ((value: T) => U | PromiseLike<U>) | null, failed?: ((error: unknown) => V | PromiseLike<V>) | null): Promise<U | V> {
+  then<U = T, V = never>(
+    done?: ((value: T) => U | PromiseLike<U>) | null,
+    failed?: ((error: unknown) => V | PromiseLike<V>) | null,
+  ): Promise<U | V> {
     return this.promise().then(done, failed);
   }
 
@@ -90,7 +93,10 @@ class MappedLater<T, U> extends Later<U> implements Continuation<T> {
 }
 
 /** Applies `transform` to a value as soon as it is available. */
-export function mapWhenReady<T, U>(value: MaybeAsync<T>, transform: (value: T) => U): MaybeAsync<U> {
+export function mapWhenReady<T, U>(
+  value: MaybeAsync<T>,
+  transform: (value: T) => U,
+): MaybeAsync<U> {
   if (value instanceof Later) return value.map(transform);
   return value instanceof Promise ? value.then(transform) : transform(value);
 }
@@ -109,7 +115,10 @@ export async function asPromise<T>(operation: () => MaybeAsync<T>): Promise<T> {
 }
 
 /** Calls `operation` and reports its outcome to `done` or `failed`, without delaying the result. */
-export function observeOutcome<T>(operation: () => MaybeAsync<T>, { done, failed }: { readonly done: () => void; readonly failed: () => void }): MaybeAsync<T> {
+export function observeOutcome<T>(
+  operation: () => MaybeAsync<T>,
+  { done, failed }: { readonly done: () => void; readonly failed: () => void },
+): MaybeAsync<T> {
   let result: MaybeAsync<T>;
   try {
     result = operation();

@@ -41,12 +41,16 @@ export class LinearPattern {
   exec(text: string): readonly (string | undefined)[] | undefined {
     const matcher = this.#pattern.matcher(text);
     if (!matcher.find()) return undefined;
-    return Array.from({ length: matcher.groupCount() + 1 }, (_, group) => matcher.group(group) ?? undefined);
+    return Array.from(
+      { length: matcher.groupCount() + 1 },
+      (_, group) => matcher.group(group) ?? undefined,
+    );
   }
 }
 
 function compile(pattern: string): RE2JS | string {
-  if (estimatePatternSize(pattern) > STEPS_MAX) return `error parsing regexp: expression is too large: \`${STEPS_MAX} steps\``;
+  if (estimatePatternSize(pattern) > STEPS_MAX)
+    return `error parsing regexp: expression is too large: \`${STEPS_MAX} steps\``;
   try {
     return RE2JS.compile(pattern);
   } catch (error) {

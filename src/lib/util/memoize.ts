@@ -2,7 +2,9 @@
  * Memoizes a function by the identity of its argument. Results are cached for the argument's
  * lifetime.
  */
-export function memoizeByObject<K extends object, V extends object>(compute: (key: K) => V): (key: K) => V {
+export function memoizeByObject<K extends object, V extends object>(
+  compute: (key: K) => V,
+): (key: K) => V {
   const cache = new WeakMap<K, V>();
   return (key) => {
     const known = cache.get(key);

@@ -13,9 +13,14 @@ const PROTO = Buffer.from("__proto__");
  * the remaining bytes, and no extension except `undefined` (type 0). `hasProto` tells the caller to
  * use a decoder that is safe for `__proto__` keys.
  */
-export function checkMsgpack(bytes: Uint8Array): { readonly fault: string | undefined; readonly hasProto: boolean } {
+export function checkMsgpack(bytes: Uint8Array): {
+  readonly fault: string | undefined;
+  readonly hasProto: boolean;
+} {
   const scanner = new MsgpackScanner(bytes);
-  const fault = scanner.value(0) ?? (scanner.at === bytes.length ? undefined : `${bytes.length - scanner.at} trailing bytes`);
+  const fault =
+    scanner.value(0) ??
+    (scanner.at === bytes.length ? undefined : `${bytes.length - scanner.at} trailing bytes`);
   return { fault, hasProto: scanner.hasProto };
 }
 
@@ -85,7 +90,8 @@ class MsgpackScanner {
   #members(count: number, pairs: boolean, depth: number): string | undefined {
     if (depth >= MAX_DEPTH) return `nested deeper than ${MAX_DEPTH}`;
     const remainingBytes = this.#bytes.length - this.at;
-    if ((pairs ? count * 2 : count) > remainingBytes) return "a collection length exceeds the remaining input";
+    if ((pairs ? count * 2 : count) > remainingBytes)
+      return "a collection length exceeds the remaining input";
     for (let i = 0; i < count; i++) {
       if (pairs && !this.#startsText()) return "an object key is not a string";
       if (pairs && this.#startsProto()) this.hasProto = true;
@@ -101,7 +107,8 @@ class MsgpackScanner {
   }
 
   #startsProto(): boolean {
-    if (this.#bytes[this.at] !== (0xa0 | PROTO.length) || this.#bytes[this.at + 1] !== PROTO[0]) return false;
+    if (this.#bytes[this.at] !== (0xa0 | PROTO.length) || this.#bytes[this.at + 1] !== PROTO[0])
+      return false;
     return PROTO.equals(this.#bytes.subarray(this.at + 1, this.at + 1 + PROTO.length));
   }
 
@@ -116,7 +123,8 @@ class MsgpackScanner {
    */
   #number(width: number): number {
     let n = 0;
-    for (let i = 0; i < width; i++) n = n * 256 + (this.#bytes[this.at++] ?? Number.MAX_SAFE_INTEGER);
+    for (let i = 0; i < width; i++)
+      n = n * 256 + (this.#bytes[this.at++] ?? Number.MAX_SAFE_INTEGER);
     return n;
   }
 

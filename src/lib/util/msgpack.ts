@@ -1,13 +1,24 @@
 import { Packr, Unpackr } from "msgpackr";
-import { KvorumError, getErrorMessage } from "./errors.ts";
+import { getErrorMessage, KvorumError } from "./errors.ts";
 import { checkMsgpack } from "./msgpack-check.ts";
 
-const packr = new Packr({ useRecords: false, mapsAsObjects: true, encodeUndefinedAsNil: false, int64AsType: "bigint" });
+const packr = new Packr({
+  useRecords: false,
+  mapsAsObjects: true,
+  encodeUndefinedAsNil: false,
+  int64AsType: "bigint",
+});
 /**
  * Fallback encoder for objects with more than 65,535 keys, which the faster default encoder cannot
  * write.
  */
-const widePackr = new Packr({ useRecords: false, mapsAsObjects: true, encodeUndefinedAsNil: false, int64AsType: "bigint", variableMapSize: true });
+const widePackr = new Packr({
+  useRecords: false,
+  mapsAsObjects: true,
+  encodeUndefinedAsNil: false,
+  int64AsType: "bigint",
+  variableMapSize: true,
+});
 const unpackr = new Unpackr({ useRecords: false, mapsAsObjects: true, int64AsType: "bigint" });
 /** Decoder for data with a `__proto__` key, which the default decoder would rename. */
 const mapUnpackr = new Unpackr({ useRecords: false, mapsAsObjects: false, int64AsType: "bigint" });
@@ -30,7 +41,9 @@ function encodeWide(value: unknown): Buffer {
   try {
     return widePackr.pack(value);
   } catch (cause) {
-    throw new KvorumError("too-large", `Cannot encode message: ${getErrorMessage(cause)}`, { cause });
+    throw new KvorumError("too-large", `Cannot encode message: ${getErrorMessage(cause)}`, {
+      cause,
+    });
   }
 }
 
@@ -51,6 +64,9 @@ export function decodeMsgpack(bytes: Uint8Array): unknown {
 }
 
 function mapsToObjects(value: unknown): unknown {
-  if (value instanceof Map) return Object.fromEntries([...value].map(([name, member]: [string, unknown]) => [name, mapsToObjects(member)]));
+  if (value instanceof Map)
+    return Object.fromEntries(
+      [...value].map(([name, member]: [string, unknown]) => [name, mapsToObjects(member)]),
+    );
   return Array.isArray(value) ? value.map(mapsToObjects) : value;
 }

@@ -24,10 +24,17 @@ export function distanceSeconds(a: Coordinate, b: Coordinate): number {
 
 /** Returns the distance in seconds without adjustments or rounding. */
 export function rawDistanceSeconds(a: Coordinate, b: Coordinate): number {
-  return Math.sqrt(a.vec.reduce((sum, each, at) => sum + (each - (b.vec[at] ?? 0)) ** 2, 0)) + a.height + b.height;
+  return (
+    Math.sqrt(a.vec.reduce((sum, each, at) => sum + (each - (b.vec[at] ?? 0)) ** 2, 0)) +
+    a.height +
+    b.height
+  );
 }
 
 /** Reports whether a coordinate has the right number of dimensions and only finite components. */
 export function isUsableCoordinate({ vec, error, adjustment, height }: Coordinate): boolean {
-  return vec.length === COORDINATE_DIMENSIONS && [...vec, error, adjustment, height].every(Number.isFinite);
+  return (
+    vec.length === COORDINATE_DIMENSIONS &&
+    [...vec, error, adjustment, height].every(Number.isFinite)
+  );
 }

@@ -12,7 +12,11 @@ export type Schema<T> = (value: unknown, path: string) => T;
  * A schema for every field of `T`, including optional ones, so that adding a field without a schema
  * fails to compile.
  */
-export type FieldSchemas<T extends object> = { readonly [K in keyof T]-?: Schema<Pick<T, K> extends Required<Pick<T, K>> ? T[K] : T[K] | undefined> };
+export type FieldSchemas<T extends object> = {
+  readonly [K in keyof T]-?: Schema<
+    Pick<T, K> extends Required<Pick<T, K>> ? T[K] : T[K] | undefined
+  >;
+};
 
 /**
  * Data does not match its schema. The code is `corrupt`, which suits stored data; request handlers
@@ -30,21 +34,35 @@ export class SchemaError extends KvorumError {
   }
 }
 
-export const text: Schema<string> = (value, path) => (typeof value === "string" ? flatString(value) : throwSchemaError("text", path));
-export const flag: Schema<boolean> = (value, path) => (typeof value === "boolean" ? value : throwSchemaError("true or false", path));
+export const text: Schema<string> = (value, path) =>
+  typeof value === "string" ? flatString(value) : throwSchemaError("text", path);
+export const flag: Schema<boolean> = (value, path) =>
+  typeof value === "boolean" ? value : throwSchemaError("true or false", path);
 /** Accepts any number, including infinities. */
-export const real: Schema<number> = (value, path) => (typeof value === "number" ? value : throwSchemaError("a number", path));
+export const real: Schema<number> = (value, path) =>
+  typeof value === "number" ? value : throwSchemaError("a number", path);
 /** Accepts a finite number, which may be fractional or negative. */
-export const finite: Schema<number> = (value, path) => (typeof value === "number" && Number.isFinite(value) ? value : throwSchemaError("a finite number", path));
-export const integer: Schema<number> = (value, path) => (typeof value === "number" && Number.isSafeInteger(value) ? value : throwSchemaError("a whole number", path));
+export const finite: Schema<number> = (value, path) =>
+  typeof value === "number" && Number.isFinite(value)
+    ? value
+    : throwSchemaError("a finite number", path);
+export const integer: Schema<number> = (value, path) =>
+  typeof value === "number" && Number.isSafeInteger(value)
+    ? value
+    : throwSchemaError("a whole number", path);
 /** Accepts a non-negative integer. */
 export const count: Schema<number> = (value, path) =>
-  typeof value === "number" && Number.isSafeInteger(value) && value >= 0 ? value : throwSchemaError("a whole number from 0", path);
-export const bytes: Schema<Uint8Array> = (value, path) => (value instanceof Uint8Array ? value : throwSchemaError("bytes", path));
+  typeof value === "number" && Number.isSafeInteger(value) && value >= 0
+    ? value
+    : throwSchemaError("a whole number from 0", path);
+export const bytes: Schema<Uint8Array> = (value, path) =>
+  value instanceof Uint8Array ? value : throwSchemaError("bytes", path);
 /** Accepts a uint64. Zero, the most common value, may be encoded as a plain number. */
 export const uint64: Schema<bigint> = (value, path) => {
   if (value === 0) return 0n;
-  return typeof value === "bigint" && value >= 0n && value < 1n << 64n ? value : throwSchemaError("a uint64", path);
+  return typeof value === "bigint" && value >= 0n && value < 1n << 64n
+    ? value
+    : throwSchemaError("a uint64", path);
 };
 /** Accepts any value, for settings that are stored without being interpreted. */
 export const plain: Schema<unknown> = (value) => value;
@@ -52,7 +70,8 @@ export const plain: Schema<unknown> = (value) => value;
 /** Accepts a byte string, in which no character exceeds 0xff. */
 export const byteString: Schema<ByteString> = (value, path) => {
   const input = text(value, path);
-  for (let at = 0; at < input.length; at++) if (input.charCodeAt(at) > 0xff) return throwSchemaError("bytes as text", path);
+  for (let at = 0; at < input.length; at++)
+    if (input.charCodeAt(at) > 0xff) return throwSchemaError("bytes as text", path);
   return input as ByteString; // Validated above.
 };
 
@@ -62,15 +81,25 @@ export function optional<T>(schema: Schema<T>): Schema<T | undefined> {
 }
 
 export function list<T>(schema: Schema<T>): Schema<readonly T[]> {
-  return (value, path) => (Array.isArray(value) ? value.map((each: unknown, at) => schema(each, `${path}[${at}]`)) : throwSchemaError("a list", path));
+  return (value, path) =>
+    Array.isArray(value)
+      ? value.map((each: unknown, at) => schema(each, `${path}[${at}]`))
+      : throwSchemaError("a list", path);
 }
 
 export function dictionary<T>(schema: Schema<T>): Schema<Readonly<Record<string, T>>> {
-  return (value, path) => Object.fromEntries(Object.entries(object(value, path)).map(([key, each]) => [key, schema(each, `${path}.${key}`)]));
+  return (value, path) =>
+    Object.fromEntries(
+      Object.entries(object(value, path)).map(([key, each]) => [
+        key,
+        schema(each, `${path}.${key}`),
+      ]),
+    );
 }
 
 export function oneOf<T extends string>(...words: readonly T[]): Schema<T> {
-  return (value, path) => words.find((word) => word === value) ?? throwSchemaError(words.join(" or "), path);
+  return (value, path) =>
+    words.find((word) => word === value) ?? throwSchemaError(words.join(" or "), path);
 }
 
 /**
@@ -94,7 +123,9 @@ export function record<T extends object>(members: FieldSchemas<NoInfer<T>>): Sch
  * Validates only the listed fields and returns the object unchanged. The caller must validate the
  * rest.
  */
-export function withFields<T extends object>(members: Partial<FieldSchemas<NoInfer<T>>>): Schema<T> {
+export function withFields<T extends object>(
+  members: Partial<FieldSchemas<NoInfer<T>>>,
+): Schema<T> {
   const entries = Object.entries(members) as [string, Schema<unknown>][];
   return (value, path) => {
     const input = object(value, path);
@@ -104,18 +135,30 @@ export function withFields<T extends object>(members: Partial<FieldSchemas<NoInf
 }
 
 /** Decodes a discriminated union, selecting the schema by the field `tag`. */
-export function variants<T extends object>(tag: string, schemas: Readonly<Record<string, Schema<T>>>): Schema<T> {
+export function variants<T extends object>(
+  tag: string,
+  schemas: Readonly<Record<string, Schema<T>>>,
+): Schema<T> {
   return (value, path) => {
     const name = object(value, path)[tag];
-    const schema = typeof name === "string" && Object.hasOwn(schemas, name) ? schemas[name] : undefined;
-    return schema === undefined ? throwSchemaError(Object.keys(schemas).join(" or "), `${path}.${tag}`) : schema(value, path);
+    const schema =
+      typeof name === "string" && Object.hasOwn(schemas, name) ? schemas[name] : undefined;
+    return schema === undefined
+      ? throwSchemaError(Object.keys(schemas).join(" or "), `${path}.${tag}`)
+      : schema(value, path);
   };
 }
 
 /** Accepts any object, for decoders that inspect it before choosing a schema. */
 export function object(value: unknown, path: string): Readonly<Record<string, unknown>> {
-  const isObject = typeof value === "object" && value !== null && !Array.isArray(value) && !(value instanceof Uint8Array);
-  return isObject ? (value as Readonly<Record<string, unknown>>) : throwSchemaError("an object", path);
+  const isObject =
+    typeof value === "object" &&
+    value !== null &&
+    !Array.isArray(value) &&
+    !(value instanceof Uint8Array);
+  return isObject
+    ? (value as Readonly<Record<string, unknown>>)
+    : throwSchemaError("an object", path);
 }
 
 export function throwSchemaError(expected: string, path: string): never {

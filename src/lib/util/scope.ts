@@ -42,7 +42,8 @@ export class Scope implements AsyncDisposable {
 
   /** Calls `release` when the scope closes, or immediately if it is already closed. */
   defer(release: () => void | PromiseLike<void>): void {
-    if (this.#closing !== undefined) runInBackground(Promise.resolve(release()), (error) => this.#failed("late release", error));
+    if (this.#closing !== undefined)
+      runInBackground(Promise.resolve(release()), (error) => this.#failed("late release", error));
     else this.#releases.push(release);
   }
 
@@ -63,7 +64,11 @@ export class Scope implements AsyncDisposable {
   async #close(): Promise<void> {
     this.#controller.abort();
     const errors: unknown[] = [];
-    for (let release = this.#releases.pop(); release !== undefined; release = this.#releases.pop()) {
+    for (
+      let release = this.#releases.pop();
+      release !== undefined;
+      release = this.#releases.pop()
+    ) {
       try {
         await release();
       } catch (error) {
@@ -71,7 +76,11 @@ export class Scope implements AsyncDisposable {
         errors.push(error);
       }
     }
-    if (errors.length > 0) throw new AggregateError(errors, `Cannot close cleanly: ${errors.map(getErrorMessage).join("; ")}`);
+    if (errors.length > 0)
+      throw new AggregateError(
+        errors,
+        `Cannot close cleanly: ${errors.map(getErrorMessage).join("; ")}`,
+      );
   }
 
   #failed(name: string, error: unknown): void {

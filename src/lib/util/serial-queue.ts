@@ -15,7 +15,8 @@ export class SerialQueue {
    * Queues a task and returns its result. Rejects with `too-many-requests` if the queue is full.
    */
   async run<T>(task: () => Promise<T>): Promise<T> {
-    if (this.#waiting >= this.#capacity) throw new KvorumError("too-many-requests", "Too many requests are waiting");
+    if (this.#waiting >= this.#capacity)
+      throw new KvorumError("too-many-requests", "Too many requests are waiting");
     this.#waiting++;
     const result = this.#last.then(task);
     // The caller receives the error, and the next task still runs.

@@ -7,8 +7,11 @@ type Members = Record<string, unknown>;
  */
 export function shareEqual<T>(fresh: T, similar: unknown): T {
   if (Object.is(fresh, similar)) return similar as T;
-  if (Array.isArray(fresh)) return Array.isArray(similar) && shareItems(fresh, similar) ? (similar as T) : fresh;
-  return isPlain(fresh) && isPlain(similar) && shareMembers(fresh, similar) ? (similar as T) : fresh;
+  if (Array.isArray(fresh))
+    return Array.isArray(similar) && shareItems(fresh, similar) ? (similar as T) : fresh;
+  return isPlain(fresh) && isPlain(similar) && shareMembers(fresh, similar)
+    ? (similar as T)
+    : fresh;
 }
 
 function shareItems(fresh: unknown[], similar: readonly unknown[]): boolean {

@@ -1,4 +1,4 @@
-import { parseIpBytes, ipToBigInt, formatIpNumber } from "./ip.ts";
+import { formatIpNumber, ipToBigInt, parseIpBytes } from "./ip.ts";
 
 /** An IP range in CIDR form. */
 export interface Subnet {
@@ -17,7 +17,15 @@ export function parseSubnet(text: string): Subnet | undefined {
   const version = ip.includes(":") ? 6 : 4;
   const bytes = parseIpBytes(ip);
   const bits = length === undefined ? BITS[version] : Number(length);
-  if (bytes === undefined || more !== undefined || length === "" || !Number.isInteger(bits) || bits < 0 || bits > BITS[version]) return undefined;
+  if (
+    bytes === undefined ||
+    more !== undefined ||
+    length === "" ||
+    !Number.isInteger(bits) ||
+    bits < 0 ||
+    bits > BITS[version]
+  )
+    return undefined;
   const hostBits = BigInt(BITS[version] - bits);
   return { version, first: (ipToBigInt(bytes) >> hostBits) << hostBits, bits };
 }
@@ -48,8 +56,10 @@ export function matchesAnySubnet(subnets: readonly Subnet[], address: string): b
   const host = parseHost(address);
   if (host === undefined) return false;
   const forms = [host];
-  if (host.version === 4) forms.push({ version: 6, first: IPV4_MAPPED_PREFIX + host.first, bits: 128 });
-  else if (host.first >> 32n === IPV4_MAPPED_PREFIX >> 32n) forms.push({ version: 4, first: host.first - IPV4_MAPPED_PREFIX, bits: 32 });
+  if (host.version === 4)
+    forms.push({ version: 6, first: IPV4_MAPPED_PREFIX + host.first, bits: 128 });
+  else if (host.first >> 32n === IPV4_MAPPED_PREFIX >> 32n)
+    forms.push({ version: 4, first: host.first - IPV4_MAPPED_PREFIX, bits: 32 });
   return subnets.some((subnet) => forms.some((form) => containsSubnet(subnet, form)));
 }
 
@@ -58,7 +68,9 @@ function parseHost(address: string): Subnet | undefined {
   return plain === undefined ? undefined : parseSubnet(plain);
 }
 
-/** Strips an IPv6 zone. Returns `undefined` for stray characters or an octet with a leading zero. */
+/**
+ * Strips an IPv6 zone. Returns `undefined` for stray characters or an octet with a leading zero.
+ */
 function normalizeAddress(address: string): string | undefined {
   const plain = address.includes(":") ? address.replace(/%[\w.:-]+$/, "") : address;
   return /[^\da-f.:]|(?:^|:)0\d+\.|\.0\d/i.test(plain) ? undefined : plain;
@@ -70,7 +82,12 @@ export function getSubnetSize({ version, bits }: Subnet): bigint {
 }
 
 export function containsSubnet(outer: Subnet, inner: Subnet): boolean {
-  return outer.version === inner.version && inner.bits >= outer.bits && inner.first >= outer.first && inner.first < outer.first + getSubnetSize(outer);
+  return (
+    outer.version === inner.version &&
+    inner.bits >= outer.bits &&
+    inner.first >= outer.first &&
+    inner.first < outer.first + getSubnetSize(outer)
+  );
 }
 
 export function subnetsOverlap(a: Subnet, b: Subnet): boolean {

@@ -15,13 +15,21 @@ export function decodeText(bytes: Uint8Array, name: string): string {
     if (!(error instanceof TypeError)) throw error;
     const valid = decodeValidPrefix(bytes, encoding);
     const hint = encoding === "UTF-8" ? " (it may be Latin-1 or a Windows code page)" : "";
-    throw new FileError(`${name} is not valid ${encoding} at ${describePosition(valid, valid.length)}${hint}; save it as UTF-8`, { cause: error });
+    throw new FileError(
+      `${name} is not valid ${encoding} at ${describePosition(valid, valid.length)}${hint}; save it as UTF-8`,
+      { cause: error },
+    );
   }
 }
 
-/** Like `decodeText`, but tolerates invalid UTF-8. For files such as PEM, where only ASCII has meaning. */
+/**
+ * Like `decodeText`, but tolerates invalid UTF-8. For files such as PEM, where only ASCII has
+ * meaning.
+ */
 export function decodeAsciiText(bytes: Uint8Array, name: string): string {
-  return detectEncoding(bytes) === "UTF-8" ? new TextDecoder().decode(bytes) : decodeText(bytes, name);
+  return detectEncoding(bytes) === "UTF-8"
+    ? new TextDecoder().decode(bytes)
+    : decodeText(bytes, name);
 }
 
 /** Returns `line L, column C` for an offset into the text. Both count from 1. */
@@ -30,7 +38,11 @@ export function describePosition(text: string, offset: number): string {
   return `line ${lines.length}, column ${[...(lines.at(-1) ?? "")].length + 1}`;
 }
 
-function detectEncoding([first, second, third, fourth]: Uint8Array): "UTF-8" | "UTF-16LE" | "UTF-16BE" | "UTF-32" {
+function detectEncoding([first, second, third, fourth]: Uint8Array):
+  | "UTF-8"
+  | "UTF-16LE"
+  | "UTF-16BE"
+  | "UTF-32" {
   if ((first === 0 && second === 0) || (third === 0 && fourth === 0)) return "UTF-32";
   // Without a byte order mark, a leading ASCII character still reveals UTF-16 by its zero byte.
   if ((first === 0xff && second === 0xfe) || second === 0) return "UTF-16LE";
@@ -44,7 +56,9 @@ function decodeValidPrefix(bytes: Uint8Array, encoding: string): string {
   while (invalid - valid > 1) {
     const middle = Math.floor((valid + invalid) / 2);
     try {
-      text = new TextDecoder(encoding, { fatal: true }).decode(bytes.subarray(0, middle), { stream: true });
+      text = new TextDecoder(encoding, { fatal: true }).decode(bytes.subarray(0, middle), {
+        stream: true,
+      });
       valid = middle;
     } catch (error) {
       if (!(error instanceof TypeError)) throw error;

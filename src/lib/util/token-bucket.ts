@@ -65,7 +65,8 @@ export class TokenBucket {
   #refill(): void {
     const now = this.#clock.now();
     const { perSecond, burst } = this.#rate;
-    if (perSecond !== Number.POSITIVE_INFINITY) this.#tokens = Math.min(burst, this.#tokens + ((now - this.#filledAt) / 1000) * perSecond);
+    if (perSecond !== Number.POSITIVE_INFINITY)
+      this.#tokens = Math.min(burst, this.#tokens + ((now - this.#filledAt) / 1000) * perSecond);
     this.#filledAt = now;
   }
 }

@@ -58,37 +58,60 @@ export function createAuthorizer(
       // Keys are looked up as UTF-8 bytes.
       const name = rule.resource === "key" ? utf8ToByteString(rule.name) : rule.name;
       getOrCreateTable(tables, rule.resource).add({ name, isPrefix: rule.isPrefix }, rule.access);
-      if (rule.resource === "service") intentions.add(rule, rule.intentions ?? (rule.access === "deny" ? "deny" : "read"));
+      if (rule.resource === "service")
+        intentions.add(rule, rule.intentions ?? (rule.access === "deny" ? "deny" : "read"));
     }
-    for (const [resource, access] of Object.entries(policy.whole) as [GlobalResource, Access][]) whole[resource] = mergeAccess(whole[resource], access);
+    for (const [resource, access] of Object.entries(policy.whole) as [GlobalResource, Access][])
+      whole[resource] = mergeAccess(whole[resource], access);
   }
   const allowByDefault = defaultAccess === "allow";
   if (!needsHost) whole.host ??= "write";
   const decide = (rule: Access | undefined, wanted: "read" | "list" | "write"): boolean =>
     rule === undefined ? allowByDefault : ACCESS_LEVELS[rule] >= ACCESS_LEVELS[wanted];
   // Format the denial lazily: list filtering checks every row and never reads the reason.
-  let denial: { readonly what: string; readonly name: string | undefined; readonly access: string } | undefined;
-  const recordDecision = (allowed: boolean, what: string, name: string | undefined, access: string): boolean => {
+  let denial:
+    | { readonly what: string; readonly name: string | undefined; readonly access: string }
+    | undefined;
+  const recordDecision = (
+    allowed: boolean,
+    what: string,
+    name: string | undefined,
+    access: string,
+  ): boolean => {
     if (!allowed) denial = { what, name, access };
     return allowed;
   };
   return {
     accessorId,
-    allows: (resource, name, access) => recordDecision(decide(tables.get(resource)?.find(name), access), resource, name, access),
-    allowsGlobal: (resource, access) => recordDecision(decide(whole[resource], access), resource, undefined, access),
+    allows: (resource, name, access) =>
+      recordDecision(decide(tables.get(resource)?.find(name), access), resource, name, access),
+    allowsGlobal: (resource, access) =>
+      recordDecision(decide(whole[resource], access), resource, undefined, access),
     allowsWriteUnder: (prefix) => {
       const keys = tables.get("key");
-      const allowed = keys === undefined ? allowByDefault : keys.allWritableUnder(prefix) && decide(keys.findPrefix(prefix), "write");
+      const allowed =
+        keys === undefined
+          ? allowByDefault
+          : keys.allWritableUnder(prefix) && decide(keys.findPrefix(prefix), "write");
       return recordDecision(allowed, "key_prefix", prefix, "write");
     },
-    allowsIntentions: (service, access) => recordDecision(decide(intentions.find(service), access), "intentions of service", service, access),
+    allowsIntentions: (service, access) =>
+      recordDecision(
+        decide(intentions.find(service), access),
+        "intentions of service",
+        service,
+        access,
+      ),
     get allowsSnapshots() {
       return recordDecision(decide(whole.acl, "write"), "acl", undefined, "write");
     },
     get lastDenial() {
       if (denial === undefined) return "";
       const { what, name, access } = denial;
-      const shown = name === undefined ? "" : ` ${JSON.stringify(what.startsWith("key") ? byteStringToUtf8(name as ByteString) : name)}`;
+      const shown =
+        name === undefined
+          ? ""
+          : ` ${JSON.stringify(what.startsWith("key") ? byteStringToUtf8(name as ByteString) : name)}`;
       return `${what}${shown}: ${access}, token ${accessorId || "anonymous"}`;
     },
   };
@@ -120,7 +143,9 @@ class RuleTable {
   }
 
   allWritableUnder(prefix: string): boolean {
-    for (const rules of [this.#exact, this.#prefixes]) for (const [name, access] of rules) if (access !== "write" && name.startsWith(prefix)) return false;
+    for (const rules of [this.#exact, this.#prefixes])
+      for (const [name, access] of rules)
+        if (access !== "write" && name.startsWith(prefix)) return false;
     return true;
   }
 }
@@ -129,7 +154,10 @@ function mergeAccess(before: Access | undefined, access: Access): Access {
   return before === undefined || PRECEDENCE[access] > PRECEDENCE[before] ? access : before;
 }
 
-function getOrCreateTable(tables: Map<NamedResource, RuleTable>, resource: NamedResource): RuleTable {
+function getOrCreateTable(
+  tables: Map<NamedResource, RuleTable>,
+  resource: NamedResource,
+): RuleTable {
   const found = tables.get(resource) ?? new RuleTable();
   tables.set(resource, found);
   return found;

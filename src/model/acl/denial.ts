@@ -10,6 +10,9 @@ export function withDenialDetail(authorizer: Authorizer, check: () => void): voi
     check();
   } catch (error) {
     if (!(error instanceof KvorumError) || error.code !== "permission-denied") throw error;
-    throw new KvorumError(error.code, error.message, { cause: error, detail: authorizer.lastDenial });
+    throw new KvorumError(error.code, error.message, {
+      cause: error,
+      detail: authorizer.lastDenial,
+    });
   }
 }

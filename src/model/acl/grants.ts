@@ -18,6 +18,10 @@ export function createAuthorizerFromGrants(
   { needsHost = false }: Pick<AuthorizerOptions, "needsHost"> = {},
 ): Authorizer {
   if (isManagement) return createAuthorizer([], "allow", { accessorId });
-  const policies = [...rules.map(parseRules), ...services.map(serviceIdentityRules), ...nodes.map(nodeIdentityRules)];
+  const policies = [
+    ...rules.map(parseRules),
+    ...services.map(serviceIdentityRules),
+    ...nodes.map(nodeIdentityRules),
+  ];
   return createAuthorizer(policies, defaultAccess, { accessorId, needsHost });
 }

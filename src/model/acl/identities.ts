@@ -1,6 +1,11 @@
 import type { NamedRule, PolicyRules } from "./rules.ts";
 
-const rule = (resource: NamedRule["resource"], name: string, isPrefix: boolean, access: NamedRule["access"]): NamedRule => ({
+const rule = (
+  resource: NamedRule["resource"],
+  name: string,
+  isPrefix: boolean,
+  access: NamedRule["access"],
+): NamedRule => ({
   resource,
   name,
   isPrefix,
@@ -25,5 +30,8 @@ export function serviceIdentityRules(service: string): PolicyRules {
 
 /** Returns the rules of a node identity: register the node and discover services. */
 export function nodeIdentityRules(node: string): PolicyRules {
-  return { named: [rule("node", node, false, "write"), rule("service", "", true, "read")], whole: {} };
+  return {
+    named: [rule("node", node, false, "write"), rule("service", "", true, "read")],
+    whole: {},
+  };
 }

@@ -6,7 +6,10 @@ interface Branch<V> {
   children: Map<number, Branch<V>> | undefined;
 }
 
-/** A radix tree that finds the longest prefix of a name in one pass, without allocating or hashing strings. */
+/**
+ * A radix tree that finds the longest prefix of a name in one pass, without allocating or hashing
+ * strings.
+ */
 export class PrefixTree<V> {
   readonly #root: Branch<V> = { prefix: "", value: undefined, children: undefined };
 
@@ -18,7 +21,11 @@ export class PrefixTree<V> {
       let child = parent.children.get(code) ?? { prefix, value: undefined, children: undefined };
       const common = commonPrefixLength(child, prefix, parent.prefix.length);
       if (common < child.prefix.length)
-        child = { prefix: prefix.slice(0, common), value: undefined, children: new Map([[child.prefix.charCodeAt(common), child]]) };
+        child = {
+          prefix: prefix.slice(0, common),
+          value: undefined,
+          children: new Map([[child.prefix.charCodeAt(common), child]]),
+        };
       parent.children.set(code, child);
       parent = child;
     }
@@ -31,7 +38,11 @@ export class PrefixTree<V> {
     let found = parent.value;
     while (parent.prefix.length < name.length) {
       const child = parent.children?.get(name.charCodeAt(parent.prefix.length));
-      if (child === undefined || commonPrefixLength(child, name, parent.prefix.length) < child.prefix.length) break;
+      if (
+        child === undefined ||
+        commonPrefixLength(child, name, parent.prefix.length) < child.prefix.length
+      )
+        break;
       found = child.value ?? found;
       parent = child;
     }

@@ -9,7 +9,15 @@ import { isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/js
 export type Access = "deny" | "read" | "list" | "write";
 
 /** Resource types whose rules match a name, exactly or by prefix. */
-export const NAMED_RESOURCES = ["agent", "event", "key", "node", "query", "service", "session"] as const;
+export const NAMED_RESOURCES = [
+  "agent",
+  "event",
+  "key",
+  "node",
+  "query",
+  "service",
+  "session",
+] as const;
 export type NamedResource = (typeof NAMED_RESOURCES)[number];
 /**
  * Resource types with a single, unnamed rule. `host` (running privileged programs on agent hosts)
@@ -35,7 +43,9 @@ export interface PolicyRules {
 }
 
 /** The Go type and field names with which Consul prints an invalid rule in error messages. */
-const GO_FIELDS: { readonly [R in NamedResource]: readonly [type: string, name: string, more: string] } = {
+const GO_FIELDS: {
+  readonly [R in NamedResource]: readonly [type: string, name: string, more: string];
+} = {
   agent: ["AgentRule", "Node", ""],
   event: ["EventRule", "Event", ""],
   key: ["KeyRule", "Prefix", ", EnterpriseRule:acl.EnterpriseRule{}"],
@@ -55,7 +65,8 @@ export function parseRules(text: string): PolicyRules {
   for (const resource of GLOBAL_RESOURCES) {
     const raw = tree[resource];
     if (raw === undefined || raw === "") continue;
-    if (raw !== "read" && raw !== "write" && raw !== "deny") throw invalidPolicyError(resource, JSON.stringify(raw));
+    if (raw !== "read" && raw !== "write" && raw !== "deny")
+      throw invalidPolicyError(resource, JSON.stringify(raw));
     whole[resource] = raw;
   }
   const named = NAMED_RESOURCES.flatMap((resource) => [
@@ -72,7 +83,9 @@ function parseRuleTree(text: string): JsonObject {
     return isJsonObject(tree) ? tree : {};
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
-    throw new KvorumError("internal", `Failed to parse ACL rules: ${error.message}`, { cause: error });
+    throw new KvorumError("internal", `Failed to parse ACL rules: ${error.message}`, {
+      cause: error,
+    });
   }
 }
 
@@ -80,20 +93,30 @@ function parseRuleTree(text: string): JsonObject {
  * Parses blocks such as `key "a" { … }`. HCL decodes them as a list of objects that map a name to a
  * list of bodies. A name may repeat.
  */
-function parseNamedRules(raw: JsonValue | undefined, resource: NamedResource, isPrefix: boolean): readonly NamedRule[] {
+function parseNamedRules(
+  raw: JsonValue | undefined,
+  resource: NamedResource,
+  isPrefix: boolean,
+): readonly NamedRule[] {
   return toBlocks(raw).flatMap((block) =>
-    Object.entries(block).flatMap(([name, bodies]) => toBlocks(bodies).map((body) => parseNamedRule({ resource, name, isPrefix }, body))),
+    Object.entries(block).flatMap(([name, bodies]) =>
+      toBlocks(bodies).map((body) => parseNamedRule({ resource, name, isPrefix }, body)),
+    ),
   );
 }
 
-function parseNamedRule(target: Pick<NamedRule, "resource" | "name" | "isPrefix">, body: JsonObject): NamedRule {
+function parseNamedRule(
+  target: Pick<NamedRule, "resource" | "name" | "isPrefix">,
+  body: JsonObject,
+): NamedRule {
   const { resource, name, isPrefix } = target;
   const policy = stringOrEmpty(body["policy"]);
   const intentions = stringOrEmpty(body["intentions"]);
   const kind = isPrefix ? `${resource}_prefix` : resource;
   const goText = (): string => {
     const [type, field, more] = GO_FIELDS[resource];
-    const intentionsField = resource === "service" ? `, Intentions:${JSON.stringify(intentions)}` : "";
+    const intentionsField =
+      resource === "service" ? `, Intentions:${JSON.stringify(intentions)}` : "";
     return `&acl.${type}{${field}:${JSON.stringify(name)}, Policy:${JSON.stringify(policy)}${intentionsField}${more}}`;
   };
   if (!isAccess(policy, resource === "key")) throw invalidPolicyError(kind, goText());
@@ -107,7 +130,9 @@ function isAccess(word: string, withList: boolean): word is Access {
 }
 
 function toBlocks(value: JsonValue | undefined): readonly JsonObject[] {
-  return (Array.isArray(value) ? value : [value]).filter((item): item is JsonObject => item !== undefined && isJsonObject(item));
+  return (Array.isArray(value) ? value : [value]).filter(
+    (item): item is JsonObject => item !== undefined && isJsonObject(item),
+  );
 }
 
 function stringOrEmpty(value: JsonValue | undefined): string {

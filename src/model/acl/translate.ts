@@ -16,7 +16,9 @@ export function translateRules(text: string): string {
   };
   const tokens = hclTokens(text);
   tokens.forEach((token, at) => {
-    const begins = line.trim() === "" || (startsSetting(token, tokens[at + 1], tokens[at - 1]) && tokens[at - 1]?.raw !== "=");
+    const begins =
+      line.trim() === "" ||
+      (startsSetting(token, tokens[at + 1], tokens[at - 1]) && tokens[at - 1]?.raw !== "=");
     if (token.raw === "}") {
       end();
       depth -= 1;
@@ -39,7 +41,11 @@ export function translateRules(text: string): string {
 }
 
 /** Returns true if the token is an identifier that starts the next setting. */
-function startsSetting(token: HclToken, next: HclToken | undefined, before: HclToken | undefined): boolean {
+function startsSetting(
+  token: HclToken,
+  next: HclToken | undefined,
+  before: HclToken | undefined,
+): boolean {
   return /^[a-z_]/i.test(token.raw) && before?.raw !== "=" && /^["={]/.test(next?.raw ?? "");
 }
 
@@ -56,8 +62,13 @@ export function legacyRulesAsPolicy(text: string): string {
   const { named, whole } = parseRules(text);
   const sections = NAMED_RESOURCES.map((resource) => {
     const rules = named.filter((rule) => rule.resource === resource);
-    const blocks = rules.map(({ name, access, intentions }) => ({ [name]: { policy: access, intentions } }));
+    const blocks = rules.map(({ name, access, intentions }) => ({
+      [name]: { policy: access, intentions },
+    }));
     return [`${resource}_prefix`, blocks] as const;
   });
-  return JSON.stringify({ ...whole, ...Object.fromEntries(sections.filter(([, blocks]) => blocks.length > 0)) });
+  return JSON.stringify({
+    ...whole,
+    ...Object.fromEntries(sections.filter(([, blocks]) => blocks.length > 0)),
+  });
 }

@@ -1,11 +1,33 @@
 import type { JsonValue } from "../../lib/util/json.ts";
 import type { AclAuthMethodRow, AclPolicyRow } from "../acl.ts";
-import type { AclRoleInput, AclTokenInput, BindingRuleInput, GrantsInput, LegacyTokenInput } from "../acl-calls.ts";
+import type {
+  AclRoleInput,
+  AclTokenInput,
+  BindingRuleInput,
+  GrantsInput,
+  LegacyTokenInput,
+} from "../acl-calls.ts";
 import type { Unstored } from "../changes.ts";
-import { anything, bytes, type Decoded, decodeJson, duration, flag, index, JsonDecodeError, list, map, struct, text } from "./go-struct.ts";
+import {
+  anything,
+  bytes,
+  type Decoded,
+  decodeJson,
+  duration,
+  flag,
+  index,
+  JsonDecodeError,
+  list,
+  map,
+  struct,
+  text,
+} from "./go-struct.ts";
 
 const link = struct("structs.ACLTokenPolicyLink", { ID: text, Name: text });
-const serviceIdentity = struct("structs.ACLServiceIdentity", { ServiceName: text, Datacenters: list(text, "string") });
+const serviceIdentity = struct("structs.ACLServiceIdentity", {
+  ServiceName: text,
+  Datacenters: list(text, "string"),
+});
 const nodeIdentity = struct("structs.ACLNodeIdentity", { NodeName: text, Datacenter: text });
 const granted = {
   Policies: list(link, "structs.ACLTokenPolicyLink"),
@@ -29,8 +51,21 @@ const tokenBody = struct("structs.ACLToken", {
   CreateTime: text,
   ...stored,
 });
-const policyBody = struct("structs.ACLPolicy", { ID: text, Name: text, Description: text, Rules: text, Datacenters: list(text, "string"), ...stored });
-const roleBody = struct("structs.ACLRole", { ID: text, Name: text, Description: text, ...granted, ...stored });
+const policyBody = struct("structs.ACLPolicy", {
+  ID: text,
+  Name: text,
+  Description: text,
+  Rules: text,
+  Datacenters: list(text, "string"),
+  ...stored,
+});
+const roleBody = struct("structs.ACLRole", {
+  ID: text,
+  Name: text,
+  Description: text,
+  ...granted,
+  ...stored,
+});
 const methodBody = struct("structs.ACLAuthMethod", {
   Name: text,
   Type: text,
@@ -52,8 +87,16 @@ const ruleBody = struct("structs.ACLBindingRule", {
   CreateIndex: index,
   ModifyIndex: index,
 });
-const legacyBody = struct("structs.ACL", { ID: text, Name: text, Type: text, Rules: text, CreateIndex: index, ModifyIndex: index }, { loose: true });
-const loginBody = struct("structs.ACLLoginParams", { AuthMethod: text, BearerToken: text, Meta: map(text, "string") });
+const legacyBody = struct(
+  "structs.ACL",
+  { ID: text, Name: text, Type: text, Rules: text, CreateIndex: index, ModifyIndex: index },
+  { loose: true },
+);
+const loginBody = struct("structs.ACLLoginParams", {
+  AuthMethod: text,
+  BearerToken: text,
+  Meta: map(text, "string"),
+});
 
 /** Go's zero time. */
 const NEVER = "0001-01-01T00:00:00Z";
@@ -62,12 +105,17 @@ const NEVER = "0001-01-01T00:00:00Z";
  * Decodes a token request body. Like the other `/v1/acl/*` decoders below, it throws
  * `JsonDecodeError` and leaves required-field validation to the server.
  */
-export function decodeToken(body: JsonValue, parseTime: (text: string) => number | undefined): AclTokenInput {
+export function decodeToken(
+  body: JsonValue,
+  parseTime: (text: string) => number | undefined,
+): AclTokenInput {
   const decoded = decodeJson(tokenBody, body);
   const { ExpirationTime: time } = decoded;
   const expiresAt = time === "" || time === NEVER ? undefined : parseTime(time);
   if (time !== "" && time !== NEVER && expiresAt === undefined) {
-    throw new JsonDecodeError(`parsing time "${JSON.stringify(time)}" as ""2006-01-02T15:04:05Z07:00"": cannot parse "${time}" as "2006"`);
+    throw new JsonDecodeError(
+      `parsing time "${JSON.stringify(time)}" as ""2006-01-02T15:04:05Z07:00"": cannot parse "${time}" as "2006"`,
+    );
   }
   return {
     accessorId: decoded.AccessorID,
@@ -83,12 +131,23 @@ export function decodeToken(body: JsonValue, parseTime: (text: string) => number
 
 export function decodePolicy(body: JsonValue): Unstored<AclPolicyRow> {
   const decoded = decodeJson(policyBody, body);
-  return { id: decoded.ID, name: decoded.Name, description: decoded.Description, rules: decoded.Rules, datacenters: decoded.Datacenters ?? [] };
+  return {
+    id: decoded.ID,
+    name: decoded.Name,
+    description: decoded.Description,
+    rules: decoded.Rules,
+    datacenters: decoded.Datacenters ?? [],
+  };
 }
 
 export function decodeRole(body: JsonValue): AclRoleInput {
   const decoded = decodeJson(roleBody, body);
-  return { id: decoded.ID, name: decoded.Name, description: decoded.Description, ...toGrants(decoded) };
+  return {
+    id: decoded.ID,
+    name: decoded.Name,
+    description: decoded.Description,
+    ...toGrants(decoded),
+  };
 }
 
 export function decodeAuthMethod(body: JsonValue): Unstored<AclAuthMethodRow> {
@@ -121,26 +180,53 @@ export function decodeLegacyToken(body: JsonValue): LegacyTokenInput {
   return { id, name, type: type || "client", rules };
 }
 
-export function decodeLogin(body: JsonValue): { readonly authMethod: string; readonly bearerToken: string; readonly meta: Readonly<Record<string, string>> } {
+export function decodeLogin(body: JsonValue): {
+  readonly authMethod: string;
+  readonly bearerToken: string;
+  readonly meta: Readonly<Record<string, string>>;
+} {
   const decoded = decodeJson(loginBody, body);
-  return { authMethod: decoded.AuthMethod, bearerToken: decoded.BearerToken, meta: decoded.Meta ?? {} };
-}
-
-type Links = Decoded<typeof granted.Policies>;
-const toLinks = (links: Links): GrantsInput["policies"] => (links ?? []).map(({ ID: id, Name: name }) => ({ id, name }));
-
-function toGrants(decoded: { readonly Policies: Links } & { readonly [K in "ServiceIdentities" | "NodeIdentities"]: Decoded<(typeof granted)[K]> }): GrantsInput {
   return {
-    policies: toLinks(decoded.Policies),
-    serviceIdentities: (decoded.ServiceIdentities ?? []).map(({ ServiceName: serviceName, Datacenters }) => ({ serviceName, datacenters: Datacenters ?? [] })),
-    nodeIdentities: (decoded.NodeIdentities ?? []).map(({ NodeName: nodeName, Datacenter: datacenter }) => ({ nodeName, datacenter })),
+    authMethod: decoded.AuthMethod,
+    bearerToken: decoded.BearerToken,
+    meta: decoded.Meta ?? {},
   };
 }
 
-const authorizations = list(struct("structs.ACLAuthorizationRequest", { Resource: text, Segment: text, Access: text }), "structs.ACLAuthorizationRequest");
+type Links = Decoded<typeof granted.Policies>;
+const toLinks = (links: Links): GrantsInput["policies"] =>
+  (links ?? []).map(({ ID: id, Name: name }) => ({ id, name }));
 
-export function decodeAuthorizations(body: JsonValue): readonly { readonly resource: string; readonly segment: string; readonly access: string }[] {
-  return (decodeJson(authorizations, body) ?? []).map(({ Resource: resource, Segment: segment, Access: access }) => ({ resource, segment, access }));
+function toGrants(
+  decoded: { readonly Policies: Links } & {
+    readonly [K in "ServiceIdentities" | "NodeIdentities"]: Decoded<(typeof granted)[K]>;
+  },
+): GrantsInput {
+  return {
+    policies: toLinks(decoded.Policies),
+    serviceIdentities: (decoded.ServiceIdentities ?? []).map(
+      ({ ServiceName: serviceName, Datacenters }) => ({
+        serviceName,
+        datacenters: Datacenters ?? [],
+      }),
+    ),
+    nodeIdentities: (decoded.NodeIdentities ?? []).map(
+      ({ NodeName: nodeName, Datacenter: datacenter }) => ({ nodeName, datacenter }),
+    ),
+  };
+}
+
+const authorizations = list(
+  struct("structs.ACLAuthorizationRequest", { Resource: text, Segment: text, Access: text }),
+  "structs.ACLAuthorizationRequest",
+);
+
+export function decodeAuthorizations(
+  body: JsonValue,
+): readonly { readonly resource: string; readonly segment: string; readonly access: string }[] {
+  return (decodeJson(authorizations, body) ?? []).map(
+    ({ Resource: resource, Segment: segment, Access: access }) => ({ resource, segment, access }),
+  );
 }
 
 const ownToken = struct("api.AgentToken", { Token: text });

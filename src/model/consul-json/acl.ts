@@ -1,5 +1,13 @@
 import { quoteJson } from "../../lib/util/json.ts";
-import type { AclAuthMethodRow, AclBindingRuleRow, AclLink, AclPolicyRow, AclRoleRow, AclTokenRow, Grants } from "../acl.ts";
+import type {
+  AclAuthMethodRow,
+  AclBindingRuleRow,
+  AclLink,
+  AclPolicyRow,
+  AclRoleRow,
+  AclTokenRow,
+  Grants,
+} from "../acl.ts";
 import { writeList, writeStringList } from "./write.ts";
 
 type Names = Readonly<Record<string, string>>;
@@ -13,13 +21,21 @@ export interface AclEncodeContext {
 }
 
 /** Encodes a token as Consul 1.8.7 does. List entries omit the secret. */
-export function writeToken(token: AclTokenRow, context: AclEncodeContext, isListed = false): string {
+export function writeToken(
+  token: AclTokenRow,
+  context: AclEncodeContext,
+  isListed = false,
+): string {
   const { names, time } = context;
   const content = `"Description":${quoteJson(token.description)}${grants(token, names, token.roles)}`;
-  const legacy = token.legacyRules === "" || isListed ? "" : `,"Rules":${quoteJson(token.legacyRules)}`;
+  const legacy =
+    token.legacyRules === "" || isListed ? "" : `,"Rules":${quoteJson(token.legacyRules)}`;
   const method = token.authMethod === "" ? "" : `,"AuthMethod":${quoteJson(token.authMethod)}`;
-  const expires = token.expiresAt === undefined ? "" : `,"ExpirationTime":"${time(token.expiresAt)}"`;
-  const ids = isListed ? `"AccessorID":${quoteJson(token.id)}` : `"AccessorID":${quoteJson(token.id)},"SecretID":${quoteJson(token.secretId)}`;
+  const expires =
+    token.expiresAt === undefined ? "" : `,"ExpirationTime":"${time(token.expiresAt)}"`;
+  const ids = isListed
+    ? `"AccessorID":${quoteJson(token.id)}`
+    : `"AccessorID":${quoteJson(token.id)},"SecretID":${quoteJson(token.secretId)}`;
   const isLegacy = isListed && token.legacyType === "client" ? `,"Legacy":true` : "";
   return `{${ids},${content}${legacy},"Local":${token.local}${method}${expires},"CreateTime":"${time(token.createdAt)}",${writeHashAndIndexes(token, `${content}${token.legacyRules}`, context)}${isLegacy}}`;
 }
@@ -33,10 +49,19 @@ export function writeBootstrapToken(token: AclTokenRow, context: AclEncodeContex
 }
 
 /** Encodes a policy. List entries omit the rules. */
-export function writePolicy(policy: AclPolicyRow, context: AclEncodeContext, isListed = false): string {
+export function writePolicy(
+  policy: AclPolicyRow,
+  context: AclEncodeContext,
+  isListed = false,
+): string {
   const { datacenters } = policy;
   const rules = `"Rules":${quoteJson(policy.rules)}`;
-  const where = datacenters.length > 0 ? `,"Datacenters":${writeStringList(datacenters)}` : isListed ? `,"Datacenters":null` : "";
+  const where =
+    datacenters.length > 0
+      ? `,"Datacenters":${writeStringList(datacenters)}`
+      : isListed
+        ? `,"Datacenters":null`
+        : "";
   const content = `"Name":${quoteJson(policy.name)},"Description":${quoteJson(policy.description)}`;
   return `{"ID":${quoteJson(policy.id)},${content}${isListed ? "" : `,${rules}`}${where},${writeHashAndIndexes(policy, `${content},${rules}${writeStringList(datacenters)}`, context)}}`;
 }
@@ -47,8 +72,13 @@ export function writeRole(role: AclRoleRow, context: AclEncodeContext): string {
 }
 
 /** Encodes an auth method. List entries omit the configuration. */
-export function writeAuthMethod(method: AclAuthMethodRow, ttl: (ns: number) => string, isListed = false): string {
-  const optionalField = (name: string, text: string): string => (text === "" ? "" : `,"${name}":${quoteJson(text)}`);
+export function writeAuthMethod(
+  method: AclAuthMethodRow,
+  ttl: (ns: number) => string,
+  isListed = false,
+): string {
+  const optionalField = (name: string, text: string): string =>
+    text === "" ? "" : `,"${name}":${quoteJson(text)}`;
   const more = `${optionalField("DisplayName", method.displayName)}${optionalField("Description", method.description)}`;
   const config = isListed ? "" : `,"Config":${JSON.stringify(method.config)}`;
   return `{${isListed || method.maxTokenTtlNs === 0 ? "" : `"MaxTokenTTL":${quoteJson(ttl(method.maxTokenTtlNs))},`}"Name":${quoteJson(method.id)},"Type":${quoteJson(method.type)}${more}${isListed ? "" : optionalField("TokenLocality", method.tokenLocality)}${config},${indexes(method)}}`;
@@ -63,20 +93,38 @@ export function writeLegacyToken(token: AclTokenRow): string {
   return `{"ID":${quoteJson(token.secretId)},"Name":${quoteJson(token.description)},"Type":${quoteJson(token.legacyType)},"Rules":${quoteJson(token.legacyRules)},${indexes(token)}}`;
 }
 
-const indexes = ({ createIndex, modifyIndex }: { readonly createIndex: number; readonly modifyIndex: number }): string =>
-  `"CreateIndex":${createIndex},"ModifyIndex":${modifyIndex}`;
+const indexes = ({
+  createIndex,
+  modifyIndex,
+}: {
+  readonly createIndex: number;
+  readonly modifyIndex: number;
+}): string => `"CreateIndex":${createIndex},"ModifyIndex":${modifyIndex}`;
 
-function writeHashAndIndexes(row: { readonly createIndex: number; readonly modifyIndex: number }, content: string, { hash }: AclEncodeContext): string {
+function writeHashAndIndexes(
+  row: { readonly createIndex: number; readonly modifyIndex: number },
+  content: string,
+  { hash }: AclEncodeContext,
+): string {
   return `"Hash":${quoteJson(hash(content))},${indexes(row)}`;
 }
 
-function grants({ policies, serviceIdentities, nodeIdentities }: Grants, names: Names, roles: readonly AclLink[] = []): string {
-  const links = (links: readonly AclLink[]): string => writeList(links, ({ id }) => `{"ID":${quoteJson(id)},"Name":${quoteJson(names[id] ?? "")}}`);
+function grants(
+  { policies, serviceIdentities, nodeIdentities }: Grants,
+  names: Names,
+  roles: readonly AclLink[] = [],
+): string {
+  const links = (links: readonly AclLink[]): string =>
+    writeList(links, ({ id }) => `{"ID":${quoteJson(id)},"Name":${quoteJson(names[id] ?? "")}}`);
   const services = writeList(serviceIdentities, ({ serviceName, datacenters }) => {
     const where = datacenters.length === 0 ? "" : `,"Datacenters":${writeStringList(datacenters)}`;
     return `{"ServiceName":${quoteJson(serviceName)}${where}}`;
   });
-  const nodes = writeList(nodeIdentities, ({ nodeName, datacenter }) => `{"NodeName":${quoteJson(nodeName)},"Datacenter":${quoteJson(datacenter)}}`);
+  const nodes = writeList(
+    nodeIdentities,
+    ({ nodeName, datacenter }) =>
+      `{"NodeName":${quoteJson(nodeName)},"Datacenter":${quoteJson(datacenter)}}`,
+  );
   return [
     policies.length === 0 ? "" : `,"Policies":${links(policies)}`,
     roles.length === 0 ? "" : `,"Roles":${links(roles)}`,

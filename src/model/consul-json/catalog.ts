@@ -3,7 +3,7 @@ import type { CatalogNode, CheckedInstance, ServiceInstance, ServiceWithNode } f
 import { writeChecks } from "./check.ts";
 import { memoizeEncoder } from "./memoize.ts";
 import { writeConnect, writeProxy } from "./proxy.ts";
-import { writeList, writeMap, writeStringMap, writeStringList } from "./write.ts";
+import { writeList, writeMap, writeStringList, writeStringMap } from "./write.ts";
 
 /**
  * How Consul encodes unset tags: an empty list in catalog responses, and `null` in transaction
@@ -15,7 +15,9 @@ export function writeNode(node: CatalogNode): string {
   return `{"ID":${quoteJson(node.id)},"Node":${quoteJson(node.node)},"Address":${quoteJson(node.address)},"Datacenter":${quoteJson(node.datacenter)},"TaggedAddresses":${writeStringMap(node.taggedAddresses)},"Meta":${writeStringMap(node.meta)},"CreateIndex":${node.createIndex},"ModifyIndex":${node.modifyIndex}}`;
 }
 
-export const writeNodes = memoizeEncoder((nodes: readonly CatalogNode[]): string => writeList(nodes, writeNode));
+export const writeNodes = memoizeEncoder((nodes: readonly CatalogNode[]): string =>
+  writeList(nodes, writeNode),
+);
 
 /**
  * Encodes a service without its node's fields, for `catalog/node`, `health/service` and
@@ -23,7 +25,9 @@ export const writeNodes = memoizeEncoder((nodes: readonly CatalogNode[]): string
  */
 export function writeService(service: ServiceInstance, nilTags: NilTags = "[]"): string {
   const kind = service.kind === "" ? "" : `"Kind":${quoteJson(service.kind)},`;
-  const tagged = hasMembers(service.taggedAddresses) ? `"TaggedAddresses":${writeAddresses(service)},` : "";
+  const tagged = hasMembers(service.taggedAddresses)
+    ? `"TaggedAddresses":${writeAddresses(service)},`
+    : "";
   return `{${kind}"ID":${quoteJson(service.id)},"Service":${quoteJson(service.service)},"Tags":${service.tags === undefined ? nilTags : writeStringList(service.tags)},"Address":${quoteJson(service.address)},${tagged}"Meta":${writeStringMap(service.meta)},"Port":${service.port}${writeSocketPath(service, "SocketPath")},"Weights":${writeWeights(service)},"EnableTagOverride":${service.enableTagOverride},"Proxy":${writeProxy(service.proxy)},"Connect":${writeConnect(service.connect)},"CreateIndex":${service.createIndex},"ModifyIndex":${service.modifyIndex}}`;
 }
 
@@ -32,17 +36,23 @@ export function writeService(service: ServiceInstance, nilTags: NilTags = "[]"):
  */
 export function writeServiceNode(instance: ServiceWithNode): string {
   const { node, service } = instance;
-  const tagged = hasMembers(service.taggedAddresses) ? `"ServiceTaggedAddresses":${writeAddresses(service)},` : "";
+  const tagged = hasMembers(service.taggedAddresses)
+    ? `"ServiceTaggedAddresses":${writeAddresses(service)},`
+    : "";
   return `{"ID":${quoteJson(node.id)},"Node":${quoteJson(node.node)},"Address":${quoteJson(node.address)},"Datacenter":${quoteJson(node.datacenter)},"TaggedAddresses":${writeStringMap(node.taggedAddresses)},"NodeMeta":${writeStringMap(node.meta)},"ServiceKind":${quoteJson(service.kind)},"ServiceID":${quoteJson(service.id)},"ServiceName":${quoteJson(service.service)},"ServiceTags":${writeStringList(service.tags ?? [])},"ServiceAddress":${quoteJson(service.address)},${tagged}"ServiceWeights":${writeWeights(service)},"ServiceMeta":${writeStringMap(service.meta ?? {})},"ServicePort":${service.port}${writeSocketPath(service, "ServiceSocketPath")},"ServiceEnableTagOverride":${service.enableTagOverride},"ServiceProxy":${writeProxy(service.proxy)},"ServiceConnect":${writeConnect(service.connect)},"CreateIndex":${service.createIndex},"ModifyIndex":${service.modifyIndex}}`;
 }
 
-export const writeServiceNodes = memoizeEncoder((instances: readonly ServiceWithNode[]): string => writeList(instances, writeServiceNode));
+export const writeServiceNodes = memoizeEncoder((instances: readonly ServiceWithNode[]): string =>
+  writeList(instances, writeServiceNode),
+);
 
 /**
  * Encodes the `catalog/node` response, with services keyed by ID, or `null` if the node does not
  * exist.
  */
-export function writeNodeServices(found: { readonly node: CatalogNode; readonly services: readonly ServiceInstance[] } | undefined): string {
+export function writeNodeServices(
+  found: { readonly node: CatalogNode; readonly services: readonly ServiceInstance[] } | undefined,
+): string {
   if (found === undefined) return "null";
   const byId = Object.fromEntries(found.services.map((service) => [service.id, service]));
   return `{"Node":${writeNode(found.node)},"Services":${writeMap(byId, (service) => writeService(service))}}`;
@@ -57,16 +67,27 @@ export function writeNodeServiceList(
   filtered: boolean,
 ): string {
   if (found === undefined) return `{"Node":null,"Services":null}`;
-  const services = found.services.length === 0 && !filtered ? "null" : writeList(found.services, (service) => writeService(service));
+  const services =
+    found.services.length === 0 && !filtered
+      ? "null"
+      : writeList(found.services, (service) => writeService(service));
   return `{"Node":${writeNode(found.node)},"Services":${services}}`;
 }
 
 /** Encodes the `catalog/services` response, which maps service names to their tags. */
-export const writeServiceTags = memoizeEncoder((services: Readonly<Record<string, readonly string[]>>): string => writeMap(services, writeStringList));
+export const writeServiceTags = memoizeEncoder(
+  (services: Readonly<Record<string, readonly string[]>>): string =>
+    writeMap(services, writeStringList),
+);
 
 /** Encodes the `health/service` response: instances with their service and node checks. */
-export const writeCheckedInstances = memoizeEncoder((instances: readonly CheckedInstance[]): string =>
-  writeList(instances, (one) => `{"Node":${writeNode(one.node)},"Service":${writeService(one.service)},"Checks":${writeChecks(one.checks)}}`),
+export const writeCheckedInstances = memoizeEncoder(
+  (instances: readonly CheckedInstance[]): string =>
+    writeList(
+      instances,
+      (one) =>
+        `{"Node":${writeNode(one.node)},"Service":${writeService(one.service)},"Checks":${writeChecks(one.checks)}}`,
+    ),
 );
 
 /** Encodes the socket path only if it is set, because Consul 1.8.7 has no such field. */
@@ -79,7 +100,10 @@ function writeWeights(service: ServiceInstance): string {
 }
 
 function writeAddresses(service: ServiceInstance): string {
-  return writeMap(service.taggedAddresses, (at) => `{"Address":${quoteJson(at.address)},"Port":${at.port}}`);
+  return writeMap(
+    service.taggedAddresses,
+    (at) => `{"Address":${quoteJson(at.address)},"Port":${at.port}}`,
+  );
 }
 
 function hasMembers(map: object | undefined): boolean {

@@ -1,6 +1,18 @@
 import { type JsonObject, quoteJson, writeJson } from "../../lib/util/json.ts";
 import type { Check } from "../catalog.ts";
-import { anything, type Decoded, duration, durationText, type Field, flag, int, list, map, struct, text } from "./go-struct.ts";
+import {
+  anything,
+  type Decoded,
+  duration,
+  durationText,
+  type Field,
+  flag,
+  int,
+  list,
+  map,
+  struct,
+  text,
+} from "./go-struct.ts";
 import { memoizeEncoder } from "./memoize.ts";
 import { writeList, writeStringList } from "./write.ts";
 
@@ -22,7 +34,9 @@ export const writeCheckList = memoizeEncoder(writeChecks);
 
 /** Encodes `Check.definition`, which is either the output of the `definition` decoder or absent. */
 function writeDefinition(definition: unknown): string {
-  return typeof definition === "object" && definition !== null ? writeJson(definition as JsonObject) : "{}";
+  return typeof definition === "object" && definition !== null
+    ? writeJson(definition as JsonObject)
+    : "{}";
 }
 
 const definitionBody = struct(
@@ -62,7 +76,8 @@ type DefinitionBody = Decoded<typeof definitionBody>;
  */
 export const definition: Field<JsonObject | undefined> = {
   zero: undefined,
-  read: (value, location) => (value === null ? undefined : normalizeDefinition(definitionBody.read(value, location))),
+  read: (value, location) =>
+    value === null ? undefined : normalizeDefinition(definitionBody.read(value, location)),
 };
 
 /** Like `definition`, but for transactions, which support only HTTP and TCP check settings. */
@@ -70,12 +85,16 @@ export const txnDefinition: Field<JsonObject | undefined> = {
   zero: undefined,
   read(value, location) {
     if (value === null) return undefined;
-    const { HTTP, TLSSkipVerify, Header, Method, Body, TCP, ...rest } = definitionBody.read(value, location);
+    const { HTTP, TLSSkipVerify, Header, Method, Body, TCP, ...rest } = definitionBody.read(
+      value,
+      location,
+    );
     return normalizeDefinition({
       ...definitionBody.zero,
       Interval: rest.IntervalDuration || rest.Interval,
       Timeout: rest.TimeoutDuration || rest.Timeout,
-      DeregisterCriticalServiceAfter: rest.DeregisterCriticalServiceAfterDuration || rest.DeregisterCriticalServiceAfter,
+      DeregisterCriticalServiceAfter:
+        rest.DeregisterCriticalServiceAfterDuration || rest.DeregisterCriticalServiceAfter,
       HTTP,
       TLSSkipVerify,
       Header,
@@ -87,7 +106,8 @@ export const txnDefinition: Field<JsonObject | undefined> = {
 };
 
 function normalizeDefinition(decoded: DefinitionBody): JsonObject | undefined {
-  const time = (value: bigint): string | undefined => (value === 0n ? undefined : durationText(value));
+  const time = (value: bigint): string | undefined =>
+    value === 0n ? undefined : durationText(value);
   const normalized: JsonObject = {
     Interval: time(decoded.Interval),
     OutputMaxSize: decoded.OutputMaxSize === 0 ? undefined : decoded.OutputMaxSize,
@@ -95,11 +115,17 @@ function normalizeDefinition(decoded: DefinitionBody): JsonObject | undefined {
     DeregisterCriticalServiceAfter: time(decoded.DeregisterCriticalServiceAfter),
     HTTP: decoded.HTTP || undefined,
     TLSSkipVerify: decoded.TLSSkipVerify || undefined,
-    Header: decoded.Header === undefined ? undefined : anything.read(headerJson(decoded.Header), { struct: "", path: "" }),
+    Header:
+      decoded.Header === undefined
+        ? undefined
+        : anything.read(headerJson(decoded.Header), { struct: "", path: "" }),
     Method: decoded.Method || undefined,
     Body: decoded.Body || undefined,
     TCP: decoded.TCP || undefined,
-    ScriptArgs: decoded.ScriptArgs === undefined || decoded.ScriptArgs.length === 0 ? undefined : decoded.ScriptArgs,
+    ScriptArgs:
+      decoded.ScriptArgs === undefined || decoded.ScriptArgs.length === 0
+        ? undefined
+        : decoded.ScriptArgs,
     DockerContainerID: decoded.DockerContainerID || undefined,
     Shell: decoded.Shell || undefined,
     GRPC: decoded.GRPC || undefined,
@@ -117,13 +143,15 @@ function normalizeDefinition(decoded: DefinitionBody): JsonObject | undefined {
  * runnable.
  */
 export function inferCheckType(definition: JsonObject | undefined): string {
-  const { Interval, GRPC, HTTP, TTL, TCP, AliasNode, AliasService, ScriptArgs, DockerContainerID } = definition ?? {};
+  const { Interval, GRPC, HTTP, TTL, TCP, AliasNode, AliasService, ScriptArgs, DockerContainerID } =
+    definition ?? {};
   if (GRPC !== undefined && Interval !== undefined) return "grpc";
   if (HTTP !== undefined && Interval !== undefined) return "http";
   if (TTL !== undefined) return "ttl";
   if (TCP !== undefined && Interval !== undefined) return "tcp";
   if (AliasNode !== undefined || AliasService !== undefined) return "alias";
-  if (ScriptArgs !== undefined) return DockerContainerID !== undefined && Interval !== undefined ? "docker" : "script";
+  if (ScriptArgs !== undefined)
+    return DockerContainerID !== undefined && Interval !== undefined ? "docker" : "script";
   return "";
 }
 

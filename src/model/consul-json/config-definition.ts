@@ -14,9 +14,11 @@ export function toApiDefinition(raw: JsonValue, kind: "service" | "check"): Json
     Object.entries(raw).map(([key, value]): [string, JsonValue] => {
       const member = value ?? null;
       if (kind === "check" && key === "args") return ["ScriptArgs", member];
-      if (key === "tagged_addresses" || key === "meta" || key === "header") return [stripUnderscores(key), member];
+      if (key === "tagged_addresses" || key === "meta" || key === "header")
+        return [stripUnderscores(key), member];
       if (kind === "service" && key === "check") return ["Check", convertNestedCheck(member)];
-      if (kind === "service" && key === "checks") return ["Checks", isJsonArray(member) ? member.map(convertNestedCheck) : member];
+      if (kind === "service" && key === "checks")
+        return ["Checks", isJsonArray(member) ? member.map(convertNestedCheck) : member];
       if (kind === "service" && key === "connect") return ["Connect", convertConnect(member)];
       return [stripUnderscores(key), convertKeys(member)];
     }),
@@ -44,13 +46,21 @@ function convertNestedCheck(check: JsonValue): JsonValue {
 function convertConnect(connect: JsonValue): JsonValue {
   if (!isJsonObject(connect)) return connect;
   const { native, sidecar_service: sidecar } = connect;
-  return { Native: native ?? false, SidecarService: sidecar === undefined ? null : toApiDefinition(sidecar, "service") };
+  return {
+    Native: native ?? false,
+    SidecarService: sidecar === undefined ? null : toApiDefinition(sidecar, "service"),
+  };
 }
 
 function convertKeys(value: JsonValue): JsonValue {
   if (isJsonArray(value)) return value.map(convertKeys);
   if (!isJsonObject(value)) return value;
-  return Object.fromEntries(Object.entries(value).map(([key, member]) => [stripUnderscores(key), MAPS.has(key) ? (member ?? null) : convertKeys(member ?? null)]));
+  return Object.fromEntries(
+    Object.entries(value).map(([key, member]) => [
+      stripUnderscores(key),
+      MAPS.has(key) ? (member ?? null) : convertKeys(member ?? null),
+    ]),
+  );
 }
 
 function stripUnderscores(key: string): string {

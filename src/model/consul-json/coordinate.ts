@@ -6,7 +6,11 @@ import { writeList } from "./write.ts";
 
 /** Encodes the `coordinate/nodes` and `coordinate/node` responses. */
 export function writeCoordinates(coordinates: readonly NodeCoordinate[]): string {
-  return writeList(coordinates, ({ node, segment, coord }) => `{"Node":${quoteJson(node)},"Segment":${quoteJson(segment)},"Coord":${writeCoordinate(coord)}}`);
+  return writeList(
+    coordinates,
+    ({ node, segment, coord }) =>
+      `{"Node":${quoteJson(node)},"Segment":${quoteJson(segment)},"Coord":${writeCoordinate(coord)}}`,
+  );
 }
 
 /** Encodes the `coordinate/datacenters` response. */
@@ -22,8 +26,19 @@ export function writeCoordinate({ vec, error, adjustment, height }: Coordinate):
   return `{"Vec":[${vec.join(",")}],"Error":${error},"Adjustment":${adjustment},"Height":${height}}`;
 }
 
-const coordinate = struct("coordinate.Coordinate", { Vec: list(number, "float64"), Error: number, Adjustment: number, Height: number });
-const body = struct("structs.CoordinateUpdateRequest", { Datacenter: text, Node: text, Segment: text, Coord: optional(coordinate), Token: text });
+const coordinate = struct("coordinate.Coordinate", {
+  Vec: list(number, "float64"),
+  Error: number,
+  Adjustment: number,
+  Height: number,
+});
+const body = struct("structs.CoordinateUpdateRequest", {
+  Datacenter: text,
+  Node: text,
+  Segment: text,
+  Coord: optional(coordinate),
+  Token: text,
+});
 
 export interface CoordinateUpdate {
   readonly datacenter: string;
@@ -38,6 +53,11 @@ export interface CoordinateUpdate {
 export function decodeCoordinateUpdate(value: JsonValue): CoordinateUpdate {
   const { Datacenter, Node, Segment, Coord, Token } = decodeJson(body, value);
   if (Coord === undefined) throw new JsonDecodeError("Coord is missing");
-  const coord = { vec: Coord.Vec ?? [], error: Coord.Error, adjustment: Coord.Adjustment, height: Coord.Height };
+  const coord = {
+    vec: Coord.Vec ?? [],
+    error: Coord.Error,
+    adjustment: Coord.Adjustment,
+    height: Coord.Height,
+  };
   return { datacenter: Datacenter, token: Token, update: { node: Node, segment: Segment, coord } };
 }

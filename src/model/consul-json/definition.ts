@@ -1,7 +1,20 @@
 import { durationToMs, formatDurationMs } from "../../lib/util/duration.ts";
 import type { JsonObject, JsonValue } from "../../lib/util/json.ts";
 import type { CheckDefinition, ServiceDefinition } from "../agent.ts";
-import { type Decoded, decodeJson, duration, type Field, flag, int, list, map, optional, type StructOf, struct, text } from "./go-struct.ts";
+import {
+  type Decoded,
+  decodeJson,
+  duration,
+  type Field,
+  flag,
+  int,
+  list,
+  map,
+  optional,
+  type StructOf,
+  struct,
+  text,
+} from "./go-struct.ts";
 import { proxy } from "./proxy.ts";
 
 /** Fields shared by standalone and nested checks, each verified against Consul 1.8.7. */
@@ -46,8 +59,16 @@ const SERVICE_ALIASES: Readonly<Record<string, string>> = {
 };
 
 const CHECK_NAMES = { spellings: CHECK_ALIASES } as const;
-const standaloneCheck = struct("structs.CheckDefinition", { ID: text, ServiceID: text, Token: text, ...CHECK_FIELDS }, CHECK_NAMES);
-const nestedCheck = struct("structs.CheckType", { CheckID: text, ProxyHTTP: text, ProxyGRPC: text, ServiceID: text, ...CHECK_FIELDS }, CHECK_NAMES);
+const standaloneCheck = struct(
+  "structs.CheckDefinition",
+  { ID: text, ServiceID: text, Token: text, ...CHECK_FIELDS },
+  CHECK_NAMES,
+);
+const nestedCheck = struct(
+  "structs.CheckType",
+  { CheckID: text, ProxyHTTP: text, ProxyGRPC: text, ServiceID: text, ...CHECK_FIELDS },
+  CHECK_NAMES,
+);
 
 const address = struct("structs.ServiceAddress", { Address: text, Port: int });
 const weights = struct("structs.Weights", { Passing: int, Warning: int });
@@ -82,7 +103,11 @@ const connect: Field<ServiceDefinition["connect"]> = {
     return { native: decoded.Native, sidecar: decoded.SidecarService };
   },
 };
-const serviceFields = struct("structs.ServiceDefinition", { ...SERVICE_FIELDS, Connect: connect }, { spellings: SERVICE_ALIASES });
+const serviceFields = struct(
+  "structs.ServiceDefinition",
+  { ...SERVICE_FIELDS, Connect: connect },
+  { spellings: SERVICE_ALIASES },
+);
 const service: Field<ServiceDefinition> = {
   zero: toServiceDefinition(serviceFields.zero),
   read: (value, location) => toServiceDefinition(serviceFields.read(value, location)),
@@ -111,13 +136,21 @@ export function decodeServiceDefinition(body: JsonValue): ServiceDefinition {
  */
 export function decodeCheckDefinition(body: JsonValue): CheckDefinition {
   const decoded = decodeJson(standaloneCheck, body);
-  return { ...toCheckDefinition(decoded), id: decoded.ID, serviceId: decoded.ServiceID, token: decoded.Token };
+  return {
+    ...toCheckDefinition(decoded),
+    id: decoded.ID,
+    serviceId: decoded.ServiceID,
+    token: decoded.Token,
+  };
 }
 
 const update = struct("agent.checkUpdate", { Status: text, Output: text });
 
 /** Decodes an `agent/check/update` body. Throws `JsonDecodeError`. */
-export function decodeCheckUpdate(body: JsonValue): { readonly status: string; readonly output: string } {
+export function decodeCheckUpdate(body: JsonValue): {
+  readonly status: string;
+  readonly output: string;
+} {
   const decoded = decodeJson(update, body);
   return { status: decoded.Status, output: decoded.Output };
 }
@@ -167,7 +200,14 @@ export function encodeServiceDefinition(definition: ServiceDefinition): JsonObje
     Tags: definition.tags ?? null,
     Address: definition.address,
     TaggedAddresses:
-      tagged === undefined ? null : Object.fromEntries(Object.entries(tagged).map(([name, at]) => [name, { Address: at.address, Port: at.port }])),
+      tagged === undefined
+        ? null
+        : Object.fromEntries(
+            Object.entries(tagged).map(([name, at]) => [
+              name,
+              { Address: at.address, Port: at.port },
+            ]),
+          ),
     Meta: definition.meta ?? null,
     Port: definition.port,
     SocketPath: definition.socketPath,
@@ -188,16 +228,30 @@ function toServiceDefinition(decoded: Decoded<typeof serviceFields>): ServiceDef
     tags: decoded.Tags,
     address: decoded.Address,
     taggedAddresses:
-      decoded.TaggedAddresses && Object.fromEntries(Object.entries(decoded.TaggedAddresses).map(([name, at]) => [name, { address: at.Address, port: at.Port }])),
+      decoded.TaggedAddresses &&
+      Object.fromEntries(
+        Object.entries(decoded.TaggedAddresses).map(([name, at]) => [
+          name,
+          { address: at.Address, port: at.Port },
+        ]),
+      ),
     meta: decoded.Meta,
     port: decoded.Port,
     socketPath: decoded.SocketPath,
-    weights: decoded.Weights && { passing: decoded.Weights.Passing, warning: decoded.Weights.Warning },
+    weights: decoded.Weights && {
+      passing: decoded.Weights.Passing,
+      warning: decoded.Weights.Warning,
+    },
     token: decoded.Token,
     enableTagOverride: decoded.EnableTagOverride,
     proxy: decoded.Proxy,
     connect: decoded.Connect,
-    checks: [...single, ...(decoded.Checks ?? [])].map((check) => ({ ...toCheckDefinition(check), id: check.CheckID, serviceId: "", token: "" })),
+    checks: [...single, ...(decoded.Checks ?? [])].map((check) => ({
+      ...toCheckDefinition(check),
+      id: check.CheckID,
+      serviceId: "",
+      token: "",
+    })),
   };
 }
 
@@ -206,17 +260,24 @@ function toServiceDefinition(decoded: Decoded<typeof serviceFields>): ServiceDef
  * `Checks` is not.
  */
 function isEmpty(decoded: Decoded<typeof nestedCheck>): boolean {
-  return Object.values(decoded).every((value) => value === undefined || value === "" || value === 0 || value === 0n || value === false);
+  return Object.values(decoded).every(
+    (value) =>
+      value === undefined || value === "" || value === 0 || value === 0n || value === false,
+  );
 }
 
-function toCheckDefinition(decoded: StructOf<typeof CHECK_FIELDS>): Omit<CheckDefinition, "id" | "serviceId" | "token"> {
+function toCheckDefinition(
+  decoded: StructOf<typeof CHECK_FIELDS>,
+): Omit<CheckDefinition, "id" | "serviceId" | "token"> {
   return {
     name: decoded.Name,
     notes: decoded.Notes,
     status: decoded.Status,
     args: decoded.ScriptArgs ?? [],
     http: decoded.HTTP,
-    header: Object.fromEntries(Object.entries(decoded.Header ?? {}).map(([name, values]) => [name, values ?? []])),
+    header: Object.fromEntries(
+      Object.entries(decoded.Header ?? {}).map(([name, values]) => [name, values ?? []]),
+    ),
     method: decoded.Method,
     body: decoded.Body,
     tcp: decoded.TCP,

@@ -6,7 +6,7 @@ import type { ReadMeta } from "../options.ts";
 import { writeNode, writeService } from "./catalog.ts";
 import { writeCheck } from "./check.ts";
 import { writeQuery } from "./query.ts";
-import { writeList, writeStringMap, writeStringList } from "./write.ts";
+import { writeList, writeStringList, writeStringMap } from "./write.ts";
 
 /** Encodes the `internal/ui/node` response, in which unset tags are `null`. */
 export function writeNodeDetails({ node, services, checks }: CatalogNodeDetails): string {
@@ -33,7 +33,14 @@ export function writeServiceSummaries(instances: readonly CheckedInstance[]): st
   const summaries = new Map<string, Summary>();
   for (const instance of instances) {
     const { service } = instance.service;
-    const summary = summaries.get(service) ?? { kind: "", tags: new Set(), nodes: [], proxyFor: new Set(), sources: new Set(), checks: {} };
+    const summary = summaries.get(service) ?? {
+      kind: "",
+      tags: new Set(),
+      nodes: [],
+      proxyFor: new Set(),
+      sources: new Set(),
+      checks: {},
+    };
     summaries.set(service, summary);
     addTo(summary, instance);
   }
@@ -55,7 +62,10 @@ function addTo(summary: Summary, { service, node, checks }: CheckedInstance): vo
 
 function writeSummary(name: string, summary: Summary): string {
   const kind = summary.kind === "" ? "" : `"Kind":${quoteJson(summary.kind)},`;
-  const proxyFor = summary.proxyFor.size === 0 ? "" : `"ProxyFor":${writeStringList([...summary.proxyFor].sort())},`;
+  const proxyFor =
+    summary.proxyFor.size === 0
+      ? ""
+      : `"ProxyFor":${writeStringList([...summary.proxyFor].sort())},`;
   const count = (status: string): number => summary.checks[status] ?? 0;
   return `{${kind}"Name":${quoteJson(name)},"Tags":${sortedOrNull(summary.tags)},"Nodes":${writeStringList(summary.nodes.sort())},"InstanceCount":${summary.nodes.length},${proxyFor}"ChecksPassing":${count("passing")},"ChecksWarning":${count("warning")},"ChecksCritical":${count("critical")},"ExternalSources":${sortedOrNull(summary.sources)},"GatewayConfig":{}}`;
 }
@@ -65,7 +75,10 @@ function sortedOrNull(texts: ReadonlySet<string>): string {
 }
 
 function getProxyDestination(proxy: unknown): string {
-  const name: unknown = typeof proxy === "object" && proxy !== null ? Reflect.get(proxy, "DestinationServiceName") : undefined;
+  const name: unknown =
+    typeof proxy === "object" && proxy !== null
+      ? Reflect.get(proxy, "DestinationServiceName")
+      : undefined;
   return typeof name === "string" ? name : "";
 }
 
@@ -78,15 +91,23 @@ function writeMeta({ lastContactMs, knownLeader }: ReadMeta, consistency: string
 }
 
 /** Encodes the `query/…/execute` response. `consistency` is the value of the response header. */
-export function writeExecution({ found, failovers, meta }: QueryExecution, consistency: string): string {
+export function writeExecution(
+  { found, failovers, meta }: QueryExecution,
+  consistency: string,
+): string {
   const nodes = writeList(found.instances, ({ node, service, checks }) => {
-    const shown = checks.length === 0 ? "null" : writeList(checks, (check) => writeCheck(check, "null"));
+    const shown =
+      checks.length === 0 ? "null" : writeList(checks, (check) => writeCheck(check, "null"));
     return `{"Node":${writeNode(node)},"Service":${writeService(service, "null")},"Checks":${shown}}`;
   });
   return `{"Service":${quoteJson(found.service)},"Nodes":${nodes},"DNS":{"TTL":${quoteJson(found.ttl)}},"Datacenter":${quoteJson(found.datacenter)},"Failovers":${failovers},${writeMeta(meta, consistency)}}`;
 }
 
 /** Encodes the `query/…/explain` response. */
-export function writeExplanation(query: PreparedQuery, meta: ReadMeta, consistency: string): string {
+export function writeExplanation(
+  query: PreparedQuery,
+  meta: ReadMeta,
+  consistency: string,
+): string {
   return `{"Query":${writeQuery(query)},${writeMeta(meta, consistency)}}`;
 }

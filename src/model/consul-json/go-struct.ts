@@ -36,7 +36,9 @@ export interface Field<T> {
 }
 type Fields = { readonly [name: string]: Field<unknown> };
 /** The decoded type of a struct with the given fields. */
-export type StructOf<F extends Fields> = { readonly [K in keyof F]: F[K] extends Field<infer T> ? T : never };
+export type StructOf<F extends Fields> = {
+  readonly [K in keyof F]: F[K] extends Field<infer T> ? T : never;
+};
 export type Decoded<S> = S extends Field<infer T> ? T : never;
 
 const ROOT: FieldLocation = { struct: "", path: "" };
@@ -48,7 +50,10 @@ export function decodeJson<T>(field: Field<T>, value: JsonValue): T {
 
 /** Wraps a decoder so that a missing or `null` value decodes to `undefined`. */
 export function optional<T>(field: Field<T>): Field<T | undefined> {
-  return { zero: undefined, read: (value, location) => (value === null ? undefined : field.read(value, location)) };
+  return {
+    zero: undefined,
+    read: (value, location) => (value === null ? undefined : field.read(value, location)),
+  };
 }
 
 export const text: Field<string> = {
@@ -74,7 +79,8 @@ export const int: Field<number> = {
   zero: 0,
   read(value, location) {
     if (value === null) return 0;
-    if (typeof value !== "number" || !Number.isSafeInteger(value)) throw typeMismatchError(value, location, "int");
+    if (typeof value !== "number" || !Number.isSafeInteger(value))
+      throw typeMismatchError(value, location, "int");
     return value;
   },
 };
@@ -84,7 +90,8 @@ export const number: Field<number> = {
   zero: 0,
   read(value, location) {
     if (value === null) return 0;
-    if (typeof value !== "number" && typeof value !== "bigint") throw typeMismatchError(value, location, "float64");
+    if (typeof value !== "number" && typeof value !== "bigint")
+      throw typeMismatchError(value, location, "float64");
     return toFloat64(value);
   },
 };
@@ -95,7 +102,8 @@ export const uint64: Field<bigint> = {
   zero: 0n,
   read(value, location) {
     if (value === null) return 0n;
-    const integer = typeof value === "bigint" ? value : Number.isInteger(value) ? BigInt(Number(value)) : -1n;
+    const integer =
+      typeof value === "bigint" ? value : Number.isInteger(value) ? BigInt(Number(value)) : -1n;
     if (integer < 0n || integer > UINT64_MAX) throw typeMismatchError(value, location, "uint64");
     return integer;
   },
@@ -125,7 +133,10 @@ export const duration: Field<bigint> = {
 
 function toFloat64(value: number | bigint): number {
   const float = Number(value);
-  if (!Number.isFinite(float)) throw new JsonDecodeError(`json: cannot unmarshal number ${value} into Go value of type float64`);
+  if (!Number.isFinite(float))
+    throw new JsonDecodeError(
+      `json: cannot unmarshal number ${value} into Go value of type float64`,
+    );
   return float;
 }
 
@@ -150,7 +161,8 @@ export function decodeDuration(value: string): bigint {
 const octet: Field<number> = {
   zero: 0,
   read(value, location) {
-    if (typeof value !== "number" || !Number.isInteger(value) || value < 0 || value > 255) throw typeMismatchError(value, location, "uint8");
+    if (typeof value !== "number" || !Number.isInteger(value) || value < 0 || value > 255)
+      throw typeMismatchError(value, location, "uint8");
     return value;
   },
 };
@@ -168,7 +180,9 @@ export const bytes: Field<Uint8Array> = {
     const plain = value.replace(/[\r\n]/g, "");
     if (plain.length % 4 !== 0 || !/^[A-Za-z0-9+/]*={0,2}$/.test(plain)) {
       const invalidOffset = plain.search(/[^A-Za-z0-9+/]/);
-      throw new JsonDecodeError(`illegal base64 data at input byte ${invalidOffset === -1 ? Math.max(0, plain.length - (plain.length % 4)) : invalidOffset}`);
+      throw new JsonDecodeError(
+        `illegal base64 data at input byte ${invalidOffset === -1 ? Math.max(0, plain.length - (plain.length % 4)) : invalidOffset}`,
+      );
     }
     return Buffer.from(plain, "base64");
   },
@@ -188,13 +202,19 @@ export function list<T>(of: Field<T>, goType: string): Field<readonly T[] | unde
   };
 }
 
-export function map<T>(of: Field<T>, goType: string): Field<Readonly<Record<string, T>> | undefined> {
+export function map<T>(
+  of: Field<T>,
+  goType: string,
+): Field<Readonly<Record<string, T>> | undefined> {
   return {
     zero: undefined,
     read(value, location) {
       if (value === null) return undefined;
       if (!isJsonObject(value)) throw typeMismatchError(value, location, `map[string]${goType}`);
-      const read = Object.keys(value).map((name): [string, T] => [name, of.read(value[name] ?? null, location)]);
+      const read = Object.keys(value).map((name): [string, T] => [
+        name,
+        of.read(value[name] ?? null, location),
+      ]);
       // Object.fromEntries creates an own property for every key, including `__proto__`.
       return Object.fromEntries(read.sort(([a], [b]) => (a < b ? -1 : 1)));
     },
@@ -214,11 +234,17 @@ export interface StructOptions {
  * rejected unless `loose` is set. `name` is the Go type name for error messages; its last component
  * prefixes field paths.
  */
-export function struct<F extends Fields>(name: string, fields: F, options: StructOptions = {}): Field<StructOf<F>> {
+export function struct<F extends Fields>(
+  name: string,
+  fields: F,
+  options: StructOptions = {},
+): Field<StructOf<F>> {
   const byFold = new Map(Object.keys(fields).map((field) => [field.toLowerCase(), field]));
   const spellings = new Map(Object.entries(options.spellings ?? {}));
   // Each zero value has its field's type.
-  const zero = Object.fromEntries(Object.entries(fields).map(([field, kind]) => [field, kind.zero])) as StructOf<F>;
+  const zero = Object.fromEntries(
+    Object.entries(fields).map(([field, kind]) => [field, kind.zero]),
+  ) as StructOf<F>;
   const shortName = name.startsWith("struct {") ? "" : name.slice(name.lastIndexOf(".") + 1);
   return {
     zero,
@@ -240,10 +266,14 @@ export function struct<F extends Fields>(name: string, fields: F, options: Struc
         // In Go, `null` leaves a field unchanged unless it is a pointer, map or slice. This matters
         // only if the name appeared earlier in a different case.
         if (member === null && kind.zero !== undefined) continue;
-        const read = kind.read(member, { struct: shortName, path: location.path === "" ? field : `${location.path}.${field}` });
+        const read = kind.read(member, {
+          struct: shortName,
+          path: location.path === "" ? field : `${location.path}.${field}`,
+        });
         (byFold.has(fold) ? out : aliased)[field] = read;
       }
-      for (const [field, read] of Object.entries(aliased)) if (isZeroValue(out[field])) out[field] = read;
+      for (const [field, read] of Object.entries(aliased))
+        if (isZeroValue(out[field])) out[field] = read;
       return out as StructOf<F>; // Each field was decoded by its own decoder.
     },
   };
@@ -251,7 +281,14 @@ export function struct<F extends Fields>(name: string, fields: F, options: Struc
 
 /** Reports whether a value is a zero value or an empty list. */
 function isZeroValue(value: unknown): boolean {
-  return value === undefined || value === "" || value === 0 || value === 0n || value === false || (Array.isArray(value) && value.length === 0);
+  return (
+    value === undefined ||
+    value === "" ||
+    value === 0 ||
+    value === 0n ||
+    value === false ||
+    (Array.isArray(value) && value.length === 0)
+  );
 }
 
 /** Formats a duration as Consul does in JSON. */
@@ -260,7 +297,11 @@ export function durationText(value: bigint): string {
 }
 
 /** Creates the error for a type mismatch. */
-export function typeMismatchError(value: JsonValue, location: FieldLocation, goType: string): JsonDecodeError {
+export function typeMismatchError(
+  value: JsonValue,
+  location: FieldLocation,
+  goType: string,
+): JsonDecodeError {
   const showsNumber = goType === "int" || goType === "uint64";
   return new JsonDecodeError(formatGoTypeError(value, { ...location, type: goType, showsNumber }));
 }

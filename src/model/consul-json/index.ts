@@ -9,12 +9,12 @@ export {
   writeToken,
 } from "./acl.ts";
 export {
+  decodeAgentToken,
   decodeAuthMethod,
   decodeAuthorizations,
   decodeBindingRule,
   decodeLegacyToken,
   decodeLogin,
-  decodeAgentToken,
   decodePolicy,
   decodeRole,
   decodeToken,
@@ -31,15 +31,46 @@ export {
 } from "./catalog.ts";
 export { inferCheckType, writeCheckList, writeChecks } from "./check.ts";
 export { toApiDefinition, unwrapConfigDefinition } from "./config-definition.ts";
-export { type CoordinateUpdate, decodeCoordinateUpdate, writeCoordinate, writeCoordinates, writeDatacenterCoordinates } from "./coordinate.ts";
-export { decodeCheckDefinition, decodeCheckUpdate, decodeServiceDefinition, encodeCheckDefinition, encodeServiceDefinition } from "./definition.ts";
-export { writeExecution, writeExplanation, writeNodeDetailsList, writeNodeDetails, writeServiceSummaries } from "./discovery.ts";
+export {
+  type CoordinateUpdate,
+  decodeCoordinateUpdate,
+  writeCoordinate,
+  writeCoordinates,
+  writeDatacenterCoordinates,
+} from "./coordinate.ts";
+export {
+  decodeCheckDefinition,
+  decodeCheckUpdate,
+  decodeServiceDefinition,
+  encodeCheckDefinition,
+  encodeServiceDefinition,
+} from "./definition.ts";
+export {
+  writeExecution,
+  writeExplanation,
+  writeNodeDetails,
+  writeNodeDetailsList,
+  writeServiceSummaries,
+} from "./discovery.ts";
 export { JsonDecodeError, UnknownFieldError } from "./go-struct.ts";
 export { writeKeyringResponses } from "./gossip.ts";
 export { writeKeys, writeKvEntry, writeOneKvEntry } from "./kv.ts";
 export { KvListCache } from "./kv-lists.ts";
-export { type LocalHealth, writeAgentChecks, writeAgentService, writeAgentServices, writeLocalHealth, writeLocalHealths } from "./local.ts";
-export { decodeAutopilotConfig, decodeKeyringKey, writeAutopilotConfig, writeOperatorHealth, writeRaftConfiguration } from "./operator.ts";
+export {
+  type LocalHealth,
+  writeAgentChecks,
+  writeAgentService,
+  writeAgentServices,
+  writeLocalHealth,
+  writeLocalHealths,
+} from "./local.ts";
+export {
+  decodeAutopilotConfig,
+  decodeKeyringKey,
+  writeAutopilotConfig,
+  writeOperatorHealth,
+  writeRaftConfiguration,
+} from "./operator.ts";
 export { decodeQuery, writeQueries, writeQuery } from "./query.ts";
 export { decodeDeregistration, decodeRegistration } from "./registration.ts";
 export { decodeSessionBody, type SessionBody, writeSession, writeSessions } from "./session.ts";

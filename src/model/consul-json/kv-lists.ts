@@ -72,7 +72,8 @@ export class KvListCache {
       const from = getStartOffset(before, seen);
       const moved = out.size - from;
       out.bytes(before.bytes.subarray(from, before.ends[seen + same - 1]));
-      for (const last = at + same; at < last; at++, seen++) ends[at] = (before.ends[seen] as number) + moved;
+      for (const last = at + same; at < last; at++, seen++)
+        ends[at] = (before.ends[seen] as number) + moved;
     }
     out.ascii("]");
     const bytes = out.take();
@@ -115,10 +116,16 @@ function getStartOffset({ ends }: EncodedList, at: number): number {
 }
 
 /** Counts the consecutive entries that are equal in both lists, starting at the given positions. */
-function countEqualEntries({ entries: known }: EncodedList, from: number, entries: readonly KvEntry[], at: number): number {
+function countEqualEntries(
+  { entries: known }: EncodedList,
+  from: number,
+  entries: readonly KvEntry[],
+  at: number,
+): number {
   const maxCount = Math.min(known.length - from, entries.length - at);
   let same = 0;
-  while (same < maxCount && isSame(known[from + same] as KvEntry, entries[at + same] as KvEntry)) same += 1;
+  while (same < maxCount && isSame(known[from + same] as KvEntry, entries[at + same] as KvEntry))
+    same += 1;
   return same;
 }
 
@@ -128,11 +135,18 @@ function countEqualEntries({ entries: known }: EncodedList, from: number, entrie
  */
 function isSame(a: KvEntry, b: KvEntry): boolean {
   if (a === b) return true;
-  const isSameWrite = a.modifyIndex === b.modifyIndex && a.createIndex === b.createIndex && a.lockIndex === b.lockIndex && a.flags === b.flags;
+  const isSameWrite =
+    a.modifyIndex === b.modifyIndex &&
+    a.createIndex === b.createIndex &&
+    a.lockIndex === b.lockIndex &&
+    a.flags === b.flags;
   return isSameWrite && a.session === b.session && a.key === b.key && a.value === b.value;
 }
 
-function writeEntry(out: JsonByteWriter, { lockIndex, key, flags, value, session, createIndex, modifyIndex }: KvEntry): void {
+function writeEntry(
+  out: JsonByteWriter,
+  { lockIndex, key, flags, value, session, createIndex, modifyIndex }: KvEntry,
+): void {
   out.ascii('{"LockIndex":');
   out.whole(lockIndex);
   out.ascii(',"Key":');

@@ -9,7 +9,8 @@ import { writeList } from "./write.ts";
  * encoding path.
  */
 export function writeKvEntry(entry: KvEntry, withValue = true): string {
-  const value = !withValue || entry.value.length === 0 ? "null" : `"${byteStringToBase64(entry.value)}"`;
+  const value =
+    !withValue || entry.value.length === 0 ? "null" : `"${byteStringToBase64(entry.value)}"`;
   const session = entry.session === "" ? "" : `"Session":"${entry.session}",`;
   return `{"LockIndex":${entry.lockIndex},"Key":${quoteJsonBytes(entry.key)},"Flags":${entry.flags},"Value":${value},${session}"CreateIndex":${entry.createIndex},"ModifyIndex":${entry.modifyIndex}}`;
 }

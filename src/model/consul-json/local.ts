@@ -1,7 +1,14 @@
-import { isJsonArray, isJsonObject, type JsonObject, type JsonValue, quoteJson, writeJson } from "../../lib/util/json.ts";
+import {
+  isJsonArray,
+  isJsonObject,
+  type JsonObject,
+  type JsonValue,
+  quoteJson,
+  writeJson,
+} from "../../lib/util/json.ts";
 import type { LocalCheck, LocalService } from "../agent.ts";
 import { writeCheck } from "./check.ts";
-import { writeList, writeMap, writeStringMap, writeStringList } from "./write.ts";
+import { writeList, writeMap, writeStringList, writeStringMap } from "./write.ts";
 
 /** The health of a service instance, according to its agent's local checks. */
 export interface LocalHealth {
@@ -13,7 +20,9 @@ export interface LocalHealth {
 
 /** Encodes the `agent/services` response, keyed by service ID. */
 export function writeAgentServices(services: readonly LocalService[]): string {
-  return writeMap(Object.fromEntries(services.map((service) => [service.id, service])), (service) => writeAgentService(service));
+  return writeMap(Object.fromEntries(services.map((service) => [service.id, service])), (service) =>
+    writeAgentService(service),
+  );
 }
 
 /**
@@ -21,16 +30,24 @@ export function writeAgentServices(services: readonly LocalService[]): string {
  */
 export function writeAgentService(service: LocalService, contentHash = ""): string {
   const kind = service.kind === "" ? "" : `"Kind":${quoteJson(service.kind)},`;
-  const tagged = service.taggedAddresses === undefined || Object.keys(service.taggedAddresses).length === 0 ? "" : `,"TaggedAddresses":${writeTagged(service)}`;
-  const socket = service.socketPath === undefined ? "" : `,"SocketPath":${quoteJson(service.socketPath)}`;
+  const tagged =
+    service.taggedAddresses === undefined || Object.keys(service.taggedAddresses).length === 0
+      ? ""
+      : `,"TaggedAddresses":${writeTagged(service)}`;
+  const socket =
+    service.socketPath === undefined ? "" : `,"SocketPath":${quoteJson(service.socketPath)}`;
   const hash = contentHash === "" ? "" : `,"ContentHash":${quoteJson(contentHash)}`;
-  const connect = isJsonObject(service.connect as JsonValue | undefined) ? `,"Connect":${writeJson(service.connect as JsonObject)}` : "";
+  const connect = isJsonObject(service.connect as JsonValue | undefined)
+    ? `,"Connect":${writeJson(service.connect as JsonObject)}`
+    : "";
   return `{${kind}"ID":${quoteJson(service.id)},"Service":${quoteJson(service.service)},"Tags":${writeStringList(service.tags ?? [])},"Meta":${writeStringMap(service.meta ?? {})},"Port":${service.port},"Address":${quoteJson(service.address)}${socket}${tagged},"Weights":{"Passing":${service.weights.passing},"Warning":${service.weights.warning}},"EnableTagOverride":${service.enableTagOverride}${hash}${writeProxyField(service)}${connect}}`;
 }
 
 /** Encodes the `agent/checks` response, keyed by check ID. */
 export function writeAgentChecks(checks: readonly LocalCheck[]): string {
-  return writeMap(Object.fromEntries(checks.map((check) => [check.checkId, check])), (check) => writeCheck({ ...check, createIndex: 0, modifyIndex: 0 }));
+  return writeMap(Object.fromEntries(checks.map((check) => [check.checkId, check])), (check) =>
+    writeCheck({ ...check, createIndex: 0, modifyIndex: 0 }),
+  );
 }
 
 /**
@@ -60,12 +77,16 @@ function writeHealthCheck(check: LocalCheck): string {
 }
 
 function writeTagged({ taggedAddresses }: LocalService): string {
-  return writeMap(taggedAddresses, (at) => `{"Address":${quoteJson(at.address)},"Port":${at.port}}`);
+  return writeMap(
+    taggedAddresses,
+    (at) => `{"Address":${quoteJson(at.address)},"Port":${at.port}}`,
+  );
 }
 
 /** Encodes the `Proxy` field of proxies and gateways, omitting empty upstream fields. */
 function writeProxyField({ kind, proxy }: LocalService): string {
-  if (!["connect-proxy", "mesh-gateway", "terminating-gateway", "ingress-gateway"].includes(kind)) return "";
+  if (!["connect-proxy", "mesh-gateway", "terminating-gateway", "ingress-gateway"].includes(kind))
+    return "";
   const settings = proxy as JsonValue | undefined;
   if (!isJsonObject(settings)) return ',"Proxy":{"MeshGateway":{},"Expose":{}}';
   const upstreams = settings["Upstreams"];
@@ -75,5 +96,7 @@ function writeProxyField({ kind, proxy }: LocalService): string {
 
 function omitEmptyFields(upstream: JsonValue): JsonValue {
   if (!isJsonObject(upstream)) return upstream;
-  return Object.fromEntries(Object.entries(upstream).filter(([, value]) => value !== null && value !== "" && value !== 0));
+  return Object.fromEntries(
+    Object.entries(upstream).filter(([, value]) => value !== null && value !== "" && value !== 0),
+  );
 }

@@ -46,7 +46,9 @@ const autopilotBody = struct("api.AutopilotConfiguration", {
  * Decodes an `operator/autopilot/configuration` body. Omitted fields become zero. Throws
  * `JsonDecodeError`.
  */
-export function decodeAutopilotConfig(body: JsonValue): Omit<AutopilotConfig, "createIndex" | "modifyIndex"> {
+export function decodeAutopilotConfig(
+  body: JsonValue,
+): Omit<AutopilotConfig, "createIndex" | "modifyIndex"> {
   const decoded = decodeJson(autopilotBody, body);
   return {
     cleanupDeadServers: decoded.CleanupDeadServers,
@@ -60,7 +62,12 @@ export function decodeAutopilotConfig(body: JsonValue): Omit<AutopilotConfig, "c
   };
 }
 
-const keyringBody = struct("agent.keyringArgs", { Key: text, Token: text, RelayFactor: index, LocalOnly: flag });
+const keyringBody = struct("agent.keyringArgs", {
+  Key: text,
+  Token: text,
+  RelayFactor: index,
+  LocalOnly: flag,
+});
 
 /** Returns the key from an `operator/keyring` body. Throws `JsonDecodeError`. */
 export function decodeKeyringKey(body: JsonValue): string {

@@ -1,18 +1,33 @@
 import { type JsonObject, writeJson } from "../../lib/util/json.ts";
-import { anything, type Decoded, type Field, flag, int, list, map, optional, struct, text } from "./go-struct.ts";
+import {
+  anything,
+  type Decoded,
+  type Field,
+  flag,
+  int,
+  list,
+  map,
+  optional,
+  struct,
+  text,
+} from "./go-struct.ts";
 
 const EMPTY_PROXY = `{"MeshGateway":{},"Expose":{}}`;
 
 /** Encodes `ServiceInstance.proxy`, which is either the output of the `proxy` decoder or absent. */
 export function writeProxy(settings: unknown): string {
-  return typeof settings === "object" && settings !== null ? writeJson(settings as JsonObject) : EMPTY_PROXY;
+  return typeof settings === "object" && settings !== null
+    ? writeJson(settings as JsonObject)
+    : EMPTY_PROXY;
 }
 
 /**
  * Encodes `ServiceInstance.connect`, which is either the output of the `connect` decoder or absent.
  */
 export function writeConnect(settings: unknown): string {
-  return typeof settings === "object" && settings !== null ? writeJson(settings as JsonObject) : "{}";
+  return typeof settings === "object" && settings !== null
+    ? writeJson(settings as JsonObject)
+    : "{}";
 }
 
 const meshGateway = struct("structs.MeshGatewayConfig", { Mode: text });
@@ -35,8 +50,16 @@ const upstream = struct("structs.Upstream", UPSTREAM, {
     local_bind_port: "LocalBindPort",
   },
 });
-const EXPOSE_PATH = { ListenerPort: int, Path: text, LocalPathPort: int, Protocol: text, ParsedFromCheck: flag } as const;
-const exposePath = struct("structs.ExposePath", EXPOSE_PATH, { spellings: { listener_port: "ListenerPort", local_path_port: "LocalPathPort" } });
+const EXPOSE_PATH = {
+  ListenerPort: int,
+  Path: text,
+  LocalPathPort: int,
+  Protocol: text,
+  ParsedFromCheck: flag,
+} as const;
+const exposePath = struct("structs.ExposePath", EXPOSE_PATH, {
+  spellings: { listener_port: "ListenerPort", local_path_port: "LocalPathPort" },
+});
 const PROXY = {
   DestinationServiceName: text,
   DestinationServiceID: text,
@@ -50,7 +73,10 @@ const proxyBody = struct(
   {
     ...PROXY,
     Upstreams: list(upstream, "structs.Upstream"),
-    Expose: struct("structs.ExposeConfig", { Checks: flag, Paths: list(exposePath, "structs.ExposePath") }),
+    Expose: struct("structs.ExposeConfig", {
+      Checks: flag,
+      Paths: list(exposePath, "structs.ExposePath"),
+    }),
   },
   {
     spellings: {
@@ -66,7 +92,10 @@ const proxyBody = struct(
 export const clientProxy = struct("api.AgentServiceConnectProxyConfig", {
   ...PROXY,
   Upstreams: list(struct("api.Upstream", UPSTREAM), "api.Upstream"),
-  Expose: struct("api.ExposeConfig", { Checks: flag, Paths: list(struct("api.ExposePath", EXPOSE_PATH), "api.ExposePath") }),
+  Expose: struct("api.ExposeConfig", {
+    Checks: flag,
+    Paths: list(struct("api.ExposePath", EXPOSE_PATH), "api.ExposePath"),
+  }),
 });
 
 /**
@@ -89,7 +118,11 @@ export const connect: Field<JsonObject | undefined> = {
   zero: undefined,
   read(value, location) {
     const decoded = optional(
-      struct("structs.ServiceConnect", { Native: flag, SidecarService: anything }, { loose: true, spellings: { sidecar_service: "SidecarService" } }),
+      struct(
+        "structs.ServiceConnect",
+        { Native: flag, SidecarService: anything },
+        { loose: true, spellings: { sidecar_service: "SidecarService" } },
+      ),
     ).read(value, location);
     return decoded?.Native === true ? { Native: true } : undefined;
   },
@@ -102,10 +135,19 @@ function normalizeProxy(decoded: Decoded<typeof proxyBody>): JsonObject {
     DestinationServiceID: decoded.DestinationServiceID || undefined,
     LocalServiceAddress: decoded.LocalServiceAddress || undefined,
     LocalServicePort: decoded.LocalServicePort || undefined,
-    Config: decoded.Config === undefined || Object.keys(decoded.Config).length === 0 ? undefined : decoded.Config,
-    Upstreams: decoded.Upstreams === undefined || decoded.Upstreams.length === 0 ? undefined : decoded.Upstreams.map(normalizeUpstream),
+    Config:
+      decoded.Config === undefined || Object.keys(decoded.Config).length === 0
+        ? undefined
+        : decoded.Config,
+    Upstreams:
+      decoded.Upstreams === undefined || decoded.Upstreams.length === 0
+        ? undefined
+        : decoded.Upstreams.map(normalizeUpstream),
     MeshGateway: normalizeMeshGateway(decoded.MeshGateway),
-    Expose: omitUndefined({ Checks: decoded.Expose.Checks || undefined, Paths: paths.length === 0 ? undefined : paths.map(normalizeExposePath) }),
+    Expose: omitUndefined({
+      Checks: decoded.Expose.Checks || undefined,
+      Paths: paths.length === 0 ? undefined : paths.map(normalizeExposePath),
+    }),
   };
   return omitUndefined(normalized);
 }

@@ -1,7 +1,7 @@
 import { type JsonValue, quoteJson } from "../../lib/util/json.ts";
 import type { PreparedQuery } from "../operator.ts";
 import { decodeJson, flag, index, int, list, map, struct, text } from "./go-struct.ts";
-import { writeList, writeStringMap, writeStringList } from "./write.ts";
+import { writeList, writeStringList, writeStringMap } from "./write.ts";
 
 /** Encodes a prepared query as Consul 1.8.7 does. */
 export function writeQuery(query: PreparedQuery): string {
@@ -19,10 +19,17 @@ const queryBody = struct("structs.PreparedQuery", {
   Name: text,
   Session: text,
   Token: text,
-  Template: struct("structs.QueryTemplateOptions", { Type: text, Regexp: text, RemoveEmptyTags: flag }),
+  Template: struct("structs.QueryTemplateOptions", {
+    Type: text,
+    Regexp: text,
+    RemoveEmptyTags: flag,
+  }),
   Service: struct("structs.ServiceQuery", {
     Service: text,
-    Failover: struct("structs.QueryDatacenterOptions", { NearestN: int, Datacenters: list(text, "string") }),
+    Failover: struct("structs.QueryDatacenterOptions", {
+      NearestN: int,
+      Datacenters: list(text, "string"),
+    }),
     OnlyPassing: flag,
     IgnoreCheckIDs: list(text, "types.CheckID"),
     Near: text,
@@ -47,7 +54,11 @@ export function decodeQuery(body: JsonValue): Omit<PreparedQuery, "createIndex" 
     name: decoded.Name,
     session: decoded.Session,
     token: decoded.Token,
-    template: { type: template.Type, regexp: template.Regexp, removeEmptyTags: template.RemoveEmptyTags },
+    template: {
+      type: template.Type,
+      regexp: template.Regexp,
+      removeEmptyTags: template.RemoveEmptyTags,
+    },
     service: {
       service: service.Service,
       failover: { nearestN: service.Failover.NearestN, datacenters: service.Failover.Datacenters },

@@ -1,8 +1,19 @@
 import type { JsonValue } from "../../lib/util/json.ts";
 import type { CatalogNode, Check, Registration, ServiceInstance } from "../catalog.ts";
 import { getWeightsError } from "../service-rules.ts";
-import { inferCheckType, definition } from "./check.ts";
-import { type Decoded, decodeJson, flag, index, int, list, map, optional, struct, text } from "./go-struct.ts";
+import { definition, inferCheckType } from "./check.ts";
+import {
+  type Decoded,
+  decodeJson,
+  flag,
+  index,
+  int,
+  list,
+  map,
+  optional,
+  struct,
+  text,
+} from "./go-struct.ts";
 import { connect, proxy } from "./proxy.ts";
 
 const address = struct("structs.ServiceAddress", { Address: text, Port: int });
@@ -53,7 +64,14 @@ const registration = struct("structs.RegisterRequest", {
   CreateIndex: index,
   ModifyIndex: index,
 });
-const deregistration = struct("structs.DeregisterRequest", { Datacenter: text, Node: text, Address: text, ServiceID: text, CheckID: text, Token: text });
+const deregistration = struct("structs.DeregisterRequest", {
+  Datacenter: text,
+  Node: text,
+  Address: text,
+  ServiceID: text,
+  CheckID: text,
+  Token: text,
+});
 
 /** Default weights, used when the request omits them or leaves them empty. */
 const DEFAULT_WEIGHTS = { passing: 1, warning: 1 } as const;
@@ -62,7 +80,11 @@ const DEFAULT_WEIGHTS = { passing: 1, warning: 1 } as const;
  * Decodes a `catalog/register` body. Names and addresses may be empty, because the catalog
  * validates required fields later. Throws `JsonDecodeError`.
  */
-export function decodeRegistration(body: JsonValue): { readonly datacenter: string; readonly token: string; readonly registration: Registration } {
+export function decodeRegistration(body: JsonValue): {
+  readonly datacenter: string;
+  readonly token: string;
+  readonly registration: Registration;
+} {
   const decoded = decodeJson(registration, body);
   const node: Omit<CatalogNode, "createIndex" | "modifyIndex"> = {
     id: decoded.ID,
@@ -79,7 +101,10 @@ export function decodeRegistration(body: JsonValue): { readonly datacenter: stri
     registration: {
       node,
       skipNodeUpdate: decoded.SkipNodeUpdate,
-      service: decoded.Service === undefined ? undefined : toServiceInstance(decoded.Node, decoded.Service),
+      service:
+        decoded.Service === undefined
+          ? undefined
+          : toServiceInstance(decoded.Node, decoded.Service),
       checks: [...checks, ...(decoded.Checks ?? [])].map(toCheck),
     },
   };
@@ -94,10 +119,19 @@ export function decodeDeregistration(body: JsonValue): {
   readonly checkId: string;
 } {
   const decoded = decodeJson(deregistration, body);
-  return { datacenter: decoded.Datacenter, token: decoded.Token, node: decoded.Node, serviceId: decoded.ServiceID, checkId: decoded.CheckID };
+  return {
+    datacenter: decoded.Datacenter,
+    token: decoded.Token,
+    node: decoded.Node,
+    serviceId: decoded.ServiceID,
+    checkId: decoded.CheckID,
+  };
 }
 
-function toServiceInstance(node: string, decoded: Decoded<typeof service>): Omit<ServiceInstance, "createIndex" | "modifyIndex"> {
+function toServiceInstance(
+  node: string,
+  decoded: Decoded<typeof service>,
+): Omit<ServiceInstance, "createIndex" | "modifyIndex"> {
   return {
     node,
     id: decoded.ID,
@@ -106,7 +140,13 @@ function toServiceInstance(node: string, decoded: Decoded<typeof service>): Omit
     tags: decoded.Tags,
     address: decoded.Address,
     taggedAddresses:
-      decoded.TaggedAddresses && Object.fromEntries(Object.entries(decoded.TaggedAddresses).map(([name, at]) => [name, { address: at.Address, port: at.Port }])),
+      decoded.TaggedAddresses &&
+      Object.fromEntries(
+        Object.entries(decoded.TaggedAddresses).map(([name, at]) => [
+          name,
+          { address: at.Address, port: at.Port },
+        ]),
+      ),
     meta: decoded.Meta,
     port: decoded.Port,
     weights: normalizeWeights(decoded.Weights),
@@ -119,8 +159,13 @@ function toServiceInstance(node: string, decoded: Decoded<typeof service>): Omit
 /**
  * Converts decoded weights. As in Consul, missing or invalid weights are replaced by the defaults.
  */
-export function normalizeWeights(decoded: { readonly Passing: number; readonly Warning: number } | undefined): ServiceInstance["weights"] {
-  const weights = decoded === undefined ? DEFAULT_WEIGHTS : { passing: decoded.Passing, warning: decoded.Warning };
+export function normalizeWeights(
+  decoded: { readonly Passing: number; readonly Warning: number } | undefined,
+): ServiceInstance["weights"] {
+  const weights =
+    decoded === undefined
+      ? DEFAULT_WEIGHTS
+      : { passing: decoded.Passing, warning: decoded.Warning };
   return getWeightsError(weights) === undefined ? weights : DEFAULT_WEIGHTS;
 }
 

@@ -1,6 +1,17 @@
 import { isJsonArray, isJsonObject, type JsonValue, quoteJson } from "../../lib/util/json.ts";
 import type { Session } from "../session.ts";
-import { decodeJson, decodeDuration, type Field, index, toInt64, list, typeMismatchError, optional, struct, text } from "./go-struct.ts";
+import {
+  decodeDuration,
+  decodeJson,
+  type Field,
+  index,
+  list,
+  optional,
+  struct,
+  text,
+  toInt64,
+  typeMismatchError,
+} from "./go-struct.ts";
 import { writeList, writeStringList } from "./write.ts";
 
 /** Encodes a session as Consul 1.8.7 does. */
@@ -8,8 +19,14 @@ export function writeSession(session: Session): string {
   const serviceChecks =
     session.serviceChecks === undefined
       ? "null"
-      : writeList(session.serviceChecks, (check) => `{"ID":${quoteJson(check.id)},"Namespace":${quoteJson(check.namespace)}}`);
-  const checks = session.checks === undefined || session.checks.length === 0 ? "" : `"Checks":${writeStringList(session.checks)},`;
+      : writeList(
+          session.serviceChecks,
+          (check) => `{"ID":${quoteJson(check.id)},"Namespace":${quoteJson(check.namespace)}}`,
+        );
+  const checks =
+    session.checks === undefined || session.checks.length === 0
+      ? ""
+      : `"Checks":${writeStringList(session.checks)},`;
   return `{"ID":${quoteJson(session.id)},"Name":${quoteJson(session.name)},"Node":${quoteJson(session.node)},"LockDelay":${session.lockDelayNs},"Behavior":${quoteJson(session.behavior)},"TTL":${quoteJson(session.ttl)},"NodeChecks":${writeStringList(session.nodeChecks)},"ServiceChecks":${serviceChecks},${checks}"CreateIndex":${session.createIndex},"ModifyIndex":${session.modifyIndex}}`;
 }
 
@@ -37,7 +54,12 @@ const lockDelay: Field<number | undefined> = {
   zero: undefined,
   read(value) {
     if (value === null) return undefined;
-    const parsed = typeof value === "string" ? decodeDuration(value) : typeof value === "number" ? toInt64(value) : 0n;
+    const parsed =
+      typeof value === "string"
+        ? decodeDuration(value)
+        : typeof value === "number"
+          ? toInt64(value)
+          : 0n;
     return Number(parsed < 1_000n ? BigInt.asIntN(64, parsed * 1_000_000_000n) : parsed);
   },
 };
@@ -80,7 +102,12 @@ const sessionBody = struct(
  * `JsonDecodeError`.
  */
 export function decodeSessionBody(body: JsonValue): SessionBody {
-  if (body !== null && !isJsonObject(body)) throw typeMismatchError(body, { struct: "", path: "" }, "struct { LockDelay interface {}; *structs.Alias }");
+  if (body !== null && !isJsonObject(body))
+    throw typeMismatchError(
+      body,
+      { struct: "", path: "" },
+      "struct { LockDelay interface {}; *structs.Alias }",
+    );
   const decoded = decodeJson(sessionBody, body);
   return {
     name: decoded.Name,
@@ -90,6 +117,9 @@ export function decodeSessionBody(body: JsonValue): SessionBody {
     ttl: decoded.TTL,
     nodeChecks: decoded.NodeChecks,
     checks: decoded.Checks,
-    serviceChecks: decoded.ServiceChecks?.map((check) => ({ id: check.ID, namespace: check.Namespace })),
+    serviceChecks: decoded.ServiceChecks?.map((check) => ({
+      id: check.ID,
+      namespace: check.Namespace,
+    })),
   };
 }

@@ -1,17 +1,40 @@
 import { utf8ToByteString } from "../../lib/util/byte-string.ts";
 import { goQuote } from "../../lib/util/go-quote.ts";
 import { isJsonArray, type JsonValue, quoteJson } from "../../lib/util/json.ts";
-import { getServiceInstanceError, getCatalogNodeError } from "../service-rules.ts";
+import { getCatalogNodeError, getServiceInstanceError } from "../service-rules.ts";
 import type { CatalogVerb, TxnError, TxnOp, TxnResult } from "../txn.ts";
 import { writeNode, writeService } from "./catalog.ts";
 import { txnDefinition, writeCheck } from "./check.ts";
-import { anything, bytes, type Decoded, decodeJson, flag, index, int, list, map, typeMismatchError, optional, struct, text, uint64 } from "./go-struct.ts";
+import {
+  anything,
+  bytes,
+  type Decoded,
+  decodeJson,
+  flag,
+  index,
+  int,
+  list,
+  map,
+  optional,
+  struct,
+  text,
+  typeMismatchError,
+  uint64,
+} from "./go-struct.ts";
 import { writeKvEntry } from "./kv.ts";
 import { clientProxy } from "./proxy.ts";
 import { normalizeWeights } from "./registration.ts";
 import { writeList } from "./write.ts";
 
-const kvOp = struct("api.KVTxnOp", { Verb: text, Key: text, Value: bytes, Flags: uint64, Index: index, Session: text, Namespace: text });
+const kvOp = struct("api.KVTxnOp", {
+  Verb: text,
+  Key: text,
+  Value: bytes,
+  Flags: uint64,
+  Index: index,
+  Session: text,
+  Namespace: text,
+});
 const node = struct("api.Node", {
   ID: text,
   Node: text,
@@ -75,8 +98,22 @@ export interface TxnBody {
   readonly writes: boolean;
 }
 
-const KV_WRITES: ReadonlySet<string> = new Set(["set", "delete", "delete-cas", "delete-tree", "cas", "lock", "unlock"]);
-const CATALOG_VERBS: readonly string[] = ["get", "set", "cas", "delete", "delete-cas"] satisfies CatalogVerb[];
+const KV_WRITES: ReadonlySet<string> = new Set([
+  "set",
+  "delete",
+  "delete-cas",
+  "delete-tree",
+  "cas",
+  "lock",
+  "unlock",
+]);
+const CATALOG_VERBS: readonly string[] = [
+  "get",
+  "set",
+  "cas",
+  "delete",
+  "delete-cas",
+] satisfies CatalogVerb[];
 
 /**
  * Decodes a `/v1/txn` body. Empty operations are dropped, and an unknown verb becomes an operation
@@ -84,7 +121,8 @@ const CATALOG_VERBS: readonly string[] = ["get", "set", "cas", "delete", "delete
  * `JsonDecodeError`.
  */
 export function decodeTxn(body: JsonValue, datacenter: string): TxnBody {
-  if (body !== null && !isJsonArray(body)) throw typeMismatchError(body, { struct: "", path: "" }, "api.TxnOps");
+  if (body !== null && !isJsonArray(body))
+    throw typeMismatchError(body, { struct: "", path: "" }, "api.TxnOps");
   const decoded = decodeJson(txnOps, body) ?? [];
   const ops = decoded.map((one) => toTxnOp(one, datacenter)).filter((op) => op !== undefined);
   return { ops, given: decoded.length, writes: decoded.some(isWrite) };
@@ -127,7 +165,10 @@ function toKvOp(decoded: NonNullable<DecodedTxnOp["KV"]>): TxnOp {
     case "check-session":
       return { kind: "kv", op: { verb, key, session } };
     default:
-      return { kind: "refused", what: decoded.Key === "" ? "Must provide key" : `unknown KV verb ${goQuote(verb)}` };
+      return {
+        kind: "refused",
+        what: decoded.Key === "" ? "Must provide key" : `unknown KV verb ${goQuote(verb)}`,
+      };
   }
 }
 
@@ -139,7 +180,13 @@ function asCatalogVerb(verb: string): CatalogVerb | undefined {
 function toNodeOp(decoded: NonNullable<DecodedTxnOp["Node"]>, datacenter: string): TxnOp {
   const { Node: given } = decoded;
   const verb = asCatalogVerb(decoded.Verb);
-  if (verb === undefined) return { kind: "refused", what: getCatalogNodeError({ id: given.ID, node: given.Node }) ?? `unknown Node verb ${goQuote(decoded.Verb)}` };
+  if (verb === undefined)
+    return {
+      kind: "refused",
+      what:
+        getCatalogNodeError({ id: given.ID, node: given.Node }) ??
+        `unknown Node verb ${goQuote(decoded.Verb)}`,
+    };
   return {
     kind: "node",
     verb,
@@ -165,7 +212,9 @@ function toServiceOp(decoded: NonNullable<DecodedTxnOp["Service"]>): TxnOp {
   if (verb === undefined)
     return {
       kind: "refused",
-      what: getServiceInstanceError({ id: given.ID, service: given.Service, address: given.Address }) ?? `unknown Service verb ${goQuote(decoded.Verb)}`,
+      what:
+        getServiceInstanceError({ id: given.ID, service: given.Service, address: given.Address }) ??
+        `unknown Service verb ${goQuote(decoded.Verb)}`,
     };
   return {
     kind: "service",
@@ -193,7 +242,8 @@ function toServiceOp(decoded: NonNullable<DecodedTxnOp["Service"]>): TxnOp {
 function toCheckOp(decoded: NonNullable<DecodedTxnOp["Check"]>): TxnOp {
   const { Check: given } = decoded;
   const verb = asCatalogVerb(decoded.Verb);
-  if (verb === undefined) return { kind: "refused", what: `unknown Check verb ${goQuote(decoded.Verb)}` };
+  if (verb === undefined)
+    return { kind: "refused", what: `unknown Check verb ${goQuote(decoded.Verb)}` };
   return {
     kind: "check",
     verb,
@@ -220,7 +270,10 @@ export function writeTxnResults(results: readonly TxnResult[]): string {
 }
 
 export function writeTxnErrors(errors: readonly TxnError[]): string {
-  return writeList(errors, (error) => `{"OpIndex":${error.opIndex},"What":${quoteJson(error.what)}}`);
+  return writeList(
+    errors,
+    (error) => `{"OpIndex":${error.opIndex},"What":${quoteJson(error.what)}}`,
+  );
 }
 
 function writeTxnResult(result: TxnResult): string {

@@ -10,7 +10,10 @@ export function writeStringMap(map: Readonly<Record<string, string>> | undefined
   return writeMap(map, quoteJson);
 }
 
-export function writeMap<T>(map: Readonly<Record<string, T>> | undefined, write: (value: T) => string): string {
+export function writeMap<T>(
+  map: Readonly<Record<string, T>> | undefined,
+  write: (value: T) => string,
+): string {
   if (map === undefined) return "null";
   const members = Object.entries(map).sort(byName);
   return `{${members.map(([name, value]) => `${quoteJson(name)}:${write(value)}`).join(",")}}`;

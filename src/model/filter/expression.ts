@@ -2,7 +2,15 @@
  * A comparison operator, spelled as in error messages. `contains` is `In` with the operands
  * swapped.
  */
-export type Operator = "Equal" | "Not Equal" | "Is Empty" | "Is Not Empty" | "In" | "Not In" | "Matches" | "Not Matches";
+export type Operator =
+  | "Equal"
+  | "Not Equal"
+  | "Is Empty"
+  | "Is Not Empty"
+  | "In"
+  | "Not In"
+  | "Matches"
+  | "Not Matches";
 
 /** A single comparison. `value` is empty for unary operators. */
 export interface Match {

@@ -18,8 +18,12 @@ function compile<T>(expression: Expression, kind: FilterType<T>): FilterPredicat
     }
     case "and":
     case "or": {
-      const operands = flattenOperands(expression, expression.kind).map((operand) => compile(operand, kind));
-      return expression.kind === "and" ? (row) => operands.every((test) => test(row)) : (row) => operands.some((test) => test(row));
+      const operands = flattenOperands(expression, expression.kind).map((operand) =>
+        compile(operand, kind),
+      );
+      return expression.kind === "and"
+        ? (row) => operands.every((test) => test(row))
+        : (row) => operands.some((test) => test(row));
     }
   }
 }
@@ -58,7 +62,9 @@ export class FilterCache {
 
   #getCacheForType<T>(kind: FilterType<T>): Map<string, FilterPredicate<T>> {
     // The cast is safe because entries are keyed by the type that compiled them.
-    const found = this.#tests.get(kind as FilterType<never>) as Map<string, FilterPredicate<T>> | undefined;
+    const found = this.#tests.get(kind as FilterType<never>) as
+      | Map<string, FilterPredicate<T>>
+      | undefined;
     if (found !== undefined) return found;
     const created = new Map<string, FilterPredicate<T>>();
     this.#tests.set(kind as FilterType<never>, created as Map<string, FilterPredicate<never>>);

@@ -10,18 +10,26 @@ const FALSE = new Set(["0", "f", "F", "FALSE", "false", "False"]);
  * prefixes and `_` separators.
  */
 export function parseFilterInteger(text: string): number | { readonly fault: string } {
-  const match = /^([+-]?)(?:0[xX]((?:_?[0-9a-fA-F])+)|0[bB]((?:_?[01])+)|(?:0[oO]|0)((?:_?[0-7])+)|([0-9](?:_?[0-9])*))$/.exec(text);
-  if (match === null) return { fault: `strconv.ParseInt: parsing ${goQuote(text)}: invalid syntax` };
+  const match =
+    /^([+-]?)(?:0[xX]((?:_?[0-9a-fA-F])+)|0[bB]((?:_?[01])+)|(?:0[oO]|0)((?:_?[0-7])+)|([0-9](?:_?[0-9])*))$/.exec(
+      text,
+    );
+  if (match === null)
+    return { fault: `strconv.ParseInt: parsing ${goQuote(text)}: invalid syntax` };
   const [, sign, hex, binary, octal, decimal] = match;
   const digits = (hex ?? binary ?? octal ?? decimal ?? "").replaceAll("_", "");
-  const base = hex !== undefined ? "0x" : binary !== undefined ? "0b" : octal !== undefined ? "0o" : "";
+  const base =
+    hex !== undefined ? "0x" : binary !== undefined ? "0b" : octal !== undefined ? "0o" : "";
   const size = base === "" ? parseBoundedDigits(digits) : BigInt(base + digits);
-  if (size > (sign === "-" ? INT64_MAX + 1n : INT64_MAX)) return { fault: `strconv.ParseInt: parsing ${goQuote(text)}: value out of range` };
+  if (size > (sign === "-" ? INT64_MAX + 1n : INT64_MAX))
+    return { fault: `strconv.ParseInt: parsing ${goQuote(text)}: value out of range` };
   return Number(sign === "-" ? -size : size);
 }
 
 /** Parses a boolean like Go's `strconv.ParseBool`. */
 export function parseFilterBoolean(text: string): boolean | { readonly fault: string } {
   if (TRUE.has(text)) return true;
-  return FALSE.has(text) ? false : { fault: `strconv.ParseBool: parsing ${goQuote(text)}: invalid syntax` };
+  return FALSE.has(text)
+    ? false
+    : { fault: `strconv.ParseBool: parsing ${goQuote(text)}: invalid syntax` };
 }

@@ -13,7 +13,10 @@ const DIGIT = /[0-9]/;
  * position and reason.
  */
 export function parseExpression(text: string): Expression {
-  if (text.length > MAX_EXPRESSION_LENGTH) throw new FilterSyntaxError(`the expression is longer than ${MAX_EXPRESSION_LENGTH} characters`);
+  if (text.length > MAX_EXPRESSION_LENGTH)
+    throw new FilterSyntaxError(
+      `the expression is longer than ${MAX_EXPRESSION_LENGTH} characters`,
+    );
   return new Parser(text).parse();
 }
 
@@ -47,13 +50,22 @@ class Parser {
   }
 
   /** Parses operands separated by `word`. The expression length limit bounds their number. */
-  #chain(word: "and" | "or", depth: number, operand: () => Expression | undefined): Expression | undefined {
-    if (depth > MAX_FILTER_DEPTH) throw new FilterSyntaxError(`the expression is nested more than ${MAX_FILTER_DEPTH} levels deep`);
+  #chain(
+    word: "and" | "or",
+    depth: number,
+    operand: () => Expression | undefined,
+  ): Expression | undefined {
+    if (depth > MAX_FILTER_DEPTH)
+      throw new FilterSyntaxError(
+        `the expression is nested more than ${MAX_FILTER_DEPTH} levels deep`,
+      );
     const first = operand();
     if (first === undefined) return undefined;
     const all = [first];
     for (;;) {
-      const next = this.#scanner.attempt(() => (this.#scanner.words(word) && this.#scanner.whitespace() ? operand() : undefined));
+      const next = this.#scanner.attempt(() =>
+        this.#scanner.words(word) && this.#scanner.whitespace() ? operand() : undefined,
+      );
       if (next === undefined) break;
       all.push(next);
     }
@@ -61,9 +73,15 @@ class Parser {
   }
 
   #not(depth: number): Expression | undefined {
-    if (depth > MAX_FILTER_DEPTH) throw new FilterSyntaxError(`the expression is nested more than ${MAX_FILTER_DEPTH} levels deep`);
-    const negated = this.#scanner.attempt(() => (this.#scanner.literal("not") && this.#scanner.whitespace() ? this.#not(depth + 1) : undefined));
-    if (negated !== undefined) return negated.kind === "not" ? negated.of : { kind: "not", of: negated };
+    if (depth > MAX_FILTER_DEPTH)
+      throw new FilterSyntaxError(
+        `the expression is nested more than ${MAX_FILTER_DEPTH} levels deep`,
+      );
+    const negated = this.#scanner.attempt(() =>
+      this.#scanner.literal("not") && this.#scanner.whitespace() ? this.#not(depth + 1) : undefined,
+    );
+    if (negated !== undefined)
+      return negated.kind === "not" ? negated.of : { kind: "not", of: negated };
     return this.#scanner.attempt(() => this.#grouped(depth)) ?? this.#match();
   }
 
@@ -73,7 +91,8 @@ class Parser {
     const inside = this.#or(depth + 1);
     if (inside === undefined) return undefined;
     this.#scanner.whitespace();
-    if (!this.#scanner.literal(")")) throw this.#scanner.ruleError("grouping", "Unmatched parentheses");
+    if (!this.#scanner.literal(")"))
+      throw this.#scanner.ruleError("grouping", "Unmatched parentheses");
     return inside;
   }
 
@@ -89,13 +108,20 @@ class Parser {
     const selector = this.#selector();
     const operator = selector && this.#comparison();
     const value = operator && this.#value();
-    return selector === undefined || operator === undefined || value === undefined ? undefined : { kind: "match", selector, operator, value };
+    return selector === undefined || operator === undefined || value === undefined
+      ? undefined
+      : { kind: "match", selector, operator, value };
   }
 
   #selectorOperator(): Match | undefined {
     const selector = this.#selector();
-    const operator = selector && (this.#postfixOperator("Is Empty", "is", "empty") ?? this.#postfixOperator("Is Not Empty", "is", "not", "empty"));
-    return selector === undefined || operator === undefined ? undefined : { kind: "match", selector, operator, value: "" };
+    const operator =
+      selector &&
+      (this.#postfixOperator("Is Empty", "is", "empty") ??
+        this.#postfixOperator("Is Not Empty", "is", "not", "empty"));
+    return selector === undefined || operator === undefined
+      ? undefined
+      : { kind: "match", selector, operator, value: "" };
   }
 
   #valueOperatorSelector(): Match | undefined {
@@ -133,7 +159,9 @@ class Parser {
   }
 
   #infixOperator(operator: Operator, ...words: readonly string[]): Operator | undefined {
-    return this.#scanner.attempt(() => (this.#scanner.words(...words) && this.#scanner.whitespace() ? operator : undefined));
+    return this.#scanner.attempt(() =>
+      this.#scanner.words(...words) && this.#scanner.whitespace() ? operator : undefined,
+    );
   }
 
   #selector(): readonly string[] | undefined {
@@ -145,7 +173,10 @@ class Parser {
   }
 
   #part(): string | undefined {
-    return this.#scanner.attempt(() => (this.#scanner.literal(".") ? this.#identifier() : undefined)) ?? this.#scanner.attempt(() => this.#index());
+    return (
+      this.#scanner.attempt(() => (this.#scanner.literal(".") ? this.#identifier() : undefined)) ??
+      this.#scanner.attempt(() => this.#index())
+    );
   }
 
   #index(): string | undefined {
@@ -154,7 +185,8 @@ class Parser {
     const name = this.#string();
     if (name === undefined) throw this.#scanner.ruleError("index", "Invalid index");
     this.#scanner.whitespace();
-    if (!this.#scanner.literal("]")) throw this.#scanner.ruleError("index", "Unclosed index expression");
+    if (!this.#scanner.literal("]"))
+      throw this.#scanner.ruleError("index", "Unclosed index expression");
     return name;
   }
 
@@ -168,7 +200,9 @@ class Parser {
   /** Parses a value. A bare word, including a dotted one, is a string literal. */
   #value(): string | undefined {
     return (
-      this.#scanner.attempt(() => this.#selector())?.join(".") ?? this.#scanner.attempt(() => this.#number()) ?? this.#scanner.attempt(() => this.#string())
+      this.#scanner.attempt(() => this.#selector())?.join(".") ??
+      this.#scanner.attempt(() => this.#number()) ??
+      this.#scanner.attempt(() => this.#string())
     );
   }
 
@@ -179,7 +213,9 @@ class Parser {
       if (!this.#scanner.one(/[1-9]/, "[1-9]")) return undefined;
       this.#scanner.many(DIGIT, "[0-9]");
     }
-    this.#scanner.attempt(() => (this.#scanner.literal(".") && this.#scanner.many(DIGIT, "[0-9]") ? true : undefined));
+    this.#scanner.attempt(() =>
+      this.#scanner.literal(".") && this.#scanner.many(DIGIT, "[0-9]") ? true : undefined,
+    );
     if (!/^(?:[ \t\r\n)]|$)/.test(this.#scanner.text.slice(this.#scanner.at, this.#scanner.at + 1)))
       throw this.#scanner.ruleError("number", "Invalid number literal");
     return this.#scanner.text.slice(from, this.#scanner.at);

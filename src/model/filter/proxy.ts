@@ -1,10 +1,21 @@
-import { booleanType, type FilterType, field, integerType, listOf, stringType, struct } from "./types.ts";
+import {
+  booleanType,
+  type FilterType,
+  field,
+  integerType,
+  listOf,
+  stringType,
+  struct,
+} from "./types.ts";
 
 /** Proxy settings are stored as raw JSON. Missing fields read as Go zero values. */
 type Settings = unknown;
 
 function getProperty(name: string): (settings: Settings) => unknown {
-  return (settings) => (typeof settings === "object" && settings !== null ? (Reflect.get(settings, name) as unknown) : undefined);
+  return (settings) =>
+    typeof settings === "object" && settings !== null
+      ? (Reflect.get(settings, name) as unknown)
+      : undefined;
 }
 
 function stringField(name: string): FilterType<Settings> {
@@ -63,7 +74,13 @@ export const proxy: FilterType<Settings> = struct<Settings>({
   LocalServicePort: integerField("LocalServicePort"),
   Upstreams: structListField("Upstreams", upstream),
   MeshGateway: structField("MeshGateway", meshGateway),
-  Expose: structField("Expose", struct<Settings>({ Checks: booleanField("Checks"), Paths: structListField("Paths", exposedPath) })),
+  Expose: structField(
+    "Expose",
+    struct<Settings>({
+      Checks: booleanField("Checks"),
+      Paths: structListField("Paths", exposedPath),
+    }),
+  ),
 });
 
 /** Filter type of a service's `Connect` field. */

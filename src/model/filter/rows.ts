@@ -1,6 +1,22 @@
-import type { CatalogNode, Check, CheckedInstance, ServiceInstance, ServiceWithNode } from "../index.ts";
+import type {
+  CatalogNode,
+  Check,
+  CheckedInstance,
+  ServiceInstance,
+  ServiceWithNode,
+} from "../index.ts";
 import { connect, proxy } from "./proxy.ts";
-import { booleanType, type FilterType, field, integerType, listOf, mapOf, stringListType, stringType, struct } from "./types.ts";
+import {
+  booleanType,
+  type FilterType,
+  field,
+  integerType,
+  listOf,
+  mapOf,
+  stringListType,
+  stringType,
+  struct,
+} from "./types.ts";
 
 /** A node with its services and checks, as returned by the UI endpoints. */
 interface NodeDetails {

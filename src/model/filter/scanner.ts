@@ -73,7 +73,9 @@ export class Scanner {
 
   /** Builds the error for invalid input within `rule`. */
   ruleError(rule: string, reason: string, at = this.at): FilterSyntaxError {
-    return new FilterSyntaxError(`${this.#formatPosition(at)}: rule ${JSON.stringify(rule)}: ${reason}`);
+    return new FilterSyntaxError(
+      `${this.#formatPosition(at)}: rule ${JSON.stringify(rule)}: ${reason}`,
+    );
   }
 
   #miss(label: string): false {

@@ -34,21 +34,39 @@ export const stringType: FilterType<string> = {
     if (operator === "Not In") return (actual) => !actual.includes(value);
     if (operator !== "Matches" && operator !== "Not Matches") throw invalidOperatorError(match);
     const pattern = LinearPattern.parse(value);
-    if (pattern === undefined) throw new FilterError(`Failed to compile regular expression ${goQuote(value)}: ${LinearPattern.validate(value) ?? "too large"}`);
-    return operator === "Matches" ? (actual) => pattern.test(actual) : (actual) => !pattern.test(actual);
+    if (pattern === undefined)
+      throw new FilterError(
+        `Failed to compile regular expression ${goQuote(value)}: ${LinearPattern.validate(value) ?? "too large"}`,
+      );
+    return operator === "Matches"
+      ? (actual) => pattern.test(actual)
+      : (actual) => !pattern.test(actual);
   },
 };
 
-export const integerType: FilterType<number> = { compile: (match, at) => compileEquality(match, at, parseFilterInteger(match.value)) };
+export const integerType: FilterType<number> = {
+  compile: (match, at) => compileEquality(match, at, parseFilterInteger(match.value)),
+};
 
-export const booleanType: FilterType<boolean> = { compile: (match, at) => compileEquality(match, at, parseFilterBoolean(match.value)) };
+export const booleanType: FilterType<boolean> = {
+  compile: (match, at) => compileEquality(match, at, parseFilterBoolean(match.value)),
+};
 
-function compileEquality<T extends number | boolean>(match: Match, at: number, expected: T | { readonly fault: string }): FilterPredicate<T> {
+function compileEquality<T extends number | boolean>(
+  match: Match,
+  at: number,
+  expected: T | { readonly fault: string },
+): FilterPredicate<T> {
   checkSelectorEnd(match, at);
-  if (match.operator !== "Equal" && match.operator !== "Not Equal") throw invalidOperatorError(match);
+  if (match.operator !== "Equal" && match.operator !== "Not Equal")
+    throw invalidOperatorError(match);
   if (typeof expected === "object")
-    throw new FilterError(`Failed to coerce value ${goQuote(match.value)} for selector ${quoteSelector(match.selector)}: ${expected.fault}`);
-  return match.operator === "Equal" ? (actual) => actual === expected : (actual) => actual !== expected;
+    throw new FilterError(
+      `Failed to coerce value ${goQuote(match.value)} for selector ${quoteSelector(match.selector)}: ${expected.fault}`,
+    );
+  return match.operator === "Equal"
+    ? (actual) => actual === expected
+    : (actual) => actual !== expected;
 }
 
 /** A list of strings. An unset list is treated as empty. */
@@ -71,14 +89,20 @@ export function mapOf<V>(kind: FilterType<V>): FilterType<Readonly<Record<string
         const test = kind.compile(match, at + 1);
         const missing = matchesMissingKey(match.operator);
         return (actual) => {
-          const value = actual === undefined || !Object.hasOwn(actual, key) ? undefined : actual[key];
+          const value =
+            actual === undefined || !Object.hasOwn(actual, key) ? undefined : actual[key];
           return value === undefined ? missing : test(value);
         };
       }
       const { operator, value } = match;
-      if (operator === "In") return (actual) => actual !== undefined && Object.hasOwn(actual, value);
-      if (operator === "Not In") return (actual) => actual === undefined || !Object.hasOwn(actual, value);
-      return compileEmptiness(match, (actual) => actual === undefined || Object.keys(actual).length === 0);
+      if (operator === "In")
+        return (actual) => actual !== undefined && Object.hasOwn(actual, value);
+      if (operator === "Not In")
+        return (actual) => actual === undefined || !Object.hasOwn(actual, value);
+      return compileEmptiness(
+        match,
+        (actual) => actual === undefined || Object.keys(actual).length === 0,
+      );
     },
   };
 }
@@ -87,7 +111,8 @@ export function mapOf<V>(kind: FilterType<V>): FilterType<Readonly<Record<string
 export function listOf<T>(kind: FilterType<T>): FilterType<readonly T[] | undefined> {
   return {
     compile(match, at) {
-      if (match.selector.length === at) return compileEmptiness(match, (actual) => actual === undefined || actual.length === 0);
+      if (match.selector.length === at)
+        return compileEmptiness(match, (actual) => actual === undefined || actual.length === 0);
       const test = kind.compile(match, at);
       return (actual) => actual?.some(test) === true;
     },
@@ -135,7 +160,9 @@ function invalidSelectorError({ selector }: Match, at: number): FilterError {
 }
 
 function invalidOperatorError({ operator, selector }: Match): FilterError {
-  return new FilterError(`Invalid match operator "${operator}" for selector ${quoteSelector(selector)}`);
+  return new FilterError(
+    `Invalid match operator "${operator}" for selector ${quoteSelector(selector)}`,
+  );
 }
 
 function quoteSelector(selector: readonly string[]): string {

@@ -27,7 +27,10 @@ export function diffAssignments(assignments: Assignments, since: number): Assign
  * Rebuilds the full assignments from the known ones and a changes-only response. Returns
  * `undefined` if they are inconsistent, in which case the caller must request the full set.
  */
-export function applyAssignmentChanges({ delta: _past, ...known }: Assignments, { unchanged, ...response }: Assignments): Assignments | undefined {
+export function applyAssignmentChanges(
+  { delta: _past, ...known }: Assignments,
+  { unchanged, ...response }: Assignments,
+): Assignments | undefined {
   if (unchanged === undefined) return response;
   if (unchanged === "all") return { ...known, node: response.node };
   const versions = new Map(unchanged);
@@ -48,8 +51,14 @@ export function applyAssignmentChanges({ delta: _past, ...known }: Assignments, 
 }
 
 /** Returns the IDs of the secrets, configs and networks that the tasks reference. */
-export function getTaskDependencyIds(tasks: Assignments["tasks"]): Readonly<Record<"secrets" | "configs" | "networks", ReadonlySet<string>>> {
-  const used = { secrets: new Set<string>(), configs: new Set<string>(), networks: new Set<string>() };
+export function getTaskDependencyIds(
+  tasks: Assignments["tasks"],
+): Readonly<Record<"secrets" | "configs" | "networks", ReadonlySet<string>>> {
+  const used = {
+    secrets: new Set<string>(),
+    configs: new Set<string>(),
+    networks: new Set<string>(),
+  };
   for (const { spec, networks } of tasks) {
     for (const { SecretID } of spec.ContainerSpec?.Secrets ?? []) used.secrets.add(SecretID);
     for (const { ConfigID } of spec.ContainerSpec?.Configs ?? []) used.configs.add(ConfigID);
@@ -59,7 +68,11 @@ export function getTaskDependencyIds(tasks: Assignments["tasks"]): Readonly<Reco
 }
 
 /** Returns the IDs of the secrets, configs and networks in the assignments. */
-export function getHeldDependencyIds({ secrets, configs, networks }: Assignments): readonly string[] {
+export function getHeldDependencyIds({
+  secrets,
+  configs,
+  networks,
+}: Assignments): readonly string[] {
   return [...secrets, ...configs, ...networks].map(({ id }) => id);
 }
 
@@ -67,14 +80,19 @@ export function getHeldDependencyIds({ secrets, configs, networks }: Assignments
  * Rebuilds the full assignments from the known ones and a delta response. `byId` holds the known
  * tasks and is updated in place.
  */
-export function applyAssignmentDelta(known: Assignments, response: Assignments, byId: Map<string, Assignments["tasks"][number]>): Assignments {
+export function applyAssignmentDelta(
+  known: Assignments,
+  response: Assignments,
+  byId: Map<string, Assignments["tasks"][number]>,
+): Assignments {
   for (const id of response.delta?.removed ?? []) byId.delete(id);
   for (const task of response.delta?.tasks ?? []) byId.set(task.id, task);
   const tasks = [...byId.values()];
   if (getHeldDependencyIds(known).length === 0) return { ...response, tasks };
   const used = getTaskDependencyIds(tasks);
   const renewed = new Set(getHeldDependencyIds(response));
-  const retained = <R extends Row>(rows: readonly R[], ids: ReadonlySet<string>): readonly R[] => rows.filter(({ id }) => ids.has(id) && !renewed.has(id));
+  const retained = <R extends Row>(rows: readonly R[], ids: ReadonlySet<string>): readonly R[] =>
+    rows.filter(({ id }) => ids.has(id) && !renewed.has(id));
   return {
     ...response,
     tasks,

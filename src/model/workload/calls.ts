@@ -1,4 +1,13 @@
-import type { ClusterRow, ConfigRow, NetworkRow, NodeDescription, NodeRole, SecretRow, TaskRow, TaskStatus } from "./rows.ts";
+import type {
+  ClusterRow,
+  ConfigRow,
+  NetworkRow,
+  NodeDescription,
+  NodeRole,
+  SecretRow,
+  TaskRow,
+  TaskStatus,
+} from "./rows.ts";
 
 /** A cluster-level Docker Engine API request, which an agent forwards to the leader. */
 export interface EngineRequest {
@@ -54,7 +63,13 @@ export interface Assignments {
 }
 
 /** The assignments of a node that is not in the cluster. */
-export const NO_ASSIGNMENTS: Assignments = { node: undefined, tasks: [], secrets: [], configs: [], networks: [] };
+export const NO_ASSIGNMENTS: Assignments = {
+  node: undefined,
+  tasks: [],
+  secrets: [],
+  configs: [],
+  networks: [],
+};
 
 export interface AssignmentDelta {
   readonly since: number;
@@ -73,7 +88,9 @@ export interface NodeNetworks {
   /** UDP port for overlay traffic between nodes. */
   readonly dataPathPort: number;
   /** The nodes referenced in `networks`, keyed by ID. */
-  readonly nodes: Readonly<Record<string, { readonly address: string; readonly tunnelKey: string }>>;
+  readonly nodes: Readonly<
+    Record<string, { readonly address: string; readonly tunnelKey: string }>
+  >;
   readonly networks: readonly {
     readonly network: NetworkRow;
     /**

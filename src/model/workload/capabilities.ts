@@ -12,7 +12,9 @@ export const CAPABILITY_TITLES: Readonly<Record<Capability, string>> = {
 };
 
 /** Lists the missing capabilities of a node, skipping those that this version does not know. */
-export function listMissingCapabilities({ description }: NodeRow): readonly (readonly [Capability, MissingCapability])[] {
+export function listMissingCapabilities({
+  description,
+}: NodeRow): readonly (readonly [Capability, MissingCapability])[] {
   const names = Object.keys(CAPABILITY_TITLES) as Capability[];
   return names.flatMap((name) => {
     const missing = description?.MissingCapabilities?.[name];
@@ -31,8 +33,14 @@ export function isOnLostEngine(task: Pick<TaskRow, "spec">, node: NodeRow | unde
 }
 
 /** Reports whether a task's node or engine is lost, so that its last status may be outdated. */
-export function isOnLostNode(task: Pick<TaskRow, "spec" | "nodeId">, node: NodeRow | undefined): boolean {
-  return task.nodeId !== "" && (node === undefined || node.status.state === "down" || isOnLostEngine(task, node));
+export function isOnLostNode(
+  task: Pick<TaskRow, "spec" | "nodeId">,
+  node: NodeRow | undefined,
+): boolean {
+  return (
+    task.nodeId !== "" &&
+    (node === undefined || node.status.state === "down" || isOnLostEngine(task, node))
+  );
 }
 
 /** Reports whether a network was created with `--opt encrypted`. */

@@ -6,13 +6,21 @@ import { BadRequestError, getErrorMessage } from "../../lib/util/errors.ts";
 import type { TaskRow } from "./rows.ts";
 import type { ContainerSpec, Labels, Mount } from "./spec.ts";
 
-/** Characters that all templates of one container may process together. Linux limits a process's environment to about half of this. */
+/**
+ * Characters that all templates of one container may process together. Linux limits a process's
+ * environment to about half of this.
+ */
 const MAX_SPEC_EXPANSION_LENGTH = 4 * 1024 * 1024;
 
 /** The values available to templates in a service spec, as documented by Docker. */
 export interface ExpansionContext {
   readonly service: { readonly id: string; readonly name: string; readonly labels: Labels };
-  readonly node: { readonly id: string; readonly hostname: string; readonly architecture: string; readonly os: string };
+  readonly node: {
+    readonly id: string;
+    readonly hostname: string;
+    readonly architecture: string;
+    readonly os: string;
+  };
   readonly task: Pick<TaskRow, "id" | "slot">;
 }
 
@@ -30,7 +38,12 @@ export interface PayloadContext extends ExpansionContext {
  * Returns the name of a task and its container: `service.slot.taskID`, or `service.nodeID.taskID`
  * for a global service.
  */
-export function taskName({ serviceName, slot, nodeId, id }: Pick<TaskRow, "serviceName" | "slot" | "nodeId" | "id">): string {
+export function taskName({
+  serviceName,
+  slot,
+  nodeId,
+  id,
+}: Pick<TaskRow, "serviceName" | "slot" | "nodeId" | "id">): string {
   return `${serviceName}.${slot === 0 ? nodeId : slot}.${id}`;
 }
 
@@ -40,37 +53,80 @@ export function taskName({ serviceName, slot, nodeId, id }: Pick<TaskRow, "servi
  */
 export function expandContainerSpec(spec: ContainerSpec, context: ExpansionContext): ContainerSpec {
   const budget = new TemplateBudget(MAX_SPEC_EXPANSION_LENGTH);
-  const expand = (text: string): string => (text.includes("{{") ? executeTemplate(parseTemplate("expansion", text), buildTemplateData(context), FUNCTIONS, budget) : text);
+  const expand = (text: string): string =>
+    text.includes("{{")
+      ? executeTemplate(
+          parseTemplate("expansion", text),
+          buildTemplateData(context),
+          FUNCTIONS,
+          budget,
+        )
+      : text;
   const { Hostname: hostname, Env: env, Mounts: mounts } = spec;
   return {
     ...spec,
-    ...(hostname === undefined ? {} : { Hostname: withErrorContext("expanding hostname failed", () => expand(hostname)) }),
-    ...(env === undefined ? {} : { Env: withErrorContext("expanding env failed", () => env.map((line) => expandEnvLine(line, expand))) }),
-    ...(mounts === undefined ? {} : { Mounts: withErrorContext("expanding mounts failed", () => mounts.map((mount) => expandMount(mount, expand))) }),
+    ...(hostname === undefined
+      ? {}
+      : { Hostname: withErrorContext("expanding hostname failed", () => expand(hostname)) }),
+    ...(env === undefined
+      ? {}
+      : {
+          Env: withErrorContext("expanding env failed", () =>
+            env.map((line) => expandEnvLine(line, expand)),
+          ),
+        }),
+    ...(mounts === undefined
+      ? {}
+      : {
+          Mounts: withErrorContext("expanding mounts failed", () =>
+            mounts.map((mount) => expandMount(mount, expand)),
+          ),
+        }),
   };
 }
 
 /** Expands a templated secret or config. Throws `bad-request` if the template is invalid. */
 export function expandPayload(payload: string, context: PayloadContext): string {
-  const env = new Map(context.env.map((line) => line.split(/=(.*)/s).slice(0, 2) as [string, string]));
+  const env = new Map(
+    context.env.map((line) => line.split(/=(.*)/s).slice(0, 2) as [string, string]),
+  );
   const functions = new Map<string, TemplateFunction>([
     ...FUNCTIONS,
     ["env", (name) => env.get(String(name)) ?? ""],
     ["secret", (name) => lookupPayload(context.secrets, "secret", String(name))],
     ["config", (name) => lookupPayload(context.configs, "config", String(name))],
   ]);
-  return withErrorContext("", () => executeTemplate(parseTemplate("expansion", payload), buildTemplateData(context, "*template.PayloadContext"), functions));
+  return withErrorContext("", () =>
+    executeTemplate(
+      parseTemplate("expansion", payload),
+      buildTemplateData(context, "*template.PayloadContext"),
+      functions,
+    ),
+  );
 }
 
 /** Template functions. `join` takes the separator as its first argument. */
-const FUNCTIONS: ReadonlyMap<string, TemplateFunction> = new Map([["join", (separator, ...parts) => joinBounded(parts, String(separator), String)]]);
+const FUNCTIONS: ReadonlyMap<string, TemplateFunction> = new Map([
+  ["join", (separator, ...parts) => joinBounded(parts, String(separator), String)],
+]);
 
-function buildTemplateData({ service, node, task }: ExpansionContext, type = "*template.Context"): TemplateValue {
+function buildTemplateData(
+  { service, node, task }: ExpansionContext,
+  type = "*template.Context",
+): TemplateValue {
   const slot = task.slot === 0 ? node.id : String(task.slot);
   return {
     [Symbol.toStringTag]: type,
-    Service: { ID: service.id, Name: service.name, Labels: new Map(Object.entries(service.labels)) },
-    Node: { ID: node.id, Hostname: node.hostname, Platform: { Architecture: node.architecture, OS: node.os } },
+    Service: {
+      ID: service.id,
+      Name: service.name,
+      Labels: new Map(Object.entries(service.labels)),
+    },
+    Node: {
+      ID: node.id,
+      Hostname: node.hostname,
+      Platform: { Architecture: node.architecture, OS: node.os },
+    },
     Task: { ID: task.id, Name: `${service.name}.${slot}.${task.id}`, Slot: slot },
   };
 }
@@ -84,12 +140,16 @@ function lookupPayload(payloads: ReadonlyMap<string, string>, kind: string, name
 function expandEnvLine(line: string, expand: (text: string) => string): string {
   const at = line.indexOf("=");
   if (at < 0) return line;
-  return withErrorContext(`expanding env ${JSON.stringify(line)}`, () => line.slice(0, at + 1) + expand(line.slice(at + 1)));
+  return withErrorContext(
+    `expanding env ${JSON.stringify(line)}`,
+    () => line.slice(0, at + 1) + expand(line.slice(at + 1)),
+  );
 }
 
 function expandMount(mount: Mount, expand: (text: string) => string): Mount {
   const { Source: source, VolumeOptions: volume } = mount;
-  const labels = (all: Labels): Labels => Object.fromEntries(Object.entries(all).map(([name, value]) => [name, expand(value)]));
+  const labels = (all: Labels): Labels =>
+    Object.fromEntries(Object.entries(all).map(([name, value]) => [name, expand(value)]));
   const driver = volume?.DriverConfig;
   return {
     ...mount,
@@ -100,7 +160,9 @@ function expandMount(mount: Mount, expand: (text: string) => string): Mount {
           VolumeOptions: {
             ...volume,
             ...(volume.Labels === undefined ? {} : { Labels: labels(volume.Labels) }),
-            ...(driver?.Options === undefined ? {} : { DriverConfig: { ...driver, Options: labels(driver.Options) } }),
+            ...(driver?.Options === undefined
+              ? {}
+              : { DriverConfig: { ...driver, Options: labels(driver.Options) } }),
           },
         }),
   };
@@ -110,6 +172,9 @@ function withErrorContext<T>(prefix: string, run: () => T): T {
   try {
     return run();
   } catch (error) {
-    throw new BadRequestError(prefix === "" ? getErrorMessage(error) : `${prefix}: ${getErrorMessage(error)}`, { cause: error });
+    throw new BadRequestError(
+      prefix === "" ? getErrorMessage(error) : `${prefix}: ${getErrorMessage(error)}`,
+      { cause: error },
+    );
   }
 }

@@ -41,7 +41,12 @@ export interface ExplainedTask {
 
 /** The response of `/swarm/rebalance`, which lists the tasks to move. */
 export interface RebalancePlan {
-  readonly moves: readonly { readonly service: string; readonly task: string; readonly from: string; readonly to: string }[];
+  readonly moves: readonly {
+    readonly service: string;
+    readonly task: string;
+    readonly from: string;
+    readonly to: string;
+  }[];
   /** Services whose tasks are not moved, with the reason. */
   readonly fixed: readonly { readonly service: string; readonly because: string }[];
 }
@@ -49,5 +54,9 @@ export interface RebalancePlan {
 /** The response of `POST /services/{id}/release`. */
 export interface VolumeRelease {
   /** `from` and `to` are host names. `to` is empty if the scheduler chooses the node. */
-  readonly released: readonly { readonly slot: string; readonly from: string; readonly to: string }[];
+  readonly released: readonly {
+    readonly slot: string;
+    readonly from: string;
+    readonly to: string;
+  }[];
 }

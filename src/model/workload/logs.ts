@@ -39,4 +39,7 @@ export type TaskLogs =
   /** Reading this task's logs failed, either at the start or partway through. */
   | { readonly kind: "fault"; readonly taskId: string; readonly fault: string }
   /** These nodes did not respond, so their tasks' logs are missing. */
-  | { readonly kind: "missing"; readonly nodes: readonly { readonly id: string; readonly name: string }[] };
+  | {
+      readonly kind: "missing";
+      readonly nodes: readonly { readonly id: string; readonly name: string }[];
+    };

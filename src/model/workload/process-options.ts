@@ -2,7 +2,11 @@ import { isProcessImage } from "./process-image.ts";
 import type { ContainerSpec, TaskSpec } from "./spec.ts";
 
 /** Docker's ulimit names, except `locks`, which Linux ignores and Kvorum uses to mark tasks. */
-const ULIMITS = new Set("as core cpu data fsize memlock msgqueue nice nofile nproc rss rtprio rttime sigpending stack".split(" "));
+const ULIMITS = new Set(
+  "as core cpu data fsize memlock msgqueue nice nofile nproc rss rtprio rttime sigpending stack".split(
+    " ",
+  ),
+);
 
 /** Returns the names of the options in a field that a process cannot honor. */
 type Rule = (spec: ContainerSpec) => readonly string[];
@@ -32,9 +36,12 @@ const RULES: Readonly<Record<keyof ContainerSpec, Rule>> = {
   CapabilityAdd: supported,
   CapabilityDrop: supported,
   PullOptions: supported, // There is no image to pull.
-  Configs: ({ Configs: configs = [] }) => (configs.some(({ File }) => File === undefined) ? ["configs without a target file"] : []),
-  Ulimits: ({ Ulimits: limits = [] }) => limits.filter((limit) => !isProcessUlimit(limit)).map(({ Name }) => `--ulimit ${Name}`),
-  Isolation: ({ Isolation: isolation = "" }) => (["", "default", "process"].includes(isolation) ? [] : ["--isolation"]),
+  Configs: ({ Configs: configs = [] }) =>
+    configs.some(({ File }) => File === undefined) ? ["configs without a target file"] : [],
+  Ulimits: ({ Ulimits: limits = [] }) =>
+    limits.filter((limit) => !isProcessUlimit(limit)).map(({ Name }) => `--ulimit ${Name}`),
+  Isolation: ({ Isolation: isolation = "" }) =>
+    ["", "default", "process"].includes(isolation) ? [] : ["--isolation"],
   Privileges: unsupported("Privileges", "privileges (--credential-spec, SELinux labels)"),
   TTY: unsupported("TTY", "--tty"),
   OpenStdin: unsupported("OpenStdin", "stdin_open"),
@@ -50,13 +57,21 @@ export function isProcessUlimit({ Name }: { readonly Name: string }): boolean {
 }
 
 /** Lists the options of a process task that only a container can honor. Empty for a container. */
-export function unsupportedProcessOptions({ ContainerSpec: container = {}, LogDriver: logDriver }: TaskSpec): readonly string[] {
+export function unsupportedProcessOptions({
+  ContainerSpec: container = {},
+  LogDriver: logDriver,
+}: TaskSpec): readonly string[] {
   if (!isProcessImage(container.Image ?? "")) return [];
-  return [...Object.values(RULES).flatMap((rule) => rule(container)), ...(isSet(logDriver) ? ["--log-driver or --log-opt"] : [])];
+  return [
+    ...Object.values(RULES).flatMap((rule) => rule(container)),
+    ...(isSet(logDriver) ? ["--log-driver or --log-opt"] : []),
+  ];
 }
 
 /** Clients send unset options as false, null, or empty strings, lists and objects. */
 function isSet(value: unknown): boolean {
   if (Array.isArray(value)) return value.length > 0;
-  return typeof value === "object" && value !== null ? Object.values(value).some(isSet) : Boolean(value);
+  return typeof value === "object" && value !== null
+    ? Object.values(value).some(isSet)
+    : Boolean(value);
 }

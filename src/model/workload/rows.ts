@@ -1,5 +1,16 @@
-import type { ChangeOf, ObjectRow, BatchWriteResult } from "../changes.ts";
-import type { ConfigSpec, EndpointSpec, GenericResource, Labels, NodeSpec, PortConfig, SecretSpec, ServiceSpec, SwarmSpec, TaskSpec } from "./spec.ts";
+import type { BatchWriteResult, ChangeOf, ObjectRow } from "../changes.ts";
+import type {
+  ConfigSpec,
+  EndpointSpec,
+  GenericResource,
+  Labels,
+  NodeSpec,
+  PortConfig,
+  SecretSpec,
+  ServiceSpec,
+  SwarmSpec,
+  TaskSpec,
+} from "./spec.ts";
 
 /**
  * Base type of the orchestrator's objects in the replicated store. They hold all of its state, so a
@@ -47,7 +58,10 @@ export interface CaRotationState {
 
 /** Returns the certificates of all CAs that agents trust, with the signing CA first. */
 export function getTrustedCaCertificates(cluster: ClusterRow): readonly string[] {
-  return [getAgentCa(cluster).certificate, ...(cluster.rotation === undefined ? [] : [cluster.rotation.former])];
+  return [
+    getAgentCa(cluster).certificate,
+    ...(cluster.rotation === undefined ? [] : [cluster.rotation.former]),
+  ];
 }
 
 /** Returns the CA that signs the certificates used between agents. */
@@ -83,11 +97,22 @@ export interface NodeRow extends Row {
   readonly issuer?: string;
   /** The agent's self-reported description, or `undefined` before its first report. */
   readonly description: NodeDescription | undefined;
-  readonly status: { readonly state: NodeState; readonly message: string; readonly address: string; readonly code?: NodeStatusCode };
+  readonly status: {
+    readonly state: NodeState;
+    readonly message: string;
+    readonly address: string;
+    readonly code?: NodeStatusCode;
+  };
 }
 
 /** A feature of a node that tasks can depend on. */
-export type Capability = "containers" | "processes" | "process-limits" | "process-user" | "overlay" | "encrypted-overlay";
+export type Capability =
+  | "containers"
+  | "processes"
+  | "process-limits"
+  | "process-user"
+  | "overlay"
+  | "encrypted-overlay";
 
 export interface MissingCapability {
   /** The cause and, if known, the fix. Shown to users; keep it stable, as each change is stored. */
@@ -105,13 +130,21 @@ export type MissingCapabilities = { readonly [C in Capability]?: MissingCapabili
 export interface NodeDescription {
   readonly Hostname: string;
   readonly Platform: { readonly Architecture: string; readonly OS: string };
-  readonly Resources: { readonly NanoCPUs: number; readonly MemoryBytes: number; readonly GenericResources?: readonly GenericResource[] };
+  readonly Resources: {
+    readonly NanoCPUs: number;
+    readonly MemoryBytes: number;
+    readonly GenericResources?: readonly GenericResource[];
+  };
   readonly Engine: {
     readonly EngineVersion: string;
     readonly Labels?: Labels;
     readonly Plugins?: readonly { readonly Type: string; readonly Name: string }[];
   };
-  readonly TLSInfo?: { readonly TrustRoot: string; readonly CertIssuerSubject: string; readonly CertIssuerPublicKey: string };
+  readonly TLSInfo?: {
+    readonly TrustRoot: string;
+    readonly CertIssuerSubject: string;
+    readonly CertIssuerPublicKey: string;
+  };
   /** Not part of Docker's API. Absent if the node lacks nothing, or its agent is older. */
   readonly MissingCapabilities?: MissingCapabilities;
   /**
@@ -202,7 +235,13 @@ export interface ServiceEndpoint {
 }
 
 export interface UpdateStatus {
-  readonly state: "updating" | "paused" | "completed" | "rollback_started" | "rollback_paused" | "rollback_completed";
+  readonly state:
+    | "updating"
+    | "paused"
+    | "completed"
+    | "rollback_started"
+    | "rollback_paused"
+    | "rollback_completed";
   readonly startedAt: number;
   readonly completedAt: number | undefined;
   readonly message: string;
@@ -365,7 +404,12 @@ export interface NetworkSpec {
 export interface NetworkIpam {
   readonly Driver: string;
   readonly Options?: Labels;
-  readonly Config: readonly { readonly Subnet?: string; readonly IPRange?: string; readonly Gateway?: string; readonly AuxiliaryAddresses?: Labels }[];
+  readonly Config: readonly {
+    readonly Subnet?: string;
+    readonly IPRange?: string;
+    readonly Gateway?: string;
+    readonly AuxiliaryAddresses?: Labels;
+  }[];
 }
 
 export interface SecretRow extends Row {
@@ -386,7 +430,15 @@ export interface SwarmRows {
   readonly configs: ConfigRow;
 }
 export type SwarmTable = keyof SwarmRows;
-export const SWARM_TABLES = ["clusters", "nodes", "services", "tasks", "networks", "secrets", "configs"] as const satisfies readonly SwarmTable[];
+export const SWARM_TABLES = [
+  "clusters",
+  "nodes",
+  "services",
+  "tasks",
+  "networks",
+  "secrets",
+  "configs",
+] as const satisfies readonly SwarmTable[];
 
 /** A change to an orchestrator object. */
 export type SwarmChange = ChangeOf<SwarmRows>;

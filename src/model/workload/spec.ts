@@ -31,7 +31,10 @@ export interface ServiceMode {
 export interface TaskSpec {
   readonly ContainerSpec?: ContainerSpec;
   readonly NetworkAttachmentSpec?: { readonly ContainerID: string };
-  readonly Resources?: { readonly Limits?: Resources & { readonly Pids?: number }; readonly Reservations?: Resources };
+  readonly Resources?: {
+    readonly Limits?: Resources & { readonly Pids?: number };
+    readonly Reservations?: Resources;
+  };
   readonly RestartPolicy?: RestartPolicy;
   readonly Placement?: Placement;
   readonly Networks?: readonly NetworkAttachmentConfig[];
@@ -66,14 +69,22 @@ export interface ContainerSpec {
   readonly StopGracePeriod?: number;
   readonly Healthcheck?: Healthcheck;
   readonly Hosts?: readonly string[];
-  readonly DNSConfig?: { readonly Nameservers?: readonly string[]; readonly Search?: readonly string[]; readonly Options?: readonly string[] };
+  readonly DNSConfig?: {
+    readonly Nameservers?: readonly string[];
+    readonly Search?: readonly string[];
+    readonly Options?: readonly string[];
+  };
   readonly Secrets?: readonly SecretReference[];
   readonly Configs?: readonly ConfigReference[];
   readonly Isolation?: string;
   readonly Sysctls?: Labels;
   readonly CapabilityAdd?: readonly string[];
   readonly CapabilityDrop?: readonly string[];
-  readonly Ulimits?: readonly { readonly Name: string; readonly Hard: number; readonly Soft: number }[];
+  readonly Ulimits?: readonly {
+    readonly Name: string;
+    readonly Hard: number;
+    readonly Soft: number;
+  }[];
   /** Registry credentials from `X-Registry-Auth`. The API never returns them. */
   readonly PullOptions?: { readonly RegistryAuth: string };
 }
@@ -211,6 +222,8 @@ export interface SwarmSpec extends Annotations {
     readonly SigningCAKey?: string;
     readonly ForceRotate?: number;
   };
-  readonly TaskDefaults: { readonly LogDriver?: { readonly Name?: string; readonly Options?: Labels } };
+  readonly TaskDefaults: {
+    readonly LogDriver?: { readonly Name?: string; readonly Options?: Labels };
+  };
   readonly EncryptionConfig: { readonly AutoLockManagers: boolean };
 }

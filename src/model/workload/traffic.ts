@@ -70,5 +70,9 @@ export interface TrafficChanges {
    * Incremental updates to services that the agent already has: the changed tasks and the IDs of
    * removed ones.
    */
-  readonly changed?: readonly { readonly id: string; readonly tasks: readonly TrafficTask[]; readonly gone: readonly string[] }[];
+  readonly changed?: readonly {
+    readonly id: string;
+    readonly tasks: readonly TrafficTask[];
+    readonly gone: readonly string[];
+  }[];
 }

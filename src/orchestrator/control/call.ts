@@ -44,7 +44,10 @@ export class StaleViewError extends Error {
 }
 
 /** Writes all changes atomically. Throws `StaleViewError` or `permission-denied`. */
-export async function write({ context, view, checkHost }: Call, ...changes: readonly SwarmChange[]): Promise<void> {
+export async function write(
+  { context, view, checkHost }: Call,
+  ...changes: readonly SwarmChange[]
+): Promise<void> {
   for (const change of changes) checkMetadataSize(view, change);
   if (changes.some((change) => grantsHostPrivileges(view, change))) checkHost?.();
   const { conflicts } = await context.write(changes, { whole: true });
@@ -60,11 +63,22 @@ export function decodeRequestBody<T>(call: Call, shape: GoSchema<T>): T {
  * Decodes the request body and returns a warning for each unknown field that has a value, such as a
  * typo or a field from a newer API version.
  */
-export function decodeBodyWithWarnings<T>({ request }: Call, shape: GoSchema<T>): { readonly value: T; readonly warnings: readonly string[] } {
+export function decodeBodyWithWarnings<T>(
+  { request }: Call,
+  shape: GoSchema<T>,
+): { readonly value: T; readonly warnings: readonly string[] } {
   if (request.body === undefined) throw badRequest("got EOF while reading request body");
   const { value, unknown } = readBody(shape, request.body as JsonValue);
-  const warnings = unknown.slice(0, MAX_WARNINGS).map((path) => `Unknown field ${path} was ignored`);
-  return { value, warnings: unknown.length > MAX_WARNINGS ? [...warnings, `${unknown.length - MAX_WARNINGS} more unknown fields were ignored`] : warnings };
+  const warnings = unknown
+    .slice(0, MAX_WARNINGS)
+    .map((path) => `Unknown field ${path} was ignored`);
+  return {
+    value,
+    warnings:
+      unknown.length > MAX_WARNINGS
+        ? [...warnings, `${unknown.length - MAX_WARNINGS} more unknown fields were ignored`]
+        : warnings,
+  };
 }
 
 export const respond = (status: number, body: unknown): EngineResponse => ({ status, body });

@@ -1,6 +1,14 @@
 import { type ConfigRow, newSwarmId, type SecretRow, type SwarmChange } from "../../model/index.ts";
 import type { SwarmView } from "../../server/state/index.ts";
-import { type Call, decodeRequestBody, EMPTY, type Handler, NO_CONTENT, respond, write } from "./call.ts";
+import {
+  type Call,
+  decodeRequestBody,
+  EMPTY,
+  type Handler,
+  NO_CONTENT,
+  respond,
+  write,
+} from "./call.ts";
 import { badRequest, invalid, outOfSequence, rpcError } from "./errors.ts";
 import { hasLabels, matchesFilter, matchesPrefixFilter, parseFilters } from "./filters.ts";
 import { metaJson } from "./json/common.ts";
@@ -15,8 +23,18 @@ import { configSpec, secretSpec } from "./shapes/objects.ts";
  * Secrets and configs differ in their size limit and visibility, and only secrets can use a driver.
  */
 const KINDS = {
-  secret: { table: "secrets", shape: secretSpec, most: MAX_SECRET_BYTES, put: (seen: number, put: Put): SwarmChange => ({ table: "secrets", seen, put }) },
-  config: { table: "configs", shape: configSpec, most: MAX_CONFIG_BYTES, put: (seen: number, put: Put): SwarmChange => ({ table: "configs", seen, put }) },
+  secret: {
+    table: "secrets",
+    shape: secretSpec,
+    most: MAX_SECRET_BYTES,
+    put: (seen: number, put: Put): SwarmChange => ({ table: "secrets", seen, put }),
+  },
+  config: {
+    table: "configs",
+    shape: configSpec,
+    most: MAX_CONFIG_BYTES,
+    put: (seen: number, put: Put): SwarmChange => ({ table: "configs", seen, put }),
+  },
 } as const;
 type FileKind = keyof typeof KINDS;
 type InputSpec = Decoded<typeof secretSpec>;
@@ -45,9 +63,13 @@ export function createFileHandlers(kind: FileKind): FileHandlers {
       const named = ({ id, spec }: Row): boolean =>
         wanted.length === 0 ||
         wanted.some((name) =>
-          name === "names" ? matchesFilter(filters, name, spec.Name) : matchesPrefixFilter(filters, name, name === "id" ? id : spec.Name),
+          name === "names"
+            ? matchesFilter(filters, name, spec.Name)
+            : matchesPrefixFilter(filters, name, name === "id" ? id : spec.Name),
         );
-      const rows = listRows<Row>(call.view[table]).filter((row) => named(row) && hasLabels(filters, "label", row.spec.Labels));
+      const rows = listRows<Row>(call.view[table]).filter(
+        (row) => named(row) && hasLabels(filters, "label", row.spec.Labels),
+      );
       return respond(
         200,
         rows.map((row) => fileJson(kind, row)),
@@ -59,7 +81,10 @@ export function createFileHandlers(kind: FileKind): FileHandlers {
     remove: async (call) => {
       const row = found(call);
       const users = listDependentServices(call.view, kind, row.id);
-      if (users.length > 0) throw invalid(`${kind} '${row.spec.Name}' is in use by the following service${users.length === 1 ? "" : "s"}: ${users.join(", ")}`);
+      if (users.length > 0)
+        throw invalid(
+          `${kind} '${row.spec.Name}' is in use by the following service${users.length === 1 ? "" : "s"}: ${users.join(", ")}`,
+        );
       await write(call, { table, seen: row.modifyIndex, delete: row.id });
       return NO_CONTENT;
     },
@@ -71,14 +96,18 @@ async function create(call: Call, kind: FileKind): Promise<ReturnType<typeof res
   const { context, view, request } = call;
   const spec: InputSpec = decodeRequestBody(call, shape);
   if (spec.Templating !== undefined && isOlderApiVersion(request.version, "1.37")) {
-    throw badRequest(`${kind} templating is not supported on the specified API version: ${request.version}`);
+    throw badRequest(
+      `${kind} templating is not supported on the specified API version: ${request.version}`,
+    );
   }
   const { Name = "", Driver } = spec;
   checkFileName(Name);
   if (Driver !== undefined) throw rpcError("Unknown", `plugin "${Driver.Name ?? ""}" not found`);
   const size = Buffer.from(spec.Data ?? "", "base64").length;
-  if (size === 0 || size >= maxBytes) throw invalid(`${kind} data must be larger than 0 and less than ${maxBytes} bytes`);
-  if (view.idOf(table, Name) !== undefined) throw rpcError("AlreadyExists", `${kind} ${Name} already exists`);
+  if (size === 0 || size >= maxBytes)
+    throw invalid(`${kind} data must be larger than 0 and less than ${maxBytes} bytes`);
+  if (view.idOf(table, Name) !== undefined)
+    throw rpcError("AlreadyExists", `${kind} ${Name} already exists`);
   const id = newSwarmId(context.platform.random);
   await write(call, KINDS[kind].put(0, { id, spec: { ...normalizeSpec(spec), Name } }));
   return respond(201, { ID: id });
@@ -89,25 +118,50 @@ async function update(call: Call, kind: FileKind): Promise<ReturnType<typeof res
   const version = call.query.get("version") ?? "";
   if (!/^\d{1,20}$/.test(version)) throw badRequest(`invalid ${kind} version`);
   const row = findFile(call.view, kind, call.id);
-  if ((spec.Name ?? "") !== row.spec.Name || (spec.Data !== undefined && spec.Data !== row.spec.Data)) throw invalid("only updates to Labels are allowed");
+  if (
+    (spec.Name ?? "") !== row.spec.Name ||
+    (spec.Data !== undefined && spec.Data !== row.spec.Data)
+  )
+    throw invalid("only updates to Labels are allowed");
   if (Number(version) !== row.modifyIndex) throw outOfSequence();
-  await write(call, KINDS[kind].put(row.modifyIndex, { id: row.id, spec: { ...row.spec, Labels: spec.Labels } }));
+  await write(
+    call,
+    KINDS[kind].put(row.modifyIndex, { id: row.id, spec: { ...row.spec, Labels: spec.Labels } }),
+  );
   return EMPTY;
 }
 
-function normalizeSpec({ Templating, ...spec }: InputSpec): Omit<InputSpec, "Driver" | "Templating"> & { readonly Templating?: { readonly Name: string } } {
-  return { ...spec, ...(Templating === undefined ? {} : { Templating: { Name: "", ...Templating } }) };
+function normalizeSpec({ Templating, ...spec }: InputSpec): Omit<
+  InputSpec,
+  "Driver" | "Templating"
+> & {
+  readonly Templating?: { readonly Name: string };
+} {
+  return {
+    ...spec,
+    ...(Templating === undefined ? {} : { Templating: { Name: "", ...Templating } }),
+  };
 }
 
 function findFile(view: SwarmView, kind: FileKind, text: string): Row {
   const rows = view[KINDS[kind].table];
   // Docker matches these names case-insensitively.
-  return resolveReference<Row>(kind, rows, text, (name) => [rows.get(view.idOf(KINDS[kind].table, name) ?? "")].filter((row) => row !== undefined));
+  return resolveReference<Row>(kind, rows, text, (name) =>
+    [rows.get(view.idOf(KINDS[kind].table, name) ?? "")].filter((row) => row !== undefined),
+  );
 }
 
 function listDependentServices(view: SwarmView, kind: FileKind, id: string): readonly string[] {
-  const ids = ({ Secrets = [], Configs = [] }: { Secrets?: readonly { SecretID: string }[]; Configs?: readonly { ConfigID: string }[] }): string[] =>
-    kind === "secret" ? Secrets.map(({ SecretID }) => SecretID) : Configs.map(({ ConfigID }) => ConfigID);
+  const ids = ({
+    Secrets = [],
+    Configs = [],
+  }: {
+    Secrets?: readonly { SecretID: string }[];
+    Configs?: readonly { ConfigID: string }[];
+  }): string[] =>
+    kind === "secret"
+      ? Secrets.map(({ SecretID }) => SecretID)
+      : Configs.map(({ ConfigID }) => ConfigID);
   return listRows(view.services)
     .filter(({ spec }) => ids(spec.TaskTemplate.ContainerSpec ?? {}).includes(id))
     .map(({ spec }) => spec.Name);

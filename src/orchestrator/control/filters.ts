@@ -15,26 +15,36 @@ export type Filters = ReadonlyMap<string, readonly string[]>;
  * fails with `status` (Docker returns 500 on most routes). Filters that are not in `known` are
  * rejected.
  */
-export function parseFilters({ query }: Pick<Call, "query">, known: readonly string[], status = 500): Filters {
+export function parseFilters(
+  { query }: Pick<Call, "query">,
+  known: readonly string[],
+  status = 500,
+): Filters {
   const filters = decodeFilters(query.get("filters") ?? "", status);
-  for (const name of filters.keys()) if (!known.includes(name)) throw badRequest(`Invalid filter '${name}'`);
+  for (const name of filters.keys())
+    if (!known.includes(name)) throw badRequest(`Invalid filter '${name}'`);
   return filters;
 }
 
 function decodeFilters(text: string, status: number): Filters {
   if (text === "") return new Map();
   const typeError = (what: JsonValue, type: string): SwarmApiError =>
-    new SwarmApiError(status, `json: cannot unmarshal ${getJsonTypeName(what)} into Go value of type ${type}`);
+    new SwarmApiError(
+      status,
+      `json: cannot unmarshal ${getJsonTypeName(what)} into Go value of type ${type}`,
+    );
   const value = parseFilterJson(text, status);
   if (value === null) return new Map();
   if (!isJsonObject(value)) throw typeError(value, "map[string]map[string]bool");
   const filters = new Map<string, readonly string[]>();
   for (const [name, wanted = null] of Object.entries(value)) {
     if (wanted === null) filters.set(name, []);
-    else if (isJsonArray(wanted) && wanted.every((one) => typeof one === "string")) filters.set(name, wanted);
+    else if (isJsonArray(wanted) && wanted.every((one) => typeof one === "string"))
+      filters.set(name, wanted);
     else if (!isJsonObject(wanted)) throw typeError(wanted, "map[string]bool");
     else {
-      for (const one of Object.values(wanted)) if (typeof one !== "boolean" && one !== null) throw typeError(one ?? null, "bool");
+      for (const one of Object.values(wanted))
+        if (typeof one !== "boolean" && one !== null) throw typeError(one ?? null, "bool");
       filters.set(name, Object.keys(wanted));
     }
   }
@@ -51,7 +61,13 @@ function parseFilterJson(text: string, status: number): JsonValue {
 }
 
 function getJsonTypeName(value: JsonValue): string {
-  return Array.isArray(value) ? "array" : typeof value === "boolean" ? "bool" : typeof value === "bigint" ? "number" : typeof value;
+  return Array.isArray(value)
+    ? "array"
+    : typeof value === "boolean"
+      ? "bool"
+      : typeof value === "bigint"
+        ? "number"
+        : typeof value;
 }
 
 const wanted = (filters: Filters, name: string): readonly string[] => filters.get(name) ?? [];
@@ -73,6 +89,9 @@ export function matchesPrefixFilter(filters: Filters, name: string, value: strin
 export function hasLabels(filters: Filters, name: string, labels: Labels): boolean {
   return wanted(filters, name).every((one) => {
     const [key = "", ...value] = one.split("=");
-    return Object.hasOwn(labels, key) && (value.length === 0 || value.join("=") === "" || labels[key] === value.join("="));
+    return (
+      Object.hasOwn(labels, key) &&
+      (value.length === 0 || value.join("=") === "" || labels[key] === value.join("="))
+    );
   });
 }

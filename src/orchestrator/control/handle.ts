@@ -70,7 +70,10 @@ export const HANDLERS: Readonly<Record<string, Handler>> = {
  * write requests serialized. API errors are returned as responses; errors that prevent the leader
  * from writing (`not-leader`, `unavailable`) are thrown.
  */
-export function createSwarmRequestHandler(context: OrchestratorContext, ports: NodePorts = ALL_OPEN): OrchestratorService["request"] {
+export function createSwarmRequestHandler(
+  context: OrchestratorContext,
+  ports: NodePorts = ALL_OPEN,
+): OrchestratorService["request"] {
   const shared = { context, ports, taskCounts: new TaskCounts() };
   return async (request, checkHost) => {
     try {
@@ -82,7 +85,10 @@ export function createSwarmRequestHandler(context: OrchestratorContext, ports: N
   };
 }
 
-async function handleWithRetry(shared: Pick<Call, "context" | "ports" | "taskCounts" | "checkHost">, request: EngineRequest): Promise<EngineResponse> {
+async function handleWithRetry(
+  shared: Pick<Call, "context" | "ports" | "taskCounts" | "checkHost">,
+  request: EngineRequest,
+): Promise<EngineResponse> {
   const { handler, id } = findHandler(request);
   const query = new URLSearchParams(request.query);
   for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
@@ -95,7 +101,10 @@ async function handleWithRetry(shared: Pick<Call, "context" | "ports" | "taskCou
   throw outOfSequence();
 }
 
-function findHandler({ method, path }: EngineRequest): { readonly handler: Handler; readonly id: string } {
+function findHandler({ method, path }: EngineRequest): {
+  readonly handler: Handler;
+  readonly id: string;
+} {
   const exact = HANDLERS[`${method} ${path}`];
   if (exact !== undefined) return { handler: exact, id: "" };
   const [, table = "", id = "", ...rest] = path.split("/");

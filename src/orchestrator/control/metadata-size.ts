@@ -15,5 +15,8 @@ export function checkMetadataSize(view: SwarmView, change: SwarmChange): void {
   const stored = change.table === "clusters" ? view.cluster : view[change.table].get(id);
   if (deepEqual(stored?.spec, spec)) return;
   const size = Buffer.byteLength(writeJson({ ...spec, Data: "" } as never));
-  if (size > MAX_SPEC_BYTES) throw badRequest(`labels and options take ${size} bytes, but at most ${MAX_SPEC_BYTES} are allowed`);
+  if (size > MAX_SPEC_BYTES)
+    throw badRequest(
+      `labels and options take ${size} bytes, but at most ${MAX_SPEC_BYTES} are allowed`,
+    );
 }

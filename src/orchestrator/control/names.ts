@@ -19,7 +19,9 @@ export function checkDnsName(name: string): void {
 export function checkFileName(name: string): void {
   if (name === "") throw invalid("name must be provided");
   if (name.length > MAX_FILE || !FILE.test(name)) {
-    throw invalid(`invalid name, only ${MAX_FILE} [a-zA-Z0-9-_.] characters allowed, and the start and end character must be [a-zA-Z0-9]`);
+    throw invalid(
+      `invalid name, only ${MAX_FILE} [a-zA-Z0-9-_.] characters allowed, and the start and end character must be [a-zA-Z0-9]`,
+    );
   }
 }
 

@@ -1,8 +1,19 @@
-import { listMissingCapabilities, type NodeRow, type NodeSpec, type SwarmChange } from "../../model/index.ts";
+import {
+  listMissingCapabilities,
+  type NodeRow,
+  type NodeSpec,
+  type SwarmChange,
+} from "../../model/index.ts";
 import { hasLeft, withoutTimes } from "../plan/index.ts";
 import { type Call, decodeRequestBody, EMPTY, type Handler, respond, write } from "./call.ts";
 import { badRequest, internalError, outOfSequence, rpcError } from "./errors.ts";
-import { type Filters, hasLabels, matchesFilter, matchesPrefixFilter, parseFilters } from "./filters.ts";
+import {
+  type Filters,
+  hasLabels,
+  matchesFilter,
+  matchesPrefixFilter,
+  parseFilters,
+} from "./filters.ts";
 import { getManagers, nodeJson } from "./json/node.ts";
 import { MAX_REMOVED_AGENTS } from "./limits.ts";
 import { respondWithList } from "./list.ts";
@@ -30,8 +41,12 @@ export const listNodes: Handler = async (call) => {
       matchesFilter(filters, "membership", "accepted"),
   );
   const nodeContext = { tls: await getTlsInfo(call), managers: getManagers(call.context) };
-  if (!parseLenientFlag(call, "capabilities")) return respondWithList(call, nodes, (node) => nodeJson(node, nodeContext));
-  return respondWithList(call, nodes, (node) => ({ ...nodeJson(node, nodeContext), MissingCapabilities: missingCapabilitiesJson(node) }));
+  if (!parseLenientFlag(call, "capabilities"))
+    return respondWithList(call, nodes, (node) => nodeJson(node, nodeContext));
+  return respondWithList(call, nodes, (node) => ({
+    ...nodeJson(node, nodeContext),
+    MissingCapabilities: missingCapabilitiesJson(node),
+  }));
 };
 
 function missingCapabilitiesJson(node: NodeRow): readonly object[] {
@@ -43,33 +58,59 @@ async function getTlsInfo({ view: { cluster } }: Call): Promise<Readonly<Record<
 }
 
 /** Returns a filter's values in lower case. Rejects unknown values and ignores empty ones. */
-function parseEnumFilter(filters: Filters, name: string, known: readonly string[]): readonly string[] {
+function parseEnumFilter(
+  filters: Filters,
+  name: string,
+  known: readonly string[],
+): readonly string[] {
   return (filters.get(name) ?? []).flatMap((text) => {
     const word = text.toLowerCase();
-    if (word !== "" && !known.includes(word)) throw internalError(`Invalid ${name} filter: '${text}'`);
+    if (word !== "" && !known.includes(word))
+      throw internalError(`Invalid ${name} filter: '${text}'`);
     return word === "" ? [] : [word];
   });
 }
 
 /** `GET /nodes/{id}` */
 export const inspectNode: Handler = async (call) =>
-  respond(200, nodeJson(findNode(call.view, call.id), { tls: await getTlsInfo(call), managers: getManagers(call.context) }));
+  respond(
+    200,
+    nodeJson(findNode(call.view, call.id), {
+      tls: await getTlsInfo(call),
+      managers: getManagers(call.context),
+    }),
+  );
 
 /** `POST /nodes/{id}/update` */
 export const updateNode: Handler = async (call) => {
   const input = decodeRequestBody(call, nodeSpec);
   const version = parseVersionParam(call, "node");
-  const spec: NodeSpec = { ...input, Role: parseEnum(ROLES, input.Role, "Role"), Availability: parseEnum(AVAILABILITIES, input.Availability, "Availability") };
+  const spec: NodeSpec = {
+    ...input,
+    Role: parseEnum(ROLES, input.Role, "Role"),
+    Availability: parseEnum(AVAILABILITIES, input.Availability, "Availability"),
+  };
   const node = findNode(call.view, call.id);
   if (node.spec.Role === "manager" && spec.Role === "worker") checkDemotion(call, node);
-  if (version <= (node.changedOn ?? 0) || version < node.createIndex || version > node.modifyIndex) throw outOfSequence();
-  await write(call, { table: "nodes", seen: node.modifyIndex, put: { ...withoutTimes(node), spec, changedOn: node.modifyIndex } });
-  // A running manager leaves Raft by itself. One that is down would count towards the quorum forever.
-  if (node.spec.Role === "manager" && spec.Role === "worker" && node.status.state === "down") await call.context.removeServer(node.agentId);
+  if (version <= (node.changedOn ?? 0) || version < node.createIndex || version > node.modifyIndex)
+    throw outOfSequence();
+  await write(call, {
+    table: "nodes",
+    seen: node.modifyIndex,
+    put: { ...withoutTimes(node), spec, changedOn: node.modifyIndex },
+  });
+  // A running manager leaves Raft by itself. One that is down would count towards the quorum
+  // forever.
+  if (node.spec.Role === "manager" && spec.Role === "worker" && node.status.state === "down")
+    await call.context.removeServer(node.agentId);
   return EMPTY;
 };
 
-function parseEnum<W extends string>(words: readonly W[], input: string | undefined, what: string): W {
+function parseEnum<W extends string>(
+  words: readonly W[],
+  input: string | undefined,
+  what: string,
+): W {
   const word = words.find((known) => known === input?.toLowerCase());
   if (word === undefined) throw badRequest(`invalid ${what}: ${JSON.stringify(input ?? "")}`);
   return word;
@@ -78,11 +119,15 @@ function parseEnum<W extends string>(words: readonly W[], input: string | undefi
 /** Rejects a demotion that would remove the last manager or lose the Raft quorum. */
 function checkDemotion({ context, view }: Call, node: NodeRow): void {
   const managers = listRows(view.nodes).filter(({ spec }) => spec.Role === "manager");
-  if (managers.length <= 1) throw rpcError("FailedPrecondition", "attempting to demote the last manager of the swarm");
+  if (managers.length <= 1)
+    throw rpcError("FailedPrecondition", "attempting to demote the last manager of the swarm");
   const voters = context.members().filter(({ voter }) => voter);
   const others = voters.filter(({ id, status }) => id !== node.agentId && status === "alive");
   if (others.length < Math.floor((voters.length - 1) / 2) + 1) {
-    throw rpcError("FailedPrecondition", "can't remove member from the raft: this would result in a loss of quorum");
+    throw rpcError(
+      "FailedPrecondition",
+      "can't remove member from the raft: this would result in a loss of quorum",
+    );
   }
 }
 
@@ -98,7 +143,11 @@ export const removeNode: Handler = async (call) => {
   }
   if (!parseLenientFlag(call, "force") && node.status.state === "ready")
     throw rpcError("FailedPrecondition", `node ${node.id} is not down and can't be removed`);
-  await write(call, { table: "nodes", seen: node.modifyIndex, delete: node.id }, ...banAgent(call, node));
+  await write(
+    call,
+    { table: "nodes", seen: node.modifyIndex, delete: node.id },
+    ...banAgent(call, node),
+  );
   await context.removeServer(node.agentId);
   return EMPTY;
 };
@@ -111,6 +160,15 @@ function banAgent({ context, view: { cluster } }: Call, node: NodeRow): readonly
   // A node that left may have kept its certificate, so a restricted swarm bans it too.
   if (cluster === undefined || (hasLeft(node) && cluster.restricted !== true)) return [];
   const others = Object.entries(cluster.removedAgents ?? {}).sort(([, a], [, b]) => b - a);
-  const removedAgents = Object.fromEntries([[node.agentId, context.platform.clock.wall()], ...others.slice(0, MAX_REMOVED_AGENTS - 1)]);
-  return [{ table: "clusters", seen: cluster.modifyIndex, put: { ...withoutTimes(cluster), removedAgents } }];
+  const removedAgents = Object.fromEntries([
+    [node.agentId, context.platform.clock.wall()],
+    ...others.slice(0, MAX_REMOVED_AGENTS - 1),
+  ]);
+  return [
+    {
+      table: "clusters",
+      seen: cluster.modifyIndex,
+      put: { ...withoutTimes(cluster), removedAgents },
+    },
+  ];
 }

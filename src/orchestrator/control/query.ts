@@ -22,7 +22,10 @@ export function parseLenientFlag({ query }: Call, name: string): boolean {
 export function parseStrictFlag({ query }: Call, name: string): boolean {
   const text = query.get(name) ?? "";
   const value = text === "" ? false : parseBool(text);
-  if (value === undefined) throw badRequest(`invalid value for ${name}: ${text}: strconv.ParseBool: parsing ${goQuote(text)}: invalid syntax`);
+  if (value === undefined)
+    throw badRequest(
+      `invalid value for ${name}: ${text}: strconv.ParseBool: parsing ${goQuote(text)}: invalid syntax`,
+    );
   return value;
 }
 
@@ -32,7 +35,14 @@ export function parseStrictFlag({ query }: Call, name: string): boolean {
  */
 export function parseVersionParam({ query }: Call, what: string): number {
   const text = query.get("version") ?? "";
-  const problem = /^\d+$/.test(text) ? (BigInt(text.slice(0, 21)) >= 2n ** 64n ? "value out of range" : undefined) : "invalid syntax";
-  if (problem !== undefined) throw badRequest(`invalid ${what} version '${text}': strconv.ParseUint: parsing ${goQuote(text)}: ${problem}`);
+  const problem = /^\d+$/.test(text)
+    ? BigInt(text.slice(0, 21)) >= 2n ** 64n
+      ? "value out of range"
+      : undefined
+    : "invalid syntax";
+  if (problem !== undefined)
+    throw badRequest(
+      `invalid ${what} version '${text}': strconv.ParseUint: parsing ${goQuote(text)}: ${problem}`,
+    );
   return Number(text);
 }

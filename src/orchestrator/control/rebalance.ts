@@ -8,7 +8,8 @@ import { findService, listRows } from "./references.ts";
  * Handles `GET /swarm/rebalance`: lists the tasks that would move to balance the nodes. The
  * repeatable `service` parameter selects services; the default is all.
  */
-export const previewRebalance: Handler = async (call) => respond(200, await buildRebalancePlan(call, selectServices(call)));
+export const previewRebalance: Handler = async (call) =>
+  respond(200, await buildRebalancePlan(call, selectServices(call)));
 
 /**
  * Handles `POST /swarm/rebalance`: starts moving tasks, one per service at a time, and returns the
@@ -21,14 +22,23 @@ export const rebalance: Handler = async (call) => {
   const rebalanceAt = call.context.platform.clock.wall();
   const changes = services
     .filter(({ spec }) => names.has(spec.Name))
-    .map((row) => ({ table: "services", seen: row.modifyIndex, put: { ...withoutTimes(row), rebalanceAt } }) as const);
+    .map(
+      (row) =>
+        ({
+          table: "services",
+          seen: row.modifyIndex,
+          put: { ...withoutTimes(row), rebalanceAt },
+        }) as const,
+    );
   if (changes.length > 0) await write(call, ...changes);
   return respond(200, plan);
 };
 
 function selectServices({ view, query }: Call): readonly ServiceRow[] {
   const names = query.getAll("service");
-  return names.length === 0 ? listRows(view.services) : [...new Set(names.map((name) => findService(view, name)))];
+  return names.length === 0
+    ? listRows(view.services)
+    : [...new Set(names.map((name) => findService(view, name)))];
 }
 
 function buildRebalancePlan({ view, context }: Call, services: readonly ServiceRow[]) {

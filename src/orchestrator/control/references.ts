@@ -7,14 +7,20 @@ import { badRequest, notFound } from "./errors.ts";
  * Resolves a reference by full ID, then full name, then ID prefix. Throws if there is no match or
  * more than one.
  */
-export function resolveReference<R extends { readonly id: string }>(what: string, rows: FrozenTree<R>, text: string, named: (name: string) => readonly R[]): R {
+export function resolveReference<R extends { readonly id: string }>(
+  what: string,
+  rows: FrozenTree<R>,
+  text: string,
+  named: (name: string) => readonly R[],
+): R {
   const row = rows.get(text);
   if (row !== undefined) return row;
   const byName = named(text);
   const found = byName.length > 0 ? byName : findByIdPrefix(rows, text);
   const [first] = found;
   if (first === undefined) throw notFound(`${what} ${text} not found`);
-  if (found.length > 1) throw badRequest(`${what} ${text} is ambiguous (${found.length} matches found)`);
+  if (found.length > 1)
+    throw badRequest(`${what} ${text} is ambiguous (${found.length} matches found)`);
   return first;
 }
 
@@ -36,7 +42,9 @@ export function findService(view: SwarmView, text: string): ServiceRow {
 }
 
 export function findNode(view: SwarmView, text: string): NodeRow {
-  return resolveReference("node", view.nodes, text, (name) => listRows(view.nodes).filter((node) => getNodeHostname(node) === name));
+  return resolveReference("node", view.nodes, text, (name) =>
+    listRows(view.nodes).filter((node) => getNodeHostname(node) === name),
+  );
 }
 
 export function findTask(view: SwarmView, text: string): TaskRow {
@@ -72,6 +80,7 @@ export function findNetwork(view: SwarmView, text: string): NetworkRow | undefin
   const exact = view.networks.get(text) ?? view.networks.get(view.idOf("networks", text) ?? "");
   if (exact !== undefined && (exact.id === text || exact.spec.Name === text)) return exact;
   const found = findByIdPrefix(view.networks, text);
-  if (found.length > 1) throw badRequest(`network ${text} is ambiguous (${found.length} matches found)`);
+  if (found.length > 1)
+    throw badRequest(`network ${text} is ambiguous (${found.length} matches found)`);
   return found[0];
 }

@@ -12,7 +12,13 @@ export const DEFAULT_SPEC: SwarmSpec = {
   Name: "default",
   Labels: {},
   Orchestration: { TaskHistoryRetentionLimit: 5 },
-  Raft: { SnapshotInterval: 10_000, KeepOldSnapshots: 0, LogEntriesForSlowFollowers: 500, ElectionTick: 10, HeartbeatTick: 1 },
+  Raft: {
+    SnapshotInterval: 10_000,
+    KeepOldSnapshots: 0,
+    LogEntriesForSlowFollowers: 500,
+    ElectionTick: 10,
+    HeartbeatTick: 1,
+  },
   Dispatcher: { HeartbeatPeriod: 5_000_000_000 },
   CAConfig: { NodeCertExpiry: 7_776_000_000_000_000 },
   TaskDefaults: {},
@@ -26,7 +32,8 @@ const MIN_EXPIRY_NS = 3_600_000_000_000;
  * not to their previous value. Errors match Docker's and SwarmKit's.
  */
 export function completeSpec(input: SwarmSpecInput): SwarmSpec {
-  if ((input.Name ?? "") !== "" && input.Name !== "default") throw badRequest('swarm spec must be named "default"');
+  if ((input.Name ?? "") !== "" && input.Name !== "default")
+    throw badRequest('swarm spec must be named "default"');
   const { Orchestration, Raft, Dispatcher, CAConfig } = DEFAULT_SPEC;
   const spec: SwarmSpec = {
     Name: "default",
@@ -35,14 +42,19 @@ export function completeSpec(input: SwarmSpecInput): SwarmSpec {
     Raft: {
       SnapshotInterval: input.Raft.SnapshotInterval || (Raft.SnapshotInterval ?? 0),
       KeepOldSnapshots: input.Raft.KeepOldSnapshots ?? 0,
-      LogEntriesForSlowFollowers: input.Raft.LogEntriesForSlowFollowers || (Raft.LogEntriesForSlowFollowers ?? 0),
+      LogEntriesForSlowFollowers:
+        input.Raft.LogEntriesForSlowFollowers || (Raft.LogEntriesForSlowFollowers ?? 0),
       ElectionTick: input.Raft.ElectionTick || Raft.ElectionTick,
       HeartbeatTick: input.Raft.HeartbeatTick || Raft.HeartbeatTick,
     },
-    Dispatcher: { HeartbeatPeriod: input.Dispatcher.HeartbeatPeriod || (Dispatcher.HeartbeatPeriod ?? 0) },
+    Dispatcher: {
+      HeartbeatPeriod: input.Dispatcher.HeartbeatPeriod || (Dispatcher.HeartbeatPeriod ?? 0),
+    },
     CAConfig: {
       NodeCertExpiry: input.CAConfig.NodeCertExpiry || (CAConfig.NodeCertExpiry ?? 0),
-      ...(input.CAConfig.ForceRotate === undefined ? {} : { ForceRotate: input.CAConfig.ForceRotate }),
+      ...(input.CAConfig.ForceRotate === undefined
+        ? {}
+        : { ForceRotate: input.CAConfig.ForceRotate }),
     },
     TaskDefaults: input.TaskDefaults,
     EncryptionConfig: input.EncryptionConfig,
@@ -51,14 +63,27 @@ export function completeSpec(input: SwarmSpecInput): SwarmSpec {
   return spec;
 }
 
-function validateSpec({ CAConfig, Dispatcher, Labels }: SwarmSpec, { CAConfig: asked }: SwarmSpecInput): void {
-  if ((CAConfig.NodeCertExpiry ?? 0) < MIN_EXPIRY_NS) throw invalid("minimum certificate expiry time is: 1h0m0s");
-  if ((Dispatcher.HeartbeatPeriod ?? 0) < 0) throw invalid("heartbeat time period cannot be a negative duration");
+function validateSpec(
+  { CAConfig, Dispatcher, Labels }: SwarmSpec,
+  { CAConfig: asked }: SwarmSpecInput,
+): void {
+  if ((CAConfig.NodeCertExpiry ?? 0) < MIN_EXPIRY_NS)
+    throw invalid("minimum certificate expiry time is: 1h0m0s");
+  if ((Dispatcher.HeartbeatPeriod ?? 0) < 0)
+    throw invalid("heartbeat time period cannot be a negative duration");
   const grace = Labels[RESTART_GRACE_LABEL];
   const problem = grace === undefined ? "" : checkDuration(grace.trim());
-  if (problem !== "") throw badRequest(`invalid value "${grace}" of label ${RESTART_GRACE_LABEL}: ${problem}`);
+  if (problem !== "")
+    throw badRequest(`invalid value "${grace}" of label ${RESTART_GRACE_LABEL}: ${problem}`);
   const { ExternalCAs = [], SigningCACert = "", SigningCAKey = "" } = asked;
-  if (ExternalCAs.length > 0) throw rpcError("Unimplemented", "certificates of nodes are issued by the swarm itself: an external CA cannot be used");
+  if (ExternalCAs.length > 0)
+    throw rpcError(
+      "Unimplemented",
+      "certificates of nodes are issued by the swarm itself: an external CA cannot be used",
+    );
   if (SigningCACert !== "" || SigningCAKey !== "")
-    throw rpcError("Unimplemented", "the swarm makes its root CA itself: rotate it without a certificate of your own");
+    throw rpcError(
+      "Unimplemented",
+      "the swarm makes its root CA itself: rotate it without a certificate of your own",
+    );
 }

@@ -1,6 +1,11 @@
 import { createCa, crossSign, formatJoinToken, parseCaInfo } from "../../lib/pki/index.ts";
 import { isJsonObject, type JsonValue } from "../../lib/util/json.ts";
-import { type CaRotationState, getAgentCa, type ClusterRow, newSwarmId } from "../../model/index.ts";
+import {
+  type CaRotationState,
+  type ClusterRow,
+  getAgentCa,
+  newSwarmId,
+} from "../../model/index.ts";
 import type { SwarmView } from "../../server/state/index.ts";
 import { type Call, decodeRequestBody, EMPTY, type Handler, respond, write } from "./call.ts";
 import { badRequest, internalError, outOfSequence } from "./errors.ts";
@@ -17,7 +22,9 @@ const UNLOCK_KEY_BYTES = 32;
 export const inspectSwarm: Handler = async ({ view }) => {
   const cluster = requireCluster(view);
   const { authority, joinSecrets } = cluster;
-  const [Worker, Manager] = [joinSecrets.worker, joinSecrets.manager].map((secret) => formatJoinToken(authority.certificate, secret));
+  const [Worker, Manager] = [joinSecrets.worker, joinSecrets.manager].map((secret) =>
+    formatJoinToken(authority.certificate, secret),
+  );
   return respond(200, { ...(await clusterJson(cluster)), JoinTokens: { Worker, Manager } });
 };
 
@@ -29,7 +36,12 @@ export const clusterInfo: Handler = async ({ context, view }) => {
   const { byAgent } = getManagers(context);
   const managers = nodes.filter(({ agentId }) => byAgent.has(agentId)).length;
   const warnings = managers === 2 ? { Warnings: [TWO_MANAGERS] } : {};
-  return respond(200, { Nodes: nodes.length, Managers: managers, Cluster: await clusterJson(requireCluster(view)), ...warnings });
+  return respond(200, {
+    Nodes: nodes.length,
+    Managers: managers,
+    Cluster: await clusterJson(requireCluster(view)),
+    ...warnings,
+  });
 };
 
 const TWO_MANAGERS = `WARNING: Running Swarm in a two-manager configuration. This configuration provides
@@ -41,9 +53,21 @@ const TWO_MANAGERS = `WARNING: Running Swarm in a two-manager configuration. Thi
 export const updateSwarm: Handler = async (call) => {
   const input = decodeRequestBody(call, swarmSpec);
   const version = parseVersionParam(call, "swarm");
-  const [newWorker, newManager, newKey] = ["rotateWorkerToken", "rotateManagerToken", "rotateManagerUnlockKey"].map((name) => parseFlag(call, name));
+  const [newWorker, newManager, newKey] = [
+    "rotateWorkerToken",
+    "rotateManagerToken",
+    "rotateManagerUnlockKey",
+  ].map((name) => parseFlag(call, name));
   const current = requireCluster(call.view);
-  const { spec: before, modifyIndex, createIndex: _, createdAt: _c, updatedAt: _u, agentAuthority, ...cluster } = current;
+  const {
+    spec: before,
+    modifyIndex,
+    createIndex: _,
+    createdAt: _c,
+    updatedAt: _u,
+    agentAuthority,
+    ...cluster
+  } = current;
   const spec = completeSpec(input);
   if (version !== modifyIndex) throw outOfSequence();
   const { random, clock } = call.context.platform;
@@ -53,7 +77,11 @@ export const updateSwarm: Handler = async (call) => {
   const put = {
     ...cluster,
     spec,
-    ...(rotates ? await rotateCa(current, clock.wall()) : agentAuthority === undefined ? {} : { agentAuthority }),
+    ...(rotates
+      ? await rotateCa(current, clock.wall())
+      : agentAuthority === undefined
+        ? {}
+        : { agentAuthority }),
     joinSecrets: {
       worker: newWorker === true ? newSwarmId(random) : cluster.joinSecrets.worker,
       manager: newManager === true ? newSwarmId(random) : cluster.joinSecrets.manager,
@@ -68,9 +96,14 @@ export const updateSwarm: Handler = async (call) => {
 function newUnlockKey({ request, context }: Call): string {
   const body = request.body as JsonValue | undefined;
   const proposed = isJsonObject(body) ? body["NewUnlockKey"] : undefined;
-  if (proposed === undefined) return Buffer.from(context.platform.random.bytes(UNLOCK_KEY_BYTES)).toString("base64");
-  const encoded = typeof proposed === "string" ? /^SWMKEY-1-([A-Za-z0-9+/]{43})$/.exec(proposed)?.[1] : undefined;
-  if (encoded === undefined) throw badRequest("invalid NewUnlockKey: expected SWMKEY-1- followed by 32 bytes in unpadded base64");
+  if (proposed === undefined)
+    return Buffer.from(context.platform.random.bytes(UNLOCK_KEY_BYTES)).toString("base64");
+  const encoded =
+    typeof proposed === "string" ? /^SWMKEY-1-([A-Za-z0-9+/]{43})$/.exec(proposed)?.[1] : undefined;
+  if (encoded === undefined)
+    throw badRequest(
+      "invalid NewUnlockKey: expected SWMKEY-1- followed by 32 bytes in unpadded base64",
+    );
   return Buffer.from(encoded, "base64").toString("base64");
 }
 
@@ -78,13 +111,21 @@ function newUnlockKey({ request, context }: Call): string {
  * Creates a new CA, cross-signed by the old one so that agents trust it before they learn of the
  * rotation.
  */
-async function rotateCa(cluster: ClusterRow, now: number): Promise<Pick<ClusterRow, "authority"> & { readonly rotation: CaRotationState }> {
+async function rotateCa(
+  cluster: ClusterRow,
+  now: number,
+): Promise<Pick<ClusterRow, "authority"> & { readonly rotation: CaRotationState }> {
   if (cluster.rotation !== undefined)
-    throw internalError("rpc error: code = FailedPrecondition desc = A CA rotation is in progress: wait until all nodes are back, or remove the lost nodes");
+    throw internalError(
+      "rpc error: code = FailedPrecondition desc = A CA rotation is in progress: wait until all nodes are back, or remove the lost nodes",
+    );
   const before = getAgentCa(cluster);
   // TLS looks up CAs by subject name, so each CA needs a distinct name.
   const authority = await createCa(`swarm-ca ${now}`, now);
-  return { authority, rotation: { former: before.certificate, crossSigned: await crossSign(before, authority, now) } };
+  return {
+    authority,
+    rotation: { former: before.certificate, crossSigned: await crossSign(before, authority, now) },
+  };
 }
 
 /** `GET /swarm/unlockkey` */
@@ -101,7 +142,10 @@ function parseFlag({ query }: Call, name: string): boolean {
 }
 
 export function requireCluster({ cluster }: SwarmView): ClusterRow {
-  if (cluster === undefined) throw internalError("rpc error: code = Unknown desc = The swarm is still initializing. Try again in a moment.");
+  if (cluster === undefined)
+    throw internalError(
+      "rpc error: code = Unknown desc = The swarm is still initializing. Try again in a moment.",
+    );
   return cluster;
 }
 

@@ -3,12 +3,27 @@ import type { SwarmView } from "../../server/state/index.ts";
 import { haveSameWorkload } from "../plan/index.ts";
 import { type Handler, respond } from "./call.ts";
 import { internalError } from "./errors.ts";
-import { type Filters, hasLabels, matchesFilter, matchesPrefixFilter, parseFilters } from "./filters.ts";
+import {
+  type Filters,
+  hasLabels,
+  matchesFilter,
+  matchesPrefixFilter,
+  parseFilters,
+} from "./filters.ts";
 import { taskJson } from "./json/task.ts";
 import { respondWithList } from "./list.ts";
 import { findNode, findService, findTask, listRows, taskName } from "./references.ts";
 
-const FILTERS = ["name", "id", "label", "service", "node", "desired-state", "runtime", "_up-to-date"];
+const FILTERS = [
+  "name",
+  "id",
+  "label",
+  "service",
+  "node",
+  "desired-state",
+  "runtime",
+  "_up-to-date",
+];
 
 /** `GET /tasks` */
 export const listTasks: Handler = (call) => {
@@ -26,22 +41,35 @@ export const listTasks: Handler = (call) => {
       "node",
       (rawFilters.get("node") ?? []).map((text) => findNode(view, text).id),
     );
-  const states = (rawFilters.get("desired-state") ?? []).map((state) => state.toLowerCase()).filter((state) => state !== "");
-  const invalidIndex = states.findIndex((state) => !(TASK_STATES as readonly string[]).includes(state));
-  if (invalidIndex !== -1) throw internalError(`Invalid desired-state filter: '${rawFilters.get("desired-state")?.[invalidIndex]}'`);
+  const states = (rawFilters.get("desired-state") ?? [])
+    .map((state) => state.toLowerCase())
+    .filter((state) => state !== "");
+  const invalidIndex = states.findIndex(
+    (state) => !(TASK_STATES as readonly string[]).includes(state),
+  );
+  if (invalidIndex !== -1)
+    throw internalError(
+      `Invalid desired-state filter: '${rawFilters.get("desired-state")?.[invalidIndex]}'`,
+    );
   filters.set("desired-state", states);
-  return respondWithList(call, listCandidates(view, filters), (task) => (matchesFilters(view, filters, task) ? taskJson(view, task) : undefined));
+  return respondWithList(call, listCandidates(view, filters), (task) =>
+    matchesFilters(view, filters, task) ? taskJson(view, task) : undefined,
+  );
 };
 
 /** `GET /tasks/{id}` */
-export const inspectTask: Handler = ({ view, id }) => respond(200, taskJson(view, findTask(view, id)));
+export const inspectTask: Handler = ({ view, id }) =>
+  respond(200, taskJson(view, findTask(view, id)));
 
 /** Returns the candidate tasks, using the service or node index to avoid a full scan. */
 function listCandidates(view: SwarmView, filters: Filters): readonly TaskRow[] {
   const services = filters.get("service") ?? [];
   const nodes = filters.get("node") ?? [];
-  if (services.length > 0) return [...new Set(services)].flatMap((id) => view.tasksOfService(id)).sort(byId);
-  return nodes.length > 0 ? [...new Set(nodes)].flatMap((id) => view.tasksOfNode(id)).sort(byId) : listRows(view.tasks);
+  if (services.length > 0)
+    return [...new Set(services)].flatMap((id) => view.tasksOfService(id)).sort(byId);
+  return nodes.length > 0
+    ? [...new Set(nodes)].flatMap((id) => view.tasksOfNode(id)).sort(byId)
+    : listRows(view.tasks);
 }
 
 function byId(a: TaskRow, b: TaskRow): number {
@@ -58,7 +86,8 @@ function matchesFilters(view: SwarmView, filters: Filters, task: TaskRow): boole
     matchesFilter(filters, "node", task.nodeId) &&
     matchesFilter(filters, "desired-state", task.desiredState) &&
     matchesFilter(filters, "runtime", "container") &&
-    (!filters.has("_up-to-date") || matchesFilter(filters, "_up-to-date", String(isUpToDate(view, task))))
+    (!filters.has("_up-to-date") ||
+      matchesFilter(filters, "_up-to-date", String(isUpToDate(view, task))))
   );
 }
 
@@ -69,5 +98,7 @@ function matchesFilters(view: SwarmView, filters: Filters, task: TaskRow): boole
 function isUpToDate(view: SwarmView, task: TaskRow): boolean {
   const service = view.services.get(task.serviceId);
   if (service === undefined || service.specIndex === task.specIndex) return service !== undefined;
-  return task.jobIteration === undefined ? haveSameWorkload(task.spec, service.spec.TaskTemplate) : task.jobIteration === service.job?.iteration;
+  return task.jobIteration === undefined
+    ? haveSameWorkload(task.spec, service.spec.TaskTemplate)
+    : task.jobIteration === service.job?.iteration;
 }

@@ -18,7 +18,8 @@ const FINDERS: readonly ((view: SwarmView, name: string) => Subject)[] = [
 function findNewestInSlot(view: SwarmView, name: string): TaskRow | undefined {
   const [, service = "", slot = ""] = /^(.+)\.(\d+)$/.exec(name) ?? [];
   const id = service === "" ? undefined : view.idOf("services", service);
-  const tasks = id === undefined ? [] : view.tasksOfService(id).filter((task) => task.slot === Number(slot));
+  const tasks =
+    id === undefined ? [] : view.tasksOfService(id).filter((task) => task.slot === Number(slot));
   return tasks.sort((a, b) => b.createIndex - a.createIndex)[0];
 }
 
@@ -31,7 +32,9 @@ export const explainWhy: Handler = async (call) => {
   const slices = new TimeSlicer(call.context.platform.clock);
   if (call.query.has("port")) return respond(200, await slices.drive(explainRequestedPort(call)));
   const subject = resolveSubject(call);
-  const explained = await slices.drive(explain(call.view, subject, call.context.platform.clock.wall()));
+  const explained = await slices.drive(
+    explain(call.view, subject, call.context.platform.clock.wall()),
+  );
   if (subject.kind !== "service") return respond(200, explained);
   const more = [...describeNextRun(call, subject.row), ...describeClosedPorts(call, subject.row)];
   return respond(200, { ...explained, summary: [explained.summary, ...more].join("; ") });
@@ -41,7 +44,11 @@ function describeNextRun({ context }: Call, service: ServiceRow): readonly strin
   const schedule = getJobSchedule(service);
   if (!schedule.scheduled || service.job === undefined) return [];
   const next = getNextRunTime(schedule, context.platform.clock.wall());
-  return [next === undefined ? "its schedule has no future runs" : `the next run begins at ${goJsonTime(next)}`];
+  return [
+    next === undefined
+      ? "its schedule has no future runs"
+      : `the next run begins at ${goJsonTime(next)}`,
+  ];
 }
 
 /**
@@ -52,21 +59,37 @@ function describeClosedPorts({ view, ports }: Call, { endpoint }: ServiceRow): r
   const nodes = listRows(view.nodes);
   return endpoint.ports.flatMap(({ PublishedPort, Protocol = "tcp", PublishMode }) => {
     if (PublishMode === "host") return [];
-    const closed = nodes.map((node) => ({ node, fault: ports.portFault(node.id, `${PublishedPort}/${Protocol}`) })).filter(({ fault }) => fault !== "");
+    const closed = nodes
+      .map((node) => ({ node, fault: ports.portFault(node.id, `${PublishedPort}/${Protocol}`) }))
+      .filter(({ fault }) => fault !== "");
     const [first] = closed;
     if (first === undefined) return [];
-    const where = closed.length === 1 ? getNodeHostname(first.node) : `${closed.length} nodes, such as ${getNodeHostname(first.node)}`;
+    const where =
+      closed.length === 1
+        ? getNodeHostname(first.node)
+        : `${closed.length} nodes, such as ${getNodeHostname(first.node)}`;
     return [`port ${PublishedPort} is closed on ${where}: ${first.fault}`];
   });
 }
 
-function explainRequestedPort({ query, view, request, ports, context }: Call): Generator<void, Explanation> {
+function explainRequestedPort({
+  query,
+  view,
+  request,
+  ports,
+  context,
+}: Call): Generator<void, Explanation> {
   const name = query.get("name") ?? "";
   const text = query.get("port") ?? "";
   const port = Number(text);
-  if (!/^\d+$/.test(text) || port < 1 || port > 65_535) throw badRequest(`invalid port '${text}': expected a number from 1 to 65535`);
+  if (!/^\d+$/.test(text) || port < 1 || port > 65_535)
+    throw badRequest(`invalid port '${text}': expected a number from 1 to 65535`);
   const service =
-    name === "" ? listRows(view.services).find(({ endpoint }) => endpoint.ports.some((one) => one.PublishedPort === port)) : findService(view, name);
+    name === ""
+      ? listRows(view.services).find(({ endpoint }) =>
+          endpoint.ports.some((one) => one.PublishedPort === port),
+        )
+      : findService(view, name);
   if (service === undefined) throw notFound(`no service publishes port ${port}`);
   const node = view.nodes.get(request.node);
   return explainPort(view, {
@@ -86,7 +109,8 @@ function resolveSubject({ query, view }: Call): Subject {
   const name = query.get("name") ?? "";
   const kind = query.get("kind") ?? "";
   if (name === "") throw badRequest("name of a service, task or node is missing");
-  if (!["", "service", "task", "node"].includes(kind)) throw badRequest(`invalid kind '${kind}': expected service, task or node`);
+  if (!["", "service", "task", "node"].includes(kind))
+    throw badRequest(`invalid kind '${kind}': expected service, task or node`);
   const found = FINDERS.flatMap((find) => {
     try {
       return [find(view, name)];
@@ -96,6 +120,7 @@ function resolveSubject({ query, view }: Call): Subject {
     }
   }).filter((subject) => kind === "" || subject.kind === kind);
   const subject = found.find(({ row }) => !row.id.startsWith(name) || row.id === name) ?? found[0];
-  if (subject === undefined) throw notFound(`${kind === "" ? "service, task or node" : kind} ${name} not found`);
+  if (subject === undefined)
+    throw notFound(`${kind === "" ? "service, task or node" : kind} ${name} not found`);
   return subject;
 }

@@ -1,4 +1,10 @@
-import { formatSubnetAddress, containsSubnet, parseSubnet, type Subnet, getSubnetSize } from "../../lib/util/subnet.ts";
+import {
+  containsSubnet,
+  formatSubnetAddress,
+  getSubnetSize,
+  parseSubnet,
+  type Subnet,
+} from "../../lib/util/subnet.ts";
 import type { NetworkIpam } from "../../model/index.ts";
 
 /**
@@ -20,15 +26,24 @@ export class AddressPool {
     const from = Number(range.first - subnet.first);
     // Skip the network address and the IPv4 broadcast address.
     this.#from = Math.max(1, from);
-    this.#to = Math.min(from + Number(getSubnetSize(range)), subnet.version === 4 ? size - 1 : size);
+    this.#to = Math.min(
+      from + Number(getSubnetSize(range)),
+      subnet.version === 4 ? size - 1 : size,
+    );
     this.#next = this.#from;
     if (gateway !== undefined) this.#taken.add(Number(gateway.first - subnet.first));
   }
 
   /** Creates a pool, or returns `undefined` if the config has no subnet yet. */
-  static of({ Subnet = "", IPRange = "", Gateway = "" }: NetworkIpam["Config"][number]): AddressPool | undefined {
+  static of({
+    Subnet = "",
+    IPRange = "",
+    Gateway = "",
+  }: NetworkIpam["Config"][number]): AddressPool | undefined {
     const subnet = parseSubnet(Subnet);
-    return subnet === undefined ? undefined : new AddressPool(subnet, parseSubnet(IPRange) ?? subnet, parseSubnet(Gateway));
+    return subnet === undefined
+      ? undefined
+      : new AddressPool(subnet, parseSubnet(IPRange) ?? subnet, parseSubnet(Gateway));
   }
 
   /**

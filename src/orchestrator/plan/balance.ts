@@ -21,11 +21,13 @@ export function getUnmovableReason(service: ServiceRow): string | undefined {
   if (Mode.Replicated === undefined) return "it is not replicated";
   if (Labels[PLACEMENT_LABEL] === "binpack") return "it fills one node after the other on purpose";
   // A stop-first move would interrupt the only task.
-  if ((Mode.Replicated.Replicas ?? 1) < 2 && UpdateConfig?.Order !== "start-first") return "it has one task, and is not updated start-first";
+  if ((Mode.Replicated.Replicas ?? 1) < 2 && UpdateConfig?.Order !== "start-first")
+    return "it has one task, and is not updated start-first";
   if (isStateful(service)) return "its tasks keep data on their nodes";
   const isCached = getNormalizedLabel(spec, VOLUMES_LABEL) === "cache";
   const writes = (TaskTemplate.ContainerSpec?.Mounts ?? []).some(
-    ({ Type, ReadOnly }) => ((Type === "volume" && !isCached) || Type === "bind") && ReadOnly !== true,
+    ({ Type, ReadOnly }) =>
+      ((Type === "volume" && !isCached) || Type === "bind") && ReadOnly !== true,
   );
   return writes ? "its tasks keep data on their nodes" : undefined;
 }
@@ -50,10 +52,12 @@ export function findBestMove(
   for (const host of planState.nodeLoads.hosts()) {
     const here = getLoad(host);
     if (byNode.has(host.node.id) && (from === undefined || compare(here, from) > 0)) from = here;
-    if ((to === undefined || compare(here, to) < 0) && findFailingFilter(host, needs) === undefined) to = here;
+    if ((to === undefined || compare(here, to) < 0) && findFailingFilter(host, needs) === undefined)
+      to = here;
   }
   const task = byNode.get(from?.host.node.id ?? "");
-  if (from === undefined || to === undefined || task === undefined || !improves(from, to, all)) return undefined;
+  if (from === undefined || to === undefined || task === undefined || !improves(from, to, all))
+    return undefined;
   return { task, from: from.host, to: to.host };
 }
 
@@ -66,7 +70,10 @@ interface HostLoad {
   readonly all: number;
 }
 
-function createLoadCalculator({ id, spec }: ServiceRow, { nodeLoads }: PlanState): (host: Host) => HostLoad {
+function createLoadCalculator(
+  { id, spec }: ServiceRow,
+  { nodeLoads }: PlanState,
+): (host: Host) => HostLoad {
   const preferences = spec.TaskTemplate.Placement?.Preferences ?? [];
   const listBranches = ({ node }: Host): readonly string[] => {
     const values = getSpreadValues(node, preferences);
@@ -74,11 +81,16 @@ function createLoadCalculator({ id, spec }: ServiceRow, { nodeLoads }: PlanState
   };
   const counts = new Map<string, number>();
   if (preferences.length > 0) {
-    for (const host of nodeLoads.hosts()) for (const branch of listBranches(host)) counts.set(branch, (counts.get(branch) ?? 0) + host.countTasks(id));
+    for (const host of nodeLoads.hosts())
+      for (const branch of listBranches(host))
+        counts.set(branch, (counts.get(branch) ?? 0) + host.countTasks(id));
   }
   return (host) => ({
     host,
-    branches: preferences.length === 0 ? [] : listBranches(host).map((branch) => [branch, counts.get(branch) ?? 0]),
+    branches:
+      preferences.length === 0
+        ? []
+        : listBranches(host).map((branch) => [branch, counts.get(branch) ?? 0]),
     own: host.countTasks(id),
     all: host.tasks,
   });
@@ -93,7 +105,9 @@ function compare(a: HostLoad, b: HostLoad): number {
 }
 
 function improves(from: HostLoad, to: HostLoad, all: boolean): boolean {
-  const differences = from.branches.flatMap(([branch, tasks], at) => (to.branches[at]?.[0] === branch ? [] : [tasks - (to.branches[at]?.[1] ?? 0)]));
+  const differences = from.branches.flatMap(([branch, tasks], at) =>
+    to.branches[at]?.[0] === branch ? [] : [tasks - (to.branches[at]?.[1] ?? 0)],
+  );
   for (const difference of [...differences, from.own - to.own]) {
     if (difference >= 2) return true;
     // Moving a task would only create an imbalance in the other direction.

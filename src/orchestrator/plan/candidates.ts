@@ -56,8 +56,17 @@ export class Candidates {
     this.#rootPath = [this.#root];
     for (const host of hosts) {
       const path = this.#getPath(host.node);
-      if (path !== this.#rootPath) for (const branch of path) branch.tasks += host.countTasks(options.serviceId);
-      if (options.fits(host)) this.#add({ host, last: options.failures(host.node.id) || options.isSilent(host.node), score: 0, tieBreak: 0, path, heapAt: -1 });
+      if (path !== this.#rootPath)
+        for (const branch of path) branch.tasks += host.countTasks(options.serviceId);
+      if (options.fits(host))
+        this.#add({
+          host,
+          last: options.failures(host.node.id) || options.isSilent(host.node),
+          score: 0,
+          tieBreak: 0,
+          path,
+          heapAt: -1,
+        });
     }
     this.count = this.#root.size;
   }
@@ -94,7 +103,8 @@ export class Candidates {
     let branch = this.#root;
     while (branch.children.size > 0) {
       let least: Branch | undefined;
-      for (const child of branch.children.values()) if (child.size > 0 && (least === undefined || child.tasks < least.tasks)) least = child;
+      for (const child of branch.children.values())
+        if (child.size > 0 && (least === undefined || child.tasks < least.tasks)) least = child;
       if (least === undefined) return undefined;
       branch = least;
     }
@@ -118,8 +128,13 @@ export class Candidates {
 }
 
 /** Returns the node's label value for each spread preference. */
-export function getSpreadValues(node: NodeRow, preferences: NonNullable<Placement["Preferences"]>): readonly string[] {
-  return preferences.flatMap(({ Spread }) => (Spread === undefined ? [] : [getLabelValue(node, Spread.SpreadDescriptor)]));
+export function getSpreadValues(
+  node: NodeRow,
+  preferences: NonNullable<Placement["Preferences"]>,
+): readonly string[] {
+  return preferences.flatMap(({ Spread }) =>
+    Spread === undefined ? [] : [getLabelValue(node, Spread.SpreadDescriptor)],
+  );
 }
 
 /**

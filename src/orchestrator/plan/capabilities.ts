@@ -1,4 +1,11 @@
-import { type Capability, driverCapability, isEncryptedNetwork, type NetworkRow, type NodeRow, type TaskRow } from "../../model/index.ts";
+import {
+  type Capability,
+  driverCapability,
+  isEncryptedNetwork,
+  type NetworkRow,
+  type NodeRow,
+  type TaskRow,
+} from "../../model/index.ts";
 
 /** A capability that a task needs. `value` is matched against `MissingCapability.except`. */
 export interface Requirement {
@@ -13,9 +20,17 @@ export interface ClusterLayout {
 }
 
 /** Lists the capabilities that a node needs to run a task, starting with the driver. */
-export function listRequirements(task: Pick<TaskRow, "spec" | "networks">, cluster: ClusterLayout): readonly Requirement[] {
+export function listRequirements(
+  task: Pick<TaskRow, "spec" | "networks">,
+  cluster: ClusterLayout,
+): readonly Requirement[] {
   const capability = driverCapability(task);
-  return [{ capability }, ...(capability === "processes" ? processRequirements(task) : networkRequirements(task, cluster))];
+  return [
+    { capability },
+    ...(capability === "processes"
+      ? processRequirements(task)
+      : networkRequirements(task, cluster)),
+  ];
 }
 
 /** Returns the first required capability that a node lacks, with the node's reason. */
@@ -27,7 +42,8 @@ export function findUnmet(
   if (all === undefined) return undefined;
   for (const { capability, value } of requirements) {
     const missing = all[capability];
-    if (missing === undefined || (value !== undefined && missing.except?.includes(value) === true)) continue;
+    if (missing === undefined || (value !== undefined && missing.except?.includes(value) === true))
+      continue;
     return { capability, reason: missing.reason };
   }
   return undefined;
@@ -35,13 +51,22 @@ export function findUnmet(
 
 function processRequirements({ spec }: Pick<TaskRow, "spec">): readonly Requirement[] {
   const { NanoCPUs = 0, MemoryBytes = 0, Pids = 0 } = spec.Resources?.Limits ?? {};
-  const limits = Object.entries({ cpu: NanoCPUs, memory: MemoryBytes, pids: Pids }).filter(([, amount]) => amount > 0);
-  const requirements = limits.map(([value]): Requirement => ({ capability: "process-limits", value }));
+  const limits = Object.entries({ cpu: NanoCPUs, memory: MemoryBytes, pids: Pids }).filter(
+    ([, amount]) => amount > 0,
+  );
+  const requirements = limits.map(
+    ([value]): Requirement => ({ capability: "process-limits", value }),
+  );
   const user = spec.ContainerSpec?.User ?? "";
-  return user === "" ? requirements : [...requirements, { capability: "process-user", value: user }];
+  return user === ""
+    ? requirements
+    : [...requirements, { capability: "process-user", value: user }];
 }
 
-function networkRequirements(task: Pick<TaskRow, "networks">, { networks, nodeLoads }: ClusterLayout): readonly Requirement[] {
+function networkRequirements(
+  task: Pick<TaskRow, "networks">,
+  { networks, nodeLoads }: ClusterLayout,
+): readonly Requirement[] {
   const attached = task.networks.flatMap(({ networkId }) => networks.get(networkId) ?? []);
   const overlays = attached.filter(({ spec }) => spec.Driver === "overlay" && !spec.Ingress);
   const requirements: Requirement[] = [];

@@ -29,7 +29,8 @@ function compileConstraint({ key, equal, value }: Constraint): NodeTest {
   const name = key.toLowerCase();
   const label = key.slice((name.startsWith(NODE_LABEL) ? NODE_LABEL : ENGINE_LABEL).length);
   if (name.startsWith(NODE_LABEL)) return is(({ spec }) => spec.Labels[label]);
-  if (name.startsWith(ENGINE_LABEL)) return is(({ description }) => description?.Engine.Labels?.[label]);
+  if (name.startsWith(ENGINE_LABEL))
+    return is(({ description }) => description?.Engine.Labels?.[label]);
   switch (name) {
     case "node.id":
       return is(({ id }) => id);

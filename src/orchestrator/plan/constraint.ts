@@ -13,7 +13,8 @@ const OPERATORS = ["==", "!="] as const;
 /** Parses a constraint. If it is invalid, `fault` holds Docker's error message. */
 export function parseConstraint(text: string): Constraint | { readonly fault: string } {
   const operator = OPERATORS.find((known) => text.includes(known));
-  if (operator === undefined) return { fault: `constraint expected one operator from ${OPERATORS.join(", ")}` };
+  if (operator === undefined)
+    return { fault: `constraint expected one operator from ${OPERATORS.join(", ")}` };
   const at = text.indexOf(operator);
   const key = text.slice(0, at).trim();
   const value = text.slice(at + operator.length).trim();

@@ -23,7 +23,10 @@ export interface PlanContext {
    * Returns a scheduled job's first run time after `after`, or `undefined` if there is none or the
    * schedule is invalid.
    */
-  nextRun(schedule: { readonly expression: string; readonly timeZone: string }, after: number): number | undefined;
+  nextRun(
+    schedule: { readonly expression: string; readonly timeZone: string },
+    after: number,
+  ): number | undefined;
 }
 
 interface StopReason {
@@ -52,7 +55,12 @@ export class Draft {
   #areSettledCurrent = true;
   #replanAt = Number.POSITIVE_INFINITY;
 
-  constructor(context: PlanContext, planState: PlanState, service: ServiceRow, tasks: ServiceTasks) {
+  constructor(
+    context: PlanContext,
+    planState: PlanState,
+    service: ServiceRow,
+    tasks: ServiceTasks,
+  ) {
     this.context = context;
     this.planState = planState;
     this.#service = service;
@@ -120,7 +128,8 @@ export class Draft {
   }
 
   /** Returns a node's row, or `undefined` if the node was removed. */
-  readonly findNode = (nodeId: string): NodeRow | undefined => this.planState.nodeLoads.host(nodeId)?.node;
+  readonly findNode = (nodeId: string): NodeRow | undefined =>
+    this.planState.nodeLoads.host(nodeId)?.node;
 
   /** Returns whether a task can stay on its node. */
   getFitness(task: TaskRow): Fitness {
@@ -149,7 +158,8 @@ export class Draft {
   stop(task: TaskRow, { by, message, remove = false }: StopReason): void {
     const desiredState = remove ? "remove" : "shutdown";
     const { now, index } = this.context;
-    if (task.desiredState !== desiredState) this.put({ ...task, desiredState, reason: { kind: "stopped", at: now, index, by, message } });
+    if (task.desiredState !== desiredState)
+      this.put({ ...task, desiredState, reason: { kind: "stopped", at: now, index, by, message } });
   }
 
   delete(task: TaskRow): void {
@@ -167,15 +177,24 @@ export class Draft {
 
   #isSettled([task, ...others]: Slot): boolean {
     if (task === undefined || others.length > 0 || task.jobIteration !== undefined) return false;
-    return task.desiredState === "running" && isRunning(task) && this.getFitness(task).kind === "good";
+    return (
+      task.desiredState === "running" && isRunning(task) && this.getFitness(task).kind === "good"
+    );
   }
 
   /** Returns the changes to write, each conditional on the version that was planned against. */
   changes(): readonly SwarmChange[] {
     const changes: SwarmChange[] = [];
-    if (this.#service !== this.#serviceBefore) changes.push({ table: "services", seen: this.#service.modifyIndex, put: withoutTimes(this.#service) });
-    for (const task of this.#touched.values()) changes.push({ table: "tasks", seen: task.modifyIndex, put: withoutTimes(task) });
-    for (const { id, modifyIndex } of this.#deleted) changes.push({ table: "tasks", seen: modifyIndex, delete: id });
+    if (this.#service !== this.#serviceBefore)
+      changes.push({
+        table: "services",
+        seen: this.#service.modifyIndex,
+        put: withoutTimes(this.#service),
+      });
+    for (const task of this.#touched.values())
+      changes.push({ table: "tasks", seen: task.modifyIndex, put: withoutTimes(task) });
+    for (const { id, modifyIndex } of this.#deleted)
+      changes.push({ table: "tasks", seen: modifyIndex, delete: id });
     return changes;
   }
 }
@@ -184,6 +203,12 @@ type Times = "createIndex" | "modifyIndex" | "createdAt" | "updatedAt";
 
 /** Strips the indexes and timestamps from a row, since the store sets them on write. */
 export function withoutTimes<T extends { readonly [K in Times]: number }>(row: T): Omit<T, Times> {
-  const { createIndex: _createIndex, modifyIndex: _modifyIndex, createdAt: _createdAt, updatedAt: _updatedAt, ...rest } = row;
+  const {
+    createIndex: _createIndex,
+    modifyIndex: _modifyIndex,
+    createdAt: _createdAt,
+    updatedAt: _updatedAt,
+    ...rest
+  } = row;
   return rest;
 }

@@ -1,5 +1,13 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
-import type { NetworkAttachmentConfig, PortConfig, ServiceEndpoint, ServiceRow, TaskNetwork, TaskRow, TaskSpec } from "../../model/index.ts";
+import type {
+  NetworkAttachmentConfig,
+  PortConfig,
+  ServiceEndpoint,
+  ServiceRow,
+  TaskNetwork,
+  TaskRow,
+  TaskSpec,
+} from "../../model/index.ts";
 import type { Draft } from "./draft.ts";
 import { portKey } from "./published-ports.ts";
 
@@ -12,7 +20,8 @@ export function planEndpoint(draft: Draft): void {
   const ports = EndpointSpec.Ports ?? [];
   const networks = EndpointSpec.Mode === "dnsrr" ? [] : listVipNetworks(draft);
   if (ports.length === 0 && networks.length === 0) {
-    if (!deepEqual(service.endpoint, EMPTY_ENDPOINT)) draft.changeService({ endpoint: EMPTY_ENDPOINT });
+    if (!deepEqual(service.endpoint, EMPTY_ENDPOINT))
+      draft.changeService({ endpoint: EMPTY_ENDPOINT });
     return;
   }
   const virtualIps = networks.flatMap((networkId) => {
@@ -43,19 +52,33 @@ function allocateVirtualIp({ planState }: Draft, networkId: string): ServiceEndp
  */
 function listVipNetworks({ service, planState }: Draft): readonly string[] {
   const { ingress } = planState.networks;
-  const published = (service.spec.EndpointSpec?.Ports ?? []).some(({ PublishMode }) => PublishMode !== "host");
-  return [...(published && ingress !== undefined ? [ingress] : []), ...getAttachments(service.spec.TaskTemplate, service).map(({ Target = "" }) => Target)];
+  const published = (service.spec.EndpointSpec?.Ports ?? []).some(
+    ({ PublishMode }) => PublishMode !== "host",
+  );
+  return [
+    ...(published && ingress !== undefined ? [ingress] : []),
+    ...getAttachments(service.spec.TaskTemplate, service).map(({ Target = "" }) => Target),
+  ];
 }
 
 /** Assigns published port numbers, keeping earlier assignments. */
-function assignPorts({ service, planState }: Draft, ports: readonly PortConfig[]): readonly PortConfig[] {
+function assignPorts(
+  { service, planState }: Draft,
+  ports: readonly PortConfig[],
+): readonly PortConfig[] {
   const taken = new Set(ports.map(portKey));
   return ports.map((port) => {
     if ((port.PublishedPort ?? 0) !== 0 || port.PublishMode === "host") return port;
     const existing = service.endpoint.ports.find(
-      (other) => other.PublishMode !== "host" && other.TargetPort === port.TargetPort && other.Protocol === port.Protocol,
+      (other) =>
+        other.PublishMode !== "host" &&
+        other.TargetPort === port.TargetPort &&
+        other.Protocol === port.Protocol,
     );
-    const portNumber = existing !== undefined && !taken.has(portKey(existing)) ? existing.PublishedPort : planState.ports.findFree(port, taken);
+    const portNumber =
+      existing !== undefined && !taken.has(portKey(existing))
+        ? existing.PublishedPort
+        : planState.ports.findFree(port, taken);
     const published = portNumber === undefined ? port : { ...port, PublishedPort: portNumber };
     taken.add(portKey(published));
     return published;
@@ -66,22 +89,34 @@ function assignPorts({ service, planState }: Draft, ports: readonly PortConfig[]
  * Returns a task's network attachments. Old clients set them on the service instead of the
  * template.
  */
-function getAttachments({ Networks }: TaskSpec, { spec }: ServiceRow): readonly NetworkAttachmentConfig[] {
+function getAttachments(
+  { Networks }: TaskSpec,
+  { spec }: ServiceRow,
+): readonly NetworkAttachmentConfig[] {
   return Networks ?? spec.Networks ?? [];
 }
 
 /** Allocates an address for a task on each of its networks, or reports which network failed. */
-export function allocateTaskAddresses(draft: Draft, task: TaskRow): TaskRow | { readonly fault: string; readonly full: boolean } {
+export function allocateTaskAddresses(
+  draft: Draft,
+  task: TaskRow,
+): TaskRow | { readonly fault: string; readonly full: boolean } {
   const attachments = getAttachments(task.spec, draft.service);
   if (attachments.length === task.networks.length) return task;
   const networks: TaskNetwork[] = [];
   for (const { Target = "", Aliases = [], DriverOpts } of attachments) {
     const allocation = draft.planState.networks.allocate(Target);
     if ("fault" in allocation) {
-      for (const { networkId, addresses } of networks) draft.planState.networks.mark(networkId, addresses, false);
+      for (const { networkId, addresses } of networks)
+        draft.planState.networks.mark(networkId, addresses, false);
       return allocation;
     }
-    networks.push({ networkId: Target, aliases: Aliases, addresses: allocation.addresses, ...(DriverOpts === undefined ? {} : { driverOptions: DriverOpts }) });
+    networks.push({
+      networkId: Target,
+      aliases: Aliases,
+      addresses: allocation.addresses,
+      ...(DriverOpts === undefined ? {} : { driverOptions: DriverOpts }),
+    });
   }
   return { ...task, networks };
 }

@@ -18,11 +18,15 @@ export function buildFailureHistory(draft: Draft): FailureHistory {
     for (const task of tasks) {
       const { status, specIndex, nodeId, slot } = task;
       if (status.state !== "failed" && status.state !== "rejected") continue;
-      if (specIndex !== draft.service.specIndex || now - status.at > NODE_FAILURE_WINDOW_MS) continue;
+      if (specIndex !== draft.service.specIndex || now - status.at > NODE_FAILURE_WINDOW_MS)
+        continue;
       byNode.set(nodeId, (byNode.get(nodeId) ?? 0) + 1);
       if (endedEarly(task, draft.service)) earlyFailures.add(`${slot}@${nodeId}`);
     }
   }
   if (byNode.size === 0) return () => false;
-  return (nodeId, slot) => (slot === undefined ? (byNode.get(nodeId) ?? 0) >= NODE_FAILURE_THRESHOLD : earlyFailures.has(`${slot}@${nodeId}`));
+  return (nodeId, slot) =>
+    slot === undefined
+      ? (byNode.get(nodeId) ?? 0) >= NODE_FAILURE_THRESHOLD
+      : earlyFailures.has(`${slot}@${nodeId}`);
 }

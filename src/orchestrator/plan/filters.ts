@@ -4,7 +4,15 @@ import { getFreeGenericResources } from "./generic-resources.ts";
 import type { Host } from "./node-loads.ts";
 import type { TaskRequirements } from "./task-requirements.ts";
 
-export type FilterName = "ready" | "capabilities" | "resources" | "plugins" | "constraints" | "platform" | "host-ports" | "max-replicas";
+export type FilterName =
+  | "ready"
+  | "capabilities"
+  | "resources"
+  | "plugins"
+  | "constraints"
+  | "platform"
+  | "host-ports"
+  | "max-replicas";
 
 interface Filter {
   readonly name: FilterName;
@@ -29,14 +37,22 @@ const FILTERS: readonly Filter[] = [
     passes: ({ node }, { capabilities }) => findUnmet(node, capabilities) === undefined,
     explain: (count) => `missing capability on ${nodes(count)}`,
   },
-  { name: "resources", passes: hasResources, explain: (count) => `insufficient resources on ${nodes(count)}` },
+  {
+    name: "resources",
+    passes: hasResources,
+    explain: (count) => `insufficient resources on ${nodes(count)}`,
+  },
   { name: "plugins", passes: hasPlugins, explain: (count) => `missing plugin on ${nodes(count)}` },
   {
     name: "constraints",
     passes: ({ node }, { meetsConstraints }) => meetsConstraints(node),
     explain: (count) => `scheduling constraints not satisfied on ${nodes(count)}`,
   },
-  { name: "platform", passes: hasPlatform, explain: (count) => `unsupported platform on ${nodes(count)}` },
+  {
+    name: "platform",
+    passes: hasPlatform,
+    explain: (count) => `unsupported platform on ${nodes(count)}`,
+  },
   {
     name: "host-ports",
     passes: ({ ports }, needs) => needs.ports.every((port) => !ports.has(port)),
@@ -44,7 +60,8 @@ const FILTERS: readonly Filter[] = [
   },
   {
     name: "max-replicas",
-    passes: (host, { serviceId, maxReplicas }) => maxReplicas === 0 || host.countTasks(serviceId) < maxReplicas,
+    passes: (host, { serviceId, maxReplicas }) =>
+      maxReplicas === 0 || host.countTasks(serviceId) < maxReplicas,
     explain: () => "max replicas per node limit exceed",
   },
 ];
@@ -67,9 +84,13 @@ export function listFailingFilters(host: Host, needs: TaskRequirements): readonl
  * resources on 2 nodes)`.
  */
 export function explain(excluded: Readonly<Partial<Record<FilterName, number>>>): string {
-  const reasons = FILTERS.map((filter) => ({ filter, count: excluded[filter.name] ?? 0 })).filter(({ count }) => count > 0);
+  const reasons = FILTERS.map((filter) => ({ filter, count: excluded[filter.name] ?? 0 })).filter(
+    ({ count }) => count > 0,
+  );
   if (reasons.length === 0) return "no suitable node";
-  const texts = reasons.sort((a, b) => b.count - a.count).map(({ filter, count }) => filter.explain(count));
+  const texts = reasons
+    .sort((a, b) => b.count - a.count)
+    .map(({ filter, count }) => filter.explain(count));
   return `no suitable node (${texts.join("; ")})`;
 }
 
@@ -77,7 +98,10 @@ export function explain(excluded: Readonly<Partial<Record<FilterName, number>>>)
  * Returns one node's reason for lacking a capability, or `undefined` if no node is excluded for
  * that. Prefers a node that meets the constraints, since fixing that node lets the task start.
  */
-export function explainMissingCapability(hosts: Iterable<Host>, needs: TaskRequirements): string | undefined {
+export function explainMissingCapability(
+  hosts: Iterable<Host>,
+  needs: TaskRequirements,
+): string | undefined {
   let fallback: string | undefined;
   for (const { node, available } of hosts) {
     const unmet = available ? findUnmet(node, needs.capabilities) : undefined;
@@ -92,7 +116,8 @@ export function explainMissingCapability(hosts: Iterable<Host>, needs: TaskRequi
 function hasResources(host: Host, { nanoCpus, memoryBytes, generic }: TaskRequirements): boolean {
   if (nanoCpus > 0 && host.nanoCpus + nanoCpus > host.ownNanoCpus) return false;
   if (memoryBytes > 0 && host.memoryBytes + memoryBytes > host.ownMemoryBytes) return false;
-  for (const [kind, amount] of generic) if (getFreeGenericResources(host, kind).amount < amount) return false;
+  for (const [kind, amount] of generic)
+    if (getFreeGenericResources(host, kind).amount < amount) return false;
   return true;
 }
 
@@ -103,8 +128,14 @@ function hasPlugins({ node }: Host, { plugins }: TaskRequirements): boolean {
   // driver.
   const known = (type: string): boolean => type !== "Log" || own.some(({ Type }) => Type === "Log");
   return plugins.every((wanted) => {
-    const [type = "", name = ""] = [wanted.slice(0, wanted.indexOf("/")), wanted.slice(wanted.indexOf("/") + 1)];
-    return !known(type) || own.some(({ Type, Name }) => Type === type && (Name === name || Name === `${name}:latest`));
+    const [type = "", name = ""] = [
+      wanted.slice(0, wanted.indexOf("/")),
+      wanted.slice(wanted.indexOf("/") + 1),
+    ];
+    return (
+      !known(type) ||
+      own.some(({ Type, Name }) => Type === type && (Name === name || Name === `${name}:latest`))
+    );
   });
 }
 
@@ -116,9 +147,12 @@ const ARCHITECTURES: ReadonlyMap<string, string> = new Map([
 function hasPlatform({ node }: Host, { platforms }: TaskRequirements): boolean {
   if (platforms.length === 0) return true;
   const own = node.description?.Platform;
-  const same = (wanted: string | undefined, actual: string | undefined): boolean => wanted === undefined || wanted === "" || wanted === actual;
+  const same = (wanted: string | undefined, actual: string | undefined): boolean =>
+    wanted === undefined || wanted === "" || wanted === actual;
   return platforms.some(
-    ({ OS, Architecture }: Platform) => same(OS, own?.OS) && same(normalizeArchitecture(Architecture), normalizeArchitecture(own?.Architecture)),
+    ({ OS, Architecture }: Platform) =>
+      same(OS, own?.OS) &&
+      same(normalizeArchitecture(Architecture), normalizeArchitecture(own?.Architecture)),
   );
 }
 

@@ -1,4 +1,12 @@
-import { CAPABILITY_TITLES, driverCapability, isOnLostEngine, type NodeRow, type ServiceRow, type TaskReasonBy, type TaskRow } from "../../model/index.ts";
+import {
+  CAPABILITY_TITLES,
+  driverCapability,
+  isOnLostEngine,
+  type NodeRow,
+  type ServiceRow,
+  type TaskReasonBy,
+  type TaskRow,
+} from "../../model/index.ts";
 import { compileConstraints, type NodeTest } from "./constraint-match.ts";
 import { type Host, isPlaced, type NodeLoads } from "./node-loads.ts";
 import { hasLeft } from "./node-status.ts";
@@ -17,11 +25,23 @@ export type Fitness =
 const GOOD: Fitness = { kind: "good" };
 const GONE: Fitness = { kind: "lost", gone: true };
 const DOWN: Fitness = { kind: "lost", gone: false };
-const ENGINE_LOST: Fitness = { kind: "lost", gone: false, message: "the Docker Engine of the node is unavailable" };
+const ENGINE_LOST: Fitness = {
+  kind: "lost",
+  gone: false,
+  message: "the Docker Engine of the node is unavailable",
+};
 const DRAINED: Fitness = { kind: "moving", by: "drain", message: "node is drained" };
 const LEAVING: Fitness = { kind: "moving", by: "drain", message: "node is leaving the cluster" };
-const MISPLACED: Fitness = { kind: "moving", by: "constraint", message: "assigned node no longer meets constraints" };
-const TOO_SMALL: Fitness = { kind: "moving", by: "resources", message: "assigned node no longer has the resources that it reserved" };
+const MISPLACED: Fitness = {
+  kind: "moving",
+  by: "constraint",
+  message: "assigned node no longer meets constraints",
+};
+const TOO_SMALL: Fitness = {
+  kind: "moving",
+  by: "resources",
+  message: "assigned node no longer has the resources that it reserved",
+};
 
 /** Excludes pending tasks, and unstarted tasks that are still wanted: `checkDriver` moves those. */
 function mayHaveReachedEngine(task: TaskRow): boolean {
@@ -34,7 +54,11 @@ function checkDriver(task: TaskRow, { description }: NodeRow): Fitness | undefin
   if (missing === undefined || mayHaveStarted(task) || !isPlaced(task)) return undefined;
   const capability = driverCapability(task);
   if (missing[capability] === undefined) return undefined;
-  return { kind: "moving", by: "scheduler", message: `${CAPABILITY_TITLES[capability]} are unavailable on the assigned node` };
+  return {
+    kind: "moving",
+    by: "scheduler",
+    message: `${CAPABILITY_TITLES[capability]} are unavailable on the assigned node`,
+  };
 }
 
 /** Evaluates whether the tasks of one service can stay on their nodes. */
@@ -84,7 +108,8 @@ export class FitnessChecker {
     const own = spec.Placement?.Constraints ?? [];
     const current = this.#service.spec.TaskTemplate.Placement?.Constraints ?? [];
     const [before, now] = [compileConstraints(own), compileConstraints(current)];
-    const test: NodeTest | undefined = own.length === 0 || current.length === 0 ? undefined : (node) => before(node) || now(node);
+    const test: NodeTest | undefined =
+      own.length === 0 || current.length === 0 ? undefined : (node) => before(node) || now(node);
     this.#tests.set(specIndex, test);
     return test;
   }

@@ -9,10 +9,14 @@ interface FreeResources {
 }
 
 /** Returns a node's unreserved amount of a generic resource, such as `gpu`. */
-export function getFreeGenericResources({ node, generic, named }: Host, kind: string): FreeResources {
+export function getFreeGenericResources(
+  { node, generic, named }: Host,
+  kind: string,
+): FreeResources {
   let amount = -(generic.get(kind) ?? 0);
   const names: string[] = [];
-  for (const { DiscreteResourceSpec: discrete, NamedResourceSpec: one } of node.description?.Resources.GenericResources ?? []) {
+  for (const { DiscreteResourceSpec: discrete, NamedResourceSpec: one } of node.description
+    ?.Resources.GenericResources ?? []) {
     if (discrete?.Kind === kind) amount += discrete.Value;
     if (one?.Kind === kind && !named.has(`${kind}=${one.Value}`)) names.push(one.Value);
   }
@@ -20,7 +24,10 @@ export function getFreeGenericResources({ node, generic, named }: Host, kind: st
 }
 
 /** Selects the generic resources to assign to a task. The node must have enough. */
-export function claimGenericResources(host: Host, { generic }: TaskRequirements): readonly GenericResource[] {
+export function claimGenericResources(
+  host: Host,
+  { generic }: TaskRequirements,
+): readonly GenericResource[] {
   return [...generic].flatMap(([Kind, amount]): readonly GenericResource[] => {
     const { names } = getFreeGenericResources(host, Kind);
     if (names.length === 0) return [{ DiscreteResourceSpec: { Kind, Value: amount } }];

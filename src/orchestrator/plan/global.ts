@@ -13,14 +13,22 @@ export function planGlobal(draft: Draft): void {
     for (const task of slot) {
       if (!isWanted(task)) continue;
       const fitness = draft.getFitness(task);
-      if (fitness.kind === "moving" || (fitness.kind === "lost" && fitness.gone)) draft.stop(task, getRelocationCause(fitness));
+      if (fitness.kind === "moving" || (fitness.kind === "lost" && fitness.gone))
+        draft.stop(task, getRelocationCause(fitness));
     }
   }
   const allows = compileConstraints(draft.service.spec.TaskTemplate.Placement?.Constraints);
   for (const { node } of draft.planState.nodeLoads.hosts()) {
-    if (node.status.state !== "ready" || node.spec.Availability !== "active" || !allows(node)) continue;
+    if (node.status.state !== "ready" || node.spec.Availability !== "active" || !allows(node))
+      continue;
     const slot = draft.slot(node.id);
     if (slot.some(isWanted) || isSlotExhausted(slot)) continue;
-    addTask(draft, { slot: 0, nodeId: node.id, desiredState: "running", by: "scale", message: "the service runs on every node" });
+    addTask(draft, {
+      slot: 0,
+      nodeId: node.id,
+      desiredState: "running",
+      by: "scale",
+      message: "the service runs on every node",
+    });
   }
 }

@@ -16,20 +16,34 @@ const PREPARED = rank("ready");
  * old task has stopped, so nothing is stopped for a task that cannot be prepared.
  */
 export function planHandover(draft: Draft): void {
-  for (const [, slot] of draft.openSlots()) for (const chain of splitByJobRun(slot)) handOver(draft, chain);
+  for (const [, slot] of draft.openSlots())
+    for (const chain of splitByJobRun(slot)) handOver(draft, chain);
 }
 
 function handOver(draft: Draft, chain: Slot): void {
   const [candidate, ...older] = chain.filter(isWanted);
   if (candidate === undefined || hasEnded(candidate)) return;
   const newest = holdBack(draft, candidate);
-  const healthy = older.find((task) => isRunning(task) && draft.isCurrent(task) && draft.getFitness(task).kind === "good");
-  if (healthy !== undefined && !(isRunning(newest) && draft.isCurrent(newest)) && newest.reason?.by !== "rebalance") {
-    return draft.stop(newest, { by: "restart", message: `task ${healthy.id} still works`, remove: !isRunning(newest) });
+  const healthy = older.find(
+    (task) => isRunning(task) && draft.isCurrent(task) && draft.getFitness(task).kind === "good",
+  );
+  if (
+    healthy !== undefined &&
+    !(isRunning(newest) && draft.isCurrent(newest)) &&
+    newest.reason?.by !== "rebalance"
+  ) {
+    return draft.stop(newest, {
+      by: "restart",
+      message: `task ${healthy.id} still works`,
+      remove: !isRunning(newest),
+    });
   }
   for (const task of older)
     if (shouldStopOlderTask(draft, task, newest) && !isPostponed(draft, task, newest))
-      draft.stop(task, { by: newest.reason?.by ?? "restart", message: `task ${newest.id} takes its place` });
+      draft.stop(task, {
+        by: newest.reason?.by ?? "restart",
+        message: `task ${newest.id} takes its place`,
+      });
   if (newest.desiredState === "ready") release(draft, newest);
 }
 
@@ -39,7 +53,13 @@ function handOver(draft: Draft, chain: Slot): void {
  */
 function isPostponed(draft: Draft, task: TaskRow, newest: TaskRow): boolean {
   const latest = newest.createdAt + MAX_LOST_SHUTDOWN_DELAY_MS;
-  if (!draft.planState.isBusyRecovering || !isRunning(newest) || latest <= draft.context.now || draft.getFitness(task).kind !== "lost") return false;
+  if (
+    !draft.planState.isBusyRecovering ||
+    !isRunning(newest) ||
+    latest <= draft.context.now ||
+    draft.getFitness(task).kind !== "lost"
+  )
+    return false;
   draft.scheduleReplan(latest);
   return true;
 }
@@ -51,15 +71,20 @@ function isPostponed(draft: Draft, task: TaskRow, newest: TaskRow): boolean {
 function shouldStopOlderTask(draft: Draft, task: TaskRow, newest: TaskRow): boolean {
   const { status, desiredState, nodeId } = newest;
   // Stopping the older task frees its addresses.
-  if (status.state === "new") return newest.reason?.excluded?.["addresses"] !== undefined && task.networks.length > 0;
-  if (status.state !== "pending") return desiredState === "ready" ? rank(status.state) >= PREPARED : status.state === "running";
+  if (status.state === "new")
+    return newest.reason?.excluded?.["addresses"] !== undefined && task.networks.length > 0;
+  if (status.state !== "pending")
+    return desiredState === "ready" ? rank(status.state) >= PREPARED : status.state === "running";
   // The new task is not scheduled yet. A down node may return before it is.
   const fitness = draft.getFitness(task).kind;
   if (fitness !== "good") return fitness === "moving";
   const { planState } = draft;
   planState.putTask(task.id, undefined);
-  const host = nodeId === "" || nodeId === task.nodeId ? planState.nodeLoads.host(task.nodeId) : undefined;
-  const fits = host !== undefined && findFailingFilter(host, getTaskRequirements(newest, planState)) === undefined;
+  const host =
+    nodeId === "" || nodeId === task.nodeId ? planState.nodeLoads.host(task.nodeId) : undefined;
+  const fits =
+    host !== undefined &&
+    findFailingFilter(host, getTaskRequirements(newest, planState)) === undefined;
   planState.putTask(task.id, task);
   return fits;
 }
@@ -67,7 +92,8 @@ function shouldStopOlderTask(draft: Draft, task: TaskRow, newest: TaskRow): bool
 /** Lets a prepared task start once its restart delay is over and no other task blocks it. */
 function release(draft: Draft, task: TaskRow): void {
   const startAt = Math.max(task.notBefore ?? 0, blockedUntil(draft, task));
-  if (startAt <= draft.context.now) draft.put({ ...task, desiredState: task.jobIteration === undefined ? "running" : "complete" });
+  if (startAt <= draft.context.now)
+    draft.put({ ...task, desiredState: task.jobIteration === undefined ? "running" : "complete" });
   else draft.scheduleReplan(startAt);
 }
 
@@ -76,7 +102,12 @@ function release(draft: Draft, task: TaskRow): void {
  * desired state to `ready` while another task of the slot may be running. Returns the current row.
  */
 function holdBack(draft: Draft, task: TaskRow): TaskRow {
-  if (task.desiredState === "ready" || rank(task.status.state) > PREPARED || !isStopFirst(draft, task)) return task;
+  if (
+    task.desiredState === "ready" ||
+    rank(task.status.state) > PREPARED ||
+    !isStopFirst(draft, task)
+  )
+    return task;
   if (blockedUntil(draft, task) <= draft.context.now) return task;
   const held: TaskRow = { ...task, desiredState: "ready" };
   draft.put(held);
@@ -94,7 +125,8 @@ function blockedUntil(draft: Draft, task: TaskRow): number {
   for (const other of draft.slot(getSlotKey(task))) {
     if (other.id === task.id || hasEnded(other)) continue;
     // Runs of a job that are both wanted overlap by request.
-    if (isWanted(other) ? other.jobIteration !== task.jobIteration : !isStopFirst(draft, task)) continue;
+    if (isWanted(other) ? other.jobIteration !== task.jobIteration : !isStopFirst(draft, task))
+      continue;
     // Failover cannot wait for a lost node. Slots with local data never fail over; see volumes.ts.
     if (other.nodeId !== task.nodeId && draft.getFitness(other).kind === "lost") continue;
     until = Math.max(until, mayRunUntil(other, draft.findNode(other.nodeId)));

@@ -16,16 +16,23 @@ export function reapTasks(draft: Draft): void {
   const iteration = draft.service.job?.iteration;
   for (const [, slot] of draft.openSlots()) {
     // Keep the last task of a slot that will not be restarted, because it records the reason.
-    const last = isSlotExhausted(slot) ? slot.find(({ desiredState }) => desiredState !== "remove") : undefined;
+    const last = isSlotExhausted(slot)
+      ? slot.find(({ desiredState }) => desiredState !== "remove")
+      : undefined;
     // The limit includes a slot's active tasks, except for jobs, which have one per run.
-    let retained = iteration === undefined ? slot.filter((task) => isWanted(task) && !hasEnded(task)).length : 0;
+    let retained =
+      iteration === undefined ? slot.filter((task) => isWanted(task) && !hasEnded(task)).length : 0;
     for (const task of slot) {
-      const counts = task.jobIteration !== undefined && task.jobIteration === iteration && task.status.state === "complete";
+      const counts =
+        task.jobIteration !== undefined &&
+        task.jobIteration === iteration &&
+        task.status.state === "complete";
       if (counts || task === last) continue;
       if (isWanted(task) && !(hasEnded(task) && task.jobIteration !== iteration)) continue;
       if (!isFinal(draft, task, now)) continue;
       retained += 1;
-      if (task.desiredState === "remove" || rank(task.status.state) < ASSIGNED || retained > limit) draft.delete(task);
+      if (task.desiredState === "remove" || rank(task.status.state) < ASSIGNED || retained > limit)
+        draft.delete(task);
     }
   }
 }

@@ -9,7 +9,12 @@ export { type AgentView, NodePlanner } from "./nodes.ts";
 export { isUnplaced } from "./place.ts";
 export { Planner } from "./planner.ts";
 export { previewRebalancing } from "./preview.ts";
-export { promoteService, type RevisionContext, reviseService, rollBackService } from "./revisions.ts";
+export {
+  promoteService,
+  type RevisionContext,
+  reviseService,
+  rollBackService,
+} from "./revisions.ts";
 export { getJobSchedule } from "./schedule.ts";
 export { groupBySlot } from "./service-tasks.ts";
 export { haveSameWorkload } from "./spec-changes.ts";

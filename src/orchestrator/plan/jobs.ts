@@ -22,10 +22,23 @@ export function planJob(draft: Draft): void {
       if (!isWanted(task) || hasEnded(task)) continue;
       const fitness = draft.getFitness(task);
       if (task.jobIteration !== job.iteration && overlap !== "allow") {
-        draft.stop(task, { by: "user", message: `run ${job.iteration} of the job has begun`, remove: true });
-      } else if (task.jobIteration === job.iteration && isUnplaced(task) && !draft.isCurrent(task)) {
-        draft.stop(task, { by: "update", message: "the job was edited before this task had a node", remove: true });
-      } else if (task.slot === 0 && fitness.kind === "lost" && fitness.gone) draft.stop(task, getRelocationCause(fitness));
+        draft.stop(task, {
+          by: "user",
+          message: `run ${job.iteration} of the job has begun`,
+          remove: true,
+        });
+      } else if (
+        task.jobIteration === job.iteration &&
+        isUnplaced(task) &&
+        !draft.isCurrent(task)
+      ) {
+        draft.stop(task, {
+          by: "update",
+          message: "the job was edited before this task had a node",
+          remove: true,
+        });
+      } else if (task.slot === 0 && fitness.kind === "lost" && fitness.gone)
+        draft.stop(task, getRelocationCause(fitness));
     }
   }
   // A scheduled job first runs when it is due, not when it is created.
@@ -48,7 +61,12 @@ function planCompletions(draft: Draft, iteration: number): void {
   const missing = Math.min(TotalCompletions - started.size, MaxConcurrent - active, MAX_NEW_TASKS);
   for (let slot = 1, created = 0; created < missing; slot++) {
     if (started.has(slot)) continue;
-    addTask(draft, { slot, desiredState: "running", by: "scale", message: `the job asks for ${TotalCompletions} completions` });
+    addTask(draft, {
+      slot,
+      desiredState: "running",
+      by: "scale",
+      message: `the job asks for ${TotalCompletions} completions`,
+    });
     created += 1;
   }
   if (missing === MAX_NEW_TASKS) draft.scheduleReplan(draft.context.now);
@@ -57,9 +75,16 @@ function planCompletions(draft: Draft, iteration: number): void {
 function planGlobalJob(draft: Draft, iteration: number): void {
   const allows = compileConstraints(draft.service.spec.TaskTemplate.Placement?.Constraints);
   for (const { node } of draft.planState.nodeLoads.hosts()) {
-    if (node.status.state !== "ready" || node.spec.Availability !== "active" || !allows(node)) continue;
+    if (node.status.state !== "ready" || node.spec.Availability !== "active" || !allows(node))
+      continue;
     if (getRunState(draft.slot(node.id), iteration) !== "none") continue;
-    addTask(draft, { slot: 0, nodeId: node.id, desiredState: "running", by: "scale", message: "the job runs once on every node" });
+    addTask(draft, {
+      slot: 0,
+      nodeId: node.id,
+      desiredState: "running",
+      by: "scale",
+      message: "the job runs once on every node",
+    });
   }
 }
 
@@ -71,7 +96,9 @@ function hasFinished(draft: Draft, iteration: number): boolean {
 
 /** Returns a slot's progress in a run. `done` means completed or permanently failed. */
 function getRunState(slot: Slot, iteration: number): "none" | "active" | "done" {
-  const own = slot.filter((task) => task.jobIteration === iteration && task.desiredState !== "remove");
+  const own = slot.filter(
+    (task) => task.jobIteration === iteration && task.desiredState !== "remove",
+  );
   if (own.length === 0) return "none";
   if (own.some(isCompleted) || isSlotExhausted(own)) return "done";
   return own.some(isWanted) ? "active" : "none";

@@ -22,10 +22,15 @@ export const REBALANCE_LABEL = "kvorum.rebalance";
 /** `cache`: the service's local volumes are disposable and do not bind its slots to nodes. */
 export const VOLUMES_LABEL = "kvorum.volumes";
 
-/** A label of the cluster: how long a node keeps its tasks after its agent is stopped, e.g. `2m`. */
+/**
+ * A label of the cluster: how long a node keeps its tasks after its agent is stopped, e.g. `2m`.
+ */
 export const RESTART_GRACE_LABEL = "kvorum.restart-grace";
 
 /** Returns a label's value, trimmed and in lower case, or `undefined` if it is not set. */
-export function getNormalizedLabel({ Labels }: Pick<ServiceSpec, "Labels">, label: string): string | undefined {
+export function getNormalizedLabel(
+  { Labels }: Pick<ServiceSpec, "Labels">,
+  label: string,
+): string | undefined {
   return Labels[label]?.trim().toLowerCase();
 }

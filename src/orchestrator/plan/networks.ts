@@ -10,7 +10,9 @@ interface Network {
 }
 
 /** One address for each of the network's IP versions, or the reason why allocation failed. */
-export type AddressAllocation = { readonly addresses: readonly string[] } | { readonly fault: string; readonly full: boolean };
+export type AddressAllocation =
+  | { readonly addresses: readonly string[] }
+  | { readonly fault: string; readonly full: boolean };
 
 /**
  * Tracks the cluster's networks and their address allocations, including plans that are not written
@@ -36,8 +38,13 @@ export class NetworkAllocator {
   put(id: string, row: NetworkRow | undefined): void {
     const before = this.#networks.get(id);
     if (row === undefined) this.#networks.delete(id);
-    else if (before !== undefined && deepEqual(before.row.ipam, row.ipam)) this.#networks.set(id, { row, pools: before.pools });
-    else this.#networks.set(id, { row, pools: row.ipam.Config.flatMap((config) => AddressPool.of(config) ?? []) });
+    else if (before !== undefined && deepEqual(before.row.ipam, row.ipam))
+      this.#networks.set(id, { row, pools: before.pools });
+    else
+      this.#networks.set(id, {
+        row,
+        pools: row.ipam.Config.flatMap((config) => AddressPool.of(config) ?? []),
+      });
     if (before?.row.containers === row?.containers) return;
     for (const { address } of before?.row.containers ?? []) this.mark(id, [address], false);
     for (const { address } of row?.containers ?? []) this.mark(id, [address], true);
@@ -51,7 +58,8 @@ export class NetworkAllocator {
 
   /** Marks addresses in CIDR notation as used or free. */
   mark(networkId: string, addresses: readonly string[], taken: boolean): void {
-    for (const pool of this.#networks.get(networkId)?.pools ?? []) for (const address of addresses) pool.mark(address, taken);
+    for (const pool of this.#networks.get(networkId)?.pools ?? [])
+      for (const address of addresses) pool.mark(address, taken);
   }
 
   /** Allocates a specific address if it is free, and returns it with its prefix length. */
@@ -70,7 +78,11 @@ export class NetworkAllocator {
     const { row, pools, fault } = network;
     // On node-local networks, each engine assigns the addresses.
     if (row.spec.Driver !== "overlay" && row.ipam.Config.length === 0) return { addresses: [] };
-    if (pools.length === 0) return { fault: `network ${row.spec.Name} has no subnet${fault === undefined ? "" : `: ${fault}`}`, full: false };
+    if (pools.length === 0)
+      return {
+        fault: `network ${row.spec.Name} has no subnet${fault === undefined ? "" : `: ${fault}`}`,
+        full: false,
+      };
     const addresses: string[] = [];
     for (const version of new Set(pools.map((pool) => pool.version))) {
       const address = takeFirstFree(pools.filter((pool) => pool.version === version));

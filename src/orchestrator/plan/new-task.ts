@@ -14,7 +14,10 @@ interface NewTask {
 }
 
 /** Adds a task with the service's current spec to a slot. */
-export function addTask(draft: Draft, { slot, nodeId = "", desiredState, notBefore, restarts, by, message }: NewTask): TaskRow {
+export function addTask(
+  draft: Draft,
+  { slot, nodeId = "", desiredState, notBefore, restarts, by, message }: NewTask,
+): TaskRow {
   const { context, service } = draft;
   const { now, index } = context;
   const task: TaskRow = {
@@ -30,8 +33,18 @@ export function addTask(draft: Draft, { slot, nodeId = "", desiredState, notBefo
     serviceName: service.spec.Name,
     serviceLabels: service.spec.Labels,
     specIndex: service.specIndex,
-    desiredState: desiredState === "running" && service.job !== undefined ? "complete" : desiredState,
-    status: { state: "new", at: now, message: "created", error: "", containerId: "", pid: 0, exitCode: undefined, ports: [] },
+    desiredState:
+      desiredState === "running" && service.job !== undefined ? "complete" : desiredState,
+    status: {
+      state: "new",
+      at: now,
+      message: "created",
+      error: "",
+      containerId: "",
+      pid: 0,
+      exitCode: undefined,
+      ports: [],
+    },
     networks: [],
     ports: service.endpoint.ports,
     genericResources: [],

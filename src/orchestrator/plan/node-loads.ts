@@ -74,7 +74,8 @@ class CountedHost implements Host {
     this.nanoCpus += sign * (reserved?.NanoCPUs ?? 0);
     this.memoryBytes += sign * (reserved?.MemoryBytes ?? 0);
     for (const resource of task.genericResources) this.#addGeneric(resource, sign);
-    for (const port of task.ports) if (port.PublishMode === "host") addTo(this.ports, portKey(port), sign);
+    for (const port of task.ports)
+      if (port.PublishMode === "host") addTo(this.ports, portKey(port), sign);
   }
 
   /** Updates the row of a task whose resource usage is unchanged. */
@@ -82,7 +83,10 @@ class CountedHost implements Host {
     if (task.spec.Resources?.Reservations !== undefined) this.reserving.set(task.id, task);
   }
 
-  #addGeneric({ DiscreteResourceSpec: amount, NamedResourceSpec: named }: GenericResource, sign: 1 | -1): void {
+  #addGeneric(
+    { DiscreteResourceSpec: amount, NamedResourceSpec: named }: GenericResource,
+    sign: 1 | -1,
+  ): void {
     if (amount !== undefined) addTo(this.generic, amount.Kind, sign * amount.Value);
     if (named === undefined) return;
     const name = `${named.Kind}=${named.Value}`;
@@ -129,7 +133,8 @@ export class NodeLoads {
   deleteNode(id: string): void {
     const host = this.#hosts.get(id);
     if (host === undefined) return;
-    for (const [serviceId, byHost] of this.#counts) if (byHost.delete(host) && byHost.size === 0) this.#counts.delete(serviceId);
+    for (const [serviceId, byHost] of this.#counts)
+      if (byHost.delete(host) && byHost.size === 0) this.#counts.delete(serviceId);
     this.#ready -= readiness(host.node);
     this.#hosts.delete(id);
   }

@@ -2,10 +2,18 @@ import type { NodeRow, NodeState, NodeStatusCode } from "../../model/index.ts";
 
 type Status = NodeRow["status"];
 
-const STATUSES: Readonly<Record<NodeStatusCode, { readonly state: NodeState; readonly message: string }>> = {
+const STATUSES: Readonly<
+  Record<NodeStatusCode, { readonly state: NodeState; readonly message: string }>
+> = {
   left: { state: "down", message: "the node has left the cluster" },
-  leaving: { state: "disconnected", message: "the node leaves the cluster as soon as its tasks run elsewhere" },
-  stopped: { state: "unknown", message: "the agent was stopped; its tasks are kept during the restart grace period" },
+  leaving: {
+    state: "disconnected",
+    message: "the node leaves the cluster as soon as its tasks run elsewhere",
+  },
+  stopped: {
+    state: "unknown",
+    message: "the agent was stopped; its tasks are kept during the restart grace period",
+  },
 };
 
 /** Earlier versions stored only these messages. The keys are part of the data format. */

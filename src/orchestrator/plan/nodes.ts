@@ -66,14 +66,27 @@ export class NodePlanner {
       const agent = context.findAgent(node.agentId);
       if (agent !== undefined && isChangingRole(node, agent)) continue;
       const status = this.#statusWhileWaiting(node, agent, context) ?? deriveStatus(node, agent);
-      if (status.state === node.status.state && status.address === node.status.address && status.message === node.status.message) continue;
-      changes.push({ table: "nodes", seen: node.modifyIndex, put: { ...withoutTimes(node), status } });
+      if (
+        status.state === node.status.state &&
+        status.address === node.status.address &&
+        status.message === node.status.message
+      )
+        continue;
+      changes.push({
+        table: "nodes",
+        seen: node.modifyIndex,
+        put: { ...withoutTimes(node), status },
+      });
     }
     return changes;
   }
 
   /** Returns the status of a node whose agent is expected back, or `undefined` for other nodes. */
-  #statusWhileWaiting(node: NodeRow, agent: AgentView | undefined, { view, now }: NodeContext): NodeRow["status"] | undefined {
+  #statusWhileWaiting(
+    node: NodeRow,
+    agent: AgentView | undefined,
+    { view, now }: NodeContext,
+  ): NodeRow["status"] | undefined {
     const { state, address } = node.status;
     const isAlive = agent?.status === "alive";
     const isStopped = statusCodeOf(node.status) === "stopped";
@@ -81,7 +94,12 @@ export class NodePlanner {
       this.#absences.delete(node.id);
       return undefined;
     }
-    const absence = this.#absences.get(node.id) ?? { agentId: node.agentId, since: now, isPlanned: false, isConfirmed: false };
+    const absence = this.#absences.get(node.id) ?? {
+      agentId: node.agentId,
+      since: now,
+      isPlanned: false,
+      isConfirmed: false,
+    };
     this.#absences.set(node.id, absence);
     if (isAlive && absence.isConfirmed) return undefined;
     absence.isConfirmed ||= !isAlive;
@@ -122,16 +140,24 @@ function restartGraceMs(spec: SwarmSpec | undefined): number {
 /** An agent that changes its role leaves the pool and rejoins as the same node, with its tasks. */
 function isChangingRole({ spec, observedRole, status }: NodeRow, agent: AgentView): boolean {
   const hasLeftPool = agent.status === "leaving" || agent.status === "left";
-  return hasLeftPool && statusCodeOf(status) !== "leaving" && observedRole !== undefined && observedRole !== spec.Role;
+  return (
+    hasLeftPool &&
+    statusCodeOf(status) !== "leaving" &&
+    observedRole !== undefined &&
+    observedRole !== spec.Role
+  );
 }
 
 function deriveStatus(node: NodeRow, agent: AgentView | undefined): NodeRow["status"] {
   const { description, status } = node;
   const address = agent?.address ?? status.address;
   // Gossip forgets members that have left after some days.
-  if (agent?.status === "left" || (agent === undefined && hasLeft(node))) return buildStatus("left", address);
-  if (agent === undefined || agent.status === "failed") return { state: "down", message: "heartbeat failure", address };
-  if (agent.status === "leaving") return { state: "disconnected", message: "the node is leaving the cluster", address };
+  if (agent?.status === "left" || (agent === undefined && hasLeft(node)))
+    return buildStatus("left", address);
+  if (agent === undefined || agent.status === "failed")
+    return { state: "down", message: "heartbeat failure", address };
+  if (agent.status === "leaving")
+    return { state: "disconnected", message: "the node is leaving the cluster", address };
   // This lasts until the agent has left, or restarts and is admitted again.
   if (statusCodeOf(status) === "leaving") return buildStatus("leaving", address);
   // The scheduler needs a description to know what fits on the node.

@@ -12,19 +12,25 @@ export function findOvercommittedTasks(host: Host): ReadonlySet<string> {
   const capacity = host.node.description?.Resources;
   if (capacity === undefined) return NONE;
   const remaining = new Map<string, number>();
-  for (const [kind, amount] of listAmounts(capacity, capacity.GenericResources ?? [])) remaining.set(kind, (remaining.get(kind) ?? 0) + amount);
+  for (const [kind, amount] of listAmounts(capacity, capacity.GenericResources ?? []))
+    remaining.set(kind, (remaining.get(kind) ?? 0) + amount);
   const evicted = new Set<string>();
   for (const task of [...host.reserving.values()].filter(isWanted).sort(oldestFirst)) {
     const needs = listAmounts(task.spec.Resources?.Reservations ?? {}, task.genericResources);
     if (needs.some(([kind, amount]) => amount > (remaining.get(kind) ?? 0))) evicted.add(task.id);
-    else for (const [kind, amount] of needs) remaining.set(kind, (remaining.get(kind) ?? 0) - amount);
+    else
+      for (const [kind, amount] of needs) remaining.set(kind, (remaining.get(kind) ?? 0) - amount);
   }
   return evicted;
 }
 
 /** Checks cheaply, without scanning tasks, that the node is not overcommitted. */
 export function isWithinCapacity(host: Host): boolean {
-  return host.nanoCpus <= host.ownNanoCpus && host.memoryBytes <= host.ownMemoryBytes && host.generic.size + host.named.size === 0;
+  return (
+    host.nanoCpus <= host.ownNanoCpus &&
+    host.memoryBytes <= host.ownMemoryBytes &&
+    host.generic.size + host.named.size === 0
+  );
 }
 
 type Amount = readonly [kind: string, amount: number];
@@ -33,10 +39,12 @@ function listAmounts(
   { NanoCPUs = 0, MemoryBytes = 0 }: { readonly NanoCPUs?: number; readonly MemoryBytes?: number },
   generic: readonly GenericResource[],
 ): readonly Amount[] {
-  const others = generic.flatMap(({ DiscreteResourceSpec: discrete, NamedResourceSpec: named }): readonly Amount[] => [
-    ...(discrete === undefined ? [] : [[`some ${discrete.Kind}`, discrete.Value] as const]),
-    ...(named === undefined ? [] : [[`one ${named.Kind}=${named.Value}`, 1] as const]),
-  ]);
+  const others = generic.flatMap(
+    ({ DiscreteResourceSpec: discrete, NamedResourceSpec: named }): readonly Amount[] => [
+      ...(discrete === undefined ? [] : [[`some ${discrete.Kind}`, discrete.Value] as const]),
+      ...(named === undefined ? [] : [[`one ${named.Kind}=${named.Value}`, 1] as const]),
+    ],
+  );
   return [["cpu", NanoCPUs], ["memory", MemoryBytes], ...others];
 }
 

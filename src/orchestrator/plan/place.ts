@@ -3,7 +3,12 @@ import { Candidates } from "./candidates.ts";
 import type { Draft } from "./draft.ts";
 import { allocateTaskAddresses } from "./endpoint.ts";
 import { buildFailureHistory } from "./failure-history.ts";
-import { explain, explainMissingCapability, type FilterName, findFailingFilter } from "./filters.ts";
+import {
+  explain,
+  explainMissingCapability,
+  type FilterName,
+  findFailingFilter,
+} from "./filters.ts";
 import { claimGenericResources } from "./generic-resources.ts";
 import type { Host } from "./node-loads.ts";
 import { hasEnded, isWanted } from "./states.ts";
@@ -26,7 +31,11 @@ export function placeTasks(draft: Draft): void {
 }
 
 export function isUnplaced(task: TaskRow): boolean {
-  return (task.status.state === "new" || task.status.state === "pending") && isWanted(task) && !hasEnded(task);
+  return (
+    (task.status.state === "new" || task.status.state === "pending") &&
+    isWanted(task) &&
+    !hasEnded(task)
+  );
 }
 
 function placeGroup(draft: Draft, group: readonly TaskRow[]): void {
@@ -54,10 +63,19 @@ function placeGroup(draft: Draft, group: readonly TaskRow[]): void {
     const preferences = first.spec.Placement?.Preferences ?? [];
     const silent = draft.context.silentAgents();
     const isSilent = ({ agentId }: NodeRow): boolean => silent.size > 0 && silent.has(agentId);
-    const options = { serviceId: needs.serviceId, preferences, order: nodeOrder(draft.service, needs), failures: buildFailureHistory(draft), isSilent, fits };
+    const options = {
+      serviceId: needs.serviceId,
+      preferences,
+      order: nodeOrder(draft.service, needs),
+      failures: buildFailureHistory(draft),
+      isSilent,
+      fits,
+    };
     const candidates = new Candidates(nodeLoads.hosts(), options);
     for (const task of free) {
-      const placed = candidates.place(task.slot, (host) => assign(draft, task, { host, needs, candidates: candidates.count }));
+      const placed = candidates.place(task.slot, (host) =>
+        assign(draft, task, { host, needs, candidates: candidates.count }),
+      );
       if (!placed) failed.push(task);
     }
   }
@@ -65,21 +83,36 @@ function placeGroup(draft: Draft, group: readonly TaskRow[]): void {
 }
 
 /** Assigns a task to the node that holds its slot's data, or leaves it pending. */
-function placeBound(draft: Draft, task: TaskRow, dataNode: DataNode, needs: TaskRequirements): void {
+function placeBound(
+  draft: Draft,
+  task: TaskRow,
+  dataNode: DataNode,
+  needs: TaskRequirements,
+): void {
   const host = findDataHost(dataNode, draft.planState.nodeLoads);
   const excluded = countExcluded(host === undefined ? [] : [host], needs);
-  if (host !== undefined && Object.keys(excluded).length === 0) return assign(draft, task, { host, needs, candidates: 1 });
+  if (host !== undefined && Object.keys(excluded).length === 0)
+    return assign(draft, task, { host, needs, candidates: 1 });
   const volumes = listLocalVolumes(task.spec);
-  const subject = volumes.length === 1 ? `volume ${volumes.join()} is` : `volumes ${volumes.join(", ")} are`;
+  const subject =
+    volumes.length === 1 ? `volume ${volumes.join()} is` : `volumes ${volumes.join(", ")} are`;
   const binding = `${subject} on node ${dataNode.hostname}${describeOutage(host?.node)}`;
   const cause = host?.available === true ? explainMissingCapability([host], needs) : undefined;
-  markPending(draft, task, excluded, `${explain(excluded)}: ${binding}${cause === undefined ? "" : `; ${cause}`}`);
+  markPending(
+    draft,
+    task,
+    excluded,
+    `${explain(excluded)}: ${binding}${cause === undefined ? "" : `; ${cause}`}`,
+  );
 }
 
 function describeOutage(node: NodeRow | undefined): string {
   if (node === undefined) return ", which was removed";
-  if (node.status.state !== "ready") return node.status.state === "down" ? ", which is down" : ", which is not ready";
-  return { active: "", drain: ", which is drained", pause: ", which is paused" }[node.spec.Availability];
+  if (node.status.state !== "ready")
+    return node.status.state === "down" ? ", which is down" : ", which is not ready";
+  return { active: "", drain: ", which is drained", pause: ", which is paused" }[
+    node.spec.Availability
+  ];
 }
 
 /**
@@ -96,8 +129,18 @@ function ensureAddresses(draft: Draft, task: TaskRow): TaskRow | undefined {
   const { fault, full } = attached;
   if (task.status.error !== fault) {
     const { now, index } = draft.context;
-    const reason = { kind: "pending", at: now, index, by: task.reason?.by ?? "scheduler", message: task.reason?.message ?? "" } as const;
-    draft.put({ ...task, status: { ...task.status, error: fault }, reason: full ? { ...reason, excluded: { addresses: 1 } } : reason });
+    const reason = {
+      kind: "pending",
+      at: now,
+      index,
+      by: task.reason?.by ?? "scheduler",
+      message: task.reason?.message ?? "",
+    } as const;
+    draft.put({
+      ...task,
+      status: { ...task.status, error: fault },
+      reason: full ? { ...reason, excluded: { addresses: 1 } } : reason,
+    });
   }
   return undefined;
 }
@@ -105,7 +148,11 @@ function ensureAddresses(draft: Draft, task: TaskRow): TaskRow | undefined {
 function assign(
   draft: Draft,
   task: TaskRow,
-  { host, needs, candidates }: { readonly host: Host; readonly needs: TaskRequirements; readonly candidates: number },
+  {
+    host,
+    needs,
+    candidates,
+  }: { readonly host: Host; readonly needs: TaskRequirements; readonly candidates: number },
 ): void {
   const { now, index } = draft.context;
   const cause = task.reason ?? { by: "scheduler", message: "" };
@@ -113,7 +160,13 @@ function assign(
     ...task,
     nodeId: host.node.id,
     genericResources: needs.generic.size === 0 ? [] : claimGenericResources(host, needs),
-    status: { ...task.status, state: "assigned", at: now, message: "scheduler assigned task to node", error: "" },
+    status: {
+      ...task.status,
+      state: "assigned",
+      at: now,
+      message: "scheduler assigned task to node",
+      error: "",
+    },
     reason: { kind: "placed", at: now, index, by: cause.by, message: cause.message, candidates },
   });
 }
@@ -121,28 +174,63 @@ function assign(
 /** Marks unschedulable tasks as pending and records the reason if it has changed. */
 function markUnschedulable(draft: Draft, tasks: readonly TaskRow[], needs: TaskRequirements): void {
   const { nodeLoads } = draft.planState;
-  const anywhere = tasks.some(({ nodeId }) => nodeId === "") ? countExcluded(nodeLoads.hosts(), needs) : {};
-  const anyCause = anywhere.capabilities === undefined ? undefined : explainMissingCapability(nodeLoads.hosts(), needs);
+  const anywhere = tasks.some(({ nodeId }) => nodeId === "")
+    ? countExcluded(nodeLoads.hosts(), needs)
+    : {};
+  const anyCause =
+    anywhere.capabilities === undefined
+      ? undefined
+      : explainMissingCapability(nodeLoads.hosts(), needs);
   for (const task of tasks) {
     const own = task.nodeId === "" ? undefined : nodeLoads.host(task.nodeId);
-    const excluded = task.nodeId === "" ? anywhere : countExcluded(own === undefined ? [] : [own], needs);
-    const cause = task.nodeId === "" ? anyCause : explainMissingCapability(own === undefined ? [] : [own], needs);
-    markPending(draft, task, excluded, cause === undefined ? explain(excluded) : `${explain(excluded)}: ${cause}`);
+    const excluded =
+      task.nodeId === "" ? anywhere : countExcluded(own === undefined ? [] : [own], needs);
+    const cause =
+      task.nodeId === ""
+        ? anyCause
+        : explainMissingCapability(own === undefined ? [] : [own], needs);
+    markPending(
+      draft,
+      task,
+      excluded,
+      cause === undefined ? explain(excluded) : `${explain(excluded)}: ${cause}`,
+    );
   }
 }
 
-function markPending(draft: Draft, task: TaskRow, excluded: Readonly<Record<string, number>>, error: string): void {
+function markPending(
+  draft: Draft,
+  task: TaskRow,
+  excluded: Readonly<Record<string, number>>,
+  error: string,
+): void {
   if (task.status.state === "pending" && task.status.error === error) return;
   const { now, index } = draft.context;
   draft.put({
     ...task,
-    status: { ...task.status, state: "pending", at: task.status.state === "pending" ? task.status.at : now, message: "pending task scheduling", error },
-    reason: { kind: "pending", at: now, index, by: task.reason?.by ?? "scheduler", message: task.reason?.message ?? "", excluded },
+    status: {
+      ...task.status,
+      state: "pending",
+      at: task.status.state === "pending" ? task.status.at : now,
+      message: "pending task scheduling",
+      error,
+    },
+    reason: {
+      kind: "pending",
+      at: now,
+      index,
+      by: task.reason?.by ?? "scheduler",
+      message: task.reason?.message ?? "",
+      excluded,
+    },
   });
 }
 
 /** Counts the nodes that each filter excludes. */
-export function countExcluded(hosts: Iterable<Host>, needs: TaskRequirements): Readonly<Partial<Record<FilterName, number>>> {
+export function countExcluded(
+  hosts: Iterable<Host>,
+  needs: TaskRequirements,
+): Readonly<Partial<Record<FilterName, number>>> {
   const counts: Partial<Record<FilterName, number>> = {};
   for (const host of hosts) {
     const filter = findFailingFilter(host, needs);

@@ -38,7 +38,9 @@ export class PlanState {
   }
 
   putNode(node: NodeRow): void {
-    if (this.nodeLoads.putNode(node)) for (const task of this.#tasks.values()) if (task.nodeId === node.id) this.nodeLoads.change(undefined, task);
+    if (this.nodeLoads.putNode(node))
+      for (const task of this.#tasks.values())
+        if (task.nodeId === node.id) this.nodeLoads.change(undefined, task);
   }
 
   putTask(id: string, task: TaskRow | undefined): void {
@@ -51,8 +53,10 @@ export class PlanState {
     this.#recovering += countStarting(after, "node-down") - countStarting(before, "node-down");
     this.#rebalancing += countStarting(after, "rebalance") - countStarting(before, "rebalance");
     if (before?.networks === after?.networks) return;
-    for (const { networkId, addresses } of before?.networks ?? []) this.networks.mark(networkId, addresses, false);
-    for (const { networkId, addresses } of after?.networks ?? []) this.networks.mark(networkId, addresses, true);
+    for (const { networkId, addresses } of before?.networks ?? [])
+      this.networks.mark(networkId, addresses, false);
+    for (const { networkId, addresses } of after?.networks ?? [])
+      this.networks.mark(networkId, addresses, true);
   }
 
   putService(id: string, service: ServiceRow | undefined): void {
@@ -60,8 +64,10 @@ export class PlanState {
     if (service === undefined) this.#services.delete(id);
     else this.#services.set(id, service);
     this.ports.change(id, before, service);
-    for (const { networkId, address } of before?.endpoint.virtualIps ?? []) this.networks.mark(networkId, [address], false);
-    for (const { networkId, address } of service?.endpoint.virtualIps ?? []) this.networks.mark(networkId, [address], true);
+    for (const { networkId, address } of before?.endpoint.virtualIps ?? [])
+      this.networks.mark(networkId, [address], false);
+    for (const { networkId, address } of service?.endpoint.virtualIps ?? [])
+      this.networks.mark(networkId, [address], true);
   }
 }
 

@@ -5,7 +5,11 @@ import type { SwarmView } from "../../server/state/index.ts";
 import { allocateNetwork } from "./allocate-network.ts";
 import { Draft, type PlanContext, withoutTimes } from "./draft.ts";
 import { REBALANCE_LABEL } from "./labels.ts";
-import { DEFAULT_TASK_HISTORY, LOST_SHUTDOWN_DELAY_MS, MAX_LOST_SHUTDOWN_DELAY_MS } from "./limits.ts";
+import {
+  DEFAULT_TASK_HISTORY,
+  LOST_SHUTDOWN_DELAY_MS,
+  MAX_LOST_SHUTDOWN_DELAY_MS,
+} from "./limits.ts";
 import type { NetworkAllocator } from "./networks.ts";
 import { isUnplaced } from "./place.ts";
 import { PlanQueue } from "./plan-queue.ts";
@@ -66,13 +70,19 @@ export class Planner {
   *applyView(view: SwarmView): Generator<void, void> {
     const before = this.#view;
     this.#view = view;
-    for (const { key, after } of diffTrees(before?.networks ?? new CowTree<NetworkRow>().freeze(), view.networks)) {
+    for (const { key, after } of diffTrees(
+      before?.networks ?? new CowTree<NetworkRow>().freeze(),
+      view.networks,
+    )) {
       this.#planState.networks.put(key, after);
       this.#newNetworks = true;
       for (const id of this.#waiting) this.#queue.add(id);
       yield;
     }
-    for (const { key, after } of diffTrees(before?.nodes ?? new CowTree<NodeRow>().freeze(), view.nodes)) {
+    for (const { key, after } of diffTrees(
+      before?.nodes ?? new CowTree<NodeRow>().freeze(),
+      view.nodes,
+    )) {
       if (after === undefined) this.#planState.nodeLoads.deleteNode(key);
       else this.#planState.putNode(after);
       for (const task of view.tasksOfNode(key)) {
@@ -83,24 +93,33 @@ export class Planner {
       for (const id of [...this.#global, ...this.#balanced]) this.#queue.add(id);
       yield;
     }
-    for (const { key, after } of diffTrees(before?.services ?? new CowTree<ServiceRow>().freeze(), view.services)) {
+    for (const { key, after } of diffTrees(
+      before?.services ?? new CowTree<ServiceRow>().freeze(),
+      view.services,
+    )) {
       this.#queue.add(key);
       this.#tasks.get(key)?.markAllDirty();
       this.#planState.putService(key, after);
-      if (after?.spec.Mode.Global !== undefined || after?.spec.Mode.GlobalJob !== undefined) this.#global.add(key);
+      if (after?.spec.Mode.Global !== undefined || after?.spec.Mode.GlobalJob !== undefined)
+        this.#global.add(key);
       else this.#global.delete(key);
       if (after !== undefined && isBalanced(after)) this.#balanced.add(key);
       else this.#balanced.delete(key);
       yield;
     }
-    for (const { key, before: old, after } of diffTrees(before?.tasks ?? new CowTree<TaskRow>().freeze(), view.tasks)) {
+    for (const { key, before: old, after } of diffTrees(
+      before?.tasks ?? new CowTree<TaskRow>().freeze(),
+      view.tasks,
+    )) {
       this.#planState.putTask(key, after);
       this.#indexTask(old, after);
       // Only plans create and delete tasks, so that needs no replan. However, a new leader may find
       // tasks of a deleted service.
       if (before === undefined && after !== undefined) this.#queue.add(after.serviceId);
-      else if (old !== undefined && after !== undefined && this.#requiresReplan(old, after)) this.#queue.add(after.serviceId);
-      if (old !== undefined && !hasEnded(old) && (after === undefined || hasEnded(after))) for (const id of this.#waiting) this.#queue.add(id);
+      else if (old !== undefined && after !== undefined && this.#requiresReplan(old, after))
+        this.#queue.add(after.serviceId);
+      if (old !== undefined && !hasEnded(old) && (after === undefined || hasEnded(after)))
+        for (const id of this.#waiting) this.#queue.add(id);
       yield;
     }
   }
@@ -112,7 +131,8 @@ export class Planner {
    */
   #requiresReplan(before: TaskRow, after: TaskRow): boolean {
     if (before.status.state === after.status.state) return false;
-    if (hasEnded(after) || (after.desiredState === "ready" && after.status.state === "ready")) return true;
+    if (hasEnded(after) || (after.desiredState === "ready" && after.status.state === "ready"))
+      return true;
     if (isRunning(after) && this.#needsBinding(after)) return true;
     if (!isRunning(after) || !this.#awaitingStart.has(after.serviceId)) return false;
     if (!this.#awaitingFailover.has(after.serviceId)) return true;
@@ -123,13 +143,18 @@ export class Planner {
   #needsBinding(task: TaskRow): boolean {
     if (task.spec.ContainerSpec?.Mounts === undefined) return false;
     const service = this.#view?.services.get(task.serviceId);
-    return service !== undefined && needsSlotData(service, task) && service.volumeBindings?.[task.slot]?.nodeId !== task.nodeId;
+    return (
+      service !== undefined &&
+      needsSlotData(service, task) &&
+      service.volumeBindings?.[task.slot]?.nodeId !== task.nodeId
+    );
   }
 
   #indexTask(before: TaskRow | undefined, after: TaskRow | undefined): void {
     const serviceId = (after ?? before)?.serviceId ?? "";
     const tasks = this.#tasks.get(serviceId) ?? new ServiceTasks();
-    if (before !== undefined && (after === undefined || getSlotKey(before) !== getSlotKey(after))) tasks.delete(before);
+    if (before !== undefined && (after === undefined || getSlotKey(before) !== getSlotKey(after)))
+      tasks.delete(before);
     if (after !== undefined) tasks.put(after);
     if (tasks.slots.size === 0) this.#tasks.delete(serviceId);
     else this.#tasks.set(serviceId, tasks);
@@ -164,7 +189,9 @@ export class Planner {
    * not change until the changes are written.
    */
   next(now: number): readonly SwarmChange[] | undefined {
-    const pauseMs = this.#planState.isBusyRecovering ? MAX_LOST_SHUTDOWN_DELAY_MS : LOST_SHUTDOWN_DELAY_MS;
+    const pauseMs = this.#planState.isBusyRecovering
+      ? MAX_LOST_SHUTDOWN_DELAY_MS
+      : LOST_SHUTDOWN_DELAY_MS;
     for (const serviceId of this.#failedOver) this.#queue.addBy(serviceId, now + pauseMs);
     this.#failedOver.clear();
     const id = this.#queue.take(now);
@@ -179,8 +206,14 @@ export class Planner {
       this.#awaitingFailover.delete(id);
       return planRemoval(tasks.takeDirty(), this.#planState, { now, index: view.index });
     }
-    const taskHistory = view.cluster?.spec.Orchestration.TaskHistoryRetentionLimit ?? DEFAULT_TASK_HISTORY;
-    const draft = new Draft({ now, index: view.index, taskHistory, ...this.#options }, this.#planState, service, tasks);
+    const taskHistory =
+      view.cluster?.spec.Orchestration.TaskHistoryRetentionLimit ?? DEFAULT_TASK_HISTORY;
+    const draft = new Draft(
+      { now, index: view.index, taskHistory, ...this.#options },
+      this.#planState,
+      service,
+      tasks,
+    );
     planService(draft);
     this.#queue.addAt(id, draft.replanAt);
     this.#recordWaits(draft);
@@ -201,7 +234,10 @@ export class Planner {
     setMembership(
       this.#awaitingFailover,
       service.id,
-      !isChanging && handovers.every(([, ...older]) => older.every((task) => draft.getFitness(task).kind === "lost")),
+      !isChanging &&
+        handovers.every(([, ...older]) =>
+          older.every((task) => draft.getFitness(task).kind === "lost"),
+        ),
     );
   }
 

@@ -10,7 +10,10 @@ import { hasEnded, isRunning, isWanted } from "./states.ts";
  * Computes which tasks rebalancing would move and which services it would skip, without changing
  * anything. Yields after each unit of work.
  */
-export function* previewRebalancing(view: SwarmView, serviceIds: readonly string[]): Generator<void, RebalancePlan> {
+export function* previewRebalancing(
+  view: SwarmView,
+  serviceIds: readonly string[],
+): Generator<void, RebalancePlan> {
   const planState = new PlanState();
   for (const [id, network] of view.networks.entries()) planState.networks.put(id, network);
   for (const [, node] of view.nodes.entries()) planState.putNode(node);
@@ -28,14 +31,23 @@ export function* previewRebalancing(view: SwarmView, serviceIds: readonly string
       fixed.push({ service: service.spec.Name, because: why });
       continue;
     }
-    const tasks = new Map(view.tasksOfService(id).flatMap((task) => (isWanted(task) && isRunning(task) ? [[task.id, task] as const] : [])));
+    const tasks = new Map(
+      view
+        .tasksOfService(id)
+        .flatMap((task) => (isWanted(task) && isRunning(task) ? [[task.id, task] as const] : [])),
+    );
     while (moves.length < MAX_PREVIEWED_MOVES) {
       const move = findBestMove(service, [...tasks.values()], { planState, all: true });
       if (move === undefined) break;
       const moved: TaskRow = { ...move.task, nodeId: move.to.node.id };
       tasks.set(moved.id, moved);
       planState.putTask(moved.id, moved);
-      moves.push({ service: service.spec.Name, task: `${service.spec.Name}.${moved.slot}`, from: getHostName(move.from), to: getHostName(move.to) });
+      moves.push({
+        service: service.spec.Name,
+        task: `${service.spec.Name}.${moved.slot}`,
+        from: getHostName(move.from),
+        to: getHostName(move.to),
+      });
       yield;
     }
   }

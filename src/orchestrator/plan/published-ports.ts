@@ -11,8 +11,11 @@ export class PublishedPorts {
   readonly #owners = new Map<string, string>();
 
   change(id: string, before: ServiceRow | undefined, after: ServiceRow | undefined): void {
-    for (const port of before?.endpoint.ports ?? []) if (isIngressPort(port) && this.#owners.get(portKey(port)) === id) this.#owners.delete(portKey(port));
-    for (const port of after?.endpoint.ports ?? []) if (isIngressPort(port)) this.#owners.set(portKey(port), id);
+    for (const port of before?.endpoint.ports ?? [])
+      if (isIngressPort(port) && this.#owners.get(portKey(port)) === id)
+        this.#owners.delete(portKey(port));
+    for (const port of after?.endpoint.ports ?? [])
+      if (isIngressPort(port)) this.#owners.set(portKey(port), id);
   }
 
   /** Returns an unused port number, or `undefined` if the automatic range is exhausted. */

@@ -22,7 +22,10 @@ export function planRebalancing(draft: Draft): void {
   if (stableAt > context.now) return draft.scheduleReplan(stableAt);
   if (!planState.canRebalance) return draft.scheduleReplan(context.now + RECOVERY_PAUSE_MS);
   const tasks = draft.slots().flatMap(([, slot]) => slot.filter(isWanted));
-  const move = getUnmovableReason(service) === undefined ? findBestMove(service, tasks, { planState, all: requested }) : undefined;
+  const move =
+    getUnmovableReason(service) === undefined
+      ? findBestMove(service, tasks, { planState, all: requested })
+      : undefined;
   if (move === undefined) {
     if (requested) draft.changeService({ rebalanceAt: undefined });
     return;
@@ -37,15 +40,23 @@ export function planRebalancing(draft: Draft): void {
  */
 function getStableTime(draft: Draft): number | undefined {
   const { UpdateConfig } = draft.service.spec;
-  const monitorMs = UpdateConfig?.Monitor === undefined ? DEFAULT_MONITOR_MS : nanosToMs(UpdateConfig.Monitor);
+  const monitorMs =
+    UpdateConfig?.Monitor === undefined ? DEFAULT_MONITOR_MS : nanosToMs(UpdateConfig.Monitor);
   let from = 0;
   for (const [, slot] of draft.slots()) {
     const wanted = slot.filter(isWanted);
     const [task] = wanted;
-    if (task !== undefined && (wanted.length > 1 || !isRunning(task) || draft.getFitness(task).kind !== "good")) return undefined;
-    if (task?.reason?.by === "rebalance") from = Math.max(from, (task.status.startedAt ?? task.status.at) + monitorMs);
+    if (
+      task !== undefined &&
+      (wanted.length > 1 || !isRunning(task) || draft.getFitness(task).kind !== "good")
+    )
+      return undefined;
+    if (task?.reason?.by === "rebalance")
+      from = Math.max(from, (task.status.startedAt ?? task.status.at) + monitorMs);
     // After a recent failure, a replacement would probably fail too.
-    for (const { status } of slot) if (status.state === "failed" || status.state === "rejected") from = Math.max(from, status.at + NODE_FAILURE_WINDOW_MS);
+    for (const { status } of slot)
+      if (status.state === "failed" || status.state === "rejected")
+        from = Math.max(from, status.at + NODE_FAILURE_WINDOW_MS);
   }
   return from;
 }

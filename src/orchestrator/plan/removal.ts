@@ -4,14 +4,26 @@ import type { PlanState } from "./plan-state.ts";
 import { hasEnded, rank } from "./states.ts";
 
 /** Stops the tasks of a removed service and deletes those that have ended. */
-export function planRemoval(tasks: readonly TaskRow[], planState: PlanState, { now, index }: Pick<PlanContext, "now" | "index">): readonly SwarmChange[] {
+export function planRemoval(
+  tasks: readonly TaskRow[],
+  planState: PlanState,
+  { now, index }: Pick<PlanContext, "now" | "index">,
+): readonly SwarmChange[] {
   return tasks.flatMap((task): readonly SwarmChange[] => {
-    if (hasEnded(task) || rank(task.status.state) < rank("assigned") || planState.nodeLoads.host(task.nodeId) === undefined) {
+    if (
+      hasEnded(task) ||
+      rank(task.status.state) < rank("assigned") ||
+      planState.nodeLoads.host(task.nodeId) === undefined
+    ) {
       planState.putTask(task.id, undefined);
       return [{ table: "tasks", seen: task.modifyIndex, delete: task.id }];
     }
     if (task.desiredState === "remove") return [];
-    const stopped: TaskRow = { ...task, desiredState: "remove", reason: { kind: "stopped", at: now, index, by: "remove", message: "the service was removed" } };
+    const stopped: TaskRow = {
+      ...task,
+      desiredState: "remove",
+      reason: { kind: "stopped", at: now, index, by: "remove", message: "the service was removed" },
+    };
     planState.putTask(task.id, stopped);
     return [{ table: "tasks", seen: task.modifyIndex, put: withoutTimes(stopped) }];
   });

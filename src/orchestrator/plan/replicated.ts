@@ -9,7 +9,8 @@ import { isStateful } from "./volumes.ts";
 /** Creates tasks for missing replicas in the lowest free slots, and removes surplus replicas. */
 export function planReplicas(draft: Draft): void {
   const replicas = draft.service.spec.Mode.Replicated?.Replicas ?? 1;
-  const isUsed = ([, slot]: readonly [SlotKey, Slot]): boolean => slot.some(isWanted) || isSlotExhausted(slot);
+  const isUsed = ([, slot]: readonly [SlotKey, Slot]): boolean =>
+    slot.some(isWanted) || isSlotExhausted(slot);
   if (draft.settled + draft.openSlots().filter(isUsed).length === replicas) return;
   const used = draft.slots().filter(isUsed);
   if (used.length > replicas) return removeSurplus(draft, used, used.length - replicas);
@@ -17,12 +18,21 @@ export function planReplicas(draft: Draft): void {
   const missing = Math.min(replicas - used.length, MAX_NEW_TASKS);
   if (missing < replicas - used.length) draft.scheduleReplan(draft.context.now);
   for (const slot of chooseFreeSlots(draft, taken, missing)) {
-    addTask(draft, { slot, desiredState: "running", by: "scale", message: `the service asks for ${replicas} ${replicas === 1 ? "replica" : "replicas"}` });
+    addTask(draft, {
+      slot,
+      desiredState: "running",
+      by: "scale",
+      message: `the service asks for ${replicas} ${replicas === 1 ? "replica" : "replicas"}`,
+    });
   }
 }
 
 /** Returns the lowest free slot numbers, preferring slots that already have data on a node. */
-function chooseFreeSlots({ service }: Draft, taken: ReadonlySet<SlotKey>, count: number): readonly number[] {
+function chooseFreeSlots(
+  { service }: Draft,
+  taken: ReadonlySet<SlotKey>,
+  count: number,
+): readonly number[] {
   const withData = Object.keys(service.volumeBindings ?? {}).map(Number);
   const chosen = new Set(withData.filter((slot) => !taken.has(slot)).slice(0, count));
   for (let slot = 1; chosen.size < count; slot++) if (!taken.has(slot)) chosen.add(slot);
@@ -33,20 +43,38 @@ function chooseFreeSlots({ service }: Draft, taken: ReadonlySet<SlotKey>, count:
  * Removes slots in which nothing runs first, then those on the nodes that have most of the service.
  * A stateful service loses its highest slots, so that the remaining data is predictable.
  */
-function removeSurplus(draft: Draft, used: readonly (readonly [SlotKey, Slot])[], count: number): void {
+function removeSurplus(
+  draft: Draft,
+  used: readonly (readonly [SlotKey, Slot])[],
+  count: number,
+): void {
   const ranked = used.map(([key, slot]) => {
     const task = slot.find(isWanted);
-    const load = task === undefined ? 0 : (draft.planState.nodeLoads.host(task.nodeId)?.countTasks(task.serviceId) ?? 0);
+    const load =
+      task === undefined
+        ? 0
+        : (draft.planState.nodeLoads.host(task.nodeId)?.countTasks(task.serviceId) ?? 0);
     return {
       slot,
       number: Number(key),
-      idle: slot.some((other) => isWanted(other) && isRunning(other) && draft.getFitness(other).kind !== "lost") ? 0 : 1,
+      idle: slot.some(
+        (other) => isWanted(other) && isRunning(other) && draft.getFitness(other).kind !== "lost",
+      )
+        ? 0
+        : 1,
       load,
     };
   });
   const byNumberOnly = isStateful(draft.service);
-  ranked.sort((a, b) => (byNumberOnly ? 0 : b.idle - a.idle || b.load - a.load) || b.number - a.number);
+  ranked.sort(
+    (a, b) => (byNumberOnly ? 0 : b.idle - a.idle || b.load - a.load) || b.number - a.number,
+  );
   for (const { slot } of ranked.slice(0, count)) {
-    for (const task of slot) draft.stop(task, { by: "scale", message: "the service asks for fewer replicas", remove: true });
+    for (const task of slot)
+      draft.stop(task, {
+        by: "scale",
+        message: "the service asks for fewer replicas",
+        remove: true,
+      });
   }
 }

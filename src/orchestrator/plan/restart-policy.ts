@@ -1,5 +1,11 @@
 import type { ServiceRow, TaskRestarts, TaskRow } from "../../model/index.ts";
-import { DEFAULT_MONITOR_MS, DEFAULT_RESTART_DELAY_MS, MAX_RESTART_DELAY_MS, MAX_RESTART_TIMESTAMPS, RESTARTS_BEFORE_BACKOFF } from "./limits.ts";
+import {
+  DEFAULT_MONITOR_MS,
+  DEFAULT_RESTART_DELAY_MS,
+  MAX_RESTART_DELAY_MS,
+  MAX_RESTART_TIMESTAMPS,
+  RESTARTS_BEFORE_BACKOFF,
+} from "./limits.ts";
 import { nanosToMs } from "./states.ts";
 
 /**
@@ -29,12 +35,16 @@ export function restartDelayMs(task: TaskRow): number {
   if (configured !== undefined) return nanosToMs(configured);
   const inRow = countConsecutiveFailures(task);
   if (inRow <= 1) return 0;
-  return Math.min(MAX_RESTART_DELAY_MS, DEFAULT_RESTART_DELAY_MS * 2 ** Math.max(0, inRow - RESTARTS_BEFORE_BACKOFF));
+  return Math.min(
+    MAX_RESTART_DELAY_MS,
+    DEFAULT_RESTART_DELAY_MS * 2 ** Math.max(0, inRow - RESTARTS_BEFORE_BACKOFF),
+  );
 }
 
 /** Counts the consecutive tasks in a slot that ended soon after starting. */
 function countConsecutiveFailures({ status, restarts }: TaskRow): number {
-  const wasStable = status.startedAt !== undefined && status.at - status.startedAt >= DEFAULT_RESTART_DELAY_MS;
+  const wasStable =
+    status.startedAt !== undefined && status.at - status.startedAt >= DEFAULT_RESTART_DELAY_MS;
   return wasStable ? 0 : (restarts?.inRow ?? 0) + 1;
 }
 
@@ -42,14 +52,23 @@ function countConsecutiveFailures({ status, restarts }: TaskRow): number {
 export function nextRestarts(task: TaskRow, service: ServiceRow, now: number): TaskRestarts {
   const { count, times, earlyAt } = task.restarts ?? { count: 0, times: [] };
   const early = endedEarly(task, service) ? task.status.at : earlyAt;
-  const kept = (task.spec.RestartPolicy?.Window ?? 0) === 0 ? [] : [now, ...times].slice(0, MAX_RESTART_TIMESTAMPS);
+  const kept =
+    (task.spec.RestartPolicy?.Window ?? 0) === 0
+      ? []
+      : [now, ...times].slice(0, MAX_RESTART_TIMESTAMPS);
   const inRow = countConsecutiveFailures(task);
-  return { count: count + 1, times: kept, ...(early === undefined ? {} : { earlyAt: early }), ...(inRow === 0 ? {} : { inRow }) };
+  return {
+    count: count + 1,
+    times: kept,
+    ...(early === undefined ? {} : { earlyAt: early }),
+    ...(inRow === 0 ? {} : { inRow }),
+  };
 }
 
 /** Returns whether a finished task ended within the update monitor period. */
 export function endedEarly({ status }: TaskRow, { spec, updateStatus }: ServiceRow): boolean {
-  const config = updateStatus?.state.startsWith("rollback") === true ? spec.RollbackConfig : spec.UpdateConfig;
+  const config =
+    updateStatus?.state.startsWith("rollback") === true ? spec.RollbackConfig : spec.UpdateConfig;
   const monitorMs = config?.Monitor === undefined ? DEFAULT_MONITOR_MS : nanosToMs(config.Monitor);
   return status.startedAt === undefined || status.at - status.startedAt < monitorMs;
 }

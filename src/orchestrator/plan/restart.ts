@@ -16,7 +16,9 @@ export function planRestarts(draft: Draft): void {
     for (const chain of splitByJobRun(slot)) {
       const [newest, ...older] = chain.filter(isWanted);
       if (newest === undefined || chain.some(isCompletedJobTask)) continue;
-      for (const task of older) if (hasEnded(task)) draft.stop(task, { by: "restart", message: "another task has followed it" });
+      for (const task of older)
+        if (hasEnded(task))
+          draft.stop(task, { by: "restart", message: "another task has followed it" });
       if (hasEnded(newest)) replaceEndedTask(draft, newest);
       // A global task cannot move to another node.
       else if (newest.slot !== 0) relocateTask(draft, newest, draft.getFitness(newest));
@@ -31,7 +33,11 @@ export function planRestarts(draft: Draft): void {
 export function splitByJobRun(slot: Slot): readonly Slot[] {
   const [first] = slot;
   if (first === undefined) return [];
-  if (first.jobIteration === undefined || slot.every(({ jobIteration }) => jobIteration === first.jobIteration)) return [slot];
+  if (
+    first.jobIteration === undefined ||
+    slot.every(({ jobIteration }) => jobIteration === first.jobIteration)
+  )
+    return [slot];
   const runs = [...new Set(slot.map(({ jobIteration }) => jobIteration))];
   return runs.map((run) => slot.filter(({ jobIteration }) => jobIteration === run));
 }
@@ -44,9 +50,14 @@ function isCompletedJobTask({ jobIteration, status }: TaskRow): boolean {
 function replaceEndedTask(draft: Draft, task: TaskRow): void {
   const { now } = draft.context;
   // The task failed while being prepared for a delayed start, so wait out the delay.
-  if (task.desiredState === "ready" && (task.notBefore ?? 0) > now) return draft.scheduleReplan(task.notBefore ?? 0);
+  if (task.desiredState === "ready" && (task.notBefore ?? 0) > now)
+    return draft.scheduleReplan(task.notBefore ?? 0);
   const ended = `${task.status.state}${task.status.error === "" ? "" : `: ${task.status.error}`}`;
-  if (!mayRestart(task, now)) return draft.stop(task, { by: "policy", message: `${ended}; the restart policy allows no other task` });
+  if (!mayRestart(task, now))
+    return draft.stop(task, {
+      by: "policy",
+      message: `${ended}; the restart policy allows no other task`,
+    });
   const delayMs = restartDelayMs(task);
   draft.stop(task, { by: "restart", message: ended });
   addTask(draft, {
@@ -69,14 +80,23 @@ function relocateTask(draft: Draft, task: TaskRow, fitness: Fitness): void {
   if (fitness.kind === "good") return;
   const { by, message } = getRelocationCause(fitness);
   // A bound task has nowhere else to go, so it is left running in case its node returns.
-  const awaitsNode = fitness.kind === "lost" && draft.findNode(task.nodeId) !== undefined && needsSlotData(draft.service, task);
+  const awaitsNode =
+    fitness.kind === "lost" &&
+    draft.findNode(task.nodeId) !== undefined &&
+    needsSlotData(draft.service, task);
   // The scheduler only takes back tasks that have not started, so placing one again is no restart.
   if (by !== "scheduler" && !mayRestart(task, draft.context.now)) {
-    if (!awaitsNode) draft.stop(task, { by: "policy", message: `${message}; the restart policy allows no other task` });
+    if (!awaitsNode)
+      draft.stop(task, {
+        by: "policy",
+        message: `${message}; the restart policy allows no other task`,
+      });
     return;
   }
-  if (fitness.kind === "lost" && !draft.planState.canRecover) return draft.scheduleReplan(draft.context.now + RECOVERY_PAUSE_MS);
-  if (!isRunning(task) || (fitness.kind === "lost" && fitness.gone && !awaitsNode)) draft.stop(task, { by, message });
+  if (fitness.kind === "lost" && !draft.planState.canRecover)
+    return draft.scheduleReplan(draft.context.now + RECOVERY_PAUSE_MS);
+  if (!isRunning(task) || (fitness.kind === "lost" && fitness.gone && !awaitsNode))
+    draft.stop(task, { by, message });
   const startFirst = draft.service.spec.UpdateConfig?.Order === "start-first";
   addTask(draft, {
     slot: task.slot,
@@ -87,9 +107,14 @@ function relocateTask(draft: Draft, task: TaskRow, fitness: Fitness): void {
   });
 }
 
-export function getRelocationCause(fitness: Exclude<Fitness, { readonly kind: "good" }>): Pick<Fitness & { readonly kind: "moving" }, "by" | "message"> {
+export function getRelocationCause(
+  fitness: Exclude<Fitness, { readonly kind: "good" }>,
+): Pick<Fitness & { readonly kind: "moving" }, "by" | "message"> {
   if (fitness.kind === "moving") return fitness;
-  return { by: "node-down", message: fitness.message ?? (fitness.gone ? "node has left the cluster" : "node is down") };
+  return {
+    by: "node-down",
+    message: fitness.message ?? (fitness.gone ? "node has left the cluster" : "node is down"),
+  };
 }
 
 /**

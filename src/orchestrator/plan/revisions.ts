@@ -1,5 +1,12 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
-import type { JobRun, ServiceRow, ServiceSpec, ServiceVersion, TaskRow, UpdateStatus } from "../../model/index.ts";
+import type {
+  JobRun,
+  ServiceRow,
+  ServiceSpec,
+  ServiceVersion,
+  TaskRow,
+  UpdateStatus,
+} from "../../model/index.ts";
 import { CANARY_LABEL, UPDATE_DEADLINE_LABEL } from "./labels.ts";
 import { DEFAULT_MONITOR_MS, MAX_SERVICE_VERSIONS } from "./limits.ts";
 import { getJobSchedule } from "./schedule.ts";
@@ -17,7 +24,11 @@ export interface RevisionContext {
  * Returns the service with a new spec. Every change except scaling records the old spec as a
  * version. Only a change of the workload starts a new update or job run.
  */
-export function reviseService(service: ServiceRow, spec: ServiceSpec, context: RevisionContext): ServiceRow {
+export function reviseService(
+  service: ServiceRow,
+  spec: ServiceSpec,
+  context: RevisionContext,
+): ServiceRow {
   const change = classifyChange(service.spec, spec);
   const isScaledOnly = deepEqual({ ...service.spec, Mode: spec.Mode }, spec);
   const specIndex = change === "none" ? service.specIndex : nextSpecIndex(service);
@@ -28,9 +39,16 @@ export function reviseService(service: ServiceRow, spec: ServiceSpec, context: R
     spec,
     specIndex,
     ...(isStillPromoted ? { promotedIndex: specIndex } : {}),
-    versions: isScaledOnly ? service.versions : addVersion(service, context.at, isHealthy(service, context)),
+    versions: isScaledOnly
+      ? service.versions
+      : addVersion(service, context.at, isHealthy(service, context)),
     updateStatus: statusAfterEdit(service, spec, change),
-    job: jobAfterEdit(service, spec, context.at, spec.TaskTemplate.ForceUpdate > service.spec.TaskTemplate.ForceUpdate),
+    job: jobAfterEdit(
+      service,
+      spec,
+      context.at,
+      spec.TaskTemplate.ForceUpdate > service.spec.TaskTemplate.ForceUpdate,
+    ),
   };
 }
 
@@ -39,38 +57,76 @@ export function reviseService(service: ServiceRow, spec: ServiceSpec, context: R
  * the spec before the last change, with its replica count. If that spec never became healthy, the
  * last healthy version is used instead. Returns `undefined` if there is no such version.
  */
-export function rollBackService(service: ServiceRow, context: RevisionContext, number?: number): ServiceRow | undefined {
+export function rollBackService(
+  service: ServiceRow,
+  context: RevisionContext,
+  number?: number,
+): ServiceRow | undefined {
   const { previousSpec, previousSpecIndex = 0 } = service;
-  const version = number === undefined ? replaceUnhealthyPrevious(service, context) : service.versions.find((one) => one.number === number);
+  const version =
+    number === undefined
+      ? replaceUnhealthyPrevious(service, context)
+      : service.versions.find((one) => one.number === number);
   let target: ServiceRow;
-  if (version !== undefined) target = withVersion(service, version, context.at, isHealthy(service, context));
-  else if (number === undefined && previousSpec !== undefined) target = { ...service, spec: previousSpec, specIndex: previousSpecIndex };
+  if (version !== undefined)
+    target = withVersion(service, version, context.at, isHealthy(service, context));
+  else if (number === undefined && previousSpec !== undefined)
+    target = { ...service, spec: previousSpec, specIndex: previousSpecIndex };
   else return undefined;
-  const updateStatus = createUpdateStatus("rollback_started", "manually requested rollback", context.at);
-  return { ...target, ...asPrevious(service), updateStatus, job: jobAfterEdit(service, target.spec, context.at, false) };
+  const updateStatus = createUpdateStatus(
+    "rollback_started",
+    "manually requested rollback",
+    context.at,
+  );
+  return {
+    ...target,
+    ...asPrevious(service),
+    updateStatus,
+    job: jobAfterEdit(service, target.spec, context.at, false),
+  };
 }
 
 /**
  * Returns the service rolled back after a failed update: to the last healthy version, or to the
  * oldest one if none is known to have been healthy. The replica count is kept.
  */
-export function revertService(service: ServiceRow, at: number, message: string): ServiceRow | undefined {
+export function revertService(
+  service: ServiceRow,
+  at: number,
+  message: string,
+): ServiceRow | undefined {
   const version = lastHealthyVersion(service) ?? service.versions.at(-1);
   if (version === undefined) return undefined;
   const updateStatus = createUpdateStatus("rollback_started", message, at);
-  return { ...withVersion(service, version, at, false), previousSpec: undefined, previousSpecIndex: undefined, updateStatus };
+  return {
+    ...withVersion(service, version, at, false),
+    previousSpec: undefined,
+    previousSpecIndex: undefined,
+    updateStatus,
+  };
 }
 
 /** Resumes an update that has paused after its canaries. */
 export function promoteService(service: ServiceRow, at: number): ServiceRow {
-  return { ...service, promotedIndex: service.specIndex, updateStatus: createUpdateStatus("updating", "update in progress", at) };
+  return {
+    ...service,
+    promotedIndex: service.specIndex,
+    updateStatus: createUpdateStatus("updating", "update in progress", at),
+  };
 }
 
-export function createUpdateStatus(state: UpdateStatus["state"], message: string, at: number): UpdateStatus {
+export function createUpdateStatus(
+  state: UpdateStatus["state"],
+  message: string,
+  at: number,
+): UpdateStatus {
   return { state, startedAt: at, completedAt: undefined, message };
 }
 
-function asPrevious({ spec, specIndex }: ServiceRow): Pick<ServiceRow, "previousSpec" | "previousSpecIndex"> {
+function asPrevious({
+  spec,
+  specIndex,
+}: ServiceRow): Pick<ServiceRow, "previousSpec" | "previousSpecIndex"> {
   return { previousSpec: spec, previousSpecIndex: specIndex };
 }
 
@@ -83,52 +139,91 @@ function nextSpecIndex({ specIndex, modifyIndex }: ServiceRow): number {
  * Returns the update status after an edit. An unfinished update continues if the workload is
  * unchanged.
  */
-function statusAfterEdit({ updateStatus, spec: before }: ServiceRow, after: ServiceSpec, change: SpecChange): UpdateStatus | undefined {
-  if (updateStatus === undefined || updateStatus.completedAt !== undefined || change === "workload") return undefined;
+function statusAfterEdit(
+  { updateStatus, spec: before }: ServiceRow,
+  after: ServiceSpec,
+  change: SpecChange,
+): UpdateStatus | undefined {
+  if (updateStatus === undefined || updateStatus.completedAt !== undefined || change === "workload")
+    return undefined;
   const { state, startedAt } = updateStatus;
-  if (change === "none" && deepEqual(getPauseRules(before), getPauseRules(after))) return updateStatus;
+  if (change === "none" && deepEqual(getPauseRules(before), getPauseRules(after)))
+    return updateStatus;
   // The reason for a pause may be gone. If it is not, the planner pauses the update again.
   if (state === "paused") return createUpdateStatus("updating", "update in progress", startedAt);
-  return state === "rollback_paused" ? createUpdateStatus("rollback_started", "rollback resumed", startedAt) : updateStatus;
+  return state === "rollback_paused"
+    ? createUpdateStatus("rollback_started", "rollback resumed", startedAt)
+    : updateStatus;
 }
 
 /** Returns the settings that decide whether an update pauses. */
 function getPauseRules({ Labels, UpdateConfig, RollbackConfig }: ServiceSpec): readonly unknown[] {
-  const failureRules = [UpdateConfig, RollbackConfig].map((config) => [config?.FailureAction ?? "pause", config?.MaxFailureRatio ?? 0]);
+  const failureRules = [UpdateConfig, RollbackConfig].map((config) => [
+    config?.FailureAction ?? "pause",
+    config?.MaxFailureRatio ?? 0,
+  ]);
   return [Labels[CANARY_LABEL], Labels[UPDATE_DEADLINE_LABEL], failureRules];
 }
 
-/** A job runs again when it is forced or its work changes. A scheduled job runs only when forced. */
-function jobAfterEdit(service: ServiceRow, spec: ServiceSpec, at: number, isForced: boolean): JobRun | undefined {
+/**
+ * A job runs again when it is forced or its work changes. A scheduled job runs only when forced.
+ */
+function jobAfterEdit(
+  service: ServiceRow,
+  spec: ServiceSpec,
+  at: number,
+  isForced: boolean,
+): JobRun | undefined {
   const { job, spec: before } = service;
   if (job === undefined) return undefined;
   const [oldSchedule, schedule] = [getJobSchedule(service), getJobSchedule({ spec })];
-  const getCompletions = ({ Mode }: ServiceSpec): number => Mode.ReplicatedJob?.TotalCompletions ?? 1;
+  const getCompletions = ({ Mode }: ServiceSpec): number =>
+    Mode.ReplicatedJob?.TotalCompletions ?? 1;
   const isResized = getCompletions(before) !== getCompletions(spec);
-  const getWorkload = ({ TaskTemplate }: ServiceSpec): ServiceSpec["TaskTemplate"] => ({ ...TaskTemplate, RestartPolicy: {} });
+  const getWorkload = ({ TaskTemplate }: ServiceSpec): ServiceSpec["TaskTemplate"] => ({
+    ...TaskTemplate,
+    RestartPolicy: {},
+  });
   const isChanged = isResized || !haveSameWorkload(getWorkload(before), getWorkload(spec));
-  if (isForced || (isChanged && !schedule.scheduled)) return { iteration: job.iteration + 1, startedAt: at };
+  if (isForced || (isChanged && !schedule.scheduled))
+    return { iteration: job.iteration + 1, startedAt: at };
   let next = job;
   // Past occurrences of the new schedule do not count as missed runs.
-  if (schedule.expression !== oldSchedule.expression || schedule.timeZone !== oldSchedule.timeZone) next = { ...next, skippedAt: at };
-  if (oldSchedule.scheduled && !schedule.scheduled && job.iteration === 0) return { ...next, completions: 0 };
+  if (schedule.expression !== oldSchedule.expression || schedule.timeZone !== oldSchedule.timeZone)
+    next = { ...next, skippedAt: at };
+  if (oldSchedule.scheduled && !schedule.scheduled && job.iteration === 0)
+    return { ...next, completions: 0 };
   return isResized ? { ...next, completions: job.completions ?? getCompletions(before) } : next;
 }
 
 /** Reports whether the current workload was rolled out completely and has proved to work. */
-function isHealthy({ spec, specIndex, updateStatus }: ServiceRow, { at, listTasks }: RevisionContext): boolean {
-  if (updateStatus?.state === "completed" && spec.UpdateConfig?.FailureAction !== "continue") return true;
-  if (spec.Mode.ReplicatedJob === undefined && spec.Mode.GlobalJob === undefined && updateStatus !== undefined && updateStatus.completedAt === undefined)
+function isHealthy(
+  { spec, specIndex, updateStatus }: ServiceRow,
+  { at, listTasks }: RevisionContext,
+): boolean {
+  if (updateStatus?.state === "completed" && spec.UpdateConfig?.FailureAction !== "continue")
+    return true;
+  if (
+    spec.Mode.ReplicatedJob === undefined &&
+    spec.Mode.GlobalJob === undefined &&
+    updateStatus !== undefined &&
+    updateStatus.completedAt === undefined
+  )
     return false;
   const tasks = listTasks();
   const samples = new Map(tasks.map((task) => [task.specIndex, task.spec]));
   const currentIndexes = new Set(
-    [...samples].flatMap(([index, sample]) => (index === specIndex || haveSameWorkload(sample, spec.TaskTemplate) ? [index] : [])),
+    [...samples].flatMap(([index, sample]) =>
+      index === specIndex || haveSameWorkload(sample, spec.TaskTemplate) ? [index] : [],
+    ),
   );
   const current = tasks.filter((task) => currentIndexes.has(task.specIndex));
   // Without tasks of its own, a version is trusted unless its rollout has yet to begin.
   if (current.length === 0) return !tasks.some((task) => isWanted(task) && !hasEnded(task));
-  const monitorMs = spec.UpdateConfig?.Monitor === undefined ? DEFAULT_MONITOR_MS : nanosToMs(spec.UpdateConfig.Monitor);
+  const monitorMs =
+    spec.UpdateConfig?.Monitor === undefined
+      ? DEFAULT_MONITOR_MS
+      : nanosToMs(spec.UpdateConfig.Monitor);
   return current.some((task) => {
     const { state, startedAt, at: changedAt } = task.status;
     if (task.jobIteration !== undefined && state === "complete") return true;
@@ -141,25 +236,52 @@ function lastHealthyVersion({ versions }: ServiceRow): ServiceVersion | undefine
 }
 
 /** Returns the version to use instead of the previous spec if that spec never became healthy. */
-function replaceUnhealthyPrevious(service: ServiceRow, context: RevisionContext): ServiceVersion | undefined {
+function replaceUnhealthyPrevious(
+  service: ServiceRow,
+  context: RevisionContext,
+): ServiceVersion | undefined {
   const { previousSpec, spec, versions } = service;
   const healthy = lastHealthyVersion(service);
   if (previousSpec === undefined || healthy === undefined) return undefined;
   const isSame = (a: ServiceSpec, b: ServiceSpec): boolean => classifyChange(a, b) === "none";
   // Rolling back a rollback returns to the version that was left, as in Docker.
   if (isSame(healthy.spec, previousSpec) || isSame(healthy.spec, spec)) return undefined;
-  const isUnhealthy = isSame(previousSpec, spec) ? !isHealthy(service, context) : versions.find((version) => isSame(version.spec, previousSpec))?.unhealthy;
+  const isUnhealthy = isSame(previousSpec, spec)
+    ? !isHealthy(service, context)
+    : versions.find((version) => isSame(version.spec, previousSpec))?.unhealthy;
   return isUnhealthy === true ? healthy : undefined;
 }
 
-function withVersion(service: ServiceRow, version: ServiceVersion, at: number, wasHealthy: boolean): ServiceRow {
+function withVersion(
+  service: ServiceRow,
+  version: ServiceVersion,
+  at: number,
+  wasHealthy: boolean,
+): ServiceRow {
   const spec = { ...version.spec, Mode: service.spec.Mode };
-  return { ...service, spec, specIndex: nextSpecIndex(service), versions: addVersion(service, at, wasHealthy) };
+  return {
+    ...service,
+    spec,
+    specIndex: nextSpecIndex(service),
+    versions: addVersion(service, at, wasHealthy),
+  };
 }
 
 /** Records the current spec as a version. The limit never evicts the last healthy version. */
-function addVersion({ spec, versions }: ServiceRow, at: number, wasHealthy: boolean): readonly ServiceVersion[] {
-  const all = [{ number: (versions[0]?.number ?? 0) + 1, spec, at, ...(wasHealthy ? {} : { unhealthy: true }) }, ...versions];
+function addVersion(
+  { spec, versions }: ServiceRow,
+  at: number,
+  wasHealthy: boolean,
+): readonly ServiceVersion[] {
+  const all = [
+    {
+      number: (versions[0]?.number ?? 0) + 1,
+      spec,
+      at,
+      ...(wasHealthy ? {} : { unhealthy: true }),
+    },
+    ...versions,
+  ];
   const healthyAt = all.findIndex(({ unhealthy }) => unhealthy !== true);
   return healthyAt < MAX_SERVICE_VERSIONS
     ? all.slice(0, MAX_SERVICE_VERSIONS)

@@ -36,9 +36,21 @@ export function planSchedule(draft: Draft): void {
   if (due === undefined) return;
   if (due > now) return draft.scheduleReplan(due);
   // A global task on a lost node would otherwise block all later runs.
-  const isActive = (task: TaskRow): boolean => isWanted(task) && !hasEnded(task) && !(task.slot === 0 && draft.getFitness(task).kind === "lost");
-  const runs = new Set(draft.slots().flatMap(([, slot]) => slot.filter(isActive).map(({ jobIteration }) => jobIteration)));
-  const skip = schedule.overlap === "allow" ? runs.size >= MAX_OVERLAPPING_RUNS : schedule.overlap === "forbid" && runs.size > 0;
-  draft.changeService({ job: skip ? { ...job, skippedAt: now } : { iteration: job.iteration + 1, startedAt: now } });
+  const isActive = (task: TaskRow): boolean =>
+    isWanted(task) &&
+    !hasEnded(task) &&
+    !(task.slot === 0 && draft.getFitness(task).kind === "lost");
+  const runs = new Set(
+    draft
+      .slots()
+      .flatMap(([, slot]) => slot.filter(isActive).map(({ jobIteration }) => jobIteration)),
+  );
+  const skip =
+    schedule.overlap === "allow"
+      ? runs.size >= MAX_OVERLAPPING_RUNS
+      : schedule.overlap === "forbid" && runs.size > 0;
+  draft.changeService({
+    job: skip ? { ...job, skippedAt: now } : { iteration: job.iteration + 1, startedAt: now },
+  });
   draft.scheduleReplan(draft.context.nextRun(schedule, now) ?? Number.POSITIVE_INFINITY);
 }

@@ -12,9 +12,15 @@ export type SpecChange = "workload" | "scheduling" | "none";
 
 /** Classifies the difference between two specs of a service. */
 export function classifyChange(before: ServiceSpec, after: ServiceSpec): SpecChange {
-  const samePorts = haveSameTaskPorts(before.EndpointSpec?.Ports ?? [], after.EndpointSpec?.Ports ?? []);
+  const samePorts = haveSameTaskPorts(
+    before.EndpointSpec?.Ports ?? [],
+    after.EndpointSpec?.Ports ?? [],
+  );
   if (!samePorts || !haveSameWorkload(before.TaskTemplate, after.TaskTemplate)) return "workload";
-  return haveSamePlacement(before.TaskTemplate, after.TaskTemplate) && haveSameCredentials(before.TaskTemplate, after.TaskTemplate) ? "none" : "scheduling";
+  return haveSamePlacement(before.TaskTemplate, after.TaskTemplate) &&
+    haveSameCredentials(before.TaskTemplate, after.TaskTemplate)
+    ? "none"
+    : "scheduling";
 }
 
 /** Reports whether two task specs run the same thing, wherever it runs and however it is pulled. */
@@ -32,14 +38,36 @@ export function haveSameCredentials(a: TaskSpec, b: TaskSpec): boolean {
 
 /** Compares ports as a task sees them. The number of an ingress port does not concern the task. */
 export function haveSameTaskPorts(a: readonly PortConfig[], b: readonly PortConfig[]): boolean {
-  const describe = ({ Name = "", Protocol, TargetPort, PublishMode, PublishedPort = 0 }: PortConfig): string =>
-    JSON.stringify([Name, Protocol, TargetPort, PublishMode, PublishMode === "host" ? PublishedPort : 0]);
+  const describe = ({
+    Name = "",
+    Protocol,
+    TargetPort,
+    PublishMode,
+    PublishedPort = 0,
+  }: PortConfig): string =>
+    JSON.stringify([
+      Name,
+      Protocol,
+      TargetPort,
+      PublishMode,
+      PublishMode === "host" ? PublishedPort : 0,
+    ]);
   return deepEqual(a.map(describe).sort(), b.map(describe).sort());
 }
 
 /** Removes differences that clients introduce by sending a spec back: empty fields and order. */
-function normalizeWorkload({ Placement: _placement, ContainerSpec = {}, ...task }: TaskSpec): unknown {
-  const { PullOptions: _credentials, Mounts = [], Secrets = [], Configs = [], ...container } = ContainerSpec;
+function normalizeWorkload({
+  Placement: _placement,
+  ContainerSpec = {},
+  ...task
+}: TaskSpec): unknown {
+  const {
+    PullOptions: _credentials,
+    Mounts = [],
+    Secrets = [],
+    Configs = [],
+    ...container
+  } = ContainerSpec;
   const unordered = {
     Mounts: sortBy(Mounts, ({ Target }) => Target),
     Secrets: sortBy(Secrets, ({ File }) => File?.Name),
@@ -49,7 +77,10 @@ function normalizeWorkload({ Placement: _placement, ContainerSpec = {}, ...task 
 }
 
 function sortBy<T>(items: readonly T[], keyOf: (item: T) => string | undefined): readonly T[] {
-  return items.toSorted((a, b) => Number((keyOf(a) ?? "") > (keyOf(b) ?? "")) - Number((keyOf(a) ?? "") < (keyOf(b) ?? "")));
+  return items.toSorted(
+    (a, b) =>
+      Number((keyOf(a) ?? "") > (keyOf(b) ?? "")) - Number((keyOf(a) ?? "") < (keyOf(b) ?? "")),
+  );
 }
 
 /** Recursively drops fields whose value is null, an empty array or an empty object. */

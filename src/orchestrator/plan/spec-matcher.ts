@@ -2,7 +2,12 @@ import type { ServiceRow, TaskRow } from "../../model/index.ts";
 import { compileConstraints, type NodeTest } from "./constraint-match.ts";
 import { hasStarted } from "./liveness.ts";
 import type { NodeLoads } from "./node-loads.ts";
-import { haveSameCredentials, haveSamePlacement, haveSameTaskPorts, haveSameWorkload } from "./spec-changes.ts";
+import {
+  haveSameCredentials,
+  haveSamePlacement,
+  haveSameTaskPorts,
+  haveSameWorkload,
+} from "./spec-changes.ts";
 
 type Verdict = "current" | "outdated" | NodeTest;
 
@@ -24,7 +29,8 @@ export class SpecMatcher {
   has(task: TaskRow): boolean {
     if (task.specIndex === this.#service.specIndex) return true;
     // New registry credentials matter only to a task that may still have to pull its image.
-    if (!hasStarted(task) && !haveSameCredentials(task.spec, this.#service.spec.TaskTemplate)) return false;
+    if (!hasStarted(task) && !haveSameCredentials(task.spec, this.#service.spec.TaskTemplate))
+      return false;
     let verdict = this.#verdicts.get(task.specIndex);
     if (verdict === undefined) {
       verdict = this.#compare(task);
@@ -38,7 +44,13 @@ export class SpecMatcher {
 
   #compare({ spec, ports }: TaskRow): Verdict {
     const template = this.#service.spec.TaskTemplate;
-    if (!haveSameWorkload(spec, template) || !haveSameTaskPorts(ports, this.#service.endpoint.ports)) return "outdated";
-    return haveSamePlacement(spec, template) ? "current" : compileConstraints(template.Placement?.Constraints);
+    if (
+      !haveSameWorkload(spec, template) ||
+      !haveSameTaskPorts(ports, this.#service.endpoint.ports)
+    )
+      return "outdated";
+    return haveSamePlacement(spec, template)
+      ? "current"
+      : compileConstraints(template.Placement?.Constraints);
   }
 }

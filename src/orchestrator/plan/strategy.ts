@@ -15,14 +15,19 @@ function spreadOrder({ serviceId }: TaskRequirements): NodeOrder {
 }
 
 /** Prefers the fullest node, so that others stay free for large tasks or can be shut down. */
-const packOrder: NodeOrder = { score: (host) => -getUtilization(host), tieBreak: ({ tasks }) => -tasks };
+const packOrder: NodeOrder = {
+  score: (host) => -getUtilization(host),
+  tieBreak: ({ tasks }) => -tasks,
+};
 
 /**
  * Returns a service's node ranking: spread, unless its label selects `binpack`. Bin packing needs
  * reservations to measure how full a node is.
  */
 export function nodeOrder(service: ServiceRow, needs: TaskRequirements): NodeOrder {
-  const packs = getNormalizedLabel(service.spec, PLACEMENT_LABEL) === "binpack" && (needs.nanoCpus > 0 || needs.memoryBytes > 0);
+  const packs =
+    getNormalizedLabel(service.spec, PLACEMENT_LABEL) === "binpack" &&
+    (needs.nanoCpus > 0 || needs.memoryBytes > 0);
   return packs ? packOrder : spreadOrder(needs);
 }
 

@@ -27,7 +27,9 @@ export function getTaskRequirements(task: TaskRow, cluster: ClusterLayout): Task
   const { serviceId, spec, ports } = task;
   const { Placement, Resources, ContainerSpec, LogDriver } = spec;
   const reserved = Resources?.Reservations;
-  const volumes = (ContainerSpec?.Mounts ?? []).map(({ VolumeOptions }) => VolumeOptions?.DriverConfig?.Name ?? "");
+  const volumes = (ContainerSpec?.Mounts ?? []).map(
+    ({ VolumeOptions }) => VolumeOptions?.DriverConfig?.Name ?? "",
+  );
   const log = LogDriver?.Name ?? "";
   return {
     serviceId,
@@ -38,7 +40,10 @@ export function getTaskRequirements(task: TaskRow, cluster: ClusterLayout): Task
     memoryBytes: reserved?.MemoryBytes ?? 0,
     generic: getReservedAmounts(reserved?.GenericResources ?? []),
     ports: ports.filter(isHostPort).map(portKey),
-    plugins: [...volumes.filter((name) => !BUILT_IN.has(name)).map((name) => `Volume/${name}`), ...(log === "" || log === "none" ? [] : [`Log/${log}`])],
+    plugins: [
+      ...volumes.filter((name) => !BUILT_IN.has(name)).map((name) => `Volume/${name}`),
+      ...(log === "" || log === "none" ? [] : [`Log/${log}`]),
+    ],
     maxReplicas: Placement?.MaxReplicas ?? 0,
   };
 }
@@ -52,5 +57,9 @@ function isHostPort({ PublishMode, PublishedPort = 0 }: PortConfig): boolean {
  * named resources.
  */
 function getReservedAmounts(resources: readonly GenericResource[]): ReadonlyMap<string, number> {
-  return new Map(resources.flatMap(({ DiscreteResourceSpec: amount }) => (amount === undefined ? [] : [[amount.Kind, amount.Value] as const])));
+  return new Map(
+    resources.flatMap(({ DiscreteResourceSpec: amount }) =>
+      amount === undefined ? [] : [[amount.Kind, amount.Value] as const],
+    ),
+  );
 }

@@ -29,21 +29,30 @@ interface ProgressOptions {
   readonly deadlineMs: number;
 }
 
-export function computeUpdateProgress(draft: Draft, options: ProgressOptions, slots = draft.slots()): UpdateProgress {
+export function computeUpdateProgress(
+  draft: Draft,
+  options: ProgressOptions,
+  slots = draft.slots(),
+): UpdateProgress {
   const outdated: Slot[] = [];
   const failed: string[] = [];
   let renewed = 0;
   let busy = 0;
   let watchUntil = 0;
   for (const [, slot] of slots) {
-    const newest = slot.find(isWanted) ?? (isSlotExhausted(slot) ? slot.find(({ desiredState }) => desiredState !== "remove") : undefined);
+    const newest =
+      slot.find(isWanted) ??
+      (isSlotExhausted(slot)
+        ? slot.find(({ desiredState }) => desiredState !== "remove")
+        : undefined);
     if (newest === undefined) continue;
     // A global task on a lost node cannot be replaced. It is updated when its node returns.
     if (newest.slot === 0 && draft.getFitness(newest).kind === "lost") continue;
     if (!draft.isCurrent(newest)) {
       // If a task with the current spec is still running, the newer task is dropped and no
       // replacement is needed.
-      if (!slot.some((task) => isWanted(task) && isRunning(task) && draft.isCurrent(task))) outdated.push(slot);
+      if (!slot.some((task) => isWanted(task) && isRunning(task) && draft.isCurrent(task)))
+        outdated.push(slot);
       continue;
     }
     if (newest.createdAt < options.startedAt) continue;
@@ -53,8 +62,15 @@ export function computeUpdateProgress(draft: Draft, options: ProgressOptions, sl
     if (progress.busy) busy += 1;
     watchUntil = Math.max(watchUntil, progress.watchUntil);
   }
-  const works = (slot: Slot): number => (slot.some((task) => isWanted(task) && isRunning(task)) ? 1 : 0);
-  return { outdated: outdated.sort((a, b) => works(a) - works(b)), renewed, busy, failed, watchUntil };
+  const works = (slot: Slot): number =>
+    slot.some((task) => isWanted(task) && isRunning(task)) ? 1 : 0;
+  return {
+    outdated: outdated.sort((a, b) => works(a) - works(b)),
+    renewed,
+    busy,
+    failed,
+    watchUntil,
+  };
 }
 
 function getTaskProgress(
@@ -68,7 +84,11 @@ function getTaskProgress(
   const ownEnd = hasEnded(task) && endedEarly(task, draft.service) ? task.status.at : undefined;
   const earlyAt = ownEnd ?? task.restarts?.earlyAt ?? 0;
   const failed = earlyAt >= startedAt;
-  const upAt = isRunning(task) ? (task.status.startedAt ?? task.status.at) : failed ? earlyAt : undefined;
+  const upAt = isRunning(task)
+    ? (task.status.startedAt ?? task.status.at)
+    : failed
+      ? earlyAt
+      : undefined;
   if (upAt === undefined) {
     const deadline = slotFreeAt(draft, task) + deadlineMs;
     if (deadline > now) draft.scheduleReplan(deadline);

@@ -18,26 +18,49 @@ export function planUpdate(draft: Draft): void {
   const { state, startedAt = context.now } = service.updateStatus ?? {};
   if (state === "paused" || state === "rollback_paused") return dropUnfinished(draft);
   const isInProgress = state === "updating" || state === "rollback_started";
-  const config = (state === "rollback_started" ? service.spec.RollbackConfig : service.spec.UpdateConfig) ?? DEFAULT_CONFIG;
+  const config =
+    (state === "rollback_started" ? service.spec.RollbackConfig : service.spec.UpdateConfig) ??
+    DEFAULT_CONFIG;
   const slots = !isInProgress && draft.areSettledCurrent ? draft.openSlots() : draft.slots();
-  const progress = computeUpdateProgress(draft, { startedAt: isInProgress ? startedAt : context.now, config, deadlineMs: getUpdateDeadlineMs(service) }, slots);
+  const progress = computeUpdateProgress(
+    draft,
+    {
+      startedAt: isInProgress ? startedAt : context.now,
+      config,
+      deadlineMs: getUpdateDeadlineMs(service),
+    },
+    slots,
+  );
   if (!isInProgress) {
     if (progress.outdated.length === 0) return;
-    draft.changeService({ updateStatus: createUpdateStatus("updating", "update in progress", context.now) });
+    draft.changeService({
+      updateStatus: createUpdateStatus("updating", "update in progress", context.now),
+    });
   }
   const total = progress.outdated.length + progress.renewed;
   const [failed] = progress.failed;
-  if (failed !== undefined && progress.failed.length / total > config.MaxFailureRatio && config.FailureAction !== "continue")
+  if (
+    failed !== undefined &&
+    progress.failed.length / total > config.MaxFailureRatio &&
+    config.FailureAction !== "continue"
+  )
     return handleUpdateFailure(draft, config, failed);
   const canaries = getCanaryLimit(draft.service, total);
   const workers = config.Parallelism === 0 ? Number.POSITIVE_INFINITY : config.Parallelism;
-  const next = progress.outdated.slice(0, Math.max(0, Math.min(workers - progress.busy, canaries - progress.renewed)));
+  const next = progress.outdated.slice(
+    0,
+    Math.max(0, Math.min(workers - progress.busy, canaries - progress.renewed)),
+  );
   for (const slot of next) replace(draft, slot, config);
   if (next.length > 0 || progress.busy > 0) return;
   if (progress.watchUntil > context.now) draft.scheduleReplan(progress.watchUntil);
   else if (progress.outdated.length === 0) complete(draft);
   else if (progress.renewed >= canaries)
-    pause(draft, `${progress.renewed} of ${total} tasks are updated as canaries: promote the service to update the others`, true);
+    pause(
+      draft,
+      `${progress.renewed} of ${total} tasks are updated as canaries: promote the service to update the others`,
+      true,
+    );
 }
 
 function replace(draft: Draft, slot: Slot, { Order }: UpdateConfig): void {
@@ -46,8 +69,16 @@ function replace(draft: Draft, slot: Slot, { Order }: UpdateConfig): void {
   const rollback = draft.service.updateStatus?.state === "rollback_started";
   const by = rollback ? "rollback" : "update";
   const message = `follows task ${last.id} with version ${draft.service.specIndex} of the service`;
-  for (const task of slot) if (isWanted(task) && !isRunning(task)) draft.stop(task, { by, message: `the service asks for version ${draft.service.specIndex}` });
-  addTask(draft, { slot: last.slot, nodeId: last.slot === 0 ? last.nodeId : "", desiredState: Order === "start-first" ? "running" : "ready", by, message });
+  for (const task of slot)
+    if (isWanted(task) && !isRunning(task))
+      draft.stop(task, { by, message: `the service asks for version ${draft.service.specIndex}` });
+  addTask(draft, {
+    slot: last.slot,
+    nodeId: last.slot === 0 ? last.nodeId : "",
+    desiredState: Order === "start-first" ? "running" : "ready",
+    by,
+    message,
+  });
 }
 
 /**
@@ -57,9 +88,16 @@ function replace(draft: Draft, slot: Slot, { Order }: UpdateConfig): void {
 function dropUnfinished(draft: Draft): void {
   for (const [, slot] of draft.slots()) {
     const [newest, ...older] = slot.filter(isWanted);
-    if (newest === undefined || isRunning(newest) || (newest.reason?.by !== "update" && newest.reason?.by !== "rollback" && newest.reason?.by !== "restart"))
+    if (
+      newest === undefined ||
+      isRunning(newest) ||
+      (newest.reason?.by !== "update" &&
+        newest.reason?.by !== "rollback" &&
+        newest.reason?.by !== "restart")
+    )
       continue;
-    if (older.some((task) => isRunning(task) && draft.getFitness(task).kind === "good")) draft.stop(newest, { by: "update", message: "the update is paused" });
+    if (older.some((task) => isRunning(task) && draft.getFitness(task).kind === "good"))
+      draft.stop(newest, { by: "update", message: "the update is paused" });
   }
 }
 
@@ -67,8 +105,12 @@ function handleUpdateFailure(draft: Draft, { FailureAction }: UpdateConfig, task
   const { service, context } = draft;
   const rollingBack = service.updateStatus?.state === "rollback_started";
   const cause = `due to failure or early termination of task ${taskId}`;
-  const reverted = FailureAction === "rollback" && !rollingBack ? revertService(service, context.now, `update rolled back ${cause}`) : undefined;
-  if (reverted === undefined) return pause(draft, `${rollingBack ? "rollback" : "update"} paused ${cause}`);
+  const reverted =
+    FailureAction === "rollback" && !rollingBack
+      ? revertService(service, context.now, `update rolled back ${cause}`)
+      : undefined;
+  if (reverted === undefined)
+    return pause(draft, `${rollingBack ? "rollback" : "update"} paused ${cause}`);
   draft.changeService(reverted);
   draft.scheduleReplan(context.now);
 }
@@ -91,14 +133,25 @@ function complete(draft: Draft): void {
   const { updateStatus } = draft.service;
   if (updateStatus === undefined) return;
   const [state, message] =
-    updateStatus.state === "rollback_started" ? (["rollback_completed", "rollback completed"] as const) : (["completed", "update completed"] as const);
-  draft.changeService({ updateStatus: { ...updateStatus, state, message, completedAt: draft.context.now } });
+    updateStatus.state === "rollback_started"
+      ? (["rollback_completed", "rollback completed"] as const)
+      : (["completed", "update completed"] as const);
+  draft.changeService({
+    updateStatus: { ...updateStatus, state, message, completedAt: draft.context.now },
+  });
 }
 
 /** Returns how many tasks may be updated before the update must be promoted. */
-function getCanaryLimit({ spec, specIndex, promotedIndex, updateStatus }: ServiceRow, total: number): number {
+function getCanaryLimit(
+  { spec, specIndex, promotedIndex, updateStatus }: ServiceRow,
+  total: number,
+): number {
   const canaries = Number(spec.Labels[CANARY_LABEL] ?? 0);
-  const applies = canaries > 0 && canaries < total && promotedIndex !== specIndex && updateStatus?.state !== "rollback_started";
+  const applies =
+    canaries > 0 &&
+    canaries < total &&
+    promotedIndex !== specIndex &&
+    updateStatus?.state !== "rollback_started";
   return applies ? Math.floor(canaries) : Number.POSITIVE_INFINITY;
 }
 

@@ -1,4 +1,11 @@
-import type { Mount, NodeRow, ServiceRow, TaskRow, TaskSpec, VolumeBinding } from "../../model/index.ts";
+import type {
+  Mount,
+  NodeRow,
+  ServiceRow,
+  TaskRow,
+  TaskSpec,
+  VolumeBinding,
+} from "../../model/index.ts";
 import type { Draft } from "./draft.ts";
 import { getNormalizedLabel, VOLUMES_LABEL } from "./labels.ts";
 import { hasStarted, mayRunUntil } from "./liveness.ts";
@@ -28,10 +35,16 @@ function isLocalVolume({ Type, Source = "", VolumeOptions }: Mount): boolean {
 }
 
 /** Reports whether a task must run on the node that holds its slot's data. */
-export function needsSlotData(service: Pick<ServiceRow, "spec">, task: Pick<TaskRow, "slot" | "spec">): boolean {
+export function needsSlotData(
+  service: Pick<ServiceRow, "spec">,
+  task: Pick<TaskRow, "slot" | "spec">,
+): boolean {
   // The slot of a global task is its node.
   if (task.slot === 0 || task.spec.ContainerSpec?.Mounts === undefined) return false;
-  return getNormalizedLabel(service.spec, VOLUMES_LABEL) !== "cache" && listLocalVolumes(task.spec).length > 0;
+  return (
+    getNormalizedLabel(service.spec, VOLUMES_LABEL) !== "cache" &&
+    listLocalVolumes(task.spec).length > 0
+  );
 }
 
 /** Reports whether the tasks that a service creates now are bound to nodes. */
@@ -43,17 +56,27 @@ export function isStateful(service: Pick<ServiceRow, "spec">): boolean {
  * Returns the binding that a slot should have. Tasks override the stored binding, because a leader
  * of an earlier version places tasks without reading or writing it.
  */
-function deriveBinding(service: ServiceRow, number: number, slot: Slot, findNode: NodeLookup): VolumeBinding | undefined {
+function deriveBinding(
+  service: ServiceRow,
+  number: number,
+  slot: Slot,
+  findNode: NodeLookup,
+): VolumeBinding | undefined {
   const stored = service.volumeBindings?.[number];
   const started = slot.filter((task) => hasStarted(task) && listLocalVolumes(task.spec).length > 0);
-  const writer = started.find(isWanted) ?? started.find(({ createIndex }) => createIndex > (stored?.index ?? 0));
+  const writer =
+    started.find(isWanted) ?? started.find(({ createIndex }) => createIndex > (stored?.index ?? 0));
   if (writer === undefined || writer.nodeId === stored?.nodeId) return stored;
   const index = Math.max(stored?.index ?? 0, ...started.map(({ createIndex }) => createIndex));
   return { ...describeNode(writer.nodeId, findNode(writer.nodeId)), index };
 }
 
 export function describeNode(nodeId: string, node: NodeRow | undefined): DataNode {
-  return { nodeId, agentId: node?.agentId ?? "", hostname: node?.description?.Hostname || node?.agentName || nodeId };
+  return {
+    nodeId,
+    agentId: node?.agentId ?? "",
+    hostname: node?.description?.Hostname || node?.agentName || nodeId,
+  };
 }
 
 /**
@@ -71,7 +94,9 @@ export function findDataNode(
   if (binding !== undefined && binding.nodeId !== "") return binding;
   const first = slot.find((task) => {
     const isReleased = task.createIndex <= (binding?.index ?? 0);
-    return !isReleased && needsSlotData(service, task) && mayRunUntil(task, findNode(task.nodeId)) > now;
+    return (
+      !isReleased && needsSlotData(service, task) && mayRunUntil(task, findNode(task.nodeId)) > now
+    );
   });
   return first && describeNode(first.nodeId, findNode(first.nodeId));
 }
@@ -79,12 +104,20 @@ export function findDataNode(
 /** Returns the node to which a task of the draft is restricted, if any. */
 export function getTaskDataNode(draft: Draft, task: TaskRow): DataNode | undefined {
   if (!needsSlotData(draft.service, task)) return undefined;
-  return findDataNode(draft.service, task.slot, draft.slot(task.slot), { findNode: draft.findNode, now: draft.context.now });
+  return findDataNode(draft.service, task.slot, draft.slot(task.slot), {
+    findNode: draft.findNode,
+    now: draft.context.now,
+  });
 }
 
 /** Finds a data node in the cluster. An agent that left and joined again has a new node ID. */
-export function findDataHost({ nodeId, agentId }: DataNode, nodeLoads: NodeLoads): Host | undefined {
-  return nodeLoads.host(nodeId) ?? [...nodeLoads.hosts()].find(({ node }) => node.agentId === agentId);
+export function findDataHost(
+  { nodeId, agentId }: DataNode,
+  nodeLoads: NodeLoads,
+): Host | undefined {
+  return (
+    nodeLoads.host(nodeId) ?? [...nodeLoads.hosts()].find(({ node }) => node.agentId === agentId)
+  );
 }
 
 /**
@@ -96,7 +129,11 @@ export function recordBindings(draft: Draft): boolean {
   const hasMounts = (task: TaskRow): boolean => task.spec.ContainerSpec?.Mounts !== undefined;
   const changed: Record<string, VolumeBinding> = {};
   for (const [key, slot] of isStateful(service) ? draft.slots() : draft.openSlots()) {
-    if (typeof key !== "number" || !slot.some((task) => hasMounts(task) && needsSlotData(service, task))) continue;
+    if (
+      typeof key !== "number" ||
+      !slot.some((task) => hasMounts(task) && needsSlotData(service, task))
+    )
+      continue;
     const binding = deriveBinding(service, key, slot, draft.findNode);
     if (binding !== undefined && binding !== service.volumeBindings?.[key]) changed[key] = binding;
   }

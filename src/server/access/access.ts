@@ -13,7 +13,11 @@ export class Access {
   readonly settings: AccessSettings;
   readonly #state: StateStore;
 
-  constructor(options: { readonly state: StateStore; readonly settings: AccessSettings; readonly wall: () => number }) {
+  constructor(options: {
+    readonly state: StateStore;
+    readonly settings: AccessSettings;
+    readonly wall: () => number;
+  }) {
     this.tokens = new TokenResolver(options);
     this.settings = options.settings;
     this.#state = options.state;
@@ -42,12 +46,24 @@ export class Access {
       // The casts are safe because `V` is the value type of this method's reader.
       return gate.show === undefined
         ? found
-        : { ...STABLE_SHAPE, ...found, value: gate.show(requester, found.value as ResponseValue<MethodResponse<M>>, request) as V };
+        : {
+            ...STABLE_SHAPE,
+            ...found,
+            value: gate.show(
+              requester,
+              found.value as ResponseValue<MethodResponse<M>>,
+              request,
+            ) as V,
+          };
     };
   }
 
   /** Authorizes and runs a method that is not a read. Throws `permission-denied`. */
-  async call<M extends MethodName>(method: M, request: MethodRequest<M>, run: () => MethodResponse<M> | Promise<MethodResponse<M>>): Promise<MethodResponse<M>> {
+  async call<M extends MethodName>(
+    method: M,
+    request: MethodRequest<M>,
+    run: () => MethodResponse<M> | Promise<MethodResponse<M>>,
+  ): Promise<MethodResponse<M>> {
     if (!this.settings.enabled) return run();
     const gate: AclGate<M> = ACL_GATES[method];
     if (isOpen(gate)) return run();
@@ -56,7 +72,13 @@ export class Access {
     const rejected = rejectedTransaction(method, requester, request);
     if (rejected !== undefined) return rejected as MethodResponse<M>;
     const response = await run();
-    return gate.show === undefined ? response : (gate.show(requester, response as ResponseValue<MethodResponse<M>>, request) as MethodResponse<M>);
+    return gate.show === undefined
+      ? response
+      : (gate.show(
+          requester,
+          response as ResponseValue<MethodResponse<M>>,
+          request,
+        ) as MethodResponse<M>);
   }
 
   /** Throws `permission-denied` unless the token may save and restore snapshots. */
@@ -74,19 +96,33 @@ export class Access {
   }
 
   #createRequester(token: string): Requester {
-    return { may: this.tokens.authorizer(token), tokens: this.tokens, state: this.#state, needsKeyList: this.settings.needsKeyList };
+    return {
+      may: this.tokens.authorizer(token),
+      tokens: this.tokens,
+      state: this.#state,
+      needsKeyList: this.settings.needsKeyList,
+    };
   }
 }
 
 /** Returns the response to a transaction with denied operations, or `undefined` to proceed. */
-function rejectedTransaction<M extends MethodName>(method: M, requester: Requester, request: MethodRequest<M>): TxnResponse | undefined {
+function rejectedTransaction<M extends MethodName>(
+  method: M,
+  requester: Requester,
+  request: MethodRequest<M>,
+): TxnResponse | undefined {
   if (method !== "Txn.Apply" && method !== "Txn.Read") return undefined;
   const errors = findDeniedOps(requester, (request as MethodRequest<"Txn.Apply">).ops);
   return errors.length === 0 ? undefined : { results: [], errors };
 }
 
-function authorize<M extends MethodName>(gate: AclGate<M>, requester: Requester, request: MethodRequest<M>): void {
-  if (gate.enter !== undefined) withDenialDetail(requester.may, () => gate.enter?.(requester, request));
+function authorize<M extends MethodName>(
+  gate: AclGate<M>,
+  requester: Requester,
+  request: MethodRequest<M>,
+): void {
+  if (gate.enter !== undefined)
+    withDenialDetail(requester.may, () => gate.enter?.(requester, request));
 }
 
 /** Returns true if the method has no ACL checks, so that even an unknown token is accepted. */
@@ -97,5 +133,10 @@ function isOpen<M extends MethodName>(gate: AclGate<M>): boolean {
 /** Returns the request's token, or an empty string if the method takes no options. */
 function getRequestToken(request: object): string {
   const options: unknown = "options" in request ? request.options : undefined;
-  return typeof options === "object" && options !== null && "token" in options && typeof options.token === "string" ? options.token : "";
+  return typeof options === "object" &&
+    options !== null &&
+    "token" in options &&
+    typeof options.token === "string"
+    ? options.token
+    : "";
 }

@@ -23,11 +23,20 @@ export interface AclGate<M extends MethodName> {
   /**
    * Filters the response by the requester's permissions. If omitted, the response is not filtered.
    */
-  readonly show?: (requester: Requester, response: ResponseValue<MethodResponse<M>>, request: MethodRequest<M>) => ResponseValue<MethodResponse<M>>;
+  readonly show?: (
+    requester: Requester,
+    response: ResponseValue<MethodResponse<M>>,
+    request: MethodRequest<M>,
+  ) => ResponseValue<MethodResponse<M>>;
 }
 
 /** The value of a read response, or the entire response for other methods. */
-export type ResponseValue<Response> = Response extends { readonly value: infer V; readonly meta: unknown } ? V : Response;
+export type ResponseValue<Response> = Response extends {
+  readonly value: infer V;
+  readonly meta: unknown;
+}
+  ? V
+  : Response;
 
 /** Throws `permission-denied` with Consul's message, which clients match on. */
 export function deny(): never {

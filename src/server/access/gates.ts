@@ -1,5 +1,12 @@
 import { KvorumError } from "../../lib/util/errors.ts";
-import { type EngineRequest, LOGS_EVENT, type MethodName, type PreparedQuery, REMOTE_EXEC_EVENT, USER_EVENT_PREFIX } from "../../model/index.ts";
+import {
+  type EngineRequest,
+  LOGS_EVENT,
+  type MethodName,
+  type PreparedQuery,
+  REMOTE_EXEC_EVENT,
+  USER_EVENT_PREFIX,
+} from "../../model/index.ts";
 import { type AclGate, deny, type Requester, requirePermission } from "./gate.ts";
 import { checkDeregistration, checkRegistration } from "./registrations.ts";
 import { checkKvWrite, filterTxnResults } from "./transactions.ts";
@@ -19,12 +26,21 @@ import {
 } from "./visible.ts";
 
 const OPEN = {};
-const operatorRead = { enter: ({ may }: Requester) => requirePermission(may.allowsGlobal("operator", "read")) };
-const operatorWrite = { enter: ({ may }: Requester) => requirePermission(may.allowsGlobal("operator", "write")) };
-const aclWrite = { enter: ({ may }: Requester) => requirePermission(may.allowsGlobal("acl", "write")) };
-const sessionById = { enter: (requester: Requester, { id }: { readonly id: string }) => checkSession(requester, id) };
+const operatorRead = {
+  enter: ({ may }: Requester) => requirePermission(may.allowsGlobal("operator", "read")),
+};
+const operatorWrite = {
+  enter: ({ may }: Requester) => requirePermission(may.allowsGlobal("operator", "write")),
+};
+const aclWrite = {
+  enter: ({ may }: Requester) => requirePermission(may.allowsGlobal("acl", "write")),
+};
+const sessionById = {
+  enter: (requester: Requester, { id }: { readonly id: string }) => checkSession(requester, id),
+};
 const listsKeys = {
-  enter: ({ may, needsKeyList }: Requester, { prefix }: { readonly prefix: string }) => requirePermission(!needsKeyList || may.allows("key", prefix, "list")),
+  enter: ({ may, needsKeyList }: Requester, { prefix }: { readonly prefix: string }) =>
+    requirePermission(!needsKeyList || may.allows("key", prefix, "list")),
 };
 
 /**
@@ -34,49 +50,112 @@ const listsKeys = {
 export const ACL_GATES: { readonly [M in MethodName]: AclGate<M> } = {
   "KV.Apply": { enter: (requester, { write }) => checkKvWrite(requester, write) },
   "KV.Get": { enter: ({ may }, { key }) => requirePermission(may.allows("key", key, "read")) },
-  "KV.List": { ...listsKeys, show: ({ may }, entries) => filterVisible(entries, ({ key }) => may.allows("key", key, "read")) },
-  "KV.Keys": { ...listsKeys, show: ({ may }, keys) => filterVisible(keys, (key) => may.allows("key", key, "read")) },
-  "Session.Create": { enter: ({ may }, { session }) => requirePermission(may.allows("session", session.node, "write")) },
+  "KV.List": {
+    ...listsKeys,
+    show: ({ may }, entries) => filterVisible(entries, ({ key }) => may.allows("key", key, "read")),
+  },
+  "KV.Keys": {
+    ...listsKeys,
+    show: ({ may }, keys) => filterVisible(keys, (key) => may.allows("key", key, "read")),
+  },
+  "Session.Create": {
+    enter: ({ may }, { session }) =>
+      requirePermission(may.allows("session", session.node, "write")),
+  },
   "Session.Destroy": sessionById,
   "Session.Renew": sessionById,
-  "Session.Get": { show: ({ may }, session) => (session !== undefined && may.allows("session", session.node, "read") ? session : undefined) },
-  "Session.List": { show: ({ may }, sessions) => filterVisible(sessions, ({ node }) => may.allows("session", node, "read")) },
-  "Session.Node": { show: ({ may }, sessions) => filterVisible(sessions, ({ node }) => may.allows("session", node, "read")) },
+  "Session.Get": {
+    show: ({ may }, session) =>
+      session !== undefined && may.allows("session", session.node, "read") ? session : undefined,
+  },
+  "Session.List": {
+    show: ({ may }, sessions) =>
+      filterVisible(sessions, ({ node }) => may.allows("session", node, "read")),
+  },
+  "Session.Node": {
+    show: ({ may }, sessions) =>
+      filterVisible(sessions, ({ node }) => may.allows("session", node, "read")),
+  },
   "Txn.Apply": { show: filterTxnResults },
   "Txn.Read": { show: filterTxnResults },
-  "Catalog.Register": { enter: (requester, { registration }) => checkRegistration(requester, registration) },
+  "Catalog.Register": {
+    enter: (requester, { registration }) => checkRegistration(requester, registration),
+  },
   "Catalog.Deregister": { enter: checkDeregistration },
   "Catalog.Datacenters": OPEN,
   "Catalog.Nodes": { show: filterReadableNodes },
-  "Catalog.Services": { show: (requester, services) => Object.fromEntries(Object.entries(services).filter(([name]) => canReadService(requester, name))) },
+  "Catalog.Services": {
+    show: (requester, services) =>
+      Object.fromEntries(
+        Object.entries(services).filter(([name]) => canReadService(requester, name)),
+      ),
+  },
   "Catalog.ServiceNodes": { show: filterReadableInstances },
-  "Catalog.NodeServices": { show: (requester, found) => (found === undefined ? undefined : filterNodeServices(requester, found)) },
+  "Catalog.NodeServices": {
+    show: (requester, found) =>
+      found === undefined ? undefined : filterNodeServices(requester, found),
+  },
   "Health.Node": { show: filterReadableChecks },
   "Health.Checks": { show: filterReadableChecks },
   "Health.State": { show: filterReadableChecks },
   "Health.ServiceNodes": { show: filterReadableInstances },
-  "Health.Instances": { show: (requester, page) => ({ ...page, instances: filterReadableInstances(requester, page.instances) }) },
-  "Internal.Nodes": { show: (requester, nodes) => nodes.map((node) => filterNodeDump(requester, node)).filter((node) => node !== undefined) },
-  "Internal.Node": { show: (requester, node) => (node === undefined ? undefined : filterNodeDump(requester, node)) },
+  "Health.Instances": {
+    show: (requester, page) => ({
+      ...page,
+      instances: filterReadableInstances(requester, page.instances),
+    }),
+  },
+  "Internal.Nodes": {
+    show: (requester, nodes) =>
+      nodes.map((node) => filterNodeDump(requester, node)).filter((node) => node !== undefined),
+  },
+  "Internal.Node": {
+    show: (requester, node) => (node === undefined ? undefined : filterNodeDump(requester, node)),
+  },
   "Internal.Services": { show: filterReadableInstances },
-  "Coordinate.Update": { enter: ({ may }, { update }) => requirePermission(may.allows("node", update.node, "write")) },
-  "Coordinate.ListNodes": { show: (requester, coordinates) => filterVisible(coordinates, ({ node }) => canReadNode(requester, node)) },
-  "Coordinate.Node": { enter: (requester, { node }) => requirePermission(canReadNode(requester, node)) },
+  "Coordinate.Update": {
+    enter: ({ may }, { update }) => requirePermission(may.allows("node", update.node, "write")),
+  },
+  "Coordinate.ListNodes": {
+    show: (requester, coordinates) =>
+      filterVisible(coordinates, ({ node }) => canReadNode(requester, node)),
+  },
+  "Coordinate.Node": {
+    enter: (requester, { node }) => requirePermission(canReadNode(requester, node)),
+  },
   "Coordinate.Datacenters": OPEN,
   "Event.Fire": { enter: checkEvent },
-  "Operator.Keyring": { enter: ({ may }, { operation }) => checkKeyring(may.allowsGlobal("keyring", operation === "list" ? "read" : "write"), operation) },
+  "Operator.Keyring": {
+    enter: ({ may }, { operation }) =>
+      checkKeyring(may.allowsGlobal("keyring", operation === "list" ? "read" : "write"), operation),
+  },
   "Query.Create": { enter: (requester, { query }) => checkQuery(requester, query) },
   "Query.Update": { enter: (requester, { query }) => checkQuery(requester, query, query.id) },
   "Query.Delete": { enter: (requester, { id }) => checkQuery(requester, undefined, id) },
   "Query.Get": { show: (requester, query) => filterPreparedQuery(requester, query) ?? deny() },
-  "Query.List": { show: (requester, queries) => queries.map((query) => filterPreparedQuery(requester, query)).filter((query) => query !== undefined) },
+  "Query.List": {
+    show: (requester, queries) =>
+      queries
+        .map((query) => filterPreparedQuery(requester, query))
+        .filter((query) => query !== undefined),
+  },
   "Query.Resolve": {
     show: (requester, found, { explain }) =>
-      explain === true ? { query: filterPreparedQuery(requester, found.query) ?? deny(), instances: [] } : filterQueryResults(requester, found),
+      explain === true
+        ? { query: filterPreparedQuery(requester, found.query) ?? deny(), instances: [] }
+        : filterQueryResults(requester, found),
   },
-  "Query.Instances": { show: (requester, found) => ({ ...found, instances: filterReadableInstances(requester, found.instances) }) },
+  "Query.Instances": {
+    show: (requester, found) => ({
+      ...found,
+      instances: filterReadableInstances(requester, found.instances),
+    }),
+  },
   "Query.Execute": OPEN, // authorized by the two methods above
-  "Acl.Read": { enter: ({ may }) => requirePermission(may.allowsGlobal("acl", "read")), show: redactTokenSecrets },
+  "Acl.Read": {
+    enter: ({ may }) => requirePermission(may.allowsGlobal("acl", "read")),
+    show: redactTokenSecrets,
+  },
   "Acl.Self": OPEN, // a caller may read its own token
   "Acl.Resolve": OPEN,
   "Acl.Write": aclWrite,
@@ -88,17 +167,26 @@ export const ACL_GATES: { readonly [M in MethodName]: AclGate<M> } = {
   "Acl.Logout": OPEN,
   "Swarm.Request": {
     // The orchestrator checks the `host` rule once it has resolved the objects to write.
-    enter: ({ may }, { request }) => requirePermission(may.allowsGlobal("operator", isSwarmRead(request) ? "read" : "write")),
+    enter: ({ may }, { request }) =>
+      requirePermission(may.allowsGlobal("operator", isSwarmRead(request) ? "read" : "write")),
     show: redactJoinTokens,
   },
-  "Swarm.Report": { enter: (requester, { report }) => checkSwarmNode(requester, report.nodeId, "write") },
+  "Swarm.Report": {
+    enter: (requester, { report }) => checkSwarmNode(requester, report.nodeId, "write"),
+  },
   "Swarm.Admit": OPEN, // authenticated by the join token
-  "Swarm.JoinVersion": { enter: (requester, { nodeId }) => checkSwarmNode(requester, nodeId, "write") },
+  "Swarm.JoinVersion": {
+    enter: (requester, { nodeId }) => checkSwarmNode(requester, nodeId, "write"),
+  },
   "Swarm.Authorities": OPEN, // already public in the TLS handshake
   "Swarm.Restricted": OPEN,
   "Swarm.RenewToken": { enter: checkTokenRenewal },
-  "Swarm.Assignments": { enter: (requester, { nodeId }) => checkSwarmNode(requester, nodeId, "write") },
-  "Swarm.Networks": { enter: (requester, { nodeId }) => checkSwarmNode(requester, nodeId, "write") },
+  "Swarm.Assignments": {
+    enter: (requester, { nodeId }) => checkSwarmNode(requester, nodeId, "write"),
+  },
+  "Swarm.Networks": {
+    enter: (requester, { nodeId }) => checkSwarmNode(requester, nodeId, "write"),
+  },
   "Swarm.Attach": { enter: checkKnownNode },
   "Swarm.NameAttached": { enter: checkKnownNode },
   "Swarm.Detach": { enter: checkKnownNode },
@@ -139,22 +227,36 @@ function checkEvent({ may }: Requester, { name }: { readonly name: string }): vo
 }
 
 function checkKeyring(isAllowed: boolean, operation: string): void {
-  if (!isAllowed) throw new KvorumError("internal", operation === "list" ? "Reading keyring denied by ACLs" : "Modifying keyring denied due to ACLs");
+  if (!isAllowed)
+    throw new KvorumError(
+      "internal",
+      operation === "list"
+        ? "Reading keyring denied by ACLs"
+        : "Modifying keyring denied due to ACLs",
+    );
 }
 
 /**
  * Requires write access to both the current and the new name of a query. For a query without a name
  * or template, knowing its ID is sufficient.
  */
-function checkQuery({ may, state }: Requester, query: Pick<PreparedQuery, "name" | "template"> | undefined, id = ""): void {
+function checkQuery(
+  { may, state }: Requester,
+  query: Pick<PreparedQuery, "name" | "template"> | undefined,
+  id = "",
+): void {
   const before = id === "" ? undefined : state.queries.get(id).value;
   for (const each of [query, before]) {
-    if (each !== undefined && (each.name !== "" || each.template.type !== "")) requirePermission(may.allows("query", each.name, "write"));
+    if (each !== undefined && (each.name !== "" || each.template.type !== ""))
+      requirePermission(may.allows("query", each.name, "write"));
   }
 }
 
 /** Lets an agent renew the token issued to its own node. Other callers need ACL write access. */
-function checkTokenRenewal({ may, state }: Requester, { nodeId }: { readonly nodeId: string }): void {
+function checkTokenRenewal(
+  { may, state }: Requester,
+  { nodeId }: { readonly nodeId: string },
+): void {
   const token = state.acl.get("aclTokens", may.accessorId).value;
   requirePermission(token?.swarmNode === nodeId || may.allowsGlobal("acl", "write"));
 }
@@ -167,8 +269,13 @@ function isSwarmRead({ method, path }: EngineRequest): boolean {
 }
 
 /** Authorizes against the node that runs the task, regardless of the node named in the request. */
-function checkTaskOwner(requester: Requester, { nodeId, taskId }: { readonly nodeId: string; readonly taskId: string }): void {
-  checkKnownNode(requester, { nodeId: requester.state.swarm.view().tasks.get(taskId)?.nodeId ?? nodeId });
+function checkTaskOwner(
+  requester: Requester,
+  { nodeId, taskId }: { readonly nodeId: string; readonly taskId: string },
+): void {
+  checkKnownNode(requester, {
+    nodeId: requester.state.swarm.view().tasks.get(taskId)?.nodeId ?? nodeId,
+  });
 }
 
 /**
@@ -177,7 +284,9 @@ function checkTaskOwner(requester: Requester, { nodeId, taskId }: { readonly nod
  */
 function checkKnownNode({ may, state }: Requester, { nodeId }: { readonly nodeId: string }): void {
   const name = state.swarm.view().nodes.get(nodeId)?.agentName;
-  requirePermission(name === undefined ? may.allowsGlobal("operator", "write") : may.allows("node", name, "write"));
+  requirePermission(
+    name === undefined ? may.allowsGlobal("operator", "write") : may.allows("node", name, "write"),
+  );
 }
 
 /**

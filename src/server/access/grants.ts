@@ -1,25 +1,53 @@
 import { legacyRulesAsPolicy } from "../../model/acl/index.ts";
-import { type AclPolicyRow, type AclTokenRow, MANAGEMENT_POLICY_ID, type TokenGrants } from "../../model/index.ts";
+import {
+  type AclPolicyRow,
+  type AclTokenRow,
+  MANAGEMENT_POLICY_ID,
+  type TokenGrants,
+} from "../../model/index.ts";
 import type { StateStore } from "../state/index.ts";
 
 /** Grants for anonymous requests until the leader has created the anonymous token. */
-export const NO_GRANTS: TokenGrants = { accessorId: "", isManagement: false, rules: [], services: [], nodes: [], expiresAt: undefined };
+export const NO_GRANTS: TokenGrants = {
+  accessorId: "",
+  isManagement: false,
+  rules: [],
+  services: [],
+  nodes: [],
+  expiresAt: undefined,
+};
 
 /**
  * Returns a token's permissions in a datacenter, from its own policies and identities and those of
  * its roles.
  */
-export function resolveTokenGrants(state: Pick<StateStore, "acl">, token: AclTokenRow, datacenter: string): TokenGrants {
-  const roles = token.roles.map(({ id }) => state.acl.get("aclRoles", id).value).filter((role) => role !== undefined);
-  const appliesHere = ({ datacenters }: { readonly datacenters: readonly string[] }): boolean => datacenters.length === 0 || datacenters.includes(datacenter);
+export function resolveTokenGrants(
+  state: Pick<StateStore, "acl">,
+  token: AclTokenRow,
+  datacenter: string,
+): TokenGrants {
+  const roles = token.roles
+    .map(({ id }) => state.acl.get("aclRoles", id).value)
+    .filter((role) => role !== undefined);
+  const appliesHere = ({ datacenters }: { readonly datacenters: readonly string[] }): boolean =>
+    datacenters.length === 0 || datacenters.includes(datacenter);
   const all = [token, ...roles];
   const policies = all.flatMap((each) => state.acl.policies(each.policies)).filter(appliesHere);
   return {
     accessorId: token.id,
     isManagement: token.legacyType === "management",
-    rules: [...(token.legacyRules === "" ? [] : [legacyRulesAsPolicy(token.legacyRules)]), ...policies.flatMap(getPolicyRules)],
-    services: all.flatMap((each) => each.serviceIdentities.filter(appliesHere).map(({ serviceName }) => serviceName)),
-    nodes: all.flatMap((each) => each.nodeIdentities.filter((node) => node.datacenter === datacenter).map(({ nodeName }) => nodeName)),
+    rules: [
+      ...(token.legacyRules === "" ? [] : [legacyRulesAsPolicy(token.legacyRules)]),
+      ...policies.flatMap(getPolicyRules),
+    ],
+    services: all.flatMap((each) =>
+      each.serviceIdentities.filter(appliesHere).map(({ serviceName }) => serviceName),
+    ),
+    nodes: all.flatMap((each) =>
+      each.nodeIdentities
+        .filter((node) => node.datacenter === datacenter)
+        .map(({ nodeName }) => nodeName),
+    ),
     expiresAt: token.expiresAt,
   };
 }

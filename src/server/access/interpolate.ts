@@ -2,7 +2,10 @@
  * Replaces `${name}` in a binding rule template with values from the login identity. Returns
  * `undefined` if a name is unknown or the template is malformed.
  */
-export function interpolate(template: string, values: Readonly<Record<string, string>>): string | undefined {
+export function interpolate(
+  template: string,
+  values: Readonly<Record<string, string>>,
+): string | undefined {
   let isComplete = true;
   const text = template.replace(/\$\{\s*([^}]*?)\s*\}/g, (_all, name: string) => {
     const value = Object.hasOwn(values, name) ? values[name] : undefined;

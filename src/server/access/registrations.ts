@@ -2,7 +2,10 @@ import type { CatalogNode, Registration, ServiceInstance } from "../../model/ind
 import { type Requester, requirePermission } from "./gate.ts";
 
 /** Returns the node's current registration, or `undefined` if the node does not exist. */
-function getRegisteredNode({ state }: Requester, node: string): { readonly node: CatalogNode; readonly services: readonly ServiceInstance[] } | undefined {
+function getRegisteredNode(
+  { state }: Requester,
+  node: string,
+): { readonly node: CatalogNode; readonly services: readonly ServiceInstance[] } | undefined {
   return state.catalog.nodeServices(node).value;
 }
 
@@ -10,13 +13,20 @@ function getRegisteredNode({ state }: Requester, node: string): { readonly node:
  * Authorizes a catalog registration. Node write access is not required if the node is unchanged, so
  * that a service's owner can register the service. Throws `permission-denied`.
  */
-export function checkRegistration(requester: Requester, { node, skipNodeUpdate, service, checks }: Registration): void {
+export function checkRegistration(
+  requester: Requester,
+  { node, skipNodeUpdate, service, checks }: Registration,
+): void {
   const { may } = requester;
   const existing = getRegisteredNode(requester, node.node);
-  const getServiceName = (id: string): string | undefined => existing?.services.find((instance) => instance.id === id)?.service;
-  if (existing === undefined || (!skipNodeUpdate && hasNodeChanged(existing.node, node))) requirePermission(may.allows("node", node.node, "write"));
+  const getServiceName = (id: string): string | undefined =>
+    existing?.services.find((instance) => instance.id === id)?.service;
+  if (existing === undefined || (!skipNodeUpdate && hasNodeChanged(existing.node, node)))
+    requirePermission(may.allows("node", node.node, "write"));
   const requireServiceWrite = (name: string, id: string): void =>
-    requirePermission(may.allows("service", name, "write") || canRegisterTask(requester, node.node, { id, name }));
+    requirePermission(
+      may.allows("service", name, "write") || canRegisterTask(requester, node.node, { id, name }),
+    );
   if (service !== undefined) {
     requireServiceWrite(service.service, service.id);
     const before = getServiceName(service.id === "" ? service.service : service.id);
@@ -24,7 +34,8 @@ export function checkRegistration(requester: Requester, { node, skipNodeUpdate, 
   }
   for (const { serviceId } of checks) {
     if (serviceId === "") requirePermission(may.allows("node", node.node, "write"));
-    else if (serviceId !== service?.id) requireServiceWrite(getServiceName(serviceId) ?? serviceId, serviceId);
+    else if (serviceId !== service?.id)
+      requireServiceWrite(getServiceName(serviceId) ?? serviceId, serviceId);
   }
 }
 
@@ -32,10 +43,18 @@ export function checkRegistration(requester: Requester, { node, skipNodeUpdate, 
  * Returns true if the instance is a task of the named service on this node and the caller has write
  * access to the node.
  */
-function canRegisterTask({ may, state }: Requester, node: string, { id, name }: { readonly id: string; readonly name: string }): boolean {
+function canRegisterTask(
+  { may, state }: Requester,
+  node: string,
+  { id, name }: { readonly id: string; readonly name: string },
+): boolean {
   const { tasks, nodes } = state.swarm.view();
   const task = tasks.get(id);
-  return task?.serviceName === name && nodes.get(task.nodeId)?.agentName === node && may.allows("node", node, "write");
+  return (
+    task?.serviceName === name &&
+    nodes.get(task.nodeId)?.agentName === node &&
+    may.allows("node", node, "write")
+  );
 }
 
 /**
@@ -44,11 +63,18 @@ function canRegisterTask({ may, state }: Requester, node: string, { id, name }: 
  */
 export function checkDeregistration(
   requester: Requester,
-  { node, serviceId, checkId }: { readonly node: string; readonly serviceId: string; readonly checkId: string },
+  {
+    node,
+    serviceId,
+    checkId,
+  }: { readonly node: string; readonly serviceId: string; readonly checkId: string },
 ): void {
   const { may, state } = requester;
   if (may.allows("node", node, "write")) return;
-  const check = checkId === "" ? undefined : state.health.node(node).value.find((each) => each.checkId === checkId);
+  const check =
+    checkId === ""
+      ? undefined
+      : state.health.node(node).value.find((each) => each.checkId === checkId);
   const owner = serviceId === "" ? (check?.serviceId ?? "") : serviceId;
   const service = getRegisteredNode(requester, node)?.services.find(({ id }) => id === owner);
   requirePermission(service !== undefined && may.allows("service", service.service, "write"));
@@ -56,6 +82,11 @@ export function checkDeregistration(
 
 function hasNodeChanged(existing: CatalogNode, requested: Registration["node"]): boolean {
   const serialize = (node: Registration["node"]): string =>
-    JSON.stringify([node.id, node.address, Object.entries(node.taggedAddresses ?? {}).sort(), Object.entries(node.meta ?? {}).sort()]);
+    JSON.stringify([
+      node.id,
+      node.address,
+      Object.entries(node.taggedAddresses ?? {}).sort(),
+      Object.entries(node.meta ?? {}).sort(),
+    ]);
   return serialize(existing) !== serialize(requested);
 }

@@ -26,7 +26,12 @@ export interface AccessSettings {
   readonly reset?: { read(): Promise<number | undefined>; remove(): Promise<void> } | undefined;
 }
 
-export const NO_ACCESS_CONTROL: AccessSettings = { enabled: false, defaultPolicy: "allow", needsKeyList: false, datacenter: "" };
+export const NO_ACCESS_CONTROL: AccessSettings = {
+  enabled: false,
+  defaultPolicy: "allow",
+  needsKeyList: false,
+  datacenter: "",
+};
 
 interface ResolvedToken {
   readonly token: AclTokenRow | undefined;
@@ -75,7 +80,8 @@ export class TokenResolver {
     const effectiveSecret = secret === "" ? ANONYMOUS_SECRET : secret;
     const resolved = this.#cache.get(effectiveSecret) ?? this.#load(effectiveSecret);
     const { token } = resolved;
-    if (token?.expiresAt !== undefined && token.expiresAt <= this.#wall()) throw unknownTokenError();
+    if (token?.expiresAt !== undefined && token.expiresAt <= this.#wall())
+      throw unknownTokenError();
     return resolved;
   }
 
@@ -85,7 +91,8 @@ export class TokenResolver {
     const before = this.#asOf;
     if (generation === before.generation && lastIndex === before.lastIndex) return;
     const { decisionIndex } = this.#state.acl;
-    if (generation !== before.generation || decisionIndex !== before.decisionIndex) this.#cache.clear();
+    if (generation !== before.generation || decisionIndex !== before.decisionIndex)
+      this.#cache.clear();
     this.#asOf = { generation, lastIndex, decisionIndex };
   }
 
@@ -93,8 +100,12 @@ export class TokenResolver {
     const token = this.#state.acl.getByName("aclTokens", secret).value;
     if (token === undefined && secret !== ANONYMOUS_SECRET) throw unknownTokenError();
     const { defaultPolicy, needsHost = false, datacenter } = this.#settings;
-    const grants = token === undefined ? NO_GRANTS : resolveTokenGrants(this.#state, token, datacenter);
-    const resolved = { token, may: createAuthorizerFromGrants(grants, defaultPolicy, { needsHost }) };
+    const grants =
+      token === undefined ? NO_GRANTS : resolveTokenGrants(this.#state, token, datacenter);
+    const resolved = {
+      token,
+      may: createAuthorizerFromGrants(grants, defaultPolicy, { needsHost }),
+    };
     this.#cache.set(secret, resolved);
     return resolved;
   }

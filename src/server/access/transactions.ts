@@ -1,13 +1,27 @@
 import { unreachable } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { CatalogVerb, Check, KvRead, KvWrite, ServiceInstance, TxnResponse, TxnError, TxnOp, TxnResult } from "../../model/index.ts";
+import type {
+  CatalogVerb,
+  Check,
+  KvRead,
+  KvWrite,
+  ServiceInstance,
+  TxnError,
+  TxnOp,
+  TxnResponse,
+  TxnResult,
+} from "../../model/index.ts";
 import { type Requester, requirePermission } from "./gate.ts";
 import { checkDeregistration } from "./registrations.ts";
 import { canReadNode, canReadService, filterVisible } from "./visible.ts";
 
 /** Authorizes one KV write. Throws `permission-denied`. */
 export function checkKvWrite({ may }: Requester, write: KvWrite): void {
-  requirePermission(write.verb === "delete-tree" ? may.allowsWriteUnder(write.prefix) : may.allows("key", write.key, "write"));
+  requirePermission(
+    write.verb === "delete-tree"
+      ? may.allowsWriteUnder(write.prefix)
+      : may.allows("key", write.key, "write"),
+  );
 }
 
 /**
@@ -37,12 +51,24 @@ function checkOp(requester: Requester, op: TxnOp): void {
     case "kv":
       return isKvRead(op.op) ? checkKvRead(requester, op.op) : checkKvWrite(requester, op.op);
     case "node":
-      return op.verb === "get" ? undefined : requirePermission(may.allows("node", op.node.node, "write"));
+      return op.verb === "get"
+        ? undefined
+        : requirePermission(may.allows("node", op.node.node, "write"));
     case "service":
-      if (isDelete(op.verb)) return checkDeregistration(requester, { node: op.service.node, serviceId: op.service.id, checkId: "" });
+      if (isDelete(op.verb))
+        return checkDeregistration(requester, {
+          node: op.service.node,
+          serviceId: op.service.id,
+          checkId: "",
+        });
       return op.verb === "get" ? undefined : checkServiceWrite(requester, op.service);
     case "check":
-      if (isDelete(op.verb)) return checkDeregistration(requester, { node: op.check.node, serviceId: "", checkId: op.check.checkId });
+      if (isDelete(op.verb))
+        return checkDeregistration(requester, {
+          node: op.check.node,
+          serviceId: "",
+          checkId: op.check.checkId,
+        });
       return op.verb === "get" ? undefined : checkCheckWrite(requester, op.check);
     case "refused":
       return undefined;
@@ -54,26 +80,48 @@ function checkOp(requester: Requester, op: TxnOp): void {
 /** Consul requires write access for `check-not-exists`, and read access for other conditions. */
 function checkKvRead({ may }: Requester, read: KvRead): void {
   if (read.verb === "get" || read.verb === "get-tree") return;
-  requirePermission(may.allows("key", read.key, read.verb === "check-not-exists" ? "write" : "read"));
+  requirePermission(
+    may.allows("key", read.key, read.verb === "check-not-exists" ? "write" : "read"),
+  );
 }
 
 /** Requires write access to the new service and to the instance that it replaces. */
-function checkServiceWrite({ may, state }: Requester, instance: Pick<ServiceInstance, "node" | "id" | "service">): void {
+function checkServiceWrite(
+  { may, state }: Requester,
+  instance: Pick<ServiceInstance, "node" | "id" | "service">,
+): void {
   const instanceId = (instance.id || instance.service).toLowerCase();
-  const replaced = state.catalog.nodeServices(instance.node).value?.services.find(({ id }) => id.toLowerCase() === instanceId);
-  for (const { service } of [instance, replaced ?? instance]) requirePermission(may.allows("service", service, "write"));
+  const replaced = state.catalog
+    .nodeServices(instance.node)
+    .value?.services.find(({ id }) => id.toLowerCase() === instanceId);
+  for (const { service } of [instance, replaced ?? instance])
+    requirePermission(may.allows("service", service, "write"));
 }
 
 /** Requires write access to the owner of the new check and of the check that it replaces. */
-function checkCheckWrite(requester: Requester, check: Pick<Check, "node" | "checkId" | "serviceId" | "serviceName">): void {
+function checkCheckWrite(
+  requester: Requester,
+  check: Pick<Check, "node" | "checkId" | "serviceId" | "serviceName">,
+): void {
   const { may, state } = requester;
-  const replaced = state.health.node(check.node).value.find(({ checkId }) => checkId.toLowerCase() === check.checkId.toLowerCase());
+  const replaced = state.health
+    .node(check.node)
+    .value.find(({ checkId }) => checkId.toLowerCase() === check.checkId.toLowerCase());
   for (const each of [check, replaced ?? check])
-    requirePermission(each.serviceId === "" ? may.allows("node", each.node, "write") : may.allows("service", getCheckServiceName(requester, each), "write"));
+    requirePermission(
+      each.serviceId === ""
+        ? may.allows("node", each.node, "write")
+        : may.allows("service", getCheckServiceName(requester, each), "write"),
+    );
 }
 
-function getCheckServiceName({ state }: Requester, check: { readonly node: string; readonly serviceId: string; readonly serviceName: string }): string {
-  const found = state.catalog.nodeServices(check.node).value?.services.find(({ id }) => id === check.serviceId);
+function getCheckServiceName(
+  { state }: Requester,
+  check: { readonly node: string; readonly serviceId: string; readonly serviceName: string },
+): string {
+  const found = state.catalog
+    .nodeServices(check.node)
+    .value?.services.find(({ id }) => id === check.serviceId);
   return found?.service ?? check.serviceName;
 }
 
@@ -86,7 +134,10 @@ function canReadResult(requester: Requester, result: TxnResult): boolean {
     case "service":
       return canReadService(requester, result.service.service);
     case "check":
-      return canReadNode(requester, result.check.node) && canReadService(requester, result.check.serviceName);
+      return (
+        canReadNode(requester, result.check.node) &&
+        canReadService(requester, result.check.serviceName)
+      );
     default:
       return unreachable(result);
   }

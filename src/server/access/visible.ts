@@ -1,10 +1,10 @@
 import type {
   AclQueryResult,
   CatalogNode,
+  CatalogNodeDetails,
   Check,
   CheckedInstance,
   EngineResponse,
-  CatalogNodeDetails,
   PreparedQuery,
   ResolvedPreparedQuery,
   ServiceInstance,
@@ -20,51 +20,84 @@ export function filterVisible<T>(rows: readonly T[], isVisible: (row: T) => bool
   return rows.every(isVisible) ? rows : rows.filter(isVisible);
 }
 
-export const canReadNode = ({ may }: Requester, node: string): boolean => may.allows("node", node, "read");
-export const canReadService = ({ may }: Requester, service: string): boolean => service === "" || may.allows("service", service, "read");
+export const canReadNode = ({ may }: Requester, node: string): boolean =>
+  may.allows("node", node, "read");
+export const canReadService = ({ may }: Requester, service: string): boolean =>
+  service === "" || may.allows("service", service, "read");
 
-export function filterReadableNodes(requester: Requester, nodes: readonly CatalogNode[]): readonly CatalogNode[] {
+export function filterReadableNodes(
+  requester: Requester,
+  nodes: readonly CatalogNode[],
+): readonly CatalogNode[] {
   return filterVisible(nodes, ({ node }) => canReadNode(requester, node));
 }
 
-export function filterReadableChecks(requester: Requester, checks: readonly Check[]): readonly Check[] {
-  return filterVisible(checks, ({ node, serviceName }) => canReadNode(requester, node) && canReadService(requester, serviceName));
-}
-
-export function filterReadableInstances<T extends ServiceWithNode | CheckedInstance>(requester: Requester, instances: readonly T[]): readonly T[] {
-  return filterVisible(instances, ({ node, service }) => canReadNode(requester, node.node) && canReadService(requester, service.service));
-}
-
-export function filterReadableNode<T extends { readonly node: CatalogNode; readonly services: readonly ServiceInstance[] }>(
+export function filterReadableChecks(
   requester: Requester,
-  found: T,
-): T | undefined {
+  checks: readonly Check[],
+): readonly Check[] {
+  return filterVisible(
+    checks,
+    ({ node, serviceName }) =>
+      canReadNode(requester, node) && canReadService(requester, serviceName),
+  );
+}
+
+export function filterReadableInstances<T extends ServiceWithNode | CheckedInstance>(
+  requester: Requester,
+  instances: readonly T[],
+): readonly T[] {
+  return filterVisible(
+    instances,
+    ({ node, service }) =>
+      canReadNode(requester, node.node) && canReadService(requester, service.service),
+  );
+}
+
+export function filterReadableNode<
+  T extends { readonly node: CatalogNode; readonly services: readonly ServiceInstance[] },
+>(requester: Requester, found: T): T | undefined {
   if (!canReadNode(requester, found.node.node)) return undefined;
-  return { ...found, services: filterVisible(found.services, ({ service }) => canReadService(requester, service)) };
+  return {
+    ...found,
+    services: filterVisible(found.services, ({ service }) => canReadService(requester, service)),
+  };
 }
 
 /**
  * Filters a node's services by ID, as Consul 1.8 does, and also by name, so that no unreadable
  * service is exposed.
  */
-export function filterNodeServices<T extends { readonly node: CatalogNode; readonly services: readonly ServiceInstance[] }>(
-  requester: Requester,
-  found: T,
-): T | undefined {
+export function filterNodeServices<
+  T extends { readonly node: CatalogNode; readonly services: readonly ServiceInstance[] },
+>(requester: Requester, found: T): T | undefined {
   const filtered = filterReadableNode(requester, found);
-  return filtered === undefined ? undefined : { ...filtered, services: filterVisible(filtered.services, ({ id }) => canReadService(requester, id)) };
+  return filtered === undefined
+    ? undefined
+    : {
+        ...filtered,
+        services: filterVisible(filtered.services, ({ id }) => canReadService(requester, id)),
+      };
 }
 
-export function filterNodeDump(requester: Requester, found: CatalogNodeDetails): CatalogNodeDetails | undefined {
+export function filterNodeDump(
+  requester: Requester,
+  found: CatalogNodeDetails,
+): CatalogNodeDetails | undefined {
   const filtered = filterReadableNode(requester, found);
-  return filtered === undefined ? undefined : { ...filtered, checks: filterReadableChecks(requester, filtered.checks) };
+  return filtered === undefined
+    ? undefined
+    : { ...filtered, checks: filterReadableChecks(requester, filtered.checks) };
 }
 
 /**
  * Returns the query if the caller may read it. Unnamed queries and a query's token are visible only
  * with `acl:write`.
  */
-export function filterPreparedQuery({ may }: Requester, query: PreparedQuery): PreparedQuery | undefined {
+export function filterPreparedQuery(
+  { may }: Requester,
+  query: PreparedQuery,
+): PreparedQuery | undefined {
   const canManageAcls = may.allowsGlobal("acl", "write");
   const hasPrefix = query.name !== "" || query.template.type !== "";
   if (!canManageAcls && !(hasPrefix && may.allows("query", query.name, "read"))) return undefined;
@@ -75,16 +108,25 @@ export function filterPreparedQuery({ may }: Requester, query: PreparedQuery): P
  * Filters the results with the query's own token, if it has one, instead of the caller's. Removes
  * that token from the response.
  */
-export function filterQueryResults(requester: Requester, { query, instances }: ResolvedPreparedQuery): ResolvedPreparedQuery {
+export function filterQueryResults(
+  requester: Requester,
+  { query, instances }: ResolvedPreparedQuery,
+): ResolvedPreparedQuery {
   const may = query.token === "" ? requester.may : requester.tokens.authorizer(query.token);
-  return { query: { ...query, token: "" }, instances: filterReadableInstances({ ...requester, may }, instances) };
+  return {
+    query: { ...query, token: "" },
+    instances: filterReadableInstances({ ...requester, may }, instances),
+  };
 }
 
 /** Redacts token secrets unless the caller has `acl:write`. */
 export function redactTokenSecrets({ may }: Requester, found: AclQueryResult): AclQueryResult {
   const { aclTokens } = found.rows;
   if (aclTokens === undefined || may.allowsGlobal("acl", "write")) return found;
-  return { ...found, rows: { aclTokens: aclTokens.map((token) => ({ ...token, secretId: "<hidden>" })) } };
+  return {
+    ...found,
+    rows: { aclTokens: aclTokens.map((token) => ({ ...token, secretId: "<hidden>" })) },
+  };
 }
 
 /**
@@ -97,5 +139,11 @@ export function redactJoinTokens({ may }: Requester, response: EngineResponse): 
   const isOperator = may.allowsGlobal("operator", "write");
   if (isOperator && may.allowsGlobal("host", "write")) return response;
   const { Worker } = body.JoinTokens as { readonly Worker: string };
-  return { ...response, body: { ...body, JoinTokens: { Worker: isOperator ? Worker : "<hidden>", Manager: "<hidden>" } } };
+  return {
+    ...response,
+    body: {
+      ...body,
+      JoinTokens: { Worker: isOperator ? Worker : "<hidden>", Manager: "<hidden>" },
+    },
+  };
 }

@@ -1,5 +1,5 @@
 import type { WebClient } from "../../lib/platform/index.ts";
-import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 import { parseJson } from "../../lib/util/json-parse.ts";
 import { redactUrl } from "../../lib/util/redact-url.ts";
@@ -17,8 +17,12 @@ export interface JsonRequest {
 }
 
 /** Fetches a JSON document, following redirects. Rejects with `unavailable` on any failure. */
-export async function fetchJson(web: WebClient | undefined, { url, caCert, bearerToken, body }: JsonRequest): Promise<JsonValue> {
-  const failure = (reason: string, cause?: unknown): KvorumError => new KvorumError("unavailable", `Failed to fetch ${redactUrl(url)}: ${reason}`, { cause });
+export async function fetchJson(
+  web: WebClient | undefined,
+  { url, caCert, bearerToken, body }: JsonRequest,
+): Promise<JsonValue> {
+  const failure = (reason: string, cause?: unknown): KvorumError =>
+    new KvorumError("unavailable", `Failed to fetch ${redactUrl(url)}: ${reason}`, { cause });
   if (web === undefined) throw failure("this agent has no HTTP client");
 
   const headers: [string, string][] = [["Accept", "application/json"]];
@@ -28,12 +32,19 @@ export async function fetchJson(web: WebClient | undefined, { url, caCert, beare
     url,
     headers,
     ...(body === undefined ? { method: "GET" } : { method: "POST", body: Buffer.from(body) }),
-    identity: { authorities: caCert === "" ? [] : [Buffer.from(caCert)], own: undefined, serverName: "", minVersion: "TLSv1.2" },
+    identity: {
+      authorities: caCert === "" ? [] : [Buffer.from(caCert)],
+      own: undefined,
+      serverName: "",
+      minVersion: "TLSv1.2",
+    },
     timeoutMs: TIMEOUT_MS,
     keepBytes: MAX_RESPONSE_BYTES,
   });
-  if (response.status !== 200 && response.status !== 201) throw failure(`status ${response.status}`);
-  if (response.body.totalBytes > MAX_RESPONSE_BYTES) throw failure(`the response is larger than ${MAX_RESPONSE_BYTES} bytes`);
+  if (response.status !== 200 && response.status !== 201)
+    throw failure(`status ${response.status}`);
+  if (response.body.totalBytes > MAX_RESPONSE_BYTES)
+    throw failure(`the response is larger than ${MAX_RESPONSE_BYTES} bytes`);
   try {
     return parseJson(response.body.kept.toString());
   } catch (error) {

@@ -9,11 +9,20 @@ export function createAuthMethods(clock: Pick<Clock, "wall">, web?: WebClient): 
   const jwt = createJwtMethod(clock, web);
   const kubernetes = createKubernetesMethod(web);
   // Generic because each method type has its own principal type.
-  const withMethod = <T>(type: string, use: <Principal>(method: AuthMethod<Principal>) => T): T => (type === "kubernetes" ? use(kubernetes) : use(jwt));
+  const withMethod = <T>(type: string, use: <Principal>(method: AuthMethod<Principal>) => T): T =>
+    type === "kubernetes" ? use(kubernetes) : use(jwt);
   return {
-    check: ({ type, config }, options = { offline: false }) => withMethod(type, (method) => method.check(config, options)),
-    checkSelector: ({ type }, selector) => withMethod(type, (method) => checkSelector(method, selector)),
-    variables: ({ type, config }) => withMethod(type, (method) => Object.fromEntries(method.variables(config).map((name) => [name, "x"]))),
-    authenticate: ({ type, config }, token) => withMethod(type, async (method) => toLoginIdentity(method, await method.authenticate(config, token))),
+    check: ({ type, config }, options = { offline: false }) =>
+      withMethod(type, (method) => method.check(config, options)),
+    checkSelector: ({ type }, selector) =>
+      withMethod(type, (method) => checkSelector(method, selector)),
+    variables: ({ type, config }) =>
+      withMethod(type, (method) =>
+        Object.fromEntries(method.variables(config).map((name) => [name, "x"])),
+      ),
+    authenticate: ({ type, config }, token) =>
+      withMethod(type, async (method) =>
+        toLoginIdentity(method, await method.authenticate(config, token)),
+      ),
   };
 }

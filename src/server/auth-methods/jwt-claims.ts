@@ -17,29 +17,43 @@ export interface MappedClaims {
  * Checks the issuer, audience and validity period of a token whose signature is valid. Throws
  * `permission-denied`. `providerIssuer` is set if the keys came from OpenID Connect discovery.
  */
-export function validateClaims(payload: Payload, settings: JwtSettings, nowMs: number, providerIssuer: string | undefined): void {
+export function validateClaims(
+  payload: Payload,
+  settings: JwtSettings,
+  nowMs: number,
+  providerIssuer: string | undefined,
+): void {
   for (const issuer of [settings.BoundIssuer, providerIssuer ?? ""]) {
-    if (issuer !== "" && payload["iss"] !== issuer) throw loginDeniedError("the token has the wrong issuer (iss)");
+    if (issuer !== "" && payload["iss"] !== issuer)
+      throw loginDeniedError("the token has the wrong issuer (iss)");
   }
 
   const audiences = [payload["aud"] ?? []].flat();
   if (settings.BoundAudiences.length > 0) {
-    if (!settings.BoundAudiences.some((bound) => audiences.includes(bound))) throw loginDeniedError("no audience of the token (aud) is in BoundAudiences");
+    if (!settings.BoundAudiences.some((bound) => audiences.includes(bound)))
+      throw loginDeniedError("no audience of the token (aud) is in BoundAudiences");
   } else if (audiences.length > 0 && providerIssuer === undefined) {
     // OpenID Connect tokens always have an audience, and Consul exempts them from this rule.
-    throw loginDeniedError("the token has an audience (aud), but the auth method has no BoundAudiences");
+    throw loginDeniedError(
+      "the token has an audience (aud), but the auth method has no BoundAudiences",
+    );
   }
 
-  if (providerIssuer !== undefined && readTime(payload, "exp") === undefined) throw loginDeniedError("the token has no expiration time (exp)");
+  if (providerIssuer !== undefined && readTime(payload, "exp") === undefined)
+    throw loginDeniedError("the token has no expiration time (exp)");
   validatePeriod(payload, settings, nowMs);
 }
 
 /** A token that lacks one end of its validity period is valid for a short time from the other. */
 function validatePeriod(payload: Payload, settings: JwtSettings, nowMs: number): void {
-  const [issuedAt, notBefore, expiresAt] = ["iat", "nbf", "exp"].map((name) => readTime(payload, name));
-  if ((issuedAt ?? notBefore ?? expiresAt) === undefined) throw loginDeniedError("the token has none of the claims iat, nbf and exp");
+  const [issuedAt, notBefore, expiresAt] = ["iat", "nbf", "exp"].map((name) =>
+    readTime(payload, name),
+  );
+  if ((issuedAt ?? notBefore ?? expiresAt) === undefined)
+    throw loginDeniedError("the token has none of the claims iat, nbf and exp");
   const latestStart = Math.max(issuedAt ?? 0, notBefore ?? 0);
-  const end = expiresAt ?? latestStart + resolveLeeway(settings.ExpirationLeeway, DEFAULT_VALIDITY_MS);
+  const end =
+    expiresAt ?? latestStart + resolveLeeway(settings.ExpirationLeeway, DEFAULT_VALIDITY_MS);
   const start = latestStart || end - resolveLeeway(settings.NotBeforeLeeway, DEFAULT_VALIDITY_MS);
   const skew = resolveLeeway(settings.ClockSkewLeeway, DEFAULT_CLOCK_SKEW_MS);
   if (nowMs + skew < start) throw loginDeniedError("the token is not valid yet");
@@ -57,9 +71,14 @@ function readTime(payload: Payload, name: string): number | undefined {
   return seconds === 0 ? undefined : seconds * 1_000;
 }
 
-/** Applies the claim mappings. Absent claims are left out; nested ones throw `permission-denied`. */
+/**
+ * Applies the claim mappings. Absent claims are left out; nested ones throw `permission-denied`.
+ */
 export function mapClaims(payload: Payload, settings: JwtSettings): MappedClaims {
-  const apply = <T>(mappings: Readonly<Record<string, string>>, convert: (value: unknown, claim: string) => T): Record<string, T> => {
+  const apply = <T>(
+    mappings: Readonly<Record<string, string>>,
+    convert: (value: unknown, claim: string) => T,
+  ): Record<string, T> => {
     const entries = Object.entries(mappings).flatMap(([claim, name]) => {
       const value = findClaim(payload, claim) ?? undefined;
       return value === undefined ? [] : [[name, convert(value, claim)] as const];
@@ -71,7 +90,10 @@ export function mapClaims(payload: Payload, settings: JwtSettings): MappedClaims
       .flat()
       .map((item) => stringifyClaim(item, claim))
       .filter((item) => item !== "");
-  return { value: apply(settings.ClaimMappings, stringifyClaim), list: apply(settings.ListClaimMappings, toList) };
+  return {
+    value: apply(settings.ClaimMappings, stringifyClaim),
+    list: apply(settings.ListClaimMappings, toList),
+  };
 }
 
 function stringifyClaim(value: unknown, claim: string): string {
@@ -82,11 +104,15 @@ function stringifyClaim(value: unknown, claim: string): string {
 
 /** Looks up a claim by name, or by JSON Pointer if the name starts with a slash. */
 function findClaim(payload: Payload, claim: string): unknown {
-  const unescapeSegment = (segment: string): string => segment.replaceAll("~1", "/").replaceAll("~0", "~");
+  const unescapeSegment = (segment: string): string =>
+    segment.replaceAll("~1", "/").replaceAll("~0", "~");
   const path = claim.startsWith("/") ? claim.slice(1).split("/").map(unescapeSegment) : [claim];
   let found: unknown = payload;
   for (const name of path) {
-    found = typeof found === "object" && found !== null && Object.hasOwn(found, name) ? (found as Payload)[name] : undefined;
+    found =
+      typeof found === "object" && found !== null && Object.hasOwn(found, name)
+        ? (found as Payload)[name]
+        : undefined;
   }
   return found;
 }

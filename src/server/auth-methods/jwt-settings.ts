@@ -12,7 +12,18 @@ import {
 } from "./settings.ts";
 
 /** Only asymmetric algorithms: with HMAC, anyone who has the public key could sign a token. */
-export const SUPPORTED_ALGORITHMS = ["RS256", "RS384", "RS512", "ES256", "ES384", "ES512", "PS256", "PS384", "PS512", "EdDSA"];
+export const SUPPORTED_ALGORITHMS = [
+  "RS256",
+  "RS384",
+  "RS512",
+  "ES256",
+  "ES384",
+  "ES512",
+  "PS256",
+  "PS384",
+  "PS512",
+  "EdDSA",
+];
 
 const SCHEMA = {
   JWTValidationPubKeys: decodePublicKeys,
@@ -32,13 +43,17 @@ const SCHEMA = {
 
 export type JwtSettings = Settings<typeof SCHEMA>;
 
-/** Decodes and validates the settings of a `jwt` auth method. Throws `internal` if they are invalid. */
+/**
+ * Decodes and validates the settings of a `jwt` auth method. Throws `internal` if they are invalid.
+ */
 export function decodeJwtSettings(config: RawConfig): JwtSettings {
   const settings = decodeSettings(SCHEMA, config);
   const sources = ["JWTValidationPubKeys", "JWKSURL", "OIDCDiscoveryURL"] as const;
-  if (sources.filter((name) => settings[name].length > 0).length !== 1) throw invalidConfig(`exactly one of ${sources.join(", ")} must be set`);
+  if (sources.filter((name) => settings[name].length > 0).length !== 1)
+    throw invalidConfig(`exactly one of ${sources.join(", ")} must be set`);
   for (const prefix of ["JWKS", "OIDCDiscovery"] as const) {
-    if (settings[`${prefix}CACert`] !== "" && settings[`${prefix}URL`] === "") throw invalidConfig(`${prefix}CACert requires ${prefix}URL`);
+    if (settings[`${prefix}CACert`] !== "" && settings[`${prefix}URL`] === "")
+      throw invalidConfig(`${prefix}CACert requires ${prefix}URL`);
   }
   return settings;
 }
@@ -50,7 +65,10 @@ function decodePublicKeys(value: unknown, name: string): readonly KeyObject[] {
     try {
       return createPublicKey(pem);
     } catch (error) {
-      throw invalidConfig(`${name}[${at}] is not a public key or a certificate in PEM format`, error);
+      throw invalidConfig(
+        `${name}[${at}] is not a public key or a certificate in PEM format`,
+        error,
+      );
     }
   });
 }
@@ -58,13 +76,17 @@ function decodePublicKeys(value: unknown, name: string): readonly KeyObject[] {
 function decodeAlgorithms(value: unknown, name: string): readonly string[] {
   const algorithms = decodeStringList(value, name);
   const invalid = algorithms.find((algorithm) => !SUPPORTED_ALGORITHMS.includes(algorithm));
-  if (invalid !== undefined) throw invalidConfig(`${name} has the unsupported algorithm ${JSON.stringify(invalid)}`);
+  if (invalid !== undefined)
+    throw invalidConfig(`${name} has the unsupported algorithm ${JSON.stringify(invalid)}`);
   return algorithms;
 }
 
 function decodeMappings(value: unknown, name: string): Readonly<Record<string, string>> {
   const mappings = decodeStringMap(value, name);
-  const duplicate = Object.values(mappings).find((target, at, targets) => targets.indexOf(target) !== at);
-  if (duplicate !== undefined) throw invalidConfig(`${name} maps several claims to ${JSON.stringify(duplicate)}`);
+  const duplicate = Object.values(mappings).find(
+    (target, at, targets) => targets.indexOf(target) !== at,
+  );
+  if (duplicate !== undefined)
+    throw invalidConfig(`${name} maps several claims to ${JSON.stringify(duplicate)}`);
   return mappings;
 }

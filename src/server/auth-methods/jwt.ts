@@ -9,10 +9,16 @@ import { type AuthMethod, loginDeniedError } from "./method.ts";
 import { invalidConfig } from "./settings.ts";
 
 /** Creates the `jwt` auth method. The jose library is loaded on the first login. */
-export function createJwtMethod(clock: Pick<Clock, "wall">, web: WebClient | undefined): AuthMethod<MappedClaims> {
+export function createJwtMethod(
+  clock: Pick<Clock, "wall">,
+  web: WebClient | undefined,
+): AuthMethod<MappedClaims> {
   const keySets = new KeySets(clock, web);
   return {
-    kind: struct({ value: field(({ value }: MappedClaims) => value, mapOf(stringType)), list: field(({ list }: MappedClaims) => list, mapOf(stringListType)) }),
+    kind: struct({
+      value: field(({ value }: MappedClaims) => value, mapOf(stringType)),
+      list: field(({ list }: MappedClaims) => list, mapOf(stringListType)),
+    }),
     async check(config, { offline }) {
       const settings = decodeJwtSettings(config);
       try {
@@ -24,36 +30,51 @@ export function createJwtMethod(clock: Pick<Clock, "wall">, web: WebClient | und
     async authenticate(config, token) {
       const settings = decodeJwtSettings(config);
       const { header, payload } = await decodeToken(token);
-      const algorithms = settings.JWTSupportedAlgs.length > 0 ? settings.JWTSupportedAlgs : SUPPORTED_ALGORITHMS;
-      if (!algorithms.includes(header.alg ?? "")) throw loginDeniedError(`the token must be signed with one of ${algorithms.join(", ")}`);
+      const algorithms =
+        settings.JWTSupportedAlgs.length > 0 ? settings.JWTSupportedAlgs : SUPPORTED_ALGORITHMS;
+      if (!algorithms.includes(header.alg ?? ""))
+        throw loginDeniedError(`the token must be signed with one of ${algorithms.join(", ")}`);
 
       let keySet = await keySets.get(settings);
       if (!(await isSignedBy(keySet, token, header.kid))) {
         const cached = keySet;
         keySet = await keySets.refresh(settings);
         const mayHaveNewKeys = keySet !== cached && settings.JWTValidationPubKeys.length === 0;
-        if (!mayHaveNewKeys || !(await isSignedBy(keySet, token, header.kid))) throw loginDeniedError("no known key verifies the token's signature");
+        if (!mayHaveNewKeys || !(await isSignedBy(keySet, token, header.kid)))
+          throw loginDeniedError("no known key verifies the token's signature");
       }
       validateClaims(payload, settings, clock.wall(), keySet.issuer);
       return mapClaims(payload, settings);
     },
-    variables: (config) => Object.values(decodeJwtSettings(config).ClaimMappings).map((name) => `value.${name}`),
-    valuesOf: ({ value }) => Object.fromEntries(Object.entries(value).map(([name, claim]) => [`value.${name}`, claim])),
+    variables: (config) =>
+      Object.values(decodeJwtSettings(config).ClaimMappings).map((name) => `value.${name}`),
+    valuesOf: ({ value }) =>
+      Object.fromEntries(Object.entries(value).map(([name, claim]) => [`value.${name}`, claim])),
   };
 }
 
-async function decodeToken(token: string): Promise<{ header: ProtectedHeaderParameters; payload: JWTPayload }> {
+async function decodeToken(
+  token: string,
+): Promise<{ header: ProtectedHeaderParameters; payload: JWTPayload }> {
   const { decodeJwt, decodeProtectedHeader, errors } = await import("jose");
   try {
     return { header: decodeProtectedHeader(token), payload: decodeJwt(token) };
   } catch (error) {
-    throw error instanceof errors.JOSEError || error instanceof TypeError ? loginDeniedError("the bearer token is not a valid JWT", error) : error;
+    throw error instanceof errors.JOSEError || error instanceof TypeError
+      ? loginDeniedError("the bearer token is not a valid JWT", error)
+      : error;
   }
 }
 
-async function isSignedBy({ keys }: KeySet, token: string, keyId: string | undefined): Promise<boolean> {
+async function isSignedBy(
+  { keys }: KeySet,
+  token: string,
+  keyId: string | undefined,
+): Promise<boolean> {
   const { compactVerify } = await import("jose");
-  const candidates = keys.filter(({ id }) => id === undefined || keyId === undefined || id === keyId);
+  const candidates = keys.filter(
+    ({ id }) => id === undefined || keyId === undefined || id === keyId,
+  );
   // Verification also rejects when the type of the key does not fit the token's algorithm.
   const attempts = await Promise.allSettled(candidates.map(({ key }) => compactVerify(token, key)));
   return attempts.some(({ status }) => status === "fulfilled");

@@ -51,7 +51,13 @@ export class KeySets {
   }
 
   async #load(settings: JwtSettings, maxAgeMs: number): Promise<KeySet> {
-    const { JWTValidationPubKeys: staticKeys, JWKSURL, JWKSCACert, OIDCDiscoveryURL, OIDCDiscoveryCACert } = settings;
+    const {
+      JWTValidationPubKeys: staticKeys,
+      JWKSURL,
+      JWKSCACert,
+      OIDCDiscoveryURL,
+      OIDCDiscoveryCACert,
+    } = settings;
     if (staticKeys.length > 0) return { keys: staticKeys.map((key) => ({ key })) };
 
     const cacheKey = JSON.stringify([JWKSURL, JWKSCACert, OIDCDiscoveryURL, OIDCDiscoveryCACert]);
@@ -59,7 +65,10 @@ export class KeySets {
     const now = this.#clock.wall();
     if (cached !== undefined && Math.abs(now - cached.fetchedAt) < maxAgeMs) return cached.keySet;
 
-    const fetching = JWKSURL === "" ? this.#discover(OIDCDiscoveryURL, OIDCDiscoveryCACert) : this.#fetchKeys(JWKSURL, JWKSCACert);
+    const fetching =
+      JWKSURL === ""
+        ? this.#discover(OIDCDiscoveryURL, OIDCDiscoveryCACert)
+        : this.#fetchKeys(JWKSURL, JWKSCACert);
     // The previous keys stay in use while the key server is down.
     const keySet = fetching.catch((error: unknown) => {
       if (cached !== undefined && error instanceof KvorumError) return cached.keySet;
@@ -79,18 +88,29 @@ export class KeySets {
 
   async #discover(providerUrl: string, caCert: string): Promise<KeySet> {
     const base = providerUrl.replace(/\/$/, "");
-    const metadata = await fetchJson(this.#web, { url: `${base}/.well-known/openid-configuration`, caCert });
+    const metadata = await fetchJson(this.#web, {
+      url: `${base}/.well-known/openid-configuration`,
+      caCert,
+    });
     const [issuer, keysUrl] = [getField(metadata, "issuer"), getField(metadata, "jwks_uri")];
     if (typeof issuer !== "string" || issuer.replace(/\/$/, "") !== base) {
-      throw new KvorumError("unavailable", `The OpenID Connect provider at ${providerUrl} declares a different issuer: ${String(issuer)}`);
+      throw new KvorumError(
+        "unavailable",
+        `The OpenID Connect provider at ${providerUrl} declares a different issuer: ${String(issuer)}`,
+      );
     }
-    if (typeof keysUrl !== "string") throw new KvorumError("unavailable", `The OpenID Connect provider at ${providerUrl} has no jwks_uri`);
+    if (typeof keysUrl !== "string")
+      throw new KvorumError(
+        "unavailable",
+        `The OpenID Connect provider at ${providerUrl} has no jwks_uri`,
+      );
     return { ...(await this.#fetchKeys(keysUrl, caCert)), issuer };
   }
 
   async #fetchKeys(url: string, caCert: string): Promise<KeySet> {
     const keys = getField(await fetchJson(this.#web, { url, caCert }), "keys");
-    if (!Array.isArray(keys)) throw new KvorumError("unavailable", `${url} did not return a JSON Web Key Set`);
+    if (!Array.isArray(keys))
+      throw new KvorumError("unavailable", `${url} did not return a JSON Web Key Set`);
     return { keys: keys.flatMap(parseSigningKey) };
   }
 }
@@ -100,7 +120,12 @@ function parseSigningKey(jwk: JsonValue): SigningKey[] {
   if (getField(jwk, "use") === "enc") return [];
   const id = getField(jwk, "kid");
   try {
-    return [{ key: createPublicKey({ key: jwk as JsonWebKey, format: "jwk" }), id: typeof id === "string" ? id : undefined }];
+    return [
+      {
+        key: createPublicKey({ key: jwk as JsonWebKey, format: "jwk" }),
+        id: typeof id === "string" ? id : undefined,
+      },
+    ];
   } catch (error) {
     if (error instanceof Error && "code" in error) return [];
     throw error;

@@ -12,7 +12,8 @@ interface ServiceAccount {
   readonly uid: string;
 }
 
-const part = <K extends keyof ServiceAccount>(name: K) => field((account: ServiceAccount) => account[name], stringType);
+const part = <K extends keyof ServiceAccount>(name: K) =>
+  field((account: ServiceAccount) => account[name], stringType);
 const NAMES = ["serviceaccount.namespace", "serviceaccount.name", "serviceaccount.uid"];
 const USER = /^system:serviceaccount:([^:]+):([^:]+)$/;
 
@@ -21,7 +22,13 @@ const SCHEMA = { Host: decodeString, CACert: decodeCaCert, ServiceAccountJWT: de
 /** Creates the `kubernetes` auth method, which verifies tokens with the TokenReview API. */
 export function createKubernetesMethod(web: WebClient | undefined): AuthMethod<ServiceAccount> {
   return {
-    kind: struct({ serviceaccount: struct({ namespace: part("namespace"), name: part("name"), uid: part("uid") }) }),
+    kind: struct({
+      serviceaccount: struct({
+        namespace: part("namespace"),
+        name: part("name"),
+        uid: part("uid"),
+      }),
+    }),
     check(config) {
       for (const [name, value] of Object.entries(decodeSettings(SCHEMA, config))) {
         if (value === "") throw new KvorumError("internal", `Config.${name} is required`);
@@ -33,17 +40,29 @@ export function createKubernetesMethod(web: WebClient | undefined): AuthMethod<S
         url: `${settings.Host.replace(/\/$/, "")}/apis/authentication.k8s.io/v1/tokenreviews`,
         caCert: settings.CACert,
         bearerToken: settings.ServiceAccountJWT.trim(),
-        body: writeJson({ apiVersion: "authentication.k8s.io/v1", kind: "TokenReview", spec: { token: bearerToken } }),
+        body: writeJson({
+          apiVersion: "authentication.k8s.io/v1",
+          kind: "TokenReview",
+          spec: { token: bearerToken },
+        }),
       });
       const status = getField(review, "status");
       const user = getField(status, "user");
       const [, namespace, name] = USER.exec(String(getField(user, "username"))) ?? [];
-      if (getField(status, "authenticated") !== true || namespace === undefined || name === undefined)
+      if (
+        getField(status, "authenticated") !== true ||
+        namespace === undefined ||
+        name === undefined
+      )
         throw loginDeniedError("lookup failed: the cluster does not know this service account");
       return { namespace, name, uid: String(getField(user, "uid") ?? "") };
     },
     variables: () => NAMES,
-    valuesOf: ({ namespace, name, uid }) => ({ "serviceaccount.namespace": namespace, "serviceaccount.name": name, "serviceaccount.uid": uid }),
+    valuesOf: ({ namespace, name, uid }) => ({
+      "serviceaccount.namespace": namespace,
+      "serviceaccount.name": name,
+      "serviceaccount.uid": uid,
+    }),
   };
 }
 

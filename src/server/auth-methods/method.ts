@@ -1,5 +1,10 @@
 import { KvorumError } from "../../lib/util/errors.ts";
-import { compileFilter, FilterError, FilterSyntaxError, type FilterType } from "../../model/filter/index.ts";
+import {
+  compileFilter,
+  FilterError,
+  FilterSyntaxError,
+  type FilterType,
+} from "../../model/filter/index.ts";
 import type { LoginIdentity } from "../index.ts";
 import type { RawConfig } from "./settings.ts";
 
@@ -16,7 +21,10 @@ export interface AuthMethod<Principal> {
   valuesOf(principal: Principal): Readonly<Record<string, string>>;
 }
 
-export function toLoginIdentity<Principal>({ kind, valuesOf }: AuthMethod<Principal>, principal: Principal): LoginIdentity {
+export function toLoginIdentity<Principal>(
+  { kind, valuesOf }: AuthMethod<Principal>,
+  principal: Principal,
+): LoginIdentity {
   return {
     variables: valuesOf(principal),
     // The selector was valid when it was saved. If it has become invalid, it matches nothing.
@@ -37,7 +45,11 @@ export function checkSelector<Principal>({ kind }: AuthMethod<Principal>, select
     compileFilter(selector, kind);
   } catch (error) {
     if (!(error instanceof FilterError || error instanceof FilterSyntaxError)) throw error;
-    throw new KvorumError("internal", `invalid Binding Rule: Selector is invalid: ${error.message}`, { cause: error });
+    throw new KvorumError(
+      "internal",
+      `invalid Binding Rule: Selector is invalid: ${error.message}`,
+      { cause: error },
+    );
   }
 }
 

@@ -9,18 +9,27 @@ export type RawConfig = Readonly<Record<string, unknown>>;
 /** Decodes one setting. `value` is undefined if the setting is absent or null. */
 type Decoder<T> = (value: unknown, name: string) => T;
 
-export type Settings<Schema> = { readonly [Name in keyof Schema]: Schema[Name] extends Decoder<infer T> ? T : never };
+export type Settings<Schema> = {
+  readonly [Name in keyof Schema]: Schema[Name] extends Decoder<infer T> ? T : never;
+};
 
-/** Matches keys without regard to case, as Consul does. Throws `internal` if a setting is invalid. */
-export function decodeSettings<Schema extends Readonly<Record<string, Decoder<unknown>>>>(schema: Schema, config: RawConfig): Settings<Schema> {
+/**
+ * Matches keys without regard to case, as Consul does. Throws `internal` if a setting is invalid.
+ */
+export function decodeSettings<Schema extends Readonly<Record<string, Decoder<unknown>>>>(
+  schema: Schema,
+  config: RawConfig,
+): Settings<Schema> {
   const keys = Object.keys(config);
   const isSameName = (a: string, b: string): boolean => a.toLowerCase() === b.toLowerCase();
   const unknown = keys.filter((key) => !Object.keys(schema).some((name) => isSameName(name, key)));
-  if (unknown.length > 0) throw invalidConfig(`Config has invalid keys: ${unknown.sort().join(", ")}`);
+  if (unknown.length > 0)
+    throw invalidConfig(`Config has invalid keys: ${unknown.sort().join(", ")}`);
 
   const entries = Object.entries(schema).map(([name, decode]) => {
     const [key, duplicate] = keys.filter((each) => isSameName(each, name));
-    if (duplicate !== undefined) throw invalidConfig(`${name} is set twice, as ${key} and ${duplicate}`);
+    if (duplicate !== undefined)
+      throw invalidConfig(`${name} is set twice, as ${key} and ${duplicate}`);
     return [name, decode(key === undefined ? undefined : (config[key] ?? undefined), name)];
   });
   return Object.fromEntries(entries) as Settings<Schema>;
@@ -39,7 +48,9 @@ export function decodeString(value: unknown, name: string): string {
 /** Accepts a single string as a list of one. */
 export function decodeStringList(value: unknown, name: string): readonly string[] {
   if (value === undefined || value === "") return [];
-  return (Array.isArray(value) ? value : [value]).map((item, at) => decodeString(item, `${name}[${at}]`));
+  return (Array.isArray(value) ? value : [value]).map((item, at) =>
+    decodeString(item, `${name}[${at}]`),
+  );
 }
 
 export function decodeStringMap(value: unknown, name: string): Readonly<Record<string, string>> {
@@ -47,10 +58,13 @@ export function decodeStringMap(value: unknown, name: string): Readonly<Record<s
   // HCL turns a block into a list of maps.
   const maps: readonly unknown[] = Array.isArray(value) ? value : [value];
   const entries = maps.flatMap((map) => {
-    if (typeof map !== "object" || map === null) throw invalidConfig(`${name} must be a map of strings`);
+    if (typeof map !== "object" || map === null)
+      throw invalidConfig(`${name} must be a map of strings`);
     return Object.entries(map);
   });
-  return Object.fromEntries(entries.map(([key, item]) => [key, decodeString(item, `${name}[${key}]`)]));
+  return Object.fromEntries(
+    entries.map(([key, item]) => [key, decodeString(item, `${name}[${key}]`)]),
+  );
 }
 
 /** Returns milliseconds for a Go duration, or for a number of nanoseconds. */
@@ -59,7 +73,9 @@ export function decodeDuration(value: unknown, name: string): number {
   try {
     return parseDurationMs(decodeString(value, name) || "0");
   } catch (error) {
-    throw error instanceof DurationError ? invalidConfig(`${name}: ${error.message}`, error) : error;
+    throw error instanceof DurationError
+      ? invalidConfig(`${name}: ${error.message}`, error)
+      : error;
   }
 }
 

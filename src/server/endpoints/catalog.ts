@@ -17,13 +17,21 @@ export async function register(
   const written =
     heeds === undefined
       ? unwrapOutcome(await propose(context, "catalog.register", normalized))
-      : unwrapOutcome(await propose(context, "catalog.sync", { registration: normalized, heeds: translateCutoffs(heeds, sentAt, clock.wall()) }));
+      : unwrapOutcome(
+          await propose(context, "catalog.sync", {
+            registration: normalized,
+            heeds: translateCutoffs(heeds, sentAt, clock.wall()),
+          }),
+        );
   context.meters.catalogRegister.observe(clock.now() - startedAt);
   return written;
 }
 
 /** Removes a node, service or check from the catalog. */
-export async function deregister(context: ServerContext, { node, serviceId, checkId, byOwner }: MethodRequest<"Catalog.Deregister">): Promise<void> {
+export async function deregister(
+  context: ServerContext,
+  { node, serviceId, checkId, byOwner }: MethodRequest<"Catalog.Deregister">,
+): Promise<void> {
   if (node === "") throw new KvorumError("internal", "Must provide node");
   const { clock } = context.platform;
   const startedAt = clock.now();

@@ -7,8 +7,14 @@ import type { CoordinateBatch } from "../leader/coordinate-batch.ts";
  * Queues a coordinate update. Throws `internal` with Consul's messages if the coordinate is
  * invalid.
  */
-export function updateCoordinate(batch: CoordinateBatch, { update }: MethodRequest<"Coordinate.Update">): void {
+export function updateCoordinate(
+  batch: CoordinateBatch,
+  { update }: MethodRequest<"Coordinate.Update">,
+): void {
   if (!isUsableCoordinate(update.coord))
-    throw new KvorumError("internal", update.coord.vec.every(Number.isFinite) ? "incompatible coordinate" : "invalid coordinate");
+    throw new KvorumError(
+      "internal",
+      update.coord.vec.every(Number.isFinite) ? "incompatible coordinate" : "invalid coordinate",
+    );
   batch.add(update);
 }

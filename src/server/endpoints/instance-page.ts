@@ -1,5 +1,10 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
-import type { CheckedInstance, InstancePage, InstanceQuery, MethodRequest } from "../../model/index.ts";
+import type {
+  CheckedInstance,
+  InstancePage,
+  InstanceQuery,
+  MethodRequest,
+} from "../../model/index.ts";
 
 /** Separates the parts of a sort key. Sorts before any character in a name. */
 const SEPARATOR = "\0";
@@ -22,19 +27,26 @@ interface Row {
  * Caches the last sorted selection of each instance list, so that paging through it sorts only
  * once.
  */
-const lastSorted = new WeakMap<readonly CheckedInstance[], { readonly selection: string; readonly rows: readonly Row[] }>();
+const lastSorted = new WeakMap<
+  readonly CheckedInstance[],
+  { readonly selection: string; readonly rows: readonly Row[] }
+>();
 
 /**
  * Returns a function that filters, sorts and paginates instances. The cursor holds the previous
  * page's last sort key, so concurrent changes do not shift rows between pages. Throws `bad-request`
  * if `after` is not a valid cursor.
  */
-export function createInstancePaginator(request: PageRequest, filter: InstanceFilter | undefined): (all: InstancePage) => InstancePage {
+export function createInstancePaginator(
+  request: PageRequest,
+  filter: InstanceFilter | undefined,
+): (all: InstancePage) => InstancePage {
   const after = request.after === "" ? undefined : decodeCursor(request.after);
   const sign = request.descending ? -1 : 1;
   return ({ instances }) => {
     const rows = sortedRows(instances, request, filter);
-    const found = after === undefined ? 0 : rows.findIndex(({ place }) => sign * compare(place, after) > 0);
+    const found =
+      after === undefined ? 0 : rows.findIndex(({ place }) => sign * compare(place, after) > 0);
     const from = found === -1 ? rows.length : found;
     const page = rows.slice(from, request.limit === 0 ? undefined : from + request.limit);
     const last = page.at(-1);
@@ -43,13 +55,28 @@ export function createInstancePaginator(request: PageRequest, filter: InstanceFi
   };
 }
 
-function sortedRows(instances: readonly CheckedInstance[], request: PageRequest, filter: InstanceFilter | undefined): readonly Row[] {
-  const selection = JSON.stringify([request.tags, request.onlyPassing, request.order, request.descending, request.options.filter]);
+function sortedRows(
+  instances: readonly CheckedInstance[],
+  request: PageRequest,
+  filter: InstanceFilter | undefined,
+): readonly Row[] {
+  const selection = JSON.stringify([
+    request.tags,
+    request.onlyPassing,
+    request.order,
+    request.descending,
+    request.options.filter,
+  ]);
   const cached = lastSorted.get(instances);
   if (cached?.selection === selection) return cached.rows;
   const tags = request.tags.map(fold);
-  const wanted = instances.filter((one) => (!request.onlyPassing || getWorstStatus(one) === "passing") && hasTags(one, tags));
-  const rows = (filter?.(wanted) ?? wanted).map((instance) => ({ instance, place: buildSortKey(instance, request) }));
+  const wanted = instances.filter(
+    (one) => (!request.onlyPassing || getWorstStatus(one) === "passing") && hasTags(one, tags),
+  );
+  const rows = (filter?.(wanted) ?? wanted).map((instance) => ({
+    instance,
+    place: buildSortKey(instance, request),
+  }));
   const sign = request.descending ? -1 : 1;
   rows.sort((a, b) => sign * compare(a.place, b.place));
   lastSorted.set(instances, { selection, rows });
@@ -88,7 +115,8 @@ function encodeCursor(place: string): string {
 
 function decodeCursor(cursor: string): string {
   const place = Buffer.from(cursor, "base64url").toString("utf8");
-  if (encodeCursor(place) !== cursor || !place.includes(SEPARATOR)) throw new BadRequestError(`Invalid "after": no page ended at "${cursor}"`);
+  if (encodeCursor(place) !== cursor || !place.includes(SEPARATOR))
+    throw new BadRequestError(`Invalid "after": no page ended at "${cursor}"`);
   return place;
 }
 

@@ -1,26 +1,42 @@
 import { type ByteString, byteStringToUtf8 } from "../../lib/util/byte-string.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { KvEntry, KvWrite, MethodRequest, TxnResponse, TxnError, TxnOp } from "../../model/index.ts";
+import type {
+  KvEntry,
+  KvWrite,
+  MethodRequest,
+  TxnError,
+  TxnOp,
+  TxnResponse,
+} from "../../model/index.ts";
 import { propose, type ServerContext, unwrapOutcome } from "../context.ts";
 import { findNodeIdConflict } from "../node-id-conflict.ts";
 import { normalizeTxn } from "./registration.ts";
 import { checkTxnReadSize } from "./txn-size.ts";
 
 /** Applies a KV write. Returns false if its condition fails or the key is under lock-delay. */
-export async function applyKv(context: ServerContext, { write }: MethodRequest<"KV.Apply">): Promise<boolean> {
-  if (write.verb !== "delete-tree" && write.key === "") throw new KvorumError("internal", "Must provide key");
+export async function applyKv(
+  context: ServerContext,
+  { write }: MethodRequest<"KV.Apply">,
+): Promise<boolean> {
+  if (write.verb !== "delete-tree" && write.key === "")
+    throw new KvorumError("internal", "Must provide key");
   const delayed = getLockDelayedKey(context, write);
   if (delayed !== undefined) {
-    context.logger.warn("Lock rejected: the key is under lock-delay", { key: byteStringToUtf8(delayed) });
+    context.logger.warn("Lock rejected: the key is under lock-delay", {
+      key: byteStringToUtf8(delayed),
+    });
     return false;
   }
   const { clock } = context.platform;
   const startedAt = clock.now();
-  const attempt = async (): Promise<boolean> => unwrapOutcome(await propose(context, "kv.write", write));
+  const attempt = async (): Promise<boolean> =>
+    unwrapOutcome(await propose(context, "kv.write", write));
   const isInVain = (): boolean => context.state.kv.wouldFailCondition(write);
   const entryAt = (key: ByteString): KvEntry | undefined => context.state.kv.get(key).value;
   if (write.verb === "lock") await context.lockTurns.waitForTurn(write.session, entryAt(write.key));
-  const applied = await (write.verb === "lock" ? context.lockAttempts.run(write.key, attempt, isInVain) : attempt());
+  const applied = await (write.verb === "lock"
+    ? context.lockAttempts.run(write.key, attempt, isInVain)
+    : attempt());
   context.meters.kvApply.observe(clock.now() - startedAt);
   if (write.verb !== "unlock") return applied;
   // Wake the waiters before replying. Otherwise the previous holder would always reacquire the lock
@@ -34,16 +50,27 @@ export async function applyKv(context: ServerContext, { write }: MethodRequest<"
  * Applies a transaction. Lock-delays are checked here because only the leader tracks them; the
  * store checks the rest.
  */
-export async function applyTxn(context: ServerContext, { ops }: MethodRequest<"Txn.Apply">): Promise<TxnResponse> {
+export async function applyTxn(
+  context: ServerContext,
+  { ops }: MethodRequest<"Txn.Apply">,
+): Promise<TxnResponse> {
   const normalized = normalizeTxn(ops);
-  const errors = [...normalized.errors, ...ops.flatMap((op, opIndex) => [...lockDelayError(context, op, opIndex), ...nodeIdError(context, op, opIndex)])].sort(
-    (a, b) => a.opIndex - b.opIndex,
-  );
+  const errors = [
+    ...normalized.errors,
+    ...ops.flatMap((op, opIndex) => [
+      ...lockDelayError(context, op, opIndex),
+      ...nodeIdError(context, op, opIndex),
+    ]),
+  ].sort((a, b) => a.opIndex - b.opIndex);
   if (errors.length > 0) return { results: [], errors };
   checkTxnReadSize(context.state, ops);
   const { clock } = context.platform;
   const startedAt = clock.now();
-  const removes = normalized.ops.some((op) => (op.kind === "service" || op.kind === "check") && (op.verb === "delete" || op.verb === "delete-cas"));
+  const removes = normalized.ops.some(
+    (op) =>
+      (op.kind === "service" || op.kind === "check") &&
+      (op.verb === "delete" || op.verb === "delete-cas"),
+  );
   const response = await (removes
     ? propose(context, "txn.remove", { ops: normalized.ops, at: clock.wall() })
     : propose(context, "txn", { ops: normalized.ops }));
@@ -52,14 +79,19 @@ export async function applyTxn(context: ServerContext, { ops }: MethodRequest<"T
 }
 
 function nodeIdError(context: ServerContext, op: TxnOp, opIndex: number): readonly TxnError[] {
-  const what = op.kind === "node" && (op.verb === "set" || op.verb === "cas") ? findNodeIdConflict(context, op.node) : undefined;
+  const what =
+    op.kind === "node" && (op.verb === "set" || op.verb === "cas")
+      ? findNodeIdConflict(context, op.node)
+      : undefined;
   return what === undefined ? [] : [{ opIndex, what }];
 }
 
 function lockDelayError(context: ServerContext, op: TxnOp, opIndex: number): readonly TxnError[] {
   if (op.kind !== "kv" || op.op.verb !== "lock") return [];
   const delayed = getLockDelayedKey(context, op.op);
-  return delayed === undefined ? [] : [{ opIndex, what: `failed to lock key "${byteStringToUtf8(delayed)}" due to lock delay` }];
+  return delayed === undefined
+    ? []
+    : [{ opIndex, what: `failed to lock key "${byteStringToUtf8(delayed)}" due to lock delay` }];
 }
 
 function getLockDelayedKey(context: ServerContext, write: KvWrite): ByteString | undefined {

@@ -17,7 +17,11 @@ export function validateNodeReport(report: NodeReport): NodeReport {
 
 /** Returns the admission, or throws `bad-request` if one of its addresses is malformed. */
 export function validateAdmission(admission: NodeAdmissionRequest): NodeAdmissionRequest {
-  const invalid = [admission.address, admission.managerAddress].find((address) => !ADDRESS.test(address));
+  const invalid = [admission.address, admission.managerAddress].find(
+    (address) => !ADDRESS.test(address),
+  );
   if (invalid === undefined) return admission;
-  throw new BadRequestError(`Invalid node address ${JSON.stringify(invalid.slice(0, 100))}: expected an IP address or host name`);
+  throw new BadRequestError(
+    `Invalid node address ${JSON.stringify(invalid.slice(0, 100))}: expected an IP address or host name`,
+  );
 }

@@ -1,6 +1,12 @@
 import { createHash } from "node:crypto";
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { AclChange, NodeAdmissionResult, NodeAccess, NodeRow, MethodRequest } from "../../model/index.ts";
+import type {
+  AclChange,
+  MethodRequest,
+  NodeAccess,
+  NodeAdmissionResult,
+  NodeRow,
+} from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
 import type { Indexed, StateStore, WatchSet } from "../state/index.ts";
 import { allocateTokenIds } from "./acl/tokens.ts";
@@ -9,18 +15,31 @@ import { writeAcl } from "./acl/write.ts";
 const VERSION_DIGITS = 16;
 
 /** Adds an ACL token to a joining node's admission response, if ACLs are enabled. */
-export async function attachNodeToken(context: ServerContext, admitted: NodeAdmissionResult): Promise<NodeAdmissionResult> {
+export async function attachNodeToken(
+  context: ServerContext,
+  admitted: NodeAdmissionResult,
+): Promise<NodeAdmissionResult> {
   const node = getNode(context.state, admitted.nodeId);
-  return context.access.settings.enabled && node !== undefined ? { ...admitted, access: await issueNodeToken(context, node, []) } : admitted;
+  return context.access.settings.enabled && node !== undefined
+    ? { ...admitted, access: await issueNodeToken(context, node, []) }
+    : admitted;
 }
 
-export async function renewNodeToken(context: ServerContext, { nodeId, options }: MethodRequest<"Swarm.RenewToken">): Promise<NodeAccess> {
+export async function renewNodeToken(
+  context: ServerContext,
+  { nodeId, options }: MethodRequest<"Swarm.RenewToken">,
+): Promise<NodeAccess> {
   const node = getNode(context.state, nodeId);
   if (node === undefined || !context.access.settings.enabled)
-    throw new KvorumError("not-found", `Cannot issue an ACL token for node ${nodeId}: the node is unknown or ACLs are disabled`);
+    throw new KvorumError(
+      "not-found",
+      `Cannot issue an ACL token for node ${nodeId}: the node is unknown or ACLs are disabled`,
+    );
   // The agent deletes its current token after storing the new one. Any others were issued but never
   // received.
-  const lost = context.state.acl.list("aclTokens").value.filter(({ swarmNode, secretId }) => swarmNode === nodeId && secretId !== options.token);
+  const lost = context.state.acl
+    .list("aclTokens")
+    .value.filter(({ swarmNode, secretId }) => swarmNode === nodeId && secretId !== options.token);
   return issueNodeToken(
     context,
     node,
@@ -34,22 +53,38 @@ export function findOrphanedNodeTokens({ acl, swarm }: StateStore): readonly Acl
   if (tokens.length === 0) return [];
   const { nodes } = swarm.view();
   return tokens.flatMap(({ id, modifyIndex, swarmNode = "" }) =>
-    nodes.get(swarmNode) === undefined ? [{ table: "aclTokens" as const, seen: modifyIndex, delete: id }] : [],
+    nodes.get(swarmNode) === undefined
+      ? [{ table: "aclTokens" as const, seen: modifyIndex, delete: id }]
+      : [],
   );
 }
 
-export function readJoinVersion(state: StateStore, nodeId: string, watch?: WatchSet): Indexed<string> {
+export function readJoinVersion(
+  state: StateStore,
+  nodeId: string,
+  watch?: WatchSet,
+): Indexed<string> {
   const { index, value: cluster } = state.swarm.cluster(watch);
   const node = getNode(state, nodeId);
   if (cluster === undefined || node === undefined) return { index, value: "" };
-  return { index, value: createHash("sha256").update(cluster.joinSecrets[node.spec.Role]).digest("hex").slice(0, VERSION_DIGITS) };
+  return {
+    index,
+    value: createHash("sha256")
+      .update(cluster.joinSecrets[node.spec.Role])
+      .digest("hex")
+      .slice(0, VERSION_DIGITS),
+  };
 }
 
 /**
  * Issues a token with only a node identity. That suffices because node write access permits
  * registering the node's tasks.
  */
-async function issueNodeToken(context: ServerContext, node: NodeRow, relatedChanges: readonly AclChange[]): Promise<NodeAccess> {
+async function issueNodeToken(
+  context: ServerContext,
+  node: NodeRow,
+  relatedChanges: readonly AclChange[],
+): Promise<NodeAccess> {
   const { state, settings, access } = context;
   const ids = allocateTokenIds(context);
   const put = {
@@ -68,7 +103,13 @@ async function issueNodeToken(context: ServerContext, node: NodeRow, relatedChan
   } as const;
   await writeAcl(context, [{ table: "aclTokens", seen: 0, put }, ...relatedChanges]);
   const { defaultPolicy, needsKeyList, needsHost = false } = access.settings;
-  return { secretId: ids.secretId, joinVersion: readJoinVersion(state, node.id).value, defaultPolicy, needsKeyList, needsHost };
+  return {
+    secretId: ids.secretId,
+    joinVersion: readJoinVersion(state, node.id).value,
+    defaultPolicy,
+    needsKeyList,
+    needsHost,
+  };
 }
 
 function getNode({ swarm }: StateStore, nodeId: string): NodeRow | undefined {

@@ -2,7 +2,7 @@ import type { ServerEntry } from "../../cluster/raft/index.ts";
 import { formatDurationMs } from "../../lib/util/duration.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { asNodeId } from "../../lib/util/ids.ts";
-import type { RaftConfigurationInfo, MethodRequest, ServerStats } from "../../model/index.ts";
+import type { MethodRequest, RaftConfigurationInfo, ServerStats } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapOutcome } from "../context.ts";
 import { serverStats } from "./status.ts";
 
@@ -22,12 +22,20 @@ export function raftConfiguration(context: ServerContext): RaftConfigurationInfo
 }
 
 /** Removes a server from the Raft configuration. Error messages match Consul's. */
-export async function removePeer(context: ServerContext, request: MethodRequest<"Operator.RaftRemovePeer">): Promise<void> {
+export async function removePeer(
+  context: ServerContext,
+  request: MethodRequest<"Operator.RaftRemovePeer">,
+): Promise<void> {
   const { id, address, byAddress = address !== "" } = request;
   const { servers } = context.raft.status().configuration;
   const server = servers.find((known) => (byAddress ? known.address === address : known.id === id));
-  if (server === undefined) throw unknownServerError(byAddress ? `address "${address}"` : `id "${id}"`);
-  context.logger.warn("Removing server as requested by an operator", { server: server.name, id: server.id, address: server.address });
+  if (server === undefined)
+    throw unknownServerError(byAddress ? `address "${address}"` : `id "${id}"`);
+  context.logger.warn("Removing server as requested by an operator", {
+    server: server.name,
+    id: server.id,
+    address: server.address,
+  });
   await context.raft.changeMembership({ kind: "remove", id: server.id });
 }
 
@@ -36,22 +44,40 @@ export async function removePeer(context: ServerContext, request: MethodRequest<
  * of a known server. Rejects a server with a log from another cluster, because that log would be
  * overwritten.
  */
-export async function addPeer(context: ServerContext, { address }: MethodRequest<"Operator.RaftAddPeer">): Promise<{ readonly id: string }> {
+export async function addPeer(
+  context: ServerContext,
+  { address }: MethodRequest<"Operator.RaftAddPeer">,
+): Promise<{ readonly id: string }> {
   const stats = await fetchServerStats(context, address);
-  const known = context.raft.status().configuration.servers.find((server) => server.id === stats.id);
+  const known = context.raft
+    .status()
+    .configuration.servers.find((server) => server.id === stats.id);
   if (known === undefined) checkServerCanJoin(context, stats, address);
-  await context.raft.changeMembership({ kind: "add-learner", id: asNodeId(stats.id), address: stats.address, name: stats.name });
-  context.logger.info(known === undefined ? "Server added as a learner" : "Server address updated", {
-    server: stats.name,
-    id: stats.id,
+  await context.raft.changeMembership({
+    kind: "add-learner",
+    id: asNodeId(stats.id),
     address: stats.address,
+    name: stats.name,
   });
+  context.logger.info(
+    known === undefined ? "Server added as a learner" : "Server address updated",
+    {
+      server: stats.name,
+      id: stats.id,
+      address: stats.address,
+    },
+  );
   return { id: stats.id };
 }
 
-export async function transferLeader(context: ServerContext, { id }: MethodRequest<"Operator.RaftTransferLeader">): Promise<void> {
+export async function transferLeader(
+  context: ServerContext,
+  { id }: MethodRequest<"Operator.RaftTransferLeader">,
+): Promise<void> {
   if (id === "") return context.raft.transferLeadership();
-  const server: ServerEntry | undefined = context.raft.status().configuration.servers.find((known) => known.id === id);
+  const server: ServerEntry | undefined = context.raft
+    .status()
+    .configuration.servers.find((known) => known.id === id);
   if (server === undefined) throw unknownServerError(`id "${id}"`);
   await context.raft.transferLeadership(server.id);
 }
@@ -60,7 +86,10 @@ function unknownServerError(named: string): KvorumError {
   return new KvorumError("unknown-server", `${named} was not found in the Raft configuration`);
 }
 
-export async function setAutopilot(context: ServerContext, { config, cas }: MethodRequest<"Operator.AutopilotSetConfig">): Promise<boolean> {
+export async function setAutopilot(
+  context: ServerContext,
+  { config, cas }: MethodRequest<"Operator.AutopilotSetConfig">,
+): Promise<boolean> {
   return unwrapOutcome(await propose(context, "autopilot.set", { config, cas }));
 }
 
@@ -70,24 +99,35 @@ async function fetchServerStats(context: ServerContext, address: string): Promis
     return await context.rpc.call({ address }, "Status.Server", {});
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
-    throw new KvorumError("internal", `Cannot add server at "${address}": ${error.message}`, { cause: error });
+    throw new KvorumError("internal", `Cannot add server at "${address}": ${error.message}`, {
+      cause: error,
+    });
   }
 }
 
 function describeLastContact({ raft }: ServerContext, id: string): string {
   const ms = raft.status().peers.find((peer) => peer.id === id)?.lastContactMs;
-  return ms === undefined ? "before this server led" : `${formatDurationMs(Math.round(ms / 1_000) * 1_000)} ago`;
+  return ms === undefined
+    ? "before this server led"
+    : `${formatDurationMs(Math.round(ms / 1_000) * 1_000)} ago`;
 }
 
 /**
  * Throws `conflict` if the server may not be added. A server with a log is accepted only if its
  * configuration overlaps this cluster's, which shows a shared history.
  */
-export function checkServerCanJoin(context: ServerContext, stats: ServerStats, address: string): void {
+export function checkServerCanJoin(
+  context: ServerContext,
+  stats: ServerStats,
+  address: string,
+): void {
   context.logVersions.checkCanJoin(stats);
   const { servers } = context.raft.status().configuration;
   if (!stats.empty && !stats.servers.some((id) => servers.some((known) => known.id === id))) {
-    throw new KvorumError("conflict", `Cannot add server at "${address}": it has a log of its own; start it with an empty data directory`);
+    throw new KvorumError(
+      "conflict",
+      `Cannot add server at "${address}": it has a log of its own; start it with an empty data directory`,
+    );
   }
   const sameName = servers.find((server) => server.name.toLowerCase() === stats.name.toLowerCase());
   if (sameName !== undefined) {

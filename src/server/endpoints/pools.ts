@@ -4,7 +4,10 @@ import type { ServerContext } from "../context.ts";
 import type { GossipPoolService } from "../interfaces.ts";
 
 /** Broadcasts a user event through the gossip pool. */
-export function fireEvent({ pools }: ServerContext, { name, payload }: MethodRequest<"Event.Fire">): void {
+export function fireEvent(
+  { pools }: ServerContext,
+  { name, payload }: MethodRequest<"Event.Fire">,
+): void {
   pools.fireEvent(name, payload);
 }
 

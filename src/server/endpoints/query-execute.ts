@@ -1,6 +1,13 @@
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import type { CheckedInstance, QueryExecution, PreparedQueryResult, ResolvedPreparedQuery, ReadMeta, MethodRequest } from "../../model/index.ts";
+import type {
+  CheckedInstance,
+  MethodRequest,
+  PreparedQueryResult,
+  QueryExecution,
+  ReadMeta,
+  ResolvedPreparedQuery,
+} from "../../model/index.ts";
 import type { OnCancel } from "../cancel.ts";
 import type { ServerContext } from "../context.ts";
 import type { DatacenterRouter } from "../interfaces.ts";
@@ -35,7 +42,11 @@ export class PreparedQueryExecutor {
   readonly #reads: ReadRouter;
   readonly #datacenters: DatacenterRouter | undefined;
 
-  constructor(context: ServerContext, reads: ReadRouter, datacenters: DatacenterRouter | undefined) {
+  constructor(
+    context: ServerContext,
+    reads: ReadRouter,
+    datacenters: DatacenterRouter | undefined,
+  ) {
     this.#context = context;
     this.#reads = reads;
     this.#datacenters = datacenters;
@@ -53,11 +64,22 @@ export class PreparedQueryExecutor {
   async #execute(request: Request, onCancel: OnCancel): Promise<QueryExecution> {
     const { idOrName, connect } = request;
     const options = { ...request.options, minIndex: 0, filter: "" };
-    const { value, meta } = await this.#reads.handleRead("Query.Resolve", { idOrName, connect, options }, onCancel, false);
+    const { value, meta } = await this.#reads.handleRead(
+      "Query.Resolve",
+      { idOrName, connect, options },
+      onCancel,
+      false,
+    );
     const { state, platform, settings } = this.#context;
     const { random } = platform;
     const { datacenter } = settings;
-    const instances = orderQueryResults(value.instances, { state, random, query: value.query, source: request.source, datacenter });
+    const instances = orderQueryResults(value.instances, {
+      state,
+      random,
+      query: value.query,
+      source: request.source,
+      datacenter,
+    });
     const localResult: PreparedQueryResult = {
       service: value.query.service.service,
       instances: applyLimit(instances, request.limit),
@@ -75,23 +97,45 @@ export class PreparedQueryExecutor {
   now(request: Request, contact: Omit<ReadMeta, "index">): LocalExecution | undefined {
     const { state, platform, settings, access } = this.#context;
     const watch = new WatchSet();
-    const { index, value } = access.guard("Query.Resolve", request, (watchSet) => resolveQuery(state, request, watchSet))(watch);
+    const { index, value } = access.guard("Query.Resolve", request, (watchSet) =>
+      resolveQuery(state, request, watchSet),
+    )(watch);
     const { query } = value;
-    if (value.instances.length === 0 && this.#getFailoverDatacenters(query).length > 0) return undefined;
+    if (value.instances.length === 0 && this.#getFailoverDatacenters(query).length > 0)
+      return undefined;
     const { datacenter } = settings;
     const byChance = query.service.near === "" && request.source.near === "";
     const instances = byChance
       ? value.instances
-      : orderQueryResults(value.instances, { state, random: platform.random, query, source: request.source, datacenter });
-    const found: PreparedQueryResult = { service: query.service.service, instances: applyLimit(instances, request.limit), ttl: query.dns.ttl, datacenter };
-    return { execution: { found, failovers: 0, meta: { index, ...contact } }, byChance, watch: (changed) => watch.wait(changed) };
+      : orderQueryResults(value.instances, {
+          state,
+          random: platform.random,
+          query,
+          source: request.source,
+          datacenter,
+        });
+    const found: PreparedQueryResult = {
+      service: query.service.service,
+      instances: applyLimit(instances, request.limit),
+      ttl: query.dns.ttl,
+      datacenter,
+    };
+    return {
+      execution: { found, failovers: 0, meta: { index, ...contact } },
+      byChance,
+      watch: (changed) => watch.wait(changed),
+    };
   }
 
   /**
    * Returns the result of the first failover datacenter with instances, or else the last result.
    * Unreachable datacenters count as failovers.
    */
-  async #executeFailover(localResult: PreparedQueryResult, { query }: ResolvedPreparedQuery, request: Request): Promise<Omit<QueryExecution, "meta">> {
+  async #executeFailover(
+    localResult: PreparedQueryResult,
+    { query }: ResolvedPreparedQuery,
+    request: Request,
+  ): Promise<Omit<QueryExecution, "meta">> {
     let found = localResult;
     let failovers = 0;
     const token = this.#context.state.queries.get(query.id).value?.token || request.options.token;
@@ -99,7 +143,9 @@ export class PreparedQueryExecutor {
       failovers++;
       const options = { ...request.options, token, datacenter, minIndex: 0, filter: "" };
       try {
-        const remoteResult = await this.#datacenters?.of(datacenter).call("Query.Instances", { query, connect: request.connect, options });
+        const remoteResult = await this.#datacenters
+          ?.of(datacenter)
+          .call("Query.Instances", { query, connect: request.connect, options });
         if (remoteResult === undefined) continue;
         const instances = orderQueryResults(remoteResult.value.instances, {
           state: this.#context.state,
@@ -108,10 +154,18 @@ export class PreparedQueryExecutor {
           source: { ...request.source, near: "" },
           datacenter: this.#context.settings.datacenter,
         });
-        found = { ...remoteResult.value, instances: applyLimit(instances, request.limit), datacenter };
+        found = {
+          ...remoteResult.value,
+          instances: applyLimit(instances, request.limit),
+          datacenter,
+        };
       } catch (error) {
         crashOnBug(error);
-        this.#context.logger.warn("Failed querying for service in datacenter", { service: query.service.service, datacenter, error: getErrorMessage(error) });
+        this.#context.logger.warn("Failed querying for service in datacenter", {
+          service: query.service.service,
+          datacenter,
+          error: getErrorMessage(error),
+        });
         continue;
       }
       if (found.instances.length > 0) break;
@@ -126,12 +180,17 @@ export class PreparedQueryExecutor {
   #getFailoverDatacenters({ service }: ResolvedPreparedQuery["query"]): readonly string[] {
     const { nearestN, datacenters } = service.failover;
     if (nearestN <= 0 && (datacenters ?? []).length === 0) return [];
-    const others = this.#context.pools.datacenters().filter((name) => name !== this.#context.settings.datacenter);
+    const others = this.#context.pools
+      .datacenters()
+      .filter((name) => name !== this.#context.settings.datacenter);
     const named = (datacenters ?? []).filter((name) => others.includes(name));
     return [...new Set([...others.slice(0, nearestN), ...named])];
   }
 }
 
-function applyLimit(instances: readonly CheckedInstance[], limit: number): readonly CheckedInstance[] {
+function applyLimit(
+  instances: readonly CheckedInstance[],
+  limit: number,
+): readonly CheckedInstance[] {
   return limit > 0 ? instances.slice(0, limit) : instances;
 }

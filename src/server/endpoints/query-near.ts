@@ -12,14 +12,25 @@ const SOURCE_SEARCH_DEPTH = 10;
  */
 export function orderQueryResults(
   instances: readonly CheckedInstance[],
-  options: { readonly state: StateStore; readonly random: Random; readonly query: PreparedQuery; readonly source: QuerySource; readonly datacenter: string },
+  options: {
+    readonly state: StateStore;
+    readonly random: Random;
+    readonly query: PreparedQuery;
+    readonly source: QuerySource;
+    readonly datacenter: string;
+  },
 ): readonly CheckedInstance[] {
   const { state, query, source } = options;
   const shuffled = shuffle(instances, options.random);
   const near = resolveNearNode(state, query, source);
   if (near === "") return shuffled;
   const byDistance = sortedByDistance(state, near, shuffled, ({ node }) => node.node);
-  const own = source.datacenter === options.datacenter ? byDistance.slice(0, SOURCE_SEARCH_DEPTH).findIndex(({ node }) => fold(node.node) === fold(near)) : -1;
+  const own =
+    source.datacenter === options.datacenter
+      ? byDistance
+          .slice(0, SOURCE_SEARCH_DEPTH)
+          .findIndex(({ node }) => fold(node.node) === fold(near))
+      : -1;
   return own > 0 ? swapToFront(byDistance, own) : byDistance;
 }
 
@@ -27,11 +38,18 @@ export function orderQueryResults(
  * Returns the node to sort by distance from, or an empty string. The request overrides the query's
  * setting.
  */
-function resolveNearNode(state: StateStore, { service }: PreparedQuery, source: QuerySource): string {
+function resolveNearNode(
+  state: StateStore,
+  { service }: PreparedQuery,
+  source: QuerySource,
+): string {
   const near = source.near || service.near;
   if (near === "_agent") return source.agent;
   if (near !== "_ip") return near;
-  const at = source.ip === "" ? undefined : state.catalog.nodes({}).value.find(({ address }) => address === source.ip);
+  const at =
+    source.ip === ""
+      ? undefined
+      : state.catalog.nodes({}).value.find(({ address }) => address === source.ip);
   return at?.node ?? "";
 }
 

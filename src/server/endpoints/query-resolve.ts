@@ -1,5 +1,11 @@
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { CheckedInstance, PreparedQuery, PreparedQueryResult, ResolvedPreparedQuery, MethodRequest } from "../../model/index.ts";
+import type {
+  CheckedInstance,
+  MethodRequest,
+  PreparedQuery,
+  PreparedQueryResult,
+  ResolvedPreparedQuery,
+} from "../../model/index.ts";
 import type { Indexed, StateStore, WatchSet } from "../state/index.ts";
 import { renderQueryTemplate } from "./query-template.ts";
 
@@ -14,7 +20,8 @@ export function resolveQuery(
 ): Indexed<ResolvedPreparedQuery> {
   const stored = state.queries.find(idOrName, watch).value;
   if (stored === undefined) throw queryNotFoundError();
-  if (stored.id === idOrName && stored.template.type !== "") throw new KvorumError("internal", BY_NAME_ONLY);
+  if (stored.id === idOrName && stored.template.type !== "")
+    throw new KvorumError("internal", BY_NAME_ONLY);
   const query = stored.template.type === "" ? stored : renderQueryTemplate(stored, idOrName);
   return { index: 1, value: { query, instances: findInstances(state, query, connect, watch) } };
 }
@@ -26,24 +33,49 @@ export function queryNotFoundError(): KvorumError {
 const BY_NAME_ONLY = "prepared query templates can only be resolved up by name, not by ID";
 
 /** Returns the local results of a query whose template is already rendered. */
-export function findQueryResults(state: StateStore, query: PreparedQuery, connect: boolean): PreparedQueryResult {
-  return { service: query.service.service, instances: findInstances(state, query, connect), ttl: query.dns.ttl, datacenter: "" };
+export function findQueryResults(
+  state: StateStore,
+  query: PreparedQuery,
+  connect: boolean,
+): PreparedQueryResult {
+  return {
+    service: query.service.service,
+    instances: findInstances(state, query, connect),
+    ttl: query.dns.ttl,
+    datacenter: "",
+  };
 }
 
 /**
  * Returns the instances that match the query's tags and metadata and are not critical (or are
  * passing, with `onlyPassing`).
  */
-function findInstances(state: StateStore, { service }: PreparedQuery, connect: boolean, watch?: WatchSet): readonly CheckedInstance[] {
+function findInstances(
+  state: StateStore,
+  { service }: PreparedQuery,
+  connect: boolean,
+  watch?: WatchSet,
+): readonly CheckedInstance[] {
   const tags = (service.tags ?? []).map(fold);
   const excluded = tags.filter((tag) => tag.startsWith("!")).map((tag) => tag.slice(1));
   const wanted = tags.filter((tag) => !tag.startsWith("!"));
   const ignored = service.ignoreCheckIds ?? [];
   const healthy = ({ checks }: CheckedInstance): boolean =>
-    checks.every(({ checkId, status }) => ignored.includes(checkId) || (service.onlyPassing ? status === "passing" : status !== "critical"));
-  const criteria = { service: service.service, connect: connect || service.connect, tags: wanted, nodeMeta: service.nodeMeta ?? {} };
+    checks.every(
+      ({ checkId, status }) =>
+        ignored.includes(checkId) ||
+        (service.onlyPassing ? status === "passing" : status !== "critical"),
+    );
+  const criteria = {
+    service: service.service,
+    connect: connect || service.connect,
+    tags: wanted,
+    nodeMeta: service.nodeMeta ?? {},
+  };
   const { value } = state.health.serviceNodes(criteria, watch);
-  return value.filter((one) => healthy(one) && hasMeta(one, service.serviceMeta ?? {}) && !hasAnyTag(one, excluded));
+  return value.filter(
+    (one) => healthy(one) && hasMeta(one, service.serviceMeta ?? {}) && !hasAnyTag(one, excluded),
+  );
 }
 
 function hasMeta({ service }: CheckedInstance, wanted: Readonly<Record<string, string>>): boolean {

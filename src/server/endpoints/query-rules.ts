@@ -11,7 +11,8 @@ type QueryInput = Omit<PreparedQuery, "createIndex" | "modifyIndex">;
  */
 export function checkQuery(query: QueryInput): void {
   const { name, session, template, service, dns } = query;
-  if (name === "" && template.type === "" && session === "") throw invalidQueryError("Must be bound to a session");
+  if (name === "" && template.type === "" && session === "")
+    throw invalidQueryError("Must be bound to a session");
   if (service.service === "") throw invalidQueryError("Must provide a Service name to query");
   const { nearestN } = service.failover;
   if (nearestN < 0) throw invalidQueryError(`Bad NearestN '${nearestN}', must be >= 0`);
@@ -22,16 +23,22 @@ export function checkQuery(query: QueryInput): void {
 /** Throws `internal` if the query ID is not a UUID. */
 export function checkQueryId(id: string, messagePrefix = ""): void {
   const problem = validateUuidFormat(id);
-  if (problem !== undefined) throw new KvorumError("internal", `${messagePrefix}failed prepared query lookup: index error: ${problem}`);
+  if (problem !== undefined)
+    throw new KvorumError(
+      "internal",
+      `${messagePrefix}failed prepared query lookup: index error: ${problem}`,
+    );
 }
 
 /** Validates node metadata with Consul's rules and messages. */
 function checkMeta(meta: Readonly<Record<string, string>> | undefined): void {
   const pairs = Object.entries(meta ?? {});
-  if (pairs.length > 64) throw invalidQueryError("Node metadata cannot contain more than 64 key/value pairs");
+  if (pairs.length > 64)
+    throw invalidQueryError("Node metadata cannot contain more than 64 key/value pairs");
   for (const [key, value] of pairs) {
     const problem = validateMetaPair(key, value);
-    if (problem !== undefined) throw invalidQueryError(`Couldn't load metadata pair ('${key}', '${value}'): ${problem}`);
+    if (problem !== undefined)
+      throw invalidQueryError(`Couldn't load metadata pair ('${key}', '${value}'): ${problem}`);
   }
 }
 
@@ -48,7 +55,8 @@ function checkTtl(ttl: string): void {
     const ns = parseDuration(ttl);
     if (ns < 0n) throw invalidQueryError(`DNS TTL '${ns}', must be >=0`);
   } catch (error) {
-    if (error instanceof DurationError) throw invalidQueryError(`Bad DNS TTL '${ttl}': ${error.message}`);
+    if (error instanceof DurationError)
+      throw invalidQueryError(`Bad DNS TTL '${ttl}': ${error.message}`);
     throw error;
   }
 }

@@ -3,7 +3,11 @@ import { LinearPattern } from "../../lib/util/linear-pattern.ts";
 import type { PreparedQuery } from "../../model/index.ts";
 import { MAX_TEMPLATE_NAME_LENGTH } from "../limits.ts";
 import { evaluate, formatTemplateValue, type TemplateVariables } from "../templates/evaluate.ts";
-import { type Expression, TemplateEvaluationError, TemplateSyntaxError } from "../templates/expression.ts";
+import {
+  type Expression,
+  TemplateEvaluationError,
+  TemplateSyntaxError,
+} from "../templates/expression.ts";
 import { parseTemplate, type TemplateNames } from "../templates/parse.ts";
 
 type QueryDefinition = Omit<PreparedQuery, "createIndex" | "modifyIndex">;
@@ -17,8 +21,15 @@ const ERROR_PREFIX = "failed compiling template: ";
  */
 export function renderQueryTemplate<T extends QueryDefinition>(query: T, name: string): T {
   const variables = buildVariables(query, name);
-  const service = mapStringFields(query.service, (text, path) => renderField(text, path, variables));
-  return { ...query, service: query.template.removeEmptyTags ? { ...service, tags: (service.tags ?? []).filter((tag) => tag !== "") } : service };
+  const service = mapStringFields(query.service, (text, path) =>
+    renderField(text, path, variables),
+  );
+  return {
+    ...query,
+    service: query.template.removeEmptyTags
+      ? { ...service, tags: (service.tags ?? []).filter((tag) => tag !== "") }
+      : service,
+  };
 }
 
 type Service = PreparedQuery["service"];
@@ -27,15 +38,29 @@ type Service = PreparedQuery["service"];
  * Applies `transform` to each string field of the service. `path` identifies the field in error
  * messages.
  */
-function mapStringFields(service: Service, transform: (text: string, path: string) => string): Service {
-  const mapList = (input: readonly string[] | undefined, path: string): readonly string[] | undefined =>
-    input?.map((one, at) => transform(one, `${path}[${at}]`));
-  const mapRecord = (input: Readonly<Record<string, string>> | undefined, path: string): Readonly<Record<string, string>> | undefined =>
-    input && Object.fromEntries(Object.entries(input).map(([key, value]) => [key, transform(value, `${path}[${key}]`)]));
+function mapStringFields(
+  service: Service,
+  transform: (text: string, path: string) => string,
+): Service {
+  const mapList = (
+    input: readonly string[] | undefined,
+    path: string,
+  ): readonly string[] | undefined => input?.map((one, at) => transform(one, `${path}[${at}]`));
+  const mapRecord = (
+    input: Readonly<Record<string, string>> | undefined,
+    path: string,
+  ): Readonly<Record<string, string>> | undefined =>
+    input &&
+    Object.fromEntries(
+      Object.entries(input).map(([key, value]) => [key, transform(value, `${path}[${key}]`)]),
+    );
   return {
     ...service,
     service: transform(service.service, "Service"),
-    failover: { ...service.failover, datacenters: mapList(service.failover.datacenters, "Failover.Datacenters") },
+    failover: {
+      ...service.failover,
+      datacenters: mapList(service.failover.datacenters, "Failover.Datacenters"),
+    },
     ignoreCheckIds: mapList(service.ignoreCheckIds, "IgnoreCheckIDs"),
     near: transform(service.near, "Near"),
     tags: mapList(service.tags, "Tags"),
@@ -51,7 +76,8 @@ function mapStringFields(service: Service, transform: (text: string, path: strin
 export function checkTemplate(query: QueryDefinition): void {
   const { type, regexp } = query.template;
   if (type === "") return;
-  if (type !== "name_prefix_match") throw new KvorumError("internal", `${ERROR_PREFIX}Bad Template.Type '${type}'`);
+  if (type !== "name_prefix_match")
+    throw new KvorumError("internal", `${ERROR_PREFIX}Bad Template.Type '${type}'`);
   mapStringFields(query.service, (text, path) => {
     if (text.includes("$")) checkFormat(text, path);
     return text;
@@ -63,15 +89,25 @@ export function checkTemplate(query: QueryDefinition): void {
 
 function compilePattern(regexp: string): LinearPattern {
   const pattern = LinearPattern.parse(regexp);
-  if (pattern === undefined) throw new KvorumError("internal", `${ERROR_PREFIX}Bad Regexp: ${LinearPattern.validate(regexp) ?? ""}`);
+  if (pattern === undefined)
+    throw new KvorumError(
+      "internal",
+      `${ERROR_PREFIX}Bad Regexp: ${LinearPattern.validate(regexp) ?? ""}`,
+    );
   return pattern;
 }
 
-const NAMES: TemplateNames = { variables: new Set(["name.full", "name.prefix", "name.suffix", "agent.segment"]), functions: new Set(["match"]) };
+const NAMES: TemplateNames = {
+  variables: new Set(["name.full", "name.prefix", "name.suffix", "agent.segment"]),
+  functions: new Set(["match"]),
+};
 
 function buildVariables(query: QueryDefinition, name: string): TemplateVariables {
   const { regexp } = query.template;
-  const groups = regexp === "" || name.length > MAX_TEMPLATE_NAME_LENGTH ? [] : (compilePattern(regexp).exec(name) ?? []);
+  const groups =
+    regexp === "" || name.length > MAX_TEMPLATE_NAME_LENGTH
+      ? []
+      : (compilePattern(regexp).exec(name) ?? []);
   return {
     variables: new Map([
       ["name.full", name],
@@ -89,7 +125,11 @@ function parseField(input: string, path: string): Expression {
     return parseTemplate(input, NAMES);
   } catch (error) {
     if (!(error instanceof TemplateSyntaxError)) throw error;
-    throw new KvorumError("internal", `${ERROR_PREFIX}Bad format '${input}' in Service.${path}: parse error: syntax error`, { cause: error });
+    throw new KvorumError(
+      "internal",
+      `${ERROR_PREFIX}Bad format '${input}' in Service.${path}: parse error: syntax error`,
+      { cause: error },
+    );
   }
 }
 
@@ -108,6 +148,10 @@ function renderField(input: string, path: string, variables: TemplateVariables):
     return formatTemplateValue(evaluate(parseField(input, path), variables));
   } catch (error) {
     if (!(error instanceof TemplateEvaluationError)) throw error;
-    throw new KvorumError("internal", `${ERROR_PREFIX}Bad evaluation for '${input}' in Service.${path}: ${error.message}`, { cause: error });
+    throw new KvorumError(
+      "internal",
+      `${ERROR_PREFIX}Bad evaluation for '${input}' in Service.${path}: ${error.message}`,
+      { cause: error },
+    );
   }
 }

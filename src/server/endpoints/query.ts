@@ -6,8 +6,12 @@ import { checkQuery, checkQueryId } from "./query-rules.ts";
 import { checkTemplate } from "./query-template.ts";
 
 /** Creates a prepared query and returns its generated ID. */
-export async function createQuery(context: ServerContext, { query }: MethodRequest<"Query.Create">): Promise<string> {
-  if (query.id !== "") throw new KvorumError("internal", "ID must be empty when creating a new prepared query");
+export async function createQuery(
+  context: ServerContext,
+  { query }: MethodRequest<"Query.Create">,
+): Promise<string> {
+  if (query.id !== "")
+    throw new KvorumError("internal", "ID must be empty when creating a new prepared query");
   validateQuery(context, query);
   let id = newUuid(context.platform.random);
   while (context.state.queries.get(id).value !== undefined) id = newUuid(context.platform.random);
@@ -15,18 +19,27 @@ export async function createQuery(context: ServerContext, { query }: MethodReque
   return id;
 }
 
-export async function updateQuery(context: ServerContext, { query }: MethodRequest<"Query.Update">): Promise<void> {
+export async function updateQuery(
+  context: ServerContext,
+  { query }: MethodRequest<"Query.Update">,
+): Promise<void> {
   requireQuery(context, query.id);
   validateQuery(context, query);
   await apply(context, () => propose(context, "query.set", { query }));
 }
 
-export async function deleteQuery(context: ServerContext, { id }: MethodRequest<"Query.Delete">): Promise<void> {
+export async function deleteQuery(
+  context: ServerContext,
+  { id }: MethodRequest<"Query.Delete">,
+): Promise<void> {
   requireQuery(context, id);
   await apply(context, () => propose(context, "query.delete", { id }));
 }
 
-async function apply<T>({ meters, platform: { clock } }: ServerContext, write: () => Promise<Parameters<typeof unwrapOutcome<T>>[0]>): Promise<T> {
+async function apply<T>(
+  { meters, platform: { clock } }: ServerContext,
+  write: () => Promise<Parameters<typeof unwrapOutcome<T>>[0]>,
+): Promise<T> {
   const startedAt = clock.now();
   const value = unwrapOutcome(await write());
   meters.queryApply.observe(clock.now() - startedAt);
@@ -34,7 +47,10 @@ async function apply<T>({ meters, platform: { clock } }: ServerContext, write: (
 }
 
 /** Validates in Consul's order: name conflicts are reported before template errors. */
-function validateQuery({ state }: ServerContext, query: MethodRequest<"Query.Create">["query"]): void {
+function validateQuery(
+  { state }: ServerContext,
+  query: MethodRequest<"Query.Create">["query"],
+): void {
   checkQuery(query);
   const problem = state.queries.faultOf(query);
   if (problem !== undefined) throw new KvorumError("internal", problem);
@@ -44,5 +60,6 @@ function validateQuery({ state }: ServerContext, query: MethodRequest<"Query.Cre
 /** Throws if the query does not exist. As in Consul, update and delete share the message. */
 function requireQuery(context: ServerContext, id: string): void {
   checkQueryId(id, "Prepared Query lookup failed: ");
-  if (context.state.queries.get(id).value === undefined) throw new KvorumError("internal", `Cannot modify non-existent prepared query: '${id}'`);
+  if (context.state.queries.get(id).value === undefined)
+    throw new KvorumError("internal", `Cannot modify non-existent prepared query: '${id}'`);
 }

@@ -2,16 +2,16 @@ import type { KeyRange } from "../../model/index.ts";
 import {
   type CatalogNode,
   type CheckedInstance,
+  getTrustedCaCertificates,
   type InstancePage,
   type MethodName,
+  type MethodRequest,
+  type MethodResponse,
   type MethodsBy,
   NO_ASSIGNMENTS,
   type ReadResponse,
-  type MethodRequest,
-  type MethodResponse,
-  type TxnResponse,
   type TxnOp,
-  getTrustedCaCertificates,
+  type TxnResponse,
 } from "../../model/index.ts";
 import type { Requester } from "../access/gate.ts";
 import { sortedByDistance } from "../near.ts";
@@ -26,12 +26,18 @@ import { checkTxnReadSize } from "./txn-size.ts";
 
 /** The methods that read replicated state and return an index. */
 export type ReadMethodName = MethodsBy<"state">;
-export type ValueOf<M extends ReadMethodName> = MethodResponse<M> extends ReadResponse<infer V> ? V : never;
+export type ValueOf<M extends ReadMethodName> =
+  MethodResponse<M> extends ReadResponse<infer V> ? V : never;
 /**
  * `requester` is set when ACLs are enabled, so that paginated reads can skip hidden rows. The ACL
  * filter still runs on every response.
  */
-type Reader<M extends ReadMethodName> = (state: StateStore, request: MethodRequest<M>, watch?: WatchSet, requester?: Requester) => Indexed<ValueOf<M>>;
+type Reader<M extends ReadMethodName> = (
+  state: StateStore,
+  request: MethodRequest<M>,
+  watch?: WatchSet,
+  requester?: Requester,
+) => Indexed<ValueOf<M>>;
 
 /**
  * The handlers that evaluate each read against local state. Consistency and blocking are handled in
@@ -39,21 +45,29 @@ type Reader<M extends ReadMethodName> = (state: StateStore, request: MethodReque
  */
 export const READ_HANDLERS: { readonly [M in ReadMethodName]: Reader<M> } = {
   "KV.Get": (state, { key }, watch) => state.kv.get(key, watch),
-  "KV.List": (state, { prefix, range }, watch, requester) => state.kv.list(prefix, watch, range && withAclFilter(requester, range)),
-  "KV.Keys": (state, { prefix, separator, range }, watch, requester) => state.kv.keys(prefix, separator, watch, range && withAclFilter(requester, range)),
+  "KV.List": (state, { prefix, range }, watch, requester) =>
+    state.kv.list(prefix, watch, range && withAclFilter(requester, range)),
+  "KV.Keys": (state, { prefix, separator, range }, watch, requester) =>
+    state.kv.keys(prefix, separator, watch, range && withAclFilter(requester, range)),
   "Session.Get": (state, { id }, watch) => state.sessions.get(id, watch),
   "Session.List": (state, _request, watch) => state.sessions.list(watch),
   "Session.Node": (state, { node }, watch) => state.sessions.node(node, watch),
   "Txn.Read": (state, { ops }) => readTxn(state, ops),
-  "Catalog.Nodes": (state, { nodeMeta, near }, watch) => sortIfNear(state, near, state.catalog.nodes(nodeMeta, watch), ({ node }) => node),
+  "Catalog.Nodes": (state, { nodeMeta, near }, watch) =>
+    sortIfNear(state, near, state.catalog.nodes(nodeMeta, watch), ({ node }) => node),
   "Catalog.Services": (state, { nodeMeta }, watch) => state.catalog.services(nodeMeta, watch),
-  "Catalog.ServiceNodes": (state, request, watch) => sortIfNear(state, request.near, state.catalog.serviceNodes(request, watch), nodeName),
+  "Catalog.ServiceNodes": (state, request, watch) =>
+    sortIfNear(state, request.near, state.catalog.serviceNodes(request, watch), nodeName),
   "Catalog.NodeServices": (state, { node }, watch) => state.catalog.nodeServices(node, watch),
   "Health.Node": (state, { node }, watch) => state.health.node(node, watch),
-  "Health.Checks": (state, { service, nodeMeta, near }, watch) => sortIfNear(state, near, state.health.checks(service, nodeMeta, watch), ({ node }) => node),
-  "Health.State": (state, { state: wanted, nodeMeta, near }, watch) => sortIfNear(state, near, state.health.state(wanted, nodeMeta, watch), ({ node }) => node),
-  "Health.ServiceNodes": (state, request, watch) => sortIfNear(state, request.near, state.health.serviceNodes(request, watch), nodeName),
-  "Health.Instances": (state, { nodeMeta }, watch) => allInstances(state.dump.instances(nodeMeta, watch)),
+  "Health.Checks": (state, { service, nodeMeta, near }, watch) =>
+    sortIfNear(state, near, state.health.checks(service, nodeMeta, watch), ({ node }) => node),
+  "Health.State": (state, { state: wanted, nodeMeta, near }, watch) =>
+    sortIfNear(state, near, state.health.state(wanted, nodeMeta, watch), ({ node }) => node),
+  "Health.ServiceNodes": (state, request, watch) =>
+    sortIfNear(state, request.near, state.health.serviceNodes(request, watch), nodeName),
+  "Health.Instances": (state, { nodeMeta }, watch) =>
+    allInstances(state.dump.instances(nodeMeta, watch)),
   "Internal.Nodes": (state, _request, watch) => state.dump.nodes(watch),
   "Internal.Node": (state, { node }, watch) => state.dump.node(node, watch),
   "Internal.Services": (state, _request, watch) => state.dump.instances({}, watch),
@@ -63,7 +77,12 @@ export const READ_HANDLERS: { readonly [M in ReadMethodName]: Reader<M> } = {
   "Acl.Self": readOwnToken,
   "Acl.Resolve": readGrants,
   "Swarm.Assignments": (state, { nodeId, changesOnly, held, options }, watch) => {
-    const found = state.swarm.assignments(nodeId, watch, changesOnly === true ? options.minIndex : 0, held);
+    const found = state.swarm.assignments(
+      nodeId,
+      watch,
+      changesOnly === true ? options.minIndex : 0,
+      held,
+    );
     // Any caller may name a removed node, whose tasks and their secrets remain for a moment.
     return found.value.node === undefined ? { ...found, value: NO_ASSIGNMENTS } : found;
   },
@@ -89,15 +108,28 @@ export const READ_HANDLERS: { readonly [M in ReadMethodName]: Reader<M> } = {
   },
   "Query.List": (state, _request, watch) => state.queries.list(watch),
   "Query.Resolve": (state, request) => resolveQuery(state, request),
-  "Query.Instances": (state, { query, connect }) => ({ index: 1, value: findQueryResults(state, query, connect) }),
+  "Query.Instances": (state, { query, connect }) => ({
+    index: 1,
+    value: findQueryResults(state, query, connect),
+  }),
 };
 
-function sortIfNear<T>(state: StateStore, near: string, found: Indexed<readonly T[]>, getNodeName: (item: T) => string): Indexed<readonly T[]> {
-  return near === "" ? found : { ...found, value: sortedByDistance(state, near, found.value, getNodeName) };
+function sortIfNear<T>(
+  state: StateStore,
+  near: string,
+  found: Indexed<readonly T[]>,
+  getNodeName: (item: T) => string,
+): Indexed<readonly T[]> {
+  return near === ""
+    ? found
+    : { ...found, value: sortedByDistance(state, near, found.value, getNodeName) };
 }
 
 /** Wraps all instances in a single page, which `select.ts` paginates. */
-function allInstances({ index, value }: Indexed<readonly CheckedInstance[]>): Indexed<InstancePage> {
+function allInstances({
+  index,
+  value,
+}: Indexed<readonly CheckedInstance[]>): Indexed<InstancePage> {
   return { index, value: { instances: value, total: value.length, next: "" } };
 }
 
@@ -108,7 +140,9 @@ function nodeName({ node }: { readonly node: CatalogNode }): string {
 function readTxn(state: StateStore, ops: readonly TxnOp[]): Indexed<TxnResponse> {
   checkTxnReadSize(state, ops);
   const { errors } = normalizeTxn(ops);
-  return errors.length === 0 ? state.readTxn(ops) : { ...state.readTxn([]), value: { results: [], errors } };
+  return errors.length === 0
+    ? state.readTxn(ops)
+    : { ...state.readTxn([]), value: { results: [], errors } };
 }
 
 export function isRead(method: MethodName): method is ReadMethodName {

@@ -2,12 +2,12 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import type { JsonObject } from "../../lib/util/json.ts";
 import {
   type Check,
-  getServiceInstanceError,
   formatErrorList,
   getCatalogNodeError,
+  getMeshServiceErrors,
+  getServiceInstanceError,
   type Registration,
   type ServiceInstance,
-  getMeshServiceErrors,
   type TxnError,
   type TxnOp,
 } from "../../model/index.ts";
@@ -18,19 +18,25 @@ type Unindexed<T> = Omit<T, "createIndex" | "modifyIndex">;
 export function normalizeRegistration(input: Registration): Registration {
   const { node, skipNodeUpdate } = input;
   if (node.node === "") throw new KvorumError("internal", "Must provide node");
-  if (node.address === "" && !skipNodeUpdate) throw new KvorumError("internal", "Must provide address if SkipNodeUpdate is not set");
+  if (node.address === "" && !skipNodeUpdate)
+    throw new KvorumError("internal", "Must provide address if SkipNodeUpdate is not set");
   throwIfInvalid(getCatalogNodeError(node));
   const { service } = input;
   return {
     node,
     skipNodeUpdate,
     service: service === undefined ? undefined : normalizeService(service),
-    checks: input.checks.map((check) => normalizeCheck({ ...check, node: check.node === "" ? node.node : check.node })),
+    checks: input.checks.map((check) =>
+      normalizeCheck({ ...check, node: check.node === "" ? node.node : check.node }),
+    ),
   };
 }
 
 /** Fills in defaults for a transaction's operations and collects their validation errors. */
-export function normalizeTxn(ops: readonly TxnOp[]): { readonly ops: readonly TxnOp[]; readonly errors: readonly TxnError[] } {
+export function normalizeTxn(ops: readonly TxnOp[]): {
+  readonly ops: readonly TxnOp[];
+  readonly errors: readonly TxnError[];
+} {
   const errors: TxnError[] = [];
   const normalized = ops.map((op, opIndex): TxnOp => {
     try {
@@ -48,7 +54,8 @@ function normalizeOp(op: TxnOp): TxnOp {
   switch (op.kind) {
     case "kv": {
       const name = "key" in op.op ? op.op.key : op.op.prefix;
-      if (name === "" && op.op.verb !== "delete-tree") throw new KvorumError("internal", "Must provide key");
+      if (name === "" && op.op.verb !== "delete-tree")
+        throw new KvorumError("internal", "Must provide key");
       return op;
     }
     case "node":
@@ -75,10 +82,20 @@ function normalizeCheck(check: Unindexed<Check>): Unindexed<Check> {
 }
 
 /** Validates an instance's service mesh settings. Returns an error message, if any. */
-function validateMeshSettings({ kind, port, proxy, connect }: Unindexed<ServiceInstance>): string | undefined {
+function validateMeshSettings({
+  kind,
+  port,
+  proxy,
+  connect,
+}: Unindexed<ServiceInstance>): string | undefined {
   const settings = proxy as JsonObject | undefined; // decoded by `model/json`
   const native = (connect as JsonObject | undefined)?.["Native"] === true;
-  return formatErrorList(getMeshServiceErrors({ kind, port, proxy: settings, connect: { native, sidecar: undefined } }, ""));
+  return formatErrorList(
+    getMeshServiceErrors(
+      { kind, port, proxy: settings, connect: { native, sidecar: undefined } },
+      "",
+    ),
+  );
 }
 
 function throwIfInvalid(problem: string | undefined): void {

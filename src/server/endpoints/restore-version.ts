@@ -3,7 +3,10 @@ import type { Archive } from "../snapshot-archive/index.ts";
 import { inspectSnapshot, LOG_VERSION, upgradeRequiredError } from "../state/index.ts";
 
 /** Throws `unavailable` if a server of the cluster is too old to load the archive. */
-export async function checkRestorable({ logVersions }: ServerContext, archive: Archive): Promise<void> {
+export async function checkRestorable(
+  { logVersions }: ServerContext,
+  archive: Archive,
+): Promise<void> {
   await logVersions.negotiation;
   if (logVersions.common >= LOG_VERSION) return;
   const { logVersion } = await inspectSnapshot(archive.chunks());

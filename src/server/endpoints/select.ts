@@ -10,18 +10,22 @@ import {
   serviceNodeRow,
   serviceRow,
 } from "../../model/filter/index.ts";
-import type { ReadOptions, MethodRequest } from "../../model/index.ts";
+import type { MethodRequest, ReadOptions } from "../../model/index.ts";
 import { createInstancePaginator } from "./instance-page.ts";
 import type { ReadMethodName, ValueOf } from "./reads.ts";
 
 /** Filters or paginates the result of a read. */
 type Selection<M extends ReadMethodName> = (value: ValueOf<M>) => ValueOf<M>;
-type Selector<M extends ReadMethodName> = (filters: FilterCache, request: MethodRequest<M>) => Selection<M> | undefined;
+type Selector<M extends ReadMethodName> = (
+  filters: FilterCache,
+  request: MethodRequest<M>,
+) => Selection<M> | undefined;
 
 /** The reads that support filters. Other reads ignore them, as in Consul. */
 const SELECTORS: { readonly [M in ReadMethodName]?: Selector<M> } = {
   "Catalog.Nodes": (filters, { options }) => compileRowFilter(filters, options, nodeRow),
-  "Catalog.ServiceNodes": (filters, { options }) => compileRowFilter(filters, options, serviceNodeRow),
+  "Catalog.ServiceNodes": (filters, { options }) =>
+    compileRowFilter(filters, options, serviceNodeRow),
   "Catalog.NodeServices": (filters, { options }) => {
     const services = compileRowFilter(filters, options, serviceRow);
     return services && ((found) => found && { ...found, services: services(found.services) });
@@ -29,10 +33,16 @@ const SELECTORS: { readonly [M in ReadMethodName]?: Selector<M> } = {
   "Health.Node": (filters, { options }) => compileRowFilter(filters, options, checkRow),
   "Health.Checks": (filters, { options }) => compileRowFilter(filters, options, checkRow),
   "Health.State": (filters, { options }) => compileRowFilter(filters, options, checkRow),
-  "Health.ServiceNodes": (filters, { options }) => compileRowFilter(filters, options, checkedInstanceRow),
-  "Health.Instances": (filters, request) => createInstancePaginator(request, compileRowFilter(filters, request.options, checkedInstanceRow)),
+  "Health.ServiceNodes": (filters, { options }) =>
+    compileRowFilter(filters, options, checkedInstanceRow),
+  "Health.Instances": (filters, request) =>
+    createInstancePaginator(
+      request,
+      compileRowFilter(filters, request.options, checkedInstanceRow),
+    ),
   "Internal.Nodes": (filters, { options }) => compileRowFilter(filters, options, nodeDetailsRow),
-  "Internal.Services": (filters, { options }) => compileRowFilter(filters, options, checkedInstanceRow),
+  "Internal.Services": (filters, { options }) =>
+    compileRowFilter(filters, options, checkedInstanceRow),
 };
 
 /** Returns true if the read supports filtering or pagination. */
@@ -44,16 +54,25 @@ export function supportsSelection(method: ReadMethodName): boolean {
  * Returns the request's selection function, or `undefined` to select everything. Throws `internal`
  * with Consul's message if the filter is invalid.
  */
-export function compileSelection<M extends ReadMethodName>(method: M, request: MethodRequest<M>, filters: FilterCache): Selection<M> | undefined {
+export function compileSelection<M extends ReadMethodName>(
+  method: M,
+  request: MethodRequest<M>,
+  filters: FilterCache,
+): Selection<M> | undefined {
   try {
     return SELECTORS[method]?.(filters, request);
   } catch (error) {
-    if (error instanceof FilterError) throw new KvorumError("internal", error.message, { cause: error });
+    if (error instanceof FilterError)
+      throw new KvorumError("internal", error.message, { cause: error });
     throw error;
   }
 }
 
-function compileRowFilter<T>(filters: FilterCache, { filter }: ReadOptions, kind: FilterType<T>): ((rows: readonly T[]) => readonly T[]) | undefined {
+function compileRowFilter<T>(
+  filters: FilterCache,
+  { filter }: ReadOptions,
+  kind: FilterType<T>,
+): ((rows: readonly T[]) => readonly T[]) | undefined {
   const test = filters.get(filter, kind);
   return test && ((rows) => rows.filter(test));
 }

@@ -10,7 +10,10 @@ import { newUuid } from "../uuid.ts";
  * Creates a session and returns its generated ID. Validation errors for the TTL and behavior match
  * Consul's.
  */
-export async function createSession(context: ServerContext, { session }: MethodRequest<"Session.Create">): Promise<string> {
+export async function createSession(
+  context: ServerContext,
+  { session }: MethodRequest<"Session.Create">,
+): Promise<string> {
   if (session.node === "") throw new KvorumError("internal", "Must provide Node");
   const behavior = parseBehavior(session.behavior);
   checkTtl(session.ttl, context.settings.sessionTtlMinMs);
@@ -28,7 +31,10 @@ function parseBehavior(text: string): SessionBehavior {
   throw new KvorumError("internal", `Invalid Behavior setting '${text}'`);
 }
 
-export async function destroySession(context: ServerContext, { id }: MethodRequest<"Session.Destroy">): Promise<void> {
+export async function destroySession(
+  context: ServerContext,
+  { id }: MethodRequest<"Session.Destroy">,
+): Promise<void> {
   if (id === "") throw new KvorumError("internal", "Must provide ID");
   // A malformed id is an error; an unknown one is not.
   context.state.sessions.get(id);
@@ -42,7 +48,11 @@ export async function destroySession(context: ServerContext, { id }: MethodReque
  * Resets a session's TTL. Does not write to the log, because only the leader tracks TTLs. A session
  * that is already being destroyed cannot be renewed.
  */
-export async function renewSession(context: ServerContext, timers: SessionTimers, { id }: MethodRequest<"Session.Renew">): Promise<Session | undefined> {
+export async function renewSession(
+  context: ServerContext,
+  timers: SessionTimers,
+  { id }: MethodRequest<"Session.Renew">,
+): Promise<Session | undefined> {
   const startedAt = context.platform.clock.now();
   do {
     await timers.waitForPendingDestroy(id);
@@ -63,11 +73,16 @@ function checkTtl(ttl: string, minMs: number): void {
     ns = parseDuration(ttl);
   } catch (error) {
     if (!(error instanceof DurationError)) throw error;
-    throw new KvorumError("internal", `Session TTL '${ttl}' invalid: ${error.message}`, { cause: error });
+    throw new KvorumError("internal", `Session TTL '${ttl}' invalid: ${error.message}`, {
+      cause: error,
+    });
   }
   const minNs = BigInt(minMs) * 1_000_000n;
   if (ns === 0n || (ns >= minNs && ns <= BigInt(MAX_SESSION_TTL_MS) * 1_000_000n)) return;
-  throw new KvorumError("internal", `Invalid Session TTL '${ns}', must be between [${formatDurationMs(minMs)}=${formatDurationMs(MAX_SESSION_TTL_MS)}]`);
+  throw new KvorumError(
+    "internal",
+    `Invalid Session TTL '${ns}', must be between [${formatDurationMs(minMs)}=${formatDurationMs(MAX_SESSION_TTL_MS)}]`,
+  );
 }
 
 function generateSessionId(context: ServerContext): string {

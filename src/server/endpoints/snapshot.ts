@@ -1,7 +1,7 @@
 import type { Clock } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { ByteCollector } from "../../lib/util/byte-collector.ts";
-import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { asIndex, asTerm } from "../../lib/util/ids.ts";
 import type { Streams } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapOutcome } from "../context.ts";
@@ -20,7 +20,11 @@ export class SnapshotEndpoint {
   readonly #reads: ReadRouter;
   readonly #spoolDirectory: string;
 
-  constructor({ context, duties }: { readonly context: ServerContext; readonly duties: LeaderTaskRunner }, reads: ReadRouter, spoolDirectory: string) {
+  constructor(
+    { context, duties }: { readonly context: ServerContext; readonly duties: LeaderTaskRunner },
+    reads: ReadRouter,
+    spoolDirectory: string,
+  ) {
     this.#context = context;
     this.#duties = duties;
     this.#reads = reads;
@@ -31,7 +35,9 @@ export class SnapshotEndpoint {
    * Streams an archive of the current state. Iterates over the snapshot twice, because the archive
    * header contains the content size.
    */
-  async save({ options }: Streams["Snapshot.Save"]["request"]): Promise<Streams["Snapshot.Save"]["response"]> {
+  async save({
+    options,
+  }: Streams["Snapshot.Save"]["request"]): Promise<Streams["Snapshot.Save"]["response"]> {
     this.#context.access.checkSnapshots(options.token);
     if (options.consistency !== "stale") await this.#reads.confirmLeadership(true);
     const { raft, state, platform, logger } = this.#context;
@@ -41,11 +47,15 @@ export class SnapshotEndpoint {
     const snapshot = state.snapshot();
     try {
       let sizeBytes = 0;
-      for await (const chunk of chunksWithYield(snapshot, platform.clock)) sizeBytes += chunk.byteLength;
+      for await (const chunk of chunksWithYield(snapshot, platform.clock))
+        sizeBytes += chunk.byteLength;
       logger.info("Saving a snapshot", { index, bytes: sizeBytes });
       const meta = { index: asIndex(index), term: asTerm(term), configuration, configurationIndex };
       const id = `${term}-${index}-${Math.floor(platform.clock.wall())}`;
-      const chunks = releaseWhenDone(writeArchive({ meta, id, sizeBytes, chunks: chunksWithYield(snapshot, platform.clock) }), snapshot);
+      const chunks = releaseWhenDone(
+        writeArchive({ meta, id, sizeBytes, chunks: chunksWithYield(snapshot, platform.clock) }),
+        snapshot,
+      );
       return { meta: { index, lastContactMs, knownLeader }, chunks };
     } catch (error) {
       snapshot.release();
@@ -67,10 +77,17 @@ export class SnapshotEndpoint {
     const tokenId = access.settings.enabled ? (access.tokens.token(options.token)?.id ?? "") : "";
     const id = newUuid(platform.random);
     await platform.files.makeFolder(this.#spoolDirectory);
-    await using archive = await readArchive(body, { files: platform.files, spoolPath: `${this.#spoolDirectory}/restore-${id}` });
+    await using archive = await readArchive(body, {
+      files: platform.files,
+      spoolPath: `${this.#spoolDirectory}/restore-${id}`,
+    });
     checkStateFormat(archive.header);
     await checkRestorable(this.#context, archive);
-    logger.warn("Restoring a snapshot", { id: archive.header.id, index: archive.header.index, bytes: archive.header.sizeBytes });
+    logger.warn("Restoring a snapshot", {
+      id: archive.header.id,
+      index: archive.header.index,
+      bytes: archive.header.sizeBytes,
+    });
     await this.#replicate(id, archive.chunks(), tokenId);
     await this.#duties.started;
     logger.info("Snapshot restored", { id: archive.header.id });
@@ -82,7 +99,12 @@ export class SnapshotEndpoint {
       const inFlight: Promise<void>[] = [];
       let number = 0;
       for await (const bytes of splitIntoEntries(chunks)) {
-        const proposal = propose(this.#context, "restore", { step: "chunk", id, number, bytes }).then((outcome) => void unwrapOutcome(outcome));
+        const proposal = propose(this.#context, "restore", {
+          step: "chunk",
+          id,
+          number,
+          bytes,
+        }).then((outcome) => void unwrapOutcome(outcome));
         // The promise is awaited later. Prevent an unhandled rejection until then.
         proposal.catch(() => undefined);
         inFlight.push(proposal);
@@ -90,7 +112,14 @@ export class SnapshotEndpoint {
         if (inFlight.length >= MAX_RESTORE_CHUNKS_IN_FLIGHT) await inFlight.shift();
       }
       await Promise.all(inFlight);
-      unwrapOutcome(await propose(this.#context, "restore", { step: "commit", id, chunks: number, ...this.#commitOptions(tokenId) }));
+      unwrapOutcome(
+        await propose(this.#context, "restore", {
+          step: "commit",
+          id,
+          chunks: number,
+          ...this.#commitOptions(tokenId),
+        }),
+      );
     } catch (error) {
       // on failure, the next leader aborts it
       await propose(this.#context, "restore", { step: "abort", id }).catch(() => undefined);
@@ -124,7 +153,9 @@ export async function abortAbandonedRestore(context: ServerContext): Promise<voi
     await propose(context, "restore", { step: "abort", id });
   } catch (error) {
     crashOnBug(error);
-    context.logger.warn("Failed to abort the incomplete restore", { error: getErrorMessage(error) });
+    context.logger.warn("Failed to abort the incomplete restore", {
+      error: getErrorMessage(error),
+    });
   }
 }
 
@@ -150,7 +181,10 @@ async function* splitIntoEntries(chunks: AsyncIterable<Uint8Array>): AsyncGenera
   if (collector.size > 0) yield collector.take();
 }
 
-async function* releaseWhenDone(chunks: AsyncIterable<Uint8Array>, snapshot: StateSnapshot): AsyncGenerator<Uint8Array> {
+async function* releaseWhenDone(
+  chunks: AsyncIterable<Uint8Array>,
+  snapshot: StateSnapshot,
+): AsyncGenerator<Uint8Array> {
   try {
     yield* chunks;
   } finally {

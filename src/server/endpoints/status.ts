@@ -26,10 +26,16 @@ export function serverStats(context: ServerContext): ServerStats {
     logVersion: LOG_VERSION,
     lastTerm: status.lastLogTerm,
     lastIndex: status.lastLogIndex,
-    lastContactMs: status.lastContactMs === undefined ? undefined : Math.floor(status.lastContactMs),
+    lastContactMs:
+      status.lastContactMs === undefined ? undefined : Math.floor(status.lastContactMs),
     address: rpc.address,
     servers: status.configuration.servers.map(({ id }) => id),
-    raft: { role: status.role, term: status.term, commitIndex: status.commitIndex, appliedIndex: status.appliedIndex },
+    raft: {
+      role: status.role,
+      term: status.term,
+      commitIndex: status.commitIndex,
+      appliedIndex: status.appliedIndex,
+    },
     empty: status.lastLogIndex === 0 && status.snapshotIndex === 0,
   };
 }

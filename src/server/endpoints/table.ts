@@ -1,5 +1,5 @@
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { MethodName, MethodsBy, MethodRequest, MethodResponse } from "../../model/index.ts";
+import type { MethodName, MethodRequest, MethodResponse, MethodsBy } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
 import { readJournal } from "../journal.ts";
 import type { AclReplicator } from "../leader/acl-replication.ts";
@@ -19,7 +19,13 @@ import { updateCoordinate } from "./coordinate.ts";
 import { applyKv, applyTxn } from "./kv.ts";
 import { validateAdmission, validateNodeReport } from "./node-input.ts";
 import { attachNodeToken, renewNodeToken } from "./node-tokens.ts";
-import { addPeer, raftConfiguration, removePeer, setAutopilot, transferLeader } from "./operator.ts";
+import {
+  addPeer,
+  raftConfiguration,
+  removePeer,
+  setAutopilot,
+  transferLeader,
+} from "./operator.ts";
 import { fireEvent } from "./pools.ts";
 import { createQuery, deleteQuery, updateQuery } from "./query.ts";
 import { raftServers, traceEntry } from "./raft.ts";
@@ -44,7 +50,12 @@ export interface LeaderDeps {
   readonly orchestrator: OrchestratorService | undefined;
 }
 
-export const LOCAL_HANDLERS: { readonly [M in LocalMethodName]: (context: ServerContext, request: MethodRequest<M>) => MethodResponse<M> | Promise<MethodResponse<M>> } = {
+export const LOCAL_HANDLERS: {
+  readonly [M in LocalMethodName]: (
+    context: ServerContext,
+    request: MethodRequest<M>,
+  ) => MethodResponse<M> | Promise<MethodResponse<M>>;
+} = {
   "Catalog.Datacenters": ({ pools }) => pools.datacenters(),
   "Coordinate.Datacenters": ({ pools }) => pools.datacenterCoordinates(),
   "Event.Fire": fireEvent,
@@ -58,7 +69,10 @@ export const LOCAL_HANDLERS: { readonly [M in LocalMethodName]: (context: Server
   "Status.Pledge": ({ promises }, request) => promises.requestPromise(request),
 };
 
-export type LeaderEndpoint<M extends LeaderMethodName> = (deps: LeaderDeps, request: MethodRequest<M>) => MethodResponse<M> | Promise<MethodResponse<M>>;
+export type LeaderEndpoint<M extends LeaderMethodName> = (
+  deps: LeaderDeps,
+  request: MethodRequest<M>,
+) => MethodResponse<M> | Promise<MethodResponse<M>>;
 
 export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint<M> } = {
   "KV.Apply": ({ context }, request) => applyKv(context, request),
@@ -74,27 +88,36 @@ export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint
   "Query.Delete": ({ context }, request) => deleteQuery(context, request),
   "Acl.Write": async ({ context, replicator }, request) =>
     writesToPrimary(context, request)
-      ? (replicator.primary?.call("Acl.Write", withoutDatacenter(request)) ?? writeAcl(context, request))
+      ? (replicator.primary?.call("Acl.Write", withoutDatacenter(request)) ??
+        writeAcl(context, request))
       : writeAcl(context, request),
   "Acl.Delete": async ({ context, replicator }, request) =>
     deletesInPrimary(context, request)
-      ? (replicator.primary?.call("Acl.Delete", withoutDatacenter(request)) ?? deleteAcl(context, request))
+      ? (replicator.primary?.call("Acl.Delete", withoutDatacenter(request)) ??
+        deleteAcl(context, request))
       : deleteAcl(context, request),
   "Acl.Replication": ({ replicator }) => replicator.status,
-  "Acl.Bootstrap": async ({ context, replicator }, request) => replicator.primary?.call("Acl.Bootstrap", withoutDatacenter(request)) ?? bootstrapAcl(context),
+  "Acl.Bootstrap": async ({ context, replicator }, request) =>
+    replicator.primary?.call("Acl.Bootstrap", withoutDatacenter(request)) ?? bootstrapAcl(context),
   "Acl.Introduce": ({ context }, request) => authorizeAutoConfig(context, request),
   "Acl.Login": ({ context }, request) => login(context, request),
   "Acl.Logout": ({ context }, request) => logout(context, request),
-  "Swarm.Request": (deps, { request, options }) => requireOrchestrator(deps).request(request, () => deps.context.access.checkHost(options.token)),
-  "Swarm.Report": (deps, { report }) => requireOrchestrator(deps).report(validateNodeReport(report)),
+  "Swarm.Request": (deps, { request, options }) =>
+    requireOrchestrator(deps).request(request, () => deps.context.access.checkHost(options.token)),
+  "Swarm.Report": (deps, { report }) =>
+    requireOrchestrator(deps).report(validateNodeReport(report)),
   "Swarm.Admit": async (deps, { admission }) => {
     const admitted = await requireOrchestrator(deps).admit(validateAdmission(admission));
     return admission.secret === "" ? admitted : attachNodeToken(deps.context, admitted);
   },
   "Swarm.RenewToken": ({ context }, request) => renewNodeToken(context, request),
-  "Swarm.TellLogs": async (deps, { session, pieces }) => ({ isWanted: await requireOrchestrator(deps).publishLogs(session, pieces) }),
+  "Swarm.TellLogs": async (deps, { session, pieces }) => ({
+    isWanted: await requireOrchestrator(deps).publishLogs(session, pieces),
+  }),
   "Swarm.TakeLogs": (deps, request) => requireOrchestrator(deps).takeLogs(request),
-  "Swarm.Attach": async (deps, request) => ({ address: await requireOrchestrator(deps).attach(request) }),
+  "Swarm.Attach": async (deps, request) => ({
+    address: await requireOrchestrator(deps).attach(request),
+  }),
   "Swarm.NameAttached": (deps, request) => requireOrchestrator(deps).nameAttached(request),
   "Swarm.Detach": (deps, request) => requireOrchestrator(deps).detach(request),
   "Swarm.Traffic": (deps, request) => requireOrchestrator(deps).traffic(request),
@@ -113,7 +136,8 @@ export function isLocalMethod(method: MethodName): method is LocalMethodName {
 }
 
 function requireOrchestrator({ context, orchestrator }: LeaderDeps): OrchestratorService {
-  if (orchestrator === undefined) throw new KvorumError("internal", "This server runs no orchestrator");
+  if (orchestrator === undefined)
+    throw new KvorumError("internal", "This server runs no orchestrator");
   const { common, negotiation } = context.logVersions;
   if (common < 1 && negotiation === undefined) throw upgradeRequiredError("the orchestrator");
   return orchestrator;

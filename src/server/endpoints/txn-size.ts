@@ -13,10 +13,14 @@ const RESULT_OVERHEAD_BYTES = 128;
 export function checkTxnReadSize(state: Pick<StateStore, "kv">, ops: readonly TxnOp[]): void {
   let bytes = 0;
   for (const op of ops) {
-    for (const { key, value } of entriesReadBy(state, op)) bytes += RESULT_OVERHEAD_BYTES + key.length + value.length;
+    for (const { key, value } of entriesReadBy(state, op))
+      bytes += RESULT_OVERHEAD_BYTES + key.length + value.length;
     if (bytes <= MAX_TXN_READ_BYTES) continue;
     const advice = "Split it, or read the keys in pages with ?recurse&limit";
-    throw new KvorumError("too-large", `Transaction reads more than ${MAX_TXN_READ_BYTES / 2 ** 20} MiB and was not applied. ${advice}`);
+    throw new KvorumError(
+      "too-large",
+      `Transaction reads more than ${MAX_TXN_READ_BYTES / 2 ** 20} MiB and was not applied. ${advice}`,
+    );
   }
 }
 

@@ -1,4 +1,9 @@
-import type { JournalPayload, JournalEvent, JournalPage, JournalRequest } from "../../model/index.ts";
+import type {
+  JournalEvent,
+  JournalPage,
+  JournalPayload,
+  JournalRequest,
+} from "../../model/index.ts";
 import { KeyRing } from "./key-ring.ts";
 import { MAX_BUFFER_BYTES, MAX_BUFFER_EVENTS } from "./limits.ts";
 import { Ring } from "./ring.ts";
@@ -17,7 +22,11 @@ export class Journal {
   readonly #waiters = new Set<() => void>();
   #last = 0;
 
-  constructor({ id, server, wall }: { readonly id: string; readonly server: string; readonly wall: () => number }) {
+  constructor({
+    id,
+    server,
+    wall,
+  }: { readonly id: string; readonly server: string; readonly wall: () => number }) {
     this.id = id;
     this.#server = server;
     this.#wall = wall;
@@ -34,11 +43,16 @@ export class Journal {
    * Returns the events that match the request and pass `isVisible`. Includes values only if
    * requested.
    */
-  read({ journal, after, limit, kinds, key, values }: JournalRequest, isVisible: (what: JournalPayload) => boolean): JournalPage {
+  read(
+    { journal, after, limit, kinds, key, values }: JournalRequest,
+    isVisible: (what: JournalPayload) => boolean,
+  ): JournalPage {
     const isSameJournal = journal === "" || journal === this.id;
     const from = isSameJournal ? after : 0;
     const isWanted = ({ what }: JournalEvent): boolean =>
-      (kinds.length === 0 || kinds.includes(what.kind)) && (key === undefined || affectsKey(what, key, values)) && isVisible(what);
+      (kinds.length === 0 || kinds.includes(what.kind)) &&
+      (key === undefined || affectsKey(what, key, values)) &&
+      isVisible(what);
     const wantsKeys = kinds.length === 0 || kinds.includes("key");
     const wantsOthers = kinds.some((kind) => kind !== "key") || kinds.length === 0;
     const buffers = [...(wantsKeys ? [this.#keys] : []), ...(wantsOthers ? [this.#others] : [])];
@@ -48,7 +62,9 @@ export class Journal {
       journal: this.id,
       server: this.#server,
       last: this.#last,
-      hasGap: !isSameJournal || ((after > 0 || journal !== "") && buffers.some(({ dropped }) => dropped > after)),
+      hasGap:
+        !isSameJournal ||
+        ((after > 0 || journal !== "") && buffers.some(({ dropped }) => dropped > after)),
       events: values ? events : events.map(withoutValues),
     };
   }
@@ -68,7 +84,15 @@ export class Journal {
 
 function findNewest(
   buffer: Iterable<JournalEvent>,
-  { after, limit, isWanted }: { readonly after: number; readonly limit: number; readonly isWanted: (event: JournalEvent) => boolean },
+  {
+    after,
+    limit,
+    isWanted,
+  }: {
+    readonly after: number;
+    readonly limit: number;
+    readonly isWanted: (event: JournalEvent) => boolean;
+  },
 ): JournalEvent[] {
   const found: JournalEvent[] = [];
   for (const event of buffer) {
@@ -84,10 +108,13 @@ function findNewest(
  */
 function affectsKey(what: JournalPayload, key: string, isExact: boolean): boolean {
   if (what.kind !== "key") return false;
-  if (what.change === "delete-tree") return key.startsWith(what.key) || (!isExact && what.key.startsWith(key));
+  if (what.change === "delete-tree")
+    return key.startsWith(what.key) || (!isExact && what.key.startsWith(key));
   return isExact ? what.key === key : what.key.startsWith(key);
 }
 
 function withoutValues(event: JournalEvent): JournalEvent {
-  return event.what.kind === "key" ? { ...event, what: { ...event.what, value: undefined, before: undefined } } : event;
+  return event.what.kind === "key"
+    ? { ...event, what: { ...event.what, value: undefined, before: undefined } }
+    : event;
 }

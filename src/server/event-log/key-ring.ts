@@ -1,7 +1,13 @@
 import type { ByteString } from "../../lib/util/byte-string.ts";
 import type { JournalEvent, KeyJournalPayload } from "../../model/index.ts";
 
-const CHANGES: readonly KeyJournalPayload["change"][] = ["set", "lock", "unlock", "delete", "delete-tree"];
+const CHANGES: readonly KeyJournalPayload["change"][] = [
+  "set",
+  "lock",
+  "unlock",
+  "delete",
+  "delete-tree",
+];
 
 /**
  * A ring buffer for key write events, bounded in length and bytes. It stores columns instead of
@@ -31,7 +37,11 @@ export class KeyRing {
   constructor(length: number, maxBytes: number) {
     this.#length = length;
     this.#maxBytes = maxBytes;
-    [this.#ids, this.#times, this.#indexes] = [new Float64Array(length), new Float64Array(length), new Float64Array(length)];
+    [this.#ids, this.#times, this.#indexes] = [
+      new Float64Array(length),
+      new Float64Array(length),
+      new Float64Array(length),
+    ];
     this.#sizes = new Float64Array(length);
     this.#changes = new Uint8Array(length);
     this.#keys = new Array<ByteString>(length).fill("" as ByteString);
@@ -43,7 +53,8 @@ export class KeyRing {
     const slot = this.#next;
     const size = key.length + byteLength(value) + byteLength(before);
     this.#bytes += size;
-    while (this.#count === this.#length || (this.#count > 0 && this.#bytes > this.#maxBytes)) this.#evictOldest();
+    while (this.#count === this.#length || (this.#count > 0 && this.#bytes > this.#maxBytes))
+      this.#evictOldest();
     this.#ids[slot] = id;
     this.#times[slot] = at;
     this.#indexes[slot] = index;

@@ -2,7 +2,12 @@ import { pause } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import { type AclChange, ANONYMOUS_SECRET, ANONYMOUS_TOKEN_ID, MANAGEMENT_POLICY_ID } from "../../model/index.ts";
+import {
+  type AclChange,
+  ANONYMOUS_SECRET,
+  ANONYMOUS_TOKEN_ID,
+  MANAGEMENT_POLICY_ID,
+} from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
 import { buildManagementToken } from "../endpoints/acl/bootstrap.ts";
 import { allocateTokenIds } from "../endpoints/acl/tokens.ts";
@@ -40,7 +45,9 @@ export async function startAclMaintenance(context: ServerContext, term: Scope): 
       await pause(clock, TOKEN_GC_INTERVAL_MS, term.signal);
       await deleteStaleTokens(context).catch((error: unknown) => {
         crashOnBug(error);
-        context.logger.warn("Failed to delete expired or orphaned tokens", { error: getErrorMessage(error) });
+        context.logger.warn("Failed to delete expired or orphaned tokens", {
+          error: getErrorMessage(error),
+        });
       });
     }
   });
@@ -51,15 +58,40 @@ async function createBuiltins(context: ServerContext): Promise<void> {
   const { masterToken } = context.access.settings;
   const changes: AclChange[] = [];
   if (acl.get("aclPolicies", MANAGEMENT_POLICY_ID).value === undefined) {
-    const put = { id: MANAGEMENT_POLICY_ID, name: "global-management", description: "Builtin Policy that grants unlimited access" };
-    changes.push({ table: "aclPolicies", seen: 0, put: { ...put, rules: MANAGEMENT_RULES, datacenters: [] } });
+    const put = {
+      id: MANAGEMENT_POLICY_ID,
+      name: "global-management",
+      description: "Builtin Policy that grants unlimited access",
+    };
+    changes.push({
+      table: "aclPolicies",
+      seen: 0,
+      put: { ...put, rules: MANAGEMENT_RULES, datacenters: [] },
+    });
   }
   if (masterToken !== undefined && acl.getByName("aclTokens", masterToken).value === undefined) {
-    changes.push(buildManagementToken({ ...allocateTokenIds(context), secretId: masterToken }, "Master Token"));
+    changes.push(
+      buildManagementToken({ ...allocateTokenIds(context), secretId: masterToken }, "Master Token"),
+    );
   }
   if (acl.get("aclTokens", ANONYMOUS_TOKEN_ID).value === undefined) {
-    const defaults = { policies: [], serviceIdentities: [], nodeIdentities: [], roles: [], authMethod: "", expiresAt: undefined, legacyRules: "" };
-    const put = { ...defaults, id: ANONYMOUS_TOKEN_ID, secretId: ANONYMOUS_SECRET, description: "Anonymous Token", local: false, legacyType: "" } as const;
+    const defaults = {
+      policies: [],
+      serviceIdentities: [],
+      nodeIdentities: [],
+      roles: [],
+      authMethod: "",
+      expiresAt: undefined,
+      legacyRules: "",
+    };
+    const put = {
+      ...defaults,
+      id: ANONYMOUS_TOKEN_ID,
+      secretId: ANONYMOUS_SECRET,
+      description: "Anonymous Token",
+      local: false,
+      legacyType: "",
+    } as const;
     changes.push({ table: "aclTokens", seen: 0, put });
   }
   if (changes.length > 0) await writeAcl(context, changes);
@@ -67,9 +99,15 @@ async function createBuiltins(context: ServerContext): Promise<void> {
 
 async function deleteStaleTokens(context: ServerContext): Promise<void> {
   const now = context.platform.clock.wall();
-  const expired = context.state.acl.list("aclTokens").value.filter(({ expiresAt }) => expiresAt !== undefined && expiresAt <= now);
+  const expired = context.state.acl
+    .list("aclTokens")
+    .value.filter(({ expiresAt }) => expiresAt !== undefined && expiresAt <= now);
   const changes = [
-    ...expired.map(({ id, modifyIndex }) => ({ table: "aclTokens" as const, seen: modifyIndex, delete: id })),
+    ...expired.map(({ id, modifyIndex }) => ({
+      table: "aclTokens" as const,
+      seen: modifyIndex,
+      delete: id,
+    })),
     ...findOrphanedNodeTokens(context.state),
   ];
   if (changes.length > 0) await writeAcl(context, changes);

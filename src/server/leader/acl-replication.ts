@@ -1,6 +1,6 @@
 import { pause } from "../../lib/platform/index.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
-import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { asPromise } from "../../lib/util/later.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { AclChange, AclReplication, AclRows, Backend } from "../../model/index.ts";
@@ -42,7 +42,13 @@ export class AclReplicator {
   get status(): AclReplication {
     const [policies = 0, roles = 0, tokens = 0] = TABLES.map((table) => this.#indexes.get(table));
     const { primary: source = "" } = this.#context.access.settings;
-    return { source, running: this.#isRunning, indexes: { policies, roles, tokens }, lastSuccess: this.#lastSuccess, lastError: this.#lastError };
+    return {
+      source,
+      running: this.#isRunning,
+      indexes: { policies, roles, tokens },
+      lastSuccess: this.#lastSuccess,
+      lastError: this.#lastError,
+    };
   }
 
   /** Starts replication, which stops when the leadership term ends. */
@@ -53,7 +59,8 @@ export class AclReplicator {
     term.defer(() => {
       this.#isRunning = false;
     });
-    for (const table of TABLES) term.spawn(`replication of ${table}`, (signal) => this.#replicate(table, signal));
+    for (const table of TABLES)
+      term.spawn(`replication of ${table}`, (signal) => this.#replicate(table, signal));
   }
 
   async #replicate(table: Replicated, signal: AbortSignal): Promise<void> {
@@ -72,7 +79,11 @@ export class AclReplicator {
       } catch (error) {
         if (!(error instanceof KvorumError)) throw error;
         this.#lastError = platform.clock.wall();
-        if (lastLoggedError !== error.message) logger.warn("Failed to replicate ACLs from the primary datacenter", { table, error: getErrorMessage(error) });
+        if (lastLoggedError !== error.message)
+          logger.warn("Failed to replicate ACLs from the primary datacenter", {
+            table,
+            error: getErrorMessage(error),
+          });
         lastLoggedError = error.message;
         await pause(platform.clock, ACL_REPLICATION_RETRY_MS, signal);
       }
@@ -85,23 +96,43 @@ export class AclReplicator {
     { minIndex, signal }: { readonly minIndex: number; readonly signal: AbortSignal },
   ): Promise<{ readonly rows: readonly Row[]; readonly index: number }> {
     const { primary } = this;
-    if (primary === undefined) throw new KvorumError("unavailable", "The primary datacenter is not known");
+    if (primary === undefined)
+      throw new KvorumError("unavailable", "The primary datacenter is not known");
     const token = this.#context.access.settings.replicationToken?.() ?? "";
-    const options = { datacenter: "", token, consistency: "default", maxStaleMs: undefined, minIndex, maxWaitMs: 0, filter: "" } as const;
+    const options = {
+      datacenter: "",
+      token,
+      consistency: "default",
+      maxStaleMs: undefined,
+      minIndex,
+      maxWaitMs: 0,
+      filter: "",
+    } as const;
     const { value, meta } = await asPromise(() =>
-      primary.call("Acl.Read", { table, by: "all", of: "", options }, (cancel) => signal.addEventListener("abort", cancel, { once: true })),
+      primary.call("Acl.Read", { table, by: "all", of: "", options }, (cancel) =>
+        signal.addEventListener("abort", cancel, { once: true }),
+      ),
     );
     const rows = (value.rows[table] ?? []) as readonly Row[];
     if (rows.some((row) => "secretId" in row && row.secretId === "<hidden>"))
-      throw new KvorumError("permission-denied", "The replication token needs acl:write to read tokens");
+      throw new KvorumError(
+        "permission-denied",
+        "The replication token needs acl:write to read tokens",
+      );
     return { rows: rows.filter(isGlobal), index: meta.index };
   }
 
   /** Replaces the local copy of the global rows with the primary's. Local tokens are unaffected. */
   async #reconcile(table: Replicated, wanted: readonly Row[]): Promise<void> {
-    const localRows = new Map((this.#context.state.acl.list(table).value as readonly Row[]).filter(isGlobal).map((row) => [row.id, row]));
+    const localRows = new Map(
+      (this.#context.state.acl.list(table).value as readonly Row[])
+        .filter(isGlobal)
+        .map((row) => [row.id, row]),
+    );
     const ids = new Set(wanted.map(({ id }) => id));
-    const deletions = [...localRows.values()].filter(({ id }) => !ids.has(id)).map(({ id, modifyIndex }) => ({ table, seen: modifyIndex, delete: id }));
+    const deletions = [...localRows.values()]
+      .filter(({ id }) => !ids.has(id))
+      .map(({ id, modifyIndex }) => ({ table, seen: modifyIndex, delete: id }));
     const changed = wanted.flatMap((row) => {
       const before = localRows.get(row.id);
       return before !== undefined && deepEqual(omitMetadata(before), omitMetadata(row))
@@ -110,7 +141,8 @@ export class AclReplicator {
     });
     // Delete first, to free names and secrets for reuse. The cast is safe because every row belongs
     // to `table`.
-    if (deletions.length + changed.length > 0) await writeAcl(this.#context, [...deletions, ...changed] as readonly AclChange[]);
+    if (deletions.length + changed.length > 0)
+      await writeAcl(this.#context, [...deletions, ...changed] as readonly AclChange[]);
   }
 }
 
@@ -118,6 +150,12 @@ function isGlobal(row: Row): boolean {
   return !("local" in row && row.local);
 }
 
-function omitMetadata({ createIndex: _, modifyIndex: _m, createdAt: _c, updatedAt: _u, ...content }: Row): object {
+function omitMetadata({
+  createIndex: _,
+  modifyIndex: _m,
+  createdAt: _c,
+  updatedAt: _u,
+  ...content
+}: Row): object {
   return content;
 }

@@ -1,4 +1,4 @@
-import { RecurringTask, msUntilNextPeriod } from "../../lib/platform/index.ts";
+import { msUntilNextPeriod, RecurringTask } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { ServerContext } from "../context.ts";
@@ -19,8 +19,12 @@ export class ServerAddressUpdater {
     const loop = new RecurringTask({
       clock: this.#context.platform.clock,
       run: () => this.#updateAddresses(),
-      pauseMs: () => msUntilNextPeriod(this.#context.platform.clock.now(), ADDRESS_CHECK_INTERVAL_MS),
-      failed: (error) => this.#context.logger.warn("Failed to update a server's address", { error: getErrorMessage(error) }),
+      pauseMs: () =>
+        msUntilNextPeriod(this.#context.platform.clock.now(), ADDRESS_CHECK_INTERVAL_MS),
+      failed: (error) =>
+        this.#context.logger.warn("Failed to update a server's address", {
+          error: getErrorMessage(error),
+        }),
     });
     term.use(loop).next(0);
   }
@@ -29,11 +33,25 @@ export class ServerAddressUpdater {
     const { raft, rpc, settings, logger } = this.#context;
     for (const server of raft.status().configuration.servers) {
       const isSelf = server.id === settings.id;
-      const address = isSelf ? rpc.address : rpc.connectedTo(server.id) ? rpc.book.announced(server.id) : undefined;
+      const address = isSelf
+        ? rpc.address
+        : rpc.connectedTo(server.id)
+          ? rpc.book.announced(server.id)
+          : undefined;
       const name = isSelf ? settings.nodeName : server.name;
       if ((address === undefined || address === server.address) && name === server.name) continue;
-      logger.info("Server has a new address", { server: name, id: server.id, before: server.address, now: address });
-      await raft.changeMembership({ kind: "add-learner", id: server.id, address: address ?? server.address, name });
+      logger.info("Server has a new address", {
+        server: name,
+        id: server.id,
+        before: server.address,
+        now: address,
+      });
+      await raft.changeMembership({
+        kind: "add-learner",
+        id: server.id,
+        address: address ?? server.address,
+        name,
+      });
     }
   }
 }

@@ -6,7 +6,9 @@ import type { Member } from "../interfaces.ts";
 /** Returns the servers that are alive in the gossip pool but not in the Raft configuration. */
 export function findJoiningServers({ members, raft }: ServerContext): readonly Member[] {
   const known = new Set(raft.status().configuration.servers.map(({ id }) => id));
-  return members.servers().filter(({ id, status }) => status === "alive" && id !== "" && !known.has(id));
+  return members
+    .servers()
+    .filter(({ id, status }) => status === "alive" && id !== "" && !known.has(id));
 }
 
 /**
@@ -14,16 +16,32 @@ export function findJoiningServers({ members, raft }: ServerContext): readonly M
  * same name. A server that is unreachable or has a foreign log is skipped until the next round.
  * `loggedErrors` suppresses repeated warnings.
  */
-export async function admitServer(context: ServerContext, member: Member, loggedErrors: Map<string, string>): Promise<void> {
+export async function admitServer(
+  context: ServerContext,
+  member: Member,
+  loggedErrors: Map<string, string>,
+): Promise<void> {
   const { raft, rpc, logger } = context;
   const { id, name, address } = member;
   try {
     rejectRemovedServer(context, id);
     const stats = await rpc.call({ id, address }, "Status.Server", {});
-    if (stats.id !== id) return logger.debug("A different server responded at this address", { server: name, id, address, there: stats.id });
-    const before = raft.status().configuration.servers.find((server) => server.name.toLowerCase() === name.toLowerCase());
+    if (stats.id !== id)
+      return logger.debug("A different server responded at this address", {
+        server: name,
+        id,
+        address,
+        there: stats.id,
+      });
+    const before = raft
+      .status()
+      .configuration.servers.find((server) => server.name.toLowerCase() === name.toLowerCase());
     if (before !== undefined && !isAlive(context, before.id)) {
-      logger.info("Server replaces another one of the same name", { server: name, id, before: before.id });
+      logger.info("Server replaces another one of the same name", {
+        server: name,
+        id,
+        before: before.id,
+      });
       await raft.changeMembership({ kind: "remove", id: before.id });
     }
     checkServerCanJoin(context, stats, address);
@@ -31,7 +49,8 @@ export async function admitServer(context: ServerContext, member: Member, logged
     logger.info("Server added as a learner", { server: name, id, address: stats.address });
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
-    if (loggedErrors.get(id) !== error.message) logger.warn("Cannot add server yet", { server: name, id, error: error.message });
+    if (loggedErrors.get(id) !== error.message)
+      logger.warn("Cannot add server yet", { server: name, id, error: error.message });
     loggedErrors.set(id, error.message);
   }
 }
@@ -42,7 +61,10 @@ export async function admitServer(context: ServerContext, member: Member, logged
  */
 function rejectRemovedServer({ state }: ServerContext, id: string): void {
   if (state.swarm.view().cluster?.removedAgents?.[id] !== undefined)
-    throw new KvorumError("permission-denied", "The server was removed from the swarm. It must leave and then rejoin with a join token");
+    throw new KvorumError(
+      "permission-denied",
+      "The server was removed from the swarm. It must leave and then rejoin with a join token",
+    );
 }
 
 function isAlive({ members }: ServerContext, id: string): boolean {

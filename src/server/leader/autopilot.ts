@@ -3,7 +3,12 @@ import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import type { AutopilotConfig, OperatorHealth, ServerHealth, ServerStats } from "../../model/index.ts";
+import type {
+  AutopilotConfig,
+  OperatorHealth,
+  ServerHealth,
+  ServerStats,
+} from "../../model/index.ts";
 import { propose, type ServerContext, unwrapOutcome } from "../context.ts";
 import { serverStats } from "../endpoints/status.ts";
 import type { Member } from "../interfaces.ts";
@@ -37,7 +42,12 @@ export class Autopilot {
 
   async start(term: Scope): Promise<void> {
     if (this.#context.state.autopilot().value === undefined) {
-      unwrapOutcome(await propose(this.#context, "autopilot.set", { config: this.#context.settings.autopilot, cas: 0 }));
+      unwrapOutcome(
+        await propose(this.#context, "autopilot.set", {
+          config: this.#context.settings.autopilot,
+          cas: 0,
+        }),
+      );
     }
     this.#tracked = new Map();
     this.#loggedErrors.clear();
@@ -50,7 +60,8 @@ export class Autopilot {
         return this.#runRound(term);
       },
       pauseMs: () => Math.max(0, dueAt - clock.now()),
-      failed: (error) => this.#context.logger.warn("Autopilot round failed", { error: getErrorMessage(error) }),
+      failed: (error) =>
+        this.#context.logger.warn("Autopilot round failed", { error: getErrorMessage(error) }),
     });
     term.use(rounds).next(0);
     // Run a round shortly after a membership change, giving the server time to learn of it.
@@ -58,7 +69,13 @@ export class Autopilot {
   }
 
   config(): AutopilotConfig {
-    return this.#context.state.autopilot().value ?? { ...this.#context.settings.autopilot, createIndex: 0, modifyIndex: 0 };
+    return (
+      this.#context.state.autopilot().value ?? {
+        ...this.#context.settings.autopilot,
+        createIndex: 0,
+        modifyIndex: 0,
+      }
+    );
   }
 
   /** Returns the cluster's health as of the last round. */
@@ -71,12 +88,17 @@ export class Autopilot {
     const voters = servers.filter((server) => server.voter);
     const healthyVoters = voters.filter((server) => server.healthy).length;
     const quorum = Math.floor(voters.length / 2) + 1;
-    return { healthy: servers.length > 0 && servers.every((server) => server.healthy), failureTolerance: Math.max(0, healthyVoters - quorum), servers };
+    return {
+      healthy: servers.length > 0 && servers.every((server) => server.healthy),
+      failureTolerance: Math.max(0, healthyVoters - quorum),
+      servers,
+    };
   }
 
   async #runRound(term: Scope): Promise<void> {
     await this.#updateHealth();
-    for (const member of findJoiningServers(this.#context)) if (!term.closed) await admitServer(this.#context, member, this.#loggedErrors);
+    for (const member of findJoiningServers(this.#context))
+      if (!term.closed) await admitServer(this.#context, member, this.#loggedErrors);
     if (!term.closed) await this.#promote();
     if (!term.closed) await this.#removeLeft();
     if (!term.closed) await this.#removeDemoted();
@@ -87,7 +109,9 @@ export class Autopilot {
     const context = this.#context;
     const members = context.members.servers();
     const own = serverStats(context);
-    const stats = await Promise.all(members.map((member) => (member.id === context.settings.id ? own : this.#fetchStats(member))));
+    const stats = await Promise.all(
+      members.map((member) => (member.id === context.settings.id ? own : this.#fetchStats(member))),
+    );
     const config = this.config();
     const tracked = new Map<NodeId, TrackedHealth>();
     members.forEach((member, at) => {
@@ -101,19 +125,33 @@ export class Autopilot {
 
   async #fetchStats(member: Member): Promise<ServerStats | undefined> {
     try {
-      return await this.#context.rpc.call({ id: member.id, address: member.address }, "Status.Server", {});
+      return await this.#context.rpc.call(
+        { id: member.id, address: member.address },
+        "Status.Server",
+        {},
+      );
     } catch (error) {
       crashOnBug(error);
-      this.#context.logger.debug("Failed to fetch server health", { server: member.name, error: getErrorMessage(error) });
+      this.#context.logger.debug("Failed to fetch server health", {
+        server: member.name,
+        error: getErrorMessage(error),
+      });
       return undefined;
     }
   }
 
-  #evaluateHealth(member: Member, stats: ServerStats | undefined, reference: { readonly own: ServerStats; readonly config: AutopilotConfig }): TrackedHealth {
+  #evaluateHealth(
+    member: Member,
+    stats: ServerStats | undefined,
+    reference: { readonly own: ServerStats; readonly config: AutopilotConfig },
+  ): TrackedHealth {
     const { clock } = this.#context.platform;
     const { own, config } = reference;
     const leader = member.id === this.#context.settings.id;
-    const inTouch = leader || (stats?.lastContactMs ?? Number.POSITIVE_INFINITY) <= config.lastContactThresholdMs || config.lastContactThresholdMs === 0;
+    const inTouch =
+      leader ||
+      (stats?.lastContactMs ?? Number.POSITIVE_INFINITY) <= config.lastContactThresholdMs ||
+      config.lastContactThresholdMs === 0;
     const healthy =
       stats !== undefined &&
       member.status === "alive" &&
@@ -141,7 +179,11 @@ export class Autopilot {
 
   async #promote(): Promise<void> {
     const { clock } = this.#context.platform;
-    const learners = new Set(this.#context.raft.status().configuration.servers.flatMap(({ id, suffrage }) => (suffrage === "learner" ? [id] : [])));
+    const learners = new Set(
+      this.#context.raft
+        .status()
+        .configuration.servers.flatMap(({ id, suffrage }) => (suffrage === "learner" ? [id] : [])),
+    );
     const stableMs = this.config().serverStabilizationTimeMs;
     for (const [id, { health, since }] of this.#tracked) {
       if (!learners.has(id) || !health.healthy || clock.now() - since < stableMs) continue;
@@ -157,7 +199,9 @@ export class Autopilot {
    */
   async #removeLeft(): Promise<void> {
     const { raft, members, settings, logger } = this.#context;
-    const left = new Set(members.servers().flatMap(({ id, status }) => (status === "left" ? [id] : [])));
+    const left = new Set(
+      members.servers().flatMap(({ id, status }) => (status === "left" ? [id] : [])),
+    );
     for (const { id, name } of raft.status().configuration.servers) {
       if (!left.has(id) || id === settings.id) continue;
       logger.info("Removing server that left", { server: name, id });
@@ -165,17 +209,27 @@ export class Autopilot {
     }
   }
 
-  /** Removes servers that cannot leave by themselves: removed nodes, and demoted ones that are down. */
+  /**
+   * Removes servers that cannot leave by themselves: removed nodes, and demoted ones that are down.
+   */
   async #removeDemoted(): Promise<void> {
     const { raft, state, settings, logger } = this.#context;
     const { cluster, nodes } = state.swarm.view();
     const inTouch = this.#reachableServers();
     const isDemoted = (agentId: string): boolean =>
       [...nodes.entries()].some(
-        ([, node]) => node.agentId === agentId && node.spec.Role === "worker" && node.observedRole === "manager" && node.status.state === "down",
+        ([, node]) =>
+          node.agentId === agentId &&
+          node.spec.Role === "worker" &&
+          node.observedRole === "manager" &&
+          node.status.state === "down",
       );
     for (const { id, name } of raft.status().configuration.servers) {
-      if (id === settings.id || (cluster?.removedAgents?.[id] === undefined && (inTouch.has(id) || !isDemoted(id)))) continue;
+      if (
+        id === settings.id ||
+        (cluster?.removedAgents?.[id] === undefined && (inTouch.has(id) || !isDemoted(id)))
+      )
+        continue;
       logger.info("Removing server that is no longer a manager", { server: name, id });
       await raft.changeMembership({ kind: "remove", id });
     }
@@ -187,7 +241,11 @@ export class Autopilot {
    */
   #reachableServers(): ReadonlySet<NodeId> {
     const { raft, settings } = this.#context;
-    const near = raft.status().peers.filter(({ lastContactMs }) => (lastContactMs ?? Number.POSITIVE_INFINITY) < settings.failedAfterMs);
+    const near = raft
+      .status()
+      .peers.filter(
+        ({ lastContactMs }) => (lastContactMs ?? Number.POSITIVE_INFINITY) < settings.failedAfterMs,
+      );
     return new Set(near.map(({ id }) => id));
   }
 
@@ -198,15 +256,26 @@ export class Autopilot {
   async #removeDeadServers(): Promise<void> {
     const { members: source, settings } = this.#context;
     const members = source.servers();
-    const deadAfterMs = source.pooled ? Math.min(GOSSIP_DEAD_SERVER_TIMEOUT_MS, settings.deadAfterMs) : settings.deadAfterMs;
+    const deadAfterMs = source.pooled
+      ? Math.min(GOSSIP_DEAD_SERVER_TIMEOUT_MS, settings.deadAfterMs)
+      : settings.deadAfterMs;
     const inTouch = this.#reachableServers();
-    const dead = members.filter(({ id, status, failedForMs }) => status === "failed" && !inTouch.has(id) && (this.#pruneFailed || failedForMs >= deadAfterMs));
+    const dead = members.filter(
+      ({ id, status, failedForMs }) =>
+        status === "failed" &&
+        !inTouch.has(id) &&
+        (this.#pruneFailed || failedForMs >= deadAfterMs),
+    );
     this.#pruneFailed = false;
     const voters = members.filter((member) => member.voter).length;
     const deadVoters = dead.filter((member) => member.voter).length;
     if (dead.length === 0) return;
     if (deadVoters >= Math.ceil(voters / 2) || voters - deadVoters < this.config().minQuorum) {
-      this.#context.logger.warn("Not removing dead servers: too few would be left", { dead: dead.length, voters, minQuorum: this.config().minQuorum });
+      this.#context.logger.warn("Not removing dead servers: too few would be left", {
+        dead: dead.length,
+        voters,
+        minQuorum: this.config().minQuorum,
+      });
       return;
     }
     for (const member of dead) {

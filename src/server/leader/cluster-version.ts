@@ -33,7 +33,11 @@ export function raiseClusterVersion(context: ServerContext, term: Scope): void {
  * Wraps a leader task that writes commands of log version `since`, so that it starts only once the
  * cluster supports that version.
  */
-export function requireVersion(context: ServerContext, since: number, duty: LeaderTask): LeaderTask {
+export function requireVersion(
+  context: ServerContext,
+  since: number,
+  duty: LeaderTask,
+): LeaderTask {
   const { logVersions, logger, platform } = context;
   const startLater = async (term: Scope, signal: AbortSignal): Promise<void> => {
     while (!signal.aborted) {
@@ -43,7 +47,10 @@ export function requireVersion(context: ServerContext, since: number, duty: Lead
         return await duty.start(term);
       } catch (error) {
         crashOnBug(error);
-        logger.warn("Failed to start a leader task; retrying", { duty: duty.name, error: getErrorMessage(error) });
+        logger.warn("Failed to start a leader task; retrying", {
+          duty: duty.name,
+          error: getErrorMessage(error),
+        });
       }
     }
   };
@@ -66,7 +73,9 @@ export function requireVersion(context: ServerContext, since: number, duty: Lead
 async function negotiate(context: ServerContext, signal: AbortSignal): Promise<void> {
   const { logVersions, logger, raft, state } = context;
   const { configuration, configurationIndex } = raft.status();
-  const versions = await Promise.all(configuration.servers.map((server) => queryVersion(context, server)));
+  const versions = await Promise.all(
+    configuration.servers.map((server) => queryVersion(context, server)),
+  );
   if (signal.aborted || raft.status().configurationIndex !== configurationIndex) return;
   const version = Math.min(LOG_VERSION, ...versions);
   logVersions.setReported(version);
@@ -77,7 +86,10 @@ async function negotiate(context: ServerContext, signal: AbortSignal): Promise<v
   if (!signal.aborted) logVersions.endNegotiation();
 }
 
-async function queryVersion({ rpc, settings }: ServerContext, { id, address }: ServerEntry): Promise<number> {
+async function queryVersion(
+  { rpc, settings }: ServerContext,
+  { id, address }: ServerEntry,
+): Promise<number> {
   if (id === settings.id) return LOG_VERSION;
   const { logVersion = 0 } = await rpc.call({ id, address }, "Status.Server", {});
   return logVersion;

@@ -4,7 +4,11 @@ import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { NodeCoordinate } from "../../model/index.ts";
 import { propose, type ServerContext } from "../context.ts";
-import { COORDINATE_BATCH_SIZE, COORDINATE_FLUSH_INTERVAL_MS, MAX_PENDING_COORDINATES } from "../limits.ts";
+import {
+  COORDINATE_BATCH_SIZE,
+  COORDINATE_FLUSH_INTERVAL_MS,
+  MAX_PENDING_COORDINATES,
+} from "../limits.ts";
 
 /**
  * Batches coordinate updates and periodically writes the latest one for each node. Coordinates
@@ -34,9 +38,16 @@ export class CoordinateBatch {
   /** Queues an update. Drops it if the queue is full, since the node will report again soon. */
   add(update: NodeCoordinate): void {
     const key = `${update.node.toLowerCase()}\0${update.segment}`;
-    if (!this.#running || (!this.#pending.has(key) && this.#pending.size >= MAX_PENDING_COORDINATES)) return;
+    if (
+      !this.#running ||
+      (!this.#pending.has(key) && this.#pending.size >= MAX_PENDING_COORDINATES)
+    )
+      return;
     this.#pending.set(key, update);
-    this.#deadline ??= this.#context.rpc.deadlines.add(this.#context.settings.coordinatePeriodMs ?? COORDINATE_FLUSH_INTERVAL_MS, () => this.#flush());
+    this.#deadline ??= this.#context.rpc.deadlines.add(
+      this.#context.settings.coordinatePeriodMs ?? COORDINATE_FLUSH_INTERVAL_MS,
+      () => this.#flush(),
+    );
   }
 
   #flush(): void {
@@ -44,8 +55,12 @@ export class CoordinateBatch {
     const updates = [...this.#pending.values()];
     this.#pending.clear();
     for (let at = 0; at < updates.length; at += COORDINATE_BATCH_SIZE) {
-      const written = propose(this.#context, "coordinates.update", { updates: updates.slice(at, at + COORDINATE_BATCH_SIZE) });
-      runInBackground(written, (error) => this.#context.logger.warn("Failed to write coordinates", { error: getErrorMessage(error) }));
+      const written = propose(this.#context, "coordinates.update", {
+        updates: updates.slice(at, at + COORDINATE_BATCH_SIZE),
+      });
+      runInBackground(written, (error) =>
+        this.#context.logger.warn("Failed to write coordinates", { error: getErrorMessage(error) }),
+      );
     }
   }
 }

@@ -1,4 +1,8 @@
-import { MASS_FAILURE_FRACTION, MASS_FAILURE_MIN_COUNT, MASS_FAILURE_WINDOW_MS } from "../limits.ts";
+import {
+  MASS_FAILURE_FRACTION,
+  MASS_FAILURE_MIN_COUNT,
+  MASS_FAILURE_WINDOW_MS,
+} from "../limits.ts";
 
 /**
  * Rate-limits marking members as failed in the catalog. When much of a pool becomes unreachable at
@@ -14,7 +18,11 @@ export class MemberFailureLimiter {
    */
   take(nowMs: number, members: number): boolean {
     this.#recentFailures = this.#recentFailures.filter((at) => nowMs - at < MASS_FAILURE_WINDOW_MS);
-    if (this.#recentFailures.length >= Math.max(MASS_FAILURE_MIN_COUNT, Math.floor(members * MASS_FAILURE_FRACTION))) return false;
+    if (
+      this.#recentFailures.length >=
+      Math.max(MASS_FAILURE_MIN_COUNT, Math.floor(members * MASS_FAILURE_FRACTION))
+    )
+      return false;
     this.#recentFailures.push(nowMs);
     return true;
   }

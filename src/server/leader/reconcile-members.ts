@@ -1,4 +1,4 @@
-import { parseAddress, pause, RecurringTask, msUntilNextPeriod } from "../../lib/platform/index.ts";
+import { msUntilNextPeriod, parseAddress, pause, RecurringTask } from "../../lib/platform/index.ts";
 import { unreachable } from "../../lib/util/assert.ts";
 import { runInBackground } from "../../lib/util/background.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
@@ -7,7 +7,12 @@ import { isSameUuid } from "../../lib/util/uuid.ts";
 import type { CatalogNode, Check, Registration, ServiceInstance } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapOutcome } from "../context.ts";
 import type { Member } from "../interfaces.ts";
-import { MEMBER_CHECK_INTERVAL_MS, MEMBER_RECONCILE_INTERVAL_MS, RECONCILE_BATCH_SIZE, RECONCILE_PAUSE_FACTOR } from "../limits.ts";
+import {
+  MEMBER_CHECK_INTERVAL_MS,
+  MEMBER_RECONCILE_INTERVAL_MS,
+  RECONCILE_BATCH_SIZE,
+  RECONCILE_PAUSE_FACTOR,
+} from "../limits.ts";
 import { findNodeIdConflict } from "../node-id-conflict.ts";
 import { MemberFailureLimiter } from "./failure-limiter.ts";
 import { sameMembers } from "./same-members.ts";
@@ -51,15 +56,32 @@ export class MemberReconciler {
       const removedBefore = removed;
       removed = this.#removedAgents();
       const isFullRun = clock.now() >= nextFullRun || removed !== removedBefore;
-      if (!isFullRun && this.#deferred.size === 0 && sameMembers(this.#context.members.members(), this.#seen)) return;
+      if (
+        !isFullRun &&
+        this.#deferred.size === 0 &&
+        sameMembers(this.#context.members.members(), this.#seen)
+      )
+        return;
       if (isFullRun) {
         this.#resetCache();
         nextFullRun = clock.now() + MEMBER_RECONCILE_INTERVAL_MS;
       }
       this.trigger(term);
     };
-    const failed = (error: unknown): void => this.#context.logger.warn("Failed to read the member list", { error: getErrorMessage(error) });
-    term.use(new RecurringTask({ clock, run: poll, pauseMs: () => msUntilNextPeriod(clock.now(), MEMBER_CHECK_INTERVAL_MS), failed })).next(0);
+    const failed = (error: unknown): void =>
+      this.#context.logger.warn("Failed to read the member list", {
+        error: getErrorMessage(error),
+      });
+    term
+      .use(
+        new RecurringTask({
+          clock,
+          run: poll,
+          pauseMs: () => msUntilNextPeriod(clock.now(), MEMBER_CHECK_INTERVAL_MS),
+          failed,
+        }),
+      )
+      .next(0);
     term.use(this.#context.members.onChange(() => this.trigger(term)));
     term.defer(() => {
       this.#resetCache();
@@ -85,7 +107,8 @@ export class MemberReconciler {
         this.#rerun = false;
         await this.#reconcileAll(term);
         // Pause between runs. Otherwise thousands of joins would take all of the leader's time.
-        if (this.#rerun) await pause(clock, RECONCILE_PAUSE_FACTOR * (clock.now() - startedAt), term.signal);
+        if (this.#rerun)
+          await pause(clock, RECONCILE_PAUSE_FACTOR * (clock.now() - startedAt), term.signal);
       } while (this.#rerun && !term.closed);
     };
     const ended = run().finally(() => {
@@ -93,7 +116,10 @@ export class MemberReconciler {
     });
     runInBackground(ended, (error) => {
       this.#resetCache();
-      if (!term.closed) this.#context.logger.warn("Failed to reconcile the catalog with the member list", { error: getErrorMessage(error) });
+      if (!term.closed)
+        this.#context.logger.warn("Failed to reconcile the catalog with the member list", {
+          error: getErrorMessage(error),
+        });
     });
   }
 
@@ -119,7 +145,8 @@ export class MemberReconciler {
       };
       await Promise.all(pending.slice(first, first + RECONCILE_BATCH_SIZE).map(reconcile));
     }
-    for (const name of this.#findFormerMembers(members)) if (!term.closed) await this.#deregister(name);
+    for (const name of this.#findFormerMembers(members))
+      if (!term.closed) await this.#deregister(name);
     for (const { name } of members) this.#seenNames.add(name.toLowerCase());
     this.#context.meters.reconcile.observe(clock.now() - startedAt);
   }
@@ -127,7 +154,9 @@ export class MemberReconciler {
   /** Returns the agents that may still gossip but can no longer maintain their catalog entries. */
   #removedAgents(): Readonly<Record<string, number>> | undefined {
     const { settings, state } = this.#context;
-    return settings.usesSwarmCertificates === true ? state.swarm.cluster().value?.removedAgents : undefined;
+    return settings.usesSwarmCertificates === true
+      ? state.swarm.cluster().value?.removedAgents
+      : undefined;
   }
 
   async #reconcileMember(member: Member, waiting: ReadonlySet<string>): Promise<void> {
@@ -151,11 +180,25 @@ export class MemberReconciler {
     const wanted = this.#buildRegistration(member, before);
     if (this.#isRegistered(wanted)) return void this.#registered.add(member);
     const conflict = findNodeIdConflict(this.#context, wanted.node);
-    if (conflict !== undefined) return this.#context.logger.warn("Member not registered", { member: member.name, error: conflict });
-    const isDifferentNode = before !== undefined && before.id !== "" && member.id !== "" && !isSameUuid(before.id, member.id);
+    if (conflict !== undefined)
+      return this.#context.logger.warn("Member not registered", {
+        member: member.name,
+        error: conflict,
+      });
+    const isDifferentNode =
+      before !== undefined &&
+      before.id !== "" &&
+      member.id !== "" &&
+      !isSameUuid(before.id, member.id);
     if (isDifferentNode) await this.#replaceNode(member, before);
     this.#context.logger.info("Member joined, marking health alive", { member: member.name });
-    unwrapOutcome(await propose(this.#context, "catalog.register", isDifferentNode ? this.#buildRegistration(member, undefined) : wanted));
+    unwrapOutcome(
+      await propose(
+        this.#context,
+        "catalog.register",
+        isDifferentNode ? this.#buildRegistration(member, undefined) : wanted,
+      ),
+    );
   }
 
   /**
@@ -163,8 +206,18 @@ export class MemberReconciler {
    * that node has failed or left.
    */
   async #replaceNode(member: Member, before: CatalogNode): Promise<void> {
-    this.#context.logger.info("Member takes over the name of another node", { member: member.name, id: member.id, before: before.id });
-    unwrapOutcome(await propose(this.#context, "catalog.deregister", { node: before.node, serviceId: "", checkId: "" }));
+    this.#context.logger.info("Member takes over the name of another node", {
+      member: member.name,
+      id: member.id,
+      before: before.id,
+    });
+    unwrapOutcome(
+      await propose(this.#context, "catalog.deregister", {
+        node: before.node,
+        serviceId: "",
+        checkId: "",
+      }),
+    );
   }
 
   /**
@@ -173,22 +226,32 @@ export class MemberReconciler {
    */
   #deferFailures(members: readonly Member[]): ReadonlySet<string> {
     const { meters, logger, platform } = this.#context;
-    const failed = members.filter((member) => member.status === "failed" && this.#findNonCriticalNode(member) !== undefined);
+    const failed = members.filter(
+      (member) => member.status === "failed" && this.#findNonCriticalNode(member) !== undefined,
+    );
     const now = platform.clock.now();
     const pool = members.filter(({ status }) => status !== "left").length;
-    const waiting = failed.toSorted((a, b) => b.failedForMs - a.failedForMs).filter(() => !this.#limiter.take(now, pool));
+    const waiting = failed
+      .toSorted((a, b) => b.failedForMs - a.failedForMs)
+      .filter(() => !this.#limiter.take(now, pool));
     const newly = waiting.filter(({ name }) => !this.#deferred.has(name));
     this.#deferred = new Set(waiting.map(({ name }) => name));
     if (newly.length > 0) {
       meters.heldBack.add(newly.length);
-      logger.warn("Many members failed at once, marking some of them critical later", { members: pool, failed: failed.length, waiting: waiting.length });
+      logger.warn("Many members failed at once, marking some of them critical later", {
+        members: pool,
+        failed: failed.length,
+        waiting: waiting.length,
+      });
     }
     return this.#deferred;
   }
 
   /** Returns the member's catalog node if it exists and is not yet critical. */
   #findNonCriticalNode({ name }: Member): CatalogNode | undefined {
-    const check = this.#context.state.health.node(name).value.find(({ checkId }) => checkId === SERF_CHECK_ID);
+    const check = this.#context.state.health
+      .node(name)
+      .value.find(({ checkId }) => checkId === SERF_CHECK_ID);
     return check?.status === "critical" ? undefined : this.#context.state.catalog.node(name).value;
   }
 
@@ -196,32 +259,61 @@ export class MemberReconciler {
     const node = this.#findNonCriticalNode(member);
     if (node === undefined) return;
     this.#context.logger.info("Member failed, marking health critical", { member: member.name });
-    const critical = { ...serfCheck(node.node), status: "critical", output: "Agent not live or unreachable" } as const;
+    const critical = {
+      ...serfCheck(node.node),
+      status: "critical",
+      output: "Agent not live or unreachable",
+    } as const;
     unwrapOutcome(
-      await propose(this.#context, "catalog.register", { node: withoutIndexes(node), skipNodeUpdate: true, service: undefined, checks: [critical] }),
+      await propose(this.#context, "catalog.register", {
+        node: withoutIndexes(node),
+        skipNodeUpdate: true,
+        service: undefined,
+        checks: [critical],
+      }),
     );
   }
 
   async #deregister(name: string): Promise<void> {
     // The leader never deregisters itself.
-    if (name === this.#context.settings.nodeName || this.#context.state.catalog.node(name).value === undefined) return;
+    if (
+      name === this.#context.settings.nodeName ||
+      this.#context.state.catalog.node(name).value === undefined
+    )
+      return;
     this.#context.logger.info("Member left, deregistering", { member: name });
-    unwrapOutcome(await propose(this.#context, "catalog.deregister", { node: name, serviceId: "", checkId: "" }));
+    unwrapOutcome(
+      await propose(this.#context, "catalog.deregister", {
+        node: name,
+        serviceId: "",
+        checkId: "",
+      }),
+    );
   }
 
   /** Returns the catalog nodes that are no longer cluster members. */
   #findFormerMembers(members: readonly Member[]): readonly string[] {
     const known = new Set(members.map((member) => member.name.toLowerCase()));
     if (this.#context.members.pooled) return this.#findReaped(known);
-    const servers = this.#context.state.catalog.serviceNodes({ service: "consul", connect: false, tags: [], nodeMeta: {} }).value;
-    return servers.filter(({ service, node }) => service.id === "consul" && !known.has(node.node.toLowerCase())).map(({ node }) => node.node);
+    const servers = this.#context.state.catalog.serviceNodes({
+      service: "consul",
+      connect: false,
+      tags: [],
+      nodeMeta: {},
+    }).value;
+    return servers
+      .filter(({ service, node }) => service.id === "consul" && !known.has(node.node.toLowerCase()))
+      .map(({ node }) => node.node);
   }
 
   #findReaped(known: ReadonlySet<string>): readonly string[] {
     const now = this.#context.platform.clock.now();
     const checks = this.#context.state.health.state("any", {}).value;
-    const unknown = checks.filter(({ checkId, node }) => checkId === SERF_CHECK_ID && !known.has(node.toLowerCase())).map(({ node }) => node);
-    for (const name of this.#unknownSinceMs.keys()) if (!unknown.includes(name)) this.#unknownSinceMs.delete(name);
+    const unknown = checks
+      .filter(({ checkId, node }) => checkId === SERF_CHECK_ID && !known.has(node.toLowerCase()))
+      .map(({ node }) => node);
+    for (const name of this.#unknownSinceMs.keys())
+      if (!unknown.includes(name)) this.#unknownSinceMs.delete(name);
     return unknown.filter((name) => {
       const since = this.#unknownSinceMs.get(name) ?? now;
       this.#unknownSinceMs.set(name, since);
@@ -233,10 +325,17 @@ export class MemberReconciler {
     const { state } = this.#context;
     const at = state.catalog.nodeServices(wanted.node.node).value;
     const node = at?.node;
-    if (node === undefined || node.address !== wanted.node.address || node.id !== wanted.node.id) return false;
+    if (node === undefined || node.address !== wanted.node.address || node.id !== wanted.node.id)
+      return false;
     const service = at?.services.find(({ id }) => id === "consul");
-    if (wanted.service !== undefined && (service?.port !== wanted.service.port || !isSameStringMap(service.meta, wanted.service.meta))) return false;
-    const check = state.health.node(node.node).value.find(({ checkId }) => checkId === SERF_CHECK_ID);
+    if (
+      wanted.service !== undefined &&
+      (service?.port !== wanted.service.port || !isSameStringMap(service.meta, wanted.service.meta))
+    )
+      return false;
+    const check = state.health
+      .node(node.node)
+      .value.find(({ checkId }) => checkId === SERF_CHECK_ID);
     return check?.status === "passing";
   }
 
@@ -252,7 +351,9 @@ export class MemberReconciler {
       node: member.name,
       address: host,
       datacenter: this.#context.settings.datacenter,
-      taggedAddresses: (hasSameAddress ? before.taggedAddresses : undefined) ?? (member.server ? defaultTaggedAddresses(host) : undefined),
+      taggedAddresses:
+        (hasSameAddress ? before.taggedAddresses : undefined) ??
+        (member.server ? defaultTaggedAddresses(host) : undefined),
       meta: before?.meta ?? (member.server ? { "consul-network-segment": "" } : undefined),
     };
     // A missing node is created even with `skipNodeUpdate`. If the agent registered first, its
@@ -262,7 +363,10 @@ export class MemberReconciler {
     return { node, skipNodeUpdate: keepsNode, service, checks: [serfCheck(member.name)] };
   }
 
-  #buildConsulService(member: Member, port: number): Omit<ServiceInstance, "createIndex" | "modifyIndex"> {
+  #buildConsulService(
+    member: Member,
+    port: number,
+  ): Omit<ServiceInstance, "createIndex" | "modifyIndex"> {
     return {
       node: member.name,
       id: "consul",
@@ -309,9 +413,14 @@ function withoutIndexes(node: CatalogNode): Registration["node"] {
   return rest;
 }
 
-function isSameStringMap(a: Readonly<Record<string, string>> | undefined, b: Readonly<Record<string, string>> | undefined): boolean {
+function isSameStringMap(
+  a: Readonly<Record<string, string>> | undefined,
+  b: Readonly<Record<string, string>> | undefined,
+): boolean {
   const left = Object.entries(a ?? {});
-  return left.length === Object.keys(b ?? {}).length && left.every(([key, value]) => b?.[key] === value);
+  return (
+    left.length === Object.keys(b ?? {}).length && left.every(([key, value]) => b?.[key] === value)
+  );
 }
 
 /** Returns the tagged addresses of a node whose LAN and WAN addresses are the same. */

@@ -15,10 +15,14 @@ export function reapRemovals(context: ServerContext, term: Scope): void {
     run: async () => {
       const before = clock.wall() - REMOVAL_TTL_MS;
       const oldest = context.state.oldestRemoval();
-      if (oldest !== undefined && oldest < before) await propose(context, "catalog.reap", { before });
+      if (oldest !== undefined && oldest < before)
+        await propose(context, "catalog.reap", { before });
     },
     pauseMs: () => REMOVAL_GC_INTERVAL_MS,
-    failed: (error) => context.logger.warn("Failed to delete expired catalog removal records", { error: getErrorMessage(error) }),
+    failed: (error) =>
+      context.logger.warn("Failed to delete expired catalog removal records", {
+        error: getErrorMessage(error),
+      }),
   });
   term.use(loop).next(0);
 }

@@ -5,9 +5,16 @@ import type { Member } from "../interfaces.ts";
  * objects, so this is cheap.
  */
 export function sameMembers(members: readonly Member[], others: readonly Member[]): boolean {
-  return members.length === others.length && members.every((member, at) => Object.is(member, others[at]) || describe(member) === describe(others[at]));
+  return (
+    members.length === others.length &&
+    members.every(
+      (member, at) => Object.is(member, others[at]) || describe(member) === describe(others[at]),
+    )
+  );
 }
 
 function describe(member: Member | undefined): string {
-  return member === undefined ? "" : `${member.id} ${member.name} ${member.address} ${member.status} ${member.voter}`;
+  return member === undefined
+    ? ""
+    : `${member.id} ${member.name} ${member.address} ${member.status} ${member.voter}`;
 }

@@ -91,8 +91,12 @@ export class SessionTimers {
       },
       (error: unknown) => {
         if (!this.#running) return;
-        this.#context.logger.error("Failed to destroy expired session", { session: id, error: getErrorMessage(error) });
-        if (attempt + 1 < MAX_INVALIDATE_ATTEMPTS && !this.#timers.has(id)) this.#schedule(id, INVALIDATE_RETRY_MS * 2 ** attempt, attempt + 1);
+        this.#context.logger.error("Failed to destroy expired session", {
+          session: id,
+          error: getErrorMessage(error),
+        });
+        if (attempt + 1 < MAX_INVALIDATE_ATTEMPTS && !this.#timers.has(id))
+          this.#schedule(id, INVALIDATE_RETRY_MS * 2 ** attempt, attempt + 1);
       },
     );
     this.#ending.set(

@@ -65,9 +65,19 @@ export function startLeaderTasks(
       { name: "coordinates", start: (term) => coordinates.start(term) },
       { name: "members", start: (term) => members.start(term) },
       { name: "autopilot", start: (term) => autopilot.start(term) },
-      requireVersion(context, 1, { name: "access control", start: (term) => startAclMaintenance(context, term) }),
+      requireVersion(context, 1, {
+        name: "access control",
+        start: (term) => startAclMaintenance(context, term),
+      }),
       { name: "replication of access control", start: (term) => replicator.start(term) },
-      ...(orchestrator === undefined ? [] : [requireVersion(context, 1, { name: "orchestrator", start: (term) => orchestrator.start(term) })]),
+      ...(orchestrator === undefined
+        ? []
+        : [
+            requireVersion(context, 1, {
+              name: "orchestrator",
+              start: (term) => orchestrator.start(term),
+            }),
+          ]),
     ]),
   );
   scope.use(hub.onReplaced(() => duties.restart()));

@@ -76,7 +76,12 @@ export class LeaderTaskRunner implements AsyncDisposable {
   }
 
   #begin(): void {
-    const scope = new Scope((name, error) => this.#context.logger.error("Leader task failed", { duty: name, error: getErrorMessage(error) }));
+    const scope = new Scope((name, error) =>
+      this.#context.logger.error("Leader task failed", {
+        duty: name,
+        error: getErrorMessage(error),
+      }),
+    );
     this.#term = scope;
     this.#started = this.#start(scope);
     scope.spawn("start", () => this.#started);
@@ -95,7 +100,9 @@ export class LeaderTaskRunner implements AsyncDisposable {
       } catch (error) {
         crashOnBug(error);
         if (scope.closed) return;
-        this.#context.logger.warn("Failed to start leader tasks; retrying", { error: getErrorMessage(error) });
+        this.#context.logger.warn("Failed to start leader tasks; retrying", {
+          error: getErrorMessage(error),
+        });
         await pause(this.#context.platform.clock, LEADER_TASKS_RETRY_MS, scope.signal);
       }
     }
@@ -103,8 +110,11 @@ export class LeaderTaskRunner implements AsyncDisposable {
 
   async #waitForEarlierTerms(): Promise<void> {
     const { platform, logVersions } = this.#context;
-    // A write of an earlier term can be waiting for the negotiation, which a duty of this term ends.
-    using _deadline = platform.clock.after(VERSION_NEGOTIATION_MS, () => logVersions.endNegotiation());
+    // A write of an earlier term can be waiting for the negotiation, which a duty of this term
+    // ends.
+    using _deadline = platform.clock.after(VERSION_NEGOTIATION_MS, () =>
+      logVersions.endNegotiation(),
+    );
     await this.#ended;
   }
 
@@ -120,7 +130,9 @@ export class LeaderTaskRunner implements AsyncDisposable {
     this.#term = undefined;
     this.#ended = scope[Symbol.asyncDispose]().catch((error: unknown) => {
       crashOnBug(error);
-      this.#context.logger.error("Leader tasks did not stop cleanly", { error: getErrorMessage(error) });
+      this.#context.logger.error("Leader tasks did not stop cleanly", {
+        error: getErrorMessage(error),
+      });
     });
   }
 }

@@ -48,7 +48,9 @@ export class TombstoneGc {
       bin.upTo = Math.max(bin.upTo, index);
       return;
     }
-    const deadline = this.#context.rpc.deadlines.add(step * TOMBSTONE_GRANULARITY_MS - now, () => this.#reap(step));
+    const deadline = this.#context.rpc.deadlines.add(step * TOMBSTONE_GRANULARITY_MS - now, () =>
+      this.#reap(step),
+    );
     this.#bins.set(step, { upTo: index, deadline });
   }
 
@@ -58,7 +60,14 @@ export class TombstoneGc {
     if (bin === undefined || !this.#running) return;
     const { clock } = this.#context.platform;
     const startedAt = clock.now();
-    const reaped = propose(this.#context, "kv.reap", { upTo: bin.upTo }).then(() => this.#context.meters.reap.observe(clock.now() - startedAt));
-    runInBackground(reaped, (error) => this.#context.logger.warn("Failed to delete tombstones", { upTo: bin.upTo, error: getErrorMessage(error) }));
+    const reaped = propose(this.#context, "kv.reap", { upTo: bin.upTo }).then(() =>
+      this.#context.meters.reap.observe(clock.now() - startedAt),
+    );
+    runInBackground(reaped, (error) =>
+      this.#context.logger.warn("Failed to delete tombstones", {
+        upTo: bin.upTo,
+        error: getErrorMessage(error),
+      }),
+    );
   }
 }

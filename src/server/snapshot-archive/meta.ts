@@ -1,5 +1,12 @@
 import { KvorumError } from "../../lib/util/errors.ts";
-import { asIndex, asNodeId, asTerm, type Index, type NodeId, type Term } from "../../lib/util/ids.ts";
+import {
+  asIndex,
+  asNodeId,
+  asTerm,
+  type Index,
+  type NodeId,
+  type Term,
+} from "../../lib/util/ids.ts";
 
 export interface ArchiveServer {
   readonly id: NodeId;
@@ -66,7 +73,10 @@ export function decodeMeta(bytes: Buffer): ArchiveHeader {
     configuration: { servers: servers.map(decodeServer) },
     configurationIndex: asIndex(getUnsignedInteger(json, "ConfigurationIndex")),
     sizeBytes: getUnsignedInteger(json, "Size"),
-    stateFormat: kvorum === undefined ? undefined : getUnsignedInteger(expectObject(kvorum, "Kvorum"), "StateFormat"),
+    stateFormat:
+      kvorum === undefined
+        ? undefined
+        : getUnsignedInteger(expectObject(kvorum, "Kvorum"), "StateFormat"),
   };
 }
 
@@ -82,7 +92,10 @@ export function checkStateFormat(header: ArchiveHeader): void {
     );
   }
   if (header.stateFormat > STATE_FORMAT) {
-    throw new KvorumError("internal", `failed to read snapshot file: its state format ${header.stateFormat} is newer than ${STATE_FORMAT}`);
+    throw new KvorumError(
+      "internal",
+      `failed to read snapshot file: its state format ${header.stateFormat} is newer than ${STATE_FORMAT}`,
+    );
   }
 }
 
@@ -112,6 +125,7 @@ function getString(json: Readonly<Record<string, unknown>>, name: string): strin
 
 function getUnsignedInteger(json: Readonly<Record<string, unknown>>, name: string): number {
   const value = json[name];
-  if (typeof value !== "number" || !Number.isSafeInteger(value) || value < 0) throw new Error(`${name} is not a whole number`);
+  if (typeof value !== "number" || !Number.isSafeInteger(value) || value < 0)
+    throw new Error(`${name} is not a whole number`);
   return value;
 }

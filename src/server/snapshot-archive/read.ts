@@ -4,7 +4,7 @@ import { pipeline, Readable } from "node:stream";
 import { createGunzip, type Gunzip } from "node:zlib";
 import { type Extract, extract } from "tar-stream";
 import type { Files, FileWriter } from "../../lib/platform/index.ts";
-import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { waitForDrain } from "./drained.ts";
 import { MAX_STATE_BYTES, MAX_TEXT_BYTES } from "./limits.ts";
 import { type ArchiveHeader, decodeMeta } from "./meta.ts";
@@ -33,12 +33,19 @@ export interface ReadArchiveOptions {
  * memory use. Rejects with code `internal` and Consul's error text if the archive is invalid
  * (Consul returns 500), or `disk` if the disk is full.
  */
-export async function readArchive(chunks: AsyncIterable<Uint8Array>, { files, spoolPath }: ReadArchiveOptions): Promise<Archive> {
+export async function readArchive(
+  chunks: AsyncIterable<Uint8Array>,
+  { files, spoolPath }: ReadArchiveOptions,
+): Promise<Archive> {
   const spool = await files.create(spoolPath);
   try {
     const header = await new ArchiveReader(spool).read(await decompress(chunks));
     await spool.close();
-    return { header, chunks: () => readChunks(files, spoolPath), [Symbol.asyncDispose]: () => files.remove(spoolPath) };
+    return {
+      header,
+      chunks: () => readChunks(files, spoolPath),
+      [Symbol.asyncDispose]: () => files.remove(spoolPath),
+    };
   } catch (error) {
     await spool.close();
     await files.remove(spoolPath);
@@ -73,7 +80,12 @@ async function decompress(chunks: AsyncIterable<Uint8Array>): Promise<Gunzip> {
     return gunzip;
   } catch (error) {
     // Go reads the whole gzip header before validating it.
-    const reason = inputBytes === 0 ? "EOF" : inputBytes < GZIP_HEADER_BYTES ? "unexpected EOF" : toGoZlibMessage(error);
+    const reason =
+      inputBytes === 0
+        ? "EOF"
+        : inputBytes < GZIP_HEADER_BYTES
+          ? "unexpected EOF"
+          : toGoZlibMessage(error);
     throw new KvorumError("internal", `failed to decompress snapshot: ${reason}`, { cause: error });
   }
 }
@@ -96,7 +108,8 @@ class ArchiveReader {
       for await (const entry of tar) await this.#readEntry(entry);
     } catch (error) {
       if (error instanceof KvorumError) throw error;
-      const stage = this.#meta === undefined ? "failed reading snapshot" : "failed to read snapshot metadata";
+      const stage =
+        this.#meta === undefined ? "failed reading snapshot" : "failed to read snapshot metadata";
       throw invalidSnapshotError(`${stage}: ${toGoZlibMessage(error)}`, error);
     } finally {
       tar.destroy();
@@ -112,7 +125,8 @@ class ArchiveReader {
     if (name === "state.bin") {
       for await (const chunk of entryChunks(entry)) {
         this.#stateBytes += chunk.length;
-        if (this.#stateBytes > MAX_STATE_BYTES) throw invalidSnapshotError(`state.bin is larger than ${MAX_STATE_BYTES} bytes`);
+        if (this.#stateBytes > MAX_STATE_BYTES)
+          throw invalidSnapshotError(`state.bin is larger than ${MAX_STATE_BYTES} bytes`);
         hash.update(chunk);
         await this.#spool?.write(chunk);
       }
@@ -130,13 +144,22 @@ class ArchiveReader {
   #verify(): ArchiveHeader {
     for (const name of ["meta.json", "state.bin"]) {
       const claimed = this.#expectedSums.get(name);
-      if (claimed === undefined) throw invalidSnapshotError(`failed checking integrity of snapshot: file missing for "${name}"`);
-      if (claimed !== this.#sums.get(name)) throw invalidSnapshotError(`failed checking integrity of snapshot: hash check failed for "${name}"`);
+      if (claimed === undefined)
+        throw invalidSnapshotError(
+          `failed checking integrity of snapshot: file missing for "${name}"`,
+        );
+      if (claimed !== this.#sums.get(name))
+        throw invalidSnapshotError(
+          `failed checking integrity of snapshot: hash check failed for "${name}"`,
+        );
     }
     try {
       return decodeMeta(this.#meta ?? Buffer.alloc(0));
     } catch (error) {
-      throw invalidSnapshotError(`failed to decode snapshot metadata: ${getErrorMessage(error)}`, error);
+      throw invalidSnapshotError(
+        `failed to decode snapshot metadata: ${getErrorMessage(error)}`,
+        error,
+      );
     }
   }
 }
@@ -164,7 +187,8 @@ async function readEntryBytes(entry: Entry, name: string): Promise<Buffer> {
   let sizeBytes = 0;
   for await (const chunk of entryChunks(entry)) {
     sizeBytes += chunk.length;
-    if (sizeBytes > MAX_TEXT_BYTES) throw invalidSnapshotError(`${name} is larger than ${MAX_TEXT_BYTES} bytes`);
+    if (sizeBytes > MAX_TEXT_BYTES)
+      throw invalidSnapshotError(`${name} is larger than ${MAX_TEXT_BYTES} bytes`);
     parts.push(chunk);
   }
   return Buffer.concat(parts);
@@ -197,7 +221,9 @@ function invalidSnapshotError(reason: string, cause?: unknown): KvorumError {
 function toGoZlibMessage(error: unknown): string {
   const message = getErrorMessage(error);
   if (/unexpected end of (file|data)/i.test(message)) return "unexpected EOF";
-  if (/incorrect header check|unknown compression method/.test(message)) return "gzip: invalid header";
-  if (/incorrect (data|length) check|invalid|distance|code/.test(message)) return "gzip: invalid checksum";
+  if (/incorrect header check|unknown compression method/.test(message))
+    return "gzip: invalid header";
+  if (/incorrect (data|length) check|invalid|distance|code/.test(message))
+    return "gzip: invalid checksum";
   return message;
 }

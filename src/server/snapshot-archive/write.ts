@@ -24,7 +24,9 @@ export async function* writeArchive(content: ArchiveContent): AsyncGenerator<Uin
   const gzip = createGzip({ level: GZIP_LEVEL });
   const tar = pack();
   tar.on("error", () => {}); // surfaces through gzip below
-  const packing = packFiles(tar, content).catch((error: unknown) => tar.destroy(error instanceof Error ? error : new Error(String(error))));
+  const packing = packFiles(tar, content).catch((error: unknown) =>
+    tar.destroy(error instanceof Error ? error : new Error(String(error))),
+  );
   pipeline(Readable.from(tar), gzip, () => {}); // errors surface through gzip below
   try {
     // gzip without an encoding yields buffers
@@ -36,7 +38,10 @@ export async function* writeArchive(content: ArchiveContent): AsyncGenerator<Uin
   }
 }
 
-async function packFiles(tar: ReturnType<typeof pack>, { meta, id, sizeBytes, chunks }: ArchiveContent): Promise<void> {
+async function packFiles(
+  tar: ReturnType<typeof pack>,
+  { meta, id, sizeBytes, chunks }: ArchiveContent,
+): Promise<void> {
   const metaBytes = encodeMeta({ ...meta, id, sizeBytes, stateFormat: STATE_FORMAT });
   tar.entry({ name: "meta.json", mode: 0o600 }, metaBytes);
   const state = tar.entry({ name: "state.bin", mode: 0o600, size: sizeBytes });
@@ -50,7 +55,11 @@ async function packFiles(tar: ReturnType<typeof pack>, { meta, id, sizeBytes, ch
     hash.update(chunk);
     if (!state.write(chunk)) await waitForDrain(state, tar);
   }
-  if (written !== sizeBytes) throw new KvorumError("internal", `Cannot write the snapshot archive: the state does not have ${sizeBytes} bytes`);
+  if (written !== sizeBytes)
+    throw new KvorumError(
+      "internal",
+      `Cannot write the snapshot archive: the state does not have ${sizeBytes} bytes`,
+    );
   state.end(undefined);
   const sums = `${createHash("sha256").update(metaBytes).digest("hex")}  meta.json\n${hash.digest("hex")}  state.bin\n`;
   tar.entry({ name: "SHA256SUMS", mode: 0o600 }, sums);

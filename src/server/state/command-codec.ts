@@ -1,5 +1,5 @@
 import { BugError } from "../../lib/util/assert.ts";
-import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { decodeMsgpack, encodeMsgpack } from "../../lib/util/msgpack.ts";
 import type { Schema } from "../../lib/util/schema.ts";
 import { versionRaiseSchema } from "./cluster-version.ts";
@@ -25,12 +25,19 @@ const ENCODINGS: { readonly [K in CommandType]: CommandEncoding } = {
 /** Servers may skip an unknown command whose number has this bit set. */
 const IGNORABLE = 0x80;
 /** Names of features in error messages. */
-const FEATURES: Partial<Record<CommandType, string>> = { "acl.write": "ACLs", "swarm.write": "the orchestrator", "swarm.report": "the orchestrator" };
+const FEATURES: Partial<Record<CommandType, string>> = {
+  "acl.write": "ACLs",
+  "swarm.write": "the orchestrator",
+  "swarm.report": "the orchestrator",
+};
 /** Caches the commands that were decoded to verify an entry, until this server applies it. */
 const DECODED_CACHE = new WeakMap<Uint8Array, Command | undefined>();
 /** Maps command numbers to command types. */
 export const COMMAND_NUMBERS: ReadonlyMap<number, CommandType> = new Map(
-  (Object.entries(ENCODINGS) as [CommandType, CommandEncoding][]).map(([type, { number }]) => [number, type]),
+  (Object.entries(ENCODINGS) as [CommandType, CommandEncoding][]).map(([type, { number }]) => [
+    number,
+    type,
+  ]),
 );
 
 /** Returns the log version that introduced a command. */
@@ -55,11 +62,23 @@ export function entryVersion(data: Uint8Array): number {
  * a MessagePack body. Throws `unavailable` if the command is newer than `version`. Throws
  * `internal` if the entry cannot be decoded, because it would crash every server on every start.
  */
-export function encodeCommand<T extends CommandType>(command: { readonly type: T; readonly body: CommandBodies[T] }, version = LOG_VERSION): Uint8Array {
-  const { number, pack, packedSince = 0, since, unchecked = false }: CommandEncoding = ENCODINGS[command.type];
+export function encodeCommand<T extends CommandType>(
+  command: { readonly type: T; readonly body: CommandBodies[T] },
+  version = LOG_VERSION,
+): Uint8Array {
+  const {
+    number,
+    pack,
+    packedSince = 0,
+    since,
+    unchecked = false,
+  }: CommandEncoding = ENCODINGS[command.type];
   if (since > version) throw upgradeRequiredError(FEATURES[command.type] ?? `"${command.type}"`);
-  const fields = version < LOG_VERSION ? downgradeBody(command.type, command.body, version) : command.body;
-  const body = encodeMsgpack(pack !== undefined && packedSince <= version ? pack(fields as never) : fields);
+  const fields =
+    version < LOG_VERSION ? downgradeBody(command.type, command.body, version) : command.body;
+  const body = encodeMsgpack(
+    pack !== undefined && packedSince <= version ? pack(fields as never) : fields,
+  );
   const entry = Buffer.allocUnsafe(body.length + 1);
   entry[0] = number;
   entry.set(body, 1);
@@ -79,7 +98,8 @@ export function decodeCommand(data: Uint8Array): Command | undefined {
     return cached;
   }
   const number = data[0];
-  if (number === undefined) throw new KvorumError("corrupt", "Cannot read stored data: a command is empty");
+  if (number === undefined)
+    throw new KvorumError("corrupt", "Cannot read stored data: a command is empty");
   const type = COMMAND_NUMBERS.get(number);
   if (type === undefined) {
     if ((number & IGNORABLE) !== 0) return undefined;
@@ -92,6 +112,10 @@ function verifyDecodable(entry: Uint8Array): Command | undefined {
   try {
     return decodeCommand(entry);
   } catch (error) {
-    throw new KvorumError("internal", `Cannot write data that could not be read back: ${getErrorMessage(error)}`, { cause: error });
+    throw new KvorumError(
+      "internal",
+      `Cannot write data that could not be read back: ${getErrorMessage(error)}`,
+      { cause: error },
+    );
   }
 }

@@ -37,12 +37,16 @@ export interface CommandDefinition<Body, Result> {
   readonly unchecked?: true;
 }
 
-export function defineCommand<Body, Result>(definition: CommandDefinition<Body, Result>): CommandDefinition<Body, Result> {
+export function defineCommand<Body, Result>(
+  definition: CommandDefinition<Body, Result>,
+): CommandDefinition<Body, Result> {
   return definition;
 }
 
 /** Wraps an apply function that has no result. */
-export function withoutResult<Body>(run: (tx: WriteTx, body: Body) => void): (tx: WriteTx, body: Body) => Outcome<undefined> {
+export function withoutResult<Body>(
+  run: (tx: WriteTx, body: Body) => void,
+): (tx: WriteTx, body: Body) => Outcome<undefined> {
   return (tx, body) => {
     run(tx, body);
     return DONE;

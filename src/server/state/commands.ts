@@ -27,13 +27,19 @@ export type TableCommandType = keyof Commands;
 export type CommandType = TableCommandType | "restore" | "version.raise";
 
 /** The body type of each command. */
-export type CommandBodies = { readonly [K in TableCommandType]: Parameters<Commands[K]["apply"]>[1] } & {
+export type CommandBodies = {
+  readonly [K in TableCommandType]: Parameters<Commands[K]["apply"]>[1];
+} & {
   readonly restore: RestoreStep;
   readonly "version.raise": VersionRaise;
 };
 /** The result type that each command returns to its proposer. */
-export type CommandResults = { readonly [K in TableCommandType]: ReturnType<Commands[K]["apply"]> } & {
+export type CommandResults = {
+  readonly [K in TableCommandType]: ReturnType<Commands[K]["apply"]>;
+} & {
   readonly restore: Outcome<undefined>;
   readonly "version.raise": Outcome<undefined>;
 };
-export type Command<T extends CommandType = CommandType> = { readonly [K in T]: { readonly type: K; readonly body: CommandBodies[K] } }[T];
+export type Command<T extends CommandType = CommandType> = {
+  readonly [K in T]: { readonly type: K; readonly body: CommandBodies[K] };
+}[T];

@@ -12,7 +12,9 @@ export function upgradeRequiredError(feature: string): KvorumError {
   );
 }
 
-const VERSIONED_ROOTS: ReadonlySet<string> = new Set(Object.keys(FIELD_VERSIONS).map((path) => path.slice(0, path.indexOf("/"))));
+const VERSIONED_ROOTS: ReadonlySet<string> = new Set(
+  Object.keys(FIELD_VERSIONS).map((path) => path.slice(0, path.indexOf("/"))),
+);
 
 /** Reports whether a command's own body has fields that are newer than the command. */
 export function hasVersionedFields(type: string): boolean {
@@ -23,7 +25,12 @@ export function hasVersionedFields(type: string): boolean {
  * Returns a command's body for servers of log version `version`, applying the policy of each newer
  * field. Does not modify `body`. Throws `unavailable` if a field with policy `reject` is set.
  */
-export function downgradeBody(type: string, body: unknown, version: number, fields: Readonly<Record<string, FieldVersion>> = FIELD_VERSIONS): unknown {
+export function downgradeBody(
+  type: string,
+  body: unknown,
+  version: number,
+  fields: Readonly<Record<string, FieldVersion>> = FIELD_VERSIONS,
+): unknown {
   let result = body;
   for (const [path, [since, policy]] of Object.entries(fields)) {
     if (since <= version || policy === "keep") continue;
@@ -35,10 +42,13 @@ export function downgradeBody(type: string, body: unknown, version: number, fiel
     };
     const segments = property.split(".");
     if (root === type) result = mapField(result, segments, replace);
-    else if (type === "swarm.report" && root === "tasks" && segments[0] === "status") result = mapField(result, ["reports", ...segments], replace);
+    else if (type === "swarm.report" && root === "tasks" && segments[0] === "status")
+      result = mapField(result, ["reports", ...segments], replace);
     else if (type === "swarm.write" || type === "acl.write") {
       const batch = result as { readonly changes: readonly Fields[] };
-      const changes = batch.changes.map((change) => (change["table"] === root ? mapField(change, ["put", ...segments], replace) : change));
+      const changes = batch.changes.map((change) =>
+        change["table"] === root ? mapField(change, ["put", ...segments], replace) : change,
+      );
       result = { ...batch, changes };
     }
   }
@@ -46,7 +56,11 @@ export function downgradeBody(type: string, body: unknown, version: number, fiel
 }
 
 /** Copies `value` with `replace` applied at `path`. A result of `undefined` removes the field. */
-function mapField(value: unknown, path: readonly string[], replace: (value: unknown) => unknown): unknown {
+function mapField(
+  value: unknown,
+  path: readonly string[],
+  replace: (value: unknown) => unknown,
+): unknown {
   if (value === undefined || value === null) return value;
   const [name, ...rest] = path;
   if (name === undefined) return replace(value);

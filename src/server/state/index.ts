@@ -7,7 +7,12 @@ export type { Indexed } from "./indexed.ts";
 export { LOG_VERSION } from "./log-version.ts";
 export type { Outcome } from "./outcome.ts";
 export { KEEP_MEMBERSHIP_VERSION } from "./restore-step.ts";
-export { inspectSnapshot, type SnapshotSummary, type StateSnapshot, snapshotVersion } from "./snapshot.ts";
+export {
+  inspectSnapshot,
+  type SnapshotSummary,
+  type StateSnapshot,
+  snapshotVersion,
+} from "./snapshot.ts";
 export { StateStore, type StateStoreOptions } from "./store.ts";
 export type { ServiceQuery } from "./tables/catalog-reader.ts";
 export type { VisibleRange } from "./tables/kv-reader.ts";

@@ -1,8 +1,8 @@
 import type { ErrorCode } from "../../lib/util/errors.ts";
 
 /**
- * The result of a write. `toRejectedOutcome` means that the store's rules rejected it and nothing changed.
- * `message` matches Consul's, and `code` is set if the caller handles the case specially.
+ * The result of a write. `toRejectedOutcome` means that the store's rules rejected it and nothing
+ * changed. `message` matches Consul's, and `code` is set if the caller handles the case specially.
  */
 export type Outcome<T> = { readonly kind: "done"; readonly value: T } | RejectedOutcome;
 export interface RejectedOutcome {

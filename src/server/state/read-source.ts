@@ -10,6 +10,10 @@ export interface ReadSource {
 }
 
 /** Adds the topics to the watch set, if there is one. */
-export function watchTopics({ hub }: ReadSource, watch: WatchSet | undefined, ...topics: readonly string[]): void {
+export function watchTopics(
+  { hub }: ReadSource,
+  watch: WatchSet | undefined,
+  ...topics: readonly string[]
+): void {
   if (watch !== undefined) for (const topic of topics) watch.add(hub, "topic", topic);
 }

@@ -1,5 +1,12 @@
 import type { CowTree } from "../../lib/util/cow-tree.ts";
-import { type AclTokenRow, type ClusterRow, MANAGEMENT_POLICY_ID, type NodeRow, type ObjectRow, TASK_STATES } from "../../model/index.ts";
+import {
+  type AclTokenRow,
+  type ClusterRow,
+  MANAGEMENT_POLICY_ID,
+  type NodeRow,
+  type ObjectRow,
+  TASK_STATES,
+} from "../../model/index.ts";
 import type { ObjectRows, ObjectTableName } from "./objects/table.ts";
 import type { Tables } from "./tables/tables.ts";
 import { TOPIC } from "./topics.ts";
@@ -33,10 +40,13 @@ export function keepMembership(transfer: MembershipTransfer): void {
 
 /** Reports whether replacing the whole state would invalidate a node's certificate or token. */
 export function invalidatesCredentials(current: Tables, restored: Tables): boolean {
-  const authorityOf = (tables: Tables): string | undefined => listRows(tables, "clusters")[0]?.authority.certificate;
+  const authorityOf = (tables: Tables): string | undefined =>
+    listRows(tables, "clusters")[0]?.authority.certificate;
   const usesCertificates = listRows(current, "nodes").some(({ issuer }) => issuer !== undefined);
   if (usesCertificates && authorityOf(current) !== authorityOf(restored)) return true;
-  return listNodeTokens(current).some(({ id }) => restored.objects.rows.aclTokens.get(id) === undefined);
+  return listNodeTokens(current).some(
+    ({ id }) => restored.objects.rows.aclTokens.get(id) === undefined,
+  );
 }
 
 /** Takes the settings that services and networks depend on from the backup, and keeps the rest. */
@@ -45,7 +55,12 @@ function keepCluster(transfer: MembershipTransfer, cluster: ClusterRow): void {
   const { CAConfig, EncryptionConfig } = cluster.spec;
   const { defaultAddressPools, subnetSize } = backup;
   transfer.restored.objects.remove("clusters", backup.id);
-  putRow(transfer, "clusters", { ...cluster, spec: { ...backup.spec, CAConfig, EncryptionConfig }, defaultAddressPools, subnetSize });
+  putRow(transfer, "clusters", {
+    ...cluster,
+    spec: { ...backup.spec, CAConfig, EncryptionConfig },
+    defaultAddressPools,
+    subnetSize,
+  });
 }
 
 /**
@@ -57,10 +72,17 @@ function keepNodes(transfer: MembershipTransfer): void {
   const backupNodes = listRows(restored, "nodes");
   const byId = new Map(backupNodes.map((node) => [node.id, node]));
   // A node that rejoined may be listed twice under one name. The newest entry wins.
-  const byName = new Map(backupNodes.toSorted((a, b) => a.createIndex - b.createIndex).map((node) => [node.agentName, node]));
+  const byName = new Map(
+    backupNodes
+      .toSorted((a, b) => a.createIndex - b.createIndex)
+      .map((node) => [node.agentName, node]),
+  );
   for (const { id } of backupNodes) restored.objects.remove("nodes", id);
   for (const node of listRows(current, "nodes")) {
-    putRow(transfer, "nodes", { ...node, spec: restoreNodeSpec(node, byId.get(node.id) ?? byName.get(node.agentName)) });
+    putRow(transfer, "nodes", {
+      ...node,
+      spec: restoreNodeSpec(node, byId.get(node.id) ?? byName.get(node.agentName)),
+    });
     restored.indexes.rows.set(TOPIC.assignments(node.id), index);
   }
   restored.indexes.rows.set(TOPIC.nodePlaces, index);
@@ -68,7 +90,8 @@ function keepNodes(transfer: MembershipTransfer): void {
 
 function restoreNodeSpec(node: NodeRow, backup: NodeRow | undefined): NodeRow["spec"] {
   if (backup === undefined) return node.spec;
-  const Labels = backup.id === node.id ? backup.spec.Labels : { ...backup.spec.Labels, ...node.spec.Labels };
+  const Labels =
+    backup.id === node.id ? backup.spec.Labels : { ...backup.spec.Labels, ...node.spec.Labels };
   return { ...backup.spec, Labels, Role: node.spec.Role };
 }
 
@@ -84,11 +107,17 @@ function keepTokens(transfer: MembershipTransfer): void {
   for (const token of nodeTokens) putRow(transfer, "aclTokens", token);
 
   const caller = current.objects.rows.aclTokens.get(callerTokenId);
-  if (nodeTokens.length === 0 || caller === undefined || !caller.policies.some(({ id }) => id === MANAGEMENT_POLICY_ID)) return;
+  if (
+    nodeTokens.length === 0 ||
+    caller === undefined ||
+    !caller.policies.some(({ id }) => id === MANAGEMENT_POLICY_ID)
+  )
+    return;
   if (restored.objects.findId("aclTokens", caller.secretId) !== undefined) return;
   putRow(transfer, "aclTokens", caller);
   // A backup without ACLs must not reopen `acl bootstrap` to anonymous callers.
-  if (restored.indexes.rows.get(TOPIC.aclBootstrap) === undefined) restored.indexes.rows.set(TOPIC.aclBootstrap, index);
+  if (restored.indexes.rows.get(TOPIC.aclBootstrap) === undefined)
+    restored.indexes.rows.set(TOPIC.aclBootstrap, index);
 }
 
 /**
@@ -102,7 +131,8 @@ function detachAbsentNodes(transfer: MembershipTransfer): void {
   for (const task of listRows(transfer.restored, "tasks")) {
     if (task.nodeId === "") continue;
     if (isMember(task.nodeId)) putRow(transfer, "tasks", task);
-    else if (TASK_STATES.indexOf(task.status.state) <= TASK_STATES.indexOf("running")) objects.remove("tasks", task.id);
+    else if (TASK_STATES.indexOf(task.status.state) <= TASK_STATES.indexOf("running"))
+      objects.remove("tasks", task.id);
   }
   for (const network of listRows(transfer.restored, "networks")) {
     const containers = network.containers?.filter(({ nodeId }) => isMember(nodeId));
@@ -110,7 +140,11 @@ function detachAbsentNodes(transfer: MembershipTransfer): void {
   }
 }
 
-function putRow<T extends ObjectTableName>({ restored, index }: MembershipTransfer, table: T, row: ObjectRows[T] & ObjectRow): void {
+function putRow<T extends ObjectTableName>(
+  { restored, index }: MembershipTransfer,
+  table: T,
+  row: ObjectRows[T] & ObjectRow,
+): void {
   restored.objects.put(table, { ...row, modifyIndex: index });
   restored.indexes.rows.set(TOPIC.objects(table), index);
 }

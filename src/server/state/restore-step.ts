@@ -1,4 +1,13 @@
-import { bytes, oneOf, optional, record, type Schema, text, variants, integer } from "../../lib/util/schema.ts";
+import {
+  bytes,
+  integer,
+  oneOf,
+  optional,
+  record,
+  type Schema,
+  text,
+  variants,
+} from "../../lib/util/schema.ts";
 
 /** The log version that introduced the `keep` field of the commit step. */
 export const KEEP_MEMBERSHIP_VERSION = 2;
@@ -16,17 +25,32 @@ export type RestoreStep =
   /** Starts a restore and discards any other one in progress. */
   | { readonly step: "begin"; readonly id: string }
   /** The next chunk of the snapshot. `number` starts at 0. */
-  | { readonly step: "chunk"; readonly id: string; readonly number: number; readonly bytes: Uint8Array }
+  | {
+      readonly step: "chunk";
+      readonly id: string;
+      readonly number: number;
+      readonly bytes: Uint8Array;
+    }
   /**
    * Replaces the state with the staged one. With `keep`, the cluster keeps its membership and the
    * caller's token (see `keepMembership`); without it, everything is replaced.
    */
-  | { readonly step: "commit"; readonly id: string; readonly chunks: number; readonly keep?: KeepOptions | undefined }
+  | {
+      readonly step: "commit";
+      readonly id: string;
+      readonly chunks: number;
+      readonly keep?: KeepOptions | undefined;
+    }
   | { readonly step: "abort"; readonly id: string };
 
 export const restoreStepSchema: Schema<RestoreStep> = variants<RestoreStep>("step", {
   begin: record<RestoreStep & { readonly step: "begin" }>({ step: oneOf("begin"), id: text }),
-  chunk: record<RestoreStep & { readonly step: "chunk" }>({ step: oneOf("chunk"), id: text, number: integer, bytes }),
+  chunk: record<RestoreStep & { readonly step: "chunk" }>({
+    step: oneOf("chunk"),
+    id: text,
+    number: integer,
+    bytes,
+  }),
   commit: record<RestoreStep & { readonly step: "commit" }>({
     step: oneOf("commit"),
     id: text,

@@ -48,12 +48,14 @@ export class RecordReader {
     let bytes = this.#pending.length === 0 ? more : Buffer.concat([this.#pending, more]);
     while (bytes.length >= RECORD_HEADER_BYTES) {
       const length = bytes.readUInt32BE(1);
-      if (length > MAX_SNAPSHOT_RECORD_BYTES) throw new KvorumError("corrupt", `Cannot read snapshot: a record of ${length} bytes`);
+      if (length > MAX_SNAPSHOT_RECORD_BYTES)
+        throw new KvorumError("corrupt", `Cannot read snapshot: a record of ${length} bytes`);
       const size = RECORD_HEADER_BYTES + length;
       if (bytes.length < size) break;
       const number = bytes[0] ?? 0;
       const name = RECORD_NAMES.get(number);
-      if (name === undefined) throw new KvorumError("corrupt", `Cannot read snapshot: unknown record ${number}`);
+      if (name === undefined)
+        throw new KvorumError("corrupt", `Cannot read snapshot: unknown record ${number}`);
       yield { number, name, body: bytes.subarray(RECORD_HEADER_BYTES, size) };
       bytes = bytes.subarray(size);
     }

@@ -84,7 +84,9 @@ export class ChunkWriter {
   }
 
   #grow(needed: number): void {
-    const larger = Buffer.allocUnsafe(Math.max(needed, SNAPSHOT_CHUNK_BYTES + SNAPSHOT_CHUNK_BYTES / 8, this.#buffer.length * 2));
+    const larger = Buffer.allocUnsafe(
+      Math.max(needed, SNAPSHOT_CHUNK_BYTES + SNAPSHOT_CHUNK_BYTES / 8, this.#buffer.length * 2),
+    );
     this.#buffer.copy(larger, 0, 0, this.#size);
     this.#buffer = larger;
   }

@@ -1,9 +1,16 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import { decodeMsgpack } from "../../lib/util/msgpack.ts";
-import { bytes, record, text, integer } from "../../lib/util/schema.ts";
+import { bytes, integer, record, text } from "../../lib/util/schema.ts";
 import { FIRST_RECORDED_VERSION } from "./cluster-version.ts";
 import { SNAPSHOT_CHUNK_BYTES } from "./limits.ts";
-import { END_RECORD, HEADER_RECORD, RecordReader, SNAPSHOT_FORMAT, type SnapshotRecord, STAGED_RECORD } from "./snapshot-format.ts";
+import {
+  END_RECORD,
+  HEADER_RECORD,
+  RecordReader,
+  SNAPSHOT_FORMAT,
+  type SnapshotRecord,
+  STAGED_RECORD,
+} from "./snapshot-format.ts";
 import { ChunkWriter, RECORD_HEADER_BYTES } from "./snapshot-writer.ts";
 import type { SnapshotTable } from "./tables/table.ts";
 import type { Tables } from "./tables/tables.ts";
@@ -33,7 +40,11 @@ interface Staged {
   readonly id: string;
   readonly bytes: Uint8Array;
 }
-const headerSchema = record<Header>({ format: integer, index: integer, ahead: (value, path) => (value === undefined ? 0 : integer(value, path)) });
+const headerSchema = record<Header>({
+  format: integer,
+  index: integer,
+  ahead: (value, path) => (value === undefined ? 0 : integer(value, path)),
+});
 const formatSchema = record<Pick<Header, "format">>({ format: integer });
 const stagedSchema = record<Staged>({ id: text, bytes });
 const endSchema = record<{ readonly records: number }>({ records: integer });
@@ -41,14 +52,26 @@ const endSchema = record<{ readonly records: number }>({ records: integer });
 /** Takes a snapshot synchronously by freezing the roots of the trees. */
 export function takeSnapshot(
   tables: Tables,
-  at: { readonly index: number; readonly ahead: number; readonly staged: readonly Staged[]; readonly clusterVersion: number },
+  at: {
+    readonly index: number;
+    readonly ahead: number;
+    readonly staged: readonly Staged[];
+    readonly clusterVersion: number;
+  },
 ): StateSnapshot {
   const { index, ahead, staged, clusterVersion } = at;
-  let sections: readonly ((to: ChunkWriter) => Iterable<unknown>)[] | undefined = [...tables.stored.map(([, table]) => table.freeze()), writeStaged(staged)];
+  let sections: readonly ((to: ChunkWriter) => Iterable<unknown>)[] | undefined = [
+    ...tables.stored.map(([, table]) => table.freeze()),
+    writeStaged(staged),
+  ];
   return {
     *chunks() {
       const writer = new ChunkWriter();
-      writer.add(HEADER_RECORD, { format: Math.max(1, clusterVersion), index, ahead } satisfies Header);
+      writer.add(HEADER_RECORD, {
+        format: Math.max(1, clusterVersion),
+        index,
+        ahead,
+      } satisfies Header);
       for (const write of sections ?? []) {
         for (const _ of write(writer)) {
           if (sections === undefined) return;
@@ -73,7 +96,10 @@ function writeStaged(staged: readonly Staged[]): (to: ChunkWriter) => Iterable<u
   };
 }
 
-/** Builds tables from the records of a snapshot, one by one. Throws `KvorumError` with code `corruptSnapshotError`. */
+/**
+ * Builds tables from the records of a snapshot, one by one. Throws `KvorumError` with code
+ * `corruptSnapshotError`.
+ */
 export class SnapshotLoader {
   readonly #tables: ReadonlyMap<number, SnapshotTable>;
   #records = 0;
@@ -88,24 +114,28 @@ export class SnapshotLoader {
 
   take({ number, name, body }: SnapshotRecord): void {
     if (this.#ended) throw corruptSnapshotError("unexpected data after the end record");
-    if ((number === HEADER_RECORD) !== (this.#records === 0)) throw corruptSnapshotError("the header is missing or misplaced");
+    if ((number === HEADER_RECORD) !== (this.#records === 0))
+      throw corruptSnapshotError("the header is missing or misplaced");
     this.#records += 1;
     const table = this.#tables.get(number);
     if (table !== undefined) table.load(body, name);
     else if (number === HEADER_RECORD) this.#header = decodeHeader(body);
-    else if (number === STAGED_RECORD) this.staged.push(stagedSchema(decodeMsgpack(body), "staged"));
+    else if (number === STAGED_RECORD)
+      this.staged.push(stagedSchema(decodeMsgpack(body), "staged"));
     else this.#end(body);
   }
 
   /** Checks that the snapshot is complete and returns its header. */
   finish(pendingBytes: number): Header {
-    if (!this.#ended || pendingBytes > 0 || this.#header === undefined) throw corruptSnapshotError("it is cut short");
+    if (!this.#ended || pendingBytes > 0 || this.#header === undefined)
+      throw corruptSnapshotError("it is cut short");
     return this.#header;
   }
 
   #end(body: Uint8Array): void {
     const { records } = endSchema(decodeMsgpack(body), "end");
-    if (records !== this.#records - 1) throw corruptSnapshotError(`it has ${this.#records - 1} records of ${records}`);
+    if (records !== this.#records - 1)
+      throw corruptSnapshotError(`it has ${this.#records - 1} records of ${records}`);
     this.#ended = true;
   }
 }
@@ -136,12 +166,20 @@ export interface SnapshotSummary {
   readonly index: number;
   readonly format: number;
   /** Statistics per record type, in snapshot order. */
-  readonly kinds: readonly { readonly kind: string; readonly count: number; readonly sizeBytes: number }[];
+  readonly kinds: readonly {
+    readonly kind: string;
+    readonly count: number;
+    readonly sizeBytes: number;
+  }[];
   readonly sizeBytes: number;
 }
 
-/** Summarizes a snapshot without loading it. Throws `KvorumError` with code `corruptSnapshotError`. */
-export async function inspectSnapshot(chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): Promise<SnapshotSummary> {
+/**
+ * Summarizes a snapshot without loading it. Throws `KvorumError` with code `corruptSnapshotError`.
+ */
+export async function inspectSnapshot(
+  chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+): Promise<SnapshotSummary> {
   const kinds = new Map<string, { count: number; sizeBytes: number }>();
   const reader = new RecordReader();
   let header: Header | undefined;
@@ -155,16 +193,23 @@ export async function inspectSnapshot(chunks: AsyncIterable<Uint8Array> | Iterab
       sizeBytes += size;
     }
   }
-  if (header === undefined || !kinds.has("end") || reader.pendingBytes > 0) throw corruptSnapshotError("it is cut short");
+  if (header === undefined || !kinds.has("end") || reader.pendingBytes > 0)
+    throw corruptSnapshotError("it is cut short");
   const logVersion = Math.max(recordedVersion(header.format), kinds.has("objects") ? 1 : 0);
-  return { ...header, logVersion, kinds: [...kinds].map(([kind, sum]) => ({ kind, ...sum })), sizeBytes };
+  return {
+    ...header,
+    logVersion,
+    kinds: [...kinds].map(([kind, sum]) => ({ kind, ...sum })),
+    sizeBytes,
+  };
 }
 
 function decodeHeader(body: Uint8Array): Header {
   const value = decodeMsgpack(body);
   // Check the format first, because a newer header may have a different schema.
   const { format } = formatSchema(value, "header");
-  if (format > SNAPSHOT_FORMAT) throw corruptSnapshotError(`its format ${format} is newer than ${SNAPSHOT_FORMAT}`);
+  if (format > SNAPSHOT_FORMAT)
+    throw corruptSnapshotError(`its format ${format} is newer than ${SNAPSHOT_FORMAT}`);
   return headerSchema(value, "header");
 }
 

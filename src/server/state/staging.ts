@@ -26,7 +26,8 @@ export class StagedRestore {
    * of order.
    */
   take(number: number, bytes: Uint8Array): void {
-    if (number !== this.chunks.length) throw new CommandRejectedError(`Cannot restore: piece ${this.chunks.length} is missing`);
+    if (number !== this.chunks.length)
+      throw new CommandRejectedError(`Cannot restore: piece ${this.chunks.length} is missing`);
     rejectIfCorrupt(() => {
       for (const row of this.#reader.push(bytes)) this.#loader.take(row);
     });
@@ -35,8 +36,14 @@ export class StagedRestore {
 
   /** Returns the restored tables and the index of their last command. */
   finish(chunks: number): { readonly tables: Tables; readonly index: number } {
-    if (chunks !== this.chunks.length) throw new CommandRejectedError(`Cannot restore: there are ${this.chunks.length} pieces of ${chunks}`);
-    return rejectIfCorrupt(() => ({ index: this.#loader.finish(this.#reader.pendingBytes).index, tables: this.tables }));
+    if (chunks !== this.chunks.length)
+      throw new CommandRejectedError(
+        `Cannot restore: there are ${this.chunks.length} pieces of ${chunks}`,
+      );
+    return rejectIfCorrupt(() => ({
+      index: this.#loader.finish(this.#reader.pendingBytes).index,
+      tables: this.tables,
+    }));
   }
 }
 
@@ -44,7 +51,8 @@ function rejectIfCorrupt<T>(run: () => T): T {
   try {
     return run();
   } catch (error) {
-    if (error instanceof KvorumError && error.code === "corrupt") throw new CommandRejectedError(error.message);
+    if (error instanceof KvorumError && error.code === "corrupt")
+      throw new CommandRejectedError(error.message);
     throw error;
   }
 }

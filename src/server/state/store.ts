@@ -1,9 +1,16 @@
 import { assert, unreachable } from "../../lib/util/assert.ts";
-import type { AutopilotConfig, TxnResponse, TxnOp } from "../../model/index.ts";
+import type { AutopilotConfig, TxnOp, TxnResponse } from "../../model/index.ts";
 import { versionOfTables } from "./cluster-version.ts";
 import type { CommandDefinition } from "./command.ts";
 import { decodeCommand } from "./command-codec.ts";
-import { COMMANDS, type Command, type CommandBodies, type CommandResults, type CommandType, type TableCommandType } from "./commands.ts";
+import {
+  COMMANDS,
+  type Command,
+  type CommandBodies,
+  type CommandResults,
+  type CommandType,
+  type TableCommandType,
+} from "./commands.ts";
 import type { StateEvent } from "./events.ts";
 import { hashChunks } from "./hash.ts";
 import { type Indexed, indexed } from "./indexed.ts";
@@ -95,7 +102,9 @@ export class StateStore implements ReadSource {
 
   /** Whether the staged restore would lock out nodes if it did not keep the membership. */
   get restoreInvalidatesCredentials(): boolean {
-    return this.#staging !== undefined && invalidatesCredentials(this.#tables, this.#staging.tables);
+    return (
+      this.#staging !== undefined && invalidatesCredentials(this.#tables, this.#staging.tables)
+    );
   }
 
   /** Index of the last applied command, or 0. */
@@ -120,7 +129,10 @@ export class StateStore implements ReadSource {
   /** Runs a read-only transaction and returns the result with the state's last index. */
   readTxn(ops: readonly TxnOp[]): Indexed<TxnResponse> {
     assert(ops.every(isReadOnlyOp), "a read-only transaction does not write");
-    return indexed(this.#lastIndex, runTxn(new WriteTx(this.#tables, this.#lastIndex, this.#recordedVersion), ops));
+    return indexed(
+      this.#lastIndex,
+      runTxn(new WriteTx(this.#tables, this.#lastIndex, this.#recordedVersion), ops),
+    );
   }
 
   /**
@@ -148,8 +160,16 @@ export class StateStore implements ReadSource {
   snapshot(): StateSnapshot {
     const staging = this.#staging;
     // An empty first chunk marks that the restore has begun.
-    const staged = staging === undefined ? [] : [new Uint8Array(0), ...staging.chunks].map((bytes) => ({ id: staging.id, bytes }));
-    return takeSnapshot(this.#tables, { index: this.#lastIndex, ahead: this.#indexOffset, staged, clusterVersion: this.#recordedVersion });
+    const staged =
+      staging === undefined
+        ? []
+        : [new Uint8Array(0), ...staging.chunks].map((bytes) => ({ id: staging.id, bytes }));
+    return takeSnapshot(this.#tables, {
+      index: this.#lastIndex,
+      ahead: this.#indexOffset,
+      staged,
+      clusterVersion: this.#recordedVersion,
+    });
   }
 
   /**
@@ -178,7 +198,9 @@ export class StateStore implements ReadSource {
 
   /** Returns a hash of the entire state, for comparing stores in tests. */
   stateHash(): string {
-    return hashChunks(takeSnapshot(this.#tables, { index: 0, ahead: 0, staged: [], clusterVersion: 0 }).chunks());
+    return hashChunks(
+      takeSnapshot(this.#tables, { index: 0, ahead: 0, staged: [], clusterVersion: 0 }).chunks(),
+    );
   }
 
   async #reloadStaging(loader: SnapshotLoader): Promise<StagedRestore | undefined> {
@@ -210,7 +232,10 @@ export class StateStore implements ReadSource {
       return DONE;
     }
     const staging = this.#staging;
-    if (staging?.id !== step.id) return step.step === "abort" ? DONE : { kind: "refused", message: "Cannot restore: another restore has begun since" };
+    if (staging?.id !== step.id)
+      return step.step === "abort"
+        ? DONE
+        : { kind: "refused", message: "Cannot restore: another restore has begun since" };
     try {
       switch (step.step) {
         case "chunk":
@@ -233,20 +258,33 @@ export class StateStore implements ReadSource {
     }
   }
 
-  #commitRestore(staging: StagedRestore, { chunks, keep }: RestoreStep & { readonly step: "commit" }): void {
+  #commitRestore(
+    staging: StagedRestore,
+    { chunks, keep }: RestoreStep & { readonly step: "commit" },
+  ): void {
     const { tables, index } = staging.finish(chunks);
     markRestored(tables);
     if (index >= this.#lastIndex) {
       this.#indexOffset += index + 1 - this.#lastIndex;
       this.#lastIndex = index + 1;
     }
-    if (keep !== undefined) keepMembership({ current: this.#tables, restored: tables, index: this.#lastIndex, callerTokenId: keep.tokenId });
+    if (keep !== undefined)
+      keepMembership({
+        current: this.#tables,
+        restored: tables,
+        index: this.#lastIndex,
+        callerTokenId: keep.tokenId,
+      });
     this.#replace(tables);
   }
 
-  #run<T extends TableCommandType>(index: number, command: Command<T>): CommandResults[T] | RejectedOutcome {
+  #run<T extends TableCommandType>(
+    index: number,
+    command: Command<T>,
+  ): CommandResults[T] | RejectedOutcome {
     const tx = new WriteTx(this.#tables, index, this.#recordedVersion);
-    const savePoint = getCommandDefinition(command.type).neverHalfDone === true ? undefined : this.#tables.save();
+    const savePoint =
+      getCommandDefinition(command.type).neverHalfDone === true ? undefined : this.#tables.save();
     const result = tryApply(tx, command);
     if (isFailure(result)) {
       if (savePoint !== undefined) this.#tables.rollBack(savePoint);
@@ -258,7 +296,10 @@ export class StateStore implements ReadSource {
   }
 }
 
-function tryApply<T extends TableCommandType>(tx: WriteTx, command: Command<T>): CommandResults[T] | RejectedOutcome {
+function tryApply<T extends TableCommandType>(
+  tx: WriteTx,
+  command: Command<T>,
+): CommandResults[T] | RejectedOutcome {
   try {
     return getCommandDefinition(command.type).apply(tx, command.body);
   } catch (error) {
@@ -268,7 +309,9 @@ function tryApply<T extends TableCommandType>(tx: WriteTx, command: Command<T>):
 }
 
 /** Returns a command's definition, typed by its body and result. */
-function getCommandDefinition<T extends TableCommandType>(type: T): CommandDefinition<CommandBodies[T], CommandResults[T]> {
+function getCommandDefinition<T extends TableCommandType>(
+  type: T,
+): CommandDefinition<CommandBodies[T], CommandResults[T]> {
   return COMMANDS[type] as unknown as CommandDefinition<CommandBodies[T], CommandResults[T]>;
 }
 

@@ -1,10 +1,21 @@
 import { goQuote } from "../../lib/util/go-quote.ts";
-import { type CatalogNode, type TxnResult, getUuidError } from "../../model/index.ts";
+import { type CatalogNode, getUuidError, type TxnResult } from "../../model/index.ts";
 import { CommandRejectedError } from "./outcome.ts";
 import { type CatalogCheckInput, deleteCheck, ensureCheck, findCheck } from "./tables/checks.ts";
-import { type CatalogNodeInput, deleteNode, ensureNode, findNode, findNodeById } from "./tables/nodes.ts";
+import {
+  type CatalogNodeInput,
+  deleteNode,
+  ensureNode,
+  findNode,
+  findNodeById,
+} from "./tables/nodes.ts";
 import { applyRemove } from "./tables/register.ts";
-import { type CatalogServiceInput, deleteService, ensureService, findService } from "./tables/services.ts";
+import {
+  type CatalogServiceInput,
+  deleteService,
+  ensureService,
+  findService,
+} from "./tables/services.ts";
 import type { WriteTx } from "./tx.ts";
 
 /** The node, service or check that a transaction operation targets. */
@@ -23,7 +34,8 @@ export interface TxnTarget {
 
 /** As in Consul, reads a node by ID if one is given, but compares and deletes it by name. */
 export function nodeTarget(tx: WriteTx, input: CatalogNodeInput): TxnTarget {
-  const find = (): CatalogNode | undefined => (input.id === "" ? findNode(tx.tables, input.node) : nodeById(tx, input.id));
+  const find = (): CatalogNode | undefined =>
+    input.id === "" ? findNode(tx.tables, input.node) : nodeById(tx, input.id);
   return {
     what: `node ${goQuote(input.node)}`,
     hidesFaults: true,
@@ -34,7 +46,11 @@ export function nodeTarget(tx: WriteTx, input: CatalogNodeInput): TxnTarget {
   };
 }
 
-export function serviceTarget(tx: WriteTx, input: CatalogServiceInput, removedAt: number | undefined): TxnTarget {
+export function serviceTarget(
+  tx: WriteTx,
+  input: CatalogServiceInput,
+  removedAt: number | undefined,
+): TxnTarget {
   const find = () => findService(tx.tables, input.node, input.id);
   return {
     hidesFaults: false,
@@ -49,7 +65,11 @@ export function serviceTarget(tx: WriteTx, input: CatalogServiceInput, removedAt
   };
 }
 
-export function checkTarget(tx: WriteTx, input: CatalogCheckInput, removedAt: number | undefined): TxnTarget {
+export function checkTarget(
+  tx: WriteTx,
+  input: CatalogCheckInput,
+  removedAt: number | undefined,
+): TxnTarget {
   const find = () => findCheck(tx.tables, input.node, input.checkId);
   return {
     hidesFaults: true,
@@ -59,17 +79,22 @@ export function checkTarget(tx: WriteTx, input: CatalogCheckInput, removedAt: nu
     put: () => ensureCheck(tx, input),
     remove: () => {
       if (removedAt === undefined) deleteCheck(tx, input.node, input.checkId);
-      else applyRemove(tx, { node: input.node, serviceId: "", checkId: input.checkId, at: removedAt });
+      else
+        applyRemove(tx, { node: input.node, serviceId: "", checkId: input.checkId, at: removedAt });
     },
   };
 }
 
 function nodeById(tx: WriteTx, id: string): CatalogNode | undefined {
   const problem = getUuidError(id);
-  if (problem !== undefined) throw new CommandRejectedError(`node lookup by ID failed, wrong UUID: ${problem} for '${id}'`);
+  if (problem !== undefined)
+    throw new CommandRejectedError(`node lookup by ID failed, wrong UUID: ${problem} for '${id}'`);
   return findNodeById(tx.tables, id);
 }
 
-function wrap<T>(row: T | undefined, result: (row: T) => TxnResult): { readonly result: TxnResult } | undefined {
+function wrap<T>(
+  row: T | undefined,
+  result: (row: T) => TxnResult,
+): { readonly result: TxnResult } | undefined {
   return row === undefined ? undefined : { result: result(row) };
 }

@@ -1,17 +1,17 @@
 import { BugError, unreachable } from "../../lib/util/assert.ts";
 import type { ByteString } from "../../lib/util/byte-string.ts";
 import { goQuote, goQuoteBytes } from "../../lib/util/go-quote.ts";
-import { list, record, integer } from "../../lib/util/schema.ts";
+import { integer, list, record } from "../../lib/util/schema.ts";
 import {
   type CatalogVerb,
   type KvEntry,
   type KvRead,
   type KvWrite,
-  txnOpSchema,
-  type TxnResponse,
   type TxnError,
   type TxnOp,
+  type TxnResponse,
   type TxnResult,
+  txnOpSchema,
 } from "../../model/index.ts";
 import { defineCommand } from "./command.ts";
 import { CommandRejectedError } from "./outcome.ts";
@@ -32,7 +32,10 @@ export const TXN_COMMANDS = {
   "txn.remove": defineCommand({
     number: 16,
     since: 0,
-    body: record<{ readonly ops: readonly TxnOp[]; readonly at: number }>({ ops: list(txnOpSchema), at: integer }),
+    body: record<{ readonly ops: readonly TxnOp[]; readonly at: number }>({
+      ops: list(txnOpSchema),
+      at: integer,
+    }),
     apply: (tx, { ops, at }) => runTxn(tx, ops, at),
   }),
 };
@@ -62,7 +65,9 @@ export function runTxn(tx: WriteTx, ops: readonly TxnOp[], removedAt?: number): 
 export function isReadOnlyOp(op: TxnOp): boolean {
   switch (op.kind) {
     case "kv":
-      return ["get", "get-tree", "check-index", "check-session", "check-not-exists"].includes(op.op.verb);
+      return ["get", "get-tree", "check-index", "check-session", "check-not-exists"].includes(
+        op.op.verb,
+      );
     case "node":
     case "service":
     case "check":
@@ -94,15 +99,24 @@ function runOp(tx: WriteTx, op: TxnOp, removedAt: number | undefined): readonly 
 function runKv(tx: WriteTx, op: KvWrite | KvRead): readonly TxnResult[] {
   switch (op.verb) {
     case "get":
-      return [{ kind: "kv", entry: requireEntry(tx, op.key, (key) => `key ${key} doesn't exist`), withValue: true }];
+      return [
+        {
+          kind: "kv",
+          entry: requireEntry(tx, op.key, (key) => `key ${key} doesn't exist`),
+          withValue: true,
+        },
+      ];
     case "get-tree":
-      return tx.tables.kv.rows.valuesUnder(op.prefix).map((entry) => ({ kind: "kv", entry, withValue: true }));
+      return tx.tables.kv.rows
+        .valuesUnder(op.prefix)
+        .map((entry) => ({ kind: "kv", entry, withValue: true }));
     case "check-index":
       return withoutValue(checkIndex(tx, op.key, op.index));
     case "check-session":
       return withoutValue(checkSession(tx, op.key, op.session));
     case "check-not-exists":
-      if (tx.tables.kv.rows.get(op.key) !== undefined) throw new CommandRejectedError(`key ${goQuoteBytes(op.key)} exists`);
+      if (tx.tables.kv.rows.get(op.key) !== undefined)
+        throw new CommandRejectedError(`key ${goQuoteBytes(op.key)} exists`);
       return [];
     case "delete":
     case "delete-cas":
@@ -121,17 +135,29 @@ function runKv(tx: WriteTx, op: KvWrite | KvRead): readonly TxnResult[] {
 }
 
 function checkIndex(tx: WriteTx, key: ByteString, index: number): KvEntry {
-  const entry = requireEntry(tx, key, (quoted) => `failed to check index, key ${quoted} doesn't exist`);
+  const entry = requireEntry(
+    tx,
+    key,
+    (quoted) => `failed to check index, key ${quoted} doesn't exist`,
+  );
   if (entry.modifyIndex !== index) {
-    throw new CommandRejectedError(`failed index check for key ${goQuoteBytes(key)}, current modify index ${entry.modifyIndex} != ${index}`);
+    throw new CommandRejectedError(
+      `failed index check for key ${goQuoteBytes(key)}, current modify index ${entry.modifyIndex} != ${index}`,
+    );
   }
   return entry;
 }
 
 function checkSession(tx: WriteTx, key: ByteString, session: string): KvEntry {
-  const entry = requireEntry(tx, key, (quoted) => `failed to check session, key ${quoted} doesn't exist`);
+  const entry = requireEntry(
+    tx,
+    key,
+    (quoted) => `failed to check session, key ${quoted} doesn't exist`,
+  );
   if (entry.session !== session) {
-    throw new CommandRejectedError(`failed session check for key ${goQuoteBytes(key)}, current session ${goQuote(entry.session)} != ${goQuote(session)}`);
+    throw new CommandRejectedError(
+      `failed session check for key ${goQuoteBytes(key)}, current session ${goQuote(entry.session)} != ${goQuote(session)}`,
+    );
   }
   return entry;
 }
@@ -178,12 +204,14 @@ function runCatalog(verb: CatalogVerb, index: number, target: TxnTarget): readon
       return [found.result];
     }
     case "cas":
-      if ((target.stored()?.modifyIndex ?? 0) !== index) throw new CommandRejectedError(`failed to set ${target.what}, index is stale`);
+      if ((target.stored()?.modifyIndex ?? 0) !== index)
+        throw new CommandRejectedError(`failed to set ${target.what}, index is stale`);
       return target.hidesFaults ? writeIgnoringRejection(target) : write(target);
     case "set":
       return write(target);
     case "delete-cas":
-      if (target.stored()?.modifyIndex !== index) throw new CommandRejectedError(`failed to delete ${target.what}, index is stale`);
+      if (target.stored()?.modifyIndex !== index)
+        throw new CommandRejectedError(`failed to delete ${target.what}, index is stale`);
       target.remove();
       return [];
     case "delete":

@@ -20,7 +20,11 @@ interface Watch {
  * each of them once, regardless of the number of changes.
  */
 export class WatchHub {
-  readonly #sets: Readonly<Record<Kind, Map<string, Set<Waiter>>>> = { key: new Map(), prefix: new Map(), topic: new Map() };
+  readonly #sets: Readonly<Record<Kind, Map<string, Set<Waiter>>>> = {
+    key: new Map(),
+    prefix: new Map(),
+    topic: new Map(),
+  };
   /** Counts watched prefixes by length, so that a changed key is sliced only at those lengths. */
   readonly #lengths = new Map<number, number>();
   #due: Waiter[] = [];
@@ -34,7 +38,8 @@ export class WatchHub {
   changedKey(key: string): void {
     this.version += 1;
     this.#mark("key", key);
-    for (const length of this.#lengths.keys()) if (length <= key.length) this.#mark("prefix", key.slice(0, length));
+    for (const length of this.#lengths.keys())
+      if (length <= key.length) this.#mark("prefix", key.slice(0, length));
   }
 
   /** Marks the watchers affected by the deletion of a prefix. */
@@ -66,7 +71,8 @@ export class WatchHub {
   /** Marks all waiters, after the state was replaced. */
   invalidateAll(): void {
     this.version += 1;
-    for (const sets of Object.values(this.#sets)) for (const set of sets.values()) for (const waiter of set) this.#due.push(waiter);
+    for (const sets of Object.values(this.#sets))
+      for (const set of sets.values()) for (const waiter of set) this.#due.push(waiter);
     for (const waiter of this.#due) waiter.due = true;
   }
 
@@ -76,7 +82,8 @@ export class WatchHub {
       if (set !== undefined) set.add(waiter);
       else {
         this.#sets[kind].set(name, new Set([waiter]));
-        if (kind === "prefix") this.#lengths.set(name.length, (this.#lengths.get(name.length) ?? 0) + 1);
+        if (kind === "prefix")
+          this.#lengths.set(name.length, (this.#lengths.get(name.length) ?? 0) + 1);
       }
     }
   }
@@ -151,7 +158,10 @@ export class WatchSet {
   wait(wake: () => void): Disposable {
     const hub = this.#hub;
     assert(hub !== undefined, "a watch set must be armed after a read");
-    assert(hub.version === this.#version, "a watch set must be armed in the same tick as its reads");
+    assert(
+      hub.version === this.#version,
+      "a watch set must be armed in the same tick as its reads",
+    );
     const waiter: Waiter = { wake, watches: this.#watches, due: false, armed: true };
     hub.arm(waiter);
     return { [Symbol.dispose]: () => hub.disarm(waiter) };

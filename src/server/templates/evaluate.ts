@@ -1,6 +1,13 @@
 import { unreachable } from "../../lib/util/assert.ts";
 import { MAX_QUERY_FIELD_LENGTH } from "../limits.ts";
-import { type Expression, type Operator, TemplateEvaluationError, type TemplatePosition, type Term, type Value } from "./expression.ts";
+import {
+  type Expression,
+  type Operator,
+  TemplateEvaluationError,
+  type TemplatePosition,
+  type Term,
+  type Value,
+} from "./expression.ts";
 import { formatFloat, parseFloat64, parseInt64 } from "./go-numbers.ts";
 
 /** The variables and functions available to a template. */
@@ -19,9 +26,14 @@ export function evaluate(expression: Expression, scope: TemplateVariables): Valu
     case "joined":
       return joinParts(expression.parts.map((part) => formatTemplateValue(evaluate(part, scope))));
     case "call":
-      return scope.functions.get(expression.name)?.(toInt(evaluate(expression.argument, scope))) ?? "";
+      return (
+        scope.functions.get(expression.name)?.(toInt(evaluate(expression.argument, scope))) ?? ""
+      );
     case "sum":
-      return expression.rest.reduce((left, term) => applyOperator(left, term, { meaning: scope, at: expression.at }), evaluate(expression.first, scope));
+      return expression.rest.reduce(
+        (left, term) => applyOperator(left, term, { meaning: scope, at: expression.at }),
+        evaluate(expression.first, scope),
+      );
     default:
       return unreachable(expression);
   }
@@ -29,7 +41,10 @@ export function evaluate(expression: Expression, scope: TemplateVariables): Valu
 
 function joinParts(parts: readonly string[]): string {
   const length = parts.reduce((sum, part) => sum + part.length, 0);
-  if (length > MAX_QUERY_FIELD_LENGTH) throw new TemplateEvaluationError(`expansion exceeds the limit of ${MAX_QUERY_FIELD_LENGTH} characters`);
+  if (length > MAX_QUERY_FIELD_LENGTH)
+    throw new TemplateEvaluationError(
+      `expansion exceeds the limit of ${MAX_QUERY_FIELD_LENGTH} characters`,
+    );
   return parts.join("");
 }
 
@@ -48,8 +63,12 @@ function applyOperator(
 ): Value {
   const right = evaluate(operand, scope);
   const kind = [left, right].find((value) => typeof value !== "string") ?? 0n;
-  if (typeof kind === "bigint") return BigInt.asIntN(64, applyIntOperator(toInt(left), operator, toInt(right)));
-  if (operator === "%") throw new TemplateEvaluationError(`At column ${at.column}, line ${at.line}: modulo cannot be used with floats`);
+  if (typeof kind === "bigint")
+    return BigInt.asIntN(64, applyIntOperator(toInt(left), operator, toInt(right)));
+  if (operator === "%")
+    throw new TemplateEvaluationError(
+      `At column ${at.column}, line ${at.line}: modulo cannot be used with floats`,
+    );
   return applyFloatOperator(toFloat(left), operator, toFloat(right));
 }
 
@@ -57,7 +76,8 @@ function applyOperator(
  * Applies an integer operator. Division by zero throws, whereas Consul 1.8.7 drops the connection.
  */
 function applyIntOperator(left: bigint, operator: Operator, right: bigint): bigint {
-  if ((operator === "/" || operator === "%") && right === 0n) throw new TemplateEvaluationError("__builtin_IntMath: divide by zero");
+  if ((operator === "/" || operator === "%") && right === 0n)
+    throw new TemplateEvaluationError("__builtin_IntMath: divide by zero");
   switch (operator) {
     case "+":
       return left + right;
@@ -91,7 +111,8 @@ function applyFloatOperator(left: number, operator: Exclude<Operator, "%">, righ
 
 function toInt(value: Value): bigint {
   if (typeof value === "bigint") return value;
-  if (typeof value === "number") return Number.isFinite(value) ? BigInt.asIntN(64, BigInt(Math.trunc(value))) : 0n;
+  if (typeof value === "number")
+    return Number.isFinite(value) ? BigInt.asIntN(64, BigInt(Math.trunc(value))) : 0n;
   const { found, fault } = parseInt64(value);
   if (fault !== undefined) throw new TemplateEvaluationError(`__builtin_StringToInt: ${fault}`);
   return found;

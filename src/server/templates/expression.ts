@@ -19,7 +19,12 @@ export type Expression =
   /** A concatenation of literal text and interpolations. */
   | { readonly kind: "joined"; readonly parts: readonly Expression[] }
   /** Arithmetic, evaluated left to right without operator precedence. */
-  | { readonly kind: "sum"; readonly first: Expression; readonly rest: readonly Term[]; readonly at: TemplatePosition };
+  | {
+      readonly kind: "sum";
+      readonly first: Expression;
+      readonly rest: readonly Term[];
+      readonly at: TemplatePosition;
+    };
 
 export interface Term {
   readonly operator: Operator;

@@ -18,22 +18,28 @@ const MAX = 2n ** 63n - 1n;
  */
 export function parseInt64(text: string): Parsed<bigint> {
   const [, sign = "", digits = ""] = INTEGER.exec(text) ?? [];
-  if (digits === "") return { found: 0n, fault: `strconv.ParseInt: parsing ${goQuote(text)}: invalid syntax` };
+  if (digits === "")
+    return { found: 0n, fault: `strconv.ParseInt: parsing ${goQuote(text)}: invalid syntax` };
   const octal = /^0[0-7]+$/.test(digits);
   const plain = octal ? `0o${digits.slice(1)}` : digits.replaceAll("_", "");
   const size = /^\d+$/.test(plain) ? parseBoundedDigits(plain) : BigInt(plain);
   const found = sign === "-" ? -size : size;
-  return found < MIN || found > MAX ? { found: 0n, fault: `strconv.ParseInt: parsing ${goQuote(text)}: value out of range` } : { found, fault: undefined };
+  return found < MIN || found > MAX
+    ? { found: 0n, fault: `strconv.ParseInt: parsing ${goQuote(text)}: value out of range` }
+    : { found, fault: undefined };
 }
 
 /** Parses like Go's `strconv.ParseFloat`, but accepts only decimal numbers. */
 export function parseFloat64(text: string): Parsed<number> {
-  if (!FLOAT.test(text)) return { found: 0, fault: `strconv.ParseFloat: parsing ${goQuote(text)}: invalid syntax` };
+  if (!FLOAT.test(text))
+    return { found: 0, fault: `strconv.ParseFloat: parsing ${goQuote(text)}: invalid syntax` };
   const sign = text.startsWith("-") ? -1 : 1;
   if (/nan$/i.test(text)) return { found: Number.NaN, fault: undefined };
   if (/inf/i.test(text)) return { found: sign * Number.POSITIVE_INFINITY, fault: undefined };
   const found = Number(text);
-  return Number.isFinite(found) ? { found, fault: undefined } : { found: 0, fault: `strconv.ParseFloat: parsing ${goQuote(text)}: value out of range` };
+  return Number.isFinite(found)
+    ? { found, fault: undefined }
+    : { found: 0, fault: `strconv.ParseFloat: parsing ${goQuote(text)}: value out of range` };
 }
 
 /**

@@ -1,6 +1,13 @@
 import { parseBoundedDigits } from "../../lib/util/digits.ts";
 import { MAX_TEMPLATE_DEPTH } from "../limits.ts";
-import { type Expression, type Operator, TemplateEvaluationError, type TemplatePosition, TemplateSyntaxError, type Term } from "./expression.ts";
+import {
+  type Expression,
+  type Operator,
+  TemplateEvaluationError,
+  type TemplatePosition,
+  TemplateSyntaxError,
+  type Term,
+} from "./expression.ts";
 
 /** Names that a template may use. */
 export interface TemplateNames {
@@ -69,7 +76,12 @@ class Parser {
       } else if (char === "$" && next === "$") {
         this.#at++;
         text += "$";
-      } else if (end !== undefined && char === "\\" && next !== undefined && ESCAPED[next] !== undefined) {
+      } else if (
+        end !== undefined &&
+        char === "\\" &&
+        next !== undefined &&
+        ESCAPED[next] !== undefined
+      ) {
         this.#at++;
         text += ESCAPED[next];
       } else {
@@ -85,7 +97,8 @@ class Parser {
     const at = this.#position();
     const first = this.#operand();
     const rest: Term[] = [];
-    for (let operator = this.#operator(); operator !== undefined; operator = this.#operator()) rest.push({ operator, operand: this.#operand() });
+    for (let operator = this.#operator(); operator !== undefined; operator = this.#operator())
+      rest.push({ operator, operand: this.#operand() });
     return rest.length === 0 ? first : { kind: "sum", first, rest, at };
   }
 
@@ -104,7 +117,12 @@ class Parser {
     if (char === "-") {
       this.#at++;
       const operand = this.#nested(() => this.#operand());
-      return { kind: "sum", first: { kind: "value", value: 0n }, rest: [{ operator: "-", operand }], at };
+      return {
+        kind: "sum",
+        first: { kind: "value", value: 0n },
+        rest: [{ operator: "-", operand }],
+        at,
+      };
     }
     if (NAME_START.test(char)) return this.#identifier(at);
     throw new TemplateSyntaxError("expected a value");
@@ -141,7 +159,8 @@ class Parser {
     this.#skipSpace();
     if (this.#chars[this.#at] === "(") return this.#call(name, at);
     if (this.#chars[this.#at] === "[") return this.#element(name, at);
-    if (!this.#names.variables.has(name)) this.#recordError(at, `unknown variable accessed: ${name}`);
+    if (!this.#names.variables.has(name))
+      this.#recordError(at, `unknown variable accessed: ${name}`);
     return { kind: "variable", name };
   }
 
@@ -157,7 +176,8 @@ class Parser {
     }
     const [argument, more] = args;
     if (!this.#names.functions.has(name)) this.#recordError(at, `unknown function called: ${name}`);
-    else if (argument === undefined || more !== undefined) this.#recordError(at, `${name}: expected 1 arguments, got ${args.length}`);
+    else if (argument === undefined || more !== undefined)
+      this.#recordError(at, `${name}: expected 1 arguments, got ${args.length}`);
     return { kind: "call", name, argument: argument ?? { kind: "value", value: "" } };
   }
 
@@ -166,7 +186,9 @@ class Parser {
     this.#at++;
     this.#nested(() => this.#expression());
     this.#expect("]");
-    const reason = this.#names.variables.has(name) ? "invalid index operation into non-indexable type: TypeString" : `unknown variable accessed: ${name}`;
+    const reason = this.#names.variables.has(name)
+      ? "invalid index operation into non-indexable type: TypeString"
+      : `unknown variable accessed: ${name}`;
     this.fault ??= `At column ${column}, line ${line}: ${reason}`;
     return { kind: "variable", name };
   }
@@ -174,7 +196,8 @@ class Parser {
   #operator(): Operator | undefined {
     this.#skipSpace();
     const char = this.#chars[this.#at];
-    if (char !== "+" && char !== "-" && char !== "*" && char !== "/" && char !== "%") return undefined;
+    if (char !== "+" && char !== "-" && char !== "*" && char !== "/" && char !== "%")
+      return undefined;
     this.#at++;
     return char;
   }
@@ -184,7 +207,8 @@ class Parser {
   }
 
   #nested<T>(read: () => T): T {
-    if (++this.#depth > MAX_TEMPLATE_DEPTH) throw new TemplateSyntaxError("expression is nested too deeply");
+    if (++this.#depth > MAX_TEMPLATE_DEPTH)
+      throw new TemplateSyntaxError("expression is nested too deeply");
     const found = read();
     this.#depth--;
     return found;

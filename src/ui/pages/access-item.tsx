@@ -1,21 +1,38 @@
 import { useState } from "preact/hooks";
 import { sendJson, setToken, useMutation } from "../api.ts";
-import { useLive } from "../live.ts";
 import { Breadcrumbs, ErrorMessage, Loaded, Title } from "../components.tsx";
-import { navigate, buildHref } from "../router.ts";
+import { useLive } from "../live.ts";
+import { buildHref, navigate } from "../router.ts";
 import { t } from "../text.ts";
-import { type AccessItem, type Area, getAccessItemId, type Link, getAccessItemTitle } from "./access.tsx";
+import {
+  type AccessItem,
+  type Area,
+  getAccessItemId,
+  getAccessItemTitle,
+  type Link,
+} from "./access.tsx";
 
 /** API path prefixes for single items, as in `acl/token/ID`. */
-const PATHS = { tokens: "v1/acl/token", policies: "v1/acl/policy", roles: "v1/acl/role" } as const satisfies Record<Area, string>;
+const PATHS = {
+  tokens: "v1/acl/token",
+  policies: "v1/acl/policy",
+  roles: "v1/acl/role",
+} as const satisfies Record<Area, string>;
 const EMPTY: AccessItem = { Description: "", Rules: "" };
 /** IDs of Consul's built-in policy and token, which cannot be deleted. */
-const BUILT_IN_IDS = ["00000000-0000-0000-0000-000000000001", "00000000-0000-0000-0000-000000000002"];
+const BUILT_IN_IDS = [
+  "00000000-0000-0000-0000-000000000001",
+  "00000000-0000-0000-0000-000000000002",
+];
 
 /** Page for editing or creating a token, policy or role. */
 export function AccessItemPage({ area, id }: { readonly area: Area; readonly id: string }) {
   const isNew = id === "create";
-  const paths = [isNew ? "v1/acl/policies" : `${PATHS[area]}/${id}`, "v1/acl/policies", "v1/acl/roles"];
+  const paths = [
+    isNew ? "v1/acl/policies" : `${PATHS[area]}/${id}`,
+    "v1/acl/policies",
+    "v1/acl/roles",
+  ];
   const live = useLive(paths, ([item, policies, roles]) => ({
     item: isNew ? EMPTY : (item as AccessItem),
     policies: (policies as readonly Link[] | undefined) ?? [],
@@ -24,8 +41,16 @@ export function AccessItemPage({ area, id }: { readonly area: Area; readonly id:
   return (
     <>
       <Breadcrumbs of={[[t(area), buildHref("acls", area)]]} />
-      <Title>{isNew ? t("createNew") : live.value === undefined ? id : getAccessItemTitle(live.value.item)}</Title>
-      <Loaded live={live}>{(found) => <Form key={id} area={area} isNew={isNew} {...found} />}</Loaded>
+      <Title>
+        {isNew
+          ? t("createNew")
+          : live.value === undefined
+            ? id
+            : getAccessItemTitle(live.value.item)}
+      </Title>
+      <Loaded live={live}>
+        {(found) => <Form key={id} area={area} isNew={isNew} {...found} />}
+      </Loaded>
     </>
   );
 }
@@ -44,9 +69,11 @@ function Form({ area, isNew, item, policies, roles }: FormProps) {
   const path = isNew ? PATHS[area] : `${PATHS[area]}/${getAccessItemId(item)}`;
   const save = (form: FormData): void =>
     run(async () => {
-      const links = (name: string): readonly Pick<Link, "ID">[] => form.getAll(name).map((ID) => ({ ID: String(ID) }));
+      const links = (name: string): readonly Pick<Link, "ID">[] =>
+        form.getAll(name).map((ID) => ({ ID: String(ID) }));
       const named = area === "tokens" ? {} : { Name: String(form.get("name")) };
-      const granted = area === "policies" ? { Rules: String(form.get("rules")) } : { Policies: links("policy") };
+      const granted =
+        area === "policies" ? { Rules: String(form.get("rules")) } : { Policies: links("policy") };
       const saved = await sendJson<AccessItem>("PUT", path, {
         ...(isNew ? {} : item),
         ...named,
@@ -90,14 +117,18 @@ function Form({ area, isNew, item, policies, roles }: FormProps) {
             name="rules"
             rows={12}
             spellcheck={false}
-            placeholder={'key_prefix "config/" { policy = "read" }\noperator = "write"\nhost = "deny"'}
+            placeholder={
+              'key_prefix "config/" { policy = "read" }\noperator = "write"\nhost = "deny"'
+            }
             defaultValue={item.Rules ?? ""}
           />
         </label>
       ) : (
         <Choice name="policy" title={t("policies")} of={policies} chosen={item.Policies ?? []} />
       )}
-      {area === "tokens" ? <Choice name="role" title={t("roles")} of={roles} chosen={item.Roles ?? []} /> : null}
+      {area === "tokens" ? (
+        <Choice name="role" title={t("roles")} of={roles} chosen={item.Roles ?? []} />
+      ) : null}
       <ErrorMessage text={error} />
       <p class="line">
         <button type="submit" class="main">
@@ -130,7 +161,13 @@ function Choice({
       {of.length === 0 ? t("noneYet") : null}
       {of.map(({ ID, Name }) => (
         <label key={ID}>
-          <input type="checkbox" name={name} value={ID} defaultChecked={chosen.some((link) => link.ID === ID)} /> {Name}
+          <input
+            type="checkbox"
+            name={name}
+            value={ID}
+            defaultChecked={chosen.some((link) => link.ID === ID)}
+          />{" "}
+          {Name}
         </label>
       ))}
     </fieldset>

@@ -1,5 +1,5 @@
-import { useLive } from "../live.ts";
 import { Filter, Loaded, Tabs, Title } from "../components.tsx";
+import { useLive } from "../live.ts";
 import { buildHref, useQuery } from "../router.ts";
 import { matchesFilter } from "../rules.ts";
 import { t } from "../text.ts";
@@ -31,7 +31,11 @@ export function AccessTabs({ at }: { readonly at: Area }) {
 /** Lists tokens, policies or roles, at the same URLs as Consul's UI. */
 export function AccessList({ area }: { readonly area: Area }) {
   const [filter] = useQuery("filter");
-  const live = useLive([`v1/acl/${area}`], ([items]) => (items as readonly AccessItem[]).toSorted((a, b) => getAccessItemTitle(a).localeCompare(getAccessItemTitle(b))));
+  const live = useLive([`v1/acl/${area}`], ([items]) =>
+    (items as readonly AccessItem[]).toSorted((a, b) =>
+      getAccessItemTitle(a).localeCompare(getAccessItemTitle(b)),
+    ),
+  );
   if (live.fault.includes("ACL support disabled"))
     return (
       <>
@@ -56,12 +60,22 @@ export function AccessList({ area }: { readonly area: Area }) {
         {(items) => (
           <ul class="rows" aria-label={t(area)}>
             {items
-              .filter((item) => matchesFilter(filter, [getAccessItemTitle(item), item.Description, ...getLinkedNames(item)]))
+              .filter((item) =>
+                matchesFilter(filter, [
+                  getAccessItemTitle(item),
+                  item.Description,
+                  ...getLinkedNames(item),
+                ]),
+              )
               .map((item) => (
                 <li key={getAccessItemId(item)}>
                   <a class="row" href={buildHref("acls", area, getAccessItemId(item))}>
                     <b>{getAccessItemTitle(item)}</b>
-                    <span class="more">{[item.Name === undefined ? "" : item.Description, ...getLinkedNames(item)].filter(Boolean).join(" · ")}</span>
+                    <span class="more">
+                      {[item.Name === undefined ? "" : item.Description, ...getLinkedNames(item)]
+                        .filter(Boolean)
+                        .join(" · ")}
+                    </span>
                     <span class="count">{getAccessItemId(item).slice(0, 8)}</span>
                   </a>
                 </li>

@@ -1,5 +1,5 @@
 import { State } from "../components.tsx";
-import { type Check, sortUnhealthyFirst, getWorstStatus } from "../rules.ts";
+import { type Check, getWorstStatus, sortUnhealthyFirst } from "../rules.ts";
 import { t } from "../text.ts";
 
 /**
@@ -29,7 +29,9 @@ export function Checks({ checks }: { readonly checks: readonly Check[] }) {
           {check.Output.trim() === "" ? null : <pre>{check.Output}</pre>}
         </article>
       ))}
-      {checks.length > MAX_SHOWN ? <p class="empty">{t("moreNotShown", { n: checks.length - MAX_SHOWN })}</p> : null}
+      {checks.length > MAX_SHOWN ? (
+        <p class="empty">{t("moreNotShown", { n: checks.length - MAX_SHOWN })}</p>
+      ) : null}
       {checks.length === 0 ? <p class="empty">{t("noChecks")}</p> : null}
     </section>
   );

@@ -1,8 +1,8 @@
 import { sendJson, useMutation } from "../api.ts";
+import { ErrorMessage, Loaded, PropertyList, State, Table, Title } from "../components.tsx";
 import { useLive } from "../live.ts";
-import { PropertyList, ErrorMessage, Loaded, State, Table, Title } from "../components.tsx";
 import { buildHref } from "../router.ts";
-import { formatElapsed, formatBytes, formatNumber, type TextName, t } from "../text.ts";
+import { formatBytes, formatElapsed, formatNumber, type TextName, t } from "../text.ts";
 
 interface Server {
   readonly ID: string;
@@ -60,7 +60,13 @@ const TRACE = "v1/operator/kvorum/trace?wait=700ms";
  */
 export function Cluster() {
   const live = useLive(
-    ["v1/operator/kvorum/raft", "v1/operator/autopilot/health", "v1/agent/members", "v1/agent/suspicions", TRACE],
+    [
+      "v1/operator/kvorum/raft",
+      "v1/operator/autopilot/health",
+      "v1/agent/members",
+      "v1/agent/suspicions",
+      TRACE,
+    ],
     ([servers, health, members, suspicions, trace]): ClusterData => ({
       servers: servers as readonly Server[],
       health: health as Health | undefined,
@@ -78,7 +84,14 @@ export function Cluster() {
             {health === undefined ? null : (
               <PropertyList
                 of={[
-                  [t("state"), <State key="state" status={health.Healthy ? "passing" : "critical"} word={t(health.Healthy ? "healthy" : "notHealthy")} />],
+                  [
+                    t("state"),
+                    <State
+                      key="state"
+                      status={health.Healthy ? "passing" : "critical"}
+                      word={t(health.Healthy ? "healthy" : "notHealthy")}
+                    />,
+                  ],
                   [t("ifOneMoreFails"), t(health.FailureTolerance > 0 ? "goesOn" : "stopsWriting")],
                 ]}
               />
@@ -94,21 +107,39 @@ export function Cluster() {
   );
 }
 
-const ROLES = { leader: "leader", follower: "follower", candidate: "candidate", "pre-candidate": "candidate" } as const satisfies Record<string, TextName>;
+const ROLES = {
+  leader: "leader",
+  follower: "follower",
+  candidate: "candidate",
+  "pre-candidate": "candidate",
+} as const satisfies Record<string, TextName>;
 
 function Servers({ servers }: { readonly servers: readonly Server[] }) {
   const [run, error] = useMutation();
   const newest = Math.max(1, ...servers.map(({ LastIndex = 0 }) => LastIndex));
   const transferLeadership = (server: Server): void =>
     run(async () => {
-      if (confirm(t("handOverReally", { name: server.Node }))) await sendJson("PUT", `v1/operator/kvorum/transfer-leader?id=${server.ID}`);
+      if (confirm(t("handOverReally", { name: server.Node })))
+        await sendJson("PUT", `v1/operator/kvorum/transfer-leader?id=${server.ID}`);
       return undefined;
     });
   return (
     <>
-      <Table label={t("raftLog")} heads={[t("server"), t("role"), t("term"), t("committed"), t("applied"), t("behind"), ""]}>
+      <Table
+        label={t("raftLog")}
+        heads={[t("server"), t("role"), t("term"), t("committed"), t("applied"), t("behind"), ""]}
+      >
         {servers.map((server) => {
-          const { ID, Node, Role, Term = 0, LastIndex = 0, CommitIndex = 0, AppliedIndex = 0, Voter } = server;
+          const {
+            ID,
+            Node,
+            Role,
+            Term = 0,
+            LastIndex = 0,
+            CommitIndex = 0,
+            AppliedIndex = 0,
+            Voter,
+          } = server;
           if (Role === undefined)
             return (
               <tr key={ID}>
@@ -121,7 +152,9 @@ function Servers({ servers }: { readonly servers: readonly Server[] }) {
           return (
             <tr key={ID}>
               <th scope="row">{Node}</th>
-              <td>{Role === "leader" ? <b>{t("leader")}</b> : t(Voter ? ROLES[Role] : "learner")}</td>
+              <td>
+                {Role === "leader" ? <b>{t("leader")}</b> : t(Voter ? ROLES[Role] : "learner")}
+              </td>
               <td>{Term}</td>
               <td>{formatNumber(CommitIndex)}</td>
               <td>{formatNumber(AppliedIndex)}</td>
@@ -148,14 +181,24 @@ let lastTrace: Trace | undefined;
  * Shows the timeline of the last traced entry: when each server stored it, and when it was
  * committed and applied.
  */
-function WriteTrace({ trace, servers }: { readonly trace: Trace | undefined; readonly servers: readonly Server[] }) {
+function WriteTrace({
+  trace,
+  servers,
+}: {
+  readonly trace: Trace | undefined;
+  readonly servers: readonly Server[];
+}) {
   lastTrace = trace ?? lastTrace;
   if (lastTrace === undefined) return <p class="empty">{t("waitsForWrite")}</p>;
   const { Index, Bytes, Batch, SyncedMs, Followers, CommittedMs, AppliedMs, Leader } = lastTrace;
   const getServerName = (id: string): string => servers.find(({ ID }) => ID === id)?.Node ?? id;
   const steps: readonly (readonly [name: string, ms: number, isEnd: boolean])[] = [
-    ...(SyncedMs === undefined ? [] : [[t("onDiskOf", { name: Leader }), SyncedMs, false] as const]),
-    ...Followers.map(({ ID, Ms }) => [t("onDiskOf", { name: getServerName(ID) }), Ms, false] as const),
+    ...(SyncedMs === undefined
+      ? []
+      : [[t("onDiskOf", { name: Leader }), SyncedMs, false] as const]),
+    ...Followers.map(
+      ({ ID, Ms }) => [t("onDiskOf", { name: getServerName(ID) }), Ms, false] as const,
+    ),
     [t("committed"), CommittedMs, true] as const,
     [t("applied"), AppliedMs, true] as const,
   ].toSorted(([, a], [, b]) => a - b);
@@ -163,13 +206,20 @@ function WriteTrace({ trace, servers }: { readonly trace: Trace | undefined; rea
   return (
     <section class="card">
       <h3>{t("wayOfEntry", { index: String(Index) })}</h3>
-      <p>{[formatBytes(Bytes), Batch > 1 ? t("withOthers", { n: Batch - 1 }) : ""].filter(Boolean).join(", ")}</p>
+      <p>
+        {[formatBytes(Bytes), Batch > 1 ? t("withOthers", { n: Batch - 1 }) : ""]
+          .filter(Boolean)
+          .join(", ")}
+      </p>
       <ol class="way">
         {steps.map(([name, ms, isEnd]) => (
           <li key={name}>
             <span>{name}</span>
             <span class="track" aria-hidden="true">
-              <span class={isEnd ? "end" : ""} style={{ width: `${Math.max(1, (ms / longest) * 100)}%` }} />
+              <span
+                class={isEnd ? "end" : ""}
+                style={{ width: `${Math.max(1, (ms / longest) * 100)}%` }}
+              />
             </span>
             <span class="ms">{ms.toFixed(2)} ms</span>
           </li>
@@ -185,10 +235,13 @@ function Gossip({ members, suspicions }: Pick<ClusterData, "members" | "suspicio
   const [run, error] = useMutation();
   const forceLeave = (name: string): void =>
     run(async () => {
-      if (confirm(t("forgetReally", { name }))) await sendJson("PUT", `v1/agent/force-leave/${encodeURIComponent(name)}`);
+      if (confirm(t("forgetReally", { name })))
+        await sendJson("PUT", `v1/agent/force-leave/${encodeURIComponent(name)}`);
       return undefined;
     });
-  const sorted = members.toSorted((a, b) => b.Status - a.Status || a.Name.localeCompare(b.Name)).slice(0, 200);
+  const sorted = members
+    .toSorted((a, b) => b.Status - a.Status || a.Name.localeCompare(b.Name))
+    .slice(0, 200);
   return (
     <section>
       <h2>{t("members")}</h2>
@@ -207,7 +260,10 @@ function Gossip({ members, suspicions }: Pick<ClusterData, "members" | "suspicio
                 <a href={buildHref("nodes", Name, "health-checks")}>{Name}</a>
               </th>
               <td>
-                <State status={word === "failed" ? "critical" : word === "alive" ? "passing" : "none"} word={word === "" ? "–" : t(word)} />
+                <State
+                  status={word === "failed" ? "critical" : word === "alive" ? "passing" : "none"}
+                  word={word === "" ? "–" : t(word)}
+                />
               </td>
               <td>{Addr}</td>
               <td>{t(Tags["role"] === "consul" ? "server" : "client")}</td>
@@ -222,7 +278,9 @@ function Gossip({ members, suspicions }: Pick<ClusterData, "members" | "suspicio
           );
         })}
       </Table>
-      {members.length > sorted.length ? <p class="empty">{t("moreNotShown", { n: members.length - sorted.length })}</p> : null}
+      {members.length > sorted.length ? (
+        <p class="empty">{t("moreNotShown", { n: members.length - sorted.length })}</p>
+      ) : null}
     </section>
   );
 }

@@ -1,6 +1,6 @@
 import { sendJson, useMutation } from "../api.ts";
-import { useLive } from "../live.ts";
 import { Breadcrumbs, ErrorMessage, Loaded, State, Title } from "../components.tsx";
+import { useLive } from "../live.ts";
 import { buildHref } from "../router.ts";
 import type { Status } from "../rules.ts";
 import { type TextName, t } from "../text.ts";
@@ -9,7 +9,9 @@ import { Logs } from "./logs.tsx";
 interface Spec {
   readonly Name: string;
   readonly Mode: { readonly Replicated?: { readonly Replicas?: number } };
-  readonly TaskTemplate: { readonly ContainerSpec?: { readonly Image?: string; readonly Args?: readonly string[] } };
+  readonly TaskTemplate: {
+    readonly ContainerSpec?: { readonly Image?: string; readonly Args?: readonly string[] };
+  };
 }
 interface EngineService {
   readonly ID: string;
@@ -37,17 +39,21 @@ interface ServiceExplanation {
 /** Maximum number of tasks shown. The rest can be found on the page that lists all tasks. */
 const MAX_SHOWN = 40;
 const ENDED = new Set(["complete", "failed", "rejected", "orphaned", "shutdown", "remove"]);
-const isWanted = ({ state, desiredState }: ExplainedTask): boolean => !ENDED.has(state) && desiredState !== "shutdown" && desiredState !== "remove";
+const isWanted = ({ state, desiredState }: ExplainedTask): boolean =>
+  !ENDED.has(state) && desiredState !== "shutdown" && desiredState !== "remove";
 
 /**
  * Page for an orchestrated service: its tasks, their placement reasons, and the available actions.
  */
 export function Deployment({ name }: { readonly name: string }) {
   const path = encodeURIComponent(name);
-  const live = useLive([`v1/engine/swarm/why?name=${path}`, `v1/engine/services/${path}`], ([why, service]) => ({
-    why: why as ServiceExplanation,
-    service: service as EngineService | undefined,
-  }));
+  const live = useLive(
+    [`v1/engine/swarm/why?name=${path}`, `v1/engine/services/${path}`],
+    ([why, service]) => ({
+      why: why as ServiceExplanation,
+      service: service as EngineService | undefined,
+    }),
+  );
   return (
     <>
       <Breadcrumbs of={[[t("deployments"), buildHref("tasks")]]} />
@@ -56,7 +62,8 @@ export function Deployment({ name }: { readonly name: string }) {
         {({ why, service }) => (
           <>
             <p>
-              {why.summary}. <a href={buildHref("services", name, "instances")}>{t("healthOfInstances")}</a>
+              {why.summary}.{" "}
+              <a href={buildHref("services", name, "instances")}>{t("healthOfInstances")}</a>
             </p>
             {service === undefined ? null : <Progress status={service.UpdateStatus} />}
             {service === undefined ? null : <Actions key={service.ID} service={service} />}
@@ -69,7 +76,13 @@ export function Deployment({ name }: { readonly name: string }) {
   );
 }
 
-function Tasks({ name, why: { tasks, omitted = 0 } }: { readonly name: string; readonly why: ServiceExplanation }) {
+function Tasks({
+  name,
+  why: { tasks, omitted = 0 },
+}: {
+  readonly name: string;
+  readonly why: ServiceExplanation;
+}) {
   const [wanted, ended] = [tasks.filter(isWanted), tasks.filter((task) => !isWanted(task))];
   const more = omitted + Math.max(0, wanted.length - MAX_SHOWN);
   return (
@@ -80,7 +93,9 @@ function Tasks({ name, why: { tasks, omitted = 0 } }: { readonly name: string; r
       ))}
       {more === 0 ? null : (
         <p>
-          <a href={`${buildHref("all-tasks")}?filter=${encodeURIComponent(name)}`}>{t("moreTasks", { n: more })}</a>
+          <a href={`${buildHref("all-tasks")}?filter=${encodeURIComponent(name)}`}>
+            {t("moreTasks", { n: more })}
+          </a>
         </p>
       )}
       {ended.length === 0 ? null : (
@@ -117,11 +132,16 @@ function Progress({ status }: { readonly status: EngineService["UpdateStatus"] }
 /**
  * Shows a task's node and explanation, and its error unless the explanation already includes it.
  */
-function Task({ task: { name, node, state, text, error, remedies = [] } }: { readonly task: ExplainedTask }) {
+function Task({
+  task: { name, node, state, text, error, remedies = [] },
+}: {
+  readonly task: ExplainedTask;
+}) {
   return (
     <article class="card">
       <h3>
-        <State status={getTaskStatus(state)} word={state} /> {name} <small>{node === "" ? "" : t("onNode", { node })}</small>
+        <State status={getTaskStatus(state)} word={state} /> {name}{" "}
+        <small>{node === "" ? "" : t("onNode", { node })}</small>
       </h3>
       <p>{text}</p>
       {remedies.map((remedy) => (
@@ -134,27 +154,43 @@ function Task({ task: { name, node, state, text, error, remedies = [] } }: { rea
 
 function getTaskStatus(state: string): Status {
   if (state === "running" || state === "complete") return "passing";
-  return state === "failed" || state === "rejected" || state === "orphaned" ? "critical" : state === "shutdown" ? "none" : "warning";
+  return state === "failed" || state === "rejected" || state === "orphaned"
+    ? "critical"
+    : state === "shutdown"
+      ? "none"
+      : "warning";
 }
 
 /** Controls to scale the service, change its image, roll it back or remove it. */
-function Actions({ service: { ID, Version, Spec, PreviousSpec } }: { readonly service: EngineService }) {
+function Actions({
+  service: { ID, Version, Spec, PreviousSpec },
+}: {
+  readonly service: EngineService;
+}) {
   const [run, error] = useMutation();
   const { Replicated } = Spec.Mode;
   const container = Spec.TaskTemplate.ContainerSpec;
   const update = (spec: Spec, how = ""): void =>
     run(async () => {
-      await sendJson("POST", `v1/engine/services/${ID}/update?version=${Version.Index}${how}`, spec);
+      await sendJson(
+        "POST",
+        `v1/engine/services/${ID}/update?version=${Version.Index}${how}`,
+        spec,
+      );
       return undefined;
     });
   const submit = (form: FormData): void => {
-    const Mode = Replicated === undefined ? Spec.Mode : { Replicated: { ...Replicated, Replicas: Number(form.get("replicas")) } };
+    const Mode =
+      Replicated === undefined
+        ? Spec.Mode
+        : { Replicated: { ...Replicated, Replicas: Number(form.get("replicas")) } };
     const image = { ...container, Image: String(form.get("image")) };
     update({ ...Spec, Mode, TaskTemplate: { ...Spec.TaskTemplate, ContainerSpec: image } });
   };
   const remove = (): void =>
     run(async () => {
-      if (confirm(t("removeReally", { name: Spec.Name }))) await sendJson("DELETE", `v1/engine/services/${ID}`);
+      if (confirm(t("removeReally", { name: Spec.Name })))
+        await sendJson("DELETE", `v1/engine/services/${ID}`);
       return undefined;
     });
   return (
@@ -168,12 +204,22 @@ function Actions({ service: { ID, Version, Spec, PreviousSpec } }: { readonly se
       {Replicated === undefined ? null : (
         <label>
           {t("replicas")}
-          <input name="replicas" type="number" min="0" required defaultValue={String(Replicated.Replicas ?? 1)} />
+          <input
+            name="replicas"
+            type="number"
+            min="0"
+            required
+            defaultValue={String(Replicated.Replicas ?? 1)}
+          />
         </label>
       )}
       <label class="wider">
         {t("image")}
-        <input name="image" required defaultValue={container?.Image?.replace(/@sha256:\w+$/, "") ?? ""} />
+        <input
+          name="image"
+          required
+          defaultValue={container?.Image?.replace(/@sha256:\w+$/, "") ?? ""}
+        />
       </label>
       <button type="submit" class="main">
         {t("apply")}

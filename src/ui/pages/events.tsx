@@ -1,5 +1,5 @@
-import { type Journal, type JournalEvent, useJournal, useJournalHistory } from "../journal.ts";
 import { Title } from "../components.tsx";
+import { type Journal, type JournalEvent, useJournal, useJournalHistory } from "../journal.ts";
 import { buildHref, useQuery } from "../router.ts";
 import type { Status } from "../rules.ts";
 import { formatElapsed, formatTime, type TextName, t } from "../text.ts";
@@ -26,7 +26,12 @@ export function Events() {
       <fieldset class="states">
         <legend class="unseen">{t("onlyOfKind")}</legend>
         {(Object.keys(LANES) as Lane[]).map((each) => (
-          <button key={each} type="button" aria-pressed={each === lane} onClick={() => choose(each === lane ? "" : each)}>
+          <button
+            key={each}
+            type="button"
+            aria-pressed={each === lane}
+            onClick={() => choose(each === lane ? "" : each)}
+          >
             {t(LANES[each][0])}
           </button>
         ))}
@@ -48,7 +53,9 @@ interface HistoryProps {
 
 /** The timeline of events for one object. */
 export function History({ kind, isWanted, version }: HistoryProps) {
-  const events = useJournalHistory(`kind=${kind}&limit=1000`, version).filter(isWanted).slice(0, 50);
+  const events = useJournalHistory(`kind=${kind}&limit=1000`, version)
+    .filter(isWanted)
+    .slice(0, 50);
   return (
     <section>
       <h2>{t("history")}</h2>
@@ -62,7 +69,9 @@ function TimeLine({ journal: { events, state } }: { readonly journal: Journal })
   return (
     <>
       {state === "lost" ? <p class="notice">{t("notUpToDate")}</p> : null}
-      {events.length === 0 && state !== "lost" ? <p class="empty">{t(state === "loading" ? "loading" : "nothingHappened")}</p> : null}
+      {events.length === 0 && state !== "lost" ? (
+        <p class="empty">{t(state === "loading" ? "loading" : "nothingHappened")}</p>
+      ) : null}
       <ol class="timeline">
         {collapseRepeats(events).map(({ event, times }) => (
           <li key={event.ID} class={getEventStatus(event)}>
@@ -78,10 +87,21 @@ function TimeLine({ journal: { events, state } }: { readonly journal: Journal })
 }
 
 /** Collapses consecutive repeats of an event into one line with a count. */
-export function collapseRepeats(events: readonly JournalEvent[]): readonly { readonly event: JournalEvent; readonly times: number }[] {
+export function collapseRepeats(
+  events: readonly JournalEvent[],
+): readonly { readonly event: JournalEvent; readonly times: number }[] {
   const lines: { event: JournalEvent; times: number; of: string }[] = [];
   for (const event of events) {
-    const of = [event.Kind, event.Change, event.Key, event.Service, event.Node, event.Name, event.Status, event.Term].join("\n");
+    const of = [
+      event.Kind,
+      event.Change,
+      event.Key,
+      event.Service,
+      event.Node,
+      event.Name,
+      event.Status,
+      event.Term,
+    ].join("\n");
     const last = lines.at(-1);
     if (last?.of === of) last.times += 1;
     else lines.push({ event, times: 1, of });
@@ -90,18 +110,32 @@ export function collapseRepeats(events: readonly JournalEvent[]): readonly { rea
 }
 
 function getEventStatus({ Kind, Change, Status }: JournalEvent): Status {
-  if (Kind === "check") return Status === "passing" ? "passing" : Status === "warning" ? "warning" : "critical";
+  if (Kind === "check")
+    return Status === "passing" ? "passing" : Status === "warning" ? "warning" : "critical";
   if (Kind === "member") return Change === "failed" ? "critical" : "none";
   if (Kind === "suspicion" || Kind === "election" || Kind === "restore") return "warning";
-  if (Kind === "deployment") return Change === "completed" ? "passing" : Change === "paused" || Change?.startsWith("rollback") ? "warning" : "none";
+  if (Kind === "deployment")
+    return Change === "completed"
+      ? "passing"
+      : Change === "paused" || Change?.startsWith("rollback")
+        ? "warning"
+        : "none";
   return "none";
 }
 
-const MEMBER = { join: "memberJoined", leave: "memberLeft", failed: "memberFailed", forgotten: "memberForgotten" } as const satisfies Record<string, TextName>;
-const KEY = { set: "keySet", lock: "keyLocked", unlock: "keyUnlocked", delete: "keyDeleted", "delete-tree": "keysDeleted" } as const satisfies Record<
-  string,
-  TextName
->;
+const MEMBER = {
+  join: "memberJoined",
+  leave: "memberLeft",
+  failed: "memberFailed",
+  forgotten: "memberForgotten",
+} as const satisfies Record<string, TextName>;
+const KEY = {
+  set: "keySet",
+  lock: "keyLocked",
+  unlock: "keyUnlocked",
+  delete: "keyDeleted",
+  "delete-tree": "keysDeleted",
+} as const satisfies Record<string, TextName>;
 const DEPLOYMENT = {
   created: "deployCreated",
   changed: "deployChanged",
@@ -113,9 +147,16 @@ const DEPLOYMENT = {
   rollback_paused: "deployRollbackPaused",
   rollback_completed: "deployRolledBack",
 } as const satisfies Record<string, TextName>;
-const CHECK = { critical: "checkCritical", warning: "checkWarning", passing: "checkPassing" } as const satisfies Record<string, TextName>;
+const CHECK = {
+  critical: "checkCritical",
+  warning: "checkWarning",
+  passing: "checkPassing",
+} as const satisfies Record<string, TextName>;
 
-function lookUpTextName<N extends TextName>(table: Readonly<Record<string, N>>, name = ""): N | undefined {
+function lookUpTextName<N extends TextName>(
+  table: Readonly<Record<string, N>>,
+  name = "",
+): N | undefined {
   return Object.hasOwn(table, name) ? table[name] : undefined;
 }
 
@@ -131,10 +172,17 @@ function EventLine({ event, times }: { readonly event: JournalEvent; readonly ti
 
 function EventText({ event }: { readonly event: JournalEvent }) {
   const { Kind, Node = "", Service = "", Key = "", Name = "", Term = 0, Change = "" } = event;
-  const translate = (name: TextName | undefined, values = {}): string => (name === undefined ? Change : t(name, values));
+  const translate = (name: TextName | undefined, values = {}): string =>
+    name === undefined ? Change : t(name, values);
   switch (Kind) {
     case "leader":
-      return <>{event.Leader === "" ? t("leaderLost") : t("leaderIs", { name: event.Leader ?? "", term: Term })}</>;
+      return (
+        <>
+          {event.Leader === ""
+            ? t("leaderLost")
+            : t("leaderIs", { name: event.Leader ?? "", term: Term })}
+        </>
+      );
     case "election":
       return <>{t("electionBy", { name: event.Candidate ?? "", term: Term })}</>;
     case "restore":
@@ -142,32 +190,44 @@ function EventText({ event }: { readonly event: JournalEvent }) {
     case "member":
       return (
         <>
-          <a href={buildHref("nodes", Node, "health-checks")}>{Node}</a> {translate(lookUpTextName(MEMBER, Change))}
+          <a href={buildHref("nodes", Node, "health-checks")}>{Node}</a>{" "}
+          {translate(lookUpTextName(MEMBER, Change))}
         </>
       );
     case "suspicion":
       return (
         <>
-          <a href={buildHref("nodes", Node, "health-checks")}>{Node}</a> {t("isSuspectedBy", { by: (event.Accusers ?? []).join(", ") })}
+          <a href={buildHref("nodes", Node, "health-checks")}>{Node}</a>{" "}
+          {t("isSuspectedBy", { by: (event.Accusers ?? []).join(", ") })}
         </>
       );
     case "check":
       return (
         <>
-          <a href={Service === "" ? buildHref("nodes", Node, "health-checks") : buildHref("services", Service, "instances")}>{Service || Node}</a>{" "}
+          <a
+            href={
+              Service === ""
+                ? buildHref("nodes", Node, "health-checks")
+                : buildHref("services", Service, "instances")
+            }
+          >
+            {Service || Node}
+          </a>{" "}
           {translate(lookUpTextName(CHECK, event.Status) ?? "checkCritical", { name: Name })}
         </>
       );
     case "deployment":
       return (
         <>
-          <a href={buildHref("tasks", Service)}>{Service}</a> {translate(lookUpTextName(DEPLOYMENT, Change))}
+          <a href={buildHref("tasks", Service)}>{Service}</a>{" "}
+          {translate(lookUpTextName(DEPLOYMENT, Change))}
         </>
       );
     case "key":
       return (
         <>
-          {Change === "delete-tree" ? <b>{Key}</b> : <a href={keyHref(Key, "edit")}>{Key}</a>} {translate(lookUpTextName(KEY, Change))}
+          {Change === "delete-tree" ? <b>{Key}</b> : <a href={keyHref(Key, "edit")}>{Key}</a>}{" "}
+          {translate(lookUpTextName(KEY, Change))}
         </>
       );
   }

@@ -1,10 +1,10 @@
 import { useState } from "preact/hooks";
 import { fetchJson, sendJson, useMutation } from "../api.ts";
+import { ErrorMessage, Loaded, PropertyList, Title } from "../components.tsx";
 import { diffLines } from "../diff.ts";
 import { type JournalEvent, useJournalHistory } from "../journal.ts";
 import { useLive } from "../live.ts";
-import { PropertyList, ErrorMessage, Loaded, Title } from "../components.tsx";
-import { navigate, buildHref } from "../router.ts";
+import { buildHref, navigate } from "../router.ts";
 import { decodeBase64, decodeTextValue } from "../rules.ts";
 import { formatBytes, formatTime, t } from "../text.ts";
 import { KeyCrumbs, keyHref, keyPath } from "./keys.tsx";
@@ -42,8 +42,14 @@ export function KeyPage({ name }: { readonly name: string }) {
   );
 }
 
-async function write({ Key, Flags }: Pick<Entry, "Key" | "Flags">, body: string | Uint8Array<ArrayBuffer>, index: number): Promise<boolean> {
-  return (await fetchJson<boolean>(keyPath(Key, `cas=${index}&flags=${Flags}`), { method: "PUT", body })).value;
+async function write(
+  { Key, Flags }: Pick<Entry, "Key" | "Flags">,
+  body: string | Uint8Array<ArrayBuffer>,
+  index: number,
+): Promise<boolean> {
+  return (
+    await fetchJson<boolean>(keyPath(Key, `cas=${index}&flags=${Flags}`), { method: "PUT", body })
+  ).value;
 }
 
 function Value({ entry }: { readonly entry: Entry }) {
@@ -66,15 +72,32 @@ function Value({ entry }: { readonly entry: Entry }) {
   const undo = ({ text: old, written }: UndoState): void =>
     run(async () => {
       const now = (await fetchJson<readonly Entry[]>(keyPath(entry.Key))).value[0];
-      if (now === undefined || decodeTextValue(now.Value) !== written || !(await write(entry, old, now.ModifyIndex))) return t("notUndone");
+      if (
+        now === undefined ||
+        decodeTextValue(now.Value) !== written ||
+        !(await write(entry, old, now.ModifyIndex))
+      )
+        return t("notUndone");
       setBefore(undefined);
       return undefined;
     });
   return (
     <>
-      {text === undefined ? <p class="notice">{t("noText", { size: formatBytes(decodeBase64(entry.Value ?? "").length) })}</p> : null}
-      {text === undefined || draft !== undefined ? null : <pre class="value">{text === "" ? t("emptyValue") : text}</pre>}
-      {draft === undefined || text === undefined ? null : <Editor draft={draft.text} now={text} onText={(changed) => setDraft({ ...draft, text: changed })} />}
+      {text === undefined ? (
+        <p class="notice">
+          {t("noText", { size: formatBytes(decodeBase64(entry.Value ?? "").length) })}
+        </p>
+      ) : null}
+      {text === undefined || draft !== undefined ? null : (
+        <pre class="value">{text === "" ? t("emptyValue") : text}</pre>
+      )}
+      {draft === undefined || text === undefined ? null : (
+        <Editor
+          draft={draft.text}
+          now={text}
+          onText={(changed) => setDraft({ ...draft, text: changed })}
+        />
+      )}
       <ErrorMessage text={error} />
       <p class="line">
         {draft === undefined ? null : (
@@ -88,7 +111,11 @@ function Value({ entry }: { readonly entry: Entry }) {
           </button>
         )}
         {text === undefined || draft !== undefined ? null : (
-          <button type="button" class="main" onClick={() => setDraft({ text, index: entry.ModifyIndex })}>
+          <button
+            type="button"
+            class="main"
+            onClick={() => setDraft({ text, index: entry.ModifyIndex })}
+          >
             {t("edit")}
           </button>
         )}
@@ -116,11 +143,25 @@ function Value({ entry }: { readonly entry: Entry }) {
 }
 
 /** Editor for the new value, with a diff against the current one. */
-function Editor({ draft, now, onText }: { readonly draft: string; readonly now: string; readonly onText: (text: string) => void }) {
+function Editor({
+  draft,
+  now,
+  onText,
+}: {
+  readonly draft: string;
+  readonly now: string;
+  readonly onText: (text: string) => void;
+}) {
   const rows = Math.min(24, Math.max(6, draft.split("\n").length + 1));
   return (
     <>
-      <textarea aria-label={t("newValue")} rows={rows} spellcheck={false} value={draft} onInput={(event) => onText(event.currentTarget.value)} />
+      <textarea
+        aria-label={t("newValue")}
+        rows={rows}
+        spellcheck={false}
+        value={draft}
+        onInput={(event) => onText(event.currentTarget.value)}
+      />
       {draft === now ? null : (
         <>
           <h2>{t("whatChanges")}</h2>
@@ -147,11 +188,26 @@ function Diff({ before, after }: { readonly before: string; readonly after: stri
 }
 
 /** Lists the key's recent writes from the journal. Each earlier value can be restored. */
-function Versions({ name, index, flags }: { readonly name: string; readonly index: number; readonly flags: number }) {
-  const events = useJournalHistory(`key=${encodeURIComponent(name)}&values&limit=30`, String(index));
+function Versions({
+  name,
+  index,
+  flags,
+}: {
+  readonly name: string;
+  readonly index: number;
+  readonly flags: number;
+}) {
+  const events = useJournalHistory(
+    `key=${encodeURIComponent(name)}&values&limit=30`,
+    String(index),
+  );
   const [run, error] = useMutation();
   const restore = (value: string): void =>
-    run(async () => ((await write({ Key: name, Flags: flags }, decodeBase64(value), index)) ? undefined : t("changedMeanwhile")));
+    run(async () =>
+      (await write({ Key: name, Flags: flags }, decodeBase64(value), index))
+        ? undefined
+        : t("changedMeanwhile"),
+    );
   if (events.length === 0) return null;
   return (
     <section>
@@ -160,7 +216,8 @@ function Versions({ name, index, flags }: { readonly name: string; readonly inde
       {events.map((event) => (
         <details key={event.ID} class="version">
           <summary>
-            {formatTime(Date.parse(event.Time))} · {t("atIndex", { index: String(event.Index ?? 0) })} · {t(getChangeTextName(event))}
+            {formatTime(Date.parse(event.Time))} ·{" "}
+            {t("atIndex", { index: String(event.Index ?? 0) })} · {t(getChangeTextName(event))}
           </summary>
           <Change event={event} />
           {event.ValueBefore === undefined ? null : (
@@ -183,12 +240,17 @@ function getChangeTextName({ Change, ValueBefore }: JournalEvent) {
 
 function Change({ event: { Value, ValueBefore } }: { readonly event: JournalEvent }) {
   const [before, after] = [decodeTextValue(ValueBefore ?? null), decodeTextValue(Value ?? null)];
-  return before === undefined || after === undefined ? <p class="empty">{t("noTextDiff")}</p> : <Diff before={before} after={after} />;
+  return before === undefined || after === undefined ? (
+    <p class="empty">{t("noTextDiff")}</p>
+  ) : (
+    <Diff before={before} after={after} />
+  );
 }
 
 async function remove({ Key, ModifyIndex }: Entry): Promise<string | undefined> {
   if (!confirm(t("deleteReally", { name: Key }))) return undefined;
-  if (!(await sendJson<boolean>("DELETE", keyPath(Key, `cas=${ModifyIndex}`)))) return t("changedMeanwhile");
+  if (!(await sendJson<boolean>("DELETE", keyPath(Key, `cas=${ModifyIndex}`))))
+    return t("changedMeanwhile");
   const folder = Key.slice(0, Key.lastIndexOf("/") + 1);
   navigate(folder === "" ? buildHref("kv") : keyHref(folder));
   return undefined;

@@ -1,13 +1,14 @@
 import { sendJson, useMutation } from "../api.ts";
 import { Breadcrumbs, ErrorMessage } from "../components.tsx";
-import { navigate, buildHref, useQuery } from "../router.ts";
+import { buildHref, navigate, useQuery } from "../router.ts";
 import { List } from "../rows.tsx";
 import { t } from "../text.ts";
 
 const encoded = (key: string): string => key.split("/").map(encodeURIComponent).join("/");
 export const keyPath = (key: string, query = ""): string => `v1/kv/${encoded(key)}?${query}`;
 /** Returns the URL of a key's page. Slashes in the key become path separators. */
-export const keyHref = (key: string, ...more: readonly string[]): string => buildHref("kv", ...key.split("/"), ...more);
+export const keyHref = (key: string, ...more: readonly string[]): string =>
+  buildHref("kv", ...key.split("/"), ...more);
 
 interface KeyRow {
   readonly Key: string;
@@ -53,7 +54,9 @@ export function Keys({ folder }: { readonly folder: string }) {
 export function KeyCrumbs({ of }: { readonly of: string }) {
   const parts = of.split("/").filter((part) => part !== "");
   if (parts.length === 0) return null;
-  const above = parts.slice(0, -1).map((part, at): [string, string] => [part, keyHref(`${parts.slice(0, at + 1).join("/")}/`)]);
+  const above = parts
+    .slice(0, -1)
+    .map((part, at): [string, string] => [part, keyHref(`${parts.slice(0, at + 1).join("/")}/`)]);
   return <Breadcrumbs of={[[t("keys"), buildHref("kv")], ...above]} />;
 }
 

@@ -37,11 +37,18 @@ function Lines({ of }: { readonly of: string }) {
   );
 }
 
-async function follow(of: string, signal: AbortSignal, onText: (text: string) => void): Promise<void> {
+async function follow(
+  of: string,
+  signal: AbortSignal,
+  onText: (text: string) => void,
+): Promise<void> {
   while (!signal.aborted) {
     await waitUntilVisible(signal);
     try {
-      const response = await send(`v1/engine/${of}/logs?stdout=1&stderr=1&timestamps=1&tail=${TAIL}`, { signal });
+      const response = await send(
+        `v1/engine/${of}/logs?stdout=1&stderr=1&timestamps=1&tail=${TAIL}`,
+        { signal },
+      );
       onText(decodeLogStream(new Uint8Array(await response.arrayBuffer())));
     } catch (error) {
       if (error instanceof ResponseError) onText(error.message);
@@ -59,7 +66,12 @@ export function decodeLogStream(bytes: Uint8Array): string {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   let text = "";
   for (let at = 0; at < bytes.length; ) {
-    const isFrame = at + HEADER_BYTES <= bytes.length && (bytes[at] ?? 9) <= 3 && bytes[at + 1] === 0 && bytes[at + 2] === 0 && bytes[at + 3] === 0;
+    const isFrame =
+      at + HEADER_BYTES <= bytes.length &&
+      (bytes[at] ?? 9) <= 3 &&
+      bytes[at + 1] === 0 &&
+      bytes[at + 2] === 0 &&
+      bytes[at + 3] === 0;
     if (!isFrame) return text + decoder.decode(bytes.subarray(at));
     const end = at + HEADER_BYTES + view.getUint32(at + 4);
     text += decoder.decode(bytes.subarray(at + HEADER_BYTES, end), { stream: true });

@@ -1,9 +1,9 @@
 import { sendJson, useMutation } from "../api.ts";
+import { Breadcrumbs, ErrorMessage, Loaded, PropertyList, State, Title } from "../components.tsx";
 import { useLive } from "../live.ts";
-import { Breadcrumbs, PropertyList, ErrorMessage, Loaded, State, Title } from "../components.tsx";
 import { buildHref } from "../router.ts";
 import { List } from "../rows.tsx";
-import { type Node, type Status, getWorstStatus } from "../rules.ts";
+import { getWorstStatus, type Node, type Status } from "../rules.ts";
 import { type TextName, t } from "../text.ts";
 import { Checks } from "./checks.tsx";
 
@@ -24,10 +24,17 @@ interface EngineNode {
   readonly ID: string;
   readonly Version: { readonly Index: number };
   readonly Spec: { readonly Availability: Availability; readonly Role: string };
-  readonly Description?: { readonly Hostname?: string; readonly Resources?: { readonly NanoCPUs: number; readonly MemoryBytes: number } };
+  readonly Description?: {
+    readonly Hostname?: string;
+    readonly Resources?: { readonly NanoCPUs: number; readonly MemoryBytes: number };
+  };
 }
 type Availability = "active" | "pause" | "drain";
-const AVAILABILITY = { active: "takesTasks", pause: "takesNoNewTasks", drain: "takesNoTasks" } as const satisfies Record<Availability, TextName>;
+const AVAILABILITY = {
+  active: "takesTasks",
+  pause: "takesNoNewTasks",
+  drain: "takesNoTasks",
+} as const satisfies Record<Availability, TextName>;
 
 const MAX_SHOWN = 200;
 
@@ -54,11 +61,16 @@ export function Nodes() {
 
 export function NodePage({ name }: { readonly name: string }) {
   const path = encodeURIComponent(name);
-  const live = useLive([`v1/internal/ui/node/${path}`, `v1/session/node/${path}`, "v1/engine/nodes"], ([node, sessions, engineNodes]) => ({
-    node: node as Node,
-    sessions: (sessions as readonly Session[] | undefined) ?? [],
-    engineNode: (engineNodes as readonly EngineNode[] | undefined)?.find(({ Description }) => Description?.Hostname === name),
-  }));
+  const live = useLive(
+    [`v1/internal/ui/node/${path}`, `v1/session/node/${path}`, "v1/engine/nodes"],
+    ([node, sessions, engineNodes]) => ({
+      node: node as Node,
+      sessions: (sessions as readonly Session[] | undefined) ?? [],
+      engineNode: (engineNodes as readonly EngineNode[] | undefined)?.find(
+        ({ Description }) => Description?.Hostname === name,
+      ),
+    }),
+  );
   return (
     <>
       <Breadcrumbs of={[[t("nodes"), buildHref("nodes")]]} />
@@ -80,12 +92,20 @@ export function NodePage({ name }: { readonly name: string }) {
             <ul class="plain">
               {(node.Services ?? []).slice(0, MAX_SHOWN).map(({ ID, Service, Port }) => (
                 <li key={ID}>
-                  <a href={buildHref("services", Service, "instances", name, ID, "health-checks")}>{Service}</a>{" "}
-                  {[Service === ID ? "" : ID, Port === 0 ? "" : t("port", { port: String(Port) })].filter(Boolean).join(", ")}
+                  <a href={buildHref("services", Service, "instances", name, ID, "health-checks")}>
+                    {Service}
+                  </a>{" "}
+                  {[Service === ID ? "" : ID, Port === 0 ? "" : t("port", { port: String(Port) })]
+                    .filter(Boolean)
+                    .join(", ")}
                 </li>
               ))}
             </ul>
-            {(node.Services ?? []).length > MAX_SHOWN ? <p class="empty">{t("moreNotShown", { n: (node.Services ?? []).length - MAX_SHOWN })}</p> : null}
+            {(node.Services ?? []).length > MAX_SHOWN ? (
+              <p class="empty">
+                {t("moreNotShown", { n: (node.Services ?? []).length - MAX_SHOWN })}
+              </p>
+            ) : null}
             <Checks checks={node.Checks ?? []} />
             <Sessions sessions={sessions} />
           </>
@@ -101,7 +121,10 @@ function Tasks({ node: { ID, Version, Spec } }: { readonly node: EngineNode }) {
   const set = (Availability: Availability): void =>
     run(async () => {
       if (Availability === "drain" && !confirm(t("drainReally"))) return undefined;
-      await sendJson("POST", `v1/engine/nodes/${ID}/update?version=${Version.Index}`, { ...Spec, Availability });
+      await sendJson("POST", `v1/engine/nodes/${ID}/update?version=${Version.Index}`, {
+        ...Spec,
+        Availability,
+      });
       return undefined;
     });
   return (
@@ -134,7 +157,8 @@ function Sessions({ sessions }: { readonly sessions: readonly Session[] }) {
   const [run, error] = useMutation();
   const end = ({ ID, Name }: Session): void =>
     run(async () => {
-      if (confirm(t("endSessionReally", { name: Name || ID }))) await sendJson("PUT", `v1/session/destroy/${ID}`);
+      if (confirm(t("endSessionReally", { name: Name || ID })))
+        await sendJson("PUT", `v1/session/destroy/${ID}`);
       return undefined;
     });
   return (

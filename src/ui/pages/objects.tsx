@@ -1,5 +1,5 @@
-import { useLive } from "../live.ts";
 import { Filter, Loaded, Table, Title } from "../components.tsx";
+import { useLive } from "../live.ts";
 import { buildHref, useQuery } from "../router.ts";
 import { matchesFilter } from "../rules.ts";
 import { formatTime, t } from "../text.ts";
@@ -28,8 +28,19 @@ interface EngineService {
 export function Networks() {
   const live = useLive(["v1/engine/networks"], ([networks]) => networks as readonly Network[]);
   return (
-    <Objects at="networks" title={t("networks")} live={live} heads={[t("name"), t("driver"), t("subnet"), t("stack")]} nameOf={({ Name }) => Name}>
-      {({ Name, Driver, Labels, IPAM }) => [Name, Driver, (IPAM?.Config ?? []).map(({ Subnet }) => Subnet).join(", "), Labels?.[STACK] ?? ""]}
+    <Objects
+      at="networks"
+      title={t("networks")}
+      live={live}
+      heads={[t("name"), t("driver"), t("subnet"), t("stack")]}
+      nameOf={({ Name }) => Name}
+    >
+      {({ Name, Driver, Labels, IPAM }) => [
+        Name,
+        Driver,
+        (IPAM?.Config ?? []).map(({ Subnet }) => Subnet).join(", "),
+        Labels?.[STACK] ?? "",
+      ]}
     </Objects>
   );
 }
@@ -38,8 +49,18 @@ export function Networks() {
 export function Files({ kind }: { readonly kind: "secrets" | "configs" }) {
   const live = useLive([`v1/engine/${kind}`], ([files]) => files as readonly File[]);
   return (
-    <Objects at={kind} title={t(kind)} live={live} heads={[t("name"), t("createdAt"), t("stack")]} nameOf={({ Spec }) => Spec.Name}>
-      {({ Spec, CreatedAt }) => [Spec.Name, formatTime(Date.parse(CreatedAt)), Spec.Labels?.[STACK] ?? ""]}
+    <Objects
+      at={kind}
+      title={t(kind)}
+      live={live}
+      heads={[t("name"), t("createdAt"), t("stack")]}
+      nameOf={({ Spec }) => Spec.Name}
+    >
+      {({ Spec, CreatedAt }) => [
+        Spec.Name,
+        formatTime(Date.parse(CreatedAt)),
+        Spec.Labels?.[STACK] ?? "",
+      ]}
     </Objects>
   );
 }
@@ -89,8 +110,12 @@ function Objects<T>({ at, title, live, heads, nameOf, children }: ObjectsProps<T
 /** Lists stacks, which are groups of services deployed together. */
 export function Stacks() {
   const live = useLive(["v1/engine/services"], ([services]) => {
-    const deployed = (services as readonly EngineService[]).filter(({ Spec }) => Spec.Labels?.[STACK] !== undefined);
-    return [...Map.groupBy(deployed, ({ Spec }) => Spec.Labels?.[STACK] ?? "")].toSorted(([a], [b]) => a.localeCompare(b));
+    const deployed = (services as readonly EngineService[]).filter(
+      ({ Spec }) => Spec.Labels?.[STACK] !== undefined,
+    );
+    return [...Map.groupBy(deployed, ({ Spec }) => Spec.Labels?.[STACK] ?? "")].toSorted(
+      ([a], [b]) => a.localeCompare(b),
+    );
   });
   return (
     <>

@@ -1,7 +1,13 @@
+import { Breadcrumbs, Filter, Loaded, PropertyList, State, Title } from "../components.tsx";
 import { useLive } from "../live.ts";
-import { Breadcrumbs, PropertyList, Filter, Loaded, State, Title } from "../components.tsx";
 import { buildHref, useQuery } from "../router.ts";
-import { type Instance, matchesFilter, getFailureReason, sortUnhealthyFirst, getWorstStatus } from "../rules.ts";
+import {
+  getFailureReason,
+  getWorstStatus,
+  type Instance,
+  matchesFilter,
+  sortUnhealthyFirst,
+} from "../rules.ts";
 import { t } from "../text.ts";
 import { Checks } from "./checks.tsx";
 import { History } from "./events.tsx";
@@ -34,10 +40,19 @@ export function ServicePage({ name }: { readonly name: string }) {
       </div>
       <Loaded live={live}>
         {(instances) => {
-          const found = instances.filter((one) => matchesFilter(filter, [one.Service.ID, one.Node.Node, formatInstanceAddress(one), ...(one.Service.Tags ?? [])]));
+          const found = instances.filter((one) =>
+            matchesFilter(filter, [
+              one.Service.ID,
+              one.Node.Node,
+              formatInstanceAddress(one),
+              ...(one.Service.Tags ?? []),
+            ]),
+          );
           return (
             <>
-              {found.length === 0 ? <p class="empty">{t(instances.length === 0 ? "noInstances" : "nothingFound")}</p> : null}
+              {found.length === 0 ? (
+                <p class="empty">{t(instances.length === 0 ? "noInstances" : "nothingFound")}</p>
+              ) : null}
               <ul class="rows" aria-label={t("instancesOf", { name })}>
                 {found.slice(0, MAX_SHOWN).map((instance) => (
                   <li key={`${instance.Node.Node} ${instance.Service.ID}`}>
@@ -45,7 +60,9 @@ export function ServicePage({ name }: { readonly name: string }) {
                   </li>
                 ))}
               </ul>
-              {found.length > MAX_SHOWN ? <p class="empty">{t("moreNotShown", { n: found.length - MAX_SHOWN })}</p> : null}
+              {found.length > MAX_SHOWN ? (
+                <p class="empty">{t("moreNotShown", { n: found.length - MAX_SHOWN })}</p>
+              ) : null}
             </>
           );
         }}
@@ -57,19 +74,34 @@ export function ServicePage({ name }: { readonly name: string }) {
 function Row({ name, instance }: { readonly name: string; readonly instance: Instance }) {
   const { Node, Service, Checks } = instance;
   return (
-    <a class="row" href={buildHref("services", name, "instances", Node.Node, Service.ID, "health-checks")}>
+    <a
+      class="row"
+      href={buildHref("services", name, "instances", Node.Node, Service.ID, "health-checks")}
+    >
       <State status={getWorstStatus(Checks)} />
       <b>{Service.ID}</b>
-      <span class="more">{getFailureReason(Checks) || [Node.Node, ...(Service.Tags ?? [])].join(", ")}</span>
+      <span class="more">
+        {getFailureReason(Checks) || [Node.Node, ...(Service.Tags ?? [])].join(", ")}
+      </span>
       <span class="count">{formatInstanceAddress(instance)}</span>
     </a>
   );
 }
 
 /** Page for one service instance, with its health checks and their history. */
-export function InstancePage({ name, node, id }: { readonly name: string; readonly node: string; readonly id: string }) {
+export function InstancePage({
+  name,
+  node,
+  id,
+}: {
+  readonly name: string;
+  readonly node: string;
+  readonly id: string;
+}) {
   const live = useLive([`v1/health/service/${encodeURIComponent(name)}`], ([instances]) => ({
-    instance: (instances as readonly Instance[]).find(({ Node, Service }) => Node.Node === node && Service.ID === id),
+    instance: (instances as readonly Instance[]).find(
+      ({ Node, Service }) => Node.Node === node && Service.ID === id,
+    ),
   }));
   return (
     <>
@@ -104,7 +136,9 @@ export function InstancePage({ name, node, id }: { readonly name: string; readon
               <History
                 kind="check"
                 version={instance.Checks.map(({ Status }) => Status).join()}
-                isWanted={(event) => event.Node === node && (event.Service === name || event.Service === "")}
+                isWanted={(event) =>
+                  event.Node === node && (event.Service === name || event.Service === "")
+                }
               />
             </>
           )

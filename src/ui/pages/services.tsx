@@ -33,7 +33,11 @@ export function Services() {
           <State status={Status} />
           <b>{Name}</b>
           <span class="more">{Reason === "" ? Tags.join(", ") : Reason}</span>
-          <span class="count">{Sick > 0 && Instances > 1 ? t("sickOf", { sick: Sick, n: Instances }) : t("instances", { n: Instances })}</span>
+          <span class="count">
+            {Sick > 0 && Instances > 1
+              ? t("sickOf", { sick: Sick, n: Instances })
+              : t("instances", { n: Instances })}
+          </span>
         </a>
       )}
     />

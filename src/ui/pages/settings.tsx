@@ -1,5 +1,5 @@
 import { useState } from "preact/hooks";
-import { ResponseError, fetchJson, setToken, getToken } from "../api.ts";
+import { fetchJson, getToken, ResponseError, setToken } from "../api.ts";
 import { Title } from "../components.tsx";
 import { notifyNavigation, VERSION } from "../router.ts";
 import { LANGUAGES, setLanguage, storedLanguage, t } from "../text.ts";
@@ -55,7 +55,8 @@ export function Settings() {
         </div>
         <div>
           <dt>
-            <kbd>g</kbd> <kbd>s</kbd> <kbd>n</kbd> <kbd>k</kbd> <kbd>t</kbd> <kbd>c</kbd> <kbd>e</kbd>
+            <kbd>g</kbd> <kbd>s</kbd> <kbd>n</kbd> <kbd>k</kbd> <kbd>t</kbd> <kbd>c</kbd>{" "}
+            <kbd>e</kbd>
           </dt>
           <dd>{t("keyGo")}</dd>
         </div>
@@ -79,7 +80,13 @@ function Login() {
     } catch (error) {
       setToken(before);
       const isOff = error instanceof ResponseError && error.message.includes("disabled");
-      setMessage(isOff ? t("noTokenNeeded") : error instanceof ResponseError ? t("tokenUnknown") : t("notReachedNothingDone"));
+      setMessage(
+        isOff
+          ? t("noTokenNeeded")
+          : error instanceof ResponseError
+            ? t("tokenUnknown")
+            : t("notReachedNothingDone"),
+      );
     }
   };
   return (

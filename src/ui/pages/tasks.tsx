@@ -30,7 +30,12 @@ interface DeploymentRow {
   readonly Wanted: number | null;
   readonly Update: string;
 }
-const DEPLOYMENT_STATES = { critical: "notRunning", warning: "partly", passing: "running", none: "stopped" } as const satisfies Record<Status, TextName>;
+const DEPLOYMENT_STATES = {
+  critical: "notRunning",
+  warning: "partly",
+  passing: "running",
+  none: "stopped",
+} as const satisfies Record<Status, TextName>;
 
 /** Lists the services that the orchestrator runs. */
 export function Deployments() {
@@ -46,7 +51,9 @@ export function Deployments() {
         empty={
           <>
             <p>{t("noDeployments")}</p>
-            <pre>kvorum service create --name web --replicas 3 process node examples/hello-server.js</pre>
+            <pre>
+              kvorum service create --name web --replicas 3 process node examples/hello-server.js
+            </pre>
           </>
         }
         row={({ Name, Status, Program, Running, Wanted, Update }) => (
@@ -56,7 +63,9 @@ export function Deployments() {
             <span class="more">{Program}</span>
             <span class="count">
               {Update === "updating" ? `${t("updating")} · ` : ""}
-              {Wanted === null ? t("onNodes", { n: Running }) : t("runningOf", { running: Running, n: Wanted })}
+              {Wanted === null
+                ? t("onNodes", { n: Running })
+                : t("runningOf", { running: Running, n: Wanted })}
             </span>
           </a>
         )}
@@ -74,7 +83,12 @@ interface TaskRow {
   readonly Node: string;
   readonly Reason: string;
 }
-export const TASK_STATES = { critical: "failed", warning: "onItsWay", passing: "running", none: "ended" } as const satisfies Record<Status, TextName>;
+export const TASK_STATES = {
+  critical: "failed",
+  warning: "onItsWay",
+  passing: "running",
+  none: "ended",
+} as const satisfies Record<Status, TextName>;
 
 /** Lists all tasks with the reason for their state, failed and pending ones first. */
 export function AllTasks() {

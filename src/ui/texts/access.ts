@@ -25,7 +25,19 @@ export const ACCESS_TEXTS = {
   logOut: { en: "Log out", ru: "Выйти", zh: "退出" },
   loggedInAs: { en: "Logged in: {name}", ru: "Выполнен вход: {name}", zh: "已登录：{name}" },
   loggedOut: { en: "Logged out.", ru: "Вы вышли.", zh: "已退出。" },
-  tokenIsKept: { en: "The token is kept until this tab is closed.", ru: "Токен хранится, пока открыта эта вкладка.", zh: "令牌仅保留到此标签页关闭。" },
-  tokenUnknown: { en: "The agent does not recognize this token.", ru: "Агент не знает такого токена.", zh: "代理不认识该令牌。" },
-  noTokenNeeded: { en: "Access control is disabled, so no token is needed.", ru: "Контроль доступа выключен, токен не нужен.", zh: "访问控制未启用，无需令牌。" },
+  tokenIsKept: {
+    en: "The token is kept until this tab is closed.",
+    ru: "Токен хранится, пока открыта эта вкладка.",
+    zh: "令牌仅保留到此标签页关闭。",
+  },
+  tokenUnknown: {
+    en: "The agent does not recognize this token.",
+    ru: "Агент не знает такого токена.",
+    zh: "代理不认识该令牌。",
+  },
+  noTokenNeeded: {
+    en: "Access control is disabled, so no token is needed.",
+    ru: "Контроль доступа выключен, токен не нужен.",
+    zh: "访问控制未启用，无需令牌。",
+  },
 } as const satisfies Record<string, Text>;

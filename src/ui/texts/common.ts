@@ -20,7 +20,11 @@ export const COMMON_TEXTS = {
 
   live: { en: "Live", ru: "Онлайн", zh: "实时" },
   notReachedFor: { en: "No connection for {time}", ru: "Нет связи: {time}", zh: "已断开 {time}" },
-  notReached: { en: "The agent cannot be reached. Retrying…", ru: "Агент недоступен. Повторяем попытку…", zh: "无法连接到代理，正在重试……" },
+  notReached: {
+    en: "The agent cannot be reached. Retrying…",
+    ru: "Агент недоступен. Повторяем попытку…",
+    zh: "无法连接到代理，正在重试……",
+  },
   notReachedNothingDone: {
     en: "The agent cannot be reached, so nothing was changed.",
     ru: "Агент недоступен, поэтому ничего не изменено.",
@@ -32,11 +36,31 @@ export const COMMON_TEXTS = {
     zh: "无法连接到代理，当前显示的内容可能已过时。",
   },
   loading: { en: "Loading …", ru: "Загрузка…", zh: "加载中……" },
-  answeredWith: { en: "The agent responded with status {status}", ru: "Агент ответил кодом {status}", zh: "代理返回状态码 {status}" },
-  mayNotSee: { en: "Your token does not have permission to view this page.", ru: "Ваш токен не даёт доступа к этой странице.", zh: "当前令牌无权查看此页面。" },
-  useToken: { en: "Log in with another token", ru: "Войти с другим токеном", zh: "使用其他令牌登录" },
-  noSuchThing: { en: "This no longer exists.", ru: "Этого больше не существует.", zh: "该内容已不存在。" },
-  nothingFound: { en: "Nothing matches the filter.", ru: "Под фильтр ничего не подходит.", zh: "没有符合筛选条件的内容。" },
+  answeredWith: {
+    en: "The agent responded with status {status}",
+    ru: "Агент ответил кодом {status}",
+    zh: "代理返回状态码 {status}",
+  },
+  mayNotSee: {
+    en: "Your token does not have permission to view this page.",
+    ru: "Ваш токен не даёт доступа к этой странице.",
+    zh: "当前令牌无权查看此页面。",
+  },
+  useToken: {
+    en: "Log in with another token",
+    ru: "Войти с другим токеном",
+    zh: "使用其他令牌登录",
+  },
+  noSuchThing: {
+    en: "This no longer exists.",
+    ru: "Этого больше не существует.",
+    zh: "该内容已不存在。",
+  },
+  nothingFound: {
+    en: "Nothing matches the filter.",
+    ru: "Под фильтр ничего не подходит.",
+    zh: "没有符合筛选条件的内容。",
+  },
   noneYet: { en: "None yet.", ru: "Пока ничего нет.", zh: "暂无内容。" },
   moreNotShown: {
     en: { one: "{n} more is not shown here.", other: "{n} more are not shown here." },
@@ -65,7 +89,11 @@ export const COMMON_TEXTS = {
   delete: { en: "Delete", ru: "Удалить", zh: "删除" },
   deleteReally: { en: "Delete {name}?", ru: "Удалить {name}?", zh: "确定删除 {name}？" },
 
-  filterServices: { en: "Filter by name, tag, node or address", ru: "Фильтр: имя, тег, узел или адрес", zh: "按名称、标签、节点或地址筛选" },
+  filterServices: {
+    en: "Filter by name, tag, node or address",
+    ru: "Фильтр: имя, тег, узел или адрес",
+    zh: "按名称、标签、节点或地址筛选",
+  },
   noServices: {
     en: "No services are registered yet. To register one:",
     ru: "Сервисов пока нет. Зарегистрировать сервис можно так:",
@@ -76,16 +104,32 @@ export const COMMON_TEXTS = {
     ru: { one: "{n} экземпляр", few: "{n} экземпляра", other: "{n} экземпляров" },
     zh: "{n} 个实例",
   },
-  sickOf: { en: "{sick} of {n} unhealthy", ru: "{sick} из {n} не в норме", zh: "{n} 个中有 {sick} 个异常" },
-  filterInstances: { en: "Filter by ID, node, address or tag", ru: "Фильтр: ID, узел, адрес или тег", zh: "按 ID、节点、地址或标签筛选" },
+  sickOf: {
+    en: "{sick} of {n} unhealthy",
+    ru: "{sick} из {n} не в норме",
+    zh: "{n} 个中有 {sick} 个异常",
+  },
+  filterInstances: {
+    en: "Filter by ID, node, address or tag",
+    ru: "Фильтр: ID, узел, адрес или тег",
+    zh: "按 ID、节点、地址或标签筛选",
+  },
   instancesOf: { en: "Instances of {name}", ru: "Экземпляры {name}", zh: "{name} 的实例" },
-  noInstances: { en: "No instances are registered.", ru: "Экземпляров нет.", zh: "没有已注册的实例。" },
+  noInstances: {
+    en: "No instances are registered.",
+    ru: "Экземпляров нет.",
+    zh: "没有已注册的实例。",
+  },
   tasksOfService: { en: "Tasks and logs", ru: "Задачи и журналы", zh: "任务与日志" },
   checks: { en: "Health checks", ru: "Проверки", zh: "健康检查" },
   ofTheNode: { en: "Node check", ru: "Проверка узла", zh: "节点检查" },
   ofTheService: { en: "Service check", ru: "Проверка сервиса", zh: "服务检查" },
 
-  filterNodes: { en: "Filter by name or address", ru: "Фильтр: имя или адрес", zh: "按名称或地址筛选" },
+  filterNodes: {
+    en: "Filter by name or address",
+    ru: "Фильтр: имя или адрес",
+    zh: "按名称或地址筛选",
+  },
   servicesCount: {
     en: { one: "{n} service", other: "{n} services" },
     ru: { one: "{n} сервис", few: "{n} сервиса", other: "{n} сервисов" },

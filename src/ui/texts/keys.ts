@@ -2,11 +2,19 @@ import type { Text } from "./text.ts";
 
 export const KEY_TEXTS = {
   searchKeys: { en: "Search all keys", ru: "Поиск по всем ключам", zh: "搜索所有键" },
-  searchKeysHere: { en: "Search this folder and below", ru: "Поиск в этой папке и ниже", zh: "搜索此文件夹及其子文件夹" },
+  searchKeysHere: {
+    en: "Search this folder and below",
+    ru: "Поиск в этой папке и ниже",
+    zh: "搜索此文件夹及其子文件夹",
+  },
   noKeys: { en: "There are no keys here yet.", ru: "Ключей здесь пока нет.", zh: "这里还没有键。" },
   folder: { en: "Folder", ru: "Папка", zh: "文件夹" },
   newKey: { en: "New key", ru: "Новый ключ", zh: "新键" },
-  newKeyHint: { en: "name, or name/ for a folder", ru: "имя, или имя/ для папки", zh: "名称；以 / 结尾表示文件夹" },
+  newKeyHint: {
+    en: "name, or name/ for a folder",
+    ru: "имя, или имя/ для папки",
+    zh: "名称；以 / 结尾表示文件夹",
+  },
   keyIsThere: { en: "This key already exists.", ru: "Такой ключ уже есть.", zh: "该键已存在。" },
   noSuchKey: { en: "This key does not exist.", ru: "Такого ключа нет.", zh: "该键不存在。" },
   edit: { en: "Edit", ru: "Изменить", zh: "编辑" },
@@ -41,5 +49,9 @@ export const KEY_TEXTS = {
   deleted: { en: "deleted", ru: "удалён", zh: "删除" },
   locked: { en: "locked", ru: "заблокирован", zh: "加锁" },
   unlocked: { en: "unlocked", ru: "разблокирован", zh: "解锁" },
-  bringBack: { en: "Restore the earlier value", ru: "Вернуть прежнее значение", zh: "恢复之前的值" },
+  bringBack: {
+    en: "Restore the earlier value",
+    ru: "Вернуть прежнее значение",
+    zh: "恢复之前的值",
+  },
 } as const satisfies Record<string, Text>;

@@ -6,14 +6,26 @@ export const ORCHESTRATOR_TEXTS = {
   networks: { en: "Networks", ru: "Сети", zh: "网络" },
   secrets: { en: "Secrets", ru: "Секреты", zh: "密钥" },
   configs: { en: "Configs", ru: "Конфигурации", zh: "配置" },
-  filterDeployments: { en: "Filter by name, image or stack", ru: "Фильтр: имя, образ или стек", zh: "按名称、镜像或堆栈筛选" },
-  filterTasks: { en: "Filter by name, node, state or error", ru: "Фильтр: имя, узел, состояние или ошибка", zh: "按名称、节点、状态或错误筛选" },
+  filterDeployments: {
+    en: "Filter by name, image or stack",
+    ru: "Фильтр: имя, образ или стек",
+    zh: "按名称、镜像或堆栈筛选",
+  },
+  filterTasks: {
+    en: "Filter by name, node, state or error",
+    ru: "Фильтр: имя, узел, состояние или ошибка",
+    zh: "按名称、节点、状态或错误筛选",
+  },
   noDeployments: {
     en: "Nothing is deployed yet. To run three web servers:",
     ru: "Пока ничего не развёрнуто. Запустить три веб-сервера:",
     zh: "尚无部署。运行三个 Web 服务器：",
   },
-  noStacks: { en: "No stacks are deployed. To deploy one:", ru: "Стеков пока нет. Развернуть стек:", zh: "尚无堆栈。部署方法：" },
+  noStacks: {
+    en: "No stacks are deployed. To deploy one:",
+    ru: "Стеков пока нет. Развернуть стек:",
+    zh: "尚无堆栈。部署方法：",
+  },
   notRunning: { en: "Not running", ru: "Не работает", zh: "未运行" },
   partly: { en: "Partially running", ru: "Частично", zh: "部分运行" },
   running: { en: "Running", ru: "Работает", zh: "运行中" },
@@ -22,7 +34,11 @@ export const ORCHESTRATOR_TEXTS = {
   ended: { en: "Ended", ru: "Завершены", zh: "已结束" },
   updating: { en: "updating", ru: "обновляется", zh: "更新中" },
   runningOf: { en: "{running} of {n}", ru: "{running} из {n}", zh: "{running} / {n}" },
-  onNodes: { en: { one: "on {n} node", other: "on {n} nodes" }, ru: { one: "на {n} узле", other: "на {n} узлах" }, zh: "{n} 个节点" },
+  onNodes: {
+    en: { one: "on {n} node", other: "on {n} nodes" },
+    ru: { one: "на {n} узле", other: "на {n} узлах" },
+    zh: "{n} 个节点",
+  },
   onNode: { en: "on {node}", ru: "на {node}", zh: "位于 {node}" },
   notOrchestrated: {
     en: "This service is registered but not run by Kvorum, so it has no tasks or logs here.",
@@ -41,7 +57,11 @@ export const ORCHESTRATOR_TEXTS = {
   apply: { en: "Update", ru: "Обновить", zh: "更新" },
   rollBack: { en: "Roll back", ru: "Откатить", zh: "回滚" },
   remove: { en: "Remove", ru: "Удалить", zh: "移除" },
-  removeReally: { en: "Remove {name} and stop all its tasks?", ru: "Удалить {name} и остановить все его задачи?", zh: "确定移除 {name} 并停止其所有任务？" },
+  removeReally: {
+    en: "Remove {name} and stop all its tasks?",
+    ru: "Удалить {name} и остановить все его задачи?",
+    zh: "确定移除 {name} 并停止其所有任务？",
+  },
   logs: { en: "Logs", ru: "Журналы", zh: "日志" },
   noOutput: { en: "No output yet.", ru: "Вывода пока нет.", zh: "暂无输出。" },
   driver: { en: "Driver", ru: "Драйвер", zh: "驱动" },
@@ -49,7 +69,11 @@ export const ORCHESTRATOR_TEXTS = {
   stack: { en: "Stack", ru: "Стек", zh: "堆栈" },
   createdAt: { en: "Created", ru: "Создан", zh: "创建时间" },
 
-  takesTasks: { en: "This node accepts tasks.", ru: "Узел принимает задачи.", zh: "此节点可接收任务。" },
+  takesTasks: {
+    en: "This node accepts tasks.",
+    ru: "Узел принимает задачи.",
+    zh: "此节点可接收任务。",
+  },
   takesNoNewTasks: {
     en: "This node keeps its current tasks but accepts no new ones.",
     ru: "Узел сохраняет свои задачи, но не принимает новые.",
@@ -63,7 +87,11 @@ export const ORCHESTRATOR_TEXTS = {
   activate: { en: "Activate", ru: "Включить", zh: "启用" },
   pauseNode: { en: "Pause", ru: "Приостановить", zh: "暂停" },
   drain: { en: "Drain", ru: "Освободить", zh: "排空" },
-  drainReally: { en: "Move all tasks to other nodes?", ru: "Перенести все задачи на другие узлы?", zh: "确定将所有任务迁移到其他节点？" },
+  drainReally: {
+    en: "Move all tasks to other nodes?",
+    ru: "Перенести все задачи на другие узлы?",
+    zh: "确定将所有任务迁移到其他节点？",
+  },
 
   deployCreated: { en: "was deployed", ru: "развёрнут", zh: "已部署" },
   deployChanged: { en: "was changed", ru: "изменён", zh: "已更改" },

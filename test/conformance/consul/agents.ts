@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { freeLoopback } from "../../support/addresses.ts";
-import { RunningProgram, removeDirectory, createTempDirectory } from "../../support/processes.ts";
-import { PROGRAM, findPeerProgram } from "../../support/programs.ts";
+import { createTempDirectory, RunningProgram, removeDirectory } from "../../support/processes.ts";
+import { findPeerProgram, PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 import { MODE } from "../replay/suite.ts";
 import type { Profile } from "./scenario.ts";
@@ -34,13 +34,22 @@ export class Agents {
     const prefix = await freeLoopback();
     for (let number = 1; number <= this.profile.servers; number++) {
       const name = `kit-node-${number}`;
-      this.all.push({ name, host: `${prefix}.${number}`, directory: join(this.#directory, name), role: "self" });
+      this.all.push({
+        name,
+        host: `${prefix}.${number}`,
+        directory: join(this.#directory, name),
+        role: "self",
+      });
     }
     for (const agent of this.all) this.startAgent(agent);
 
     const leader = await until("all servers agree on a leader", async () => {
-      const leaders = new Set(await Promise.all(this.all.map((agent) => this.#get<string>(agent, "status/leader"))));
-      return leaders.size === 1 && this.all.find(({ host }) => [...leaders][0]?.startsWith(`${host}:`));
+      const leaders = new Set(
+        await Promise.all(this.all.map((agent) => this.#get<string>(agent, "status/leader"))),
+      );
+      return (
+        leaders.size === 1 && this.all.find(({ host }) => [...leaders][0]?.startsWith(`${host}:`))
+      );
     });
     if (this.all.length > 1) {
       let followers = 0;
@@ -49,18 +58,27 @@ export class Agents {
 
     if (this.profile.config["acl"] !== undefined && this.profile.token === undefined) {
       // The catalog cannot be read yet. This error replaces others once ACLs are initialized.
-      const readSelf = async () => (await fetch(`http://${leader.host}:${HTTP_PORT}/v1/acl/token/self?token=unknown`)).text();
+      const readSelf = async () =>
+        (await fetch(`http://${leader.host}:${HTTP_PORT}/v1/acl/token/self?token=unknown`)).text();
       await until("ACLs are initialized", async () => (await readSelf()).includes("ACL not found"));
       return;
     }
-    for (const agent of this.all) await until(`${agent.name} sees all servers`, () => this.#seesAllServers(agent));
+    for (const agent of this.all)
+      await until(`${agent.name} sees all servers`, () => this.#seesAllServers(agent));
   }
 
   startAgent(agent: Agent): void {
     mkdirSync(agent.directory, { recursive: true });
     const configFile = join(agent.directory, "config.json");
-    writeFileSync(configFile, JSON.stringify({ disable_update_check: true, ...this.profile.config }));
-    const serverFlags = ["-server", `-bootstrap-expect=${this.all.length}`, `-data-dir=${join(agent.directory, "data")}`];
+    writeFileSync(
+      configFile,
+      JSON.stringify({ disable_update_check: true, ...this.profile.config }),
+    );
+    const serverFlags = [
+      "-server",
+      `-bootstrap-expect=${this.all.length}`,
+      `-data-dir=${join(agent.directory, "data")}`,
+    ];
     const args = [
       "agent",
       ...(this.profile.dev ? ["-dev"] : serverFlags),
@@ -93,8 +111,14 @@ export class Agents {
 
   async #seesAllServers(agent: Agent): Promise<boolean> {
     const members = await this.#get<{ Status: number }[]>(agent, "agent/members");
-    const services = await this.#get<{ Node: { TaggedAddresses: unknown }; Checks: unknown[] }[]>(agent, "health/service/consul?passing");
-    const raft = await this.#get<{ Servers: { Voter: boolean }[] }>(agent, "operator/raft/configuration");
+    const services = await this.#get<{ Node: { TaggedAddresses: unknown }; Checks: unknown[] }[]>(
+      agent,
+      "health/service/consul?passing",
+    );
+    const raft = await this.#get<{ Servers: { Voter: boolean }[] }>(
+      agent,
+      "operator/raft/configuration",
+    );
     const ready = [
       members.filter(({ Status }) => Status === 1),
       services.filter(({ Node, Checks }) => Node.TaggedAddresses && Checks.length > 0),
@@ -105,7 +129,8 @@ export class Agents {
 
   async #get<T>(agent: Agent, path: string): Promise<T> {
     assert(agent.process?.running, `${agent.name} has exited:\n${agent.process?.log()}`);
-    const headers = this.profile.token === undefined ? {} : { "X-Consul-Token": this.profile.token };
+    const headers =
+      this.profile.token === undefined ? {} : { "X-Consul-Token": this.profile.token };
     const response = await fetch(`http://${agent.host}:${HTTP_PORT}/v1/${path}`, { headers });
     return (await response.json()) as T;
   }

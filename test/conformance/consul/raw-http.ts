@@ -22,7 +22,13 @@ export interface RawRequest {
   readonly timeoutMs: number;
 }
 
-export function sendRaw({ host, port, text, expectedResponses, timeoutMs }: RawRequest): Promise<RawExchange | Failure> {
+export function sendRaw({
+  host,
+  port,
+  text,
+  expectedResponses,
+  timeoutMs,
+}: RawRequest): Promise<RawExchange | Failure> {
   return new Promise((resolve) => {
     let received = "";
     const socket = connect(port, host, () => socket.write(text));
@@ -56,7 +62,12 @@ function parseResponses(input: string, closed: boolean): RawResponse[] {
   const status = Number(head[2]);
   const split = splitBody(input.slice(head[0].length), status, headers, closed);
   if (split === undefined) return [];
-  const response = { version: head[1] ?? "", status, headers, body: Buffer.from(split.body, "latin1") };
+  const response = {
+    version: head[1] ?? "",
+    status,
+    headers,
+    body: Buffer.from(split.body, "latin1"),
+  };
   return [response, ...parseResponses(split.rest, closed)];
 }
 
@@ -65,11 +76,18 @@ interface Split {
   readonly rest: string;
 }
 
-function splitBody(input: string, status: number, headers: Record<string, string>, closed: boolean): Split | undefined {
+function splitBody(
+  input: string,
+  status: number,
+  headers: Record<string, string>,
+  closed: boolean,
+): Split | undefined {
   if ([100, 204, 304].includes(status)) return { body: "", rest: input };
   if (/chunked/i.test(headers["transfer-encoding"] ?? "")) return splitChunkedBody(input);
   const length = Number(headers["content-length"] ?? Number.POSITIVE_INFINITY);
-  return input.length >= length || closed ? { body: input.slice(0, length), rest: input.slice(length) } : undefined;
+  return input.length >= length || closed
+    ? { body: input.slice(0, length), rest: input.slice(length) }
+    : undefined;
 }
 
 function splitChunkedBody(input: string): Split | undefined {

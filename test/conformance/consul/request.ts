@@ -7,37 +7,71 @@ import type { Step, Variables } from "./scenario.ts";
 const PLACEHOLDER = /\$(\$\{[^}]*\})|\$\{([A-Za-z_][\w:.]*)([+-]\d+)?\}/g;
 
 /** Builds the HTTP request of a step. Throws MissingVariableError if a placeholder has no value. */
-export function buildRequest(step: Step, variables: Variables, defaultToken: string | undefined): Omit<SendOptions, "timeoutMs"> {
-  const [, method = "", target = ""] = /^(\S+) (.*)$/s.exec(expandText(step.do ?? "", variables)) ?? [];
+export function buildRequest(
+  step: Step,
+  variables: Variables,
+  defaultToken: string | undefined,
+): Omit<SendOptions, "timeoutMs"> {
+  const [, method = "", target = ""] =
+    /^(\S+) (.*)$/s.exec(expandText(step.do ?? "", variables)) ?? [];
   const query = Object.entries(step.q ?? {}).flatMap(([name, values]) =>
-    [values].flat().map((value) => encodeURIComponent(name) + (value === true ? "" : `=${encodeURIComponent(expandText(String(value), variables))}`)),
+    [values]
+      .flat()
+      .map(
+        (value) =>
+          encodeURIComponent(name) +
+          (value === true ? "" : `=${encodeURIComponent(expandText(String(value), variables))}`),
+      ),
   );
-  const path = query.length === 0 ? target : `${target}${target.includes("?") ? "&" : "?"}${query.join("&")}`;
+  const path =
+    query.length === 0 ? target : `${target}${target.includes("?") ? "&" : "?"}${query.join("&")}`;
 
-  const headers = Object.fromEntries(Object.entries(step.headers ?? {}).map(([name, value]) => [name, expandText(String(value), variables)]));
-  const hasHeader = (pattern: RegExp): boolean => Object.keys(headers).some((name) => pattern.test(name));
-  const hasOwnToken = step.token !== undefined || hasHeader(/^(x-consul-token|authorization)$/i) || /[?&]token=/.test(path);
+  const headers = Object.fromEntries(
+    Object.entries(step.headers ?? {}).map(([name, value]) => [
+      name,
+      expandText(String(value), variables),
+    ]),
+  );
+  const hasHeader = (pattern: RegExp): boolean =>
+    Object.keys(headers).some((name) => pattern.test(name));
+  const hasOwnToken =
+    step.token !== undefined ||
+    hasHeader(/^(x-consul-token|authorization)$/i) ||
+    /[?&]token=/.test(path);
   const token = hasOwnToken ? step.token : defaultToken;
   if (typeof token === "string") headers["X-Consul-Token"] = expandText(token, variables);
 
   const body = encodeBody(step.body, variables);
   if (body !== undefined && !hasHeader(/^content-type$/i)) {
-    headers["Content-Type"] = typeof step.body === "object" ? "application/json" : "application/x-www-form-urlencoded";
+    headers["Content-Type"] =
+      typeof step.body === "object" ? "application/json" : "application/x-www-form-urlencoded";
   }
   return { method, path, headers, body, chunked: step.chunked };
 }
 
 export function expandText(text: string, variables: Variables): string {
-  return text.replace(PLACEHOLDER, (_, escaped?: string, name = "", offset?: string) => escaped ?? String(lookUp(name, offset, variables)));
+  return text.replace(
+    PLACEHOLDER,
+    (_, escaped?: string, name = "", offset?: string) =>
+      escaped ?? String(lookUp(name, offset, variables)),
+  );
 }
 
 /** Expands placeholders in JSON. A string that is a single placeholder takes the value's type. */
 function expandJson(value: unknown, variables: Variables): unknown {
   if (Array.isArray(value)) return value.map((item) => expandJson(item, variables));
-  if (isObject(value)) return Object.fromEntries(Object.entries(value).map(([key, item]) => [expandText(key, variables), expandJson(item, variables)]));
+  if (isObject(value))
+    return Object.fromEntries(
+      Object.entries(value).map(([key, item]) => [
+        expandText(key, variables),
+        expandJson(item, variables),
+      ]),
+    );
   if (typeof value !== "string") return value;
   const [first] = value.matchAll(PLACEHOLDER);
-  return first?.[0] === value && first[2] !== undefined ? lookUp(first[2], first[3], variables) : expandText(value, variables);
+  return first?.[0] === value && first[2] !== undefined
+    ? lookUp(first[2], first[3], variables)
+    : expandText(value, variables);
 }
 
 function lookUp(name: string, offset: string | undefined, variables: Variables): unknown {

@@ -5,12 +5,25 @@ import { sleep } from "../../support/until.ts";
 import { type Failure, type Response, send } from "../replay/http.ts";
 import { type JsonObject, tryParseJson } from "../replay/json.ts";
 import { holds, pollUntil } from "../replay/poll.ts";
-import { MissingVariableError, type ScenarioFile, type ScenarioResult, type StepResult, TIME_SLACK } from "../replay/suite.ts";
+import {
+  MissingVariableError,
+  type ScenarioFile,
+  type ScenarioResult,
+  type StepResult,
+  TIME_SLACK,
+} from "../replay/suite.ts";
 import { type Agents, HTTP_PORT } from "./agents.ts";
 import { Normalizer, sortNormalized } from "./normalize.ts";
 import { sendRaw } from "./raw-http.ts";
 import { buildRequest, expandText } from "./request.ts";
-import { AGENT_RECOVERY_TOKEN, type DecodedResponse, MANAGEMENT_TOKEN, type Scenario, type Step, type Variables } from "./scenario.ts";
+import {
+  AGENT_RECOVERY_TOKEN,
+  type DecodedResponse,
+  MANAGEMENT_TOKEN,
+  type Scenario,
+  type Step,
+  type Variables,
+} from "./scenario.ts";
 
 const REQUEST_TIMEOUT_MS = 15_000;
 const RAW_TIMEOUT_MS = 3_000;
@@ -27,16 +40,30 @@ export class ScenarioRunner {
   readonly #variables: Variables;
   readonly #normalizer: Normalizer;
   readonly #pool = new ConnectionPool({ keepAlive: true });
-  readonly #background = new Map<string, { readonly step: Step; readonly response: Promise<TimedResponse> }>();
+  readonly #background = new Map<
+    string,
+    { readonly step: Step; readonly response: Promise<TimedResponse> }
+  >();
 
   constructor(file: ScenarioFile<Scenario>, agents: Agents) {
     this.#scenario = file.definition;
     this.#agents = agents;
     this.#prefix = createPrefix(file.id);
     this.#normalizer = new Normalizer(agents.all, this.#prefix, file.source);
-    this.#variables = { p: this.#prefix, master: MANAGEMENT_TOKEN, agent_master: AGENT_RECOVERY_TOKEN };
-    for (const [suffix, { name, host }] of [["", agents.find()] as const, ...agents.all.map((agent) => [`:${agent.role}`, agent] as const)]) {
-      Object.assign(this.#variables, { [`node${suffix}`]: name, [`addr${suffix}`]: host, [`http${suffix}`]: `${host}:${HTTP_PORT}` });
+    this.#variables = {
+      p: this.#prefix,
+      master: MANAGEMENT_TOKEN,
+      agent_master: AGENT_RECOVERY_TOKEN,
+    };
+    for (const [suffix, { name, host }] of [
+      ["", agents.find()] as const,
+      ...agents.all.map((agent) => [`:${agent.role}`, agent] as const),
+    ]) {
+      Object.assign(this.#variables, {
+        [`node${suffix}`]: name,
+        [`addr${suffix}`]: host,
+        [`http${suffix}`]: `${host}:${HTTP_PORT}`,
+      });
     }
   }
 
@@ -53,7 +80,10 @@ export class ScenarioRunner {
       if (label !== undefined) results.push({ label, observation: await this.#observe(step) });
     }
 
-    const deleteKeys = [`DELETE /v1/kv/${this.#prefix}?recurse`, `DELETE /v1/kv/conform-base/${this.#prefix}`];
+    const deleteKeys = [
+      `DELETE /v1/kv/${this.#prefix}?recurse`,
+      `DELETE /v1/kv/conform-base/${this.#prefix}`,
+    ];
     for (const step of flattenSteps([...cleanup, ...deleteKeys])) await this.#send(step);
     this.#pool.destroy();
     return { steps: results, baseIndex, version: "Consul 1.8.7" };
@@ -77,13 +107,20 @@ export class ScenarioRunner {
   async #observe(step: Step): Promise<JsonObject> {
     if (step.wire !== undefined) return this.#observeRaw(step, [step.wire].flat().join("\r\n"));
     if (step.parallel !== undefined) {
-      const answers = await Promise.all(step.parallel.map(async (each) => this.#normalizer.observe(each, await this.#send(each))));
+      const answers = await Promise.all(
+        step.parallel.map(async (each) => this.#normalizer.observe(each, await this.#send(each))),
+      );
       return { answers: step.unordered === false ? answers : sortNormalized(answers) };
     }
     if (step.bg !== undefined) {
       const response = this.#send(step);
       this.#background.set(step.bg, { step, response });
-      return { pending: await Promise.race([response.then(() => false), sleep(step.settle ?? SETTLE_MS).then(() => true)]) };
+      return {
+        pending: await Promise.race([
+          response.then(() => false),
+          sleep(step.settle ?? SETTLE_MS).then(() => true),
+        ]),
+      };
     }
     if (step.await !== undefined) {
       const started = this.#background.get(step.await);
@@ -92,7 +129,8 @@ export class ScenarioRunner {
     }
     const { until = () => true, within = UNTIL_TIMEOUT_MS } = step;
     const isDone = (response: TimedResponse): boolean =>
-      step.until === undefined || (!("error" in response) && holds(() => until(decode(response), this.#variables)));
+      step.until === undefined ||
+      (!("error" in response) && holds(() => until(decode(response), this.#variables)));
     const { last } = await pollUntil(() => this.#send(step), isDone, within * TIME_SLACK);
     return this.#finish(step, last);
   }
@@ -106,7 +144,10 @@ export class ScenarioRunner {
       timeoutMs: step.timeout ?? RAW_TIMEOUT_MS,
     });
     if ("error" in exchange) return { error: exchange.error };
-    const answers = exchange.responses.map((response) => ({ version: response.version, ...this.#normalizer.observe(step, response) }));
+    const answers = exchange.responses.map((response) => ({
+      version: response.version,
+      ...this.#normalizer.observe(step, response),
+    }));
     return { closed: exchange.closed, answers };
   }
 
@@ -116,7 +157,10 @@ export class ScenarioRunner {
     if (step.time === undefined) return observation;
     const [min, max] = step.time;
     const isInRange = response.elapsedMs >= min && response.elapsedMs <= max * TIME_SLACK;
-    return { time: isInRange ? `${min}..${max} ms` : `${Math.round(response.elapsedMs)} ms`, ...observation };
+    return {
+      time: isInRange ? `${min}..${max} ms` : `${Math.round(response.elapsedMs)} ms`,
+      ...observation,
+    };
   }
 
   #capture(step: Step, response: Response | Failure): void {
@@ -130,8 +174,17 @@ export class ScenarioRunner {
     try {
       const { host } = this.#agents.find(step.node && expandText(step.node, this.#variables));
       const request = buildRequest(step, this.#variables, this.#agents.profile.token);
-      const response = await send({ ...request, host, port: HTTP_PORT, agent: this.#pool, timeoutMs: (step.timeout ?? REQUEST_TIMEOUT_MS) * TIME_SLACK });
-      return { ...("error" in response ? response : decompress(response)), elapsedMs: performance.now() - started };
+      const response = await send({
+        ...request,
+        host,
+        port: HTTP_PORT,
+        agent: this.#pool,
+        timeoutMs: (step.timeout ?? REQUEST_TIMEOUT_MS) * TIME_SLACK,
+      });
+      return {
+        ...("error" in response ? response : decompress(response)),
+        elapsedMs: performance.now() - started,
+      };
     } catch (error) {
       if (error instanceof MissingVariableError) return { error: error.message, elapsedMs: 0 };
       throw error;
@@ -154,7 +207,8 @@ function flattenSteps(steps: readonly unknown[]): Step[] {
 /** Returns the step's label in the recording, or undefined for a step that has no response. */
 function describeStep(step: Step): string | undefined {
   const parameters = Object.entries(step.q ?? {}).map(([name, value]) => `${name}=${value}`);
-  if (step.do !== undefined) return step.q === undefined ? step.do : `${step.do} {${parameters.join(", ")}}`;
+  if (step.do !== undefined)
+    return step.q === undefined ? step.do : `${step.do} {${parameters.join(", ")}}`;
   if (step.await !== undefined) return `await ${step.await}`;
   if (step.parallel !== undefined) return `parallel x${step.parallel.length}`;
   return step.wire && `wire ${[step.wire].flat()[0]?.split("\r\n")[0]}`;
@@ -178,5 +232,8 @@ function extract(expression: string, response: Response): unknown {
     const value = response.headers[path.join(".").toLowerCase()];
     return /^\d{1,15}$/.test(String(value)) ? Number(value) : value;
   }
-  return path.reduce((value, key) => (value as JsonObject | undefined)?.[key], decode(response).json);
+  return path.reduce(
+    (value, key) => (value as JsonObject | undefined)?.[key],
+    decode(response).json,
+  );
 }

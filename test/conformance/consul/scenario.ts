@@ -109,13 +109,22 @@ export interface Profile {
   readonly token?: string;
 }
 
-const TOKENS = { master: MANAGEMENT_TOKEN, agent: MANAGEMENT_TOKEN, agent_master: AGENT_RECOVERY_TOKEN };
+const TOKENS = {
+  master: MANAGEMENT_TOKEN,
+  agent: MANAGEMENT_TOKEN,
+  agent_master: AGENT_RECOVERY_TOKEN,
+};
 
 const PROFILES = {
   dev: { dev: true, servers: 1, config: {} },
   server: { dev: false, servers: 1, config: { ui: true } },
   script: { dev: true, servers: 1, config: { enable_script_checks: true } },
-  acl: { dev: true, servers: 1, token: MANAGEMENT_TOKEN, config: { acl: { enabled: true, default_policy: "deny", tokens: TOKENS } } },
+  acl: {
+    dev: true,
+    servers: 1,
+    token: MANAGEMENT_TOKEN,
+    config: { acl: { enabled: true, default_policy: "deny", tokens: TOKENS } },
+  },
   cluster: { dev: false, servers: 3, config: {} },
 } satisfies Record<string, Profile>;
 

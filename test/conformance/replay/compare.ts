@@ -11,32 +11,53 @@ export interface Mismatch {
 }
 
 /** Compares a recorded value with a normalized one, and returns every place where they differ. */
-export function compare(expected: unknown, actual: unknown, bindings: Bindings, path = ""): Mismatch[] {
+export function compare(
+  expected: unknown,
+  actual: unknown,
+  bindings: Bindings,
+  path = "",
+): Mismatch[] {
   const mismatch = (): Mismatch[] => [{ path, expected, actual: bindings.render(actual) }];
 
-  if (typeof expected === "string") return matchesText(expected, actual, bindings) ? [] : mismatch();
+  if (typeof expected === "string")
+    return matchesText(expected, actual, bindings) ? [] : mismatch();
   if (Array.isArray(expected) && Array.isArray(actual)) {
     const length = Math.max(expected.length, actual.length);
-    return Array.from({ length }, (_, at) => compare(expected[at], actual[at], bindings, `${path}[${at}]`)).flat();
+    return Array.from({ length }, (_, at) =>
+      compare(expected[at], actual[at], bindings, `${path}[${at}]`),
+    ).flat();
   }
   if (!isObject(expected) || !isObject(actual)) return expected === actual ? [] : mismatch();
 
   const [expectedItems, actualItems] = [expected[UNORDERED], actual[UNORDERED]];
-  if (Array.isArray(expectedItems) && Array.isArray(actualItems)) return compareUnordered(expectedItems, actualItems, bindings, path);
+  if (Array.isArray(expectedItems) && Array.isArray(actualItems))
+    return compareUnordered(expectedItems, actualItems, bindings, path);
   const keys = new Set([...Object.keys(expected), ...Object.keys(actual)]);
-  return [...keys].flatMap((key) => compare(expected[key], actual[key], bindings, `${path}.${key}`));
+  return [...keys].flatMap((key) =>
+    compare(expected[key], actual[key], bindings, `${path}.${key}`),
+  );
 }
 
 function matchesText(expected: string, actual: unknown, bindings: Bindings): boolean {
   const maskedType = /^<any:(\w+)>$/.exec(expected)?.[1];
-  if (maskedType !== undefined) return actual === expected || (typeof actual === maskedType && actual !== "" && actual !== null);
+  if (maskedType !== undefined)
+    return (
+      actual === expected || (typeof actual === maskedType && actual !== "" && actual !== null)
+    );
   return typeof actual === "string" && bindings.matchText(expected, actual);
 }
 
-function compareUnordered(expected: readonly unknown[], actual: readonly unknown[], bindings: Bindings, path: string): Mismatch[] {
+function compareUnordered(
+  expected: readonly unknown[],
+  actual: readonly unknown[],
+  bindings: Bindings,
+  path: string,
+): Mismatch[] {
   const unmatched = [...actual];
   const missing = expected.filter((item) => {
-    const at = unmatched.findIndex((other) => bindings.tryMatch(() => compare(item, other, bindings).length === 0));
+    const at = unmatched.findIndex((other) =>
+      bindings.tryMatch(() => compare(item, other, bindings).length === 0),
+    );
     if (at >= 0) unmatched.splice(at, 1);
     return at < 0;
   });

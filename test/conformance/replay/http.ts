@@ -10,7 +10,8 @@ export interface Failure {
   readonly error: string;
 }
 
-export interface SendOptions extends Pick<RequestOptions, "host" | "port" | "socketPath" | "agent"> {
+export interface SendOptions
+  extends Pick<RequestOptions, "host" | "port" | "socketPath" | "agent"> {
   readonly method: string;
   readonly path: string;
   readonly headers?: Readonly<Record<string, string>> | undefined;
@@ -23,7 +24,13 @@ export interface SendOptions extends Pick<RequestOptions, "host" | "port" | "soc
 }
 
 /** Sends one request. Network errors and timeouts are returned, since they are compared too. */
-export function send({ body, chunked, timeoutMs, endless, ...options }: SendOptions): Promise<Response | Failure> {
+export function send({
+  body,
+  chunked,
+  timeoutMs,
+  endless,
+  ...options
+}: SendOptions): Promise<Response | Failure> {
   const headers = { ...options.headers };
   const hasLength = Object.keys(headers).some((name) => name.toLowerCase() === "content-length");
   const needsLength = body !== undefined || !["GET", "HEAD", "OPTIONS"].includes(options.method);
@@ -38,14 +45,22 @@ export function send({ body, chunked, timeoutMs, endless, ...options }: SendOpti
     };
     const outgoing = request({ ...options, headers }, (incoming) => {
       const chunks: Buffer[] = [];
-      const collect = (): Response => ({ status: incoming.statusCode ?? 0, headers: incoming.headers, body: Buffer.concat(chunks) });
+      const collect = (): Response => ({
+        status: incoming.statusCode ?? 0,
+        headers: incoming.headers,
+        body: Buffer.concat(chunks),
+      });
       received = collect;
       incoming.on("data", (chunk) => chunks.push(chunk));
       incoming.on("end", () => finish(collect()));
       incoming.on("error", (error) => finish({ error: error.message }));
     });
     const timer = setTimeout(() => {
-      finish(endless && received !== undefined ? received() : { error: `no response within ${timeoutMs} ms` });
+      finish(
+        endless && received !== undefined
+          ? received()
+          : { error: `no response within ${timeoutMs} ms` },
+      );
       outgoing.destroy();
     }, timeoutMs);
     outgoing.on("error", (error) => finish({ error: error.message }));

@@ -4,7 +4,10 @@ export function isObject(value: unknown): value is JsonObject {
   return value !== null && typeof value === "object" && !Array.isArray(value);
 }
 
-export function mapValues(object: object, map: (value: unknown, key: string) => unknown): JsonObject {
+export function mapValues(
+  object: object,
+  map: (value: unknown, key: string) => unknown,
+): JsonObject {
   return Object.fromEntries(Object.entries(object).map(([key, value]) => [key, map(value, key)]));
 }
 

@@ -3,7 +3,11 @@ import { sleep } from "../../support/until.ts";
 const POLL_INTERVAL_MS = 100;
 
 /** Repeats `attempt` until `isDone` or the timeout, and returns the last result either way. */
-export async function pollUntil<T>(attempt: () => Promise<T>, isDone: (result: T) => boolean, timeoutMs: number): Promise<{ last: T; done: boolean }> {
+export async function pollUntil<T>(
+  attempt: () => Promise<T>,
+  isDone: (result: T) => boolean,
+  timeoutMs: number,
+): Promise<{ last: T; done: boolean }> {
   const deadline = performance.now() + timeoutMs;
   for (;;) {
     const last = await attempt();

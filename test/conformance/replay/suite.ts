@@ -11,7 +11,10 @@ import { assignSymbols, Bindings } from "./symbols.ts";
  * scenarios and this runner. `record` runs the real system and overwrites the recordings.
  */
 export const MODE = process.env["KVORUM_CONFORMANCE"] ?? "replay";
-assert(["replay", "verify", "record"].includes(MODE), "KVORUM_CONFORMANCE must be replay, verify or record");
+assert(
+  ["replay", "verify", "record"].includes(MODE),
+  "KVORUM_CONFORMANCE must be replay, verify or record",
+);
 
 /** Multiplies every timeout and upper time limit of the scenarios, to allow for a busy machine. */
 export const TIME_SLACK = 3;
@@ -63,20 +66,33 @@ export class MissingVariableError extends Error {
   }
 }
 
-export async function loadScenarios<Definition>(suite: SuiteName): Promise<ScenarioFile<Definition>[]> {
+export async function loadScenarios<Definition>(
+  suite: SuiteName,
+): Promise<ScenarioFile<Definition>[]> {
   const directory = join(ROOT, suite, "scenarios");
-  const names = readdirSync(directory, { recursive: true, encoding: "utf8" }).filter((name) => name.endsWith(".mjs"));
+  const names = readdirSync(directory, { recursive: true, encoding: "utf8" }).filter((name) =>
+    name.endsWith(".mjs"),
+  );
   return Promise.all(
     names.sort().map(async (name) => {
       const path = join(directory, name);
       const definition: Definition = (await import(pathToFileURL(path).href)).default;
-      return { suite, id: name.replace(/\.mjs$/, ""), path, source: readFileSync(path, "utf8"), definition };
+      return {
+        suite,
+        id: name.replace(/\.mjs$/, ""),
+        path,
+        source: readFileSync(path, "utf8"),
+        definition,
+      };
     }),
   );
 }
 
 /** Asserts that a run differs from its recording in exactly the steps that are known to differ. */
-export function assertMatchesRecording(scenario: ScenarioFile<unknown>, result: ScenarioResult): void {
+export function assertMatchesRecording(
+  scenario: ScenarioFile<unknown>,
+  result: ScenarioResult,
+): void {
   const file = join(ROOT, scenario.suite, "recordings", `${scenario.id}.json`);
   if (MODE === "record") return writeRecording(file, result);
 
@@ -91,20 +107,32 @@ export function assertMatchesRecording(scenario: ScenarioFile<unknown>, result: 
     const mismatches = compare(expected, result.steps[at]?.observation, bindings);
     const known = findKnownDifference(`${scenario.suite}/${scenario.id}`, at + 1);
     const heading = `step ${at + 1}: ${step}`;
-    if (known === undefined) return mismatches.length === 0 ? [] : [`${heading}\n${formatMismatches(mismatches)}`];
-    return mismatches.length > 0 || known.intermittent ? [] : [`${heading}\n  matches now; remove it from known-differences.json`];
+    if (known === undefined)
+      return mismatches.length === 0 ? [] : [`${heading}\n${formatMismatches(mismatches)}`];
+    return mismatches.length > 0 || known.intermittent
+      ? []
+      : [`${heading}\n  matches now; remove it from known-differences.json`];
   });
-  if (problems.length > 0) throw new Error(`${scenario.id} differs from the recording (- recorded, + actual)\n${problems.join("\n")}`);
+  if (problems.length > 0)
+    throw new Error(
+      `${scenario.id} differs from the recording (- recorded, + actual)\n${problems.join("\n")}`,
+    );
 }
 
-const KNOWN_DIFFERENCES: readonly KnownDifference[] = JSON.parse(readFileSync(join(ROOT, "known-differences.json"), "utf8"));
+const KNOWN_DIFFERENCES: readonly KnownDifference[] = JSON.parse(
+  readFileSync(join(ROOT, "known-differences.json"), "utf8"),
+);
 
 function findKnownDifference(scenario: string, step: number): KnownDifference | undefined {
-  return MODE === "replay" ? KNOWN_DIFFERENCES.find(({ steps }) => steps[scenario]?.includes(step)) : undefined;
+  return MODE === "replay"
+    ? KNOWN_DIFFERENCES.find(({ steps }) => steps[scenario]?.includes(step))
+    : undefined;
 }
 
 function writeRecording(file: string, { steps, baseIndex, version }: ScenarioResult): void {
-  const failed = steps.filter(({ observation }) => "error" in observation || observation["reached"] === false);
+  const failed = steps.filter(
+    ({ observation }) => "error" in observation || observation["reached"] === false,
+  );
   assert.deepEqual(failed, [], "a scenario with failed steps cannot be recorded");
   const recorded = assignSymbols(
     steps.map(({ label, observation }) => ({ step: label, ...observation })),
@@ -115,8 +143,14 @@ function writeRecording(file: string, { steps, baseIndex, version }: ScenarioRes
 }
 
 function formatMismatches(mismatches: readonly Mismatch[]): string {
-  const show = (value: unknown): string => (JSON.stringify(value) ?? "(absent)").slice(0, MAX_VALUE_LENGTH_SHOWN);
-  const lines = mismatches.slice(0, MAX_MISMATCHES_SHOWN).map(({ path, expected, actual }) => `  ${path}\n    - ${show(expected)}\n    + ${show(actual)}`);
-  if (mismatches.length > lines.length) lines.push(`  and ${mismatches.length - lines.length} more`);
+  const show = (value: unknown): string =>
+    (JSON.stringify(value) ?? "(absent)").slice(0, MAX_VALUE_LENGTH_SHOWN);
+  const lines = mismatches
+    .slice(0, MAX_MISMATCHES_SHOWN)
+    .map(
+      ({ path, expected, actual }) => `  ${path}\n    - ${show(expected)}\n    + ${show(actual)}`,
+    );
+  if (mismatches.length > lines.length)
+    lines.push(`  and ${mismatches.length - lines.length} more`);
   return lines.join("\n");
 }

@@ -37,7 +37,8 @@ export function assignSymbols(observations: readonly unknown[], baseIndex: numbe
     series.set(name, values);
     return [values, kind === "ver" ? version : value];
   };
-  const isOld = (kind: string, value: string): boolean => kind === "idx" && Number(value) <= baseIndex;
+  const isOld = (kind: string, value: string): boolean =>
+    kind === "idx" && Number(value) <= baseIndex;
 
   for (const [, kind = "", value = ""] of JSON.stringify(observations).matchAll(MARKER)) {
     const [values, member] = locate(kind, value);
@@ -73,7 +74,9 @@ export class Bindings {
     const markers = [...actual.matchAll(MARKER)];
     const symbols = [...expected.matchAll(SYMBOL)];
     if (markers.length !== symbols.length) return false;
-    const results = symbols.map(([, kind = "", symbol = ""], at) => this.#bind({ kind: longKind(kind), symbol, value: markers[at]?.[2] ?? "" }));
+    const results = symbols.map(([, kind = "", symbol = ""], at) =>
+      this.#bind({ kind: longKind(kind), symbol, value: markers[at]?.[2] ?? "" }),
+    );
     return results.every(Boolean);
   }
 
@@ -88,7 +91,9 @@ export class Bindings {
   /** Makes markers readable: each shows its value, and its symbol if it is bound to one. */
   render(value: unknown): unknown {
     const show = (_marker: string, kind: string, text: string): string => {
-      const bound = this.#bindings.find((other) => other.kind === longKind(kind) && other.value === text);
+      const bound = this.#bindings.find(
+        (other) => other.kind === longKind(kind) && other.value === text,
+      );
       return `<${kind}:${bound?.symbol ?? "?"} = ${text}>`;
     };
     return mapStrings(value, (text) => text.replace(MARKER, show));
@@ -99,7 +104,9 @@ export class Bindings {
       const isOld = Number(binding.value) <= this.#baseIndex;
       if (isOld || binding.symbol === "old") return isOld && binding.symbol === "old";
     }
-    const fits = this.#bindings.every((other) => other.kind !== binding.kind || isConsistent(other, binding));
+    const fits = this.#bindings.every(
+      (other) => other.kind !== binding.kind || isConsistent(other, binding),
+    );
     if (fits) this.#bindings.push(binding);
     return fits;
   }
@@ -107,7 +114,8 @@ export class Bindings {
 
 function isConsistent(earlier: Binding, later: Binding): boolean {
   const symbolOrder = Math.sign(Number(later.symbol) - Number(earlier.symbol));
-  if (later.kind === "idx") return symbolOrder === Math.sign(Number(later.value) - Number(earlier.value));
+  if (later.kind === "idx")
+    return symbolOrder === Math.sign(Number(later.value) - Number(earlier.value));
   if (later.kind !== "ver") return (symbolOrder === 0) === (later.value === earlier.value);
 
   // The orchestrator may raise an object's version between two steps that recorded the same one.

@@ -4,7 +4,7 @@ import { copyFileSync, existsSync, mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { Host } from "../../e2e/docker/host.ts";
 import { findMissingNetworkRequirement, Network } from "../../support/network.ts";
-import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
 import { type Failure, type SendOptions, send } from "../replay/http.ts";
 import { tryParseJson } from "../replay/json.ts";
@@ -20,11 +20,19 @@ const BUSYBOX = "/bin/busybox";
 const SETUP_TIMEOUT_MS = 90_000;
 
 const IDLE_COMMAND = ["sh", "-c", 'trap "exit 0" TERM INT; echo started; sleep 86400 & wait'];
-const IMAGE_COMMANDS = { "busybox:latest": ["sh"], "idle:1": IDLE_COMMAND, "idle:2": IDLE_COMMAND, "idle:3": IDLE_COMMAND };
+const IMAGE_COMMANDS = {
+  "busybox:latest": ["sh"],
+  "idle:1": IDLE_COMMAND,
+  "idle:2": IDLE_COMMAND,
+  "idle:3": IDLE_COMMAND,
+};
 
 /** Returns what this machine lacks to replay the recordings, or undefined. */
 export function findMissingRequirement(): string | undefined {
-  const hasDocker = existsSync(DOCKERD) && existsSync(DOCKER) && execFileSync(DOCKER, ["--version"]).includes(RECORDED_VERSION);
+  const hasDocker =
+    existsSync(DOCKERD) &&
+    existsSync(DOCKER) &&
+    execFileSync(DOCKER, ["--version"]).includes(RECORDED_VERSION);
   if (!hasDocker) return `docker.io ${RECORDED_VERSION}, for the Swarm recordings`;
   return existsSync(BUSYBOX) ? findMissingNetworkRequirement() : "busybox-static, for an image";
 }
@@ -41,8 +49,21 @@ export class Hosts {
     this.#network = new Network(count, { isolated: true });
     this.all = this.#network.hosts.map(({ address, namespace }, at) => {
       const name = `h${at + 1}`;
-      const engineCommand = ["env", "DOCKER_SERVICE_PREFER_OFFLINE_IMAGE=1", DOCKERD, "--log-level=warn", `--label=rack=r${at + 1}`];
-      return new Host({ name, address, namespace, folder: join(this.directory, name), engineCommand, agentFlags: [] });
+      const engineCommand = [
+        "env",
+        "DOCKER_SERVICE_PREFER_OFFLINE_IMAGE=1",
+        DOCKERD,
+        "--log-level=warn",
+        `--label=rack=r${at + 1}`,
+      ];
+      return new Host({
+        name,
+        address,
+        namespace,
+        folder: join(this.directory, name),
+        engineCommand,
+        agentFlags: [],
+      });
     });
     mkdirSync(this.cliDirectory);
   }
@@ -52,7 +73,8 @@ export class Hosts {
     await Promise.all(
       this.all.map(async (host) => {
         await host.start();
-        for (const [image, command] of Object.entries(IMAGE_COMMANDS)) await host.engine("import", "-c", `CMD ${JSON.stringify(command)}`, archive, image);
+        for (const [image, command] of Object.entries(IMAGE_COMMANDS))
+          await host.engine("import", "-c", `CMD ${JSON.stringify(command)}`, archive, image);
       }),
     );
   }
@@ -69,14 +91,27 @@ export class Hosts {
     return host;
   }
 
-  docker(host: Host, args: readonly string[], options: Partial<CliOptions> = {}): Promise<CommandResult | Failure> {
-    return runDocker(args, { program: DOCKER, socket: this.#socket(host), directory: this.cliDirectory, timeoutMs: SETUP_TIMEOUT_MS, ...options });
+  docker(
+    host: Host,
+    args: readonly string[],
+    options: Partial<CliOptions> = {},
+  ): Promise<CommandResult | Failure> {
+    return runDocker(args, {
+      program: DOCKER,
+      socket: this.#socket(host),
+      directory: this.cliDirectory,
+      timeoutMs: SETUP_TIMEOUT_MS,
+      ...options,
+    });
   }
 
   /** Runs a docker command that must succeed, and returns its output. */
   async mustRun(host: Host, ...args: readonly string[]): Promise<string> {
     const result = await this.docker(host, args);
-    assert("exit" in result && result.exit === 0, `docker ${args.join(" ")} on ${host.name}: ${JSON.stringify(result)}`);
+    assert(
+      "exit" in result && result.exit === 0,
+      `docker ${args.join(" ")} on ${host.name}: ${JSON.stringify(result)}`,
+    );
     return result.out.trim();
   }
 
@@ -91,7 +126,8 @@ export class Hosts {
   async inject(event: string): Promise<void> {
     const [action, name = ""] = event.split(" ");
     const host = this.find(name);
-    if (action === "cut" || action === "heal") return this.#network.setLink(this.all.indexOf(host), action === "cut" ? "down" : "up");
+    if (action === "cut" || action === "heal")
+      return this.#network.setLink(this.all.indexOf(host), action === "cut" ? "down" : "up");
     if (action === "restart") {
       await host.stopAgent();
       await host.stopEngine();
@@ -120,11 +156,32 @@ export class Hosts {
     await this.mustRun(leader, "swarm", "init", "--advertise-addr", leader.address);
     for (const [at, host] of this.all.entries()) {
       if (host === leader) continue;
-      const token = await this.mustRun(leader, "swarm", "join-token", "-q", at < managers ? "manager" : "worker");
-      await this.mustRun(host, "swarm", "join", "--advertise-addr", host.address, "--token", token, `${leader.address}:2377`);
+      const token = await this.mustRun(
+        leader,
+        "swarm",
+        "join-token",
+        "-q",
+        at < managers ? "manager" : "worker",
+      );
+      await this.mustRun(
+        host,
+        "swarm",
+        "join",
+        "--advertise-addr",
+        host.address,
+        "--token",
+        token,
+        `${leader.address}:2377`,
+      );
     }
     await until("all nodes are ready", async () => {
-      const nodes = await this.mustRun(leader, "node", "ls", "--format", "{{.Hostname}} {{.Status}}");
+      const nodes = await this.mustRun(
+        leader,
+        "node",
+        "ls",
+        "--format",
+        "{{.Hostname}} {{.Status}}",
+      );
       return this.all.every(({ name }) => nodes.includes(`${name} Ready`));
     });
   }
@@ -139,7 +196,8 @@ export class Hosts {
     for (const name of ["bin", "tmp"]) mkdirSync(join(root, name), { recursive: true });
     copyFileSync(BUSYBOX, join(root, "bin", "busybox"));
     const applets = execFileSync(BUSYBOX, ["--list"], { encoding: "utf8" }).trim().split("\n");
-    for (const applet of applets) if (applet !== "busybox") symlinkSync("busybox", join(root, "bin", applet));
+    for (const applet of applets)
+      if (applet !== "busybox") symlinkSync("busybox", join(root, "bin", applet));
     execFileSync("tar", ["-C", root, "-cf", `${root}.tar`, "."]);
     return `${root}.tar`;
   }
@@ -148,7 +206,8 @@ export class Hosts {
 async function cleanEngine(host: Host): Promise<void> {
   await until(`${host.name} has no containers`, async () => {
     const containers = await host.engine("ps", "--all", "--quiet");
-    if (containers !== "") await host.engine("rm", "--force", "--volumes", ...containers.split("\n"));
+    if (containers !== "")
+      await host.engine("rm", "--force", "--volumes", ...containers.split("\n"));
     return containers === "";
   });
   for (const kind of ["volume", "network"]) await host.engine(kind, "prune", "--force");

@@ -4,8 +4,15 @@ import { isObject, type JsonObject, tryParseJson } from "../replay/json.ts";
 import { hasMarker, mark } from "../replay/symbols.ts";
 import type { Result, Step } from "./scenario.ts";
 
-const COMPARED_HEADERS = ["content-type", "api-version", "docker-experimental", "ostype", "location"];
-const AGE = "(?:less than a second|about a minute|about an hour|\\d+ (?:second|minute|hour|day|week|month|year)s?)";
+const COMPARED_HEADERS = [
+  "content-type",
+  "api-version",
+  "docker-experimental",
+  "ostype",
+  "location",
+];
+const AGE =
+  "(?:less than a second|about a minute|about an hour|\\d+ (?:second|minute|hour|day|week|month|year)s?)";
 const IP_ADDRESS = "\\d{1,3}(?:\\.\\d{1,3}){3}";
 
 /** Patterns of the values that differ between runs. Earlier ones take precedence. */
@@ -44,18 +51,28 @@ export class Normalizer {
 
   constructor(options: NormalizerOptions) {
     this.#options = options;
-    this.#literals = new Set(options.scenarioText.match(new RegExp(`${IP_ADDRESS}(?:/\\d{1,2})?|[0-9a-z]{12,64}`, "g")));
+    this.#literals = new Set(
+      options.scenarioText.match(new RegExp(`${IP_ADDRESS}(?:/\\d{1,2})?|[0-9a-z]{12,64}`, "g")),
+    );
   }
 
   observe(step: Step, result: Result | Failure): JsonObject {
     if ("error" in result) return { error: this.#text(result.error) };
     if ("exit" in result) {
-      const err = result.err === "" ? {} : { err: this.#output(result.err, { mask: step.mask ?? {} }) };
+      const err =
+        result.err === "" ? {} : { err: this.#output(result.err, { mask: step.mask ?? {} }) };
       return { exit: result.exit, out: this.#output(result.out, step), ...err };
     }
-    const headers = COMPARED_HEADERS.filter((name) => name in result.headers).map((name) => [name, this.#text(String(result.headers[name]))]);
-    const head = { status: result.status, ...(headers.length > 0 ? { headers: Object.fromEntries(headers) } : {}) };
-    if (result.json !== undefined) return { ...head, json: this.#json(pickPaths(result.json, step.pick), step) };
+    const headers = COMPARED_HEADERS.filter((name) => name in result.headers).map((name) => [
+      name,
+      this.#text(String(result.headers[name])),
+    ]);
+    const head = {
+      status: result.status,
+      ...(headers.length > 0 ? { headers: Object.fromEntries(headers) } : {}),
+    };
+    if (result.json !== undefined)
+      return { ...head, json: this.#json(pickPaths(result.json, step.pick), step) };
     return { ...head, text: result.text === "" ? "" : this.#output(result.text, step) };
   }
 
@@ -91,7 +108,9 @@ export class Normalizer {
     const rows = lines.map((line) => {
       const cells = columns.map(({ 0: name, index }, at) => {
         const cell = line.slice(index, columns[at + 1]?.index).trim();
-        return cell !== "" && step.mask?.[name] !== undefined ? "<any>" : this.#text(cell, name.endsWith("ID"));
+        return cell !== "" && step.mask?.[name] !== undefined
+          ? "<any>"
+          : this.#text(cell, name.endsWith("ID"));
       });
       return cells.join(" | ");
     });
@@ -105,8 +124,12 @@ export class Normalizer {
       return field === undefined ? line : `${line.slice(0, line.indexOf(field))}${field}: <any>`;
     });
     // Normalized as a whole, since a certificate spans several lines.
-    const text = this.#text(masked.join("\n").replace(/(\n CPUs:\s+)\d+(\n Memory:\s+)\S+/g, "$1<machine>$2<machine>"));
-    const lines = text.split("\n").map((line) => (/^([0-9a-z]{12}|[0-9a-z]{25})$/.test(line) ? this.#text(line, true) : line));
+    const text = this.#text(
+      masked.join("\n").replace(/(\n CPUs:\s+)\d+(\n Memory:\s+)\S+/g, "$1<machine>$2<machine>"),
+    );
+    const lines = text
+      .split("\n")
+      .map((line) => (/^([0-9a-z]{12}|[0-9a-z]{25})$/.test(line) ? this.#text(line, true) : line));
     return step.sort ? { [UNORDERED]: lines } : lines;
   }
 
@@ -114,12 +137,18 @@ export class Normalizer {
   #json(value: unknown, step: Step, path = "", ownerId = ""): unknown {
     const pathEndsWith = (suffix: string): boolean => `.${path}`.endsWith(`.${suffix}`);
     const field = path.slice(path.lastIndexOf(".") + 1);
-    if (value !== null && Object.keys(step.mask ?? {}).some(pathEndsWith)) return `<any:${Array.isArray(value) ? "list" : typeof value}>`;
+    if (value !== null && Object.keys(step.mask ?? {}).some(pathEndsWith))
+      return `<any:${Array.isArray(value) ? "list" : typeof value}>`;
     if (typeof value === "string") return this.#text(value, /id$/i.test(field));
     if (typeof value === "number") {
       if (pathEndsWith("Version.Index")) return mark("ver", `${ownerId.slice(0, 12)}:${value}`);
-      const isCapacity = ["Description.Resources.NanoCPUs", "Description.Resources.MemoryBytes"].some(pathEndsWith);
-      return isCapacity || (/^([Pp]id|PID|time|timeNano)$/.test(field) && value > 0) ? "<any:number>" : value;
+      const isCapacity = [
+        "Description.Resources.NanoCPUs",
+        "Description.Resources.MemoryBytes",
+      ].some(pathEndsWith);
+      return isCapacity || (/^([Pp]id|PID|time|timeNano)$/.test(field) && value > 0)
+        ? "<any:number>"
+        : value;
     }
     if (Array.isArray(value)) {
       const items = value.map((item) => this.#json(item, step, path));
@@ -130,19 +159,27 @@ export class Normalizer {
 
     const fields = Object.entries(value).map(([key, item]) => {
       const owner = field === "Version" ? ownerId : String(value["ID"] ?? "");
-      return { Key: this.#text(key), Value: this.#json(item, step, path === "" ? key : `${path}.${key}`, owner) };
+      return {
+        Key: this.#text(key),
+        Value: this.#json(item, step, path === "" ? key : `${path}.${key}`, owner),
+      };
     });
     // Keys that are IDs or addresses become list items, so that their symbols can be bound.
     const volatile = fields.filter(({ Key }) => hasMarker(Key));
-    const stable = Object.fromEntries(fields.filter(({ Key }) => !hasMarker(Key)).map(({ Key, Value }) => [Key, Value]));
+    const stable = Object.fromEntries(
+      fields.filter(({ Key }) => !hasMarker(Key)).map(({ Key, Value }) => [Key, Value]),
+    );
     return volatile.length === 0 ? stable : { ...stable, "<keys>": { [UNORDERED]: volatile } };
   }
 
   /** `isId` means that the text is known to be an ID, even if it looks like a word. */
   #text(raw: string, isId = false): string {
     let text = raw;
-    for (const [fixed, placeholder] of this.#options.replacements) text = text.replaceAll(fixed, placeholder);
-    text = text.replace(/(?<=by the following services?: )[\w-]+(?:, [\w-]+)+/g, (names) => names.split(", ").sort().join(", "));
+    for (const [fixed, placeholder] of this.#options.replacements)
+      text = text.replaceAll(fixed, placeholder);
+    text = text.replace(/(?<=by the following services?: )[\w-]+(?:, [\w-]+)+/g, (names) =>
+      names.split(", ").sort().join(", "),
+    );
     // The docker CLI omits the line break here.
     text = text.replace(/([0-9a-z]{25})(?=Failed to )/g, "$1 ");
     return text.replace(VOLATILE, (match: string, ...rest: unknown[]) => {
@@ -150,7 +187,8 @@ export class Normalizer {
       const kind = Object.keys(groups).find((name) => groups[name] !== undefined);
       if (kind === "id") return this.#id(match, isId);
       if (kind === "address") return this.#address(match);
-      if (kind === "joinToken") return `SWMTKN-1-${mark("digest", match.slice(9, 59))}-${mark("secret", match.slice(60))}`;
+      if (kind === "joinToken")
+        return `SWMTKN-1-${mark("digest", match.slice(9, 59))}-${mark("secret", match.slice(60))}`;
       if (kind === "unlockKey") return `SWMKEY-1-${mark("key", match.slice(9))}`;
       if (kind === "time" && match.startsWith("0001-01-01")) return match;
       return kind === "publicKey" ? "<public key>" : `<${kind}>`;
@@ -162,13 +200,20 @@ export class Normalizer {
     const prefixLength = text.slice(address.length);
     const host = this.#options.hostNamesByAddress.get(address);
     if (host !== undefined) return `<ip:${host}>${prefixLength}`;
-    const isFixed = this.#literals.has(text) || this.#literals.has(address) || /^(0|127|255)\.|\.0\.0\.0\/8$/.test(text);
+    const isFixed =
+      this.#literals.has(text) ||
+      this.#literals.has(address) ||
+      /^(0|127|255)\.|\.0\.0\.0\/8$/.test(text);
     return isFixed ? text : mark("addr", address) + prefixLength;
   }
 
   #id(text: string, isId: boolean): string {
     const short = text.slice(0, 12);
-    const looksLikeId = isId || text.length === 64 || this.#knownIds.has(short) || (/\d/.test(text) && /[a-z]/.test(text));
+    const looksLikeId =
+      isId ||
+      text.length === 64 ||
+      this.#knownIds.has(short) ||
+      (/\d/.test(text) && /[a-z]/.test(text));
     if (!looksLikeId || this.#literals.has(text) || /[A-Z]/.test(text)) return text;
     this.#knownIds.add(short);
     const kind = /^[0-9a-f]+$/.test(short) ? "hex" : "id";
@@ -179,9 +224,19 @@ export class Normalizer {
 /** Selects a dotted path, or several. A path that crosses a list is applied to each item. */
 export function pickPaths(json: unknown, paths: string | readonly string[] | undefined): unknown {
   if (paths === undefined) return json;
-  if (typeof paths !== "string") return Object.fromEntries(paths.map((path) => [path, pickPaths(json, path)]));
-  const read = (value: unknown, key: string): unknown => (value as JsonObject | null)?.[key] ?? null;
-  return paths.split(".").reduce((value, key) => (Array.isArray(value) && !/^\d+$/.test(key) ? value.map((item) => read(item, key)) : read(value, key)), json);
+  if (typeof paths !== "string")
+    return Object.fromEntries(paths.map((path) => [path, pickPaths(json, path)]));
+  const read = (value: unknown, key: string): unknown =>
+    (value as JsonObject | null)?.[key] ?? null;
+  return paths
+    .split(".")
+    .reduce(
+      (value, key) =>
+        Array.isArray(value) && !/^\d+$/.test(key)
+          ? value.map((item) => read(item, key))
+          : read(value, key),
+      json,
+    );
 }
 
 /** Keeps the last state of each progress line, which the CLI reprints on every change. */

@@ -7,7 +7,13 @@ import { sleep } from "../../support/until.ts";
 import type { Failure } from "../replay/http.ts";
 import { escapeRegExp, isObject, type JsonObject, tryParseJson } from "../replay/json.ts";
 import { holds, pollUntil } from "../replay/poll.ts";
-import { MissingVariableError, type ScenarioFile, type ScenarioResult, type StepResult, TIME_SLACK } from "../replay/suite.ts";
+import {
+  MissingVariableError,
+  type ScenarioFile,
+  type ScenarioResult,
+  type StepResult,
+  TIME_SLACK,
+} from "../replay/suite.ts";
 import { splitWords } from "./docker-cli.ts";
 import type { Hosts } from "./hosts.ts";
 import { Normalizer, pickPaths } from "./normalize.ts";
@@ -19,7 +25,10 @@ const VERSION_CONFLICT_WAIT_MS = 1_000;
 const PLACEHOLDER = /\$\{([\w:.-]+?)([+-]\d+)?\}/g;
 
 /** Runs one scenario on hosts that have been reset for it. */
-export async function runScenario(file: ScenarioFile<Scenario>, hosts: Hosts): Promise<ScenarioResult> {
+export async function runScenario(
+  file: ScenarioFile<Scenario>,
+  hosts: Hosts,
+): Promise<ScenarioResult> {
   const steps = listSteps(file.definition);
   const files = listFiles(file);
   for (const [name, text] of Object.entries(files)) {
@@ -64,7 +73,11 @@ class StepRunner {
     if (step.up !== undefined) {
       const wait = `docker service ls --filter name=${step.up} --format '{{.Name}} {{.Replicas}}'`;
       const { up, ...rest } = step;
-      return this.observe({ ...rest, wait, until: new RegExp(`^${escapeRegExp(up)} ([1-9]\\d*)/\\1\\b`, "m") });
+      return this.observe({
+        ...rest,
+        wait,
+        until: new RegExp(`^${escapeRegExp(up)} ([1-9]\\d*)/\\1\\b`, "m"),
+      });
     }
     if (step.bg !== undefined) {
       this.#background.set(step.bg, this.#execute(step));
@@ -72,10 +85,16 @@ class StepRunner {
     }
     const attempt = () => this.#background.get(step.end ?? "") ?? this.#execute(step);
     const timeoutMs = (step.within ?? DEFAULT_TIMEOUT_SECONDS) * 1000 * TIME_SLACK;
-    const { last, done } = await pollUntil(attempt, (result) => meetsCondition(step, result), timeoutMs);
+    const { last, done } = await pollUntil(
+      attempt,
+      (result) => meetsCondition(step, result),
+      timeoutMs,
+    );
     if (!("error" in last)) this.#save(step, last);
     if (step.wait === undefined) return this.#normalizer.observe(step, last);
-    return done ? { reached: true } : { reached: false, last: this.#normalizer.observe(step, last) };
+    return done
+      ? { reached: true }
+      : { reached: false, last: this.#normalizer.observe(step, last) };
   }
 
   #save({ save = {} }: Step, result: Result): void {
@@ -85,12 +104,18 @@ class StepRunner {
       return;
     }
     for (const [name, selector] of Object.entries(save)) {
-      this.#variables.set(name, selector instanceof RegExp ? selector.exec(text)?.[1] : pickPaths(tryParseJson(text), selector));
+      this.#variables.set(
+        name,
+        selector instanceof RegExp
+          ? selector.exec(text)?.[1]
+          : pickPaths(tryParseJson(text), selector),
+      );
     }
   }
 
   async #execute(step: Step): Promise<Result | Failure> {
-    const [, hostName = "h1", line = ""] = /^(?:(h\d+): )?(.*)$/s.exec(step.do ?? step.wait ?? "") ?? [];
+    const [, hostName = "h1", line = ""] =
+      /^(?:(h\d+): )?(.*)$/s.exec(step.do ?? step.wait ?? "") ?? [];
     const host = this.#hosts.find(hostName);
     const timeoutSeconds = step.ends ?? (step.timeout ?? DEFAULT_TIMEOUT_SECONDS) * TIME_SLACK;
     const limits = { timeoutMs: timeoutSeconds * 1000, endless: step.ends !== undefined };
@@ -98,16 +123,27 @@ class StepRunner {
       const [, method, target = ""] = /^([A-Z]+) (.*)$/.exec(line) ?? [];
       if (method !== undefined) {
         const content = await this.#expandJson(step.body, host);
-        const body = content === undefined ? undefined : Buffer.from(typeof content === "string" ? content : JSON.stringify(content));
+        const body =
+          content === undefined
+            ? undefined
+            : Buffer.from(typeof content === "string" ? content : JSON.stringify(content));
         const headers = { ...(body && { "Content-Type": "application/json" }), ...step.headers };
-        return await this.#hosts.request(host, { method, path: await this.#expandText(target, host), headers, body, ...limits });
+        return await this.#hosts.request(host, {
+          method,
+          path: await this.#expandText(target, host),
+          headers,
+          body,
+          ...limits,
+        });
       }
       const [program, ...words] = splitWords(line);
       assert.equal(program, "docker", `not a docker command or an HTTP request: ${line}`);
       const args = await Promise.all(words.map((word) => this.#expandText(word, host)));
       // The orchestrator may change an object between the CLI's read and its write.
-      const isSettled = (result: Result | Failure): boolean => !("err" in result && result.err.includes("update out of sequence"));
-      const run = () => this.#hosts.docker(host, args, { stdin: step.stdin, env: step.env, ...limits });
+      const isSettled = (result: Result | Failure): boolean =>
+        !("err" in result && result.err.includes("update out of sequence"));
+      const run = () =>
+        this.#hosts.docker(host, args, { stdin: step.stdin, env: step.env, ...limits });
       return (await pollUntil(run, isSettled, VERSION_CONFLICT_WAIT_MS)).last;
     } catch (error) {
       if (error instanceof MissingVariableError) return { error: error.message };
@@ -119,7 +155,10 @@ class StepRunner {
   async #expandJson(value: unknown, host: Host): Promise<unknown> {
     if (Array.isArray(value)) return Promise.all(value.map((item) => this.#expandJson(item, host)));
     if (isObject(value)) {
-      const fields = Object.entries(value).map(async ([key, item]) => [await this.#expandText(key, host), await this.#expandJson(item, host)]);
+      const fields = Object.entries(value).map(async ([key, item]) => [
+        await this.#expandText(key, host),
+        await this.#expandJson(item, host),
+      ]);
       return Object.fromEntries(await Promise.all(fields));
     }
     if (typeof value !== "string") return value;
@@ -144,9 +183,18 @@ class StepRunner {
       return "out" in result ? result.out.split("\n")[0] : undefined;
     };
     if (kind === "ip") return this.#hosts.find(argument).address;
-    if (kind === "token") return readFirstLine(this.#hosts.find("h1"), "swarm", "join-token", "-q", argument);
+    if (kind === "token")
+      return readFirstLine(this.#hosts.find("h1"), "swarm", "join-token", "-q", argument);
     if (kind !== "ct") return this.#variables.get(name);
-    const findContainer = () => readFirstLine(host, "ps", "-q", "--no-trunc", "--filter", `name=^${escapeRegExp(argument)}\\.`);
+    const findContainer = () =>
+      readFirstLine(
+        host,
+        "ps",
+        "-q",
+        "--no-trunc",
+        "--filter",
+        `name=^${escapeRegExp(argument)}\\.`,
+      );
     return (await pollUntil(findContainer, Boolean, CONTAINER_WAIT_MS)).last;
   }
 }
@@ -154,7 +202,8 @@ class StepRunner {
 function meetsCondition({ until }: Step, result: Result | Failure): boolean {
   if (until === undefined) return true;
   if ("error" in result) return false;
-  if (until instanceof RegExp) return until.test("out" in result ? result.out + result.err : result.text);
+  if (until instanceof RegExp)
+    return until.test("out" in result ? result.out + result.err : result.text);
   return holds(() => until(result));
 }
 

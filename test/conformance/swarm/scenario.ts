@@ -73,7 +73,10 @@ export interface ApiResult extends Response {
 export type Result = CommandResult | ApiResult;
 
 export function listSteps(scenario: Scenario): Step[] {
-  const steps = (scenario.steps as unknown[]).flat(Number.POSITIVE_INFINITY).filter(Boolean) as (Step | string)[];
+  const steps = (scenario.steps as unknown[]).flat(Number.POSITIVE_INFINITY).filter(Boolean) as (
+    | Step
+    | string
+  )[];
   return steps.map((step) => {
     if (typeof step !== "string") return step;
     if (/^(kill|cut|heal|start|restart) h\d+$/.test(step)) return { event: step };
@@ -84,7 +87,16 @@ export function listSteps(scenario: Scenario): Step[] {
 /** Returns the contents of the scenario's files by relative path. */
 export function listFiles({ path, definition }: ScenarioFile<Scenario>): Record<string, string> {
   const directory = path.replace(/\.mjs$/, "");
-  const entries = existsSync(directory) ? readdirSync(directory, { recursive: true, withFileTypes: true }) : [];
-  const paths = entries.filter((entry) => entry.isFile()).map((entry) => join(entry.parentPath, entry.name));
-  return { ...Object.fromEntries(paths.map((file) => [relative(directory, file), readFileSync(file, "utf8")])), ...definition.files };
+  const entries = existsSync(directory)
+    ? readdirSync(directory, { recursive: true, withFileTypes: true })
+    : [];
+  const paths = entries
+    .filter((entry) => entry.isFile())
+    .map((entry) => join(entry.parentPath, entry.name));
+  return {
+    ...Object.fromEntries(
+      paths.map((file) => [relative(directory, file), readFileSync(file, "utf8")]),
+    ),
+    ...definition.files,
+  };
 }

@@ -14,8 +14,12 @@ const SHARDS = {
 
 /** Defines a test for each scenario of a shard. `swarm` has every area that is not listed above. */
 export async function defineSwarmTests(shard: keyof typeof SHARDS | "swarm"): Promise<void> {
-  const findShard = (id: string): string => Object.entries(SHARDS).find(([, areas]) => areas.includes(id.replace(/\/.*/, "")))?.[0] ?? "swarm";
-  const files = (await loadScenarios<Scenario>("swarm")).filter(({ id }) => findShard(id) === shard);
+  const findShard = (id: string): string =>
+    Object.entries(SHARDS).find(([, areas]) => areas.includes(id.replace(/\/.*/, "")))?.[0] ??
+    "swarm";
+  const files = (await loadScenarios<Scenario>("swarm")).filter(
+    ({ id }) => findShard(id) === shard,
+  );
   files.sort((a, b) => (a.definition.hosts ?? 1) - (b.definition.hosts ?? 1));
   const missing = findMissingRequirement();
 

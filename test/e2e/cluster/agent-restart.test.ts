@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { freeLoopback } from "../../support/addresses.ts";
 import { Machine } from "../../support/machine.ts";
-import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
 
 describe("stopping the agent of a node that runs a task", { timeout: 240_000 }, () => {
@@ -12,21 +12,48 @@ describe("stopping the agent of a node that runs a task", { timeout: 240_000 }, 
   let worker: Machine;
 
   async function untilOutput(argv: readonly string[], expected: RegExp): Promise<void> {
-    await until(`${argv.join(" ")} matches ${expected}`, async () => expected.test(await manager.run(argv)));
+    await until(`${argv.join(" ")} matches ${expected}`, async () =>
+      expected.test(await manager.run(argv)),
+    );
   }
 
-  const untilWorkerIs = (state: string): Promise<void> => untilOutput(["node", "ls", "--format", "{{.Hostname}} {{.Status}}"], new RegExp(`w1 ${state}`));
-  const untilReplicas = (count: string): Promise<void> => untilOutput(["service", "ls", "--format", "{{.Replicas}}"], new RegExp(`^${count}$`));
-  const listTasks = (): Promise<string> => manager.run(["service", "ps", "app", "--format", "{{.ID}} {{.Node}} {{.DesiredState}}"]);
+  const untilWorkerIs = (state: string): Promise<void> =>
+    untilOutput(["node", "ls", "--format", "{{.Hostname}} {{.Status}}"], new RegExp(`w1 ${state}`));
+  const untilReplicas = (count: string): Promise<void> =>
+    untilOutput(["service", "ls", "--format", "{{.Replicas}}"], new RegExp(`^${count}$`));
+  const listTasks = (): Promise<string> =>
+    manager.run(["service", "ps", "app", "--format", "{{.ID}} {{.Node}} {{.DesiredState}}"]);
 
   before(async () => {
     const network = await freeLoopback();
-    manager = new Machine({ name: "m1", address: `${network}.1`, directory: join(directory, "m1") });
+    manager = new Machine({
+      name: "m1",
+      address: `${network}.1`,
+      directory: join(directory, "m1"),
+    });
     worker = new Machine({ name: "w1", address: `${network}.2`, directory: join(directory, "w1") });
     await Promise.all([manager.start(), worker.start()]);
-    await manager.run(["swarm", "init", "--listen-addr", manager.address, "--restart-grace", "10m"]);
+    await manager.run([
+      "swarm",
+      "init",
+      "--listen-addr",
+      manager.address,
+      "--restart-grace",
+      "10m",
+    ]);
     await worker.join(manager, "worker");
-    await manager.run(["service", "create", "-d", "--name", "app", "--constraint", "node.role==worker", "process", "sleep", "300"]);
+    await manager.run([
+      "service",
+      "create",
+      "-d",
+      "--name",
+      "app",
+      "--constraint",
+      "node.role==worker",
+      "process",
+      "sleep",
+      "300",
+    ]);
     await untilReplicas("1/1");
   });
 
@@ -49,7 +76,10 @@ describe("stopping the agent of a node that runs a task", { timeout: 240_000 }, 
   });
 
   it("marks the node down without a grace period after kvorum leave", async () => {
-    assert.match(await (await fetch(`http://${manager.address}:8500/v1/engine/swarm`)).text(), /"kvorum.restart-grace":\s*"10m0s"/);
+    assert.match(
+      await (await fetch(`http://${manager.address}:8500/v1/engine/swarm`)).text(),
+      /"kvorum.restart-grace":\s*"10m0s"/,
+    );
     await worker.run(["leave"]);
     await untilWorkerIs("Down");
     await until("the agent has exited", () => !worker.program.running);

@@ -5,7 +5,7 @@ import { ROUTES } from "../../../src/api/consul/routes/index.ts";
 import { freeLoopback } from "../../support/addresses.ts";
 import { QUICK_GOSSIP } from "../../support/catalog.ts";
 import { Cluster } from "../../support/cluster.ts";
-import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
@@ -17,7 +17,12 @@ const SERVICE = '"Service":"web","ID":"web-$me","Port":80';
  * Requests with their expected status. `$me` is replaced with the target agent's name, so that
  * requests to different agents do not interfere.
  */
-const REQUESTS: readonly (readonly [status: number, method: string, path: string, body?: string])[] = [
+const REQUESTS: readonly (readonly [
+  status: number,
+  method: string,
+  path: string,
+  body?: string,
+])[] = [
   [200, "PUT", "kv/$me/a?flags=18446744073709551615", "x"],
   [200, "PUT", "kv/$me/%ff%e2%82%ac?cas=0", "x"],
   [200, "PUT", "kv/$me/a?cas=18446744073709551615", "x"],
@@ -29,7 +34,12 @@ const REQUESTS: readonly (readonly [status: number, method: string, path: string
   [200, "GET", "kv/$me/?recurse"],
   [404, "GET", "kv/$me/nothing?consistent"],
   [200, "DELETE", "kv/$me/?recurse"],
-  [200, "PUT", "txn", '[{"KV":{"Verb":"set","Key":"$me/€","Value":"eA==","Flags":18446744073709551615}},{"KV":{"Verb":"get-tree","Key":"$me"}}]'],
+  [
+    200,
+    "PUT",
+    "txn",
+    '[{"KV":{"Verb":"set","Key":"$me/€","Value":"eA==","Flags":18446744073709551615}},{"KV":{"Verb":"get-tree","Key":"$me"}}]',
+  ],
   [409, "PUT", "txn", '[{"KV":{"Verb":"fly","Key":"$me"}}]'],
   [409, "PUT", "txn", '[{"Node":{"Verb":"set","Node":{"Node":""}}}]'],
   [200, "PUT", "session/create", '{"LockDelay":"3000h"}'],
@@ -44,9 +54,24 @@ const REQUESTS: readonly (readonly [status: number, method: string, path: string
   [500, "GET", "session/info/x"],
   [200, "GET", "session/node/nobody"],
   [200, "GET", "session/list?filter=ID+==+x"],
-  [200, "PUT", "catalog/register", `{"Node":"n-$me","Address":"1","Service":{${SERVICE},"Weights":{"Passing":-3,"Warning":70000}}}`],
-  [200, "PUT", "catalog/register", '{"Node":"n-$me","Address":"1","Check":{"Name":"c","Status":"odd","Definition":{"Interval":"200.5ms","TTL":0.5}}}'],
-  [200, "PUT", "catalog/register", `{"Node":"n-$me","Address":"1","Service":{${SERVICE},"Proxy":{"Config":{"deep":[[{"a":[null,1e-7]}]]}}}}`],
+  [
+    200,
+    "PUT",
+    "catalog/register",
+    `{"Node":"n-$me","Address":"1","Service":{${SERVICE},"Weights":{"Passing":-3,"Warning":70000}}}`,
+  ],
+  [
+    200,
+    "PUT",
+    "catalog/register",
+    '{"Node":"n-$me","Address":"1","Check":{"Name":"c","Status":"odd","Definition":{"Interval":"200.5ms","TTL":0.5}}}',
+  ],
+  [
+    200,
+    "PUT",
+    "catalog/register",
+    `{"Node":"n-$me","Address":"1","Service":{${SERVICE},"Proxy":{"Config":{"deep":[[{"a":[null,1e-7]}]]}}}}`,
+  ],
   [500, "PUT", "catalog/register", '{"Node":""}'],
   [500, "PUT", "catalog/register", '{"Node":"n-$me","Address":"1","Datacenter":"dc9"}'],
   [200, "PUT", "catalog/deregister", '{"Node":"n-$me"}'],
@@ -70,7 +95,12 @@ const REQUESTS: readonly (readonly [status: number, method: string, path: string
   [404, "GET", "internal/ui/node/nobody"],
   [200, "GET", "internal/ui/services"],
   [200, "GET", "internal/ui/list/keys?search=nothing"],
-  [200, "POST", "query", '{"Name":"q-$me","Service":{"Service":"consul","Failover":{"NearestN":1}},"DNS":{"TTL":"1.5s"}}'],
+  [
+    200,
+    "POST",
+    "query",
+    '{"Name":"q-$me","Service":{"Service":"consul","Failover":{"NearestN":1}},"DNS":{"TTL":"1.5s"}}',
+  ],
   [500, "POST", "query", '{"Name":"bad-$me"}'],
   [200, "GET", "query"],
   [404, "GET", `query/${UNKNOWN_ID}`],
@@ -86,8 +116,18 @@ const REQUESTS: readonly (readonly [status: number, method: string, path: string
   [500, "DELETE", "operator/raft/peer?id=nobody"],
   [500, "PUT", "operator/kvorum/server?address=127.0.0.1:1"],
   [500, "PUT", "operator/kvorum/transfer-leader?id=nobody"],
-  [200, "PUT", "operator/autopilot/configuration", '{"LastContactThreshold":"200.5ms","MaxTrailingLogs":250,"ServerStabilizationTime":"1.5ms"}'],
-  [200, "PUT", "operator/autopilot/configuration?cas=18446744073709551615", '{"LastContactThreshold":"-1s"}'],
+  [
+    200,
+    "PUT",
+    "operator/autopilot/configuration",
+    '{"LastContactThreshold":"200.5ms","MaxTrailingLogs":250,"ServerStabilizationTime":"1.5ms"}',
+  ],
+  [
+    200,
+    "PUT",
+    "operator/autopilot/configuration?cas=18446744073709551615",
+    '{"LastContactThreshold":"-1s"}',
+  ],
   [200, "GET", "operator/autopilot/configuration"],
   [200, "GET", "operator/autopilot/health"],
   [200, "GET", "operator/kvorum/raft"],
@@ -101,18 +141,27 @@ const REQUESTS: readonly (readonly [status: number, method: string, path: string
   [200, "GET", "coordinate/datacenters"],
   [200, "GET", "coordinate/nodes"],
   [404, "GET", "coordinate/node/nobody"],
-  [200, "PUT", "coordinate/update", '{"Node":"nobody","Coord":{"Vec":[0,0,0,0,0,0,0,1e-9],"Error":1.5,"Adjustment":-0.5,"Height":1e-5}}'],
+  [
+    200,
+    "PUT",
+    "coordinate/update",
+    '{"Node":"nobody","Coord":{"Vec":[0,0,0,0,0,0,0,1e-9],"Error":1.5,"Adjustment":-0.5,"Height":1e-5}}',
+  ],
   [400, "PUT", "coordinate/update", '{"Node":"nobody"}'],
 ];
 /** API areas that servers handle, regardless of which agent receives the request. */
-const AREAS = /^\/v1\/(kv|txn|session|catalog|health|internal\/ui|query|status|operator|snapshot|coordinate)(\/|$)/;
+const AREAS =
+  /^\/v1\/(kv|txn|session|catalog|health|internal\/ui|query|status|operator|snapshot|coordinate)(\/|$)/;
 /** Routes not covered here: "method not allowed" handlers and service mesh stubs. */
 const EXCLUDED_ROUTES = /^(OPTIONS|\*) |gateway|ingress/;
 /** Patterns that mask values that differ between servers or between writes. */
 const VOLATILE_PATTERNS = [
   [/[0-9a-f]{8}-[0-9a-f-]{27}/g, "UUID"],
   [/"(Create|Modify|Lock)Index":\d+/g, '"$1Index":0'],
-  [/"(LastContact|LastContactMs|StableSince|LastIndex|CommitIndex|AppliedIndex)":("[^"]*"|\d+)/g, '"$1":0'],
+  [
+    /"(LastContact|LastContactMs|StableSince|LastIndex|CommitIndex|AppliedIndex)":("[^"]*"|\d+)/g,
+    '"$1":0',
+  ],
   [/"Coord":\{[^}]*\}/g, '"Coord":{}'],
   [/(rpc error making call: )+/g, ""],
 ] as const;
@@ -127,11 +176,21 @@ describe("a request to any agent of a cluster", { timeout: 120_000 }, () => {
     cluster = await Cluster.form({ servers: 2, config: QUICK_GOSSIP });
     folder = createTempDirectory("any-agent");
     const address = `${await freeLoopback()}.1`;
-    client = new ServerProcess({ program: PROGRAM, name: "c1", address, folder: join(folder, "c1"), config: { ...QUICK_GOSSIP, server: false } });
+    client = new ServerProcess({
+      program: PROGRAM,
+      name: "c1",
+      address,
+      folder: join(folder, "c1"),
+      config: { ...QUICK_GOSSIP, server: false },
+    });
     client.start([`-retry-join=${cluster.servers[0]?.address ?? ""}`, "-retry-interval=1s"]);
-    const nodes = async () => ((await client.api.json("GET", "/v1/coordinate/nodes")) as readonly unknown[]).length;
+    const nodes = async () =>
+      ((await client.api.json("GET", "/v1/coordinate/nodes")) as readonly unknown[]).length;
     await until("the client has a network coordinate", async () => (await nodes()) === 3);
-    await until("all servers are healthy", async () => (await client.api.request("GET", "/v1/operator/autopilot/health")).status === 200);
+    await until(
+      "all servers are healthy",
+      async () => (await client.api.request("GET", "/v1/operator/autopilot/health")).status === 200,
+    );
     const leader = await cluster.leader();
     const [follower] = await cluster.followers();
     assert(follower !== undefined);
@@ -147,17 +206,30 @@ describe("a request to any agent of a cluster", { timeout: 120_000 }, () => {
     removeDirectory(folder);
   });
 
-  async function getNormalizedResponse(me: string, agent: ServerProcess, [, method, path, body]: (typeof REQUESTS)[number]): Promise<string> {
+  async function getNormalizedResponse(
+    me: string,
+    agent: ServerProcess,
+    [, method, path, body]: (typeof REQUESTS)[number],
+  ): Promise<string> {
     const mine = (text: string): string => text.replaceAll("$me", me);
-    const answer = await agent.api.request(method, `/v1/${mine(path)}`, body === undefined ? {} : { body: mine(body) });
-    const text = VOLATILE_PATTERNS.reduce((shown, [own, instead]) => shown.replace(own, instead), answer.body.toString("latin1"));
+    const answer = await agent.api.request(
+      method,
+      `/v1/${mine(path)}`,
+      body === undefined ? {} : { body: mine(body) },
+    );
+    const text = VOLATILE_PATTERNS.reduce(
+      (shown, [own, instead]) => shown.replace(own, instead),
+      answer.body.toString("latin1"),
+    );
     const shown = text.startsWith("[{")
       ? (JSON.parse(text) as readonly unknown[])
           .map((row) => JSON.stringify(row))
           .sort()
           .join()
       : text;
-    const own = `${path}${body ?? ""}`.includes("$me") ? shown.replaceAll(me, "$me").replaceAll(Buffer.from(me).toString("base64"), "$me") : shown;
+    const own = `${path}${body ?? ""}`.includes("$me")
+      ? shown.replaceAll(me, "$me").replaceAll(Buffer.from(me).toString("base64"), "$me")
+      : shown;
     return `${answer.status} ${own.trim()}`;
   }
 
@@ -165,7 +237,8 @@ describe("a request to any agent of a cluster", { timeout: 120_000 }, () => {
     const [status, method, path, body = ""] = request;
     it(`returns ${status} on every agent: ${method} ${path} ${body}`, async () => {
       const answers: string[] = [];
-      for (const [me, agent] of agents) answers.push(await getNormalizedResponse(me, agent, request));
+      for (const [me, agent] of agents)
+        answers.push(await getNormalizedResponse(me, agent, request));
       assert.match(answers[0] ?? "", new RegExp(`^${status} `));
       assert.deepEqual(answers.slice(1), [answers[0], answers[0]]);
     });
@@ -173,9 +246,15 @@ describe("a request to any agent of a cluster", { timeout: 120_000 }, () => {
 
   it("has a test case for every route that servers handle", () => {
     const tried = REQUESTS.map(([, method, path]) => `${method} /v1/${path.replace(/\?.*/, "")}`);
-    const routes = ROUTES.filter(({ path }) => AREAS.test(path)).map(({ method, path }) => `${method} ${path}`);
+    const routes = ROUTES.filter(({ path }) => AREAS.test(path)).map(
+      ({ method, path }) => `${method} ${path}`,
+    );
     const untried = routes.filter(
-      (route) => !EXCLUDED_ROUTES.test(route) && !tried.some((one) => one === route || one.startsWith(route.replace(/\*.*/, "*").slice(0, -1))),
+      (route) =>
+        !EXCLUDED_ROUTES.test(route) &&
+        !tried.some(
+          (one) => one === route || one.startsWith(route.replace(/\*.*/, "*").slice(0, -1)),
+        ),
     );
     assert.deepEqual(untried, []);
   });

@@ -4,13 +4,16 @@ import { after, before, describe, it } from "node:test";
 import { freeLoopback } from "../../support/addresses.ts";
 import { getSerfHealth, holdKey, isHeld, QUICK_GOSSIP } from "../../support/catalog.ts";
 import { Cluster } from "../../support/cluster.ts";
-import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
 import { queryDns } from "../../unit/api/dns/client.ts";
 
-const SETTINGS = { ...QUICK_GOSSIP, performance: { raft_multiplier: 1, leave_drain_time: "100ms" } };
+const SETTINGS = {
+  ...QUICK_GOSSIP,
+  performance: { raft_multiplier: 1, leave_drain_time: "100ms" },
+};
 
 describe("a client agent", { timeout: 400_000 }, () => {
   let cluster: Cluster;
@@ -20,7 +23,10 @@ describe("a client agent", { timeout: 400_000 }, () => {
   before(async () => {
     // Servers are killed one by one. A server that restarts slowly on a busy machine must still be
     // a voter when the next one is killed.
-    cluster = await Cluster.form({ servers: 3, config: { ...SETTINGS, autopilot: { cleanup_dead_servers: false } } });
+    cluster = await Cluster.form({
+      servers: 3,
+      config: { ...SETTINGS, autopilot: { cleanup_dead_servers: false } },
+    });
     folder = createTempDirectory("client");
     client = new ServerProcess({
       program: PROGRAM,
@@ -38,17 +44,30 @@ describe("a client agent", { timeout: 400_000 }, () => {
 
   it("returns 500 until it has joined a server, like Consul 1.8.7", async () => {
     client.start(["-retry-join=127.0.0.254", "-retry-interval=1s"]);
-    const answer = await until("the client responds", () => client.api.request("GET", "/v1/kv/formed"));
+    const answer = await until("the client responds", () =>
+      client.api.request("GET", "/v1/kv/formed"),
+    );
     assert.equal(answer.status, 500);
     assert.equal(answer.body.toString(), "No known Consul servers");
     const [first] = cluster.servers;
-    assert.equal((await client.api.request("PUT", `/v1/agent/join/${first?.address ?? ""}`)).status, 200);
-    await until("the client can read a key", async () => (await client.api.get("formed")) === "yes");
+    assert.equal(
+      (await client.api.request("PUT", `/v1/agent/join/${first?.address ?? ""}`)).status,
+      200,
+    );
+    await until(
+      "the client can read a key",
+      async () => (await client.api.get("formed")) === "yes",
+    );
   });
 
   it("appears in the catalog without services and owns the sessions created through it", async () => {
-    await until("the client is passing", async () => (await getSerfHealth(client)).get("c1") === "passing");
-    const services = (await client.api.json("GET", "/v1/catalog/node/c1")) as { readonly Services: object };
+    await until(
+      "the client is passing",
+      async () => (await getSerfHealth(client)).get("c1") === "passing",
+    );
+    const services = (await client.api.json("GET", "/v1/catalog/node/c1")) as {
+      readonly Services: object;
+    };
     assert.deepEqual(Object.keys(services.Services), []);
     await holdKey(client, "held/client");
     const sessions = (await client.api.json("GET", "/v1/session/node/c1")) as readonly object[];
@@ -58,37 +77,78 @@ describe("a client agent", { timeout: 400_000 }, () => {
   it("resolves DNS names through the servers and returns NXDOMAIN for unknown datacenters", async () => {
     const asked = (text: string) => queryDns({ server: client.address, port: 8600, text }, 20_000);
     const servers = cluster.servers.map(({ address }) => `consul.service.consul 0 IN A ${address}`);
-    await until("DNS returns all servers", async () => (await asked("A consul.service.consul"))?.answer.join() === servers.sort().join());
+    await until(
+      "DNS returns all servers",
+      async () => (await asked("A consul.service.consul"))?.answer.join() === servers.sort().join(),
+    );
     // Each query goes to an arbitrary server, which may lag behind the others.
-    await until("DNS returns all name servers", async () => (await asked("NS consul"))?.answer.length === 3);
-    assert.deepEqual((await asked("A c1.node.consul"))?.answer, [`c1.node.consul 0 IN A ${client.address}`]);
+    await until(
+      "DNS returns all name servers",
+      async () => (await asked("NS consul"))?.answer.length === 3,
+    );
+    assert.deepEqual((await asked("A c1.node.consul"))?.answer, [
+      `c1.node.consul 0 IN A ${client.address}`,
+    ]);
     const reverse = `${client.address.split(".").reverse().join(".")}.in-addr.arpa`;
-    assert.deepEqual((await asked(`PTR ${reverse}`))?.answer, [`${reverse} 0 IN PTR c1.node.dc1.consul`]);
-    assert.equal((await client.api.request("POST", "/v1/query", { body: JSON.stringify({ Name: "servers", Service: { Service: "consul" } }) })).status, 200);
-    await until("the query finds all servers", async () => (await asked("A servers.query.consul"))?.answer.length === 3);
-    for (const name of ["nobody.query", "nobody.service", "nobody.node", "c1.node.dc7", "consul.service.dc7"])
+    assert.deepEqual((await asked(`PTR ${reverse}`))?.answer, [
+      `${reverse} 0 IN PTR c1.node.dc1.consul`,
+    ]);
+    assert.equal(
+      (
+        await client.api.request("POST", "/v1/query", {
+          body: JSON.stringify({ Name: "servers", Service: { Service: "consul" } }),
+        })
+      ).status,
+      200,
+    );
+    await until(
+      "the query finds all servers",
+      async () => (await asked("A servers.query.consul"))?.answer.length === 3,
+    );
+    for (const name of [
+      "nobody.query",
+      "nobody.service",
+      "nobody.node",
+      "c1.node.dc7",
+      "consul.service.dc7",
+    ])
       assert.equal((await asked(`A ${name}.consul`))?.head, "NXDOMAIN qr aa rd", name);
   });
 
   it("forwards writes, stale and consistent reads, blocking queries and snapshots", async () => {
     assert.equal(await client.api.put("by/client", "1"), true);
-    for (const mode of ["", "consistent"]) assert.equal(await client.api.get("by/client", mode), "1");
-    await until("a stale read returns the value", async () => (await client.api.get("by/client", "stale")) === "1");
+    for (const mode of ["", "consistent"])
+      assert.equal(await client.api.get("by/client", mode), "1");
+    await until(
+      "a stale read returns the value",
+      async () => (await client.api.get("by/client", "stale")) === "1",
+    );
     const before = await client.api.requestWithRetry("GET", "/v1/kv/by/client");
-    const waiting = client.api.request("GET", `/v1/kv/by/client?raw&index=${String(before.headers["x-consul-index"])}&wait=10m`, { timeoutMs: 60_000 });
+    const waiting = client.api.request(
+      "GET",
+      `/v1/kv/by/client?raw&index=${String(before.headers["x-consul-index"])}&wait=10m`,
+      { timeoutMs: 60_000 },
+    );
     await cluster.servers[0]?.api.put("by/client", "2");
     assert.equal((await waiting).body.toString(), "2");
     const saved = await client.api.request("GET", "/v1/snapshot");
     assert.equal(saved.status, 200);
     await client.api.put("by/client", "3");
-    assert.equal((await client.api.request("PUT", "/v1/snapshot", { body: saved.body })).status, 200);
+    assert.equal(
+      (await client.api.request("PUT", "/v1/snapshot", { body: saved.body })).status,
+      200,
+    );
     assert.equal(await client.api.get("by/client"), "2");
   });
 
   it("fails over to another server, including blocking queries, when its server is killed", async () => {
     for (const victim of cluster.servers) {
       const before = await client.api.requestWithRetry("GET", "/v1/kv/by/client");
-      const waiting = client.api.request("GET", `/v1/kv/by/client?raw&index=${String(before.headers["x-consul-index"])}&wait=10m`, { timeoutMs: 120_000 });
+      const waiting = client.api.request(
+        "GET",
+        `/v1/kv/by/client?raw&index=${String(before.headers["x-consul-index"])}&wait=10m`,
+        { timeoutMs: 120_000 },
+      );
       await victim.kill();
       await until("a write succeeds", () => client.api.put("by/client", victim.name));
       assert.equal((await waiting).body.toString(), victim.name);
@@ -102,12 +162,18 @@ describe("a client agent", { timeout: 400_000 }, () => {
     assert(first !== undefined);
     await holdKey(client, "held/again");
     await client.kill();
-    await until("the client is critical", async () => (await getSerfHealth(first)).get("c1") === "critical");
+    await until(
+      "the client is critical",
+      async () => (await getSerfHealth(first)).get("c1") === "critical",
+    );
     assert.equal(await isHeld(first, "held/again"), false);
     const starts = (): number => client.process.log().split("Client started").length;
     const before = starts();
     client.start();
-    await until("the client rejoins automatically", async () => (await getSerfHealth(first)).get("c1") === "passing");
+    await until(
+      "the client rejoins automatically",
+      async () => (await getSerfHealth(first)).get("c1") === "passing",
+    );
     // it rejoins the gossip pool before startup completes
     await until("the client has installed its signal handlers", () => starts() > before);
     assert.equal(await client.stop(), 0);

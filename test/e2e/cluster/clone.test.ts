@@ -8,25 +8,49 @@ import { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
 
 describe("a client that is cloned with its node ID", () => {
-  it("is rejected while the original runs, and takes over once it has left", { timeout: 240_000 }, async () => {
+  it("is rejected while the original runs, and takes over once it has left", {
+    timeout: 240_000,
+  }, async () => {
     await using cluster = await Cluster.form({ servers: 1, config: { engine: "none" } });
     const server = await cluster.leader();
     const createClient = (name: string, host: number): ServerProcess => {
-      const config = { server: false, engine: "none", retry_join: [server.address], retry_interval: "1s", service: { name: `on-${name}` } };
-      return new ServerProcess({ program: PROGRAM, name, config, address: server.address.replace(/\d+$/, String(host)), folder: join(server.folder, name) });
+      const config = {
+        server: false,
+        engine: "none",
+        retry_join: [server.address],
+        retry_interval: "1s",
+        service: { name: `on-${name}` },
+      };
+      return new ServerProcess({
+        program: PROGRAM,
+        name,
+        config,
+        address: server.address.replace(/\d+$/, String(host)),
+        folder: join(server.folder, name),
+      });
     };
-    const services = async (): Promise<string> => Object.keys((await server.api.json("GET", "/v1/catalog/services")) as object).join();
+    const services = async (): Promise<string> =>
+      Object.keys((await server.api.json("GET", "/v1/catalog/services")) as object).join();
     const [original, clone] = [createClient("original", 11), createClient("clone", 12)];
     try {
       original.start();
-      await until("the original is registered", async () => (await services()) === "consul,on-original");
+      await until(
+        "the original is registered",
+        async () => (await services()) === "consul,on-original",
+      );
       const before = await server.api.json("GET", "/v1/catalog/node/original");
 
       copyFileSync(join(original.dataFolder, "node-id"), join(clone.dataFolder, "node-id"));
       clone.start();
-      await until("the clone is rejected twice", () => (clone.process.log().match(/Join failed.*its node id/g) ?? []).length >= 2);
+      await until(
+        "the clone is rejected twice",
+        () => (clone.process.log().match(/Join failed.*its node id/g) ?? []).length >= 2,
+      );
       assert.deepEqual(await server.api.json("GET", "/v1/catalog/node/original"), before);
-      assert.doesNotMatch(JSON.stringify(await server.api.json("GET", "/v1/agent/members")), /"clone"/);
+      assert.doesNotMatch(
+        JSON.stringify(await server.api.json("GET", "/v1/agent/members")),
+        /"clone"/,
+      );
 
       await original.stop();
       await until("the clone is registered", async () => (await services()) === "consul,on-clone");

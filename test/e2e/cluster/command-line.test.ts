@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { freeLoopback } from "../../support/addresses.ts";
 import { Api } from "../../support/api.ts";
-import { RunningProgram, removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, RunningProgram, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 
@@ -31,8 +31,16 @@ class CliProcess {
   readonly ended: Promise<ExitResult>;
   readonly #child;
 
-  constructor(program: string, argv: readonly string[], env: Readonly<Record<string, string>> = {}, input = "") {
-    this.#child = spawn(program, argv, { env: { ...process.env, ...env }, stdio: ["pipe", "pipe", "pipe"] });
+  constructor(
+    program: string,
+    argv: readonly string[],
+    env: Readonly<Record<string, string>> = {},
+    input = "",
+  ) {
+    this.#child = spawn(program, argv, {
+      env: { ...process.env, ...env },
+      stdio: ["pipe", "pipe", "pipe"],
+    });
     this.#child.stdout.setEncoding("utf8").on("data", (text: string) => {
       this.out += text;
     });
@@ -61,15 +69,24 @@ describe("the CLI against a dev agent", { timeout: 400_000 }, () => {
   let agent: RunningProgram;
   let api: Api;
   /** Returns a shell script that waits until the named file exists. */
-  const waitForFileScript = (name: string): string => `until [ -e ${join(folder, name)} ]; do sleep 0.05; done`;
-  const kvorum = (...argv: readonly string[]): CliProcess => new CliProcess(PROGRAM, argv, { CONSUL_HTTP_ADDR: `${address}:8500` });
+  const waitForFileScript = (name: string): string =>
+    `until [ -e ${join(folder, name)} ]; do sleep 0.05; done`;
+  const kvorum = (...argv: readonly string[]): CliProcess =>
+    new CliProcess(PROGRAM, argv, { CONSUL_HTTP_ADDR: `${address}:8500` });
 
   before(async () => {
     folder = createTempDirectory("cli");
     address = `${await freeLoopback()}.1`;
     agent = new RunningProgram({
       command: PROGRAM,
-      args: ["agent", "-dev", `-bind=${address}`, `-client=${address}`, "-node=cli", "-dns-port=-1"],
+      args: [
+        "agent",
+        "-dev",
+        `-bind=${address}`,
+        `-client=${address}`,
+        "-node=cli",
+        "-dns-port=-1",
+      ],
       logFile: join(folder, "log"),
     });
     api = new Api(address);
@@ -84,7 +101,9 @@ describe("the CLI against a dev agent", { timeout: 400_000 }, () => {
   });
 
   it("prints a startup banner in Consul's layout before the log", async () => {
-    const text = await until("the agent runs", () => (agent.log().includes("agent running!") ? agent.log() : undefined));
+    const text = await until("the agent runs", () =>
+      agent.log().includes("agent running!") ? agent.log() : undefined,
+    );
     assert.match(
       text,
       /^==> Starting Kvorum agent\.\.\.\n {11}Version: '1\.8\.7' \(Kvorum \d+\.\d+\.\d+\)\n {11}Node ID: '[0-9a-f-]{36}'\n {9}Node name: 'cli'\n {8}Datacenter: 'dc1'/,
@@ -93,10 +112,19 @@ describe("the CLI against a dev agent", { timeout: 400_000 }, () => {
   });
 
   it("holds a lock while the command runs, sets CONSUL_LOCK_HELD and cleans up", async () => {
-    const first = kvorum("lock", "-verbose", "l/one", `echo held=$CONSUL_LOCK_HELD; read line < /dev/null; ${waitForFileScript("one")}`);
+    const first = kvorum(
+      "lock",
+      "-verbose",
+      "l/one",
+      `echo held=$CONSUL_LOCK_HELD; read line < /dev/null; ${waitForFileScript("one")}`,
+    );
     await until("the lock is held", () => first.out.includes("held=true"));
     const late = await kvorum("lock", "-timeout=300ms", "l/one", "echo never").ended;
-    assert.deepEqual(late, { code: 1, out: "", err: "Shutdown triggered or timeout during lock acquisition\n" });
+    assert.deepEqual(late, {
+      code: 1,
+      out: "",
+      err: "Shutdown triggered or timeout during lock acquisition\n",
+    });
     writeFileSync(join(folder, "one"), "");
     const { code, out } = await first.ended;
     assert.equal(code, 0);
@@ -110,7 +138,9 @@ describe("the CLI against a dev agent", { timeout: 400_000 }, () => {
 
   it("grants a lock to all waiters, one at a time", async () => {
     const file = join(folder, "order");
-    const runs = Array.from({ length: 3 }, () => kvorum("lock", "l/turn", `echo in >> ${file}; sleep 0.2; echo out >> ${file}`));
+    const runs = Array.from({ length: 3 }, () =>
+      kvorum("lock", "l/turn", `echo in >> ${file}; sleep 0.2; echo out >> ${file}`),
+    );
     for (const run of runs) assert.equal((await run.ended).code, 0);
     assert.equal(readFileSync(file, "utf8"), "in\nout\n".repeat(3));
   });
@@ -120,7 +150,14 @@ describe("the CLI against a dev agent", { timeout: 400_000 }, () => {
     // The first holder waits for a second, so that two overlap and a third admitted too early would
     // be detected.
     const second = `until [ $(grep -c in ${file}) -ge 2 ]; do sleep 0.05; done`;
-    const runs = Array.from({ length: 3 }, () => kvorum("lock", "-n=2", "l/seats", `echo in >> ${file}; ${second}; sleep 0.5; echo out >> ${file}`));
+    const runs = Array.from({ length: 3 }, () =>
+      kvorum(
+        "lock",
+        "-n=2",
+        "l/seats",
+        `echo in >> ${file}; ${second}; sleep 0.5; echo out >> ${file}`,
+      ),
+    );
     for (const run of runs) assert.equal((await run.ended).code, 0);
     let inside = 0;
     let most = 0;
@@ -130,27 +167,59 @@ describe("the CLI against a dev agent", { timeout: 400_000 }, () => {
     }
     assert.equal(most, 2);
     const conflict = kvorum("lock", "-n=2", "l/limit", waitForFileScript("limit"));
-    await until("the semaphore exists", async () => (await api.request("GET", "/v1/kv/l/limit/.lock")).status === 200);
-    assert.equal((await kvorum("lock", "-n=3", "l/limit", "true").ended).err, "Lock acquisition failed: semaphore limit conflict (lock: 2, local: 3)\n");
+    await until(
+      "the semaphore exists",
+      async () => (await api.request("GET", "/v1/kv/l/limit/.lock")).status === 200,
+    );
+    assert.equal(
+      (await kvorum("lock", "-n=3", "l/limit", "true").ended).err,
+      "Lock acquisition failed: semaphore limit conflict (lock: 2, local: 3)\n",
+    );
     writeFileSync(join(folder, "limit"), "");
     await conflict.ended;
   });
 
   it("terminates the command when the lock is lost", async () => {
-    const run = kvorum("lock", "-verbose", "l/lost", "trap 'echo told; exit 7' TERM; echo ready; while :; do sleep 0.1; done");
+    const run = kvorum(
+      "lock",
+      "-verbose",
+      "l/lost",
+      "trap 'echo told; exit 7' TERM; echo ready; while :; do sleep 0.1; done",
+    );
     await until("the command runs", () => run.out.includes("ready"));
-    const [entry] = JSON.parse((await api.request("GET", "/v1/kv/l/lost/.lock")).body.toString()) as readonly { readonly Session: string }[];
+    const [entry] = JSON.parse(
+      (await api.request("GET", "/v1/kv/l/lost/.lock")).body.toString(),
+    ) as readonly { readonly Session: string }[];
     await api.request("PUT", `/v1/session/destroy/${entry?.Session}`);
     const { out } = await run.ended;
     assert.match(out, /Lock lost, killing child\ntold\n/);
   });
 
   it("exits with 2 when the child fails and -child-exit-code is set", async () => {
-    assert.deepEqual(await kvorum("lock", "-child-exit-code", "l/f", "exit 3").ended, { code: 2, out: "", err: "Error running handler: exit status 3\n" });
+    assert.deepEqual(await kvorum("lock", "-child-exit-code", "l/f", "exit 3").ended, {
+      code: 2,
+      out: "",
+      err: "Error running handler: exit status 3\n",
+    });
     assert.equal((await kvorum("lock", "l/f", "exit 3").ended).code, 0);
-    const missing = await kvorum("lock", "-shell=false", "-child-exit-code", "l/f", "no-such-program").ended;
-    assert.deepEqual(missing, { code: 2, out: "", err: 'Error starting handler: exec: "no-such-program": executable file not found in $PATH\n' });
-    const piped = new CliProcess(PROGRAM, ["lock", "-pass-stdin", "l/f", "cat"], { CONSUL_HTTP_ADDR: `${address}:8500` }, "typed");
+    const missing = await kvorum(
+      "lock",
+      "-shell=false",
+      "-child-exit-code",
+      "l/f",
+      "no-such-program",
+    ).ended;
+    assert.deepEqual(missing, {
+      code: 2,
+      out: "",
+      err: 'Error starting handler: exec: "no-such-program": executable file not found in $PATH\n',
+    });
+    const piped = new CliProcess(
+      PROGRAM,
+      ["lock", "-pass-stdin", "l/f", "cat"],
+      { CONSUL_HTTP_ADDR: `${address}:8500` },
+      "typed",
+    );
     assert.equal((await piped.ended).out, "typed");
   });
 
@@ -158,7 +227,10 @@ describe("the CLI against a dev agent", { timeout: 400_000 }, () => {
     await api.request("PUT", "/v1/kv/w/k", { body: "one" });
     const run = kvorum("watch", "-type=key", "-key=w/k", "cat; echo index=$CONSUL_INDEX");
     await until("the first run", () => run.out.includes("index="));
-    assert.match(run.out, /^\{"Key":"w\/k","CreateIndex":\d+,"ModifyIndex":\d+,"LockIndex":0,"Flags":0,"Value":"b25l","Session":""\}\nindex=\d+\n$/);
+    assert.match(
+      run.out,
+      /^\{"Key":"w\/k","CreateIndex":\d+,"ModifyIndex":\d+,"LockIndex":0,"Flags":0,"Value":"b25l","Session":""\}\nindex=\d+\n$/,
+    );
     await api.request("PUT", "/v1/kv/w/k", { body: "two" });
     await until("the second run", () => run.out.includes('"Value":"dHdv"'));
     await api.request("DELETE", "/v1/kv/w/k");
@@ -169,7 +241,15 @@ describe("the CLI against a dev agent", { timeout: 400_000 }, () => {
 
   it("watches a prefix, and stops when a handler fails", async () => {
     await api.request("PUT", "/v1/kv/p/a", { body: "1" });
-    const { code, out, err } = await kvorum("watch", "-type=keyprefix", "-prefix=p/", "-shell=false", "sh", "-c", "cat; exit 3").ended;
+    const { code, out, err } = await kvorum(
+      "watch",
+      "-type=keyprefix",
+      "-prefix=p/",
+      "-shell=false",
+      "sh",
+      "-c",
+      "cat; exit 3",
+    ).ended;
     assert.match(out, /^\[\{"Key":"p\/a",/);
     assert.deepEqual({ code, err }, { code: 1, err: "Error executing handler: exit status 3\n" });
   });
@@ -177,9 +257,15 @@ describe("the CLI against a dev agent", { timeout: 400_000 }, () => {
   it("saves, inspects and restores a snapshot", async () => {
     const path = join(folder, "s.snap");
     await api.request("PUT", "/v1/kv/snap", { body: "before" });
-    assert.match((await kvorum("snapshot", "save", path).ended).out, /^Saved and verified snapshot to index \d+\n$/);
+    assert.match(
+      (await kvorum("snapshot", "save", path).ended).out,
+      /^Saved and verified snapshot to index \d+\n$/,
+    );
     await api.request("PUT", "/v1/kv/snap", { body: "after" });
-    assert.match((await kvorum("snapshot", "inspect", path).ended).out, /^ID {11}\d+-\d+-\d+\nSize {9}\d+\nIndex {8}\d+\nTerm {9}\d+\nVersion {6}1\n\n$/);
+    assert.match(
+      (await kvorum("snapshot", "inspect", path).ended).out,
+      /^ID {11}\d+-\d+-\d+\nSize {9}\d+\nIndex {8}\d+\nTerm {9}\d+\nVersion {6}1\n\n$/,
+    );
     assert.equal((await kvorum("snapshot", "restore", path).ended).out, "Restored snapshot\n");
     assert.equal((await kvorum("kv", "get", "snap").ended).out, "before\n");
   });
@@ -196,7 +282,15 @@ describe("the CLI against a dev agent", { timeout: 400_000 }, () => {
 
   it("exits with 0 on SIGTERM and on leave", async () => {
     const other = `${await freeLoopback()}.1`;
-    const start = (): CliProcess => new CliProcess(PROGRAM, ["agent", "-dev", `-bind=${other}`, `-client=${other}`, "-dns-port=-1", `-pid-file=${join(folder, "pid")}`]);
+    const start = (): CliProcess =>
+      new CliProcess(PROGRAM, [
+        "agent",
+        "-dev",
+        `-bind=${other}`,
+        `-client=${other}`,
+        "-dns-port=-1",
+        `-pid-file=${join(folder, "pid")}`,
+      ]);
     const first = start();
     await until("the agent is running", () => first.out.includes("agent running!"));
     assert.ok(existsSync(join(folder, "pid")));
@@ -211,15 +305,27 @@ describe("the CLI against a dev agent", { timeout: 400_000 }, () => {
   });
 
   it("reports which address is already in use", async () => {
-    const { code, err } = await new CliProcess(PROGRAM, ["agent", "-dev", `-bind=${address}`, `-client=${address}`]).ended;
+    const { code, err } = await new CliProcess(PROGRAM, [
+      "agent",
+      "-dev",
+      `-bind=${address}`,
+      `-client=${address}`,
+    ]).ended;
     assert.equal(code, 1);
-    assert.match(err, new RegExp(`^==> Error starting agent: .*${address.replaceAll(".", "\\.")}`, "m"));
+    assert.match(
+      err,
+      new RegExp(`^==> Error starting agent: .*${address.replaceAll(".", "\\.")}`, "m"),
+    );
   });
 
   it("prints example commands when started by npm start", async () => {
     const other = `${await freeLoopback()}.1`;
-    const run = new CliProcess(PROGRAM, ["agent", "-dev", `-bind=${other}`, `-client=${other}`], { npm_lifecycle_event: "start" });
-    await until("the examples are printed", () => run.out.includes(`curl 'http://${other}:8500/v1/kv/greeting?raw'`));
+    const run = new CliProcess(PROGRAM, ["agent", "-dev", `-bind=${other}`, `-client=${other}`], {
+      npm_lifecycle_event: "start",
+    });
+    await until("the examples are printed", () =>
+      run.out.includes(`curl 'http://${other}:8500/v1/kv/greeting?raw'`),
+    );
     run.signal("SIGTERM");
     await run.ended;
   });

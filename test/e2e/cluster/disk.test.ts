@@ -1,11 +1,23 @@
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
-import { appendFileSync, closeSync, fsyncSync, openSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync, writeSync } from "node:fs";
+import {
+  appendFileSync,
+  closeSync,
+  fsyncSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+  writeSync,
+} from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { Cluster } from "../../support/cluster.ts";
 import { cannotRun } from "../../support/missing.ts";
-import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { getProgramFamily, PROGRAM } from "../../support/programs.ts";
 import type { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
@@ -45,7 +57,11 @@ describe("a full disk", { timeout: 400_000 }, () => {
   it("does not affect the cluster when only one of three servers runs out of space", async (t) => {
     using disk = mountSmallDisk(96);
     if (disk === undefined) return cannotRun(t, "root, for a small file system (disk full)");
-    await using cluster = await Cluster.form({ servers: 3, folder: join(disk.path, "c"), disks: [undefined, createTempDirectory("a"), createTempDirectory("b")] });
+    await using cluster = await Cluster.form({
+      servers: 3,
+      folder: join(disk.path, "c"),
+      disks: [undefined, createTempDirectory("a"), createTempDirectory("b")],
+    });
     await using writers = new Writers(cluster, 4);
     await writers.progress(100);
     const ballast = join(disk.path, "ballast");
@@ -103,7 +119,14 @@ describe("a damaged data directory", { timeout: 400_000 }, () => {
     const log = findNewestLog(server);
     const bytes = readFileSync(log);
     const at = bytes.length >> 1;
-    writeFileSync(log, Buffer.concat([bytes.subarray(0, at), Buffer.from([(bytes[at] ?? 0) ^ 0x40]), bytes.subarray(at + 1)]));
+    writeFileSync(
+      log,
+      Buffer.concat([
+        bytes.subarray(0, at),
+        Buffer.from([(bytes[at] ?? 0) ^ 0x40]),
+        bytes.subarray(at + 1),
+      ]),
+    );
     await assertStartFails(server);
   });
 
@@ -121,7 +144,10 @@ describe("a damaged data directory", { timeout: 400_000 }, () => {
     await assertStartFails(follower);
     rmSync(follower.dataFolder, { recursive: true });
     const leader = await cluster.leader();
-    assert.equal((await leader.api.request("DELETE", `/v1/operator/raft/peer?id=${id}`)).status, 200);
+    assert.equal(
+      (await leader.api.request("DELETE", `/v1/operator/raft/peer?id=${id}`)).status,
+      200,
+    );
     follower.start();
     await follower.waitForHttp();
     await cluster.add(follower);
@@ -132,7 +158,11 @@ describe("a damaged data directory", { timeout: 400_000 }, () => {
 });
 
 /** Writes keys sequentially and records the acknowledged ones. */
-async function write(server: ServerProcess, acked: Map<string, string>, count: number): Promise<void> {
+async function write(
+  server: ServerProcess,
+  acked: Map<string, string>,
+  count: number,
+): Promise<void> {
   for (let n = 0; n < count; n++) {
     const key = `held/${acked.size}`;
     const value = `${n} ${"y".repeat(100)}`;
@@ -140,18 +170,26 @@ async function write(server: ServerProcess, acked: Map<string, string>, count: n
   }
 }
 
-async function writeUntilRejected(server: ServerProcess, acked: Map<string, string>): Promise<boolean> {
+async function writeUntilRejected(
+  server: ServerProcess,
+  acked: Map<string, string>,
+): Promise<boolean> {
   for (let n = 0; n < 3_000; n++) {
     const key = `full/${n}`;
     const value = "z".repeat(5_000);
-    const answer = await server.api.request("PUT", `/v1/kv/${key}`, { body: value, timeoutMs: 20_000 }).catch(() => undefined);
+    const answer = await server.api
+      .request("PUT", `/v1/kv/${key}`, { body: value, timeoutMs: 20_000 })
+      .catch(() => undefined);
     if (answer?.status !== 200) return true;
     acked.set(key, value);
   }
   return false;
 }
 
-async function assertWritesPresent(server: ServerProcess, acked: ReadonlyMap<string, string>): Promise<void> {
+async function assertWritesPresent(
+  server: ServerProcess,
+  acked: ReadonlyMap<string, string>,
+): Promise<void> {
   const held = await readAllKeys(server, "consistent");
   assert.deepEqual(
     [...acked].filter(([key, value]) => held.get(key) !== value).map(([key]) => key),
@@ -183,7 +221,11 @@ function findNewestLog(server: ServerProcess): string {
 /** Mounts a tmpfs of the given size. Returns `undefined` if this process may not mount. */
 function mountSmallDisk(megabytes: number): ({ readonly path: string } & Disposable) | undefined {
   const path = createTempDirectory("disk");
-  if (spawnSync("mount", ["-t", "tmpfs", "-o", `size=${megabytes}m`, "kvorum-test", path]).status !== 0) return undefined;
+  if (
+    spawnSync("mount", ["-t", "tmpfs", "-o", `size=${megabytes}m`, "kvorum-test", path]).status !==
+    0
+  )
+    return undefined;
   const end = (): void => {
     spawnSync("umount", ["--lazy", path]);
     removeDirectory(path);

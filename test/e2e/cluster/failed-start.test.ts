@@ -1,14 +1,23 @@
 import assert from "node:assert/strict";
 import { createHash, randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { chmodSync, cpSync, lchownSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  cpSync,
+  lchownSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { freeLoopback } from "../../support/addresses.ts";
 import { Machine, readTree } from "../../support/machine.ts";
 import { cannotRun } from "../../support/missing.ts";
-import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
 
 interface Failure {
@@ -25,26 +34,54 @@ interface Failure {
 const FAILURES: Readonly<Record<string, Failure>> = {
   "no key": { error: /it is encrypted/, settings: { data_key_file: "" } },
   "a missing key file": { error: /data_key_file/, settings: { data_key_file: "/nonexistent/key" } },
-  "a missing encryption.json": { error: /"encryption\.json" is missing/, files: { "encryption.json": undefined } },
+  "a missing encryption.json": {
+    error: /"encryption\.json" is missing/,
+    files: { "encryption.json": undefined },
+  },
   "a damaged encryption.json": { error: /encryption\.json/, files: { "encryption.json": "{" } },
-  "a missing format.json": { error: /format\.json": it is missing/, files: { "format.json": undefined } },
+  "a missing format.json": {
+    error: /format\.json": it is missing/,
+    files: { "format.json": undefined },
+  },
   "a newer format": { error: /format 99 is newer/, files: { "format.json": '{"version":99}' } },
-  "the log of a Consul server": { error: /belongs to a Consul server/, files: { "raft/raft.db": "bolt" } },
-  "a damaged node ID": { error: /is not a node id/, files: { "node-id": "nonsense" }, settings: { node_id: "" } },
+  "the log of a Consul server": {
+    error: /belongs to a Consul server/,
+    files: { "raft/raft.db": "bolt" },
+  },
+  "a damaged node ID": {
+    error: /is not a node id/,
+    files: { "node-id": "nonsense" },
+    settings: { node_id: "" },
+  },
   "a damaged swarm.json": { error: /swarm\.json is damaged/, files: { "swarm.json": "{" } },
   "an invalid peers.json": { error: /peers\.json/, files: { "raft/peers.json": "[1" } },
   "a damaged log": { error: /CURRENT/, files: { "raft/log/CURRENT": "nonsense" } },
-  "damaged snapshots": { error: /of the snapshots none is there/, damagesSnapshots: true, opensLog: true },
+  "damaged snapshots": {
+    error: /of the snapshots none is there/,
+    damagesSnapshots: true,
+    opensLog: true,
+  },
   "a damaged gossip keyring": { error: /keyring/, files: { "serf/local.keyring": "{" } },
-  "a missing CA file": { error: /nonexistent/, settings: { ca_file: "/nonexistent/ca.pem", verify_outgoing: true } },
+  "a missing CA file": {
+    error: /nonexistent/,
+    settings: { ca_file: "/nonexistent/ca.pem", verify_outgoing: true },
+  },
   "a missing HTTPS certificate": {
     error: /nonexistent/,
-    settings: { ports: { dns: -1, https: 8501 }, cert_file: "/nonexistent/a", key_file: "/nonexistent/b" },
+    settings: {
+      ports: { dns: -1, https: 8501 },
+      cert_file: "/nonexistent/a",
+      key_file: "/nonexistent/b",
+    },
   },
   "an occupied server port": { error: /:8300/, occupiedPort: 8300 },
   "an occupied gossip port": { error: /:8301/, occupiedPort: 8301 },
   "an occupied HTTP port": { error: /:8500/, occupiedPort: 8500 },
-  "an occupied DNS port": { error: /:8600/, occupiedPort: 8600, settings: { ports: { dns: 8600 } } },
+  "an occupied DNS port": {
+    error: /:8600/,
+    occupiedPort: 8600,
+    settings: { ports: { dns: 8600 } },
+  },
 };
 
 const NOBODY = 65_534;
@@ -53,7 +90,14 @@ describe("an encrypted server that fails to start", { timeout: 340_000 }, () => 
   const directory = createTempDirectory("failed-start");
   const original = join(directory, "original");
   const keyFile = join(directory, "key");
-  const baseSettings = { engine: "none", server: true, bootstrap: true, data_key_file: keyFile, raft_snapshot_threshold: 10, raft_trailing_logs: 1 };
+  const baseSettings = {
+    engine: "none",
+    server: true,
+    bootstrap: true,
+    data_key_file: keyFile,
+    raft_snapshot_threshold: 10,
+    raft_trailing_logs: 1,
+  };
   let server: Machine;
 
   function resetDataDir(): void {
@@ -62,8 +106,12 @@ describe("an encrypted server that fails to start", { timeout: 340_000 }, () => 
   }
 
   function fingerprint({ opensLog }: Failure): readonly string[] {
-    const files = [...readTree(server.dataDir)].filter(([path]) => opensLog !== true || !path.startsWith("raft/log/"));
-    return files.map(([path, content]) => `${path} ${createHash("sha256").update(content).digest("hex")}`);
+    const files = [...readTree(server.dataDir)].filter(
+      ([path]) => opensLog !== true || !path.startsWith("raft/log/"),
+    );
+    return files.map(
+      ([path, content]) => `${path} ${createHash("sha256").update(content).digest("hex")}`,
+    );
   }
 
   function damage({ files = {}, damagesSnapshots }: Failure): void {
@@ -72,7 +120,9 @@ describe("an encrypted server that fails to start", { timeout: 340_000 }, () => 
       else writeFileSync(join(server.dataDir, name), content);
     }
     const snapshots = join(server.dataDir, "raft", "snapshots");
-    if (damagesSnapshots) for (const name of readdirSync(snapshots)) writeFileSync(join(snapshots, name, "state.bin"), "damaged");
+    if (damagesSnapshots)
+      for (const name of readdirSync(snapshots))
+        writeFileSync(join(snapshots, name, "state.bin"), "damaged");
   }
 
   before(async () => {
@@ -82,12 +132,18 @@ describe("an encrypted server that fails to start", { timeout: 340_000 }, () => 
     await server.start();
     await until("the log has been compacted", async () => {
       await server.run(["kv", "put", "greeting", "hello"]);
-      return readdirSync(join(server.dataDir, "raft", "snapshots")).filter((name) => /^\d/.test(name)).length > 1;
+      return (
+        readdirSync(join(server.dataDir, "raft", "snapshots")).filter((name) => /^\d/.test(name))
+          .length > 1
+      );
     });
     await server.stop();
     cpSync(server.dataDir, original, { recursive: true });
     // Each start below would also rotate the key and change the node ID if it succeeded.
-    writeFileSync(keyFile, `${randomBytes(32).toString("base64")}\n${readFileSync(keyFile, "utf8")}`);
+    writeFileSync(
+      keyFile,
+      `${randomBytes(32).toString("base64")}\n${readFileSync(keyFile, "utf8")}`,
+    );
   });
 
   after(async () => {
@@ -104,7 +160,11 @@ describe("an encrypted server that fails to start", { timeout: 340_000 }, () => 
         t.after(() => listener.close());
         await once(listener, "listening");
       }
-      server.settings = { ...baseSettings, node_id: "11111111-2222-4333-8444-555555555555", ...failure.settings };
+      server.settings = {
+        ...baseSettings,
+        node_id: "11111111-2222-4333-8444-555555555555",
+        ...failure.settings,
+      };
       const expected = fingerprint(failure);
       const logOffset = server.program.log().length;
 
@@ -119,12 +179,22 @@ describe("an encrypted server that fails to start", { timeout: 340_000 }, () => 
   it("leaves every file to the directory's owner when root runs a recovery", async (t) => {
     if (process.getuid?.() !== 0) return cannotRun(t, "root");
     resetDataDir();
-    const paths = (): readonly string[] => ["", ...readdirSync(server.dataDir, { recursive: true })].map((name) => join(server.dataDir, String(name)));
+    const paths = (): readonly string[] =>
+      ["", ...readdirSync(server.dataDir, { recursive: true })].map((name) =>
+        join(server.dataDir, String(name)),
+      );
     for (const path of paths()) lchownSync(path, NOBODY, NOBODY);
     chmodSync(directory, 0o755);
     chmodSync(keyFile, 0o600);
 
-    await server.run(["operator", "raft", "recover", `-data-dir=${server.dataDir}`, `-data-key-file=${keyFile}`, "-yes"]);
+    await server.run([
+      "operator",
+      "raft",
+      "recover",
+      `-data-dir=${server.dataDir}`,
+      `-data-key-file=${keyFile}`,
+      "-yes",
+    ]);
 
     assert.deepEqual(
       paths().filter((path) => statSync(path).uid !== NOBODY),
@@ -137,6 +207,10 @@ describe("an encrypted server that fails to start", { timeout: 340_000 }, () => 
     server.settings = baseSettings;
     await server.start();
     assert.equal(await until("a leader", () => server.run(["kv", "get", "greeting"])), "hello");
-    await until("the key has changed", () => /"current":2,"complete":true/.test(readFileSync(join(server.dataDir, "encryption.json"), "utf8")));
+    await until("the key has changed", () =>
+      /"current":2,"complete":true/.test(
+        readFileSync(join(server.dataDir, "encryption.json"), "utf8"),
+      ),
+    );
   });
 });

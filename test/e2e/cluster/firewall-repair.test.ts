@@ -10,8 +10,14 @@ import type { TaskRow, TrafficChanges, TrafficService } from "../../../src/model
 import { inNamespace, shell, withShortInterval } from "../../support/in-namespace.ts";
 import { until } from "../../support/until.ts";
 
-const ports = (TargetPort: number, PublishedPort: number) => [{ Protocol: "tcp" as const, TargetPort, PublishedPort }];
-const service = (id: string, published: number, task: { nodeId: string; host: string; port: number }): TrafficService => ({
+const ports = (TargetPort: number, PublishedPort: number) => [
+  { Protocol: "tcp" as const, TargetPort, PublishedPort },
+];
+const service = (
+  id: string,
+  published: number,
+  task: { nodeId: string; host: string; port: number },
+): TrafficService => ({
   ...{ id, name: id, labels: {}, ports: ports(80, published), virtualIps: [] },
   tasks: [{ ...task, id, name: id, hostname: "", ports: ports(80, task.port), networks: [] }],
 });
@@ -21,156 +27,239 @@ const SERVICES = [
 ];
 const LOCAL_TASKS = [
   { networks: [], ports: ports(80, 8081), status: { state: "running", ports: ports(80, 40001) } },
-  { networks: [], ports: [{ ...ports(80, 40002)[0], PublishMode: "host" }], status: { state: "running", ports: ports(80, 40002) } },
+  {
+    networks: [],
+    ports: [{ ...ports(80, 40002)[0], PublishMode: "host" }],
+    status: { state: "running", ports: ports(80, 40002) },
+  },
 ] as unknown as readonly TaskRow[];
 
 const DAMAGE = {
-  "a firewall reload": "for tool in iptables ip6tables; do $tool-save | grep -v KVORUM | $tool-restore; done",
+  "a firewall reload":
+    "for tool in iptables ip6tables; do $tool-save | grep -v KVORUM | $tool-restore; done",
   "flushed tables": "iptables -t nat -F; iptables -t mangle -F",
   "a deleted hook": "iptables -D FORWARD -j KVORUM-FORWARD",
   "a duplicated hook": "iptables -t nat -A POSTROUTING -j KVORUM-MASQUERADE",
-  "a hook in front of DOCKER-USER": "iptables -D FORWARD -j KVORUM-FORWARD; iptables -I FORWARD -j KVORUM-FORWARD",
-  "a changed chain": "iptables -t nat -I KVORUM-PORT-tcp-8080 -j RETURN; iptables -t mangle -I KVORUM-TASK-SOURCES -j RETURN",
+  "a hook in front of DOCKER-USER":
+    "iptables -D FORWARD -j KVORUM-FORWARD; iptables -I FORWARD -j KVORUM-FORWARD",
+  "a changed chain":
+    "iptables -t nat -I KVORUM-PORT-tcp-8080 -j RETURN; iptables -t mangle -I KVORUM-TASK-SOURCES -j RETURN",
   "an obsolete chain": "iptables -t nat -N KVORUM-PORT-tcp-7",
 };
 
-const rules = (): string => shell("{ iptables-save; ip6tables-save; } 2> /dev/null | grep -E '^-A|^:\\S+ - ' | sed 's/ \\[.*//'");
+const rules = (): string =>
+  shell(
+    "{ iptables-save; ip6tables-save; } 2> /dev/null | grep -E '^-A|^:\\S+ - ' | sed 's/ \\[.*//'",
+  );
 
 /** Reports whether an echo server responds to a client in another namespace. */
 function connects(from: string, host: string, port: number): Promise<boolean> {
   const script = `echo hello | timeout 2 busybox nc ${host} ${port}`;
-  return new Promise((resolve) => execFile("ip", ["netns", "exec", from, "sh", "-c", script], (_, stdout) => resolve(stdout === "hello\n")));
+  return new Promise((resolve) =>
+    execFile("ip", ["netns", "exec", from, "sh", "-c", script], (_, stdout) =>
+      resolve(stdout === "hello\n"),
+    ),
+  );
 }
 
-// This process is a node. The namespace `peer` is another node, and `client` is outside the cluster.
-inNamespace("the rules for published ports repair themselves", { file: import.meta.url, tools: ["busybox", "conntrack"] }, () => {
-  describe("published ports in the kernel", () => {
-    const log: string[] = [];
-    let scope = new Scope();
-    let isMember = true;
-    let nodes: readonly string[] | undefined = ["10.9.1.1", "10.9.2.2", "fd00::2"];
-    after(() => scope[Symbol.asyncDispose]());
-    before(() => {
-      for (const [name, prefix] of [
-        ["client", "10.9.1"],
-        ["peer", "10.9.2"],
-      ]) {
-        shell(`ip netns add ${name}; ip link add ${name} up type veth peer name eth0 netns ${name}; ip addr add ${prefix}.1/24 dev ${name}`);
-        shell(`ip -n ${name} addr add ${prefix}.2/24 dev eth0; ip -n ${name} link set eth0 up; ip -n ${name} route add default via ${prefix}.1`);
+// This process is a node. The namespace `peer` is another node, and `client` is outside the
+// cluster.
+inNamespace(
+  "the rules for published ports repair themselves",
+  { file: import.meta.url, tools: ["busybox", "conntrack"] },
+  () => {
+    describe("published ports in the kernel", () => {
+      const log: string[] = [];
+      let scope = new Scope();
+      let isMember = true;
+      let nodes: readonly string[] | undefined = ["10.9.1.1", "10.9.2.2", "fd00::2"];
+      after(() => scope[Symbol.asyncDispose]());
+      before(() => {
+        for (const [name, prefix] of [
+          ["client", "10.9.1"],
+          ["peer", "10.9.2"],
+        ]) {
+          shell(
+            `ip netns add ${name}; ip link add ${name} up type veth peer name eth0 netns ${name}; ip addr add ${prefix}.1/24 dev ${name}`,
+          );
+          shell(
+            `ip -n ${name} addr add ${prefix}.2/24 dev eth0; ip -n ${name} link set eth0 up; ip -n ${name} route add default via ${prefix}.1`,
+          );
+        }
+        shell(
+          "iptables -N DOCKER-USER; iptables -A FORWARD -j DOCKER-USER; iptables -P FORWARD DROP",
+        );
+        const echo =
+          'require("net").createServer((socket) => socket.on("error", () => {}).pipe(socket)).listen(40000)';
+        spawn("ip", ["netns", "exec", "peer", process.execPath, "-e", echo], {
+          stdio: "ignore",
+        }).unref();
+        for (const port of [40001, 40002])
+          createServer((socket) => socket.on("error", () => undefined).pipe(socket))
+            .listen(port)
+            .unref();
+      });
+
+      async function startAgent(
+        firewall: Partial<TrafficOptions["firewall"]> = {},
+      ): Promise<Traffic> {
+        await scope[Symbol.asyncDispose]();
+        scope = new Scope();
+        const real = createRealPlatform(scope, {
+          log: { level: "info", write: (line) => log.push(line) },
+        });
+        const options = {
+          ...real,
+          clock: withShortInterval(real.clock),
+          logger: real.log.logger,
+          file: "/run/traffic",
+          hosts: ["0.0.0.0"],
+        };
+        const traffic = scope.use(
+          new Traffic({ ...options, firewall: { path: "kernel", allowedCidrs: [], ...firewall } }),
+        );
+        let responses = 0;
+        const changes = async ({
+          seen,
+          nodesDigest,
+        }: {
+          seen: string;
+          nodesDigest?: string | undefined;
+        }): Promise<TrafficChanges> => {
+          await new Promise((resolve) => setTimeout(resolve, 20));
+          if (!isMember) throw new Error("permission denied");
+          responses++;
+          const digest = nodes?.join() ?? "";
+          const listed = nodes &&
+            nodesDigest !== undefined && {
+              nodes: digest === nodesDigest ? { digest } : { digest, addresses: nodes },
+            };
+          return {
+            seen: "1",
+            whole: seen === "",
+            services: seen === "" ? SERVICES : [],
+            removed: [],
+            ...listed,
+          };
+        };
+        scope.use(traffic.follow({ nodeId: "here", changes }));
+        traffic.setLocalTasks(LOCAL_TASKS);
+        await until("the agent has applied the services and nodes", () => responses > 2);
+        return traffic;
       }
-      shell("iptables -N DOCKER-USER; iptables -A FORWARD -j DOCKER-USER; iptables -P FORWARD DROP");
-      const echo = 'require("net").createServer((socket) => socket.on("error", () => {}).pipe(socket)).listen(40000)';
-      spawn("ip", ["netns", "exec", "peer", process.execPath, "-e", echo], { stdio: "ignore" }).unref();
-      for (const port of [40001, 40002])
-        createServer((socket) => socket.on("error", () => undefined).pipe(socket))
-          .listen(port)
-          .unref();
-    });
 
-    async function startAgent(firewall: Partial<TrafficOptions["firewall"]> = {}): Promise<Traffic> {
-      await scope[Symbol.asyncDispose]();
-      scope = new Scope();
-      const real = createRealPlatform(scope, { log: { level: "info", write: (line) => log.push(line) } });
-      const options = { ...real, clock: withShortInterval(real.clock), logger: real.log.logger, file: "/run/traffic", hosts: ["0.0.0.0"] };
-      const traffic = scope.use(new Traffic({ ...options, firewall: { path: "kernel", allowedCidrs: [], ...firewall } }));
-      let responses = 0;
-      const changes = async ({ seen, nodesDigest }: { seen: string; nodesDigest?: string | undefined }): Promise<TrafficChanges> => {
-        await new Promise((resolve) => setTimeout(resolve, 20));
-        if (!isMember) throw new Error("permission denied");
-        responses++;
-        const digest = nodes?.join() ?? "";
-        const listed = nodes && nodesDigest !== undefined && { nodes: digest === nodesDigest ? { digest } : { digest, addresses: nodes } };
-        return { seen: "1", whole: seen === "", services: seen === "" ? SERVICES : [], removed: [], ...listed };
-      };
-      scope.use(traffic.follow({ nodeId: "here", changes }));
-      traffic.setLocalTasks(LOCAL_TASKS);
-      await until("the agent has applied the services and nodes", () => responses > 2);
-      return traffic;
-    }
-
-    it("switches to the kernel path when forwarding is enabled after the agent's start", async () => {
-      shell("sysctl -qw net.ipv4.ip_forward=0");
-      const traffic = await startAgent();
-      assert.equal(await traffic.path(), "agent");
-      shell("sysctl -qw net.ipv6.conf.all.forwarding=1 net.ipv4.ip_forward=1");
-      await until("the rules are there", () => rules().includes("KVORUM-PORT-tcp-8080") && rules().split("-j KVORUM-RETRY").length === 3);
-      await until("the task responds", () => connects("client", "10.9.1.1", 8080));
-    });
-
-    it("changes nothing while the rules are correct", async () => {
-      log.length = 0;
-      await new Promise((resolve) => setTimeout(resolve, 1_000));
-      assert.doesNotMatch(log.join().replace(/.*?Repaired/, ""), /Repaired|Failed/);
-    });
-
-    for (const [name, command] of Object.entries(DAMAGE)) {
-      it(`repairs ${name}`, async () => {
-        const sorted = (): string => rules().split("\n").sort().join("\n");
-        const expected = sorted();
-        shell(command);
-        await until("the rules are restored", () => sorted() === expected && /-j DOCKER-USER\n-A FORWARD -j KVORUM-FORWARD/.test(rules()));
+      it("switches to the kernel path when forwarding is enabled after the agent's start", async () => {
+        shell("sysctl -qw net.ipv4.ip_forward=0");
+        const traffic = await startAgent();
+        assert.equal(await traffic.path(), "agent");
+        shell("sysctl -qw net.ipv6.conf.all.forwarding=1 net.ipv4.ip_forward=1");
+        await until(
+          "the rules are there",
+          () =>
+            rules().includes("KVORUM-PORT-tcp-8080") &&
+            rules().split("-j KVORUM-RETRY").length === 3,
+        );
         await until("the task responds", () => connects("client", "10.9.1.1", 8080));
       });
-    }
 
-    it("lets DOCKER-USER block a published port", async (t) => {
-      t.after(() => shell("iptables -w -F DOCKER-USER"));
-      shell("iptables -w -A DOCKER-USER -p tcp -m conntrack --ctorigdstport 8080 -j DROP");
-      const connected = await connects("client", "10.9.1.1", 8080);
-      assert.equal(connected, false, connected ? shell("iptables-save -c; conntrack -L") + log.join("") : "");
-    });
+      it("changes nothing while the rules are correct", async () => {
+        log.length = 0;
+        await new Promise((resolve) => setTimeout(resolve, 1_000));
+        assert.doesNotMatch(log.join().replace(/.*?Repaired/, ""), /Repaired|Failed/);
+      });
 
-    it("lets only nodes reach a task's own port, and anyone its published and host-mode ports", async () => {
-      await until("a node reaches the task port", () => connects("peer", "10.9.1.1", 40001));
-      for (const port of [8081, 40002]) await until(`port ${port} responds`, () => connects("client", "10.9.1.1", port));
-      assert.equal(await connects("client", "10.9.1.1", 40001), false);
-    });
+      for (const [name, command] of Object.entries(DAMAGE)) {
+        it(`repairs ${name}`, async () => {
+          const sorted = (): string => rules().split("\n").sort().join("\n");
+          const expected = sorted();
+          shell(command);
+          await until(
+            "the rules are restored",
+            () =>
+              sorted() === expected && /-j DOCKER-USER\n-A FORWARD -j KVORUM-FORWARD/.test(rules()),
+          );
+          await until("the task responds", () => connects("client", "10.9.1.1", 8080));
+        });
+      }
 
-    it("blocks a node that was removed", async () => {
-      nodes = ["10.9.1.1"];
-      await until("the node is gone", () => !rules().includes("-s 10.9.2.2"));
-      assert.equal(await connects("peer", "10.9.1.1", 40001), false);
-    });
+      it("lets DOCKER-USER block a published port", async (t) => {
+        t.after(() => shell("iptables -w -F DOCKER-USER"));
+        shell("iptables -w -A DOCKER-USER -p tcp -m conntrack --ctorigdstport 8080 -j DROP");
+        const connected = await connects("client", "10.9.1.1", 8080);
+        assert.equal(
+          connected,
+          false,
+          connected ? shell("iptables-save -c; conntrack -L") + log.join("") : "",
+        );
+      });
 
-    it("keeps connections and rules through a restart of the agent", { timeout: 120_000 }, async (t) => {
-      const client = spawn("ip", ["netns", "exec", "client", "busybox", "nc", "10.9.1.1", "8080"]);
-      t.after(() => client.kill());
-      const lines = createInterface(client.stdout)[Symbol.asyncIterator]();
-      const echo = async (text: string): Promise<void> => {
-        client.stdin.write(`${text}\n`);
-        assert.equal((await lines.next()).value, text);
-      };
-      await echo("before");
-      const counters = (): string => shell("iptables -t nat -vxnL KVORUM-PORT-tcp-8080 2> /dev/null");
-      await scope[Symbol.asyncDispose]();
-      await echo("stopped");
-      await until("the task responds", () => connects("client", "10.9.1.1", 8080));
-      const counted = counters();
-      await startAgent();
-      await echo("after");
-      assert.equal(counters(), counted, "the chain was not rewritten");
-    });
+      it("lets only nodes reach a task's own port, and anyone its published and host-mode ports", async () => {
+        await until("a node reaches the task port", () => connects("peer", "10.9.1.1", 40001));
+        for (const port of [8081, 40002])
+          await until(`port ${port} responds`, () => connects("client", "10.9.1.1", port));
+        assert.equal(await connects("client", "10.9.1.1", 40001), false);
+      });
 
-    it("admits the configured networks, and removes the rules of a path that is no longer used", async () => {
-      await startAgent({ path: "agent", allowedCidrs: ["10.9.1.7/24"] });
-      await until("the port is open", () => connects("client", "10.9.1.1", 40001));
-      assert.doesNotMatch(rules(), /KVORUM-(PORT|PUBLISH|FORWARD)/);
-    });
+      it("blocks a node that was removed", async () => {
+        nodes = ["10.9.1.1"];
+        await until("the node is gone", () => !rules().includes("-s 10.9.2.2"));
+        assert.equal(await connects("peer", "10.9.1.1", 40001), false);
+      });
 
-    it("does not restrict task ports while the leader is too old to list the nodes", async () => {
-      nodes = undefined;
-      await until("the rules are gone", () => !rules().includes("KVORUM"));
-    });
+      it("keeps connections and rules through a restart of the agent", {
+        timeout: 120_000,
+      }, async (t) => {
+        const client = spawn("ip", [
+          "netns",
+          "exec",
+          "client",
+          "busybox",
+          "nc",
+          "10.9.1.1",
+          "8080",
+        ]);
+        t.after(() => client.kill());
+        const lines = createInterface(client.stdout)[Symbol.asyncIterator]();
+        const echo = async (text: string): Promise<void> => {
+          client.stdin.write(`${text}\n`);
+          assert.equal((await lines.next()).value, text);
+        };
+        await echo("before");
+        const counters = (): string =>
+          shell("iptables -t nat -vxnL KVORUM-PORT-tcp-8080 2> /dev/null");
+        await scope[Symbol.asyncDispose]();
+        await echo("stopped");
+        await until("the task responds", () => connects("client", "10.9.1.1", 8080));
+        const counted = counters();
+        await startAgent();
+        await echo("after");
+        assert.equal(counters(), counted, "the chain was not rewritten");
+      });
 
-    it("removes all rules when the node leaves its cluster", async () => {
-      nodes = ["10.9.1.1"];
-      const traffic = await startAgent();
-      await until("the rules are there", () => /KVORUM-TASK/.test(rules()) && /KVORUM-PORT/.test(rules()));
-      isMember = false;
-      traffic.forget();
-      await until("the ports are gone", () => !/KVORUM-(TASK|PORT)/.test(rules()));
-      await scope[Symbol.asyncDispose]();
-      assert.doesNotMatch(rules(), /KVORUM/);
+      it("admits the configured networks, and removes the rules of a path that is no longer used", async () => {
+        await startAgent({ path: "agent", allowedCidrs: ["10.9.1.7/24"] });
+        await until("the port is open", () => connects("client", "10.9.1.1", 40001));
+        assert.doesNotMatch(rules(), /KVORUM-(PORT|PUBLISH|FORWARD)/);
+      });
+
+      it("does not restrict task ports while the leader is too old to list the nodes", async () => {
+        nodes = undefined;
+        await until("the rules are gone", () => !rules().includes("KVORUM"));
+      });
+
+      it("removes all rules when the node leaves its cluster", async () => {
+        nodes = ["10.9.1.1"];
+        const traffic = await startAgent();
+        await until(
+          "the rules are there",
+          () => /KVORUM-TASK/.test(rules()) && /KVORUM-PORT/.test(rules()),
+        );
+        isMember = false;
+        traffic.forget();
+        await until("the ports are gone", () => !/KVORUM-(TASK|PORT)/.test(rules()));
+        await scope[Symbol.asyncDispose]();
+        assert.doesNotMatch(rules(), /KVORUM/);
+      });
     });
-  });
-});
+  },
+);

@@ -14,9 +14,15 @@ describe("three servers on loopback", { timeout: 400_000 }, () => {
   it("agree on the leader and the peers", async () => {
     const leader = await cluster.leader();
     for (const server of cluster.servers) {
-      await until("the server reports the leader", async () => (await server.api.leader()) === leader.serverAddress);
+      await until(
+        "the server reports the leader",
+        async () => (await server.api.leader()) === leader.serverAddress,
+      );
       const peers = (await server.api.json("GET", "/v1/status/peers")) as readonly string[];
-      assert.deepEqual([...peers].sort(), cluster.servers.map(({ serverAddress }) => serverAddress).sort());
+      assert.deepEqual(
+        [...peers].sort(),
+        cluster.servers.map(({ serverAddress }) => serverAddress).sort(),
+      );
     }
   });
 
@@ -26,8 +32,15 @@ describe("three servers on loopback", { timeout: 400_000 }, () => {
       assert.equal(await writer.api.put(key, writer.name), true);
       for (const reader of cluster.servers) {
         assert.equal(await reader.api.get(key, ""), writer.name, `default, by ${reader.name}`);
-        assert.equal(await reader.api.get(key, "consistent"), writer.name, `consistent, by ${reader.name}`);
-        await until(`${reader.name} has applied the write`, async () => (await reader.api.get(key, "stale")) === writer.name);
+        assert.equal(
+          await reader.api.get(key, "consistent"),
+          writer.name,
+          `consistent, by ${reader.name}`,
+        );
+        await until(
+          `${reader.name} has applied the write`,
+          async () => (await reader.api.get(key, "stale")) === writer.name,
+        );
       }
     }
   });
@@ -37,7 +50,9 @@ describe("three servers on loopback", { timeout: 400_000 }, () => {
     assert(first !== undefined);
     for (let round = 0; round < 10; round++) {
       await first.api.put("contended", `${round}`);
-      const index: unknown = (await first.api.requestWithRetry("GET", "/v1/kv/contended?consistent")).headers["x-consul-index"];
+      const index: unknown = (
+        await first.api.requestWithRetry("GET", "/v1/kv/contended?consistent")
+      ).headers["x-consul-index"];
       const tries: readonly (Promise<boolean> | undefined)[] = Array.from({ length: 12 }, (_, at) =>
         cluster.servers[at % 3]?.api.put("contended", `${round} by ${at}`, `?cas=${String(index)}`),
       );
@@ -58,9 +73,13 @@ describe("three servers on loopback", { timeout: 400_000 }, () => {
         const answer = await follower.api.request("GET", `/v1/kv/watched?raw${mode}`);
         return answer.body.toString() === last && answer;
       });
-      const waiting: Promise<ApiResponse> = follower.api.request("GET", `/v1/kv/watched?raw&index=${String(before.headers["x-consul-index"])}&wait=10m${mode}`, {
-        timeoutMs: 60_000,
-      });
+      const waiting: Promise<ApiResponse> = follower.api.request(
+        "GET",
+        `/v1/kv/watched?raw&index=${String(before.headers["x-consul-index"])}&wait=10m${mode}`,
+        {
+          timeoutMs: 60_000,
+        },
+      );
       last = `two${mode}`;
       await leader.api.put("watched", last);
       assert.equal((await waiting).body.toString(), last);
@@ -70,7 +89,9 @@ describe("three servers on loopback", { timeout: 400_000 }, () => {
   it("expire a session and release its lock across a leader change", async () => {
     const follower = (await cluster.followers())[0];
     assert(follower !== undefined);
-    const created = (await follower.api.json("PUT", "/v1/session/create", { body: JSON.stringify({ TTL: "4s", LockDelay: "1ms" }) })) as {
+    const created = (await follower.api.json("PUT", "/v1/session/create", {
+      body: JSON.stringify({ TTL: "4s", LockDelay: "1ms" }),
+    })) as {
       readonly ID: string;
     };
     assert.equal(await follower.api.put("lock", "held", `?acquire=${created.ID}`), true);
@@ -78,6 +99,13 @@ describe("three servers on loopback", { timeout: 400_000 }, () => {
     await leader.kill();
     await cluster.leader();
     leader.start();
-    await until("the lock is free", async () => !("Session" in (((await follower.api.json("GET", "/v1/kv/lock")) as readonly object[])[0] ?? {})));
+    await until(
+      "the lock is free",
+      async () =>
+        !(
+          "Session" in
+          (((await follower.api.json("GET", "/v1/kv/lock")) as readonly object[])[0] ?? {})
+        ),
+    );
   });
 });

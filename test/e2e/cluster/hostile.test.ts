@@ -19,7 +19,10 @@ describe("a server under hostile input", { timeout: 400_000 }, () => {
   let cluster: Cluster;
   let server: ServerProcess;
   before(async () => {
-    cluster = await Cluster.form({ servers: 1, config: { limits: { http_max_conns_per_client: 8_000, rpc_max_conns_per_client: 8_000 } } });
+    cluster = await Cluster.form({
+      servers: 1,
+      config: { limits: { http_max_conns_per_client: 8_000, rpc_max_conns_per_client: 8_000 } },
+    });
     server = await cluster.leader();
     await server.api.put("alive", "yes");
   });
@@ -37,10 +40,22 @@ describe("a server under hostile input", { timeout: 400_000 }, () => {
   };
 
   // Status codes match Consul 1.8.7, including the odd ones.
-  const statuses: readonly (readonly [string, string, string, string | Buffer | undefined, number])[] = [
+  const statuses: readonly (readonly [
+    string,
+    string,
+    string,
+    string | Buffer | undefined,
+    number,
+  ])[] = [
     ["a value above 512 KiB", "PUT", "/v1/kv/large", Buffer.alloc(512 * 1024 + 1, 120), 413],
     ["a transaction with invalid JSON", "PUT", "/v1/txn", "{", 400],
-    ["a transaction with an unknown verb", "PUT", "/v1/txn", '[{"KV":{"Verb":"dance","Key":"a"}}]', 409],
+    [
+      "a transaction with an unknown verb",
+      "PUT",
+      "/v1/txn",
+      '[{"KV":{"Verb":"dance","Key":"a"}}]',
+      409,
+    ],
     ["a session with invalid JSON", "PUT", "/v1/session/create", "]", 400],
     ["an invalid wait time", "GET", "/v1/kv/alive?index=1&wait=a-while", undefined, 400],
     ["a negative index", "GET", "/v1/kv/alive?index=-1", undefined, 400],
@@ -74,8 +89,11 @@ describe("a server under hostile input", { timeout: 400_000 }, () => {
       "Content-Length: 1\r\nContent-Length: 2",
       "Transfer-Encoding: chunked\r\nContent-Length: 5",
     ];
-    const puts = lengths.map((length) => `PUT /v1/kv/c HTTP/1.1\r\nHost: x\r\n${length}\r\n\r\nhello`);
-    for (const text of [...broken, chunked, ...puts]) await sendRaw(server, HTTP, Buffer.from(text));
+    const puts = lengths.map(
+      (length) => `PUT /v1/kv/c HTTP/1.1\r\nHost: x\r\n${length}\r\n\r\nhello`,
+    );
+    for (const text of [...broken, chunked, ...puts])
+      await sendRaw(server, HTTP, Buffer.from(text));
     for (let n = 0; n < 20; n++) await sendRaw(server, HTTP, randomBytes(1_000));
   });
 
@@ -83,7 +101,9 @@ describe("a server under hostile input", { timeout: 400_000 }, () => {
     const sockets = await Promise.all(Array.from({ length: 50 }, () => connect(server, HTTP)));
     for (const [at, socket] of sockets.entries())
       socket.write(
-        at % 2 === 0 ? "PUT /v1/kv/half HTTP/1.1\r\nHost: x\r\nContent-Le" : "PUT /v1/kv/half HTTP/1.1\r\nHost: x\r\nContent-Length: 1000\r\n\r\nabc",
+        at % 2 === 0
+          ? "PUT /v1/kv/half HTTP/1.1\r\nHost: x\r\nContent-Le"
+          : "PUT /v1/kv/half HTTP/1.1\r\nHost: x\r\nContent-Length: 1000\r\n\r\nabc",
       );
     await waitUntilRead(server);
     for (const [at, socket] of sockets.entries()) if (at % 3 === 0) socket.destroy();
@@ -108,8 +128,14 @@ describe("a server under hostile input", { timeout: 400_000 }, () => {
     socket.on("data", (bytes) => {
       text += bytes.toString("latin1");
     });
-    const puts = Array.from({ length: 20 }, (_, n) => `PUT /v1/kv/piped/${n} HTTP/1.1\r\nHost: x\r\nContent-Length: 1\r\n\r\n${n % 10}`);
-    const gets = Array.from({ length: 20 }, (_, n) => `GET /v1/kv/piped/${n}?raw HTTP/1.1\r\nHost: x\r\n\r\n`);
+    const puts = Array.from(
+      { length: 20 },
+      (_, n) => `PUT /v1/kv/piped/${n} HTTP/1.1\r\nHost: x\r\nContent-Length: 1\r\n\r\n${n % 10}`,
+    );
+    const gets = Array.from(
+      { length: 20 },
+      (_, n) => `GET /v1/kv/piped/${n}?raw HTTP/1.1\r\nHost: x\r\n\r\n`,
+    );
     socket.write([...puts, ...gets].join(""));
     await until("40 responses arrive", () => text.split("HTTP/1.1 200 OK").length === 41);
     const bodies = text
@@ -125,7 +151,10 @@ describe("a server under hostile input", { timeout: 400_000 }, () => {
 
   itSurvives(`keeps serving while ${IDLE_CONNECTIONS} connections are idle`, async () => {
     const sockets: Socket[] = [];
-    while (sockets.length < IDLE_CONNECTIONS) sockets.push(...(await Promise.all(Array.from({ length: 100 }, () => connect(server, HTTP)))));
+    while (sockets.length < IDLE_CONNECTIONS)
+      sockets.push(
+        ...(await Promise.all(Array.from({ length: 100 }, () => connect(server, HTTP)))),
+      );
     assert.equal(await server.api.put("alive", "yes"), true);
     for (const socket of sockets) socket.destroy();
   });
@@ -136,7 +165,12 @@ describe("a server under hostile input", { timeout: 400_000 }, () => {
     await sendRaw(server, RPC, Buffer.alloc(100_000, 0));
     await sendRaw(server, RPC, Buffer.from("GET / HTTP/1.1\r\n\r\n"));
     // Each protocol byte that Consul servers accept, followed by an implausible length.
-    for (let first = 0; first < 10; first++) await sendRaw(server, RPC, Buffer.concat([Buffer.from([first, 0xff, 0xff, 0xff, 0xff]), randomBytes(64)]));
+    for (let first = 0; first < 10; first++)
+      await sendRaw(
+        server,
+        RPC,
+        Buffer.concat([Buffer.from([first, 0xff, 0xff, 0xff, 0xff]), randomBytes(64)]),
+      );
     const idle = await Promise.all(Array.from({ length: 200 }, () => connect(server, RPC)));
     assert.equal(await server.api.put("alive", "yes"), true);
     for (const socket of idle) socket.destroy();
@@ -147,11 +181,15 @@ describe("a server under hostile input", { timeout: 400_000 }, () => {
     const before = server.process.memory();
     for (let round = 0; round < 20; round++) {
       const sockets = await Promise.all(Array.from({ length: 200 }, () => connect(server, HTTP)));
-      for (const socket of sockets) socket.write("GET /v1/kv/alive?index=1000000000&wait=10m HTTP/1.1\r\nHost: x\r\n\r\n");
+      for (const socket of sockets)
+        socket.write("GET /v1/kv/alive?index=1000000000&wait=10m HTTP/1.1\r\nHost: x\r\n\r\n");
       await waitUntilRead(server);
       for (const socket of sockets) socket.destroy();
     }
-    await until("4,000 abandoned blocking queries use less than 150 MB", () => (server.process.memory() - before) / 2 ** 20 < 150);
+    await until(
+      "4,000 abandoned blocking queries use less than 150 MB",
+      () => (server.process.memory() - before) / 2 ** 20 < 150,
+    );
   });
 });
 

@@ -5,7 +5,7 @@
 import { describe, it } from "node:test";
 import { SimRandom } from "../../sim/engine/random.ts";
 import { freeLoopback } from "../../support/addresses.ts";
-import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
 import { Operator, usesKeyFile } from "./lockout/operator.ts";
 
@@ -24,7 +24,12 @@ interface Step {
 function joinAs(role: "manager" | "worker"): Step {
   return {
     isPossible: ({ members, machines }) => members.length < machines.length,
-    run: (operator, pick) => operator.join(pick(operator.machines.filter((machine) => !operator.roles.has(machine))), pick(operator.managers), role),
+    run: (operator, pick) =>
+      operator.join(
+        pick(operator.machines.filter((machine) => !operator.roles.has(machine))),
+        pick(operator.managers),
+        role,
+      ),
   };
 }
 
@@ -33,37 +38,53 @@ const STEP_TABLE: Readonly<Record<string, Step>> = {
   "join a worker": joinAs("worker"),
   "turn autolock on": {
     isPossible: ({ unlockKey }) => unlockKey === "",
-    run: (operator, pick) => operator.changeUnlockKey(pick(operator.managers), ["swarm", "update", "--autolock"]),
+    run: (operator, pick) =>
+      operator.changeUnlockKey(pick(operator.managers), ["swarm", "update", "--autolock"]),
   },
   "rotate the unlock key": {
     isPossible: ({ unlockKey }) => unlockKey !== "",
-    run: (operator, pick) => operator.changeUnlockKey(pick(operator.managers), ["swarm", "unlock-key", "--rotate"]),
+    run: (operator, pick) =>
+      operator.changeUnlockKey(pick(operator.managers), ["swarm", "unlock-key", "--rotate"]),
   },
   "turn autolock off": {
     isPossible: ({ unlockKey }) => unlockKey !== "",
-    run: (operator, pick) => operator.changeUnlockKey(pick(operator.managers), ["swarm", "update", "--autolock=false"]),
+    run: (operator, pick) =>
+      operator.changeUnlockKey(pick(operator.managers), ["swarm", "update", "--autolock=false"]),
   },
-  "set or rotate a data key": { run: (operator, pick) => operator.rotateDataKey(pick(operator.members)) },
+  "set or rotate a data key": {
+    run: (operator, pick) => operator.rotateDataKey(pick(operator.members)),
+  },
   "remove a data key": {
     isPossible: ({ members }) => members.some(usesKeyFile),
     run: (operator, pick) => operator.removeDataKey(pick(operator.members.filter(usesKeyFile))),
   },
-  "rotate a join token": { run: ({ managers }, pick) => pick(managers).run(["swarm", "join-token", "--rotate", pick(["manager", "worker"])]) },
+  "rotate a join token": {
+    run: ({ managers }, pick) =>
+      pick(managers).run(["swarm", "join-token", "--rotate", pick(["manager", "worker"])]),
+  },
   "rotate the CA": {
     run: ({ managers }, pick) => {
       const manager = pick(managers);
-      return until("the previous rotation has ended", () => manager.run(["swarm", "ca", "--rotate"]));
+      return until("the previous rotation has ended", () =>
+        manager.run(["swarm", "ca", "--rotate"]),
+      );
     },
   },
-  "rotate the gossip key": { run: (operator, pick) => operator.rotateGossipKey(pick(operator.managers)) },
+  "rotate the gossip key": {
+    run: (operator, pick) => operator.rotateGossipKey(pick(operator.managers)),
+  },
   "save a backup": { run: (operator, pick) => operator.saveBackup(pick(operator.managers)) },
-  "restore the backup": { isPossible: ({ backup }) => backup !== undefined, run: (operator, pick) => operator.restore(pick(operator.managers)) },
+  "restore the backup": {
+    isPossible: ({ backup }) => backup !== undefined,
+    run: (operator, pick) => operator.restore(pick(operator.managers)),
+  },
   "restore onto new machines": {
     isPossible: ({ backup }) => backup !== undefined,
     async run(operator, pick) {
       const first = pick(operator.machines);
       await operator.createCluster(first);
-      if (pick([true, false])) await operator.changeUnlockKey(first, ["swarm", "update", "--autolock"]);
+      if (pick([true, false]))
+        await operator.changeUnlockKey(first, ["swarm", "update", "--autolock"]);
       await joinAs(pick(["manager", "worker"] as const)).run(operator, pick);
       await operator.restore(first);
     },
@@ -72,9 +93,17 @@ const STEP_TABLE: Readonly<Record<string, Step>> = {
   "kill all nodes": { run: (operator) => operator.restart(operator.members, "kill") },
 };
 
-/** Picks among the possible steps that have run least often, so that short runs cover most of them. */
-function chooseStep(operator: Operator, history: readonly string[], pick: Pick): readonly [string, Step] {
-  const possible = Object.entries(STEP_TABLE).filter(([, step]) => step.isPossible?.(operator) ?? true);
+/**
+ * Picks among the possible steps that have run least often, so that short runs cover most of them.
+ */
+function chooseStep(
+  operator: Operator,
+  history: readonly string[],
+  pick: Pick,
+): readonly [string, Step] {
+  const possible = Object.entries(STEP_TABLE).filter(
+    ([, step]) => step.isPossible?.(operator) ?? true,
+  );
   const count = (name: string): number => history.filter((entry) => entry === name).length;
   const fewest = Math.min(...possible.map(([name]) => count(name)));
   return pick(possible.filter(([name]) => count(name) === fewest));
@@ -110,9 +139,13 @@ describe("random administration of a secure cluster", () => {
     try {
       await runSequence(operator, history);
     } catch (error) {
-      const logs = operator.members.map(({ name, program }) => `--- ${name}\n${program.log().split("\n").slice(-30).join("\n")}`);
+      const logs = operator.members.map(
+        ({ name, program }) => `--- ${name}\n${program.log().split("\n").slice(-30).join("\n")}`,
+      );
       const replay = `KVORUM_TEST_SEED=${SEED} KVORUM_TEST_STEPS=${STEPS}`;
-      throw new Error(`${logs.join("\n")}\n${replay} failed after: ${history.join(", ")}`, { cause: error });
+      throw new Error(`${logs.join("\n")}\n${replay} failed after: ${history.join(", ")}`, {
+        cause: error,
+      });
     } finally {
       await operator.killAll();
       removeDirectory(directory);

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { freeLoopback } from "../../support/addresses.ts";
 import { QUICK_GOSSIP } from "../../support/catalog.ts";
-import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
@@ -23,14 +23,27 @@ describe("services missing from the catalog", { timeout: 240_000 }, () => {
   before(async () => {
     folder = createTempDirectory("lost");
     const prefix = await freeLoopback();
-    const common = { ...QUICK_GOSSIP, performance: { raft_multiplier: 1 }, retry_interval: "1s", retry_join: [`${prefix}.1`, `${prefix}.2`] };
+    const common = {
+      ...QUICK_GOSSIP,
+      performance: { raft_multiplier: 1 },
+      retry_interval: "1s",
+      retry_join: [`${prefix}.1`, `${prefix}.2`],
+    };
     const createAgent = (name: string, host: number, config: object) =>
-      new ServerProcess({ program: PROGRAM, name, address: `${prefix}.${host}`, folder: join(folder, name), config: { ...common, ...config } });
+      new ServerProcess({
+        program: PROGRAM,
+        name,
+        address: `${prefix}.${host}`,
+        folder: join(folder, name),
+        config: { ...common, ...config },
+      });
     server = createAgent("s1", 1, { bootstrap_expect: 1 });
     client = createAgent("c1", 2, { server: false });
     server.start();
     client.start();
-    await until("the client is in the catalog", async () => JSON.stringify(await client.api.json("GET", "/v1/catalog/nodes")).includes('"c1"'));
+    await until("the client is in the catalog", async () =>
+      JSON.stringify(await client.api.json("GET", "/v1/catalog/nodes")).includes('"c1"'),
+    );
   });
   after(async () => {
     await client.kill();
@@ -38,13 +51,21 @@ describe("services missing from the catalog", { timeout: 240_000 }, () => {
     removeDirectory(folder);
   });
 
-  const isRegistered = async () => ((await server.api.json("GET", "/v1/catalog/service/web")) as readonly unknown[]).length === 1;
+  const isRegistered = async () =>
+    ((await server.api.json("GET", "/v1/catalog/service/web")) as readonly unknown[]).length === 1;
 
   it("are re-registered immediately after an older snapshot is restored", async () => {
     const saved = await server.api.request("GET", "/v1/snapshot");
-    assert.equal((await client.api.request("PUT", "/v1/agent/service/register", { body: '{"Name":"web"}' })).status, 200);
+    assert.equal(
+      (await client.api.request("PUT", "/v1/agent/service/register", { body: '{"Name":"web"}' }))
+        .status,
+      200,
+    );
     await until("the service is registered", isRegistered);
-    assert.equal((await server.api.request("PUT", "/v1/snapshot", { body: saved.body })).status, 200);
+    assert.equal(
+      (await server.api.request("PUT", "/v1/snapshot", { body: saved.body })).status,
+      200,
+    );
     await until("the service is re-registered", isRegistered, BEFORE_INTERVAL_MS);
   });
 

@@ -3,14 +3,23 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { freeLoopback } from "../../support/addresses.ts";
-import { getSerfHealth, holdKey, isHeld, QUICK_GOSSIP, getMemberStatuses } from "../../support/catalog.ts";
+import {
+  getMemberStatuses,
+  getSerfHealth,
+  holdKey,
+  isHeld,
+  QUICK_GOSSIP,
+} from "../../support/catalog.ts";
 import { Cluster, getVoterIds } from "../../support/cluster.ts";
-import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
 
-const SETTINGS = { ...QUICK_GOSSIP, performance: { raft_multiplier: 1, leave_drain_time: "100ms" } };
+const SETTINGS = {
+  ...QUICK_GOSSIP,
+  performance: { raft_multiplier: 1, leave_drain_time: "100ms" },
+};
 
 function findOtherServer(cluster: Cluster, than: ServerProcess): ServerProcess {
   const found = cluster.running.find((server) => server !== than);
@@ -25,11 +34,22 @@ describe("servers with bootstrap_expect", { timeout: 400_000 }, () => {
       for (const server of cluster.servers) {
         await until(
           `${server.name} sees all servers in the catalog`,
-          async () => [...(await getSerfHealth(server)).values()].filter((one) => one === "passing").length === servers,
+          async () =>
+            [...(await getSerfHealth(server)).values()].filter((one) => one === "passing")
+              .length === servers,
         );
-        await until(`${server.name} sees all members alive`, async () => [...(await getMemberStatuses(server)).values()].filter((one) => one === 1).length === servers);
+        await until(
+          `${server.name} sees all members alive`,
+          async () =>
+            [...(await getMemberStatuses(server)).values()].filter((one) => one === 1).length ===
+            servers,
+        );
         // A missed gossip message is repaired by the next push/pull.
-        await until(`${server.name} sees all servers in the WAN pool`, async () => (await getMemberStatuses(server, "?wan=1")).size === servers, 130_000);
+        await until(
+          `${server.name} sees all servers in the WAN pool`,
+          async () => (await getMemberStatuses(server, "?wan=1")).size === servers,
+          130_000,
+        );
       }
     });
   }
@@ -65,7 +85,10 @@ describe("dev agents", { timeout: 400_000 }, () => {
       second.start(["-dev", `-join=${first.address}`]);
       await until("both servers are voters", async () => (await getVoterIds(first)).length === 2);
       assert.equal(await second.api.get("alone"), "yes");
-      await until("the second server sees both members", async () => [...(await getMemberStatuses(second)).values()].join() === "1,1");
+      await until(
+        "the second server sees both members",
+        async () => [...(await getMemberStatuses(second)).values()].join() === "1,1",
+      );
     } finally {
       await Promise.all([first.kill(), second.kill()]);
       removeDirectory(folder);
@@ -85,15 +108,32 @@ describe("a member", { timeout: 400_000 }, () => {
       const victim = pick === "leader" ? await cluster.leader() : (await cluster.followers())[0];
       assert(victim !== undefined);
       const witness = findOtherServer(cluster, victim);
-      await until("the server is passing", async () => (await getSerfHealth(witness)).get(victim.name) === "passing");
+      await until(
+        "the server is passing",
+        async () => (await getSerfHealth(witness)).get(victim.name) === "passing",
+      );
       await holdKey(victim, `held/${pick}`);
       await victim.kill();
-      await until("its session is invalidated", async () => !(await isHeld(witness, `held/${pick}`)));
-      await until("the server is removed", async () => (await getVoterIds(witness)).length === 2 && !(await getSerfHealth(witness)).has(victim.name));
-      await until("gossip reports the server as left", async () => (await getMemberStatuses(witness)).get(victim.name) === 3);
+      await until(
+        "its session is invalidated",
+        async () => !(await isHeld(witness, `held/${pick}`)),
+      );
+      await until(
+        "the server is removed",
+        async () =>
+          (await getVoterIds(witness)).length === 2 &&
+          !(await getSerfHealth(witness)).has(victim.name),
+      );
+      await until(
+        "gossip reports the server as left",
+        async () => (await getMemberStatuses(witness)).get(victim.name) === 3,
+      );
       victim.start();
       await cluster.waitForVoters();
-      await until("the server is passing again", async () => (await getSerfHealth(witness)).get(victim.name) === "passing");
+      await until(
+        "the server is passing again",
+        async () => (await getSerfHealth(witness)).get(victim.name) === "passing",
+      );
     }
   });
 
@@ -104,9 +144,15 @@ describe("a member", { timeout: 400_000 }, () => {
       const witness = findOtherServer(cluster, leaver);
       await leaver.api.request("PUT", "/v1/agent/leave", { timeoutMs: 30_000 });
       assert.equal((await leaver.process.exited).code, 0);
-      await until("the server has left", async () => (await getMemberStatuses(witness)).get(leaver.name) === 3);
+      await until(
+        "the server has left",
+        async () => (await getMemberStatuses(witness)).get(leaver.name) === 3,
+      );
       await until("two voters remain", async () => (await getVoterIds(witness)).length === 2);
-      await until("the server is deregistered", async () => !(await getSerfHealth(witness)).has(leaver.name));
+      await until(
+        "the server is deregistered",
+        async () => !(await getSerfHealth(witness)).has(leaver.name),
+      );
       assert.equal(await witness.api.put("while/away", pick), true);
       leaver.start([`-retry-join=${witness.address}`]);
       await cluster.waitForVoters();
@@ -120,14 +166,20 @@ describe("a member", { timeout: 400_000 }, () => {
     const witness = findOtherServer(cluster, victim);
     await victim.kill();
     rmSync(victim.dataFolder, { recursive: true, force: true });
-    await until("the server has failed", async () => (await getMemberStatuses(witness)).get(victim.name) !== 1);
+    await until(
+      "the server has failed",
+      async () => (await getMemberStatuses(witness)).get(victim.name) !== 1,
+    );
     const before = await getVoterIds(witness);
     victim.start(cluster.servers.map(({ address }) => `-retry-join=${address}`));
     await until("the server is a voter with a new ID", async () => {
       const now = await getVoterIds(witness);
       return now.length === 3 && now.some((id) => !before.includes(id));
     });
-    await until("the server is passing", async () => (await getSerfHealth(witness)).get(victim.name) === "passing");
+    await until(
+      "the server is passing",
+      async () => (await getSerfHealth(witness)).get(victim.name) === "passing",
+    );
   });
 });
 
@@ -140,7 +192,11 @@ describe("all servers", { timeout: 400_000 }, () => {
     await cluster.waitForVoters();
     for (const server of cluster.servers) {
       assert.equal(await server.api.get("kept"), "yes");
-      await until("all members are alive", async () => [...(await getMemberStatuses(server)).values()].filter((one) => one === 1).length === 3);
+      await until(
+        "all members are alive",
+        async () =>
+          [...(await getMemberStatuses(server)).values()].filter((one) => one === 1).length === 3,
+      );
     }
   });
 
@@ -174,7 +230,10 @@ describe("all servers", { timeout: 400_000 }, () => {
       await server.process.exited;
     }
     last.start();
-    await until("the last server is the leader", async () => (await last.api.leader()) === last.serverAddress);
+    await until(
+      "the last server is the leader",
+      async () => (await last.api.leader()) === last.serverAddress,
+    );
     assert.equal(await last.api.get("kept"), "yes");
   });
 });

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { freeLoopback } from "../../support/addresses.ts";
 import { findUnlockKey, Machine } from "../../support/machine.ts";
-import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
 
 describe("commands that change an agent's membership", { timeout: 340_000 }, () => {
@@ -18,7 +18,12 @@ describe("commands that change an agent's membership", { timeout: 340_000 }, () 
   before(async () => {
     const network = await freeLoopback();
     const create = (number: number, env = {}): Machine =>
-      new Machine({ name: `h${number}`, address: `${network}.${number}`, directory: join(directory, String(number)), env });
+      new Machine({
+        name: `h${number}`,
+        address: `${network}.${number}`,
+        directory: join(directory, String(number)),
+        env,
+      });
     // An unreachable engine delays the end of `swarm init` far beyond the agent's restart.
     [h1, h2, h3] = [create(1, { DOCKER_HOST: `tcp://${network}.1:2375` }), create(2), create(3)];
     h1.settings = {};
@@ -58,14 +63,23 @@ describe("commands that change an agent's membership", { timeout: 340_000 }, () 
   });
 
   it("reports settings that the new swarm rejects", async () => {
-    const { code, err } = await h2.try(["swarm", "init", "--listen-addr", h2.address, "--cert-expiry", "1m"]);
+    const { code, err } = await h2.try([
+      "swarm",
+      "init",
+      "--listen-addr",
+      h2.address,
+      "--cert-expiry",
+      "1m",
+    ]);
     assert.equal(code, 1);
     assert.match(err, /minimum certificate expiry time/);
     await h2.run(["swarm", "leave", "--force"]);
   });
 
   it("prints an unlock key that opens the disk after an immediate crash", async () => {
-    unlockKey = findUnlockKey(await h1.run(["swarm", "init", "--listen-addr", h1.address, "--autolock"]));
+    unlockKey = findUnlockKey(
+      await h1.run(["swarm", "init", "--listen-addr", h1.address, "--autolock"]),
+    );
     h1.settings = { engine: "none" };
     await crashAndUnlock(h1);
   });
@@ -84,23 +98,34 @@ describe("commands that change an agent's membership", { timeout: 340_000 }, () 
   });
 
   it("reports why join failed, and can join later", async () => {
-    await withServerPortOccupied(h2, () => assert.rejects(h2.join(h1, "manager"), /Cannot listen on .*:8300/));
+    await withServerPortOccupied(h2, () =>
+      assert.rejects(h2.join(h1, "manager"), /Cannot listen on .*:8300/),
+    );
     assert.equal(await h2.state(), "inactive");
     await h2.join(h1, "manager");
     await h3.join(h1, "manager");
   });
 
   it("stops counting a manager that was demoted and removed while it was down", async () => {
-    const nodes = (): Promise<readonly string[]> => h1.lines(["node", "ls", "--format", "{{.Hostname}} {{.Status}} {{.ManagerStatus}}"]);
-    await until("three managers vote", async () => (await nodes()).filter((line) => /Leader|Reachable/.test(line)).length === 3);
+    const nodes = (): Promise<readonly string[]> =>
+      h1.lines(["node", "ls", "--format", "{{.Hostname}} {{.Status}} {{.ManagerStatus}}"]);
+    await until(
+      "three managers vote",
+      async () => (await nodes()).filter((line) => /Leader|Reachable/.test(line)).length === 3,
+    );
     await h3.kill();
-    await until("h3 is down", async () => (await nodes()).some((line) => line.startsWith("h3 Down")));
+    await until("h3 is down", async () =>
+      (await nodes()).some((line) => line.startsWith("h3 Down")),
+    );
     await h1.run(["node", "demote", "h3"]);
     await h1.run(["node", "rm", "h3"]);
 
     assert.match((await h2.try(["swarm", "leave"])).err, /leaves 1 managers out of 2/);
     await h1.run(["node", "demote", "h2"]);
-    await until("h1 is the only manager", async () => (await nodes()).map((line) => line.trim()).join() === "h1 Ready Leader,h2 Ready");
+    await until(
+      "h1 is the only manager",
+      async () => (await nodes()).map((line) => line.trim()).join() === "h1 Ready Leader,h2 Ready",
+    );
   });
 
   it("keeps autolock and its key when it forces a new cluster", async () => {
@@ -113,18 +138,26 @@ describe("commands that change an agent's membership", { timeout: 340_000 }, () 
     // This proxy forwards requests, but kills the agent instead of returning the update's response.
     const proxy = createHttpServer((request, response) => {
       const { method, url: path, headers } = request;
-      const forwarded = httpRequest({ host: h1.address, port: 8500, method, path, headers }, (reply) => {
-        if (method === "POST") void h1.kill().then(() => response.destroy());
-        else reply.pipe(response.writeHead(reply.statusCode ?? 500, reply.headers));
-        reply.on("error", () => response.destroy());
-      });
+      const forwarded = httpRequest(
+        { host: h1.address, port: 8500, method, path, headers },
+        (reply) => {
+          if (method === "POST") void h1.kill().then(() => response.destroy());
+          else reply.pipe(response.writeHead(reply.statusCode ?? 500, reply.headers));
+          reply.on("error", () => response.destroy());
+        },
+      );
       request.pipe(forwarded);
     }).listen(8501, h1.address);
     t.after(() => proxy.close());
     await once(proxy, "listening");
     await until("h1 is active", async () => (await h1.state()) === "active");
 
-    const { code, err } = await h1.try(["swarm", "unlock-key", "--rotate", `--http-addr=${h1.address}:8501`]);
+    const { code, err } = await h1.try([
+      "swarm",
+      "unlock-key",
+      "--rotate",
+      `--http-addr=${h1.address}:8501`,
+    ]);
 
     assert.equal(code, 1);
     unlockKey = findUnlockKey(err);

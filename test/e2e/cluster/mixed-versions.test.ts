@@ -7,7 +7,15 @@ import { PROGRAM } from "../../support/programs.ts";
 import { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
 import { checkRequests } from "./mixed-requests.ts";
-import { cli, countInLog, readFormat, transferLeadership, tryCli, waitUntilHealthy, withLogs } from "./upgrade-support.ts";
+import {
+  cli,
+  countInLog,
+  readFormat,
+  transferLeadership,
+  tryCli,
+  waitUntilHealthy,
+  withLogs,
+} from "./upgrade-support.ts";
 import { Writers } from "./writers.ts";
 
 /** A short log makes a server that was down catch up by snapshot. */
@@ -34,7 +42,10 @@ class Scenario {
     this.build = build;
     this.old = old;
     this.writers = new Writers(cluster, 1, 50);
-    this.clients = [this.createAgent("old-client", 11, old, false), this.createAgent("new-client", 12, PROGRAM, false)];
+    this.clients = [
+      this.createAgent("old-client", 11, old, false),
+      this.createAgent("new-client", 12, PROGRAM, false),
+    ];
     for (const client of this.clients) this.start(client, client.executable);
   }
 
@@ -45,7 +56,13 @@ class Scenario {
   createAgent(name: string, host: number, program: string, server: boolean): ServerProcess {
     const { address, folder } = this.server(0);
     const config = { server, retry_join: this.cluster.servers.map((one) => one.address) };
-    return new ServerProcess({ program, name, config, address: address.replace(/\d+$/, String(host)), folder: join(folder, "..", name) });
+    return new ServerProcess({
+      program,
+      name,
+      config,
+      address: address.replace(/\d+$/, String(host)),
+      folder: join(folder, "..", name),
+    });
   }
 
   start(agent: ServerProcess, program: string): void {
@@ -54,7 +71,9 @@ class Scenario {
     agent.start(hasOrchestrator ? ["-engine=none"] : []);
   }
 
-  /** Restarts a follower as `program`, after the leader has compacted the entries that it missed. */
+  /**
+   * Restarts a follower as `program`, after the leader has compacted the entries that it missed.
+   */
   async restartBySnapshot(follower: ServerProcess, program: string): Promise<void> {
     await follower.stop();
     const leader = await this.cluster.leader();
@@ -66,7 +85,10 @@ class Scenario {
     });
     const installed = countInLog(follower, "Snapshot installed");
     this.start(follower, program);
-    await until(`${follower.name} installs a snapshot`, () => countInLog(follower, "Snapshot installed") > installed);
+    await until(
+      `${follower.name} installs a snapshot`,
+      () => countInLog(follower, "Snapshot installed") > installed,
+    );
     await waitUntilHealthy(this.cluster);
   }
 
@@ -77,22 +99,35 @@ class Scenario {
     await waitUntilHealthy(this.cluster);
   }
 
-  /** Exercises keys, sessions, the catalog and removals through the old and the new client agent. */
+  /**
+   * Exercises keys, sessions, the catalog and removals through the old and the new client agent.
+   */
   async checkClients(): Promise<void> {
     const leader = await this.cluster.leader();
-    const isInCatalog = async (name: string): Promise<boolean> => ((await leader.api.json("GET", `/v1/catalog/service/${name}`)) as unknown[]).length > 0;
+    const isInCatalog = async (name: string): Promise<boolean> =>
+      ((await leader.api.json("GET", `/v1/catalog/service/${name}`)) as unknown[]).length > 0;
     const round = ++this.#round;
     const check = async ({ api, name: node }: ServerProcess): Promise<void> => {
       const name = `${node}-${round}`;
       await until(`${node} writes`, () => api.put(name, "value"));
       assert.equal(await api.get(name), "value");
-      await api.request("PUT", "/v1/agent/service/register", { body: JSON.stringify({ Name: name }) });
+      await api.request("PUT", "/v1/agent/service/register", {
+        body: JSON.stringify({ Name: name }),
+      });
       await until(`${name} is in the catalog`, () => isInCatalog(name));
       await checkRequests(api, node);
-      const session = await until("a session", async () => (await api.json("PUT", "/v1/session/create")) as { readonly ID: string });
+      const session = await until(
+        "a session",
+        async () => (await api.json("PUT", "/v1/session/create")) as { readonly ID: string },
+      );
       assert(await api.put(name, "locked", `?acquire=${session.ID}`));
-      await leader.api.json("PUT", "/v1/catalog/deregister", { body: JSON.stringify({ Node: node, ServiceID: name }) });
-      await until(`${node} drops the service`, async () => (await api.request("GET", `/v1/agent/service/${name}`)).status === 404);
+      await leader.api.json("PUT", "/v1/catalog/deregister", {
+        body: JSON.stringify({ Node: node, ServiceID: name }),
+      });
+      await until(
+        `${node} drops the service`,
+        async () => (await api.request("GET", `/v1/agent/service/${name}`)).status === 404,
+      );
     };
     await Promise.all(this.clients.map(check));
   }
@@ -144,7 +179,9 @@ async function upgradeOneServer(scenario: Scenario): Promise<void> {
 async function upgradeAllServers(scenario: Scenario): Promise<void> {
   const { cluster, old } = scenario;
   for (const server of cluster.servers) await scenario.restart(server, PROGRAM);
-  await until("every server raises its format", () => cluster.servers.every((server) => readFormat(server) === 3));
+  await until("every server raises its format", () =>
+    cluster.servers.every((server) => readFormat(server) === 3),
+  );
   await scenario.checkClients();
   await scenario.checkCli(old, scenario.server(1));
 
@@ -167,7 +204,10 @@ async function checkOldServerIsRejected(scenario: Scenario): Promise<void> {
     scenario.start(late, scenario.old);
     await late.waitForHttp();
     const leader = await scenario.cluster.leader();
-    const { body } = await leader.api.request("PUT", `/v1/operator/kvorum/server?address=${late.serverAddress}`);
+    const { body } = await leader.api.request(
+      "PUT",
+      `/v1/operator/kvorum/server?address=${late.serverAddress}`,
+    );
     assert.match(body.toString(), UPGRADE_REQUIRED);
     await until("autopilot rejects it too", () => UPGRADE_REQUIRED.test(leader.logTail(200)));
     assert.equal((await getVoterIds(leader)).length, 3);
@@ -179,7 +219,9 @@ async function checkOldServerIsRejected(scenario: Scenario): Promise<void> {
 
 describe("a rolling upgrade", { concurrency: true }, () => {
   for (const build of OLD_BUILDS) {
-    it(`from ${build} keeps the cluster available with the leader on either side`, { timeout: 340_000 }, async (t) => {
+    it(`from ${build} keeps the cluster available with the leader on either side`, {
+      timeout: 340_000,
+    }, async (t) => {
       const old = await oldProgram(t, build);
       if (old === undefined) return;
       const config = build === "2c957f3" ? CONFIG : { ...CONFIG, engine: "none" };

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { freeLoopback } from "../../support/addresses.ts";
 import { Machine } from "../../support/machine.ts";
-import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
 import { MockEngine } from "../../unit/agent/tasks/mock-engine.ts";
 
@@ -14,8 +14,17 @@ describe("agents without a usable engine", { timeout: 300_000 }, () => {
   let network = "";
   let manager: Machine;
 
-  async function startMachine(name: string, settings: Machine["settings"], env: Readonly<Record<string, string>> = {}): Promise<Machine> {
-    const machine = new Machine({ name, address: `${network}.${machines.length + 1}`, directory: join(directory, name), env });
+  async function startMachine(
+    name: string,
+    settings: Machine["settings"],
+    env: Readonly<Record<string, string>> = {},
+  ): Promise<Machine> {
+    const machine = new Machine({
+      name,
+      address: `${network}.${machines.length + 1}`,
+      directory: join(directory, name),
+      env,
+    });
     machines.push(machine);
     machine.settings = settings;
     await machine.start();
@@ -26,18 +35,37 @@ describe("agents without a usable engine", { timeout: 300_000 }, () => {
   async function runProcess(name: string, { name: node }: Machine): Promise<number> {
     const pidFile = join(directory, `${name}.pid`);
     const command = ["process", "sh", "-c", `echo $$ > ${pidFile}; exec sleep 600`];
-    await manager.run(["service", "create", "-d", "--name", name, "--constraint", `node.hostname==${node}`, ...command]);
-    await until(`${name} runs`, async () => (await manager.run(["service", "ps", name])).includes("Running "));
-    return until(`${name} has written its PID`, () => Number(readFileSync(pidFile, "utf8")) || undefined);
+    await manager.run([
+      "service",
+      "create",
+      "-d",
+      "--name",
+      name,
+      "--constraint",
+      `node.hostname==${node}`,
+      ...command,
+    ]);
+    await until(`${name} runs`, async () =>
+      (await manager.run(["service", "ps", name])).includes("Running "),
+    );
+    return until(
+      `${name} has written its PID`,
+      () => Number(readFileSync(pidFile, "utf8")) || undefined,
+    );
   }
 
   async function callAgent(method: string, path: string, body?: object): Promise<string> {
     const headers = { Connection: "close", "X-Consul-Token": manager.token };
-    const response = await fetch(`http://${manager.address}:8500/v1/${path}`, { method, headers, body: body === undefined ? null : JSON.stringify(body) });
+    const response = await fetch(`http://${manager.address}:8500/v1/${path}`, {
+      method,
+      headers,
+      body: body === undefined ? null : JSON.stringify(body),
+    });
     assert.equal(response.status, 200);
     return response.text();
   }
-  const localServices = async (): Promise<readonly string[]> => Object.keys(JSON.parse(await callAgent("GET", "agent/services"))).sort();
+  const localServices = async (): Promise<readonly string[]> =>
+    Object.keys(JSON.parse(await callAgent("GET", "agent/services"))).sort();
 
   before(async () => {
     network = await freeLoopback();
@@ -45,7 +73,9 @@ describe("agents without a usable engine", { timeout: 300_000 }, () => {
     await manager.init();
   });
   after(async () => {
-    await Promise.all(machines.map((machine) => machine.try(["swarm", "leave", "--force"]).catch(() => undefined)));
+    await Promise.all(
+      machines.map((machine) => machine.try(["swarm", "leave", "--force"]).catch(() => undefined)),
+    );
     await Promise.all(machines.map((machine) => machine.kill()));
     removeDirectory(directory);
   });
@@ -53,10 +83,23 @@ describe("agents without a usable engine", { timeout: 300_000 }, () => {
   it("explains why containers wait, and starts them when the engine appears", async () => {
     const common = ["service", "create", "--update-monitor", "1ms"];
     const service = manager.run([...common, "--name", "web", "--replicas", "5", "app"]);
-    const job = manager.run(["service", "create", "--name", "job", "--mode", "replicated-job", "app"]);
+    const job = manager.run([
+      "service",
+      "create",
+      "--name",
+      "job",
+      "--mode",
+      "replicated-job",
+      "app",
+    ]);
     const reason = /There is no Docker Engine at \S+engine\.sock/;
-    await until("service ps shows the reason", async () => reason.test(await manager.run(["service", "ps", "--no-trunc", "web"])));
-    assert.match(await manager.run(["node", "ls"]), /UNAVAILABLE\n.*h1 +Ready .*containers \(There is no Docker Engine/);
+    await until("service ps shows the reason", async () =>
+      reason.test(await manager.run(["service", "ps", "--no-trunc", "web"])),
+    );
+    assert.match(
+      await manager.run(["node", "ls"]),
+      /UNAVAILABLE\n.*h1 +Ready .*containers \(There is no Docker Engine/,
+    );
     const [, merged, remedy, ...rest] = (await manager.run(["why", "web"])).split("\n");
     assert.match(merged ?? "", /^ {2}web\.1, web\.2, web\.3, … \(5 tasks\) {2}Waits for a node/);
     assert.match(remedy ?? "", /Enable containers on h1: There is no Docker Engine/);
@@ -65,7 +108,13 @@ describe("agents without a usable engine", { timeout: 300_000 }, () => {
 
     await using engine = await MockEngine.start(directory);
     assert.match(await service, reason);
-    const name = await until("the job runs", () => [...engine.containers].find(([one, { state }]) => one.startsWith("job.") && state === "running")?.[0]);
+    const name = await until(
+      "the job runs",
+      () =>
+        [...engine.containers].find(
+          ([one, { state }]) => one.startsWith("job.") && state === "running",
+        )?.[0],
+    );
     engine.exit(name, 0);
     assert.match(await job, reason);
     await manager.run(["service", "rm", "web", "job", "plain"]);
@@ -78,8 +127,10 @@ describe("agents without a usable engine", { timeout: 300_000 }, () => {
       const pid = await runProcess(`db-${isLegacy}`, manager);
       const [taskId] = await localServices();
       const users = [{ ID: "billing", Meta: { "service-id": "42", slot: "1" } }];
-      if (!isLegacy) users.push({ ID: "a".repeat(25), Meta: { "service-id": "b".repeat(25), slot: "1" } });
-      for (const user of users) await callAgent("PUT", "agent/service/register", { Name: "billing", ...user });
+      if (!isLegacy)
+        users.push({ ID: "a".repeat(25), Meta: { "service-id": "b".repeat(25), slot: "1" } });
+      for (const user of users)
+        await callAgent("PUT", "agent/service/register", { Name: "billing", ...user });
       await manager.stop();
       process.kill(pid, "SIGKILL");
       if (isLegacy) dropRegistrationOwners(manager);
@@ -100,7 +151,11 @@ describe("agents without a usable engine", { timeout: 300_000 }, () => {
   for (const isStopped of [false, true]) {
     it(`stops the tasks of a node that is removed while its agent is ${isStopped ? "stopped" : "running"}`, async () => {
       const name = isStopped ? "w2" : "w1";
-      const worker = await startMachine(name, { engine_api: `unix://${directory}/${name}.sock` }, { DOCKER_HOST: "ssh://user@host.invalid" });
+      const worker = await startMachine(
+        name,
+        { engine_api: `unix://${directory}/${name}.sock` },
+        { DOCKER_HOST: "ssh://user@host.invalid" },
+      );
       await worker.join(manager, "worker");
       const pid = await runProcess(`on-${name}`, worker);
       if (isStopped) await worker.kill();

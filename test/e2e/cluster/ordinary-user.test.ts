@@ -12,7 +12,9 @@ describe("an agent without root", { timeout: 300_000 }, () => {
 
   const waitForLogLines = (service: string, count: number): Promise<readonly string[]> =>
     until(`${service} has logged ${count} lines`, async () => {
-      const lines = (await user.run(`kvorum service logs --raw ${service}`)).split("\n").slice(0, -1);
+      const lines = (await user.run(`kvorum service logs --raw ${service}`))
+        .split("\n")
+        .slice(0, -1);
       return lines.length === count && lines;
     });
 
@@ -26,22 +28,32 @@ describe("an agent without root", { timeout: 300_000 }, () => {
   });
 
   it("gives secrets and configs to a process", async () => {
-    await user.run("printf hunter2 | kvorum secret create password -; printf blue | kvorum config create color -");
-    const script = "echo $(cat $SECRETS_DIR/password) $(cat $CONFIGS_DIR/color) $(id -u); exec sleep 1000";
-    await user.run(`kvorum service create -d --name reader --secret source=password,mode=0400 --config color process sh -c '${script}'`);
+    await user.run(
+      "printf hunter2 | kvorum secret create password -; printf blue | kvorum config create color -",
+    );
+    const script =
+      "echo $(cat $SECRETS_DIR/password) $(cat $CONFIGS_DIR/color) $(id -u); exec sleep 1000";
+    await user.run(
+      `kvorum service create -d --name reader --secret source=password,mode=0400 --config color process sh -c '${script}'`,
+    );
     assert.deepEqual(await waitForLogLines("reader", 1), [`hunter2 blue ${user.uid}`]);
   });
 
   it("keeps a task pending, with the reason, if it needs limits or another user", async () => {
     await user.run("kvorum service create -d --name limited --limit-memory 16M process sleep 1000");
     await user.run("kvorum service create -d --name other --user 12345 process sleep 1000");
-    const shows = async (service: string, reason: RegExp): Promise<boolean> => reason.test(await user.run(`kvorum service ps --no-trunc ${service}`));
+    const shows = async (service: string, reason: RegExp): Promise<boolean> =>
+      reason.test(await user.run(`kvorum service ps --no-trunc ${service}`));
     await until("the limit is reported", () => shows("limited", /Pending.*cannot use cgroups/));
-    await until("the user is reported", () => shows("other", /Pending.*only an agent that runs as root/));
+    await until("the user is reported", () =>
+      shows("other", /Pending.*only an agent that runs as root/),
+    );
   });
 
   it("kills a daemon that left the task's session and environment", async () => {
-    await user.run(`kvorum service create -d --name daemon process sh -c '(setsid env -i sh -c "echo \\$\\$; exec sleep 1000" &); sleep 1000'`);
+    await user.run(
+      `kvorum service create -d --name daemon process sh -c '(setsid env -i sh -c "echo \\$\\$; exec sleep 1000" &); sleep 1000'`,
+    );
     const pid = Number((await waitForLogLines("daemon", 1))[0]);
     assert(isAlive(pid));
     await user.run("kvorum service rm daemon");

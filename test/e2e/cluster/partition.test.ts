@@ -45,74 +45,110 @@ describe("a network partition", { timeout: 400_000 }, () => {
     network?.[Symbol.dispose]();
   });
 
-  partitionTest("stops an isolated leader from serving reads and writes while the majority continues", async () => {
-    const old = await cluster.leader();
-    await old.api.put("truth", "before");
-    isolate(old);
-    const alone = old.api.request("PUT", "/v1/kv/truth", { body: "lost", timeoutMs: 60_000 });
-    const others = cluster.servers.filter((server) => server !== old);
-    const next = await waitForLeaderAmong(others);
-    await until("the majority accepts a write", () => next.api.put("truth", "after"));
-    for (const mode of ["", "consistent"]) {
-      const answer = await old.api.request("GET", `/v1/kv/truth?raw&${mode}`, { timeoutMs: 30_000 });
-      assert.equal(answer.status, 500, `${mode || "default"} read on the isolated server: ${answer.body.toString()}`);
-    }
-    assert.equal(await old.api.get("truth", "stale"), "before");
-    network.heal();
-    assert.notEqual((await alone).status, 200, "the isolated leader must not acknowledge the write");
-    await cluster.waitForVoters();
-    await until("the old leader has caught up", async () => (await old.api.get("truth", "stale")) === "after");
-    assert.equal(await old.api.get("truth", "consistent"), "after");
-  });
+  partitionTest(
+    "stops an isolated leader from serving reads and writes while the majority continues",
+    async () => {
+      const old = await cluster.leader();
+      await old.api.put("truth", "before");
+      isolate(old);
+      const alone = old.api.request("PUT", "/v1/kv/truth", { body: "lost", timeoutMs: 60_000 });
+      const others = cluster.servers.filter((server) => server !== old);
+      const next = await waitForLeaderAmong(others);
+      await until("the majority accepts a write", () => next.api.put("truth", "after"));
+      for (const mode of ["", "consistent"]) {
+        const answer = await old.api.request("GET", `/v1/kv/truth?raw&${mode}`, {
+          timeoutMs: 30_000,
+        });
+        assert.equal(
+          answer.status,
+          500,
+          `${mode || "default"} read on the isolated server: ${answer.body.toString()}`,
+        );
+      }
+      assert.equal(await old.api.get("truth", "stale"), "before");
+      network.heal();
+      assert.notEqual(
+        (await alone).status,
+        200,
+        "the isolated leader must not acknowledge the write",
+      );
+      await cluster.waitForVoters();
+      await until(
+        "the old leader has caught up",
+        async () => (await old.api.get("truth", "stale")) === "after",
+      );
+      assert.equal(await old.api.get("truth", "consistent"), "after");
+    },
+  );
 
-  partitionTest("does not depose the leader when an isolated follower rejoins (pre-vote, thesis §9.6)", async () => {
-    const leader = await cluster.leader();
-    const [follower] = await cluster.followers();
-    assert(follower !== undefined);
-    const term = await getTerm(leader);
-    const asked = await readCounter(follower, "raft.state.precandidate");
-    isolate(follower);
-    await until("the follower starts a pre-vote", async () => (await readCounter(follower, "raft.state.precandidate")) > asked);
-    await writeMany(leader, "while one is cut off");
-    network.heal();
-    await until("the follower sees the leader again", async () => (await follower.api.leader()) === leader.serverAddress);
-    await writeMany(leader, "since it is back");
-    await until("the follower has caught up", async () => (await follower.api.get("many", "stale")) === "since it is back");
-    assert.equal((await cluster.leader()).name, leader.name);
-    assert.equal(await getTerm(leader), term);
-  });
+  partitionTest(
+    "does not depose the leader when an isolated follower rejoins (pre-vote, thesis §9.6)",
+    async () => {
+      const leader = await cluster.leader();
+      const [follower] = await cluster.followers();
+      assert(follower !== undefined);
+      const term = await getTerm(leader);
+      const asked = await readCounter(follower, "raft.state.precandidate");
+      isolate(follower);
+      await until(
+        "the follower starts a pre-vote",
+        async () => (await readCounter(follower, "raft.state.precandidate")) > asked,
+      );
+      await writeMany(leader, "while one is cut off");
+      network.heal();
+      await until(
+        "the follower sees the leader again",
+        async () => (await follower.api.leader()) === leader.serverAddress,
+      );
+      await writeMany(leader, "since it is back");
+      await until(
+        "the follower has caught up",
+        async () => (await follower.api.get("many", "stale")) === "since it is back",
+      );
+      assert.equal((await cluster.leader()).name, leader.name);
+      assert.equal(await getTerm(leader), term);
+    },
+  );
 
-  partitionTest("elects a new leader when the old one can send but not receive (check-quorum)", async () => {
-    const leader = await cluster.leader();
-    const at = cluster.servers.indexOf(leader);
-    // The leader's messages arrive, but it receives none.
-    for (const other of cluster.servers.keys()) if (other !== at) network.cutOneWay(other, at);
-    const others = cluster.servers.filter((server) => server !== leader);
-    await until(
-      "the majority accepts a write",
-      async () => (await others[0]?.api.request("PUT", "/v1/kv/oneway", { body: "done", timeoutMs: 5_000 }))?.status === 200,
-    );
-    network.heal();
-    await cluster.waitForVoters();
-    assert.equal(await leader.api.get("oneway"), "done");
-  });
-
-  partitionTest("loses no acknowledged write when servers are isolated in turn under load", async () => {
-    await using writers = new Writers(cluster, 6);
-    for (let round = 0; round < 4; round++) {
-      await writers.progress(50);
-      const victim = round % 2 === 0 ? await cluster.leader() : (await cluster.followers())[0];
-      assert(victim !== undefined);
-      isolate(victim);
-      const others = cluster.servers.filter((server) => server !== victim);
-      await writeMany(await waitForLeaderAmong(others), `round ${round}`);
+  partitionTest(
+    "elects a new leader when the old one can send but not receive (check-quorum)",
+    async () => {
+      const leader = await cluster.leader();
+      const at = cluster.servers.indexOf(leader);
+      // The leader's messages arrive, but it receives none.
+      for (const other of cluster.servers.keys()) if (other !== at) network.cutOneWay(other, at);
+      const others = cluster.servers.filter((server) => server !== leader);
+      await until(
+        "the majority accepts a write",
+        async () =>
+          (await others[0]?.api.request("PUT", "/v1/kv/oneway", { body: "done", timeoutMs: 5_000 }))
+            ?.status === 200,
+      );
       network.heal();
       await cluster.waitForVoters();
-    }
-    await writers.progress(50);
-    await writers.stop();
-    await writers.check();
-  });
+      assert.equal(await leader.api.get("oneway"), "done");
+    },
+  );
+
+  partitionTest(
+    "loses no acknowledged write when servers are isolated in turn under load",
+    async () => {
+      await using writers = new Writers(cluster, 6);
+      for (let round = 0; round < 4; round++) {
+        await writers.progress(50);
+        const victim = round % 2 === 0 ? await cluster.leader() : (await cluster.followers())[0];
+        assert(victim !== undefined);
+        isolate(victim);
+        const others = cluster.servers.filter((server) => server !== victim);
+        await writeMany(await waitForLeaderAmong(others), `round ${round}`);
+        network.heal();
+        await cluster.waitForVoters();
+      }
+      await writers.progress(50);
+      await writers.stop();
+      await writers.check();
+    },
+  );
 });
 
 /** Waits until the given servers agree on a leader among them, and returns it. */
@@ -129,6 +165,8 @@ async function writeMany({ api }: ServerProcess, value: string): Promise<void> {
 }
 
 async function getTerm(server: ServerProcess): Promise<string> {
-  const self = (await server.api.json("GET", "/v1/agent/self")) as { readonly Stats: { readonly raft: { readonly term: string } } };
+  const self = (await server.api.json("GET", "/v1/agent/self")) as {
+    readonly Stats: { readonly raft: { readonly term: string } };
+  };
   return self.Stats.raft.term;
 }

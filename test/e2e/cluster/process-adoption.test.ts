@@ -3,7 +3,12 @@ import { join } from "node:path";
 import { describe, it } from "node:test";
 import { freeLoopback } from "../../support/addresses.ts";
 import { oldProgram } from "../../support/old-builds.ts";
-import { isAlive, RunningProgram, removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import {
+  createTempDirectory,
+  isAlive,
+  RunningProgram,
+  removeDirectory,
+} from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 
@@ -18,21 +23,55 @@ describe("process tasks of the previous release", { timeout: 300_000 }, () => {
     if (previous === undefined) return;
     const folder = createTempDirectory("adoption");
     const address = `${await freeLoopback()}.1`;
-    const args = ["agent", "-server", "-bootstrap", `-data-dir=${folder}/data`, `-bind=${address}`, `-client=${address}`, "-engine=none"];
-    const start = (command: string) => new RunningProgram({ command, args: [...args, "-enable-process-tasks"], logFile: join(folder, "log") });
-    const api = (path: string, init?: RequestInit) => fetch(`http://${address}:8500/v1/engine/${path}`, init);
+    const args = [
+      "agent",
+      "-server",
+      "-bootstrap",
+      `-data-dir=${folder}/data`,
+      `-bind=${address}`,
+      `-client=${address}`,
+      "-engine=none",
+    ];
+    const start = (command: string) =>
+      new RunningProgram({
+        command,
+        args: [...args, "-enable-process-tasks"],
+        logFile: join(folder, "log"),
+      });
+    const api = (path: string, init?: RequestInit) =>
+      fetch(`http://${address}:8500/v1/engine/${path}`, init);
     const getTaskStatuses = async (service: string): Promise<readonly TaskStatus[]> => {
       const response = await api(`tasks?filters=${JSON.stringify({ service: [service] })}`);
-      return ((await response.json()) as readonly { readonly Status: TaskStatus }[]).map(({ Status }) => Status);
+      return ((await response.json()) as readonly { readonly Status: TaskStatus }[]).map(
+        ({ Status }) => Status,
+      );
     };
     const create = async (name: string, script: string): Promise<number> => {
-      const container = { Image: "process", Args: ["/bin/sh", "-c", script], Env: ["PATH=/nowhere"], StopGracePeriod: 1e8 };
-      const body = JSON.stringify({ Name: name, TaskTemplate: { ContainerSpec: container, RestartPolicy: { Condition: "none" } } });
+      const container = {
+        Image: "process",
+        Args: ["/bin/sh", "-c", script],
+        Env: ["PATH=/nowhere"],
+        StopGracePeriod: 1e8,
+      };
+      const body = JSON.stringify({
+        Name: name,
+        TaskTemplate: { ContainerSpec: container, RestartPolicy: { Condition: "none" } },
+      });
       await until(
         `${name} is created`,
-        async () => (await api("services/create", { method: "POST", body, headers: { "Content-Type": "application/json" } })).ok,
+        async () =>
+          (
+            await api("services/create", {
+              method: "POST",
+              body,
+              headers: { "Content-Type": "application/json" },
+            })
+          ).ok,
       );
-      const pid = await until(`${name} runs`, async () => (await getTaskStatuses(name))[0]?.ContainerStatus?.PID || undefined);
+      const pid = await until(
+        `${name} runs`,
+        async () => (await getTaskStatuses(name))[0]?.ContainerStatus?.PID || undefined,
+      );
       t.after(() => void (isAlive(pid) && process.kill(pid, "SIGKILL")));
       return pid;
     };
@@ -48,14 +87,21 @@ describe("process tasks of the previous release", { timeout: 300_000 }, () => {
     agent = start(PROGRAM);
 
     await until("both tasks are registered again", async () => {
-      const services = (await (await fetch(`http://${address}:8500/v1/agent/services`)).json()) as object;
+      const services = (await (
+        await fetch(`http://${address}:8500/v1/agent/services`)
+      ).json()) as object;
       return Object.keys(services).length === 2;
     });
     process.kill(job, "SIGUSR1");
-    const ended = await until("the job has ended", async () => (await getTaskStatuses("job")).find(({ State }) => State === "failed"));
+    const ended = await until("the job has ended", async () =>
+      (await getTaskStatuses("job")).find(({ State }) => State === "failed"),
+    );
     assert.equal(ended.ContainerStatus?.ExitCode, 7);
     assert.deepEqual(
-      (await getTaskStatuses("stubborn")).map(({ State, ContainerStatus }) => [State, ContainerStatus?.PID]),
+      (await getTaskStatuses("stubborn")).map(({ State, ContainerStatus }) => [
+        State,
+        ContainerStatus?.PID,
+      ]),
       [["running", stubborn]],
     );
     assert(isAlive(stubborn));

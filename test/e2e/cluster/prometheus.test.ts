@@ -7,13 +7,16 @@ import { Api } from "../../support/api.ts";
 import { QUICK_GOSSIP } from "../../support/catalog.ts";
 import { Cluster } from "../../support/cluster.ts";
 import { cannotRun } from "../../support/missing.ts";
-import { RunningProgram, removeDirectory, createTempDirectory } from "../../support/processes.ts";
-import { PROGRAM, findPeerProgram } from "../../support/programs.ts";
+import { createTempDirectory, RunningProgram, removeDirectory } from "../../support/processes.ts";
+import { findPeerProgram, PROGRAM } from "../../support/programs.ts";
 import { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
 
 const PROMETHEUS = "usr/bin/prometheus";
-const SETTINGS = { ...QUICK_GOSSIP, performance: { raft_multiplier: 1, leave_drain_time: "100ms" } };
+const SETTINGS = {
+  ...QUICK_GOSSIP,
+  performance: { raft_multiplier: 1, leave_drain_time: "100ms" },
+};
 /**
  * Prometheus publishes discovered targets every five seconds and applies them at the same interval.
  */
@@ -30,7 +33,11 @@ interface Target {
 
 /** Formats a target as one line. */
 function formatTarget({ discoveredLabels: labels }: Target): string {
-  const { __meta_consul_node: node, __meta_consul_tags: tags, __meta_consul_health: health } = labels;
+  const {
+    __meta_consul_node: node,
+    __meta_consul_tags: tags,
+    __meta_consul_health: health,
+  } = labels;
   return `${labels["__meta_consul_service_id"]}@${node} ${tags} ${health}`;
 }
 
@@ -40,14 +47,26 @@ function formatTarget({ discoveredLabels: labels }: Target): string {
  */
 function buildConfig(agent: string): string {
   const discovery = { server: `${agent}:8500`, refresh_interval: "1s" };
-  const keepNone = { relabel_configs: [{ action: "replace", target_label: "__scrape_interval__", replacement: "1h" }] };
+  const keepNone = {
+    relabel_configs: [
+      { action: "replace", target_label: "__scrape_interval__", replacement: "1h" },
+    ],
+  };
   return JSON.stringify({
     global: { scrape_interval: "1s" },
     scrape_configs: [
       { job_name: "everything", consul_sd_configs: [discovery], ...keepNone },
       {
         job_name: "chosen",
-        consul_sd_configs: [{ ...discovery, services: ["steady"], tags: ["blue", "eu"], node_meta: { rack: "r7" }, allow_stale: false }],
+        consul_sd_configs: [
+          {
+            ...discovery,
+            services: ["steady"],
+            tags: ["blue", "eu"],
+            node_meta: { rack: "r7" },
+            allow_stale: false,
+          },
+        ],
         ...keepNone,
       },
       {
@@ -86,7 +105,10 @@ class PrometheusFixture implements AsyncDisposable {
   }
 
   static async open(): Promise<PrometheusFixture> {
-    const fixture = new PrometheusFixture(await Cluster.form({ servers: 1, config: SETTINGS }), await freeLoopback());
+    const fixture = new PrometheusFixture(
+      await Cluster.form({ servers: 1, config: SETTINGS }),
+      await freeLoopback(),
+    );
     fixture.agent.start();
     fixture.doomed.start();
     await Promise.all([fixture.agent.waitForHttp(), fixture.doomed.waitForHttp()]);
@@ -99,13 +121,19 @@ class PrometheusFixture implements AsyncDisposable {
     const listen = `${this.agent.address.replace(/\d+$/, "9")}:9090`;
     this.#prometheus = new RunningProgram({
       command: findPeerProgram(PROMETHEUS) ?? PROMETHEUS,
-      args: [`--config.file=${config}`, `--web.listen-address=${listen}`, `--storage.tsdb.path=${join(this.#folder, "tsdb")}`],
+      args: [
+        `--config.file=${config}`,
+        `--web.listen-address=${listen}`,
+        `--storage.tsdb.path=${join(this.#folder, "tsdb")}`,
+      ],
       logFile: join(this.#folder, "prometheus.log"),
     });
   }
 
   async targets(job: string): Promise<readonly Target[]> {
-    const { data } = (await this.#api.json("GET", "/api/v1/targets?state=active")) as { readonly data: { readonly activeTargets: readonly Target[] } };
+    const { data } = (await this.#api.json("GET", "/api/v1/targets?state=active")) as {
+      readonly data: { readonly activeTargets: readonly Target[] };
+    };
     return data.activeTargets.filter(({ scrapePool }) => scrapePool === job);
   }
 
@@ -124,7 +152,10 @@ class PrometheusFixture implements AsyncDisposable {
 
   /** Evaluates a PromQL expression. */
   async value(expression: string): Promise<number> {
-    const answer = (await this.#api.json("GET", `/api/v1/query?query=${encodeURIComponent(expression)}`)) as {
+    const answer = (await this.#api.json(
+      "GET",
+      `/api/v1/query?query=${encodeURIComponent(expression)}`,
+    )) as {
       readonly data: { readonly result: readonly { readonly value: readonly [number, string] }[] };
     };
     return Number(answer.data.result[0]?.value[1]);
@@ -143,7 +174,9 @@ class PrometheusFixture implements AsyncDisposable {
 }
 
 async function register(agent: ServerProcess, service: object): Promise<void> {
-  const { status, body } = await agent.api.request("PUT", "/v1/agent/service/register", { body: JSON.stringify(service) });
+  const { status, body } = await agent.api.request("PUT", "/v1/agent/service/register", {
+    body: JSON.stringify(service),
+  });
   assert.equal(status, 200, body.toString());
 }
 
@@ -161,7 +194,13 @@ describe("Prometheus with consul_sd_configs", { timeout: 400_000 }, () => {
     }
     await using fixture = await PrometheusFixture.open();
     const { agent, doomed } = fixture;
-    const steady = { Name: "steady", Port: 80, Address: "10.9.8.7", Meta: { "a-b": "c" }, TaggedAddresses: { wan: { Address: "1.2.3.4", Port: 81 } } };
+    const steady = {
+      Name: "steady",
+      Port: 80,
+      Address: "10.9.8.7",
+      Meta: { "a-b": "c" },
+      TaggedAddresses: { wan: { Address: "1.2.3.4", Port: 81 } },
+    };
     await register(agent, { ...steady, Tags: ["blue", "eu"] });
     await register(agent, { Name: "sick", Port: 1, Check: { TTL: "10m", Status: "critical" } });
     await register(agent, { Name: "leaving", Port: 2 });
@@ -211,7 +250,10 @@ describe("Prometheus with consul_sd_configs", { timeout: 400_000 }, () => {
       return found[0]?.health === "up" ? found : undefined;
     });
     assert.equal(figures?.lastError, "");
-    await until("Prometheus has stored the agent's metrics", async () => (await fixture.value('count({job="figures"})')) > 20);
+    await until(
+      "Prometheus has stored the agent's metrics",
+      async () => (await fixture.value('count({job="figures"})')) > 20,
+    );
     assert.doesNotMatch(fixture.log(), /level=(error|warn).*(consul|figures|parse)/i);
   });
 });

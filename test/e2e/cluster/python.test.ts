@@ -75,7 +75,9 @@ describe("the python3-consul client", { timeout: 300_000 }, () => {
       return;
     }
     await using cluster = await Cluster.form({ servers: 1 });
-    const { stdout } = await run(PYTHON, [SCRIPT, cluster.servers[0]?.address ?? ""], { timeout: 120_000 });
+    const { stdout } = await run(PYTHON, [SCRIPT, cluster.servers[0]?.address ?? ""], {
+      timeout: 120_000,
+    });
     const steps = stdout.trimEnd().split("\n");
     assert.deepEqual(
       steps.map((line) => JSON.parse(line)),

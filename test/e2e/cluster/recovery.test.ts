@@ -16,7 +16,11 @@ describe("a cluster that has permanently lost quorum", { timeout: 400_000 }, () 
     assert(one !== undefined && two !== undefined && three !== undefined);
     await Promise.all([one.kill(), two.kill(), three.kill()]);
     const remaining = [one, two];
-    const peers = remaining.map((server) => ({ id: nodeId(server), address: server.serverAddress, non_voter: false }));
+    const peers = remaining.map((server) => ({
+      id: nodeId(server),
+      address: server.serverAddress,
+      non_voter: false,
+    }));
     for (const server of remaining) {
       writeFileSync(join(server.dataFolder, "raft", "peers.json"), JSON.stringify(peers));
       server.start();
@@ -24,7 +28,11 @@ describe("a cluster that has permanently lost quorum", { timeout: 400_000 }, () 
     const leader = await cluster.leader(60_000);
     assert.equal(await leader.api.get("kept"), "yes");
     assert.deepEqual([...(await getVoterIds(leader))].sort(), remaining.map(nodeId).sort());
-    for (const server of remaining) assert(!existsSync(join(server.dataFolder, "raft", "peers.json")), "peers.json is deleted after use");
+    for (const server of remaining)
+      assert(
+        !existsSync(join(server.dataFolder, "raft", "peers.json")),
+        "peers.json is deleted after use",
+      );
   });
 
   it("recovers from one server with operator raft recover, which first warns of data loss", async (t) => {
@@ -33,17 +41,27 @@ describe("a cluster that has permanently lost quorum", { timeout: 400_000 }, () 
     await (await cluster.leader()).api.put("kept", "yes");
     const [one, two] = cluster.servers;
     assert(one !== undefined && two !== undefined);
-    await until("the first server has applied the write", async () => (await one.api.get("kept", "stale")) === "yes");
+    await until(
+      "the first server has applied the write",
+      async () => (await one.api.get("kept", "stale")) === "yes",
+    );
     // A server can apply a committed entry before its own copy is on disk.
     await one.stop();
     await Promise.all(cluster.servers.map((server) => server.kill()));
     const unconfirmed = recover(one);
     assert.notEqual(unconfirmed.status, 0, "recovery requires confirmation");
-    assert.match(unconfirmed.stdout + unconfirmed.stderr, /los[est]/i, "the output warns of data loss");
+    assert.match(
+      unconfirmed.stdout + unconfirmed.stderr,
+      /los[est]/i,
+      "the output warns of data loss",
+    );
     const done = recover(one, "-yes");
     assert.equal(done.status, 0, done.stdout + done.stderr);
     one.start();
-    await until("the recovered server is the leader", async () => (await one.api.leader()) === one.serverAddress);
+    await until(
+      "the recovered server is the leader",
+      async () => (await one.api.leader()) === one.serverAddress,
+    );
     assert.equal(await one.api.get("kept"), "yes");
     assert.deepEqual(await getVoterIds(one), [nodeId(one)]);
   });
@@ -56,8 +74,14 @@ describe("a cluster that has permanently lost quorum", { timeout: 400_000 }, () 
     assert(gone !== undefined && stays !== undefined);
     const id = nodeId(gone);
     await gone.kill();
-    assert.equal((await leader.api.request("DELETE", `/v1/operator/raft/peer?id=${id}`)).status, 200);
-    await until("the dead server is removed", async () => !(await getVoterIds(leader)).includes(id));
+    assert.equal(
+      (await leader.api.request("DELETE", `/v1/operator/raft/peer?id=${id}`)).status,
+      200,
+    );
+    await until(
+      "the dead server is removed",
+      async () => !(await getVoterIds(leader)).includes(id),
+    );
     await using spare = await Cluster.plan({ servers: 1, prefix: "fresh" });
     const [fresh] = spare.servers;
     assert(fresh !== undefined);
@@ -65,7 +89,10 @@ describe("a cluster that has permanently lost quorum", { timeout: 400_000 }, () 
     await fresh.waitForHttp();
     await leader.api.put("before", "joined");
     await addVoter(leader, fresh);
-    await until("the new server has caught up", async () => (await fresh.api.get("before", "stale")) === "joined");
+    await until(
+      "the new server has caught up",
+      async () => (await fresh.api.get("before", "stale")) === "joined",
+    );
     await leader.kill();
     const next = await until("a remaining server is the leader", async () => {
       const name = await fresh.api.leader();
@@ -79,6 +106,13 @@ function nodeId(server: ServerProcess): string {
   return readFileSync(join(server.dataFolder, "node-id"), "utf8").trim();
 }
 
-function recover(server: ServerProcess, ...flags: readonly string[]): { readonly status: number | null; readonly stdout: string; readonly stderr: string } {
-  return spawnSync(PROGRAM, ["operator", "raft", "recover", `-data-dir=${server.dataFolder}`, ...flags], { encoding: "utf8", input: "", timeout: 30_000 });
+function recover(
+  server: ServerProcess,
+  ...flags: readonly string[]
+): { readonly status: number | null; readonly stdout: string; readonly stderr: string } {
+  return spawnSync(
+    PROGRAM,
+    ["operator", "raft", "recover", `-data-dir=${server.dataFolder}`, ...flags],
+    { encoding: "utf8", input: "", timeout: 30_000 },
+  );
 }

@@ -4,7 +4,7 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { freeLoopback } from "../../support/addresses.ts";
-import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
@@ -13,18 +13,34 @@ describe("reloading an agent's configuration", { timeout: 120_000 }, () => {
   let folder: string;
   let server: ServerProcess;
   const writeExtraConfig = (settings: Readonly<Record<string, unknown>> | string): void =>
-    writeFileSync(join(folder, "more.json"), typeof settings === "string" ? settings : JSON.stringify(settings));
-  const waitForLog = (text: string): Promise<unknown> => until(`the log contains: ${text}`, () => server.process.log().includes(text));
+    writeFileSync(
+      join(folder, "more.json"),
+      typeof settings === "string" ? settings : JSON.stringify(settings),
+    );
+  const waitForLog = (text: string): Promise<unknown> =>
+    until(`the log contains: ${text}`, () => server.process.log().includes(text));
   const reloads = (): number => server.process.log().split("Configuration reloaded").length - 1;
 
   before(async () => {
     folder = createTempDirectory("reload");
     writeExtraConfig({ node_meta: { rack: "1" } });
-    const config = { bootstrap: true, performance: { raft_multiplier: 1, leave_drain_time: "1ms" } };
-    server = new ServerProcess({ program: PROGRAM, name: "s1", address: `${await freeLoopback()}.1`, folder: join(folder, "s1"), config });
+    const config = {
+      bootstrap: true,
+      performance: { raft_multiplier: 1, leave_drain_time: "1ms" },
+    };
+    server = new ServerProcess({
+      program: PROGRAM,
+      name: "s1",
+      address: `${await freeLoopback()}.1`,
+      folder: join(folder, "s1"),
+      config,
+    });
     server.start([`-config-file=${join(folder, "more.json")}`]);
     await server.waitForHttp();
-    await until("the server is the leader", async () => ((await server.api.json("GET", "/v1/status/leader")) as string) !== "");
+    await until(
+      "the server is the leader",
+      async () => ((await server.api.json("GET", "/v1/status/leader")) as string) !== "",
+    );
   });
   after(async () => {
     await server.kill();
@@ -44,19 +60,31 @@ describe("reloading an agent's configuration", { timeout: 120_000 }, () => {
     assert.equal((await server.api.request("PUT", "/v1/agent/reload")).status, 200);
 
     await until("the catalog is updated", async () => (await meta())["rack"] === "2");
-    const self = (await server.api.json("GET", "/v1/agent/self")) as { readonly Meta: object; readonly Config: { readonly Datacenter: string } };
+    const self = (await server.api.json("GET", "/v1/agent/self")) as {
+      readonly Meta: object;
+      readonly Config: { readonly Datacenter: string };
+    };
     assert.deepEqual(self.Meta, { "consul-network-segment": "", rack: "2" });
     assert.equal(self.Config.Datacenter, "dc1");
-    await until("the service is registered", async () => JSON.stringify(await server.api.json("GET", "/v1/agent/services")).includes('"web"'));
-    assert.ok(!JSON.stringify(await server.api.json("GET", "/v1/agent/metrics")).includes("consul.raft."));
-    await waitForLog('Changed settings take effect at the next start: settings="datacenter, ports.dns"');
+    await until("the service is registered", async () =>
+      JSON.stringify(await server.api.json("GET", "/v1/agent/services")).includes('"web"'),
+    );
+    assert.ok(
+      !JSON.stringify(await server.api.json("GET", "/v1/agent/metrics")).includes("consul.raft."),
+    );
+    await waitForLog(
+      'Changed settings take effect at the next start: settings="datacenter, ports.dns"',
+    );
   });
 
   it("keeps the old configuration and reports the error when a file is invalid", async () => {
     writeExtraConfig('{"node_meta": {"rack": "3"}, "log_level": 5}');
     const answer = await server.api.request("PUT", "/v1/agent/reload");
     assert.equal(answer.status, 500);
-    assert.match(String(answer.body), /more\.json: 1 error\(s\) decoding:\n\n\* 'log_level' expected type 'string', got unconvertible type 'float64'/);
+    assert.match(
+      String(answer.body),
+      /more\.json: 1 error\(s\) decoding:\n\n\* 'log_level' expected type 'string', got unconvertible type 'float64'/,
+    );
 
     server.process.signal("SIGHUP");
 
@@ -65,23 +93,31 @@ describe("reloading an agent's configuration", { timeout: 120_000 }, () => {
   });
 
   it("skips and reports an invalid service definition but applies the rest", async () => {
-    writeExtraConfig({ node_meta: { rack: "4" }, services: [{ name: "web" }, { name: "odd", check: { ttl: "1s", status: "odd" } }] });
+    writeExtraConfig({
+      node_meta: { rack: "4" },
+      services: [{ name: "web" }, { name: "odd", check: { ttl: "1s", status: "odd" } }],
+    });
     const answer = await server.api.request("PUT", "/v1/agent/reload");
     assert.equal(answer.status, 500);
     assert.match(String(answer.body), /Failed reloading services and checks: .*"odd"/);
-    assert.deepEqual(Object.keys((await server.api.json("GET", "/v1/agent/services")) as object), ["web"]);
+    assert.deepEqual(Object.keys((await server.api.json("GET", "/v1/agent/services")) as object), [
+      "web",
+    ]);
     await until("the catalog is updated", async () => (await meta())["rack"] === "4");
   });
 
   it("applies new limits: excess requests get an empty 429 and excess connections are closed", async () => {
-    writeExtraConfig({ limits: { rpc_rate: 0.001, rpc_max_burst: 2, http_max_conns_per_client: 1 } });
+    writeExtraConfig({
+      limits: { rpc_rate: 0.001, rpc_max_burst: 2, http_max_conns_per_client: 1 },
+    });
     const before = reloads();
     server.process.signal("SIGHUP");
     await until("the configuration is reloaded", () => reloads() > before);
 
     // The agent's own background RPCs draw from the same burst.
     let answer = await server.api.request("GET", "/v1/kv/x");
-    for (let tries = 0; answer.status === 404 && tries < 3; tries++) answer = await server.api.request("GET", "/v1/kv/x");
+    for (let tries = 0; answer.status === 404 && tries < 3; tries++)
+      answer = await server.api.request("GET", "/v1/kv/x");
     assert.equal(answer.status, 429);
     assert.equal(String(answer.body), "");
     assert.equal((await server.api.request("GET", "/v1/agent/self")).status, 200);
@@ -104,7 +140,9 @@ describe("reloading an agent's configuration", { timeout: 120_000 }, () => {
   });
 
   const meta = async (): Promise<Readonly<Record<string, string>>> => {
-    const found = (await server.api.json("GET", "/v1/catalog/node/s1")) as { readonly Node: { readonly Meta: Readonly<Record<string, string>> } } | null;
+    const found = (await server.api.json("GET", "/v1/catalog/node/s1")) as {
+      readonly Node: { readonly Meta: Readonly<Record<string, string>> };
+    } | null;
     return found?.Node.Meta ?? {};
   };
 });

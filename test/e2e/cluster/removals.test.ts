@@ -7,12 +7,15 @@ import { getSerfHealth, QUICK_GOSSIP } from "../../support/catalog.ts";
 import { Cluster } from "../../support/cluster.ts";
 import { cannotRun } from "../../support/missing.ts";
 import { findMissingNetworkRequirement, Network } from "../../support/network.ts";
-import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
 
-const SETTINGS = { ...QUICK_GOSSIP, performance: { raft_multiplier: 1, leave_drain_time: "100ms" } };
+const SETTINGS = {
+  ...QUICK_GOSSIP,
+  performance: { raft_multiplier: 1, leave_drain_time: "100ms" },
+};
 const missing = findMissingNetworkRequirement();
 
 /** A client agent with its own services and checks. */
@@ -20,29 +23,64 @@ class OwnerAgent {
   readonly agent: ServerProcess;
   readonly #cluster: Cluster;
 
-  constructor(cluster: Cluster, at: { readonly address: string; readonly namespace?: string | undefined; readonly folder: string }) {
+  constructor(
+    cluster: Cluster,
+    at: {
+      readonly address: string;
+      readonly namespace?: string | undefined;
+      readonly folder: string;
+    },
+  ) {
     this.#cluster = cluster;
-    this.agent = new ServerProcess({ program: PROGRAM, name: "owner", ...at, config: { ...SETTINGS, server: false, ae_interval: "1s" } });
+    this.agent = new ServerProcess({
+      program: PROGRAM,
+      name: "owner",
+      ...at,
+      config: { ...SETTINGS, server: false, ae_interval: "1s" },
+    });
   }
 
   async start(): Promise<void> {
-    this.agent.start([...this.#cluster.servers.map(({ address }) => `-retry-join=${address}`), "-retry-interval=1s"]);
+    this.agent.start([
+      ...this.#cluster.servers.map(({ address }) => `-retry-join=${address}`),
+      "-retry-interval=1s",
+    ]);
     await this.agent.waitForHttp();
   }
 
   async register(id: string): Promise<void> {
-    const body = JSON.stringify({ ID: id, Name: id, Check: { CheckID: `${id}-beat`, TTL: "30m", Status: "passing" } });
-    assert.equal((await this.agent.api.request("PUT", "/v1/agent/service/register", { body })).status, 200);
+    const body = JSON.stringify({
+      ID: id,
+      Name: id,
+      Check: { CheckID: `${id}-beat`, TTL: "30m", Status: "passing" },
+    });
+    assert.equal(
+      (await this.agent.api.request("PUT", "/v1/agent/service/register", { body })).status,
+      200,
+    );
   }
 
   async registerCheck(id: string): Promise<void> {
     const body = JSON.stringify({ ID: id, Name: id, TTL: "30m", Status: "passing" });
-    assert.equal((await this.agent.api.request("PUT", "/v1/agent/check/register", { body })).status, 200);
+    assert.equal(
+      (await this.agent.api.request("PUT", "/v1/agent/check/register", { body })).status,
+      200,
+    );
   }
 
   /** Deregisters one of the agent's services or checks through a server's catalog API. */
-  async remove(at: ServerProcess, what: { readonly ServiceID?: string; readonly CheckID?: string }): Promise<void> {
-    assert.equal((await at.api.request("PUT", "/v1/catalog/deregister", { body: JSON.stringify({ Node: "owner", ...what }) })).status, 200);
+  async remove(
+    at: ServerProcess,
+    what: { readonly ServiceID?: string; readonly CheckID?: string },
+  ): Promise<void> {
+    assert.equal(
+      (
+        await at.api.request("PUT", "/v1/catalog/deregister", {
+          body: JSON.stringify({ Node: "owner", ...what }),
+        })
+      ).status,
+      200,
+    );
   }
 
   /**
@@ -52,21 +90,35 @@ class OwnerAgent {
   async waitForState(services: string, checks: string): Promise<void> {
     await until(`services ${services}; checks ${checks}`, async () => {
       const leader = await this.#cluster.leader();
-      const node = (await leader.api.json("GET", "/v1/catalog/node/owner")) as { readonly Services: object } | null;
-      const known = (await leader.api.json("GET", "/v1/health/node/owner")) as readonly { readonly CheckID: string }[];
-      const own = async (what: string): Promise<string> => names(Object.keys((await this.agent.api.json("GET", `/v1/agent/${what}`)) as object));
+      const node = (await leader.api.json("GET", "/v1/catalog/node/owner")) as {
+        readonly Services: object;
+      } | null;
+      const known = (await leader.api.json("GET", "/v1/health/node/owner")) as readonly {
+        readonly CheckID: string;
+      }[];
+      const own = async (what: string): Promise<string> =>
+        names(Object.keys((await this.agent.api.json("GET", `/v1/agent/${what}`)) as object));
       assert.equal(await own("services"), services, "the agent's services");
       assert.equal(await own("checks"), checks, "the agent's checks");
       assert.equal(names(Object.keys(node?.Services ?? {})), services, "the catalog's services");
-      assert.equal(names(known.map(({ CheckID }) => CheckID).filter((id) => id !== "serfHealth")), checks, "the catalog's checks");
+      assert.equal(
+        names(known.map(({ CheckID }) => CheckID).filter((id) => id !== "serfHealth")),
+        checks,
+        "the catalog's checks",
+      );
       assert.equal(this.#files("services"), services.split(",").length, "service files");
-      assert.equal(this.#files("checks"), checks.split(",").filter((id) => !id.endsWith("-beat")).length, "node check files");
+      assert.equal(
+        this.#files("checks"),
+        checks.split(",").filter((id) => !id.endsWith("-beat")).length,
+        "node check files",
+      );
       return true;
     });
   }
 
   #files(what: string): number {
-    return readdirSync(join(this.agent.dataFolder, what)).filter((name) => name.length === 64).length;
+    return readdirSync(join(this.agent.dataFolder, what)).filter((name) => name.length === 64)
+      .length;
   }
 }
 
@@ -126,7 +178,9 @@ describe("a catalog deregistration while the owning agent is down", { timeout: 2
   });
 });
 
-describe("a catalog deregistration while the owning agent is partitioned", { timeout: 200_000 }, () => {
+describe("a catalog deregistration while the owning agent is partitioned", {
+  timeout: 200_000,
+}, () => {
   let network: Network;
   let cluster: Cluster;
   let owner: OwnerAgent;
@@ -156,14 +210,21 @@ describe("a catalog deregistration while the owning agent is partitioned", { tim
     if (missing !== undefined) return cannotRun(t, `${missing} (a partitioned agent)`);
     const server = await cluster.leader();
     network.cut(0, 1);
-    await until("the agent has failed", async () => (await getSerfHealth(server)).get("owner") === "critical");
+    await until(
+      "the agent has failed",
+      async () => (await getSerfHealth(server)).get("owner") === "critical",
+    );
     await owner.remove(server, { ServiceID: "web" });
     await owner.remove(server, { ServiceID: "db" });
     await owner.remove(server, { CheckID: "disk" });
     await owner.register("db");
     network.heal();
     // Join explicitly, because failed members are only retried every 30 seconds.
-    await until("the agent has rejoined", async () => (await owner.agent.api.request("PUT", `/v1/agent/join/${server.address}`)).status === 200);
+    await until(
+      "the agent has rejoined",
+      async () =>
+        (await owner.agent.api.request("PUT", `/v1/agent/join/${server.address}`)).status === 200,
+    );
     await owner.waitForState("db", "db-beat");
   });
 });

@@ -67,15 +67,28 @@ describe("restarting servers", { timeout: 400_000 }, () => {
     // Gossip needs a probe and a suspicion timeout to mark a member failed, which spans several
     // election timeouts.
     await until("the follower is marked failed", async () => {
-      const members = (await leader.api.json("GET", "/v1/agent/members")) as readonly { readonly Name: string; readonly Status: number }[];
+      const members = (await leader.api.json("GET", "/v1/agent/members")) as readonly {
+        readonly Name: string;
+        readonly Status: number;
+      }[];
       return members.some(({ Name, Status }) => Name === follower.name && Status === FAILED);
     });
     await leader.api.put("meanwhile", "yes");
     follower.thaw();
-    await until("the follower has caught up", async () => (await follower.api.get("meanwhile", "stale")) === "yes");
+    await until(
+      "the follower has caught up",
+      async () => (await follower.api.get("meanwhile", "stale")) === "yes",
+    );
     for (let n = 0; n < 200; n++) await leader.api.put("afterwards", String(n));
-    await until("the follower replicates new writes", async () => (await follower.api.get("afterwards", "stale")) === "199");
-    assert.equal((await cluster.leader()).name, leader.name, "a follower must not mistake its own pause for a leader failure");
+    await until(
+      "the follower replicates new writes",
+      async () => (await follower.api.get("afterwards", "stale")) === "199",
+    );
+    assert.equal(
+      (await cluster.leader()).name,
+      leader.name,
+      "a follower must not mistake its own pause for a leader failure",
+    );
   });
 });
 
@@ -92,7 +105,13 @@ describe("a paused leader", { timeout: 400_000 }, () => {
       const others = cluster.servers.filter((server) => server !== old);
       await until(
         "the other servers accept a write",
-        async () => (await others[0]?.api.request("PUT", "/v1/kv/truth", { body: `new ${round}`, timeoutMs: 5_000 }))?.status === 200,
+        async () =>
+          (
+            await others[0]?.api.request("PUT", "/v1/kv/truth", {
+              body: `new ${round}`,
+              timeoutMs: 5_000,
+            })
+          )?.status === 200,
       );
       old.thaw();
       for (const read of reads) {
@@ -108,7 +127,9 @@ describe("a paused leader", { timeout: 400_000 }, () => {
  * Opens a connection and prepares a default read that `send` issues. The result is the raw
  * response, or empty if the connection was reset.
  */
-function prepareRead(server: ServerProcess): Promise<{ send(): void; readonly answer: Promise<string> }> {
+function prepareRead(
+  server: ServerProcess,
+): Promise<{ send(): void; readonly answer: Promise<string> }> {
   return new Promise((resolve, reject) => {
     const socket = createConnection({ host: server.address, port: 8500 });
     socket.once("error", reject);
@@ -121,7 +142,11 @@ function prepareRead(server: ServerProcess): Promise<{ send(): void; readonly an
         socket.on("error", () => done(text));
         socket.on("close", () => done(text));
       });
-      resolve({ send: () => socket.write("GET /v1/kv/truth?raw HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n"), answer });
+      resolve({
+        send: () =>
+          socket.write("GET /v1/kv/truth?raw HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n"),
+        answer,
+      });
     });
   });
 }

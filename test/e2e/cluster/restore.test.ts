@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { freeLoopback } from "../../support/addresses.ts";
 import { findUnlockKey, Machine } from "../../support/machine.ts";
-import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
 
 describe("restoring a backup of a secure cluster onto new machines", { timeout: 340_000 }, () => {
@@ -17,7 +17,11 @@ describe("restoring a backup of a secure cluster onto new machines", { timeout: 
 
   async function startMachine(name: string): Promise<Machine> {
     const number = machines.length + 1;
-    const machine = new Machine({ name, address: `${network}.${number}`, directory: join(directory, String(number)) });
+    const machine = new Machine({
+      name,
+      address: `${network}.${number}`,
+      directory: join(directory, String(number)),
+    });
     machines.push(machine);
     await machine.start();
     return machine;
@@ -31,10 +35,21 @@ describe("restoring a backup of a secure cluster onto new machines", { timeout: 
   }
 
   const untilNodesReady = (): Promise<void> =>
-    untilLines(["node", "ls", "--format", "{{.Hostname}} {{.Status}}"], ["h1 Ready", "h2 Ready", "h3 Ready", "w1 Ready"]);
+    untilLines(
+      ["node", "ls", "--format", "{{.Hostname}} {{.Status}}"],
+      ["h1 Ready", "h2 Ready", "h3 Ready", "w1 Ready"],
+    );
 
   async function untilTasksRunOn(service: string, nodes: readonly string[]): Promise<void> {
-    const argv = ["service", "ps", service, "--filter", "desired-state=running", "--format", "{{.Node}} {{.CurrentState}}"];
+    const argv = [
+      "service",
+      "ps",
+      service,
+      "--filter",
+      "desired-state=running",
+      "--format",
+      "{{.Node}} {{.CurrentState}}",
+    ];
     await until(`${service} runs on ${nodes.join(", ")}`, async () => {
       const running = (await h1.lines(argv)).map((line) => line.replace(/ Running .*/, ""));
       assert.deepEqual(running, nodes);
@@ -52,14 +67,39 @@ describe("restoring a backup of a secure cluster onto new machines", { timeout: 
     await old.run(["kv", "put", "greeting", "hello"]);
     await old.run(["secret", "create", "password", "-"], "hunter2");
     await old.run(["node", "update", "--label-add", "disk=ssd", "w1"]);
-    await old.run(["service", "create", "--name", "web", "--replicas", "4", "process", "sleep", "600"]);
-    await old.run(["service", "create", "--name", "db", "--constraint", "node.labels.disk==ssd", "process", "sleep", "600"]);
+    await old.run([
+      "service",
+      "create",
+      "--name",
+      "web",
+      "--replicas",
+      "4",
+      "process",
+      "sleep",
+      "600",
+    ]);
+    await old.run([
+      "service",
+      "create",
+      "--name",
+      "db",
+      "--constraint",
+      "node.labels.disk==ssd",
+      "process",
+      "sleep",
+      "600",
+    ]);
     await old.run(["snapshot", "save", backup]);
     await old.run(["service", "rm", "web", "db"]);
     for (const machine of [oldWorker, old]) await machine.run(["swarm", "leave", "--force"]);
     await Promise.all([old.kill(), oldWorker.kill()]);
 
-    [h1, h2, h3, worker] = await Promise.all([startMachine("h1"), startMachine("h2"), startMachine("h3"), startMachine("w1")]);
+    [h1, h2, h3, worker] = await Promise.all([
+      startMachine("h1"),
+      startMachine("h2"),
+      startMachine("h3"),
+      startMachine("w1"),
+    ]);
     await h1.init();
     unlockKey = findUnlockKey(await h1.run(["swarm", "update", "--autolock"]));
     await h2.join(h1, "manager");
@@ -71,7 +111,8 @@ describe("restoring a backup of a secure cluster onto new machines", { timeout: 
   after(async () => {
     // Process tasks outlive their agent unless it leaves.
     await h1?.try(["service", "rm", "web", "db"]);
-    for (const machine of machines.toReversed()) if (machine.program.running) await machine.try(["swarm", "leave", "--force"]);
+    for (const machine of machines.toReversed())
+      if (machine.program.running) await machine.try(["swarm", "leave", "--force"]);
     await Promise.all(machines.map((machine) => machine.kill()));
     removeDirectory(directory);
   });
@@ -89,7 +130,10 @@ describe("restoring a backup of a secure cluster onto new machines", { timeout: 
     await untilNodesReady();
     await untilTasksRunOn("web", ["h1", "h2", "h3", "w1"]);
     await untilTasksRunOn("db", ["w1"]);
-    await untilLines(["service", "ls", "--format", "{{.Name}} {{.Replicas}}"], ["db 1/1", "web 4/4"]);
+    await untilLines(
+      ["service", "ls", "--format", "{{.Name}} {{.Replicas}}"],
+      ["db 1/1", "web 4/4"],
+    );
   });
 
   it("keeps working after all agents restart", async () => {

@@ -6,20 +6,27 @@ import { describe, it } from "node:test";
 import { ROOT } from "../../architecture/files.ts";
 import { freeLoopback } from "../../support/addresses.ts";
 import { Api } from "../../support/api.ts";
-import { RunningProgram, removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, RunningProgram, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 
-type Cluster = (...words: readonly string[]) => { readonly status: number | null; readonly stdout: string };
+type Cluster = (...words: readonly string[]) => {
+  readonly status: number | null;
+  readonly stdout: string;
+};
 
 function createClusterRunner(folder: string, net: string): Cluster {
   const script = join(ROOT, "scripts", "cluster.ts");
   return (...words) =>
-    spawnSync(process.execPath, ["--import", "tsx", script, ...words, "--net", net, "--state", join(folder, "state")], {
-      cwd: ROOT,
-      encoding: "utf8",
-      timeout: 180_000,
-    });
+    spawnSync(
+      process.execPath,
+      ["--import", "tsx", script, ...words, "--net", net, "--state", join(folder, "state")],
+      {
+        cwd: ROOT,
+        encoding: "utf8",
+        timeout: 180_000,
+      },
+    );
 }
 
 describe("npm run cluster", () => {
@@ -52,13 +59,20 @@ describe("npm run cluster", () => {
     const folder = createTempDirectory("script");
     const net = await freeLoopback();
     const args = ["agent", "-dev", `-bind=${net}.1`, `-client=${net}.1`, "-dns-port=-1"];
-    const agent = new RunningProgram({ command: PROGRAM, args, logFile: join(folder, "agent.log") });
+    const agent = new RunningProgram({
+      command: PROGRAM,
+      args,
+      logFile: join(folder, "agent.log"),
+    });
     const api = new Api(`${net}.1`);
     const cluster = createClusterRunner(folder, net);
     try {
       await until("the agent accepts writes", () => api.put("mine", "yes").catch(() => false));
       const up = cluster("up", "3");
-      assert.match(up.stdout, new RegExp(`^An agent runs already at http://${net.replaceAll(".", "\\.")}\\.1:8500\\.`));
+      assert.match(
+        up.stdout,
+        new RegExp(`^An agent runs already at http://${net.replaceAll(".", "\\.")}\\.1:8500\\.`),
+      );
       assert.equal(up.status, 1);
       assert.match(cluster("status").stdout, /No cluster was started here/);
     } finally {

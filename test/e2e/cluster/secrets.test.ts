@@ -7,7 +7,7 @@ import { after, before, describe, it } from "node:test";
 import { promisify } from "node:util";
 import { gunzipSync } from "node:zlib";
 import { freeLoopback } from "../../support/addresses.ts";
-import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
@@ -45,18 +45,38 @@ describe("an agent that holds secrets", { timeout: 240_000 }, () => {
       telemetry: { prometheus_retention_time: "1m" },
       acl: { enabled: true, default_policy: "deny", enable_token_persistence: true, tokens },
     };
-    server = new ServerProcess({ program: PROGRAM, name: "keeper", address, folder, config, flags: ["-engine=none"] });
+    server = new ServerProcess({
+      program: PROGRAM,
+      name: "keeper",
+      address,
+      folder,
+      config,
+      flags: ["-engine=none"],
+    });
     server.start();
-    await until("a leader accepts the initial management token", async () => (await send("GET", "/v1/acl/tokens")).includes("AccessorID"));
+    await until("a leader accepts the initial management token", async () =>
+      (await send("GET", "/v1/acl/tokens")).includes("AccessorID"),
+    );
   });
   after(async () => {
     await server?.stop();
     removeDirectory(folder);
   });
 
-  async function send(method: string, path: string, body?: unknown, headers: Readonly<Record<string, string>> = { "X-Consul-Token": TOKEN }): Promise<string> {
+  async function send(
+    method: string,
+    path: string,
+    body?: unknown,
+    headers: Readonly<Record<string, string>> = { "X-Consul-Token": TOKEN },
+  ): Promise<string> {
     const text = typeof body === "string" ? body : JSON.stringify(body);
-    return (await fetch(`http://${address}:8500${path}`, { method, headers, ...(body === undefined ? {} : { body: text }) })).text();
+    return (
+      await fetch(`http://${address}:8500${path}`, {
+        method,
+        headers,
+        ...(body === undefined ? {} : { body: text }),
+      })
+    ).text();
   }
 
   async function kvorum(...args: readonly string[]): Promise<string> {
@@ -66,15 +86,22 @@ describe("an agent that holds secrets", { timeout: 240_000 }, () => {
 
   /** Returns the descriptions of the secrets that appear in the text. */
   function findLeaks(text: string): readonly string[] {
-    return Object.entries(secrets).flatMap(([what, secret]) => (text.includes(secret) || text.includes(encodeURIComponent(secret)) ? [what] : []));
+    return Object.entries(secrets).flatMap(([what, secret]) =>
+      text.includes(secret) || text.includes(encodeURIComponent(secret)) ? [what] : [],
+    );
   }
 
   it("does not leak them in logs, metrics, errors, debug archives, process arguments or on disk", async () => {
     const password = secrets["a password in an address"];
-    const [worker = "", unlockKey = ""] = [await kvorum("swarm", "join-token", "-q", "worker"), await kvorum("swarm", "update", "--autolock")];
+    const [worker = "", unlockKey = ""] = [
+      await kvorum("swarm", "join-token", "-q", "worker"),
+      await kvorum("swarm", "update", "--autolock"),
+    ];
     secrets["the secret of a join token"] = worker.trim().split("-").at(-1) ?? "";
     secrets["the unlock key"] = /SWMKEY-1-(\S+)/.exec(unlockKey)?.[1] ?? "";
-    const made = JSON.parse(await send("PUT", "/v1/acl/token", { Description: "made" })) as { readonly SecretID: string };
+    const made = JSON.parse(await send("PUT", "/v1/acl/token", { Description: "made" })) as {
+      readonly SecretID: string;
+    };
     secrets["a token that was made"] = made.SecretID;
     assert.ok(Object.values(secrets).every((secret) => secret.length >= 20));
 
@@ -95,18 +122,34 @@ describe("an agent that holds secrets", { timeout: 240_000 }, () => {
         Interval: "50ms",
         Header: { "X-Key": [password] },
       }),
-      send("POST", "/v1/engine/secrets/create", { Name: "s", Data: Buffer.from(secrets["a secret of tasks"] ?? "").toString("base64") }),
-      send("POST", "/v1/engine/swarm/join", { RemoteAddrs: [`${address}:1`], JoinToken: worker.trim() }),
-      send("POST", "/v1/engine/swarm/unlock", { UnlockKey: `SWMKEY-1-${secrets["the unlock key"]}` }),
+      send("POST", "/v1/engine/secrets/create", {
+        Name: "s",
+        Data: Buffer.from(secrets["a secret of tasks"] ?? "").toString("base64"),
+      }),
+      send("POST", "/v1/engine/swarm/join", {
+        RemoteAddrs: [`${address}:1`],
+        JoinToken: worker.trim(),
+      }),
+      send("POST", "/v1/engine/swarm/unlock", {
+        UnlockKey: `SWMKEY-1-${secrets["the unlock key"]}`,
+      }),
       send("POST", "/v1/acl/login", { AuthMethod: "none", BearerToken: made.SecretID }),
       send("GET", `/v1/acl/info/${made.SecretID}`).then(() => ""),
       // these responses echo the requested ID
       send("PUT", `/v1/acl/token/${made.SecretID}`, {}).then(() => ""),
     ]);
     assert.deepEqual(findLeaks(answers.join("\n")), []);
-    for (const path of ["/v1/agent/self", "/v1/agent/metrics", "/v1/agent/metrics?format=prometheus", "/v1/agent/checks", "/v1/journal"])
+    for (const path of [
+      "/v1/agent/self",
+      "/v1/agent/metrics",
+      "/v1/agent/metrics?format=prometheus",
+      "/v1/agent/checks",
+      "/v1/journal",
+    ])
       assert.deepEqual(
-        findLeaks(await send("GET", path)).filter((what) => path !== "/v1/agent/checks" || what !== "a password in an address"),
+        findLeaks(await send("GET", path)).filter(
+          (what) => path !== "/v1/agent/checks" || what !== "a password in an address",
+        ),
         [],
         path,
       );
@@ -116,26 +159,46 @@ describe("an agent that holds secrets", { timeout: 240_000 }, () => {
     const archive = gunzipSync(readFileSync(join(folder, "support.tar.gz"))).toString("latin1");
     assert.match(archive, /agent\.json/);
     assert.deepEqual(findLeaks(archive), []);
-    await until("the data directory is fully encrypted", () => /"complete":true/.test(readFileSync(join(server.dataFolder, "encryption.json"), "utf8")));
+    await until("the data directory is fully encrypted", () =>
+      /"complete":true/.test(readFileSync(join(server.dataFolder, "encryption.json"), "utf8")),
+    );
     assert.deepEqual(findLeaks(readFileSync(join(folder, "log"), "utf8")), []);
     for (const name of readdirSync(server.dataFolder, { recursive: true, withFileTypes: true }))
-      if (name.isFile()) assert.deepEqual(findLeaks(readFileSync(join(name.parentPath, name.name), "latin1")), [], name.name);
+      if (name.isFile())
+        assert.deepEqual(
+          findLeaks(readFileSync(join(name.parentPath, name.name), "latin1")),
+          [],
+          name.name,
+        );
   });
 
   it("starts locked with autolock on and serves its data after unlocking", async () => {
     await send("PUT", "/v1/kv/kept", "still there");
     await server.stop();
     server.start();
-    const unlock = (key: string): Promise<string> => send("POST", "/v1/engine/swarm/unlock", { UnlockKey: key }, {});
-    await until("the agent reports that it is locked", async () => (await send("GET", "/v1/engine/info", undefined, {})).includes('"locked"'));
-    for (const path of ["nodes", "services/web/logs?stdout=1"]) assert.match(await send("GET", `/v1/engine/${path}`, undefined, {}), /needs to be unlocked/);
-    assert.match(await send("POST", "/v1/engine/swarm/leave?force=1", undefined, {}), /Permission denied/);
+    const unlock = (key: string): Promise<string> =>
+      send("POST", "/v1/engine/swarm/unlock", { UnlockKey: key }, {});
+    await until("the agent reports that it is locked", async () =>
+      (await send("GET", "/v1/engine/info", undefined, {})).includes('"locked"'),
+    );
+    for (const path of ["nodes", "services/web/logs?stdout=1"])
+      assert.match(await send("GET", `/v1/engine/${path}`, undefined, {}), /needs to be unlocked/);
+    assert.match(
+      await send("POST", "/v1/engine/swarm/leave?force=1", undefined, {}),
+      /Permission denied/,
+    );
     assert.notEqual(await send("GET", "/v1/kv/kept?raw"), "still there");
     assert.match(await unlock("nonsense"), /"invalid key string"/);
-    assert.match(await unlock(`SWMKEY-1-${"A".repeat(43)}`), /"swarm could not be unlocked: invalid key provided"/);
+    assert.match(
+      await unlock(`SWMKEY-1-${"A".repeat(43)}`),
+      /"swarm could not be unlocked: invalid key provided"/,
+    );
     // the agent may restart before it responds
     await unlock(`SWMKEY-1-${secrets["the unlock key"]}`).catch(() => undefined);
-    await until("the key is readable", async () => (await send("GET", "/v1/kv/kept?raw")) === "still there");
+    await until(
+      "the key is readable",
+      async () => (await send("GET", "/v1/kv/kept?raw")) === "still there",
+    );
     assert.match(await unlock("nonsense"), /Permission denied/); // ACLs are enforced again
   });
 });

@@ -5,7 +5,7 @@ import { createServer, type Server } from "node:net";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { freeLoopback } from "../../support/addresses.ts";
-import { RunningProgram, removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, RunningProgram, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 
 describe("a signal to an agent that is still starting", { timeout: 120_000 }, () => {
@@ -36,9 +36,27 @@ describe("a signal to an agent that is still starting", { timeout: 120_000 }, ()
       const pidFile = `${data}.pid`;
       const file = `${data}.json`;
       // The join target accepts the connection but never responds.
-      const settings = { data_dir: data, pid_file: pidFile, server: kind === "server", bootstrap: kind === "server", start_join: [at.address] };
-      writeFileSync(file, JSON.stringify({ ...settings, bind_addr: address, client_addr: address, disable_update_check: true }));
-      const agent = new RunningProgram({ command: PROGRAM, args: ["agent", `-config-file=${file}`], logFile: `${data}.log` });
+      const settings = {
+        data_dir: data,
+        pid_file: pidFile,
+        server: kind === "server",
+        bootstrap: kind === "server",
+        start_join: [at.address],
+      };
+      writeFileSync(
+        file,
+        JSON.stringify({
+          ...settings,
+          bind_addr: address,
+          client_addr: address,
+          disable_update_check: true,
+        }),
+      );
+      const agent = new RunningProgram({
+        command: PROGRAM,
+        args: ["agent", `-config-file=${file}`],
+        logFile: `${data}.log`,
+      });
 
       await once(silent, "connection");
       // The agent buffers its log until startup completes, but the monitor stream is live.
@@ -48,7 +66,10 @@ describe("a signal to an agent that is still starting", { timeout: 120_000 }, ()
       agent.signal(signal);
 
       assert.deepEqual(await agent.exited, { code, signal: null }, agent.log());
-      assert.match(agent.log(), /Caught a signal: signal=SIGHUP[\s\S]*Stopped by a signal during the start/);
+      assert.match(
+        agent.log(),
+        /Caught a signal: signal=SIGHUP[\s\S]*Stopped by a signal during the start/,
+      );
       for (const left of [join(data, "lock"), pidFile]) assert.equal(existsSync(left), false, left);
     });
   }

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { describe, it } from "node:test";
 import { ROOT } from "../../architecture/files.ts";
 import { freeLoopback } from "../../support/addresses.ts";
-import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
@@ -17,15 +17,30 @@ describe("data stored by an earlier version", { timeout: 120_000 }, () => {
   it("is fully loaded from a format 1 snapshot and log", async () => {
     const folder = createTempDirectory("stored");
     execFileSync("tar", ["-xzf", ARCHIVE, "-C", folder]);
-    const server = new ServerProcess({ program: PROGRAM, name: "keeper", address: `${await freeLoopback()}.1`, folder, config: CONFIG });
+    const server = new ServerProcess({
+      program: PROGRAM,
+      name: "keeper",
+      address: `${await freeLoopback()}.1`,
+      folder,
+      config: CONFIG,
+    });
     try {
       server.start();
       await until("a leader is elected", async () => (await server.api.leader()) !== "", 60_000);
       const before = parseResponses(readFileSync(join(folder, "expected.txt"), "utf8"));
       assert(before.size > 5, "the archive contains expected responses");
       for (const [path, expected] of before) {
-        await until(`${path} returns the recorded response`, async () => isEquivalent(await server.api.json("GET", `/v1/${path}`), expected), 20_000, 100).catch(async () => {
-          assert.deepEqual(normalize(await server.api.json("GET", `/v1/${path}`)), normalize(expected), path);
+        await until(
+          `${path} returns the recorded response`,
+          async () => isEquivalent(await server.api.json("GET", `/v1/${path}`), expected),
+          20_000,
+          100,
+        ).catch(async () => {
+          assert.deepEqual(
+            normalize(await server.api.json("GET", `/v1/${path}`)),
+            normalize(expected),
+            path,
+          );
         });
       }
     } finally {
@@ -37,11 +52,19 @@ describe("data stored by an earlier version", { timeout: 120_000 }, () => {
   it("is restored from a snapshot archive of format 1", async () => {
     const folder = createTempDirectory("stored");
     execFileSync("tar", ["-xzf", ARCHIVE, "-C", folder, "backup.snap", "expected.txt"]);
-    const server = new ServerProcess({ program: PROGRAM, name: "other", address: `${await freeLoopback()}.1`, folder, config: CONFIG });
+    const server = new ServerProcess({
+      program: PROGRAM,
+      name: "other",
+      address: `${await freeLoopback()}.1`,
+      folder,
+      config: CONFIG,
+    });
     try {
       server.start();
       await until("a leader is elected", async () => (await server.api.leader()) !== "", 60_000);
-      const { status } = await server.api.request("PUT", "/v1/snapshot", { body: readFileSync(join(folder, "backup.snap")) });
+      const { status } = await server.api.request("PUT", "/v1/snapshot", {
+        body: readFileSync(join(folder, "backup.snap")),
+      });
       assert.equal(status, 200);
       assert.equal(await server.api.get("config/key20"), "value 20");
       assert.equal(await server.api.get("lock/leader"), "held");
@@ -55,7 +78,11 @@ describe("data stored by an earlier version", { timeout: 120_000 }, () => {
 /** Parses `== path` lines, each followed by JSON, into a map of responses by path. */
 function parseResponses(text: string): Map<string, unknown> {
   const parts = text.split(/^== (.*)$/m).slice(1);
-  return new Map(parts.flatMap((part, at) => (at % 2 === 0 ? [[part, JSON.parse(parts[at + 1] ?? "")] as const] : [])));
+  return new Map(
+    parts.flatMap((part, at) =>
+      at % 2 === 0 ? [[part, JSON.parse(parts[at + 1] ?? "")] as const] : [],
+    ),
+  );
 }
 
 function isEquivalent(a: unknown, b: unknown): boolean {
@@ -69,7 +96,8 @@ function isEquivalent(a: unknown, b: unknown): boolean {
 function normalize(answer: unknown): unknown {
   const replacer = (key: string, value: unknown): unknown => {
     if (/^(Address|TaggedAddresses|ModifyIndex|Output)$/.test(key)) return undefined;
-    const isTtlCheck = typeof value === "object" && value !== null && "Type" in value && value.Type === "ttl";
+    const isTtlCheck =
+      typeof value === "object" && value !== null && "Type" in value && value.Type === "ttl";
     return isTtlCheck ? { ...value, Type: "its program reports", Status: undefined } : value;
   };
   return JSON.parse(JSON.stringify(answer, replacer));

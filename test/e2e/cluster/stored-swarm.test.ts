@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { describe, it } from "node:test";
 import { ROOT } from "../../architecture/files.ts";
 import { freeLoopback } from "../../support/addresses.ts";
-import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
@@ -28,23 +28,51 @@ const VOLATILE = /^(Version|UpdatedAt|Status|DesiredState|ManagerStatus|Descript
 /** Asserts that `actual` has everything in `expected`. Lists of objects are matched by ID. */
 function assertContains(actual: unknown, expected: unknown, path: string, field = ""): void {
   if (path.startsWith("engine/") && VOLATILE.test(field)) return;
-  if (typeof expected !== "object" || expected === null) return assert.equal(actual, expected, `${path} ${field}`);
+  if (typeof expected !== "object" || expected === null)
+    return assert.equal(actual, expected, `${path} ${field}`);
   assert(typeof actual === "object" && actual !== null, `${path} ${field} is missing`);
-  const idOf = (item: { readonly ID?: string; readonly AccessorID?: string } | null): string | undefined => item?.ID ?? item?.AccessorID;
+  const idOf = (
+    item: { readonly ID?: string; readonly AccessorID?: string } | null,
+  ): string | undefined => item?.ID ?? item?.AccessorID;
   if (Array.isArray(expected) && Array.isArray(actual)) {
     for (const [index, item] of expected.entries()) {
-      assertContains(idOf(item) === undefined ? actual[index] : actual.find((other) => idOf(other) === idOf(item)), item, path, field);
+      assertContains(
+        idOf(item) === undefined
+          ? actual[index]
+          : actual.find((other) => idOf(other) === idOf(item)),
+        item,
+        path,
+        field,
+      );
     }
     return;
   }
-  for (const [key, value] of Object.entries(expected)) assertContains(Reflect.get(actual, key), value, path, field === "" ? key : `${field}.${key}`);
+  for (const [key, value] of Object.entries(expected))
+    assertContains(Reflect.get(actual, key), value, path, field === "" ? key : `${field}.${key}`);
 }
 
-async function withArchive(members: readonly string[], body: (server: ServerProcess, expected: Expected) => Promise<void>): Promise<void> {
+async function withArchive(
+  members: readonly string[],
+  body: (server: ServerProcess, expected: Expected) => Promise<void>,
+): Promise<void> {
   const folder = createTempDirectory("stored");
-  execFileSync("tar", ["-xzf", ARCHIVE, "--no-same-owner", "-C", folder, "expected.json", ...members]);
+  execFileSync("tar", [
+    "-xzf",
+    ARCHIVE,
+    "--no-same-owner",
+    "-C",
+    folder,
+    "expected.json",
+    ...members,
+  ]);
   const expected = JSON.parse(readFileSync(join(folder, "expected.json"), "utf8")) as Expected;
-  const server = new ServerProcess({ program: PROGRAM, name: "keeper", address: `${await freeLoopback()}.1`, folder, config: CONFIG });
+  const server = new ServerProcess({
+    program: PROGRAM,
+    name: "keeper",
+    address: `${await freeLoopback()}.1`,
+    folder,
+    config: CONFIG,
+  });
   try {
     await withLogs([server], () => body(server, expected));
   } finally {
@@ -53,9 +81,13 @@ async function withArchive(members: readonly string[], body: (server: ServerProc
   }
 }
 
-async function checkResponses({ api }: ServerProcess, responses: readonly (readonly [string, unknown])[]): Promise<void> {
+async function checkResponses(
+  { api }: ServerProcess,
+  responses: readonly (readonly [string, unknown])[],
+): Promise<void> {
   assert(responses.length > 10);
-  for (const [path, expected] of responses) assertContains(await api.json("GET", `/v1/${path}`), expected, path);
+  for (const [path, expected] of responses)
+    assertContains(await api.json("GET", `/v1/${path}`), expected, path);
 }
 
 async function checkWorks(server: ServerProcess, { appToken }: Expected): Promise<void> {
@@ -64,9 +96,18 @@ async function checkWorks(server: ServerProcess, { appToken }: Expected): Promis
   assert.equal((await server.api.request("PUT", "/v1/kv/other", { headers })).status, 403);
   await until("new tasks print the stored secret and config", async () => {
     type Task = { readonly ID: string; readonly Status: { readonly State: string } };
-    const running = ((await server.api.json("GET", "/v1/engine/tasks")) as readonly Task[]).filter(({ Status }) => Status.State === "running");
-    const fresh = running.filter(({ ID }) => !readFileSync(join(server.folder, "expected.json"), "utf8").includes(ID));
-    return fresh.length === 2 && /hunter2.*listen = 80/s.test(await cli(PROGRAM, server, "service", "logs", fresh[0]?.ID ?? ""));
+    const running = ((await server.api.json("GET", "/v1/engine/tasks")) as readonly Task[]).filter(
+      ({ Status }) => Status.State === "running",
+    );
+    const fresh = running.filter(
+      ({ ID }) => !readFileSync(join(server.folder, "expected.json"), "utf8").includes(ID),
+    );
+    return (
+      fresh.length === 2 &&
+      /hunter2.*listen = 80/s.test(
+        await cli(PROGRAM, server, "service", "logs", fresh[0]?.ID ?? ""),
+      )
+    );
   });
 }
 
@@ -74,10 +115,16 @@ describe("an encrypted swarm stored by d1cff22", { timeout: 300_000 }, () => {
   it("is fully loaded with its unlock key", async () => {
     await withArchive(["data"], async (server, expected) => {
       server.start();
-      await until("the server is locked", async () => (await server.api.request("GET", "/v1/engine/info")).body.includes('"locked"'));
+      await until("the server is locked", async () =>
+        (await server.api.request("GET", "/v1/engine/info")).body.includes('"locked"'),
+      );
       assert.equal(readFormat(server), 2);
       const body = JSON.stringify({ UnlockKey: expected.unlockKey });
-      assert.equal((await server.api.request("POST", "/v1/engine/swarm/unlock", { body, timeoutMs: 90_000 })).status, 200);
+      assert.equal(
+        (await server.api.request("POST", "/v1/engine/swarm/unlock", { body, timeoutMs: 90_000 }))
+          .status,
+        200,
+      );
       server.api.token = expected.managementToken;
       await until("the server lists nodes", () => server.api.json("GET", "/v1/engine/nodes"));
       await checkResponses(server, Object.entries(expected.responses));
@@ -90,7 +137,10 @@ describe("an encrypted swarm stored by d1cff22", { timeout: 300_000 }, () => {
     await withArchive(["backup.snap"], async (server, expected) => {
       server.start();
       await server.waitForHttp();
-      server.api.token = /KVORUM_HTTP_TOKEN=(\S+)/.exec(await cli(PROGRAM, server, "init", "--listen-addr", server.address))?.[1] ?? assert.fail();
+      server.api.token =
+        /KVORUM_HTTP_TOKEN=(\S+)/.exec(
+          await cli(PROGRAM, server, "init", "--listen-addr", server.address),
+        )?.[1] ?? assert.fail();
       await cli(PROGRAM, server, "snapshot", "restore", join(server.folder, "backup.snap"));
       server.api.token = expected.managementToken;
       // The new cluster keeps its own identity, nodes and node tokens.

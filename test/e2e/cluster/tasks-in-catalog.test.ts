@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { freeLoopback } from "../../support/addresses.ts";
 import { Api } from "../../support/api.ts";
-import { RunningProgram, removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, RunningProgram, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 
@@ -20,7 +20,11 @@ process.on("SIGTERM", async () => {
 });`;
 
 interface Instance {
-  readonly Service: { readonly ID: string; readonly Port: number; readonly Tags: readonly string[] };
+  readonly Service: {
+    readonly ID: string;
+    readonly Port: number;
+    readonly Tags: readonly string[];
+  };
   readonly Checks: readonly { readonly Name: string; readonly Status: string }[];
 }
 
@@ -33,7 +37,14 @@ describe("tasks of a service in the catalog", { timeout: 120_000 }, () => {
   before(async () => {
     folder = createTempDirectory("tasks-in-catalog");
     address = `${await freeLoopback()}.1`;
-    const args = ["agent", "-dev", `-bind=${address}`, `-client=${address}`, "-dns-port=-1", "-engine=none"];
+    const args = [
+      "agent",
+      "-dev",
+      `-bind=${address}`,
+      `-client=${address}`,
+      "-dns-port=-1",
+      "-engine=none",
+    ];
     agent = new RunningProgram({ command: PROGRAM, args, logFile: join(folder, "log") });
     api = new Api(address);
     await until("a leader", async () => (await api.leader()) !== "");
@@ -55,12 +66,18 @@ describe("tasks of a service in the catalog", { timeout: 120_000 }, () => {
           Image: "process",
           Args: [process.execPath, join(folder, "server.js")],
           Env: [`AGENT=http://${address}:8500`, `NOTE=${note}`],
-          Healthcheck: { Test: ["CMD-SHELL", 'node -e "fetch(\\"http://127.0.0.1:$PORT\\")"'], Interval: 1e9 },
+          Healthcheck: {
+            Test: ["CMD-SHELL", 'node -e "fetch(\\"http://127.0.0.1:$PORT\\")"'],
+            Interval: 1e9,
+          },
         },
       },
       Mode: { Replicated: { Replicas: 1 } },
     };
-    const created = await api.request("POST", "/v1/engine/services/create", { body: JSON.stringify(spec), headers: { "content-type": "application/json" } });
+    const created = await api.request("POST", "/v1/engine/services/create", {
+      body: JSON.stringify(spec),
+      headers: { "content-type": "application/json" },
+    });
     assert.equal(created.status, 201, created.body.toString());
     const [found] = await until("the task is in the catalog", async () => {
       const all = (await api.json("GET", "/v1/health/service/shop?passing")) as readonly Instance[];
@@ -74,9 +91,15 @@ describe("tasks of a service in the catalog", { timeout: 120_000 }, () => {
         ["Health check of the task", "passing"],
       ],
     );
-    assert.equal(await (await fetch(`http://${address}:${found.Service.Port}`)).text(), found.Service.ID);
+    assert.equal(
+      await (await fetch(`http://${address}:${found.Service.Port}`)).text(),
+      found.Service.ID,
+    );
 
     await api.request("DELETE", "/v1/engine/services/shop");
-    assert.deepEqual(JSON.parse(await until("the task has received SIGTERM", () => readFileSync(note, "utf8"))), []);
+    assert.deepEqual(
+      JSON.parse(await until("the task has received SIGTERM", () => readFileSync(note, "utf8"))),
+      [],
+    );
   });
 });

@@ -8,7 +8,7 @@ import { createAgentAuthority, issueAgentCertificate } from "../../../src/lib/pk
 import { freeLoopback } from "../../support/addresses.ts";
 import { Cluster } from "../../support/cluster.ts";
 import { readTree } from "../../support/machine.ts";
-import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
@@ -25,7 +25,13 @@ describe("TLS between agents", { timeout: 240_000 }, () => {
     for (const settings of [
       files,
       { ...files, verify_outgoing: true, verify_server_hostname: true },
-      { ...files, verify_outgoing: true, verify_server_hostname: true, verify_incoming_rpc: true, auto_encrypt: { allow_tls: true } },
+      {
+        ...files,
+        verify_outgoing: true,
+        verify_server_hostname: true,
+        verify_incoming_rpc: true,
+        auto_encrypt: { allow_tls: true },
+      },
     ]) {
       for (const server of cluster.servers) {
         reconfigure(server, settings);
@@ -35,7 +41,10 @@ describe("TLS between agents", { timeout: 240_000 }, () => {
     }
 
     const leader = await cluster.leader();
-    await until("the leader uses TLS with both followers", async () => (await tlsConnections(leader)) >= 2);
+    await until(
+      "the leader uses TLS with both followers",
+      async () => (await tlsConnections(leader)) >= 2,
+    );
     const [first] = cluster.servers;
     assert(first !== undefined);
     const client = new ServerProcess({
@@ -43,10 +52,20 @@ describe("TLS between agents", { timeout: 240_000 }, () => {
       name: "client",
       address: first.address.replace(/\d+$/, "9"),
       folder: join(folder, "client"),
-      config: { server: false, retry_join: [first.address], auto_encrypt: { tls: true }, verify_server_hostname: true, ...authority },
+      config: {
+        server: false,
+        retry_join: [first.address],
+        auto_encrypt: { tls: true },
+        verify_server_hostname: true,
+        ...authority,
+      },
     });
     client.start();
-    await until("the client writes", async () => client.running && (await client.api.put("from/client", "yes")), 30_000);
+    await until(
+      "the client writes",
+      async () => client.running && (await client.api.put("from/client", "yes")),
+      30_000,
+    );
     await client.kill();
     await writers.stop();
     await writers.check();
@@ -62,7 +81,14 @@ describe("auto_config", { timeout: 120_000 }, () => {
     const { cert_file, key_file, ca_file } = await writeCertificates(folder);
     const { publicKey, privateKey } = generateKeyPairSync("rsa", { modulusLength: 2048 });
     const tokenFile = join(folder, "jwt");
-    writeFileSync(tokenFile, await new SignJWT({ node: "client" }).setProtectedHeader({ alg: "RS256" }).setIssuedAt().setExpirationTime("1h").sign(privateKey));
+    writeFileSync(
+      tokenFile,
+      await new SignJWT({ node: "client" })
+        .setProtectedHeader({ alg: "RS256" })
+        .setIssuedAt()
+        .setExpirationTime("1h")
+        .sign(privateKey),
+    );
     const master = randomUUID();
     const gossipKey = randomBytes(32).toString("base64");
     const keyFile = join(folder, "disk.key");
@@ -94,11 +120,18 @@ describe("auto_config", { timeout: 120_000 }, () => {
         ca_file,
         verify_outgoing: true,
         data_key_file: keyFile,
-        auto_config: { enabled: true, intro_token_file: tokenFile, server_addresses: [server.address] },
+        auto_config: {
+          enabled: true,
+          intro_token_file: tokenFile,
+          server_addresses: [server.address],
+        },
       },
     });
     const isHealthy = async (): Promise<boolean> => {
-      const { status, body } = await client.api.request("GET", `/v1/health/node/client?token=${master}`);
+      const { status, body } = await client.api.request(
+        "GET",
+        `/v1/health/node/client?token=${master}`,
+      );
       return status === 200 && body.includes('"passing"');
     };
     try {
@@ -111,7 +144,11 @@ describe("auto_config", { timeout: 120_000 }, () => {
       await client.kill();
       const files = readTree(client.dataFolder);
       assert.ok(files.has("auto-config.json"));
-      for (const [path, content] of files) assert.ok(!content.includes(gossipKey) && !content.includes("PRIVATE KEY"), `${path} is plain text`);
+      for (const [path, content] of files)
+        assert.ok(
+          !content.includes(gossipKey) && !content.includes("PRIVATE KEY"),
+          `${path} is plain text`,
+        );
       rmSync(tokenFile);
       client.start();
       await until("the client rejoins without the token", isHealthy);
@@ -124,22 +161,40 @@ describe("auto_config", { timeout: 120_000 }, () => {
 });
 
 /** Writes a CA and a server certificate like `kvorum tls`, and returns the matching settings. */
-async function writeCertificates(folder: string): Promise<Readonly<Record<"ca_file" | "cert_file" | "key_file", string>>> {
+async function writeCertificates(
+  folder: string,
+): Promise<Readonly<Record<"ca_file" | "cert_file" | "key_file", string>>> {
   const now = Date.now() - 60_000;
   const authority = await createAgentAuthority({ days: 2, now, onlyFor: [] });
-  const names = { commonName: "server.dc1.consul", dnsNames: ["server.dc1.consul", "localhost"], ipAddresses: ["127.0.0.1"] };
-  const own = await issueAgentCertificate(authority, { ...names, usages: ["server", "client"], days: 1, now });
+  const names = {
+    commonName: "server.dc1.consul",
+    dnsNames: ["server.dc1.consul", "localhost"],
+    ipAddresses: ["127.0.0.1"],
+  };
+  const own = await issueAgentCertificate(authority, {
+    ...names,
+    usages: ["server", "client"],
+    days: 1,
+    now,
+  });
   const at = (name: string, text: string): string => {
     writeFileSync(join(folder, name), text);
     return join(folder, name);
   };
-  return { ca_file: at("ca.pem", authority.certificate), cert_file: at("cert.pem", own.certificate), key_file: at("key.pem", own.key) };
+  return {
+    ca_file: at("ca.pem", authority.certificate),
+    cert_file: at("cert.pem", own.certificate),
+    key_file: at("key.pem", own.key),
+  };
 }
 
 /** Adds settings to the file that a server was started with. */
 function reconfigure(server: ServerProcess, settings: Readonly<Record<string, unknown>>): void {
   const file = join(server.folder, "config.json");
-  writeFileSync(file, JSON.stringify({ ...(JSON.parse(readFileSync(file, "utf8")) as object), ...settings }));
+  writeFileSync(
+    file,
+    JSON.stringify({ ...(JSON.parse(readFileSync(file, "utf8")) as object), ...settings }),
+  );
 }
 
 async function tlsConnections(server: ServerProcess): Promise<number> {

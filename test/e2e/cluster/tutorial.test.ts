@@ -9,7 +9,12 @@ import { after, before, describe, it } from "node:test";
 import { promisify } from "node:util";
 import { readProjectFile } from "../../architecture/files.ts";
 import { freeLoopback } from "../../support/addresses.ts";
-import { isAlive, RunningProgram, removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import {
+  createTempDirectory,
+  isAlive,
+  RunningProgram,
+  removeDirectory,
+} from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 
@@ -27,7 +32,11 @@ interface Step {
 
 function parseSteps(section: string): readonly Step[] {
   const blocks = section.matchAll(/```sh\n(.*?)\n(.*?)```\n(?:\n```text\n(.*?)```)?/gs);
-  return [...blocks].map(([, target = "", script = "", expected]) => ({ target, script, expected }));
+  return [...blocks].map(([, target = "", script = "", expected]) => ({
+    target,
+    script,
+    expected,
+  }));
 }
 
 /** Returns the process and all of its descendants. */
@@ -72,7 +81,11 @@ class Host {
     };
     mkdirSync(this.#configDir, { recursive: true });
     const options = { cwd: this.#home, env, timeout: STEP_TIMEOUT_MS };
-    const { stdout } = await promisify(execFile)("bash", ["-eo", "pipefail", "-c", session], options);
+    const { stdout } = await promisify(execFile)(
+      "bash",
+      ["-eo", "pipefail", "-c", session],
+      options,
+    );
     for (const command of script.match(HOST_COMMAND) ?? []) await this.#simulate(command);
     return stdout;
   }
@@ -89,7 +102,10 @@ class Host {
     const { version } = JSON.parse(readProjectFile("package.json")) as { readonly version: string };
     switch (command) {
       case `sudo apt install ./kvorum_${version}_amd64.deb nodejs curl`:
-        return writeFileSync(join(this.#configDir, "kvorum.hcl"), readProjectFile("packaging/kvorum.hcl"));
+        return writeFileSync(
+          join(this.#configDir, "kvorum.hcl"),
+          readProjectFile("packaging/kvorum.hcl"),
+        );
       case "sudo systemctl enable --now kvorum":
       case "systemctl is-active kvorum":
         return await this.#boot();

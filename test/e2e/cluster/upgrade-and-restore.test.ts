@@ -6,7 +6,7 @@ import { describe, it } from "node:test";
 import { Cluster } from "../../support/cluster.ts";
 import { findUnlockKey, readTree } from "../../support/machine.ts";
 import { oldProgram } from "../../support/old-builds.ts";
-import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import type { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
@@ -35,7 +35,9 @@ class Swarm implements AsyncDisposable {
   }
 
   static async plan(program: string): Promise<Swarm> {
-    return new Swarm(await Cluster.plan({ servers: 3, program, prefix: "h", config: AGENT_CONFIG }));
+    return new Swarm(
+      await Cluster.plan({ servers: 3, program, prefix: "h", config: AGENT_CONFIG }),
+    );
   }
 
   get servers(): readonly ServerProcess[] {
@@ -64,7 +66,17 @@ class Swarm implements AsyncDisposable {
     this.unlockKey = findUnlockKey(await this.run("swarm", "update", "--autolock"));
     const joinToken = await this.run("swarm", "join-token", "-q", "manager");
     for (const server of this.servers.slice(1)) {
-      await cli(server.executable, server, "swarm", "join", "--listen-addr", server.address, "--token", joinToken, `${this.first.address}:2377`);
+      await cli(
+        server.executable,
+        server,
+        "swarm",
+        "join",
+        "--listen-addr",
+        server.address,
+        "--token",
+        joinToken,
+        `${this.first.address}:2377`,
+      );
     }
     await this.waitUntilReady();
     await this.waitUntilEncrypted();
@@ -73,31 +85,43 @@ class Swarm implements AsyncDisposable {
   /** Starts a stopped manager, checks that it is locked, and unlocks it. */
   async startAndUnlock(server: ServerProcess): Promise<void> {
     server.start();
-    await until(`${server.name} is locked`, async () => (await server.api.request("GET", "/v1/engine/info")).body.includes('"locked"'));
+    await until(`${server.name} is locked`, async () =>
+      (await server.api.request("GET", "/v1/engine/info")).body.includes('"locked"'),
+    );
     const body = JSON.stringify({ UnlockKey: this.unlockKey });
-    const response = await server.api.request("POST", "/v1/engine/swarm/unlock", { body, timeoutMs: 90_000 });
+    const response = await server.api.request("POST", "/v1/engine/swarm/unlock", {
+      body,
+      timeoutMs: 90_000,
+    });
     assert.equal(response.status, 200, response.body.toString());
   }
 
   async waitUntilReady(): Promise<void> {
     await waitUntilHealthy(this.cluster);
     await until("exactly three nodes, all ready", async () => {
-      const nodes = await this.read<readonly { readonly Status: { readonly State: string } }[]>("engine/nodes");
+      const nodes =
+        await this.read<readonly { readonly Status: { readonly State: string } }[]>("engine/nodes");
       return nodes.map(({ Status }) => Status.State).join() === "ready,ready,ready";
     });
   }
 
   async waitUntilEncrypted(): Promise<void> {
-    const isComplete = ({ dataFolder }: ServerProcess): boolean => readFileSync(join(dataFolder, "encryption.json"), "utf8").includes('"complete":true');
+    const isComplete = ({ dataFolder }: ServerProcess): boolean =>
+      readFileSync(join(dataFolder, "encryption.json"), "utf8").includes('"complete":true');
     await until("all disks are encrypted", () => this.servers.every(isComplete));
   }
 
   /** Waits until the service has `count` running tasks on current nodes, and returns their IDs. */
   waitForTasks(count: number): Promise<readonly string[]> {
     return until(`${count} running tasks`, async () => {
-      const nodes = (await this.read<readonly { readonly ID: string }[]>("engine/nodes")).map(({ ID }) => ID);
-      const running = (await this.read<readonly Task[]>("engine/tasks")).filter(({ Status }) => Status.State === "running");
-      const isComplete = running.length === count && running.every(({ NodeID }) => nodes.includes(NodeID));
+      const nodes = (await this.read<readonly { readonly ID: string }[]>("engine/nodes")).map(
+        ({ ID }) => ID,
+      );
+      const running = (await this.read<readonly Task[]>("engine/tasks")).filter(
+        ({ Status }) => Status.State === "running",
+      );
+      const isComplete =
+        running.length === count && running.every(({ NodeID }) => nodes.includes(NodeID));
       return isComplete && running.map(({ ID }) => ID).sort();
     });
   }
@@ -115,9 +139,26 @@ async function deployApplication(swarm: Swarm): Promise<string> {
   writeFileSync(secretFile, SECRET);
   await swarm.run("secret", "create", "password", secretFile);
   const script = 'echo "$(cat "$SECRETS_DIR/password")"; exec sleep 900';
-  await swarm.run("service", "create", "--detach", "--name=web", `--replicas=${REPLICAS}`, "--secret=password", "process", "sh", "-c", script);
+  await swarm.run(
+    "service",
+    "create",
+    "--detach",
+    "--name=web",
+    `--replicas=${REPLICAS}`,
+    "--secret=password",
+    "process",
+    "sh",
+    "-c",
+    script,
+  );
   await swarm.run("node", "update", "--label-add", "disk=ssd", "h2");
-  await swarm.run("acl", "policy", "create", "-name=app", '-rules=key_prefix "app/" { policy = "write" }');
+  await swarm.run(
+    "acl",
+    "policy",
+    "create",
+    "-name=app",
+    '-rules=key_prefix "app/" { policy = "write" }',
+  );
   const token = await swarm.run("acl", "token", "create", "-policy-name=app", "-format=json");
   return (JSON.parse(token) as { readonly SecretID: string }).SecretID;
 }
@@ -131,30 +172,42 @@ async function upgrade(swarm: Swarm, writers: Writers): Promise<void> {
     await swarm.startAndUnlock(server);
     await waitUntilHealthy(swarm.cluster);
   }
-  await until("the data format is upgraded", () => swarm.servers.every((server) => readFormat(server) === 3));
+  await until("the data format is upgraded", () =>
+    swarm.servers.every((server) => readFormat(server) === 3),
+  );
   await swarm.waitUntilReady();
 }
 
 /** Rotates the unlock key, both join tokens, the CA and the gossip key. */
 async function rotateKeys(swarm: Swarm): Promise<void> {
-  const wrappedKeys = (server: ServerProcess): string => readFileSync(join(server.dataFolder, "encryption.json"), "utf8");
+  const wrappedKeys = (server: ServerProcess): string =>
+    readFileSync(join(server.dataFolder, "encryption.json"), "utf8");
   const before = swarm.servers.map(wrappedKeys);
   const unlockKey = await swarm.run("swarm", "unlock-key", "--rotate", "-q");
   assert.notEqual(unlockKey, swarm.unlockKey);
   swarm.unlockKey = unlockKey;
-  await until("all managers use the new unlock key", () => swarm.servers.every((server, index) => wrappedKeys(server) !== before[index]));
+  await until("all managers use the new unlock key", () =>
+    swarm.servers.every((server, index) => wrappedKeys(server) !== before[index]),
+  );
   await swarm.waitUntilEncrypted();
 
-  for (const role of ["worker", "manager"]) await swarm.run("swarm", "join-token", "--rotate", role);
+  for (const role of ["worker", "manager"])
+    await swarm.run("swarm", "join-token", "--rotate", role);
   const authority = await swarm.run("swarm", "ca");
   assert.notEqual(await swarm.run("swarm", "ca", "--rotate"), authority);
-  await until("the CA rotation ends", async () => !(await swarm.read<{ readonly RootRotationInProgress: boolean }>("engine/swarm")).RootRotationInProgress);
+  await until(
+    "the CA rotation ends",
+    async () =>
+      !(await swarm.read<{ readonly RootRotationInProgress: boolean }>("engine/swarm"))
+        .RootRotationInProgress,
+  );
 
   const [pool] = await swarm.read<readonly { readonly Keys: object }[]>("operator/keyring");
   const [oldKey] = Object.keys(pool?.Keys ?? {});
   const newKey = randomBytes(32).toString("base64");
   // A keyring operation fails if a member responds too late, and is safe to repeat.
-  for (const flag of [`-install=${newKey}`, `-use=${newKey}`, `-remove=${oldKey}`]) await until(`keyring ${flag}`, () => swarm.run("keyring", flag));
+  for (const flag of [`-install=${newKey}`, `-use=${newKey}`, `-remove=${oldKey}`])
+    await until(`keyring ${flag}`, () => swarm.run("keyring", flag));
 
   // The rotated keys must also work after a restart.
   const restarted = swarm.servers[1] ?? assert.fail();
@@ -166,7 +219,9 @@ async function rotateKeys(swarm: Swarm): Promise<void> {
 /** Returns the keys and the objects that a restore must bring back unchanged. */
 async function readContents(swarm: Swarm): Promise<object> {
   const specs = async (kind: string): Promise<unknown> =>
-    (await swarm.read<readonly { readonly ID: string; readonly Spec: object }[]>(`engine/${kind}`)).map(({ ID, Spec }) => ({ ID, Spec }));
+    (
+      await swarm.read<readonly { readonly ID: string; readonly Spec: object }[]>(`engine/${kind}`)
+    ).map(({ ID, Spec }) => ({ ID, Spec }));
   const node = await swarm.read<{ readonly Spec: { readonly Labels: object } }>("engine/nodes/h2");
   return {
     keys: await readAllKeys(swarm.first, "consistent"),
@@ -180,22 +235,41 @@ async function readContents(swarm: Swarm): Promise<object> {
 async function checkWorks(swarm: Swarm, appToken: string): Promise<void> {
   await swarm.waitUntilReady();
   await swarm.waitForTasks(REPLICAS);
-  await until("every task has read its secret", async () => (await swarm.run("service", "logs", "web")).split(SECRET).length > REPLICAS);
-  await until("the nodes register their tasks", async () => (await swarm.read<readonly unknown[]>("health/service/web?passing")).length === REPLICAS);
+  await until(
+    "every task has read its secret",
+    async () => (await swarm.run("service", "logs", "web")).split(SECRET).length > REPLICAS,
+  );
+  await until(
+    "the nodes register their tasks",
+    async () =>
+      (await swarm.read<readonly unknown[]>("health/service/web?passing")).length === REPLICAS,
+  );
   for (const { api, dataFolder } of swarm.servers) {
     const status = async (method: string, key: string, token: string): Promise<number> =>
-      (await api.requestWithRetry(method, `/v1/kv/${key}`, { headers: { "X-Consul-Token": token } })).status;
+      (
+        await api.requestWithRetry(method, `/v1/kv/${key}`, {
+          headers: { "X-Consul-Token": token },
+        })
+      ).status;
     assert.deepEqual(
-      [await status("DELETE", "app/key", appToken), await status("DELETE", "other", appToken), await status("GET", "app/key", "")],
+      [
+        await status("DELETE", "app/key", appToken),
+        await status("DELETE", "other", appToken),
+        await status("GET", "app/key", ""),
+      ],
       [200, 403, 403],
     );
-    const plaintext = [...readTree(join(dataFolder, "raft"))].filter(([, bytes]) => bytes.includes(appToken));
+    const plaintext = [...readTree(join(dataFolder, "raft"))].filter(([, bytes]) =>
+      bytes.includes(appToken),
+    );
     assert.deepEqual(plaintext, []);
   }
 }
 
 describe("a secure, encrypted cluster of the previous release", () => {
-  it("is upgraded under load, rotates its keys, and is restored onto new machines", { timeout: 350_000 }, async (t) => {
+  it("is upgraded under load, rotates its keys, and is restored onto new machines", {
+    timeout: 350_000,
+  }, async (t) => {
     const old = await oldProgram(t, "d1cff22");
     if (old === undefined) return;
     const directory = createTempDirectory("backup");

@@ -14,22 +14,40 @@ export interface CliResult {
 }
 
 /** Runs a command of `program` against an agent, with the token of the agent's `api`. */
-export function tryCli(program: string, agent: ServerProcess, ...args: readonly string[]): Promise<CliResult> {
-  const env = { ...process.env, CONSUL_HTTP_ADDR: `${agent.address}:8500`, CONSUL_HTTP_TOKEN: agent.api.token };
+export function tryCli(
+  program: string,
+  agent: ServerProcess,
+  ...args: readonly string[]
+): Promise<CliResult> {
+  const env = {
+    ...process.env,
+    CONSUL_HTTP_ADDR: `${agent.address}:8500`,
+    CONSUL_HTTP_TOKEN: agent.api.token,
+  };
   return new Promise((resolve) => {
-    execFile(program, args, { env, timeout: 120_000 }, (error, stdout, stderr) => resolve({ ok: error === null, stdout, stderr }));
+    execFile(program, args, { env, timeout: 120_000 }, (error, stdout, stderr) =>
+      resolve({ ok: error === null, stdout, stderr }),
+    );
   });
 }
 
 /** Like `tryCli`, but requires success and returns the trimmed output. */
-export async function cli(program: string, agent: ServerProcess, ...args: readonly string[]): Promise<string> {
+export async function cli(
+  program: string,
+  agent: ServerProcess,
+  ...args: readonly string[]
+): Promise<string> {
   const { ok, stdout, stderr } = await tryCli(program, agent, ...args);
   assert(ok, `${args.join(" ")} on ${agent.name}: ${stderr}${stdout}`);
   return stdout.trim();
 }
 
 export function readFormat(server: ServerProcess): number {
-  return (JSON.parse(readFileSync(join(server.dataFolder, "format.json"), "utf8")) as { readonly version: number }).version;
+  return (
+    JSON.parse(readFileSync(join(server.dataFolder, "format.json"), "utf8")) as {
+      readonly version: number;
+    }
+  ).version;
 }
 
 /** Waits until autopilot reports every server as a healthy voter, as the manual prescribes. */
@@ -39,7 +57,10 @@ export async function waitUntilHealthy(cluster: Cluster): Promise<void> {
     const health = (await leader.api.json("GET", "/v1/operator/autopilot/health")) as {
       readonly Servers: readonly { readonly Healthy: boolean; readonly Voter: boolean }[];
     };
-    return health.Servers.filter(({ Healthy, Voter }) => Healthy && Voter).length === cluster.servers.length;
+    return (
+      health.Servers.filter(({ Healthy, Voter }) => Healthy && Voter).length ===
+      cluster.servers.length
+    );
   });
 }
 
@@ -58,10 +79,19 @@ export async function transferLeadership(cluster: Cluster, target: ServerProcess
  * nothing if the manager cannot list its tasks, so that the test's own failure is reported.
  */
 export async function removeServices({ api }: ServerProcess): Promise<void> {
-  type Task = { readonly ServiceID: string; readonly Status: { readonly State: string; readonly ContainerStatus?: { readonly PID: number } } };
+  type Task = {
+    readonly ServiceID: string;
+    readonly Status: {
+      readonly State: string;
+      readonly ContainerStatus?: { readonly PID: number };
+    };
+  };
   const tasks = (await api.json("GET", "/v1/engine/tasks").catch(() => [])) as readonly Task[];
-  for (const id of new Set(tasks.map(({ ServiceID }) => ServiceID))) await api.requestWithRetry("DELETE", `/v1/engine/services/${id}`);
-  const pids = tasks.flatMap(({ Status }) => (Status.State === "running" && Status.ContainerStatus?.PID ? [Status.ContainerStatus.PID] : []));
+  for (const id of new Set(tasks.map(({ ServiceID }) => ServiceID)))
+    await api.requestWithRetry("DELETE", `/v1/engine/services/${id}`);
+  const pids = tasks.flatMap(({ Status }) =>
+    Status.State === "running" && Status.ContainerStatus?.PID ? [Status.ContainerStatus.PID] : [],
+  );
   await until("the tasks exit", () => !pids.some(isAlive));
 }
 
@@ -70,7 +100,10 @@ export function countInLog(server: ServerProcess, text: string): number {
 }
 
 /** Runs `body`, and adds the end of each agent's log to its failure. */
-export async function withLogs(agents: readonly ServerProcess[], body: () => Promise<void>): Promise<void> {
+export async function withLogs(
+  agents: readonly ServerProcess[],
+  body: () => Promise<void>,
+): Promise<void> {
   try {
     await body();
   } catch (error) {

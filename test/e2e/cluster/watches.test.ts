@@ -3,7 +3,7 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { freeLoopback } from "../../support/addresses.ts";
-import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
@@ -11,8 +11,13 @@ import { until } from "../../support/until.ts";
 describe("an agent's watches", { timeout: 400_000 }, () => {
   let folder = "";
   let server: ServerProcess;
-  const recordingHandler = (name: string): readonly string[] => ["sh", "-c", `echo $CONSUL_INDEX $(cat) >> ${join(folder, name)}`];
-  const readRecorded = (name: string): string => (existsSync(join(folder, name)) ? readFileSync(join(folder, name), "utf8") : "");
+  const recordingHandler = (name: string): readonly string[] => [
+    "sh",
+    "-c",
+    `echo $CONSUL_INDEX $(cat) >> ${join(folder, name)}`,
+  ];
+  const readRecorded = (name: string): string =>
+    existsSync(join(folder, name)) ? readFileSync(join(folder, name), "utf8") : "";
 
   before(async () => {
     folder = createTempDirectory("watching");
@@ -39,16 +44,29 @@ describe("an agent's watches", { timeout: 400_000 }, () => {
   });
 
   it("invoke handlers once per key, service or event change, and not again after a restart", async () => {
-    await until("the handlers have received the initial state", () => readRecorded("key") !== "" && readRecorded("service") !== "");
+    await until(
+      "the handlers have received the initial state",
+      () => readRecorded("key") !== "" && readRecorded("service") !== "",
+    );
     await server.api.request("PUT", "/v1/kv/limit", { body: "10" });
-    await server.api.request("PUT", "/v1/agent/service/register", { body: JSON.stringify({ Name: "web", Port: 80 }) });
+    await server.api.request("PUT", "/v1/agent/service/register", {
+      body: JSON.stringify({ Name: "web", Port: 80 }),
+    });
     await server.api.request("PUT", "/v1/event/fire/deploy", { body: "v2" });
-    await until("the handlers have received all changes", () => readRecorded("key").includes('"MTA="') && readRecorded("service").includes('"Port":80') && readRecorded("event").includes('"djI="'));
+    await until(
+      "the handlers have received all changes",
+      () =>
+        readRecorded("key").includes('"MTA="') &&
+        readRecorded("service").includes('"Port":80') &&
+        readRecorded("event").includes('"djI="'),
+    );
     await server.stop();
     server.start();
     await until("a leader again", async () => (await server.api.leader()) !== "");
     await server.api.request("PUT", "/v1/kv/limit", { body: "11" });
-    await until("the handler has received the change", () => readRecorded("key").includes('"MTE="'));
+    await until("the handler has received the change", () =>
+      readRecorded("key").includes('"MTE="'),
+    );
 
     assert.deepEqual(
       readRecorded("key")
@@ -57,16 +75,28 @@ describe("an agent's watches", { timeout: 400_000 }, () => {
         .map((line) => /"Value":"(\w+=?)"|null/.exec(line)?.[1] ?? "null"),
       ["null", "MTA=", "MTE="],
     );
-    assert.match(readRecorded("key"), /^\d+ null\n\d+ \{"Key":"limit","CreateIndex":\d+,"ModifyIndex":\d+,"LockIndex":0,"Flags":0,"Value":"MTA=","Session":""\}\n/);
+    assert.match(
+      readRecorded("key"),
+      /^\d+ null\n\d+ \{"Key":"limit","CreateIndex":\d+,"ModifyIndex":\d+,"LockIndex":0,"Flags":0,"Value":"MTA=","Session":""\}\n/,
+    );
     assert.equal(readRecorded("event").trim().split("\n").length, 1);
   });
 
   it("are replaced on reload unless the new configuration is invalid", async () => {
     const file = join(folder, "config.json");
     const config = JSON.parse(readFileSync(file, "utf8")) as Record<string, unknown>;
-    writeFileSync(file, JSON.stringify({ ...config, watches: [{ type: "bogus", args: ["true"] }] }));
+    writeFileSync(
+      file,
+      JSON.stringify({ ...config, watches: [{ type: "bogus", args: ["true"] }] }),
+    );
     const refused = await server.api.request("PUT", "/v1/agent/reload");
-    writeFileSync(file, JSON.stringify({ ...config, watches: [{ type: "keyprefix", prefix: "lim", args: recordingHandler("prefix") }] }));
+    writeFileSync(
+      file,
+      JSON.stringify({
+        ...config,
+        watches: [{ type: "keyprefix", prefix: "lim", args: recordingHandler("prefix") }],
+      }),
+    );
     const accepted = await server.api.request("PUT", "/v1/agent/reload");
     await until("the new watch has fired", () => readRecorded("prefix") !== "");
 

@@ -31,8 +31,14 @@ export class Writers implements AsyncDisposable {
   constructor(cluster: Cluster, count: number, pauseMs = 0) {
     this.#pauseMs = pauseMs;
     this.#cluster = cluster;
-    this.#clients = Array.from({ length: count }, (_, at) => ({ counterKey: `counter/${at}`, acked: 0, sent: 0 }));
-    this.#done = Promise.all(this.#clients.map((client, at) => this.#write(client, at))).then(() => undefined);
+    this.#clients = Array.from({ length: count }, (_, at) => ({
+      counterKey: `counter/${at}`,
+      acked: 0,
+      sent: 0,
+    }));
+    this.#done = Promise.all(this.#clients.map((client, at) => this.#write(client, at))).then(
+      () => undefined,
+    );
   }
 
   async #write(client: Client, at: number): Promise<void> {
@@ -77,18 +83,29 @@ export class Writers implements AsyncDisposable {
   async check(): Promise<void> {
     const leader = await this.#cluster.leader();
     const stored = await readAllKeys(leader, "consistent");
-    const lost = [...this.acked].filter(([key, value]) => stored.get(key) !== value).map(([key]) => key);
+    const lost = [...this.acked]
+      .filter(([key, value]) => stored.get(key) !== value)
+      .map(([key]) => key);
     assert.deepEqual(lost, [], "acknowledged writes were lost");
-    const unexpected = [...stored].filter(([key, value]) => key.startsWith("once/") && this.acked.get(key) !== value && this.unsure.get(key) !== value);
+    const unexpected = [...stored].filter(
+      ([key, value]) =>
+        key.startsWith("once/") && this.acked.get(key) !== value && this.unsure.get(key) !== value,
+    );
     assert.deepEqual(unexpected, [], "found values that were never written");
     for (const { counterKey, acked, sent } of this.#clients) {
       const found = Number(stored.get(counterKey) ?? 0);
-      assert(found >= acked && found <= sent, `${counterKey} is ${found}, last acknowledged ${acked}, last sent ${sent}`);
+      assert(
+        found >= acked && found <= sent,
+        `${counterKey} is ${found}, last acknowledged ${acked}, last sent ${sent}`,
+      );
     }
     for (const server of this.#cluster.running) {
       let differingKeys: readonly string[] = [];
       const same = async (): Promise<boolean> => {
-        differingKeys = difference(await readAllKeys(leader, "consistent"), await readAllKeys(server, "stale"));
+        differingKeys = difference(
+          await readAllKeys(leader, "consistent"),
+          await readAllKeys(server, "stale"),
+        );
         return differingKeys.length === 0;
       };
       // the assertion below reports the differences
@@ -99,15 +116,30 @@ export class Writers implements AsyncDisposable {
 }
 
 /** Reads all keys and values from one server. */
-export async function readAllKeys(server: ServerProcess, mode: "stale" | "consistent"): Promise<ReadonlyMap<string, string>> {
-  const answer = await server.api.requestWithRetry("GET", `/v1/kv/?recurse&${mode}`, { timeoutMs: 60_000 });
+export async function readAllKeys(
+  server: ServerProcess,
+  mode: "stale" | "consistent",
+): Promise<ReadonlyMap<string, string>> {
+  const answer = await server.api.requestWithRetry("GET", `/v1/kv/?recurse&${mode}`, {
+    timeoutMs: 60_000,
+  });
   assert.equal(answer.status, 200, answer.body.toString());
-  const entries = JSON.parse(answer.body.toString()) as readonly { readonly Key: string; readonly Value: string | null }[];
-  return new Map(entries.map(({ Key, Value }) => [Key, Buffer.from(Value ?? "", "base64").toString()]));
+  const entries = JSON.parse(answer.body.toString()) as readonly {
+    readonly Key: string;
+    readonly Value: string | null;
+  }[];
+  return new Map(
+    entries.map(({ Key, Value }) => [Key, Buffer.from(Value ?? "", "base64").toString()]),
+  );
 }
 
-function difference(one: ReadonlyMap<string, string>, other: ReadonlyMap<string, string>): readonly string[] {
-  return [...new Set([...one.keys(), ...other.keys()])].filter((key) => one.get(key) !== other.get(key));
+function difference(
+  one: ReadonlyMap<string, string>,
+  other: ReadonlyMap<string, string>,
+): readonly string[] {
+  return [...new Set([...one.keys(), ...other.keys()])].filter(
+    (key) => one.get(key) !== other.get(key),
+  );
 }
 
 async function tryWrite(api: Api, key: string, value: string): Promise<boolean> {

@@ -35,27 +35,65 @@ export function buildBaseImageArchive(folder: string): string {
 export function installDebianRoot(root: string, packages: readonly string[]): void {
   mkdirSync(root, { recursive: true });
   const names = resolveDependencies(packages);
-  const files = execFileSync("dpkg-query", ["-L", ...names], { encoding: "utf8", maxBuffer: 1 << 26 })
+  const files = execFileSync("dpkg-query", ["-L", ...names], {
+    encoding: "utf8",
+    maxBuffer: 1 << 26,
+  })
     .split("\n")
-    .filter((path) => path.startsWith("/") && path !== "/." && !EXCLUDED_PATHS.test(path) && existsSync(path))
+    .filter(
+      (path) =>
+        path.startsWith("/") && path !== "/." && !EXCLUDED_PATHS.test(path) && existsSync(path),
+    )
     .map((path) => join(realpathSync(dirname(path)), path.slice(dirname(path).length)));
   // symlinks into /usr, listed before the files under them
   const links = ["/bin", "/sbin", "/lib", "/lib64"];
-  const list = [...new Set([...links, ...files, "/etc/ssl/certs/ca-certificates.crt", "/etc/ld.so.cache"])].join("\n");
-  execFileSync("sh", ["-c", 'tar -C / --no-recursion -cf - -T - 2>/dev/null | tar -C "$0" -xf -', root], { input: list });
+  const list = [
+    ...new Set([...links, ...files, "/etc/ssl/certs/ca-certificates.crt", "/etc/ld.so.cache"]),
+  ].join("\n");
+  execFileSync(
+    "sh",
+    ["-c", 'tar -C / --no-recursion -cf - -T - 2>/dev/null | tar -C "$0" -xf -', root],
+    { input: list },
+  );
 
-  for (const name of ["passwd", "group"]) copyFileSync(`/usr/share/base-passwd/${name}.master`, join(root, "etc", name));
-  writeFileSync(join(root, "var/lib/dpkg/status"), execFileSync("dpkg-query", ["-s", ...names], { maxBuffer: 1 << 26 }));
+  for (const name of ["passwd", "group"])
+    copyFileSync(`/usr/share/base-passwd/${name}.master`, join(root, "etc", name));
+  writeFileSync(
+    join(root, "var/lib/dpkg/status"),
+    execFileSync("dpkg-query", ["-s", ...names], { maxBuffer: 1 << 26 }),
+  );
 }
 
 /** Returns the given and the essential packages with their installed transitive dependencies. */
 function resolveDependencies(names: readonly string[]): readonly string[] {
-  const format = ["db:Status-Abbrev", "Essential", "Package"].map((field) => `$\{${field}}`).join(" ");
-  const known = execFileSync("dpkg-query", ["-W", "-f", `${format}\n`], { encoding: "utf8", maxBuffer: 1 << 26 });
-  const installed = new Map([...known.matchAll(/^ii +(yes|no) (\S+)$/gm)].map(([, essential, name = ""]) => [name, essential === "yes"]));
+  const format = ["db:Status-Abbrev", "Essential", "Package"]
+    .map((field) => `$\{${field}}`)
+    .join(" ");
+  const known = execFileSync("dpkg-query", ["-W", "-f", `${format}\n`], {
+    encoding: "utf8",
+    maxBuffer: 1 << 26,
+  });
+  const installed = new Map(
+    [...known.matchAll(/^ii +(yes|no) (\S+)$/gm)].map(([, essential, name = ""]) => [
+      name,
+      essential === "yes",
+    ]),
+  );
   // apt-cache does not follow dependencies on `perl:any`.
-  const roots = ["perl", ...names, ...[...installed].flatMap(([name, essential]) => (essential ? [name] : []))];
-  const options = ["recommends", "suggests", "conflicts", "breaks", "replaces", "enhances"].map((kind) => `--no-${kind}`);
-  const tree = execFileSync("apt-cache", ["depends", "--recurse", "--installed", ...options, ...roots], { encoding: "utf8", maxBuffer: 1 << 26 });
-  return [...new Set([...tree.matchAll(/^([a-z0-9]\S*)$/gm)].map(([, name = ""]) => name))].filter((name) => installed.has(name));
+  const roots = [
+    "perl",
+    ...names,
+    ...[...installed].flatMap(([name, essential]) => (essential ? [name] : [])),
+  ];
+  const options = ["recommends", "suggests", "conflicts", "breaks", "replaces", "enhances"].map(
+    (kind) => `--no-${kind}`,
+  );
+  const tree = execFileSync(
+    "apt-cache",
+    ["depends", "--recurse", "--installed", ...options, ...roots],
+    { encoding: "utf8", maxBuffer: 1 << 26 },
+  );
+  return [...new Set([...tree.matchAll(/^([a-z0-9]\S*)$/gm)].map(([, name = ""]) => name))].filter(
+    (name) => installed.has(name),
+  );
 }

@@ -1,5 +1,13 @@
 import { execFile, execFileSync } from "node:child_process";
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmdirSync, rmSync, symlinkSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  rmdirSync,
+  rmSync,
+  symlinkSync,
+} from "node:fs";
 import { copyFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -25,8 +33,10 @@ const APPLETS = ["sh", "sleep", "ping", "nslookup", "hostname", "cat", "stat", "
 export function missingForDocker(): string | undefined {
   const network = findMissingNetworkRequirement();
   if (network !== undefined) return network;
-  if (findPeerProgram(DOCKERD) === undefined || findPeerProgram(DOCKER) === undefined) return "dockerd 20.10.5, the last version with --cluster-store";
-  for (const path of ["/usr/bin/containerd", "/usr/sbin/runc"]) if (!existsSync(path)) return `${path}, for dockerd`;
+  if (findPeerProgram(DOCKERD) === undefined || findPeerProgram(DOCKER) === undefined)
+    return "dockerd 20.10.5, the last version with --cluster-store";
+  for (const path of ["/usr/bin/containerd", "/usr/sbin/runc"])
+    if (!existsSync(path)) return `${path}, for dockerd`;
   return existsSync(BUSYBOX) ? undefined : "busybox-static, for an image";
 }
 
@@ -47,7 +57,11 @@ export function engineProgram(): string {
  * Throws on a non-zero exit code.
  */
 export async function docker(host: string, args: readonly string[]): Promise<string> {
-  const { stdout } = await promisify(execFile)(findPeerProgram(DOCKER) ?? `/${DOCKER}`, ["-H", host, ...args], { encoding: "utf8", timeout: DOCKER_TIMEOUT_MS });
+  const { stdout } = await promisify(execFile)(
+    findPeerProgram(DOCKER) ?? `/${DOCKER}`,
+    ["-H", host, ...args],
+    { encoding: "utf8", timeout: DOCKER_TIMEOUT_MS },
+  );
   return stdout.trimEnd();
 }
 
@@ -85,22 +99,51 @@ export class Daemon implements AsyncDisposable {
     const { folder, name, namespace, store, address, plainRegistries } = this.#options;
     rmSync(join(folder, "x"), { recursive: true, force: true });
     const daemon = [
-      ...[engineProgram(), "--data-root", join(folder, "d"), "--exec-root", join(folder, "x"), "-H", this.host, "-p", join(folder, "x.pid")],
+      ...[
+        engineProgram(),
+        "--data-root",
+        join(folder, "d"),
+        "--exec-root",
+        join(folder, "x"),
+        "-H",
+        this.host,
+        "-p",
+        join(folder, "x.pid"),
+      ],
       ...["--userland-proxy=false", "--cgroup-parent", this.#cgroup, "--log-level", "warn"],
       ...storeOptions(store, address),
       ...(plainRegistries === undefined ? [] : ["--insecure-registry", plainRegistries]),
     ];
-    const prepare = 'hostname "$0" && mount --make-rprivate / && mount -t tmpfs tmpfs /run && rm -f "$1" && shift && exec "$@"';
+    const prepare =
+      'hostname "$0" && mount --make-rprivate / && mount -t tmpfs tmpfs /run && rm -f "$1" && shift && exec "$@"';
     this.#program = new RunningProgram({
       command: "unshare",
-      args: ["--mount", "--pid", "--uts", "--fork", "--mount-proc", "--kill-child=KILL", "sh", "-c", prepare, name, join(folder, "x.pid"), ...daemon],
+      args: [
+        "--mount",
+        "--pid",
+        "--uts",
+        "--fork",
+        "--mount-proc",
+        "--kill-child=KILL",
+        "sh",
+        "-c",
+        prepare,
+        name,
+        join(folder, "x.pid"),
+        ...daemon,
+      ],
       logFile: join(folder, "log"),
       namespace,
       // Use the overlay driver's mode for old kernels. Without it, this build sometimes dials the
       // store from a container's namespace.
       env: { _OVERLAY_HOST_MODE: "1" },
     });
-    await until(`${name} responds`, async () => (await this.docker("version", "--format", "{{.Server.Version}}")) !== "", 120_000, 100);
+    await until(
+      `${name} responds`,
+      async () => (await this.docker("version", "--format", "{{.Server.Version}}")) !== "",
+      120_000,
+      100,
+    );
   }
 
   /** Kills the daemon and everything it started, simulating a power failure. */
@@ -132,7 +175,8 @@ export class Daemon implements AsyncDisposable {
   /** Creates an overlay network with retries. A failed attempt may still have created it. */
   async createOverlay(name: string, subnet: string): Promise<void> {
     await until(`network ${name} is created`, async () => {
-      if (!(await this.networks()).includes(name)) await this.docker("network", "create", "-d", "overlay", "--subnet", subnet, name);
+      if (!(await this.networks()).includes(name))
+        await this.docker("network", "create", "-d", "overlay", "--subnet", subnet, name);
       return true;
     });
   }
@@ -146,16 +190,32 @@ export class Daemon implements AsyncDisposable {
       `container ${name} starts`,
       async () => {
         try {
-          return await this.docker("run", "-d", "--name", name, "--net", network, "busybox", "sleep", "3600");
+          return await this.docker(
+            "run",
+            "-d",
+            "--name",
+            name,
+            "--net",
+            network,
+            "busybox",
+            "sleep",
+            "3600",
+          );
         } catch (error) {
-          await this.docker("rm", "-f", name).catch(() => undefined); // there may be nothing to remove
+          // there may be nothing to remove
+          await this.docker("rm", "-f", name).catch(() => undefined);
           throw error;
         }
       },
       120_000,
       500,
     );
-    return this.docker("inspect", "-f", `{{(index .NetworkSettings.Networks "${network}").IPAddress}}`, name);
+    return this.docker(
+      "inspect",
+      "-f",
+      `{{(index .NetworkSettings.Networks "${network}").IPAddress}}`,
+      name,
+    );
   }
 
   log(): string {
@@ -174,14 +234,19 @@ export async function removeCgroups(parent: string): Promise<void> {
   for (const path of [mounts, ...readdirSync(mounts).map((name) => join(mounts, name))]) {
     const own = join(path, parent);
     // a leftover empty cgroup is harmless
-    if (existsSync(own)) await until("the cgroup is empty", () => removeCgroup(own), 5_000).catch(() => undefined);
+    if (existsSync(own))
+      await until("the cgroup is empty", () => removeCgroup(own), 5_000).catch(() => undefined);
   }
 }
 
 function storeOptions(store: string | undefined, address: string): readonly string[] {
   if (store === undefined) return ["--iptables=false", "--ip6tables=false"];
   return [
-    ...["--bridge=none", `--cluster-store=consul://${store}`, `--cluster-advertise=${address}:2376`],
+    ...[
+      "--bridge=none",
+      `--cluster-store=consul://${store}`,
+      `--cluster-advertise=${address}:2376`,
+    ],
     ...["--cluster-store-opt", "discovery.heartbeat=5", "--cluster-store-opt", "discovery.ttl=20"],
   ];
 }
@@ -198,7 +263,8 @@ export async function buildBusyboxArchive(target: string): Promise<void> {
 }
 
 function removeCgroup(path: string): boolean {
-  for (const entry of readdirSync(path, { withFileTypes: true })) if (entry.isDirectory()) removeCgroup(join(path, entry.name));
+  for (const entry of readdirSync(path, { withFileTypes: true }))
+    if (entry.isDirectory()) removeCgroup(join(path, entry.name));
   rmdirSync(path);
   return true;
 }

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { after, before, describe, it, type TestContext } from "node:test";
 import { cannotRun } from "../../support/missing.ts";
 import { Network } from "../../support/network.ts";
-import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 import { buildBusyboxArchive, missingForEngine } from "./daemon.ts";
@@ -20,34 +20,64 @@ describe("a worker with a real engine", { timeout: 400_000 }, () => {
   let hosts: readonly Host[] = [];
   let [manager, worker] = hosts as [Host, Host];
 
-  const kvorum = (...args: readonly string[]): Promise<string> => manager.command("env", `KVORUM_HTTP_ADDR=${manager.address}:8500`, PROGRAM, ...args);
+  const kvorum = (...args: readonly string[]): Promise<string> =>
+    manager.command("env", `KVORUM_HTTP_ADDR=${manager.address}:8500`, PROGRAM, ...args);
   const containers = async (host: Host, service: string): Promise<readonly string[]> =>
-    (await host.engine("ps", "-q", "--filter", `label=com.docker.swarm.service.name=${service}`)).split("\n").filter((id) => id !== "");
+    (await host.engine("ps", "-q", "--filter", `label=com.docker.swarm.service.name=${service}`))
+      .split("\n")
+      .filter((id) => id !== "");
   const createService = (name: string, ...flags: readonly string[]): Promise<string> =>
-    manager.docker("service", "create", "-d", "--no-resolve-image", "--name", name, ...flags, ...IDLE);
-  const catalogNodes = async (service: string): Promise<string> => (await kvorum("catalog", "nodes", `-service=${service}`)).match(/^h\d/gm)?.join() ?? "";
+    manager.docker(
+      "service",
+      "create",
+      "-d",
+      "--no-resolve-image",
+      "--name",
+      name,
+      ...flags,
+      ...IDLE,
+    );
+  const catalogNodes = async (service: string): Promise<string> =>
+    (await kvorum("catalog", "nodes", `-service=${service}`)).match(/^h\d/gm)?.join() ?? "";
 
   async function joinWorker(): Promise<void> {
     const token = await manager.docker("swarm", "join-token", "-q", "worker");
-    await worker.docker("swarm", "join", "--listen-addr", worker.address, "--token", token, `${manager.address}:2377`);
+    await worker.docker(
+      "swarm",
+      "join",
+      "--listen-addr",
+      worker.address,
+      "--token",
+      token,
+      `${manager.address}:2377`,
+    );
   }
 
   function engineTest(title: string, run: () => Promise<void>): void {
-    it(title, async (t: TestContext) => (missing === undefined ? run() : cannotRun(t, `${missing} (engine outages)`)));
+    it(title, async (t: TestContext) =>
+      missing === undefined ? run() : cannotRun(t, `${missing} (engine outages)`),
+    );
   }
 
   before(async () => {
     if (missing !== undefined) return;
     network = new Network(2);
-    hosts = network.hosts.map((host, at) => new Host({ ...host, name: `h${at + 1}`, folder: join(folder, String(at + 1)) }));
+    hosts = network.hosts.map(
+      (host, at) => new Host({ ...host, name: `h${at + 1}`, folder: join(folder, String(at + 1)) }),
+    );
     [manager, worker] = hosts as [Host, Host];
     const image = join(folder, "busybox.tar");
     await buildBusyboxArchive(image);
-    await Promise.all(hosts.map((host) => host.start().then(() => host.engine("import", image, "busybox:1"))));
+    await Promise.all(
+      hosts.map((host) => host.start().then(() => host.engine("import", image, "busybox:1"))),
+    );
     await manager.docker("swarm", "init", "--listen-addr", manager.address);
     await joinWorker();
     await createService("all", "--mode", "global");
-    await until("the global service is registered", async () => (await catalogNodes("all")) === "h1,h2");
+    await until(
+      "the global service is registered",
+      async () => (await catalogNodes("all")) === "h1,h2",
+    );
   });
   after(async () => {
     if (isFrozen) worker.signalEngine("SIGCONT");
@@ -56,21 +86,38 @@ describe("a worker with a real engine", { timeout: 400_000 }, () => {
     removeDirectory(folder);
   });
 
-  engineTest("gets no new tasks and leaves the catalog while the engine hangs, then recovers", async () => {
-    const survivors = await containers(worker, "all");
-    worker.signalEngine("SIGSTOP");
-    isFrozen = true;
-    await createService("web", "--replicas", "2");
-    await until("both replicas run on the manager", async () => (await containers(manager, "web")).length === 2);
-    await until("node ls shows the reason", async () => /h2 +Ready .*is not responding/.test(await kvorum("node", "ls")));
-    await until("the worker's task has left the catalog", async () => (await catalogNodes("all")) === "h1");
-    assert.equal(await worker.docker("info", "--format", "{{.Swarm.LocalNodeState}}"), "active");
+  engineTest(
+    "gets no new tasks and leaves the catalog while the engine hangs, then recovers",
+    async () => {
+      const survivors = await containers(worker, "all");
+      worker.signalEngine("SIGSTOP");
+      isFrozen = true;
+      await createService("web", "--replicas", "2");
+      await until(
+        "both replicas run on the manager",
+        async () => (await containers(manager, "web")).length === 2,
+      );
+      await until("node ls shows the reason", async () =>
+        /h2 +Ready .*is not responding/.test(await kvorum("node", "ls")),
+      );
+      await until(
+        "the worker's task has left the catalog",
+        async () => (await catalogNodes("all")) === "h1",
+      );
+      assert.equal(await worker.docker("info", "--format", "{{.Swarm.LocalNodeState}}"), "active");
 
-    worker.signalEngine("SIGCONT");
-    isFrozen = false;
-    await until("the worker's task is back in the catalog", async () => (await catalogNodes("all")) === "h1,h2");
-    assert.deepEqual([await containers(worker, "all"), await containers(worker, "web")], [survivors, []]);
-  });
+      worker.signalEngine("SIGCONT");
+      isFrozen = false;
+      await until(
+        "the worker's task is back in the catalog",
+        async () => (await catalogNodes("all")) === "h1,h2",
+      );
+      assert.deepEqual(
+        [await containers(worker, "all"), await containers(worker, "web")],
+        [survivors, []],
+      );
+    },
+  );
 
   engineTest("removes its former containers after its data directory was emptied", async () => {
     const [former = ""] = await containers(worker, "all");

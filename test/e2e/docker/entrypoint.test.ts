@@ -6,7 +6,7 @@ import { after, before, describe, it, type TestContext } from "node:test";
 import { COMMANDS } from "../../../src/cli/commands.ts";
 import { ROOT } from "../../architecture/files.ts";
 import { cannotRun } from "../../support/missing.ts";
-import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 
 const SCRIPT = join(ROOT, "packaging", "docker", "entrypoint.sh");
 
@@ -22,21 +22,37 @@ describe("the image entrypoint", () => {
   after(() => removeDirectory(folder));
 
   function start(argv: readonly string[], env: Readonly<Record<string, string>> = {}): string {
-    const own = { KVORUM_PROGRAM: join(folder, "program"), CONSUL_DATA_DIR: join(folder, "data"), CONSUL_CONFIG_DIR: join(folder, "config") };
-    const { stdout, stderr, status } = spawnSync("sh", [SCRIPT, ...argv], { encoding: "utf8", env: { PATH: process.env["PATH"] ?? "", ...own, ...env } });
+    const own = {
+      KVORUM_PROGRAM: join(folder, "program"),
+      CONSUL_DATA_DIR: join(folder, "data"),
+      CONSUL_CONFIG_DIR: join(folder, "config"),
+    };
+    const { stdout, stderr, status } = spawnSync("sh", [SCRIPT, ...argv], {
+      encoding: "utf8",
+      env: { PATH: process.env["PATH"] ?? "", ...own, ...env },
+    });
     assert.equal(status, 0, stderr);
     return stdout;
   }
-  const folders = (): string => `[-data-dir=${join(folder, "data")}][-config-dir=${join(folder, "config")}]`;
+  const folders = (): string =>
+    `[-data-dir=${join(folder, "data")}][-config-dir=${join(folder, "config")}]`;
 
   it("passes Consul image arguments to the agent and adds the data and config directories", () => {
-    assert.equal(start(["agent", "-dev", "-join=10.0.0.1"]), `[agent]${folders()}[-dev][-join=10.0.0.1]`);
+    assert.equal(
+      start(["agent", "-dev", "-join=10.0.0.1"]),
+      `[agent]${folders()}[-dev][-join=10.0.0.1]`,
+    );
     assert.equal(start(["-server", "-bootstrap"]), `[agent]${folders()}[-server][-bootstrap]`);
   });
 
   it("binds to the interfaces set in the environment", () => {
     const out = start(["agent"], { CONSUL_BIND_INTERFACE: "eth0", CONSUL_CLIENT_INTERFACE: "lo" });
-    assert.ok(out.endsWith(`[agent]${folders()}[-bind={{ GetInterfaceIP "eth0" }}][-client={{ GetInterfaceIP "lo" }}]`), out);
+    assert.ok(
+      out.endsWith(
+        `[agent]${folders()}[-bind={{ GetInterfaceIP "eth0" }}][-client={{ GetInterfaceIP "lo" }}]`,
+      ),
+      out,
+    );
   });
 
   it("writes CONSUL_LOCAL_CONFIG verbatim to the config directory", () => {
@@ -46,11 +62,15 @@ describe("the image entrypoint", () => {
   });
 
   it("prefers KVORUM_ variables over CONSUL_ variables", () => {
-    assert.match(start(["agent"], { KVORUM_BIND_INTERFACE: "eth1", CONSUL_BIND_INTERFACE: "eth0" }), /GetInterfaceIP "eth1"/);
+    assert.match(
+      start(["agent"], { KVORUM_BIND_INTERFACE: "eth1", CONSUL_BIND_INTERFACE: "eth0" }),
+      /GetInterfaceIP "eth1"/,
+    );
   });
 
   it("runs other Kvorum commands and arbitrary programs", () => {
-    for (const command of Object.keys(COMMANDS).filter((name) => name !== "agent")) assert.equal(start([command, "a b"]), `[${command}][a b]`);
+    for (const command of Object.keys(COMMANDS).filter((name) => name !== "agent"))
+      assert.equal(start([command, "a b"]), `[${command}][a b]`);
     assert.equal(start(["consul", "members"]), "[members]");
     assert.equal(start(["echo", "hi"]), "hi\n");
     assert.equal(start(["--version"]), "[--version]");
@@ -62,9 +82,16 @@ describe("the image entrypoint", () => {
     const whoami = join(folder, "whoami");
     writeFileSync(whoami, "#!/bin/sh\nid -u; id -g; id -G\n", { mode: 0o755 });
     const env = { KVORUM_PROGRAM: whoami, CONSUL_LOCAL_CONFIG: "{}" };
-    assert.equal(start(["agent"], { ...env, CONSUL_UID: "7001", CONSUL_GID: "7002" }), "7001\n7002\n7002\n");
-    for (const path of ["data", "config", "config/local.json"]) assert.equal(statSync(join(folder, path)).uid, 7001);
-    assert.match(start(["agent"], { ...env, CONSUL_UID: "7001", CONSUL_DISABLE_PERM_MGMT: "" }), /^0\n0\n/);
+    assert.equal(
+      start(["agent"], { ...env, CONSUL_UID: "7001", CONSUL_GID: "7002" }),
+      "7001\n7002\n7002\n",
+    );
+    for (const path of ["data", "config", "config/local.json"])
+      assert.equal(statSync(join(folder, path)).uid, 7001);
+    assert.match(
+      start(["agent"], { ...env, CONSUL_UID: "7001", CONSUL_DISABLE_PERM_MGMT: "" }),
+      /^0\n0\n/,
+    );
   });
 
   it("allows ports below 1024 when CONSUL_ALLOW_PRIVILEGED_PORTS is set", (t: TestContext) => {
@@ -73,6 +100,9 @@ describe("the image entrypoint", () => {
     writeFileSync(capabilities, "#!/bin/sh\ngrep CapEff /proc/self/status\n", { mode: 0o755 });
     const env = { KVORUM_PROGRAM: capabilities, CONSUL_UID: "7001" };
     assert.equal(start(["agent"], env), "CapEff:\t0000000000000000\n");
-    assert.equal(start(["agent"], { ...env, CONSUL_ALLOW_PRIVILEGED_PORTS: "" }), "CapEff:\t0000000000000400\n");
+    assert.equal(
+      start(["agent"], { ...env, CONSUL_ALLOW_PRIVILEGED_PORTS: "" }),
+      "CapEff:\t0000000000000400\n",
+    );
   });
 });

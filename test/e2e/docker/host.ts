@@ -23,7 +23,8 @@ export interface HostOptions {
 }
 
 /** Settings that speed up voter promotion and elections. */
-const FAST_ELECTION_HCL = 'autopilot { server_stabilization_time = "100ms" } performance { raft_multiplier = 1 }';
+const FAST_ELECTION_HCL =
+  'autopilot { server_stabilization_time = "100ms" } performance { raft_multiplier = 1 }';
 
 /**
  * Sets up the host and then reaps orphans as its PID 1. The host is its own name server, so that
@@ -62,7 +63,8 @@ export class Host implements AsyncDisposable {
   async start(): Promise<void> {
     const { folder, namespace } = this.#options;
     rmSync(join(folder, "x"), { recursive: true, force: true });
-    // After a power cut, another process may have the recorded PID, and dockerd would refuse to start.
+    // After a power cut, another process may have the recorded PID, and dockerd would refuse to
+    // start.
     rmSync(join(folder, "x.pid"), { force: true });
     this.#init = new RunningProgram({
       command: "unshare",
@@ -84,7 +86,12 @@ export class Host implements AsyncDisposable {
       namespace,
     });
     const { pid } = this.#init;
-    await until("the host's init process is ready", () => getCommandName(getChildPid(getChildPid(pid))) === "sleep", 30_000, 10);
+    await until(
+      "the host's init process is ready",
+      () => getCommandName(getChildPid(getChildPid(pid))) === "sleep",
+      30_000,
+      10,
+    );
     if (this.#options.hasEngine !== false) await this.startEngine();
     await this.startAgent();
   }
@@ -92,18 +99,57 @@ export class Host implements AsyncDisposable {
   /** Starts the engine. By default, its containers keep running when it stops. */
   async startEngine(): Promise<void> {
     const { folder } = this.#options;
-    const folders = ["--data-root", join(folder, "d"), "--exec-root", join(folder, "x"), "-p", join(folder, "x.pid")];
+    const folders = [
+      "--data-root",
+      join(folder, "d"),
+      "--exec-root",
+      join(folder, "x"),
+      "-p",
+      join(folder, "x.pid"),
+    ];
     const network = ["--userland-proxy=false", "--iptables=false", "--ip6tables=false"];
     const command = this.#options.engineCommand ?? [engineProgram(), ...network, "--live-restore"];
-    this.#engine = this.#run("engine", [...command, ...folders, "-H", this.#socket, "--cgroup-parent", this.#cgroup]);
-    await until(`the engine on ${this.name} responds`, async () => (await this.engine("version", "--format", "{{.Server.Version}}")) !== "");
+    this.#engine = this.#run("engine", [
+      ...command,
+      ...folders,
+      "-H",
+      this.#socket,
+      "--cgroup-parent",
+      this.#cgroup,
+    ]);
+    await until(
+      `the engine on ${this.name} responds`,
+      async () => (await this.engine("version", "--format", "{{.Server.Version}}")) !== "",
+    );
   }
 
   async startAgent(): Promise<void> {
-    const { folder, name, address, hasEngine = true, agentFlags = [`-hcl=${FAST_ELECTION_HCL}`] } = this.#options;
-    const own = [`-node=${name}`, `-data-dir=${join(folder, "k")}`, `-bind=${address}`, `-client=${address}`, "-dns-port=-1", ...agentFlags];
-    this.#agent = this.#run("agent", [this.program, "agent", ...own, `-engine=${hasEngine ? this.#socket : "none"}`, `-engine-api=unix://${folder}/a`]);
-    await until(`the agent on ${this.name} responds`, async () => (await this.docker("version", "--format", "{{.Server.Version}}")) !== "");
+    const {
+      folder,
+      name,
+      address,
+      hasEngine = true,
+      agentFlags = [`-hcl=${FAST_ELECTION_HCL}`],
+    } = this.#options;
+    const own = [
+      `-node=${name}`,
+      `-data-dir=${join(folder, "k")}`,
+      `-bind=${address}`,
+      `-client=${address}`,
+      "-dns-port=-1",
+      ...agentFlags,
+    ];
+    this.#agent = this.#run("agent", [
+      this.program,
+      "agent",
+      ...own,
+      `-engine=${hasEngine ? this.#socket : "none"}`,
+      `-engine-api=unix://${folder}/a`,
+    ]);
+    await until(
+      `the agent on ${this.name} responds`,
+      async () => (await this.docker("version", "--format", "{{.Server.Version}}")) !== "",
+    );
   }
 
   stopEngine(): Promise<void> {
@@ -134,7 +180,11 @@ export class Host implements AsyncDisposable {
 
   /** Runs a command on the host and returns its output. */
   async command(command: string, ...args: readonly string[]): Promise<string> {
-    const { stdout } = await promisify(execFile)("nsenter", [...this.#nsenterArgs(), command, ...args], { encoding: "utf8" });
+    const { stdout } = await promisify(execFile)(
+      "nsenter",
+      [...this.#nsenterArgs(), command, ...args],
+      { encoding: "utf8" },
+    );
     return stdout;
   }
 
@@ -150,12 +200,24 @@ export class Host implements AsyncDisposable {
   }
 
   #run(what: string, words: readonly string[]): RunningProgram {
-    return new RunningProgram({ command: "nsenter", args: [...this.#nsenterArgs(), ...words], logFile: join(this.#options.folder, `${what}.log`) });
+    return new RunningProgram({
+      command: "nsenter",
+      args: [...this.#nsenterArgs(), ...words],
+      logFile: join(this.#options.folder, `${what}.log`),
+    });
   }
 
   /** Returns the `nsenter` arguments that enter the host's namespaces. */
   #nsenterArgs(): readonly string[] {
-    return ["--target", String(getChildPid(this.#init?.pid ?? 0)), "--mount", "--pid", "--uts", "--net", "--"];
+    return [
+      "--target",
+      String(getChildPid(this.#init?.pid ?? 0)),
+      "--mount",
+      "--pid",
+      "--uts",
+      "--net",
+      "--",
+    ];
   }
 
   get #socket(): string {
@@ -176,7 +238,9 @@ async function terminate(program: RunningProgram | undefined): Promise<void> {
 
 /** Returns the PID of the first child process, or 0 if there is none. */
 function getChildPid(pid: number): number {
-  return pid === 0 ? 0 : Number(readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").split(" ")[0]);
+  return pid === 0
+    ? 0
+    : Number(readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").split(" ")[0]);
 }
 
 function getCommandName(pid: number): string {

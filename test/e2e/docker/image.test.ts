@@ -7,7 +7,7 @@ import { promisify } from "node:util";
 import { ROOT, readProjectFile } from "../../architecture/files.ts";
 import { cannotRun } from "../../support/missing.ts";
 import { Network } from "../../support/network.ts";
-import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { findPeerProgram } from "../../support/programs.ts";
 import { buildBaseImageArchive, missingForBaseImage } from "./base-image.ts";
 import { Daemon, missingForDocker } from "./daemon.ts";
@@ -21,12 +21,19 @@ const missing = missingForDocker() ?? missingForBaseImage();
 function createBuildContext(folder: string): string {
   const context = join(folder, "context");
   mkdirSync(context, { recursive: true });
-  for (const name of ["package.json", "bin", "packaging", "dist"]) cpSync(join(ROOT, name), join(context, name), { recursive: true });
-  execFileSync(process.execPath, [join(ROOT, "scripts/image-packages.mjs"), join(context, "packages")]);
+  for (const name of ["package.json", "bin", "packaging", "dist"])
+    cpSync(join(ROOT, name), join(context, name), { recursive: true });
+  execFileSync(process.execPath, [
+    join(ROOT, "scripts/image-packages.mjs"),
+    join(context, "packages"),
+  ]);
   const [, ...stages] = readProjectFile("Dockerfile").split(/^(?=FROM )/m);
   const [, last] = stages;
   assert(stages.length === 2 && last !== undefined, "the Dockerfile has two stages");
-  writeFileSync(join(context, "Dockerfile"), `FROM node:24-slim AS build\nCOPY . /kvorum\nCOPY packages /image\n${last}`);
+  writeFileSync(
+    join(context, "Dockerfile"),
+    `FROM node:24-slim AS build\nCOPY . /kvorum\nCOPY packages /image\n${last}`,
+  );
   return context;
 }
 
@@ -55,8 +62,16 @@ describe("the container image", { timeout: 400_000 }, () => {
 
   it("passes scripts/image-check", async (t: TestContext) => {
     if (missing !== undefined) return cannotRun(t, `${missing} (the container image)`);
-    const env = { ...process.env, DOCKER_HOST: daemon.host, PATH: `${dirname(findPeerProgram("usr/bin/docker") ?? "")}:${process.env["PATH"]}` };
-    const { stdout } = await promisify(execFile)(join(ROOT, "scripts/image-check"), ["-i", "kvorum:check"], { env });
+    const env = {
+      ...process.env,
+      DOCKER_HOST: daemon.host,
+      PATH: `${dirname(findPeerProgram("usr/bin/docker") ?? "")}:${process.env["PATH"]}`,
+    };
+    const { stdout } = await promisify(execFile)(
+      join(ROOT, "scripts/image-check"),
+      ["-i", "kvorum:check"],
+      { env },
+    );
     assert.match(stdout, /^-- all is well$/m);
   });
 });

@@ -5,7 +5,7 @@ import { after, before, describe, it } from "node:test";
 import { Cluster } from "../../support/cluster.ts";
 import { cannotRun } from "../../support/missing.ts";
 import { Network } from "../../support/network.ts";
-import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import type { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
 import { buildBusyboxArchive, Daemon, missingForDocker } from "./daemon.ts";
@@ -27,14 +27,29 @@ describe("Docker daemons on three servers", { timeout: 400_000 }, () => {
     folder = createTempDirectory("d");
     network = new Network(3);
     mkdirSync(join(folder, "store"));
-    cluster = await Cluster.form({ servers: 3, folder: join(folder, "store"), places: network.hosts, config: { performance: { raft_multiplier: 5 } } });
+    cluster = await Cluster.form({
+      servers: 3,
+      folder: join(folder, "store"),
+      places: network.hosts,
+      config: { performance: { raft_multiplier: 5 } },
+    });
     const image = join(folder, "busybox.tar");
     await buildBusyboxArchive(image);
-    daemons = network.hosts.map((host, at) => new Daemon({ ...host, name: `h${at + 1}`, folder: join(folder, `h${at + 1}`), store: `${host.address}:8500` }));
+    daemons = network.hosts.map(
+      (host, at) =>
+        new Daemon({
+          ...host,
+          name: `h${at + 1}`,
+          folder: join(folder, `h${at + 1}`),
+          store: `${host.address}:8500`,
+        }),
+    );
     for (const daemon of daemons) {
       await daemon.start();
       await daemon.docker("import", "-c", 'CMD ["sh"]', image, "busybox:latest");
-      await until(`${daemon.name} is registered`, async () => (await listRegisteredDaemons(cluster)).includes(daemon.address));
+      await until(`${daemon.name} is registered`, async () =>
+        (await listRegisteredDaemons(cluster)).includes(daemon.address),
+      );
     }
   });
 
@@ -59,16 +74,27 @@ describe("Docker daemons on three servers", { timeout: 400_000 }, () => {
     const killedAt = performance.now();
     await leader.kill();
     await two.createOverlay("after", "10.93.0.0/24");
-    t.diagnostic(`time from leader kill to network creation: ${Math.round(performance.now() - killedAt)} ms`);
+    t.diagnostic(
+      `time from leader kill to network creation: ${Math.round(performance.now() - killedAt)} ms`,
+    );
 
-    await until("the other daemon lists the network", async () => (await one.networks()).includes("after"));
+    await until("the other daemon lists the network", async () =>
+      (await one.networks()).includes("after"),
+    );
     addresses.push(await two.startContainer("c2", "before"));
     assert.equal(new Set(addresses).size, 2, "addresses are unique");
     const gone = daemons[lost]?.address ?? "";
-    await until("the dead server's daemon is deregistered", async () => !(await listRegisteredDaemons(cluster)).includes(gone), 60_000);
-    t.diagnostic(`time from leader kill to deregistration: ${Math.round(performance.now() - killedAt)} ms`);
+    await until(
+      "the dead server's daemon is deregistered",
+      async () => !(await listRegisteredDaemons(cluster)).includes(gone),
+      60_000,
+    );
+    t.diagnostic(
+      `time from leader kill to deregistration: ${Math.round(performance.now() - killedAt)} ms`,
+    );
     const left = await listRegisteredDaemons(cluster);
-    for (const daemon of survivors) assert.ok(left.includes(daemon.address), `${daemon.name} is still registered`);
+    for (const daemon of survivors)
+      assert.ok(left.includes(daemon.address), `${daemon.name} is still registered`);
   });
 });
 

@@ -5,14 +5,15 @@ import { describe, it } from "node:test";
 import { cannotRun } from "../../support/missing.ts";
 import { Network } from "../../support/network.ts";
 import { OrdinaryUser } from "../../support/ordinary-user.ts";
-import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
 import { buildBusyboxArchive, Daemon, missingForEngine } from "./daemon.ts";
 
 describe("an agent without root that can use a Docker engine", { timeout: 300_000 }, () => {
   it("gives secrets and configs to a container with their owners and modes", async (t) => {
     const missing = missingForEngine();
-    if (missing !== undefined) return cannotRun(t, `${missing} (secrets of containers without root)`);
+    if (missing !== undefined)
+      return cannotRun(t, `${missing} (secrets of containers without root)`);
     const folder = createTempDirectory("rootless");
     t.after(() => removeDirectory(folder));
     using network = new Network(1);
@@ -25,15 +26,25 @@ describe("an agent without root that can use a Docker engine", { timeout: 300_00
     // The equivalent of membership in the docker group.
     const socket = daemon.host.slice("unix://".length);
     chmodSync(socket, 0o666);
-    for (let path = dirname(socket); path.startsWith(folder); path = dirname(path)) chmodSync(path, 0o711);
+    for (let path = dirname(socket); path.startsWith(folder); path = dirname(path))
+      chmodSync(path, 0o711);
 
     await using user = new OrdinaryUser();
     await user.start(`-engine=${daemon.host}`);
-    await user.run("printf hunter2 | kvorum secret create password -; printf blue | kvorum config create color -");
+    await user.run(
+      "printf hunter2 | kvorum secret create password -; printf blue | kvorum config create color -",
+    );
     const files = "/run/secrets/password /color";
-    const options = "--user 999 --read-only --stop-grace-period 0s --secret source=password,uid=999,gid=998,mode=0400 --config color";
-    await user.run(`kvorum service create -d --name reader ${options} busybox sh -c 'echo $(cat ${files}) $(stat -c %u:%g:%a ${files}); sleep 1000'`);
-    const output = await until("the container has logged a line", async () => (await user.run("kvorum service logs --raw reader")) || undefined, 120_000);
+    const options =
+      "--user 999 --read-only --stop-grace-period 0s --secret source=password,uid=999,gid=998,mode=0400 --config color";
+    await user.run(
+      `kvorum service create -d --name reader ${options} busybox sh -c 'echo $(cat ${files}) $(stat -c %u:%g:%a ${files}); sleep 1000'`,
+    );
+    const output = await until(
+      "the container has logged a line",
+      async () => (await user.run("kvorum service logs --raw reader")) || undefined,
+      120_000,
+    );
     assert.equal(output, "hunter2blue 999:998:400 0:0:444\n");
     assert.equal((await daemon.docker("ps", "-aq")).split("\n").length, 1);
   });

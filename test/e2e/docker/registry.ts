@@ -18,7 +18,12 @@ export class Registry implements AsyncDisposable {
   /** `archive` is the image's root file system, in the format of `docker import`. */
   constructor(archive: string, credentials: string) {
     const files = readFileSync(archive);
-    const config = { architecture: "amd64", os: "linux", config: { Cmd: ["sh"] }, rootfs: { type: "layers", diff_ids: [computeDigest(files)] } };
+    const config = {
+      architecture: "amd64",
+      os: "linux",
+      config: { Cmd: ["sh"] },
+      rootfs: { type: "layers", diff_ids: [computeDigest(files)] },
+    };
     const manifest = {
       schemaVersion: 2,
       mediaType: MANIFEST,
@@ -35,7 +40,11 @@ export class Registry implements AsyncDisposable {
       else if (found === undefined) response.writeHead(404).end();
       else {
         const type = wanted === this.digest ? MANIFEST : "application/octet-stream";
-        response.writeHead(200, { "Content-Type": type, "Content-Length": found.length, "Docker-Content-Digest": wanted });
+        response.writeHead(200, {
+          "Content-Type": type,
+          "Content-Length": found.length,
+          "Docker-Content-Digest": wanted,
+        });
         response.end(request.method === "HEAD" ? undefined : found);
       }
     });
@@ -54,7 +63,10 @@ export class Registry implements AsyncDisposable {
     this.#server.close();
   }
 
-  #add(mediaType: string, content: Buffer): { readonly mediaType: string; readonly size: number; readonly digest: string } {
+  #add(
+    mediaType: string,
+    content: Buffer,
+  ): { readonly mediaType: string; readonly size: number; readonly digest: string } {
     const digest = computeDigest(content);
     this.#blobs.set(digest, content);
     return { mediaType, size: content.length, digest };

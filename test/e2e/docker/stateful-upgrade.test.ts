@@ -62,12 +62,16 @@ class WriteLoad implements AsyncDisposable {
 }
 
 async function get(url: string): Promise<string> {
-  return (await fetch(url, { signal: AbortSignal.timeout(2_000), headers: { connection: "close" } })).text();
+  return (
+    await fetch(url, { signal: AbortSignal.timeout(2_000), headers: { connection: "close" } })
+  ).text();
 }
 
 /** Returns the IDs of the containers that really run, whatever the cluster reports. */
 async function listContainers(hosts: readonly Host[], service = ""): Promise<string[]> {
-  const lists = await Promise.all(hosts.map((host) => host.engine("ps", "--quiet", "--filter", `name=^${service}`)));
+  const lists = await Promise.all(
+    hosts.map((host) => host.engine("ps", "--quiet", "--filter", `name=^${service}`)),
+  );
   return lists.flatMap((list) => list.split("\n").filter(Boolean)).sort();
 }
 
@@ -81,7 +85,16 @@ async function waitForHealthyManagers(host: Host): Promise<void> {
 async function formSwarm([first, ...others]: readonly [Host, ...Host[]]): Promise<void> {
   await first.docker("swarm", "init", "--listen-addr", first.address);
   const token = await first.docker("swarm", "join-token", "-q", "manager");
-  for (const host of others) await host.docker("swarm", "join", "--listen-addr", host.address, "--token", token, `${first.address}:2377`);
+  for (const host of others)
+    await host.docker(
+      "swarm",
+      "join",
+      "--listen-addr",
+      host.address,
+      "--token",
+      token,
+      `${first.address}:2377`,
+    );
   await waitForHealthyManagers(first);
 }
 
@@ -93,9 +106,11 @@ async function upgrade(host: Host): Promise<void> {
 }
 
 async function transferLeadership(host: Host): Promise<void> {
-  const raft = (...args: string[]) => host.command(PROGRAM, "operator", "raft", ...args, `-http-addr=${host.address}:8500`);
+  const raft = (...args: string[]) =>
+    host.command(PROGRAM, "operator", "raft", ...args, `-http-addr=${host.address}:8500`);
   await until(`${host.name} leads`, async () => {
-    const peer = (await raft("list-peers")).split("\n").find((line) => line.startsWith(`${host.name} `)) ?? "";
+    const peer =
+      (await raft("list-peers")).split("\n").find((line) => line.startsWith(`${host.name} `)) ?? "";
     const [, id, , state] = peer.split(/ +/);
     if (state !== "leader") await raft("transfer-leader", `-id=${id}`);
     return state === "leader";
@@ -112,19 +127,40 @@ describe("a web service and a database that the previous release deployed", () =
     const directory = createTempDirectory("db");
     using network = new Network(3);
     const hosts = network.hosts.map(
-      (host, at) => new Host({ ...host, name: `h${at + 1}`, folder: join(directory, `${at + 1}`), engineCommand: [engineProgram()], agentFlags: AGENT_FLAGS }),
+      (host, at) =>
+        new Host({
+          ...host,
+          name: `h${at + 1}`,
+          folder: join(directory, `${at + 1}`),
+          engineCommand: [engineProgram()],
+          agentFlags: AGENT_FLAGS,
+        }),
     ) as [Host, Host, Host];
-    await using _hosts = { [Symbol.asyncDispose]: async () => void (await Promise.all(hosts.map((host) => host[Symbol.asyncDispose]()))) };
+    await using _hosts = {
+      [Symbol.asyncDispose]: async () =>
+        void (await Promise.all(hosts.map((host) => host[Symbol.asyncDispose]()))),
+    };
     const image = join(directory, "busybox.tar");
     await buildBusyboxArchive(image);
     for (const host of hosts) host.program = program;
-    await Promise.all(hosts.map((host) => host.start().then(() => host.engine("import", image, "busybox:1"))));
+    await Promise.all(
+      hosts.map((host) => host.start().then(() => host.engine("import", image, "busybox:1"))),
+    );
     await formSwarm(hosts);
 
     const create = ["service", "create", "--detach", "--no-resolve-image"];
     await hosts[0].command("sh", "-c", `printf %s ${PASSWORD} > ${directory}/password`);
     await hosts[0].docker("secret", "create", "password", join(directory, "password"));
-    await hosts[0].docker(...create, "--name=web", "--replicas=3", `--publish=${WEB_PORT}:80`, "busybox:1", "sh", "-c", WEB);
+    await hosts[0].docker(
+      ...create,
+      "--name=web",
+      "--replicas=3",
+      `--publish=${WEB_PORT}:80`,
+      "busybox:1",
+      "sh",
+      "-c",
+      WEB,
+    );
     await hosts[0].docker(
       ...create,
       "--name=db",
@@ -138,19 +174,42 @@ describe("a web service and a database that the previous release deployed", () =
     );
     await using load = new WriteLoad(hosts);
     await load.waitForProgress("before the upgrade");
-    await until("the web service runs", async () => (await listContainers(hosts, "web")).length === 3);
+    await until(
+      "the web service runs",
+      async () => (await listContainers(hosts, "web")).length === 3,
+    );
 
-    const databaseNode = await hosts[0].docker("service", "ps", "db", "--filter=desired-state=running", "--format={{.Node}}");
+    const databaseNode = await hosts[0].docker(
+      "service",
+      "ps",
+      "db",
+      "--filter=desired-state=running",
+      "--format={{.Node}}",
+    );
     const databaseHost = hosts.find(({ name }) => name === databaseNode);
     assert(databaseHost !== undefined, databaseNode);
     const others = hosts.filter((host) => host !== databaseHost) as [Host, Host];
     const listDatabaseTasks = () => others[0].docker("service", "ps", "db", "--quiet");
     const readFromVolume = async (name: string): Promise<string[]> => {
-      const path = await databaseHost.engine("volume", "inspect", "--format={{.Mountpoint}}", "data");
+      const path = await databaseHost.engine(
+        "volume",
+        "inspect",
+        "--format={{.Mountpoint}}",
+        "data",
+      );
       return (await databaseHost.command("cat", join(path, name))).trim().split("\n");
     };
     const waitForDatabaseNode = (status: string) =>
-      until(`the database's node is ${status}`, async () => (await others[0].docker("node", "inspect", "--format={{.Status.State}}", databaseNode)) === status);
+      until(
+        `the database's node is ${status}`,
+        async () =>
+          (await others[0].docker(
+            "node",
+            "inspect",
+            "--format={{.Status.State}}",
+            databaseNode,
+          )) === status,
+      );
 
     // The upgrade follows the manual: a server without the database goes first, and then leads.
     const containersBefore = await listContainers(hosts);
@@ -163,13 +222,22 @@ describe("a web service and a database that the previous release deployed", () =
       await load.waitForProgress(`after the upgrade of ${host.name}`);
     }
     const history = await first.docker("service", "ps", "--no-trunc", "web", "db");
-    const logs = hosts.map((_host, at) => readFileSync(join(directory, `${at + 1}`, "agent.log"), "utf8"));
-    assert.deepEqual(await listContainers(hosts), containersBefore, ["The upgrade restarted a task", history, ...logs].join("\n\n"));
+    const logs = hosts.map((_host, at) =>
+      readFileSync(join(directory, `${at + 1}`, "agent.log"), "utf8"),
+    );
+    assert.deepEqual(
+      await listContainers(hosts),
+      containersBefore,
+      ["The upgrade restarted a task", history, ...logs].join("\n\n"),
+    );
     await first.docker("swarm", "update", "--dispatcher-heartbeat=5s");
 
     for (const version of [1, 2]) {
       await others[0].docker("service", "update", "--detach", `--env-add=VERSION=${version}`, "db");
-      await until(`update ${version} has started`, async () => (await readFromVolume("lifecycle")).length === 1 + 2 * version);
+      await until(
+        `update ${version} has started`,
+        async () => (await readFromVolume("lifecycle")).length === 1 + 2 * version,
+      );
       await load.waitForProgress(`after update ${version}`);
     }
 
@@ -177,9 +245,14 @@ describe("a web service and a database that the previous release deployed", () =
     await waitForDatabaseNode("down");
     await until(
       "the database is reported as not running",
-      async () => (await others[0].docker("service", "ls", "--filter=name=db", "--format={{.Replicas}}")) === "0/1",
+      async () =>
+        (await others[0].docker("service", "ls", "--filter=name=db", "--format={{.Replicas}}")) ===
+        "0/1",
     );
-    await until("the web service has moved", async () => (await listContainers(others, "web")).length === 3);
+    await until(
+      "the web service has moved",
+      async () => (await listContainers(others, "web")).length === 3,
+    );
     await databaseHost.start();
     await load.waitForProgress("after the reboot");
     await waitForHealthyManagers(others[0]);
@@ -191,7 +264,11 @@ describe("a web service and a database that the previous release deployed", () =
     network.heal();
     await waitForDatabaseNode("ready");
     await load.waitForProgress("after the partition");
-    assert.deepEqual(await listContainers(hosts, "db"), tasksBeforePartition, await listDatabaseTasks());
+    assert.deepEqual(
+      await listContainers(hosts, "db"),
+      tasksBeforePartition,
+      await listDatabaseTasks(),
+    );
 
     await load[Symbol.asyncDispose]();
     const stored = new Set(await readFromVolume("keys"));
@@ -201,9 +278,24 @@ describe("a web service and a database that the previous release deployed", () =
       "no acknowledged write is lost",
     );
     // The fourth start follows the power cut, which leaves no stop.
-    assert.deepEqual(await readFromVolume("lifecycle"), ["start", "stop", "start", "stop", "start", "start"]);
-    for (const other of others) assert.equal(await other.engine("volume", "ls", "--quiet"), "", `the database never ran on ${other.name}`);
+    assert.deepEqual(await readFromVolume("lifecycle"), [
+      "start",
+      "stop",
+      "start",
+      "stop",
+      "start",
+      "start",
+    ]);
+    for (const other of others)
+      assert.equal(
+        await other.engine("volume", "ls", "--quiet"),
+        "",
+        `the database never ran on ${other.name}`,
+      );
     for (const { address } of hosts)
-      await until(`the web service responds on ${address}`, async () => (await get(`http://${address}:${WEB_PORT}/`)) === "ok\n");
+      await until(
+        `the web service responds on ${address}`,
+        async () => (await get(`http://${address}:${WEB_PORT}/`)) === "ok\n",
+      );
   });
 });

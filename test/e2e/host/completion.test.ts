@@ -4,14 +4,22 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, afterEach, before, beforeEach, describe, it } from "node:test";
 import { COMMANDS } from "../../../src/cli/commands.ts";
-import { bashScript, fishScript, zshLines, zshScript } from "../../../src/cli/completion/scripts.ts";
+import {
+  bashScript,
+  fishScript,
+  zshLines,
+  zshScript,
+} from "../../../src/cli/completion/scripts.ts";
 import { ROOT } from "../../architecture/files.ts";
 import { cannotRun } from "../../support/missing.ts";
-import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { kvorum } from "../../unit/cli/support.ts";
 
 describe("completion", () => {
-  const complete = async (line: string, env: Readonly<Record<string, string>> = {}): Promise<readonly string[]> =>
+  const complete = async (
+    line: string,
+    env: Readonly<Record<string, string>> = {},
+  ): Promise<readonly string[]> =>
     (await kvorum([], { env: { COMP_LINE: line, ...env } })).out.split("\n").slice(0, -1);
 
   it("completes commands and subcommands", async () => {
@@ -24,14 +32,19 @@ describe("completion", () => {
   it("completes flags with one or two dashes", async () => {
     assert.deepEqual(await complete("kvorum kv get -k"), ["-keys"]);
     assert.deepEqual(await complete("kvorum kv get some/key --http"), ["--http-addr"]);
-    assert.deepEqual(await complete("kvorum -auto"), ["-autocomplete-install", "-autocomplete-uninstall"]);
+    assert.deepEqual(await complete("kvorum -auto"), [
+      "-autocomplete-install",
+      "-autocomplete-uninstall",
+    ]);
   });
 
   it("returns nothing for free-form arguments, so that the shell completes file names", async () => {
-    for (const line of ["kvorum validate ", "kvorum no-such ", "kvorum kv get conf"]) assert.deepEqual(await complete(line), []);
+    for (const line of ["kvorum validate ", "kvorum no-such ", "kvorum kv get conf"])
+      assert.deepEqual(await complete(line), []);
   });
 
-  it("ignores text after the cursor", async () => assert.deepEqual(await complete("kvorum keyg -x", { COMP_POINT: "11" }), ["keygen"]));
+  it("ignores text after the cursor", async () =>
+    assert.deepEqual(await complete("kvorum keyg -x", { COMP_POINT: "11" }), ["keygen"]));
 
   it("includes descriptions for shells that display them", async () => {
     assert.match((await complete("kvorum keyg", { KVORUM_COMP_HELP: "1" })).join(), /^keygen\t\w+/);
@@ -51,19 +64,24 @@ describe("-autocomplete-install", () => {
     for (const [name, text] of Object.entries(before)) writeFileSync(join(home, name), text);
     mkdirSync(join(home, ".config/fish"), { recursive: true });
     assert.equal((await change("install")).code, 0);
-    assert.match(readFileSync(join(home, ".bashrc"), "utf8"), /^alias k=kvorum\ncomplete .*-C \S+ kvorum\n$/);
+    assert.match(
+      readFileSync(join(home, ".bashrc"), "utf8"),
+      /^alias k=kvorum\ncomplete .*-C \S+ kvorum\n$/,
+    );
     assert.match(readFileSync(join(home, ".zshrc"), "utf8"), /bashcompinit\ncomplete .* kvorum\n$/);
     assert(existsSync(join(home, ".config/fish/completions/kvorum.fish")));
     const again = await change("install");
     assert.deepEqual([again.code, again.err], [1, "Completion is on already\n"]);
 
     assert.equal((await change("uninstall")).code, 0);
-    for (const [name, text] of Object.entries(before)) assert.equal(readFileSync(join(home, name), "utf8").trimEnd(), text.trimEnd());
+    for (const [name, text] of Object.entries(before))
+      assert.equal(readFileSync(join(home, name), "utf8").trimEnd(), text.trimEnd());
     assert(!existsSync(join(home, ".config/fish/completions/kvorum.fish")));
     assert.equal((await change("uninstall")).code, 1);
   });
 
-  it("reports an error when no shell configuration exists", async () => assert.match((await change("install")).err, /^No bash, zsh or fish configuration found in /));
+  it("reports an error when no shell configuration exists", async () =>
+    assert.match((await change("install")).err, /^No bash, zsh or fish configuration found in /));
 });
 
 describe("shell integration", () => {
@@ -88,15 +106,20 @@ describe("shell integration", () => {
       env: { ...process.env, HOME: folder, PATH: `${join(ROOT, "bin")}:${process.env["PATH"]}` },
     });
   const shellTest = (shell: string, name: string, run: () => void): void => {
-    it(`${shell} ${name}`, (t) => (isInstalled(shell) ? run() : cannotRun(t, `${shell} (completing commands)`)));
+    it(`${shell} ${name}`, (t) =>
+      isInstalled(shell) ? run() : cannotRun(t, `${shell} (completing commands)`));
   };
 
   shellTest("bash", "delegates completion to the binary", () => {
-    assert.match(runScript("bash", ". ./kvorum.bash; complete -p kvorum"), /^complete -o default -C '?[^' ]+\/bin\/kvorum'? kvorum\n$/);
+    assert.match(
+      runScript("bash", ". ./kvorum.bash; complete -p kvorum"),
+      /^complete -o default -C '?[^' ]+\/bin\/kvorum'? kvorum\n$/,
+    );
   });
 
   shellTest("fish", "completes commands with descriptions, and file names", () => {
-    const completed = (line: string) => runScript("fish", `source kvorum.fish; complete -C "${line}"`).trim();
+    const completed = (line: string) =>
+      runScript("fish", `source kvorum.fish; complete -C "${line}"`).trim();
     assert.match(completed("kvorum keyg"), /^keygen\t\w.*$/);
     assert.equal(completed("kvorum validate kep"), "kept.json");
   });
@@ -110,12 +133,19 @@ describe("shell integration", () => {
     return /<(.*)>/.exec(runScript("zsh", script))?.[1] ?? "";
   };
 
-  shellTest("zsh", "completes commands and files through both .zshrc and the completion function", () => {
-    for (const settings of ["source ./.zshrc", "fpath=(. $fpath); autoload -U _kvorum; compdef _kvorum kvorum"]) {
-      assert.equal(completeInZsh(settings, "kvorum keyg"), "kvorum keygen ");
-      assert.equal(completeInZsh(settings, "kvorum validate kep"), "kvorum validate kept.json ");
-    }
-  });
+  shellTest(
+    "zsh",
+    "completes commands and files through both .zshrc and the completion function",
+    () => {
+      for (const settings of [
+        "source ./.zshrc",
+        "fpath=(. $fpath); autoload -U _kvorum; compdef _kvorum kvorum",
+      ]) {
+        assert.equal(completeInZsh(settings, "kvorum keyg"), "kvorum keygen ");
+        assert.equal(completeInZsh(settings, "kvorum validate kep"), "kvorum validate kept.json ");
+      }
+    },
+  );
 });
 
 function isInstalled(name: string): boolean {

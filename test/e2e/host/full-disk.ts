@@ -9,13 +9,21 @@ import type { Entry } from "../../../src/cluster/raft/index.ts";
 import { openLevel } from "../../../src/cluster/storage/index.ts";
 import { createRealPlatform } from "../../../src/lib/platform/index.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
-import { assertEntries, batch, commands, hardState, metaAt } from "../../unit/cluster/storage/fixture.ts";
+import {
+  assertEntries,
+  batch,
+  commands,
+  hardState,
+  metaAt,
+} from "../../unit/cluster/storage/fixture.ts";
 
 const [mount = ""] = process.argv.slice(2);
 const folder = join(mount, "data");
 const ballast = join(mount, "ballast");
 await writeFile(ballast, Buffer.alloc(20 * 1024 * 1024));
-const platform = createRealPlatform(new Scope(), { log: { level: "warn", write: (text) => void process.stderr.write(text) } });
+const platform = createRealPlatform(new Scope(), {
+  log: { level: "warn", write: (text) => void process.stderr.write(text) },
+});
 
 const acknowledged: Entry[] = [];
 const storage = await openLevel({ platform, folder });
@@ -33,9 +41,15 @@ while (failure === undefined) {
 }
 assert.match(String(failure), /Cannot write the raft log in ".*": .*[Nn]o space left/);
 const next = commands(acknowledged.length + 1, acknowledged.length + 1);
-await assert.rejects(storage.log.write(batch(next)), { code: "disk", message: /an earlier write failed/ });
+await assert.rejects(storage.log.write(batch(next)), {
+  code: "disk",
+  message: /an earlier write failed/,
+});
 const sink = await storage.snapshots.create(metaAt(10));
-await assert.rejects(sink.write(Buffer.alloc(8 * 1024 * 1024)), { code: "disk", message: /Cannot write ".*state\.bin": ENOSPC/ });
+await assert.rejects(sink.write(Buffer.alloc(8 * 1024 * 1024)), {
+  code: "disk",
+  message: /Cannot write ".*state\.bin": ENOSPC/,
+});
 await sink.abort();
 await storage[Symbol.asyncDispose]();
 

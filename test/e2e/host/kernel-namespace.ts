@@ -33,7 +33,8 @@ require("node:readline").createInterface(process.stdin).on("line", (line) => {
 });
 console.log("up");`;
 
-const run = (program: string, ...args: readonly string[]): string => execFileSync(program, args, { encoding: "utf8", stdio: ["ignore", "pipe", "pipe"] });
+const run = (program: string, ...args: readonly string[]): string =>
+  execFileSync(program, args, { encoding: "utf8", stdio: ["ignore", "pipe", "pipe"] });
 /** Returns all iptables rules and user-defined chains. */
 const rules = (): readonly string[] =>
   ["iptables-save", "ip6tables-save"].flatMap((program) =>
@@ -42,15 +43,34 @@ const rules = (): readonly string[] =>
       .filter((line) => /^-A|^:\S+ - /.test(line)),
   );
 
-const machine = spawn("unshare", ["--net", process.execPath, "-e", MACHINE], { stdio: ["pipe", "pipe", "inherit"] });
+const machine = spawn("unshare", ["--net", process.execPath, "-e", MACHINE], {
+  stdio: ["pipe", "pipe", "inherit"],
+});
 const answers = createInterface(machine.stdout)[Symbol.asyncIterator]();
-const runOnPeer = (...args: readonly string[]): string => run("nsenter", "--net", "--target", String(machine.pid), ...args);
-const platform = createRealPlatform(new Scope(), { log: { level: "warn", write: (line) => console.error(line) } });
+const runOnPeer = (...args: readonly string[]): string =>
+  run("nsenter", "--net", "--target", String(machine.pid), ...args);
+const platform = createRealPlatform(new Scope(), {
+  log: { level: "warn", write: (line) => console.error(line) },
+});
 const options = { ...platform, logger: platform.log.logger };
-const task = (port: number, host = "10.9.0.2"): Backend => ({ taskId: `${host}:${port}`, host, port, isHere: host === "10.9.0.1" });
-const route = (...backends: readonly Backend[]): KernelRoute => ({ protocol: "tcp", port: 8080, backends, isLocal: false, drainMs: 60_000 });
+const task = (port: number, host = "10.9.0.2"): Backend => ({
+  taskId: `${host}:${port}`,
+  host,
+  port,
+  isHere: host === "10.9.0.1",
+});
+const route = (...backends: readonly Backend[]): KernelRoute => ({
+  protocol: "tcp",
+  port: 8080,
+  backends,
+  isLocal: false,
+  drainMs: 60_000,
+});
 
-async function client(verb: "tcp" | "udp" | "hold" | "release", host = "10.9.0.1"): Promise<string> {
+async function client(
+  verb: "tcp" | "udp" | "hold" | "release",
+  host = "10.9.0.1",
+): Promise<string> {
   machine.stdin.write(`${verb} ${host}\n`);
   return String((await answers.next()).value);
 }
@@ -63,8 +83,23 @@ async function clients(count: number, host?: string): Promise<readonly string[]>
 
 async function connectMachines(): Promise<void> {
   run("ip", "link", "set", "lo", "up");
-  await until("the tasks have their own network namespace", () => readlinkSync(`/proc/${machine.pid}/ns/net`) !== readlinkSync("/proc/self/ns/net"));
-  run("ip", "link", "add", "here", "type", "veth", "peer", "name", "there", "netns", String(machine.pid));
+  await until(
+    "the tasks have their own network namespace",
+    () => readlinkSync(`/proc/${machine.pid}/ns/net`) !== readlinkSync("/proc/self/ns/net"),
+  );
+  run(
+    "ip",
+    "link",
+    "add",
+    "here",
+    "type",
+    "veth",
+    "peer",
+    "name",
+    "there",
+    "netns",
+    String(machine.pid),
+  );
   for (const [at, name, end] of [
     [run, "here", 1],
     [runOnPeer, "there", 2],
@@ -77,7 +112,24 @@ async function connectMachines(): Promise<void> {
   run("sysctl", "-qw", "net.ipv4.ip_forward=1", "net.ipv6.conf.all.forwarding=1");
   // Mimic the rules with which the engine publishes a container port.
   run("iptables", "-t", "nat", "-N", "DOCKER");
-  run("iptables", "-t", "nat", "-A", "DOCKER", "!", "-i", "docker0", "-p", "tcp", "--dport", "49153", "-j", "DNAT", "--to-destination", "10.9.0.1:83");
+  run(
+    "iptables",
+    "-t",
+    "nat",
+    "-A",
+    "DOCKER",
+    "!",
+    "-i",
+    "docker0",
+    "-p",
+    "tcp",
+    "--dport",
+    "49153",
+    "-j",
+    "DNAT",
+    "--to-destination",
+    "10.9.0.1:83",
+  );
   await answers.next();
 }
 
@@ -90,7 +142,13 @@ async function testRoundRobin(): Promise<unknown> {
   using next = await KernelPath.open(options);
   const meanwhile = await clients(1);
   await next.update([route(...both.slice(1))], { verify: false });
-  return { versions: next.versions, ...first, meanwhile, after: await clients(2), calls: rules().filter((line) => line.includes("-j KVORUM-PUBLISH")).length };
+  return {
+    versions: next.versions,
+    ...first,
+    meanwhile,
+    after: await clients(2),
+    calls: rules().filter((line) => line.includes("-j KVORUM-PUBLISH")).length,
+  };
 }
 
 async function testBackendFailures(): Promise<Record<string, unknown>> {
@@ -98,11 +156,18 @@ async function testBackendFailures(): Promise<Record<string, unknown>> {
   // the first backend refuses connections; the second is on a dead machine
   await kernel.update([route(task(80), task(80, "10.9.0.3"))], { verify: false });
   const waiting = client("hold");
-  await until("the client tries the second backend", () => run("conntrack", "-L").includes("src=10.9.0.3"));
-  await kernel.update([route(task(81)), { ...route({ ...task(81), taskId: "udp" }), protocol: "udp" }], { verify: false });
+  await until("the client tries the second backend", () =>
+    run("conntrack", "-L").includes("src=10.9.0.3"),
+  );
+  await kernel.update(
+    [route(task(81)), { ...route({ ...task(81), taskId: "udp" }), protocol: "udp" }],
+    { verify: false },
+  );
   const retried = await waiting;
   const udp = [await client("udp")];
-  await kernel.update([route(task(82)), { ...route(task(82)), protocol: "udp" }], { verify: false });
+  await kernel.update([route(task(82)), { ...route(task(82)), protocol: "udp" }], {
+    verify: false,
+  });
   await until("only one task is busy", () => kernel.busy.length <= 1);
   const { busy } = kernel;
   udp.push(await client("udp"));
@@ -112,7 +177,10 @@ async function testBackendFailures(): Promise<Record<string, unknown>> {
 }
 
 async function testAutomaticPath(): Promise<unknown> {
-  await once(createServer((socket) => socket.end(`83 ${socket.remoteAddress}`)).listen(83, "10.9.0.1"), "listening");
+  await once(
+    createServer((socket) => socket.end(`83 ${socket.remoteAddress}`)).listen(83, "10.9.0.1"),
+    "listening",
+  );
   await using choice = new ForwardingPathSelector({ ...options, path: "auto", keepRules: false });
   await choice.update((only) => (only === "local" ? [] : [route(task(81))]));
   const hadRules = rules().some((line) => line.includes("KVORUM"));
@@ -123,8 +191,17 @@ async function testAutomaticPath(): Promise<unknown> {
 try {
   await connectMachines();
   const before = rules();
-  const seen = { turns: await testRoundRobin(), ...(await testBackendFailures()), automatic: await testAutomaticPath() };
-  console.log(JSON.stringify({ ...seen, end: { answer: await client("tcp"), restored: rules().join() === before.join() } }));
+  const seen = {
+    turns: await testRoundRobin(),
+    ...(await testBackendFailures()),
+    automatic: await testAutomaticPath(),
+  };
+  console.log(
+    JSON.stringify({
+      ...seen,
+      end: { answer: await client("tcp"), restored: rules().join() === before.join() },
+    }),
+  );
 } finally {
   machine.kill("SIGKILL");
 }

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import type { ContainerSpec, TaskRow } from "../../../src/model/index.ts";
 import { cannotRun } from "../../support/missing.ts";
-import { isAlive, removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, isAlive, removeDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
 import { TestNode } from "../../unit/agent/tasks/node.ts";
 import { FakeServers, task } from "../../unit/agent/tasks/servers.ts";
@@ -28,9 +28,12 @@ describe("supervision of process tasks", () => {
     servers.assign(row);
     return row;
   }
-  const shell = (script: string, spec: ContainerSpec = {}): TaskRow => start(["/bin/sh", "-c", script], spec);
-  const readLog = ({ id }: TaskRow, name = "output"): string => readFileSync(join(directory, "processes", id, name), "utf8");
-  const firstLine = (row: TaskRow): Promise<string> => until("the task has printed a line", () => /^(.+)\n/.exec(readLog(row))?.[1]);
+  const shell = (script: string, spec: ContainerSpec = {}): TaskRow =>
+    start(["/bin/sh", "-c", script], spec);
+  const readLog = ({ id }: TaskRow, name = "output"): string =>
+    readFileSync(join(directory, "processes", id, name), "utf8");
+  const firstLine = (row: TaskRow): Promise<string> =>
+    until("the task has printed a line", () => /^(.+)\n/.exec(readLog(row))?.[1]);
 
   async function waitForOutput(row: TaskRow): Promise<string> {
     const { state, error } = await servers.ended(row.id);
@@ -45,8 +48,30 @@ describe("supervision of process tasks", () => {
   }
 
   it("passes exactly the task's environment, whatever its names and values", async () => {
-    const inherited = ["HOME", "USER", "LOGNAME", "SHELL", "LANG", "LC_ALL", "LC_CTYPE", "TZ", "TMPDIR", "PORT", "HOSTNAME"];
-    const variables = ["PATH=/opt/app/bin", "discovery.type=single", "my-key=1", "IFS=x", "PWD=/else", "OPTIND=word", "EMPTY=", "E0=a", "__proto__=p"];
+    const inherited = [
+      "HOME",
+      "USER",
+      "LOGNAME",
+      "SHELL",
+      "LANG",
+      "LC_ALL",
+      "LC_CTYPE",
+      "TZ",
+      "TMPDIR",
+      "PORT",
+      "HOSTNAME",
+    ];
+    const variables = [
+      "PATH=/opt/app/bin",
+      "discovery.type=single",
+      "my-key=1",
+      "IFS=x",
+      "PWD=/else",
+      "OPTIND=word",
+      "EMPTY=",
+      "E0=a",
+      "__proto__=p",
+    ];
     variables.push("QUOTED=\"a\" 'b' $c \\n #d=e\n  ü", "-i=dash", "dir=/nowhere");
     const row = start(["/usr/bin/env", "-0"], { Env: [...inherited, ...variables] });
     const seen = (await waitForOutput(row)).split("\0").slice(0, -1);
@@ -56,13 +81,24 @@ describe("supervision of process tasks", () => {
   it("runs a program whose path contains an equals sign, and one without PATH", async () => {
     mkdirSync(join(directory, "v=1"));
     symlinkSync("/bin/echo", join(directory, "v=1/echo"));
-    assert.equal(await waitForOutput(start([join(directory, "v=1/echo"), "a=b", "", "$c"])), "a=b  $c\n");
+    assert.equal(
+      await waitForOutput(start([join(directory, "v=1/echo"), "a=b", "", "$c"])),
+      "a=b  $c\n",
+    );
     assert.equal(await waitForOutput(start(["echo", "found"], { Env: ["PATH"] })), "found\n");
   });
 
   it("reports the exit code whatever the program does to its PATH or process group", async () => {
-    const cases = { "exit 0": 0, "exit 255": 255, "kill -KILL $$": 137, "kill -ABRT $$": 134, "trap '' TERM ABRT; kill -TERM 0; kill -ABRT 0; exit 7": 7 };
-    const rows = Object.keys(cases).map((script) => shell(`ulimit -c 0; ${script}`, { Env: ["PATH=/opt/app/bin"] }));
+    const cases = {
+      "exit 0": 0,
+      "exit 255": 255,
+      "kill -KILL $$": 137,
+      "kill -ABRT $$": 134,
+      "trap '' TERM ABRT; kill -TERM 0; kill -ABRT 0; exit 7": 7,
+    };
+    const rows = Object.keys(cases).map((script) =>
+      shell(`ulimit -c 0; ${script}`, { Env: ["PATH=/opt/app/bin"] }),
+    );
     const statuses = await Promise.all(rows.map(({ id }) => servers.ended(id)));
     assert.deepEqual(
       statuses.map(({ exitCode }) => exitCode),
@@ -72,7 +108,9 @@ describe("supervision of process tasks", () => {
   });
 
   it("keeps all output when the program reopens its streams or exits right after writing", async () => {
-    const row = shell("for n in 1 2 3; do echo $n >/dev/stderr; echo $n >/dev/stdout; done; seq 4 100000");
+    const row = shell(
+      "for n in 1 2 3; do echo $n >/dev/stderr; echo $n >/dev/stdout; done; seq 4 100000",
+    );
     const lines = Array.from({ length: 100_000 }, (_, index) => `${index + 1}\n`);
     assert.equal(await waitForOutput(row), lines.join(""));
     assert.equal(readLog(row, "errors"), "1\n2\n3\n");
@@ -81,7 +119,10 @@ describe("supervision of process tasks", () => {
   it("signals the main process first, so that it can let its child finish", async () => {
     const done = join(directory, "finish");
     const child = `(until [ -e ${done} ]; do sleep 0.02; done) & child=$!`;
-    const row = shell(`${child}; trap 'touch ${done}; wait $child; echo child $?; exit 0' TERM; echo ready; wait`, { StopGracePeriod: 600 * SECOND_NS });
+    const row = shell(
+      `${child}; trap 'touch ${done}; wait $child; echo child $?; exit 0' TERM; echo ready; wait`,
+      { StopGracePeriod: 600 * SECOND_NS },
+    );
     await firstLine(row);
     assert.equal(await stop(row), 0);
     assert.equal(readLog(row), "ready\nchild 0\n");
@@ -104,7 +145,10 @@ describe("supervision of process tasks", () => {
   for (const [name, launch] of Object.entries(escapes)) {
     it(`kills a descendant that ${name}, both on stop and when the main process exits`, async (t) => {
       if (!isLinux) return cannotRun(t, "Linux (tracking descendants)");
-      const [stopped, crashed] = [shell(`${launch} sleep 1000`, { StopGracePeriod: 0.1 * SECOND_NS }), shell(`${launch} sleep 1000`)];
+      const [stopped, crashed] = [
+        shell(`${launch} sleep 1000`, { StopGracePeriod: 0.1 * SECOND_NS }),
+        shell(`${launch} sleep 1000`),
+      ];
       const [first, second] = (await Promise.all([stopped, crashed].map(firstLine))).map(Number);
       assert(first !== undefined && second !== undefined);
       await stop(stopped);
@@ -124,8 +168,15 @@ describe("supervision of process tasks", () => {
 
   it("applies ulimits, and fails the task if they are invalid", async (t) => {
     if (!existsSync("/usr/bin/prlimit")) return cannotRun(t, "prlimit (ulimits of processes)");
-    assert.equal(await waitForOutput(shell("ulimit -Sn; ulimit -Hn", { Ulimits: [{ Name: "nofile", Soft: 64, Hard: 128 }] })), "64\n128\n");
-    const { error } = await servers.ended(shell("true", { Ulimits: [{ Name: "nofile", Soft: 128, Hard: 64 }] }).id);
+    assert.equal(
+      await waitForOutput(
+        shell("ulimit -Sn; ulimit -Hn", { Ulimits: [{ Name: "nofile", Soft: 64, Hard: 128 }] }),
+      ),
+      "64\n128\n",
+    );
+    const { error } = await servers.ended(
+      shell("true", { Ulimits: [{ Name: "nofile", Soft: 128, Hard: 64 }] }).id,
+    );
     assert.match(error, /Cannot apply the task's ulimits and capabilities: prlimit/);
   });
 
@@ -141,7 +192,9 @@ describe("supervision of process tasks", () => {
       [effective, { User: "12345", CapabilityAdd: ["CAP_NET_BIND_SERVICE"] }, "400\n"],
       [effective, { User: "12345" }, "\n"],
     ];
-    const outputs = await Promise.all(cases.map(([script, spec]) => waitForOutput(shell(script, spec))));
+    const outputs = await Promise.all(
+      cases.map(([script, spec]) => waitForOutput(shell(script, spec))),
+    );
     assert.deepEqual(
       outputs,
       cases.map(([, , expected]) => expected),

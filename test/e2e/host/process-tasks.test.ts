@@ -4,9 +4,16 @@ import { createServer } from "node:net";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import { RealCgroups } from "../../../src/lib/platform/cgroups.ts";
-import type { ContainerSpec, LogLine, SecretRow, TaskLogOptions, TaskRow, TaskStatus } from "../../../src/model/index.ts";
+import type {
+  ContainerSpec,
+  LogLine,
+  SecretRow,
+  TaskLogOptions,
+  TaskRow,
+  TaskStatus,
+} from "../../../src/model/index.ts";
 import { cannotRun } from "../../support/missing.ts";
-import { isAlive, removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, isAlive, removeDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
 import { TestNode } from "../../unit/agent/tasks/node.ts";
 import { FakeServers, task } from "../../unit/agent/tasks/servers.ts";
@@ -18,7 +25,9 @@ describe("process tasks", () => {
   after(() => removeDirectory(folder));
 
   /** Runs a test against a node with process tasks enabled, then removes all tasks. */
-  const withNode = async (run: (servers: FakeServers, node: TestNode) => Promise<void>): Promise<void> => {
+  const withNode = async (
+    run: (servers: FakeServers, node: TestNode) => Promise<void>,
+  ): Promise<void> => {
     const servers = new FakeServers();
     await using node = new TestNode(servers, { engine: undefined, folder, processes: true });
     try {
@@ -29,12 +38,16 @@ describe("process tasks", () => {
   };
   const script = (line: string, more: ContainerSpec = {}, row: Partial<TaskRow> = {}): TaskRow =>
     task({ Image: "process", Args: ["sh", "-c", line], ...more }, row);
-  const getLogSize = ({ id }: TaskRow, name: string): number => statSync(join(folder, "processes", id, name)).size;
-  const readOutput = ({ id }: TaskRow): string => readFileSync(join(folder, "processes", id, "output"), "utf8");
+  const getLogSize = ({ id }: TaskRow, name: string): number =>
+    statSync(join(folder, "processes", id, name)).size;
+  const readOutput = ({ id }: TaskRow): string =>
+    readFileSync(join(folder, "processes", id, "output"), "utf8");
 
   it("starts and stops a process and leaves nothing behind", () =>
     withNode(async (servers, node) => {
-      const one = script("echo at $PORT $A; sleep 1000 & sleep 1000", { Env: ["A={{.Task.Slot}}"] });
+      const one = script("echo at $PORT $A; sleep 1000 & sleep 1000", {
+        Env: ["A={{.Task.Slot}}"],
+      });
       servers.assign(one);
       const { pid, ports } = await servers.reached(one.id, "running");
       assert(isAlive(pid));
@@ -59,7 +72,9 @@ describe("process tasks", () => {
       const taken = createServer().listen(0);
       const address = taken.address();
       const port = typeof address === "object" && address !== null ? address.port : 0;
-      const published = { ports: [{ Protocol: "tcp", TargetPort: 80, PublishedPort: port, PublishMode: "host" }] } as const;
+      const published = {
+        ports: [{ Protocol: "tcp", TargetPort: 80, PublishedPort: port, PublishMode: "host" }],
+      } as const;
       const file = { Name: "key", UID: "0", GID: "0", Mode: 0o400 };
       const failed = "starting process failed: ";
       try {
@@ -73,7 +88,9 @@ describe("process tasks", () => {
           runToEnd(script("exit 0", { User: "nobody-here" })),
           runToEnd(script("exit 0", { StopSignal: "SIGNOTHING" })),
           runToEnd(script("exit 0", {}, published)),
-          runToEnd(script("exit 0", { Secrets: [{ SecretID: "gone", SecretName: "db-key", File: file }] })),
+          runToEnd(
+            script("exit 0", { Secrets: [{ SecretID: "gone", SecretName: "db-key", File: file }] }),
+          ),
           runToEnd(task({ Image: "nginx" })),
         ]);
         assert.deepEqual(all, [
@@ -83,11 +100,17 @@ describe("process tasks", () => {
           ["failed", `${failed}exec: "no-such-program": executable file not found in $PATH`],
           ["failed", `${failed}exec: "./no-such-program": no such file or directory`],
           ["failed", `${failed}chdir /no/such: no such directory`],
-          ["failed", `${failed}unable to find user nobody-here: no matching entries in passwd file`],
+          [
+            "failed",
+            `${failed}unable to find user nobody-here: no matching entries in passwd file`,
+          ],
           ["rejected", "Invalid signal: SIGNOTHING"],
           ["failed", `${failed}port ${port} is already in use on this node`],
           ["failed", `${failed}unable to get secret from secret store: secret db-key not found`],
-          ["rejected", "The agent is configured without a container engine; set engine to the address of one"],
+          [
+            "rejected",
+            "The agent is configured without a container engine; set engine to the address of one",
+          ],
         ]);
       } finally {
         taken.close();
@@ -102,16 +125,27 @@ describe("process tasks", () => {
       };
       servers.assigned = { ...servers.assigned, secrets: [secret] };
       const owner = String(process.getuid?.() ?? 0);
-      const file = { Name: "../db/key", UID: owner, GID: String(process.getgid?.() ?? 0), Mode: 0o400 };
-      const one = script('cat "$SECRETS_DIR/db/key"; echo; echo "$SECRETS_DIR"; stat -c %a "$SECRETS_DIR/db/key"; sleep 1000', {
-        Secrets: [{ SecretID: "s1", SecretName: "key", File: file }],
-      });
+      const file = {
+        Name: "../db/key",
+        UID: owner,
+        GID: String(process.getgid?.() ?? 0),
+        Mode: 0o400,
+      };
+      const one = script(
+        'cat "$SECRETS_DIR/db/key"; echo; echo "$SECRETS_DIR"; stat -c %a "$SECRETS_DIR/db/key"; sleep 1000',
+        {
+          Secrets: [{ SecretID: "s1", SecretName: "key", File: file }],
+        },
+      );
       servers.assign(one);
       await servers.reached(one.id, "running");
-      const [content, secretsDir = "", mode] = await until("the process has read the secret", () => {
-        const lines = readOutput(one).split("\n");
-        return lines.length === 4 && lines;
-      });
+      const [content, secretsDir = "", mode] = await until(
+        "the process has read the secret",
+        () => {
+          const lines = readOutput(one).split("\n");
+          return lines.length === 4 && lines;
+        },
+      );
       assert.deepEqual([content, mode], ["open sesame", "400"]);
       servers.setDesiredState(one.id, "shutdown");
       await servers.reached(one.id, "shutdown");
@@ -121,7 +155,13 @@ describe("process tasks", () => {
   it("reports running once healthy and stops the process when it becomes unhealthy", () =>
     withNode(async (servers, node) => {
       const healthFile = join(folder, "well");
-      const check = { Test: ["CMD-SHELL", `cat ${healthFile}`], Interval: 50 * MS, Timeout: 60_000 * MS, Retries: 2, StartPeriod: 600_000 * MS };
+      const check = {
+        Test: ["CMD-SHELL", `cat ${healthFile}`],
+        Interval: 50 * MS,
+        Timeout: 60_000 * MS,
+        Retries: 2,
+        StartPeriod: 600_000 * MS,
+      };
       const one = script("sleep 1000", { Healthcheck: check });
       servers.assign(one);
       await servers.reached(one.id, "starting");
@@ -131,10 +171,15 @@ describe("process tasks", () => {
       assert.equal(node.registered.size, 1);
       rmSync(healthFile);
       const { error } = await servers.ended(one.id);
-      assert.match(error, /^task: non-zero exit \(143\): unhealthy: cat: .*well.*: No such file or directory$/);
+      assert.match(
+        error,
+        /^task: non-zero exit \(143\): unhealthy: cat: .*well.*: No such file or directory$/,
+      );
       assert.equal(node.registered.size, 0);
 
-      const never = script("sleep 1000", { Healthcheck: { ...check, Test: ["CMD", "false"], StartPeriod: 0 } });
+      const never = script("sleep 1000", {
+        Healthcheck: { ...check, Test: ["CMD", "false"], StartPeriod: 0 },
+      });
       servers.assign(never);
       assert.match((await servers.ended(never.id)).error, /unhealthy: exit code 1$/);
       assert.deepEqual(servers.states.get(never.id)?.includes("running"), false);
@@ -143,20 +188,32 @@ describe("process tasks", () => {
   it("retains process output and keeps the tail of long output", () =>
     withNode(async (servers, node) => {
       const ALL = { stdout: true, stderr: true, tail: -1, sinceMs: 0, untilMs: 0, follow: false };
-      const readLines = async ({ id }: TaskRow, options: Partial<TaskLogOptions> = {}): Promise<readonly string[]> => {
+      const readLines = async (
+        { id }: TaskRow,
+        options: Partial<TaskLogOptions> = {},
+      ): Promise<readonly string[]> => {
         let lines: readonly LogLine[] = [];
-        for (const { lines: some } of node.runner.logs({ taskId: id }, { ...ALL, ...options }, new AbortController().signal))
+        for (const { lines: some } of node.runner.logs(
+          { taskId: id },
+          { ...ALL, ...options },
+          new AbortController().signal,
+        ))
           for await (const part of some) lines = lines.concat(part);
         return lines.map(({ stream, text }) => `${stream} ${text.toString()}`);
       };
       const began = Date.now();
       const go = join(folder, "go");
-      const talks = script(`echo one; until test -e ${go}; do sleep 0.05; done; echo two >&2; printf three`);
+      const talks = script(
+        `echo one; until test -e ${go}; do sleep 0.05; done; echo two >&2; printf three`,
+      );
       servers.assign(talks);
       await servers.reached(talks.id, "running");
       const followed = readLines(talks, { follow: true });
       await until("the first line is logged", async () => (await readLines(talks)).length === 1);
-      const between = await until("the clock has passed the first line's timestamp", () => Date.now() > began + 500 && Date.now());
+      const between = await until(
+        "the clock has passed the first line's timestamp",
+        () => Date.now() > began + 500 && Date.now(),
+      );
       writeFileSync(go, "");
       await servers.ended(talks.id);
       const all = ["stdout one", "stderr two", "stdout three"];
@@ -177,7 +234,10 @@ describe("process tasks", () => {
       const before = await until("the log is rotated", () => getLogSize(long, "output.1"));
       assert(before <= 4 * 1024 * 1024, `${before} bytes`);
       const retained = (await readLines(long)).map((line) => Number(line.slice("stdout ".length)));
-      assert.deepEqual([retained.length, retained.at(-1)], [1_000_001 - (retained[0] ?? 0), 1_000_000]);
+      assert.deepEqual(
+        [retained.length, retained.at(-1)],
+        [1_000_001 - (retained[0] ?? 0), 1_000_000],
+      );
     }));
 
   it("adopts running processes after an agent restart", async () => {
@@ -207,13 +267,24 @@ describe("process tasks", () => {
       cannotRun(t, "root (processes as other users)");
       return;
     }
-    if ((await new RealCgroups().checkLimits()) !== undefined) return cannotRun(t, "cgroups (limits of processes)");
+    if ((await new RealCgroups().checkLimits()) !== undefined)
+      return cannotRun(t, "cgroups (limits of processes)");
     await withNode(async (servers) => {
-      const limits = { Resources: { Limits: { MemoryBytes: 50 * 1024 * 1024, NanoCPUs: 5e8, Pids: 20 } }, ForceUpdate: 0 };
+      const limits = {
+        Resources: { Limits: { MemoryBytes: 50 * 1024 * 1024, NanoCPUs: 5e8, Pids: 20 } },
+        ForceUpdate: 0,
+      };
       const one = script("id -u; id -g; echo $HOME; sleep 1000", { User: "nobody" });
-      const big = task({ Image: "process", Args: [process.execPath, "-e", "Buffer.alloc(2e8, 1)"], User: "65534" });
+      const big = task({
+        Image: "process",
+        Args: [process.execPath, "-e", "Buffer.alloc(2e8, 1)"],
+        User: "65534",
+      });
       for (const each of [one, big]) servers.assign({ ...each, spec: { ...each.spec, ...limits } });
-      await until("the process has printed its user", () => readOutput(one) === "65534\n65534\n/nonexistent\n");
+      await until(
+        "the process has printed its user",
+        () => readOutput(one) === "65534\n65534\n/nonexistent\n",
+      );
       const { error } = await servers.ended(big.id);
       assert.equal(error, "task: non-zero exit (137): out of memory");
     });

@@ -7,13 +7,14 @@ import { ServiceManager } from "../../../src/cli/service-manager.ts";
 import { ROOT } from "../../architecture/files.ts";
 import { freeLoopback } from "../../support/addresses.ts";
 import { cannotRun } from "../../support/missing.ts";
-import { RunningProgram, removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, RunningProgram, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 
 /** Bypasses any wrapper in PATH, whose child would survive when the wrapper is killed. */
 const PYTHON = "/usr/bin/python3";
-const isInstalled = (program: string): boolean => spawnSync(program, ["--version"]).error === undefined;
+const isInstalled = (program: string): boolean =>
+  spawnSync(program, ["--version"]).error === undefined;
 /**
  * Prints each message received on a Unix datagram socket with the sender's PID. Uses Python because
  * Node does not support these sockets.
@@ -39,9 +40,21 @@ describe("under systemd", { timeout: 120_000 }, () => {
   after(() => removeDirectory(folder));
 
   /** Starts a fake service manager that records the notifications it receives. */
-  async function listen(name: string, t: TestContext, prefix = ""): Promise<{ readonly socket: string; heard(): readonly string[] }> {
-    const [socket, log, bound] = [prefix + join(folder, name), join(folder, `${name}.log`), join(folder, `${name}.bound`)];
-    const listener = new RunningProgram({ command: PYTHON, args: ["-c", LISTENER, socket, bound], logFile: log });
+  async function listen(
+    name: string,
+    t: TestContext,
+    prefix = "",
+  ): Promise<{ readonly socket: string; heard(): readonly string[] }> {
+    const [socket, log, bound] = [
+      prefix + join(folder, name),
+      join(folder, `${name}.log`),
+      join(folder, `${name}.bound`),
+    ];
+    const listener = new RunningProgram({
+      command: PYTHON,
+      args: ["-c", LISTENER, socket, bound],
+      logFile: log,
+    });
     t.after(() => listener.signal("SIGKILL"));
     await until("the listener is bound", () => existsSync(bound));
     return { socket, heard: () => readFileSync(log, "utf8").split("\n").filter(Boolean) };
@@ -50,12 +63,37 @@ describe("under systemd", { timeout: 120_000 }, () => {
   it("the agent sends ready, reloading and stopping, and hides NOTIFY_SOCKET from children", async (t) => {
     if (!isInstalled(PYTHON)) return cannotRun(t, "python3 (systemd notifications)");
     const { socket, heard } = await listen("agent", t);
-    const [address, envFile, file] = [`${await freeLoopback()}.1`, join(folder, "told"), join(folder, "agent.json")];
-    const checks = [{ name: "env", args: ["sh", "-c", `env > ${envFile}.new; mv ${envFile}.new ${envFile}`], interval: "100ms" }];
-    writeFileSync(file, JSON.stringify({ bind_addr: address, client_addr: address, enable_script_checks: true, checks }));
+    const [address, envFile, file] = [
+      `${await freeLoopback()}.1`,
+      join(folder, "told"),
+      join(folder, "agent.json"),
+    ];
+    const checks = [
+      {
+        name: "env",
+        args: ["sh", "-c", `env > ${envFile}.new; mv ${envFile}.new ${envFile}`],
+        interval: "100ms",
+      },
+    ];
+    writeFileSync(
+      file,
+      JSON.stringify({
+        bind_addr: address,
+        client_addr: address,
+        enable_script_checks: true,
+        checks,
+      }),
+    );
     const env = { NOTIFY_SOCKET: socket };
-    const agent = new RunningProgram({ command: PROGRAM, args: ["agent", "-dev", `-config-file=${file}`], logFile: join(folder, "log"), env });
-    const messages = ["READY=1", "RELOADING=1 MONOTONIC_USEC=0", "READY=1", "STOPPING=1"].map((message) => `${agent.pid} ${message}`);
+    const agent = new RunningProgram({
+      command: PROGRAM,
+      args: ["agent", "-dev", `-config-file=${file}`],
+      logFile: join(folder, "log"),
+      env,
+    });
+    const messages = ["READY=1", "RELOADING=1 MONOTONIC_USEC=0", "READY=1", "STOPPING=1"].map(
+      (message) => `${agent.pid} ${message}`,
+    );
     const waitForNotifications = (count: number) =>
       until(
         `${count} notifications have arrived`,
@@ -90,7 +128,10 @@ describe("under systemd", { timeout: 120_000 }, () => {
 
   it("falls back to systemd-notify if the datagram fails, and reports its failure", async () => {
     const errors: unknown[] = [];
-    const manager = new ServiceManager({ PATH: "/nowhere", NOTIFY_SOCKET: join(folder, "missing") }, (error) => errors.push(error));
+    const manager = new ServiceManager(
+      { PATH: "/nowhere", NOTIFY_SOCKET: join(folder, "missing") },
+      (error) => errors.push(error),
+    );
     manager.ready();
     await manager.done;
     assert.match(String(errors), /^Error: spawn systemd-notify ENOENT$/);
@@ -104,9 +145,16 @@ describe("under systemd", { timeout: 120_000 }, () => {
 
   it("the unit files pass systemd-analyze verify", (t) => {
     if (!isInstalled("systemd-analyze")) return cannotRun(t, "systemd-analyze (the unit)");
-    const { stderr } = spawnSync("systemd-analyze", ["verify", ...["kvorum.service", "kvorum-tasks.service"].map((unit) => join(ROOT, "packaging", unit))], {
-      encoding: "utf8",
-    });
+    const { stderr } = spawnSync(
+      "systemd-analyze",
+      [
+        "verify",
+        ...["kvorum.service", "kvorum-tasks.service"].map((unit) => join(ROOT, "packaging", unit)),
+      ],
+      {
+        encoding: "utf8",
+      },
+    );
     assert.deepEqual(
       // the other messages only report that kvorum is not installed
       stderr.split("\n").filter((line) => /kvorum(-tasks)?\.service:\d+:/.test(line)),

@@ -8,19 +8,31 @@ import { Devices } from "../../../src/agent/network/overlay/devices.ts";
 import type { EngineNetwork } from "../../../src/agent/network/overlay/engine-network.ts";
 import { Kernel } from "../../../src/agent/network/overlay/kernel.ts";
 import { VirtualAddresses } from "../../../src/agent/network/overlay/virtual-addresses.ts";
-import { type Processes, type RealPlatform, createRealPlatform } from "../../../src/lib/platform/index.ts";
+import {
+  createRealPlatform,
+  type Processes,
+  type RealPlatform,
+} from "../../../src/lib/platform/index.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import type { TrafficService } from "../../../src/model/index.ts";
 import { ManualClock } from "../../support/hand-clock.ts";
 import { cannotRun } from "../../support/missing.ts";
 import { findMissingNetworkRequirement } from "../../support/network.ts";
-import { RunningProgram, removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, RunningProgram, removeDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
 import { TestLog } from "../../unit/api/consul/scripted-backend.ts";
 
 const missing = findMissingNetworkRequirement();
 const NETWORK: EngineNetwork = {
-  ...{ id: "net", vxlanId: 7, port: 4789, mtu: 1450, local: "", subnets: ["10.0.0.0/24"], gateways: ["10.0.0.1/24"] },
+  ...{
+    id: "net",
+    vxlanId: 7,
+    port: 4789,
+    mtu: 1450,
+    local: "",
+    subnets: ["10.0.0.0/24"],
+    gateways: ["10.0.0.1/24"],
+  },
   ...{ internal: false, encrypted: false },
 };
 /** The service's virtual IP. */
@@ -32,7 +44,11 @@ it("virtual IPs are disabled when kernel setup fails, and setup is retried until
   const processes = {
     run: () => {
       runs++;
-      return Promise.resolve({ exitCode: 1, output: { kept: Buffer.from("no such module"), totalBytes: 14 }, timedOut: false });
+      return Promise.resolve({
+        exitCode: 1,
+        output: { kept: Buffer.from("no such module"), totalBytes: 14 },
+        timedOut: false,
+      });
     },
   } as unknown as Processes;
   const kernel = new Kernel(processes);
@@ -64,17 +80,31 @@ describe("virtual IPs in the kernel", { timeout: 60_000 }, () => {
   let platform: RealPlatform | undefined;
   const containers: string[] = [];
 
-  const onHost = (...command: readonly string[]): readonly string[] => ["nsenter", "--target", String(host?.pid), "--net", "--mount", "--", ...command];
+  const onHost = (...command: readonly string[]): readonly string[] => [
+    "nsenter",
+    "--target",
+    String(host?.pid),
+    "--net",
+    "--mount",
+    "--",
+    ...command,
+  ];
   const run = async (...command: readonly string[]): Promise<string> => {
     const [program = "", ...args] = onHost(...command);
     return (await promisify(execFile)(program, args)).stdout;
   };
-  const inside = (container: string, ...command: readonly string[]): Promise<string> => run("ip", "netns", "exec", container, "busybox", ...command);
+  const inside = (container: string, ...command: readonly string[]): Promise<string> =>
+    run("ip", "netns", "exec", container, "busybox", ...command);
 
   before(async () => {
     if (missing !== undefined) return;
-    const prepare = "mount --make-rprivate / && mount -t tmpfs tmpfs /run && ip link set lo up && touch /run/ready && exec sleep 1000";
-    host = new RunningProgram({ command: "unshare", args: ["--net", "--mount", "sh", "-c", prepare], logFile: join(folder, "host.log") });
+    const prepare =
+      "mount --make-rprivate / && mount -t tmpfs tmpfs /run && ip link set lo up && touch /run/ready && exec sleep 1000";
+    host = new RunningProgram({
+      command: "unshare",
+      args: ["--net", "--mount", "sh", "-c", prepare],
+      logFile: join(folder, "host.log"),
+    });
     await until("the host is ready", () =>
       run("cat", "/run/ready").then(
         () => true,
@@ -85,13 +115,18 @@ describe("virtual IPs in the kernel", { timeout: 60_000 }, () => {
   });
   after(async () => {
     await scope[Symbol.asyncDispose]();
-    for (const name of containers) for (const pid of (await run("ip", "netns", "pids", name)).match(/\d+/g) ?? []) process.kill(Number(pid));
+    for (const name of containers)
+      for (const pid of (await run("ip", "netns", "pids", name)).match(/\d+/g) ?? [])
+        process.kill(Number(pid));
     await host?.kill();
     removeDirectory(folder);
   });
 
   /** Simulates an agent start on top of the state left by a previous run. */
-  async function startAgent(): Promise<{ readonly devices: Devices; readonly addresses: VirtualAddresses }> {
+  async function startAgent(): Promise<{
+    readonly devices: Devices;
+    readonly addresses: VirtualAddresses;
+  }> {
     assert(platform !== undefined && host !== undefined);
     const { processes, clock, log } = platform;
     const there: Processes = {
@@ -101,8 +136,13 @@ describe("virtual IPs in the kernel", { timeout: 60_000 }, () => {
     };
     const kernel = new Kernel(there);
     const devices = new Devices({ kernel, clock, processId: host.pid, findNetwork: () => NETWORK });
-    const networks = () => (devices.networks.length > 0 ? [{ id: NETWORK.id, vxlanId: NETWORK.vxlanId, gateways: ["10.0.0.1/24"] }] : []);
-    const addresses = scope.use(new VirtualAddresses({ kernel, devices, clock, logger: log.logger, turn: 0, networks }));
+    const networks = () =>
+      devices.networks.length > 0
+        ? [{ id: NETWORK.id, vxlanId: NETWORK.vxlanId, gateways: ["10.0.0.1/24"] }]
+        : [];
+    const addresses = scope.use(
+      new VirtualAddresses({ kernel, devices, clock, logger: log.logger, turn: 0, networks }),
+    );
     await devices.reconcile();
     await addresses.renew();
     return { devices, addresses };
@@ -121,13 +161,23 @@ describe("virtual IPs in the kernel", { timeout: 60_000 }, () => {
     await inside(name, "httpd", "-h", join(folder, name));
   }
 
-  const web = (...tasks: readonly string[]): { readonly whole: boolean; readonly services: readonly TrafficService[]; readonly removed: readonly string[] } => {
+  const web = (
+    ...tasks: readonly string[]
+  ): {
+    readonly whole: boolean;
+    readonly services: readonly TrafficService[];
+    readonly removed: readonly string[];
+  } => {
     const virtualIps = [{ networkId: "net", address: `${ADDRESS}/24` }];
     const rows = tasks.map((address) => ({
       ...{ id: address, name: "", hostname: "", nodeId: "here", host: "192.0.2.1", ports: [] },
       networks: [{ networkId: "net", aliases: [], addresses: [`${address}/24`] }],
     }));
-    return { whole: false, services: [{ id: "s", name: "web", labels: {}, ports: [], virtualIps, tasks: rows }], removed: [] };
+    return {
+      whole: false,
+      services: [{ id: "s", name: "web", labels: {}, ports: [], virtualIps, tasks: rows }],
+      removed: [],
+    };
   };
 
   it("round-robin across tasks, track changes and survive an agent restart", async (t: TestContext) => {
@@ -138,19 +188,32 @@ describe("virtual IPs in the kernel", { timeout: 60_000 }, () => {
     await startContainer(first.devices, "b", "10.0.0.3");
     const collectResponses = async (container: string): Promise<string> => {
       const ask = `printf 'GET / HTTP/1.0\\r\\n\\r\\n' | timeout 2 busybox nc ${ADDRESS} 80 2> /dev/null | tail -n 1 | grep . || printf -`;
-      return (await inside(container, "sh", "-c", `for time in 1 2 3 4; do ${ask}; done`)).replaceAll("\n", "");
+      return (
+        await inside(container, "sh", "-c", `for time in 1 2 3 4; do ${ask}; done`)
+      ).replaceAll("\n", "");
     };
 
     await first.addresses.update(web("10.0.0.2", "10.0.0.3"), "here");
-    assert.deepEqual([first.addresses.work, await collectResponses("a"), await collectResponses("b")], [true, "abab", "abab"]);
+    assert.deepEqual(
+      [first.addresses.work, await collectResponses("a"), await collectResponses("b")],
+      [true, "abab", "abab"],
+    );
     await first.addresses.update(web("10.0.0.3"), "here");
     assert.deepEqual([await collectResponses("a"), await collectResponses("b")], ["bbbb", "bbbb"]);
-    assert.match(await run("ip", "netns", "exec", "kvorum", "iptables-save", "-t", "raw"), /-d 10\.0\.0\.9\/32 -p udp -j CT --zone-orig 1/);
+    assert.match(
+      await run("ip", "netns", "exec", "kvorum", "iptables-save", "-t", "raw"),
+      /-d 10\.0\.0\.9\/32 -p udp -j CT --zone-orig 1/,
+    );
 
     await first.addresses[Symbol.asyncDispose]();
     const second = await startAgent();
-    assert.equal(await collectResponses("a"), "bbbb", "rules remain before the first update from the cluster");
-    const readCounters = (): Promise<string> => run("ip", "netns", "exec", "kvorum", "iptables", "-t", "nat", "-vnL", `KVORUM-${ADDRESS}`);
+    assert.equal(
+      await collectResponses("a"),
+      "bbbb",
+      "rules remain before the first update from the cluster",
+    );
+    const readCounters = (): Promise<string> =>
+      run("ip", "netns", "exec", "kvorum", "iptables", "-t", "nat", "-vnL", `KVORUM-${ADDRESS}`);
     const before = await readCounters();
     await second.addresses.update(web("10.0.0.3"), "here");
     assert.equal(await readCounters(), before, "the rule was not rewritten");

@@ -18,7 +18,10 @@ require(process.argv[1]);
 
 describe("the code cache of the command line", () => {
   it("is accepted with any heap size", () => {
-    assert.match(runVersion(["--max-semi-space-size=4", "--max-old-space-size=5000"]), /^rejected: false\nKvorum v/);
+    assert.match(
+      runVersion(["--max-semi-space-size=4", "--max-old-space-size=5000"]),
+      /^rejected: false\nKvorum v/,
+    );
   });
 
   it("is ignored under other V8 flags", () => {
@@ -27,5 +30,9 @@ describe("the code cache of the command line", () => {
 });
 
 function runVersion(flags: readonly string[]): string {
-  return execFileSync(process.execPath, [...flags, "-e", RUN, join(ROOT, "bin/kvorum"), "version"], { cwd: ROOT, encoding: "utf8" });
+  return execFileSync(
+    process.execPath,
+    [...flags, "-e", RUN, join(ROOT, "bin/kvorum"), "version"],
+    { cwd: ROOT, encoding: "utf8" },
+  );
 }

@@ -6,7 +6,7 @@ import { after, before, describe, it } from "node:test";
 import { promisify } from "node:util";
 import { type Agent, startAgent } from "../../../src/index.ts";
 import { ROOT, readProjectFile } from "../../architecture/files.ts";
-import { RunningProgram, removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, RunningProgram, removeDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
 
 describe("the examples", () => {
@@ -42,7 +42,9 @@ describe("the examples", () => {
   }
 
   it("are all listed in their README", () => {
-    const listed = [...readProjectFile("examples/README.md").matchAll(/\]\(([^)]+)\)/g)].map(([, name]) => name);
+    const listed = [...readProjectFile("examples/README.md").matchAll(/\]\(([^)]+)\)/g)].map(
+      ([, name]) => name,
+    );
     assert.deepEqual(
       listed.sort(),
       readdirSync(join(ROOT, "examples"))
@@ -62,7 +64,9 @@ describe("the examples", () => {
   it("elect a leader and fail over when it exits", async () => {
     const programs = ["one", "two"].map((name) => start("leader-election.ts", name));
     await Promise.all(programs.map((program) => waitForOutput(program, "waits")));
-    const leader = await until("a leader is elected", () => programs.find((program) => program.log().includes("leads")));
+    const leader = await until("a leader is elected", () =>
+      programs.find((program) => program.log().includes("leads")),
+    );
     const [other] = programs.filter((program) => program !== leader);
     assert(other !== undefined && !other.log().includes("leads"));
     await interrupt(leader);
@@ -79,10 +83,14 @@ describe("the examples", () => {
 
   it("run a test with an embedded agent", async () => {
     const { NODE_TEST_CONTEXT: _, ...env } = process.env; // the example is a separate test run
-    const { stdout } = await promisify(execFile)(process.execPath, ["--import", "tsx", "--test", "--test-reporter=tap", "examples/agent-in-a-test.test.ts"], {
-      cwd: ROOT,
-      env,
-    });
+    const { stdout } = await promisify(execFile)(
+      process.execPath,
+      ["--import", "tsx", "--test", "--test-reporter=tap", "examples/agent-in-a-test.test.ts"],
+      {
+        cwd: ROOT,
+        env,
+      },
+    );
     assert.match(stdout, /^# pass 1$/m);
   });
 });

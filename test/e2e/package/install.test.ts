@@ -7,7 +7,7 @@ import { promisify } from "node:util";
 import { ROOT, readProjectFile } from "../../architecture/files.ts";
 import { freeLoopback } from "../../support/addresses.ts";
 import { cannotRun } from "../../support/missing.ts";
-import { RunningProgram, removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, RunningProgram, removeDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
 import { LocalRegistry } from "./registry.ts";
 
@@ -37,34 +37,69 @@ describe("the npm package installed in an empty directory", () => {
     }
     folder = createTempDirectory("package");
     await using registry = await LocalRegistry.start();
-    const { stdout } = await run("npm", ["pack", "--silent", "--pack-destination", folder], { cwd: ROOT });
+    const { stdout } = await run("npm", ["pack", "--silent", "--pack-destination", folder], {
+      cwd: ROOT,
+    });
     writeFileSync(join(folder, "package.json"), JSON.stringify({ type: "module" }));
-    const options = ["--no-audit", "--no-fund", "--registry", registry.url, "--cache", join(folder, "cache")];
-    await run("npm", ["install", ...options, `./${stdout.trim().split("\n").at(-1)}`], { cwd: folder });
+    const options = [
+      "--no-audit",
+      "--no-fund",
+      "--registry",
+      registry.url,
+      "--cache",
+      join(folder, "cache"),
+    ];
+    await run("npm", ["install", ...options, `./${stdout.trim().split("\n").at(-1)}`], {
+      cwd: folder,
+    });
   });
   after(() => removeDirectory(folder));
 
   const packageTest = (name: string, body: () => Promise<void>): void => {
-    it(name, async (t: TestContext) => (hasNpm ? body() : cannotRun(t, "npm (installing the package)")));
+    it(name, async (t: TestContext) =>
+      hasNpm ? body() : cannotRun(t, "npm (installing the package)"),
+    );
   };
 
-  packageTest("installs the program, its licences and its dependencies, but no development tools", async () => {
-    const { packages } = JSON.parse(readFileSync(join(folder, "node_modules", ".package-lock.json"), "utf8")) as { readonly packages: object };
-    const { dependencies, devDependencies } = JSON.parse(readProjectFile("package.json")) as Record<"dependencies" | "devDependencies", object>;
-    for (const name of Object.keys(dependencies)) assert(`node_modules/${name}` in packages, `${name} is missing`);
-    for (const name of Object.keys(devDependencies)) assert(!(`node_modules/${name}` in packages), `${name} is installed`);
-    assert.match(readFileSync(join(folder, "node_modules/kvorum/dist/licenses.txt"), "utf8"), /^koa [\d.]+ \(MIT\)$/m);
-  });
+  packageTest(
+    "installs the program, its licences and its dependencies, but no development tools",
+    async () => {
+      const { packages } = JSON.parse(
+        readFileSync(join(folder, "node_modules", ".package-lock.json"), "utf8"),
+      ) as { readonly packages: object };
+      const { dependencies, devDependencies } = JSON.parse(
+        readProjectFile("package.json"),
+      ) as Record<"dependencies" | "devDependencies", object>;
+      for (const name of Object.keys(dependencies))
+        assert(`node_modules/${name}` in packages, `${name} is missing`);
+      for (const name of Object.keys(devDependencies))
+        assert(!(`node_modules/${name}` in packages), `${name} is installed`);
+      assert.match(
+        readFileSync(join(folder, "node_modules/kvorum/dist/licenses.txt"), "utf8"),
+        /^koa [\d.]+ \(MIT\)$/m,
+      );
+    },
+  );
 
   packageTest("runs an agent and queries it with the CLI", async () => {
     const address = `${await freeLoopback()}.1`;
     const kvorum = join(folder, "node_modules", ".bin", "kvorum");
     const agent = new RunningProgram({
       command: kvorum,
-      args: ["agent", "-server", "-bootstrap", `-data-dir=${join(folder, "data")}`, `-bind=${address}`, `-client=${address}`],
+      args: [
+        "agent",
+        "-server",
+        "-bootstrap",
+        `-data-dir=${join(folder, "data")}`,
+        `-bind=${address}`,
+        `-client=${address}`,
+      ],
       logFile: join(folder, "log"),
     });
-    const runKv = (...words: readonly string[]) => run(kvorum, ["kv", ...words], { env: { ...process.env, KVORUM_HTTP_ADDR: `${address}:8500` } });
+    const runKv = (...words: readonly string[]) =>
+      run(kvorum, ["kv", ...words], {
+        env: { ...process.env, KVORUM_HTTP_ADDR: `${address}:8500` },
+      });
     await until("a key is written", async () => {
       if (!agent.running) throw new Error(agent.log());
       return (await runKv("put", "greeting", "hello")).stdout.startsWith("Success");
@@ -77,12 +112,21 @@ describe("the npm package installed in an empty directory", () => {
     mkdirSync(join(folder, "node_modules", "@types"));
     symlinkSync(join(ROOT, "node_modules/@types/node"), join(folder, "node_modules/@types/node"));
     symlinkSync(join(ROOT, "node_modules/undici-types"), join(folder, "node_modules/undici-types"));
-    writeFileSync(join(folder, "tsconfig.json"), JSON.stringify({ compilerOptions: STRICT, include: ["*.ts"] }));
+    writeFileSync(
+      join(folder, "tsconfig.json"),
+      JSON.stringify({ compilerOptions: STRICT, include: ["*.ts"] }),
+    );
     writeFileSync(join(folder, "test.ts"), readProjectFile("examples/agent-in-a-test.test.ts"));
-    for (const name of ["watch-key", "leader-election", "register-service"]) writeFileSync(join(folder, `${name}.ts`), readProjectFile(`examples/${name}.ts`));
-    await run(process.execPath, [join(ROOT, "node_modules/typescript/bin/tsc")], { cwd: folder }).catch(({ stdout }) => assert.fail(stdout));
+    for (const name of ["watch-key", "leader-election", "register-service"])
+      writeFileSync(join(folder, `${name}.ts`), readProjectFile(`examples/${name}.ts`));
+    await run(process.execPath, [join(ROOT, "node_modules/typescript/bin/tsc")], {
+      cwd: folder,
+    }).catch(({ stdout }) => assert.fail(stdout));
     const { NODE_TEST_CONTEXT: _, ...env } = process.env; // a separate test run
-    const { stdout } = await run(process.execPath, ["--test", "--test-reporter=tap", "test.js"], { cwd: folder, env });
+    const { stdout } = await run(process.execPath, ["--test", "--test-reporter=tap", "test.js"], {
+      cwd: folder,
+      env,
+    });
     assert.match(stdout, /^# pass 1$/m);
   });
 });

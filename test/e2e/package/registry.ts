@@ -19,22 +19,39 @@ interface LockedPackage {
  */
 export class LocalRegistry implements AsyncDisposable {
   readonly #server = createServer((request, response) => {
-    const [, name = "", version] = /^\/(.+?)(?:\/-\/(.+)\.tgz)?$/.exec(decodeURIComponent(request.url ?? "")) ?? [];
-    const matches = this.#packages.filter((locked) => locked.path.split("node_modules/").at(-1) === name && (version ?? locked.version) === locked.version);
+    const [, name = "", version] =
+      /^\/(.+?)(?:\/-\/(.+)\.tgz)?$/.exec(decodeURIComponent(request.url ?? "")) ?? [];
+    const matches = this.#packages.filter(
+      (locked) =>
+        locked.path.split("node_modules/").at(-1) === name &&
+        (version ?? locked.version) === locked.version,
+    );
     const [first] = matches;
     if (first === undefined) {
       response.writeHead(404).end();
     } else if (version === undefined) {
-      const versions = Object.fromEntries(matches.map((locked) => [locked.version, this.#describe(name, locked)]));
-      response.setHeader("content-type", "application/json").end(JSON.stringify({ name, "dist-tags": { latest: first.version }, versions }));
+      const versions = Object.fromEntries(
+        matches.map((locked) => [locked.version, this.#describe(name, locked)]),
+      );
+      response
+        .setHeader("content-type", "application/json")
+        .end(JSON.stringify({ name, "dist-tags": { latest: first.version }, versions }));
     } else {
-      response.end(execFileSync("tar", ["-C", join(ROOT, first.path), "--exclude=./node_modules", "-czf", "-", "."], { maxBuffer: 1 << 28 }));
+      response.end(
+        execFileSync(
+          "tar",
+          ["-C", join(ROOT, first.path), "--exclude=./node_modules", "-czf", "-", "."],
+          { maxBuffer: 1 << 28 },
+        ),
+      );
     }
   });
   readonly #packages: readonly LockedPackage[];
 
   private constructor() {
-    const { packages } = JSON.parse(readProjectFile("package-lock.json")) as { readonly packages: Readonly<Record<string, LockedPackage>> };
+    const { packages } = JSON.parse(readProjectFile("package-lock.json")) as {
+      readonly packages: Readonly<Record<string, LockedPackage>>;
+    };
     this.#packages = Object.entries(packages).map(([path, locked]) => ({ ...locked, path }));
   }
 
@@ -50,7 +67,9 @@ export class LocalRegistry implements AsyncDisposable {
 
   #describe(name: string, { path: directory, version, os, cpu }: LockedPackage): unknown {
     const path = join(directory, "package.json");
-    const manifest = existsSync(join(ROOT, path)) ? JSON.parse(readProjectFile(path)) : { name, version, os, cpu };
+    const manifest = existsSync(join(ROOT, path))
+      ? JSON.parse(readProjectFile(path))
+      : { name, version, os, cpu };
     return { ...manifest, dist: { tarball: `${this.url}/${name}/-/${version}.tgz` } };
   }
 

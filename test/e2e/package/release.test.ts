@@ -1,18 +1,29 @@
 import assert from "node:assert/strict";
 import { execFile, execFileSync } from "node:child_process";
-import { existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { promisify } from "node:util";
 import { ROOT } from "../../architecture/files.ts";
 import { freeLoopback } from "../../support/addresses.ts";
 import { cannotRun } from "../../support/missing.ts";
-import { RunningProgram, removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, RunningProgram, removeDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
 import { installDebianRoot } from "../docker/base-image.ts";
 
 const run = promisify(execFile);
-const missingForDebian = !existsSync("/usr/bin/dpkg-query") ? "Debian" : process.getuid?.() === 0 ? undefined : "root";
+const missingForDebian = !existsSync("/usr/bin/dpkg-query")
+  ? "Debian"
+  : process.getuid?.() === 0
+    ? undefined
+    : "root";
 
 describe("a release", () => {
   let folder = "";
@@ -24,15 +35,24 @@ describe("a release", () => {
 
   before(async () => {
     folder = createTempDirectory("release");
-    const release = (name: string) => run(process.execPath, ["--import", "tsx", "scripts/release.ts", "--fast", join(folder, name)], { cwd: ROOT });
+    const release = (name: string) =>
+      run(
+        process.execPath,
+        ["--import", "tsx", "scripts/release.ts", "--fast", join(folder, name)],
+        { cwd: ROOT },
+      );
     await Promise.all([release("one"), release("two")]);
   });
   after(() => removeDirectory(folder));
 
   it("is reproducible and has valid checksums", () => {
-    const [one, two] = ["one", "two"].map((name) => readFileSync(join(folder, name, "SHA256SUMS"), "utf8"));
+    const [one, two] = ["one", "two"].map((name) =>
+      readFileSync(join(folder, name, "SHA256SUMS"), "utf8"),
+    );
     assert.equal(one, two);
-    execFileSync("sha256sum", ["--check", "--strict", "--quiet", "SHA256SUMS"], { cwd: join(folder, "one") });
+    execFileSync("sha256sum", ["--check", "--strict", "--quiet", "SHA256SUMS"], {
+      cwd: join(folder, "one"),
+    });
   });
 
   it("runs from an empty directory on a machine without Node", async () => {
@@ -44,13 +64,22 @@ describe("a release", () => {
     const env = { PATH: join(folder, "nothing"), KVORUM_HTTP_ADDR: `${address}:8500` };
     const agent = new RunningProgram({
       command: kvorum,
-      args: ["agent", "-server", "-bootstrap", `-data-dir=${join(folder, "data")}`, `-bind=${address}`, `-client=${address}`],
+      args: [
+        "agent",
+        "-server",
+        "-bootstrap",
+        `-data-dir=${join(folder, "data")}`,
+        `-bind=${address}`,
+        `-client=${address}`,
+      ],
       logFile: join(folder, "log"),
       env,
     });
     await until("a key is written", async () => {
       if (!agent.running) throw new Error(agent.log());
-      return (await run(kvorum, ["kv", "put", "greeting", "hello"], { env })).stdout.startsWith("Success");
+      return (await run(kvorum, ["kv", "put", "greeting", "hello"], { env })).stdout.startsWith(
+        "Success",
+      );
     });
     assert.equal((await run(kvorum, ["kv", "get", "greeting"], { env })).stdout, "hello\n");
     assert.equal(realpathSync(`/proc/${agent.pid}/exe`), realpathSync(join(empty, "runtime/node")));
@@ -59,7 +88,9 @@ describe("a release", () => {
 
   it("contains no build scripts or native modules for another C library", (t) => {
     if (!existsSync("/usr/bin/dpkg-deb")) return cannotRun(t, "dpkg-deb (the Debian package)");
-    const modules = execFileSync("dpkg-deb", ["--contents", findArtifact(".deb")], { encoding: "utf8" })
+    const modules = execFileSync("dpkg-deb", ["--contents", findArtifact(".deb")], {
+      encoding: "utf8",
+    })
       .split("\n")
       .filter((line) => line.includes("/node_modules/"));
     assert(modules.some((line) => line.endsWith(".node")));
@@ -70,11 +101,17 @@ describe("a release", () => {
   });
 
   it("installs, upgrades and uninstalls on Debian without Node", (t) => {
-    if (missingForDebian !== undefined) return cannotRun(t, `${missingForDebian} (installing the package for Debian)`);
+    if (missingForDebian !== undefined)
+      return cannotRun(t, `${missingForDebian} (installing the package for Debian)`);
     const root = join(folder, "root");
-    const inside = (...words: readonly string[]): string => execFileSync("chroot", [root, ...words], { encoding: "utf8", env: { PATH: "/usr/sbin:/usr/bin" } });
+    const inside = (...words: readonly string[]): string =>
+      execFileSync("chroot", [root, ...words], {
+        encoding: "utf8",
+        env: { PATH: "/usr/sbin:/usr/bin" },
+      });
     installDebianRoot(root, ["passwd", "libstdc++6"]);
-    const dpkg = (...words: readonly string[]): string => execFileSync("dpkg", [`--root=${root}`, ...words], { encoding: "utf8", stdio: "pipe" });
+    const dpkg = (...words: readonly string[]): string =>
+      execFileSync("dpkg", [`--root=${root}`, ...words], { encoding: "utf8", stdio: "pipe" });
 
     dpkg("--install", findArtifact(".deb"));
     for (const name of [
@@ -88,16 +125,24 @@ describe("a release", () => {
     // Concurrent tests add private addresses to this machine, which would make detection ambiguous.
     writeFileSync(join(root, "etc/kvorum/bind.hcl"), 'bind_addr = "127.0.0.1"');
     assert.match(inside("kvorum", "validate", "/etc/kvorum"), /^Configuration is valid!$/m);
-    assert.equal(inside("stat", "-c", "%U %a", "/var/lib/kvorum", "/etc/kvorum/kvorum.hcl"), "kvorum 750\nroot 640\n");
+    assert.equal(
+      inside("stat", "-c", "%U %a", "/var/lib/kvorum", "/etc/kvorum/kvorum.hcl"),
+      "kvorum 750\nroot 640\n",
+    );
 
     for (const unit of ["kvorum.service", "kvorum-tasks.service"]) {
       const text = readFileSync(join(root, "usr/lib/systemd/system", unit), "utf8");
-      for (const [, program = ""] of text.matchAll(/^Exec\w+=[-+]*(\S+)/gm)) inside("test", "-x", program);
+      for (const [, program = ""] of text.matchAll(/^Exec\w+=[-+]*(\S+)/gm))
+        inside("test", "-x", program);
     }
 
     inside("chmod", "600", "/etc/kvorum/kvorum.hcl");
     dpkg("--install", findArtifact(".deb"));
-    assert.equal(inside("stat", "-c", "%a", "/etc/kvorum/kvorum.hcl"), "600\n", "an upgrade keeps the administrator's permissions");
+    assert.equal(
+      inside("stat", "-c", "%a", "/etc/kvorum/kvorum.hcl"),
+      "600\n",
+      "an upgrade keeps the administrator's permissions",
+    );
     inside("mv", "/etc/kvorum/kvorum.hcl", "/etc/kvorum/server.hcl");
     dpkg("--install", findArtifact(".deb"));
 
@@ -106,9 +151,16 @@ describe("a release", () => {
     inside("ln", "-s", "/usr/lib/systemd/system/kvorum.service", enabled);
     dpkg("--remove", "kvorum");
     assert.match(inside("ls", enabled), /kvorum.service/);
-    assert(existsSync(join(root, "etc/kvorum/server.hcl")) && existsSync(join(root, "var/lib/kvorum")), "configuration and data are kept");
+    assert(
+      existsSync(join(root, "etc/kvorum/server.hcl")) && existsSync(join(root, "var/lib/kvorum")),
+      "configuration and data are kept",
+    );
     dpkg("--purge", "kvorum");
     assert.doesNotMatch(inside("ls", enabled), /kvorum.service/);
-    assert(!existsSync(join(root, "etc/kvorum")) && !existsSync(join(root, "var/lib/kvorum")) && !existsSync(join(root, "usr/lib/kvorum")));
+    assert(
+      !existsSync(join(root, "etc/kvorum")) &&
+        !existsSync(join(root, "var/lib/kvorum")) &&
+        !existsSync(join(root, "usr/lib/kvorum")),
+    );
   });
 });

@@ -6,7 +6,7 @@ import { describe, it } from "node:test";
 import { promisify } from "node:util";
 import { ROOT } from "../../architecture/files.ts";
 import { cannotRun } from "../../support/missing.ts";
-import { isAlive, removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, isAlive, removeDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
 import { TestNode } from "../../unit/agent/tasks/node.ts";
 import { FakeServers, task } from "../../unit/agent/tasks/servers.ts";
@@ -16,14 +16,28 @@ describe("the script that stops process tasks at shutdown", () => {
     if (process.platform !== "linux") return cannotRun(t, "Linux (the systemd units)");
     const data = createTempDirectory("shutdown");
     t.after(() => removeDirectory(data));
-    const script = (traps: string): readonly string[] => ["sh", "-c", `${traps}; echo ready; while :; do sleep 0.1; done`];
-    const graceful = task({ Image: "process", Args: script("trap 'sleep 1; exit 5' USR1"), StopSignal: "SIGUSR1", StopGracePeriod: 600e9 });
+    const script = (traps: string): readonly string[] => [
+      "sh",
+      "-c",
+      `${traps}; echo ready; while :; do sleep 0.1; done`,
+    ];
+    const graceful = task({
+      Image: "process",
+      Args: script("trap 'sleep 1; exit 5' USR1"),
+      StopSignal: "SIGUSR1",
+      StopGracePeriod: 600e9,
+    });
     const stubborn = task({ Image: "process", Args: script("trap '' TERM"), StopGracePeriod: 1e9 });
-    const read = (id: string, name: string): string => readFileSync(join(data, "tasks/processes", id, name), "utf8");
+    const read = (id: string, name: string): string =>
+      readFileSync(join(data, "tasks/processes", id, name), "utf8");
     const servers = new FakeServers();
     const pids: number[] = [];
     {
-      await using _node = new TestNode(servers, { engine: undefined, folder: join(data, "tasks"), processes: true });
+      await using _node = new TestNode(servers, {
+        engine: undefined,
+        folder: join(data, "tasks"),
+        processes: true,
+      });
       for (const row of [graceful, stubborn]) {
         servers.assign(row);
         pids.push((await servers.reached(row.id, "running")).pid);

@@ -5,12 +5,17 @@ import { join } from "node:path";
 import { describe, it } from "node:test";
 import { expandAddressTemplate, type NetInterface } from "../../../src/daemon/config/index.ts";
 import { cannotRun } from "../../support/missing.ts";
-import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { findPeerProgram } from "../../support/programs.ts";
 
 const consul = findPeerProgram("usr/bin/consul");
 
-function createInterface(name: string, address: string, prefixLength: number, defaultRoute = false): NetInterface {
+function createInterface(
+  name: string,
+  address: string,
+  prefixLength: number,
+  defaultRoute = false,
+): NetInterface {
   const family = address.includes(":") ? (6 as const) : (4 as const);
   return { name, address, family, prefixLength, loopback: name === "lo", defaultRoute };
 }
@@ -39,26 +44,62 @@ describe("fillAddress (go-sockaddr templates)", () => {
     ['127.0.0.1 {{ GetInterfaceIP "eth1" }}', "127.0.0.1 192.168.7.2"],
     ['{{ GetInterfaceIP "eth2" }}', ""],
     ['{{ GetPrivateInterfaces | include "network" "10.0.0.0/8" | attr "address" }}', "10.0.0.5"],
-    ['{{ GetAllInterfaces | include "name" "^eth" | include "type" "IPv4" | sort "-address" | limit 1 | attr "address" }}', "203.0.113.9"],
-    ['{{ GetAllInterfaces | exclude "name" "lo" | include "type" "ipv4" | join "address" " " }}', "10.0.0.5 192.168.7.2 203.0.113.9"],
+    [
+      '{{ GetAllInterfaces | include "name" "^eth" | include "type" "IPv4" | sort "-address" | limit 1 | attr "address" }}',
+      "203.0.113.9",
+    ],
+    [
+      '{{ GetAllInterfaces | exclude "name" "lo" | include "type" "ipv4" | join "address" " " }}',
+      "10.0.0.5 192.168.7.2 203.0.113.9",
+    ],
     ['{{ GetAllInterfaces | include "flags" "loopback" | attr "name" }}', "lo"],
     ['{{ GetAllInterfaces | include "rfc" "1918" | offset 1 | attr "string" }}', "192.168.7.2/16"],
     ['{{ GetDefaultInterfaces | attr "name" }}', "eth0"],
     ['{{ GetAllInterfaces | include "size" "24" | join "network" "," }}', "10.0.0.0,203.0.113.0"],
-    ['{{ GetAllInterfaces | exclude "rfc" "5737|3849|1122" | join "address" "," }}', "10.0.0.5,192.168.7.2"],
-    ['{{ GetAllInterfaces | include "flags" "forwardable" | sort "-size" | join "address" "," }}', "10.0.0.5,192.168.7.2"],
-    ['{{ GetAllInterfaces | sort "name,-type" | unique "name" | join "type" "," }}', "IPv6,IPv4,IPv4,IPv4"],
+    [
+      '{{ GetAllInterfaces | exclude "rfc" "5737|3849|1122" | join "address" "," }}',
+      "10.0.0.5,192.168.7.2",
+    ],
+    [
+      '{{ GetAllInterfaces | include "flags" "forwardable" | sort "-size" | join "address" "," }}',
+      "10.0.0.5,192.168.7.2",
+    ],
+    [
+      '{{ GetAllInterfaces | sort "name,-type" | unique "name" | join "type" "," }}',
+      "IPv6,IPv4,IPv4,IPv4",
+    ],
     ['{{ printf "%s:%d" (GetInterfaceIP "eth1") 53 }}', "192.168.7.2:53"],
-    ['{{ GetAllInterfaces | include "name" "eth1" | math "address" "+255" | attr "address" }}', "192.168.8.1"],
-    ['{{ GetAllInterfaces | include "name" "eth1" | math "network" "-2" | attr "address" }}', "192.168.255.254"],
-    ['{{ GetAllInterfaces | include "name" "eth1" | math "mask" "24" | attr "string" }}', "192.168.7.0/16"],
-    ['{{ GetAllInterfaces | include "type" "IPv6" | math "network" "+16" | attr "address" }}', "2001:db8::10"],
+    [
+      '{{ GetAllInterfaces | include "name" "eth1" | math "address" "+255" | attr "address" }}',
+      "192.168.8.1",
+    ],
+    [
+      '{{ GetAllInterfaces | include "name" "eth1" | math "network" "-2" | attr "address" }}',
+      "192.168.255.254",
+    ],
+    [
+      '{{ GetAllInterfaces | include "name" "eth1" | math "mask" "24" | attr "string" }}',
+      "192.168.7.0/16",
+    ],
+    [
+      '{{ GetAllInterfaces | include "type" "IPv6" | math "network" "+16" | attr "address" }}',
+      "2001:db8::10",
+    ],
     ['{{ GetAllInterfaces | include "name" "eth1" | attr "broadcast" }}', "192.168.255.255"],
-    ['{{ GetAllInterfaces | include "type" "IPv6" | attr "last_usable" }}', "2001:db8::ffff:ffff:ffff:ffff"],
+    [
+      '{{ GetAllInterfaces | include "type" "IPv6" | attr "last_usable" }}',
+      "2001:db8::ffff:ffff:ffff:ffff",
+    ],
     ['{{ GetAllInterfaces | include "name" "eth1" | attr "octets" }}', "192 168 7 2"],
-    ["{{ with $all := GetAllInterfaces -}} {{- range $all -}} {{ attr `name` . }},{{- end -}} {{- end }}", "lo,eth0,eth0,eth1,eth2,"],
+    [
+      "{{ with $all := GetAllInterfaces -}} {{- range $all -}} {{ attr `name` . }},{{- end -}} {{- end }}",
+      "lo,eth0,eth0,eth1,eth2,",
+    ],
     ['{{ if eq GetPrivateIP "10.0.0.5" }}yes{{ else }}no{{ end }}', "yes"],
-    ['{{ with GetInterfaceIP "nope" }}{{ . }}{{ else }}{{ (GetAllInterfaces | limit 1) | attr "name" }}{{ end }}', "lo"],
+    [
+      '{{ with GetInterfaceIP "nope" }}{{ . }}{{ else }}{{ (GetAllInterfaces | limit 1) | attr "name" }}{{ end }}',
+      "lo",
+    ],
     ["{{ $ip := GetPrivateIP }}{{/* kept */}}{{ $ip }}", "10.0.0.5"],
     ["{{ . | offset -1 | attr `name` }}", "eth2"],
   ];
@@ -75,8 +116,14 @@ describe("fillAddress (go-sockaddr templates)", () => {
     ['{{ GetAllInterfaces | include "name" "(" }}', /not a regular expression/],
     ['{{ GetAllInterfaces | include "colour" "red" }}', /invalid selector "colour"/],
     ['{{ GetAllInterfaces | limit "x" }}', /error calling limit: expected integer; found "x"/],
-    ["{{ GetAllInterfaces | offset 9 }}", /unable to seek past the end of the interface array: offset \(9\) exceeds the number of interfaces \(5\)/],
-    ['{{ GetAllInterfaces | math "address" "1" }}', /sign \(\+\/-\) is required for operation "address"/],
+    [
+      "{{ GetAllInterfaces | offset 9 }}",
+      /unable to seek past the end of the interface array: offset \(9\) exceeds the number of interfaces \(5\)/,
+    ],
+    [
+      '{{ GetAllInterfaces | math "address" "1" }}',
+      /sign \(\+\/-\) is required for operation "address"/,
+    ],
     ['{{ GetAllInterfaces | attr "weight" }}', /unsupported attribute name "weight"/],
     ['{{ GetAllInterfaces | sort "weight" }}', /unknown sort type: "weight"/],
     ['{{ GetAllInterfaces | include "rfc" "9999" }}', /unsupported RFC 9999/],
@@ -94,9 +141,17 @@ describe("fillAddress (go-sockaddr templates)", () => {
     [`{{ ${"(".repeat(200)}GetPrivateIP${")".repeat(200)} }}`, /nested deeper than 100 levels/],
   ];
   for (const [template, message] of errorCases)
-    it(`rejects ${template}`, () => assert.throws(() => expandAddressTemplate(template, () => INTERFACES), { name: "ConfigError", message }));
+    it(`rejects ${template}`, () =>
+      assert.throws(() => expandAddressTemplate(template, () => INTERFACES), {
+        name: "ConfigError",
+        message,
+      }));
 
-  for (const template of ['{{ "a" | }}', '{{ "a"   -}} ', "{{ if false }}b{{ else if false }}c{{ else }}a{{ end }}"])
+  for (const template of [
+    '{{ "a" | }}',
+    '{{ "a"   -}} ',
+    "{{ if false }}b{{ else if false }}c{{ else }}a{{ end }}",
+  ])
     it(`evaluates ${template} as Go does`, () =>
       assert.equal(
         expandAddressTemplate(template, () => INTERFACES),
@@ -105,24 +160,44 @@ describe("fillAddress (go-sockaddr templates)", () => {
 
   it("considers all interfaces, largest network first, when there is no default route", () => {
     assert.equal(
-      expandAddressTemplate("{{ GetPrivateIP }} {{ GetDefaultInterfaces | attr `name` }}", () => INTERFACES.map((one) => ({ ...one, defaultRoute: false }))),
+      expandAddressTemplate("{{ GetPrivateIP }} {{ GetDefaultInterfaces | attr `name` }}", () =>
+        INTERFACES.map((one) => ({ ...one, defaultRoute: false })),
+      ),
       "192.168.7.2 eth0",
     );
   });
 
   it("produces the same results as Consul 1.8.7", (t) => {
-    if (consul === undefined) return cannotRun(t, "consul 1.8.7, to compare template expansion (scripts/peers)");
+    if (consul === undefined)
+      return cannotRun(t, "consul 1.8.7, to compare template expansion (scripts/peers)");
     const folder = createTempDirectory("templates");
-    const loopback = [createInterface("lo", "127.0.0.1", 8), createInterface("lo", "::1", 128)].map((one) => ({
-      ...one,
-      flags: { up: true, broadcast: false, pointToPoint: false, multicast: false },
-    }));
+    const loopback = [createInterface("lo", "127.0.0.1", 8), createInterface("lo", "::1", 128)].map(
+      (one) => ({
+        ...one,
+        flags: { up: true, broadcast: false, pointToPoint: false, multicast: false },
+      }),
+    );
     // Use only the two loopback addresses, because other interfaces vary between machines.
     const lists = [
-      ...["address", "binary", "first_usable", "hex", "last_usable", "mask_bits", "netmask", "network", "port", "size", "string", "type", "name", "flags"].map(
-        (name) => `join "${name}" ","`,
+      ...[
+        "address",
+        "binary",
+        "first_usable",
+        "hex",
+        "last_usable",
+        "mask_bits",
+        "netmask",
+        "network",
+        "port",
+        "size",
+        "string",
+        "type",
+        "name",
+        "flags",
+      ].map((name) => `join "${name}" ","`),
+      ...["up", "loopback", "forwardable", "multicast", "up|broadcast", "global unicast"].map(
+        (flag) => `include "flags" "${flag}" | join "address" ","`,
       ),
-      ...["up", "loopback", "forwardable", "multicast", "up|broadcast", "global unicast"].map((flag) => `include "flags" "${flag}" | join "address" ","`),
       ...["1122", "4291", "6890"].map((rfc) => `exclude "rfc" "${rfc}" | join "address" ","`),
       'sort "-type" | limit 1 | attr "address"',
       'math "address" "+256" | join "address" ","',
@@ -132,8 +207,13 @@ describe("fillAddress (go-sockaddr templates)", () => {
       for (const list of lists) {
         const template = `x{{ GetAllInterfaces | include "name" "^lo$" | ${list} }}`;
         const path = join(folder, "c.json");
-        writeFileSync(path, JSON.stringify({ data_dir: folder, bind_addr: "127.0.0.1", advertise_addr: template }));
-        const { stderr }: SpawnSyncReturns<string> = spawnSync(consul, ["validate", path], { encoding: "utf8" });
+        writeFileSync(
+          path,
+          JSON.stringify({ data_dir: folder, bind_addr: "127.0.0.1", advertise_addr: template }),
+        );
+        const { stderr }: SpawnSyncReturns<string> = spawnSync(consul, ["validate", path], {
+          encoding: "utf8",
+        });
         const theirs: string | undefined = /invalid ip address: (.*)/.exec(stderr)?.[1];
         assert.equal(
           expandAddressTemplate(template, () => loopback),

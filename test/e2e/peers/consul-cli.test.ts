@@ -4,8 +4,8 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { freeLoopback } from "../../support/addresses.ts";
 import { cannotRun } from "../../support/missing.ts";
-import { RunningProgram, removeDirectory, createTempDirectory } from "../../support/processes.ts";
-import { PROGRAM, findPeerProgram } from "../../support/programs.ts";
+import { createTempDirectory, RunningProgram, removeDirectory } from "../../support/processes.ts";
+import { findPeerProgram, PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 import { CONVERSATION } from "../../unit/cli/conversation.ts";
 import { kvorum, type Outcome } from "../../unit/cli/support.ts";
@@ -14,11 +14,16 @@ const consul = findPeerProgram("usr/bin/consul");
 const MISSING = "consul 1.8.7, to compare CLI output (scripts/peers)";
 
 /** Reports whether a command never reaches an agent, so its output is the same for any agent. */
-const isAgentIndependent = (line: readonly string[]): boolean => line.includes("-http-addr=127.0.0.1:1") || line.includes("validate");
+const isAgentIndependent = (line: readonly string[]): boolean =>
+  line.includes("-http-addr=127.0.0.1:1") || line.includes("validate");
 
 for (const { agent, program, lines } of [
   { agent: "Consul", program: consul, lines: CONVERSATION },
-  { agent: "Kvorum", program: PROGRAM, lines: CONVERSATION.filter((line) => !isAgentIndependent(line)) },
+  {
+    agent: "Kvorum",
+    program: PROGRAM,
+    lines: CONVERSATION.filter((line) => !isAgentIndependent(line)),
+  },
 ]) {
   describe(`the CLI compared with Consul's, against a ${agent} agent`, () => {
     let folder = "";
@@ -34,10 +39,20 @@ for (const { agent, program, lines } of [
         args: ["agent", "-dev", `-bind=${address}`, `-client=${address}`, "-node=peer"],
         logFile: join(folder, "log"),
       });
-      await until("the agent is the leader", async () => ((await (await fetch(`http://${address}:8500/v1/status/leader`)).json()) as string) !== "");
+      await until(
+        "the agent is the leader",
+        async () =>
+          ((await (await fetch(`http://${address}:8500/v1/status/leader`)).json()) as string) !==
+          "",
+      );
       await until(
         "the agent is in the catalog",
-        async () => ((await (await fetch(`http://${address}:8500/v1/catalog/nodes`)).json()) as readonly unknown[]).length === 1,
+        async () =>
+          (
+            (await (
+              await fetch(`http://${address}:8500/v1/catalog/nodes`)
+            ).json()) as readonly unknown[]
+          ).length === 1,
       );
     });
 
@@ -50,7 +65,8 @@ for (const { agent, program, lines } of [
       it(`prints the same output for ${line.join(" ")}`, async (t) => {
         if (consul === undefined) return cannotRun(t, MISSING);
         const env = { CONSUL_HTTP_ADDR: `${address}:8500` };
-        const words = (name: string): string[] => line.map((word) => substitutePlaceholders(word, { name, address, folder }));
+        const words = (name: string): string[] =>
+          line.map((word) => substitutePlaceholders(word, { name, address, folder }));
         const theirs = await runConsul(words("P1"), env);
         const ours = await kvorum(words("P2"), { env });
         assert.deepEqual(normalizeOutcome(ours), normalizeOutcome(theirs));
@@ -66,14 +82,24 @@ describe("command help compared with Consul's", () => {
     it(`has the same flags for ${command}`, async (t) => {
       if (consul === undefined) return cannotRun(t, MISSING);
       const argv = [...command.split(" "), "-h"];
-      const extractFlags = ({ code, out }: Outcome): readonly (string | number)[] => [code, ...out.split("\n").filter((line) => line.startsWith("  -"))];
+      const extractFlags = ({ code, out }: Outcome): readonly (string | number)[] => [
+        code,
+        ...out.split("\n").filter((line) => line.startsWith("  -")),
+      ];
       assert.deepEqual(extractFlags(await kvorum(argv)), extractFlags(await runConsul(argv, {})));
     });
   }
 });
 
 /** Substitutes the key prefix, address and directory placeholders in an argument. */
-function substitutePlaceholders(word: string, { name, address, folder }: { readonly name: string; readonly address: string; readonly folder: string }): string {
+function substitutePlaceholders(
+  word: string,
+  {
+    name,
+    address,
+    folder,
+  }: { readonly name: string; readonly address: string; readonly folder: string },
+): string {
   return word
     .replace("ADDRESS", address)
     .replace(/^(\/?)P(?=[/-]|$)/, `$1${name}`)
@@ -103,10 +129,16 @@ function maskVolatile(text: string): string {
     .replace(/(goroutines|_queue|_time|last_snapshot_term) = \d+/g, "$1 = N");
 }
 
-function runConsul(argv: readonly string[], env: Readonly<Record<string, string>>): Promise<Outcome> {
+function runConsul(
+  argv: readonly string[],
+  env: Readonly<Record<string, string>>,
+): Promise<Outcome> {
   return new Promise((resolve) => {
     // Disable GC: these hundreds of runs are too short to need it.
-    const child = spawn(consul ?? "", argv, { env: { ...process.env, GOGC: "off", GOMAXPROCS: "1", ...env }, stdio: ["ignore", "pipe", "pipe"] });
+    const child = spawn(consul ?? "", argv, {
+      env: { ...process.env, GOGC: "off", GOMAXPROCS: "1", ...env },
+      stdio: ["ignore", "pipe", "pipe"],
+    });
     let out = "";
     let err = "";
     child.stdout.setEncoding("utf8").on("data", (text: string) => {

@@ -8,7 +8,7 @@ import type { KeySchema, SettingKind } from "../../../src/daemon/config/schema/k
 import { ROOT } from "../../../src/daemon/config/schema/root.ts";
 import { SETTINGS } from "../../../src/daemon/config/table/index.ts";
 import { cannotRun } from "../../support/missing.ts";
-import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { findPeerProgram } from "../../support/programs.ts";
 
 const consul = findPeerProgram("usr/bin/consul");
@@ -27,7 +27,14 @@ describe("the configuration keys", () => {
       writeFileSync(path, JSON.stringify(buildConfigTree(ROOT, 0)));
       const { stderr } = spawnSync(consul, ["validate", path], { encoding: "utf8" });
       const unknown = [...stderr.matchAll(/invalid config key (\S+)/g)].map((match) => match[1]);
-      assert.deepEqual(unknown.sort(), [...BROKEN_IN_CONSUL, ...ADDED_LATER, ...SETTINGS.filter(({ own }) => own).map(({ key }) => key)].sort());
+      assert.deepEqual(
+        unknown.sort(),
+        [
+          ...BROKEN_IN_CONSUL,
+          ...ADDED_LATER,
+          ...SETTINGS.filter(({ own }) => own).map(({ key }) => key),
+        ].sort(),
+      );
     } finally {
       removeDirectory(folder);
     }
@@ -48,12 +55,17 @@ describe("the agent flags", () => {
  * services three levels deep.
  */
 function buildConfigTree(keys: KeySchema, depth: number): Record<string, unknown> {
-  return Object.fromEntries([...keys.kinds].map(([key, kind]) => [key, buildSampleValue(kind, depth + 1)]));
+  return Object.fromEntries(
+    [...keys.kinds].map(([key, kind]) => [key, buildSampleValue(kind, depth + 1)]),
+  );
 }
 
 function buildSampleValue(kind: SettingKind, depth: number): unknown {
   if (depth > 6) return null;
   if (kind.kind === "object") return buildConfigTree(kind.keys(), depth);
-  if (kind.kind === "list") return kind.of.kind === "object" ? [buildSampleValue(kind.of, depth)] : null;
-  return kind.kind === "map" && kind.of.kind === "object" ? { x: buildSampleValue(kind.of, depth) } : null;
+  if (kind.kind === "list")
+    return kind.of.kind === "object" ? [buildSampleValue(kind.of, depth)] : null;
+  return kind.kind === "map" && kind.of.kind === "object"
+    ? { x: buildSampleValue(kind.of, depth) }
+    : null;
 }

@@ -13,7 +13,9 @@ const run = promisify(execFile);
 describe("dig", () => {
   let agent: DnsAgent;
   before(async () => {
-    agent = await DnsAgent.start(PROGRAM, { dns_config: { service_ttl: { web: "5s" }, enable_truncate: true } });
+    agent = await DnsAgent.start(PROGRAM, {
+      dns_config: { service_ttl: { web: "5s" }, enable_truncate: true },
+    });
     await agent.fill();
   });
   after(() => agent[Symbol.asyncDispose]());
@@ -23,7 +25,14 @@ describe("dig", () => {
       cannotRun(t, "dig (bind9-dnsutils), used as a DNS client");
       return undefined;
     }
-    const { stdout } = await run(DIG, [`@${agent.address}`, "-p", "8600", "+tries=2", "+time=10", ...args]);
+    const { stdout } = await run(DIG, [
+      `@${agent.address}`,
+      "-p",
+      "8600",
+      "+tries=2",
+      "+time=10",
+      ...args,
+    ]);
     return stdout;
   }
 
@@ -45,8 +54,15 @@ describe("dig", () => {
     ],
     ["+noedns +ignore many.service.consul", /flags: qr aa tc rd; QUERY: 1, ANSWER: 3, /],
     ["+noedns many.service.consul", /Truncated, retrying in TCP mode/, /ANSWER: 40, /],
-    ["+bufsize=1232 +ignore many.service.consul SRV", /flags: qr aa tc rd;/, /MSG SIZE\s+rcvd: 1[012]\d\d$/m],
-    ["+bufsize=4096 many.service.consul SRV", /flags: qr aa rd; QUERY: 1, ANSWER: 40, AUTHORITY: 0, ADDITIONAL: 41/],
+    [
+      "+bufsize=1232 +ignore many.service.consul SRV",
+      /flags: qr aa tc rd;/,
+      /MSG SIZE\s+rcvd: 1[012]\d\d$/m,
+    ],
+    [
+      "+bufsize=4096 many.service.consul SRV",
+      /flags: qr aa rd; QUERY: 1, ANSWER: 40, AUTHORITY: 0, ADDITIONAL: 41/,
+    ],
     ["+subnet=10.1.2.0/24 q.query.consul", /CLIENT-SUBNET: 10\.1\.2\.0\/24\/24/, /ANSWER: 3/],
     ["+subnet=10.1.2.0/24 web.service.consul", /CLIENT-SUBNET: 10\.1\.2\.0\/24\/0/],
     ["_web._tcp.service.consul SRV", /ANSWER: 3/],
@@ -55,7 +71,11 @@ describe("dig", () => {
     ["longmeta.node.consul TXT", /IN\s+TXT\s+"long=x{250}" "x{50}"$/m],
     ["-x 10.0.0.1", /IN\s+PTR\s+foo\.node\.dc1\.consul\.$/m],
     ["-x 2001:db8::d2", /IN\s+PTR\s+db\.service\.dc1\.consul\.$/m],
-    ["consul SOA", /IN\s+SOA\s+ns\.consul\. hostmaster\.consul\. \d+ 3600 600 86400 0$/m, /IN\s+NS\s+self\.node\.dc1\.consul\.$/m],
+    [
+      "consul SOA",
+      /IN\s+SOA\s+ns\.consul\. hostmaster\.consul\. \d+ 3600 600 86400 0$/m,
+      /IN\s+NS\s+self\.node\.dc1\.consul\.$/m,
+    ],
     ["nosuch.service.consul", /status: NXDOMAIN/, /AUTHORITY: 1/],
     ["wide.service.consul A", /status: NOERROR/, /ANSWER: 0, AUTHORITY: 1/],
     ["example.com", /status: REFUSED/],
@@ -70,8 +90,13 @@ describe("dig", () => {
   }
 
   it("applies new settings after a reload but keeps the old domain (Consul 1.8.7)", async () => {
-    await agent.reconfigure({ domain: "other", dns_config: { node_ttl: "9s", service_ttl: { "*": "8s" }, a_record_limit: 1 } });
-    assert.deepEqual((await agent.answer("A n1.node.consul"))?.answer, ["n1.node.consul 9 IN A 10.0.1.1"]);
+    await agent.reconfigure({
+      domain: "other",
+      dns_config: { node_ttl: "9s", service_ttl: { "*": "8s" }, a_record_limit: 1 },
+    });
+    assert.deepEqual((await agent.answer("A n1.node.consul"))?.answer, [
+      "n1.node.consul 9 IN A 10.0.1.1",
+    ]);
     const web = (await agent.answer("A web.service.consul"))?.answer ?? [];
     assert.equal(web.length, 1);
     assert.match(web[0] ?? "", /^web\.service\.consul 8 IN A /);

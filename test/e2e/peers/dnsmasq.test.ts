@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it, type TestContext } from "node:test";
 import { cannotRun } from "../../support/missing.ts";
-import { RunningProgram, removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, RunningProgram, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 import { queryDns, type TestDnsResponse } from "../../unit/api/dns/client.ts";
@@ -20,7 +20,9 @@ describe("dnsmasq forwarding a domain to the agent", () => {
 
   before(async () => {
     if (!existsSync(DNSMASQ)) return;
-    agent = await DnsAgent.start(PROGRAM, { dns_config: { service_ttl: { db: "60s" }, enable_truncate: true } });
+    agent = await DnsAgent.start(PROGRAM, {
+      dns_config: { service_ttl: { db: "60s" }, enable_truncate: true },
+    });
     await agent.fill();
     // Use another address in the agent's loopback subnet.
     address = agent.address.replace(/\.1$/, ".2");
@@ -35,10 +37,19 @@ describe("dnsmasq forwarding a domain to the agent", () => {
       "--log-facility=-",
     ];
     const upstream = `${agent.address}#8600`;
-    args.push(`--listen-address=${address}`, `--port=${PORT}`, "--edns-packet-max=4096", `--server=/consul/${upstream}`, `--rev-server=10.0.0.0/8,${upstream}`);
+    args.push(
+      `--listen-address=${address}`,
+      `--port=${PORT}`,
+      "--edns-packet-max=4096",
+      `--server=/consul/${upstream}`,
+      `--rev-server=10.0.0.0/8,${upstream}`,
+    );
     if (process.getuid?.() === 0) args.push("--user=root");
     dnsmasq = new RunningProgram({ command: DNSMASQ, args, logFile: join(directory, "log") });
-    await until("dnsmasq responds", async () => (await query("A n1.node.consul", 1_000))?.answer.length === 1);
+    await until(
+      "dnsmasq responds",
+      async () => (await query("A n1.node.consul", 1_000))?.answer.length === 1,
+    );
   });
   after(async () => {
     await dnsmasq?.kill();
@@ -53,7 +64,8 @@ describe("dnsmasq forwarding a domain to the agent", () => {
   /** Defines a test that requires dnsmasq. */
   function itWithDnsmasq(name: string, test: (t: TestContext) => Promise<void>): void {
     it(name, async (t) => {
-      if (!existsSync(DNSMASQ)) return cannotRun(t, "dnsmasq (dnsmasq-base), used as a DNS forwarder");
+      if (!existsSync(DNSMASQ))
+        return cannotRun(t, "dnsmasq (dnsmasq-base), used as a DNS forwarder");
       await test(t);
     });
   }
@@ -83,19 +95,27 @@ describe("dnsmasq forwarding a domain to the agent", () => {
   itWithDnsmasq("reflects registration changes immediately when the TTL is 0", async () => {
     const register = (port: number): Promise<unknown> =>
       agent.api.json("PUT", "/v1/catalog/register", {
-        body: JSON.stringify({ Node: "n4", Address: "10.0.1.4", Service: { ID: "web4", Service: "web", Port: port } }),
+        body: JSON.stringify({
+          Node: "n4",
+          Address: "10.0.1.4",
+          Service: { ID: "web4", Service: "web", Port: port },
+        }),
       });
     for (let round = 1; round <= 5; round++) {
       await register(round);
       assert.equal((await query("A web.service.consul edns=1232"))?.answer.length, 4);
-      await agent.api.json("PUT", "/v1/catalog/deregister", { body: JSON.stringify({ Node: "n4", ServiceID: "web4" }) });
+      await agent.api.json("PUT", "/v1/catalog/deregister", {
+        body: JSON.stringify({ Node: "n4", ServiceID: "web4" }),
+      });
       assert.equal((await query("A web.service.consul edns=1232"))?.answer.length, 3);
     }
   });
 
   itWithDnsmasq("caches a response for its TTL", async () => {
     const first = await query("A db.service.consul edns=1232");
-    await agent.api.json("PUT", "/v1/catalog/deregister", { body: JSON.stringify({ Node: "n1", ServiceID: "db1" }) });
+    await agent.api.json("PUT", "/v1/catalog/deregister", {
+      body: JSON.stringify({ Node: "n1", ServiceID: "db1" }),
+    });
     const second = await query("A db.service.consul edns=1232");
     assert.match(first?.answer[0] ?? "", /^db\.service\.consul 60 IN A 10\.9\.0\.1$/);
     assert.match(second?.answer[0] ?? "", /^db\.service\.consul (60|[1-5]\d) IN A 10\.9\.0\.1$/);

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { describe, it, type TestContext } from "node:test";
 import { Api } from "../../support/api.ts";
 import { cannotRun } from "../../support/missing.ts";
-import { RunningProgram, removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, RunningProgram, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 import { DnsAgent } from "../../unit/api/dns/recording.ts";
@@ -27,7 +27,9 @@ function buildConfig(address: string): string {
   return [
     "global\n  maxconn 200\ndefaults\n  mode http\n  timeout connect 5s\n  timeout client 30s\n  timeout server 30s\n  option http-server-close\n",
     `resolvers agent\n  nameserver first ${address}:8600\n  accepted_payload_size 8192\n  timeout resolve 200ms\n  timeout retry 1s\n`,
-    ...["valid", "obsolete", "nx", "other", "refused", "timeout"].map((state) => `  hold ${state} 100ms\n`),
+    ...["valid", "obsolete", "nx", "other", "refused", "timeout"].map(
+      (state) => `  hold ${state} 100ms\n`,
+    ),
     frontend("every", "server-template s 5 _front._tcp.service.consul"),
     frontend("tagged", "server-template s 3 _front._blue.service.consul"),
     frontend("node", "server s self.node.consul:9003"),
@@ -45,7 +47,11 @@ class HaproxyFixture implements AsyncDisposable {
   private constructor(agent: DnsAgent) {
     this.#agent = agent;
     const frontend = (port: number): Api => new Api(agent.address, port);
-    this.#frontends = { every: frontend(FRONTENDS.every), tagged: frontend(FRONTENDS.tagged), node: frontend(FRONTENDS.node) };
+    this.#frontends = {
+      every: frontend(FRONTENDS.every),
+      tagged: frontend(FRONTENDS.tagged),
+      node: frontend(FRONTENDS.node),
+    };
   }
 
   static async open(): Promise<HaproxyFixture> {
@@ -53,37 +59,69 @@ class HaproxyFixture implements AsyncDisposable {
   }
 
   /** Starts a server on the agent's address or another one, and registers it as passing. */
-  async add(name: string, { tag, port, elsewhere }: { readonly tag: string; readonly port: number; readonly elsewhere: boolean }): Promise<void> {
-    const address = elsewhere ? this.#agent.address.replace(/\d+$/, String(port % 100)) : this.#agent.address;
+  async add(
+    name: string,
+    {
+      tag,
+      port,
+      elsewhere,
+    }: { readonly tag: string; readonly port: number; readonly elsewhere: boolean },
+  ): Promise<void> {
+    const address = elsewhere
+      ? this.#agent.address.replace(/\d+$/, String(port % 100))
+      : this.#agent.address;
     const server = createServer((_request, answer) => answer.end(name));
     await new Promise<void>((resolve) => server.listen(port, address, resolve));
     this.#servers.push(server);
     const check = { TTL: "10m", Status: "passing" };
-    await this.put("service/register", { Name: "front", ID: name, Port: port, Tags: [tag], Check: check, ...(elsewhere ? { Address: address } : {}) });
+    await this.put("service/register", {
+      Name: "front",
+      ID: name,
+      Port: port,
+      Tags: [tag],
+      Check: check,
+      ...(elsewhere ? { Address: address } : {}),
+    });
   }
 
   async put(path: string, body?: object): Promise<void> {
-    const { status } = await this.#agent.api.request("PUT", `/v1/agent/${path}`, body === undefined ? {} : { body: JSON.stringify(body) });
+    const { status } = await this.#agent.api.request(
+      "PUT",
+      `/v1/agent/${path}`,
+      body === undefined ? {} : { body: JSON.stringify(body) },
+    );
     assert.equal(status, 200, path);
   }
 
   startHaproxy(): void {
     const file = join(this.#directory, "haproxy.cfg");
     writeFileSync(file, buildConfig(this.#agent.address));
-    this.#haproxy = new RunningProgram({ command: HAPROXY, args: ["-db", "-f", file], logFile: join(this.#directory, "log") });
+    this.#haproxy = new RunningProgram({
+      command: HAPROXY,
+      args: ["-db", "-f", file],
+      logFile: join(this.#directory, "log"),
+    });
   }
 
   /**
    * Waits until exactly the expected servers respond through a frontend. An empty list expects 503.
    */
-  async waitForServers(frontend: keyof typeof FRONTENDS, expected: readonly string[]): Promise<void> {
+  async waitForServers(
+    frontend: keyof typeof FRONTENDS,
+    expected: readonly string[],
+  ): Promise<void> {
     await until(`behind "${frontend}": ${expected.join(", ") || "nobody"}`, async () => {
       const seen = new Set<string>();
       for (let at = 0; at < REQUESTS_PER_PROBE; at++) {
         const { status, body } = await this.#frontends[frontend].request("GET", "/");
         seen.add(status === 200 ? body.toString() : `${status}`);
       }
-      return assert.deepEqual([...seen].sort(), expected.length === 0 ? ["503"] : [...expected].sort()) === undefined;
+      return (
+        assert.deepEqual(
+          [...seen].sort(),
+          expected.length === 0 ? ["503"] : [...expected].sort(),
+        ) === undefined
+      );
     });
   }
 

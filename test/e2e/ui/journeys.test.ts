@@ -6,7 +6,7 @@ import { after, afterEach, before, describe, it, type TestContext } from "node:t
 import type { Browser, BrowserContextOptions, Locator, Page } from "playwright-core";
 import { freeLoopback } from "../../support/addresses.ts";
 import { cannotRun } from "../../support/missing.ts";
-import { RunningProgram, removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, RunningProgram, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 import { openBrowser } from "./browser.ts";
@@ -43,22 +43,36 @@ describe("the web UI", { timeout: 180_000 }, () => {
     origin = `http://${address}:8500`;
     const args = ["agent", "-dev", "-ui", "-node=n1", `-bind=${address}`, `-client=${address}`];
     agent = new RunningProgram({ command: PROGRAM, args, logFile: join(directory, "agent.log") });
-    await until("the agent responds", async () => (await fetch(`${origin}/v1/kv/?keys`).catch(() => undefined))?.status === 404);
+    await until(
+      "the agent responds",
+      async () => (await fetch(`${origin}/v1/kv/?keys`).catch(() => undefined))?.status === 404,
+    );
   }
 
   async function put(path: string, body: string | object = ""): Promise<void> {
-    const response = await fetch(`${origin}/v1/${path}`, { method: "PUT", body: typeof body === "string" ? body : JSON.stringify(body) });
+    const response = await fetch(`${origin}/v1/${path}`, {
+      method: "PUT",
+      body: typeof body === "string" ? body : JSON.stringify(body),
+    });
     assert.equal(response.status, 200);
   }
 
-  async function open(t: TestContext, path: string, options: BrowserContextOptions = {}): Promise<Page | undefined> {
+  async function open(
+    t: TestContext,
+    path: string,
+    options: BrowserContextOptions = {},
+  ): Promise<Page | undefined> {
     if (browser === undefined) {
       cannotRun(t, "Chromium, for the web UI tests");
       return undefined;
     }
     page = await (await browser.newContext({ locale: "en-US", ...options })).newPage();
     page.on("pageerror", (error) => errors.push(String(error)));
-    page.on("console", (message) => message.text().includes("Content Security Policy") && errors.push(message.text()));
+    page.on(
+      "console",
+      (message) =>
+        message.text().includes("Content Security Policy") && errors.push(message.text()),
+    );
     await page.goto(`${origin}/ui/${path}`);
     return page;
   }
@@ -66,7 +80,10 @@ describe("the web UI", { timeout: 180_000 }, () => {
   it("navigates to an unhealthy service and shows its check output", async (t) => {
     const at = await open(t, "");
     if (at === undefined) return;
-    await put("agent/service/register", { Name: "orders", Check: { CheckID: "o", TTL: "60s", Status: "passing" } });
+    await put("agent/service/register", {
+      Name: "orders",
+      Check: { CheckID: "o", TTL: "60s", Status: "passing" },
+    });
     await put("agent/check/update/o", { Status: "critical", Output: "<b>disk</b> is full" });
 
     await at.getByRole("link", { name: /Critical orders.*disk/ }).click();
@@ -93,7 +110,10 @@ describe("the web UI", { timeout: 180_000 }, () => {
 
     await at.getByRole("button", { name: "Save" }).click();
     await at.getByRole("button", { name: "Undo" }).click();
-    await until("the previous value is restored", async () => (await value("config/limit")) === "20");
+    await until(
+      "the previous value is restored",
+      async () => (await value("config/limit")) === "20",
+    );
     await at
       .getByText(/created/)
       .last()
@@ -104,8 +124,15 @@ describe("the web UI", { timeout: 180_000 }, () => {
     const at = await open(t, "dc1/tasks");
     if (at === undefined) return;
     const program = { Image: "process", Args: ["sh", "-c", "echo ready; sleep 600"] };
-    const spec = { Name: "sleeper", TaskTemplate: { ContainerSpec: program }, Mode: { Replicated: { Replicas: 1 } } };
-    const created = await fetch(`${origin}/v1/engine/services/create`, { method: "POST", body: JSON.stringify(spec) });
+    const spec = {
+      Name: "sleeper",
+      TaskTemplate: { ContainerSpec: program },
+      Mode: { Replicated: { Replicas: 1 } },
+    };
+    const created = await fetch(`${origin}/v1/engine/services/create`, {
+      method: "POST",
+      body: JSON.stringify(spec),
+    });
     assert.equal(created.status, 201);
     await at.getByRole("link", { name: /Running sleeper/ }).click();
     await at.getByRole("spinbutton", { name: "Replicas" }).fill("2");
@@ -141,22 +168,41 @@ describe("the web UI", { timeout: 180_000 }, () => {
   });
 
   it("passes accessibility checks in both themes, on a phone-sized screen and in Russian", async (t) => {
-    const pages = ["services", "services/orders/instances", "nodes", "nodes/n1/health-checks", "kv/", "kv/motd/edit", "tasks", "tasks/sleeper", "all-tasks"];
+    const pages = [
+      "services",
+      "services/orders/instances",
+      "nodes",
+      "nodes/n1/health-checks",
+      "kv/",
+      "kv/motd/edit",
+      "tasks",
+      "tasks/sleeper",
+      "all-tasks",
+    ];
     const more = ["stacks", "networks", "secrets", "cluster", "events", "acls/tokens", "setting"];
-    const at = await open(t, "dc1/services", { viewport: { width: 360, height: 740 }, locale: "ru-RU" });
+    const at = await open(t, "dc1/services", {
+      viewport: { width: 360, height: 740 },
+      locale: "ru-RU",
+    });
     if (at === undefined) return;
     await at.getByRole("heading", { name: "Сервисы" }).waitFor();
     await at.evaluate(AXE);
     for (const path of [...pages, ...more]) {
       // Navigate like an in-app link, so that the page and axe are loaded only once.
-      await at.evaluate(`history.pushState(null, "", "/ui/dc1/${path}"); dispatchEvent(new PopStateEvent("popstate"))`);
+      await at.evaluate(
+        `history.pushState(null, "", "/ui/dc1/${path}"); dispatchEvent(new PopStateEvent("popstate"))`,
+      );
       await at.getByRole("heading", { level: 1 }).waitFor();
       await at.getByText("Загрузка").waitFor({ state: "hidden" });
       for (const colorScheme of ["light", "dark"] as const) {
         await at.emulateMedia({ colorScheme });
         assert.deepEqual(await findViolations(at), [], `${path}, ${colorScheme}`);
       }
-      assert.equal(await at.evaluate("document.documentElement.scrollWidth > innerWidth"), false, `${path} is too wide`);
+      assert.equal(
+        await at.evaluate("document.documentElement.scrollWidth > innerWidth"),
+        false,
+        `${path} is too wide`,
+      );
     }
   });
 
@@ -190,7 +236,8 @@ async function tabTo(page: Page, target: Locator): Promise<void> {
 
 /** Returns the WCAG 2.2 AA violations that axe finds, with the affected elements. */
 async function findViolations(page: Page): Promise<readonly string[]> {
-  const found: unknown = await page.evaluate(`axe.run({ runOnly: ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa", "best-practice"] })
+  const found: unknown =
+    await page.evaluate(`axe.run({ runOnly: ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa", "best-practice"] })
     .then(({ violations }) => violations.map(({ id, nodes }) => id + ": " + nodes.slice(0, 3).map(({ html }) => html).join(" ")))`);
   return found as readonly string[];
 }

@@ -1,7 +1,12 @@
-/** How an operation ended: `failed` is surely without effect; `unknown` may have had it, now or later. */
+/**
+ * How an operation ended: `failed` is surely without effect; `unknown` may have had it, now or
+ * later.
+ */
 export type Outcome = "ok" | "failed" | "unknown";
 
-/** One call of one client. Times are virtual milliseconds; stamps order what happened at one time. */
+/**
+ * One call of one client. Times are virtual milliseconds; stamps order what happened at one time.
+ */
 export interface Operation<Input, Output> {
   readonly client: string;
   readonly server: string;

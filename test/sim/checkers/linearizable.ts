@@ -1,4 +1,7 @@
-/** What an object does: the state after the operation, or `undefined` when the operation cannot have ended as it did in this state. */
+/**
+ * What an object does: the state after the operation, or `undefined` when the operation cannot have
+ * ended as it did in this state.
+ */
 export interface Model<State, Call> {
   readonly initial: State;
   step(state: State, call: Call): State | undefined;
@@ -6,7 +9,10 @@ export interface Model<State, Call> {
   keyOf(state: State): string;
 }
 
-/** One call to be ordered. `returned` `undefined`: it may take effect at any time after `invoked`, or never. */
+/**
+ * One call to be ordered. `returned` `undefined`: it may take effect at any time after `invoked`,
+ * or never.
+ */
 export interface Interval<Call> {
   readonly call: Call;
   readonly invoked: number;
@@ -27,10 +33,15 @@ interface Place<Call> {
 }
 
 /**
- * Whether the calls can be put in one order that the model allows and that keeps every call within its interval.
- * The search of Wing and Gong (1993) with Lowe's memory of what was tried (2017). Calls that were never answered need not be placed.
+ * Whether the calls can be put in one order that the model allows and that keeps every call within
+ * its interval. The search of Wing and Gong (1993) with Lowe's memory of what was tried (2017).
+ * Calls that were never answered need not be placed.
  */
-export function checkLinearizable<State, Call>(model: Model<State, Call>, intervals: readonly Interval<Call>[], maxSteps = 500_000): Verdict {
+export function checkLinearizable<State, Call>(
+  model: Model<State, Call>,
+  intervals: readonly Interval<Call>[],
+  maxSteps = 500_000,
+): Verdict {
   const head = linked(intervals);
   let definite = intervals.filter((interval) => interval.returned !== undefined).length;
   const placed = new Uint32Array((intervals.length >> 5) + 1);
@@ -64,7 +75,10 @@ export function checkLinearizable<State, Call>(model: Model<State, Call>, interv
   return "linearizable";
 }
 
-/** Marks the call as placed; false, and unmarked again, when this set of placed calls was tried with this state. */
+/**
+ * Marks the call as placed; false, and unmarked again, when this set of placed calls was tried with
+ * this state.
+ */
 function isNew(tried: Set<string>, placed: Uint32Array, bit: number, stateKey: string): boolean {
   flip(placed, bit);
   const key = `${placed.join(",")}|${stateKey}`;
@@ -83,14 +97,38 @@ function flip(placed: Uint32Array, bit: number): void {
 function linked<Call>(intervals: readonly Interval<Call>[]): Place<Call> {
   const places: Place<Call>[] = [];
   for (const [bit, interval] of intervals.entries()) {
-    const call: Place<Call> = { interval, bit, isReturn: false, at: interval.invoked, previous: undefined, next: undefined, end: undefined };
+    const call: Place<Call> = {
+      interval,
+      bit,
+      isReturn: false,
+      at: interval.invoked,
+      previous: undefined,
+      next: undefined,
+      end: undefined,
+    };
     places.push(call);
     if (interval.returned === undefined) continue;
-    call.end = { interval, bit, isReturn: true, at: interval.returned, previous: undefined, next: undefined, end: undefined };
+    call.end = {
+      interval,
+      bit,
+      isReturn: true,
+      at: interval.returned,
+      previous: undefined,
+      next: undefined,
+      end: undefined,
+    };
     places.push(call.end);
   }
   places.sort((a, b) => a.at - b.at);
-  const head: Place<Call> = { interval: undefined, bit: -1, isReturn: false, at: 0, previous: undefined, next: undefined, end: undefined };
+  const head: Place<Call> = {
+    interval: undefined,
+    bit: -1,
+    isReturn: false,
+    at: 0,
+    previous: undefined,
+    next: undefined,
+    end: undefined,
+  };
   let last = head;
   for (const place of places) {
     last.next = place;

@@ -13,7 +13,10 @@ interface LockState {
   readonly holder: string;
 }
 
-/** A lock: one holder at a time. An `acquire` may be refused for reasons of its own (lock-delay), but never granted twice. */
+/**
+ * A lock: one holder at a time. An `acquire` may be refused for reasons of its own (lock-delay),
+ * but never granted twice.
+ */
 export const LOCK: Model<LockState, LockCall> = {
   initial: { holder: "" },
   step(state, call) {
@@ -25,7 +28,8 @@ export const LOCK: Model<LockState, LockCall> = {
         return call.result === undefined ? state : undefined;
       }
       case "release": {
-        if (call.result !== undefined && call.result !== (holder === call.session)) return undefined;
+        if (call.result !== undefined && call.result !== (holder === call.session))
+          return undefined;
         return holder === call.session ? { holder: "" } : state;
       }
       case "end":

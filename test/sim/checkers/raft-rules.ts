@@ -23,7 +23,10 @@ interface Mirror {
   applied: (readonly [index: number, digest: number])[];
 }
 
-/** Raft's own promises, checked on what goes to the disks and to the state machines. Raft paper, figure 3. */
+/**
+ * Raft's own promises, checked on what goes to the disks and to the state machines. Raft paper,
+ * figure 3.
+ */
 export class RaftRules implements StorageWatcher {
   readonly #scheduler: Scheduler;
   readonly #images: ReadonlyMap<NodeId, RaftImage>;
@@ -32,7 +35,10 @@ export class RaftRules implements StorageWatcher {
   readonly #commandsDiffer: boolean;
   readonly #leaders = new Map<Term, NodeId>();
   readonly #mirrors = new Map<NodeId, Mirror>();
-  readonly #entries = new Map<string, { readonly digest: number; readonly previousTerm: Term | undefined }>();
+  readonly #entries = new Map<
+    string,
+    { readonly digest: number; readonly previousTerm: Term | undefined }
+  >();
   readonly #committed: (Mark | undefined)[] = [];
   readonly #chains = new Map<number, number>();
   /** The highest that any server has written. */
@@ -64,7 +70,8 @@ export class RaftRules implements StorageWatcher {
   /** Election safety: at most one leader a term. Raft paper §5.2. */
   leads(id: NodeId, term: Term): void {
     const other = this.#leaders.get(term);
-    if (other !== undefined && other !== id) this.#scheduler.fail("election safety", `${other} and ${id} both lead term ${term}`);
+    if (other !== undefined && other !== id)
+      this.#scheduler.fail("election safety", `${other} and ${id} both lead term ${term}`);
     this.#leaders.set(term, id);
   }
 
@@ -75,8 +82,16 @@ export class RaftRules implements StorageWatcher {
 
   loaded(process: SimProcess, stored: StoredRaft): void {
     const first = stored.entries[0];
-    const baseTerm = first === undefined || first.index === (stored.snapshot?.index ?? 0) + 1 ? (stored.snapshot?.term ?? (0 as Term)) : undefined;
-    this.#mirrors.set(this.#idOf(process), { hardState: stored.hardState, entries: [...stored.entries], baseTerm, applied: [] });
+    const baseTerm =
+      first === undefined || first.index === (stored.snapshot?.index ?? 0) + 1
+        ? (stored.snapshot?.term ?? (0 as Term))
+        : undefined;
+    this.#mirrors.set(this.#idOf(process), {
+      hardState: stored.hardState,
+      entries: [...stored.entries],
+      baseTerm,
+      applied: [],
+    });
   }
 
   wrote(process: SimProcess, batch: LogWrite): void {
@@ -88,21 +103,28 @@ export class RaftRules implements StorageWatcher {
   }
 
   /**
-   * State-machine safety: `chain` stands for all commands applied up to `index`, or for what this one led to; `digest` for the command.
-   * Raft paper §5.4.3.
+   * State-machine safety: `chain` stands for all commands applied up to `index`, or for what this
+   * one led to; `digest` for the command. Raft paper §5.4.3.
    */
-  appliedCommand(process: SimProcess, applied: { readonly index: Index; readonly chain: number; readonly digest: number }): void {
+  appliedCommand(
+    process: SimProcess,
+    applied: { readonly index: Index; readonly chain: number; readonly digest: number },
+  ): void {
     const { index, chain, digest } = applied;
     const other = this.#chains.get(index);
     if (other !== undefined && other !== chain)
-      this.#scheduler.fail("state-machine safety", `${process.name} differs at index ${index} from who applied it first`);
+      this.#scheduler.fail(
+        "state-machine safety",
+        `${process.name} differs at index ${index} from who applied it first`,
+      );
     this.#chains.set(index, chain);
     this.#mirror(this.#idOf(process)).applied.push([index, digest]);
   }
 
   /**
-   * What is applied is committed. A server may apply what it has not begun to write yet, so its disk is only believed where it
-   * holds the very command; by log matching, all before it is committed then as well.
+   * What is applied is committed. A server may apply what it has not begun to write yet, so its
+   * disk is only believed where it holds the very command; by log matching, all before it is
+   * committed then as well.
    */
   appliedUpTo(process: SimProcess): void {
     const id = this.#idOf(process);
@@ -111,7 +133,8 @@ export class RaftRules implements StorageWatcher {
     for (const [index, digest] of mirror.applied) {
       const entry = mirror.entries[index - first];
       if (entry?.kind !== "command" || digestOf(entry) !== digest) continue;
-      for (let at = Math.max(first, Math.min(index, this.#committed.length)); at <= index; at++) this.#commits(id, mirror, at);
+      for (let at = Math.max(first, Math.min(index, this.#committed.length)); at <= index; at++)
+        this.#commits(id, mirror, at);
     }
     mirror.applied = [];
   }
@@ -125,10 +148,14 @@ export class RaftRules implements StorageWatcher {
   /** A vote, once given, stands for its term; terms only grow. Raft paper §5.2. */
   #votes(id: NodeId, mirror: Mirror, next: HardState): void {
     const { hardState } = mirror;
-    if (next.term < hardState.term) this.#scheduler.fail("terms grow", `${id} goes from term ${hardState.term} to ${next.term}`);
+    if (next.term < hardState.term)
+      this.#scheduler.fail("terms grow", `${id} goes from term ${hardState.term} to ${next.term}`);
     const changed = hardState.votedFor !== undefined && next.votedFor !== hardState.votedFor;
     if (next.term === hardState.term && changed)
-      this.#scheduler.fail("one vote a term", `${id} votes for ${hardState.votedFor} and ${next.votedFor} in term ${next.term}`);
+      this.#scheduler.fail(
+        "one vote a term",
+        `${id} votes for ${hardState.votedFor} and ${next.votedFor} in term ${next.term}`,
+      );
     mirror.hardState = next;
     if (next.term > this.#highestTerm) this.#highestTerm = next.term;
   }
@@ -137,35 +164,61 @@ export class RaftRules implements StorageWatcher {
   #truncates(id: NodeId, mirror: Mirror, from: Index): void {
     const kept = this.#images.get(id)?.snapshots.at(-1)?.meta.index ?? 0;
     for (const entry of mirror.entries) {
-      if (entry.index >= from && entry.index > kept && this.#committed[entry.index]?.term === entry.term)
-        this.#scheduler.fail("committed entries stay", `${id} removes ${entry.index} of term ${entry.term}`);
+      if (
+        entry.index >= from &&
+        entry.index > kept &&
+        this.#committed[entry.index]?.term === entry.term
+      )
+        this.#scheduler.fail(
+          "committed entries stay",
+          `${id} removes ${entry.index} of term ${entry.term}`,
+        );
     }
     mirror.entries = mirror.entries.filter((entry) => entry.index < from);
   }
 
-  /** Log matching: index and term name one entry and, by induction, all before it. Raft paper §5.3. */
+  /**
+   * Log matching: index and term name one entry and, by induction, all before it. Raft paper §5.3.
+   */
   #appends(id: NodeId, mirror: Mirror, entry: Entry): void {
     const last = mirror.entries.at(-1);
     if (last !== undefined && last.index + 1 !== entry.index) {
-      if (last.index >= entry.index) this.#scheduler.fail("log matching", `${id} writes ${entry.index} behind ${last.index}`);
+      if (last.index >= entry.index)
+        this.#scheduler.fail("log matching", `${id} writes ${entry.index} behind ${last.index}`);
       mirror.entries = [];
       mirror.baseTerm = undefined;
     }
     const previous = mirror.entries.at(-1);
-    const seen = { digest: digestOf(entry), previousTerm: previous?.term ?? (entry.index === 1 ? (0 as Term) : undefined) };
+    const seen = {
+      digest: digestOf(entry),
+      previousTerm: previous?.term ?? (entry.index === 1 ? (0 as Term) : undefined),
+    };
     const key = `${entry.term}.${entry.index}`;
     const known = this.#entries.get(key);
     if (known !== undefined && known.digest !== seen.digest)
-      this.#scheduler.fail("log matching", `${id} has another entry ${entry.index} of term ${entry.term}`);
-    if (known?.previousTerm !== undefined && seen.previousTerm !== undefined && known.previousTerm !== seen.previousTerm) {
-      this.#scheduler.fail("log matching", `${id} has another entry before ${entry.index} of term ${entry.term}`);
+      this.#scheduler.fail(
+        "log matching",
+        `${id} has another entry ${entry.index} of term ${entry.term}`,
+      );
+    if (
+      known?.previousTerm !== undefined &&
+      seen.previousTerm !== undefined &&
+      known.previousTerm !== seen.previousTerm
+    ) {
+      this.#scheduler.fail(
+        "log matching",
+        `${id} has another entry before ${entry.index} of term ${entry.term}`,
+      );
     }
     if (known?.previousTerm === undefined) this.#entries.set(key, seen);
     mirror.entries.push(entry);
     if (this.#leaders.get(entry.term) === id) this.#leaderHasAll(id, mirror, entry);
   }
 
-  /** Leader completeness: who leads holds every entry that was committed in an earlier term. Raft paper §5.4. */
+  /**
+   * Leader completeness: who leads holds every entry that was committed in an earlier term. Raft
+   * paper §5.4.
+   */
   #leaderHasAll(id: NodeId, mirror: Mirror, own: Entry): void {
     const beforeOwn = mirror.entries.at(-2);
     if (beforeOwn === undefined || beforeOwn.term === own.term) return;
@@ -175,7 +228,10 @@ export class RaftRules implements StorageWatcher {
       if (mark === undefined || mark.committedIn >= own.term) continue;
       const held = mirror.entries[index - first];
       if (held === undefined || held.term !== mark.term)
-        this.#scheduler.fail("leader completeness", `${id} leads term ${own.term} without ${index} of term ${mark.term}`);
+        this.#scheduler.fail(
+          "leader completeness",
+          `${id} leads term ${own.term} without ${index} of term ${mark.term}`,
+        );
     }
   }
 
@@ -186,16 +242,23 @@ export class RaftRules implements StorageWatcher {
     const known = this.#committed[index];
     if (known?.term === entry.term) return;
     const synced = this.#isOnQuorum(mirror, entry, { isOther: known !== undefined });
-    // Where commands may be equal, this one may be of another entry that is overwritten just now; a quorum does not hold that one.
+    // Where commands may be equal, this one may be of another entry that is overwritten just now; a
+    // quorum does not hold that one.
     if (!synced && !this.#commandsDiffer) return;
-    if (known !== undefined) this.#scheduler.fail("state-machine safety", `${id} commits another entry at ${index}`);
-    if (!synced) this.#scheduler.fail("durability", `${id} commits ${index} of term ${entry.term} before a quorum has synced it`);
+    if (known !== undefined)
+      this.#scheduler.fail("state-machine safety", `${id} commits another entry at ${index}`);
+    if (!synced)
+      this.#scheduler.fail(
+        "durability",
+        `${id} commits ${index} of term ${entry.term} before a quorum has synced it`,
+      );
     this.#committed[index] = { term: entry.term, committedIn: this.#highestTerm };
   }
 
   /**
-   * By any configuration that may have counted: the one in force at the entry, one that came later, or one that is not written yet.
-   * `isOther`: another entry is known to have been committed there. A snapshot then holds that one, and a configuration that is not known proves nothing.
+   * By any configuration that may have counted: the one in force at the entry, one that came later,
+   * or one that is not written yet. `isOther`: another entry is known to have been committed there.
+   * A snapshot then holds that one, and a configuration that is not known proves nothing.
    */
   #isOnQuorum(mirror: Mirror, entry: Entry, { isOther }: { readonly isOther: boolean }): boolean {
     const configurations: Configuration[] = [];
@@ -208,7 +271,9 @@ export class RaftRules implements StorageWatcher {
     if (configurations.length === 0 && !isOther) return true;
     return [...configurations, ...unwritten].some((configuration) => {
       const voters = configuration.servers.filter((server) => server.suffrage === "voter");
-      const holders = voters.filter((voter) => hasSynced(this.#images.get(voter.id), entry, !isOther));
+      const holders = voters.filter((voter) =>
+        hasSynced(this.#images.get(voter.id), entry, !isOther),
+      );
       return holders.length * 2 > voters.length;
     });
   }

@@ -8,7 +8,12 @@ export type RegisterCall =
   | { readonly kind: "set"; readonly value: Value }
   | { readonly kind: "get"; readonly result: Value }
   /** Writes when the key holds `expected`. */
-  | { readonly kind: "cas"; readonly expected: Value; readonly value: Value; readonly result: boolean | undefined };
+  | {
+      readonly kind: "cas";
+      readonly expected: Value;
+      readonly value: Value;
+      readonly result: boolean | undefined;
+    };
 
 interface RegisterState {
   readonly value: Value;

@@ -1,6 +1,9 @@
 import type { HeapItem } from "../../../src/lib/util/heap.ts";
 
-/** What kind of thing happens, as a Node.js turn looks at them: timers, then sockets and disk, then `soon`. */
+/**
+ * What kind of thing happens, as a Node.js turn looks at them: timers, then sockets and disk, then
+ * `soon`.
+ */
 export type EventKind = "timer" | "io" | "soon" | "world";
 
 /** Whose events happen only while it lives and its loop turns: a process. */

@@ -7,7 +7,10 @@ const TIMER_LATE_MS = 0.01;
 const WALL_START = Date.UTC(2030, 0, 1);
 const KIND_ORDER = { world: 0, timer: 1, io: 2, soon: 3 } as const;
 
-/** One life of one server: from its start to its crash or stop. A restart is a new process on the same disk. */
+/**
+ * One life of one server: from its start to its crash or stop. A restart is a new process on the
+ * same disk.
+ */
 export class SimProcess implements Clock, EventOwner {
   readonly name: string;
   /** Of the server, from 1; the same in each of its lives. */
@@ -39,9 +42,13 @@ export class SimProcess implements Clock, EventOwner {
     return (readAs + (this.#scheduler.now - sinceMs) * rate) as MonotonicMs;
   }
 
-  /** How fast its monotonic clock runs against true time from now on; everything but 1 is a lie that raft does not have to bear. */
+  /**
+   * How fast its monotonic clock runs against true time from now on; everything but 1 is a lie that
+   * raft does not have to bear.
+   */
   runClockAt(rate: number): void {
-    if (rate !== this.#clock.rate) this.#clock = { rate, sinceMs: this.#scheduler.now, readAs: this.now() };
+    if (rate !== this.#clock.rate)
+      this.#clock = { rate, sinceMs: this.#scheduler.now, readAs: this.now() };
   }
 
   wall(): UnixMs {
@@ -100,7 +107,9 @@ export class SimProcess implements Clock, EventOwner {
     this.#isStalled = false;
     const held = this.#held;
     this.#held = [];
-    held.sort((a, b) => KIND_ORDER[a.kind] - KIND_ORDER[b.kind] || a.at - b.at || a.order - b.order);
+    held.sort(
+      (a, b) => KIND_ORDER[a.kind] - KIND_ORDER[b.kind] || a.at - b.at || a.order - b.order,
+    );
     for (const event of held) this.#scheduler.replan(event);
   }
 }

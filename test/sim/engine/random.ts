@@ -1,6 +1,9 @@
 import type { Random } from "../../../src/lib/platform/index.ts";
 
-/** Chance from a seed: sfc32 (Chris Doty-Humphrey's small fast counter), so that one seed gives one run on every machine. */
+/**
+ * Chance from a seed: sfc32 (Chris Doty-Humphrey's small fast counter), so that one seed gives one
+ * run on every machine.
+ */
 export class SimRandom implements Random {
   #a: number;
   #b: number;

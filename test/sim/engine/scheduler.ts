@@ -9,8 +9,9 @@ export class SimFailure extends Error {
 }
 
 /**
- * Virtual time. One event runs at a time; after it, promises run out (one real `setImmediate`), then comes the next.
- * So whatever the code awaits, as long as every wait comes from the simulated ports, one seed gives one run.
+ * Virtual time. One event runs at a time; after it, promises run out (one real `setImmediate`),
+ * then comes the next. So whatever the code awaits, as long as every wait comes from the simulated
+ * ports, one seed gives one run.
  */
 export class Scheduler {
   readonly #queue = new Heap<SimEvent>(earlier);
@@ -51,7 +52,14 @@ export class Scheduler {
   }
 
   plan(delayMs: number, kind: EventKind, owner: EventOwner | undefined, run: () => void): SimEvent {
-    const event: SimEvent = { at: this.#now + Math.max(0, delayMs), order: this.#order, kind, owner, run, heapAt: -1 };
+    const event: SimEvent = {
+      at: this.#now + Math.max(0, delayMs),
+      order: this.#order,
+      kind,
+      owner,
+      run,
+      heapAt: -1,
+    };
     this.#order++;
     this.#queue.add(event);
     return event;
@@ -77,7 +85,8 @@ export class Scheduler {
 
   /** Mixes a fact into the trace hash; with tracing on, the line is printed. */
   note(fact: number, line?: () => string): void {
-    this.#hash = (Math.imul(this.#hash ^ fact, 0x85ebca6b) + Math.imul(this.#hash, 5) + 0x7ed55d16) | 0;
+    this.#hash =
+      (Math.imul(this.#hash ^ fact, 0x85ebca6b) + Math.imul(this.#hash, 5) + 0x7ed55d16) | 0;
     if (line !== undefined) this.#onLine?.(`${this.#now.toFixed(3).padStart(12)} ${line()}`);
   }
 
@@ -97,7 +106,10 @@ export class Scheduler {
     return this.#failure;
   }
 
-  /** Lets virtual time pass; stops early when `done` says so. Rejects with the failure when a rule is broken. */
+  /**
+   * Lets virtual time pass; stops early when `done` says so. Rejects with the failure when a rule
+   * is broken.
+   */
   run(forMs: number, done?: () => boolean): Promise<void> {
     const until = this.#now + forMs;
     return new Promise((resolve, reject) => {
@@ -114,13 +126,17 @@ export class Scheduler {
     });
   }
 
-  /** Runs the next event that is not cancelled, dead or held; false when there is none before `until`. */
+  /**
+   * Runs the next event that is not cancelled, dead or held; false when there is none before
+   * `until`.
+   */
   #one(until: number): boolean {
     for (;;) {
       const event = this.#queue.peek();
       if (event === undefined || event.at > until) return false;
       this.#queue.pop();
-      if (event.run === undefined || (event.owner !== undefined && !event.owner.admits(event))) continue;
+      if (event.run === undefined || (event.owner !== undefined && !event.owner.admits(event)))
+        continue;
       this.#now = event.at;
       this.#events++;
       this.note(event.at * 1024 + event.kind.length + (event.owner?.number ?? 0) * 16);

@@ -7,7 +7,9 @@ import type { Links } from "./links.ts";
 const HIGH_WATER_BYTES = 64 * 1024;
 /** 1 Gbit/s. */
 const BYTES_PER_MS = 125_000;
-/** How long a sender tries while nothing gets through, before its system gives the connection up. */
+/**
+ * How long a sender tries while nothing gets through, before its system gives the connection up.
+ */
 const GIVE_UP_MS = 20_000;
 
 /** What carries the bytes of all connections. */
@@ -31,7 +33,10 @@ interface Segment {
   readonly at: number;
 }
 
-/** One end of a stream. Bytes come in order and whole; loss is delay, a cut holds them back, a reset loses what is under way. */
+/**
+ * One end of a stream. Bytes come in order and whole; loss is delay, a cut holds them back, a reset
+ * loses what is under way.
+ */
 export class SimConnection implements Connection {
   readonly #net: Carrier;
   readonly #ends: Ends;
@@ -88,10 +93,14 @@ export class SimConnection implements Connection {
   }
 
   write(bytes: Uint8Array): boolean {
-    if (this.#closed || this.#ending || !this.#ends.process.alive || bytes.length === 0) return this.#buffered < HIGH_WATER_BYTES;
+    if (this.#closed || this.#ending || !this.#ends.process.alive || bytes.length === 0)
+      return this.#buffered < HIGH_WATER_BYTES;
     const now = this.#net.scheduler.now;
     const last = this.#way.at(-1)?.at ?? 0;
-    this.#way.push({ bytes: Buffer.from(bytes), at: Math.max(last, now + this.#net.links.streamLatencyMs()) + bytes.length / BYTES_PER_MS });
+    this.#way.push({
+      bytes: Buffer.from(bytes),
+      at: Math.max(last, now + this.#net.links.streamLatencyMs()) + bytes.length / BYTES_PER_MS,
+    });
     this.#buffered += bytes.length;
     this.flow();
     if (this.#buffered < HIGH_WATER_BYTES) return true;
@@ -128,7 +137,9 @@ export class SimConnection implements Connection {
     this.#peer?.lost();
   }
 
-  /** The other end is gone. Heard only when it can be heard; else when there is something to send. */
+  /**
+   * The other end is gone. Heard only when it can be heard; else when there is something to send.
+   */
   lost(): void {
     if (this.#closed) return;
     const { host, peerHost, process } = this.#ends;
@@ -140,7 +151,9 @@ export class SimConnection implements Connection {
       this.#net.scheduler.world(GIVE_UP_MS, () => this.lost());
       return;
     }
-    process.plan(this.#net.links.latencyMs(), "io", () => this.#close(new Error("read ECONNRESET")));
+    process.plan(this.#net.links.latencyMs(), "io", () =>
+      this.#close(new Error("read ECONNRESET")),
+    );
   }
 
   /** Brings what is under way forward; called again when something changed. */
@@ -188,7 +201,11 @@ export class SimConnection implements Connection {
       return;
     }
     let size = 0;
-    for (let next = this.#way[0]; next !== undefined && next.at <= scheduler.now; next = this.#way[0]) {
+    for (
+      let next = this.#way[0];
+      next !== undefined && next.at <= scheduler.now;
+      next = this.#way[0]
+    ) {
       this.#way.shift();
       size += next.bytes.length;
       scheduler.note(hashBytes(next.bytes.subarray(0, 64)) ^ next.bytes.length);

@@ -16,12 +16,16 @@ export class SimDisk {
     this.weather = weather;
   }
 
-  /** Runs `done` when a synced write would be through, unless the process dies before. Rejects with code `disk` when full. */
+  /**
+   * Runs `done` when a synced write would be through, unless the process dies before. Rejects with
+   * code `disk` when full.
+   */
   write(process: SimProcess, done: () => void): Promise<void> {
     const ms = this.random.between(...this.weather.syncMs) + this.slowMs;
     return new Promise((resolve, reject) => {
       process.plan(ms, "io", () => {
-        if (this.full) return reject(new KvorumError("disk", "Cannot write: no space left on device"));
+        if (this.full)
+          return reject(new KvorumError("disk", "Cannot write: no space left on device"));
         done();
         resolve();
       });
@@ -30,6 +34,8 @@ export class SimDisk {
 
   /** A read, or a write that is not synced. */
   touch(process: SimProcess): Promise<void> {
-    return new Promise((resolve) => void process.plan(this.random.between(0.01, 0.1), "io", resolve));
+    return new Promise(
+      (resolve) => void process.plan(this.random.between(0.01, 0.1), "io", resolve),
+    );
   }
 }

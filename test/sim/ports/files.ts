@@ -10,13 +10,19 @@ interface SimFile {
   synced: Buffer;
 }
 
-/** The files of one server's disk; outlive its processes. Paths are flat text, a folder is a beginning of paths. */
+/**
+ * The files of one server's disk; outlive its processes. Paths are flat text, a folder is a
+ * beginning of paths.
+ */
 export class FileImage {
   readonly files = new Map<string, SimFile>();
   lockedBy: SimProcess | undefined;
 }
 
-/** Files in memory. What was not synced is lost at a crash, or there in part. Names (renames, removals) are synced with their folder at once. */
+/**
+ * Files in memory. What was not synced is lost at a crash, or there in part. Names (renames,
+ * removals) are synced with their folder at once.
+ */
 export class SimFiles implements Files {
   readonly #image: FileImage;
   readonly #disk: SimDisk;
@@ -53,7 +59,8 @@ export class SimFiles implements Files {
       write: async (bytes) => {
         const copy = Buffer.from(bytes);
         await this.#disk.touch(this.#process);
-        if (this.#disk.full) throw new KvorumError("disk", `Cannot write "${path}": no space left on device`);
+        if (this.#disk.full)
+          throw new KvorumError("disk", `Cannot write "${path}": no space left on device`);
         file.content = Buffer.concat([file.content, copy]);
       },
       sync: () => {
@@ -68,7 +75,10 @@ export class SimFiles implements Files {
 
   replace(path: string, content: Uint8Array): Promise<void> {
     const copy = Buffer.from(content);
-    return this.#disk.write(this.#process, () => void this.#image.files.set(path, { content: copy, synced: copy }));
+    return this.#disk.write(
+      this.#process,
+      () => void this.#image.files.set(path, { content: copy, synced: copy }),
+    );
   }
 
   rename(from: string, to: string): Promise<void> {
@@ -84,7 +94,8 @@ export class SimFiles implements Files {
 
   async remove(path: string): Promise<void> {
     await this.#disk.touch(this.#process);
-    for (const name of [...this.#image.files.keys()]) if (name === path || name.startsWith(`${path}/`)) this.#image.files.delete(name);
+    for (const name of [...this.#image.files.keys()])
+      if (name === path || name.startsWith(`${path}/`)) this.#image.files.delete(name);
   }
 
   makeFolder(_path: string): Promise<void> {
@@ -93,13 +104,16 @@ export class SimFiles implements Files {
 
   async list(path: string): Promise<readonly string[]> {
     await this.#disk.touch(this.#process);
-    const below = [...this.#image.files.keys()].filter((name) => name.startsWith(`${path}/`)).map((name) => name.slice(path.length + 1).split("/")[0] ?? "");
+    const below = [...this.#image.files.keys()]
+      .filter((name) => name.startsWith(`${path}/`))
+      .map((name) => name.slice(path.length + 1).split("/")[0] ?? "");
     return [...new Set(below)].sort();
   }
 
   async lock(path: string): Promise<AsyncDisposable> {
     await this.#disk.touch(this.#process);
-    if (this.#image.lockedBy?.alive === true) throw new KvorumError("disk", `Cannot lock "${path}": held by ${this.#image.lockedBy.name}`);
+    if (this.#image.lockedBy?.alive === true)
+      throw new KvorumError("disk", `Cannot lock "${path}": held by ${this.#image.lockedBy.name}`);
     this.#image.lockedBy = this.#process;
     return {
       [Symbol.asyncDispose]: async () => {
@@ -112,7 +126,8 @@ export class SimFiles implements Files {
     for (const file of this.#image.files.values()) {
       const { content, synced } = file;
       if (content === synced) continue;
-      const kept = synced.length + this.#disk.random.int(Math.max(1, content.length - synced.length + 1));
+      const kept =
+        synced.length + this.#disk.random.int(Math.max(1, content.length - synced.length + 1));
       file.content = content.subarray(0, kept);
       file.synced = file.content;
     }

@@ -1,16 +1,29 @@
-import type { LogFields, Logger, LogHub, LogLevel, Metrics } from "../../../src/lib/platform/index.ts";
+import type {
+  LogFields,
+  Logger,
+  LogHub,
+  LogLevel,
+  Metrics,
+} from "../../../src/lib/platform/index.ts";
 import type { SimProcess } from "../engine/process.ts";
 import type { Scheduler } from "../engine/scheduler.ts";
 
 /** What a server logs goes into the trace; nobody else hears it. */
 export function simLog(scheduler: Scheduler, process: SimProcess): LogHub {
-  return { logger: loggerNamed(scheduler, process, "main"), listen: () => ({ [Symbol.dispose]: () => undefined }) };
+  return {
+    logger: loggerNamed(scheduler, process, "main"),
+    listen: () => ({ [Symbol.dispose]: () => undefined }),
+  };
 }
 
 function loggerNamed(scheduler: Scheduler, process: SimProcess, name: string): Logger {
   const say = (level: LogLevel) => (message: string, fields?: LogFields) => {
     if (!process.alive) return;
-    scheduler.note(message.length, () => `${process.name} ${level} ${name}: ${message}${fields === undefined ? "" : ` ${JSON.stringify(fields)}`}`);
+    scheduler.note(
+      message.length,
+      () =>
+        `${process.name} ${level} ${name}: ${message}${fields === undefined ? "" : ` ${JSON.stringify(fields)}`}`,
+    );
   };
   return {
     named: (other) => loggerNamed(scheduler, process, other),

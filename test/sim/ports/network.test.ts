@@ -34,14 +34,24 @@ async function twoHosts(): Promise<Ends> {
   };
   void internet.network(server, "10.0.0.1").listen("10.0.0.1:80", (connection) => {
     ends.accepted = connection;
-    return { onData: (bytes) => ends.heard.push(bytes.toString()), onClose: (error) => ends.heard.push(`closed ${error?.message ?? "well"}`) };
+    return {
+      onData: (bytes) => ends.heard.push(bytes.toString()),
+      onClose: (error) => ends.heard.push(`closed ${error?.message ?? "well"}`),
+    };
   });
   await scheduler.run(1);
   return ends;
 }
 
-function connect(ends: Ends, address: string): { connection: Connection | undefined; error: unknown; closed: string | undefined } {
-  const result: ReturnType<typeof connect> = { connection: undefined, error: undefined, closed: undefined };
+function connect(
+  ends: Ends,
+  address: string,
+): { connection: Connection | undefined; error: unknown; closed: string | undefined } {
+  const result: ReturnType<typeof connect> = {
+    connection: undefined,
+    error: undefined,
+    closed: undefined,
+  };
   const handlers = {
     onData: () => undefined,
     onClose: (error: Error | undefined) => {
@@ -70,7 +80,10 @@ describe("SimInternet", () => {
     dial.connection?.end();
     await ends.scheduler.run(60_000);
 
-    assert.equal(ends.heard.join(""), `${Array.from({ length: 50 }, (_, n) => `${n},`).join("")}closed well`);
+    assert.equal(
+      ends.heard.join(""),
+      `${Array.from({ length: 50 }, (_, n) => `${n},`).join("")}closed well`,
+    );
     assert.equal(dial.closed, "well");
   });
 

@@ -1,5 +1,10 @@
 import type { Entry } from "../../../src/cluster/raft/core/types.ts";
-import type { LogWrite, RaftLog, RaftStorage, StoredRaft } from "../../../src/cluster/raft/index.ts";
+import type {
+  LogWrite,
+  RaftLog,
+  RaftStorage,
+  StoredRaft,
+} from "../../../src/cluster/raft/index.ts";
 import { assert } from "../../../src/lib/util/assert.ts";
 import { asIndex, type Index } from "../../../src/lib/util/ids.ts";
 import type { SimProcess } from "../engine/process.ts";
@@ -14,8 +19,9 @@ export interface StorageWatcher {
 }
 
 /**
- * Raft's storage in memory. A write that was not resolved when the process died is there or not, as a whole; a compaction
- * that no later write synced may be undone by a crash; a write to a full disk fails, and may be there all the same.
+ * Raft's storage in memory. A write that was not resolved when the process died is there or not, as
+ * a whole; a compaction that no later write synced may be undone by a crash; a write to a full disk
+ * fails, and may be there all the same.
  */
 export class SimRaftStorage implements RaftStorage, RaftLog {
   readonly log: RaftLog = this;
@@ -26,7 +32,12 @@ export class SimRaftStorage implements RaftStorage, RaftLog {
   readonly #watcher: StorageWatcher | undefined;
   #pending: LogWrite | undefined;
 
-  constructor(parts: { readonly image: RaftImage; readonly disk: SimDisk; readonly process: SimProcess; readonly watcher?: StorageWatcher | undefined }) {
+  constructor(parts: {
+    readonly image: RaftImage;
+    readonly disk: SimDisk;
+    readonly process: SimProcess;
+    readonly watcher?: StorageWatcher | undefined;
+  }) {
     this.#image = parts.image;
     this.#disk = parts.disk;
     this.#process = parts.process;
@@ -69,7 +80,8 @@ export class SimRaftStorage implements RaftStorage, RaftLog {
   }
 
   #die(): void {
-    if (this.#pending !== undefined && this.#disk.random.chance(0.5)) applyWrite(this.#image, this.#pending);
+    if (this.#pending !== undefined && this.#disk.random.chance(0.5))
+      applyWrite(this.#image, this.#pending);
     if (this.#disk.random.chance(0.5)) forgetCompacted(this.#image);
     else this.#image.unsyncedCompaction = asIndex(0);
   }
@@ -79,7 +91,8 @@ export class SimRaftStorage implements RaftStorage, RaftLog {
 export function applyWrite(image: RaftImage, batch: LogWrite): void {
   if (batch.hardState !== undefined) image.hardState = batch.hardState;
   const { truncateFrom } = batch;
-  if (truncateFrom !== undefined) image.entries = image.entries.filter((entry) => entry.index < truncateFrom);
+  if (truncateFrom !== undefined)
+    image.entries = image.entries.filter((entry) => entry.index < truncateFrom);
   for (const entry of batch.entries) {
     const last = image.entries.at(-1);
     if (last !== undefined && last.index + 1 !== entry.index) {

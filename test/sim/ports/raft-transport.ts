@@ -22,7 +22,10 @@ interface Letter {
 /** Changes, drops (gives nothing) or multiplies a message on its way: how planted bugs forge. */
 export type Tamper = (message: unknown, from: NodeId, to: NodeId) => readonly unknown[];
 
-/** Raft messages as datagrams: each may be lost, late, doubled or overtaken. Harsher than the streams that carry them in earnest. */
+/**
+ * Raft messages as datagrams: each may be lost, late, doubled or overtaken. Harsher than the
+ * streams that carry them in earnest.
+ */
 export class DatagramNet {
   readonly #scheduler: Scheduler;
   readonly #links: Links;
@@ -43,13 +46,18 @@ export class DatagramNet {
       send: (to, toAddress, message) => {
         const from = this.#stations.get(address);
         if (from?.process !== process) return;
-        for (const one of this.tamper?.(message, id, to) ?? [message]) this.#send({ from, to, toAddress: toAddress || this.#whereIs(to), message: one });
+        for (const one of this.tamper?.(message, id, to) ?? [message])
+          this.#send({ from, to, toAddress: toAddress || this.#whereIs(to), message: one });
       },
-      receive: (handler, unreachable) => void this.#stations.set(address, { process, id, address, handler, unreachable }),
+      receive: (handler, unreachable) =>
+        void this.#stations.set(address, { process, id, address, handler, unreachable }),
     };
   }
 
-  /** As when a process dies or a connection breaks: everyone who can hear it learns that `id` is not reachable. */
+  /**
+   * As when a process dies or a connection breaks: everyone who can hear it learns that `id` is not
+   * reachable.
+   */
   broke(id: NodeId, address: string): void {
     for (const station of this.#stations.values()) {
       if (station.id !== id && !this.#links.blocked(address, station.address))
@@ -82,7 +90,8 @@ export class DatagramNet {
     const { from, to } = letter;
     const station = this.#stations.get(letter.toAddress);
     if (station === undefined || station.id !== to) {
-      if (!this.#links.blocked(letter.toAddress, from.address)) from.process.plan(this.#links.latencyMs(), "io", () => from.unreachable(to));
+      if (!this.#links.blocked(letter.toAddress, from.address))
+        from.process.plan(this.#links.latencyMs(), "io", () => from.unreachable(to));
       return;
     }
     this.#scheduler.note(from.process.number, () => `${from.id} -> ${to} ${brief(letter.message)}`);
@@ -91,5 +100,8 @@ export class DatagramNet {
 }
 
 function brief(message: unknown): string {
-  return JSON.stringify(message, (name, value: unknown) => (name === "data" ? "…" : value)).slice(0, 240);
+  return JSON.stringify(message, (name, value: unknown) => (name === "data" ? "…" : value)).slice(
+    0,
+    240,
+  );
 }

@@ -1,5 +1,9 @@
 import type { SnapshotMeta } from "../../../src/cluster/raft/core/types.ts";
-import type { SnapshotSink, SnapshotSource, SnapshotStore } from "../../../src/cluster/raft/index.ts";
+import type {
+  SnapshotSink,
+  SnapshotSource,
+  SnapshotStore,
+} from "../../../src/cluster/raft/index.ts";
 import { KvorumError } from "../../../src/lib/util/errors.ts";
 import type { SimProcess } from "../engine/process.ts";
 import type { SimDisk } from "./disk.ts";
@@ -7,7 +11,10 @@ import type { RaftImage, StoredSnapshot } from "./raft-image.ts";
 
 const KEEP = 2;
 
-/** Snapshots in memory: nothing of one is left when the process dies before `commit` is through (or all of it, by chance). */
+/**
+ * Snapshots in memory: nothing of one is left when the process dies before `commit` is through (or
+ * all of it, by chance).
+ */
 export class SimSnapshotStore implements SnapshotStore {
   readonly #image: RaftImage;
   readonly #disk: SimDisk;
@@ -31,12 +38,15 @@ export class SimSnapshotStore implements SnapshotStore {
         refuseClosed();
         chunks.push(Buffer.from(chunk));
         await this.#disk.touch(this.#process);
-        if (this.#disk.full) throw new KvorumError("disk", "Cannot write a snapshot: no space left on device");
+        if (this.#disk.full)
+          throw new KvorumError("disk", "Cannot write a snapshot: no space left on device");
       },
       commit: async () => {
         refuseClosed();
         open = false;
-        await this.#disk.write(this.#process, () => this.#keep({ meta, content: Buffer.concat(chunks) }));
+        await this.#disk.write(this.#process, () =>
+          this.#keep({ meta, content: Buffer.concat(chunks) }),
+        );
       },
       abort: async () => {
         open = false;
@@ -61,7 +71,11 @@ export class SimSnapshotStore implements SnapshotStore {
   }
 
   #keep(snapshot: StoredSnapshot): void {
-    const others = this.#image.snapshots.filter((other) => other.meta.index !== snapshot.meta.index);
-    this.#image.snapshots = [...others, snapshot].sort((a, b) => a.meta.index - b.meta.index).slice(-KEEP);
+    const others = this.#image.snapshots.filter(
+      (other) => other.meta.index !== snapshot.meta.index,
+    );
+    this.#image.snapshots = [...others, snapshot]
+      .sort((a, b) => a.meta.index - b.meta.index)
+      .slice(-KEEP);
   }
 }

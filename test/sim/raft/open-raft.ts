@@ -1,4 +1,10 @@
-import { type RaftNode, type RaftStorage, type RaftTransport, type StateMachine, startRaft } from "../../../src/cluster/raft/index.ts";
+import {
+  type RaftNode,
+  type RaftStorage,
+  type RaftTransport,
+  type StateMachine,
+  startRaft,
+} from "../../../src/cluster/raft/index.ts";
 import type { NodeId } from "../../../src/lib/util/ids.ts";
 import type { SimProcess } from "../engine/process.ts";
 import type { SimRandom } from "../engine/random.ts";

@@ -9,12 +9,17 @@ import type { RaftServer } from "./raft-server.ts";
 
 const MAX_VOTERS = 5;
 
-/** People who run the cluster: they add and remove servers, move the leadership and take snapshots. */
+/**
+ * People who run the cluster: they add and remove servers, move the leadership and take snapshots.
+ */
 export class Operators {
   readonly #scheduler: Scheduler;
   readonly #random: SimRandom;
   readonly #servers: readonly RaftServer[];
-  /** Ids that were, or may have been, sent away: their machines are not asked in again before they are wiped. */
+  /**
+   * Ids that were, or may have been, sent away: their machines are not asked in again before they
+   * are wiped.
+   */
   readonly #retired = new Set<string>();
 
   constructor(scheduler: Scheduler, random: SimRandom, servers: readonly RaftServer[]) {
@@ -26,7 +31,9 @@ export class Operators {
   begin(faults: Faults, weather: Weather): void {
     faults.every(weather.membershipEveryMs, () => this.#changeMembership());
     faults.every(weather.transferEveryMs, () => this.#transfer());
-    faults.every(weather.snapshotEveryMs, () => this.#do(this.#random.pick(this.#servers), "snapshot", (node) => node.snapshotNow()));
+    faults.every(weather.snapshotEveryMs, () =>
+      this.#do(this.#random.pick(this.#servers), "snapshot", (node) => node.snapshotNow()),
+    );
   }
 
   leader(): RaftServer | undefined {
@@ -47,12 +54,17 @@ export class Operators {
     if (leader === undefined || configuration === undefined) return;
     const voters = configuration.servers.filter((server) => server.suffrage === "voter");
     const learners = configuration.servers.filter((server) => server.suffrage === "learner");
-    const strangers = this.#servers.filter((server) => server.node?.status().configuration.servers.length === 0 && !this.#retired.has(server.id));
+    const strangers = this.#servers.filter(
+      (server) =>
+        server.node?.status().configuration.servers.length === 0 && !this.#retired.has(server.id),
+    );
     const random = this.#random;
     const dice = random.float();
     if (dice < 0.3 && strangers.length > 0 && configuration.servers.length < MAX_VOTERS) {
       const { id, host, name } = random.pick(strangers);
-      this.#do(leader, `add ${id}`, (node) => node.changeMembership({ kind: "add-learner", id, address: host, name }));
+      this.#do(leader, `add ${id}`, (node) =>
+        node.changeMembership({ kind: "add-learner", id, address: host, name }),
+      );
     } else if (dice < 0.65 && learners.length > 0) {
       const { id } = random.pick(learners);
       this.#do(leader, `promote ${id}`, (node) => node.changeMembership({ kind: "promote", id }));
@@ -83,12 +95,24 @@ export class Operators {
     });
   }
 
-  #do(server: RaftServer, what: string, run: (node: RaftNode) => Promise<unknown>, then?: (outcome: Outcome) => void): void {
+  #do(
+    server: RaftServer,
+    what: string,
+    run: (node: RaftNode) => Promise<unknown>,
+    then?: (outcome: Outcome) => void,
+  ): void {
     const { node, process, name } = server;
     if (node === undefined) return;
     this.#scheduler.tell(`operator at ${name}: ${what}`);
-    void ask(this.#scheduler, { process, latencyMs: 0.2, timeoutMs: 10_000, run: () => run(node) }).then((answer) => {
-      this.#scheduler.tell(`operator at ${name}: ${what}: ${answer.outcome} ${answer.error?.message ?? ""}`);
+    void ask(this.#scheduler, {
+      process,
+      latencyMs: 0.2,
+      timeoutMs: 10_000,
+      run: () => run(node),
+    }).then((answer) => {
+      this.#scheduler.tell(
+        `operator at ${name}: ${what}: ${answer.outcome} ${answer.error?.message ?? ""}`,
+      );
       then?.(answer.outcome);
     });
   }

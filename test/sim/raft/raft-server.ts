@@ -111,7 +111,8 @@ export class RaftServer implements Victim {
       );
     });
     scheduler.world(STOP_WITHIN_MS, () => {
-      if (this.#process === process) scheduler.fail("stop", `${this.#id} did not stop within ${STOP_WITHIN_MS} ms`);
+      if (this.#process === process)
+        scheduler.fail("stop", `${this.#id} did not stop within ${STOP_WITHIN_MS} ms`);
     });
   }
 
@@ -136,8 +137,13 @@ export class RaftServer implements Victim {
 
   #refused(process: SimProcess, error: unknown): void {
     if (!process.alive) return;
-    if (error instanceof KvorumError && error.code === "disk") this.#stopped(process, error.message);
-    else this.#parts.scheduler.fail("start", `${this.#id}: ${error instanceof Error ? error.stack : String(error)}`);
+    if (error instanceof KvorumError && error.code === "disk")
+      this.#stopped(process, error.message);
+    else
+      this.#parts.scheduler.fail(
+        "start",
+        `${this.#id}: ${error instanceof Error ? error.stack : String(error)}`,
+      );
   }
 
   async #boot(process: SimProcess): Promise<void> {
@@ -150,7 +156,12 @@ export class RaftServer implements Victim {
       },
       64,
     );
-    const honest = new SimRaftStorage({ image: this.#image, disk: this.disk, process, watcher: rules });
+    const honest = new SimRaftStorage({
+      image: this.#image,
+      disk: this.disk,
+      process,
+      watcher: rules,
+    });
     const node = await openSimRaft({
       scheduler,
       process,

@@ -27,7 +27,10 @@ export interface RaftWorldOptions extends Plants {
   readonly mayReadHere?: LeaseCheck;
 }
 
-/** Raft alone, core and driver, under a small machine: the harshest weather, since messages are datagrams here. */
+/**
+ * Raft alone, core and driver, under a small machine: the harshest weather, since messages are
+ * datagrams here.
+ */
 export class RaftWorld {
   readonly scheduler: Scheduler;
   readonly rules: RaftRules;
@@ -48,15 +51,35 @@ export class RaftWorld {
     this.#weather = weather;
     this.#first = options.servers;
     this.#links = new Links(random.fork("links"), weather);
-    this.rules = new RaftRules({ scheduler, images, idOf: (process) => process.name as NodeId, commandsDiffer: true });
+    this.rules = new RaftRules({
+      scheduler,
+      images,
+      idOf: (process) => process.name as NodeId,
+      commandsDiffer: true,
+    });
     const net = new DatagramNet(scheduler, this.#links);
     net.tamper = options.tamper;
     const places = options.servers + (weather.membershipEveryMs > 0 ? SPARE_SERVERS : 0);
     this.servers = Array.from(
       { length: places },
-      (_, at) => new RaftServer(at + 1, { scheduler, net, random: random.fork(`server ${at}`), weather, rules: this.rules, images, plants: options }),
+      (_, at) =>
+        new RaftServer(at + 1, {
+          scheduler,
+          net,
+          random: random.fork(`server ${at}`),
+          weather,
+          rules: this.rules,
+          images,
+          plants: options,
+        }),
     );
-    this.#faults = new Faults({ scheduler, random: random.fork("faults"), links: this.#links, weather, victims: this.servers });
+    this.#faults = new Faults({
+      scheduler,
+      random: random.fork("faults"),
+      links: this.#links,
+      weather,
+      victims: this.servers,
+    });
     this.#operators = new Operators(scheduler, random.fork("operators"), this.servers);
     this.clients = new RegisterClients({
       scheduler,
@@ -71,10 +94,14 @@ export class RaftWorld {
   async run(forMs: number): Promise<void> {
     this.#links.weather = CALM;
     for (const server of this.servers) server.start();
-    await this.scheduler.run(1_000, () => this.servers.every((server) => server.node !== undefined));
+    await this.scheduler.run(1_000, () =>
+      this.servers.every((server) => server.node !== undefined),
+    );
     const founders = this.servers.slice(0, this.#first);
     const founder = founders[0];
-    void founder?.node?.bootstrap(founders.map(({ id, host, name }) => ({ id, address: host, suffrage: "voter", name })));
+    void founder?.node?.bootstrap(
+      founders.map(({ id, host, name }) => ({ id, address: host, suffrage: "voter", name })),
+    );
     await this.scheduler.run(3_000, () => this.#operators.leader() !== undefined);
     this.#links.weather = this.#weather;
     this.#faults.begin();
@@ -92,10 +119,13 @@ export class RaftWorld {
     this.clients.end();
   }
 
-  /** Within so long, one leader must be there and all members must have applied all it committed. */
+  /**
+   * Within so long, one leader must be there and all members must have applied all it committed.
+   */
   async untilConverged(withinMs: number): Promise<void> {
     await this.scheduler.run(withinMs, () => this.#isConverged());
-    if (!this.#isConverged()) this.scheduler.fail("convergence", `not within ${withinMs} ms of calm: ${this.#describe()}`);
+    if (!this.#isConverged())
+      this.scheduler.fail("convergence", `not within ${withinMs} ms of calm: ${this.#describe()}`);
     await this.#readAll();
     const fault = registerFault(this.clients.history, this.clients.keys);
     if (fault !== undefined) this.scheduler.fail("linearizability", fault);
@@ -115,20 +145,39 @@ export class RaftWorld {
       });
     }
     await this.scheduler.run(LAST_READS_MS, () => left === 0);
-    if (left > 0) this.scheduler.fail("convergence", `no leader answers a read of every key in calm weather: ${this.#describe()}`);
+    if (left > 0)
+      this.scheduler.fail(
+        "convergence",
+        `no leader answers a read of every key in calm weather: ${this.#describe()}`,
+      );
   }
 
   /** Asks again while the leadership is still on its way from one to another. */
   async #readAtLast(key: string): Promise<void> {
     for (;;) {
       const leader = this.#operators.leader();
-      if (leader !== undefined && (await this.clients.one("last", leader, { kind: "get", key, mode: "consistent" }, LAST_READS_MS)).outcome === "ok") return;
+      if (
+        leader !== undefined &&
+        (
+          await this.clients.one(
+            "last",
+            leader,
+            { kind: "get", key, mode: "consistent" },
+            LAST_READS_MS,
+          )
+        ).outcome === "ok"
+      )
+        return;
       await this.scheduler.sleep(50);
     }
   }
 
   #isConverged(): boolean {
-    return isConverged(this.#operators.leader()?.node?.status(), this.#standings(), this.rules.committedUpTo);
+    return isConverged(
+      this.#operators.leader()?.node?.status(),
+      this.#standings(),
+      this.rules.committedUpTo,
+    );
   }
 
   #describe(): string {

@@ -8,16 +8,26 @@ import type { Scheduler } from "../engine/scheduler.ts";
 import type { RaftServer } from "./raft-server.ts";
 import { encodeRegisterCommand, type RegisterCommand } from "./register-machine.ts";
 
-export type RegisterInput = RegisterCommand | { readonly kind: "get"; readonly key: string; readonly mode: "default" | "consistent" | "stale" };
+export type RegisterInput =
+  | RegisterCommand
+  | {
+      readonly kind: "get";
+      readonly key: string;
+      readonly mode: "default" | "consistent" | "stale";
+    };
 export type RegisterOutput = { readonly result: boolean } | { readonly value: Value };
 
 /** Some clients are patient, some are not. */
 const CALL_TIMEOUTS_MS = [100, 500, 3_000];
 
-/** How a default read finds out that it may be answered from memory; a test may plant a wrong way. */
+/**
+ * How a default read finds out that it may be answered from memory; a test may plant a wrong way.
+ */
 export type LeaseCheck = (server: RaftServer) => boolean;
 
-/** People who write and read registers at whichever server they like, and note what they were told. */
+/**
+ * People who write and read registers at whichever server they like, and note what they were told.
+ */
 export class RegisterClients {
   readonly history = new History<RegisterInput, RegisterOutput>();
   readonly #scheduler: Scheduler;
@@ -63,21 +73,32 @@ export class RegisterClients {
     timeoutMs = this.#random.pick(CALL_TIMEOUTS_MS),
   ): Promise<Operation<RegisterInput, RegisterOutput>> {
     const scheduler = this.#scheduler;
-    const operation = this.history.begin({ client, server: server.name, input, nowMs: scheduler.now, stamp: scheduler.stamp() });
+    const operation = this.history.begin({
+      client,
+      server: server.name,
+      input,
+      nowMs: scheduler.now,
+      stamp: scheduler.stamp(),
+    });
     const answer: Answer<RegisterOutput> = await ask(scheduler, {
       process: server.process,
       latencyMs: this.#random.between(0.05, 0.5),
       timeoutMs,
-      run: () => (input.kind === "get" ? this.#read(server, input) : propose(server, input, operation.invoked)),
+      run: () =>
+        input.kind === "get"
+          ? this.#read(server, input)
+          : propose(server, input, operation.invoked),
     });
     operation.returned = scheduler.stamp();
     operation.returnedMs = scheduler.now;
     operation.outcome = answer.outcome;
     operation.output = answer.output;
-    if (answer.output !== undefined && "value" in answer.output) this.#lastSeen.set(input.key, answer.output.value);
+    if (answer.output !== undefined && "value" in answer.output)
+      this.#lastSeen.set(input.key, answer.output.value);
     scheduler.note(
       operation.returned,
-      () => `${client} ${server.name} ${JSON.stringify(input)} -> ${answer.outcome} ${JSON.stringify(answer.output)} ${answer.error?.code ?? ""}`,
+      () =>
+        `${client} ${server.name} ${JSON.stringify(input)} -> ${answer.outcome} ${JSON.stringify(answer.output)} ${answer.error?.code ?? ""}`,
     );
     return operation;
   }
@@ -93,7 +114,9 @@ export class RegisterClients {
   /** Mostly whoever believes to lead (there may be two), so that most calls get somewhere. */
   #server(): RaftServer {
     const leaders = this.#servers.filter((server) => server.node?.status().role === "leader");
-    return leaders.length > 0 && this.#random.chance(0.85) ? this.#random.pick(leaders) : this.#random.pick(this.#servers);
+    return leaders.length > 0 && this.#random.chance(0.85)
+      ? this.#random.pick(leaders)
+      : this.#random.pick(this.#servers);
   }
 
   #input(): RegisterInput {
@@ -102,8 +125,13 @@ export class RegisterClients {
     const dice = random.float();
     if (dice < 0.3) return { kind: "set", key, value: this.#newValue() };
     if (dice < 0.34) return { kind: "set", key, value: undefined };
-    if (dice < 0.5) return { kind: "cas", key, expected: this.#lastSeen.get(key), value: this.#newValue() };
-    return { kind: "get", key, mode: dice < 0.75 ? "default" : dice < 0.9 ? "consistent" : "stale" };
+    if (dice < 0.5)
+      return { kind: "cas", key, expected: this.#lastSeen.get(key), value: this.#newValue() };
+    return {
+      kind: "get",
+      key,
+      mode: dice < 0.75 ? "default" : dice < 0.9 ? "consistent" : "stale",
+    };
   }
 
   #newValue(): string {
@@ -111,7 +139,10 @@ export class RegisterClients {
     return `v${this.#values}`;
   }
 
-  async #read(server: RaftServer, input: RegisterInput & { readonly kind: "get" }): Promise<RegisterOutput> {
+  async #read(
+    server: RaftServer,
+    input: RegisterInput & { readonly kind: "get" },
+  ): Promise<RegisterOutput> {
     const { node, machine } = server;
     if (node === undefined || machine === undefined) return Promise.reject(notReady());
     if (input.mode === "consistent") await node.readBarrier();
@@ -120,7 +151,11 @@ export class RegisterClients {
   }
 }
 
-async function propose(server: RaftServer, command: RegisterCommand, serial: number): Promise<RegisterOutput> {
+async function propose(
+  server: RaftServer,
+  command: RegisterCommand,
+  serial: number,
+): Promise<RegisterOutput> {
   if (server.node === undefined) throw notReady();
   const result = await server.node.propose(encodeRegisterCommand(command, serial));
   assert(typeof result === "boolean", "the register machine answers yes or no");

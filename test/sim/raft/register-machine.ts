@@ -10,7 +10,11 @@ export type RegisterCommand =
   | { readonly kind: "cas"; readonly key: string; readonly expected: Value; readonly value: Value };
 
 export interface MachineWatcher {
-  appliedCommand(applied: { readonly index: Index; readonly chain: number; readonly digest: number }): void;
+  appliedCommand(applied: {
+    readonly index: Index;
+    readonly chain: number;
+    readonly digest: number;
+  }): void;
   appliedUpTo(): void;
 }
 
@@ -24,7 +28,10 @@ export function encodeRegisterCommand(command: RegisterCommand, serial: number):
   return Buffer.from(JSON.stringify({ ...command, serial }));
 }
 
-/** A few registers and a running digest of all that was ever applied: the smallest machine that shows every fault of raft. */
+/**
+ * A few registers and a running digest of all that was ever applied: the smallest machine that
+ * shows every fault of raft.
+ */
 export class RegisterMachine implements StateMachine {
   readonly #watcher: MachineWatcher;
   readonly #chunkBytes: number;
@@ -61,7 +68,8 @@ export class RegisterMachine implements StateMachine {
     const chunkBytes = this.#chunkBytes;
     return {
       *chunks() {
-        for (let at = 0; at < bytes.length; at += chunkBytes) yield bytes.subarray(at, at + chunkBytes);
+        for (let at = 0; at < bytes.length; at += chunkBytes)
+          yield bytes.subarray(at, at + chunkBytes);
       },
       release: () => undefined,
     };

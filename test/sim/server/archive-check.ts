@@ -8,8 +8,14 @@ import { LOCK_KEYS } from "./workload.ts";
 
 const WITHIN_MS = 10_000;
 
-/** Saves the store at one server, changes it, restores it at another: it must be as it was saved. In calm weather. */
-export async function checkArchive(scheduler: Scheduler, at: { readonly save: Site; readonly change: Site; readonly restore: Site }): Promise<void> {
+/**
+ * Saves the store at one server, changes it, restores it at another: it must be as it was saved. In
+ * calm weather.
+ */
+export async function checkArchive(
+  scheduler: Scheduler,
+  at: { readonly save: Site; readonly change: Site; readonly restore: Site },
+): Promise<void> {
   const before = await list(scheduler, at.save);
   const archive = await calmly(scheduler, at.save, "save", async (backend) => {
     const flow = await backend.saveSnapshot({ options: reading({}) });
@@ -18,33 +24,69 @@ export async function checkArchive(scheduler: Scheduler, at: { readonly save: Si
     return Buffer.concat(chunks);
   });
   await calmly(scheduler, at.change, "change", async (backend) =>
-    backend.call("KV.Apply", { write: { verb: "delete-tree", prefix: EMPTY_BYTES }, options: WRITE }),
+    backend.call("KV.Apply", {
+      write: { verb: "delete-tree", prefix: EMPTY_BYTES },
+      options: WRITE,
+    }),
   );
-  await calmly(scheduler, at.restore, "restore", (backend) => backend.restoreSnapshot({ options: WRITE, body: inPieces(archive) }));
+  await calmly(scheduler, at.restore, "restore", (backend) =>
+    backend.restoreSnapshot({ options: WRITE, body: inPieces(archive) }),
+  );
   const after = await list(scheduler, at.restore);
-  if (before !== after) scheduler.fail("snapshot", `saved at ${at.save.name}, restored at ${at.restore.name}: ${before} became ${after}`);
+  if (before !== after)
+    scheduler.fail(
+      "snapshot",
+      `saved at ${at.save.name}, restored at ${at.restore.name}: ${before} became ${after}`,
+    );
 }
 
 /** All keys but locks, which change by themselves when their sessions run out. */
 function list(scheduler: Scheduler, site: Site): Promise<string> {
   return calmly(scheduler, site, "list", async (backend) => {
-    const { value } = await backend.call("KV.List", { prefix: EMPTY_BYTES, options: reading({ consistency: "consistent" }) });
-    const still = value.filter(({ key }) => !LOCK_KEYS.some((lock) => lock === byteStringToUtf8(key)));
-    return still.map(({ key, value: bytes, modifyIndex }) => `${byteStringToUtf8(key)}=${byteStringToUtf8(bytes)}@${modifyIndex}`).join(" ");
+    const { value } = await backend.call("KV.List", {
+      prefix: EMPTY_BYTES,
+      options: reading({ consistency: "consistent" }),
+    });
+    const still = value.filter(
+      ({ key }) => !LOCK_KEYS.some((lock) => lock === byteStringToUtf8(key)),
+    );
+    return still
+      .map(
+        ({ key, value: bytes, modifyIndex }) =>
+          `${byteStringToUtf8(key)}=${byteStringToUtf8(bytes)}@${modifyIndex}`,
+      )
+      .join(" ");
   });
 }
 
-/** What must be answered, with virtual time passing meanwhile. Rejects with the failure when it is not. */
-async function calmly<T>(scheduler: Scheduler, site: Site, what: string, run: (backend: Backend) => Promise<T>): Promise<T> {
+/**
+ * What must be answered, with virtual time passing meanwhile. Rejects with the failure when it is
+ * not.
+ */
+async function calmly<T>(
+  scheduler: Scheduler,
+  site: Site,
+  what: string,
+  run: (backend: Backend) => Promise<T>,
+): Promise<T> {
   const { backend, process } = site;
   if (backend === undefined) throw new Error(`${site.name} is not ready to ${what}`);
   let answer: Answer<{ readonly done: T }> | undefined;
-  const question = { process, latencyMs: 0.2, timeoutMs: WITHIN_MS, run: async () => ({ done: await run(backend) }) };
+  const question = {
+    process,
+    latencyMs: 0.2,
+    timeoutMs: WITHIN_MS,
+    run: async () => ({ done: await run(backend) }),
+  };
   void ask(scheduler, question).then((given) => {
     answer = given;
   });
   await scheduler.run(WITHIN_MS + 1, () => answer !== undefined);
-  if (answer?.output === undefined) scheduler.fail("snapshot", `${site.name} does not ${what} in calm weather: ${answer?.error?.message ?? "no answer"}`);
+  if (answer?.output === undefined)
+    scheduler.fail(
+      "snapshot",
+      `${site.name} does not ${what} in calm weather: ${answer?.error?.message ?? "no answer"}`,
+    );
   if (answer?.output === undefined) throw scheduler.failure;
   return answer.output.done;
 }

@@ -6,17 +6,33 @@ export type StoreInput =
   | { readonly kind: "set"; readonly key: string; readonly value: string }
   | { readonly kind: "delete"; readonly key: string }
   /** `expected` is what the key held at `index`. */
-  | { readonly kind: "cas"; readonly key: string; readonly index: number; readonly expected: string | undefined; readonly value: string }
+  | {
+      readonly kind: "cas";
+      readonly key: string;
+      readonly index: number;
+      readonly expected: string | undefined;
+      readonly value: string;
+    }
   | { readonly kind: "get"; readonly key: string; readonly mode: Consistency }
   /** Two keys in one transaction get the same value. */
   | { readonly kind: "set-pair"; readonly value: string }
   | { readonly kind: "get-pair"; readonly mode: Consistency }
-  | { readonly kind: "watch"; readonly key: string; readonly minIndex: number; readonly waitMs: number }
+  | {
+      readonly kind: "watch";
+      readonly key: string;
+      readonly minIndex: number;
+      readonly waitMs: number;
+    }
   | { readonly kind: "list"; readonly prefix: string }
   | { readonly kind: "session-create"; readonly ttlMs: number; readonly delayMs: number }
   | { readonly kind: "session-renew"; readonly session: string }
   | { readonly kind: "session-destroy"; readonly session: string }
-  | { readonly kind: "acquire"; readonly key: string; readonly session: string; readonly value: string }
+  | {
+      readonly kind: "acquire";
+      readonly key: string;
+      readonly session: string;
+      readonly value: string;
+    }
   | { readonly kind: "release"; readonly key: string; readonly session: string };
 
 /** A key as it was seen. */

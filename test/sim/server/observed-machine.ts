@@ -4,8 +4,15 @@ import type { RaftRules } from "../checkers/raft-rules.ts";
 import type { SimProcess } from "../engine/process.ts";
 import { hashBytes, hashText } from "../engine/random.ts";
 
-/** The machine, with each command and what it made of it told to the rules: the same everywhere at the same index. */
-export function observed(machine: StateMachine, process: SimProcess, rules: RaftRules): StateMachine {
+/**
+ * The machine, with each command and what it made of it told to the rules: the same everywhere at
+ * the same index.
+ */
+export function observed(
+  machine: StateMachine,
+  process: SimProcess,
+  rules: RaftRules,
+): StateMachine {
   return {
     apply: (index: Index, data) => {
       const result = machine.apply(index, data);
@@ -23,5 +30,9 @@ export function observed(machine: StateMachine, process: SimProcess, rules: Raft
 }
 
 function textOf(result: unknown): string {
-  return JSON.stringify(result, (_, value: unknown) => (typeof value === "bigint" ? `${value}n` : value)) ?? "";
+  return (
+    JSON.stringify(result, (_, value: unknown) =>
+      typeof value === "bigint" ? `${value}n` : value,
+    ) ?? ""
+  );
 }

@@ -16,7 +16,10 @@ export class ServerOperators {
   readonly #scheduler: Scheduler;
   readonly #random: SimRandom;
   readonly #places: readonly ServerPlace[];
-  /** Ids that were, or may have been, sent away: their machines are not asked in again before they are wiped. */
+  /**
+   * Ids that were, or may have been, sent away: their machines are not asked in again before they
+   * are wiped.
+   */
   readonly #retired = new Set<string>();
 
   constructor(scheduler: Scheduler, random: SimRandom, places: readonly ServerPlace[]) {
@@ -43,7 +46,11 @@ export class ServerOperators {
   #transfer(): void {
     const id = this.#random.chance(0.5) ? this.#random.pick(this.#places).id : "";
     const place = this.#random.pick(this.#places);
-    this.#do(place, `transfer to "${id}"`, () => call(place, (backend) => backend.call("Operator.RaftTransferLeader", { id, options: OPTIONS })));
+    this.#do(place, `transfer to "${id}"`, () =>
+      call(place, (backend) =>
+        backend.call("Operator.RaftTransferLeader", { id, options: OPTIONS }),
+      ),
+    );
   }
 
   /** Servers outside are asked in, servers inside are sent away; autopilot makes voters of them. */
@@ -51,15 +58,25 @@ export class ServerOperators {
     const configuration = this.leader()?.raft?.status().configuration;
     if (configuration === undefined) return;
     const place = this.#random.pick(this.#places);
-    const outside = this.#places.filter(({ id }) => !this.#retired.has(id) && !configuration.servers.some((server) => server.id === id));
+    const outside = this.#places.filter(
+      ({ id }) =>
+        !this.#retired.has(id) && !configuration.servers.some((server) => server.id === id),
+    );
     const voters = configuration.servers.filter((server) => server.suffrage === "voter");
     if (outside.length > 0 && this.#random.chance(0.6)) {
       const { address } = this.#random.pick(outside);
-      this.#do(place, `add ${address}`, () => call(place, (backend) => backend.call("Operator.RaftAddPeer", { address, options: OPTIONS })));
+      this.#do(place, `add ${address}`, () =>
+        call(place, (backend) =>
+          backend.call("Operator.RaftAddPeer", { address, options: OPTIONS }),
+        ),
+      );
     } else if (voters.length > 2) {
       const { id } = this.#random.pick(configuration.servers);
       this.#retired.add(id);
-      const run = (): Promise<unknown> | undefined => call(place, (backend) => backend.call("Operator.RaftRemovePeer", { id, address: "", options: OPTIONS }));
+      const run = (): Promise<unknown> | undefined =>
+        call(place, (backend) =>
+          backend.call("Operator.RaftRemovePeer", { id, address: "", options: OPTIONS }),
+        );
       this.#do(place, `remove ${id}`, run, (outcome) => this.#removed(id, outcome));
     }
   }
@@ -76,20 +93,34 @@ export class ServerOperators {
     });
   }
 
-  #do(place: ServerPlace, what: string, run: () => Promise<unknown> | undefined, then?: (outcome: Outcome) => void): void {
+  #do(
+    place: ServerPlace,
+    what: string,
+    run: () => Promise<unknown> | undefined,
+    then?: (outcome: Outcome) => void,
+  ): void {
     this.#scheduler.tell(`operator at ${place.name}: ${what}`);
     const { process } = place;
-    // A server that stops, or is not ready yet, refuses the call: it must not pass for one that was done.
-    const begin = (): Promise<unknown> => run() ?? Promise.reject(new KvorumError("unavailable", "The server is not there for calls"));
-    void ask(this.#scheduler, { process, latencyMs: 0.2, timeoutMs: 10_000, run: begin }).then((answer) => {
-      this.#scheduler.tell(`operator at ${place.name}: ${what}: ${answer.outcome} ${answer.error?.message ?? ""}`);
-      then?.(answer.outcome);
-    });
+    // A server that stops, or is not ready yet, refuses the call: it must not pass for one that was
+    // done.
+    const begin = (): Promise<unknown> =>
+      run() ?? Promise.reject(new KvorumError("unavailable", "The server is not there for calls"));
+    void ask(this.#scheduler, { process, latencyMs: 0.2, timeoutMs: 10_000, run: begin }).then(
+      (answer) => {
+        this.#scheduler.tell(
+          `operator at ${place.name}: ${what}: ${answer.outcome} ${answer.error?.message ?? ""}`,
+        );
+        then?.(answer.outcome);
+      },
+    );
   }
 }
 
 /** `undefined` where there is nobody to ask: a promise of nothing would pass for an answer. */
-function call(place: ServerPlace, ask: (backend: Backend) => MaybeAsync<unknown>): Promise<unknown> | undefined {
+function call(
+  place: ServerPlace,
+  ask: (backend: Backend) => MaybeAsync<unknown>,
+): Promise<unknown> | undefined {
   const { backend } = place;
   return backend === undefined ? undefined : asPromise(() => ask(backend));
 }

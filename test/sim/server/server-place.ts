@@ -57,7 +57,10 @@ export function hostOf(number: number): string {
   return `10.0.0.${number}`;
 }
 
-/** One place for a whole server: raft, state, rpc and endpoints on virtual ports. Its disk stays, its processes come and go. */
+/**
+ * One place for a whole server: raft, state, rpc and endpoints on virtual ports. Its disk stays,
+ * its processes come and go.
+ */
 export class ServerPlace implements Victim, Site {
   readonly host: string;
   readonly disk: SimDisk;
@@ -111,7 +114,9 @@ export class ServerPlace implements Victim, Site {
   /** Status by name of the members of its pool; `undefined` without one. */
   get pool(): ReadonlyMap<string, string> | undefined {
     const members = this.#running?.node.pools?.lan.members();
-    return members === undefined ? undefined : new Map(members.map(({ name, status }) => [name, status]));
+    return members === undefined
+      ? undefined
+      : new Map(members.map(({ name, status }) => [name, status]));
   }
 
   get backend(): Backend | undefined {
@@ -151,10 +156,13 @@ export class ServerPlace implements Victim, Site {
     scheduler.tell(`${this.name} is stopped`);
     this.#running = undefined;
     process.plan(0, "io", () => {
-      running.node[Symbol.asyncDispose]().then(undefined, (error: unknown) => scheduler.fail("stop", String(error)));
+      running.node[Symbol.asyncDispose]().then(undefined, (error: unknown) =>
+        scheduler.fail("stop", String(error)),
+      );
     });
     scheduler.world(STOP_WITHIN_MS, () => {
-      if (this.#process === process) scheduler.fail("stop", `${this.name} did not stop within ${STOP_WITHIN_MS} ms`);
+      if (this.#process === process)
+        scheduler.fail("stop", `${this.name} did not stop within ${STOP_WITHIN_MS} ms`);
     });
   }
 
@@ -173,7 +181,9 @@ export class ServerPlace implements Victim, Site {
 
   #newId(): NodeId {
     this.#generation++;
-    const id = asNodeId(`00000000-0000-4000-8000-00000000${`${this.#generation}`.padStart(3, "0")}${this.#number}`);
+    const id = asNodeId(
+      `00000000-0000-4000-8000-00000000${`${this.#generation}`.padStart(3, "0")}${this.#number}`,
+    );
     this.#parts.images.set(id, this.#image);
     return id;
   }
@@ -186,8 +196,13 @@ export class ServerPlace implements Victim, Site {
   #booted(process: SimProcess, boot: Promise<void>): void {
     boot.catch((error: unknown) => {
       if (!process.alive) return;
-      if (error instanceof KvorumError && (error.code === "disk" || error.code === "unavailable")) this.#stopped(process, error.message);
-      else this.#parts.scheduler.fail("start", `${this.name}: ${error instanceof Error ? error.stack : String(error)}`);
+      if (error instanceof KvorumError && (error.code === "disk" || error.code === "unavailable"))
+        this.#stopped(process, error.message);
+      else
+        this.#parts.scheduler.fail(
+          "start",
+          `${this.name}: ${error instanceof Error ? error.stack : String(error)}`,
+        );
     });
   }
 
@@ -204,11 +219,22 @@ export class ServerPlace implements Victim, Site {
     };
     plants.started?.(process);
     const node = await startNode({
-      config: settingsFor({ id, name, host: this.host, address: this.address, pool: this.#parts.pool }),
+      config: settingsFor({
+        id,
+        name,
+        host: this.host,
+        address: this.address,
+        pool: this.#parts.pool,
+      }),
       platform,
       orchestrator: this.#parts.orchestrator,
       openStorage: async () => {
-        const raft = new SimRaftStorage({ image: this.#image, disk: this.disk, process, watcher: rules });
+        const raft = new SimRaftStorage({
+          image: this.#image,
+          disk: this.disk,
+          process,
+          watcher: rules,
+        });
         return { id, raft, [Symbol.asyncDispose]: () => raft[Symbol.asyncDispose]() };
       },
       machineOf: (made) => {

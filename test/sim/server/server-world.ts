@@ -35,17 +35,28 @@ const WAKE_WITHIN_MS = 500;
 const LAST_WORDS_MS = 10_000;
 /** This share of the seeds in which nobody is sent away or let in has a LAN pool. */
 const POOLED_SHARE = 0.4;
-/** Whom the news misses learns it when whole lists are exchanged, every half minute, with somebody at random. */
+/**
+ * Whom the news misses learns it when whole lists are exchanged, every half minute, with somebody
+ * at random.
+ */
 const POOL_HEALS_MS = 120_000;
 
 const OWNING_SHARE = 0.5;
-/** An agent compares itself with the catalog every two seconds or so, and half a minute after a failure. */
+/**
+ * An agent compares itself with the catalog every two seconds or so, and half a minute after a
+ * failure.
+ */
 const OWNERS_SYNC_MS = 60_000;
 const SWARMING_SHARE = 0.4;
-/** Tasks that died in the storm are followed at once, but a node that was silent is believed in only after a while. */
+/**
+ * Tasks that died in the storm are followed at once, but a node that was silent is believed in only
+ * after a while.
+ */
 const SWARM_SETTLES_MS = 60_000;
 
-/** Whole servers: raft, state, rpc and endpoints over streams, files and storage that are not there. */
+/**
+ * Whole servers: raft, state, rpc and endpoints over streams, files and storage that are not there.
+ */
 export class ServerWorld {
   readonly scheduler: Scheduler;
   readonly rules: RaftRules;
@@ -80,26 +91,71 @@ export class ServerWorld {
     this.#weather = weather;
     this.#first = options.servers;
     this.#links = new Links(random.fork("links"), weather);
-    this.rules = new RaftRules({ scheduler, images, idOf: (process) => this.#idOf(process.number), commandsDiffer: false });
+    this.rules = new RaftRules({
+      scheduler,
+      images,
+      idOf: (process) => this.#idOf(process.number),
+      commandsDiffer: false,
+    });
     const internet = new SimInternet(scheduler, this.#links);
     const count = options.servers + (weather.membershipEveryMs > 0 ? 1 : 0);
     const hosts = Array.from({ length: count }, (_, at) => hostOf(at + 1));
-    // An operator who sends a living server away is not obeyed for long where a pool tells of it, and that is as it should be.
-    this.#pooled = weather.membershipEveryMs === 0 && new SimRandom(options.seed, "pool").chance(POOLED_SHARE);
+    // An operator who sends a living server away is not obeyed for long where a pool tells of it,
+    // and that is as it should be.
+    this.#pooled =
+      weather.membershipEveryMs === 0 && new SimRandom(options.seed, "pool").chance(POOLED_SHARE);
     const pool = this.#pooled ? hosts : undefined;
-    // Where clocks jump, an agent that was down cannot always tell which came first: a registration or a removal.
-    this.#owning = weather.wallStepEveryMs === 0 && new SimRandom(options.seed, "owning").chance(OWNING_SHARE);
-    // A machine that is wiped is no node any more, and what waits for a time of day waits longer where clocks jump back.
-    const swarming = weather.membershipEveryMs === 0 && weather.wallStepEveryMs === 0 && new SimRandom(options.seed, "swarming").chance(SWARMING_SHARE);
+    // Where clocks jump, an agent that was down cannot always tell which came first: a registration
+    // or a removal.
+    this.#owning =
+      weather.wallStepEveryMs === 0 && new SimRandom(options.seed, "owning").chance(OWNING_SHARE);
+    // A machine that is wiped is no node any more, and what waits for a time of day waits longer
+    // where clocks jump back.
+    const swarming =
+      weather.membershipEveryMs === 0 &&
+      weather.wallStepEveryMs === 0 &&
+      new SimRandom(options.seed, "swarming").chance(SWARMING_SHARE);
     const orchestrator = swarming ? simOrchestrator : undefined;
-    const parts = { orchestrator, scheduler, internet, links: this.#links, weather, rules: this.rules, images, plants: options, pool };
-    this.places = Array.from({ length: count }, (_, at) => new ServerPlace(at + 1, { ...parts, random: random.fork(`place ${at}`) }));
-    this.#faults = new Faults({ scheduler, random: random.fork("faults"), links: this.#links, weather, victims: this.places });
+    const parts = {
+      orchestrator,
+      scheduler,
+      internet,
+      links: this.#links,
+      weather,
+      rules: this.rules,
+      images,
+      plants: options,
+      pool,
+    };
+    this.places = Array.from(
+      { length: count },
+      (_, at) => new ServerPlace(at + 1, { ...parts, random: random.fork(`place ${at}`) }),
+    );
+    this.#faults = new Faults({
+      scheduler,
+      random: random.fork("faults"),
+      links: this.#links,
+      weather,
+      victims: this.places,
+    });
     this.#operators = new ServerOperators(scheduler, random.fork("operators"), this.places);
-    this.#owners = new Owners(scheduler, random.fork("owners"), { places: this.places, leader: () => this.#leader() });
-    this.#swarm = swarming ? new Swarm(scheduler, random.fork("swarm"), { places: this.places, leader: () => this.#leader() }) : undefined;
+    this.#owners = new Owners(scheduler, random.fork("owners"), {
+      places: this.places,
+      leader: () => this.#leader(),
+    });
+    this.#swarm = swarming
+      ? new Swarm(scheduler, random.fork("swarm"), {
+          places: this.places,
+          leader: () => this.#leader(),
+        })
+      : undefined;
     this.client = new StoreClient(scheduler, random.fork("client"));
-    this.#workload = new Workload({ scheduler, random: random.fork("workload"), client: this.client, sites: this.places });
+    this.#workload = new Workload({
+      scheduler,
+      random: random.fork("workload"),
+      client: this.client,
+      sites: this.places,
+    });
   }
 
   /** All start, the first ones form a cluster, and the weather sets in. */
@@ -109,7 +165,9 @@ export class ServerWorld {
     for (const place of this.places) place.start();
     await scheduler.run(1_000, () => this.places.every((place) => place.raft !== undefined));
     const founders = this.places.slice(0, this.#first);
-    void founders[0]?.raft?.bootstrap(founders.map(({ id, address, name }) => ({ id, address, suffrage: "voter", name })));
+    void founders[0]?.raft?.bootstrap(
+      founders.map(({ id, address, name }) => ({ id, address, suffrage: "voter", name })),
+    );
     await scheduler.run(5_000, () => this.#leader() !== undefined);
     await this.#prepare();
     const fromMs = scheduler.now;
@@ -120,7 +178,13 @@ export class ServerWorld {
     this.#swarm?.begin(this.#faults);
     this.#workload.begin();
     await scheduler.run(forMs);
-    if (isFair(this.#weather)) this.#quiet.push({ fromMs, toMs: scheduler.now, wakeWithinMs: WAKE_WITHIN_MS, members: this.#members() });
+    if (isFair(this.#weather))
+      this.#quiet.push({
+        fromMs,
+        toMs: scheduler.now,
+        wakeWithinMs: WAKE_WITHIN_MS,
+        members: this.#members(),
+      });
   }
 
   /** The weather ends; clients stay, and now everything must come at once. */
@@ -133,11 +197,19 @@ export class ServerWorld {
     this.#workload.end();
   }
 
-  /** Within so long, one leader must be there and all members must hold the same state; then the history is judged. */
+  /**
+   * Within so long, one leader must be there and all members must hold the same state; then the
+   * history is judged.
+   */
   async untilConverged(withinMs: number): Promise<void> {
     const { scheduler } = this;
     await this.#converge(withinMs);
-    this.#quiet.push({ fromMs: scheduler.now, toMs: Number.POSITIVE_INFINITY, wakeWithinMs: WAKE_WITHIN_MS, members: this.#members() });
+    this.#quiet.push({
+      fromMs: scheduler.now,
+      toMs: Number.POSITIVE_INFINITY,
+      wakeWithinMs: WAKE_WITHIN_MS,
+      members: this.#members(),
+    });
     await this.#lastWords();
     this.#workload.endWatches();
     await this.#converge(withinMs);
@@ -161,20 +233,29 @@ export class ServerWorld {
     if (this.scheduler.failure !== undefined) throw this.scheduler.failure;
   }
 
-  /** Where there is a pool, everybody is alive in everybody's eyes again, and so says the catalog. */
+  /**
+   * Where there is a pool, everybody is alive in everybody's eyes again, and so says the catalog.
+   */
   async #allKnowAll(): Promise<void> {
     if (!this.#pooled) return;
     const names = this.places.map(({ name }) => name);
     const wrong = (): string | undefined => {
       for (const { name, pool } of this.places)
-        for (const other of names) if (pool?.get(other) !== "alive") return `${name} takes ${other} for ${pool?.get(other) ?? "nobody"}`;
+        for (const other of names)
+          if (pool?.get(other) !== "alive")
+            return `${name} takes ${other} for ${pool?.get(other) ?? "nobody"}`;
       const health = this.#leader()?.state?.health;
-      const ill = names.find((name) => health?.node(name).value.find(({ checkId }) => checkId === "serfHealth")?.status !== "passing");
+      const ill = names.find(
+        (name) =>
+          health?.node(name).value.find(({ checkId }) => checkId === "serfHealth")?.status !==
+          "passing",
+      );
       return ill === undefined ? undefined : `${ill} is not well in the catalog`;
     };
     await this.scheduler.run(POOL_HEALS_MS, () => wrong() === undefined);
     const fault = wrong();
-    if (fault !== undefined) this.scheduler.fail("members", `${fault}, ${POOL_HEALS_MS} ms of calm later`);
+    if (fault !== undefined)
+      this.scheduler.fail("members", `${fault}, ${POOL_HEALS_MS} ms of calm later`);
     await this.#converge(POOL_HEALS_MS);
   }
 
@@ -183,7 +264,8 @@ export class ServerWorld {
     const wrong = (): string | undefined => this.#owners.fault(this.#members());
     await this.scheduler.run(OWNERS_SYNC_MS, () => wrong() === undefined);
     const fault = wrong();
-    if (fault !== undefined) this.scheduler.fail("removals", `${fault}, ${OWNERS_SYNC_MS} ms of calm later`);
+    if (fault !== undefined)
+      this.scheduler.fail("removals", `${fault}, ${OWNERS_SYNC_MS} ms of calm later`);
     await this.#converge(OWNERS_SYNC_MS);
   }
 
@@ -198,10 +280,15 @@ export class ServerWorld {
     };
     void probe();
     await this.scheduler.run(SWARM_SETTLES_MS, () => isServing);
-    if (!isServing) this.scheduler.fail("services", `the leader still rejects requests after ${SWARM_SETTLES_MS} ms without faults`);
+    if (!isServing)
+      this.scheduler.fail(
+        "services",
+        `the leader still rejects requests after ${SWARM_SETTLES_MS} ms without faults`,
+      );
     await this.scheduler.run(SWARM_SETTLES_MS, () => swarm.fault() === undefined);
     const fault = swarm.fault();
-    if (fault !== undefined) this.scheduler.fail("services", `${fault}, ${SWARM_SETTLES_MS} ms of calm later`);
+    if (fault !== undefined)
+      this.scheduler.fail("services", `${fault}, ${SWARM_SETTLES_MS} ms of calm later`);
     await this.#converge(SWARM_SETTLES_MS);
   }
 
@@ -214,19 +301,26 @@ export class ServerWorld {
       });
     }
     await this.scheduler.run(5_000, () => prepared);
-    if (!prepared) this.scheduler.fail("start", `no leader answers in calm weather: ${this.#describe()}`);
+    if (!prepared)
+      this.scheduler.fail("start", `no leader answers in calm weather: ${this.#describe()}`);
   }
 
   async #converge(withinMs: number): Promise<void> {
     await this.scheduler.run(withinMs, () => this.#isConverged());
-    if (!this.#isConverged()) this.scheduler.fail("convergence", `not within ${withinMs} ms of calm: ${this.#describe()}`);
+    if (!this.#isConverged())
+      this.scheduler.fail("convergence", `not within ${withinMs} ms of calm: ${this.#describe()}`);
   }
 
-  /** Changes every watched key and reads every key once more: what was acknowledged must be there, who waits must wake. */
+  /**
+   * Changes every watched key and reads every key once more: what was acknowledged must be there,
+   * who waits must wake.
+   */
   async #lastWords(): Promise<void> {
     const inputs: readonly StoreInput[] = [
       ...WATCH_KEYS.map((key) => ({ kind: "set", key, value: this.#workload.newValue() }) as const),
-      ...[...REGISTER_KEYS, ...LOCK_KEYS].map((key) => ({ kind: "get", key, mode: "consistent" }) as const),
+      ...[...REGISTER_KEYS, ...LOCK_KEYS].map(
+        (key) => ({ kind: "get", key, mode: "consistent" }) as const,
+      ),
       { kind: "get-pair", mode: "consistent" },
     ];
     let left = inputs.length;
@@ -236,7 +330,11 @@ export class ServerWorld {
       });
     }
     await this.scheduler.run(LAST_WORDS_MS, () => left === 0);
-    if (left > 0) this.scheduler.fail("convergence", `no leader answers every call in calm weather: ${this.#describe()}`);
+    if (left > 0)
+      this.scheduler.fail(
+        "convergence",
+        `no leader answers every call in calm weather: ${this.#describe()}`,
+      );
     await this.scheduler.run(2 * WAKE_WITHIN_MS);
   }
 
@@ -244,7 +342,8 @@ export class ServerWorld {
   async #sayAtLast(input: StoreInput): Promise<void> {
     for (;;) {
       const leader = this.#leader();
-      if (leader !== undefined && (await this.client.call("last", leader, input)).outcome === "ok") return;
+      if (leader !== undefined && (await this.client.call("last", leader, input)).outcome === "ok")
+        return;
       await this.scheduler.sleep(50);
     }
   }
@@ -256,7 +355,10 @@ export class ServerWorld {
       const mine = { name, hash: state.stateHash() };
       const other = byIndex.get(state.lastIndex);
       if (other !== undefined && other.hash !== mine.hash)
-        this.scheduler.fail("state-machine safety", `${name} and ${other.name} differ in state at ${state.lastIndex}`);
+        this.scheduler.fail(
+          "state-machine safety",
+          `${name} and ${other.name} differ in state at ${state.lastIndex}`,
+        );
       byIndex.set(state.lastIndex, mine);
     }
   }
@@ -268,7 +370,12 @@ export class ServerWorld {
       ["reads", versionFault(history)],
       ["stale reads", staleFault(history, LIST_PREFIX)],
       ["watches", watchFault(history, this.#quiet)],
-      ["sessions", sessionFault(history, LOCK_KEYS, (fromMs, toMs) => this.places.some((place) => place.diedIn(fromMs, toMs)))],
+      [
+        "sessions",
+        sessionFault(history, LOCK_KEYS, (fromMs, toMs) =>
+          this.places.some((place) => place.diedIn(fromMs, toMs)),
+        ),
+      ],
     ];
     for (const [rule, fault] of rules) if (fault !== undefined) this.scheduler.fail(rule, fault);
   }

@@ -3,7 +3,14 @@ import { createServerConfig } from "../../unit/server/cluster.ts";
 
 const GOSSIP_PORT = 8301;
 /** With these a server that is away for a second or so is failed in the eyes of the others. */
-const TIMING = { gossipIntervalMs: 100, gossipNodes: 3, probeIntervalMs: 300, probeTimeoutMs: 150, suspicionMult: 3, retransmitMult: 4 } as const;
+const TIMING = {
+  gossipIntervalMs: 100,
+  gossipNodes: 3,
+  probeIntervalMs: 300,
+  probeTimeoutMs: 150,
+  suspicionMult: 3,
+  retransmitMult: 4,
+} as const;
 
 interface SimulatedServer {
   readonly id: string;
@@ -14,11 +21,23 @@ interface SimulatedServer {
   readonly pool: readonly string[] | undefined;
 }
 
-/** Configuration of a simulated server: waits are shorter than in earnest, and snapshots more frequent, so that more happens within a storm. */
+/**
+ * Configuration of a simulated server: waits are shorter than in earnest, and snapshots more
+ * frequent, so that more happens within a storm.
+ */
 export function settingsFor({ id, name, host, address, pool }: SimulatedServer): RuntimeConfig {
   const base = createServerConfig(1);
   const place = `${host}:${GOSSIP_PORT}`;
-  const lan = pool === undefined ? undefined : { bind: place, advertise: place, allowedNetworks: [], reconnectTimeoutMs: 72 * 3_600_000, timing: TIMING };
+  const lan =
+    pool === undefined
+      ? undefined
+      : {
+          bind: place,
+          advertise: place,
+          allowedNetworks: [],
+          reconnectTimeoutMs: 72 * 3_600_000,
+          timing: TIMING,
+        };
   return {
     ...base,
     nodeId: id,

@@ -21,10 +21,12 @@ export function watchFault(history: StoreHistory, quiet: readonly Quiet[]): stri
 
 function answerFault(operation: StoreOperation): string | undefined {
   const { input, output, invokedMs, returnedMs } = operation;
-  if (input.kind !== "watch" || output?.kind !== "entry" || returnedMs === undefined) return undefined;
+  if (input.kind !== "watch" || output?.kind !== "entry" || returnedMs === undefined)
+    return undefined;
   const tookMs = returnedMs - invokedMs;
   if (output.index < 1) return `index ${output.index} is below 1`;
-  if (output.index < input.minIndex) return `the index of "${input.key}" went back from ${input.minIndex} to ${output.index}`;
+  if (output.index < input.minIndex)
+    return `the index of "${input.key}" went back from ${input.minIndex} to ${output.index}`;
   if (input.minIndex > 0 && output.index === input.minIndex && tookMs < input.waitMs)
     return `a wait of ${input.waitMs} ms for "${input.key}" ended after ${tookMs.toFixed(1)} ms with nothing new`;
   if (output.entry !== undefined && output.entry.modifyIndex > output.index)
@@ -33,14 +35,28 @@ function answerFault(operation: StoreOperation): string | undefined {
 }
 
 /** A change acknowledged in a quiet time must have woken everyone who waited for it. */
-function missedWake(operation: StoreOperation, history: StoreHistory, quiet: readonly Quiet[]): string | undefined {
+function missedWake(
+  operation: StoreOperation,
+  history: StoreHistory,
+  quiet: readonly Quiet[],
+): string | undefined {
   const { input, invokedMs, returnedMs } = operation;
-  if (input.kind !== "watch" || input.minIndex === 0 || operation.outcome === "failed") return undefined;
+  if (input.kind !== "watch" || input.minIndex === 0 || operation.outcome === "failed")
+    return undefined;
   for (const write of history.operations) {
-    if (write.input.kind !== "set" || write.input.key !== input.key || write.outcome !== "ok" || write.returnedMs === undefined) continue;
+    if (
+      write.input.kind !== "set" ||
+      write.input.key !== input.key ||
+      write.outcome !== "ok" ||
+      write.returnedMs === undefined
+    )
+      continue;
     if (write.invokedMs <= invokedMs) continue;
     const calm = quiet.find(
-      ({ fromMs, toMs, wakeWithinMs, members }) => members.has(operation.server) && fromMs <= write.invokedMs && (write.returnedMs ?? 0) + wakeWithinMs <= toMs,
+      ({ fromMs, toMs, wakeWithinMs, members }) =>
+        members.has(operation.server) &&
+        fromMs <= write.invokedMs &&
+        (write.returnedMs ?? 0) + wakeWithinMs <= toMs,
     );
     if (calm === undefined) continue;
     const latest = write.returnedMs + calm.wakeWithinMs;

@@ -1,11 +1,19 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { existsSync, mkdirSync, readFileSync, readlinkSync, rmSync, statSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  readlinkSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { open } from "node:fs/promises";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import { freeLoopback } from "../../support/addresses.ts";
-import { RunningProgram, removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, RunningProgram, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 
@@ -15,14 +23,32 @@ describe("an agent under a service manager", { timeout: 120_000 }, () => {
 
   async function prepare(name: string) {
     const directory = join(root, name);
-    const [data, config, logFile] = [join(directory, "state"), join(directory, "agent.json"), join(directory, "log")];
+    const [data, config, logFile] = [
+      join(directory, "state"),
+      join(directory, "agent.json"),
+      join(directory, "log"),
+    ];
     mkdirSync(data, { recursive: true });
     const address = `${await freeLoopback()}.1`;
-    writeFileSync(config, JSON.stringify({ data_dir: data, bind_addr: address, client_addr: address, engine: "none" }));
+    writeFileSync(
+      config,
+      JSON.stringify({ data_dir: data, bind_addr: address, client_addr: address, engine: "none" }),
+    );
     writeFileSync(logFile, "");
     const { dev, ino } = statSync(logFile, { bigint: true });
     const env = { KVORUM_RUNTIME_DIR: directory, JOURNAL_STREAM: `${dev}:${ino}` };
-    return { directory, data, config, start: () => new RunningProgram({ command: PROGRAM, args: ["agent", `-config-file=${config}`], logFile, env }) };
+    return {
+      directory,
+      data,
+      config,
+      start: () =>
+        new RunningProgram({
+          command: PROGRAM,
+          args: ["agent", `-config-file=${config}`],
+          logFile,
+          env,
+        }),
+    };
   }
 
   it("stops on a SIGTERM that arrives before the node has begun to start", async () => {
@@ -34,7 +60,16 @@ describe("an agent under a service manager", { timeout: 120_000 }, () => {
     const fifo = await open(membership, "w");
     agent.signal("SIGTERM");
     rmSync(membership);
-    await fifo.writeFile(JSON.stringify({ role: "worker", nodeId: "", datacenter: "dc1", founds: false, servers: [], gossipKey: "" }));
+    await fifo.writeFile(
+      JSON.stringify({
+        role: "worker",
+        nodeId: "",
+        datacenter: "dc1",
+        founds: false,
+        servers: [],
+        gossipKey: "",
+      }),
+    );
     await fifo.close();
     assert.deepEqual(await agent.exited, { code: 0, signal: null }, agent.log());
   });

@@ -4,33 +4,49 @@ import { join } from "node:path";
 import { describe, it } from "node:test";
 import { COMMANDS } from "../../../src/cli/commands.ts";
 import { consulVersion, version } from "../../../src/model/index.ts";
-import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { kvorum, ScriptedAgent } from "./support.ts";
 
 describe("the command line", () => {
   it("prints the command list and exits with 127 for a missing or unknown command", async () => {
     const { code, err } = await kvorum([]);
     assert.equal(code, 127);
-    assert.match(err, /^Usage: kvorum \[--version\] \[--help\] <command> \[<args>\]\n\nRun a cluster:\n {4}agent /);
+    assert.match(
+      err,
+      /^Usage: kvorum \[--version\] \[--help\] <command> \[<args>\]\n\nRun a cluster:\n {4}agent /,
+    );
     assert.equal((await kvorum(["nosuch"])).code, 127);
     assert.equal((await kvorum(["toString"])).code, 127);
     assert.equal((await kvorum(["--help"])).code, 0);
   });
 
   it("lists every implemented command once, and no other", async () => {
-    const listed = [...(await kvorum(["--help"])).out.matchAll(/^ {4}(\S+)/gm)].map(([, name]) => name);
+    const listed = [...(await kvorum(["--help"])).out.matchAll(/^ {4}(\S+)/gm)].map(
+      ([, name]) => name,
+    );
     const implemented = Object.keys(COMMANDS).filter((name) => COMMANDS[name]?.kind !== "missing");
     assert.deepEqual(listed.sort(), implemented.sort());
   });
 
   it("suggests a command for a typo", async () => {
-    assert.deepEqual(await kvorum(["memebrs"]), { code: 127, out: "", err: 'Unknown command "memebrs". Did you mean "members"?\n' });
+    assert.deepEqual(await kvorum(["memebrs"]), {
+      code: 127,
+      out: "",
+      err: 'Unknown command "memebrs". Did you mean "members"?\n',
+    });
     assert.match((await kvorum(["kv", "gte"])).err, /Did you mean "get"\?\n$/);
-    assert.match((await kvorum(["services", "create"])).err, /Did you mean "kvorum service create"\?\n$/);
+    assert.match(
+      (await kvorum(["services", "create"])).err,
+      /Did you mean "kvorum service create"\?\n$/,
+    );
   });
 
   it("reports Consul commands that are not implemented", async () => {
-    assert.deepEqual(await kvorum(["intention", "list"]), { code: 1, out: "", err: "intention: Kvorum does not have this command of Consul\n" });
+    assert.deepEqual(await kvorum(["intention", "list"]), {
+      code: 1,
+      out: "",
+      err: "intention: Kvorum does not have this command of Consul\n",
+    });
     const { code, out, err } = await kvorum(["connect", "ca", "-h"]);
     assert.deepEqual([code, err], [0, ""]);
     assert.match(out, /^Usage: kvorum connect [\s\S]*does not have this command/);
@@ -65,7 +81,10 @@ describe("the command line", () => {
     const { code, err } = await kvorum(["kv", "get", "-nosuch"]);
     assert.equal(code, 1);
     assert.match(err, /^flag provided but not defined: -nosuch\nUsage:\n {2}-base64\n {4}\t/);
-    assert.match((await kvorum(["agent", "-foo"])).err, /\n==> error parsing flags: flag provided but not defined: -foo\n$/);
+    assert.match(
+      (await kvorum(["agent", "-foo"])).err,
+      /\n==> error parsing flags: flag provided but not defined: -foo\n$/,
+    );
     assert.match(
       (await kvorum(["agent", "-http-port=abc"])).err,
       /==> error parsing flags: invalid value "abc" for flag -http-port: strconv.Atoi: parsing "abc": invalid syntax/,
@@ -78,9 +97,14 @@ describe("the command line", () => {
       `Kvorum v${version}\nCompatible with Consul v${consulVersion}\nProtocol 2 spoken by default, understands 2 to 3\n\n`,
     );
     assert.equal((await kvorum(["--version"])).code, 0);
-    const json = JSON.parse((await kvorum(["version", "-format=json"])).out) as Record<string, unknown>;
+    const json = JSON.parse((await kvorum(["version", "-format=json"])).out) as Record<
+      string,
+      unknown
+    >;
     assert.equal(json["Version"], "1.8.7");
-    const manifest = JSON.parse(readFileSync(new URL("../../../package.json", import.meta.url), "utf8")) as { readonly version: string };
+    const manifest = JSON.parse(
+      readFileSync(new URL("../../../package.json", import.meta.url), "utf8"),
+    ) as { readonly version: string };
     assert.equal(version, manifest.version);
   });
 
@@ -95,14 +119,18 @@ describe("agent", () => {
   const refused: readonly (readonly [argv: readonly string[], err: string])[] = [
     [["extra"], "==> Unexpected extra arguments: [extra]\n"],
     [["-bind=127.0.0.1"], "==> data_dir cannot be empty\n"],
-    [["-dev", "-hcl", "foo=1"], "==> failed to parse flags-0.hcl: 1 error occurred:\n\t* invalid config key foo\n\n\n"],
+    [
+      ["-dev", "-hcl", "foo=1"],
+      "==> failed to parse flags-0.hcl: 1 error occurred:\n\t* invalid config key foo\n\n\n",
+    ],
     [
       ["-dev", "-hcl", 'acl { enabled = true default_policy = "maybe" }'],
       '==> 1 error occurred:\n\t* acl.default_policy: "maybe" is neither "allow" nor "deny"\n\n\n',
     ],
   ];
   for (const [argv, err] of refused)
-    it(`exits with 1 for ${JSON.stringify(argv)}`, async () => assert.deepEqual(await kvorum(["agent", ...argv]), { code: 1, out: "", err }));
+    it(`exits with 1 for ${JSON.stringify(argv)}`, async () =>
+      assert.deepEqual(await kvorum(["agent", ...argv]), { code: 1, out: "", err }));
 });
 
 describe("validate", () => {
@@ -111,16 +139,30 @@ describe("validate", () => {
     try {
       const path = join(directory, "a.json");
       writeFileSync(path, '{"data_dir": "/d", "bind_addr": "127.0.0.1"}');
-      assert.deepEqual(await kvorum(["validate", path]), { code: 0, out: "Configuration is valid!\n", err: "" });
-      assert.deepEqual(await kvorum(["validate", "-quiet", directory]), { code: 0, out: "", err: "" });
+      assert.deepEqual(await kvorum(["validate", path]), {
+        code: 0,
+        out: "Configuration is valid!\n",
+        err: "",
+      });
+      assert.deepEqual(await kvorum(["validate", "-quiet", directory]), {
+        code: 0,
+        out: "",
+        err: "",
+      });
       writeFileSync(path, '{"data_dir": "/d", "foo": 1}');
       const { code, err } = await kvorum(["validate", path]);
       assert.equal(code, 1);
-      assert.equal(err, `Config validation failed: failed to parse ${path}: 1 error occurred:\n\t* invalid config key foo\n\n\n`);
+      assert.equal(
+        err,
+        `Config validation failed: failed to parse ${path}: 1 error occurred:\n\t* invalid config key foo\n\n\n`,
+      );
     } finally {
       removeDirectory(directory);
     }
-    assert.equal((await kvorum(["validate"])).err, "Must specify at least one config file or directory\n");
+    assert.equal(
+      (await kvorum(["validate"])).err,
+      "Must specify at least one config file or directory\n",
+    );
     assert.equal(
       (await kvorum(["validate", "nosuch"])).err,
       "Config validation failed: config: Open failed on nosuch. open nosuch: no such file or directory\n",
@@ -132,10 +174,19 @@ describe("commands that call an agent", () => {
   it("members prints a table and exits with 2 when no member matches", async () => {
     const tags = { role: "consul", build: "1.8.7:", vsn: "2", dc: "dc1", segment: "<all>" };
     const members = [
-      { Name: "n2", Addr: "10.0.0.2", Port: 8301, Status: 4, Tags: { role: "node", build: "1.8.7:", vsn: "2", dc: "dc1" } },
+      {
+        Name: "n2",
+        Addr: "10.0.0.2",
+        Port: 8301,
+        Status: 4,
+        Tags: { role: "node", build: "1.8.7:", vsn: "2", dc: "dc1" },
+      },
       { Name: "server-1", Addr: "10.0.0.1", Port: 8301, Status: 1, Tags: tags },
     ];
-    const script = Array.from({ length: 3 }, () => ({ request: "GET /v1/agent/members?segment=_all", answer: JSON.stringify(members) }));
+    const script = Array.from({ length: 3 }, () => ({
+      request: "GET /v1/agent/members?segment=_all",
+      answer: JSON.stringify(members),
+    }));
     await using agent = await ScriptedAgent.start(script);
     const { out } = await kvorum(["members"], agent);
     assert.equal(
@@ -148,18 +199,40 @@ describe("commands that call an agent", () => {
       (await kvorum(["members", "-detailed", "-status=alive"], agent)).out,
       /server-1 {2}10\.0\.0\.1:8301 {2}alive {3}build=1\.8\.7:,dc=dc1,role=consul,segment=<all>,vsn=2\n$/,
     );
-    assert.deepEqual(await kvorum(["members", "-status=left"], agent), { code: 2, out: "", err: "" });
+    assert.deepEqual(await kvorum(["members", "-status=left"], agent), {
+      code: 2,
+      out: "",
+      err: "",
+    });
   });
 
   it("info prints the agent's statistics", async () => {
     await using agent = await ScriptedAgent.start([
-      { request: "GET /v1/agent/self", answer: '{"Stats":{"raft":{"term":"2","state":"Leader"},"agent":{"checks":"0"}}}' },
+      {
+        request: "GET /v1/agent/self",
+        answer: '{"Stats":{"raft":{"term":"2","state":"Leader"},"agent":{"checks":"0"}}}',
+      },
     ]);
-    assert.equal((await kvorum(["info"], agent)).out, "agent:\n\tchecks = 0\nraft:\n\tstate = Leader\n\tterm = 2\n");
+    assert.equal(
+      (await kvorum(["info"], agent)).out,
+      "agent:\n\tchecks = 0\nraft:\n\tstate = Leader\n\tterm = 2\n",
+    );
   });
 
   it("operator raft lists, adds and removes peers and transfers leadership", async () => {
-    const servers = { Servers: [{ ID: "i1", Node: "n1", Address: "10.0.0.1:8300", Leader: true, ProtocolVersion: "3", Voter: true }], Index: 0 };
+    const servers = {
+      Servers: [
+        {
+          ID: "i1",
+          Node: "n1",
+          Address: "10.0.0.1:8300",
+          Leader: true,
+          ProtocolVersion: "3",
+          Voter: true,
+        },
+      ],
+      Index: 0,
+    };
     await using agent = await ScriptedAgent.start([
       { request: "GET /v1/operator/raft/configuration?stale=", answer: JSON.stringify(servers) },
       { request: "PUT /v1/operator/kvorum/server?address=10.0.0.2%3A8300", answer: '{"ID":"i2"}' },
@@ -172,23 +245,38 @@ describe("commands that call an agent", () => {
       { request: "PUT /v1/operator/kvorum/transfer-leader", answer: "true" },
     ]);
     const raft = (...argv: readonly string[]) => kvorum(["operator", "raft", ...argv], agent);
-    assert.equal((await raft("list-peers", "-stale")).out, "Node  ID  Address        State   Voter  RaftProtocol\nn1    i1  10.0.0.1:8300  leader  true   3\n");
-    assert.equal((await raft("add-peer", "-address=10.0.0.2:8300")).out, 'Added peer "10.0.0.2:8300" with id "i2"\n');
+    assert.equal(
+      (await raft("list-peers", "-stale")).out,
+      "Node  ID  Address        State   Voter  RaftProtocol\nn1    i1  10.0.0.1:8300  leader  true   3\n",
+    );
+    assert.equal(
+      (await raft("add-peer", "-address=10.0.0.2:8300")).out,
+      'Added peer "10.0.0.2:8300" with id "i2"\n',
+    );
     assert.equal((await raft("remove-peer", "-id=i2")).out, 'Removed peer with id "i2"\n');
     assert.equal(
       (await raft("remove-peer", "-address=10.0.0.2:8300")).err,
       'Error removing peer: Unexpected response code: 500 (address "10.0.0.2:8300" was not found in the Raft configuration)\n',
     );
     assert.equal((await raft("transfer-leader")).code, 0);
-    assert.equal((await raft("remove-peer")).err, "Error removing peer: an address or id is required for the peer to remove\n");
-    assert.equal((await raft("remove-peer", "-id=x", "-address=y")).err, "Error removing peer: cannot give both an address and id\n");
+    assert.equal(
+      (await raft("remove-peer")).err,
+      "Error removing peer: an address or id is required for the peer to remove\n",
+    );
+    assert.equal(
+      (await raft("remove-peer", "-id=x", "-address=y")).err,
+      "Error removing peer: cannot give both an address and id\n",
+    );
     assert.deepEqual(agent.pendingRequests, []);
   });
 
   it("operator autopilot shows the settings and updates them with check-and-set", async () => {
     const config =
       '{"CleanupDeadServers":true,"LastContactThreshold":"200ms","MaxTrailingLogs":250,"MinQuorum":0,"ServerStabilizationTime":"10s","RedundancyZoneTag":"","DisableUpgradeMigration":false,"UpgradeVersionTag":"","CreateIndex":4,"ModifyIndex":9}';
-    const changed = config.replace("true", "false").replace('"200ms"', '"300ms"').replace('"MinQuorum":0', '"MinQuorum":3');
+    const changed = config
+      .replace("true", "false")
+      .replace('"200ms"', '"300ms"')
+      .replace('"MinQuorum":0', '"MinQuorum":3');
     await using agent = await ScriptedAgent.start([
       { request: "GET /v1/operator/autopilot/configuration", answer: config },
       { request: "GET /v1/operator/autopilot/configuration", answer: config },
@@ -196,18 +284,30 @@ describe("commands that call an agent", () => {
       { request: "GET /v1/operator/autopilot/configuration", answer: config },
       { request: "PUT /v1/operator/autopilot/configuration?cas=9", answer: "false" },
     ]);
-    const autopilot = (...argv: readonly string[]) => kvorum(["operator", "autopilot", ...argv], agent);
+    const autopilot = (...argv: readonly string[]) =>
+      kvorum(["operator", "autopilot", ...argv], agent);
     assert.equal(
       (await autopilot("get-config")).out,
       'CleanupDeadServers = true\nLastContactThreshold = 200ms\nMaxTrailingLogs = 250\nMinQuorum = 0\nServerStabilizationTime = 10s\nRedundancyZoneTag = ""\nDisableUpgradeMigration = false\nUpgradeVersionTag = ""\n',
     );
-    const set = await autopilot("set-config", "-cleanup-dead-servers=false", "-last-contact-threshold=300ms", "-min-quorum=3");
+    const set = await autopilot(
+      "set-config",
+      "-cleanup-dead-servers=false",
+      "-last-contact-threshold=300ms",
+      "-min-quorum=3",
+    );
     assert.deepEqual(set, { code: 0, out: "Configuration updated!\n", err: "" });
-    assert.equal((await autopilot("set-config")).err, "Configuration could not be atomically updated, please try again\n");
+    assert.equal(
+      (await autopilot("set-config")).err,
+      "Configuration could not be atomically updated, please try again\n",
+    );
   });
 
   it("reload and leave call the agent and print a confirmation", async () => {
-    await using agent = await ScriptedAgent.start([{ request: "PUT /v1/agent/reload" }, { request: "PUT /v1/agent/leave" }]);
+    await using agent = await ScriptedAgent.start([
+      { request: "PUT /v1/agent/reload" },
+      { request: "PUT /v1/agent/leave" },
+    ]);
     assert.equal((await kvorum(["reload"], agent)).out, "Configuration reload triggered\n");
     assert.equal((await kvorum(["leave"], agent)).out, "Graceful leave complete\n");
   });
@@ -215,19 +315,28 @@ describe("commands that call an agent", () => {
   it("monitor streams logs until the agent closes the connection", async () => {
     await using agent = await ScriptedAgent.start([
       { request: "GET /v1/agent/monitor?loglevel=debug", answer: "one\ntwo\n" },
-      { request: "GET /v1/agent/monitor?loglevel=xx", status: 400, answer: "Unknown log level: xx" },
+      {
+        request: "GET /v1/agent/monitor?loglevel=xx",
+        status: 400,
+        answer: "Unknown log level: xx",
+      },
     ]);
     const { code, out, err } = await kvorum(["monitor", "-log-level=debug"], agent);
     assert.equal(out, "one\ntwo\n");
     assert.equal(code, 1);
     assert.match(err, /Remote side ended the monitor!/);
-    assert.equal((await kvorum(["monitor", "-log-level=xx"], agent)).err, "Error starting monitor: Unexpected response code: 400 (Unknown log level: xx)\n");
+    assert.equal(
+      (await kvorum(["monitor", "-log-level=xx"], agent)).err,
+      "Error starting monitor: Unexpected response code: 400 (Unknown log level: xx)\n",
+    );
   });
 
   it("snapshot save does not keep an invalid snapshot", async () => {
     const directory = createTempDirectory("snapshot");
     try {
-      await using agent = await ScriptedAgent.start([{ request: "GET /v1/snapshot", answer: "this is no archive, but long enough" }]);
+      await using agent = await ScriptedAgent.start([
+        { request: "GET /v1/snapshot", answer: "this is no archive, but long enough" },
+      ]);
       const path = join(directory, "s.snap");
       const { code, err } = await kvorum(["snapshot", "save", path], agent);
       assert.equal(code, 1);
@@ -237,8 +346,14 @@ describe("commands that call an agent", () => {
       removeDirectory(directory);
     }
     assert.equal((await kvorum(["snapshot", "save"])).err, "Missing FILE argument\n");
-    assert.equal((await kvorum(["snapshot", "restore", "nosuch"])).err, "Error opening snapshot file: open nosuch: no such file or directory\n");
-    assert.equal((await kvorum(["snapshot", "inspect", "a", "b"])).err, "Too many arguments (expected 1, got 2)\n");
+    assert.equal(
+      (await kvorum(["snapshot", "restore", "nosuch"])).err,
+      "Error opening snapshot file: open nosuch: no such file or directory\n",
+    );
+    assert.equal(
+      (await kvorum(["snapshot", "inspect", "a", "b"])).err,
+      "Too many arguments (expected 1, got 2)\n",
+    );
   });
 });
 
@@ -273,7 +388,8 @@ describe("watch and lock", () => {
       {
         request: "GET /v1/kv/a",
         headers: { "x-consul-index": "9" },
-        answer: '[{"Key":"a","CreateIndex":7,"ModifyIndex":9,"LockIndex":0,"Flags":0,"Value":"MQ=="}]',
+        answer:
+          '[{"Key":"a","CreateIndex":7,"ModifyIndex":9,"LockIndex":0,"Flags":0,"Value":"MQ=="}]',
       },
     ]);
     const { out } = await kvorum(["watch", "-type=key", "-key=a"], agent);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { kvorum, ScriptedAgent } from "./support.ts";
 
 let directory = "";
@@ -12,20 +12,32 @@ const writeFixture = (name: string, text: string): string => {
 };
 
 /** Returns the output of `stack config`, and checks that parsing it again gives the same output. */
-async function renderConfig(files: readonly string[], env: Readonly<Record<string, string>> = {}): Promise<string> {
-  const { code, out, err } = await kvorum(["stack", "config", ...files.flatMap((file) => ["-c", file])], { env });
+async function renderConfig(
+  files: readonly string[],
+  env: Readonly<Record<string, string>> = {},
+): Promise<string> {
+  const { code, out, err } = await kvorum(
+    ["stack", "config", ...files.flatMap((file) => ["-c", file])],
+    { env },
+  );
   assert.equal(code, 0, err);
   assert.equal((await kvorum(["stack", "config", "-c", writeFixture("again.yml", out)])).out, out);
   return out;
 }
 
-async function getConfigError(text: string, env: Readonly<Record<string, string>> = {}): Promise<string> {
-  const { code, err } = await kvorum(["stack", "config", "-c", writeFixture("bad.yml", text)], { env });
+async function getConfigError(
+  text: string,
+  env: Readonly<Record<string, string>> = {},
+): Promise<string> {
+  const { code, err } = await kvorum(["stack", "config", "-c", writeFixture("bad.yml", text)], {
+    env,
+  });
   assert.equal(code, 1);
   return err.trim().replace(`${directory}/`, "");
 }
 
-const app = (...lines: readonly string[]): string => `services:\n  app:\n    image: idle:1\n${lines.map((line) => `    ${line}\n`).join("")}`;
+const app = (...lines: readonly string[]): string =>
+  `services:\n  app:\n    image: idle:1\n${lines.map((line) => `    ${line}\n`).join("")}`;
 
 describe("a compose file", () => {
   before(() => {
@@ -52,17 +64,34 @@ describe("a compose file", () => {
     );
     const expected = await renderConfig([writeFixture("short.yml", short)]);
     // The short port syntax defaults to TCP in ingress mode.
-    const explicit = long.replaceAll(/published: (\d+)/g, "published: $1, protocol: tcp, mode: ingress");
+    const explicit = long.replaceAll(
+      /published: (\d+)/g,
+      "published: $1, protocol: tcp, mode: ingress",
+    );
     assert.equal(await renderConfig([writeFixture("long.yml", explicit)]), expected);
-    assert.equal(await renderConfig([writeFixture("dos.yml", `\ufeff${short.replaceAll("\n", "\r\n")}`)]), expected);
+    assert.equal(
+      await renderConfig([writeFixture("dos.yml", `\ufeff${short.replaceAll("\n", "\r\n")}`)]),
+      expected,
+    );
     const json = { services: { app: { image: "idle:1", environment: ["A=1"] } } };
-    assert.equal(await renderConfig([writeFixture("tabs.json", JSON.stringify(json, undefined, "\t"))]), await renderConfig([writeFixture("env.yml", app("environment: { A: 1 }"))]));
+    assert.equal(
+      await renderConfig([writeFixture("tabs.json", JSON.stringify(json, undefined, "\t"))]),
+      await renderConfig([writeFixture("env.yml", app("environment: { A: 1 }"))]),
+    );
   });
 
   it("supports variable interpolation, anchors and merging of multiple files", async () => {
     const first = `x-env: &env { A: "$TAG", B: "\${NONE:-b}", C: "$$TAG" }\n${app("environment: { <<: *env, B: own }", "ports: ['80:80']", "command: a b")}`;
-    const second = app(`image: idle:\${TAG}`, "environment: [D=4]", "ports: ['80:81', '90:90']", "command: c").replace("    image: idle:1\n", "");
-    const text = await renderConfig([writeFixture("first.yml", first), writeFixture("second.yml", second)], { TAG: "7" });
+    const second = app(
+      `image: idle:\${TAG}`,
+      "environment: [D=4]",
+      "ports: ['80:81', '90:90']",
+      "command: c",
+    ).replace("    image: idle:1\n", "");
+    const text = await renderConfig(
+      [writeFixture("first.yml", first), writeFixture("second.yml", second)],
+      { TAG: "7" },
+    );
     assert.match(text, /image: idle:7/);
     assert.match(text, /environment:\n +A: "7"\n +B: own\n +C: \$\$TAG\n +D: "4"/);
     assert.match(text, /command:\n +- c\n/);
@@ -76,49 +105,102 @@ describe("a compose file", () => {
     for (const [text, expected] of [
       ["just words\n", "bad.yml:1: a compose file is a mapping with services in it"],
       [`${app()}  other:\n   - x\n`, "bad.yml:4: services.other: must be a mapping, not a list"],
-      [app("environmet: [A=1]"), 'bad.yml:4: services.app.environmet: unknown key "environmet"; did you mean "environment"?'],
-      [app("deploy:", "  replicas: two"), "bad.yml:5: services.app.deploy.replicas: must be an integer, not \"two\""],
-      [app("stop_grace_period: soon"), 'bad.yml:4: services.app.stop_grace_period: must be a duration such as 1m30s, not "soon"'],
-      [app("mem_limit: 1g"), "bad.yml:4: services.app.mem_limit: not supported in a stack: set limits with deploy.resources"],
-      [app("hostname: $" + "{HOST:?name the host}"), "bad.yml:4: services.app.hostname: the variable HOST is needed: name the host"],
-      [`version: "2.4"\n${app()}`, "bad.yml:1: version: stacks require Compose file version 3, not 2.4"],
+      [
+        app("environmet: [A=1]"),
+        'bad.yml:4: services.app.environmet: unknown key "environmet"; did you mean "environment"?',
+      ],
+      [
+        app("deploy:", "  replicas: two"),
+        'bad.yml:5: services.app.deploy.replicas: must be an integer, not "two"',
+      ],
+      [
+        app("stop_grace_period: soon"),
+        'bad.yml:4: services.app.stop_grace_period: must be a duration such as 1m30s, not "soon"',
+      ],
+      [
+        app("mem_limit: 1g"),
+        "bad.yml:4: services.app.mem_limit: not supported in a stack: set limits with deploy.resources",
+      ],
+      [
+        app("hostname: $" + "{HOST:?name the host}"),
+        "bad.yml:4: services.app.hostname: the variable HOST is needed: name the host",
+      ],
+      [
+        `version: "2.4"\n${app()}`,
+        "bad.yml:1: version: stacks require Compose file version 3, not 2.4",
+      ],
     ] as const) {
       assert.equal(await getConfigError(text), expected);
     }
-    assert.equal(await getConfigError(`${"- ".repeat(20_000)}x`), "bad.yml:1: the file nests too deeply");
-    assert.match(await getConfigError(app("command: 'open")), /^bad\.yml:\d: Missing closing 'quote/);
+    assert.equal(
+      await getConfigError(`${"- ".repeat(20_000)}x`),
+      "bad.yml:1: the file nests too deeply",
+    );
+    assert.match(
+      await getConfigError(app("command: 'open")),
+      /^bad\.yml:\d: Missing closing 'quote/,
+    );
   });
 
   it("deploys services, networks and secrets, and reports undefined references before creating anything", async () => {
     mkdirSync(join(directory, "files"), { recursive: true });
     writeFixture("files/token.txt", "swordfish");
-    const file = writeFixture("shop.yml", `${app("secrets: [token]", "volumes: ['./files:/files']")}secrets:\n  token: { file: files/token.txt }\n`);
+    const file = writeFixture(
+      "shop.yml",
+      `${app("secrets: [token]", "volumes: ['./files:/files']")}secrets:\n  token: { file: files/token.txt }\n`,
+    );
     const read = [
-      { request: "GET /v1/engine/services?filters=%7B%22label%22%3A%5B%22com.docker.stack.namespace%3Dshop%22%5D%7D", answer: "[]" },
+      {
+        request:
+          "GET /v1/engine/services?filters=%7B%22label%22%3A%5B%22com.docker.stack.namespace%3Dshop%22%5D%7D",
+        answer: "[]",
+      },
       { request: "GET /v1/engine/networks", answer: "[]" },
     ];
     await using agent = await ScriptedAgent.start([
       ...read,
       { request: "POST /v1/engine/networks/create", status: 201, answer: "{}" },
-      { request: "GET /v1/engine/secrets?filters=%7B%22name%22%3A%5B%22shop_token%22%5D%7D", answer: "[]" },
+      {
+        request: "GET /v1/engine/secrets?filters=%7B%22name%22%3A%5B%22shop_token%22%5D%7D",
+        answer: "[]",
+      },
       { request: "POST /v1/engine/secrets/create", status: 201, answer: '{"ID":"s1"}' },
       { request: "POST /v1/engine/services/create", status: 201, answer: '{"ID":"a1"}' },
     ]);
     const { out, err } = await kvorum(["stack", "deploy", "-c", file, "shop"], { env: agent.env });
     assert.equal(err, "");
-    assert.equal(out, "Creating network shop_default\nCreating secret shop_token\nCreating service shop_app\n");
+    assert.equal(
+      out,
+      "Creating network shop_default\nCreating secret shop_token\nCreating service shop_app\n",
+    );
     const labels = { "com.docker.stack.namespace": "shop" };
-    assert.deepEqual(JSON.parse(agent.requests[4]?.body ?? ""), { Name: "shop_token", Labels: labels, Data: Buffer.from("swordfish").toString("base64") });
+    assert.deepEqual(JSON.parse(agent.requests[4]?.body ?? ""), {
+      Name: "shop_token",
+      Labels: labels,
+      Data: Buffer.from("swordfish").toString("base64"),
+    });
     const { TaskTemplate } = JSON.parse(agent.requests[5]?.body ?? "");
     assert.deepEqual(TaskTemplate.Networks, [{ Target: "shop_default", Aliases: ["app"] }]);
-    assert.deepEqual(TaskTemplate.ContainerSpec.Mounts, [{ Type: "bind", Source: join(directory, "files"), Target: "/files" }]);
+    assert.deepEqual(TaskTemplate.ContainerSpec.Mounts, [
+      { Type: "bind", Source: join(directory, "files"), Target: "/files" },
+    ]);
     assert.deepEqual(TaskTemplate.ContainerSpec.Secrets, [
-      { File: { Name: "token", UID: "0", GID: "0", Mode: 292 }, SecretID: "s1", SecretName: "shop_token" },
+      {
+        File: { Name: "token", UID: "0", GID: "0", Mode: 292 },
+        SecretID: "s1",
+        SecretName: "shop_token",
+      },
     ]);
 
     await using untouched = await ScriptedAgent.start([]);
-    const missing = await kvorum(["stack", "deploy", "-c", writeFixture("missing.yml", app("networks: [nowhere]")), "shop"], { env: untouched.env });
-    assert.match(missing.err, /missing\.yml:4: services\.app\.networks\.0: "nowhere" is not among the networks at the top of the file\n$/);
+    const missing = await kvorum(
+      ["stack", "deploy", "-c", writeFixture("missing.yml", app("networks: [nowhere]")), "shop"],
+      { env: untouched.env },
+    );
+    assert.match(
+      missing.err,
+      /missing\.yml:4: services\.app\.networks\.0: "nowhere" is not among the networks at the top of the file\n$/,
+    );
     assert.equal(untouched.requests.length, 0);
   });
 });

@@ -8,8 +8,8 @@ import { gunzipSync } from "node:zlib";
 import { extract } from "tar-stream";
 import { Client } from "../../../src/api/client/index.ts";
 import { archiveDirectory } from "../../../src/cli/consul/debug/archive.ts";
-import { DebugCapture, type CaptureTarget } from "../../../src/cli/consul/debug/capture.ts";
-import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { type CaptureTarget, DebugCapture } from "../../../src/cli/consul/debug/capture.ts";
+import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { kvorum } from "./support.ts";
 
 describe("debug", () => {
@@ -22,11 +22,17 @@ describe("debug", () => {
     directory = createTempDirectory("debug");
     server = createServer((request, response) => {
       const path = request.url ?? "";
-      if (path.startsWith("/v1/agent/self")) response.end(JSON.stringify({ Config: { Version: "1.8.7" }, DebugConfig: { EnableDebug: debugOn } }));
-      else if (path.startsWith("/v1/agent/members")) response.end(path.includes("wan=1") ? "[]" : "null");
+      if (path.startsWith("/v1/agent/self"))
+        response.end(
+          JSON.stringify({ Config: { Version: "1.8.7" }, DebugConfig: { EnableDebug: debugOn } }),
+        );
+      else if (path.startsWith("/v1/agent/members"))
+        response.end(path.includes("wan=1") ? "[]" : "null");
       else if (path.startsWith("/v1/agent/metrics")) response.end('{"Gauges":[]}');
-      else if (path.startsWith("/v1/agent/monitor")) response.write(path.includes("loglevel=DEBUG") ? "a line\n" : "");
-      else if (path.startsWith("/debug/pprof/profile")) response.setHeader("content-type", "application/octet-stream").end(path);
+      else if (path.startsWith("/v1/agent/monitor"))
+        response.write(path.includes("loglevel=DEBUG") ? "a line\n" : "");
+      else if (path.startsWith("/debug/pprof/profile"))
+        response.setHeader("content-type", "application/octet-stream").end(path);
       else response.writeHead(path.startsWith("/v1/agent/host") ? 500 : 404).end("no");
     });
     await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
@@ -44,7 +50,10 @@ describe("debug", () => {
   const refused: readonly (readonly [argv: readonly string[], err: string])[] = [
     [["-duration=1s"], "==> Capture validation failed: duration must be longer than 10s\n"],
     [["-interval=1s"], "==> Capture validation failed: interval must be longer than 10s\n"],
-    [["-duration=10s", "-interval=20s"], "==> Capture validation failed: duration (10s) must be longer than interval (20s)\n"],
+    [
+      ["-duration=10s", "-interval=20s"],
+      "==> Capture validation failed: duration (10s) must be longer than interval (20s)\n",
+    ],
     [["-capture=bogus"], "==> Capture validation failed: target not found: bogus\n"],
     [["x"], "==> debug: Too many arguments provided, expected 0\n"],
     [
@@ -65,21 +74,41 @@ describe("debug", () => {
   it("rejects an output directory that already exists", async () => {
     mkdirSync(join(directory, "there"));
 
-    const { code, err } = await kvorum(["debug", `-output=${join(directory, "there")}`, "-capture=agent"], { env: env() });
-    assert.deepEqual([code, err], [1, `==> Capture validation failed: output directory already exists: ${join(directory, "there")}\n`]);
+    const { code, err } = await kvorum(
+      ["debug", `-output=${join(directory, "there")}`, "-capture=agent"],
+      { env: env() },
+    );
+    assert.deepEqual(
+      [code, err],
+      [
+        1,
+        `==> Capture validation failed: output directory already exists: ${join(directory, "there")}\n`,
+      ],
+    );
   });
 
   it("captures static data immediately, reports failed targets, and skips profiles when they are disabled", async () => {
     const output = join(directory, "still");
 
     const { code, out, err } = await kvorum(
-      ["debug", `-output=${output}`, "-archive=false", "-capture=agent", "-capture=cluster", "-capture=host", "-capture=pprof"],
+      [
+        "debug",
+        `-output=${output}`,
+        "-archive=false",
+        "-capture=agent",
+        "-capture=cluster",
+        "-capture=host",
+        "-capture=pprof",
+      ],
       { env: env() },
     );
     assert.equal(code, 0);
     assert.match(err, /Unable to capture pprof/);
     assert.match(err, /Cannot capture host\.json: Unexpected response code: 500 \(no\)/);
-    assert.match(out, /^ +Agent Version: '1\.8\.7'\n +Interval: '30s'\n +Duration: '2m0s'\n +Output: '.*still'\n +Capture: 'agent, cluster, host'\n/m);
+    assert.match(
+      out,
+      /^ +Agent Version: '1\.8\.7'\n +Interval: '30s'\n +Duration: '2m0s'\n +Output: '.*still'\n +Capture: 'agent, cluster, host'\n/m,
+    );
     assert.deepEqual(readdirSync(output).sort(), ["agent.json", "cluster.json", "index.json"]);
     assert.deepEqual(JSON.parse(readFileSync(join(output, "index.json"), "utf8")), {
       Version: 1,
@@ -93,11 +122,17 @@ describe("debug", () => {
   it("creates an archive and removes the directory", async () => {
     const output = join(directory, "packed");
 
-    const { code, out } = await kvorum(["debug", `-output=${output}`, "-capture=agent"], { env: env() });
+    const { code, out } = await kvorum(["debug", `-output=${output}`, "-capture=agent"], {
+      env: env(),
+    });
     assert.equal(code, 0);
     assert.ok(out.endsWith(`    Saved debug archive: ${output}.tar.gz\n`));
     assert.equal(existsSync(output), false);
-    assert.deepEqual(await listArchiveEntries(`${output}.tar.gz`), ["packed", "packed/agent.json", "packed/index.json"]);
+    assert.deepEqual(await listArchiveEntries(`${output}.tar.gz`), [
+      "packed",
+      "packed/agent.json",
+      "packed/index.json",
+    ]);
   });
 
   it("captures metrics, logs and profiles at each interval", async () => {
@@ -105,25 +140,44 @@ describe("debug", () => {
     mkdirSync(root);
     using client = new Client({ address });
     const printed: string[] = [];
-    const terminal = { print: (line: string) => void printed.push(line), error: (line: string) => void printed.push(line) };
+    const terminal = {
+      print: (line: string) => void printed.push(line),
+      error: (line: string) => void printed.push(line),
+    };
     const targets: readonly CaptureTarget[] = ["metrics", "logs", "pprof"];
 
-    await new DebugCapture({ client, terminal, directory: root, targets, durationMs: 2_000, intervalMs: 1_100, signal: new AbortController().signal }).captureDynamic();
+    await new DebugCapture({
+      client,
+      terminal,
+      directory: root,
+      targets,
+      durationMs: 2_000,
+      intervalMs: 1_100,
+      signal: new AbortController().signal,
+    }).captureDynamic();
 
     const intervals = readdirSync(root).sort();
     const [first = "", second = ""] = intervals;
     assert.equal(intervals.length, 2);
-    assert.deepEqual(readdirSync(join(root, first)).sort(), ["consul.log", "metrics.json", "profile.prof"]);
+    assert.deepEqual(readdirSync(join(root, first)).sort(), [
+      "consul.log",
+      "metrics.json",
+      "profile.prof",
+    ]);
     assert.equal(readFileSync(join(root, first, "consul.log"), "utf8"), "a line\n");
     assert.equal(readFileSync(join(root, second, "metrics.json"), "utf8"), '{\n\t"Gauges": []\n}');
     assert.equal(printed.filter((line) => line.startsWith("==> Capture successful")).length, 2);
-    assert.equal(printed.filter((line) => line.startsWith("==> Cannot capture trace.out")).length, 2);
+    assert.equal(
+      printed.filter((line) => line.startsWith("==> Cannot capture trace.out")).length,
+      2,
+    );
   });
 
   it("archives files of any size, including empty files", async () => {
     const root = join(directory, "sizes");
     mkdirSync(root);
-    for (const size of [0, 1, 511, 512, 200_000]) writeFileSync(join(root, `f${size}`), "x".repeat(size));
+    for (const size of [0, 1, 511, 512, 200_000])
+      writeFileSync(join(root, `f${size}`), "x".repeat(size));
 
     await archiveDirectory(root, join(directory, "sizes.tar.gz"), "sizes");
     const bytes = gunzipSync(readFileSync(join(directory, "sizes.tar.gz")));

@@ -16,7 +16,11 @@ const SPECS: readonly FlagSpec[] = [
 ];
 
 describe("parseFlags", () => {
-  const good: readonly (readonly [line: string, values: Readonly<Record<string, unknown>>, rest?: readonly string[]])[] = [
+  const good: readonly (readonly [
+    line: string,
+    values: Readonly<Record<string, unknown>>,
+    rest?: readonly string[],
+  ])[] = [
     ["", {}],
     ["-s x", { s: "x" }],
     ["--s x", { s: "x" }],
@@ -52,16 +56,25 @@ describe("parseFlags", () => {
     ["-=x", "bad flag syntax: -=x"],
     ["---s", "bad flag syntax: ---s"],
     ["-b=maybe", 'invalid boolean value "maybe" for -b: parse error'],
-    ["-bv=maybe", 'invalid boolean value "maybe" for -bv: strconv.ParseBool: parsing "maybe": invalid syntax'],
+    [
+      "-bv=maybe",
+      'invalid boolean value "maybe" for -bv: strconv.ParseBool: parsing "maybe": invalid syntax',
+    ],
     ["-i x", 'invalid value "x" for flag -i: parse error'],
     ["-fi x", 'invalid value "x" for flag -fi: strconv.Atoi: parsing "x": invalid syntax'],
     ["-u -1", 'invalid value "-1" for flag -u: parse error'],
-    ["-u 99999999999999999999", 'invalid value "99999999999999999999" for flag -u: value out of range'],
+    [
+      "-u 99999999999999999999",
+      'invalid value "99999999999999999999" for flag -u: value out of range',
+    ],
     ["-d 5", 'invalid value "5" for flag -d: parse error'],
     ["-fd 3", 'invalid value "3" for flag -fd: time: missing unit in duration "3"'],
   ];
   for (const [line, message] of bad)
-    it(`rejects "${line}" with Go's error message`, () => assert.throws(() => parseFlags(SPECS, line.split(" ")), { name: "FlagError", message }));
+    it(`rejects "${line}" with Go's error message`, () =>
+      assert.throws(() => parseFlags(SPECS, line.split(" ")), { name: "FlagError", message }));
 
-  for (const line of ["-h", "-help", "--help"]) it(`treats ${line} as a help request`, () => assert.throws(() => parseFlags(SPECS, [line]), { name: "HelpRequest" }));
+  for (const line of ["-h", "-help", "--help"])
+    it(`treats ${line} as a help request`, () =>
+      assert.throws(() => parseFlags(SPECS, [line]), { name: "HelpRequest" }));
 });

@@ -2,11 +2,22 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
-import { type Exchange, entry, kvorum, type Outcome, type RunOptions, ScriptedAgent } from "./support.ts";
+import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
+import {
+  type Exchange,
+  entry,
+  kvorum,
+  type Outcome,
+  type RunOptions,
+  ScriptedAgent,
+} from "./support.ts";
 
 /** Runs a command against a scripted agent, and checks that it sent every expected request. */
-async function runWithAgent(script: readonly Exchange[], argv: readonly string[], options: RunOptions = {}): Promise<Outcome> {
+async function runWithAgent(
+  script: readonly Exchange[],
+  argv: readonly string[],
+  options: RunOptions = {},
+): Promise<Outcome> {
   await using agent = await ScriptedAgent.start(script);
   const outcome = await kvorum(argv, { ...options, env: { ...agent.env, ...options.env } });
   assert.deepEqual(agent.pendingRequests, [], outcome.err);
@@ -19,13 +30,19 @@ function list(...entries: readonly Record<string, unknown>[]): string {
 
 describe("kv get", () => {
   it("prints the raw value followed by a newline", async () => {
-    const outcome = await runWithAgent([{ request: "GET /v1/kv/a/b", answer: list(entry("a/b", "one\ntwo")) }], ["kv", "get", "a/b"]);
+    const outcome = await runWithAgent(
+      [{ request: "GET /v1/kv/a/b", answer: list(entry("a/b", "one\ntwo")) }],
+      ["kv", "get", "a/b"],
+    );
     assert.deepEqual(outcome, { code: 0, out: "one\ntwo\n", err: "" });
   });
 
   it("prints all metadata with -detailed, including flags above 2^53", async () => {
     const answer = `[{"LockIndex":2,"Key":"a","Flags":18446744073709551615,"Value":"MQ==","Session":"s-1","CreateIndex":7,"ModifyIndex":9}]`;
-    const { out } = await runWithAgent([{ request: "GET /v1/kv/a", answer }], ["kv", "get", "-detailed", "a"]);
+    const { out } = await runWithAgent(
+      [{ request: "GET /v1/kv/a", answer }],
+      ["kv", "get", "-detailed", "a"],
+    );
     assert.equal(
       out,
       `CreateIndex      7\nFlags            18446744073709551615\nKey              a\nLockIndex        2\nModifyIndex      9\nSession          s-1\nValue            1\n`,
@@ -34,29 +51,54 @@ describe("kv get", () => {
 
   it("lists keys with their values, including empty values", async () => {
     const answer = list(entry("a", "1"), entry("b", null));
-    assert.equal((await runWithAgent([{ request: "GET /v1/kv/?recurse=", answer }], ["kv", "get", "-recurse"])).out, "a:1\nb:\n");
-    assert.equal((await runWithAgent([{ request: "GET /v1/kv/?recurse=", answer }], ["kv", "get", "-recurse", "-base64"])).out, "a:MQ==\nb:\n");
+    assert.equal(
+      (await runWithAgent([{ request: "GET /v1/kv/?recurse=", answer }], ["kv", "get", "-recurse"]))
+        .out,
+      "a:1\nb:\n",
+    );
+    assert.equal(
+      (
+        await runWithAgent(
+          [{ request: "GET /v1/kv/?recurse=", answer }],
+          ["kv", "get", "-recurse", "-base64"],
+        )
+      ).out,
+      "a:MQ==\nb:\n",
+    );
   });
 
   it("lists names up to a separator", async () => {
-    const run = (argv: readonly string[], request: string): Promise<Outcome> => runWithAgent([{ request, answer: '["a/","b"]' }], ["kv", "get", "-keys", ...argv]);
+    const run = (argv: readonly string[], request: string): Promise<Outcome> =>
+      runWithAgent([{ request, answer: '["a/","b"]' }], ["kv", "get", "-keys", ...argv]);
     assert.equal((await run([], "GET /v1/kv/?keys=&separator=%2F")).out, "a/\nb\n");
     assert.equal((await run(["-separator="], "GET /v1/kv/?keys=")).out, "a/\nb\n");
-    assert.equal((await run(["-separator", "-", "x"], "GET /v1/kv/x?keys=&separator=-")).out, "a/\nb\n");
+    assert.equal(
+      (await run(["-separator", "-", "x"], "GET /v1/kv/x?keys=&separator=-")).out,
+      "a/\nb\n",
+    );
   });
 
   it("sends token, datacenter and stale", async () => {
-    await using agent = await ScriptedAgent.start([{ request: "GET /v1/kv/a?dc=two&stale=", answer: list(entry("a", "1")) }]);
-    const { code } = await kvorum(["kv", "get", "-http-addr", `http://${agent.address}`, "-datacenter=two", "-stale", "a"], {
-      env: { CONSUL_HTTP_TOKEN: "secret" },
-    });
+    await using agent = await ScriptedAgent.start([
+      { request: "GET /v1/kv/a?dc=two&stale=", answer: list(entry("a", "1")) },
+    ]);
+    const { code } = await kvorum(
+      ["kv", "get", "-http-addr", `http://${agent.address}`, "-datacenter=two", "-stale", "a"],
+      {
+        env: { CONSUL_HTTP_TOKEN: "secret" },
+      },
+    );
     assert.equal(code, 0);
     assert.equal(agent.requests[0]?.headers["x-consul-token"], "secret");
   });
 
   it("prefers KVORUM_ variables to CONSUL_ variables", async () => {
-    await using agent = await ScriptedAgent.start([{ request: "GET /v1/kv/a", answer: list(entry("a", "1")) }]);
-    const { code } = await kvorum(["kv", "get", "a"], { env: { CONSUL_HTTP_ADDR: "127.0.0.1:1", KVORUM_HTTP_ADDR: agent.address } });
+    await using agent = await ScriptedAgent.start([
+      { request: "GET /v1/kv/a", answer: list(entry("a", "1")) },
+    ]);
+    const { code } = await kvorum(["kv", "get", "a"], {
+      env: { CONSUL_HTTP_ADDR: "127.0.0.1:1", KVORUM_HTTP_ADDR: agent.address },
+    });
     assert.equal(code, 0);
   });
 
@@ -64,8 +106,14 @@ describe("kv get", () => {
     const directory = createTempDirectory("unix");
     try {
       const path = join(directory, "s");
-      await using agent = await ScriptedAgent.start([{ request: "GET /v1/kv/a", answer: list(entry("a", "1")) }], path);
-      assert.equal((await kvorum(["kv", "get", "a"], { env: { CONSUL_HTTP_ADDR: `unix://${path}` } })).out, "1\n");
+      await using agent = await ScriptedAgent.start(
+        [{ request: "GET /v1/kv/a", answer: list(entry("a", "1")) }],
+        path,
+      );
+      assert.equal(
+        (await kvorum(["kv", "get", "a"], { env: { CONSUL_HTTP_ADDR: `unix://${path}` } })).out,
+        "1\n",
+      );
       assert.deepEqual(agent.pendingRequests, []);
     } finally {
       removeDirectory(directory);
@@ -73,24 +121,56 @@ describe("kv get", () => {
   });
 
   it("fails for a missing key or an error status", async () => {
-    assert.deepEqual(await runWithAgent([{ request: "GET /v1/kv/a", status: 404 }], ["kv", "get", "a"]), { code: 1, out: "", err: "Error! No key exists at: a\n" });
-    const { err } = await runWithAgent([{ request: "GET /v1/kv/a", status: 500, answer: "No cluster leader" }], ["kv", "get", "a"]);
-    assert.equal(err, "Error querying Consul agent: Unexpected response code: 500 (No cluster leader)\n");
+    assert.deepEqual(
+      await runWithAgent([{ request: "GET /v1/kv/a", status: 404 }], ["kv", "get", "a"]),
+      { code: 1, out: "", err: "Error! No key exists at: a\n" },
+    );
+    const { err } = await runWithAgent(
+      [{ request: "GET /v1/kv/a", status: 500, answer: "No cluster leader" }],
+      ["kv", "get", "a"],
+    );
+    assert.equal(
+      err,
+      "Error querying Consul agent: Unexpected response code: 500 (No cluster leader)\n",
+    );
   });
 
   it("reports a refused connection", async () => {
-    const { code, err } = await kvorum(["kv", "get", "a"], { env: { CONSUL_HTTP_ADDR: "127.0.0.1:1" } });
+    const { code, err } = await kvorum(["kv", "get", "a"], {
+      env: { CONSUL_HTTP_ADDR: "127.0.0.1:1" },
+    });
     assert.equal(code, 1);
-    assert.equal(err, 'Error querying Consul agent: Get "http://127.0.0.1:1/v1/kv/a": dial tcp 127.0.0.1:1: connect: connection refused\n');
+    assert.equal(
+      err,
+      'Error querying Consul agent: Get "http://127.0.0.1:1/v1/kv/a": dial tcp 127.0.0.1:1: connect: connection refused\n',
+    );
   });
 
   it("uses HTTPS when configured", async () => {
-    const { code, err } = await kvorum(["kv", "get", "a"], { env: { CONSUL_HTTP_ADDR: "https://127.0.0.1:1" } });
+    const { code, err } = await kvorum(["kv", "get", "a"], {
+      env: { CONSUL_HTTP_ADDR: "https://127.0.0.1:1" },
+    });
     assert.equal(code, 1);
-    assert.match(err, /Get "https:\/\/127\.0\.0\.1:1\/v1\/kv\/a": dial tcp 127\.0\.0\.1:1: connect: connection refused/);
-    assert.match((await kvorum(["kv", "get", "a"], { env: { CONSUL_HTTP_ADDR: "127.0.0.1:1", CONSUL_HTTP_SSL: "true" } })).err, /Get "https:/);
-    assert.match((await kvorum(["kv", "get", "-ca-file=nope", "a"])).err, /Error loading CA File: open nope: no such file or directory/);
-    assert.match((await kvorum(["kv", "get", "-client-cert=x", "a"])).err, /both client cert and client key must be provided/);
+    assert.match(
+      err,
+      /Get "https:\/\/127\.0\.0\.1:1\/v1\/kv\/a": dial tcp 127\.0\.0\.1:1: connect: connection refused/,
+    );
+    assert.match(
+      (
+        await kvorum(["kv", "get", "a"], {
+          env: { CONSUL_HTTP_ADDR: "127.0.0.1:1", CONSUL_HTTP_SSL: "true" },
+        })
+      ).err,
+      /Get "https:/,
+    );
+    assert.match(
+      (await kvorum(["kv", "get", "-ca-file=nope", "a"])).err,
+      /Error loading CA File: open nope: no such file or directory/,
+    );
+    assert.match(
+      (await kvorum(["kv", "get", "-client-cert=x", "a"])).err,
+      /both client cert and client key must be provided/,
+    );
   });
 });
 
@@ -100,8 +180,16 @@ describe("kv put", () => {
     try {
       writeFileSync(join(directory, "f"), "from file");
       const put = (body: string, argv: readonly string[], options?: RunOptions): Promise<Outcome> =>
-        runWithAgent([{ request: "PUT /v1/kv/k", body, answer: "true" }], ["kv", "put", ...argv], options);
-      assert.deepEqual(await put("text", ["k", "text"]), { code: 0, out: "Success! Data written to: k\n", err: "" });
+        runWithAgent(
+          [{ request: "PUT /v1/kv/k", body, answer: "true" }],
+          ["kv", "put", ...argv],
+          options,
+        );
+      assert.deepEqual(await put("text", ["k", "text"]), {
+        code: 0,
+        out: "Success! Data written to: k\n",
+        err: "",
+      });
       await put("", ["k"]);
       await put("typed", ["k", "-"], { input: "typed" });
       await put("from file", ["k", `@${join(directory, "f")}`]);
@@ -115,16 +203,37 @@ describe("kv put", () => {
     const put = (request: string, answer: string, argv: readonly string[]): Promise<Outcome> =>
       runWithAgent([{ request, answer }], ["kv", "put", ...argv, "k", "v"]);
     await put("PUT /v1/kv/k?flags=18446744073709551615", "true", ["-flags=18446744073709551615"]);
-    assert.equal((await put("PUT /v1/kv/k?cas=5", "true", ["-cas", "-modify-index=5"])).out, "Success! Data written to: k\n");
-    assert.equal((await put("PUT /v1/kv/k?cas=5", "false", ["-cas", "-modify-index=5"])).err, "Error! Did not write to k: CAS failed\n");
-    assert.equal((await put("PUT /v1/kv/k?acquire=s", "true", ["-acquire", "-session=s"])).out, "Success! Lock acquired on: k\n");
-    assert.equal((await put("PUT /v1/kv/k?acquire=s", "false", ["-acquire", "-session=s"])).err, "Error! Did not acquire lock\n");
-    assert.equal((await put("PUT /v1/kv/k?release=s", "true", ["-release", "-session=s"])).out, "Success! Lock released on: k\n");
-    assert.equal((await put("PUT /v1/kv/k?release=s", "false", ["-release", "-session=s"])).err, "Error! Did not release lock\n");
+    assert.equal(
+      (await put("PUT /v1/kv/k?cas=5", "true", ["-cas", "-modify-index=5"])).out,
+      "Success! Data written to: k\n",
+    );
+    assert.equal(
+      (await put("PUT /v1/kv/k?cas=5", "false", ["-cas", "-modify-index=5"])).err,
+      "Error! Did not write to k: CAS failed\n",
+    );
+    assert.equal(
+      (await put("PUT /v1/kv/k?acquire=s", "true", ["-acquire", "-session=s"])).out,
+      "Success! Lock acquired on: k\n",
+    );
+    assert.equal(
+      (await put("PUT /v1/kv/k?acquire=s", "false", ["-acquire", "-session=s"])).err,
+      "Error! Did not acquire lock\n",
+    );
+    assert.equal(
+      (await put("PUT /v1/kv/k?release=s", "true", ["-release", "-session=s"])).out,
+      "Success! Lock released on: k\n",
+    );
+    assert.equal(
+      (await put("PUT /v1/kv/k?release=s", "false", ["-release", "-session=s"])).err,
+      "Error! Did not release lock\n",
+    );
   });
 
   it("percent-encodes special characters in the key", async () => {
-    await runWithAgent([{ request: "PUT /v1/kv/%C3%A4%20%3F%25%23/b/", answer: "true" }], ["kv", "put", "ä ?%#/b/", "v"]);
+    await runWithAgent(
+      [{ request: "PUT /v1/kv/%C3%A4%20%3F%25%23/b/", answer: "true" }],
+      ["kv", "put", "ä ?%#/b/", "v"],
+    );
   });
 
   const refused: readonly (readonly [argv: readonly string[], err: string])[] = [
@@ -134,20 +243,37 @@ describe("kv put", () => {
     [["-acquire", "a", "b"], "Error! Missing -session (required with -acquire and -release)\n"],
     [["/a", "b"], "Error! Failed writing data: Invalid key. Key must not begin with a '/': /a\n"],
     [["a", "@/nosuch"], "Error! Failed to read file: open /nosuch: no such file or directory\n"],
-    [["-base64", "a", "???"], "Error! Cannot base 64 decode data: illegal base64 data at input byte 0\n"],
+    [
+      ["-base64", "a", "???"],
+      "Error! Cannot base 64 decode data: illegal base64 data at input byte 0\n",
+    ],
   ];
   for (const [argv, err] of refused) {
-    it(`rejects ${JSON.stringify(argv)} without sending a request`, async () => assert.deepEqual(await kvorum(["kv", "put", ...argv]), { code: 1, out: "", err }));
+    it(`rejects ${JSON.stringify(argv)} without sending a request`, async () =>
+      assert.deepEqual(await kvorum(["kv", "put", ...argv]), { code: 1, out: "", err }));
   }
 });
 
 describe("kv delete", () => {
   it("deletes a key, a prefix, or a key with check-and-set", async () => {
-    const remove = (request: string, answer: string, argv: readonly string[]): Promise<Outcome> => runWithAgent([{ request, answer }], ["kv", "delete", ...argv]);
-    assert.equal((await remove("DELETE /v1/kv/k", "true", ["/k"])).out, "Success! Deleted key: k\n");
-    assert.equal((await remove("DELETE /v1/kv/k/?recurse=", "true", ["-recurse", "k/"])).out, "Success! Deleted keys with prefix: k/\n");
-    assert.equal((await remove("DELETE /v1/kv/k?cas=3", "true", ["-cas", "-modify-index=3", "k"])).out, "Success! Deleted key: k\n");
-    assert.equal((await remove("DELETE /v1/kv/k?cas=3", "false", ["-cas", "-modify-index=3", "k"])).err, "Error! Did not delete key k: CAS failed\n");
+    const remove = (request: string, answer: string, argv: readonly string[]): Promise<Outcome> =>
+      runWithAgent([{ request, answer }], ["kv", "delete", ...argv]);
+    assert.equal(
+      (await remove("DELETE /v1/kv/k", "true", ["/k"])).out,
+      "Success! Deleted key: k\n",
+    );
+    assert.equal(
+      (await remove("DELETE /v1/kv/k/?recurse=", "true", ["-recurse", "k/"])).out,
+      "Success! Deleted keys with prefix: k/\n",
+    );
+    assert.equal(
+      (await remove("DELETE /v1/kv/k?cas=3", "true", ["-cas", "-modify-index=3", "k"])).out,
+      "Success! Deleted key: k\n",
+    );
+    assert.equal(
+      (await remove("DELETE /v1/kv/k?cas=3", "false", ["-cas", "-modify-index=3", "k"])).err,
+      "Error! Did not delete key k: CAS failed\n",
+    );
   });
 
   const refused: readonly (readonly [argv: readonly string[], err: string])[] = [
@@ -158,7 +284,8 @@ describe("kv delete", () => {
     [["-cas", "-recurse", "-modify-index=4", "a"], "Cannot specify both -cas and -recurse!\n"],
   ];
   for (const [argv, err] of refused) {
-    it(`rejects ${JSON.stringify(argv)}`, async () => assert.deepEqual(await kvorum(["kv", "delete", ...argv]), { code: 1, out: "", err }));
+    it(`rejects ${JSON.stringify(argv)}`, async () =>
+      assert.deepEqual(await kvorum(["kv", "delete", ...argv]), { code: 1, out: "", err }));
   }
 });
 
@@ -167,8 +294,20 @@ describe("kv export and import", () => {
 
   it("exports entries, including directory keys, in Consul's import format", async () => {
     const answer = `[{"Key":"d/","Flags":0,"Value":null},{"Key":"d/x&","Flags":18446744073709551615,"Value":"MQ=="}]`;
-    assert.equal((await runWithAgent([{ request: "GET /v1/kv/d?recurse=", answer }], ["kv", "export", "/d"])).out, exported);
-    assert.equal((await runWithAgent([{ request: "GET /v1/kv/d?recurse=", status: 404 }], ["kv", "export", "d"])).out, "[]\n");
+    assert.equal(
+      (await runWithAgent([{ request: "GET /v1/kv/d?recurse=", answer }], ["kv", "export", "/d"]))
+        .out,
+      exported,
+    );
+    assert.equal(
+      (
+        await runWithAgent(
+          [{ request: "GET /v1/kv/d?recurse=", status: 404 }],
+          ["kv", "export", "d"],
+        )
+      ).out,
+      "[]\n",
+    );
   });
 
   it("imports exported entries", async () => {
@@ -176,20 +315,33 @@ describe("kv export and import", () => {
       { request: "PUT /v1/kv/d/", body: "", answer: "true" },
       { request: "PUT /v1/kv/d/x%26?flags=18446744073709551615", body: "1", answer: "true" },
     ];
-    assert.equal((await runWithAgent(script, ["kv", "import", "-"], { input: exported })).out, "Imported: d/\nImported: d/x&\n");
+    assert.equal(
+      (await runWithAgent(script, ["kv", "import", "-"], { input: exported })).out,
+      "Imported: d/\nImported: d/x&\n",
+    );
   });
 
   const refused: readonly (readonly [argv: readonly string[], err: string])[] = [
     [[], "Error! Missing DATA argument\n"],
     [["a", "b"], "Error! Too many arguments (expected 1, got 2)\n"],
     [["{"], "Cannot unmarshal data: unexpected end of JSON input\n"],
-    [['{"a":1}'], "Cannot unmarshal data: json: cannot unmarshal object into Go value of type []*impexp.Entry\n"],
-    [['[{"key":5}]'], "Cannot unmarshal data: json: cannot unmarshal number into Go struct field Entry.key of type string\n"],
-    [['[{"key":"z","value":"???"}]'], "Error base 64 decoding value for key z: illegal base64 data at input byte 0\n"],
+    [
+      ['{"a":1}'],
+      "Cannot unmarshal data: json: cannot unmarshal object into Go value of type []*impexp.Entry\n",
+    ],
+    [
+      ['[{"key":5}]'],
+      "Cannot unmarshal data: json: cannot unmarshal number into Go struct field Entry.key of type string\n",
+    ],
+    [
+      ['[{"key":"z","value":"???"}]'],
+      "Error base 64 decoding value for key z: illegal base64 data at input byte 0\n",
+    ],
     [["@nosuch"], "Error! Failed to read file: open nosuch: no such file or directory\n"],
   ];
   for (const [argv, err] of refused)
-    it(`rejects ${JSON.stringify(argv)}`, async () => assert.deepEqual(await kvorum(["kv", "import", ...argv]), { code: 1, out: "", err }));
+    it(`rejects ${JSON.stringify(argv)}`, async () =>
+      assert.deepEqual(await kvorum(["kv", "import", ...argv]), { code: 1, out: "", err }));
 
   it("suggests @FILE when DATA is the name of a file", async () => {
     const directory = createTempDirectory("import");
@@ -197,7 +349,12 @@ describe("kv export and import", () => {
     writeFileSync(file, exported);
     const { code, err } = await kvorum(["kv", "import", file]);
     assert.equal(code, 1);
-    assert.match(err, new RegExp(`^Cannot unmarshal data: .*\\nDATA is the JSON itself. To read the file, write @${file}\\n$`));
+    assert.match(
+      err,
+      new RegExp(
+        `^Cannot unmarshal data: .*\\nDATA is the JSON itself. To read the file, write @${file}\\n$`,
+      ),
+    );
     removeDirectory(directory);
   });
 });

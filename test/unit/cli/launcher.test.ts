@@ -5,7 +5,7 @@ import { totalmem } from "node:os";
 import { dirname, join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { ROOT } from "../../architecture/files.ts";
-import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 
 /** Uses an npm-style installation under a prefix, with a fake Node that prints its arguments. */
 describe("bin/kvorum", () => {
@@ -27,8 +27,14 @@ describe("bin/kvorum", () => {
     chmodSync(path, 0o755);
   }
 
-  function start(command: string, env: Readonly<Record<string, string>>): { readonly status: number | null; readonly out: string } {
-    const { status, stdout, stderr } = spawnSync(command, ["kv", "get", "a b"], { env, encoding: "utf8" });
+  function start(
+    command: string,
+    env: Readonly<Record<string, string>>,
+  ): { readonly status: number | null; readonly out: string } {
+    const { status, stdout, stderr } = spawnSync(command, ["kv", "get", "a b"], {
+      env,
+      encoding: "utf8",
+    });
     return { status, out: stdout + stderr };
   }
 
@@ -39,7 +45,8 @@ describe("bin/kvorum", () => {
     const tools = join(prefix, "tools");
     mkdirSync(tools);
     symlinkSync("/usr/bin/readlink", join(tools, "readlink"));
-    for (const command of [program, link]) assert.match(start(command, { PATH: tools }).out, /\/bin\/node -- .*\/kvorum kv get a b\n$/);
+    for (const command of [program, link])
+      assert.match(start(command, { PATH: tools }).out, /\/bin\/node -- .*\/kvorum kv get a b\n$/);
   });
 
   it("prefers KVORUM_NODE, then the bundled Node, then the one in PATH", () => {
@@ -59,11 +66,26 @@ describe("bin/kvorum", () => {
     const KVORUM_NODE = join(prefix, "named");
     writeFakeNode(KVORUM_NODE);
     const limitWith = (env: object): number =>
-      Number(/--max-old-space-size=(\d+)/.exec(spawnSync(program, ["agent"], { env: { KVORUM_NODE, ...env }, encoding: "utf8" }).stdout)?.[1] ?? 0);
-    const megabytes = Math.floor(Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY) / 2 ** 20);
-    assert.equal(limitWith({}), process.platform === "linux" && megabytes > 3072 ? Math.floor(megabytes * 0.75) : 0);
+      Number(
+        /--max-old-space-size=(\d+)/.exec(
+          spawnSync(program, ["agent"], { env: { KVORUM_NODE, ...env }, encoding: "utf8" }).stdout,
+        )?.[1] ?? 0,
+      );
+    const megabytes = Math.floor(
+      Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY) / 2 ** 20,
+    );
+    assert.equal(
+      limitWith({}),
+      process.platform === "linux" && megabytes > 3072 ? Math.floor(megabytes * 0.75) : 0,
+    );
     assert.equal(limitWith({ NODE_OPTIONS: "--max-old-space-size=500" }), 0);
-    assert.doesNotMatch(spawnSync(program, ["agent"], { env: { KVORUM_NODE, NODE_OPTIONS: "--max-semi-space-size=16" }, encoding: "utf8" }).stdout, /semi/);
+    assert.doesNotMatch(
+      spawnSync(program, ["agent"], {
+        env: { KVORUM_NODE, NODE_OPTIONS: "--max-semi-space-size=16" },
+        encoding: "utf8",
+      }).stdout,
+      /semi/,
+    );
   });
 
   it("fails when KVORUM_NODE is not an executable", () => {

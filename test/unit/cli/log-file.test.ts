@@ -3,7 +3,7 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import { LogFile } from "../../../src/cli/log-file.ts";
-import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
 
 const NEVER = { bytes: 0, ms: 0, maxFiles: 0 };
@@ -34,7 +34,10 @@ describe("LogFile", () => {
     mkdirSync(join(directory, "full"));
     await log.close();
 
-    assert.match(readFileSync(path, "utf8"), /^\(2 lines of the log were dropped here[^\n]*\n2 x+\n$/);
+    assert.match(
+      readFileSync(path, "utf8"),
+      /^\(2 lines of the log were dropped here[^\n]*\n2 x+\n$/,
+    );
   });
 
   it("rotates at the size limit and keeps the configured number of old files", async () => {
@@ -43,11 +46,16 @@ describe("LogFile", () => {
     writeFileSync(join(directory, "rotated", "agent-notes.log"), "not ours");
     // Each iteration simulates an agent restart that continues with the existing file.
     for (const line of ["1", "2", "3", "4"]) {
-      const log = new LogFile(path, { onError: assert.ifError, rotation: { bytes: 2, ms: 0, maxFiles: 2 } });
+      const log = new LogFile(path, {
+        onError: assert.ifError,
+        rotation: { bytes: 2, ms: 0, maxFiles: 2 },
+      });
       log.write(`${line}\n`);
       await log.close();
     }
-    const old = readdirSync(join(directory, "rotated")).filter((name) => /^agent-\d{19}\.log$/.test(name));
+    const old = readdirSync(join(directory, "rotated")).filter((name) =>
+      /^agent-\d{19}\.log$/.test(name),
+    );
     assert.deepEqual(
       old.sort().map((name) => readFileSync(join(directory, "rotated", name), "utf8")),
       ["2\n", "3\n"],

@@ -3,13 +3,14 @@ import { execFileSync } from "node:child_process";
 import { symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
-import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 
 describe("bin/kvorum", () => {
   const folder = createTempDirectory("program");
   after(() => removeDirectory(folder));
-  const getOutput = (command: string, args: readonly string[]): string => execFileSync(command, args, { encoding: "utf8", timeout: 60_000 });
+  const getOutput = (command: string, args: readonly string[]): string =>
+    execFileSync(command, args, { encoding: "utf8", timeout: 60_000 });
 
   it("runs directly, through a symlink, and as an argument to Node", () => {
     const link = join(folder, "consul with a blank");
@@ -22,7 +23,12 @@ describe("bin/kvorum", () => {
 
   it("passes its arguments through unchanged", () => {
     assert.throws(
-      () => execFileSync(PROGRAM, ["no such $command *"], { encoding: "utf8", timeout: 60_000, stdio: "pipe" }),
+      () =>
+        execFileSync(PROGRAM, ["no such $command *"], {
+          encoding: "utf8",
+          timeout: 60_000,
+          stdio: "pipe",
+        }),
       (error: { readonly status: number }) => error.status === 127,
     );
   });

@@ -3,37 +3,74 @@ import { describe, it } from "node:test";
 import { kvorum, ScriptedAgent } from "./support.ts";
 
 const ID = "a".repeat(25);
-const SPEC = { Name: "web", TaskTemplate: { ContainerSpec: { Image: "nginx:1" } }, Mode: { Replicated: { Replicas: 3 } } };
-const FAILED = { DesiredState: "shutdown", Slot: 1, CreatedAt: "2026-01-01T00:00:00Z", Status: { State: "failed", Err: "task: non-zero exit (1)" } };
+const SPEC = {
+  Name: "web",
+  TaskTemplate: { ContainerSpec: { Image: "nginx:1" } },
+  Mode: { Replicated: { Replicas: 3 } },
+};
+const FAILED = {
+  DesiredState: "shutdown",
+  Slot: 1,
+  CreatedAt: "2026-01-01T00:00:00Z",
+  Status: { State: "failed", Err: "task: non-zero exit (1)" },
+};
 const TASKS_REQUEST = `GET /v1/engine/tasks?filters=${encodeURIComponent(JSON.stringify({ service: [ID], "_up-to-date": ["true"] }))}`;
 
 /** Starts an agent that reports the specified update state after a service change. */
 function withUpdate(change: string, state: string, message: string) {
   const service = { ID, Version: { Index: 12 }, Spec: SPEC };
   return ScriptedAgent.start([
-    { request: "GET /v1/engine/services/web?insertDefaults=false", answer: JSON.stringify(service) },
+    {
+      request: "GET /v1/engine/services/web?insertDefaults=false",
+      answer: JSON.stringify(service),
+    },
     { request: `POST /v1/engine/services/${ID}/update?${change}`, answer: "{}" },
-    { request: `GET /v1/engine/services/${ID}`, answer: JSON.stringify({ ...service, UpdateStatus: { State: state, Message: message } }) },
+    {
+      request: `GET /v1/engine/services/${ID}`,
+      answer: JSON.stringify({ ...service, UpdateStatus: { State: state, Message: message } }),
+    },
     { request: TASKS_REQUEST, answer: JSON.stringify([FAILED]) },
   ]);
 }
 
 describe("service update and rollback", () => {
   it("fail and print the reason when an update stops", async () => {
-    await using agent = await withUpdate("registryAuthFrom=spec&version=12", "paused", "update paused due to failure");
-    const { code, err } = await kvorum(["service", "update", "--env-add", "A=1", "web"], { env: agent.env });
-    assert.deepEqual([code, err], [1, "service update paused: update paused due to failure: task: non-zero exit (1)\n"]);
+    await using agent = await withUpdate(
+      "registryAuthFrom=spec&version=12",
+      "paused",
+      "update paused due to failure",
+    );
+    const { code, err } = await kvorum(["service", "update", "--env-add", "A=1", "web"], {
+      env: agent.env,
+    });
+    assert.deepEqual(
+      [code, err],
+      [1, "service update paused: update paused due to failure: task: non-zero exit (1)\n"],
+    );
   });
 
   it("succeed and print the promote command when an update pauses after its canaries", async () => {
-    await using agent = await withUpdate("registryAuthFrom=spec&version=12", "paused", "1 of 3 tasks are updated as canaries: promote it");
-    const { code, out } = await kvorum(["service", "update", "--env-add", "A=1", "web"], { env: agent.env });
+    await using agent = await withUpdate(
+      "registryAuthFrom=spec&version=12",
+      "paused",
+      "1 of 3 tasks are updated as canaries: promote it",
+    );
+    const { code, out } = await kvorum(["service", "update", "--env-add", "A=1", "web"], {
+      env: agent.env,
+    });
     assert.equal(code, 0);
-    assert.match(out, /1 of 3 tasks are updated as canaries: promote it\n {4}\$ kvorum service promote web\n$/);
+    assert.match(
+      out,
+      /1 of 3 tasks are updated as canaries: promote it\n {4}\$ kvorum service promote web\n$/,
+    );
   });
 
   it("roll back to a numbered version", async () => {
-    await using agent = await withUpdate("rollback=3&version=12", "rollback_paused", "rollback paused");
+    await using agent = await withUpdate(
+      "rollback=3&version=12",
+      "rollback_paused",
+      "rollback paused",
+    );
     const { code } = await kvorum(["service", "rollback", "--to", "3", "web"], { env: agent.env });
     assert.equal(code, 1);
     assert.equal(agent.requests.length, 4);

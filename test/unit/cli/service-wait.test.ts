@@ -16,58 +16,114 @@ interface Poll {
 
 /** Runs `service update` against an agent that responds with one poll after the other. */
 async function update(spec: object, polls: readonly Poll[]) {
-  const service = { ID, Version: { Index: 12 }, Spec: { Name: "app", TaskTemplate: TEMPLATE, ...spec } };
+  const service = {
+    ID,
+    Version: { Index: 12 },
+    Spec: { Name: "app", TaskTemplate: TEMPLATE, ...spec },
+  };
   const script = [
-    { request: "GET /v1/engine/services/app?insertDefaults=false", answer: JSON.stringify(service) },
-    { request: `POST /v1/engine/services/${ID}/update?registryAuthFrom=spec&version=12`, answer: "{}" },
+    {
+      request: "GET /v1/engine/services/app?insertDefaults=false",
+      answer: JSON.stringify(service),
+    },
+    {
+      request: `POST /v1/engine/services/${ID}/update?registryAuthFrom=spec&version=12`,
+      answer: "{}",
+    },
     ...polls.flatMap((poll) => [
-      { request: `GET /v1/engine/services/${ID}`, answer: JSON.stringify({ ...service, ...poll.service }) },
+      {
+        request: `GET /v1/engine/services/${ID}`,
+        answer: JSON.stringify({ ...service, ...poll.service }),
+      },
       { request: TASKS, answer: JSON.stringify(poll.tasks) },
-      ...Object.entries(poll.more ?? {}).map(([request, response]) => ({ request, answer: JSON.stringify(response) })),
+      ...Object.entries(poll.more ?? {}).map(([request, response]) => ({
+        request,
+        answer: JSON.stringify(response),
+      })),
     ]),
   ];
   await using agent = await ScriptedAgent.start(script);
-  const result = await kvorum(["service", "update", "--label-add", "a=1", "app"], { env: agent.env });
+  const result = await kvorum(["service", "update", "--label-add", "a=1", "app"], {
+    env: agent.env,
+  });
   assert.equal(agent.requests.length, script.length);
   return result;
 }
 
 describe("waiting for a service", () => {
-  const failed = { ...RUN_1, Slot: 1, CreatedAt: "1", DesiredState: "shutdown", Status: { State: "failed", Err: "task: non-zero exit (3)" } };
+  const failed = {
+    ...RUN_1,
+    Slot: 1,
+    CreatedAt: "1",
+    DesiredState: "shutdown",
+    Status: { State: "failed", Err: "task: non-zero exit (3)" },
+  };
 
   it("fails when a job has failed and will not restart", async () => {
-    const { code, err } = await update({ Mode: { ReplicatedJob: {} } }, [{ service: { JobStatus: RUN_1 }, tasks: [failed] }]);
+    const { code, err } = await update({ Mode: { ReplicatedJob: {} } }, [
+      { service: { JobStatus: RUN_1 }, tasks: [failed] },
+    ]);
     assert.deepEqual([code, err], [1, "job failed: task: non-zero exit (3)\n"]);
   });
 
   it("succeeds when a global job completes after a retry, while another node is down", async () => {
-    const complete = { ...failed, Slot: 0, NodeID: "n1", CreatedAt: "2", DesiredState: "complete", Status: { State: "complete" } };
-    const tasks = [{ ...failed, Slot: 0, NodeID: "n1" }, complete, { ...complete, NodeID: "n2", Status: { State: "running" } }];
+    const complete = {
+      ...failed,
+      Slot: 0,
+      NodeID: "n1",
+      CreatedAt: "2",
+      DesiredState: "complete",
+      Status: { State: "complete" },
+    };
+    const tasks = [
+      { ...failed, Slot: 0, NodeID: "n1" },
+      complete,
+      { ...complete, NodeID: "n2", Status: { State: "running" } },
+    ];
     const nodes = [
       { ID: "n1", Status: { State: "ready" } },
       { ID: "n2", Status: { State: "down" } },
     ];
-    const { code, out } = await update({ Mode: { GlobalJob: {} } }, [{ service: { JobStatus: RUN_1 }, tasks, more: { "GET /v1/engine/nodes": nodes } }]);
+    const { code, out } = await update({ Mode: { GlobalJob: {} } }, [
+      { service: { JobStatus: RUN_1 }, tasks, more: { "GET /v1/engine/nodes": nodes } },
+    ]);
     assert.equal(code, 0);
     assert.match(out, /1 out of 1 complete/);
   });
 
   it("returns immediately if the edit started no job run", async () => {
-    const { code } = await update({ Mode: { ReplicatedJob: {} } }, [{ service: { JobStatus: { JobIteration: {} } }, tasks: [] }]);
+    const { code } = await update({ Mode: { ReplicatedJob: {} } }, [
+      { service: { JobStatus: { JobIteration: {} } }, tasks: [] },
+    ]);
     assert.equal(code, 0);
   });
 
   it("does not report convergence while the update is in progress", async () => {
     const tasks = [{ Slot: 1, DesiredState: "running", Status: { State: "running" } }];
-    const polls = ["updating", "paused"].map((State) => ({ service: { UpdateStatus: { State } }, tasks }));
-    const { code } = await update({ Mode: { Replicated: { Replicas: 1 } }, UpdateConfig: { Monitor: 0 } }, polls);
+    const polls = ["updating", "paused"].map((State) => ({
+      service: { UpdateStatus: { State } },
+      tasks,
+    }));
+    const { code } = await update(
+      { Mode: { Replicated: { Replicas: 1 } }, UpdateConfig: { Monitor: 0 } },
+      polls,
+    );
     assert.equal(code, 1);
   });
 
   it("recognizes a pause after canaries whatever its message is", async () => {
-    const more = { [`GET /v1/engine/swarm/why?kind=service&name=${ID}`]: { awaitsPromotion: true } };
-    const poll = { service: { UpdateStatus: { State: "paused", Message: "reworded" } }, tasks: [], more };
-    const { code, out } = await update({ Mode: { Replicated: { Replicas: 2 } }, Labels: { "kvorum.update.canary": "1" } }, [poll]);
+    const more = {
+      [`GET /v1/engine/swarm/why?kind=service&name=${ID}`]: { awaitsPromotion: true },
+    };
+    const poll = {
+      service: { UpdateStatus: { State: "paused", Message: "reworded" } },
+      tasks: [],
+      more,
+    };
+    const { code, out } = await update(
+      { Mode: { Replicated: { Replicas: 2 } }, Labels: { "kvorum.update.canary": "1" } },
+      [poll],
+    );
     assert.equal(code, 0);
     assert.match(out, /kvorum service promote app/);
   });
@@ -76,8 +132,12 @@ describe("waiting for a service", () => {
 describe("service release", () => {
   it("passes the slot and the node, and prints the new binding", async () => {
     const answer = JSON.stringify({ released: [{ slot: "db.2", from: "n1", to: "n3" }] });
-    await using agent = await ScriptedAgent.start([{ request: "POST /v1/engine/services/db/release?node=n3&slot=2", answer }]);
-    const { code, out } = await kvorum(["service", "release", "--node", "n3", "db.2"], { env: agent.env });
+    await using agent = await ScriptedAgent.start([
+      { request: "POST /v1/engine/services/db/release?node=n3&slot=2", answer },
+    ]);
+    const { code, out } = await kvorum(["service", "release", "--node", "n3", "db.2"], {
+      env: agent.env,
+    });
     assert.deepEqual([code, out], [0, "db.2 bound to n3\n"]);
   });
 });

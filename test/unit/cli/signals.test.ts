@@ -3,7 +3,12 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { freeLoopback } from "../../support/addresses.ts";
-import { isAlive, RunningProgram, removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import {
+  createTempDirectory,
+  isAlive,
+  RunningProgram,
+  removeDirectory,
+} from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
@@ -13,9 +18,18 @@ describe("signals", { timeout: 120_000 }, () => {
   let agent: ServerProcess;
 
   before(async () => {
-    agent = new ServerProcess({ program: PROGRAM, name: "a", address: `${await freeLoopback()}.1`, folder, config: { bootstrap: true } });
+    agent = new ServerProcess({
+      program: PROGRAM,
+      name: "a",
+      address: `${await freeLoopback()}.1`,
+      folder,
+      config: { bootstrap: true },
+    });
     agent.start();
-    await until("there is a leader", async () => (await agent.api.request("GET", "/v1/status/leader")).body.length > 2);
+    await until(
+      "there is a leader",
+      async () => (await agent.api.request("GET", "/v1/status/leader")).body.length > 2,
+    );
   });
   after(async () => {
     await agent.kill();
@@ -25,7 +39,8 @@ describe("signals", { timeout: 120_000 }, () => {
   it("SIGUSR1 prints an agent's metrics and does not open the debugger", async () => {
     // A dump covers only the current interval, which may not have any samples yet.
     const sample = /^\[.* UTC\]\[S\] 'consul\.[\w.]+': Count: \d+/m;
-    const gauge = /^\[[-0-9]+ [:0-9]+ \+0000 UTC\]\[G\] 'consul\.[^']*runtime\.alloc_bytes': \d+\.\d{3}$/m;
+    const gauge =
+      /^\[[-0-9]+ [:0-9]+ \+0000 UTC\]\[G\] 'consul\.[^']*runtime\.alloc_bytes': \d+\.\d{3}$/m;
     const hasPrintedMetrics = (): boolean => {
       agent.process.signal("SIGUSR1");
       return [sample, gauge].every((pattern) => pattern.test(agent.process.log()));
@@ -35,17 +50,45 @@ describe("signals", { timeout: 120_000 }, () => {
   });
 
   it("an agent survives the signals that Go programs ignore", async () => {
-    for (const signal of ["SIGUSR2", "SIGALRM", "SIGVTALRM", "SIGPROF", "SIGIO", "SIGPWR", "SIGXCPU", "SIGPIPE"] as const) agent.process.signal(signal);
+    for (const signal of [
+      "SIGUSR2",
+      "SIGALRM",
+      "SIGVTALRM",
+      "SIGPROF",
+      "SIGIO",
+      "SIGPWR",
+      "SIGXCPU",
+      "SIGPIPE",
+    ] as const)
+      agent.process.signal(signal);
 
     assert.equal((await agent.api.request("GET", "/v1/status/leader")).status, 200);
   });
 
   /** Starts `lock` with a child that writes its PID to a file, and waits until the child runs. */
-  async function lock(name: string, before: readonly string[] = []): Promise<{ readonly holder: RunningProgram; readonly program: number }> {
+  async function lock(
+    name: string,
+    before: readonly string[] = [],
+  ): Promise<{ readonly holder: RunningProgram; readonly program: number }> {
     const pidFile = join(folder, name);
-    const words = [...before, PROGRAM, "lock", `-http-addr=${agent.address}:8500`, "-token=s3cret", `jobs/${name}`, `echo $$ >${pidFile}; exec sleep 60`];
-    const holder = new RunningProgram({ command: "/usr/bin/env", args: words, logFile: `${pidFile}.log` });
-    await until("the program runs", async () => existsSync(pidFile) && readFileSync(pidFile, "utf8").endsWith("\n"));
+    const words = [
+      ...before,
+      PROGRAM,
+      "lock",
+      `-http-addr=${agent.address}:8500`,
+      "-token=s3cret",
+      `jobs/${name}`,
+      `echo $$ >${pidFile}; exec sleep 60`,
+    ];
+    const holder = new RunningProgram({
+      command: "/usr/bin/env",
+      args: words,
+      logFile: `${pidFile}.log`,
+    });
+    await until(
+      "the program runs",
+      async () => existsSync(pidFile) && readFileSync(pidFile, "utf8").endsWith("\n"),
+    );
     return { holder, program: Number(readFileSync(pidFile, "utf8")) };
   }
 
@@ -56,7 +99,11 @@ describe("signals", { timeout: 120_000 }, () => {
 
       await holder.exited;
       assert.equal(isAlive(program), false);
-      assert.equal((await agent.api.request("GET", `/v1/kv/jobs/${signal}/.lock`)).status, 404, holder.log());
+      assert.equal(
+        (await agent.api.request("GET", `/v1/kv/jobs/${signal}/.lock`)).status,
+        404,
+        holder.log(),
+      );
     });
   }
 

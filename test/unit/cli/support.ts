@@ -15,7 +15,10 @@ export interface RunOptions {
 }
 
 /** Runs a command line in this process and returns its exit code and output. */
-export async function kvorum(argv: readonly string[], { env = {}, input = "" }: RunOptions = {}): Promise<Outcome> {
+export async function kvorum(
+  argv: readonly string[],
+  { env = {}, input = "" }: RunOptions = {},
+): Promise<Outcome> {
   const out: Buffer[] = [];
   const err: string[] = [];
   const terminal: Terminal = {
@@ -42,7 +45,11 @@ export interface Exchange {
 
 /** A mock agent that sends scripted responses in order and records the requests it receives. */
 export class ScriptedAgent implements AsyncDisposable {
-  readonly requests: { readonly request: string; readonly body: string; readonly headers: IncomingMessage["headers"] }[] = [];
+  readonly requests: {
+    readonly request: string;
+    readonly body: string;
+    readonly headers: IncomingMessage["headers"];
+  }[] = [];
   readonly #server = createServer((request, response) => void this.#respond(request, response));
   readonly #script: Exchange[];
 
@@ -80,9 +87,16 @@ export class ScriptedAgent implements AsyncDisposable {
     const line = `${request.method} ${request.url}`;
     this.requests.push({ request: line, body, headers: request.headers });
     const next = this.#script.shift();
-    const expected = next !== undefined && next.request === line && (next.body === undefined || next.body === body);
+    const expected =
+      next !== undefined &&
+      next.request === line &&
+      (next.body === undefined || next.body === body);
     if (!expected) {
-      response.writeHead(599).end(`expected ${next === undefined ? "no request" : `${next.request} ${next.body ?? ""}`}, received ${line} ${body}`);
+      response
+        .writeHead(599)
+        .end(
+          `expected ${next === undefined ? "no request" : `${next.request} ${next.body ?? ""}`}, received ${line} ${body}`,
+        );
       return;
     }
     response.writeHead(next.status ?? 200, { ...next.headers }).end(next.answer ?? "");
@@ -95,7 +109,19 @@ export class ScriptedAgent implements AsyncDisposable {
 }
 
 /** Builds a KV entry in the API's format. */
-export function entry(key: string, value: string | null, overrides: Readonly<Record<string, unknown>> = {}): Record<string, unknown> {
+export function entry(
+  key: string,
+  value: string | null,
+  overrides: Readonly<Record<string, unknown>> = {},
+): Record<string, unknown> {
   const encoded = value === null ? null : Buffer.from(value).toString("base64");
-  return { LockIndex: 0, Key: key, Flags: 0, Value: encoded, CreateIndex: 7, ModifyIndex: 9, ...overrides };
+  return {
+    LockIndex: 0,
+    Key: key,
+    Flags: 0,
+    Value: encoded,
+    CreateIndex: 7,
+    ModifyIndex: 9,
+    ...overrides,
+  };
 }

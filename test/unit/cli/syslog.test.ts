@@ -16,7 +16,8 @@ print(s.recv(9999).decode(), flush=True)`;
 
 describe("Syslog", () => {
   it("reports an absent daemon once, and sends lines with their priority when it is back", async (t) => {
-    if (process.platform !== "linux" || spawnSync("python3", ["-V"]).status !== 0) return cannotRun(t, "Linux and Python 3, to receive datagrams");
+    if (process.platform !== "linux" || spawnSync("python3", ["-V"]).status !== 0)
+      return cannotRun(t, "Linux and Python 3, to receive datagrams");
     const path = join(createTempDirectory("syslog"), "log");
     const errors: string[] = [];
     using syslog = await Syslog.open("local1", (message) => errors.push(message), path);
@@ -24,7 +25,9 @@ describe("Syslog", () => {
     syslog.write("lost\n", "info");
     assert.equal(errors.length, 1);
 
-    const receiver = spawn("python3", ["-c", RECEIVER, path], { stdio: ["ignore", "pipe", "inherit"] });
+    const receiver = spawn("python3", ["-c", RECEIVER, path], {
+      stdio: ["ignore", "pipe", "inherit"],
+    });
     t.after(() => receiver.kill("SIGKILL"));
     const lines = createInterface({ input: receiver.stdout })[Symbol.asyncIterator]();
     await lines.next();

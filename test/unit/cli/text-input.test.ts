@@ -10,7 +10,8 @@ const directory = createTempDirectory("text-input");
 const ENCODINGS: Record<string, (text: string) => Buffer> = {
   "UTF-8 with a BOM": (text) => Buffer.from(`\ufeff${text}`),
   CRLF: (text) => Buffer.from(text.replaceAll("\n", "\r\n")),
-  "UTF-16LE with a BOM and CRLF": (text) => Buffer.from(`\ufeff${text.replaceAll("\n", "\r\n")}`, "utf16le"),
+  "UTF-16LE with a BOM and CRLF": (text) =>
+    Buffer.from(`\ufeff${text.replaceAll("\n", "\r\n")}`, "utf16le"),
   "UTF-16BE with a BOM": (text) => Buffer.from(`\ufeff${text}`, "utf16le").swap16(),
   "UTF-16LE without a BOM": (text) => Buffer.from(text, "utf16le"),
 };
@@ -21,16 +22,46 @@ const REGISTER = "PUT /v1/agent/service/register";
 
 /** In `args`, FILE stands for the path. The content is also passed on standard input. */
 const COMMANDS = [
-  { args: "kv import @FILE", name: "kv.json", text: '[\n{"key": "café", "value": "MQ=="}]\n', request: "PUT /v1/kv/caf%C3%A9" },
-  { args: "kv import -", name: "kv.json", text: '[\n{"key": "café", "value": "MQ=="}]\n', request: "PUT /v1/kv/caf%C3%A9" },
+  {
+    args: "kv import @FILE",
+    name: "kv.json",
+    text: '[\n{"key": "café", "value": "MQ=="}]\n',
+    request: "PUT /v1/kv/caf%C3%A9",
+  },
+  {
+    args: "kv import -",
+    name: "kv.json",
+    text: '[\n{"key": "café", "value": "MQ=="}]\n',
+    request: "PUT /v1/kv/caf%C3%A9",
+  },
   { args: "services register FILE", name: "web.json", text: SERVICE_JSON, request: REGISTER },
   { args: "services register FILE", name: "web.HCL", text: SERVICE_HCL, request: REGISTER },
   { args: "services register FILE", name: "web.conf", text: SERVICE_JSON, request: REGISTER },
   { args: "services register -", name: "web.hcl", text: SERVICE_HCL, request: REGISTER },
-  { args: "acl policy create -name p -rules @FILE", name: "p.hcl", text: '\nkey "café" {\n policy = "read"\n}\n', request: "PUT /v1/acl/policy" },
-  { args: "acl translate-rules @FILE", name: "p.hcl", text: '\nkey "café" {\n policy = "read"\n}\n', request: "POST /v1/acl/rules/translate" },
-  { args: "acl auth-method create -name m -type jwt -config @FILE", name: "m.json", text: '{\n"BoundIssuer": "café"}', request: "PUT /v1/acl/auth-method" },
-  { args: "acl set-agent-token agent @FILE", name: "token", text: "\ncafé\n", request: "PUT /v1/agent/token/agent" },
+  {
+    args: "acl policy create -name p -rules @FILE",
+    name: "p.hcl",
+    text: '\nkey "café" {\n policy = "read"\n}\n',
+    request: "PUT /v1/acl/policy",
+  },
+  {
+    args: "acl translate-rules @FILE",
+    name: "p.hcl",
+    text: '\nkey "café" {\n policy = "read"\n}\n',
+    request: "POST /v1/acl/rules/translate",
+  },
+  {
+    args: "acl auth-method create -name m -type jwt -config @FILE",
+    name: "m.json",
+    text: '{\n"BoundIssuer": "café"}',
+    request: "PUT /v1/acl/auth-method",
+  },
+  {
+    args: "acl set-agent-token agent @FILE",
+    name: "token",
+    text: "\ncafé\n",
+    request: "PUT /v1/agent/token/agent",
+  },
   { args: "kv put -token-file FILE a b", name: "token", text: "\ncafé\n", request: "PUT /v1/kv/a" },
 ];
 
@@ -38,8 +69,18 @@ async function run(args: string, name: string, content: Buffer, script: readonly
   const path = join(directory, name);
   writeFileSync(path, content);
   await using agent = await ScriptedAgent.start(script);
-  const outcome = await kvorum(args.replace("FILE", path).split(" "), { env: agent.env, input: content });
-  return { ...outcome, requests: agent.requests.map(({ request, body, headers }) => [request, body, headers["x-consul-token"]]) };
+  const outcome = await kvorum(args.replace("FILE", path).split(" "), {
+    env: agent.env,
+    input: content,
+  });
+  return {
+    ...outcome,
+    requests: agent.requests.map(({ request, body, headers }) => [
+      request,
+      body,
+      headers["x-consul-token"],
+    ]),
+  };
 }
 
 describe("commands that read a text file", () => {
@@ -49,7 +90,8 @@ describe("commands that read a text file", () => {
     it(`${args} sends the same request for ${name} in every encoding`, async () => {
       const expected = await run(args, name, Buffer.from(text), script);
       assert.equal(expected.requests[0]?.[0], request, expected.err);
-      for (const [encoding, encode] of Object.entries(ENCODINGS)) assert.deepEqual(await run(args, name, encode(text), script), expected, encoding);
+      for (const [encoding, encode] of Object.entries(ENCODINGS))
+        assert.deepEqual(await run(args, name, encode(text), script), expected, encoding);
     });
 
     it(`${args} rejects ${name} in Latin-1 and names the line`, async () => {
@@ -61,18 +103,30 @@ describe("commands that read a text file", () => {
 
   it("validates a configuration in every encoding, and with Latin-1 in a comment", async () => {
     const text = `# café\ndata_dir = "${directory}"\nbind_addr = "127.0.0.1"\n`;
-    for (const encode of [...Object.values(ENCODINGS), (plain: string) => Buffer.from(plain, "latin1")]) {
-      assert.equal((await run("validate FILE", "agent.HCL", encode(text))).out, "Configuration is valid!\n");
+    for (const encode of [
+      ...Object.values(ENCODINGS),
+      (plain: string) => Buffer.from(plain, "latin1"),
+    ]) {
+      assert.equal(
+        (await run("validate FILE", "agent.HCL", encode(text))).out,
+        "Configuration is valid!\n",
+      );
     }
   });
 
   it("reports the file, line and column of a JSON syntax error", async () => {
-    const { err } = await run("validate FILE", "agent.json", Buffer.from('{\n  "server": true,\n}'));
+    const { err } = await run(
+      "validate FILE",
+      "agent.json",
+      Buffer.from('{\n  "server": true,\n}'),
+    );
     assert.match(err, /agent\.json: invalid character '}' .* at line 3, column 1/);
   });
 
   it("stores the value of a key byte for byte", async () => {
-    const { requests } = await run("kv put a @FILE", "value", Buffer.from("\ufeffa\r\n"), [{ request: "PUT /v1/kv/a", answer: "true" }]);
+    const { requests } = await run("kv put a @FILE", "value", Buffer.from("\ufeffa\r\n"), [
+      { request: "PUT /v1/kv/a", answer: "true" },
+    ]);
     assert.equal(requests[0]?.[1], "\ufeffa\r\n");
   });
 });

@@ -4,17 +4,22 @@ import { X509Certificate } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
-import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 
 describe("tls", () => {
   const folder = createTempDirectory("tls");
   after(() => removeDirectory(folder));
-  const run = (...args: readonly string[]) => spawnSync(PROGRAM, ["tls", ...args], { cwd: folder, encoding: "utf8" });
-  const certificate = (name: string): X509Certificate => new X509Certificate(readFileSync(join(folder, name)));
+  const run = (...args: readonly string[]) =>
+    spawnSync(PROGRAM, ["tls", ...args], { cwd: folder, encoding: "utf8" });
+  const certificate = (name: string): X509Certificate =>
+    new X509Certificate(readFileSync(join(folder, name)));
 
   it("creates a CA only once, and signs certificates using Consul's file names", () => {
-    assert.equal(run("ca", "create").stdout, "==> Saved consul-agent-ca.pem\n==> Saved consul-agent-ca-key.pem\n");
+    assert.equal(
+      run("ca", "create").stdout,
+      "==> Saved consul-agent-ca.pem\n==> Saved consul-agent-ca-key.pem\n",
+    );
     const again = run("ca", "create");
     assert.deepEqual([again.status, again.stderr], [1, "consul-agent-ca.pem already exists.\n"]);
 
@@ -28,8 +33,14 @@ describe("tls", () => {
 
     const ca = certificate("consul-agent-ca.pem");
     for (const [name, names] of [
-      ["dc2-server-consul-0.pem", "DNS:n1.server.dc2.consul, DNS:server.dc2.consul, DNS:localhost, IP Address:127.0.0.1"],
-      ["dc1-client-consul-0.pem", "DNS:a.b, DNS:client.dc1.consul, DNS:localhost, IP Address:10.0.0.1, IP Address:127.0.0.1"],
+      [
+        "dc2-server-consul-0.pem",
+        "DNS:n1.server.dc2.consul, DNS:server.dc2.consul, DNS:localhost, IP Address:127.0.0.1",
+      ],
+      [
+        "dc1-client-consul-0.pem",
+        "DNS:a.b, DNS:client.dc1.consul, DNS:localhost, IP Address:10.0.0.1, IP Address:127.0.0.1",
+      ],
     ] as const) {
       const issued = certificate(name);
       assert.equal(issued.checkIssued(ca) && issued.verify(ca.publicKey), true, name);
@@ -39,15 +50,33 @@ describe("tls", () => {
   });
 
   it("signs with a CA created by openssl, and rejects a mismatched key", () => {
-    const openssl = (...args: readonly string[]) => spawnSync("openssl", args, { cwd: folder, encoding: "utf8" }).status;
+    const openssl = (...args: readonly string[]) =>
+      spawnSync("openssl", args, { cwd: folder, encoding: "utf8" }).status;
     assert.equal(
-      openssl("req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/O=Shop/CN=Own CA", "-days", "9", "-keyout", "own-key.pem", "-out", "own.pem"),
+      openssl(
+        "req",
+        "-x509",
+        "-newkey",
+        "rsa:2048",
+        "-nodes",
+        "-subj",
+        "/O=Shop/CN=Own CA",
+        "-days",
+        "9",
+        "-keyout",
+        "own-key.pem",
+        "-out",
+        "own.pem",
+      ),
       0,
     );
     assert.equal(run("cert", "create", "-cli", "-ca=own.pem", "-key=own-key.pem").status, 0);
     assert.equal(openssl("verify", "-CAfile", "own.pem", "dc1-cli-consul-0.pem"), 0);
 
     const wrong = run("cert", "create", "-cli", "-ca=own.pem");
-    assert.deepEqual([wrong.status, wrong.stderr], [1, "Error creating the certificate: The private key does not match the CA certificate\n"]);
+    assert.deepEqual(
+      [wrong.status, wrong.stderr],
+      [1, "Error creating the certificate: The private key does not match the CA certificate\n"],
+    );
   });
 });

@@ -1,7 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { parseJson } from "../../../src/lib/util/json-parse.ts";
-import { decodeCheckDefinition, decodeRegistration, decodeServiceDefinition, decodeTxn, unwrapConfigDefinition } from "../../../src/model/index.ts";
+import {
+  decodeCheckDefinition,
+  decodeRegistration,
+  decodeServiceDefinition,
+  decodeTxn,
+  unwrapConfigDefinition,
+} from "../../../src/model/index.ts";
 
 /** Decoders under test. The expected results were recorded from Consul 1.8.7. */
 const decoders = {
@@ -12,25 +18,62 @@ const decoders = {
 };
 
 const PROXY = (members: string) => `{"Name":"p","Kind":"connect-proxy","Proxy":{${members}}}`;
-const REJECTED: readonly (readonly [kind: keyof typeof decoders, body: string, message: RegExp])[] = [
-  ["service", '{"Name":"w","Bogus":1}', /^json: unknown field "Bogus"$/],
-  ["service", PROXY('"mesh_gateway":{"Mode":"local"}'), /^json: unknown field "mesh_gateway"$/],
-  ["service", PROXY('"DestinationServiceName":"w","destination_service_name":5'), /^json: cannot unmarshal number into/],
-  ["service", PROXY('"Config":{"a":[1e400]}'), /^json: cannot unmarshal number .*into/],
-  ["check", '{"Name":"c","TTL":1e400}', /^json: cannot unmarshal number .*into/],
-  ["catalog", '{"Node":"n","Service":{"Service":"w","TaggedAddresses":{"z":"1","a":{"b":1}}}}', /^json: cannot unmarshal string into/],
-  ["txn", '[{"Service":{"Verb":"set","Service":{"Service":"w","TaggedAddresses":{"lan":"1.1.1.1"}}}}]', /^json: cannot unmarshal string into/],
-  ["txn", '[{"Service":{"Verb":"get","Service":{"Service":"w","Proxy":[]}}}]', /^json: cannot unmarshal array into/],
-  ["txn", '[{"Service":{"Verb":"get","Service":{"Service":"w","Connect":true}}}]', /^json: cannot unmarshal bool into/],
-  ["txn", '[{"KV":{"Verb":"set","Key":"k","Value":[256]}}]', /^json: cannot unmarshal number into/],
-];
+const REJECTED: readonly (readonly [kind: keyof typeof decoders, body: string, message: RegExp])[] =
+  [
+    ["service", '{"Name":"w","Bogus":1}', /^json: unknown field "Bogus"$/],
+    ["service", PROXY('"mesh_gateway":{"Mode":"local"}'), /^json: unknown field "mesh_gateway"$/],
+    [
+      "service",
+      PROXY('"DestinationServiceName":"w","destination_service_name":5'),
+      /^json: cannot unmarshal number into/,
+    ],
+    ["service", PROXY('"Config":{"a":[1e400]}'), /^json: cannot unmarshal number .*into/],
+    ["check", '{"Name":"c","TTL":1e400}', /^json: cannot unmarshal number .*into/],
+    [
+      "catalog",
+      '{"Node":"n","Service":{"Service":"w","TaggedAddresses":{"z":"1","a":{"b":1}}}}',
+      /^json: cannot unmarshal string into/,
+    ],
+    [
+      "txn",
+      '[{"Service":{"Verb":"set","Service":{"Service":"w","TaggedAddresses":{"lan":"1.1.1.1"}}}}]',
+      /^json: cannot unmarshal string into/,
+    ],
+    [
+      "txn",
+      '[{"Service":{"Verb":"get","Service":{"Service":"w","Proxy":[]}}}]',
+      /^json: cannot unmarshal array into/,
+    ],
+    [
+      "txn",
+      '[{"Service":{"Verb":"get","Service":{"Service":"w","Connect":true}}}]',
+      /^json: cannot unmarshal bool into/,
+    ],
+    [
+      "txn",
+      '[{"KV":{"Verb":"set","Key":"k","Value":[256]}}]',
+      /^json: cannot unmarshal number into/,
+    ],
+  ];
 
 describe("definition decoders (Consul 1.8.7)", () => {
   it("accepts a definition in configuration file format", () => {
-    const wrapped = parseJson('{"service": {"id": "till-1", "name": "till", "enable_tag_override": true, "check": {"id": "c", "args": ["x"]}}}');
-    const { id, enableTagOverride, checks } = decodeServiceDefinition(unwrapConfigDefinition(wrapped, "service"));
-    assert.deepEqual([id, enableTagOverride, checks[0]?.id, checks[0]?.args], ["till-1", true, "c", ["x"]]);
-    assert.equal(decodeCheckDefinition(unwrapConfigDefinition(parseJson('{"Check": {"name": "n", "ttl": "9s"}}'), "check")).name, "n");
+    const wrapped = parseJson(
+      '{"service": {"id": "till-1", "name": "till", "enable_tag_override": true, "check": {"id": "c", "args": ["x"]}}}',
+    );
+    const { id, enableTagOverride, checks } = decodeServiceDefinition(
+      unwrapConfigDefinition(wrapped, "service"),
+    );
+    assert.deepEqual(
+      [id, enableTagOverride, checks[0]?.id, checks[0]?.args],
+      ["till-1", true, "c", ["x"]],
+    );
+    assert.equal(
+      decodeCheckDefinition(
+        unwrapConfigDefinition(parseJson('{"Check": {"name": "n", "ttl": "9s"}}'), "check"),
+      ).name,
+      "n",
+    );
     for (const other of ['{"service": {"name": "a"}, "x": 1}', '{"service": 1}', "[]"]) {
       const body = parseJson(other);
       assert.equal(unwrapConfigDefinition(body, "service"), body);
@@ -38,20 +81,35 @@ describe("definition decoders (Consul 1.8.7)", () => {
   });
 
   for (const [kind, text, message] of REJECTED) {
-    it(`rejects ${text} as a ${kind}`, () => assert.throws(() => decoders[kind](text), { name: /^Json(Decode|Syntax)Error$/, message }));
+    it(`rejects ${text} as a ${kind}`, () =>
+      assert.throws(() => decoders[kind](text), { name: /^Json(Decode|Syntax)Error$/, message }));
   }
 
   it("uses an alias only if the field itself is unset", () => {
-    const decodeDestination = (members: string) => decoders.service(PROXY(members)).proxy?.["DestinationServiceName"];
+    const decodeDestination = (members: string) =>
+      decoders.service(PROXY(members)).proxy?.["DestinationServiceName"];
     assert.equal(decodeDestination('"destination_service_name":"x"'), "x");
-    assert.equal(decodeDestination('"DestinationServiceName":"w","destination_service_name":"x"'), "w");
-    assert.equal(decodeDestination('"destination_service_name":"x","DestinationServiceName":""'), "x");
+    assert.equal(
+      decodeDestination('"DestinationServiceName":"w","destination_service_name":"x"'),
+      "w",
+    );
+    assert.equal(
+      decodeDestination('"destination_service_name":"x","DestinationServiceName":""'),
+      "x",
+    );
     assert.deepEqual(decoders.check('{"Name":"c","ScriptArgs":[],"args":["a"]}').args, ["a"]);
   });
 
   it("ignores unknown fields inside Connect", () => {
-    assert.equal(decoders.service('{"Name":"w","Connect":{"Native":true,"Bogus":1}}').connect?.native, true);
-    assert.deepEqual(decoders.catalog('{"Node":"n","Service":{"Service":"w","Connect":{"Native":true,"Bogus":1}}}').service?.connect, { Native: true });
+    assert.equal(
+      decoders.service('{"Name":"w","Connect":{"Native":true,"Bogus":1}}').connect?.native,
+      true,
+    );
+    assert.deepEqual(
+      decoders.catalog('{"Node":"n","Service":{"Service":"w","Connect":{"Native":true,"Bogus":1}}}')
+        .service?.connect,
+      { Native: true },
+    );
   });
 
   it("ignores null for a field that was already set in a different case", () => {
@@ -64,7 +122,10 @@ describe("definition decoders (Consul 1.8.7)", () => {
 
   it("accepts a transaction value as an array of bytes", () => {
     assert.deepEqual(decoders.txn('[{"KV":{"Verb":"set","Key":"k","Value":[104,105,null]}}]'), [
-      { kind: "kv", op: { verb: "set", key: "k", value: Uint8Array.from([104, 105, 0]), flags: 0n } },
+      {
+        kind: "kv",
+        op: { verb: "set", key: "k", value: Uint8Array.from([104, 105, 0]), flags: 0n },
+      },
     ]);
   });
 });

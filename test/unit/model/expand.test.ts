@@ -1,6 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { type ExpansionContext, expandContainerSpec, expandPayload } from "../../../src/model/index.ts";
+import {
+  type ExpansionContext,
+  expandContainerSpec,
+  expandPayload,
+} from "../../../src/model/index.ts";
 
 const CONTEXT: ExpansionContext = {
   service: { id: "s1", name: "web", labels: { a: "b" } },
@@ -15,7 +19,13 @@ describe("service spec templates", () => {
         Image: "{{.Task.Slot}}",
         Hostname: "{{.Service.Name}}-{{.Task.Slot}}-{{.Node.Hostname}}",
         Env: ['WHO={{.Task.Name}} {{index .Service.Labels "a"}}', "{{.Task.Slot}}", "P=plain"],
-        Mounts: [{ Type: "volume", Source: "vol-{{.Task.Slot}}", VolumeOptions: { Labels: { x: "{{.Node.ID}}" } } }],
+        Mounts: [
+          {
+            Type: "volume",
+            Source: "vol-{{.Task.Slot}}",
+            VolumeOptions: { Labels: { x: "{{.Node.ID}}" } },
+          },
+        ],
       },
       CONTEXT,
     );
@@ -28,7 +38,10 @@ describe("service spec templates", () => {
   });
 
   it("uses the node ID as the slot of a global service", () => {
-    const expanded = expandContainerSpec({ Hostname: "{{.Task.Slot}}" }, { ...CONTEXT, task: { id: "t1", slot: 0 } });
+    const expanded = expandContainerSpec(
+      { Hostname: "{{.Task.Slot}}" },
+      { ...CONTEXT, task: { id: "t1", slot: 0 } },
+    );
     assert.equal(expanded.Hostname, "n1");
   });
 
@@ -41,9 +54,23 @@ describe("service spec templates", () => {
   });
 
   it("lets a templated payload reference secrets, configs and environment variables", () => {
-    const context = { ...CONTEXT, env: ["A=x=y"], secrets: new Map([["pass", "word"]]), configs: new Map([["c", "conf"]]) };
-    assert.equal(expandPayload('{{.Service.Name}} {{secret "pass"}} {{config "c"}} {{env "A"}}{{env "B"}}', context), "web word conf x=y");
-    assert.throws(() => expandPayload('{{secret "no"}}', context), { code: "bad-request", message: /secret target no not found/ });
+    const context = {
+      ...CONTEXT,
+      env: ["A=x=y"],
+      secrets: new Map([["pass", "word"]]),
+      configs: new Map([["c", "conf"]]),
+    };
+    assert.equal(
+      expandPayload(
+        '{{.Service.Name}} {{secret "pass"}} {{config "c"}} {{env "A"}}{{env "B"}}',
+        context,
+      ),
+      "web word conf x=y",
+    );
+    assert.throws(() => expandPayload('{{secret "no"}}', context), {
+      code: "bad-request",
+      message: /secret target no not found/,
+    });
   });
 });
 
@@ -56,15 +83,29 @@ describe("the size of expanded templates", () => {
     "repeated arguments": [`${wide}{{print ${"$a ".repeat(1000)}}}`],
     "a variable that doubles": [`{{$a := "x"}}${"{{$a = print $a $a}}".repeat(40)}`],
     "a long separator": [`${wide}{{join $a ${"1 ".repeat(1000)}}}`],
-    "nested loops without output": [`${"{{range $.Service.Labels}}".repeat(40)}${"{{end}}".repeat(40)}`],
+    "nested loops without output": [
+      `${"{{range $.Service.Labels}}".repeat(40)}${"{{end}}".repeat(40)}`,
+    ],
     "many variables together": Array.from({ length: 1000 }, () => '{{printf "%100000s" "x"}}'),
   };
   const context = { ...CONTEXT, service: { ...CONTEXT.service, labels: { a: "1", b: "2" } } };
   for (const [name, templates] of Object.entries(oversized)) {
     it(`is limited for ${name}`, () => {
       const expected = { code: "bad-request", message: /exceeds the limit/ };
-      assert.throws(() => expandContainerSpec({ Env: templates.map((template) => `A=${template}`) }, context), expected);
-      assert.throws(() => expandPayload(templates.join(""), { ...context, env: [], secrets: new Map(), configs: new Map() }), expected);
+      assert.throws(
+        () => expandContainerSpec({ Env: templates.map((template) => `A=${template}`) }, context),
+        expected,
+      );
+      assert.throws(
+        () =>
+          expandPayload(templates.join(""), {
+            ...context,
+            env: [],
+            secrets: new Map(),
+            configs: new Map(),
+          }),
+        expected,
+      );
     });
   }
 });

@@ -15,12 +15,17 @@ describe("KvListCache", () => {
       entries = applyRandomChanges(entries, round, below);
       // Simulates entries from another server, which are equal but not identical.
       const requested = round % 5 === 0 ? entries.map((entry) => ({ ...entry })) : entries;
-      assert.equal(lists.write("a/", requested).toString(), `[${entries.map((entry) => writeKvEntry(entry)).join(",")}]`);
+      assert.equal(
+        lists.write("a/", requested).toString(),
+        `[${entries.map((entry) => writeKvEntry(entry)).join(",")}]`,
+      );
     }
   });
 
   it("reuses the buffer while the list is unchanged and fits in the cache", () => {
-    const entries = Array.from({ length: 10 }, (_, at) => createEntry(`k${at}`, "v".repeat(100), 7));
+    const entries = Array.from({ length: 10 }, (_, at) =>
+      createEntry(`k${at}`, "v".repeat(100), 7),
+    );
     const largeCache = new KvListCache(100_000);
     assert.equal(largeCache.write("k", entries), largeCache.write("k", [...entries]));
     const smallCache = new KvListCache(12_000);
@@ -31,13 +36,21 @@ describe("KvListCache", () => {
   });
 });
 
-function applyRandomChanges(entries: readonly KvEntry[], index: number, below: (limit: number) => number): readonly KvEntry[] {
+function applyRandomChanges(
+  entries: readonly KvEntry[],
+  index: number,
+  below: (limit: number) => number,
+): readonly KvEntry[] {
   const rows = new Map(entries.map((entry) => [entry.key as string, entry]));
   for (let changes = below(4); changes > 0; changes--) {
     const key = `a/${below(60)}${below(9) === 0 ? "<é>" : ""}`;
     if (below(3) === 0) rows.delete(utf8ToByteString(key));
     else {
-      const entry = createEntry(key, String.fromCharCode(...Array.from({ length: below(8) }, () => below(256))), index * 10 ** below(12));
+      const entry = createEntry(
+        key,
+        String.fromCharCode(...Array.from({ length: below(8) }, () => below(256))),
+        index * 10 ** below(12),
+      );
       rows.set(entry.key, {
         ...entry,
         flags: below(4) === 0 ? 18446744073709551615n : 0n,
@@ -49,5 +62,13 @@ function applyRandomChanges(entries: readonly KvEntry[], index: number, below: (
 }
 
 function createEntry(key: string, value: string, index: number): KvEntry {
-  return { key: utf8ToByteString(key), value: value as ByteString, flags: 0n, lockIndex: index % 3, session: "", createIndex: 5, modifyIndex: index };
+  return {
+    key: utf8ToByteString(key),
+    value: value as ByteString,
+    flags: 0n,
+    lockIndex: index % 3,
+    session: "",
+    createIndex: 5,
+    modifyIndex: index,
+  };
 }

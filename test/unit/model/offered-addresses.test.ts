@@ -1,12 +1,21 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { getPreferredAddress, nodeAddresses, getEffectivePort, serviceAddresses } from "../../../src/model/index.ts";
+import {
+  getEffectivePort,
+  getPreferredAddress,
+  nodeAddresses,
+  serviceAddresses,
+} from "../../../src/model/index.ts";
 
 /**
  * The address and port that Consul 1.8.7 returned for a remote node or service with address `lan`
  * and port 80, for each set of tagged addresses.
  */
-const WAN_CASES: readonly (readonly [tags: Readonly<Record<string, readonly [address: string, port: number]>>, address: string, port: number])[] = [
+const WAN_CASES: readonly (readonly [
+  tags: Readonly<Record<string, readonly [address: string, port: number]>>,
+  address: string,
+  port: number,
+])[] = [
   [{}, "lan", 80],
   [{ lan: ["lan", 80], wan: ["wan", 8080] }, "wan", 8080],
   [{ wan: ["wan", 0] }, "wan", 80],
@@ -23,8 +32,17 @@ describe("WAN address translation (translate_wan_addrs)", () => {
   for (const [tags, address, port] of WAN_CASES) {
     it(`returns ${JSON.stringify(address)} and port ${port} for tags ${JSON.stringify(tags)}`, () => {
       const entries = Object.entries(tags);
-      const node = { address: "lan", taggedAddresses: Object.fromEntries(entries.map(([tag, [at]]) => [tag, at])) };
-      const service = { address: "lan", port: 80, taggedAddresses: Object.fromEntries(entries.map(([tag, [at, on]]) => [tag, { address: at, port: on }])) };
+      const node = {
+        address: "lan",
+        taggedAddresses: Object.fromEntries(entries.map(([tag, [at]]) => [tag, at])),
+      };
+      const service = {
+        address: "lan",
+        port: 80,
+        taggedAddresses: Object.fromEntries(
+          entries.map(([tag, [at, on]]) => [tag, { address: at, port: on }]),
+        ),
+      };
       assert.equal(getPreferredAddress(nodeAddresses(node, true)), address);
       assert.equal(getPreferredAddress(serviceAddresses(service, true)), address);
       assert.equal(getEffectivePort(service, true), port);
@@ -35,7 +53,15 @@ describe("WAN address translation (translate_wan_addrs)", () => {
 
   it("uses LAN addresses locally, and the default address if there are no tags", () => {
     const taggedAddresses = { lan_ipv4: "lan4", wan_ipv4: "wan4", wan: "wan" };
-    assert.deepEqual(nodeAddresses({ address: "lan", taggedAddresses }, false), { usual: "lan", v4: "lan4", v6: "" });
-    assert.deepEqual(nodeAddresses({ address: "lan", taggedAddresses: undefined }, true), { usual: "lan", v4: "", v6: "" });
+    assert.deepEqual(nodeAddresses({ address: "lan", taggedAddresses }, false), {
+      usual: "lan",
+      v4: "lan4",
+      v6: "",
+    });
+    assert.deepEqual(nodeAddresses({ address: "lan", taggedAddresses: undefined }, true), {
+      usual: "lan",
+      v4: "",
+      v6: "",
+    });
   });
 });

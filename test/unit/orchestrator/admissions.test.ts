@@ -5,8 +5,18 @@ import type { NodeAdmissionRequest } from "../../../src/model/index.ts";
 import { Admissions } from "../../../src/orchestrator/admissions.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 
-const joinRequest = (agentId: string, more: Partial<NodeAdmissionRequest> = {}): NodeAdmissionRequest => ({
-  ...{ secret: "worker-secret", agentName: agentId, agentId, address: "10.0.0.1", managerAddress: "", availability: "active" },
+const joinRequest = (
+  agentId: string,
+  more: Partial<NodeAdmissionRequest> = {},
+): NodeAdmissionRequest => ({
+  ...{
+    secret: "worker-secret",
+    agentName: agentId,
+    agentId,
+    address: "10.0.0.1",
+    managerAddress: "",
+    availability: "active",
+  },
   ...more,
 });
 
@@ -17,12 +27,20 @@ describe("concurrent admissions", () => {
     const admissions = new Admissions(swarm.context, new SerialQueue(10));
     const before = swarm.view.index;
     const rejected = admissions.take(joinRequest("stranger", { secret: "guessed" }));
-    const joining = Array.from({ length: 50 }, (_, at) => admissions.take(joinRequest(`agent${at}`, at === 7 ? { secret: "manager-secret" } : {})));
+    const joining = Array.from({ length: 50 }, (_, at) =>
+      admissions.take(joinRequest(`agent${at}`, at === 7 ? { secret: "manager-secret" } : {})),
+    );
     await assert.rejects(rejected, { code: "permission-denied" });
     const admitted = await Promise.all(joining);
 
-    assert.deepEqual(new Set(admitted.map(({ nodeId }) => swarm.view.nodes.get(nodeId)?.createIndex)), new Set([before + 1]));
-    assert.deepEqual([new Set(admitted.map(({ nodeId }) => nodeId)).size, swarm.view.nodes.size], [50, 50]);
+    assert.deepEqual(
+      new Set(admitted.map(({ nodeId }) => swarm.view.nodes.get(nodeId)?.createIndex)),
+      new Set([before + 1]),
+    );
+    assert.deepEqual(
+      [new Set(admitted.map(({ nodeId }) => nodeId)).size, swarm.view.nodes.size],
+      [50, 50],
+    );
     assert.deepEqual(
       admitted.flatMap(({ role }, at) => (role === "manager" ? [at] : [])),
       [7],
@@ -33,7 +51,9 @@ describe("concurrent admissions", () => {
     await using swarm = new FakeSwarm();
     swarm.addCluster();
     swarm.setMemberStatus("member", "alive");
-    const { nodeId } = await new Admissions(swarm.context, new SerialQueue(10)).take(joinRequest("member", { secret: "", agentName: "another" }));
+    const { nodeId } = await new Admissions(swarm.context, new SerialQueue(10)).take(
+      joinRequest("member", { secret: "", agentName: "another" }),
+    );
     assert.equal(swarm.view.nodes.get(nodeId)?.agentName, "member");
   });
 
@@ -41,7 +61,10 @@ describe("concurrent admissions", () => {
     await using swarm = new FakeSwarm();
     swarm.addCluster();
     const admissions = new Admissions(swarm.context, new SerialQueue(10));
-    const [first, second] = await Promise.all([admissions.take(joinRequest("agent")), admissions.take(joinRequest("agent"))]);
+    const [first, second] = await Promise.all([
+      admissions.take(joinRequest("agent")),
+      admissions.take(joinRequest("agent")),
+    ]);
     assert.notEqual(first?.nodeId, second?.nodeId);
     assert.deepEqual(
       [...swarm.view.nodes.entries()].map(([id]) => id),

@@ -2,7 +2,12 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { NodeRow, SwarmSpec } from "../../../src/model/index.ts";
 import { admit } from "../../../src/orchestrator/admissions.ts";
-import { hasLeft, RESTART_GRACE_LABEL, statusCodeOf, withoutTimes } from "../../../src/orchestrator/plan/index.ts";
+import {
+  hasLeft,
+  RESTART_GRACE_LABEL,
+  statusCodeOf,
+  withoutTimes,
+} from "../../../src/orchestrator/plan/index.ts";
 import { Reports } from "../../../src/orchestrator/reports.ts";
 import { ApiSwarm } from "./control/support.ts";
 
@@ -13,7 +18,13 @@ async function startCluster(spec: Partial<SwarmSpec> = GRACE): Promise<ApiSwarm>
   const swarm = new ApiSwarm();
   swarm.addCluster();
   const cluster = swarm.view.cluster ?? assert.fail();
-  swarm.write([{ table: "clusters", seen: undefined, put: { ...withoutTimes(cluster), spec: { ...cluster.spec, ...spec } } }]);
+  swarm.write([
+    {
+      table: "clusters",
+      seen: undefined,
+      put: { ...withoutTimes(cluster), spec: { ...cluster.spec, ...spec } },
+    },
+  ]);
   swarm.addNode("n1");
   swarm.addService("web");
   await swarm.run(500);
@@ -23,11 +34,19 @@ async function startCluster(spec: Partial<SwarmSpec> = GRACE): Promise<ApiSwarm>
 }
 
 const getNode = (swarm: ApiSwarm, id = "n1"): NodeRow => swarm.view.nodes.get(id) ?? assert.fail();
-const announceStop = (swarm: ApiSwarm) => new Reports(swarm.context).take({ nodeId: "n1", stopping: true, statuses: [] });
+const announceStop = (swarm: ApiSwarm) =>
+  new Reports(swarm.context).take({ nodeId: "n1", stopping: true, statuses: [] });
 
 async function restart(swarm: ApiSwarm): Promise<void> {
   swarm.setMemberStatus("n1", "alive");
-  await admit(swarm.context, { secret: "", agentName: "n1", agentId: "n1", address: "10.0.0.1", managerAddress: "", availability: "active" });
+  await admit(swarm.context, {
+    secret: "",
+    agentName: "n1",
+    agentId: "n1",
+    address: "10.0.0.1",
+    managerAddress: "",
+    availability: "active",
+  });
   await swarm.run(500);
 }
 
@@ -79,7 +98,11 @@ describe("the restart grace period", () => {
     await using swarm = await startCluster();
     await announceStop(swarm);
     await swarm.run(200);
-    await new Reports(swarm.context).take({ nodeId: "n1", description: getNode(swarm).description, statuses: [] });
+    await new Reports(swarm.context).take({
+      nodeId: "n1",
+      description: getNode(swarm).description,
+      statuses: [],
+    });
     assert.equal(getNode(swarm).status.state, "unknown");
     await restart(swarm);
     assert.equal(getNode(swarm).status.state, "ready");
@@ -99,7 +122,10 @@ describe("the restart grace period", () => {
     await using swarm = await startCluster();
     for (const value of ["soon", "-1s"]) {
       const path = `POST /swarm/update?version=${swarm.view.cluster?.modifyIndex}`;
-      assert.match(await swarm.requestError(path, { Labels: { [RESTART_GRACE_LABEL]: value } }), /^400 invalid value .* kvorum.restart-grace/);
+      assert.match(
+        await swarm.requestError(path, { Labels: { [RESTART_GRACE_LABEL]: value } }),
+        /^400 invalid value .* kvorum.restart-grace/,
+      );
     }
   });
 });
@@ -111,7 +137,10 @@ describe("a longer heartbeat period", () => {
     await swarm.run(200);
     swarm.addService("new", { Mode: { Replicated: { Replicas: 2 } } });
     await swarm.run(5_000);
-    assert.deepEqual([getNode(swarm).status.state, ...swarm.running("web"), ...swarm.running("new")], ["ready", "1@n1", "1@n2", "2@n2"]);
+    assert.deepEqual(
+      [getNode(swarm).status.state, ...swarm.running("web"), ...swarm.running("new")],
+      ["ready", "1@n1", "1@n2", "2@n2"],
+    );
     await swarm.run(2_000);
     assert.deepEqual(swarm.running("web"), ["1@n2"]);
   });
@@ -121,13 +150,29 @@ describe("the code of a node status", () => {
   const address = "10.0.0.1";
 
   it("is recognized in the messages that earlier versions stored", () => {
-    assert.equal(statusCodeOf({ state: "down", message: "the node has left the cluster", address }), "left");
-    assert.equal(statusCodeOf({ state: "disconnected", message: "the node leaves the cluster as soon as its tasks run elsewhere", address }), "leaving");
+    assert.equal(
+      statusCodeOf({ state: "down", message: "the node has left the cluster", address }),
+      "left",
+    );
+    assert.equal(
+      statusCodeOf({
+        state: "disconnected",
+        message: "the node leaves the cluster as soon as its tasks run elsewhere",
+        address,
+      }),
+      "leaving",
+    );
     assert.equal(statusCodeOf({ state: "down", message: "heartbeat failure", address }), undefined);
   });
 
   it("does not depend on the message, and is ignored if it contradicts the state", () => {
-    assert.equal(statusCodeOf({ state: "down", message: "reworded", address, code: "left" }), "left");
-    assert.equal(statusCodeOf({ state: "ready", message: "", address, code: "stopped" }), undefined);
+    assert.equal(
+      statusCodeOf({ state: "down", message: "reworded", address, code: "left" }),
+      "left",
+    );
+    assert.equal(
+      statusCodeOf({ state: "ready", message: "", address, code: "stopped" }),
+      undefined,
+    );
   });
 });

@@ -1,6 +1,12 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { CAPABILITY_TITLES, type Capability, type Explanation, type NodeDescription, type TaskRow } from "../../../src/model/index.ts";
+import {
+  CAPABILITY_TITLES,
+  type Capability,
+  type Explanation,
+  type NodeDescription,
+  type TaskRow,
+} from "../../../src/model/index.ts";
 import { isWanted } from "../../../src/orchestrator/plan/index.ts";
 import { Reports } from "../../../src/orchestrator/reports.ts";
 import { TrafficTable } from "../../../src/orchestrator/traffic-table.ts";
@@ -18,7 +24,10 @@ const TEMPLATES: Readonly<Record<Capability, object>> = {
   overlay: { ...CONTAINER, Networks: [{ Target: "plain" }] },
   "encrypted-overlay": { ...CONTAINER, Networks: [{ Target: "secure" }] },
 };
-const ENGINE_DOWN = { MissingCapabilities: { containers: { reason: "The engine is down" } }, EngineOutage: "recent" } as const;
+const ENGINE_DOWN = {
+  MissingCapabilities: { containers: { reason: "The engine is down" } },
+  EngineOutage: "recent",
+} as const;
 const ENGINE_LOST = { ...ENGINE_DOWN, EngineOutage: "lost" } as const;
 
 async function createSwarm(nodes: readonly string[]): Promise<ApiSwarm> {
@@ -26,19 +35,39 @@ async function createSwarm(nodes: readonly string[]): Promise<ApiSwarm> {
   swarm.addCluster();
   for (const name of nodes) swarm.addNode(name);
   await swarm.requestOk("POST /networks/create", { Name: "plain", Driver: "overlay" });
-  await swarm.requestOk("POST /networks/create", { Name: "secure", Driver: "overlay", Options: { encrypted: "" } });
+  await swarm.requestOk("POST /networks/create", {
+    Name: "secure",
+    Driver: "overlay",
+    Options: { encrypted: "" },
+  });
   return swarm;
 }
 
 /** Sends a node report that replaces the node's capabilities and engine outage. */
-async function report(swarm: ApiSwarm, nodeId: string, changes: Partial<NodeDescription>): Promise<void> {
+async function report(
+  swarm: ApiSwarm,
+  nodeId: string,
+  changes: Partial<NodeDescription>,
+): Promise<void> {
   const stored = swarm.view.nodes.get(nodeId)?.description ?? assert.fail(`no node ${nodeId}`);
   const { MissingCapabilities: _missing, EngineOutage: _outage, ...base } = stored;
-  await new Reports(swarm.context).take({ nodeId, description: { ...base, ...changes }, statuses: [] });
+  await new Reports(swarm.context).take({
+    nodeId,
+    description: { ...base, ...changes },
+    statuses: [],
+  });
 }
 
-async function createService(swarm: ApiSwarm, TaskTemplate: object, more: object = {}): Promise<string> {
-  return (await swarm.requestOk("POST /services/create", { Name: "web", TaskTemplate, ...more }))["ID"] ?? "";
+async function createService(
+  swarm: ApiSwarm,
+  TaskTemplate: object,
+  more: object = {},
+): Promise<string> {
+  return (
+    (await swarm.requestOk("POST /services/create", { Name: "web", TaskTemplate, ...more }))[
+      "ID"
+    ] ?? ""
+  );
 }
 
 function wantedTasks(swarm: ApiSwarm, id: string): readonly TaskRow[] {
@@ -53,15 +82,23 @@ describe("scheduling by node capabilities", () => {
   for (const [capability, template] of Object.entries(TEMPLATES)) {
     it(`keeps one task pending with the reason until a node has "${capability}"`, async () => {
       await using swarm = await createSwarm(["n1", "n2"]);
-      for (const node of ["n1", "n2"]) await report(swarm, node, { MissingCapabilities: { [capability]: { reason: "Broken" } } });
+      for (const node of ["n1", "n2"])
+        await report(swarm, node, { MissingCapabilities: { [capability]: { reason: "Broken" } } });
       const id = await createService(swarm, template);
       await swarm.run(2_000);
       const title = CAPABILITY_TITLES[capability as Capability];
       assert.deepEqual(
         swarm.tasks(id).map(({ status }) => [status.state, status.error]),
-        [["pending", `no suitable node (missing capability on 2 nodes): ${title} are unavailable on n1: Broken`]],
+        [
+          [
+            "pending",
+            `no suitable node (missing capability on 2 nodes): ${title} are unavailable on n1: Broken`,
+          ],
+        ],
       );
-      assert.deepEqual((await why(swarm, "web")).tasks[0]?.remedies, [`Enable ${title} on n1 or n2: Broken`]);
+      assert.deepEqual((await why(swarm, "web")).tasks[0]?.remedies, [
+        `Enable ${title} on n1 or n2: Broken`,
+      ]);
       assert.ok((await why(swarm, "n1")).summary.endsWith(`${title} are unavailable (Broken)`));
 
       await report(swarm, "n2", {});
@@ -72,12 +109,36 @@ describe("scheduling by node capabilities", () => {
   }
 
   const broken = { reason: "Broken" };
-  const harmless: readonly (readonly [string, object, NonNullable<NodeDescription["MissingCapabilities"]>])[] = [
-    ["a plain process", PROCESS, { containers: broken, overlay: broken, "process-limits": broken, "process-user": broken }],
-    ["a container", { ...CONTAINER, Resources: { Limits: { Pids: 9 } } }, { processes: broken, overlay: broken, "process-limits": broken }],
-    ["a process of the agent's own user", TEMPLATES["process-user"], { "process-user": { ...broken, except: ["www"] } }],
-    ["a process with a supported limit", TEMPLATES["process-limits"], { "process-limits": { ...broken, except: ["memory"] } }],
-    ["a container on an overlay network of a single node", TEMPLATES.overlay, { overlay: broken, "encrypted-overlay": broken }],
+  const harmless: readonly (readonly [
+    string,
+    object,
+    NonNullable<NodeDescription["MissingCapabilities"]>,
+  ])[] = [
+    [
+      "a plain process",
+      PROCESS,
+      { containers: broken, overlay: broken, "process-limits": broken, "process-user": broken },
+    ],
+    [
+      "a container",
+      { ...CONTAINER, Resources: { Limits: { Pids: 9 } } },
+      { processes: broken, overlay: broken, "process-limits": broken },
+    ],
+    [
+      "a process of the agent's own user",
+      TEMPLATES["process-user"],
+      { "process-user": { ...broken, except: ["www"] } },
+    ],
+    [
+      "a process with a supported limit",
+      TEMPLATES["process-limits"],
+      { "process-limits": { ...broken, except: ["memory"] } },
+    ],
+    [
+      "a container on an overlay network of a single node",
+      TEMPLATES.overlay,
+      { overlay: broken, "encrypted-overlay": broken },
+    ],
   ];
   for (const [title, template, MissingCapabilities] of harmless) {
     it(`ignores capabilities that ${title} does not need`, async () => {
@@ -102,9 +163,15 @@ describe("scheduling by node capabilities", () => {
     await using swarm = new ApiSwarm();
     swarm.addNode("n1");
     await report(swarm, "n1", ENGINE_DOWN);
-    for (const path of ["/nodes", "/nodes/n1"]) assert.doesNotMatch(JSON.stringify(await swarm.requestOk(`GET ${path}`)), /Capabilities|Outage/);
+    for (const path of ["/nodes", "/nodes/n1"])
+      assert.doesNotMatch(
+        JSON.stringify(await swarm.requestOk(`GET ${path}`)),
+        /Capabilities|Outage/,
+      );
     const nodes = await swarm.requestOk("GET /nodes?capabilities=1");
-    assert.deepEqual(nodes[0]?.["MissingCapabilities"], [{ Name: "containers", Reason: "The engine is down" }]);
+    assert.deepEqual(nodes[0]?.["MissingCapabilities"], [
+      { Name: "containers", Reason: "The engine is down" },
+    ]);
   });
 });
 
@@ -151,7 +218,11 @@ describe("an engine outage", () => {
     await report(swarm, "n1", ENGINE_LOST);
     await swarm.run(2_000);
     assert.deepEqual(routed(), []);
-    assert.ok((await why(swarm, "web")).tasks.some(({ text }) => text === "Was last seen on n1, whose Docker Engine is unavailable"));
+    assert.ok(
+      (await why(swarm, "web")).tasks.some(
+        ({ text }) => text === "Was last seen on n1, whose Docker Engine is unavailable",
+      ),
+    );
 
     await report(swarm, "n1", {});
     await swarm.run(2_000);
@@ -161,7 +232,10 @@ describe("an engine outage", () => {
   it("does not evict tasks for engine labels that a restarted agent cannot read yet", async () => {
     await using swarm = await createSwarm(["n1"]);
     await report(swarm, "n1", { Engine: { EngineVersion: "20.10.24", Labels: { disk: "ssd" } } });
-    const id = await createService(swarm, { ...CONTAINER, Placement: { Constraints: ["engine.labels.disk==ssd"] } });
+    const id = await createService(swarm, {
+      ...CONTAINER,
+      Placement: { Constraints: ["engine.labels.disk==ssd"] },
+    });
     await swarm.run(1_000);
     await report(swarm, "n1", { ...ENGINE_DOWN, Engine: { EngineVersion: "" } });
     await swarm.run(1_000);

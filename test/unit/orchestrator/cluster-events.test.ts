@@ -12,8 +12,19 @@ it("emits one down event for a leaving node and none for status message changes"
     const before = swarm.view;
     const row = before.nodes.get("n1");
     assert.ok(row !== undefined);
-    swarm.write([{ table: "nodes", seen: undefined, put: { ...withoutTimes(row), status: { state, message, address: "" } } }]);
-    events.push(...changesBetween(before, swarm.view).map(({ action, attributes }) => ({ action, ...attributes })));
+    swarm.write([
+      {
+        table: "nodes",
+        seen: undefined,
+        put: { ...withoutTimes(row), status: { state, message, address: "" } },
+      },
+    ]);
+    events.push(
+      ...changesBetween(before, swarm.view).map(({ action, attributes }) => ({
+        action,
+        ...attributes,
+      })),
+    );
   };
   status("ready", "");
   status("ready", "another word");

@@ -37,7 +37,9 @@ describe("Controllers", () => {
   });
 
   it("restarts a crash-looping task after a delay", async () => {
-    await using swarm = new FakeSwarm({ behaviour: { ends: (_task, ranMs) => (ranMs >= 1_000 ? "failed" : undefined) } });
+    await using swarm = new FakeSwarm({
+      behaviour: { ends: (_task, ranMs) => (ranMs >= 1_000 ? "failed" : undefined) },
+    });
     swarm.addNode("n1");
     swarm.addService("web");
     await swarm.run(2_700);

@@ -1,29 +1,54 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { ContainerSpec, ServiceSpec, TaskRow, TaskSpec } from "../../../src/model/index.ts";
-import { CANARY_LABEL, promoteService, SCHEDULE_LABEL, TIME_ZONE_LABEL } from "../../../src/orchestrator/plan/index.ts";
+import {
+  CANARY_LABEL,
+  promoteService,
+  SCHEDULE_LABEL,
+  TIME_ZONE_LABEL,
+} from "../../../src/orchestrator/plan/index.ts";
 import { classifyChange } from "../../../src/orchestrator/plan/spec-changes.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 
 const SECOND = 1e9;
-const UPDATE = { Parallelism: 1, MaxFailureRatio: 0, Order: "stop-first", Monitor: SECOND } as const;
+const UPDATE = {
+  Parallelism: 1,
+  MaxFailureRatio: 0,
+  Order: "stop-first",
+  Monitor: SECOND,
+} as const;
 const MOUNTS = ["/a", "/b"].map((Target) => ({ Type: "tmpfs", Target }));
-const PORT = { Protocol: "tcp", TargetPort: 80, PublishedPort: 8080, PublishMode: "ingress" } as const;
+const PORT = {
+  Protocol: "tcp",
+  TargetPort: 80,
+  PublishedPort: 8080,
+  PublishMode: "ingress",
+} as const;
 const FILE = { Name: "f", UID: "0", GID: "0", Mode: 0o444 };
 const BASE: ServiceSpec = {
   Name: "app",
   Labels: {},
   Mode: { Replicated: { Replicas: 3 } },
-  TaskTemplate: { ForceUpdate: 0, ContainerSpec: { Image: "app:1", Mounts: MOUNTS }, RestartPolicy: { Delay: 0 } },
+  TaskTemplate: {
+    ForceUpdate: 0,
+    ContainerSpec: { Image: "app:1", Mounts: MOUNTS },
+    RestartPolicy: { Delay: 0 },
+  },
   EndpointSpec: { Mode: "vip", Ports: [PORT] },
   UpdateConfig: UPDATE,
 };
 
 type Edit = (spec: ServiceSpec) => ServiceSpec;
-const withTask = (spec: ServiceSpec, fields: Partial<TaskSpec>): ServiceSpec => ({ ...spec, TaskTemplate: { ...spec.TaskTemplate, ...fields } });
+const withTask = (spec: ServiceSpec, fields: Partial<TaskSpec>): ServiceSpec => ({
+  ...spec,
+  TaskTemplate: { ...spec.TaskTemplate, ...fields },
+});
 const withContainer = (spec: ServiceSpec, fields: ContainerSpec): ServiceSpec =>
   withTask(spec, { ContainerSpec: { ...spec.TaskTemplate.ContainerSpec, ...fields } });
-const withLabel = (spec: ServiceSpec, name: string, value: string): ServiceSpec => ({ ...spec, Labels: { ...spec.Labels, [name]: value } });
+const withLabel = (spec: ServiceSpec, name: string, value: string): ServiceSpec => ({
+  ...spec,
+  Labels: { ...spec.Labels, [name]: value },
+});
 
 /** The types make the compiler demand a decision for every field that is added to a spec. */
 const CONTAINER_WORKLOAD: Required<Omit<ContainerSpec, "PullOptions">> = {
@@ -65,29 +90,53 @@ const TASK_WORKLOAD: Required<Omit<TaskSpec, "ContainerSpec" | "Placement">> = {
   Runtime: "plugin",
 };
 /** Omits `Name` and the legacy `Networks`, which the API does not allow to change on their own. */
-const HARMLESS: Record<Exclude<keyof ServiceSpec, "Name" | "Networks">, Readonly<Record<string, Edit>>> = {
+const HARMLESS: Record<
+  Exclude<keyof ServiceSpec, "Name" | "Networks">,
+  Readonly<Record<string, Edit>>
+> = {
   Labels: { "a label": (spec) => withLabel(spec, "team", "a") },
   Mode: {
     "the concurrency of a job, or nothing": (spec) => {
       const { ReplicatedJob } = spec.Mode;
-      return ReplicatedJob === undefined ? spec : { ...spec, Mode: { ReplicatedJob: { ...ReplicatedJob, MaxConcurrent: 2 } } };
+      return ReplicatedJob === undefined
+        ? spec
+        : { ...spec, Mode: { ReplicatedJob: { ...ReplicatedJob, MaxConcurrent: 2 } } };
     },
   },
-  UpdateConfig: { "the update settings": (spec) => ({ ...spec, UpdateConfig: { ...UPDATE, ...spec.UpdateConfig, Delay: 1 } }) },
-  RollbackConfig: { "the rollback settings": (spec) => ({ ...spec, RollbackConfig: { ...UPDATE, Parallelism: 2 } }) },
-  EndpointSpec: { "the number of an ingress port": (spec) => ({ ...spec, EndpointSpec: { Mode: "vip", Ports: [{ ...PORT, PublishedPort: 9090 }] } }) },
+  UpdateConfig: {
+    "the update settings": (spec) => ({
+      ...spec,
+      UpdateConfig: { ...UPDATE, ...spec.UpdateConfig, Delay: 1 },
+    }),
+  },
+  RollbackConfig: {
+    "the rollback settings": (spec) => ({ ...spec, RollbackConfig: { ...UPDATE, Parallelism: 2 } }),
+  },
+  EndpointSpec: {
+    "the number of an ingress port": (spec) => ({
+      ...spec,
+      EndpointSpec: { Mode: "vip", Ports: [{ ...PORT, PublishedPort: 9090 }] },
+    }),
+  },
   TaskTemplate: {
-    "empty fields": (spec) => withTask(withContainer(spec, { DNSConfig: {}, Env: [] }), { Resources: { Limits: {} }, Placement: {} }),
+    "empty fields": (spec) =>
+      withTask(withContainer(spec, { DNSConfig: {}, Env: [] }), {
+        Resources: { Limits: {} },
+        Placement: {},
+      }),
     "the order of mounts": (spec) => withContainer(spec, { Mounts: MOUNTS.toReversed() }),
     "registry credentials": (spec) => withContainer(spec, { PullOptions: { RegistryAuth: "new" } }),
-    "a constraint that every node meets": (spec) => withTask(spec, { Placement: { Constraints: ["node.role==worker"] } }),
+    "a constraint that every node meets": (spec) =>
+      withTask(spec, { Placement: { Constraints: ["node.role==worker"] } }),
   },
 };
 
 const getImage = ({ spec }: TaskRow): string => spec.ContainerSpec?.Image ?? "";
 const listTaskIds = (swarm: FakeSwarm): readonly string[] => swarm.tasks("app").map(({ id }) => id);
-const edit = (swarm: FakeSwarm, change: Edit): void => swarm.setService("app", change(swarm.service("app").spec));
-const deploy = (swarm: FakeSwarm, Image: string): void => edit(swarm, (spec) => withContainer(spec, { Image }));
+const edit = (swarm: FakeSwarm, change: Edit): void =>
+  swarm.setService("app", change(swarm.service("app").spec));
+const deploy = (swarm: FakeSwarm, Image: string): void =>
+  edit(swarm, (spec) => withContainer(spec, { Image }));
 
 /** Starts `app`. Jobs complete at once, and images whose name starts with `bad` crash. */
 async function start(spec: Partial<ServiceSpec> = {}): Promise<FakeSwarm> {
@@ -106,9 +155,17 @@ describe("the workload of a service", () => {
   it("changes with every field that reaches the container", () => {
     for (const [name, value] of Object.entries(CONTAINER_WORKLOAD))
       assert.equal(classifyChange(BASE, withContainer(BASE, { [name]: value })), "workload", name);
-    for (const [name, value] of Object.entries(TASK_WORKLOAD)) assert.equal(classifyChange(BASE, withTask(BASE, { [name]: value })), "workload", name);
-    for (const port of [{ TargetPort: 81 }, { Protocol: "udp" }, { PublishMode: "host" }] as const) {
-      assert.equal(classifyChange(BASE, { ...BASE, EndpointSpec: { Ports: [{ ...PORT, ...port }] } }), "workload");
+    for (const [name, value] of Object.entries(TASK_WORKLOAD))
+      assert.equal(classifyChange(BASE, withTask(BASE, { [name]: value })), "workload", name);
+    for (const port of [
+      { TargetPort: 81 },
+      { Protocol: "udp" },
+      { PublishMode: "host" },
+    ] as const) {
+      assert.equal(
+        classifyChange(BASE, { ...BASE, EndpointSpec: { Ports: [{ ...PORT, ...port }] } }),
+        "workload",
+      );
     }
   });
 });
@@ -131,9 +188,14 @@ for (const [name, change] of Object.values(HARMLESS).flatMap((edits) => Object.e
       assert.equal(updateStatus?.awaitsPromotion, true);
       edit(swarm, change);
       await swarm.run(500);
-      assert.deepEqual([swarm.service("app").updateStatus, listTaskIds(swarm)], [updateStatus, ids]);
+      assert.deepEqual(
+        [swarm.service("app").updateStatus, listTaskIds(swarm)],
+        [updateStatus, ids],
+      );
       swarm.putService(promoteService(swarm.service("app"), swarm.clock.wall()));
-      edit(swarm, (spec) => withLabel(withTask(spec, { Placement: { MaxReplicas: 9 } }), "again", ""));
+      edit(swarm, (spec) =>
+        withLabel(withTask(spec, { Placement: { MaxReplicas: 9 } }), "again", ""),
+      );
       await swarm.run(3_000);
       assert.equal(swarm.service("app").updateStatus?.state, "completed");
     });
@@ -156,14 +218,18 @@ describe("a scheduled job", () => {
     "a new label": (spec) => withLabel(spec, "team", "a"),
     "a new image": (spec) => withContainer(spec, { Image: "app:2" }),
     "more completions": (spec) => ({ ...spec, Mode: { ReplicatedJob: { TotalCompletions: 3 } } }),
-    "a schedule that would have been due earlier": (spec) => withLabel(spec, SCHEDULE_LABEL, "3 * * * * *"),
+    "a schedule that would have been due earlier": (spec) =>
+      withLabel(spec, SCHEDULE_LABEL, "3 * * * * *"),
     "a new time zone": (spec) => withLabel(spec, TIME_ZONE_LABEL, "Asia/Kolkata"),
     "the removal of its schedule": (spec) => ({ ...spec, Labels: {} }),
   };
   for (const [name, change] of Object.entries(edits)) {
     for (const hasRun of [false, true]) {
       it(`is not started by ${name} ${hasRun ? "after" : "before"} its first run`, async () => {
-        await using swarm = await start({ Mode: { ReplicatedJob: {} }, Labels: { [SCHEDULE_LABEL]: "0 3 * * *" } });
+        await using swarm = await start({
+          Mode: { ReplicatedJob: {} },
+          Labels: { [SCHEDULE_LABEL]: "0 3 * * *" },
+        });
         if (hasRun) edit(swarm, (spec) => withTask(spec, { ForceUpdate: 1 }));
         await swarm.run(2_500);
         const ids = listTaskIds(swarm);
@@ -178,7 +244,10 @@ describe("a scheduled job", () => {
   }
 
   it("does not run on a node that joins between two runs", async () => {
-    await using swarm = await start({ Mode: { GlobalJob: {} }, Labels: { [SCHEDULE_LABEL]: "1 * * * * *" } });
+    await using swarm = await start({
+      Mode: { GlobalJob: {} },
+      Labels: { [SCHEDULE_LABEL]: "1 * * * * *" },
+    });
     await swarm.run(500);
     swarm.addNode("n2");
     await swarm.run(500);
@@ -195,7 +264,10 @@ describe("a job without a schedule", () => {
   });
 
   it("completes its run when an impossible constraint is removed", async () => {
-    await using swarm = await start({ ...withTask(BASE, { Placement: { Constraints: ["node.id==none"] } }), Mode: { ReplicatedJob: {} } });
+    await using swarm = await start({
+      ...withTask(BASE, { Placement: { Constraints: ["node.id==none"] } }),
+      Mode: { ReplicatedJob: {} },
+    });
     edit(swarm, (spec) => withTask(spec, { Placement: {} }));
     await swarm.run(500);
     assert.deepEqual(
@@ -210,7 +282,8 @@ describe("rollback", () => {
   const interruptions: Readonly<Record<string, (swarm: FakeSwarm) => Promise<void> | void>> = {
     "a second bad version": (swarm) => deploy(swarm, "bad:2"),
     "a label edit": (swarm) => edit(swarm, (spec) => withLabel(spec, "team", "a")),
-    "a scaling request": (swarm) => swarm.setService("app", { Mode: { Replicated: { Replicas: 3 } } }),
+    "a scaling request": (swarm) =>
+      swarm.setService("app", { Mode: { Replicated: { Replicas: 3 } } }),
     "more bad versions than the history holds": (swarm) => {
       for (let number = 2; number < 15; number++) deploy(swarm, `bad:${number}`);
     },
@@ -218,7 +291,10 @@ describe("rollback", () => {
   for (const [name, interrupt] of Object.entries(interruptions)) {
     for (const FailureAction of ["rollback", "pause"] as const) {
       it(`returns ${FailureAction === "pause" ? "manually" : "automatically"} to the last healthy version after ${name}`, async () => {
-        await using swarm = await start({ UpdateConfig: { ...UPDATE, FailureAction }, RollbackConfig: UPDATE });
+        await using swarm = await start({
+          UpdateConfig: { ...UPDATE, FailureAction },
+          RollbackConfig: UPDATE,
+        });
         deploy(swarm, "app:2");
         await swarm.run(3_000);
         deploy(swarm, "bad:1");
@@ -227,14 +303,19 @@ describe("rollback", () => {
         await swarm.run(2_000);
         if (FailureAction === "pause") swarm.rollBack("app");
         await swarm.run(2_500);
-        assert.deepEqual([swarm.images("app"), swarm.service("app").updateStatus?.state], [GOOD, "rollback_completed"]);
+        assert.deepEqual(
+          [swarm.images("app"), swarm.service("app").updateStatus?.state],
+          [GOOD, "rollback_completed"],
+        );
         assert(swarm.service("app").versions.length <= 10);
       });
     }
   }
 
   it("skips a version whose update completed despite failures", async () => {
-    await using swarm = await start({ UpdateConfig: { ...UPDATE, FailureAction: "continue", Parallelism: 0 } });
+    await using swarm = await start({
+      UpdateConfig: { ...UPDATE, FailureAction: "continue", Parallelism: 0 },
+    });
     deploy(swarm, "bad:1");
     await swarm.run(4_000);
     deploy(swarm, "bad:2");

@@ -1,11 +1,16 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Labels, TaskRow } from "../../../src/model/index.ts";
-import { OVERLAP_LABEL, SCHEDULE_LABEL, TIME_ZONE_LABEL } from "../../../src/orchestrator/plan/index.ts";
+import {
+  OVERLAP_LABEL,
+  SCHEDULE_LABEL,
+  TIME_ZONE_LABEL,
+} from "../../../src/orchestrator/plan/index.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 
 const MINUTE = 60_000;
-const after = (ms: number) => ({ ends: (_task: TaskRow, ranMs: number) => (ranMs >= ms ? "complete" : undefined) }) as const;
+const after = (ms: number) =>
+  ({ ends: (_task: TaskRow, ranMs: number) => (ranMs >= ms ? "complete" : undefined) }) as const;
 
 function completed(swarm: FakeSwarm, service: string): number {
   return swarm.tasks(service).filter(({ status }) => status.state === "complete").length;
@@ -18,7 +23,10 @@ describe("a job", () => {
     swarm.addService("job", { Mode: { ReplicatedJob: { TotalCompletions: 5, MaxConcurrent: 2 } } });
     let peak = 0;
     await swarm.run(10_000, () => {
-      peak = Math.max(peak, swarm.tasks("job").filter(({ status }) => status.state === "running").length);
+      peak = Math.max(
+        peak,
+        swarm.tasks("job").filter(({ status }) => status.state === "running").length,
+      );
     });
     assert.equal(peak, 2);
     assert.deepEqual(
@@ -53,11 +61,17 @@ describe("a job", () => {
     const ends = (): "complete" | "failed" => (failures++ < 2 ? "failed" : "complete");
     await using swarm = new FakeSwarm({ behaviour: { ends } });
     swarm.addNode("n1");
-    swarm.addService("job", { Mode: { ReplicatedJob: {} }, TaskTemplate: { ForceUpdate: 0, RestartPolicy: { Delay: 0 } } });
+    swarm.addService("job", {
+      Mode: { ReplicatedJob: {} },
+      TaskTemplate: { ForceUpdate: 0, RestartPolicy: { Delay: 0 } },
+    });
     await swarm.run(2_000);
     assert.deepEqual([swarm.tasks("job").length, completed(swarm, "job")], [3, 1]);
     failures = 0;
-    swarm.addService("once", { Mode: { ReplicatedJob: {} }, TaskTemplate: { ForceUpdate: 0, RestartPolicy: { Condition: "none" } } });
+    swarm.addService("once", {
+      Mode: { ReplicatedJob: {} },
+      TaskTemplate: { ForceUpdate: 0, RestartPolicy: { Condition: "none" } },
+    });
     await swarm.run(10_000);
     assert.deepEqual(
       swarm.tasks("once").map(({ desiredState, status }) => `${desiredState} ${status.state}`),
@@ -103,12 +117,16 @@ describe("a scheduled job", () => {
   });
 
   it("skips, overlaps or replaces an active run according to the overlap policy", async () => {
-    const active = (swarm: FakeSwarm): number => swarm.tasks("cron").filter(({ status }) => status.state === "running").length;
+    const active = (swarm: FakeSwarm): number =>
+      swarm.tasks("cron").filter(({ status }) => status.state === "running").length;
     await using forbidden = await runs("forbid", 90_000, 4);
     assert.deepEqual([forbidden.service("cron").job?.iteration, active(forbidden)], [2, 1]);
     await using allowed = await runs("allow", 90_000, 4);
     assert.deepEqual([allowed.service("cron").job?.iteration, active(allowed)], [4, 2]);
     await using replaced = await runs("replace", 90_000, 4);
-    assert.deepEqual([replaced.service("cron").job?.iteration, active(replaced), completed(replaced, "cron")], [4, 1, 0]);
+    assert.deepEqual(
+      [replaced.service("cron").job?.iteration, active(replaced), completed(replaced, "cron")],
+      [4, 1, 0],
+    );
   });
 });

@@ -4,15 +4,31 @@ import type { NetworkSpec } from "../../../src/model/index.ts";
 import { Attachments } from "../../../src/orchestrator/attachments.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 
-const PLAIN = { Labels: {}, Driver: "overlay", Options: {}, Internal: false, Attachable: false, Ingress: false, EnableIPv6: false } as const;
+const PLAIN = {
+  Labels: {},
+  Driver: "overlay",
+  Options: {},
+  Internal: false,
+  Attachable: false,
+  Ingress: false,
+  EnableIPv6: false,
+} as const;
 
 function addNetwork(swarm: FakeSwarm, name: string, spec: Partial<NetworkSpec> = {}): void {
-  const row = { id: name, spec: { ...PLAIN, Name: name, ...spec }, ipam: { Driver: "default", Config: [] }, driverOptions: {} };
+  const row = {
+    id: name,
+    spec: { ...PLAIN, Name: name, ...spec },
+    ipam: { Driver: "default", Config: [] },
+    driverOptions: {},
+  };
   swarm.write([{ table: "networks", seen: 0, put: row }]);
 }
 
 function attachedTo(...networks: readonly string[]): {
-  readonly TaskTemplate: { readonly ForceUpdate: number; readonly Networks: readonly { readonly Target: string }[] };
+  readonly TaskTemplate: {
+    readonly ForceUpdate: number;
+    readonly Networks: readonly { readonly Target: string }[];
+  };
 } {
   return { TaskTemplate: { ForceUpdate: 0, Networks: networks.map((Target) => ({ Target })) } };
 }
@@ -22,7 +38,9 @@ describe("network allocation", () => {
     await using swarm = new FakeSwarm();
     swarm.addCluster();
     addNetwork(swarm, "a");
-    addNetwork(swarm, "b", { IPAM: { Driver: "default", Config: [{ Subnet: "10.0.1.0/24", Gateway: "10.0.1.7" }] } });
+    addNetwork(swarm, "b", {
+      IPAM: { Driver: "default", Config: [{ Subnet: "10.0.1.0/24", Gateway: "10.0.1.7" }] },
+    });
     addNetwork(swarm, "c");
     addNetwork(swarm, "host", { Driver: "host" });
     await swarm.run(100);
@@ -31,7 +49,10 @@ describe("network allocation", () => {
       networks.map((row) => row?.ipam.Config.map(({ Subnet, Gateway }) => `${Subnet} ${Gateway}`)),
       [["10.0.0.0/24 10.0.0.1"], ["10.0.1.0/24 10.0.1.7"], ["10.0.2.0/24 10.0.2.1"], []],
     );
-    assert.equal(new Set(networks.slice(0, 3).map((row) => Object.values(row?.driverOptions ?? {})[0])).size, 3);
+    assert.equal(
+      new Set(networks.slice(0, 3).map((row) => Object.values(row?.driverOptions ?? {})[0])).size,
+      3,
+    );
   });
 
   it("allocates subnets round-robin so that a freed subnet is reused last", async () => {
@@ -42,7 +63,8 @@ describe("network allocation", () => {
       await swarm.run(100);
       return swarm.view.networks.get(name)?.ipam.Config[0]?.Subnet;
     };
-    const remove = (name: string): void => void swarm.write([{ table: "networks", seen: undefined, delete: name }]);
+    const remove = (name: string): void =>
+      void swarm.write([{ table: "networks", seen: undefined, delete: name }]);
     assert.deepEqual([await added("a"), await added("b")], ["10.0.0.0/24", "10.0.1.0/24"]);
     remove("a");
     assert.equal(await added("c"), "10.9.0.0/24");
@@ -56,10 +78,17 @@ describe("network allocation", () => {
     await using swarm = new FakeSwarm();
     swarm.addCluster({}, ["10.0.0.0/24"]);
     swarm.addNode("n1");
-    addNetwork(swarm, "first", { IPAM: { Driver: "default", Config: [{ Subnet: "10.0.0.0/25" }] } });
+    addNetwork(swarm, "first", {
+      IPAM: { Driver: "default", Config: [{ Subnet: "10.0.0.0/25" }] },
+    });
     await swarm.run(100);
-    addNetwork(swarm, "same", { IPAM: { Driver: "default", Config: [{ Subnet: "10.0.0.64/26" }] } });
-    addNetwork(swarm, "any", { EnableIPv6: true, IPAM: { Driver: "default", Config: [{ Subnet: "fd00:1::/64" }] } });
+    addNetwork(swarm, "same", {
+      IPAM: { Driver: "default", Config: [{ Subnet: "10.0.0.64/26" }] },
+    });
+    addNetwork(swarm, "any", {
+      EnableIPv6: true,
+      IPAM: { Driver: "default", Config: [{ Subnet: "fd00:1::/64" }] },
+    });
     for (const name of ["same", "any"]) swarm.addService(name, attachedTo(name));
     await swarm.run(1_000);
     assert.deepEqual(
@@ -72,9 +101,17 @@ describe("network allocation", () => {
     swarm.write([{ table: "networks", seen: undefined, delete: "first" }]);
     await swarm.run(1_000);
     assert.equal(swarm.running("any").length, 1);
-    assert.deepEqual(swarm.service("any").endpoint.virtualIps, [{ networkId: "any", address: "10.0.0.2/24" }]);
-    assert.deepEqual(swarm.tasks("any")[0]?.networks[0]?.addresses, ["fd00:1::3/64", "10.0.0.3/24"]);
-    assert.match(swarm.tasks("same")[0]?.status.error ?? "", /overlaps with 10\.0\.0\.0\/24 of network any$/);
+    assert.deepEqual(swarm.service("any").endpoint.virtualIps, [
+      { networkId: "any", address: "10.0.0.2/24" },
+    ]);
+    assert.deepEqual(swarm.tasks("any")[0]?.networks[0]?.addresses, [
+      "fd00:1::3/64",
+      "10.0.0.3/24",
+    ]);
+    assert.match(
+      swarm.tasks("same")[0]?.status.error ?? "",
+      /overlaps with 10\.0\.0\.0\/24 of network any$/,
+    );
   });
 
   it("allocates unique addresses to services and tasks across a leader change", async () => {
@@ -83,15 +120,22 @@ describe("network allocation", () => {
     swarm.addNode("n1");
     addNetwork(swarm, "front");
     addNetwork(swarm, "back");
-    swarm.addService("web", { ...attachedTo("front", "back"), Mode: { Replicated: { Replicas: 3 } } });
+    swarm.addService("web", {
+      ...attachedTo("front", "back"),
+      Mode: { Replicated: { Replicas: 3 } },
+    });
     await swarm.run(1_000);
     swarm.electLeader();
     swarm.addService("api", { ...attachedTo("back"), Mode: { Replicated: { Replicas: 3 } } });
     await swarm.run(1_000);
     assert.equal(swarm.running("web").length + swarm.running("api").length, 6);
     const allocated = [
-      ...["web", "api"].flatMap((name) => swarm.service(name).endpoint.virtualIps.map(({ address }) => address)),
-      ...["web", "api"].flatMap((name) => swarm.tasks(name).flatMap(({ networks }) => networks.flatMap(({ addresses }) => addresses))),
+      ...["web", "api"].flatMap((name) =>
+        swarm.service(name).endpoint.virtualIps.map(({ address }) => address),
+      ),
+      ...["web", "api"].flatMap((name) =>
+        swarm.tasks(name).flatMap(({ networks }) => networks.flatMap(({ addresses }) => addresses)),
+      ),
     ];
     assert.equal(allocated.length, 3 + 9);
     assert.equal(new Set(allocated).size, allocated.length);
@@ -101,28 +145,51 @@ describe("network allocation", () => {
     await using swarm = new FakeSwarm();
     swarm.addCluster();
     swarm.addNode("n1");
-    addNetwork(swarm, "open", { Attachable: true, IPAM: { Driver: "default", Config: [{ Subnet: "10.9.9.0/29" }] } });
+    addNetwork(swarm, "open", {
+      Attachable: true,
+      IPAM: { Driver: "default", Config: [{ Subnet: "10.9.9.0/29" }] },
+    });
     addNetwork(swarm, "closed");
     await swarm.run(100);
     const attach = (networkId: string, address = ""): Promise<string> =>
-      new Attachments(swarm.context, swarm.controllers).attach({ nodeId: "n1", networkId, address });
+      new Attachments(swarm.context, swarm.controllers).attach({
+        nodeId: "n1",
+        networkId,
+        address,
+      });
     assert.equal(await attach("open"), "10.9.9.2/29");
     assert.equal(await attach("open", "10.9.9.4"), "10.9.9.4/29");
     await assert.rejects(attach("closed"), /network closed not manually attachable/);
-    for (const address of ["10.9.9.1", "10.9.9.4", "10.1.1.1"]) await assert.rejects(attach("open", address), /is already in use or is outside network/);
-    await new Attachments(swarm.context, swarm.controllers).name({ nodeId: "n1", networkId: "open", address: "10.9.9.4", names: ["guest"] });
+    for (const address of ["10.9.9.1", "10.9.9.4", "10.1.1.1"])
+      await assert.rejects(attach("open", address), /is already in use or is outside network/);
+    await new Attachments(swarm.context, swarm.controllers).name({
+      nodeId: "n1",
+      networkId: "open",
+      address: "10.9.9.4",
+      names: ["guest"],
+    });
     const { containers } = swarm.view.networks.get("open") ?? {};
     assert.deepEqual(containers, [
       { nodeId: "n1", address: "10.9.9.2/29" },
       { nodeId: "n1", address: "10.9.9.4/29", names: ["guest"] },
     ]);
     swarm.electLeader();
-    swarm.addService("web", { ...attachedTo("open"), EndpointSpec: { Mode: "dnsrr" }, Mode: { Replicated: { Replicas: 3 } } });
+    swarm.addService("web", {
+      ...attachedTo("open"),
+      EndpointSpec: { Mode: "dnsrr" },
+      Mode: { Replicated: { Replicas: 3 } },
+    });
     await swarm.run(1_000);
-    const allocated = swarm.tasks("web").flatMap(({ networks }) => networks.flatMap(({ addresses }) => addresses));
+    const allocated = swarm
+      .tasks("web")
+      .flatMap(({ networks }) => networks.flatMap(({ addresses }) => addresses));
     assert.deepEqual(allocated.sort(), ["10.9.9.3/29", "10.9.9.5/29", "10.9.9.6/29"]);
     await assert.rejects(attach("open"), /network open has no free address/);
-    await new Attachments(swarm.context, swarm.controllers).detach({ nodeId: "n1", networkId: "open", address: "10.9.9.4" });
+    await new Attachments(swarm.context, swarm.controllers).detach({
+      nodeId: "n1",
+      networkId: "open",
+      address: "10.9.9.4",
+    });
     await swarm.run(100);
     assert.equal(await attach("open"), "10.9.9.4/29");
   });
@@ -132,7 +199,9 @@ describe("network allocation", () => {
     swarm.addCluster();
     swarm.addNode("n1");
     // Six usable addresses: one gateway, one VIP and four for tasks.
-    addNetwork(swarm, "small", { IPAM: { Driver: "default", Config: [{ Subnet: "10.9.9.0/29" }] } });
+    addNetwork(swarm, "small", {
+      IPAM: { Driver: "default", Config: [{ Subnet: "10.9.9.0/29" }] },
+    });
     swarm.addService("web", { ...attachedTo("small"), Mode: { Replicated: { Replicas: 5 } } });
     await swarm.run(1_000);
     assert.equal(swarm.running("web").length, 4);
@@ -140,7 +209,9 @@ describe("network allocation", () => {
     assert.equal(waiting?.status.error, "network small has no free address");
     // With no spare address for a new task, the update must stop the old task first.
     swarm.setService("web", { Mode: { Replicated: { Replicas: 4 } } });
-    swarm.setService("web", { TaskTemplate: { ...attachedTo("small").TaskTemplate, ContainerSpec: { Image: "web:2" } } });
+    swarm.setService("web", {
+      TaskTemplate: { ...attachedTo("small").TaskTemplate, ContainerSpec: { Image: "web:2" } },
+    });
     await swarm.run(10_000);
     assert.deepEqual(swarm.images("web"), ["web:2", "web:2", "web:2", "web:2"]);
   });
@@ -149,14 +220,20 @@ describe("network allocation", () => {
     await using swarm = new FakeSwarm();
     swarm.addCluster();
     addNetwork(swarm, "ingress", { Ingress: true });
-    const ports = (...published: readonly number[]) => ({ EndpointSpec: { Ports: published.map((PublishedPort) => ({ TargetPort: 80, PublishedPort })) } });
+    const ports = (...published: readonly number[]) => ({
+      EndpointSpec: {
+        Ports: published.map((PublishedPort) => ({ TargetPort: 80, PublishedPort })),
+      },
+    });
     swarm.addService("a", ports(30_000));
     await swarm.run(100);
     swarm.addService("b", ports(0));
     swarm.addService("c", ports(0));
     await swarm.run(100);
     assert.deepEqual(
-      ["a", "b", "c"].map((name) => swarm.service(name).endpoint.ports.map(({ PublishedPort }) => PublishedPort)),
+      ["a", "b", "c"].map((name) =>
+        swarm.service(name).endpoint.ports.map(({ PublishedPort }) => PublishedPort),
+      ),
       [[30_000], [30_001], [30_002]],
     );
     assert.equal(swarm.service("b").endpoint.virtualIps[0]?.networkId, "ingress");

@@ -10,9 +10,20 @@ it("NodeWatch detects a new agent even if its timer fires early", async () => {
   swarm.addNode("n1");
   const { clock } = swarm;
   // Real timers can fire up to a millisecond early.
-  const early = { now: () => clock.now(), wall: () => clock.wall(), soon: clock.soon, after: (ms: number, run: () => void) => clock.after(ms - 0.5, run) };
+  const early = {
+    now: () => clock.now(),
+    wall: () => clock.wall(),
+    soon: clock.soon,
+    after: (ms: number, run: () => void) => clock.after(ms - 0.5, run),
+  };
   let calls = 0;
-  using watch = new NodeWatch({ ...swarm.context, platform: { ...swarm.context.platform, clock: early } as unknown as Platform }, () => calls++);
+  using watch = new NodeWatch(
+    {
+      ...swarm.context,
+      platform: { ...swarm.context.platform, clock: early } as unknown as Platform,
+    },
+    () => calls++,
+  );
   watch.poll(swarm.view);
   swarm.setMemberStatus("n2", "alive");
   assert.equal(calls, 0);

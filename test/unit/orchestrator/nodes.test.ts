@@ -47,7 +47,9 @@ describe("node lifecycle", () => {
     await swarm.run(15_000);
     const wanted = swarm.tasks("web").filter(({ desiredState }) => desiredState === "running");
     assert.equal(wanted.length, 720);
-    assert.ok(wanted.every(({ nodeId, status }) => !lost.includes(nodeId) && status.state === "running"));
+    assert.ok(
+      wanted.every(({ nodeId, status }) => !lost.includes(nodeId) && status.state === "running"),
+    );
   });
 
   it("schedules onto an unresponsive node only when tasks fit nowhere else", async () => {
@@ -103,7 +105,10 @@ describe("node lifecycle", () => {
 
   it("drains a node without downtime for a start-first service", async () => {
     await using swarm = await withNodes(["n1", "n2"]);
-    swarm.addService("web", { Mode: replicas(4), UpdateConfig: { Parallelism: 1, MaxFailureRatio: 0, Order: "start-first" } });
+    swarm.addService("web", {
+      Mode: replicas(4),
+      UpdateConfig: { Parallelism: 1, MaxFailureRatio: 0, Order: "start-first" },
+    });
     await swarm.run(1_000);
     swarm.setNode("n1", { Availability: "drain" });
     let minRunning = 4;
@@ -117,7 +122,10 @@ describe("node lifecycle", () => {
   it("moves tasks off a leaving node without downtime for a start-first service", async () => {
     await using swarm = new FakeSwarm();
     for (const name of ["n1", "n2"]) swarm.addNode(name);
-    swarm.addService("web", { Mode: { Replicated: { Replicas: 4 } }, UpdateConfig: { Parallelism: 1, MaxFailureRatio: 0, Order: "start-first" } });
+    swarm.addService("web", {
+      Mode: { Replicated: { Replicas: 4 } },
+      UpdateConfig: { Parallelism: 1, MaxFailureRatio: 0, Order: "start-first" },
+    });
     await swarm.run(2_000);
     await new Reports(swarm.context).take({ nodeId: "n1", leaving: true, statuses: [] });
     let minRunning = 4;
@@ -184,7 +192,11 @@ describe("node lifecycle", () => {
     swarm.nodes.get("n1")?.die();
     swarm.setMemberStatus("n1", "left");
     await swarm.run(500);
-    assert.deepEqual(swarm.view.nodes.get("n1")?.status, { ...swarm.view.nodes.get("n1")?.status, state: "down", message: "the node has left the cluster" });
+    assert.deepEqual(swarm.view.nodes.get("n1")?.status, {
+      ...swarm.view.nodes.get("n1")?.status,
+      state: "down",
+      message: "the node has left the cluster",
+    });
     assert.deepEqual(swarm.running("web"), ["1@n2", "2@n2"]);
   });
 
@@ -209,7 +221,9 @@ describe("node lifecycle", () => {
     const node = swarm.view.nodes.get("n1") ?? assert.fail();
     const { description } = node;
     const status = { ...node.status, state: "unknown" as const };
-    swarm.write([{ table: "nodes", seen: node.modifyIndex, put: { ...node, description: undefined, status } }]);
+    swarm.write([
+      { table: "nodes", seen: node.modifyIndex, put: { ...node, description: undefined, status } },
+    ]);
     const reports = new Reports(swarm.context);
     await reports.take({ nodeId: "n1", tunnelKey: "key", statuses: [] });
     assert.equal(swarm.view.nodes.get("n1")?.status.state, "unknown");
@@ -222,8 +236,18 @@ describe("node lifecycle", () => {
     swarm.addCluster();
     const address = swarm.view.nodes.get("n1")?.status.address ?? "";
     const claims = (address: string) =>
-      admit(swarm.context, { secret: "worker-secret", agentName: "copy", agentId: "n1", address, managerAddress: "", availability: "active" });
-    await assert.rejects(claims("10.0.0.9"), { code: "permission-denied", message: /^Agent n1 is in this cluster already, as node n1/ });
+      admit(swarm.context, {
+        secret: "worker-secret",
+        agentName: "copy",
+        agentId: "n1",
+        address,
+        managerAddress: "",
+        availability: "active",
+      });
+    await assert.rejects(claims("10.0.0.9"), {
+      code: "permission-denied",
+      message: /^Agent n1 is in this cluster already, as node n1/,
+    });
     swarm.setNode("n1", { Role: "manager" });
     await assert.rejects(claims(address), { code: "permission-denied" });
     assert.equal(swarm.view.nodes.get("n1")?.agentName, "n1");
@@ -232,7 +256,9 @@ describe("node lifecycle", () => {
   it("moves a task when its node no longer meets a constraint", async () => {
     await using swarm = await withNodes(["n1", "n2"]);
     for (const name of ["n1", "n2"]) swarm.setNode(name, { Labels: { disk: "ssd" } });
-    swarm.addService("web", { TaskTemplate: { ForceUpdate: 0, Placement: { Constraints: ["node.labels.disk==ssd"] } } });
+    swarm.addService("web", {
+      TaskTemplate: { ForceUpdate: 0, Placement: { Constraints: ["node.labels.disk==ssd"] } },
+    });
     await swarm.run(1_000);
     const [place = ""] = swarm.running("web");
     const name = place.slice(2);
@@ -243,7 +269,9 @@ describe("node lifecycle", () => {
 
   it("evicts the newest tasks when a node's resources shrink, unless it is paused", async () => {
     await using swarm = await withNodes(["n1", "n2"]);
-    const reserved = (NanoCPUs: number): Partial<ServiceSpec> => ({ TaskTemplate: { ForceUpdate: 0, Resources: { Reservations: { NanoCPUs } } } });
+    const reserved = (NanoCPUs: number): Partial<ServiceSpec> => ({
+      TaskTemplate: { ForceUpdate: 0, Resources: { Reservations: { NanoCPUs } } },
+    });
     swarm.setNode("n2", { Availability: "pause" });
     for (const name of ["a", "b", "c"]) {
       swarm.addService(name, reserved(1e9));
@@ -253,7 +281,11 @@ describe("node lifecycle", () => {
     swarm.setNode("n2", { Availability: "active" });
     const description = swarm.view.nodes.get("n1")?.description;
     assert(description !== undefined);
-    await new Reports(swarm.context).take({ nodeId: "n1", description: { ...description, Resources: { NanoCPUs: 2e9, MemoryBytes: 1 } }, statuses: [] });
+    await new Reports(swarm.context).take({
+      nodeId: "n1",
+      description: { ...description, Resources: { NanoCPUs: 2e9, MemoryBytes: 1 } },
+      statuses: [],
+    });
     await swarm.run(1_000);
     assert.deepEqual(
       ["a", "b", "c"].flatMap((name) => swarm.running(name)),
@@ -267,7 +299,10 @@ describe("node lifecycle", () => {
     );
     const moved = swarm.tasks("c").find(({ nodeId }) => nodeId === "n1");
     assert(moved !== undefined);
-    assert.match(describeTask(moved, swarm.view.nodes.get("n1"), 2), /^Stopped on n1; its node has become too small, /);
+    assert.match(
+      describeTask(moved, swarm.view.nodes.get("n1"), 2),
+      /^Stopped on n1; its node has become too small, /,
+    );
   });
 
   it("starts a global task when a node joins and stops it when the node is drained", async () => {

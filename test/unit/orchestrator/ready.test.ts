@@ -24,10 +24,25 @@ it("returns a retryable error for requests that arrive before the cluster is boo
   await using term = new Scope();
   const started = orchestrator.start(term);
   const ports = [{ Protocol: "tcp", TargetPort: 80, PublishedPort: 8080, PublishMode: "ingress" }];
-  const body = { Name: "web", TaskTemplate: { ContainerSpec: { Image: "nginx" } }, EndpointSpec: { Ports: ports } };
-  const create = { method: "POST", path: "/services/create", query: "", version: "1.41", body, node: "", registryAuth: "" };
+  const body = {
+    Name: "web",
+    TaskTemplate: { ContainerSpec: { Image: "nginx" } },
+    EndpointSpec: { Ports: ports },
+  };
+  const create = {
+    method: "POST",
+    path: "/services/create",
+    query: "",
+    version: "1.41",
+    body,
+    node: "",
+    registryAuth: "",
+  };
   await assert.rejects(orchestrator.request(create), { code: "not-leader" });
-  await assert.rejects(orchestrator.request({ ...create, method: "GET", path: "/services", body: undefined }), { code: "not-leader" });
+  await assert.rejects(
+    orchestrator.request({ ...create, method: "GET", path: "/services", body: undefined }),
+    { code: "not-leader" },
+  );
   await started;
   assert.equal((await orchestrator.request(create)).status, 201);
 });

@@ -28,7 +28,10 @@ async function startBusyLeader(swarm: FakeSwarm) {
     after: (ms, run) => swarm.clock.after(ms, run),
     soon: (run) => void slices.push(run),
   };
-  const orchestrator = createOrchestrator({ ...swarm.context, platform: { ...swarm.context.platform, clock } });
+  const orchestrator = createOrchestrator({
+    ...swarm.context,
+    platform: { ...swarm.context.platform, clock },
+  });
   const term = new Scope();
   await orchestrator.start(term);
   const runSlice = async (): Promise<boolean> => {

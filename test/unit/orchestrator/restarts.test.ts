@@ -5,13 +5,25 @@ import { FakeSwarm } from "./support/fake-swarm.ts";
 
 const SECOND = 1e9;
 
-function restarting(policy: TaskSpec["RestartPolicy"], more: Partial<ServiceSpec> = {}): Partial<ServiceSpec> {
-  return { TaskTemplate: { ForceUpdate: 0, ...(policy === undefined ? {} : { RestartPolicy: policy }) }, ...more };
+function restarting(
+  policy: TaskSpec["RestartPolicy"],
+  more: Partial<ServiceSpec> = {},
+): Partial<ServiceSpec> {
+  return {
+    TaskTemplate: { ForceUpdate: 0, ...(policy === undefined ? {} : { RestartPolicy: policy }) },
+    ...more,
+  };
 }
 
 /** Creates a one-node swarm in which every task exits `afterMs` after it starts. */
-async function createExitingSwarm(how: "complete" | "failed", policy: TaskSpec["RestartPolicy"], { afterMs = 100, limit = 100 } = {}): Promise<FakeSwarm> {
-  const swarm = new FakeSwarm({ behaviour: { ends: (_task, ranMs) => (ranMs >= afterMs ? how : undefined) } });
+async function createExitingSwarm(
+  how: "complete" | "failed",
+  policy: TaskSpec["RestartPolicy"],
+  { afterMs = 100, limit = 100 } = {},
+): Promise<FakeSwarm> {
+  const swarm = new FakeSwarm({
+    behaviour: { ends: (_task, ranMs) => (ranMs >= afterMs ? how : undefined) },
+  });
   swarm.addCluster({ TaskHistoryRetentionLimit: limit });
   swarm.addNode("n1");
   swarm.addService("web", restarting(policy));
@@ -28,7 +40,12 @@ describe("task restarts", () => {
         counts[`${Condition} ${how}`] = swarm.tasks("web").length > 1;
       }
     }
-    const follows = { "none complete": false, "none failed": false, "on-failure complete": false, "on-failure failed": true };
+    const follows = {
+      "none complete": false,
+      "none failed": false,
+      "on-failure complete": false,
+      "on-failure failed": true,
+    };
     assert.deepEqual(counts, { ...follows, "any complete": true, "any failed": true });
   });
 
@@ -44,12 +61,19 @@ describe("task restarts", () => {
     // Changing the spec resets the attempt count.
     swarm.setImage("web", "web:2");
     await swarm.run(30_000);
-    assert.equal(swarm.tasks("web").filter(({ spec }) => spec.ContainerSpec?.Image === "web:2").length, 4);
+    assert.equal(
+      swarm.tasks("web").filter(({ spec }) => spec.ContainerSpec?.Image === "web:2").length,
+      4,
+    );
   });
 
   it("counts only the attempts within the restart window", async () => {
     const tasksWithin = async (seconds: number): Promise<number> => {
-      await using swarm = await createExitingSwarm("failed", { MaxAttempts: 2, Window: seconds * SECOND, Delay: SECOND });
+      await using swarm = await createExitingSwarm("failed", {
+        MaxAttempts: 2,
+        Window: seconds * SECOND,
+        Delay: SECOND,
+      });
       const seen = new Set<string>();
       await swarm.run(20_000, () => {
         for (const { id } of swarm.tasks("web")) seen.add(id);
@@ -66,16 +90,27 @@ describe("task restarts", () => {
     assert.equal(worked.running("web").length, 1);
     await using broken = await createExitingSwarm("failed", undefined);
     await broken.run(10 * 60_000);
-    const starts = broken.tasks("web").flatMap(({ status }) => (status.startedAt === undefined ? [] : [status.startedAt]));
+    const starts = broken
+      .tasks("web")
+      .flatMap(({ status }) => (status.startedAt === undefined ? [] : [status.startedAt]));
     starts.sort((a, b) => a - b);
-    const pauses = starts.slice(1).map((at, place) => Math.floor((at - (starts[place] ?? 0)) / 1_000));
+    const pauses = starts
+      .slice(1)
+      .map((at, place) => Math.floor((at - (starts[place] ?? 0)) / 1_000));
     assert.deepEqual(pauses.slice(0, 10), [0, 5, 5, 5, 5, 10, 20, 40, 60, 60]);
   });
 });
 
 describe("task history", () => {
-  async function countRetained(limit: number, policy: NonNullable<TaskSpec["RestartPolicy"]>): Promise<number> {
-    await using swarm = await createExitingSwarm("failed", { Delay: SECOND / 10, ...policy }, { limit });
+  async function countRetained(
+    limit: number,
+    policy: NonNullable<TaskSpec["RestartPolicy"]>,
+  ): Promise<number> {
+    await using swarm = await createExitingSwarm(
+      "failed",
+      { Delay: SECOND / 10, ...policy },
+      { limit },
+    );
     await swarm.run(10_000);
     return swarm.tasks("web").length;
   }
@@ -92,7 +127,8 @@ describe("failover of lost nodes", () => {
   it("limits concurrent replacements to protect the remaining nodes", async () => {
     await using swarm = new FakeSwarm({ behaviour: { startMs: 1_000 } });
     for (const name of ["n1", "n2", "n3", "n4"]) swarm.addNode(name);
-    for (const name of ["a", "b"]) swarm.addService(name, { Mode: { Replicated: { Replicas: 100 } } });
+    for (const name of ["a", "b"])
+      swarm.addService(name, { Mode: { Replicated: { Replicas: 100 } } });
     await swarm.run(2_500);
     for (const name of ["n2", "n3", "n4"]) {
       swarm.nodes.get(name)?.die();
@@ -100,7 +136,11 @@ describe("failover of lost nodes", () => {
     }
     let peak = 0;
     await swarm.run(15_000, () => {
-      const starting = swarm.view.tasksOfNode("n1").filter(({ desiredState, status }) => desiredState === "running" && status.state !== "running");
+      const starting = swarm.view
+        .tasksOfNode("n1")
+        .filter(
+          ({ desiredState, status }) => desiredState === "running" && status.state !== "running",
+        );
       peak = Math.max(peak, starting.length);
     });
     assert.ok(peak > 0 && peak <= 20, `${peak} at once`);

@@ -9,7 +9,9 @@ const ONE: ServiceMode = { Replicated: { Replicas: 1 } };
 /** Returns the largest number of containers that any slot of `app` has now. */
 function maxContainersPerSlot(swarm: FakeSwarm): number {
   const running = new Set([...swarm.nodes.values()].flatMap((node) => node.running));
-  const slots = swarm.tasks("app").flatMap(({ id, slot, nodeId }) => (running.has(id) ? [slot || nodeId] : []));
+  const slots = swarm
+    .tasks("app")
+    .flatMap(({ id, slot, nodeId }) => (running.has(id) ? [slot || nodeId] : []));
   return Math.max(0, ...slots.map((slot) => slots.filter((other) => other === slot).length));
 }
 
@@ -19,7 +21,11 @@ async function drainBriefly(swarm: FakeSwarm): Promise<void> {
   swarm.setNode("n1", { Availability: "active" });
 }
 
-const REPLACEMENTS: readonly (readonly [name: string, mode: ServiceMode, replace: (swarm: FakeSwarm) => Promise<void> | void])[] = [
+const REPLACEMENTS: readonly (readonly [
+  name: string,
+  mode: ServiceMode,
+  replace: (swarm: FakeSwarm) => Promise<void> | void,
+])[] = [
   ["an update", ONE, (swarm) => swarm.setImage("app", "app:2")],
   ["an update of a global service", { Global: {} }, (swarm) => swarm.setImage("app", "app:2")],
   [
@@ -42,8 +48,16 @@ const REPLACEMENTS: readonly (readonly [name: string, mode: ServiceMode, replace
   ],
   ["a short drain", ONE, drainBriefly],
   ["a short drain of a global service", { Global: {} }, drainBriefly],
-  ["a forced job run", { ReplicatedJob: {} }, (swarm) => swarm.setService("app", { TaskTemplate: { ForceUpdate: 1 } })],
-  ["a forced global job run", { GlobalJob: {} }, (swarm) => swarm.setService("app", { TaskTemplate: { ForceUpdate: 1 } })],
+  [
+    "a forced job run",
+    { ReplicatedJob: {} },
+    (swarm) => swarm.setService("app", { TaskTemplate: { ForceUpdate: 1 } }),
+  ],
+  [
+    "a forced global job run",
+    { GlobalJob: {} },
+    (swarm) => swarm.setService("app", { TaskTemplate: { ForceUpdate: 1 } }),
+  ],
   [
     "rebalancing",
     { Replicated: { Replicas: 2 } },
@@ -64,7 +78,9 @@ describe("a stop-first slot", () => {
       const before = new Set(swarm.tasks("app").map(({ id }) => id));
       await replace(swarm);
       await swarm.run(7_000, () => assert(maxContainersPerSlot(swarm) <= 1));
-      assert(swarm.tasks("app").some(({ id, status }) => !before.has(id) && status.state === "running"));
+      assert(
+        swarm.tasks("app").some(({ id, status }) => !before.has(id) && status.state === "running"),
+      );
     });
   }
 

@@ -7,7 +7,9 @@ import { TrafficDirectory } from "../../../src/orchestrator/traffic-directory.ts
 import { TrafficHistory } from "../../../src/orchestrator/traffic-history.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 
-const EndpointSpec = { Ports: [{ Protocol: "tcp", TargetPort: 80, PublishedPort: 8080, PublishMode: "ingress" }] } as const;
+const EndpointSpec = {
+  Ports: [{ Protocol: "tcp", TargetPort: 80, PublishedPort: 8080, PublishMode: "ingress" }],
+} as const;
 
 async function createPublishedSwarm(): Promise<FakeSwarm> {
   const swarm = new FakeSwarm();
@@ -20,7 +22,8 @@ async function createPublishedSwarm(): Promise<FakeSwarm> {
   return swarm;
 }
 
-const slots = ({ services }: TrafficChanges): readonly string[] => services.flatMap(({ name, tasks }) => tasks.map((task) => `${name}@${task.nodeId}`)).sort();
+const slots = ({ services }: TrafficChanges): readonly string[] =>
+  services.flatMap(({ name, tasks }) => tasks.map((task) => `${name}@${task.nodeId}`)).sort();
 
 describe("TrafficDirectory", () => {
   it("sends a full table, then deltas, and a full table for another leader's version", async () => {
@@ -42,8 +45,14 @@ describe("TrafficDirectory", () => {
 
     swarm.removeService("web");
     await swarm.run(1_000);
-    assert.deepEqual((await directory.changes({ nodeId: "n1", seen: next.seen, busy: [], waitMs: 0 })).removed, ["web"]);
-    assert.equal((await directory.changes({ nodeId: "n1", seen: "other/7", busy: [], waitMs: 0 })).whole, true);
+    assert.deepEqual(
+      (await directory.changes({ nodeId: "n1", seen: next.seen, busy: [], waitMs: 0 })).removed,
+      ["web"],
+    );
+    assert.equal(
+      (await directory.changes({ nodeId: "n1", seen: "other/7", busy: [], waitMs: 0 })).whole,
+      true,
+    );
   });
 
   it("sends the node addresses on request, and again only when they change", async () => {
@@ -52,11 +61,15 @@ describe("TrafficDirectory", () => {
     const directory = new TrafficDirectory(swarm.context);
     assert.equal((await directory.changes({ ...request, seen: "" })).nodes, undefined);
     const { seen, nodes } = await directory.changes({ ...request, seen: "", nodesDigest: "" });
-    const addresses = (): readonly string[] => [...new Set([...swarm.view.nodes.entries()].map(([, { status }]) => status.address))].sort();
+    const addresses = (): readonly string[] =>
+      [...new Set([...swarm.view.nodes.entries()].map(([, { status }]) => status.address))].sort();
     assert.deepEqual(nodes?.addresses, addresses());
 
     const nextLeader = new TrafficDirectory(swarm.context);
-    assert.deepEqual((await nextLeader.changes({ ...request, seen, nodesDigest: nodes?.digest })).nodes, { digest: nodes?.digest });
+    assert.deepEqual(
+      (await nextLeader.changes({ ...request, seen, nodesDigest: nodes?.digest })).nodes,
+      { digest: nodes?.digest },
+    );
 
     const waiting = directory.changes({ ...request, seen, nodesDigest: nodes?.digest });
     swarm.addNode("n3", { status: { state: "ready", message: "", address: "192.0.2.3" } });
@@ -67,17 +80,30 @@ describe("TrafficDirectory", () => {
   it("sends per-task deltas to agents that support them and whole services to older agents", async () => {
     await using swarm = await createPublishedSwarm();
     const directory = new TrafficDirectory(swarm.context);
-    const poll = (seen: string, partial?: boolean): Promise<TrafficChanges> => directory.changes({ nodeId: "n1", seen, busy: [], partial, waitMs: 0 });
+    const poll = (seen: string, partial?: boolean): Promise<TrafficChanges> =>
+      directory.changes({ nodeId: "n1", seen, busy: [], partial, waitMs: 0 });
     const table = new RoutingTable();
     const inOrder = (services: TrafficChanges["services"]): unknown =>
-      services.map((service) => ({ ...service, tasks: service.tasks.toSorted((a, b) => (a.id < b.id ? -1 : 1)) })).toSorted((a, b) => (a.id < b.id ? -1 : 1));
+      services
+        .map((service) => ({
+          ...service,
+          tasks: service.tasks.toSorted((a, b) => (a.id < b.id ? -1 : 1)),
+        }))
+        .toSorted((a, b) => (a.id < b.id ? -1 : 1));
     let seen = "";
     const steps: readonly (() => void)[] = [
       () => undefined,
       () => swarm.setService("web", { Mode: { Replicated: { Replicas: 7 } } }),
-      () => swarm.addService("mail", { EndpointSpec: { Ports: [{ TargetPort: 25, PublishedPort: 2525 }] } }),
+      () =>
+        swarm.addService("mail", {
+          EndpointSpec: { Ports: [{ TargetPort: 25, PublishedPort: 2525 }] },
+        }),
       () => swarm.setNode("n2", { Availability: "drain" }),
-      () => swarm.setService("web", { Labels: { "kvorum.publish.local": "true" }, Mode: { Replicated: { Replicas: 4 } } }),
+      () =>
+        swarm.setService("web", {
+          Labels: { "kvorum.publish.local": "true" },
+          Mode: { Replicated: { Replicas: 4 } },
+        }),
       () => swarm.removeService("mail"),
     ];
     for (const step of steps) {
@@ -92,8 +118,14 @@ describe("TrafficDirectory", () => {
     swarm.setService("web", { Mode: { Replicated: { Replicas: 5 } } });
     await swarm.run(3_000);
     const [partly, fully] = [await poll(seen, true), await poll(seen)];
-    assert.deepEqual([partly.services, partly.changed?.map(({ tasks, gone }) => [tasks.length, gone.length])], [[], [[1, 0]]]);
-    assert.deepEqual([fully.services.map(({ tasks }) => tasks.length), fully.changed], [[5], undefined]);
+    assert.deepEqual(
+      [partly.services, partly.changed?.map(({ tasks, gone }) => [tasks.length, gone.length])],
+      [[], [[1, 0]]],
+    );
+    assert.deepEqual(
+      [fully.services.map(({ tasks }) => tasks.length), fully.changed],
+      [[5], undefined],
+    );
   });
 
   it("retires a task once all nodes have removed it and its requests have drained", async () => {
@@ -105,13 +137,22 @@ describe("TrafficDirectory", () => {
     const received = directory.changes({ nodeId: "n1", seen, busy: [], waitMs: 60_000 });
 
     let out: boolean | undefined;
-    const retired = directory.retire({ taskId: task.id, waitMs: 5_000 }).then((isOut) => (out = isOut));
+    const retired = directory
+      .retire({ taskId: task.id, waitMs: 5_000 })
+      .then((isOut) => (out = isOut));
     const without = await received;
-    assert.deepEqual(without.services.flatMap(({ tasks }) => tasks.map(({ id }) => id)).includes(task.id), false);
-    void directory.changes({ nodeId: "n1", seen: without.seen, busy: [task.id], waitMs: 60_000 }).catch(() => undefined);
+    assert.deepEqual(
+      without.services.flatMap(({ tasks }) => tasks.map(({ id }) => id)).includes(task.id),
+      false,
+    );
+    void directory
+      .changes({ nodeId: "n1", seen: without.seen, busy: [task.id], waitMs: 60_000 })
+      .catch(() => undefined);
     await swarm.run(500);
     assert.equal(out, undefined, "the task still has requests in flight");
-    void directory.changes({ nodeId: "n1", seen: without.seen, busy: [], waitMs: 60_000 }).catch(() => undefined);
+    void directory
+      .changes({ nodeId: "n1", seen: without.seen, busy: [], waitMs: 60_000 })
+      .catch(() => undefined);
     await retired;
     assert.equal(out, true);
 

@@ -1,21 +1,46 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { ServiceSpec, TaskRow } from "../../../src/model/index.ts";
-import { CANARY_LABEL, promoteService, UPDATE_DEADLINE_LABEL } from "../../../src/orchestrator/plan/index.ts";
+import {
+  CANARY_LABEL,
+  promoteService,
+  UPDATE_DEADLINE_LABEL,
+} from "../../../src/orchestrator/plan/index.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 
 const SECOND = 1e9;
 const getImage = ({ spec }: TaskRow): string => spec.ContainerSpec?.Image ?? "";
 /** Images named `broken…` fail as soon as they run. */
-const breaks = { ends: (task: TaskRow) => (getImage(task).startsWith("broken") ? "failed" : undefined) } as const;
+const breaks = {
+  ends: (task: TaskRow) => (getImage(task).startsWith("broken") ? "failed" : undefined),
+} as const;
 
-function web(replicas: number, update: Partial<ServiceSpec["UpdateConfig"]> = {}, more: Partial<ServiceSpec> = {}): Partial<ServiceSpec> {
-  const config = { Parallelism: 1, MaxFailureRatio: 0, Order: "stop-first", Monitor: SECOND, ...update } as const;
+function web(
+  replicas: number,
+  update: Partial<ServiceSpec["UpdateConfig"]> = {},
+  more: Partial<ServiceSpec> = {},
+): Partial<ServiceSpec> {
+  const config = {
+    Parallelism: 1,
+    MaxFailureRatio: 0,
+    Order: "stop-first",
+    Monitor: SECOND,
+    ...update,
+  } as const;
   const template = { ForceUpdate: 0, ContainerSpec: { Image: "web:1" } };
-  return { Mode: { Replicated: { Replicas: replicas } }, TaskTemplate: template, UpdateConfig: config, RollbackConfig: config, ...more };
+  return {
+    Mode: { Replicated: { Replicas: replicas } },
+    TaskTemplate: template,
+    UpdateConfig: config,
+    RollbackConfig: config,
+    ...more,
+  };
 }
 
-async function startSwarm(spec: Partial<ServiceSpec>, behaviour: ConstructorParameters<typeof FakeSwarm>[0] = {}): Promise<FakeSwarm> {
+async function startSwarm(
+  spec: Partial<ServiceSpec>,
+  behaviour: ConstructorParameters<typeof FakeSwarm>[0] = {},
+): Promise<FakeSwarm> {
   const swarm = new FakeSwarm(behaviour);
   for (const name of ["n1", "n2", "n3"]) swarm.addNode(name);
   swarm.addService("web", spec);
@@ -61,18 +86,25 @@ describe("rolling updates", () => {
     await swarm.run(20_000);
     const { updateStatus } = swarm.service("web");
     assert.equal(updateStatus?.state, "paused");
-    assert.match(updateStatus?.message ?? "", /^update paused due to failure or early termination of task [0-9a-z]{25}$/);
+    assert.match(
+      updateStatus?.message ?? "",
+      /^update paused due to failure or early termination of task [0-9a-z]{25}$/,
+    );
     assert.deepEqual(swarm.images("web"), ["web:1", "web:1"]);
   });
 
   it("rolls back automatically when the failure action is rollback", async () => {
-    await using swarm = await startSwarm(web(3, { FailureAction: "rollback" }), { behaviour: breaks });
+    await using swarm = await startSwarm(web(3, { FailureAction: "rollback" }), {
+      behaviour: breaks,
+    });
     swarm.setImage("web", "broken:2");
     await swarm.run(20_000);
     assert.equal(swarm.service("web").updateStatus?.state, "rollback_completed");
     assert.deepEqual(swarm.images("web"), ["web:1", "web:1", "web:1"]);
     assert.deepEqual(
-      swarm.service("web").versions.map(({ number, spec }) => [number, spec.TaskTemplate.ContainerSpec?.Image]),
+      swarm
+        .service("web")
+        .versions.map(({ number, spec }) => [number, spec.TaskTemplate.ContainerSpec?.Image]),
       [
         [2, "broken:2"],
         [1, "web:1"],
@@ -81,7 +113,9 @@ describe("rolling updates", () => {
   });
 
   it("keeps the old task running if the new one cannot be prepared", async () => {
-    await using swarm = await startSwarm(web(3), { behaviour: { prepares: (task) => !getImage(task).startsWith("missing") } });
+    await using swarm = await startSwarm(web(3), {
+      behaviour: { prepares: (task) => !getImage(task).startsWith("missing") },
+    });
     swarm.setImage("web", "missing:2");
     let minRunning = 3;
     await swarm.run(20_000, () => {
@@ -92,8 +126,15 @@ describe("rolling updates", () => {
   });
 
   it("pauses when a task misses the update deadline", async () => {
-    const behaviour = { startMs: 300, ends: () => undefined, starts: (task: TaskRow) => getImage(task) !== "stuck:2" };
-    await using swarm = await startSwarm(web(2, { Order: "start-first" }, { Labels: { [UPDATE_DEADLINE_LABEL]: "30s" } }), { behaviour });
+    const behaviour = {
+      startMs: 300,
+      ends: () => undefined,
+      starts: (task: TaskRow) => getImage(task) !== "stuck:2",
+    };
+    await using swarm = await startSwarm(
+      web(2, { Order: "start-first" }, { Labels: { [UPDATE_DEADLINE_LABEL]: "30s" } }),
+      { behaviour },
+    );
     swarm.setImage("web", "stuck:2");
     await swarm.run(29_000);
     assert.equal(swarm.service("web").updateStatus?.state, "updating");
@@ -129,7 +170,9 @@ describe("rolling updates", () => {
   });
 
   it("rolls back to the previous version even if the service was scaled meanwhile", async () => {
-    await using swarm = await startSwarm(web(2, { FailureAction: "rollback" }), { behaviour: breaks });
+    await using swarm = await startSwarm(web(2, { FailureAction: "rollback" }), {
+      behaviour: breaks,
+    });
     swarm.setImage("web", "broken:2");
     await swarm.run(300);
     swarm.setService("web", { Mode: { Replicated: { Replicas: 3 } } });
@@ -174,7 +217,10 @@ describe("rolling updates", () => {
   it("keeps all tasks when only labels or the update config change", async () => {
     await using swarm = await startSwarm(web(2));
     const before = swarm.tasks("web").map(({ id }) => id);
-    swarm.setService("web", { Labels: { a: "b" }, UpdateConfig: { Parallelism: 2, MaxFailureRatio: 0, Order: "start-first" } });
+    swarm.setService("web", {
+      Labels: { a: "b" },
+      UpdateConfig: { Parallelism: 2, MaxFailureRatio: 0, Order: "start-first" },
+    });
     await swarm.run(1_000);
     assert.deepEqual(
       swarm.tasks("web").map(({ id }) => id),

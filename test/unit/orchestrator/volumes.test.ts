@@ -13,12 +13,17 @@ function template(image: string, more: Partial<TaskSpec> = {}, mount = DATA): Ta
 }
 
 /** Starts `db` on n1, then adds a task there so that the scheduler would prefer any other node. */
-async function startDatabase(spec: Partial<ServiceSpec> = {}, options: FakeSwarmOptions = {}): Promise<ApiSwarm> {
+async function startDatabase(
+  spec: Partial<ServiceSpec> = {},
+  options: FakeSwarmOptions = {},
+): Promise<ApiSwarm> {
   const swarm = new ApiSwarm(options);
   swarm.addCluster({ TaskHistoryRetentionLimit: 0 });
   swarm.addNode("n1");
   swarm.addService("db", { TaskTemplate: template("db:1"), ...spec });
-  swarm.addService("ballast", { TaskTemplate: { ForceUpdate: 0, Placement: { Constraints: ["node.id==n1"] } } });
+  swarm.addService("ballast", {
+    TaskTemplate: { ForceUpdate: 0, Placement: { Constraints: ["node.id==n1"] } },
+  });
   await swarm.run(500);
   for (const name of NODES.slice(1)) swarm.addNode(name);
   await swarm.run(500);
@@ -40,7 +45,9 @@ function forgetBindings(swarm: ApiSwarm): void {
 }
 
 async function remedies(swarm: ApiSwarm, name: string): Promise<string> {
-  const { tasks } = (await swarm.requestOk(`GET /swarm/why?name=${name}`)) as unknown as Explanation;
+  const { tasks } = (await swarm.requestOk(
+    `GET /swarm/why?name=${name}`,
+  )) as unknown as Explanation;
   return tasks.flatMap((task) => task.remedies).join("\n");
 }
 
@@ -107,8 +114,12 @@ describe("a slot with a named local volume", () => {
 
   it("restarts on its node after repeated crashes", async () => {
     const nodes = new Set<string>();
-    const ends = ({ serviceId, nodeId }: { serviceId: string; nodeId: string }) => (serviceId === "db" && nodes.add(nodeId) ? "failed" : undefined);
-    await using swarm = await startDatabase({ TaskTemplate: template("db:1", { RestartPolicy: { Delay: 0 } }) }, { behaviour: { ends } });
+    const ends = ({ serviceId, nodeId }: { serviceId: string; nodeId: string }) =>
+      serviceId === "db" && nodes.add(nodeId) ? "failed" : undefined;
+    await using swarm = await startDatabase(
+      { TaskTemplate: template("db:1", { RestartPolicy: { Delay: 0 } }) },
+      { behaviour: { ends } },
+    );
     await swarm.run(5_000);
     assert.deepEqual([...nodes], ["n1"]);
   });
@@ -124,18 +135,26 @@ describe("a slot with a named local volume", () => {
 
   it("follows a running task that a leader of an earlier version placed elsewhere", async () => {
     await using swarm = await startDatabase();
-    swarm.putService({ ...swarm.service("db"), volumeBindings: { 1: { nodeId: "n2", agentId: "n2", hostname: "n2", index: 1 } } });
+    swarm.putService({
+      ...swarm.service("db"),
+      volumeBindings: { 1: { nodeId: "n2", agentId: "n2", hostname: "n2", index: 1 } },
+    });
     await swarm.run(500);
     assert.equal(swarm.service("db").volumeBindings?.[1]?.nodeId, "n1");
   });
 
   for (const Condition of ["any", "none"] as const) {
     it(`keeps its task through a partition with restart condition ${Condition}`, async () => {
-      await using swarm = await startDatabase({ TaskTemplate: template("db:1", { RestartPolicy: { Condition } }) });
+      await using swarm = await startDatabase({
+        TaskTemplate: template("db:1", { RestartPolicy: { Condition } }),
+      });
       const [task] = swarm.tasks("db");
       setReachable(swarm, "n1", false);
       await swarm.run(2_000);
-      assert.match(await remedies(swarm, "db"), /without the data on n1, run: kvorum service release db\.1$/m);
+      assert.match(
+        await remedies(swarm, "db"),
+        /without the data on n1, run: kvorum service release db\.1$/m,
+      );
       setReachable(swarm, "n1", true);
       await swarm.run(1_000);
       assert.deepEqual(swarm.tasks("db").filter(isWanted), [task]);
@@ -147,7 +166,10 @@ describe("a slot with a named local volume", () => {
     swarm.nodes.get("n1")?.die();
     await swarm.requestOk("DELETE /nodes/n1?force=1");
     await swarm.run(1_000);
-    assert.match(swarm.tasks("db").find(isWanted)?.status.error ?? "", /volume data is on node n1, which was removed/);
+    assert.match(
+      swarm.tasks("db").find(isWanted)?.status.error ?? "",
+      /volume data is on node n1, which was removed/,
+    );
     swarm.addNode("n4", { agentId: "n1" });
     await swarm.run(1_000);
     assert.deepEqual(swarm.running("db"), ["1@n4"]);
@@ -168,48 +190,71 @@ describe("a slot with a named local volume", () => {
   });
 
   it("is not bound by a node that rejected its first task", async () => {
-    await using swarm = await startDatabase({}, { behaviour: { prepares: ({ nodeId, serviceId }) => serviceId !== "db" || nodeId !== "n1" } });
+    await using swarm = await startDatabase(
+      {},
+      { behaviour: { prepares: ({ nodeId, serviceId }) => serviceId !== "db" || nodeId !== "n1" } },
+    );
     await swarm.run(15_000);
     assert.match(swarm.running("db").join(), /^1@n[23]$/);
   });
 
   it("is refilled before lower slots that have no data", async () => {
     await using swarm = await startDatabase({ Mode: { Replicated: { Replicas: 0 } } });
-    swarm.putService({ ...swarm.service("db"), volumeBindings: { 3: { nodeId: "n1", agentId: "n1", hostname: "n1", index: 1 } } });
+    swarm.putService({
+      ...swarm.service("db"),
+      volumeBindings: { 3: { nodeId: "n1", agentId: "n1", hostname: "n1", index: 1 } },
+    });
     scale(swarm, 1);
     await swarm.run(1_000);
     assert.deepEqual(swarm.running("db"), ["3@n1"]);
   });
 
   it("runs every iteration of a job on the same node", async () => {
-    const ends = ({ serviceId }: { serviceId: string }) => (serviceId === "db" ? "complete" : undefined);
-    await using swarm = await startDatabase({ Mode: { ReplicatedJob: {} } }, { behaviour: { ends } });
+    const ends = ({ serviceId }: { serviceId: string }) =>
+      serviceId === "db" ? "complete" : undefined;
+    await using swarm = await startDatabase(
+      { Mode: { ReplicatedJob: {} } },
+      { behaviour: { ends } },
+    );
     swarm.setService("db", { TaskTemplate: template("db:1", { ForceUpdate: 1 }) });
     await swarm.run(1_000);
     assert.deepEqual(
-      swarm.tasks("db").map(({ jobIteration, nodeId, status }) => [jobIteration, nodeId, status.state]),
+      swarm
+        .tasks("db")
+        .map(({ jobIteration, nodeId, status }) => [jobIteration, nodeId, status.state]),
       [[1, "n1", "complete"]],
     );
   });
 });
 
 describe("failover of a slot with a mount", () => {
-  const withDriver = (Name: string, Options = {}): Mount => ({ ...DATA, VolumeOptions: { DriverConfig: { Name, Options } } });
-  const cases: readonly (readonly [name: string, mount: Mount, moves: boolean, label?: string])[] = [
-    ["a read-only volume", { ...DATA, ReadOnly: true }, false],
-    ["a volume per slot", { ...DATA, Source: "data-{{.Task.Slot}}" }, false],
-    ["a local volume backed by a directory", withDriver("local", { type: "none", o: "bind", device: "/srv" }), false],
-    ["a volume labelled as data", DATA, false, "data"],
-    ["a volume labelled as a cache", DATA, true, " Cache "],
-    ["an anonymous volume", { Type: "volume", Target: "/data" }, true],
-    ["a volume per task", { ...DATA, Source: "data-{{ .Task.ID }}" }, true],
-    ["an NFS volume", withDriver("local", { type: "nfs", device: ":/export" }), true],
-    ["a bind mount", { Type: "bind", Source: "/srv", Target: "/data" }, true],
-    ["a tmpfs", { Type: "tmpfs", Target: "/data" }, true],
-  ];
+  const withDriver = (Name: string, Options = {}): Mount => ({
+    ...DATA,
+    VolumeOptions: { DriverConfig: { Name, Options } },
+  });
+  const cases: readonly (readonly [name: string, mount: Mount, moves: boolean, label?: string])[] =
+    [
+      ["a read-only volume", { ...DATA, ReadOnly: true }, false],
+      ["a volume per slot", { ...DATA, Source: "data-{{.Task.Slot}}" }, false],
+      [
+        "a local volume backed by a directory",
+        withDriver("local", { type: "none", o: "bind", device: "/srv" }),
+        false,
+      ],
+      ["a volume labelled as data", DATA, false, "data"],
+      ["a volume labelled as a cache", DATA, true, " Cache "],
+      ["an anonymous volume", { Type: "volume", Target: "/data" }, true],
+      ["a volume per task", { ...DATA, Source: "data-{{ .Task.ID }}" }, true],
+      ["an NFS volume", withDriver("local", { type: "nfs", device: ":/export" }), true],
+      ["a bind mount", { Type: "bind", Source: "/srv", Target: "/data" }, true],
+      ["a tmpfs", { Type: "tmpfs", Target: "/data" }, true],
+    ];
   for (const [name, mount, moves, label] of cases) {
     it(`${moves ? "happens" : "does not happen"} for ${name}`, async () => {
-      await using swarm = await startDatabase({ TaskTemplate: template("db:1", {}, mount), Labels: label === undefined ? {} : { [VOLUMES_LABEL]: label } });
+      await using swarm = await startDatabase({
+        TaskTemplate: template("db:1", {}, mount),
+        Labels: label === undefined ? {} : { [VOLUMES_LABEL]: label },
+      });
       swarm.nodes.get("n1")?.die();
       swarm.setMemberStatus("n1", "failed");
       await swarm.run(1_500);
@@ -219,10 +264,16 @@ describe("failover of a slot with a mount", () => {
 });
 
 describe("a service that is removed and created again", () => {
-  async function recreate(swarm: ApiSwarm, TaskTemplate: TaskSpec): Promise<{ readonly running: string; readonly warnings: string }> {
+  async function recreate(
+    swarm: ApiSwarm,
+    TaskTemplate: TaskSpec,
+  ): Promise<{ readonly running: string; readonly warnings: string }> {
     await swarm.requestOk("DELETE /services/db");
     await swarm.run(500);
-    const { ID, Warnings } = await swarm.requestOk("POST /services/create", { Name: "db", TaskTemplate });
+    const { ID, Warnings } = await swarm.requestOk("POST /services/create", {
+      Name: "db",
+      TaskTemplate,
+    });
     await swarm.run(1_000);
     return { running: swarm.running(String(ID)).join(), warnings: String(Warnings ?? "") };
   }
@@ -234,12 +285,18 @@ describe("a service that is removed and created again", () => {
 
   it("is placed freely if it uses another volume", async () => {
     await using swarm = await startDatabase();
-    assert.match((await recreate(swarm, template("db:2", {}, { ...DATA, Source: "other" }))).running, /^1@n[23]$/);
+    assert.match(
+      (await recreate(swarm, template("db:2", {}, { ...DATA, Source: "other" }))).running,
+      /^1@n[23]$/,
+    );
   });
 
   it("warns if its constraints exclude that node", async () => {
     await using swarm = await startDatabase();
-    const { running, warnings } = await recreate(swarm, template("db:2", { Placement: { Constraints: ["node.id==n3"] } }));
+    const { running, warnings } = await recreate(
+      swarm,
+      template("db:2", { Placement: { Constraints: ["node.id==n3"] } }),
+    );
     assert.equal(running, "1@n3");
     assert.match(warnings, /left volume data on nodes that cannot run this one: n1/);
   });
@@ -250,7 +307,9 @@ describe("releasing a slot", () => {
     await using swarm = await startDatabase();
     setReachable(swarm, "n1", false);
     await swarm.run(1_000);
-    assert.deepEqual(await swarm.requestOk("POST /services/db/release"), { released: [{ slot: "db.1", from: "n1", to: "" }] });
+    assert.deepEqual(await swarm.requestOk("POST /services/db/release"), {
+      released: [{ slot: "db.1", from: "n1", to: "" }],
+    });
     await swarm.run(1_000);
     const moved = swarm.running("db");
     assert.match(moved.join(), /^1@n[23]$/);
@@ -272,7 +331,9 @@ describe("releasing a slot", () => {
 
   it("lets an update proceed whose constraints exclude the bound node", async () => {
     await using swarm = await startDatabase();
-    swarm.setService("db", { TaskTemplate: template("db:1", { Placement: { Constraints: ["node.id==n2"] } }) });
+    swarm.setService("db", {
+      TaskTemplate: template("db:1", { Placement: { Constraints: ["node.id==n2"] } }),
+    });
     await swarm.run(1_000);
     assert.deepEqual(swarm.running("db"), ["1@n1"]);
     assert.match(await remedies(swarm, "db.1"), /service release db\.1/);
@@ -284,12 +345,24 @@ describe("releasing a slot", () => {
   it("is rejected for healthy, unknown and unbound slots", async () => {
     await using swarm = await startDatabase();
     const before = withoutTimes(swarm.service("db"));
-    assert.match(await swarm.requestError("POST /services/db/release"), /^400 .*no slot of service db is waiting/);
-    assert.match(await swarm.requestError("POST /services/db/release?slot=1"), /^400 .*db\.1 is running/);
-    assert.match(await swarm.requestError("POST /services/db/release?slot=7"), /^404 .*slot db\.7 not found/);
+    assert.match(
+      await swarm.requestError("POST /services/db/release"),
+      /^400 .*no slot of service db is waiting/,
+    );
+    assert.match(
+      await swarm.requestError("POST /services/db/release?slot=1"),
+      /^400 .*db\.1 is running/,
+    );
+    assert.match(
+      await swarm.requestError("POST /services/db/release?slot=7"),
+      /^404 .*slot db\.7 not found/,
+    );
     assert.match(await swarm.requestError("POST /services/db/release?slot=x"), /^400 invalid slot/);
     assert.match(await swarm.requestError("POST /services/db/release?node=nope"), /^404 /);
-    assert.match(await swarm.requestError("POST /services/ballast/release"), /^400 .*no slots that are bound/);
+    assert.match(
+      await swarm.requestError("POST /services/ballast/release"),
+      /^400 .*no slots that are bound/,
+    );
     assert.deepEqual(withoutTimes(swarm.service("db")), before);
   });
 });

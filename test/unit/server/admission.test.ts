@@ -6,7 +6,14 @@ import type { Member } from "../../../src/server/interfaces.ts";
 import { admitServer, findJoiningServers } from "../../../src/server/leader/admission.ts";
 
 const createMember = (name: string): Member => ({
-  ...{ id: asNodeId(`id of ${name}`), name, status: "alive", address: "10.0.0.2:8300", server: true, voter: true },
+  ...{
+    id: asNodeId(`id of ${name}`),
+    name,
+    status: "alive",
+    address: "10.0.0.2:8300",
+    server: true,
+    voter: true,
+  },
   ...{ failedForMs: 0, version: "", expect: 0, bootstrap: false },
 });
 
@@ -17,17 +24,28 @@ function createLoneLeader(removedAgents: Readonly<Record<string, number>>) {
   const [leader, other] = [createMember("a"), createMember("b")];
   const added: string[] = [];
   const warnings: string[] = [];
-  const stats = { id: other.id, name: other.name, address: other.address, empty: false, servers: [leader.id, other.id] };
+  const stats = {
+    id: other.id,
+    name: other.name,
+    address: other.address,
+    empty: false,
+    servers: [leader.id, other.id],
+  };
   const context = {
     state: { swarm: { view: () => ({ cluster: { removedAgents } }) } },
     members: { servers: () => [leader, other] },
     raft: {
       status: () => ({ configuration: { servers: [leader] }, peers: [] }),
-      changeMembership: async ({ kind, id }: { readonly kind: string; readonly id: string }) => void added.push(`${kind} ${id}`),
+      changeMembership: async ({ kind, id }: { readonly kind: string; readonly id: string }) =>
+        void added.push(`${kind} ${id}`),
     },
     logVersions: { checkCanJoin: () => undefined },
     rpc: { call: async () => stats },
-    logger: { info: () => undefined, debug: () => undefined, warn: (_: string, { error }: { readonly error: string }) => warnings.push(error) },
+    logger: {
+      info: () => undefined,
+      debug: () => undefined,
+      warn: (_: string, { error }: { readonly error: string }) => warnings.push(error),
+    },
   } as unknown as ServerContext;
   return { context, other, added, warnings };
 }
@@ -45,6 +63,8 @@ describe("a server in the gossip pool but not in the Raft configuration", () => 
     const loggedErrors = new Map<string, string>();
     for (let round = 0; round < 3; round++) await admitServer(context, other, loggedErrors);
     assert.deepEqual(added, []);
-    assert.deepEqual(warnings, ["The server was removed from the swarm. It must leave and then rejoin with a join token"]);
+    assert.deepEqual(warnings, [
+      "The server was removed from the swarm. It must leave and then rejoin with a join token",
+    ]);
   });
 });

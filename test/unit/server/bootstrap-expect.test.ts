@@ -10,8 +10,15 @@ const SELF = "00000000-0000-4000-8000-000000000002";
 
 /** Creates the promise tracker of a server with the given last log index. */
 function createPromises(at: { nowMs: number }, lastLogIndex = 0): BootstrapPromises {
-  const status = { id: asNodeId(SELF), lastLogIndex: asIndex(lastLogIndex), snapshotIndex: asIndex(0) };
-  return new BootstrapPromises({ status: () => status } as unknown as RaftNode, { now: () => at.nowMs } as never);
+  const status = {
+    id: asNodeId(SELF),
+    lastLogIndex: asIndex(lastLogIndex),
+    snapshotIndex: asIndex(0),
+  };
+  return new BootstrapPromises(
+    { status: () => status } as unknown as RaftNode,
+    { now: () => at.nowMs } as never,
+  );
 }
 
 describe("BootstrapPromises", () => {
@@ -21,7 +28,10 @@ describe("BootstrapPromises", () => {
     const one = { founder: "a", servers: ["a", SELF, "c"] };
     assert.equal(promises.requestPromise(one), "");
     assert.equal(promises.requestPromise({ ...one, servers: ["c", "a", SELF] }), "");
-    assert.match(promises.requestPromise({ founder: SELF, servers: [SELF, "c", "d"] }), /promised itself to server "a"/);
+    assert.match(
+      promises.requestPromise({ founder: SELF, servers: [SELF, "c", "d"] }),
+      /promised itself to server "a"/,
+    );
     assert.match(promises.requestPromise({ ...one, servers: ["a", SELF] }), /promised/);
     at.nowMs = 10_001;
     assert.equal(promises.requestPromise({ founder: SELF, servers: [SELF, "c", "d"] }), "");
@@ -29,8 +39,14 @@ describe("BootstrapPromises", () => {
   });
 
   it("rejects the request if the server has a log or is not in the server set", () => {
-    assert.match(createPromises({ nowMs: 0 }, 1).requestPromise({ founder: "a", servers: ["a", SELF] }), /has a log already/);
-    assert.match(createPromises({ nowMs: 0 }).requestPromise({ founder: "a", servers: ["a", "b"] }), /not among/);
+    assert.match(
+      createPromises({ nowMs: 0 }, 1).requestPromise({ founder: "a", servers: ["a", SELF] }),
+      /has a log already/,
+    );
+    assert.match(
+      createPromises({ nowMs: 0 }).requestPromise({ founder: "a", servers: ["a", "b"] }),
+      /not among/,
+    );
   });
 });
 
@@ -43,7 +59,13 @@ describe("bootstrap_expect over gossip", () => {
     suspicionMult: undefined,
     retransmitMult: undefined,
   };
-  const pool = { bind: "127.0.0.1:0", advertise: "127.0.0.1:0", allowedNetworks: [], reconnectTimeoutMs: 72 * 3_600_000, timing: none };
+  const pool = {
+    bind: "127.0.0.1:0",
+    advertise: "127.0.0.1:0",
+    allowedNetworks: [],
+    reconnectTimeoutMs: 72 * 3_600_000,
+    timing: none,
+  };
   const gossip = { ...createServerConfig(1).gossip, lan: pool };
 
   it("does not bootstrap until the server with a conflicting expect value leaves", async () => {
@@ -52,13 +74,19 @@ describe("bootstrap_expect over gossip", () => {
     const join = { ...createServerConfig(1).join, startJoin: [first.pools?.lan.address ?? ""] };
     const wrong = await cluster.add(2, { gossip, join, bootstrapExpect: 3 });
     const third = await cluster.add(3, { gossip, join, bootstrapExpect: 2 });
-    await until("every server sees all three members", () => cluster.nodes.every((node) => node.pools?.lan.members().length === 3));
+    await until("every server sees all three members", () =>
+      cluster.nodes.every((node) => node.pools?.lan.members().length === 3),
+    );
     for (const [name, values] of [
       ["s1", "3 instead of 2"],
       ["s2", "2 instead of 3"],
       ["s3", "3 instead of 2"],
     ] as const)
-      await until(`${name} logs the conflict`, () => cluster.warnings.some((line) => line.startsWith(name) && line.includes(`expect value (${values})`)));
+      await until(`${name} logs the conflict`, () =>
+        cluster.warnings.some(
+          (line) => line.startsWith(name) && line.includes(`expect value (${values})`),
+        ),
+      );
     assert.deepEqual(
       cluster.nodes.map((node) => node.raft.status().lastLogIndex),
       [0, 0, 0],
@@ -67,7 +95,10 @@ describe("bootstrap_expect over gossip", () => {
     await wrong.leave();
     cluster.nodes.splice(cluster.nodes.indexOf(wrong), 1);
 
-    await until("the remaining two servers bootstrap", () => third.raft.status().configuration.servers.length === 2);
+    await until(
+      "the remaining two servers bootstrap",
+      () => third.raft.status().configuration.servers.length === 2,
+    );
     await cluster.waitForVoters(2);
   });
 });

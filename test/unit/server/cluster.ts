@@ -1,16 +1,33 @@
 import { openMemory } from "../../../src/cluster/storage/index.ts";
 import type { RuntimeConfig } from "../../../src/daemon/config/index.ts";
-import { type NodeOptions, type OpenedStorage, openDisk, type RunningNode, startNode } from "../../../src/daemon/roles/index.ts";
+import {
+  type NodeOptions,
+  type OpenedStorage,
+  openDisk,
+  type RunningNode,
+  startNode,
+} from "../../../src/daemon/roles/index.ts";
 import { createRealPlatform } from "../../../src/lib/platform/index.ts";
 import { asNodeId } from "../../../src/lib/util/ids.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import { until } from "../../support/until.ts";
 
-export const READ = { datacenter: "", token: "", consistency: "default", maxStaleMs: undefined, minIndex: 0, maxWaitMs: 0, filter: "" } as const;
+export const READ = {
+  datacenter: "",
+  token: "",
+  consistency: "default",
+  maxStaleMs: undefined,
+  minIndex: 0,
+  maxWaitMs: 0,
+  filter: "",
+} as const;
 export const WRITE = { datacenter: "", token: "" } as const;
 
 /** Returns a complete server configuration, with `changes` applied. */
-export function createServerConfig(number: number, changes: Partial<RuntimeConfig> = {}): RuntimeConfig {
+export function createServerConfig(
+  number: number,
+  changes: Partial<RuntimeConfig> = {},
+): RuntimeConfig {
   return {
     devMode: false,
     server: true,
@@ -23,7 +40,14 @@ export function createServerConfig(number: number, changes: Partial<RuntimeConfi
     dataDir: "",
     bootstrap: false,
     bootstrapExpect: 0,
-    engine: { host: "", api: "", processes: false, spareSandboxes: 0, publishPath: "agent", taskPortAllowedCidrs: [] },
+    engine: {
+      host: "",
+      api: "",
+      processes: false,
+      spareSandboxes: 0,
+      publishPath: "agent",
+      taskPortAllowedCidrs: [],
+    },
     access: {
       enabled: false,
       defaultPolicy: "allow",
@@ -43,7 +67,12 @@ export function createServerConfig(number: number, changes: Partial<RuntimeConfi
     ports: { server: 0, http: -1, https: -1, dns: -1, grpc: -1, serfLan: -1, serfWan: -1 },
     rpcBind: "127.0.0.1:0",
     rpcAdvertise: "127.0.0.1:0",
-    taggedAddresses: { lan: "127.0.0.1", lan_ipv4: "127.0.0.1", wan: "127.0.0.1", wan_ipv4: "127.0.0.1" },
+    taggedAddresses: {
+      lan: "127.0.0.1",
+      lan_ipv4: "127.0.0.1",
+      wan: "127.0.0.1",
+      wan_ipv4: "127.0.0.1",
+    },
     dns: {
       listen: [],
       domain: "consul",
@@ -87,7 +116,12 @@ export function createServerConfig(number: number, changes: Partial<RuntimeConfi
       coordinates: { enabled: true, ratePerSecond: 64, intervalMinMs: 15_000, flushMs: 5_000 },
     },
     audit: [],
-    raft: { multiplier: 1, snapshotThreshold: 8192, snapshotIntervalMs: 5_000, trailingLogs: 1_024 },
+    raft: {
+      multiplier: 1,
+      snapshotThreshold: 8192,
+      snapshotIntervalMs: 5_000,
+      trailingLogs: 1_024,
+    },
     autopilot: {
       cleanupDeadServers: true,
       lastContactThresholdMs: 200,
@@ -128,7 +162,15 @@ export function createServerConfig(number: number, changes: Partial<RuntimeConfi
       keyFile: "",
       caFile: "",
       caPath: "",
-      https: { certFile: "", keyFile: "", caFile: "", caPath: "", verifyIncoming: false, minVersion: "TLSv1.2", ciphers: "" },
+      https: {
+        certFile: "",
+        keyFile: "",
+        caFile: "",
+        caPath: "",
+        verifyIncoming: false,
+        minVersion: "TLSv1.2",
+        ciphers: "",
+      },
       defaultMinVersion: "TLSv1.2",
       verifyIncoming: false,
       verifyOutgoing: false,
@@ -141,8 +183,23 @@ export function createServerConfig(number: number, changes: Partial<RuntimeConfi
       forChecks: false,
       serverName: "",
     },
-    autoConfig: { enabled: false, introToken: "", introTokenFile: "", serverAddresses: [], authorization: undefined },
-    log: { level: "error", json: false, file: "", rotateBytes: 0, rotateMs: 0, rotateMaxFiles: 0, syslog: false, syslogFacility: "" },
+    autoConfig: {
+      enabled: false,
+      introToken: "",
+      introTokenFile: "",
+      serverAddresses: [],
+      authorization: undefined,
+    },
+    log: {
+      level: "error",
+      json: false,
+      file: "",
+      rotateBytes: 0,
+      rotateMs: 0,
+      rotateMaxFiles: 0,
+      syslog: false,
+      syslogFacility: "",
+    },
     telemetry: {
       disableHostname: true,
       metricsPrefix: "consul",
@@ -198,13 +255,25 @@ export class TestCluster implements AsyncDisposable {
   }
 
   /** Starts a cluster of `count` voters. */
-  static async start(count: number, changes: Partial<RuntimeConfig> = {}, more: Pick<NodeOptions, "orchestrator"> = {}): Promise<TestCluster> {
+  static async start(
+    count: number,
+    changes: Partial<RuntimeConfig> = {},
+    more: Pick<NodeOptions, "orchestrator"> = {},
+  ): Promise<TestCluster> {
     const cluster = new TestCluster(more);
     const first = await cluster.add(1, { ...changes, bootstrap: true });
-    await until("the first server is the leader", () => first.raft.status().role === "leader", 10_000, 5);
+    await until(
+      "the first server is the leader",
+      () => first.raft.status().role === "leader",
+      10_000,
+      5,
+    );
     for (let number = 2; number <= count; number++) {
       const node = await cluster.add(number, changes);
-      await first.backend.call("Operator.RaftAddPeer", { address: node.rpcAddress, options: WRITE });
+      await first.backend.call("Operator.RaftAddPeer", {
+        address: node.rpcAddress,
+        options: WRITE,
+      });
     }
     if (count > 1) await cluster.waitForVoters(count);
     return cluster;
@@ -216,7 +285,9 @@ export class TestCluster implements AsyncDisposable {
       if (text.includes("[WARN]")) this.warnings.push(`s${number} ${text}`);
       if (debug || text.includes("[ERROR]")) process.stderr.write(`s${number} ${text}`);
     };
-    const platform = createRealPlatform(this.#scope, { log: { level: debug ? "debug" : "warn", write } });
+    const platform = createRealPlatform(this.#scope, {
+      log: { level: debug ? "debug" : "warn", write },
+    });
     const config = createServerConfig(number, changes);
     const { signals: _signals, ...world } = platform;
     const node = await startNode({
@@ -249,7 +320,12 @@ export class TestCluster implements AsyncDisposable {
   async waitForVoters(voters: number): Promise<void> {
     await until(
       `the cluster has ${voters} voters`,
-      () => this.nodes.every((node) => node.raft.status().configuration.servers.filter((server) => server.suffrage === "voter").length === voters),
+      () =>
+        this.nodes.every(
+          (node) =>
+            node.raft.status().configuration.servers.filter((server) => server.suffrage === "voter")
+              .length === voters,
+        ),
       60_000,
       10,
     );
@@ -260,7 +336,11 @@ export class TestCluster implements AsyncDisposable {
   }
 }
 
-async function openMemoryStorage({ wantedId }: { readonly wantedId: string }): Promise<OpenedStorage> {
+async function openMemoryStorage({
+  wantedId,
+}: {
+  readonly wantedId: string;
+}): Promise<OpenedStorage> {
   const raft = openMemory();
   return { id: asNodeId(wantedId), raft, [Symbol.asyncDispose]: () => raft[Symbol.asyncDispose]() };
 }

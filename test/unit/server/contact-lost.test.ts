@@ -17,7 +17,11 @@ function createFakeRaft() {
     return { [Symbol.dispose]: () => undefined };
   };
   const leader = (id: string): void =>
-    notify({ role: "follower", term: 1, leader: id === "" ? undefined : { id: asNodeId(id), address: "" } } as LeadershipView);
+    notify({
+      role: "follower",
+      term: 1,
+      leader: id === "" ? undefined : { id: asNodeId(id), address: "" },
+    } as LeadershipView);
   return { onLeadership, leader };
 }
 
@@ -59,8 +63,12 @@ describe("loss of leader contact", () => {
       maxWaitMs: 1_000,
     });
     const ended: string[] = [];
-    for (const basis of ["leadership", "contact", undefined] as const satisfies readonly (WaitBasis | undefined)[]) {
-      const read = (watch?: Parameters<typeof state.swarm.list>[1]) => state.swarm.list("tasks", watch);
+    for (const basis of ["leadership", "contact", undefined] as const satisfies readonly (
+      | WaitBasis
+      | undefined
+    )[]) {
+      const read = (watch?: Parameters<typeof state.swarm.list>[1]) =>
+        state.swarm.list("tasks", watch);
       blocking.wait({ minIndex: 5, waitMs: 1_000, basis, read, onCancel: undefined }).on(
         () => undefined,
         (error) => ended.push(`${basis}: ${(error as { readonly code?: string }).code}`),

@@ -6,8 +6,25 @@ import { until } from "../../support/until.ts";
 import { READ, TestCluster, WRITE } from "./cluster.ts";
 
 const SOURCE = { near: "", ip: "", agent: "s1", datacenter: "dc1" };
-const NODE = { id: "", node: "n1", address: "10.0.0.1", datacenter: "dc1", taggedAddresses: undefined, meta: undefined };
-const CHECK = { node: "n1", name: "c", notes: "", output: "", serviceId: "", serviceName: "", serviceTags: [], type: "", definition: undefined };
+const NODE = {
+  id: "",
+  node: "n1",
+  address: "10.0.0.1",
+  datacenter: "dc1",
+  taggedAddresses: undefined,
+  meta: undefined,
+};
+const CHECK = {
+  node: "n1",
+  name: "c",
+  notes: "",
+  output: "",
+  serviceId: "",
+  serviceName: "",
+  serviceTags: [],
+  type: "",
+  definition: undefined,
+};
 const SERVICE = {
   node: "n1",
   id: "w1",
@@ -37,10 +54,18 @@ describe("service discovery through a follower", () => {
   after(() => cluster[Symbol.asyncDispose]());
 
   it("accepts a check with an unknown status, as Consul does", async () => {
-    const registration = { node: NODE, skipNodeUpdate: false, service: SERVICE, checks: [{ ...CHECK, checkId: "c", status: "fine" }] };
+    const registration = {
+      node: NODE,
+      skipNodeUpdate: false,
+      service: SERVICE,
+      checks: [{ ...CHECK, checkId: "c", status: "fine" }],
+    };
     await follower.backend.call("Catalog.Register", { registration, options: WRITE });
 
-    const { value } = await follower.backend.call("Health.Node", { node: "n1", options: { ...READ, filter: "Status == fine" } });
+    const { value } = await follower.backend.call("Health.Node", {
+      node: "n1",
+      options: { ...READ, filter: "Status == fine" },
+    });
     assert.deepEqual(
       value.map(({ checkId }) => checkId),
       ["c"],
@@ -48,16 +73,34 @@ describe("service discovery through a follower", () => {
   });
 
   it("returns the leader's error for an invalid filter", async () => {
-    await assert.rejects(async () => follower.backend.call("Catalog.Nodes", { nodeMeta: {}, near: "", options: { ...READ, filter: "Nope == 1" } }), {
-      code: "internal",
-      message: 'rpc error making call: Failed to create boolean expression evaluator: Selector "Nope" is not valid',
-    });
+    await assert.rejects(
+      async () =>
+        follower.backend.call("Catalog.Nodes", {
+          nodeMeta: {},
+          near: "",
+          options: { ...READ, filter: "Nope == 1" },
+        }),
+      {
+        code: "internal",
+        message:
+          'rpc error making call: Failed to create boolean expression evaluator: Selector "Nope" is not valid',
+      },
+    );
   });
 
   it("executes prepared queries in default and stale mode", async () => {
-    await follower.backend.call("Query.Create", { query: query({ name: "q" }, {}), options: WRITE });
+    await follower.backend.call("Query.Create", {
+      query: query({ name: "q" }, {}),
+      options: WRITE,
+    });
     const execute = async (consistency: "default" | "stale") =>
-      follower.backend.call("Query.Execute", { idOrName: "q", connect: false, limit: 0, source: SOURCE, options: { ...READ, consistency } });
+      follower.backend.call("Query.Execute", {
+        idOrName: "q",
+        connect: false,
+        limit: 0,
+        source: SOURCE,
+        options: { ...READ, consistency },
+      });
     const isReplicated = () =>
       execute("stale").then(
         () => true,
@@ -65,15 +108,35 @@ describe("service discovery through a follower", () => {
       );
     await until("the query is replicated to the follower", isReplicated, 60_000, 5);
 
-    for (const consistency of ["default", "stale"] as const) assert.equal((await execute(consistency))?.found.instances.length, 1);
+    for (const consistency of ["default", "stale"] as const)
+      assert.equal((await execute(consistency))?.found.instances.length, 1);
   });
 
   it("paginates instances and wakes a blocking query when one is added", async () => {
-    const pageQuery = { tags: [], nodeMeta: {}, onlyPassing: false, order: "service", descending: false, limit: 1, after: "" } as const;
-    const { value, meta } = await follower.backend.call("Health.Instances", { ...pageQuery, options: READ });
-    const waiting = follower.backend.call("Health.Instances", { ...pageQuery, options: { ...READ, minIndex: meta.index, maxWaitMs: 60_000 } });
+    const pageQuery = {
+      tags: [],
+      nodeMeta: {},
+      onlyPassing: false,
+      order: "service",
+      descending: false,
+      limit: 1,
+      after: "",
+    } as const;
+    const { value, meta } = await follower.backend.call("Health.Instances", {
+      ...pageQuery,
+      options: READ,
+    });
+    const waiting = follower.backend.call("Health.Instances", {
+      ...pageQuery,
+      options: { ...READ, minIndex: meta.index, maxWaitMs: 60_000 },
+    });
     const service = { ...SERVICE, node: "n2" };
-    const registration = { node: { ...NODE, node: "n2" }, skipNodeUpdate: false, service, checks: [] };
+    const registration = {
+      node: { ...NODE, node: "n2" },
+      skipNodeUpdate: false,
+      service,
+      checks: [],
+    };
     await follower.backend.call("Catalog.Register", { registration, options: WRITE });
 
     assert.equal(value.instances.length, 1);

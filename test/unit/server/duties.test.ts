@@ -52,7 +52,11 @@ function createServer() {
 }
 
 describe("Duties", () => {
-  for (const roles of [["leader"], ["follower", "leader"], ["follower", "leader", "follower", "leader"]] as const) {
+  for (const roles of [
+    ["leader"],
+    ["follower", "leader"],
+    ["follower", "leader", "follower", "leader"],
+  ] as const) {
     it(`start only after the first term has ended, when the server becomes ${roles.join(", ")}`, async () => {
       const { events, become, finishCleanup } = createServer();
       await become("leader");

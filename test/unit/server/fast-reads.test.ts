@@ -3,7 +3,7 @@ import { after, before, describe, it } from "node:test";
 import type { RunningNode } from "../../../src/daemon/roles/index.ts";
 import { utf8ToByteString } from "../../../src/lib/util/byte-string.ts";
 import { Later, type MaybeAsync } from "../../../src/lib/util/later.ts";
-import type { ReadOptions, MethodResponse } from "../../../src/model/index.ts";
+import type { MethodResponse, ReadOptions } from "../../../src/model/index.ts";
 import { until } from "../../support/until.ts";
 import { READ, TestCluster, WRITE } from "./cluster.ts";
 
@@ -23,9 +23,21 @@ describe("synchronous read fast path", () => {
     return found;
   };
   const put = async (node: RunningNode, name: string, value: string): Promise<boolean> =>
-    node.backend.call("KV.Apply", { write: { verb: "set", key: utf8ToByteString(name), value: Buffer.from(value), flags: 0n }, options: WRITE });
-  const readKey = (node: RunningNode, name: string, options: Partial<ReadOptions> = {}, onCancel?: (cancel: () => void) => void) =>
-    node.backend.call("KV.Get", { key: utf8ToByteString(name), options: { ...READ, ...options } }, onCancel);
+    node.backend.call("KV.Apply", {
+      write: { verb: "set", key: utf8ToByteString(name), value: Buffer.from(value), flags: 0n },
+      options: WRITE,
+    });
+  const readKey = (
+    node: RunningNode,
+    name: string,
+    options: Partial<ReadOptions> = {},
+    onCancel?: (cancel: () => void) => void,
+  ) =>
+    node.backend.call(
+      "KV.Get",
+      { key: utf8ToByteString(name), options: { ...READ, ...options } },
+      onCancel,
+    );
   const expectSync = (found: MaybeAsync<Found>): Found => {
     assert.ok(!(found instanceof Later || found instanceof Promise));
     return found;
@@ -40,7 +52,8 @@ describe("synchronous read fast path", () => {
       const found = readKey(cluster.leader, name, options, onCancel);
       return found instanceof Promise ? undefined : { found };
     });
-  const indexOf = async (name: string): Promise<number> => expectSync((await atLeader(name)).found).meta.index;
+  const indexOf = async (name: string): Promise<number> =>
+    expectSync((await atLeader(name)).found).meta.index;
   const startBlockingRead = async (
     name: string,
     minIndex: number,
@@ -55,8 +68,14 @@ describe("synchronous read fast path", () => {
   it("responds synchronously on the leader, and on a follower for stale reads", async () => {
     await put(cluster.leader, "a", "1");
     assert.equal(expectSync((await atLeader("a")).found).value?.value, "1");
-    await until("the write is replicated to the follower", () => expectSync(readKey(follower(), "a", { consistency: "stale" })).value?.value === "1");
-    assert.equal(expectSync(readKey(follower(), "a", { consistency: "stale" })).meta.knownLeader, true);
+    await until(
+      "the write is replicated to the follower",
+      () => expectSync(readKey(follower(), "a", { consistency: "stale" })).value?.value === "1",
+    );
+    assert.equal(
+      expectSync(readKey(follower(), "a", { consistency: "stale" })).meta.knownLeader,
+      true,
+    );
   });
 
   it("returns a promise when the leader or a quorum must be contacted", async () => {
@@ -69,7 +88,9 @@ describe("synchronous read fast path", () => {
       assert.ok(found instanceof Promise);
       assert.equal((await found).value?.value, "1");
     }
-    await assert.rejects(async () => readKey(cluster.leader, "a", { datacenter: "elsewhere" }), { code: "unknown-datacenter" });
+    await assert.rejects(async () => readKey(cluster.leader, "a", { datacenter: "elsewhere" }), {
+      code: "unknown-datacenter",
+    });
   });
 
   it("wakes a blocking query only when its key changes", async () => {
@@ -101,10 +122,20 @@ describe("synchronous read fast path", () => {
 
   it("continues a blocking query on the new leader after a leadership transfer", async () => {
     await put(cluster.leader, "moving", "1");
-    const waiting = (await startBlockingRead("moving", await indexOf("moving"), 600_000)).later.promise();
+    const waiting = (
+      await startBlockingRead("moving", await indexOf("moving"), 600_000)
+    ).later.promise();
     const successor = follower();
-    await cluster.leader.backend.call("Operator.RaftTransferLeader", { id: successor.id, options: WRITE });
-    await until("the transfer target is the leader", () => successor.raft.status().role === "leader", 60_000, 5);
+    await cluster.leader.backend.call("Operator.RaftTransferLeader", {
+      id: successor.id,
+      options: WRITE,
+    });
+    await until(
+      "the transfer target is the leader",
+      () => successor.raft.status().role === "leader",
+      60_000,
+      5,
+    );
     await put(successor, "moving", "2");
     assert.equal((await waiting).value?.value, "2");
   });

@@ -55,27 +55,34 @@ function createCall(reads: boolean, responses: Readonly<Record<string, () => Pro
     asked.push(server);
     const response = responses[server];
     if (response !== undefined) return response();
-    return new Promise((_resolve, reject) => onCancel?.(() => reject(new KvorumError("unavailable", "Call cancelled"))));
+    return new Promise((_resolve, reject) =>
+      onCancel?.(() => reject(new KvorumError("unavailable", "Call cancelled"))),
+    );
   };
   return {
     asked,
     cancel,
     call: {
       here: () => send("here"),
-      there: (leader: { readonly id: string }, onCancel: (run: () => void) => void) => send(leader.id, onCancel),
+      there: (leader: { readonly id: string }, onCancel: (run: () => void) => void) =>
+        send(leader.id, onCancel),
       reads,
       cancel,
     },
   };
 }
 
-const failing = (code: ConstructorParameters<typeof KvorumError>[0]) => () => Promise.reject(new KvorumError(code, `${code} there`));
+const failing = (code: ConstructorParameters<typeof KvorumError>[0]) => () =>
+  Promise.reject(new KvorumError(code, `${code} there`));
 
 describe("Forwarder", () => {
   it("waits for a leader until the hold timeout, then fails with No cluster leader", async () => {
     const follower = new Follower(undefined);
     const { call, asked } = createCall(false, {});
-    const failed = assert.rejects(follower.forwarder.run(call), { code: "no-leader", message: "No cluster leader" });
+    const failed = assert.rejects(follower.forwarder.run(call), {
+      code: "no-leader",
+      message: "No cluster leader",
+    });
 
     await follower.advanceTo(6_999);
     await follower.advanceTo(7_001);
@@ -90,7 +97,10 @@ describe("Forwarder", () => {
       ["follower", B, "b"],
     ] as const) {
       const follower = new Follower(undefined);
-      const { call, asked } = createCall(false, { here: async () => "done", b: async () => "done" });
+      const { call, asked } = createCall(false, {
+        here: async () => "done",
+        b: async () => "done",
+      });
       const response = follower.forwarder.run(call);
       await follower.advanceTo(100);
 
@@ -103,7 +113,10 @@ describe("Forwarder", () => {
 
   it("retries a read but not a write when the outcome is unknown", async () => {
     const write = createCall(false, { a: failing("leadership-lost") });
-    await assert.rejects(new Follower(A).forwarder.run(write.call), { code: "leadership-lost", message: "rpc error making call: leadership-lost there" });
+    await assert.rejects(new Follower(A).forwarder.run(write.call), {
+      code: "leadership-lost",
+      message: "rpc error making call: leadership-lost there",
+    });
     assert.deepEqual(write.asked, ["a"]);
 
     const follower = new Follower(A);
@@ -160,7 +173,9 @@ describe("Forwarder", () => {
   it("does not retry a write after the hold timeout, even if the last attempt was slow", async () => {
     const follower = new Follower(A);
     let rejectCall: (error: Error) => void = () => undefined;
-    const { call, asked } = createCall(false, { a: () => new Promise((_resolve, reject) => (rejectCall = reject)) });
+    const { call, asked } = createCall(false, {
+      a: () => new Promise((_resolve, reject) => (rejectCall = reject)),
+    });
     const failed = assert.rejects(follower.forwarder.run(call), { code: "no-leader" });
     await follower.advanceTo(8_000);
 

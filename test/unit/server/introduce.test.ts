@@ -30,25 +30,38 @@ function createLeaderContext(claimAssertions: readonly string[]): ServerContext 
 
 describe("auto_config authorization", () => {
   const context = createLeaderContext([`value.node == "\${node}"`]);
-  const authorize = async (node: string, bearerToken: string) => authorizeAutoConfig(context, { node, bearerToken, options: WRITE });
+  const authorize = async (node: string, bearerToken: string) =>
+    authorizeAutoConfig(context, { node, bearerToken, options: WRITE });
 
   it("accepts an agent whose name matches its token", async () => {
     assert.deepEqual(await authorize("web-1", await signToken("web-1")), { secretId: "" });
   });
 
   it("rejects a mismatched name or an unsigned token", async () => {
-    await assert.rejects(authorize("web-2", await signToken("web-1")), { code: "permission-denied", message: "Permission denied: Failed JWT claim assertion" });
-    await assert.rejects(authorize("web-1", "a.b.c"), { code: "permission-denied", message: /^Permission denied: Failed JWT authorization: / });
+    await assert.rejects(authorize("web-2", await signToken("web-1")), {
+      code: "permission-denied",
+      message: "Permission denied: Failed JWT claim assertion",
+    });
+    await assert.rejects(authorize("web-1", "a.b.c"), {
+      code: "permission-denied",
+      message: /^Permission denied: Failed JWT authorization: /,
+    });
   });
 
   it("rejects a node name that injects a filter expression", async () => {
-    await assert.rejects(authorize('x" or value.node != "x', await signToken("web-1")), { code: "permission-denied", message: /is not a valid node name$/ });
+    await assert.rejects(authorize('x" or value.node != "x', await signToken("web-1")), {
+      code: "permission-denied",
+      message: /is not a valid node name$/,
+    });
   });
 
   it("rejects the request when auto_config is disabled", async () => {
     const without = { ...context, settings: { ...context.settings, introductions: undefined } };
-    await assert.rejects(authorizeAutoConfig(without, { node: "a", bearerToken: "", options: WRITE }), {
-      message: "Permission denied: Auto Config is disabled",
-    });
+    await assert.rejects(
+      authorizeAutoConfig(without, { node: "a", bearerToken: "", options: WRITE }),
+      {
+        message: "Permission denied: Auto Config is disabled",
+      },
+    );
   });
 });

@@ -5,7 +5,14 @@ import { createAuthorizer, parseRules } from "../../../src/model/acl/index.ts";
 import type { JournalPayload } from "../../../src/model/index.ts";
 import { canReadJournalEvent } from "../../../src/server/journal.ts";
 
-const check = { kind: "check", check: "c", name: "c", status: "critical", before: "", output: "" } as const;
+const check = {
+  kind: "check",
+  check: "c",
+  name: "c",
+  status: "critical",
+  before: "",
+  output: "",
+} as const;
 const keyWriteEvent = (key: string): JournalPayload => ({
   kind: "key",
   key: utf8ToByteString(key),
@@ -17,7 +24,11 @@ const keyWriteEvent = (key: string): JournalPayload => ({
 
 describe("journal ACL filtering", () => {
   const authorizer = createAuthorizer(
-    [parseRules('key_prefix "a/" { policy = "read" } node "n1" { policy = "read" } service "web" { policy = "read" }')],
+    [
+      parseRules(
+        'key_prefix "a/" { policy = "read" } node "n1" { policy = "read" } service "web" { policy = "read" }',
+      ),
+    ],
     "deny",
   );
   const events: readonly (readonly [JournalPayload, boolean])[] = [

@@ -28,7 +28,13 @@ function createHandover(waiting: number): {
   const waits = Array.from({ length: waiting }, () => turns.begin(entry("a", 1)) as LockWait);
   const told: number[] = [];
   clock.advanceTo(1);
-  return { clock, turns, told, look: (value) => waits.map((wait, at) => turns.deferNotification(wait, value, () => told.push(at))) };
+  return {
+    clock,
+    turns,
+    told,
+    look: (value) =>
+      waits.map((wait, at) => turns.deferNotification(wait, value, () => told.push(at))),
+  };
 }
 
 describe("LockHandover", () => {
@@ -58,7 +64,8 @@ describe("LockHandover", () => {
     const { turns, look } = createHandover(2);
     assert.deepEqual(look(entry("a", 1)), [false, false]);
     assert.deepEqual(look(undefined), [false, false]);
-    for (const value of [undefined, [], entry("", 1), entry("", 0)]) assert.equal(turns.begin(value), undefined);
+    for (const value of [undefined, [], entry("", 1), entry("", 0)])
+      assert.equal(turns.begin(value), undefined);
   });
 
   it("delays the previous holder until the waiter has tried or its turn has expired", async () => {

@@ -16,7 +16,10 @@ function createLeader(clusterVersion: number) {
     notify = listener;
     return { [Symbol.dispose]: () => undefined };
   };
-  const versions = new LogVersions({ status: () => status, onLeadership } as unknown as RaftNode, state);
+  const versions = new LogVersions(
+    { status: () => status, onLeadership } as unknown as RaftNode,
+    state,
+  );
   const changeRole = (role: string): void => {
     status.role = role;
     notify();
@@ -59,10 +62,15 @@ describe("LogVersions", () => {
 
   it("rejects a server older than the version that is in use or being raised to", () => {
     const { versions } = createLeader(1);
-    assert.throws(() => versions.checkCanJoin({ address: "a:1" }), { code: "conflict", message: /Upgrade it first/ });
+    assert.throws(() => versions.checkCanJoin({ address: "a:1" }), {
+      code: "conflict",
+      message: /Upgrade it first/,
+    });
     versions.checkCanJoin({ address: "a:1", logVersion: 1 });
     versions.setReported(LOG_VERSION);
-    assert.throws(() => versions.checkCanJoin({ address: "a:1", logVersion: 1 }), { code: "conflict" });
+    assert.throws(() => versions.checkCanJoin({ address: "a:1", logVersion: 1 }), {
+      code: "conflict",
+    });
   });
 });
 
@@ -73,7 +81,9 @@ describe("checkRestorable", () => {
       const archive = { chunks: () => chunks } as unknown as Archive;
       for (const common of [0, 1, 2]) {
         const check = checkRestorable({ logVersions: { common } } as ServerContext, archive);
-        await (backupVersion > common ? assert.rejects(check, { code: "unavailable", message: /Cannot use this snapshot/ }) : check);
+        await (backupVersion > common
+          ? assert.rejects(check, { code: "unavailable", message: /Cannot use this snapshot/ })
+          : check);
       }
     }
   });

@@ -7,7 +7,14 @@ import { LostMemberDetector } from "../../../src/server/presumed-lost.ts";
 import { ManualClock } from "../../support/hand-clock.ts";
 
 const createMember = (name: string, status: Member["status"]): Member => ({
-  ...{ id: asNodeId(`id of ${name}`), name, status, address: "10.0.0.1:8301", server: false, voter: false },
+  ...{
+    id: asNodeId(`id of ${name}`),
+    name,
+    status,
+    address: "10.0.0.1:8301",
+    server: false,
+    voter: false,
+  },
   ...{ failedForMs: 0, version: "", expect: 0, bootstrap: false },
 });
 
@@ -21,7 +28,12 @@ function setUp() {
     members: () => [],
     onChange: () => none,
     dismiss: async () => undefined,
-    suspicions: () => [...suspected].map(([name, { since, accusers }]) => ({ name, accusers, forMs: clock.now() - since })),
+    suspicions: () =>
+      [...suspected].map(([name, { since, accusers }]) => ({
+        name,
+        accusers,
+        forMs: clock.now() - since,
+      })),
     onSuspicion: (listener) => {
       notifySuspicion = listener;
       return none;
@@ -31,11 +43,20 @@ function setUp() {
     suspected.set(name, { since: clock.now(), accusers });
     notifySuspicion();
   };
-  return { clock, accuse, refute: (name: string) => suspected.delete(name), lost: new LostMemberDetector(pool, clock) };
+  return {
+    clock,
+    accuse,
+    refute: (name: string) => suspected.delete(name),
+    lost: new LostMemberDetector(pool, clock),
+  };
 }
 
 describe("LostMemberDetector", () => {
-  const members = [createMember("a", "alive"), createMember("b", "alive"), createMember("c", "left")];
+  const members = [
+    createMember("a", "alive"),
+    createMember("b", "alive"),
+    createMember("c", "left"),
+  ];
 
   it("marks a member as failed once enough peers have suspected it long enough, until it refutes", () => {
     const { clock, accuse, refute, lost } = setUp();

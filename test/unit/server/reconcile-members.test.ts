@@ -14,7 +14,13 @@ const OLD = asNodeId("aaaaaaaa-0000-0000-0000-000000000001");
 const NEW = asNodeId("bbbbbbbb-0000-0000-0000-000000000002");
 
 function member(id: Member["id"]): Member {
-  const rest = { voter: false, failedForMs: 0, version: "1.8.7", expect: 0, bootstrap: false } as const;
+  const rest = {
+    voter: false,
+    failedForMs: 0,
+    version: "1.8.7",
+    expect: 0,
+    bootstrap: false,
+  } as const;
   return { id, name: "n1", address: "10.0.0.1:8301", server: false, status: "alive", ...rest };
 }
 
@@ -34,11 +40,23 @@ async function reconcile(bench: StoreHarness, id: Member["id"], hasAgent = true)
     meters: { reconcile: { observe: noop }, reconcileMember: { observe: noop } },
     state: bench.store,
     logVersions: { common: 0 },
-    members: { pooled: true, members: () => [member(id)], onChange: () => ({ [Symbol.dispose]: noop }) },
+    members: {
+      pooled: true,
+      members: () => [member(id)],
+      onChange: () => ({ [Symbol.dispose]: noop }),
+    },
     raft: {
       async propose(command: Uint8Array): Promise<unknown> {
-        const isUnregistered = bench.store.health.node("n1").value.length === 0 && bench.store.catalog.node("n1").value === undefined;
-        if (isUnregistered && hasAgent) bench.run("catalog.register", { node: agentNode, skipNodeUpdate: false, service: undefined, checks: [] });
+        const isUnregistered =
+          bench.store.health.node("n1").value.length === 0 &&
+          bench.store.catalog.node("n1").value === undefined;
+        if (isUnregistered && hasAgent)
+          bench.run("catalog.register", {
+            node: agentNode,
+            skipNodeUpdate: false,
+            service: undefined,
+            checks: [],
+          });
         bench.index += 1;
         const result = bench.store.apply(bench.index, command);
         bench.store.applied(bench.index);
@@ -48,7 +66,12 @@ async function reconcile(bench: StoreHarness, id: Member["id"], hasAgent = true)
   };
   // The context is a stub with only what the reconciler needs.
   new MemberReconciler(context as unknown as ServerContext).trigger(term);
-  await until("the member is registered", () => warnings.length > 0 || bench.store.health.node("n1").value.some(({ status }) => status === "passing"));
+  await until(
+    "the member is registered",
+    () =>
+      warnings.length > 0 ||
+      bench.store.health.node("n1").value.some(({ status }) => status === "passing"),
+  );
   assert.deepEqual(warnings, []);
   await term[Symbol.asyncDispose]();
 }
@@ -71,7 +94,8 @@ describe("MemberReconciler", () => {
   it("registers no metadata or tagged addresses for a plain Serf agent", async () => {
     const bench = new StoreHarness();
     await reconcile(bench, NEW, false);
-    const { address, taggedAddresses, meta } = bench.store.catalog.node("n1").value ?? assert.fail();
+    const { address, taggedAddresses, meta } =
+      bench.store.catalog.node("n1").value ?? assert.fail();
     assert.deepEqual([address, taggedAddresses, meta], ["10.0.0.1", undefined, undefined]);
   });
 });

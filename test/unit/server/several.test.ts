@@ -8,8 +8,12 @@ import { READ, TestCluster, WRITE } from "./cluster.ts";
 
 const key = utf8ToByteString;
 const put = async (node: RunningNode, name: string, value: string): Promise<boolean> =>
-  node.backend.call("KV.Apply", { write: { verb: "set", key: key(name), value: Buffer.from(value), flags: 0n }, options: WRITE });
-const get = async (node: RunningNode, name: string, options = {}) => node.backend.call("KV.Get", { key: key(name), options: { ...READ, ...options } });
+  node.backend.call("KV.Apply", {
+    write: { verb: "set", key: key(name), value: Buffer.from(value), flags: 0n },
+    options: WRITE,
+  });
+const get = async (node: RunningNode, name: string, options = {}) =>
+  node.backend.call("KV.Get", { key: key(name), options: { ...READ, ...options } });
 
 describe("a three-server cluster", () => {
   let cluster: TestCluster;
@@ -30,7 +34,10 @@ describe("a three-server cluster", () => {
       await put(node, `by-${node.name}`, node.name);
       for (const other of cluster.nodes) {
         assert.equal((await get(other, `by-${node.name}`)).value?.value, node.name);
-        assert.equal((await get(other, `by-${node.name}`, { consistency: "consistent" })).value?.value, node.name);
+        assert.equal(
+          (await get(other, `by-${node.name}`, { consistency: "consistent" })).value?.value,
+          node.name,
+        );
       }
     }
   });
@@ -48,19 +55,46 @@ describe("a three-server cluster", () => {
   });
 
   it("prefixes errors from the leader as Consul does", async () => {
-    const session = { id: "", name: "", node: "s1", lockDelayNs: 0, behavior: "release", ttl: "1ms", nodeChecks: [], serviceChecks: undefined } as const;
+    const session = {
+      id: "",
+      name: "",
+      node: "s1",
+      lockDelayNs: 0,
+      behavior: "release",
+      ttl: "1ms",
+      nodeChecks: [],
+      serviceChecks: undefined,
+    } as const;
     const message = "Invalid Session TTL '1000000', must be between [200ms=24h0m0s]";
 
-    await assert.rejects(async () => follower().backend.call("Session.Create", { session, options: WRITE }), { message: `rpc error making call: ${message}` });
-    await assert.rejects(async () => cluster.leader.backend.call("Session.Create", { session, options: WRITE }), { message });
+    await assert.rejects(
+      async () => follower().backend.call("Session.Create", { session, options: WRITE }),
+      { message: `rpc error making call: ${message}` },
+    );
+    await assert.rejects(
+      async () => cluster.leader.backend.call("Session.Create", { session, options: WRITE }),
+      { message },
+    );
   });
 
   it("validates sessions on the leader", async () => {
-    const session = { id: "", name: "", node: "", lockDelayNs: 0, behavior: "explode", ttl: "", nodeChecks: [], serviceChecks: undefined } as const;
-    const create = async (node: string) => follower().backend.call("Session.Create", { session: { ...session, node }, options: WRITE });
+    const session = {
+      id: "",
+      name: "",
+      node: "",
+      lockDelayNs: 0,
+      behavior: "explode",
+      ttl: "",
+      nodeChecks: [],
+      serviceChecks: undefined,
+    } as const;
+    const create = async (node: string) =>
+      follower().backend.call("Session.Create", { session: { ...session, node }, options: WRITE });
 
     await assert.rejects(create(""), { message: "rpc error making call: Must provide Node" });
-    await assert.rejects(create("s1"), { message: "rpc error making call: Invalid Behavior setting 'explode'" });
+    await assert.rejects(create("s1"), {
+      message: "rpc error making call: Invalid Behavior setting 'explode'",
+    });
   });
 
   it("returns snapshot errors without a prefix, as Consul does", async () => {
@@ -78,7 +112,10 @@ describe("a three-server cluster", () => {
     const { meta } = await get(follower(), "far");
     const waiting = get(follower(), "far", { minIndex: meta.index, maxWaitMs: 60_000 });
     let cancel: (() => void) | undefined;
-    const request = { key: key("far"), options: { ...READ, minIndex: meta.index + 1_000, maxWaitMs: 60_000 } };
+    const request = {
+      key: key("far"),
+      options: { ...READ, minIndex: meta.index + 1_000, maxWaitMs: 60_000 },
+    };
     const left = asPromise(() =>
       follower(1).backend.call("KV.Get", request, (run) => {
         cancel = run;
@@ -97,7 +134,10 @@ describe("a three-server cluster", () => {
   it("reports members, peers and health", async () => {
     const peers = await follower().backend.call("Status.Peers", { datacenter: "" });
     assert.deepEqual([...peers].sort(), cluster.nodes.map((node) => node.rpcAddress).sort());
-    assert.equal(await follower().backend.call("Status.Leader", { datacenter: "" }), cluster.leader.rpcAddress);
+    assert.equal(
+      await follower().backend.call("Status.Leader", { datacenter: "" }),
+      cluster.leader.rpcAddress,
+    );
     assert.deepEqual(
       follower()
         .members()
@@ -110,7 +150,9 @@ describe("a three-server cluster", () => {
     );
     const health = await until("all servers are healthy", async () => {
       const response = await follower().backend.call("Operator.AutopilotHealth", { options: READ });
-      return response.healthy && response.servers.length === 3 && response.failureTolerance > 0 ? response : undefined;
+      return response.healthy && response.servers.length === 3 && response.failureTolerance > 0
+        ? response
+        : undefined;
     });
     assert.equal(health.failureTolerance, 1);
   });
@@ -122,8 +164,16 @@ describe("a three-server cluster", () => {
     const waiting = get(oldLeader, "moving", { minIndex: meta.index, maxWaitMs: 60_000 });
     const successor = follower();
 
-    await oldLeader.backend.call("Operator.RaftTransferLeader", { id: successor.id, options: WRITE });
-    await until("the transfer target is the leader", () => successor.raft.status().role === "leader", 60_000, 5);
+    await oldLeader.backend.call("Operator.RaftTransferLeader", {
+      id: successor.id,
+      options: WRITE,
+    });
+    await until(
+      "the transfer target is the leader",
+      () => successor.raft.status().role === "leader",
+      60_000,
+      5,
+    );
     await put(successor, "moving", "2");
 
     assert.equal((await waiting).value?.value, "2");
@@ -148,12 +198,21 @@ describe("a three-server cluster", () => {
     await follower().backend.restoreSnapshot({ options: WRITE, body: streamOf(bytes) });
 
     for (const node of cluster.nodes) {
-      await until(`${node.name} has the restored value`, async () => (await get(node, "kept", { consistency: "stale" })).value?.value === "in the snapshot");
+      await until(
+        `${node.name} has the restored value`,
+        async () =>
+          (await get(node, "kept", { consistency: "stale" })).value?.value === "in the snapshot",
+      );
       assert.equal((await get(node, "added", { consistency: "stale" })).value, undefined);
     }
     await put(follower(), "later", "1");
     assert.ok((await get(follower(), "later")).meta.index > meta.index);
-    await assert.rejects(async () => follower().backend.restoreSnapshot({ options: WRITE, body: streamOf([Buffer.from("rubbish")]) }));
+    await assert.rejects(async () =>
+      follower().backend.restoreSnapshot({
+        options: WRITE,
+        body: streamOf([Buffer.from("rubbish")]),
+      }),
+    );
     assert.equal((await get(follower(), "kept")).value?.value, "in the snapshot");
   });
 
@@ -188,16 +247,27 @@ describe("operator Raft commands", () => {
     const victim = cluster.followers[0];
     assert.ok(victim !== undefined);
 
-    await cluster.leader.backend.call("Operator.RaftRemovePeer", { id: victim.id, address: "", options: WRITE });
+    await cluster.leader.backend.call("Operator.RaftRemovePeer", {
+      id: victim.id,
+      address: "",
+      options: WRITE,
+    });
     await cluster.stop(victim);
 
     assert.equal((await cluster.leader.backend.call("Status.Peers", { datacenter: "" })).length, 2);
     await until("its node is deregistered", async () => {
-      const { value } = await cluster.leader.backend.call("Catalog.Nodes", { nodeMeta: {}, near: "", options: READ });
+      const { value } = await cluster.leader.backend.call("Catalog.Nodes", {
+        nodeMeta: {},
+        near: "",
+        options: READ,
+      });
       return !value.some((node) => node.node === victim.name);
     });
     const again = await cluster.add(Number(victim.name.slice(1)));
-    const added = await cluster.leader.backend.call("Operator.RaftAddPeer", { address: again.rpcAddress, options: WRITE });
+    const added = await cluster.leader.backend.call("Operator.RaftAddPeer", {
+      address: again.rpcAddress,
+      options: WRITE,
+    });
     assert.equal(added.id, victim.id);
     await cluster.waitForVoters(3);
     await put(again, "back", "1");
@@ -205,8 +275,12 @@ describe("operator Raft commands", () => {
 
   it("rejects adding a server that has its own log or is unreachable", async () => {
     await using cluster = await TestCluster.start(1);
-    await using other = await TestCluster.start(1, { nodeId: "00000000-0000-4000-8000-0000000000ff", nodeName: "other" });
-    const add = async (address: string) => cluster.leader.backend.call("Operator.RaftAddPeer", { address, options: WRITE });
+    await using other = await TestCluster.start(1, {
+      nodeId: "00000000-0000-4000-8000-0000000000ff",
+      nodeName: "other",
+    });
+    const add = async (address: string) =>
+      cluster.leader.backend.call("Operator.RaftAddPeer", { address, options: WRITE });
 
     await assert.rejects(add(other.leader.rpcAddress), { code: "conflict" });
     await assert.rejects(add("127.0.0.1:1"), /Cannot add server at "127.0.0.1:1"/);

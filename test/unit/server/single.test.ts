@@ -17,7 +17,8 @@ describe("a single server", () => {
     node = cluster.leader;
     await until(
       "the server is in the catalog",
-      async () => (await node.backend.call("Health.Node", { node: "s1", options: READ })).value.length > 0,
+      async () =>
+        (await node.backend.call("Health.Node", { node: "s1", options: READ })).value.length > 0,
       60_000,
       5,
     );
@@ -25,22 +26,39 @@ describe("a single server", () => {
   after(() => cluster[Symbol.asyncDispose]());
 
   const put = async (name: string, value: string): Promise<boolean> =>
-    node.backend.call("KV.Apply", { write: { verb: "set", key: key(name), value: Buffer.from(value), flags: 0n }, options: WRITE });
+    node.backend.call("KV.Apply", {
+      write: { verb: "set", key: key(name), value: Buffer.from(value), flags: 0n },
+      options: WRITE,
+    });
   const get = async (name: string, options = {}, onCancel?: (cancel: () => void) => void) =>
     node.backend.call("KV.Get", { key: key(name), options: { ...READ, ...options } }, onCancel);
   const session = async (changes = {}): Promise<string> =>
     node.backend.call("Session.Create", {
-      session: { id: "", name: "", node: "s1", lockDelayNs: 0, behavior: "release", ttl: "", nodeChecks: [], serviceChecks: undefined, ...changes },
+      session: {
+        id: "",
+        name: "",
+        node: "s1",
+        lockDelayNs: 0,
+        behavior: "release",
+        ttl: "",
+        nodeChecks: [],
+        serviceChecks: undefined,
+        ...changes,
+      },
       options: WRITE,
     });
   const lock = async (name: string, id: string): Promise<boolean> =>
-    node.backend.call("KV.Apply", { write: { verb: "lock", key: key(name), value: Buffer.from("x"), flags: 0n, session: id }, options: WRITE });
+    node.backend.call("KV.Apply", {
+      write: { verb: "lock", key: key(name), value: Buffer.from("x"), flags: 0n, session: id },
+      options: WRITE,
+    });
 
   it("ends lock delays when a restore brings the lock's holder back", async () => {
     const holder = await session({ lockDelayNs: 30_000_000_000 });
     assert.equal(await lock("restored lock", holder), true);
     const backup: Uint8Array[] = [];
-    for await (const chunk of (await node.backend.saveSnapshot({ options: READ })).chunks) backup.push(chunk);
+    for await (const chunk of (await node.backend.saveSnapshot({ options: READ })).chunks)
+      backup.push(chunk);
     await node.backend.call("Session.Destroy", { id: holder, options: WRITE });
 
     await node.backend.restoreSnapshot({ options: WRITE, body: Readable.from(backup) });
@@ -59,15 +77,29 @@ describe("a single server", () => {
   });
 
   it("streams journal events and traces a log entry", async () => {
-    const asked = { journal: "", limit: 10, kinds: ["key"], key: key("news"), values: true, options: WRITE } as const;
+    const asked = {
+      journal: "",
+      limit: 10,
+      kinds: ["key"],
+      key: key("news"),
+      values: true,
+      options: WRITE,
+    } as const;
     const { last } = await node.backend.call("Journal.Read", { ...asked, after: 0, waitMs: 0 });
-    const pendingRead = node.backend.call("Journal.Read", { ...asked, after: last, waitMs: 10_000 });
+    const pendingRead = node.backend.call("Journal.Read", {
+      ...asked,
+      after: last,
+      waitMs: 10_000,
+    });
     const trace = node.backend.call("Operator.RaftTrace", { waitMs: 10_000, options: WRITE });
     await put("other", "0");
     await put("news", "1");
 
     const [event] = (await pendingRead).events;
-    assert.deepEqual(event?.what.kind === "key" && [event.what.key, event.what.change, event.what.value], ["news", "set", "1"]);
+    assert.deepEqual(
+      event?.what.kind === "key" && [event.what.key, event.what.change, event.what.value],
+      ["news", "set", "1"],
+    );
     const { committedMs = -1, appliedMs = -1, followers = [] } = (await trace) ?? {};
     assert.ok(0 <= committedMs && committedMs <= appliedMs);
     assert.deepEqual(followers, []);
@@ -123,7 +155,9 @@ describe("a single server", () => {
   it("keeps ten thousand blocking queries waiting and wakes them all with one write", async () => {
     await put("herd", "1");
     const { meta } = await get("herd");
-    const waiting = Array.from({ length: 10_000 }, () => get("herd", { minIndex: meta.index, maxWaitMs: 60_000 }));
+    const waiting = Array.from({ length: 10_000 }, () =>
+      get("herd", { minIndex: meta.index, maxWaitMs: 60_000 }),
+    );
     let completed = 0;
     for (const one of waiting) void one.then(() => completed++);
     await put("elsewhere", "1"); // once this write returns, all earlier queries have been evaluated
@@ -136,7 +170,11 @@ describe("a single server", () => {
   });
 
   it("registers itself in the catalog like a Consul server", async () => {
-    const { value: nodes } = await node.backend.call("Catalog.Nodes", { nodeMeta: {}, near: "", options: READ });
+    const { value: nodes } = await node.backend.call("Catalog.Nodes", {
+      nodeMeta: {},
+      near: "",
+      options: READ,
+    });
     const { value: services } = await node.backend.call("Catalog.ServiceNodes", {
       service: "consul",
       connect: false,
@@ -148,7 +186,14 @@ describe("a single server", () => {
 
     assert.deepEqual(
       nodes.map((entry) => [entry.node, entry.address, entry.meta, entry.taggedAddresses]),
-      [["s1", "127.0.0.1", { "consul-network-segment": "" }, { lan: "127.0.0.1", lan_ipv4: "127.0.0.1", wan: "127.0.0.1", wan_ipv4: "127.0.0.1" }]],
+      [
+        [
+          "s1",
+          "127.0.0.1",
+          { "consul-network-segment": "" },
+          { lan: "127.0.0.1", lan_ipv4: "127.0.0.1", wan: "127.0.0.1", wan_ipv4: "127.0.0.1" },
+        ],
+      ],
     );
     assert.deepEqual(services[0]?.service.meta, {
       non_voter: "false",
@@ -161,10 +206,19 @@ describe("a single server", () => {
   });
 
   it("rejects an unknown datacenter, an invalid TTL and an invalid behavior with Consul's messages", async () => {
-    await assert.rejects(get("a", { datacenter: "nowhere" }), { code: "unknown-datacenter", message: "No path to datacenter" });
-    await assert.rejects(session({ ttl: "50ms" }), { message: "Invalid Session TTL '50000000', must be between [200ms=24h0m0s]" });
-    await assert.rejects(session({ ttl: "abc" }), { message: `Session TTL 'abc' invalid: time: invalid duration "abc"` });
-    await assert.rejects(session({ behavior: "explode" }), { message: "Invalid Behavior setting 'explode'" });
+    await assert.rejects(get("a", { datacenter: "nowhere" }), {
+      code: "unknown-datacenter",
+      message: "No path to datacenter",
+    });
+    await assert.rejects(session({ ttl: "50ms" }), {
+      message: "Invalid Session TTL '50000000', must be between [200ms=24h0m0s]",
+    });
+    await assert.rejects(session({ ttl: "abc" }), {
+      message: `Session TTL 'abc' invalid: time: invalid duration "abc"`,
+    });
+    await assert.rejects(session({ behavior: "explode" }), {
+      message: "Invalid Behavior setting 'explode'",
+    });
   });
 
   it("keeps a renewed session alive, then expires it and releases its lock", async () => {
@@ -177,11 +231,16 @@ describe("a single server", () => {
     for (const end = began + 2.2 * ttlMs; performance.now() < end; ) {
       await sleep(ttlMs / 5);
       const asked = performance.now();
-      if ((await node.backend.call("Session.Renew", { id, options: WRITE })) !== undefined) began = asked;
+      if ((await node.backend.call("Session.Renew", { id, options: WRITE })) !== undefined)
+        began = asked;
       else assert.ok(performance.now() - began >= ttlMs, "the session expired despite renewals");
     }
 
-    await until("the session has expired", async () => (await node.backend.call("Session.Get", { id, options: READ })).value === undefined);
+    await until(
+      "the session has expired",
+      async () =>
+        (await node.backend.call("Session.Get", { id, options: READ })).value === undefined,
+    );
 
     const tookMs = performance.now() - began;
     assert.ok(tookMs >= ttlMs, `${tookMs} ms`);
@@ -193,8 +252,15 @@ describe("a single server", () => {
     const [renewed, dead] = [await session({ ttl: "300ms" }), await session({ ttl: "300ms" })];
     for (const end = performance.now() + 1_500; performance.now() < end; ); // block the event loop
     await sleep(100);
-    assert.notEqual(await node.backend.call("Session.Renew", { id: renewed, options: WRITE }), undefined);
-    await until("the unrenewed session has expired", async () => (await node.backend.call("Session.Get", { id: dead, options: READ })).value === undefined);
+    assert.notEqual(
+      await node.backend.call("Session.Renew", { id: renewed, options: WRITE }),
+      undefined,
+    );
+    await until(
+      "the unrenewed session has expired",
+      async () =>
+        (await node.backend.call("Session.Get", { id: dead, options: READ })).value === undefined,
+    );
   });
 
   it("expires a lock holder on time while other sessions are continuously destroyed", async () => {
@@ -205,7 +271,9 @@ describe("a single server", () => {
       const other = await session({ lockDelayNs: 1_000_000 });
       await lock(`job ${other}`, other);
       await node.backend.call("Session.Destroy", { id: other, options: WRITE });
-      return (await node.backend.call("Session.Get", { id: dead, options: READ })).value === undefined;
+      return (
+        (await node.backend.call("Session.Get", { id: dead, options: READ })).value === undefined
+      );
     });
 
     assert.equal((await get("leader")).value?.session, "");
@@ -230,8 +298,16 @@ describe("a single server", () => {
     await lock("turns", holder);
     const { meta } = await get("turns");
     const order: string[] = [];
-    const waiting = get("turns", { minIndex: meta.index, maxWaitMs: 10_000 }).then(() => order.push("waiter"));
-    const unlock = { verb: "unlock", key: key("turns"), value: Buffer.from(""), flags: 0n, session: holder } as const;
+    const waiting = get("turns", { minIndex: meta.index, maxWaitMs: 10_000 }).then(() =>
+      order.push("waiter"),
+    );
+    const unlock = {
+      verb: "unlock",
+      key: key("turns"),
+      value: Buffer.from(""),
+      flags: 0n,
+      session: holder,
+    } as const;
 
     await node.backend.call("KV.Apply", { write: unlock, options: WRITE });
     order.push("holder");
@@ -247,9 +323,21 @@ describe("a single server", () => {
     await node.backend.call("Session.Destroy", { id: first, options: WRITE });
 
     assert.equal(await lock("delayed", second), false);
-    const op = { kind: "kv", op: { verb: "lock", key: key("delayed"), value: Buffer.from("x"), flags: 0n, session: second } } as const;
+    const op = {
+      kind: "kv",
+      op: {
+        verb: "lock",
+        key: key("delayed"),
+        value: Buffer.from("x"),
+        flags: 0n,
+        session: second,
+      },
+    } as const;
     const rejected = await node.backend.call("Txn.Apply", { ops: [op], options: WRITE });
-    assert.deepEqual(rejected, { results: [], errors: [{ opIndex: 0, what: `failed to lock key "delayed" due to lock delay` }] });
+    assert.deepEqual(rejected, {
+      results: [],
+      errors: [{ opIndex: 0, what: `failed to lock key "delayed" due to lock delay` }],
+    });
     assert.equal(await put("delayed", "a plain write passes"), true);
 
     const third = await session({ lockDelayNs: 100_000_000 });
@@ -260,21 +348,46 @@ describe("a single server", () => {
 
   it("reports its Raft configuration and rejects removing an unknown peer", async () => {
     const { servers } = await node.backend.call("Operator.RaftConfiguration", { options: READ });
-    assert.deepEqual(servers, [{ id: node.id, node: "s1", address: node.rpcAddress, leader: true, protocolVersion: "3", voter: true }]);
+    assert.deepEqual(servers, [
+      {
+        id: node.id,
+        node: "s1",
+        address: node.rpcAddress,
+        leader: true,
+        protocolVersion: "3",
+        voter: true,
+      },
+    ]);
 
-    const remove = async (id: string, address: string) => node.backend.call("Operator.RaftRemovePeer", { id, address, options: WRITE });
-    await assert.rejects(remove("", "127.0.0.9:8300"), { message: `address "127.0.0.9:8300" was not found in the Raft configuration` });
-    await assert.rejects(remove("", ""), { message: `id "" was not found in the Raft configuration` });
+    const remove = async (id: string, address: string) =>
+      node.backend.call("Operator.RaftRemovePeer", { id, address, options: WRITE });
+    await assert.rejects(remove("", "127.0.0.9:8300"), {
+      message: `address "127.0.0.9:8300" was not found in the Raft configuration`,
+    });
+    await assert.rejects(remove("", ""), {
+      message: `id "" was not found in the Raft configuration`,
+    });
   });
 
   it("updates the autopilot configuration with check-and-set", async () => {
-    const { createIndex: _created, modifyIndex, ...config } = await node.backend.call("Operator.AutopilotGetConfig", { options: READ });
+    const {
+      createIndex: _created,
+      modifyIndex,
+      ...config
+    } = await node.backend.call("Operator.AutopilotGetConfig", { options: READ });
     const set = (cas: number | undefined, minQuorum: number) =>
-      node.backend.call("Operator.AutopilotSetConfig", { config: { ...config, minQuorum }, cas, options: WRITE });
+      node.backend.call("Operator.AutopilotSetConfig", {
+        config: { ...config, minQuorum },
+        cas,
+        options: WRITE,
+      });
 
     assert.equal(await set(modifyIndex - 1, 3), false);
     assert.equal(await set(modifyIndex, 2), true);
-    assert.equal((await node.backend.call("Operator.AutopilotGetConfig", { options: READ })).minQuorum, 2);
+    assert.equal(
+      (await node.backend.call("Operator.AutopilotGetConfig", { options: READ })).minQuorum,
+      2,
+    );
   });
 
   it("reports itself as healthy", async () => {
@@ -283,13 +396,24 @@ describe("a single server", () => {
       return response.healthy ? response : undefined;
     });
 
-    assert.deepEqual([health.failureTolerance, health.servers[0]?.name, health.servers[0]?.serfStatus, health.servers[0]?.leader], [0, "s1", "alive", true]);
+    assert.deepEqual(
+      [
+        health.failureTolerance,
+        health.servers[0]?.name,
+        health.servers[0]?.serfStatus,
+        health.servers[0]?.leader,
+      ],
+      [0, "s1", "alive", true],
+    );
   });
 
   it("rejects a malformed session ID with Consul's message", async () => {
-    await assert.rejects(async () => node.backend.call("Session.Destroy", { id: "not-a-uuid", options: WRITE }), {
-      message: "failed session lookup: index error: UUID must be 36 characters",
-    });
+    await assert.rejects(
+      async () => node.backend.call("Session.Destroy", { id: "not-a-uuid", options: WRITE }),
+      {
+        message: "failed session lookup: index error: UUID must be 36 characters",
+      },
+    );
   });
 
   it("saves a snapshot as an archive", async () => {

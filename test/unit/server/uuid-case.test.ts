@@ -29,7 +29,15 @@ const QUERY = {
   dns: { ttl: "" },
 };
 const GRANTS = { description: "", policies: [], serviceIdentities: [], nodeIdentities: [] };
-const TOKEN_INPUT = { ...GRANTS, accessorId: "", secretId: "", roles: [], local: false, expiresAt: undefined, expirationTtlNs: 0 };
+const TOKEN_INPUT = {
+  ...GRANTS,
+  accessorId: "",
+  secretId: "",
+  roles: [],
+  local: false,
+  expiresAt: undefined,
+  expirationTtlNs: 0,
+};
 
 describe("a UUID in upper case", () => {
   let cluster: TestCluster;
@@ -37,14 +45,29 @@ describe("a UUID in upper case", () => {
 
   before(async () => {
     const { access } = createServerConfig(1);
-    cluster = await TestCluster.start(1, { access: { ...access, enabled: true, tokens: { ...access.tokens, master: TOKEN } } });
+    cluster = await TestCluster.start(1, {
+      access: { ...access, enabled: true, tokens: { ...access.tokens, master: TOKEN } },
+    });
     backend = cluster.leader.backend;
-    await until("the node is registered", async () => (await backend.call("Health.Node", { node: "s1", options: read })).value.length > 0);
+    await until(
+      "the node is registered",
+      async () =>
+        (await backend.call("Health.Node", { node: "s1", options: read })).value.length > 0,
+    );
   });
   after(() => cluster[Symbol.asyncDispose]());
 
   const createSession = async (): Promise<string> => {
-    const session = { id: "", name: "", node: "s1", lockDelayNs: 0, behavior: "", ttl: "", nodeChecks: [], serviceChecks: undefined };
+    const session = {
+      id: "",
+      name: "",
+      node: "s1",
+      lockDelayNs: 0,
+      behavior: "",
+      ttl: "",
+      nodeChecks: [],
+      serviceChecks: undefined,
+    };
     return backend.call("Session.Create", { session, options: write });
   };
   const readAcl = async (table: AclTable, of: string, by: "id" | "policy" | "role" = "id") =>
@@ -56,15 +79,23 @@ describe("a UUID in upper case", () => {
 
   it("binds a prepared query to its session", async () => {
     const session = await createSession();
-    const id = await backend.call("Query.Create", { query: { ...QUERY, session: upper(session) }, options: write });
+    const id = await backend.call("Query.Create", {
+      query: { ...QUERY, session: upper(session) },
+      options: write,
+    });
     await backend.call("Session.Destroy", { id: upper(session), options: write });
-    await assert.rejects(async () => backend.call("Query.Get", { id, options: read }), { code: "not-found" });
+    await assert.rejects(async () => backend.call("Query.Get", { id, options: read }), {
+      code: "not-found",
+    });
   });
 
   it("reads, resolves, updates and deletes a prepared query", async () => {
     const query = { ...QUERY, session: await createSession() };
     const id = upper(await backend.call("Query.Create", { query, options: write }));
-    await backend.call("Query.Update", { query: { ...query, id, name: "renamed" }, options: write });
+    await backend.call("Query.Update", {
+      query: { ...query, id, name: "renamed" },
+      options: write,
+    });
     assert.equal((await backend.call("Query.Get", { id, options: read })).value.name, "renamed");
     await backend.call("Query.Resolve", { idOrName: id, connect: false, options: read });
     await backend.call("Query.Delete", { id, options: write });
@@ -78,9 +109,17 @@ describe("a UUID in upper case", () => {
     assert(await backend.call("Session.Renew", { id: session, options: write }));
     assert(await backend.call("KV.Apply", { write: { verb: "lock", ...entry }, options: write }));
     const check = { kind: "kv", op: { verb: "check-session", key, session } } as const;
-    assert.deepEqual((await backend.call("Txn.Read", { ops: [check], options: read })).value.errors, []);
-    const relock = (["unlock", "lock"] as const).map((verb) => ({ kind: "kv", op: { verb, ...entry } }) as const);
-    assert.deepEqual((await backend.call("Txn.Apply", { ops: [check, ...relock], options: write })).errors, []);
+    assert.deepEqual(
+      (await backend.call("Txn.Read", { ops: [check], options: read })).value.errors,
+      [],
+    );
+    const relock = (["unlock", "lock"] as const).map(
+      (verb) => ({ kind: "kv", op: { verb, ...entry } }) as const,
+    );
+    assert.deepEqual(
+      (await backend.call("Txn.Apply", { ops: [check, ...relock], options: write })).errors,
+      [],
+    );
     assert(await backend.call("KV.Apply", { write: { verb: "unlock", ...entry }, options: write }));
   });
 
@@ -91,9 +130,21 @@ describe("a UUID in upper case", () => {
     const role = upper(await writeAcl({ kind: "role", role: roleInput }));
     const tokenInput = { ...TOKEN_INPUT, roles: [{ id: role, name: "" }] };
     const token = upper(await writeAcl({ kind: "token", isNew: true, token: tokenInput }));
-    assert.equal(upper(await writeAcl({ kind: "policy", policy: { ...policyInput, id: policy } })), policy);
+    assert.equal(
+      upper(await writeAcl({ kind: "policy", policy: { ...policyInput, id: policy } })),
+      policy,
+    );
     assert.equal(upper(await writeAcl({ kind: "role", role: { ...roleInput, id: role } })), role);
-    assert.equal(upper(await writeAcl({ kind: "token", isNew: false, token: { ...tokenInput, accessorId: token } })), token);
+    assert.equal(
+      upper(
+        await writeAcl({
+          kind: "token",
+          isNew: false,
+          token: { ...tokenInput, accessorId: token },
+        }),
+      ),
+      token,
+    );
     assert.equal((await readAcl("aclRoles", policy, "policy")).length, 1);
     assert.equal((await readAcl("aclTokens", role, "role")).length, 1);
     const rows = { aclPolicies: policy, aclRoles: role, aclTokens: token };
@@ -106,7 +157,8 @@ describe("a UUID in upper case", () => {
 
   it("is the same accessor as its lower-case form", async () => {
     const accessorId = "abcdef00-0000-4000-8000-000000000001";
-    const create = (id: string): Promise<string> => writeAcl({ kind: "token", isNew: true, token: { ...TOKEN_INPUT, accessorId: id } });
+    const create = (id: string): Promise<string> =>
+      writeAcl({ kind: "token", isNew: true, token: { ...TOKEN_INPUT, accessorId: id } });
     await create(upper(accessorId));
     await assert.rejects(create(accessorId), /already in use/);
     await backend.call("Acl.Delete", { table: "aclTokens", id: accessorId, options: write });

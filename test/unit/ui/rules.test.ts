@@ -1,7 +1,14 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { diffLines } from "../../../src/ui/diff.ts";
-import { type Check, matchesFilter, getFailureReason, sortUnhealthyFirst, decodeTextValue, getWorstStatus } from "../../../src/ui/rules.ts";
+import {
+  type Check,
+  decodeTextValue,
+  getFailureReason,
+  getWorstStatus,
+  matchesFilter,
+  sortUnhealthyFirst,
+} from "../../../src/ui/rules.ts";
 
 const check = (Status: string, Output = "", Name = "http"): Check => ({
   Node: "n",
@@ -18,7 +25,10 @@ describe("UI helpers", () => {
   it("sorts unhealthy items first and reports the first output line of the worst check", () => {
     assert.equal(getWorstStatus([check("passing"), check("warning")]), "warning");
     assert.equal(getWorstStatus([]), "none");
-    assert.equal(getFailureReason([check("passing"), check("critical", "refused\nmore", "port 80")]), "port 80: refused");
+    assert.equal(
+      getFailureReason([check("passing"), check("critical", "refused\nmore", "port 80")]),
+      "port 80: refused",
+    );
     assert.equal(getFailureReason([check("passing", "200 OK")]), "");
     const sorted = sortUnhealthyFirst(
       [check("passing", "", "b"), check("critical", "", "z"), check("passing", "", "a")],
@@ -39,7 +49,14 @@ describe("UI helpers", () => {
   });
 
   it("matches all words of a filter, ignoring case", () => {
-    assert.deepEqual([matchesFilter("WEB eu", ["web-1", "EU"]), matchesFilter("web us", ["web-1", "eu"]), matchesFilter("", [])], [true, false, true]);
+    assert.deepEqual(
+      [
+        matchesFilter("WEB eu", ["web-1", "EU"]),
+        matchesFilter("web us", ["web-1", "eu"]),
+        matchesFilter("", []),
+      ],
+      [true, false, true],
+    );
   });
 
   it("marks lines as added, removed or unchanged", () => {

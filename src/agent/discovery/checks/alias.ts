@@ -8,16 +8,25 @@ import type { CheckDependencies, CheckJob, CheckResult, CheckRunner } from "./ty
  */
 export function startAliasCheck(job: CheckJob, dependencies: CheckDependencies): CheckRunner {
   const { aliasNode } = job.definition;
-  return aliasNode === "" || aliasNode === dependencies.nodeName ? watchLocal(job, dependencies) : watchRemote(job, dependencies);
+  return aliasNode === "" || aliasNode === dependencies.nodeName
+    ? watchLocal(job, dependencies)
+    : watchRemote(job, dependencies);
 }
 
 /** Watches a local service, or the local node if no service is specified. */
 function watchLocal(job: CheckJob, { local, clock }: CheckDependencies): CheckRunner {
   const { aliasService, aliasNode } = job.definition;
   const evaluate = (): void => {
-    const candidates = [...local.getChecksByService(""), ...(aliasService === "" ? [] : local.getChecksByService(aliasService))];
+    const candidates = [
+      ...local.getChecksByService(""),
+      ...(aliasService === "" ? [] : local.getChecksByService(aliasService)),
+    ];
     const checks = candidates.filter(({ checkId }) => checkId !== job.id);
-    job.report(aliasService !== "" && local.service(aliasService) === undefined ? notFound(aliasService, aliasNode) : getWorstResult(checks));
+    job.report(
+      aliasService !== "" && local.service(aliasService) === undefined
+        ? notFound(aliasService, aliasNode)
+        : getWorstResult(checks),
+    );
   };
   // Listeners fire in the middle of an update, so evaluate after it has finished.
   let due: Disposable | undefined;
@@ -28,7 +37,8 @@ function watchLocal(job: CheckJob, { local, clock }: CheckDependencies): CheckRu
     });
   };
   const watching = [local.onChecks("", soon)];
-  if (aliasService !== "") watching.push(local.onChecks(aliasService, soon), local.onService(aliasService, soon));
+  if (aliasService !== "")
+    watching.push(local.onChecks(aliasService, soon), local.onService(aliasService, soon));
   soon();
   return {
     [Symbol.dispose]() {
@@ -49,16 +59,36 @@ function watchRemote(job: CheckJob, dependencies: CheckDependencies): CheckRunne
   let cancel: (() => void) | undefined;
   let timer: Disposable | undefined;
   const serviceExists = async (options: ReadOptions): Promise<boolean> => {
-    const { value } = await dependencies.backend.call("Catalog.NodeServices", { node: aliasNode, options: { ...options, minIndex: 0 } });
+    const { value } = await dependencies.backend.call("Catalog.NodeServices", {
+      node: aliasNode,
+      options: { ...options, minIndex: 0 },
+    });
     return value?.services.some(({ id }) => id === aliasService) ?? false;
   };
   const query = async (minIndex: number): Promise<number> => {
-    const options: ReadOptions = { datacenter: "", token, consistency: "stale", maxStaleMs: undefined, minIndex, maxWaitMs: 60_000, filter: "" };
-    const { value, meta } = await dependencies.backend.call("Health.Node", { node: aliasNode, options }, (stop) => {
-      cancel = stop;
-    });
+    const options: ReadOptions = {
+      datacenter: "",
+      token,
+      consistency: "stale",
+      maxStaleMs: undefined,
+      minIndex,
+      maxWaitMs: 60_000,
+      filter: "",
+    };
+    const { value, meta } = await dependencies.backend.call(
+      "Health.Node",
+      { node: aliasNode, options },
+      (stop) => {
+        cancel = stop;
+      },
+    );
     const exists = aliasService === "" || (await serviceExists(options));
-    if (!stopped) job.report(exists ? getWorstResult(value.filter((check) => appliesToAlias(check, aliasService))) : notFound(aliasService, aliasNode));
+    if (!stopped)
+      job.report(
+        exists
+          ? getWorstResult(value.filter((check) => appliesToAlias(check, aliasService)))
+          : notFound(aliasService, aliasNode),
+      );
     return meta.index < minIndex ? 0 : meta.index;
   };
   const loop = (minIndex: number): void => {
@@ -68,7 +98,11 @@ function watchRemote(job: CheckJob, dependencies: CheckDependencies): CheckRunne
         if (!stopped) timer = dependencies.clock.after(0, () => loop(index));
       },
       () => {
-        if (!stopped) timer = dependencies.clock.after(ALIAS_RETRY_MS + dependencies.random.int(ALIAS_RETRY_MS), () => loop(0));
+        if (!stopped)
+          timer = dependencies.clock.after(
+            ALIAS_RETRY_MS + dependencies.random.int(ALIAS_RETRY_MS),
+            () => loop(0),
+          );
       },
     );
   };
@@ -88,9 +122,16 @@ function appliesToAlias(check: Pick<LocalCheck, "serviceId">, aliasService: stri
 }
 
 /** Returns the worst status, with the output of the first check that has it. */
-export function getWorstResult(checks: readonly Pick<LocalCheck, "name" | "status" | "output">[]): CheckResult {
+export function getWorstResult(
+  checks: readonly Pick<LocalCheck, "name" | "status" | "output">[],
+): CheckResult {
   if (checks.length === 0) return { status: "passing", output: "No checks found." };
-  const worst = checks.find(({ status }) => status === "critical") ?? checks.find(({ status }) => status === "warning");
+  const worst =
+    checks.find(({ status }) => status === "critical") ??
+    checks.find(({ status }) => status === "warning");
   if (worst === undefined) return { status: "passing", output: "All checks passing." };
-  return { status: worst.status === "critical" ? "critical" : "warning", output: `Aliased check ${JSON.stringify(worst.name)} failing: ${worst.output}` };
+  return {
+    status: worst.status === "critical" ? "critical" : "warning",
+    output: `Aliased check ${JSON.stringify(worst.name)} failing: ${worst.output}`,
+  };
 }

@@ -1,7 +1,16 @@
-import { type EngineAddress, parseDockerHost, stripFrameHeaders } from "../../../lib/docker-client/index.ts";
-import type { OutputTail, WebResponse, WebClient, WebRequest } from "../../../lib/platform/index.ts";
+import {
+  type EngineAddress,
+  parseDockerHost,
+  stripFrameHeaders,
+} from "../../../lib/docker-client/index.ts";
+import type {
+  OutputTail,
+  WebClient,
+  WebRequest,
+  WebResponse,
+} from "../../../lib/platform/index.ts";
 import { formatDurationMs } from "../../../lib/util/duration.ts";
-import { KvorumError, getErrorMessage } from "../../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import { isJsonObject, type JsonObject, writeJson } from "../../../lib/util/json.ts";
 import { parseJson } from "../../../lib/util/json-parse.ts";
 import { DOCKER_STREAM_MAX_BYTES, SCRIPT_CHECK_TIMEOUT_MS } from "../limits.ts";
@@ -13,7 +22,10 @@ import type { CheckDependencies, CheckJob, CheckResult, CheckRunner } from "./ty
 /** Starts a Docker check, which runs a command in a container through the Docker Engine API. */
 export function startDockerCheck(job: CheckJob, dependencies: CheckDependencies): CheckRunner {
   const last: LastExec = { id: undefined };
-  return schedulePeriodicCheck(job, dependencies, { slots: dependencies.programSlots, run: (signal) => run(job, dependencies, { last, signal }) });
+  return schedulePeriodicCheck(job, dependencies, {
+    slots: dependencies.programSlots,
+    run: (signal) => run(job, dependencies, { last, signal }),
+  });
 }
 
 /**
@@ -29,49 +41,88 @@ async function run(
   { web, dockerHost }: CheckDependencies,
   { last, signal }: { readonly last: LastExec; readonly signal: AbortSignal },
 ): Promise<CheckResult> {
-  if (web === undefined) throw new KvorumError("unavailable", "Docker checks are not supported on this agent");
+  if (web === undefined)
+    throw new KvorumError("unavailable", "Docker checks are not supported on this agent");
   const container = definition.dockerContainerId;
   const shell = definition.shell === "" ? [] : [definition.shell, "-c"];
   const timeoutMs = definition.timeoutMs > 0 ? definition.timeoutMs : SCRIPT_CHECK_TIMEOUT_MS;
   const engine = new ExecClient(web, parseDockerHost(dockerHost), { timeoutMs, signal });
   if (last.id !== undefined && (await engine.isRunning(last.id))) {
-    return { status: "critical", output: `Timed out (${formatDurationMs(timeoutMs)}) running check: its program still runs in container ${container}` };
+    return {
+      status: "critical",
+      output: `Timed out (${formatDurationMs(timeoutMs)}) running check: its program still runs in container ${container}`,
+    };
   }
   last.id = undefined;
   const command = shell.length === 0 ? definition.args : [...shell, definition.args.join(" ")];
-  const create = { AttachStdin: false, AttachStdout: true, AttachStderr: true, Cmd: command, Tty: false };
-  const created = await engine.json(`create exec failed for container ${container}`, "POST", `/containers/${encodeURIComponent(container)}/exec`, create);
+  const create = {
+    AttachStdin: false,
+    AttachStdout: true,
+    AttachStderr: true,
+    Cmd: command,
+    Tty: false,
+  };
+  const created = await engine.json(
+    `create exec failed for container ${container}`,
+    "POST",
+    `/containers/${encodeURIComponent(container)}/exec`,
+    create,
+  );
   const id = created["Id"];
-  if (typeof id !== "string") throw new KvorumError("unavailable", `create exec failed for container ${container}: no id came back`);
+  if (typeof id !== "string")
+    throw new KvorumError(
+      "unavailable",
+      `create exec failed for container ${container}: no id came back`,
+    );
   last.id = id;
   const what = `exec failed for container ${container}`;
-  const stream = await engine.request(`start ${what}`, "POST", `/exec/${id}/start`, { Detach: false, Tty: false });
-  const { ExitCode: exitCode, Running: running } = await engine.json(`inspect ${what}`, "GET", `/exec/${id}/json`);
+  const stream = await engine.request(`start ${what}`, "POST", `/exec/${id}/start`, {
+    Detach: false,
+    Tty: false,
+  });
+  const { ExitCode: exitCode, Running: running } = await engine.json(
+    `inspect ${what}`,
+    "GET",
+    `/exec/${id}/json`,
+  );
   if (running !== true) last.id = undefined;
   const output = formatCommandOutput(tail(stripFrameHeaders(stream.kept), outputMaxBytes));
   return { status: exitCodeToStatus(typeof exitCode === "number" ? exitCode : undefined), output };
 }
 
 /**
- * Calls the Engine API's exec endpoints. It uses the checks' web client instead of `docker/engine.ts`
- * so that errors match Consul's, and long or unfinished output is truncated instead of rejected.
+ * Calls the Engine API's exec endpoints. It uses the checks' web client instead of
+ * `docker/engine.ts` so that errors match Consul's, and long or unfinished output is truncated
+ * instead of rejected.
  */
 class ExecClient {
   readonly #web: WebClient;
   readonly #address: EngineAddress;
   readonly #limits: Pick<WebRequest, "timeoutMs"> & { readonly signal: AbortSignal };
 
-  constructor(web: WebClient, at: EngineAddress, limits: Pick<WebRequest, "timeoutMs"> & { readonly signal: AbortSignal }) {
+  constructor(
+    web: WebClient,
+    at: EngineAddress,
+    limits: Pick<WebRequest, "timeoutMs"> & { readonly signal: AbortSignal },
+  ) {
     this.#web = web;
     this.#address = at;
     this.#limits = limits;
   }
 
-  async request(what: string, method: string, path: string, body?: JsonObject): Promise<OutputTail> {
+  async request(
+    what: string,
+    method: string,
+    path: string,
+    body?: JsonObject,
+  ): Promise<OutputTail> {
     try {
       const response = await this.#send(method, path, body);
       if (response.status >= 200 && response.status < 300) return response.body;
-      throw new KvorumError("unavailable", `status code ${response.status} ${response.body.kept.toString("utf8").trim()}`);
+      throw new KvorumError(
+        "unavailable",
+        `status code ${response.status} ${response.body.kept.toString("utf8").trim()}`,
+      );
     } catch (error) {
       throw new KvorumError("unavailable", `${what}: ${getErrorMessage(error)}`, { cause: error });
     }
@@ -103,7 +154,8 @@ class ExecClient {
     const { status, body } = await this.#send("GET", `/exec/${id}/json`);
     if (status === 404) return false;
     const state = status === 200 ? parseJson(body.kept.toString("utf8")) : undefined;
-    if (!isJsonObject(state)) throw new KvorumError("unavailable", `inspect exec ${id}: status code ${status}`);
+    if (!isJsonObject(state))
+      throw new KvorumError("unavailable", `inspect exec ${id}: status code ${status}`);
     return state["Running"] === true;
   }
 

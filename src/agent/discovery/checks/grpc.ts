@@ -14,11 +14,19 @@ const CODES =
 
 /** Starts a gRPC check, which uses version 1 of the gRPC health checking protocol. */
 export function startGrpcCheck(job: CheckJob, dependencies: CheckDependencies): CheckRunner {
-  return schedulePeriodicCheck(job, dependencies, { slots: dependencies.networkSlots, run: (signal) => probe(job, dependencies, signal) });
+  return schedulePeriodicCheck(job, dependencies, {
+    slots: dependencies.networkSlots,
+    run: (signal) => probe(job, dependencies, signal),
+  });
 }
 
-async function probe({ definition }: CheckJob, { grpc, identity }: CheckDependencies, signal: AbortSignal): Promise<CheckResult> {
-  if (grpc === undefined) throw new KvorumError("unavailable", "gRPC checks are not supported on this agent");
+async function probe(
+  { definition }: CheckJob,
+  { grpc, identity }: CheckDependencies,
+  signal: AbortSignal,
+): Promise<CheckResult> {
+  if (grpc === undefined)
+    throw new KvorumError("unavailable", "gRPC checks are not supported on this agent");
   const [target = "", ...service] = definition.grpc.split("/");
   const { code, message, reply } = await grpc.call({
     target,
@@ -33,8 +41,12 @@ async function probe({ definition }: CheckJob, { grpc, identity }: CheckDependen
   if (code !== 0) return critical(formatRpcError(code, message));
   if (reply === undefined) return critical("EOF");
   const state = decodeStatus(reply);
-  if (typeof state === "string") return critical(formatRpcError(INTERNAL, `grpc: failed to unmarshal the received message ${state}`));
-  if (state === SERVING) return { status: "passing", output: `gRPC check ${definition.grpc}: success` };
+  if (typeof state === "string")
+    return critical(
+      formatRpcError(INTERNAL, `grpc: failed to unmarshal the received message ${state}`),
+    );
+  if (state === SERVING)
+    return { status: "passing", output: `gRPC check ${definition.grpc}: success` };
   return critical("gRPC application didn't report service healthy");
 }
 

@@ -6,11 +6,19 @@ import type { CheckDependencies, CheckJob, CheckResult, CheckRunner } from "./ty
 
 /** Starts an HTTP check. A 2xx status is passing, 429 is warning, and anything else is critical. */
 export function startHttpCheck(job: CheckJob, dependencies: CheckDependencies): CheckRunner {
-  return schedulePeriodicCheck(job, dependencies, { slots: dependencies.networkSlots, run: (signal) => probe(job, dependencies, signal) });
+  return schedulePeriodicCheck(job, dependencies, {
+    slots: dependencies.networkSlots,
+    run: (signal) => probe(job, dependencies, signal),
+  });
 }
 
-async function probe({ definition, outputMaxBytes }: CheckJob, { web, identity }: CheckDependencies, signal: AbortSignal): Promise<CheckResult> {
-  if (web === undefined) throw new KvorumError("unavailable", "HTTP checks are not supported on this agent");
+async function probe(
+  { definition, outputMaxBytes }: CheckJob,
+  { web, identity }: CheckDependencies,
+  signal: AbortSignal,
+): Promise<CheckResult> {
+  if (web === undefined)
+    throw new KvorumError("unavailable", "HTTP checks are not supported on this agent");
   const method = definition.method === "" ? "GET" : definition.method;
   const { status, statusText, body } = await web.ask({
     method,
@@ -32,14 +40,28 @@ async function probe({ definition, outputMaxBytes }: CheckJob, { web, identity }
  * Methods that omit Content-Length when there is no body. For other methods, many servers require
  * an explicit 0.
  */
-const BODYLESS_METHODS: ReadonlySet<string> = new Set(["GET", "HEAD", "DELETE", "OPTIONS", "TRACE", "CONNECT"]);
+const BODYLESS_METHODS: ReadonlySet<string> = new Set([
+  "GET",
+  "HEAD",
+  "DELETE",
+  "OPTIONS",
+  "TRACE",
+  "CONNECT",
+]);
 
 /** Builds the request headers, adding Consul's defaults for those that are not set. */
-function buildHeaders(configured: Readonly<Record<string, readonly string[]>>, method: string, body: string): readonly (readonly [string, string])[] {
-  const headers = Object.entries(configured).flatMap(([name, values]) => values.map((value): [string, string] => [name, value]));
+function buildHeaders(
+  configured: Readonly<Record<string, readonly string[]>>,
+  method: string,
+  body: string,
+): readonly (readonly [string, string])[] {
+  const headers = Object.entries(configured).flatMap(([name, values]) =>
+    values.map((value): [string, string] => [name, value]),
+  );
   const has = (wanted: string): boolean => headers.some(([name]) => name.toLowerCase() === wanted);
   if (!has("user-agent")) headers.push(["User-Agent", "Consul Health Check"]);
   if (!has("accept")) headers.push(["Accept", "text/plain, text/*, */*"]);
-  if ((body !== "" || !BODYLESS_METHODS.has(method.toUpperCase())) && !has("content-length")) headers.push(["Content-Length", String(Buffer.byteLength(body))]);
+  if ((body !== "" || !BODYLESS_METHODS.has(method.toUpperCase())) && !has("content-length"))
+    headers.push(["Content-Length", String(Buffer.byteLength(body))]);
   return headers;
 }

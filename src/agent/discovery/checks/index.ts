@@ -10,7 +10,11 @@ import { TtlCheck } from "./ttl.ts";
 import type { CheckDependencies, CheckJob, CheckRunner } from "./types.ts";
 
 /** Starts a check of the specified kind. */
-export function startCheck(kind: CheckKind, job: CheckJob, dependencies: CheckDependencies): CheckRunner {
+export function startCheck(
+  kind: CheckKind,
+  job: CheckJob,
+  dependencies: CheckDependencies,
+): CheckRunner {
   switch (kind) {
     case "ttl":
       return new TtlCheck(job, dependencies);

@@ -33,9 +33,11 @@ export function getCheckType(check: CheckDefinition): string {
 
 /** Validates a check definition. Returns Consul's error message, or `undefined` if it is valid. */
 export function validateCheckDefinition(check: CheckDefinition): string | undefined {
-  const repeats = check.args.length > 0 || check.http !== "" || check.tcp !== "" || check.grpc !== "";
+  const repeats =
+    check.args.length > 0 || check.http !== "" || check.tcp !== "" || check.grpc !== "";
   if (check.intervalMs > 0 && check.ttlMs > 0) return "Interval and TTL cannot both be specified";
-  if (repeats && check.intervalMs <= 0) return "Interval must be > 0 for Script, HTTP, or TCP checks";
+  if (repeats && check.intervalMs <= 0)
+    return "Interval must be > 0 for Script, HTTP, or TCP checks";
   if (repeats && isAlias(check)) return "Interval cannot be set for Alias checks";
   if (isAlias(check) && check.ttlMs > 0) return "TTL must be not be set for Alias checks";
   if (!repeats && !isAlias(check) && check.ttlMs <= 0) return "TTL must be > 0 for TTL checks";

@@ -17,7 +17,11 @@ export type CheckRun = (signal: AbortSignal) => Promise<CheckResult>;
  * spread out checks that were registered together. Later runs start one interval after the previous
  * run ends. A run that throws is reported as critical with the error message.
  */
-export function schedulePeriodicCheck(job: CheckJob, dependencies: CheckDependencies, options: { readonly slots: Slots; readonly run: CheckRun }): CheckRunner {
+export function schedulePeriodicCheck(
+  job: CheckJob,
+  dependencies: CheckDependencies,
+  options: { readonly slots: Slots; readonly run: CheckRun },
+): CheckRunner {
   const intervalMs = Math.max(CHECK_INTERVAL_MIN_MS, job.definition.intervalMs);
   const thresholds = new Thresholds(job.definition);
   const inSlot = options.slots.owner();
@@ -32,13 +36,21 @@ export function schedulePeriodicCheck(job: CheckJob, dependencies: CheckDependen
     });
     if (result === undefined || stopped) return;
     if (thresholds.shouldReport(result)) job.report(result);
-    else dependencies.logger.debug("Check has not reached its threshold yet", { check: job.id, found: result.status });
+    else
+      dependencies.logger.debug("Check has not reached its threshold yet", {
+        check: job.id,
+        found: result.status,
+      });
   };
   const runs = new RecurringTask({
     clock: dependencies.clock,
     run: runOnce,
     pauseMs: () => intervalMs,
-    failed: (error) => dependencies.logger.error("Check failed to run", { check: job.id, error: getErrorMessage(error) }),
+    failed: (error) =>
+      dependencies.logger.error("Check failed to run", {
+        check: job.id,
+        error: getErrorMessage(error),
+      }),
   });
   runs.next(dependencies.random.int(Math.max(1, Math.trunc(intervalMs))));
   return {

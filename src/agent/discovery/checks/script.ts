@@ -7,17 +7,33 @@ import type { CheckDependencies, CheckJob, CheckResult, CheckRunner } from "./ty
 
 /** Starts a script check. Exit code 0 is passing, 1 is warning, and anything else is critical. */
 export function startScriptCheck(job: CheckJob, dependencies: CheckDependencies): CheckRunner {
-  return schedulePeriodicCheck(job, dependencies, { slots: dependencies.programSlots, run: (signal) => run(job, dependencies, signal) });
+  return schedulePeriodicCheck(job, dependencies, {
+    slots: dependencies.programSlots,
+    run: (signal) => run(job, dependencies, signal),
+  });
 }
 
-async function run({ definition, outputMaxBytes }: CheckJob, { processes }: CheckDependencies, signal: AbortSignal): Promise<CheckResult> {
-  if (processes === undefined) throw new KvorumError("unavailable", "Script checks are not supported on this agent");
+async function run(
+  { definition, outputMaxBytes }: CheckJob,
+  { processes }: CheckDependencies,
+  signal: AbortSignal,
+): Promise<CheckResult> {
+  if (processes === undefined)
+    throw new KvorumError("unavailable", "Script checks are not supported on this agent");
   const timeoutMs = definition.timeoutMs > 0 ? definition.timeoutMs : SCRIPT_CHECK_TIMEOUT_MS;
-  const { exitCode, output, timedOut } = await processes.run({ command: definition.args, timeoutMs, keepBytes: outputMaxBytes, signal });
+  const { exitCode, output, timedOut } = await processes.run({
+    command: definition.args,
+    timeoutMs,
+    keepBytes: outputMaxBytes,
+    signal,
+  });
   const text = formatCommandOutput(output);
   if (timedOut) {
     const timeoutMessage = `Timed out (${formatDurationMs(timeoutMs)}) running check`;
-    return { status: "critical", output: text === "" ? timeoutMessage : `${timeoutMessage}\n\n${text}` };
+    return {
+      status: "critical",
+      output: text === "" ? timeoutMessage : `${timeoutMessage}\n\n${text}`,
+    };
   }
   return { status: exitCodeToStatus(exitCode), output: text };
 }

@@ -6,10 +6,17 @@ import type { CheckDependencies, CheckJob, CheckResult, CheckRunner } from "./ty
 
 /** Starts a TCP check, which opens a connection and closes it immediately. */
 export function startTcpCheck(job: CheckJob, dependencies: CheckDependencies): CheckRunner {
-  return schedulePeriodicCheck(job, dependencies, { slots: dependencies.networkSlots, run: (signal) => connect(job, dependencies, signal) });
+  return schedulePeriodicCheck(job, dependencies, {
+    slots: dependencies.networkSlots,
+    run: (signal) => connect(job, dependencies, signal),
+  });
 }
 
-async function connect({ definition }: CheckJob, { network }: CheckDependencies, signal: AbortSignal): Promise<CheckResult> {
+async function connect(
+  { definition }: CheckJob,
+  { network }: CheckDependencies,
+  signal: AbortSignal,
+): Promise<CheckResult> {
   const { tcp } = definition;
   const address = parseGoAddress(tcp);
   if (typeof address === "string") throw new KvorumError("unavailable", address);

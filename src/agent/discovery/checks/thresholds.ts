@@ -11,7 +11,10 @@ export class Thresholds {
   #consecutive = 0;
   #kind: "success" | "failure" | undefined;
 
-  constructor(limits: { readonly successBeforePassing: number; readonly failuresBeforeCritical: number }) {
+  constructor(limits: {
+    readonly successBeforePassing: number;
+    readonly failuresBeforeCritical: number;
+  }) {
     this.#successes = limits.successBeforePassing;
     this.#failures = limits.failuresBeforeCritical;
   }

@@ -1,4 +1,14 @@
-import type { Clock, GrpcClient, Logger, LostTime, Network, Processes, Random, TlsIdentity, WebClient } from "../../../lib/platform/index.ts";
+import type {
+  Clock,
+  GrpcClient,
+  Logger,
+  LostTime,
+  Network,
+  Processes,
+  Random,
+  TlsIdentity,
+  WebClient,
+} from "../../../lib/platform/index.ts";
 import type { Slots } from "../../../lib/util/slots.ts";
 import type { Backend, CheckDefinition } from "../../../model/index.ts";
 import type { LocalState } from "../local-state.ts";

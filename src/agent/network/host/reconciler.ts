@@ -69,13 +69,16 @@ export class Reconciler implements AsyncDisposable {
     if (this.#closed) return;
     try {
       const changed = await reconcile({ verify });
-      if (this.#failure !== undefined) logger.info(`Reconciled ${subject} after an earlier failure`);
-      else if (changed && !requested) logger.warn(`Repaired ${subject}: the kernel's state differed from the desired state`);
+      if (this.#failure !== undefined)
+        logger.info(`Reconciled ${subject} after an earlier failure`);
+      else if (changed && !requested)
+        logger.warn(`Repaired ${subject}: the kernel's state differed from the desired state`);
       this.#failure = undefined;
     } catch (error) {
       crashOnBug(error);
       const failure = getErrorMessage(error);
-      if (failure !== this.#failure) logger.warn(`Failed to reconcile ${subject}; retrying`, { error: failure });
+      if (failure !== this.#failure)
+        logger.warn(`Failed to reconcile ${subject}; retrying`, { error: failure });
       this.#failure = failure;
       this.#verifyNext = true;
     }

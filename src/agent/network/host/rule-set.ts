@@ -1,4 +1,4 @@
-import { parseIpBytes, ipToBigInt, formatIpNumber } from "../../../lib/util/ip.ts";
+import { formatIpNumber, ipToBigInt, parseIpBytes } from "../../../lib/util/ip.ts";
 
 /** Rules by chain name, each as `iptables-save` prints it after `-A CHAIN`. */
 export type Chains = ReadonlyMap<string, readonly string[]>;
@@ -57,20 +57,32 @@ export function parseTables(saved: string): Tables {
  * lines if they match. Chains that are already correct are not rewritten, which preserves their
  * round-robin position. Chains that `owns` accepts are deleted if they are not desired.
  */
-export function planRules(actual: Tables, desired: RuleSet, owns: (chain: string) => boolean): readonly string[] {
-  const tables = new Set([...Object.keys(desired.chains), ...desired.hooks.map(({ table }) => table), ...Object.keys(actual)]);
+export function planRules(
+  actual: Tables,
+  desired: RuleSet,
+  owns: (chain: string) => boolean,
+): readonly string[] {
+  const tables = new Set([
+    ...Object.keys(desired.chains),
+    ...desired.hooks.map(({ table }) => table),
+    ...Object.keys(actual),
+  ]);
   return [...tables].flatMap((table) => {
     const present: Chains = actual[table] ?? new Map();
     const wanted: Chains = desired.chains[table] ?? new Map();
     const hooks = desired.hooks.filter((hook) => hook.table === table);
     const changed = [...wanted].filter(([chain, rules]) => !sameRules(present.get(chain), rules));
     const obsolete = [...present.keys()].filter((chain) => owns(chain) && !wanted.has(chain));
-    const foreign = new Set([...present.keys(), ...hooks.map(({ chain }) => chain)].filter((chain) => !owns(chain)));
+    const foreign = new Set(
+      [...present.keys(), ...hooks.map(({ chain }) => chain)].filter((chain) => !owns(chain)),
+    );
     const lines = [
       // Declaring a chain creates or flushes it.
       ...[...changed.map(([chain]) => chain), ...obsolete].map((chain) => `:${chain} - [0:0]`),
       ...changed.flatMap(([chain, rules]) => rules.map((rule) => `-A ${chain} ${rule}`)),
-      ...[...foreign].flatMap((chain) => planHooks(chain, { rules: present.get(chain) ?? [], hooks, owns })),
+      ...[...foreign].flatMap((chain) =>
+        planHooks(chain, { rules: present.get(chain) ?? [], hooks, owns }),
+      ),
       ...obsolete.map((chain) => `-X ${chain}`),
     ];
     return lines.length === 0 ? [] : [`*${table}`, ...lines, "COMMIT"];
@@ -88,8 +100,10 @@ interface HookContext {
 function planHooks(chain: string, { rules, hooks, owns }: HookContext): readonly string[] {
   const wanted = hooks.filter((hook) => hook.chain === chain);
   const correct = wanted.filter((hook) => isInPlace(hook, rules));
-  const isOurs = (rule: string): boolean => owns(/(?:^| )-[jg] (\S+)$/.exec(rule)?.[1] ?? "") || wanted.some((hook) => hook.rule === rule);
-  const isStale = (rule: string): boolean => isOurs(rule) && !correct.some((hook) => hook.rule === rule);
+  const isOurs = (rule: string): boolean =>
+    owns(/(?:^| )-[jg] (\S+)$/.exec(rule)?.[1] ?? "") || wanted.some((hook) => hook.rule === rule);
+  const isStale = (rule: string): boolean =>
+    isOurs(rule) && !correct.some((hook) => hook.rule === rule);
   const lines = rules.filter(isStale).map((rule) => `-D ${chain} ${rule}`);
   const remaining = rules.filter((rule) => !isStale(rule));
   for (const { rule, after } of wanted.filter((hook) => !correct.includes(hook))) {
@@ -102,9 +116,16 @@ function planHooks(chain: string, { rules, hooks, owns }: HookContext): readonly
 
 function isInPlace({ rule, after }: Hook, rules: readonly string[]): boolean {
   const index = rules.indexOf(rule);
-  return index >= 0 && index === rules.lastIndexOf(rule) && (after === undefined || rules.indexOf(after) < index);
+  return (
+    index >= 0 &&
+    index === rules.lastIndexOf(rule) &&
+    (after === undefined || rules.indexOf(after) < index)
+  );
 }
 
 function sameRules(actual: readonly string[] | undefined, desired: readonly string[]): boolean {
-  return actual === desired || (actual?.length === desired.length && desired.every((rule, index) => rule === actual[index]));
+  return (
+    actual === desired ||
+    (actual?.length === desired.length && desired.every((rule, index) => rule === actual[index]))
+  );
 }

@@ -10,7 +10,11 @@ const QUOTED_WORDS = 5;
  * standard error even when they succeed, so that stream is used only for error messages.
  * Rejects with `unavailable` if the tool is missing, fails, times out or prints too much.
  */
-export async function runTool(processes: Processes, command: readonly string[], lines: readonly string[] = []): Promise<string> {
+export async function runTool(
+  processes: Processes,
+  command: readonly string[],
+  lines: readonly string[] = [],
+): Promise<string> {
   const { exitCode, output, stderr, timedOut } = await processes.run({
     command,
     privileged: true,
@@ -23,8 +27,13 @@ export async function runTool(processes: Processes, command: readonly string[], 
     throw new KvorumError("unavailable", `${command.slice(0, QUOTED_WORDS).join(" ")}: ${reason}`);
   };
   if (timedOut) fail("timed out");
-  if (exitCode !== 0) fail(stderr?.kept.toString("utf8").trim().split("\n", 3).join("; ") || `exit status ${exitCode ?? "unknown"}`);
-  if (output.totalBytes > output.kept.length) fail(`printed more than ${MAX_TOOL_OUTPUT_BYTES} bytes`);
+  if (exitCode !== 0)
+    fail(
+      stderr?.kept.toString("utf8").trim().split("\n", 3).join("; ") ||
+        `exit status ${exitCode ?? "unknown"}`,
+    );
+  if (output.totalBytes > output.kept.length)
+    fail(`printed more than ${MAX_TOOL_OUTPUT_BYTES} bytes`);
   return output.kept.toString("utf8");
 }
 

@@ -17,7 +17,10 @@ export interface DesiredDevices {
  * Returns the `ip -batch` lines that bring one network's devices from `links` to the desired state.
  * The VXLAN device has to be created beforehand, because that happens in another namespace.
  */
-export function planDevices({ network, mac, ports, services }: DesiredDevices, links: ReadonlyMap<string, Link>): readonly string[] {
+export function planDevices(
+  { network, mac, ports, services }: DesiredDevices,
+  links: ReadonlyMap<string, Link>,
+): readonly string[] {
   const { vxlanId, mtu, gateways } = network;
   const name = getBridgeName(vxlanId);
   const bridge = links.get(name);
@@ -28,15 +31,20 @@ export function planDevices({ network, mac, ports, services }: DesiredDevices, l
 
   for (const member of [getVxlanName(vxlanId), ...ports]) {
     const link = links.get(member);
-    if (link?.master !== name || link.mtu !== mtu || !link.up) lines.push(`link set ${member} mtu ${mtu} master ${name} up`);
-    if (ports.has(member) && (link?.alias !== name || !link.hairpin)) lines.push(...configurePort(member, name));
+    if (link?.master !== name || link.mtu !== mtu || !link.up)
+      lines.push(`link set ${member} mtu ${mtu} master ${name} up`);
+    if (ports.has(member) && (link?.alias !== name || !link.hairpin))
+      lines.push(...configurePort(member, name));
   }
   if (bridge?.mtu !== mtu || !bridge.up) lines.push(`link set ${name} mtu ${mtu} up`);
 
   const present = new Set(bridge?.addresses);
   const wanted = new Set([...gateways, ...[...services].map((address) => `${address}/32`)]);
-  for (const address of present) if (!wanted.has(address)) lines.push(`addr del ${address} dev ${name}`);
-  for (const address of wanted) if (!present.has(address)) lines.push(`addr replace ${address} dev ${name}${address.includes(":") ? " nodad" : ""}`);
+  for (const address of present)
+    if (!wanted.has(address)) lines.push(`addr del ${address} dev ${name}`);
+  for (const address of wanted)
+    if (!present.has(address))
+      lines.push(`addr replace ${address} dev ${name}${address.includes(":") ? " nodad" : ""}`);
   return lines;
 }
 
@@ -50,6 +58,8 @@ export function configurePort(port: string, bridge: string): readonly string[] {
 
 /** Returns the virtual addresses that a bridge has, without prefix lengths. */
 export function serviceAddresses(bridge: Link | undefined): readonly string[] {
-  const addresses = (bridge?.addresses ?? []).filter((address) => address.endsWith("/32") && !address.includes(":"));
+  const addresses = (bridge?.addresses ?? []).filter(
+    (address) => address.endsWith("/32") && !address.includes(":"),
+  );
   return addresses.map((address) => address.slice(0, -"/32".length));
 }

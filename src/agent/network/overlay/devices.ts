@@ -3,10 +3,21 @@ import { KvorumError } from "../../../lib/util/errors.ts";
 import { SerialQueue } from "../../../lib/util/serial-queue.ts";
 import { configurePort, planDevices, serviceAddresses } from "./device-plan.ts";
 import type { EngineNetwork } from "./engine-network.ts";
+import { type ForwardingTable, planForwardingChanges } from "./forwarding-table.ts";
 import type { Kernel, Link } from "./kernel.ts";
 import { JOIN_GRACE_MS, MAX_WAITING_CHANGES } from "./limits.ts";
-import { deriveBridgeMacAddress, getBridgeName, getContainerVethName, isBridgePort, OVERLAY_NAMESPACE, getVethPeerName, getBridgePortName, TUNNEL_NAMESPACE, parseVxlanId, getVxlanName } from "./names.ts";
-import { planForwardingChanges, type ForwardingTable } from "./forwarding-table.ts";
+import {
+  deriveBridgeMacAddress,
+  getBridgeName,
+  getBridgePortName,
+  getContainerVethName,
+  getVethPeerName,
+  getVxlanName,
+  isBridgePort,
+  OVERLAY_NAMESPACE,
+  parseVxlanId,
+  TUNNEL_NAMESPACE,
+} from "./names.ts";
 
 export interface DevicesOptions {
   readonly kernel: Kernel;
@@ -64,7 +75,11 @@ export class Devices {
    * Creates a container's veth pair, and the network's devices if it is the first container.
    * Returns the name of the end that the engine moves into the container.
    */
-  attach(network: EngineNetwork, endpointId: string, forwarding: ForwardingTable | undefined): Promise<string> {
+  attach(
+    network: EngineNetwork,
+    endpointId: string,
+    forwarding: ForwardingTable | undefined,
+  ): Promise<string> {
     return this.#queue.run(async () => {
       try {
         await this.#attach(network, endpointId, forwarding);
@@ -85,7 +100,8 @@ export class Devices {
       this.#joining.delete(port);
       for (const [vxlanId, { ports }] of this.#networks) {
         if (!ports.delete(port)) continue;
-        const unused = ports.size === 0 ? [port, getVxlanName(vxlanId), getBridgeName(vxlanId)] : [port];
+        const unused =
+          ports.size === 0 ? [port, getVxlanName(vxlanId), getBridgeName(vxlanId)] : [port];
         if (ports.size === 0) this.#networks.delete(vxlanId);
         await this.#delete(unused);
       }
@@ -112,21 +128,37 @@ export class Devices {
       const gone = [...local.services].filter((address) => !services.has(address));
       const added = [...services].filter((address) => !local.services.has(address));
       local.services = services;
-      await this.#kernel.runBatchIgnoringErrors("ip", [...gone.map((one) => `addr del ${one}/32 ${device}`), ...added.map((one) => `addr replace ${one}/32 ${device}`)]);
+      await this.#kernel.runBatchIgnoringErrors("ip", [
+        ...gone.map((one) => `addr del ${one}/32 ${device}`),
+        ...added.map((one) => `addr replace ${one}/32 ${device}`),
+      ]);
     });
   }
 
-  async #attach(network: EngineNetwork, endpointId: string, forwarding: ForwardingTable | undefined): Promise<void> {
+  async #attach(
+    network: EngineNetwork,
+    endpointId: string,
+    forwarding: ForwardingTable | undefined,
+  ): Promise<void> {
     const { vxlanId, mtu } = network;
     const existing = this.#networks.get(vxlanId);
-    const local: LocalNetwork = existing ?? { network, mac: deriveBridgeMacAddress(vxlanId), forwarding: EMPTY_FORWARDING_TABLE, ports: new Set(), services: new Set() };
+    const local: LocalNetwork = existing ?? {
+      network,
+      mac: deriveBridgeMacAddress(vxlanId),
+      forwarding: EMPTY_FORWARDING_TABLE,
+      ports: new Set(),
+      services: new Set(),
+    };
     if (existing === undefined) await this.#converge({ ...local, network }, new Map());
     local.network = network;
     if (forwarding !== undefined) await this.#setForwardingTable(vxlanId, local, forwarding);
     const port = getBridgePortName(endpointId);
     const bridge = getBridgeName(vxlanId);
     const peer = `peer name ${getContainerVethName(endpointId)} mtu ${mtu} netns ${this.#options.processId}`;
-    await this.#kernel.runBatch("ip", [`link add ${port} mtu ${mtu} master ${bridge} type veth ${peer}`, ...configurePort(port, bridge)]);
+    await this.#kernel.runBatch("ip", [
+      `link add ${port} mtu ${mtu} master ${bridge} type veth ${peer}`,
+      ...configurePort(port, bridge),
+    ]);
     local.ports.add(port);
     this.#joining.set(port, this.#options.clock.now());
     this.#networks.set(vxlanId, local);
@@ -143,19 +175,27 @@ export class Devices {
     const unused = all.filter((link) => isLeftover(link, ports)).map(({ name }) => name);
     await this.#delete(unused);
     for (const name of unused) links.delete(name);
-    for (const vxlanId of this.#networks.keys()) if (!ports.has(vxlanId)) this.#networks.delete(vxlanId);
+    for (const vxlanId of this.#networks.keys())
+      if (!ports.has(vxlanId)) this.#networks.delete(vxlanId);
 
-    const entries = ports.size === 0 ? new Map<string, ForwardingTable>() : await this.#kernel.reach();
+    const entries =
+      ports.size === 0 ? new Map<string, ForwardingTable>() : await this.#kernel.reach();
     let changed = unused.length > 0;
     const errors: unknown[] = [];
     for (const [vxlanId, inUse] of ports) {
       // One network that cannot be repaired must not hold up the others.
       try {
         const forwarding = entries.get(getVxlanName(vxlanId)) ?? EMPTY_FORWARDING_TABLE;
-        const local = this.#networks.get(vxlanId) ?? (await this.#adopt(vxlanId, links.get(getBridgeName(vxlanId)), forwarding));
+        const local =
+          this.#networks.get(vxlanId) ??
+          (await this.#adopt(vxlanId, links.get(getBridgeName(vxlanId)), forwarding));
         local.ports = inUse;
         local.network ??= this.#options.findNetwork(vxlanId);
-        if (local.network !== undefined && (await this.#converge({ ...local, network: local.network }, links))) changed = true;
+        if (
+          local.network !== undefined &&
+          (await this.#converge({ ...local, network: local.network }, links))
+        )
+          changed = true;
         if (await this.#writeForwardingTable(vxlanId, forwarding, local.forwarding)) changed = true;
       } catch (error) {
         errors.push(error);
@@ -168,23 +208,30 @@ export class Devices {
   /** Returns the ports that lead to a container, by VXLAN ID. */
   async #portsInUse(links: readonly Link[]): Promise<ReadonlyMap<number, Set<string>>> {
     const now = this.#options.clock.now();
-    for (const [port, createdAt] of this.#joining) if (now - createdAt > JOIN_GRACE_MS) this.#joining.delete(port);
+    for (const [port, createdAt] of this.#joining)
+      if (now - createdAt > JOIN_GRACE_MS) this.#joining.delete(port);
     const ports = links.filter(({ name }) => isBridgePort(name));
     // The engine moves a container's end back to the host when the container stops.
     const onHost = ports.length === 0 ? new Set<string>() : await this.#kernel.hostVeths();
     const inUse = new Map<number, Set<string>>();
     for (const { name, alias, master } of ports) {
       const vxlanId = parseVxlanId(alias) ?? parseVxlanId(master);
-      if (vxlanId === undefined || (onHost.has(getVethPeerName(name)) && !this.#joining.has(name))) continue;
+      if (vxlanId === undefined || (onHost.has(getVethPeerName(name)) && !this.#joining.has(name)))
+        continue;
       inUse.set(vxlanId, (inUse.get(vxlanId) ?? new Set<string>()).add(name));
     }
     return inUse;
   }
 
   /** Takes the kernel's state as the desired state, until the cluster provides a newer one. */
-  async #adopt(vxlanId: number, bridge: Link | undefined, forwarding: ForwardingTable): Promise<LocalNetwork> {
+  async #adopt(
+    vxlanId: number,
+    bridge: Link | undefined,
+    forwarding: ForwardingTable,
+  ): Promise<LocalNetwork> {
     // Older versions left the address unset. Fix it at its current value, which containers cache.
-    if (bridge !== undefined) await this.#kernel.runBatch("ip", [`link set ${bridge.name} address ${bridge.mac}`]);
+    if (bridge !== undefined)
+      await this.#kernel.runBatch("ip", [`link set ${bridge.name} address ${bridge.mac}`]);
     const local: LocalNetwork = {
       network: undefined,
       mac: bridge?.mac ?? deriveBridgeMacAddress(vxlanId),
@@ -196,7 +243,10 @@ export class Devices {
     return local;
   }
 
-  async #converge(desired: LocalNetwork & { readonly network: EngineNetwork }, links: ReadonlyMap<string, Link>): Promise<boolean> {
+  async #converge(
+    desired: LocalNetwork & { readonly network: EngineNetwork },
+    links: ReadonlyMap<string, Link>,
+  ): Promise<boolean> {
     if (!links.has(getVxlanName(desired.network.vxlanId))) await this.#createVxlan(desired.network);
     const lines = planDevices(desired, links);
     await this.#kernel.runBatch("ip", lines);
@@ -207,19 +257,49 @@ export class Devices {
     // A VXLAN device sends its packets through the namespace in which it was created.
     if (encrypted) await this.#kernel.ensureNamespace(TUNNEL_NAMESPACE);
     const from = encrypted ? ["-n", TUNNEL_NAMESPACE] : [];
-    const options = ["id", String(vxlanId), "dstport", String(port), ...(local === "" ? [] : ["local", local]), "nolearning", "proxy"];
-    await this.#kernel.run("ip", ...from, "link", "add", getVxlanName(vxlanId), "netns", OVERLAY_NAMESPACE, "type", "vxlan", ...options);
+    const options = [
+      "id",
+      String(vxlanId),
+      "dstport",
+      String(port),
+      ...(local === "" ? [] : ["local", local]),
+      "nolearning",
+      "proxy",
+    ];
+    await this.#kernel.run(
+      "ip",
+      ...from,
+      "link",
+      "add",
+      getVxlanName(vxlanId),
+      "netns",
+      OVERLAY_NAMESPACE,
+      "type",
+      "vxlan",
+      ...options,
+    );
   }
 
-  async #setForwardingTable(vxlanId: number, local: LocalNetwork, forwarding: ForwardingTable): Promise<void> {
+  async #setForwardingTable(
+    vxlanId: number,
+    local: LocalNetwork,
+    forwarding: ForwardingTable,
+  ): Promise<void> {
     const before = local.forwarding;
     local.forwarding = forwarding;
     await this.#writeForwardingTable(vxlanId, before, forwarding);
   }
 
-  async #writeForwardingTable(vxlanId: number, before: ForwardingTable, after: ForwardingTable): Promise<boolean> {
+  async #writeForwardingTable(
+    vxlanId: number,
+    before: ForwardingTable,
+    after: ForwardingTable,
+  ): Promise<boolean> {
     const { bridge, ip } = planForwardingChanges(vxlanId, before, after);
-    await Promise.all([this.#kernel.runBatchIgnoringErrors("bridge", bridge), this.#kernel.runBatchIgnoringErrors("ip", ip)]);
+    await Promise.all([
+      this.#kernel.runBatchIgnoringErrors("bridge", bridge),
+      this.#kernel.runBatchIgnoringErrors("ip", ip),
+    ]);
     return bridge.length + ip.length > 0;
   }
 
@@ -230,7 +310,10 @@ export class Devices {
 }
 
 /** Reports whether a device has one of our names but is unused or of the wrong type. */
-function isLeftover({ name, kind }: Link, ports: ReadonlyMap<number, ReadonlySet<string>>): boolean {
+function isLeftover(
+  { name, kind }: Link,
+  ports: ReadonlyMap<number, ReadonlySet<string>>,
+): boolean {
   if (isBridgePort(name)) return ![...ports.values()].some((inUse) => inUse.has(name));
   const vxlanId = parseVxlanId(name);
   if (vxlanId === undefined) return false;

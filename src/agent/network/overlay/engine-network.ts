@@ -39,14 +39,27 @@ export interface EngineSettings {
  * Builds the Docker Engine settings for a network that uses this driver. Throws `config` if the
  * cluster has not allocated a VXLAN ID yet.
  */
-export function buildEngineSettings(network: NetworkRow, { port, mtu, local }: Pick<EngineNetwork, "port" | "mtu" | "local">): EngineSettings {
+export function buildEngineSettings(
+  network: NetworkRow,
+  { port, mtu, local }: Pick<EngineNetwork, "port" | "mtu" | "local">,
+): EngineSettings {
   const { id, spec, ipam, driverOptions } = network;
   const [vxlanId = ""] = (driverOptions[OVERLAY_OPTIONS.vxlanIds] ?? "").split(",");
   if (vxlanId === "") throw new KvorumError("config", `network ${spec.Name} has no VXLAN id yet`);
-  const configs = ipam.Config.map(({ Subnet, Gateway }) => ({ ...(Subnet === undefined ? {} : { Subnet }), ...(Gateway === undefined ? {} : { Gateway }) }));
+  const configs = ipam.Config.map(({ Subnet, Gateway }) => ({
+    ...(Subnet === undefined ? {} : { Subnet }),
+    ...(Gateway === undefined ? {} : { Gateway }),
+  }));
   return {
     Driver: OVERLAY_DRIVER,
-    Options: { id, vxlan: vxlanId, port: String(port), mtu: String(mtu), local, encrypted: String(isEncryptedNetwork(network)) },
+    Options: {
+      id,
+      vxlan: vxlanId,
+      port: String(port),
+      mtu: String(mtu),
+      local,
+      encrypted: String(isEncryptedNetwork(network)),
+    },
     IPAM: { Driver: OVERLAY_DRIVER, Options: { id }, Config: configs },
   };
 }
@@ -64,7 +77,9 @@ export function parseEngineNetwork(request: JsonObject): EngineNetwork {
       "bad-request",
       "this driver is for networks of the cluster: create them with docker network create -d overlay, at Kvorum's own socket",
     );
-  const pools = [request["IPv4Data"], request["IPv6Data"]].flatMap((data) => (isJsonArray(data) ? data.filter(isJsonObject) : []));
+  const pools = [request["IPv4Data"], request["IPv6Data"]].flatMap((data) =>
+    isJsonArray(data) ? data.filter(isJsonObject) : [],
+  );
   return {
     id: text("id"),
     vxlanId: Number(text("vxlan")),
@@ -72,7 +87,9 @@ export function parseEngineNetwork(request: JsonObject): EngineNetwork {
     mtu: Number(text("mtu")),
     local: text("local"),
     subnets: pools.map(({ Pool }) => String(Pool)),
-    gateways: pools.flatMap(({ Gateway }) => (typeof Gateway === "string" && Gateway !== "" ? [Gateway] : [])),
+    gateways: pools.flatMap(({ Gateway }) =>
+      typeof Gateway === "string" && Gateway !== "" ? [Gateway] : [],
+    ),
     internal: options[INTERNAL] === true,
     encrypted: text("encrypted") === "true",
   };
@@ -82,22 +99,44 @@ export function parseEngineNetwork(request: JsonObject): EngineNetwork {
  * Decodes an entry of the engine's `GET /networks`. Returns `undefined` unless it is a network of
  * this driver.
  */
-export function decodeListedNetwork({ Driver, Options, IPAM, Internal }: JsonObject): EngineNetwork | undefined {
-  if (Driver !== OVERLAY_DRIVER || !isJsonObject(Options) || Options["id"] === undefined) return undefined;
-  const configs = isJsonObject(IPAM) && isJsonArray(IPAM["Config"]) ? IPAM["Config"].filter(isJsonObject) : [];
+export function decodeListedNetwork({
+  Driver,
+  Options,
+  IPAM,
+  Internal,
+}: JsonObject): EngineNetwork | undefined {
+  if (Driver !== OVERLAY_DRIVER || !isJsonObject(Options) || Options["id"] === undefined)
+    return undefined;
+  const configs =
+    isJsonObject(IPAM) && isJsonArray(IPAM["Config"]) ? IPAM["Config"].filter(isJsonObject) : [];
   const pools = configs.map(({ Subnet = "", Gateway = "" }) => {
     const [address = ""] = String(Gateway).split("/");
     const [, bits] = String(Subnet).split("/");
     return { Pool: Subnet, Gateway: address === "" ? "" : `${address}/${bits}` };
   });
-  return parseEngineNetwork({ Options: { [GENERIC]: Options, [INTERNAL]: Internal === true }, IPv4Data: pools });
+  return parseEngineNetwork({
+    Options: { [GENERIC]: Options, [INTERNAL]: Internal === true },
+    IPv4Data: pools,
+  });
 }
 
 /** Validates a saved entry. */
 export function isEngineNetwork(value: unknown): value is EngineNetwork {
   if (typeof value !== "object" || value === null) return false;
-  const { id, local, vxlanId, port, mtu, subnets, gateways }: Partial<Record<keyof EngineNetwork, unknown>> = value;
+  const {
+    id,
+    local,
+    vxlanId,
+    port,
+    mtu,
+    subnets,
+    gateways,
+  }: Partial<Record<keyof EngineNetwork, unknown>> = value;
   const isText = (field: unknown): boolean => typeof field === "string";
   const isTextList = (field: unknown): boolean => Array.isArray(field) && field.every(isText);
-  return [id, local].every(isText) && [vxlanId, port, mtu].every(Number.isInteger) && [subnets, gateways].every(isTextList);
+  return (
+    [id, local].every(isText) &&
+    [vxlanId, port, mtu].every(Number.isInteger) &&
+    [subnets, gateways].every(isTextList)
+  );
 }

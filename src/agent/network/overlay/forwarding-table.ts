@@ -12,7 +12,10 @@ export interface ForwardingEntry {
 export type ForwardingTable = ReadonlyMap<string, ForwardingEntry>;
 
 /** Builds the forwarding table of remote containers for each network, keyed by network ID. */
-export function buildForwardingTables({ networks, nodes }: NodeNetworks, ownNodeId: string): ReadonlyMap<string, ForwardingTable> {
+export function buildForwardingTables(
+  { networks, nodes }: NodeNetworks,
+  ownNodeId: string,
+): ReadonlyMap<string, ForwardingTable> {
   return new Map(
     networks.map(({ network, members }) => {
       const table = new Map<string, ForwardingEntry>();
@@ -32,7 +35,9 @@ export function buildForwardingTables({ networks, nodes }: NodeNetworks, ownNode
 
 /** Returns the MAC address of the container that has these IP addresses. */
 export function deriveContainerMac(addresses: readonly string[]): string {
-  return deriveMacAddress(addresses.find((address) => !address.includes(":")) ?? addresses[0] ?? "");
+  return deriveMacAddress(
+    addresses.find((address) => !address.includes(":")) ?? addresses[0] ?? "",
+  );
 }
 
 /** Lines for `ip -batch` and `bridge -batch`. */
@@ -45,18 +50,26 @@ export interface BatchCommands {
  * Computes the commands that update a VXLAN device's forwarding database and its neighbor entries,
  * which it uses for proxy ARP.
  */
-export function planForwardingChanges(vxlanId: number, before: ForwardingTable, after: ForwardingTable): BatchCommands {
+export function planForwardingChanges(
+  vxlanId: number,
+  before: ForwardingTable,
+  after: ForwardingTable,
+): BatchCommands {
   const device = getVxlanName(vxlanId);
   const ip: string[] = [];
   const bridge: string[] = [];
   const forwarded = new Map([...before.values()].map(({ mac, node }) => [mac, node]));
   const retained = new Set<string>();
   for (const [address, { mac, node }] of after) {
-    if (before.get(address)?.mac !== mac) ip.push(`neigh replace ${address} lladdr ${mac} dev ${device} nud permanent`);
-    if (forwarded.get(mac) !== node && !retained.has(mac)) bridge.push(`fdb replace ${mac} dev ${device} dst ${node} self permanent`);
+    if (before.get(address)?.mac !== mac)
+      ip.push(`neigh replace ${address} lladdr ${mac} dev ${device} nud permanent`);
+    if (forwarded.get(mac) !== node && !retained.has(mac))
+      bridge.push(`fdb replace ${mac} dev ${device} dst ${node} self permanent`);
     retained.add(mac);
   }
-  for (const address of before.keys()) if (!after.has(address)) ip.push(`neigh del ${address} dev ${device}`);
-  for (const mac of forwarded.keys()) if (!retained.has(mac)) bridge.push(`fdb del ${mac} dev ${device} self`);
+  for (const address of before.keys())
+    if (!after.has(address)) ip.push(`neigh del ${address} dev ${device}`);
+  for (const mac of forwarded.keys())
+    if (!retained.has(mac)) bridge.push(`fdb del ${mac} dev ${device} self`);
   return { ip, bridge };
 }

@@ -1,11 +1,16 @@
 import { open } from "node:fs/promises";
 import type { Processes } from "../../../lib/platform/index.ts";
-import { KvorumError, getErrorMessage } from "../../../lib/util/errors.ts";
-import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../../../lib/util/json.ts";
+import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
+import {
+  isJsonArray,
+  isJsonObject,
+  type JsonObject,
+  type JsonValue,
+} from "../../../lib/util/json.ts";
 import { parseJson } from "../../../lib/util/json-parse.ts";
 import { Firewall, ignoreFailure, runTool } from "../host/index.ts";
-import { OVERLAY_NAMESPACE } from "./names.ts";
 import type { ForwardingEntry, ForwardingTable } from "./forwarding-table.ts";
+import { OVERLAY_NAMESPACE } from "./names.ts";
 import { isServiceChain } from "./service-rules.ts";
 
 type Tool = "ip" | "bridge";
@@ -39,7 +44,12 @@ export class Kernel {
 
   constructor(processes: Processes) {
     this.#processes = processes;
-    this.firewall = new Firewall({ processes, program: "iptables", namespace: OVERLAY_NAMESPACE, owns: isServiceChain });
+    this.firewall = new Firewall({
+      processes,
+      program: "iptables",
+      namespace: OVERLAY_NAMESPACE,
+      owns: isServiceChain,
+    });
   }
 
   /** Runs a command in the agent's network namespace and returns its standard output. */
@@ -55,7 +65,8 @@ export class Kernel {
   /** Checks that the agent has the tools, privileges and kernel support for overlay networks. */
   async probe(): Promise<void> {
     // The temporary namespace disappears with the command, together with the devices.
-    const script = "ip link add probe0 type bridge && ip link add probe1 master probe0 type vxlan id 1 dstport 4789 && bridge fdb show";
+    const script =
+      "ip link add probe0 type bridge && ip link add probe1 master probe0 type vxlan id 1 dstport 4789 && bridge fdb show";
     await this.run("unshare", "--net", "sh", "-c", script);
   }
 
@@ -72,7 +83,15 @@ export class Kernel {
       return;
     }
     await this.run("ip", "netns", "add", name);
-    await this.run("ip", "netns", "exec", name, "sh", "-c", "ip link set lo up && echo 0 > /proc/sys/net/ipv4/ip_forward");
+    await this.run(
+      "ip",
+      "netns",
+      "exec",
+      name,
+      "sh",
+      "-c",
+      "ip link set lo up && echo 0 > /proc/sys/net/ipv4/ip_forward",
+    );
   }
 
   /** Holds a namespace open, so that `ensureNamespace` can undo an `ip netns delete`. */
@@ -89,17 +108,23 @@ export class Kernel {
 
   /** Runs a batch in the overlay namespace. Stops at the first line that fails. */
   async runBatch(tool: Tool, lines: readonly string[]): Promise<void> {
-    if (lines.length > 0) await this.runWithInput(lines, tool, "-n", OVERLAY_NAMESPACE, "-batch", "-");
+    if (lines.length > 0)
+      await this.runWithInput(lines, tool, "-n", OVERLAY_NAMESPACE, "-batch", "-");
   }
 
   /** Runs a batch to its end and ignores failures. The next periodic pass retries what is left. */
   async runBatchIgnoringErrors(tool: Tool, lines: readonly string[]): Promise<void> {
-    if (lines.length > 0) await this.runWithInput(lines, tool, "-n", OVERLAY_NAMESPACE, "-force", "-batch", "-").catch(ignoreFailure);
+    if (lines.length > 0)
+      await this.runWithInput(lines, tool, "-n", OVERLAY_NAMESPACE, "-force", "-batch", "-").catch(
+        ignoreFailure,
+      );
   }
 
   /** Returns the MTU of the host's device that has this address, if there is one. */
   async getMtu(address: string): Promise<number | undefined> {
-    const found = (await this.#list("ip", "addr", "show", "to", address)).find(({ mtu }) => typeof mtu === "number");
+    const found = (await this.#list("ip", "addr", "show", "to", address)).find(
+      ({ mtu }) => typeof mtu === "number",
+    );
     return found === undefined ? undefined : Number(found["mtu"]);
   }
 
@@ -111,17 +136,34 @@ export class Kernel {
 
   /** Returns the names of the veth devices in the agent's own namespace. */
   async hostVeths(): Promise<ReadonlySet<string>> {
-    return new Set((await this.#list("ip", "link", "show", "type", "veth")).map(({ ifname }) => String(ifname)));
+    return new Set(
+      (await this.#list("ip", "link", "show", "type", "veth")).map(({ ifname }) => String(ifname)),
+    );
   }
 
   /** Returns the static neighbor and forwarding entries of the VXLAN devices, by device name. */
   async reach(): Promise<ReadonlyMap<string, ForwardingTable>> {
-    const forwarding = (await this.#list("bridge", "-n", OVERLAY_NAMESPACE, "fdb", "show")).filter(({ dst }) => dst !== undefined);
-    const nodes = new Map(forwarding.map(({ ifname, mac, dst }) => [`${ifname} ${mac}`, String(dst)]));
+    const forwarding = (await this.#list("bridge", "-n", OVERLAY_NAMESPACE, "fdb", "show")).filter(
+      ({ dst }) => dst !== undefined,
+    );
+    const nodes = new Map(
+      forwarding.map(({ ifname, mac, dst }) => [`${ifname} ${mac}`, String(dst)]),
+    );
     const devices = new Map<string, Map<string, ForwardingEntry>>();
-    for (const { dev, dst, lladdr } of await this.#list("ip", "-n", OVERLAY_NAMESPACE, "neigh", "show", "nud", "permanent")) {
+    for (const { dev, dst, lladdr } of await this.#list(
+      "ip",
+      "-n",
+      OVERLAY_NAMESPACE,
+      "neigh",
+      "show",
+      "nud",
+      "permanent",
+    )) {
       const readForwardingTables = devices.get(String(dev)) ?? new Map<string, ForwardingEntry>();
-      readForwardingTables.set(String(dst), { mac: String(lladdr), node: nodes.get(`${dev} ${lladdr}`) ?? "" });
+      readForwardingTables.set(String(dst), {
+        mac: String(lladdr),
+        node: nodes.get(`${dev} ${lladdr}`) ?? "",
+      });
       devices.set(String(dev), readForwardingTables);
     }
     return devices;
@@ -148,7 +190,11 @@ export class Kernel {
       // Some versions print nothing instead of an empty list.
       return text === "" ? [] : filterObjects(parseJson(text));
     } catch (error) {
-      throw new KvorumError("unavailable", `${tool} ${args.join(" ")} printed invalid JSON: ${getErrorMessage(error)}`, { cause: error });
+      throw new KvorumError(
+        "unavailable",
+        `${tool} ${args.join(" ")} printed invalid JSON: ${getErrorMessage(error)}`,
+        { cause: error },
+      );
     }
   }
 }
@@ -157,7 +203,16 @@ export function namespacePath(name: string): string {
   return `/run/netns/${name}`;
 }
 
-function decodeLink({ ifname, master, ifalias, address, mtu, flags, linkinfo, addr_info }: JsonObject): Link {
+function decodeLink({
+  ifname,
+  master,
+  ifalias,
+  address,
+  mtu,
+  flags,
+  linkinfo,
+  addr_info,
+}: JsonObject): Link {
   const { info_kind, info_slave_data } = isJsonObject(linkinfo) ? linkinfo : {};
   const addresses = filterObjects(addr_info).filter(({ scope }) => scope !== "link");
   return {

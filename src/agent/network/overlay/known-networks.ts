@@ -1,6 +1,6 @@
 import type { Files, Logger } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
-import { KvorumError, getErrorMessage } from "../../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import { SerialQueue } from "../../../lib/util/serial-queue.ts";
 import { type EngineNetwork, isEngineNetwork } from "./engine-network.ts";
 import { MAX_WAITING_CHANGES } from "./limits.ts";
@@ -29,10 +29,14 @@ export class KnownNetworks {
     const networks = new Map<string, EngineNetwork>();
     try {
       const saved: object = JSON.parse((await files.read(path))?.toString("utf8") ?? "{}");
-      for (const [engineId, network] of Object.entries(saved)) if (isEngineNetwork(network)) networks.set(engineId, network);
+      for (const [engineId, network] of Object.entries(saved))
+        if (isEngineNetwork(network)) networks.set(engineId, network);
     } catch (error) {
       crashOnBug(error);
-      logger.warn("Failed to read the saved overlay networks; recovering them from the engine", { file: path, error: getErrorMessage(error) });
+      logger.warn("Failed to read the saved overlay networks; recovering them from the engine", {
+        file: path,
+        error: getErrorMessage(error),
+      });
     }
     return new KnownNetworks(files, directory, networks);
   }
@@ -49,7 +53,10 @@ export class KnownNetworks {
   get(engineId: string): EngineNetwork {
     const network = this.#networks.get(engineId);
     if (network === undefined)
-      throw new KvorumError("not-found", "the agent has not recovered this network from the engine yet; try again after the node has joined its cluster");
+      throw new KvorumError(
+        "not-found",
+        "the agent has not recovered this network from the engine yet; try again after the node has joined its cluster",
+      );
     return network;
   }
 
@@ -66,7 +73,10 @@ export class KnownNetworks {
   #write(): Promise<void> {
     return this.#queue.run(async () => {
       await this.#files.makeFolder(this.#directory);
-      await this.#files.replace(`${this.#directory}/${FILE}`, Buffer.from(JSON.stringify(Object.fromEntries(this.#networks))));
+      await this.#files.replace(
+        `${this.#directory}/${FILE}`,
+        Buffer.from(JSON.stringify(Object.fromEntries(this.#networks))),
+      );
     });
   }
 }

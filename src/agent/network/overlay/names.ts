@@ -22,10 +22,13 @@ const ID_CHARACTERS = 12;
 
 export const getBridgeName = (vxlanId: number): string => `${BRIDGE_PREFIX}${vxlanId}`;
 export const getVxlanName = (vxlanId: number): string => `${VXLAN_PREFIX}${vxlanId}`;
-export const getBridgePortName = (endpointId: string): string => PORT_PREFIX + endpointId.slice(0, ID_CHARACTERS);
-export const getContainerVethName = (endpointId: string): string => CONTAINER_VETH_PREFIX + endpointId.slice(0, ID_CHARACTERS);
+export const getBridgePortName = (endpointId: string): string =>
+  PORT_PREFIX + endpointId.slice(0, ID_CHARACTERS);
+export const getContainerVethName = (endpointId: string): string =>
+  CONTAINER_VETH_PREFIX + endpointId.slice(0, ID_CHARACTERS);
 /** Returns the name of the container's end of the veth pair that `port` belongs to. */
-export const getVethPeerName = (port: string): string => CONTAINER_VETH_PREFIX + port.slice(PORT_PREFIX.length);
+export const getVethPeerName = (port: string): string =>
+  CONTAINER_VETH_PREFIX + port.slice(PORT_PREFIX.length);
 export const isBridgePort = (device: string): boolean => device.startsWith(PORT_PREFIX);
 
 /**
@@ -57,7 +60,8 @@ export function deriveBridgeMacAddress(vxlanId: number): string {
 /** Returns the last 32 bits of an IPv6 address, which are the bits that vary within a subnet. */
 function getIpv6LowBytes(address: string): readonly number[] {
   const [before = "", after] = address.split("::");
-  const groups = (text: string): readonly number[] => (text === "" ? [] : text.split(":").map((group) => Number.parseInt(group, 16)));
+  const groups = (text: string): readonly number[] =>
+    text === "" ? [] : text.split(":").map((group) => Number.parseInt(group, 16));
   const [low = 0, high = 0] = [...(after === undefined ? groups(before) : groups(after))].reverse();
   return [high >> 8, high & 0xff, low >> 8, low & 0xff];
 }

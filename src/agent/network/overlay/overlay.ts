@@ -1,5 +1,13 @@
-import { type Logger, startStandbyServer, NamespaceNetwork, type Network, pause, type RealPlatform, stopStandbyServer } from "../../../lib/platform/index.ts";
-import { KvorumError, getErrorMessage } from "../../../lib/util/errors.ts";
+import {
+  type Logger,
+  NamespaceNetwork,
+  type Network,
+  pause,
+  type RealPlatform,
+  startStandbyServer,
+  stopStandbyServer,
+} from "../../../lib/platform/index.ts";
+import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import type { JsonObject } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import {
@@ -14,17 +22,28 @@ import {
 } from "../../../model/index.ts";
 import { Reconciler } from "../host/index.ts";
 import { Devices } from "./devices.ts";
-import { decodeListedNetwork, type EngineNetwork, type EngineSettings, buildEngineSettings } from "./engine-network.ts";
+import {
+  buildEngineSettings,
+  decodeListedNetwork,
+  type EngineNetwork,
+  type EngineSettings,
+} from "./engine-network.ts";
+import { buildForwardingTables, type ForwardingTable } from "./forwarding-table.ts";
 import { Kernel, namespacePath } from "./kernel.ts";
 import { KnownNetworks } from "./known-networks.ts";
-import { RETRY_MAX_MS, RETRY_MIN_MS, TUNNEL_OVERHEAD_BYTES, DEFAULT_MTU, VXLAN_OVERHEAD_BYTES } from "./limits.ts";
+import {
+  DEFAULT_MTU,
+  RETRY_MAX_MS,
+  RETRY_MIN_MS,
+  TUNNEL_OVERHEAD_BYTES,
+  VXLAN_OVERHEAD_BYTES,
+} from "./limits.ts";
 import { OVERLAY_DRIVER, OVERLAY_NAMESPACE } from "./names.ts";
 import { type ClusterAddressAllocator, LocalAddresses } from "./own-addresses.ts";
 import { createIpamDriver } from "./plugin/address-driver.ts";
 import { createNetworkDriver } from "./plugin/network-driver.ts";
 import { buildPluginError, servePlugin } from "./plugin/server.ts";
 import { readKernelNetworkState } from "./programmed.ts";
-import { type ForwardingTable, buildForwardingTables } from "./forwarding-table.ts";
 import type { LocalOverlayNetwork } from "./service-rules.ts";
 import { isTunnelKey, Tunnel } from "./tunnel.ts";
 import { VirtualAddresses } from "./virtual-addresses.ts";
@@ -102,12 +121,27 @@ export class Overlay {
     const { logger, processId } = options;
     const { clock } = options.platform;
     // A VXLAN ID can be reused after its network is removed, so the latest entry applies.
-    const findNetwork = (vxlanId: number) => known.all().findLast((network) => network.vxlanId === vxlanId);
+    const findNetwork = (vxlanId: number) =>
+      known.all().findLast((network) => network.vxlanId === vxlanId);
     this.#devices = new Devices({ kernel: this.#kernel, clock, processId, findNetwork });
     this.#tunnel = new Tunnel(this.#kernel, clock);
-    this.#addresses = new LocalAddresses({ clock, cluster: () => this.#cluster(), getLatestNetworks: () => this.#latest });
-    this.#deviceReconciler = new Reconciler({ clock, logger, subject: "overlay devices", reconcile: () => this.#reconcileDevices() });
-    this.#tunnelReconciler = new Reconciler({ clock, logger, subject: "the tunnel of encrypted networks", reconcile: () => this.#tunnel.reconcile() });
+    this.#addresses = new LocalAddresses({
+      clock,
+      cluster: () => this.#cluster(),
+      getLatestNetworks: () => this.#latest,
+    });
+    this.#deviceReconciler = new Reconciler({
+      clock,
+      logger,
+      subject: "overlay devices",
+      reconcile: () => this.#reconcileDevices(),
+    });
+    this.#tunnelReconciler = new Reconciler({
+      clock,
+      logger,
+      subject: "the tunnel of encrypted networks",
+      reconcile: () => this.#tunnel.reconcile(),
+    });
     this.virtualAddresses = new VirtualAddresses({
       kernel: this.#kernel,
       devices: this.#devices,
@@ -119,16 +153,25 @@ export class Overlay {
   }
 
   /**
-   * Adopts existing devices and rules, and serves the engine's plugin calls. Rejects if this process
-   * cannot create overlay networks at all. Leftovers that cannot be repaired are only logged.
+   * Adopts existing devices and rules, and serves the engine's plugin calls. Rejects if this
+   * process cannot create overlay networks at all. Leftovers that cannot be repaired are only
+   * logged.
    */
   static async open(scope: Scope, options: OverlayOptions): Promise<Overlay> {
     const { files } = options.platform;
-    const overlay = new Overlay(options, await KnownNetworks.read(files, options.folder, options.logger));
+    const overlay = new Overlay(
+      options,
+      await KnownNetworks.read(files, options.folder, options.logger),
+    );
     await overlay.#kernel.probe();
     await overlay.#kernel.ensureNamespace(OVERLAY_NAMESPACE);
     scope.use(await overlay.#kernel.pinNamespace(OVERLAY_NAMESPACE, options.processId));
-    for (const part of [overlay.virtualAddresses, overlay.#deviceReconciler, overlay.#tunnelReconciler]) scope.use(part);
+    for (const part of [
+      overlay.virtualAddresses,
+      overlay.#deviceReconciler,
+      overlay.#tunnelReconciler,
+    ])
+      scope.use(part);
     await files.makeFolder(options.socketFolder ?? SOCKET_DIRECTORY);
     const calls = {
       "Plugin.Activate": () => ACTIVATED,
@@ -178,9 +221,19 @@ export class Overlay {
     if (encrypted) await this.#tunnel.check();
     const option = parseMtuOption(network.spec.Options);
     // Earlier versions stored any value and ignored it. Their networks have to keep working.
-    if (option === "invalid") this.#options.logger.warn(`Ignoring an invalid ${OVERLAY_OPTIONS.mtu}`, { network: network.spec.Name });
-    const mtu = (typeof option === "number" ? option : await this.#mtu()) - VXLAN_OVERHEAD_BYTES[this.#version] - (encrypted ? TUNNEL_OVERHEAD_BYTES[this.#version] : 0);
-    return buildEngineSettings(network, { port: this.#port, mtu, local: this.#version === 6 ? this.#address : "" });
+    if (option === "invalid")
+      this.#options.logger.warn(`Ignoring an invalid ${OVERLAY_OPTIONS.mtu}`, {
+        network: network.spec.Name,
+      });
+    const mtu =
+      (typeof option === "number" ? option : await this.#mtu()) -
+      VXLAN_OVERHEAD_BYTES[this.#version] -
+      (encrypted ? TUNNEL_OVERHEAD_BYTES[this.#version] : 0);
+    return buildEngineSettings(network, {
+      port: this.#port,
+      mtu,
+      local: this.#version === 6 ? this.#address : "",
+    });
   }
 
   /** Reports whether this node lacks what encrypted networks need. */
@@ -200,7 +253,12 @@ export class Overlay {
    */
   async readProgrammedNetwork(networkId: string): Promise<ProgrammedNetwork | undefined> {
     const network = this.#devices.networks.find(({ id }) => id === networkId);
-    return network && readKernelNetworkState(this.#kernel, network.vxlanId, { balances: this.virtualAddresses.path === "kernel" });
+    return (
+      network &&
+      readKernelNetworkState(this.#kernel, network.vxlanId, {
+        balances: this.virtualAddresses.path === "kernel",
+      })
+    );
   }
 
   /** Recovers networks from the engine's `GET /networks`, in case the saved ones were lost. */
@@ -260,7 +318,11 @@ export class Overlay {
 
   async #openTunnel(): Promise<void> {
     // The tunnel uses the port right after the unencrypted VXLAN port.
-    await this.#tunnel.open({ address: this.#address, port: this.#port + 1, mtu: (await this.#mtu()) - TUNNEL_OVERHEAD_BYTES[this.#version] });
+    await this.#tunnel.open({
+      address: this.#address,
+      port: this.#port + 1,
+      mtu: (await this.#mtu()) - TUNNEL_OVERHEAD_BYTES[this.#version],
+    });
   }
 
   async #reconcileDevices(): Promise<boolean> {
@@ -293,7 +355,9 @@ export class Overlay {
         waitMs = RETRY_MIN_MS;
       } catch (error) {
         if (signal.aborted) return;
-        logger.debug("Failed to fetch overlay network members; retrying", { error: getErrorMessage(error) });
+        logger.debug("Failed to fetch overlay network members; retrying", {
+          error: getErrorMessage(error),
+        });
         await pause(platform.clock, waitMs, signal);
         waitMs = Math.min(2 * waitMs, RETRY_MAX_MS);
       }
@@ -312,7 +376,10 @@ export class Overlay {
   }
 
   /** Keeps the tunnel open and its peers current for as long as a local task needs it. */
-  async #syncTunnel({ networks, nodes }: NodeNetworks, { nodeId, publish }: OverlaySource): Promise<void> {
+  async #syncTunnel(
+    { networks, nodes }: NodeNetworks,
+    { nodeId, publish }: OverlaySource,
+  ): Promise<void> {
     const encrypted = networks.filter(({ network }) => isEncryptedNetwork(network));
     if (encrypted.length === 0) return this.#tunnel.close();
     try {
@@ -321,7 +388,9 @@ export class Overlay {
       if (!(error instanceof KvorumError)) throw error;
       return; // the task that needs the tunnel reports the error
     }
-    const others = new Set(encrypted.flatMap(({ members }) => Object.keys(members)).filter((id) => id !== nodeId));
+    const others = new Set(
+      encrypted.flatMap(({ members }) => Object.keys(members)).filter((id) => id !== nodeId),
+    );
     const peers = [...others].sort().flatMap((id) => {
       const { address = "", tunnelKey = "" } = nodes[id] ?? {};
       return address === "" || !isTunnelKey(tunnelKey) ? [] : [{ address, key: tunnelKey }];
@@ -331,14 +400,23 @@ export class Overlay {
   }
 
   #cluster(): OverlaySource {
-    if (this.#source === undefined) throw new KvorumError("unavailable", "this node is not currently part of a cluster");
+    if (this.#source === undefined)
+      throw new KvorumError("unavailable", "this node is not currently part of a cluster");
     return this.#source;
   }
 
-  async #join(network: EngineNetwork, endpointId: string): Promise<{ readonly device: string; readonly subnets: readonly string[] }> {
+  async #join(
+    network: EngineNetwork,
+    endpointId: string,
+  ): Promise<{ readonly device: string; readonly subnets: readonly string[] }> {
     if (network.encrypted) await this.#openTunnel();
-    const device = await this.#devices.attach(network, endpointId, this.#forwardingTables.get(network.id));
-    await this.#updateForwardingTables(); // the cluster may have changed while the devices were being created
+    const device = await this.#devices.attach(
+      network,
+      endpointId,
+      this.#forwardingTables.get(network.id),
+    );
+    // the cluster may have changed while the devices were being created
+    await this.#updateForwardingTables();
     await this.virtualAddresses.renew();
     return { device, subnets: network.subnets.length > 1 ? network.subnets : [] };
   }

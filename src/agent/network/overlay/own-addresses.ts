@@ -69,7 +69,9 @@ export class LocalAddresses implements AddressSource {
     const wasAllocated = this.#allocated.delete(key);
     const isTask = this.#tasks.delete(key) || this.#isKnownTask(networkId, address);
     // A network that is not attachable has only tasks, even if this run has not seen them start.
-    const onlyTasks = !wasAllocated && this.#options.getLatestNetworks()?.attachable.some(({ id }) => id === networkId) === false;
+    const onlyTasks =
+      !wasAllocated &&
+      this.#options.getLatestNetworks()?.attachable.some(({ id }) => id === networkId) === false;
     this.#expireReleased();
     if (isTask || onlyTasks) this.#released.set(key, this.#options.clock.now());
     if (isTask) return;
@@ -82,10 +84,17 @@ export class LocalAddresses implements AddressSource {
    * those of the remaining containers, without prefix lengths.
    */
   async keepOnly(networkId: string, addresses: ReadonlySet<string>): Promise<void> {
-    const network = this.#options.getLatestNetworks()?.attachable.find(({ id }) => id === networkId);
+    const network = this.#options
+      .getLatestNetworks()
+      ?.attachable.find(({ id }) => id === networkId);
     for (const { nodeId, address } of network?.containers ?? []) {
       const key = `${networkId} ${stripPrefixLength(address)}`;
-      if (nodeId === this.#options.cluster().nodeId && !addresses.has(stripPrefixLength(address)) && !this.#allocated.has(key)) this.#pendingReleases.add(key);
+      if (
+        nodeId === this.#options.cluster().nodeId &&
+        !addresses.has(stripPrefixLength(address)) &&
+        !this.#allocated.has(key)
+      )
+        this.#pendingReleases.add(key);
     }
     await this.flushReleases();
   }
@@ -103,7 +112,8 @@ export class LocalAddresses implements AddressSource {
 
   #expireReleased(): void {
     const now = this.#options.clock.now();
-    for (const [key, releasedAt] of this.#released) if (now - releasedAt > RESTART_GRACE_MS) this.#released.delete(key);
+    for (const [key, releasedAt] of this.#released)
+      if (now - releasedAt > RESTART_GRACE_MS) this.#released.delete(key);
   }
 
   /**
@@ -111,9 +121,13 @@ export class LocalAddresses implements AddressSource {
    * the agent.
    */
   #isKnownTask(networkId: string, address: string): boolean {
-    const { network, members } = this.#options.getLatestNetworks()?.networks.find((one) => one.network.id === networkId) ?? {};
-    if (network?.containers?.some((container) => stripPrefixLength(container.address) === address)) return false;
-    return (members?.[this.#options.cluster().nodeId] ?? []).some((task) => task.split(" ").includes(address));
+    const { network, members } =
+      this.#options.getLatestNetworks()?.networks.find((one) => one.network.id === networkId) ?? {};
+    if (network?.containers?.some((container) => stripPrefixLength(container.address) === address))
+      return false;
+    return (members?.[this.#options.cluster().nodeId] ?? []).some((task) =>
+      task.split(" ").includes(address),
+    );
   }
 }
 

@@ -1,18 +1,28 @@
 import type { ProgrammedNetwork } from "../../../model/index.ts";
 import { serviceAddresses } from "./device-plan.ts";
 import type { Kernel } from "./kernel.ts";
-import { getBridgeName, OVERLAY_NAMESPACE, getVxlanName } from "./names.ts";
+import { getBridgeName, getVxlanName, OVERLAY_NAMESPACE } from "./names.ts";
 import { getBackendAddresses } from "./service-rules.ts";
 
 /**
  * Reads a network's state from the kernel. Set `balances` if the kernel has rules for virtual IPs.
  */
-export async function readKernelNetworkState(kernel: Kernel, vxlanId: number, { balances }: { readonly balances: boolean }): Promise<ProgrammedNetwork> {
-  const [entries, links, tables] = await Promise.all([kernel.reach(), kernel.links(OVERLAY_NAMESPACE), balances ? kernel.firewall.read() : {}]);
+export async function readKernelNetworkState(
+  kernel: Kernel,
+  vxlanId: number,
+  { balances }: { readonly balances: boolean },
+): Promise<ProgrammedNetwork> {
+  const [entries, links, tables] = await Promise.all([
+    kernel.reach(),
+    kernel.links(OVERLAY_NAMESPACE),
+    balances ? kernel.firewall.read() : {},
+  ]);
   const reach = entries.get(getVxlanName(vxlanId)) ?? [];
   const services = serviceAddresses(links.find(({ name }) => name === getBridgeName(vxlanId)));
   return {
     addresses: Object.fromEntries([...reach].map(([address, { node }]) => [address, node])),
-    virtualIps: Object.fromEntries(services.map((address) => [address, getBackendAddresses(address, tables)])),
+    virtualIps: Object.fromEntries(
+      services.map((address) => [address, getBackendAddresses(address, tables)]),
+    ),
   };
 }

@@ -41,14 +41,20 @@ export function isServiceChain(chain: string): boolean {
 
 /** Returns a rule set that keeps the chains in `actual` and adds any missing base chains. */
 export function adoptRules(actual: Tables): RuleSet {
-  const owned = (table: string): Chains => new Map([...(actual[table] ?? [])].filter(([chain]) => isServiceChain(chain)));
+  const owned = (table: string): Chains =>
+    new Map([...(actual[table] ?? [])].filter(([chain]) => isServiceChain(chain)));
   return withBaseChains(owned("nat"), owned("raw"));
 }
 
 function withBaseChains(nat: Chains, raw: Chains): RuleSet {
   const chains = {
     raw: new Map([[UDP, []], ...raw, [TRIAL, ["-p udp -j CT --zone-orig 1"]]]),
-    nat: new Map([[SERVICES, []], [SELF, []], ...nat, [TRIAL, buildRoundRobinRules(["192.0.2.1", "192.0.2.2"], 0)]]),
+    nat: new Map([
+      [SERVICES, []],
+      [SELF, []],
+      ...nat,
+      [TRIAL, buildRoundRobinRules(["192.0.2.1", "192.0.2.2"], 0)],
+    ]),
   };
   return { chains, hooks: HOOKS };
 }
@@ -69,17 +75,25 @@ export interface VirtualAddress {
  * Builds a service's virtual IPs. `offset` selects the first task of the round robin, so that nodes
  * do not all send their first connection to the same task.
  */
-export function buildVirtualAddresses({ virtualIps, tasks }: TrafficService, offset: number): readonly VirtualAddress[] {
+export function buildVirtualAddresses(
+  { virtualIps, tasks }: TrafficService,
+  offset: number,
+): readonly VirtualAddress[] {
   return virtualIps.flatMap(({ networkId, address }) => {
     const ip = withoutPrefix(address);
     if (!isIPv4(ip)) return [];
     const reached = tasks.flatMap((task) => findTaskAddress(networkId, task));
     const targets = reached.map((task) => task.address);
-    return [{ networkId, address: ip, tasks: reached, rules: buildRoundRobinRules(targets, offset) }];
+    return [
+      { networkId, address: ip, tasks: reached, rules: buildRoundRobinRules(targets, offset) },
+    ];
   });
 }
 
-function findTaskAddress(networkId: string, { nodeId, networks }: TrafficTask): VirtualAddress["tasks"] {
+function findTaskAddress(
+  networkId: string,
+  { nodeId, networks }: TrafficTask,
+): VirtualAddress["tasks"] {
   const { addresses = [] } = networks.find((network) => network.networkId === networkId) ?? {};
   const address = addresses.map(withoutPrefix).find(isIPv4);
   return address === undefined ? [] : [{ nodeId, address }];
@@ -93,20 +107,34 @@ export interface RulesContext {
 }
 
 /** Builds the rules that balance connections across tasks in round-robin order. */
-export function buildServiceRules(addresses: Iterable<VirtualAddress>, { networks, nodeId, before }: RulesContext): RuleSet {
+export function buildServiceRules(
+  addresses: Iterable<VirtualAddress>,
+  { networks, nodeId, before }: RulesContext,
+): RuleSet {
   const nat = new Map<string, readonly string[]>();
   const zones: string[] = [];
   const self = new Set<string>();
   const jumps = [...networks.values()].flatMap(buildResolverRules);
-  const known = new Map((before["raw"]?.get(UDP) ?? []).map((rule) => [rule.split(" ")[1], Number(getRuleTarget(rule))]));
+  const known = new Map(
+    (before["raw"]?.get(UDP) ?? []).map((rule) => [
+      rule.split(" ")[1],
+      Number(getRuleTarget(rule)),
+    ]),
+  );
   for (const { networkId, address, tasks, rules } of addresses) {
     const network = networks.get(networkId);
     if (network === undefined) continue;
     const gateway = withoutPrefix(network.gateways[0] ?? "");
     jumps.push(`-d ${address}/32 -j ${getServiceChainName(address)}`);
     nat.set(getServiceChainName(address), rules);
-    for (const task of tasks) if (task.nodeId === nodeId) self.add(`-s ${task.address}/32 -d ${task.address}/32 -j SNAT --to-source ${gateway}`);
-    const zone = selectConntrackZone(known.get(`${address}/32`) ?? 0, before["nat"]?.get(getServiceChainName(address)) ?? [], rules);
+    for (const task of tasks)
+      if (task.nodeId === nodeId)
+        self.add(`-s ${task.address}/32 -d ${task.address}/32 -j SNAT --to-source ${gateway}`);
+    const zone = selectConntrackZone(
+      known.get(`${address}/32`) ?? 0,
+      before["nat"]?.get(getServiceChainName(address)) ?? [],
+      rules,
+    );
     if (zone > 0) zones.push(`-d ${address}/32 -p udp -j CT --zone-orig ${zone}`);
   }
   nat.set(SERVICES, jumps).set(SELF, [...self]);
@@ -122,7 +150,10 @@ function buildResolverRules({ gateways }: LocalOverlayNetwork): readonly string[
   return gateways.flatMap((own) =>
     gateways
       .filter((other) => other !== own)
-      .map((other) => `-s ${canonicalCidr(own)} -d ${withoutPrefix(other)}/32 -p udp -m udp --dport 53 -j DNAT --to-destination ${withoutPrefix(own)}`),
+      .map(
+        (other) =>
+          `-s ${canonicalCidr(own)} -d ${withoutPrefix(other)}/32 -p udp -m udp --dport 53 -j DNAT --to-destination ${withoutPrefix(own)}`,
+      ),
   );
 }
 
@@ -157,7 +188,11 @@ function buildRoundRobinRules(addresses: readonly string[], offset: number): rea
  * its task even after the task is gone, so the service moves to a new zone whenever it loses a
  * task. Zone 0 means that it has never lost one.
  */
-function selectConntrackZone(zone: number, before: readonly string[], after: readonly string[]): number {
+function selectConntrackZone(
+  zone: number,
+  before: readonly string[],
+  after: readonly string[],
+): number {
   if (before === after) return zone;
   const tasks = new Set(after.map(getRuleTarget));
   return before.every((rule) => tasks.has(getRuleTarget(rule))) ? zone : (zone % MAX_ZONE) + 1;

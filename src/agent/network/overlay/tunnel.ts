@@ -1,9 +1,14 @@
 import { type Clock, formatAddress, pause } from "../../../lib/platform/index.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
-import { KvorumError, getErrorMessage } from "../../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import { SerialQueue } from "../../../lib/util/serial-queue.ts";
 import type { Kernel, Link } from "./kernel.ts";
-import { MAX_WAITING_CHANGES, TUNNEL_KEEPALIVE_S, TUNNEL_POLL_INTERVAL_MS, TUNNEL_START_TIMEOUT_MS } from "./limits.ts";
+import {
+  MAX_WAITING_CHANGES,
+  TUNNEL_KEEPALIVE_S,
+  TUNNEL_POLL_INTERVAL_MS,
+  TUNNEL_START_TIMEOUT_MS,
+} from "./limits.ts";
 import { TUNNEL_DEVICE, TUNNEL_NAMESPACE } from "./names.ts";
 
 /** This node's endpoint of the encrypted tunnel. */
@@ -64,11 +69,15 @@ export class Tunnel {
     const missing =
       (remedy: string) =>
       (error: unknown): never => {
-        throw new KvorumError("unavailable", `Encrypted networks need WireGuard; ${remedy}`, { cause: error });
+        throw new KvorumError("unavailable", `Encrypted networks need WireGuard; ${remedy}`, {
+          cause: error,
+        });
       };
     await this.#kernel.run("wg", "--version").catch(missing("install wireguard-tools"));
     const probe = `unshare --net ip link add ${TUNNEL_DEVICE} type wireguard || command -v wireguard-go`;
-    await this.#kernel.run("sh", "-c", probe).catch(missing("install wireguard-go, or use a kernel that has WireGuard"));
+    await this.#kernel
+      .run("sh", "-c", probe)
+      .catch(missing("install wireguard-go, or use a kernel that has WireGuard"));
     this.#isSupported = true;
   }
 
@@ -88,7 +97,8 @@ export class Tunnel {
     return this.#queue.run(async () => {
       if (this.#endpoint === undefined) return false;
       const repaired = await this.#ensureDevice(this.#endpoint);
-      if (this.#peers === undefined || (await this.#isConfigured(this.#endpoint, this.#peers))) return repaired;
+      if (this.#peers === undefined || (await this.#isConfigured(this.#endpoint, this.#peers)))
+        return repaired;
       await this.#configure(this.#endpoint, this.#peers);
       return true;
     });
@@ -107,7 +117,8 @@ export class Tunnel {
   close(): Promise<void> {
     return this.#queue.run(async () => {
       if (!this.#leftoversRemoved || this.#endpoint !== undefined) {
-        if ((await this.#device()) !== undefined) await this.#kernel.run("ip", "-n", TUNNEL_NAMESPACE, "link", "del", TUNNEL_DEVICE);
+        if ((await this.#device()) !== undefined)
+          await this.#kernel.run("ip", "-n", TUNNEL_NAMESPACE, "link", "del", TUNNEL_DEVICE);
       }
       this.#leftoversRemoved = true;
       this.#endpoint = undefined;
@@ -120,21 +131,37 @@ export class Tunnel {
     if (this.#endpoint !== undefined) return;
     await this.check();
     await this.#ensureDevice(endpoint);
-    const known = (await this.#kernel.run("ip", "netns", "exec", TUNNEL_NAMESPACE, "wg", "show", TUNNEL_DEVICE, "private-key")).trim();
+    const known = (
+      await this.#kernel.run(
+        "ip",
+        "netns",
+        "exec",
+        TUNNEL_NAMESPACE,
+        "wg",
+        "show",
+        TUNNEL_DEVICE,
+        "private-key",
+      )
+    ).trim();
     await this.#useKey(known === "(none)" || known === "" ? await this.#newKey() : known);
     this.#endpoint = endpoint;
   }
 
   /** Creates the device, its address and its route where missing. Returns whether any was. */
   async #ensureDevice({ address, mtu }: TunnelEndpoint): Promise<boolean> {
-    const ip = (...args: readonly string[]): Promise<string> => this.#kernel.run("ip", "-n", TUNNEL_NAMESPACE, ...args);
+    const ip = (...args: readonly string[]): Promise<string> =>
+      this.#kernel.run("ip", "-n", TUNNEL_NAMESPACE, ...args);
     const [family, bits] = address.includes(":") ? ["-6", 128] : ["-4", 32];
     const device = await this.#device();
     if (device === undefined) {
       await this.#kernel.ensureNamespace(TUNNEL_NAMESPACE);
       await this.#createDevice();
       await this.#kernel.run("ip", "link", "set", TUNNEL_DEVICE, "netns", TUNNEL_NAMESPACE);
-    } else if (device.up && device.addresses.includes(`${address}/${bits}`) && (await ip(family, "route", "show", "default")) !== "") {
+    } else if (
+      device.up &&
+      device.addresses.includes(`${address}/${bits}`) &&
+      (await ip(family, "route", "show", "default")) !== ""
+    ) {
       return false;
     }
     await ip("addr", "replace", `${address}/${bits}`, "dev", TUNNEL_DEVICE);
@@ -145,11 +172,25 @@ export class Tunnel {
 
   async #isConfigured({ port }: TunnelEndpoint, peers: readonly TunnelPeer[]): Promise<boolean> {
     // The first line describes the interface, and each further line starts with a peer's key.
-    const dump = await this.#kernel.run("ip", "netns", "exec", TUNNEL_NAMESPACE, "wg", "show", TUNNEL_DEVICE, "dump");
+    const dump = await this.#kernel.run(
+      "ip",
+      "netns",
+      "exec",
+      TUNNEL_NAMESPACE,
+      "wg",
+      "show",
+      TUNNEL_DEVICE,
+      "dump",
+    );
     const [own = "", ...others] = dump.trim().split("\n");
     const [, publicKey, listenPort] = own.split("\t");
     const keys = new Set(others.map((line) => line.split("\t")[0]));
-    return publicKey === this.#publicKey && listenPort === String(port) && keys.size === peers.length && peers.every(({ key }) => keys.has(key));
+    return (
+      publicKey === this.#publicKey &&
+      listenPort === String(port) &&
+      keys.size === peers.length &&
+      peers.every(({ key }) => keys.has(key))
+    );
   }
 
   async #configure({ port }: TunnelEndpoint, peers: readonly TunnelPeer[]): Promise<void> {
@@ -162,7 +203,16 @@ export class Tunnel {
     ];
     // `wg` opens its input by path. That works for a pipe but not for the socket that Node.js uses
     // as stdin.
-    await this.#kernel.runWithInput(lines, "ip", "netns", "exec", TUNNEL_NAMESPACE, "sh", "-c", `cat | wg syncconf ${TUNNEL_DEVICE} /dev/stdin`);
+    await this.#kernel.runWithInput(
+      lines,
+      "ip",
+      "netns",
+      "exec",
+      TUNNEL_NAMESPACE,
+      "sh",
+      "-c",
+      `cat | wg syncconf ${TUNNEL_DEVICE} /dev/stdin`,
+    );
   }
 
   async #createDevice(): Promise<void> {
@@ -173,13 +223,22 @@ export class Tunnel {
       if (!(error instanceof KvorumError)) throw error;
     }
     // The process must outlive the agent.
-    await this.#kernel.run("sh", "-c", `setsid wireguard-go -f ${TUNNEL_DEVICE} < /dev/null > /dev/null 2>&1 &`);
+    await this.#kernel.run(
+      "sh",
+      "-c",
+      `setsid wireguard-go -f ${TUNNEL_DEVICE} < /dev/null > /dev/null 2>&1 &`,
+    );
     for (let waitedMs = 0; ; waitedMs += TUNNEL_POLL_INTERVAL_MS) {
       try {
         await this.#kernel.run("wg", "show", TUNNEL_DEVICE);
         return;
       } catch (error) {
-        if (waitedMs >= TUNNEL_START_TIMEOUT_MS) throw new KvorumError("unavailable", `wireguard-go does not start: ${getErrorMessage(error)}`, { cause: error });
+        if (waitedMs >= TUNNEL_START_TIMEOUT_MS)
+          throw new KvorumError(
+            "unavailable",
+            `wireguard-go does not start: ${getErrorMessage(error)}`,
+            { cause: error },
+          );
         await pause(this.#clock, TUNNEL_POLL_INTERVAL_MS);
       }
     }

@@ -3,7 +3,14 @@ import type { TrafficChanges } from "../../../model/index.ts";
 import { type Pass, planRules, Reconciler, type Tables } from "../host/index.ts";
 import type { Devices } from "./devices.ts";
 import type { Kernel } from "./kernel.ts";
-import { adoptRules, isServiceChain, type LocalOverlayNetwork, buildServiceRules, type VirtualAddress, buildVirtualAddresses } from "./service-rules.ts";
+import {
+  adoptRules,
+  buildServiceRules,
+  buildVirtualAddresses,
+  isServiceChain,
+  type LocalOverlayNetwork,
+  type VirtualAddress,
+} from "./service-rules.ts";
 
 export interface VirtualAddressesOptions {
   readonly kernel: Kernel;
@@ -34,7 +41,12 @@ export class VirtualAddresses implements AsyncDisposable {
   constructor(options: VirtualAddressesOptions) {
     this.#options = options;
     const { clock, logger } = options;
-    this.#reconciler = new Reconciler({ clock, logger, subject: "the rules for virtual addresses", reconcile: (pass) => this.#reconcile(pass) });
+    this.#reconciler = new Reconciler({
+      clock,
+      logger,
+      subject: "the rules for virtual addresses",
+      reconcile: (pass) => this.#reconcile(pass),
+    });
   }
 
   /** Whether connections to virtual addresses reach their tasks. */
@@ -48,16 +60,22 @@ export class VirtualAddresses implements AsyncDisposable {
   }
 
   /** Applies service changes. Resolves once removed tasks no longer receive new connections. */
-  update({ whole, services, removed }: Omit<TrafficChanges, "seen">, nodeId: string): Promise<void> {
+  update(
+    { whole, services, removed }: Omit<TrafficChanges, "seen">,
+    nodeId: string,
+  ): Promise<void> {
     this.#nodeId = nodeId;
     this.#updated = true;
     if (whole) this.#addresses.clear();
     for (const id of removed) this.#addresses.delete(id);
-    for (const service of services) this.#addresses.set(service.id, buildVirtualAddresses(service, this.#options.turn));
+    for (const service of services)
+      this.#addresses.set(service.id, buildVirtualAddresses(service, this.#options.turn));
     return this.renew();
   }
 
-  /** Writes the rules for the networks that are on this node now. The first call tests the kernel. */
+  /**
+   * Writes the rules for the networks that are on this node now. The first call tests the kernel.
+   */
   renew(): Promise<void> {
     return this.#reconciler.request();
   }
@@ -71,10 +89,15 @@ export class VirtualAddresses implements AsyncDisposable {
     const { kernel, devices } = this.#options;
     const networks = new Map(this.#options.networks().map((network) => [network.id, network]));
     const addresses = this.#updated ? [...this.#addresses.values()].flat() : undefined;
-    const build = (before: Tables) => (addresses === undefined ? adoptRules(before) : buildServiceRules(addresses, { networks, nodeId: this.#nodeId, before }));
+    const build = (before: Tables) =>
+      addresses === undefined
+        ? adoptRules(before)
+        : buildServiceRules(addresses, { networks, nodeId: this.#nodeId, before });
 
     const written = this.#written;
-    const isCurrent = written !== undefined && planRules(written, { ...build(written), hooks: [] }, isServiceChain).length === 0;
+    const isCurrent =
+      written !== undefined &&
+      planRules(written, { ...build(written), hooks: [] }, isServiceChain).length === 0;
     let repaired = false;
     // Without containers the rules have no effect, so an idle node does not verify them.
     if (!isCurrent || (verify && networks.size > 0)) {
@@ -88,7 +111,9 @@ export class VirtualAddresses implements AsyncDisposable {
     }
     if (addresses === undefined) return repaired;
     for (const { id, vxlanId } of networks.values()) {
-      const own = addresses.filter(({ networkId }) => networkId === id).map(({ address }) => address);
+      const own = addresses
+        .filter(({ networkId }) => networkId === id)
+        .map(({ address }) => address);
       await devices.setServices(vxlanId, new Set(own));
     }
     return repaired;

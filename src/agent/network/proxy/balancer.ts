@@ -31,7 +31,8 @@ export class Balancer {
 
   set backends(backends: readonly Backend[]) {
     this.#backends = backends;
-    for (const id of this.#failed.keys()) if (!backends.some(({ taskId }) => taskId === id)) this.#failed.delete(id);
+    for (const id of this.#failed.keys())
+      if (!backends.some(({ taskId }) => taskId === id)) this.#failed.delete(id);
   }
 
   /** Returns the next task that is not in `tried`, or `undefined` if none is left. */

@@ -16,7 +16,8 @@ export interface Flow extends Destination {
 /**
  * Captures the protocol, TCP state, original destination port, and reply source address and port.
  */
-const ENTRY = /^(tcp|udp) +\d+ +\d+ (?:(\w+) )?src=.*? dport=(\d+) .*?src=(\S+) dst=\S+ sport=(\d+)/gm;
+const ENTRY =
+  /^(tcp|udp) +\d+ +\d+ (?:(\w+) )?src=.*? dport=(\d+) .*?src=(\S+) dst=\S+ sport=(\d+)/gm;
 
 /** Reads and deletes connection tracking entries for published ports with the `conntrack` tool. */
 export class Conntrack {
@@ -28,21 +29,43 @@ export class Conntrack {
 
   /** Returns `undefined` if the tool is not installed or the kernel does not support it. */
   static async open(processes: Processes): Promise<Conntrack | undefined> {
-    return (await runTool(processes, ["conntrack", "-C"]).catch(ignoreFailure)) === "" ? undefined : new Conntrack(processes);
+    return (await runTool(processes, ["conntrack", "-C"]).catch(ignoreFailure)) === ""
+      ? undefined
+      : new Conntrack(processes);
   }
 
   /** Lists the active flows. Rejects with `unavailable` if the tool fails. */
   async flows({ version }: IpFamily): Promise<readonly Flow[]> {
-    // Most entries of a busy node are closed connections. The last line keeps grep from failing on an empty list.
+    // Most entries of a busy node are closed connections. The last line keeps grep from failing on
+    // an empty list.
     const script = `{ conntrack -L -f ipv${version} --mark ${MARKS.any} 2> /dev/null && echo end; } | grep -Ev ' (TIME_WAIT|LAST_ACK|CLOSE) '`;
     return parseFlows(await runTool(this.#processes, ["sh", "-c", script]));
   }
 
-  /** Deletes the entries that the task has not accepted, so that the rules choose a task again for each client's next packet. */
+  /**
+   * Deletes the entries that the task has not accepted, so that the rules choose a task again for
+   * each client's next packet.
+   */
   async release({ version }: IpFamily, { protocol, port, to }: Destination): Promise<void> {
-    const ends = ["--orig-port-dst", String(port), "--reply-src", to.host, "--reply-port-src", String(to.port)];
+    const ends = [
+      "--orig-port-dst",
+      String(port),
+      "--reply-src",
+      to.host,
+      "--reply-port-src",
+      String(to.port),
+    ];
     const state = protocol === "tcp" ? ["--state", "SYN_SENT"] : [];
-    await runTool(this.#processes, ["conntrack", "-D", "-f", `ipv${version}`, "-p", protocol, ...ends, ...state]).catch(ignoreFailure);
+    await runTool(this.#processes, [
+      "conntrack",
+      "-D",
+      "-f",
+      `ipv${version}`,
+      "-p",
+      protocol,
+      ...ends,
+      ...state,
+    ]).catch(ignoreFailure);
   }
 
   /**
@@ -50,7 +73,16 @@ export class Conntrack {
    * the rules are removed.
    */
   async releaseUdp({ version }: IpFamily): Promise<void> {
-    await runTool(this.#processes, ["conntrack", "-D", "-f", `ipv${version}`, "-p", "udp", "--mark", MARKS.any]).catch(ignoreFailure);
+    await runTool(this.#processes, [
+      "conntrack",
+      "-D",
+      "-f",
+      `ipv${version}`,
+      "-p",
+      "udp",
+      "--mark",
+      MARKS.any,
+    ]).catch(ignoreFailure);
   }
 }
 
@@ -59,7 +91,12 @@ export function parseFlows(listed: string): readonly Flow[] {
   const flows = new Map<string, Flow>();
   for (const [, name, state, port, host = "", taskPort] of listed.matchAll(ENTRY)) {
     const protocol = name === "udp" ? "udp" : "tcp";
-    const flow: Flow = { protocol, port: Number(port), to: { host, port: Number(taskPort) }, isAccepted: protocol === "tcp" && state !== "SYN_SENT" };
+    const flow: Flow = {
+      protocol,
+      port: Number(port),
+      to: { host, port: Number(taskPort) },
+      isAccepted: protocol === "tcp" && state !== "SYN_SENT",
+    };
     flows.set(`${getDestinationKey(flow)} ${flow.isAccepted}`, flow);
   }
   return [...flows.values()];

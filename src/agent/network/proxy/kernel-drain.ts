@@ -58,12 +58,19 @@ export class KernelDrain implements Disposable {
       const remaining = new Set(backends.map(({ taskId }) => taskId));
       const deadline = clock.now() + (conntrack === undefined ? KERNEL_DRAIN_MS : route.drainMs);
       for (const to of route.backends.filter(({ taskId }) => !remaining.has(taskId))) {
-        this.#draining.add({ taskId: to.taskId, key: getDestinationKey({ ...route, to }), deadline });
+        this.#draining.add({
+          taskId: to.taskId,
+          key: getDestinationKey({ ...route, to }),
+          deadline,
+        });
         this.#isStale = true;
       }
     }
     this.#chains = chains;
-    if (!this.#isWatching) runInBackground(this.#watch(), (error) => logger.error("Failed to drain connections", { error: getErrorMessage(error) }));
+    if (!this.#isWatching)
+      runInBackground(this.#watch(), (error) =>
+        logger.error("Failed to drain connections", { error: getErrorMessage(error) }),
+      );
   }
 
   [Symbol.dispose](): void {
@@ -98,6 +105,10 @@ export class KernelDrain implements Disposable {
 
   #isRouted(destination: Destination): boolean {
     const { to } = destination;
-    return this.#chains.get(getPortChainName(destination))?.backends.some(({ host, port }) => host === to.host && port === to.port) ?? false;
+    return (
+      this.#chains
+        .get(getPortChainName(destination))
+        ?.backends.some(({ host, port }) => host === to.host && port === to.port) ?? false
+    );
   }
 }

@@ -3,7 +3,7 @@ import { KvorumError } from "../../../lib/util/errors.ts";
 import { ignoreFailure, type Pass } from "../host/index.ts";
 import { Conntrack } from "./conntrack.ts";
 import { KernelDrain } from "./kernel-drain.ts";
-import { IP_FAMILIES, type IpFamily, type KernelRoute, buildPortChains } from "./kernel-rules.ts";
+import { buildPortChains, IP_FAMILIES, type IpFamily, type KernelRoute } from "./kernel-rules.ts";
 import { KernelTables } from "./kernel-tables.ts";
 
 export interface KernelPathOptions {
@@ -27,8 +27,15 @@ export class KernelPath implements Disposable {
   #written: readonly KernelRoute[] | undefined;
   #hasRules = true;
 
-  private constructor(options: KernelPathOptions, all: readonly KernelTables[], conntrack: Conntrack | undefined) {
-    this.#families = all.map((tables) => ({ tables, drain: new KernelDrain(tables.family, { ...options, conntrack }) }));
+  private constructor(
+    options: KernelPathOptions,
+    all: readonly KernelTables[],
+    conntrack: Conntrack | undefined,
+  ) {
+    this.#families = all.map((tables) => ({
+      tables,
+      drain: new KernelDrain(tables.family, { ...options, conntrack }),
+    }));
     this.#conntrack = conntrack;
   }
 
@@ -39,7 +46,8 @@ export class KernelPath implements Disposable {
    */
   static async open(options: KernelPathOptions): Promise<KernelPath> {
     const conntrack = await Conntrack.open(options.processes);
-    if (conntrack === undefined && options.needsConntrack === true) throw new KvorumError("unavailable", "install conntrack and run the agent as root");
+    if (conntrack === undefined && options.needsConntrack === true)
+      throw new KvorumError("unavailable", "install conntrack and run the agent as root");
     const tables: KernelTables[] = [];
     let firstError: KvorumError | undefined;
     for (const family of IP_FAMILIES) {
@@ -49,14 +57,20 @@ export class KernelPath implements Disposable {
         tables.push(table);
       } catch (error) {
         if (!(error instanceof KvorumError)) throw error;
-        options.logger.debug("Kernel forwarding of published ports is unavailable", { ip_version: family.version, reason: error.message });
+        options.logger.debug("Kernel forwarding of published ports is unavailable", {
+          ip_version: family.version,
+          reason: error.message,
+        });
         firstError ??= error;
         // Rules of a previous run would never be updated again.
         await table.remove().catch(ignoreFailure);
       }
     }
     if (tables.length === 0 && firstError !== undefined) throw firstError;
-    if (conntrack === undefined) options.logger.warn("Requests to published ports may be lost when tasks stop: install conntrack");
+    if (conntrack === undefined)
+      options.logger.warn(
+        "Requests to published ports may be lost when tasks stop: install conntrack",
+      );
     return new KernelPath(options, tables, conntrack);
   }
 
@@ -80,12 +94,13 @@ export class KernelPath implements Disposable {
   }
 
   /**
-   * Makes the kernel's rules match the routes. Resolves with whether the rules in use had to change,
-   * and rejects with `unavailable`. Calls must not overlap.
+   * Makes the kernel's rules match the routes. Resolves with whether the rules in use had to
+   * change, and rejects with `unavailable`. Calls must not overlap.
    */
   async update(all: readonly KernelRoute[], { verify }: Pass): Promise<boolean> {
     // Without conntrack a UDP client would stay with a task that is gone.
-    const routes = this.#conntrack === undefined ? all.filter(({ protocol }) => protocol === "tcp") : all;
+    const routes =
+      this.#conntrack === undefined ? all.filter(({ protocol }) => protocol === "tcp") : all;
     // The base chains stay while connections drain, because these still pass through them.
     if (routes.length === 0 && this.#written?.length === 0 && this.busy.length === 0) {
       if (this.#hasRules) for (const { tables } of this.#families) await tables.remove();
@@ -97,7 +112,9 @@ export class KernelPath implements Disposable {
     this.#hasRules = true;
     let anyChanged = false;
     for (const { tables, drain } of this.#families) {
-      const { written, changed } = await tables.write(buildPortChains(routes, tables.family.version));
+      const { written, changed } = await tables.write(
+        buildPortChains(routes, tables.family.version),
+      );
       drain.update(written);
       anyChanged ||= changed;
     }
@@ -112,6 +129,12 @@ export class KernelPath implements Disposable {
 }
 
 /** Compares backend lists by identity, since a list is replaced whenever its service changes. */
-function sameRoutes(before: readonly KernelRoute[] | undefined, after: readonly KernelRoute[]): boolean {
-  return before?.length === after.length && after.every(({ backends }, index) => backends === before[index]?.backends);
+function sameRoutes(
+  before: readonly KernelRoute[] | undefined,
+  after: readonly KernelRoute[],
+): boolean {
+  return (
+    before?.length === after.length &&
+    after.every(({ backends }, index) => backends === before[index]?.backends)
+  );
 }

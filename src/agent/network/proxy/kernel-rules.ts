@@ -26,8 +26,18 @@ export interface IpFamily {
 }
 
 export const IP_FAMILIES: readonly IpFamily[] = [
-  { version: 4, program: "iptables", loopback: "127.0.0.1", forwarding: "/proc/sys/net/ipv4/ip_forward" },
-  { version: 6, program: "ip6tables", loopback: "::1", forwarding: "/proc/sys/net/ipv6/conf/all/forwarding" },
+  {
+    version: 4,
+    program: "iptables",
+    loopback: "127.0.0.1",
+    forwarding: "/proc/sys/net/ipv4/ip_forward",
+  },
+  {
+    version: 6,
+    program: "ip6tables",
+    loopback: "::1",
+    forwarding: "/proc/sys/net/ipv6/conf/all/forwarding",
+  },
 ];
 
 /**
@@ -46,15 +56,31 @@ const PORT_CHAIN = "KVORUM-PORT-";
  * Connection marks. A `masqueraded` connection may go to another node, so its responses must return
  * through this one.
  */
-export const MARKS = { masqueraded: "0x4b560000/0xffff0000", local: "0x4b570000/0xffff0000", any: "0x4b560000/0xfffe0000" } as const;
-const UNREACHABLE = { 4: "-p icmp -m icmp --icmp-type 3/1", 6: "-p ipv6-icmp -m icmp6 --icmpv6-type 1/3" } as const;
+export const MARKS = {
+  masqueraded: "0x4b560000/0xffff0000",
+  local: "0x4b570000/0xffff0000",
+  any: "0x4b560000/0xfffe0000",
+} as const;
+const UNREACHABLE = {
+  4: "-p icmp -m icmp --icmp-type 3/1",
+  6: "-p ipv6-icmp -m icmp6 --icmpv6-type 1/3",
+} as const;
 
 const HOOKS: readonly Hook[] = [
-  { table: "nat", chain: "PREROUTING", rule: `-m addrtype --dst-type LOCAL -j ${CHAINS.destination}` },
+  {
+    table: "nat",
+    chain: "PREROUTING",
+    rule: `-m addrtype --dst-type LOCAL -j ${CHAINS.destination}`,
+  },
   { table: "nat", chain: "POSTROUTING", rule: `-j ${CHAINS.source}` },
-  // Operators filter published ports in DOCKER-USER, so it must see each packet before we accept it.
+  // Operators filter published ports in DOCKER-USER, so it must see each packet before we accept
+  // it.
   { table: "filter", chain: "FORWARD", rule: `-j ${CHAINS.forward}`, after: "-j DOCKER-USER" },
-  { table: "mangle", chain: "POSTROUTING", rule: `-m conntrack ! --ctstatus ASSURED -m connmark --mark ${MARKS.any} -j ${CHAINS.retry}` },
+  {
+    table: "mangle",
+    chain: "POSTROUTING",
+    rule: `-m conntrack ! --ctstatus ASSURED -m connmark --mark ${MARKS.any} -j ${CHAINS.retry}`,
+  },
 ];
 
 export function isPublishChain(chain: string): boolean {
@@ -68,30 +94,44 @@ export type PortChains = ReadonlyMap<string, KernelRoute>;
  * Returns the routes that have a backend of this IP version. The agent's listener accepts
  * connections for the other routes and waits for a task.
  */
-export function buildPortChains(routes: readonly KernelRoute[], version: IpFamily["version"]): PortChains {
-  const reachable = routes.filter(({ backends }) => backends.some((backend) => hasIpVersion(backend, version)));
+export function buildPortChains(
+  routes: readonly KernelRoute[],
+  version: IpFamily["version"],
+): PortChains {
+  const reachable = routes.filter(({ backends }) =>
+    backends.some((backend) => hasIpVersion(backend, version)),
+  );
   return new Map(reachable.map((route) => [getPortChainName(route), route]));
 }
 
-export function getPortChainName({ protocol, port }: Pick<KernelRoute, "protocol" | "port">): string {
+export function getPortChainName({
+  protocol,
+  port,
+}: Pick<KernelRoute, "protocol" | "port">): string {
   return `${PORT_CHAIN}${protocol}-${port}`;
 }
 
 /**
  * Replaces the engine's port of each local container with the container's own address, using the
- * rules of the engine's `DOCKER` chain. The kernel rewrites a destination only once, so the engine's
- * rule would not apply after ours.
+ * rules of the engine's `DOCKER` chain. The kernel rewrites a destination only once, so the
+ * engine's rule would not apply after ours.
  */
 export function resolveContainers(chains: PortChains, engineRules: readonly string[]): PortChains {
   const containers = new Map<string, HostPort>();
   for (const rule of engineRules) {
     // A rule with `-d` applies to one address of the node. Tasks have no such rules.
-    const [, protocol, port, to] = /^(?!-d ).*?-p (tcp|udp) .*--dport (\d+) -j DNAT --to-destination (\S+:\d+)$/.exec(rule) ?? [];
+    const [, protocol, port, to] =
+      /^(?!-d ).*?-p (tcp|udp) .*--dport (\d+) -j DNAT --to-destination (\S+:\d+)$/.exec(rule) ??
+      [];
     if (to !== undefined) containers.set(`${port}/${protocol}`, parseAddress(to));
   }
   const resolve = (route: KernelRoute): KernelRoute => ({
     ...route,
-    backends: route.backends.map((backend) => (backend.isHere ? { ...backend, ...containers.get(`${backend.port}/${route.protocol}`) } : backend)),
+    backends: route.backends.map((backend) =>
+      backend.isHere
+        ? { ...backend, ...containers.get(`${backend.port}/${route.protocol}`) }
+        : backend,
+    ),
   });
   return new Map([...chains].map(([name, route]) => [name, resolve(route)]));
 }
@@ -108,7 +148,10 @@ export function buildKernelRules(ports: PortChains, version: IpFamily["version"]
   const dispatch = ["-i docker+ -j RETURN"];
   for (const [name, { protocol, port, backends, isLocal }] of ports) {
     const targets = backends.filter((backend) => hasIpVersion(backend, version));
-    nat.set(name, [`-j CONNMARK --set-xmark ${isLocal ? MARKS.local : MARKS.masqueraded}`, ...buildRoundRobinRules(protocol, targets)]);
+    nat.set(name, [
+      `-j CONNMARK --set-xmark ${isLocal ? MARKS.local : MARKS.masqueraded}`,
+      ...buildRoundRobinRules(protocol, targets),
+    ]);
     dispatch.push(`-p ${protocol} -m ${protocol} --dport ${port} -j ${name}`);
   }
   nat.set(CHAINS.destination, dispatch);
@@ -116,11 +159,17 @@ export function buildKernelRules(ports: PortChains, version: IpFamily["version"]
   const filter = new Map([[CHAINS.forward, [`-m connmark --mark ${MARKS.masqueraded} -j ACCEPT`]]]);
   // Conntrack forgets a connection that a task refuses. Dropping the rejection makes the client
   // retransmit its SYN, which then goes to the next task.
-  const retry = ["-p tcp -m tcp --tcp-flags RST RST -m conntrack --ctdir REPLY -j DROP", `${UNREACHABLE[version]} -j DROP`];
+  const retry = [
+    "-p tcp -m tcp --tcp-flags RST RST -m conntrack --ctdir REPLY -j DROP",
+    `${UNREACHABLE[version]} -j DROP`,
+  ];
   return { chains: { nat, filter, mangle: new Map([[CHAINS.retry, retry]]) }, hooks: HOOKS };
 }
 
-function buildRoundRobinRules(protocol: KernelRoute["protocol"], backends: readonly Backend[]): readonly string[] {
+function buildRoundRobinRules(
+  protocol: KernelRoute["protocol"],
+  backends: readonly Backend[],
+): readonly string[] {
   return backends.map(({ host, port }, index) => {
     const every = backends.length - index;
     const match = every === 1 ? "" : ` -m statistic --mode nth --every ${every} --packet 0`;
@@ -133,9 +182,17 @@ function hasIpVersion({ host }: Backend, version: IpFamily["version"]): boolean 
 }
 
 /** Returns rules that redirect this machine's connections from one loopback port to another. */
-export function buildProbeRules({ loopback }: IpFamily, ports: { readonly from: number; readonly to: number }): RuleSet {
+export function buildProbeRules(
+  { loopback }: IpFamily,
+  ports: { readonly from: number; readonly to: number },
+): RuleSet {
   const target = `-m statistic --mode nth --every 1 --packet 0 -j DNAT --to-destination ${formatAddress(loopback, ports.to)}`;
   const match = `-p tcp -d ${loopback} --dport ${ports.from}`;
-  const nat = new Map([[CHAINS.probe, [`${match} -j CONNMARK --set-xmark ${MARKS.local}`, `${match} ${target}`]]]);
-  return { chains: { nat }, hooks: [{ table: "nat", chain: "OUTPUT", rule: `-p tcp -j ${CHAINS.probe}` }] };
+  const nat = new Map([
+    [CHAINS.probe, [`${match} -j CONNMARK --set-xmark ${MARKS.local}`, `${match} ${target}`]],
+  ]);
+  return {
+    chains: { nat },
+    hooks: [{ table: "nat", chain: "OUTPUT", rule: `-p tcp -j ${CHAINS.probe}` }],
+  };
 }

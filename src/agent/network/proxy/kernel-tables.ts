@@ -1,7 +1,20 @@
-import { formatAddress, type Network, type Processes, parseAddress } from "../../../lib/platform/index.ts";
+import {
+  formatAddress,
+  type Network,
+  type Processes,
+  parseAddress,
+} from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { Firewall, ignoreFailure, NO_RULES, runTool } from "../host/index.ts";
-import { CHAINS, type IpFamily, isPublishChain, buildKernelRules, type PortChains, buildProbeRules, resolveContainers } from "./kernel-rules.ts";
+import {
+  buildKernelRules,
+  buildProbeRules,
+  CHAINS,
+  type IpFamily,
+  isPublishChain,
+  type PortChains,
+  resolveContainers,
+} from "./kernel-rules.ts";
 import { PROBE_TIMEOUT_MS } from "./limits.ts";
 
 /** Nothing listens on this port, so a successful connection proves that it was redirected. */
@@ -14,7 +27,10 @@ export class KernelTables {
   readonly #network: Network;
   readonly #firewall: Firewall;
 
-  constructor(family: IpFamily, { processes, network }: { readonly processes: Processes; readonly network: Network }) {
+  constructor(
+    family: IpFamily,
+    { processes, network }: { readonly processes: Processes; readonly network: Network },
+  ) {
     this.family = family;
     this.#processes = processes;
     this.#network = network;
@@ -25,25 +41,51 @@ export class KernelTables {
   async probe(): Promise<void> {
     const { forwarding, loopback, version, program } = this.family;
     if ((await runTool(this.#processes, ["cat", forwarding])).trim() !== "1")
-      throw new KvorumError("unavailable", `the kernel forwards no packets: set ${toSysctlName(forwarding)} to 1`);
-    const firewall = new Firewall({ processes: this.#processes, program, owns: (chain) => chain === CHAINS.probe });
+      throw new KvorumError(
+        "unavailable",
+        `the kernel forwards no packets: set ${toSysctlName(forwarding)} to 1`,
+      );
+    const firewall = new Firewall({
+      processes: this.#processes,
+      program,
+      owns: (chain) => chain === CHAINS.probe,
+    });
     const ignoreData = () => ({ onData: () => undefined, onClose: () => undefined });
     await using listener = await this.#network.listen(formatAddress(loopback, 0), ignoreData);
     try {
-      await firewall.apply(buildProbeRules(this.family, { from: PROBE_PORT, to: parseAddress(listener.address).port }));
-      (await this.#network.connect(formatAddress(loopback, PROBE_PORT), ignoreData, PROBE_TIMEOUT_MS)).destroy();
+      await firewall.apply(
+        buildProbeRules(this.family, { from: PROBE_PORT, to: parseAddress(listener.address).port }),
+      );
+      (
+        await this.#network.connect(
+          formatAddress(loopback, PROBE_PORT),
+          ignoreData,
+          PROBE_TIMEOUT_MS,
+        )
+      ).destroy();
     } catch (error) {
-      throw error instanceof KvorumError ? new KvorumError("unavailable", `a trial with IPv${version} failed: ${error.message}`, { cause: error }) : error;
+      throw error instanceof KvorumError
+        ? new KvorumError("unavailable", `a trial with IPv${version} failed: ${error.message}`, {
+            cause: error,
+          })
+        : error;
     } finally {
       await firewall.apply(NO_RULES).catch(ignoreFailure);
     }
   }
 
-  /** Makes the kernel's rules match `chains`, and returns the destinations that they now lead to. */
-  async write(chains: PortChains): Promise<{ readonly written: PortChains; readonly changed: boolean }> {
+  /**
+   * Makes the kernel's rules match `chains`, and returns the destinations that they now lead to.
+   */
+  async write(
+    chains: PortChains,
+  ): Promise<{ readonly written: PortChains; readonly changed: boolean }> {
     const actual = await this.#firewall.read();
     const written = resolveContainers(chains, actual["nat"]?.get("DOCKER") ?? []);
-    return { written, changed: await this.#firewall.apply(buildKernelRules(written, this.family.version), actual) };
+    return {
+      written,
+      changed: await this.#firewall.apply(buildKernelRules(written, this.family.version), actual),
+    };
   }
 
   /** Removes all rules, including those of a previous run. Resolves with whether there were any. */

@@ -12,10 +12,30 @@ export interface TrafficMeters {
 export function createTrafficMetrics(metrics: Metrics, service: string): TrafficMeters {
   const labels = { service };
   return {
-    connections: metrics.counter("traffic.connections", "Connections to published ports that a task has taken", labels),
-    failures: metrics.counter("traffic.failures", "Connections to published ports that no task has taken", labels),
-    sent: metrics.counter("traffic.bytes_sent", "Bytes from tasks to clients of published ports", labels),
-    received: metrics.counter("traffic.bytes_received", "Bytes from clients of published ports to tasks", labels),
-    connectTime: metrics.histogram("traffic.connect_time", "Time until a task has taken a connection, in ms", labels),
+    connections: metrics.counter(
+      "traffic.connections",
+      "Connections to published ports that a task has taken",
+      labels,
+    ),
+    failures: metrics.counter(
+      "traffic.failures",
+      "Connections to published ports that no task has taken",
+      labels,
+    ),
+    sent: metrics.counter(
+      "traffic.bytes_sent",
+      "Bytes from tasks to clients of published ports",
+      labels,
+    ),
+    received: metrics.counter(
+      "traffic.bytes_received",
+      "Bytes from clients of published ports to tasks",
+      labels,
+    ),
+    connectTime: metrics.histogram(
+      "traffic.connect_time",
+      "Time until a task has taken a connection, in ms",
+      labels,
+    ),
   };
 }

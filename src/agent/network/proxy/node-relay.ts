@@ -1,6 +1,11 @@
 import { connect, createServer, type Server, type Socket } from "node:net";
-import { type Clock, formatAddress, type HostPort, keepAlive } from "../../../lib/platform/index.ts";
-import { KvorumError, getErrorMessage } from "../../../lib/util/errors.ts";
+import {
+  type Clock,
+  formatAddress,
+  type HostPort,
+  keepAlive,
+} from "../../../lib/platform/index.ts";
+import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import { ACCEPT_BACKLOG, CONNECT_TIMEOUT_MS, CONNECTION_IDLE_MS } from "./limits.ts";
 import type { ConnectionEndpoints } from "./proxy-header.ts";
 import type { Relay, RelayCounts, RelayListener, RelayListenerOptions } from "./relay.ts";
@@ -14,7 +19,10 @@ export class NodePort implements RelayListener {
   readonly #server: Server;
 
   private constructor(options: NodeRelayOptions) {
-    this.#server = createServer({ allowHalfOpen: true, pauseOnConnect: true, noDelay: true }, (client) => options.onClient(new NodeRelay(client, options)));
+    this.#server = createServer(
+      { allowHalfOpen: true, pauseOnConnect: true, noDelay: true },
+      (client) => options.onClient(new NodeRelay(client, options)),
+    );
   }
 
   /** Rejects with `unavailable` if the port is in use. */
@@ -23,7 +31,13 @@ export class NodePort implements RelayListener {
     const server = opened.#server;
     await new Promise<void>((resolve, reject) => {
       server.once("error", (error) => {
-        reject(new KvorumError("unavailable", `Cannot listen on ${formatAddress(host, port)}: ${getErrorMessage(error)}`, { cause: error }));
+        reject(
+          new KvorumError(
+            "unavailable",
+            `Cannot listen on ${formatAddress(host, port)}: ${getErrorMessage(error)}`,
+            { cause: error },
+          ),
+        );
       });
       server.listen({ host, port, backlog: ACCEPT_BACKLOG }, resolve);
     });
@@ -34,7 +48,9 @@ export class NodePort implements RelayListener {
 
   get address(): string {
     const bound = this.#server.address();
-    return typeof bound === "object" && bound !== null ? formatAddress(bound.address, bound.port) : "";
+    return typeof bound === "object" && bound !== null
+      ? formatAddress(bound.address, bound.port)
+      : "";
   }
 
   [Symbol.dispose](): void {
@@ -58,7 +74,10 @@ class NodeRelay implements Relay {
 
   get ends(): ConnectionEndpoints {
     const { remoteAddress = "", remotePort = 0, localAddress = "", localPort = 0 } = this.#client;
-    return { from: { host: remoteAddress, port: remotePort }, to: { host: localAddress, port: localPort } };
+    return {
+      from: { host: remoteAddress, port: remotePort },
+      to: { host: localAddress, port: localPort },
+    };
   }
 
   get isClosed(): boolean {
@@ -69,7 +88,10 @@ class NodeRelay implements Relay {
     return this.#awaitingResponse || this.#clock.now() - this.#lastActivityAt < CONNECTION_IDLE_MS;
   }
 
-  async join(to: HostPort, { first, counts }: { readonly first: Buffer | undefined; readonly counts: RelayCounts }): Promise<boolean> {
+  async join(
+    to: HostPort,
+    { first, counts }: { readonly first: Buffer | undefined; readonly counts: RelayCounts },
+  ): Promise<boolean> {
     this.#lastActivityAt = this.#clock.now(); // count the relay as busy while it connects
     const task = await this.#connect(to);
     if (task === undefined || this.#client.destroyed) {

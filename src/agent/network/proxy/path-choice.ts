@@ -16,8 +16,9 @@ export interface ForwardingPathSelectorOptions extends KernelPathOptions {
 }
 
 /**
- * Decides which published ports the kernel forwards; the agent relays the others. `auto` gives the kernel the ports that lead only to tasks of this node, since that keeps
- * the client's address. Other ports stay with the agent, which retries at once and counts connections.
+ * Decides which published ports the kernel forwards; the agent relays the others. `auto` gives the
+ * kernel the ports that lead only to tasks of this node, since that keeps the client's address.
+ * Other ports stay with the agent, which retries at once and counts connections.
  */
 export class ForwardingPathSelector implements AsyncDisposable {
   readonly #options: ForwardingPathSelectorOptions;
@@ -35,7 +36,12 @@ export class ForwardingPathSelector implements AsyncDisposable {
   constructor(options: ForwardingPathSelectorOptions) {
     this.#options = options;
     const { clock, logger } = options;
-    this.#reconciler = new Reconciler({ clock, logger, subject: "the rules for published ports", reconcile: (pass) => this.#reconcile(pass) });
+    this.#reconciler = new Reconciler({
+      clock,
+      logger,
+      subject: "the rules for published ports",
+      reconcile: (pass) => this.#reconcile(pass),
+    });
   }
 
   /** IDs of tasks that the kernel path is still draining. */
@@ -64,18 +70,21 @@ export class ForwardingPathSelector implements AsyncDisposable {
     await this.#reconciler[Symbol.asyncDispose]();
     if (this.#kernel === undefined) return;
     this.#kernel[Symbol.dispose]();
-    if (!this.#options.keepRules || this.#routes?.length === 0) await KernelPath.clear(this.#options);
+    if (!this.#options.keepRules || this.#routes?.length === 0)
+      await KernelPath.clear(this.#options);
   }
 
   async #reconcile(pass: Pass): Promise<boolean> {
     const isNeeded = this.#options.path === "kernel" || (this.#routes?.length ?? 0) > 0;
     // Periodic passes retry: the engine, for example, enables forwarding only when it starts.
-    if (isNeeded && (this.#unavailable === undefined || pass.verify)) this.#kernel ??= await this.#openKernel();
+    if (isNeeded && (this.#unavailable === undefined || pass.verify))
+      this.#kernel ??= await this.#openKernel();
     const routes = this.#routes;
     if (routes === undefined) return false;
     if (this.#kernel !== undefined) return this.#kernel.update(routes, pass);
     // Routes that arrived during this pass get a pass of their own, which may adopt the rules.
-    if (this.#leftoversRemoved || (routes.length > 0 && this.#unavailable === undefined)) return false;
+    if (this.#leftoversRemoved || (routes.length > 0 && this.#unavailable === undefined))
+      return false;
     await KernelPath.clear(this.#options);
     this.#leftoversRemoved = true;
     return false;
@@ -86,12 +95,18 @@ export class ForwardingPathSelector implements AsyncDisposable {
     const ports = path === "kernel" ? "all" : "local";
     try {
       const kernel = await KernelPath.open({ ...this.#options, needsConntrack: path === "auto" });
-      logger.info("The kernel brings connections from published ports to tasks", { ports, ip_versions: kernel.versions.join() });
+      logger.info("The kernel brings connections from published ports to tasks", {
+        ports,
+        ip_versions: kernel.versions.join(),
+      });
       return kernel;
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
       if (this.#unavailable !== error.message)
-        logger.warn("The agent brings connections from published ports to tasks: the kernel cannot", { ports, reason: error.message });
+        logger.warn(
+          "The agent brings connections from published ports to tasks: the kernel cannot",
+          { ports, reason: error.message },
+        );
       this.#unavailable = error.message;
       return undefined;
     }

@@ -19,13 +19,24 @@ const TCP_OVER_IPV6 = 0x21;
 export function buildProxyHeader(version: ProxyProtocol, ends: ConnectionEndpoints): Buffer {
   const [from, to] = [normalizeHost(ends.from.host), normalizeHost(ends.to.host)];
   const isIpv4Pair = isIPv4(from) && isIPv4(to);
-  if (version === "v1") return Buffer.from(`PROXY ${isIpv4Pair ? "TCP4" : "TCP6"} ${from} ${to} ${ends.from.port} ${ends.to.port}\r\n`, "latin1");
-  const addresses = [from, to].map((host) => (isIpv4Pair ? Buffer.from(host.split(".").map(Number)) : ipv6Bytes(host)));
+  if (version === "v1")
+    return Buffer.from(
+      `PROXY ${isIpv4Pair ? "TCP4" : "TCP6"} ${from} ${to} ${ends.from.port} ${ends.to.port}\r\n`,
+      "latin1",
+    );
+  const addresses = [from, to].map((host) =>
+    isIpv4Pair ? Buffer.from(host.split(".").map(Number)) : ipv6Bytes(host),
+  );
   const ports = Buffer.alloc(4);
   ports.writeUInt16BE(ends.from.port, 0);
   ports.writeUInt16BE(ends.to.port, 2);
   const body = Buffer.concat([...addresses, ports]);
-  const head = Buffer.from([VERSION_2_PROXY, isIpv4Pair ? TCP_OVER_IPV4 : TCP_OVER_IPV6, 0, body.length]);
+  const head = Buffer.from([
+    VERSION_2_PROXY,
+    isIpv4Pair ? TCP_OVER_IPV4 : TCP_OVER_IPV6,
+    0,
+    body.length,
+  ]);
   return Buffer.concat([SIGNATURE, head, body]);
 }
 
@@ -49,6 +60,7 @@ function ipv6Bytes(host: string): Buffer {
   const head = before === "" ? [] : before.split(":");
   const tail = after === undefined || after === "" ? [] : after.split(":");
   for (const [at, group] of head.entries()) bytes.writeUInt16BE(Number.parseInt(group, 16), 2 * at);
-  for (const [at, group] of tail.entries()) bytes.writeUInt16BE(Number.parseInt(group, 16), 16 - 2 * (tail.length - at));
+  for (const [at, group] of tail.entries())
+    bytes.writeUInt16BE(Number.parseInt(group, 16), 16 - 2 * (tail.length - at));
   return bytes;
 }

@@ -4,7 +4,7 @@ import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { PortConfig, TrafficChanges, TrafficService } from "../../../model/index.ts";
 import { Balancer } from "./balancer.ts";
 import type { KernelRoute } from "./kernel-rules.ts";
-import { getDrainTimeoutMs, isPublishedLocally, getProxyProtocol } from "./labels.ts";
+import { getDrainTimeoutMs, getProxyProtocol, isPublishedLocally } from "./labels.ts";
 import { LISTEN_RETRY_MS } from "./limits.ts";
 import { createTrafficMetrics } from "./metrics.ts";
 import type { Relays } from "./relays.ts";
@@ -55,7 +55,11 @@ export class PublishedPorts implements AsyncDisposable {
 
   /** Error messages for the ports that could not be opened, keyed by port, such as `8080/tcp`. */
   get closed(): Readonly<Record<string, string>> {
-    return Object.fromEntries([...this.#open.values()].filter(({ fault }) => fault !== "").map(({ key, fault }) => [key, fault]));
+    return Object.fromEntries(
+      [...this.#open.values()]
+        .filter(({ fault }) => fault !== "")
+        .map(({ key, fault }) => [key, fault]),
+    );
   }
 
   /** Whether the first attempt to open any port is still pending. */
@@ -77,7 +81,9 @@ export class PublishedPorts implements AsyncDisposable {
       const wanted = new Set<string>();
       const local = isPublishedLocally(service.labels);
       for (const port of service.ports) {
-        const backends = getBackends(service, port, nodeId).filter(({ isHere }) => isHere || !local);
+        const backends = getBackends(service, port, nodeId).filter(
+          ({ isHere }) => isHere || !local,
+        );
         if (port.Protocol === "sctp" || (local && backends.length === 0)) continue;
         const key = `${port.PublishedPort}/${port.Protocol ?? "tcp"}`;
         wanted.add(key);
@@ -102,9 +108,16 @@ export class PublishedPorts implements AsyncDisposable {
   kernelRoutes(only: "all" | "local"): readonly KernelRoute[] {
     const routes: KernelRoute[] = [];
     for (const { key, port, route, isLocal, drainMs } of this.#open.values()) {
-      if ((only === "local" && !isLocal) || port === undefined || route.proxyProtocol !== undefined) continue;
+      if ((only === "local" && !isLocal) || port === undefined || route.proxyProtocol !== undefined)
+        continue;
       const [number, protocol] = key.split("/");
-      routes.push({ protocol: protocol === "udp" ? "udp" : "tcp", port: Number(number), backends: route.balancer.backends, isLocal, drainMs });
+      routes.push({
+        protocol: protocol === "udp" ? "udp" : "tcp",
+        port: Number(number),
+        backends: route.balancer.backends,
+        isLocal,
+        drainMs,
+      });
     }
     return routes;
   }
@@ -134,8 +147,22 @@ export class PublishedPorts implements AsyncDisposable {
   #getOrOpen(key: string, { id: serviceId, name }: TrafficService, port: PortConfig): Published {
     const known = this.#open.get(key);
     if (known?.serviceId === serviceId) return known;
-    const route = { balancer: new Balancer(this.#options), meters: createTrafficMetrics(this.#options.metrics, name), proxyProtocol: undefined };
-    const published: Published = { key, serviceId, route, isLocal: false, drainMs: 0, port: undefined, fault: "", again: undefined, closed: false };
+    const route = {
+      balancer: new Balancer(this.#options),
+      meters: createTrafficMetrics(this.#options.metrics, name),
+      proxyProtocol: undefined,
+    };
+    const published: Published = {
+      key,
+      serviceId,
+      route,
+      isLocal: false,
+      drainMs: 0,
+      port: undefined,
+      fault: "",
+      again: undefined,
+      closed: false,
+    };
     if (known !== undefined) this.#close(known);
     this.#open.set(key, published);
     this.#tryOpen(published, port);
@@ -156,17 +183,27 @@ export class PublishedPorts implements AsyncDisposable {
     this.#attempts.add(attempt);
     runInBackground(opening, (error) => {
       if (published.closed) return;
-      if (published.fault === "") logger.warn("Cannot open a published port on this node; trying again", { port: published.key, error: getErrorMessage(error) });
+      if (published.fault === "")
+        logger.warn("Cannot open a published port on this node; trying again", {
+          port: published.key,
+          error: getErrorMessage(error),
+        });
       published.fault = getErrorMessage(error);
       published.again = clock.after(LISTEN_RETRY_MS, () => this.#tryOpen(published, config));
     });
   }
 
-  async #listen({ route }: Published, { PublishedPort = 0, Protocol }: PortConfig): Promise<AsyncDisposable> {
+  async #listen(
+    { route }: Published,
+    { PublishedPort = 0, Protocol }: PortConfig,
+  ): Promise<AsyncDisposable> {
     let firstError: unknown;
     for (const host of this.#options.hosts) {
       try {
-        return await (Protocol === "udp" ? UdpPort : TcpPort).open({ host, port: PublishedPort }, { ...this.#options, route });
+        return await (Protocol === "udp" ? UdpPort : TcpPort).open(
+          { host, port: PublishedPort },
+          { ...this.#options, route },
+        );
       } catch (error) {
         firstError ??= error;
       }

@@ -24,7 +24,10 @@ export interface Relay {
    * does not accept. No client data has been read at that point, so the caller can try another
    * task.
    */
-  join(task: HostPort, options: { readonly first: Buffer | undefined; readonly counts: RelayCounts }): Promise<boolean>;
+  join(
+    task: HostPort,
+    options: { readonly first: Buffer | undefined; readonly counts: RelayCounts },
+  ): Promise<boolean>;
   /** Aborts both connections. */
   reset(): void;
 }

@@ -51,7 +51,10 @@ export class SavedTable {
       return bytes && decode(bytes);
     } catch (error) {
       crashOnBug(error);
-      logger.warn("Failed to read the saved routing table; waiting for a server", { file, error: getErrorMessage(error) });
+      logger.warn("Failed to read the saved routing table; waiting for a server", {
+        file,
+        error: getErrorMessage(error),
+      });
       return undefined;
     }
   }
@@ -61,7 +64,9 @@ export class SavedTable {
     const { clock, file } = this.#options;
     if (file === "") return;
     this.#next = getSnapshot;
-    this.#timer ??= clock.after(SAVE_DELAY_MS, () => runInBackground(this.flush(), () => undefined));
+    this.#timer ??= clock.after(SAVE_DELAY_MS, () =>
+      runInBackground(this.flush(), () => undefined),
+    );
   }
 
   /**
@@ -105,5 +110,8 @@ function decode(bytes: Buffer): RoutingSnapshot {
   const body = bytes.subarray(end + 1);
   if (crc32(body) !== header.checksum) throw new Error("its checksum is wrong");
   const services = body.toString("utf8").split("\n").slice(0, -1);
-  return { nodeId: header.nodeId ?? "", services: services.map((line): TrafficService => JSON.parse(line)) };
+  return {
+    nodeId: header.nodeId ?? "",
+    services: services.map((line): TrafficService => JSON.parse(line)),
+  };
 }

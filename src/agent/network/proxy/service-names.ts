@@ -24,7 +24,10 @@ export class ServiceNames {
   /** Network IDs of each local container, keyed by each of its addresses. */
   #clients: ReadonlyMap<string, readonly string[]> = new Map();
   /** Standalone containers by name. Addresses include prefix lengths. */
-  #attached: ReadonlyMap<string, readonly { readonly networkId: string; readonly address: string }[]> = new Map();
+  #attached: ReadonlyMap<
+    string,
+    readonly { readonly networkId: string; readonly address: string }[]
+  > = new Map();
   /** Network ID and address of each standalone container, including those without names yet. */
   #attachedAddresses: readonly (readonly [string, string])[] = [];
   /** One address with its prefix length per network, used to identify the subnet. */
@@ -44,8 +47,11 @@ export class ServiceNames {
     for (const name of listNames(after, added)) this.#count(name, id, 1);
     if (after === undefined) this.#services.delete(id);
     else this.#services.set(id, after);
-    for (const { networkId, address } of after?.virtualIps ?? []) this.#subnets.set(networkId, address);
-    for (const { networks } of added) for (const { networkId, addresses } of networks) for (const address of addresses) this.#subnets.set(networkId, address);
+    for (const { networkId, address } of after?.virtualIps ?? [])
+      this.#subnets.set(networkId, address);
+    for (const { networks } of added)
+      for (const { networkId, addresses } of networks)
+        for (const address of addresses) this.#subnets.set(networkId, address);
   }
 
   /**
@@ -56,7 +62,9 @@ export class ServiceNames {
     this.#clients = new Map(
       tasks.flatMap(({ networks }) => {
         const ids = networks.map(({ networkId }) => networkId);
-        return networks.flatMap(({ addresses }) => addresses.map((address) => [stripPrefixLength(address), ids] as const));
+        return networks.flatMap(({ addresses }) =>
+          addresses.map((address) => [stripPrefixLength(address), ids] as const),
+        );
       }),
     );
   }
@@ -69,11 +77,14 @@ export class ServiceNames {
     const attached = new Map<string, { readonly networkId: string; readonly address: string }[]>();
     for (const { id, containers = [] } of networks) {
       for (const { address, names = [] } of containers) {
-        for (const name of new Set(names.map((one) => one.toLowerCase()))) attached.set(name, [...(attached.get(name) ?? []), { networkId: id, address }]);
+        for (const name of new Set(names.map((one) => one.toLowerCase())))
+          attached.set(name, [...(attached.get(name) ?? []), { networkId: id, address }]);
       }
     }
     this.#attached = attached;
-    this.#attachedAddresses = networks.flatMap(({ id, containers = [] }) => containers.map(({ address }) => [id, address] as const));
+    this.#attachedAddresses = networks.flatMap(({ id, containers = [] }) =>
+      containers.map(({ address }) => [id, address] as const),
+    );
   }
 
   clear(): void {
@@ -93,15 +104,29 @@ export class ServiceNames {
     const attached = this.#attached.get(query);
     if (ids === undefined && attached === undefined) return undefined;
     const networks = this.#clients.get(address) ?? this.#findNetworksContaining(address);
-    const found = new Set((attached ?? []).filter(({ networkId }) => networks.includes(networkId)).map((one) => stripPrefixLength(one.address)));
+    const found = new Set(
+      (attached ?? [])
+        .filter(({ networkId }) => networks.includes(networkId))
+        .map((one) => stripPrefixLength(one.address)),
+    );
     let isKnown = found.size > 0;
     for (const id of ids?.keys() ?? []) {
       const service = this.#services.get(id);
-      if (service === undefined || !listNetworkIds(service).some((network) => networks.includes(network))) continue;
+      if (
+        service === undefined ||
+        !listNetworkIds(service).some((network) => networks.includes(network))
+      )
+        continue;
       isKnown = true;
       const nameQuery = { networks, name: plain, isService: service.name.toLowerCase() === plain };
-      const own = wantsTasks || this.#virtualAddresses?.work !== true ? [] : matchVirtualIps(service, nameQuery);
-      for (const one of own.length > 0 ? own : service.tasks.flatMap((task) => matchTaskAddresses(task, nameQuery))) found.add(one);
+      const own =
+        wantsTasks || this.#virtualAddresses?.work !== true
+          ? []
+          : matchVirtualIps(service, nameQuery);
+      for (const one of own.length > 0
+        ? own
+        : service.tasks.flatMap((task) => matchTaskAddresses(task, nameQuery)))
+        found.add(one);
     }
     return isKnown ? [...found] : undefined;
   }
@@ -118,13 +143,24 @@ export class ServiceNames {
   /** Returns the networks whose subnets contain the address. Used for standalone containers. */
   #findNetworksContaining(address: string): readonly string[] {
     if (!isIPv4(address)) return [];
-    return [...this.#subnets, ...this.#attachedAddresses].filter(([, other]) => containsAddress(parseSubnet(other), address)).map(([networkId]) => networkId);
+    return [...this.#subnets, ...this.#attachedAddresses]
+      .filter(([, other]) => containsAddress(parseSubnet(other), address))
+      .map(([networkId]) => networkId);
   }
 }
 
-function listNames(service: TrafficService | undefined, tasks: readonly TrafficTask[]): readonly string[] {
-  const names = tasks.flatMap((task) => [task.name, task.hostname, ...task.networks.flatMap(({ aliases }) => aliases)]);
-  return [service?.name ?? "", ...names].filter((one) => one !== "").map((one) => one.toLowerCase());
+function listNames(
+  service: TrafficService | undefined,
+  tasks: readonly TrafficTask[],
+): readonly string[] {
+  const names = tasks.flatMap((task) => [
+    task.name,
+    task.hostname,
+    ...task.networks.flatMap(({ aliases }) => aliases),
+  ]);
+  return [service?.name ?? "", ...names]
+    .filter((one) => one !== "")
+    .map((one) => one.toLowerCase());
 }
 
 function isOnNetworks({ virtualIps, tasks }: TrafficService): boolean {
@@ -132,7 +168,9 @@ function isOnNetworks({ virtualIps, tasks }: TrafficService): boolean {
 }
 
 function listNetworkIds({ virtualIps, tasks }: TrafficService): readonly string[] {
-  return [...virtualIps, ...tasks.flatMap(({ networks }) => networks)].map(({ networkId }) => networkId);
+  return [...virtualIps, ...tasks.flatMap(({ networks }) => networks)].map(
+    ({ networkId }) => networkId,
+  );
 }
 
 interface NameQuery {
@@ -147,20 +185,35 @@ interface NameQuery {
  * Returns the matching virtual IPs of a service on the client's networks. The result is empty if
  * the name refers to individual tasks.
  */
-function matchVirtualIps({ virtualIps, tasks }: TrafficService, query: NameQuery): readonly string[] {
+function matchVirtualIps(
+  { virtualIps, tasks }: TrafficService,
+  query: NameQuery,
+): readonly string[] {
   const matches = (networkId: string): boolean =>
-    query.isService || tasks.some(({ networks }) => networks.some((network) => network.networkId === networkId && hasAlias(network, query.name)));
-  return virtualIps.filter(({ networkId }) => query.networks.includes(networkId) && matches(networkId)).map(({ address }) => stripPrefixLength(address));
+    query.isService ||
+    tasks.some(({ networks }) =>
+      networks.some((network) => network.networkId === networkId && hasAlias(network, query.name)),
+    );
+  return virtualIps
+    .filter(({ networkId }) => query.networks.includes(networkId) && matches(networkId))
+    .map(({ address }) => stripPrefixLength(address));
 }
 
 /**
  * Returns the matching addresses of a task on the client's networks. An alias is valid only on its
  * own network.
  */
-function matchTaskAddresses({ name, hostname, networks }: TrafficTask, query: NameQuery): readonly string[] {
-  const matches = query.isService || name.toLowerCase() === query.name || hostname.toLowerCase() === query.name;
+function matchTaskAddresses(
+  { name, hostname, networks }: TrafficTask,
+  query: NameQuery,
+): readonly string[] {
+  const matches =
+    query.isService || name.toLowerCase() === query.name || hostname.toLowerCase() === query.name;
   return networks
-    .filter((network) => query.networks.includes(network.networkId) && (matches || hasAlias(network, query.name)))
+    .filter(
+      (network) =>
+        query.networks.includes(network.networkId) && (matches || hasAlias(network, query.name)),
+    )
     .flatMap(({ addresses }) => addresses.map(stripPrefixLength));
 }
 

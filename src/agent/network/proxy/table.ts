@@ -1,4 +1,9 @@
-import type { PortConfig, TrafficChanges, TrafficService, TrafficTask } from "../../../model/index.ts";
+import type {
+  PortConfig,
+  TrafficChanges,
+  TrafficService,
+  TrafficTask,
+} from "../../../model/index.ts";
 import type { Backend } from "./balancer.ts";
 import type { VirtualAddresses } from "./interfaces.ts";
 import { ServiceNames } from "./service-names.ts";
@@ -60,18 +65,29 @@ export class RoutingTable {
 }
 
 /** Returns the backends of a published port, as seen from the node `nodeId`. */
-export function getBackends({ tasks }: TrafficService, published: PortConfig, nodeId: string): readonly Backend[] {
+export function getBackends(
+  { tasks }: TrafficService,
+  published: PortConfig,
+  nodeId: string,
+): readonly Backend[] {
   return tasks.flatMap((task) => {
     const port = findBackendPort(task, published);
-    return port === undefined ? [] : [{ taskId: task.id, host: task.host, port, isHere: task.nodeId === nodeId }];
+    return port === undefined
+      ? []
+      : [{ taskId: task.id, host: task.host, port, isHere: task.nodeId === nodeId }];
   });
 }
 
-function findBackendPort({ ports }: TrafficTask, { TargetPort, Protocol = "tcp" }: PortConfig): number | undefined {
+function findBackendPort(
+  { ports }: TrafficTask,
+  { TargetPort, Protocol = "tcp" }: PortConfig,
+): number | undefined {
   const same = ports.filter((port) => (port.Protocol ?? "tcp") === Protocol);
   const exact = same.find((port) => port.TargetPort === TargetPort);
   if (exact !== undefined) return exact.PublishedPort;
   // A process that started before its service published any port has a single port of its own.
   const [only, ...others] = same;
-  return others.length === 0 && only?.TargetPort === only?.PublishedPort ? only?.PublishedPort : undefined;
+  return others.length === 0 && only?.TargetPort === only?.PublishedPort
+    ? only?.PublishedPort
+    : undefined;
 }

@@ -1,13 +1,25 @@
 import type { Clock, Logger, Processes } from "../../../lib/platform/index.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import type { NodeAddresses, PortConfig, TaskRow } from "../../../model/index.ts";
-import { canonicalCidr, Firewall, ignoreFailure, NO_RULES, Reconciler, type RuleSet, type Tables } from "../host/index.ts";
+import {
+  canonicalCidr,
+  Firewall,
+  ignoreFailure,
+  NO_RULES,
+  Reconciler,
+  type RuleSet,
+  type Tables,
+} from "../host/index.ts";
 import { IP_FAMILIES, type IpFamily } from "./kernel-rules.ts";
 
 const PORTS_CHAIN = "KVORUM-TASK-PORTS";
 const SOURCES_CHAIN = "KVORUM-TASK-SOURCES";
 /** The mangle table sees a packet before the engine's NAT rules rewrite its destination. */
-const HOOK = { table: "mangle", chain: "PREROUTING", rule: `-m addrtype --dst-type LOCAL -m conntrack --ctstate NEW -j ${PORTS_CHAIN}` };
+const HOOK = {
+  table: "mangle",
+  chain: "PREROUTING",
+  rule: `-m addrtype --dst-type LOCAL -m conntrack --ctstate NEW -j ${PORTS_CHAIN}`,
+};
 
 export interface TaskPortGuardOptions {
   readonly clock: Clock;
@@ -19,7 +31,9 @@ export interface TaskPortGuardOptions {
   readonly keepRules: boolean;
 }
 
-type LocalTask = Pick<TaskRow, "ports"> & { readonly status: Pick<TaskRow["status"], "state" | "ports"> };
+type LocalTask = Pick<TaskRow, "ports"> & {
+  readonly status: Pick<TaskRow["status"], "state" | "ports">;
+};
 
 /**
  * Restricts the node ports behind published ports to the cluster's nodes. Otherwise a client could
@@ -37,7 +51,12 @@ export class TaskPortGuard implements AsyncDisposable {
   constructor(options: TaskPortGuardOptions) {
     this.#options = options;
     const { clock, logger } = options;
-    this.#reconciler = new Reconciler({ clock, logger, subject: "the rules that protect task ports", reconcile: () => this.#reconcile() });
+    this.#reconciler = new Reconciler({
+      clock,
+      logger,
+      subject: "the rules that protect task ports",
+      reconcile: () => this.#reconcile(),
+    });
   }
 
   get hasPorts(): boolean {
@@ -60,13 +79,17 @@ export class TaskPortGuard implements AsyncDisposable {
   /** Takes the leader's response to a request for the node addresses. */
   async setNodes(nodes: NodeAddresses | undefined): Promise<void> {
     if (nodes === undefined ? this.#nodes === "unsupported" : nodes.addresses === undefined) return;
-    this.#nodes = nodes?.addresses === undefined ? "unsupported" : { digest: nodes.digest, addresses: nodes.addresses };
+    this.#nodes =
+      nodes?.addresses === undefined
+        ? "unsupported"
+        : { digest: nodes.digest, addresses: nodes.addresses };
     await this.#reconciler.request();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#reconciler[Symbol.asyncDispose]();
-    if (this.#rules === "present" && !(this.#options.keepRules && this.hasPorts)) await this.#remove().catch(ignoreFailure);
+    if (this.#rules === "present" && !(this.#options.keepRules && this.hasPorts))
+      await this.#remove().catch(ignoreFailure);
   }
 
   async #reconcile(): Promise<boolean> {
@@ -86,7 +109,13 @@ export class TaskPortGuard implements AsyncDisposable {
     for (const family of IP_FAMILIES) {
       const firewall = this.#firewall(family);
       const actual = await firewall.read();
-      if (await firewall.apply(guardRules(ports, { sources, version: family.version, actual }), actual)) changed = true;
+      if (
+        await firewall.apply(
+          guardRules(ports, { sources, version: family.version, actual }),
+          actual,
+        )
+      )
+        changed = true;
       this.#rules = "present";
     }
     return changed;
@@ -97,7 +126,11 @@ export class TaskPortGuard implements AsyncDisposable {
   }
 
   #firewall({ program }: IpFamily): Firewall {
-    return new Firewall({ processes: this.#options.processes, program, owns: (chain) => chain === PORTS_CHAIN || chain === SOURCES_CHAIN });
+    return new Firewall({
+      processes: this.#options.processes,
+      program,
+      owns: (chain) => chain === PORTS_CHAIN || chain === SOURCES_CHAIN,
+    });
   }
 }
 
@@ -105,7 +138,9 @@ export class TaskPortGuard implements AsyncDisposable {
 export function backendPorts({ ports, status }: LocalTask): readonly PortConfig[] {
   if (status.state !== "running") return [];
   return status.ports.filter(({ TargetPort, Protocol = "tcp" }) => {
-    const published = ports.filter((port) => port.TargetPort === TargetPort && (port.Protocol ?? "tcp") === Protocol);
+    const published = ports.filter(
+      (port) => port.TargetPort === TargetPort && (port.Protocol ?? "tcp") === Protocol,
+    );
     // A port that is also published in host mode is public on purpose.
     return published.length > 0 && published.every(({ PublishMode }) => PublishMode !== "host");
   });
@@ -118,11 +153,21 @@ interface GuardContext {
   readonly actual: Tables;
 }
 
-function guardRules(ports: readonly PortConfig[], { sources, version, actual }: GuardContext): RuleSet {
-  const portRules = ports.map(({ Protocol = "tcp", PublishedPort }) => `-p ${Protocol} -m ${Protocol} --dport ${PublishedPort} -j ${SOURCES_CHAIN}`);
+function guardRules(
+  ports: readonly PortConfig[],
+  { sources, version, actual }: GuardContext,
+): RuleSet {
+  const portRules = ports.map(
+    ({ Protocol = "tcp", PublishedPort }) =>
+      `-p ${Protocol} -m ${Protocol} --dport ${PublishedPort} -j ${SOURCES_CHAIN}`,
+  );
   // This node's containers count as the node, as they do when they connect to another node.
-  const bridges = (actual["nat"]?.get("POSTROUTING") ?? []).flatMap((rule) => / -o (br-[0-9a-f]{12}) /.exec(rule)?.[1] ?? []);
-  const cidrs = sources.flatMap((source) => canonicalCidr(source) ?? []).filter((cidr) => cidr.includes(":") === (version === 6));
+  const bridges = (actual["nat"]?.get("POSTROUTING") ?? []).flatMap(
+    (rule) => / -o (br-[0-9a-f]{12}) /.exec(rule)?.[1] ?? [],
+  );
+  const cidrs = sources
+    .flatMap((source) => canonicalCidr(source) ?? [])
+    .filter((cidr) => cidr.includes(":") === (version === 6));
   const sourceRules = [
     ...["lo", "docker+", ...bridges].map((device) => `-i ${device} -j RETURN`),
     ...cidrs.map((cidr) => (cidr.endsWith("/0") ? "-j RETURN" : `-s ${cidr} -j RETURN`)),

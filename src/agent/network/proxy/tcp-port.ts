@@ -2,7 +2,7 @@ import { type Clock, type HostPort, type Logger, pause } from "../../../lib/plat
 import { runInBackground } from "../../../lib/util/background.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { ByteCounts } from "./byte-counts.ts";
-import { BACKEND_WAIT_TIMEOUT_MS, BACKEND_RETRY_DELAY_MS } from "./limits.ts";
+import { BACKEND_RETRY_DELAY_MS, BACKEND_WAIT_TIMEOUT_MS } from "./limits.ts";
 import { NodePort } from "./node-relay.ts";
 import { buildProxyHeader } from "./proxy-header.ts";
 import type { Relay, RelayListener } from "./relay.ts";
@@ -32,7 +32,11 @@ export class TcpPort implements AsyncDisposable {
   static async open(at: HostPort, options: TcpPortOptions): Promise<TcpPort> {
     const opened = new TcpPort(options);
     const { clock, relays } = options;
-    const handlers = { clock, onClient: (relay: Relay) => opened.#accept(relay), onClosed: (relay: Relay) => relays.remove(relay) };
+    const handlers = {
+      clock,
+      onClient: (relay: Relay) => opened.#accept(relay),
+      onClosed: (relay: Relay) => relays.remove(relay),
+    };
     opened.#port = await NodePort.open(at, handlers);
     return opened;
   }
@@ -46,7 +50,9 @@ export class TcpPort implements AsyncDisposable {
   #accept(relay: Relay): void {
     const { relays, logger } = this.#options;
     if (!relays.add(relay)) {
-      logger.warn("Too many connections to published ports: refusing one", { client: relay.ends.from.host });
+      logger.warn("Too many connections to published ports: refusing one", {
+        client: relay.ends.from.host,
+      });
       relay.reset();
       return;
     }
@@ -77,7 +83,8 @@ export class TcpPort implements AsyncDisposable {
       }
       relays.assign(relay, backend.taskId);
       const { proxyProtocol, meters } = route;
-      const first = proxyProtocol === undefined ? undefined : buildProxyHeader(proxyProtocol, relay.ends);
+      const first =
+        proxyProtocol === undefined ? undefined : buildProxyHeader(proxyProtocol, relay.ends);
       if (await relay.join(backend, { first, counts: this.#counts })) {
         meters.connections.add(1);
         meters.connectTime.observe(clock.now() - startedAt);

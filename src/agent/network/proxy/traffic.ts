@@ -1,11 +1,29 @@
-import { type Clock, type Files, type Logger, type Metrics, type Network, type Processes, pause, type Random } from "../../../lib/platform/index.ts";
+import {
+  type Clock,
+  type Files,
+  type Logger,
+  type Metrics,
+  type Network,
+  type Processes,
+  pause,
+  type Random,
+} from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { runInBackground } from "../../../lib/util/background.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { TaskRow, TrafficChanges } from "../../../model/index.ts";
-import { FOLLOW_BUSY_MS, FOLLOW_CLOSED_MS, FOLLOW_MS, FOLLOW_REST, FOLLOW_REST_MAX_MS, SAVED_TABLE_FALLBACK_MS, RETRY_MAX_MS, RETRY_MIN_MS } from "./limits.ts";
-import { ForwardingPathSelector, type TrafficPath } from "./path-choice.ts";
 import type { TrafficClient, VirtualAddresses } from "./interfaces.ts";
+import {
+  FOLLOW_BUSY_MS,
+  FOLLOW_CLOSED_MS,
+  FOLLOW_MS,
+  FOLLOW_REST,
+  FOLLOW_REST_MAX_MS,
+  RETRY_MAX_MS,
+  RETRY_MIN_MS,
+  SAVED_TABLE_FALLBACK_MS,
+} from "./limits.ts";
+import { ForwardingPathSelector, type TrafficPath } from "./path-choice.ts";
 import { PublishedPorts } from "./published-ports.ts";
 import { Relays } from "./relays.ts";
 import { type RoutingSnapshot, SavedTable } from "./saved-table.ts";
@@ -28,7 +46,9 @@ export interface TrafficOptions {
    * If `undefined`, the agent never reads or changes the host's firewall and proxies every port
    * itself.
    */
-  readonly firewall: { readonly path: TrafficPath; readonly allowedCidrs: readonly string[] } | undefined;
+  readonly firewall:
+    | { readonly path: TrafficPath; readonly allowedCidrs: readonly string[] }
+    | undefined;
   readonly processes: Processes;
   /** Virtual IPs for this node's containers, or `undefined` if they are not available. */
   readonly virtualAddresses?: VirtualAddresses | undefined;
@@ -44,7 +64,9 @@ export class Traffic implements AsyncDisposable {
   readonly #fallbackTimer: Disposable;
   readonly #pathSelector: ForwardingPathSelector | undefined;
   readonly #guard: TaskPortGuard | undefined;
-  /** Only a node with tasks behind published ports requests the node addresses, which can be many. */
+  /**
+   * Only a node with tasks behind published ports requests the node addresses, which can be many.
+   */
   #hasHadBackends = false;
   /** This node's ID in the swarm. */
   #nodeId = "";
@@ -64,10 +86,16 @@ export class Traffic implements AsyncDisposable {
     this.#saved = new SavedTable(options);
     const saved = this.#saved.read();
     // Without a data directory the tasks end with the agent, so its rules end too.
-    const firewall = options.firewall && { ...options, ...options.firewall, keepRules: options.file !== "" };
+    const firewall = options.firewall && {
+      ...options,
+      ...options.firewall,
+      keepRules: options.file !== "",
+    };
     this.#pathSelector = firewall && new ForwardingPathSelector(firewall);
     this.#guard = firewall && new TaskPortGuard(firewall);
-    this.#fallbackTimer = options.clock.after(SAVED_TABLE_FALLBACK_MS, () => runInBackground(this.#restoreSavedTable(saved), this.#logError));
+    this.#fallbackTimer = options.clock.after(SAVED_TABLE_FALLBACK_MS, () =>
+      runInBackground(this.#restoreSavedTable(saved), this.#logError),
+    );
   }
 
   /** Returns this node's default forwarding path. A service's labels can override it. */
@@ -105,14 +133,20 @@ export class Traffic implements AsyncDisposable {
     this.#save();
     const nothing = { whole: true, services: [], removed: [] };
     this.#ports.update(nothing, "");
-    runInBackground(Promise.resolve(this.#options.virtualAddresses?.update(nothing, "")), this.#logError);
+    runInBackground(
+      Promise.resolve(this.#options.virtualAddresses?.update(nothing, "")),
+      this.#logError,
+    );
     runInBackground(this.#updateKernelRoutes(), this.#logError);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#fallbackTimer[Symbol.dispose]();
     // First, so that closing the ports does not remove their rules.
-    await Promise.all([this.#pathSelector?.[Symbol.asyncDispose](), this.#guard?.[Symbol.asyncDispose]()]);
+    await Promise.all([
+      this.#pathSelector?.[Symbol.asyncDispose](),
+      this.#guard?.[Symbol.asyncDispose](),
+    ]);
     await this.#ports[Symbol.asyncDispose]();
     this.#relays.closeAll();
     await this.#saved.flush();
@@ -124,17 +158,34 @@ export class Traffic implements AsyncDisposable {
     let generation = this.#generation;
     for (let waitMs = RETRY_MIN_MS; !signal.aborted; ) {
       try {
-        const busy = [...this.#relays.busy((taskId) => this.#table.has(taskId)), ...(this.#pathSelector?.busy ?? [])];
+        const busy = [
+          ...this.#relays.busy((taskId) => this.#table.has(taskId)),
+          ...(this.#pathSelector?.busy ?? []),
+        ];
         const { closed, opening } = this.#ports;
-        const pauseMs = busy.length > 0 || opening ? FOLLOW_BUSY_MS : Object.keys(closed).length > 0 ? FOLLOW_CLOSED_MS : FOLLOW_MS;
-        const nodesDigest = this.#hasHadBackends || this.#guard?.hasPorts === true ? this.#guard?.digest : undefined;
-        const response = await port.changes({ seen, busy, closed, partial: true, nodesDigest, waitMs: pauseMs });
+        const pauseMs =
+          busy.length > 0 || opening
+            ? FOLLOW_BUSY_MS
+            : Object.keys(closed).length > 0
+              ? FOLLOW_CLOSED_MS
+              : FOLLOW_MS;
+        const nodesDigest =
+          this.#hasHadBackends || this.#guard?.hasPorts === true ? this.#guard?.digest : undefined;
+        const response = await port.changes({
+          seen,
+          busy,
+          closed,
+          partial: true,
+          nodesDigest,
+          waitMs: pauseMs,
+        });
         if (generation !== this.#generation) {
           generation = this.#generation;
           seen = "";
           continue;
         }
-        if (nodesDigest !== undefined && !signal.aborted) await this.#guard?.setNodes(response.nodes);
+        if (nodesDigest !== undefined && !signal.aborted)
+          await this.#guard?.setNodes(response.nodes);
         let tookMs = -clock.now();
         const changes = this.#table.expandChanges(response);
         tookMs += clock.now();
@@ -161,7 +212,9 @@ export class Traffic implements AsyncDisposable {
       } catch (error) {
         crashOnBug(error);
         if (signal.aborted) return;
-        logger.debug("Failed to fetch the routing table; retrying", { error: getErrorMessage(error) });
+        logger.debug("Failed to fetch the routing table; retrying", {
+          error: getErrorMessage(error),
+        });
         await pause(clock, waitMs, signal);
         waitMs = Math.min(2 * waitMs, RETRY_MAX_MS);
       }
@@ -176,13 +229,17 @@ export class Traffic implements AsyncDisposable {
   async #restoreSavedTable(reading: Promise<RoutingSnapshot | undefined>): Promise<void> {
     const saved = await reading;
     if (saved === undefined || this.#hasUpdate || saved.services.length === 0) return;
-    this.#options.logger.info("No server has responded yet; using the saved routing table", { services: saved.services.length });
+    this.#options.logger.info("No server has responded yet; using the saved routing table", {
+      services: saved.services.length,
+    });
     const changes = { whole: true, services: saved.services, removed: [] };
     this.#nodeId = saved.nodeId;
     await this.#options.virtualAddresses?.update(changes, saved.nodeId);
     if (this.#hasUpdate) return;
     this.#table.apply(changes);
-    this.names.clients = saved.services.flatMap(({ tasks }) => tasks.filter(({ nodeId }) => nodeId === saved.nodeId));
+    this.names.clients = saved.services.flatMap(({ tasks }) =>
+      tasks.filter(({ nodeId }) => nodeId === saved.nodeId),
+    );
     this.#ports.update(changes, saved.nodeId);
   }
 
@@ -194,7 +251,10 @@ export class Traffic implements AsyncDisposable {
     return { nodeId: this.#nodeId, services: this.#table.services };
   }
 
-  readonly #logError = (error: unknown): void => this.#options.logger.error("Failed to update traffic routing", { error: getErrorMessage(error) });
+  readonly #logError = (error: unknown): void =>
+    this.#options.logger.error("Failed to update traffic routing", {
+      error: getErrorMessage(error),
+    });
 
   async #updateKernelRoutes(): Promise<void> {
     if (this.#pathSelector === undefined) return;
@@ -205,5 +265,7 @@ export class Traffic implements AsyncDisposable {
 }
 
 function hasBackendOn(nodeId: string, { services }: TrafficChanges): boolean {
-  return services.some(({ ports, tasks }) => ports.length > 0 && tasks.some((task) => task.nodeId === nodeId));
+  return services.some(
+    ({ ports, tasks }) => ports.length > 0 && tasks.some((task) => task.nodeId === nodeId),
+  );
 }

@@ -1,8 +1,14 @@
-import type { Clock, DatagramSocket, HostPort, Network, DatagramPeer } from "../../../lib/platform/index.ts";
+import type {
+  Clock,
+  DatagramPeer,
+  DatagramSocket,
+  HostPort,
+  Network,
+} from "../../../lib/platform/index.ts";
 import { formatAddress } from "../../../lib/platform/index.ts";
 import { runInBackground } from "../../../lib/util/background.ts";
 import type { Backend } from "./balancer.ts";
-import { MAX_UDP_CLIENTS, MAX_PENDING_DATAGRAMS, UDP_IDLE_MS } from "./limits.ts";
+import { MAX_PENDING_DATAGRAMS, MAX_UDP_CLIENTS, UDP_IDLE_MS } from "./limits.ts";
 import type { Route } from "./route.ts";
 
 /** A UDP session. All datagrams of a client go to the same task while the session is active. */
@@ -36,9 +42,15 @@ export class UdpPort implements AsyncDisposable {
   /** Rejects with `unavailable` if the port is in use. */
   static async open({ host, port }: HostPort, options: UdpPortOptions): Promise<UdpPort> {
     const opened = new UdpPort(options);
-    const handlers = { onMessage: (bytes: Buffer, from: DatagramPeer) => opened.#handleDatagram(bytes, from), onSendFailed: () => undefined };
+    const handlers = {
+      onMessage: (bytes: Buffer, from: DatagramPeer) => opened.#handleDatagram(bytes, from),
+      onSendFailed: () => undefined,
+    };
     try {
-      opened.#socket = await options.network.bindDatagrams(formatAddress(host, port), handlers, { answers: true, maxBytes: 65_535 });
+      opened.#socket = await options.network.bindDatagrams(formatAddress(host, port), handlers, {
+        answers: true,
+        maxBytes: 65_535,
+      });
       return opened;
     } catch (error) {
       await opened[Symbol.asyncDispose]();
@@ -73,7 +85,11 @@ export class UdpPort implements AsyncDisposable {
   #getOrCreateClient(key: string, from: DatagramPeer): Client | undefined {
     const { clock, network, route } = this.#options;
     const known = this.#clients.get(key);
-    if (known !== undefined && route.balancer.backends.some(({ taskId }) => taskId === known.backend.taskId)) return known;
+    if (
+      known !== undefined &&
+      route.balancer.backends.some(({ taskId }) => taskId === known.backend.taskId)
+    )
+      return known;
     this.#removeClient(key);
     const backend = this.#clients.size < MAX_UDP_CLIENTS ? route.balancer.next() : undefined;
     if (backend === undefined) return undefined;
@@ -90,11 +106,13 @@ export class UdpPort implements AsyncDisposable {
       },
       onSendFailed: () => undefined, // UDP tolerates packet loss
     };
-    const opening = network.bindDatagrams(backend.host.includes(":") ? "[::]:0" : "0.0.0.0:0", handlers).then(async (socket) => {
-      if (this.#clients.get(key) !== client) return socket[Symbol.asyncDispose]();
-      client.socket = socket;
-      for (const bytes of client.waiting.splice(0)) socket.send(bytes, backend);
-    });
+    const opening = network
+      .bindDatagrams(backend.host.includes(":") ? "[::]:0" : "0.0.0.0:0", handlers)
+      .then(async (socket) => {
+        if (this.#clients.get(key) !== client) return socket[Symbol.asyncDispose]();
+        client.socket = socket;
+        for (const bytes of client.waiting.splice(0)) socket.send(bytes, backend);
+      });
     runInBackground(opening, () => this.#removeClient(key));
     return client;
   }
@@ -102,13 +120,15 @@ export class UdpPort implements AsyncDisposable {
   #removeClient(key: string): void {
     const client = this.#clients.get(key);
     this.#clients.delete(key);
-    if (client?.socket !== undefined) runInBackground(Promise.resolve(client.socket[Symbol.asyncDispose]()), () => undefined);
+    if (client?.socket !== undefined)
+      runInBackground(Promise.resolve(client.socket[Symbol.asyncDispose]()), () => undefined);
   }
 
   #scheduleSweep(): void {
     const { clock } = this.#options;
     this.#sweep = clock.after(UDP_IDLE_MS / 2, () => {
-      for (const [key, { usedAt }] of [...this.#clients]) if (clock.now() - usedAt > UDP_IDLE_MS) this.#removeClient(key);
+      for (const [key, { usedAt }] of [...this.#clients])
+        if (clock.now() - usedAt > UDP_IDLE_MS) this.#removeClient(key);
       this.#scheduleSweep();
     });
   }

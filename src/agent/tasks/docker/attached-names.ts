@@ -63,7 +63,10 @@ export class AttachedNames {
           requestScan();
         },
         onConnected: requestScan,
-        onLost: (error) => logger.debug("Lost the Docker Engine's network event stream", { error: getErrorMessage(error) }),
+        onLost: (error) =>
+          logger.debug("Lost the Docker Engine's network event stream", {
+            error: getErrorMessage(error),
+          }),
       }),
     );
   }
@@ -82,7 +85,9 @@ export class AttachedNames {
         await this.#report();
       } catch (error) {
         crashOnBug(error);
-        logger.debug("Failed to report container names; retrying", { error: getErrorMessage(error) });
+        logger.debug("Failed to report container names; retrying", {
+          error: getErrorMessage(error),
+        });
         this.#reported = new Set();
         this.#changed = true;
         await pause(clock, ATTACHABLE_RETRY_MS, signal);
@@ -108,18 +113,33 @@ export class AttachedNames {
     const ids = new Map(
       (await engine.list({ method: "GET", path: `/networks?filters=${filters}` }))
         .filter(isJsonObject)
-        .map((network) => [String(network["Name"]), String(getObjectField(network, "Labels")[LABEL_NETWORK])]),
+        .map((network) => [
+          String(network["Name"]),
+          String(getObjectField(network, "Labels")[LABEL_NETWORK]),
+        ]),
     );
     if (ids.size === 0) return [];
-    const containers = (await engine.list({ method: "GET", path: "/containers/json" })).filter(isJsonObject);
+    const containers = (await engine.list({ method: "GET", path: "/containers/json" })).filter(
+      isJsonObject,
+    );
     return containers
       .filter((container) => getObjectField(container, "Labels")[LABEL_TASK_ID] === undefined)
       .flatMap((container) =>
-        Object.entries(getObjectField(getObjectField(container, "NetworkSettings"), "Networks")).flatMap(([network, endpoint]) => {
+        Object.entries(
+          getObjectField(getObjectField(container, "NetworkSettings"), "Networks"),
+        ).flatMap(([network, endpoint]) => {
           const networkId = ids.get(network);
           const address = isJsonObject(endpoint) ? String(endpoint["IPAddress"] ?? "") : "";
           if (networkId === undefined || address === "") return [];
-          return [{ container: String(container["Id"]), network, networkId, address, name: getContainerName(container["Names"]) }];
+          return [
+            {
+              container: String(container["Id"]),
+              network,
+              networkId,
+              address,
+              name: getContainerName(container["Names"]),
+            },
+          ];
         }),
       );
   }
@@ -129,10 +149,16 @@ export class AttachedNames {
    * container is gone.
    */
   async #fetchAliases({ container, network }: Attachment): Promise<readonly string[]> {
-    const { status, body } = await this.#options.engine.call({ method: "GET", path: `/containers/${container}/json` });
+    const { status, body } = await this.#options.engine.call({
+      method: "GET",
+      path: `/containers/${container}/json`,
+    });
     const found = status === 200 ? parseJson(body.toString("utf8")) : undefined;
     if (!isJsonObject(found)) return [];
-    const aliases = getObjectField(getObjectField(getObjectField(found, "NetworkSettings"), "Networks"), network)["Aliases"];
+    const aliases = getObjectField(
+      getObjectField(getObjectField(found, "NetworkSettings"), "Networks"),
+      network,
+    )["Aliases"];
     return isJsonArray(aliases) ? aliases.map(String) : [];
   }
 }

@@ -1,4 +1,9 @@
-import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../../../lib/util/json.ts";
+import {
+  isJsonArray,
+  isJsonObject,
+  type JsonObject,
+  type JsonValue,
+} from "../../../lib/util/json.ts";
 import type { PortConfig } from "../../../model/index.ts";
 import type { TaskRuntimeInfo } from "../interfaces.ts";
 import { LABEL_SANDBOX, LABEL_TASK_ID } from "../labels.ts";
@@ -30,7 +35,8 @@ export function parseContainerState(container: JsonObject): ContainerState {
     id: String(container["Id"] ?? ""),
     started: state["StartedAt"] !== undefined && state["StartedAt"] !== ZERO_TIME,
     running,
-    health: health === "starting" || health === "healthy" || health === "unhealthy" ? health : "none",
+    health:
+      health === "starting" || health === "healthy" || health === "unhealthy" ? health : "none",
     outOfMemory: state["OOMKilled"] === true,
     error: String(state["Error"] ?? ""),
     sandbox: getSandboxId(container),
@@ -50,7 +56,9 @@ export function parseContainerState(container: JsonObject): ContainerState {
  * entries.
  */
 export function getSandboxId(container: JsonObject): string | undefined {
-  return /^container:(.+)$/.exec(String(getObjectField(container, "HostConfig")["NetworkMode"]))?.[1];
+  return /^container:(.+)$/.exec(
+    String(getObjectField(container, "HostConfig")["NetworkMode"]),
+  )?.[1];
 }
 
 export function isSandbox(container: JsonObject): boolean {

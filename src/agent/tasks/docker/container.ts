@@ -9,18 +9,39 @@ import type { ContainerNetworkConfig } from "./networks.ts";
  */
 export function buildContainerConfig(
   task: TaskRow,
-  { spec, binds, attachments }: { readonly spec: ContainerSpec; readonly binds: readonly JsonObject[]; readonly attachments: ContainerNetworkConfig },
+  {
+    spec,
+    binds,
+    attachments,
+  }: {
+    readonly spec: ContainerSpec;
+    readonly binds: readonly JsonObject[];
+    readonly attachments: ContainerNetworkConfig;
+  },
 ): JsonObject {
   const command = spec.Command ?? [];
   const args = spec.Args ?? [];
   // Ingress ports get an ephemeral host port, through which agents forward traffic to the task.
-  const ports = task.ports.map((port) => (port.PublishMode === "host" ? port : { ...port, PublishedPort: 0 }));
+  const ports = task.ports.map((port) =>
+    port.PublishMode === "host" ? port : { ...port, PublishedPort: 0 },
+  );
   return {
     Image: spec.Image ?? "",
     Labels: { ...spec.Labels, ...taskLabels(task) },
     Env: [...(spec.Env ?? []), ...resourceEnv(task)],
-    ...(command.length === 0 ? (args.length === 0 ? {} : { Cmd: args }) : { Entrypoint: command, Cmd: args }),
-    ...omitUndefined({ Hostname: spec.Hostname, User: spec.User, WorkingDir: spec.Dir, StopSignal: spec.StopSignal, Tty: spec.TTY, OpenStdin: spec.OpenStdin }),
+    ...(command.length === 0
+      ? args.length === 0
+        ? {}
+        : { Cmd: args }
+      : { Entrypoint: command, Cmd: args }),
+    ...omitUndefined({
+      Hostname: spec.Hostname,
+      User: spec.User,
+      WorkingDir: spec.Dir,
+      StopSignal: spec.StopSignal,
+      Tty: spec.TTY,
+      OpenStdin: spec.OpenStdin,
+    }),
     ...(spec.Healthcheck === undefined ? {} : { Healthcheck: { ...spec.Healthcheck } }),
     ExposedPorts: Object.fromEntries(ports.map((port) => [portName(port), {}])),
     HostConfig: {
@@ -82,7 +103,10 @@ function buildPortBindings(ports: readonly PortConfig[]): JsonObject {
   const byTarget = new Map<string, JsonObject[]>();
   for (const port of ports) {
     const name = portName(port);
-    byTarget.set(name, [...(byTarget.get(name) ?? []), { HostIp: "", HostPort: port.PublishedPort ? String(port.PublishedPort) : "" }]);
+    byTarget.set(name, [
+      ...(byTarget.get(name) ?? []),
+      { HostIp: "", HostPort: port.PublishedPort ? String(port.PublishedPort) : "" },
+    ]);
   }
   return Object.fromEntries(byTarget);
 }
@@ -92,15 +116,25 @@ export function resourceEnv({ genericResources }: TaskRow): readonly string[] {
   const byKind = new Map<string, string[]>();
   for (const { NamedResourceSpec: named, DiscreteResourceSpec: discrete } of genericResources) {
     const one = named ?? discrete;
-    if (one !== undefined) byKind.set(one.Kind, [...(byKind.get(one.Kind) ?? []), String(one.Value)]);
+    if (one !== undefined)
+      byKind.set(one.Kind, [...(byKind.get(one.Kind) ?? []), String(one.Value)]);
   }
-  return [...byKind].map(([kind, values]) => `DOCKER_RESOURCE_${kind.toUpperCase()}=${values.join(",")}`);
+  return [...byKind].map(
+    ([kind, values]) => `DOCKER_RESOURCE_${kind.toUpperCase()}=${values.join(",")}`,
+  );
 }
 
 function securityOptions(privileges: JsonValue | undefined): readonly string[] | undefined {
   const context = isJsonObject(privileges) ? privileges["SELinuxContext"] : undefined;
   if (!isJsonObject(context)) return undefined;
   if (context["Disable"] === true) return ["label=disable"];
-  const parts = { user: context["User"], role: context["Role"], type: context["Type"], level: context["Level"] };
-  return Object.entries(parts).flatMap(([name, value]) => (typeof value === "string" && value !== "" ? [`label=${name}:${value}`] : []));
+  const parts = {
+    user: context["User"],
+    role: context["Role"],
+    type: context["Type"],
+    level: context["Level"],
+  };
+  return Object.entries(parts).flatMap(([name, value]) =>
+    typeof value === "string" && value !== "" ? [`label=${name}:${value}`] : [],
+  );
 }

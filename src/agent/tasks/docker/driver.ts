@@ -7,7 +7,13 @@ import type { LogLine, TaskLogOptions } from "../../../model/index.ts";
 import { type NodeDescription, type TaskRow, taskName } from "../../../model/index.ts";
 import { isTransient, TaskError } from "../errors.ts";
 import { expandTaskSpec } from "../expand-spec.ts";
-import type { Driver, SharedNetworks, TaskAssignment, TaskExit, TaskRuntimeInfo } from "../interfaces.ts";
+import type {
+  Driver,
+  SharedNetworks,
+  TaskAssignment,
+  TaskExit,
+  TaskRuntimeInfo,
+} from "../interfaces.ts";
 import { KILLED_EXIT_CODE, STOP_EXTRA_MS, STOP_GRACE_MS } from "../limits.ts";
 import { listPayloads, type Payload, type TaskFiles } from "../payloads.ts";
 import { AttachedNames } from "./attached-names.ts";
@@ -52,7 +58,10 @@ export class EngineDriver implements Driver {
   constructor(scope: Scope, options: EngineDriverOptions) {
     this.#options = options;
     this.#engine = options.engine;
-    this.#watch = new ContainerWatch(scope, { ...options, taskIn: (sandbox) => this.#sandboxes.findTask(sandbox) });
+    this.#watch = new ContainerWatch(scope, {
+      ...options,
+      taskIn: (sandbox) => this.#sandboxes.findTask(sandbox),
+    });
     this.#sandboxes = new Sandboxes(scope, { ...options, watch: this.#watch });
     this.#images = new ImagePuller(options);
     this.#networks = new EngineNetworks(scope, options);
@@ -67,29 +76,59 @@ export class EngineDriver implements Driver {
     await unlessAborted(this.#options.formerNodes.removeContainers(), signal);
     const pullError = await this.#images.pullFor(task, spec.Image ?? "", signal);
     const sandbox = fitsSandbox(task, spec) ? await this.#sandboxes.take(task.id) : undefined;
-    const attachments = { ...(await this.#networks.attach(work)), ...(sandbox !== undefined && { mode: `container:${sandbox}` }) };
+    const attachments = {
+      ...(await this.#networks.attach(work)),
+      ...(sandbox !== undefined && { mode: `container:${sandbox}` }),
+    };
     const payloads = listPayloads(spec);
     // Bind mount sources must exist at creation. Their content is written when the container
     // starts.
-    if (payloads.length > 0) await this.#options.files.createDirectory(task.id, { uid: -1, gid: -1 });
+    if (payloads.length > 0)
+      await this.#options.files.createDirectory(task.id, { uid: -1, gid: -1 });
     for (const { file } of payloads) await this.#options.files.touch(task.id, file);
     const directory = await this.#options.files.getDirectory(task.id);
-    const binds = payloads.map((payload) => ({ Type: "bind", Source: `${directory}/${payload.file}`, Target: resolveTargetPath(payload), ReadOnly: true }));
-    await this.#create(task, { body: buildContainerConfig(task, { spec, binds, attachments }), pullError, signal });
+    const binds = payloads.map((payload) => ({
+      Type: "bind",
+      Source: `${directory}/${payload.file}`,
+      Target: resolveTargetPath(payload),
+      ReadOnly: true,
+    }));
+    await this.#create(task, {
+      body: buildContainerConfig(task, { spec, binds, attachments }),
+      pullError,
+      signal,
+    });
     for (const [name, endpoint] of attachments.endpoints.slice(1)) {
       const body = { Container: taskName(task), EndpointConfig: endpoint };
       // 403 means that it is already connected.
-      await withTaskError(() => this.#engine.request({ method: "POST", path: `/networks/${encodeURIComponent(name)}/connect`, body, signal }), { but: [403] });
+      await withTaskError(
+        () =>
+          this.#engine.request({
+            method: "POST",
+            path: `/networks/${encodeURIComponent(name)}/connect`,
+            body,
+            signal,
+          }),
+        { but: [403] },
+      );
     }
   }
 
   async start(work: TaskAssignment, signal: AbortSignal): Promise<TaskRuntimeInfo | undefined> {
     using changes = this.#watch.subscribe(work.task.id);
     const path = `/containers/${taskName(work.task)}`;
-    let state = this.#fresh.delete(work.task.id) ? undefined : await this.#inspect(work.task, signal);
+    let state = this.#fresh.delete(work.task.id)
+      ? undefined
+      : await this.#inspect(work.task, signal);
     if (state === undefined || !state.started) {
       await this.#writePayloads(work);
-      await withTaskError(() => this.#sandboxes.pauseDuring(this.#engine.request({ method: "POST", path: `${path}/start`, signal })), { prefix: START_FAILED });
+      await withTaskError(
+        () =>
+          this.#sandboxes.pauseDuring(
+            this.#engine.request({ method: "POST", path: `${path}/start`, signal }),
+          ),
+        { prefix: START_FAILED },
+      );
       state = await this.#inspect(work.task, signal);
     }
     while (state.running && state.health === "starting") {
@@ -97,14 +136,21 @@ export class EngineDriver implements Driver {
       state = await this.#inspect(work.task, signal);
     }
     if (!state.running || state.health === "unhealthy") return undefined;
-    return state.sandbox === undefined ? state.facts : { ...state.facts, address: (await this.#sandboxes.inspect(state.sandbox))?.facts.address ?? "" };
+    return state.sandbox === undefined
+      ? state.facts
+      : {
+          ...state.facts,
+          address: (await this.#sandboxes.inspect(state.sandbox))?.facts.address ?? "",
+        };
   }
 
   async ended({ task }: TaskAssignment, signal: AbortSignal): Promise<TaskExit> {
     using changes = this.#watch.subscribe(task.id);
     let fault = "";
     for (;;) {
-      const state = await this.#inspect(task, signal).catch((error: unknown) => inspectRemoved(error, task, changes));
+      const state = await this.#inspect(task, signal).catch((error: unknown) =>
+        inspectRemoved(error, task, changes),
+      );
       if (!state.running) {
         this.#sandboxes.release(task.id);
         await this.#options.files.remove(task.id);
@@ -113,7 +159,10 @@ export class EngineDriver implements Driver {
       if (state.health === "unhealthy") {
         fault = "dockerexec: unhealthy container";
         await this.#stopContainer(task);
-      } else if (state.sandbox !== undefined && (await this.#sandboxes.inspect(state.sandbox))?.running !== true) {
+      } else if (
+        state.sandbox !== undefined &&
+        (await this.#sandboxes.inspect(state.sandbox))?.running !== true
+      ) {
         fault = "the sandbox that held its network has ended";
         await this.#stopContainer(task);
       } else await changes.next(signal);
@@ -133,9 +182,19 @@ export class EngineDriver implements Driver {
     }
   }
 
-  logs(task: TaskRow, options: TaskLogOptions, signal: AbortSignal): AsyncIterable<readonly LogLine[]> {
+  logs(
+    task: TaskRow,
+    options: TaskLogOptions,
+    signal: AbortSignal,
+  ): AsyncIterable<readonly LogLine[]> {
     const hasTerminal = task.spec.ContainerSpec?.TTY === true;
-    return containerLogs({ engine: this.#engine, container: taskName(task), hasTerminal, wish: options, signal });
+    return containerLogs({
+      engine: this.#engine,
+      container: taskName(task),
+      hasTerminal,
+      wish: options,
+      signal,
+    });
   }
 
   async remove(taskId: string): Promise<void> {
@@ -145,9 +204,13 @@ export class EngineDriver implements Driver {
       if (isRunning) await this.#engine.call({ method: "POST", path: `/containers/${id}/stop` });
       if (sandbox !== undefined) this.#sandboxes.adopt(taskId, sandbox);
       // Already removed, or being removed.
-      await withTaskError(() => this.#engine.request({ method: "DELETE", path: `/containers/${id}?force=1&v=1` }), { but: [404, 409] });
+      await withTaskError(
+        () => this.#engine.request({ method: "DELETE", path: `/containers/${id}?force=1&v=1` }),
+        { but: [404, 409] },
+      );
     }
-    if (this.#options.files.fixedOwner !== undefined) await removePayloadWriter(this.#engine, taskId);
+    if (this.#options.files.fixedOwner !== undefined)
+      await removePayloadWriter(this.#engine, taskId);
     this.#sandboxes.release(taskId);
     await this.#options.files.remove(taskId);
   }
@@ -164,11 +227,14 @@ export class EngineDriver implements Driver {
   async reconcile(ended: readonly TaskRow[]): Promise<void> {
     await this.#options.formerNodes.removeContainers();
     const containers = await this.#watch.list();
-    const running = new Set(containers.filter(({ isRunning }) => isRunning).map(({ taskId }) => taskId));
+    const running = new Set(
+      containers.filter(({ isRunning }) => isRunning).map(({ taskId }) => taskId),
+    );
     // Covers an exit whose event was lost.
     this.#watch.notifyAll(running);
     const revived = ended.filter(({ id }) => running.has(id));
-    for (const { id } of revived) this.#options.logger.info("Stopping the container of a task that has ended", { task: id });
+    for (const { id } of revived)
+      this.#options.logger.info("Stopping the container of a task that has ended", { task: id });
     await Promise.all(revived.map((task) => this.#stopContainer(task)));
   }
 
@@ -188,16 +254,27 @@ export class EngineDriver implements Driver {
       body,
       pullError,
       signal,
-    }: { readonly body: ReturnType<typeof buildContainerConfig>; readonly pullError: Error | undefined; readonly signal: AbortSignal },
+    }: {
+      readonly body: ReturnType<typeof buildContainerConfig>;
+      readonly pullError: Error | undefined;
+      readonly signal: AbortSignal;
+    },
   ): Promise<void> {
-    const call = { method: "POST", path: `/containers/create?name=${encodeURIComponent(taskName(task))}`, body, signal };
+    const call = {
+      method: "POST",
+      path: `/containers/create?name=${encodeURIComponent(taskName(task))}`,
+      body,
+      signal,
+    };
     try {
       // 409: an earlier attempt has created it.
       const created = await withTaskError(() => this.#engine.request(call), { but: [409] });
       if (created !== undefined) this.#fresh.add(task.id);
     } catch (error) {
       if (pullError === undefined || !isStatus(error, 404)) throw error;
-      throw new TaskError(`${getErrorMessage(error)}; it cannot be pulled: ${pullError.message}`, { cause: pullError });
+      throw new TaskError(`${getErrorMessage(error)}; it cannot be pulled: ${pullError.message}`, {
+        cause: pullError,
+      });
     }
   }
 
@@ -212,7 +289,13 @@ export class EngineDriver implements Driver {
   }
 
   async #inspect(task: TaskRow, signal: AbortSignal | undefined): Promise<ContainerState> {
-    const state = parseContainerState(await this.#engine.object({ method: "GET", path: `/containers/${taskName(task)}/json`, signal }));
+    const state = parseContainerState(
+      await this.#engine.object({
+        method: "GET",
+        path: `/containers/${taskName(task)}/json`,
+        signal,
+      }),
+    );
     if (state.sandbox !== undefined) this.#sandboxes.adopt(task.id, state.sandbox);
     return state;
   }
@@ -222,7 +305,8 @@ export class EngineDriver implements Driver {
     try {
       const payloads = await this.#options.files.write(work, expansion, ({ file }) => file);
       const directory = await this.#options.files.getDirectory(work.task.id);
-      if (payloads.length > 0) await writeThroughEngine(this.#engine, { task: work.task, directory, payloads });
+      if (payloads.length > 0)
+        await writeThroughEngine(this.#engine, { task: work.task, directory, payloads });
     } catch (error) {
       if (isTransient(error)) throw error;
       throw new TaskError(START_FAILED + getErrorMessage(error), { cause: error });
@@ -264,7 +348,14 @@ function inspectRemoved(
   { exitCode }: ContainerSubscription,
 ): Pick<ContainerState, "running" | "health" | "error" | "sandbox" | "facts"> {
   if (!isStatus(error, 404)) throw error;
-  const facts = { containerId: status.containerId, pid: 0, exitCode: exitCode ?? KILLED_EXIT_CODE, ports: status.ports, address: "", hasHealthCheck: false };
+  const facts = {
+    containerId: status.containerId,
+    pid: 0,
+    exitCode: exitCode ?? KILLED_EXIT_CODE,
+    ports: status.ports,
+    address: "",
+    hasHealthCheck: false,
+  };
   return { running: false, health: "none", error: "", sandbox: undefined, facts };
 }
 

@@ -42,7 +42,9 @@ export class FormerNodes {
         this.#removal = undefined;
         throw error;
       }
-      this.#options.logger.warn("Cannot remove the containers of a former node", { error: getErrorMessage(error) });
+      this.#options.logger.warn("Cannot remove the containers of a former node", {
+        error: getErrorMessage(error),
+      });
     });
     return this.#removal;
   }
@@ -51,20 +53,38 @@ export class FormerNodes {
   async recordOwner(): Promise<void> {
     const { platform, nodeId, owner } = this.#options;
     const directory = await this.#getNodeDirectory(nodeId);
-    if (directory !== undefined) await platform.privateFiles.write(`${directory}/owner`, Buffer.from(owner), { mode: 0o600, uid: -1, gid: -1 });
+    if (directory !== undefined)
+      await platform.privateFiles.write(`${directory}/owner`, Buffer.from(owner), {
+        mode: 0o600,
+        uid: -1,
+        gid: -1,
+      });
   }
 
   async #removeAll(): Promise<void> {
     const { engine, logger, nodeId, owner, platform } = this.#options;
     const filters = encodeURIComponent(JSON.stringify({ label: [LABEL_NODE_ID] }));
-    const listed = await engine.list({ method: "GET", path: `/containers/json?all=1&filters=${filters}` });
+    const listed = await engine.list({
+      method: "GET",
+      path: `/containers/json?all=1&filters=${filters}`,
+    });
     await this.recordOwner();
     const containers = listed.filter(isJsonObject);
     for (const formerId of new Set(containers.map(getNodeId))) {
-      const directory = formerId === nodeId || !isSwarmId(formerId) ? undefined : await this.#getNodeDirectory(formerId);
-      if (directory === undefined || (await platform.files.read(`${directory}/owner`))?.toString() !== owner) continue;
+      const directory =
+        formerId === nodeId || !isSwarmId(formerId)
+          ? undefined
+          : await this.#getNodeDirectory(formerId);
+      if (
+        directory === undefined ||
+        (await platform.files.read(`${directory}/owner`))?.toString() !== owner
+      )
+        continue;
       const orphans = containers.filter((container) => getNodeId(container) === formerId);
-      logger.info("Removing the containers of a former node of this agent", { node: formerId, containers: orphans.length });
+      logger.info("Removing the containers of a former node of this agent", {
+        node: formerId,
+        containers: orphans.length,
+      });
       await Promise.all(orphans.map((container) => this.#remove(container)));
       await platform.privateFiles.remove(directory);
     }
@@ -76,9 +96,12 @@ export class FormerNodes {
     const id = String(container["Id"]);
     // The forced removal covers a stop that fails.
     await engine.call({ method: "POST", path: `/containers/${id}/stop` });
-    await engine.request({ method: "DELETE", path: `/containers/${id}?force=1&v=1` }).catch((error: unknown) => {
-      if (!(error instanceof DockerApiError && (error.status === 404 || error.status === 409))) throw error;
-    });
+    await engine
+      .request({ method: "DELETE", path: `/containers/${id}?force=1&v=1` })
+      .catch((error: unknown) => {
+        if (!(error instanceof DockerApiError && (error.status === 404 || error.status === 409)))
+          throw error;
+      });
   }
 
   #getNodeDirectory(nodeId: string): Promise<string | undefined> {

@@ -41,15 +41,25 @@ export class ImagePuller {
    */
   async pullFor(task: TaskRow, image: string, signal: AbortSignal): Promise<Error | undefined> {
     const { engine, logger } = this.#options;
-    const inspected = await engine.call({ method: "GET", path: `/images/${encodeURIComponent(image)}/json`, signal });
+    const inspected = await engine.call({
+      method: "GET",
+      path: `/images/${encodeURIComponent(image)}/json`,
+      signal,
+    });
     const isLocal = inspected.status === 200;
     if (isLocal && isPinned(image)) return undefined;
     const pull = this.#startPull(task, image);
-    const error = await unlessAborted(isLocal ? this.#resultOrTimeout(pull, getRegistryHost(image)) : pull.result, signal);
+    const error = await unlessAborted(
+      isLocal ? this.#resultOrTimeout(pull, getRegistryHost(image)) : pull.result,
+      signal,
+    );
     if (error === undefined) return undefined;
     // A status code comes from the registry; any other transient error comes from the engine.
     if (isTransient(error) && !(isLocal && error instanceof DockerApiError)) throw error;
-    logger.warn(isLocal ? "Cannot pull an image; using the local copy" : "Cannot pull an image", { image, error: error.message });
+    logger.warn(isLocal ? "Cannot pull an image; using the local copy" : "Cannot pull an image", {
+      image,
+      error: error.message,
+    });
     return isLocal ? undefined : error;
   }
 
@@ -57,7 +67,8 @@ export class ImagePuller {
   async #resultOrTimeout(pull: Pull, registry: string): Promise<Error | undefined> {
     const { clock } = this.#options;
     const timedOut = new Error(`the registry ${registry} is not responding`);
-    for (const [name, until] of this.#unresponsiveUntil) if (until <= clock.now()) this.#unresponsiveUntil.delete(name);
+    for (const [name, until] of this.#unresponsiveUntil)
+      if (until <= clock.now()) this.#unresponsiveUntil.delete(name);
     if (this.#unresponsiveUntil.has(registry)) return timedOut;
     const ended = new AbortController();
     void pull.result.then(() => ended.abort());
@@ -77,7 +88,11 @@ export class ImagePuller {
       pull.hasStarted = true;
       this.#unresponsiveUntil.delete(getRegistryHost(image));
     };
-    const result = this.#pull(image, spec.ContainerSpec?.PullOptions?.RegistryAuth ?? "", onResponse)
+    const result = this.#pull(
+      image,
+      spec.ContainerSpec?.PullOptions?.RegistryAuth ?? "",
+      onResponse,
+    )
       .then(
         () => undefined,
         (error: unknown) => {
@@ -96,12 +111,19 @@ export class ImagePuller {
     const { name, tag } = splitImageReference(image);
     const query = new URLSearchParams({ fromImage: name, tag });
     const headers = auth === "" ? {} : { "X-Registry-Auth": padBase64(auth) };
-    const response = await this.#options.engine.request({ method: "POST", path: `/images/create?${query}`, headers, onResponse, timeoutMs: PULL_TIMEOUT_MS });
+    const response = await this.#options.engine.request({
+      method: "POST",
+      path: `/images/create?${query}`,
+      headers,
+      onResponse,
+      timeoutMs: PULL_TIMEOUT_MS,
+    });
     // The status code is sent before the pull starts, so errors appear in the last lines of the
     // body.
     for (const line of response.body.toString("utf8").trim().split("\n").slice(-2)) {
       const message = line === "" ? undefined : parseJson(line);
-      if (isJsonObject(message) && typeof message["error"] === "string") throw new DockerApiError(500, message["error"]);
+      if (isJsonObject(message) && typeof message["error"] === "string")
+        throw new DockerApiError(500, message["error"]);
     }
   }
 }
@@ -130,5 +152,7 @@ function splitImageReference(image: string): { readonly name: string; readonly t
   const [plain = image, digest] = image.split("@");
   if (digest !== undefined) return { name: plain, tag: digest };
   const colon = plain.lastIndexOf(":");
-  return colon > plain.lastIndexOf("/") ? { name: plain.slice(0, colon), tag: plain.slice(colon + 1) } : { name: plain, tag: "latest" };
+  return colon > plain.lastIndexOf("/")
+    ? { name: plain.slice(0, colon), tag: plain.slice(colon + 1) }
+    : { name: plain, tag: "latest" };
 }

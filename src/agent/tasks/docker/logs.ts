@@ -1,4 +1,9 @@
-import { DockerApiError, type Engine, type Frame, FrameReader } from "../../../lib/docker-client/index.ts";
+import {
+  DockerApiError,
+  type Engine,
+  type Frame,
+  FrameReader,
+} from "../../../lib/docker-client/index.ts";
 import { parseJsonTime } from "../../../lib/platform/index.ts";
 import type { LogLine, TaskLogOptions } from "../../../model/index.ts";
 
@@ -16,19 +21,37 @@ export interface ContainerLogsOptions {
 }
 
 /** Streams a container's logs from the engine. */
-export async function* containerLogs({ engine, container, hasTerminal, wish: options, signal }: ContainerLogsOptions): AsyncGenerator<readonly LogLine[]> {
+export async function* containerLogs({
+  engine,
+  container,
+  hasTerminal,
+  wish: options,
+  signal,
+}: ContainerLogsOptions): AsyncGenerator<readonly LogLine[]> {
   const query = new URLSearchParams({
-    ...{ timestamps: "1", stdout: options.stdout ? "1" : "0", stderr: options.stderr ? "1" : "0", follow: options.follow ? "1" : "0" },
+    ...{
+      timestamps: "1",
+      stdout: options.stdout ? "1" : "0",
+      stderr: options.stderr ? "1" : "0",
+      follow: options.follow ? "1" : "0",
+    },
     tail: options.tail < 0 ? "all" : String(options.tail),
     ...(options.sinceMs > 0 ? { since: String(options.sinceMs / 1000) } : {}),
     ...(options.untilMs > 0 ? { until: String(options.untilMs / 1000) } : {}),
   });
-  const stream = await engine.stream({ method: "GET", path: `/containers/${encodeURIComponent(container)}/logs?${query}`, signal }).catch((error: unknown) => {
-    // There are no logs to lose: the container was never created (404), or its log driver stores
-    // none that can be read back (501). Swarm is silent in the latter case too.
-    if (error instanceof DockerApiError && (error.status === 404 || error.status === 501)) return undefined;
-    throw error;
-  });
+  const stream = await engine
+    .stream({
+      method: "GET",
+      path: `/containers/${encodeURIComponent(container)}/logs?${query}`,
+      signal,
+    })
+    .catch((error: unknown) => {
+      // There are no logs to lose: the container was never created (404), or its log driver stores
+      // none that can be read back (501). Swarm is silent in the latter case too.
+      if (error instanceof DockerApiError && (error.status === 404 || error.status === 501))
+        return undefined;
+      throw error;
+    });
   if (stream === undefined) return;
   const reader = hasTerminal ? new TerminalReader() : new FrameReader();
   try {

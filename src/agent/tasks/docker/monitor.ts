@@ -2,10 +2,16 @@ import { DockerApiError, Engine } from "../../../lib/docker-client/index.ts";
 import { type Clock, type Logger, pause } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
-import { KvorumError, getErrorMessage } from "../../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
-import { DESCRIPTION_INTERVAL_MS, ENGINE_FIRST_PROBE_MS, ENGINE_LOST_MS, ENGINE_PROBE_INTERVAL_MS, ENGINE_PROBE_TIMEOUT_MS } from "../limits.ts";
+import {
+  DESCRIPTION_INTERVAL_MS,
+  ENGINE_FIRST_PROBE_MS,
+  ENGINE_LOST_MS,
+  ENGINE_PROBE_INTERVAL_MS,
+  ENGINE_PROBE_TIMEOUT_MS,
+} from "../limits.ts";
 
 export interface EngineMonitorOptions {
   /** The client of the container driver. It is suspended while the engine is unusable. */
@@ -45,12 +51,17 @@ export class EngineMonitor {
     const firstProbe = new AbortController();
     // Pending requests to a hung engine must not delay the agent's shutdown.
     const stop = (): void => {
-      for (const client of [engine, this.#client]) client.suspend(new KvorumError("unavailable", "The agent is stopping"));
+      for (const client of [engine, this.#client])
+        client.suspend(new KvorumError("unavailable", "The agent is stopping"));
       this.#lostTimer?.[Symbol.dispose]();
     };
     scope.signal.addEventListener("abort", stop, { once: true });
     this.probed = pause(clock, ENGINE_FIRST_PROBE_MS, firstProbe.signal).then(() => {
-      if (!firstProbe.signal.aborted) this.#setOutage({ reason: `The Docker Engine at ${this.#location} has not responded yet`, isLost: false });
+      if (!firstProbe.signal.aborted)
+        this.#setOutage({
+          reason: `The Docker Engine at ${this.#location} has not responded yet`,
+          isLost: false,
+        });
     });
     scope.spawn("engine probes", async (signal) => {
       do {
@@ -103,10 +114,12 @@ export class EngineMonitor {
     const [info, plugins] = await Promise.all([
       this.#client.object({ ...request, path: "/info" }),
       // Some engines and socket proxies run containers but do not serve the list of plugins.
-      this.#client.list({ ...request, path: "/plugins" }).catch((error: unknown): readonly JsonValue[] => {
-        if (error instanceof DockerApiError) return [];
-        throw error;
-      }),
+      this.#client
+        .list({ ...request, path: "/plugins" })
+        .catch((error: unknown): readonly JsonValue[] => {
+          if (error instanceof DockerApiError) return [];
+          throw error;
+        }),
     ]);
     this.#info = { info, plugins: plugins.filter(isJsonObject) };
     this.#infoExpiresAt = this.#options.clock.now() + DESCRIPTION_INTERVAL_MS;
@@ -117,23 +130,30 @@ export class EngineMonitor {
     engine.suspend(new KvorumError("unavailable", reason));
     // The cap allows another probe if the agent itself was paused during this one.
     const remainingMs = ENGINE_LOST_MS - Math.min(elapsedMs, ENGINE_PROBE_TIMEOUT_MS);
-    this.#lostTimer ??= clock.after(remainingMs, () => this.#setOutage({ reason: this.#outage?.reason ?? reason, isLost: true }));
+    this.#lostTimer ??= clock.after(remainingMs, () =>
+      this.#setOutage({ reason: this.#outage?.reason ?? reason, isLost: true }),
+    );
     this.#setOutage({ reason, isLost: this.#outage?.isLost ?? false });
   }
 
   #setOutage(outage: EngineOutage | undefined): void {
     if (deepEqual(outage, this.#outage)) return;
     const { logger } = this.#options;
-    if (outage === undefined) logger.info("The Docker Engine is available", { engine: this.#location });
+    if (outage === undefined)
+      logger.info("The Docker Engine is available", { engine: this.#location });
     // A node that never had an engine may be meant for process tasks only.
-    else if (outage.reason !== this.#outage?.reason) logger[this.#info === undefined ? "info" : "warn"]("Cannot run containers", { reason: outage.reason });
+    else if (outage.reason !== this.#outage?.reason)
+      logger[this.#info === undefined ? "info" : "warn"]("Cannot run containers", {
+        reason: outage.reason,
+      });
     this.#outage = outage;
     for (const listener of this.#listeners) listener();
   }
 
   #explain(error: unknown): string {
     const engine = `Docker Engine at ${this.#location}`;
-    if (error instanceof KvorumError && error.code === "timeout") return `The ${engine} is not responding; restart it`;
+    if (error instanceof KvorumError && error.code === "timeout")
+      return `The ${engine} is not responding; restart it`;
     const cause = error instanceof Error ? error.cause : undefined;
     const code = cause instanceof Error && "code" in cause ? String(cause.code) : "";
     if (code === "EACCES" || code === "EPERM")

@@ -12,14 +12,21 @@ const VXLAN_OVERHEAD_BYTES = 50;
  * Returns the driver-specific fields of the engine's `POST /networks/create` for a network of the
  * cluster. Rejects with a `TaskError` if this node cannot provide the network.
  */
-export async function driverSettings(network: NetworkRow, engine: Engine, shared: SharedNetworks | undefined): Promise<JsonObject> {
+export async function driverSettings(
+  network: NetworkRow,
+  engine: Engine,
+  shared: SharedNetworks | undefined,
+): Promise<JsonObject> {
   if (network.spec.Driver !== "overlay") return localDriverSettings(network, engine);
   if (shared === undefined) return bridgeSettings(network);
   try {
     return { ...(await shared.getDriverSettings(network)) };
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
-    throw new TaskError(`network ${network.spec.Name} cannot be used on this node: ${error.message}`, { cause: error });
+    throw new TaskError(
+      `network ${network.spec.Name} cannot be used on this node: ${error.message}`,
+      { cause: error },
+    );
   }
 }
 
@@ -30,7 +37,8 @@ function bridgeSettings(network: NetworkRow): JsonObject {
     ...(Subnet === undefined ? {} : { Subnet }),
     ...(Gateway === undefined ? {} : { Gateway }),
   }));
-  const options = typeof mtu === "number" ? { [OVERLAY_OPTIONS.mtu]: String(mtu - VXLAN_OVERHEAD_BYTES) } : {};
+  const options =
+    typeof mtu === "number" ? { [OVERLAY_OPTIONS.mtu]: String(mtu - VXLAN_OVERHEAD_BYTES) } : {};
   return { Driver: "bridge", Options: options, IPAM: { Config: configs } };
 }
 
@@ -41,11 +49,23 @@ async function localDriverSettings({ spec }: NetworkRow, engine: Engine): Promis
   if (ConfigFrom === "") return own;
   // The engine's own `ConfigFrom` forbids labels, by which the agent finds its networks again.
   try {
-    const { Options, IPAM = {}, EnableIPv6 = false } = await engine.object({ method: "GET", path: `/networks/${encodeURIComponent(ConfigFrom)}` });
-    return { ...own, Options: { ...(isJsonObject(Options) ? Options : {}), ...spec.Options }, IPAM, EnableIPv6 };
+    const {
+      Options,
+      IPAM = {},
+      EnableIPv6 = false,
+    } = await engine.object({ method: "GET", path: `/networks/${encodeURIComponent(ConfigFrom)}` });
+    return {
+      ...own,
+      Options: { ...(isJsonObject(Options) ? Options : {}), ...spec.Options },
+      IPAM,
+      EnableIPv6,
+    };
   } catch (error) {
     if (!(error instanceof DockerApiError && error.status === 404)) throw error;
     const remedy = `create it there with docker network create --config-only ${ConfigFrom}`;
-    throw new TaskError(`network ${spec.Name} needs the configuration network ${ConfigFrom} on this node; ${remedy}`, { cause: error });
+    throw new TaskError(
+      `network ${spec.Name} needs the configuration network ${ConfigFrom} on this node; ${remedy}`,
+      { cause: error },
+    );
   }
 }

@@ -74,7 +74,10 @@ export class EngineNetworks {
       this.#attachableRows = networks;
       this.#wake();
     });
-    if (sharedNetworks !== undefined) scope.spawn("attachable networks", (signal) => this.#syncAttachable({ logger, clock }, signal));
+    if (sharedNetworks !== undefined)
+      scope.spawn("attachable networks", (signal) =>
+        this.#syncAttachable({ logger, clock }, signal),
+      );
   }
 
   /** Creates any missing networks for a task and returns its network configuration. */
@@ -97,26 +100,47 @@ export class EngineNetworks {
       // The engine's DNS would return only the containers on its own node.
       const gateways = isShared ? this.#getResolvers(network) : [];
       resolvers.push(...gateways);
-      const names = gateways.length > 0 ? [] : [...new Set([...aliases, task.serviceName].flatMap((one) => [one, `tasks.${one}`]))];
-      const settings = { Aliases: names, ...(driverOptions === undefined ? {} : { DriverOpts: driverOptions }) };
-      endpoints.push([name, { ...settings, ...(bare.length === 0 ? {} : { IPAMConfig: toIpamConfig(bare) }) }]);
+      const names =
+        gateways.length > 0
+          ? []
+          : [...new Set([...aliases, task.serviceName].flatMap((one) => [one, `tasks.${one}`]))];
+      const settings = {
+        Aliases: names,
+        ...(driverOptions === undefined ? {} : { DriverOpts: driverOptions }),
+      };
+      endpoints.push([
+        name,
+        { ...settings, ...(bare.length === 0 ? {} : { IPAMConfig: toIpamConfig(bare) }) },
+      ]);
     }
-    return { mode, endpoints, nameServers: this.#nameServers(resolvers, task.spec.ContainerSpec?.DNSConfig?.Nameservers) };
+    return {
+      mode,
+      endpoints,
+      nameServers: this.#nameServers(resolvers, task.spec.ContainerSpec?.DNSConfig?.Nameservers),
+    };
   }
 
   #getResolvers({ spec, ipam }: NetworkRow): readonly string[] {
     if (this.#shared?.nameServers === undefined || spec.Driver !== "overlay") return [];
-    return ipam.Config.flatMap(({ Gateway = "" }) => (Gateway === "" || Gateway.includes(":") ? [] : [Gateway.split("/")[0] ?? ""]));
+    return ipam.Config.flatMap(({ Gateway = "" }) =>
+      Gateway === "" || Gateway.includes(":") ? [] : [Gateway.split("/")[0] ?? ""],
+    );
   }
 
   /**
    * Returns a container's DNS servers. The engine tries the next one if a server times out or
    * refuses the query.
    */
-  #nameServers(resolvers: readonly string[], own: readonly string[] = []): readonly string[] | undefined {
+  #nameServers(
+    resolvers: readonly string[],
+    own: readonly string[] = [],
+  ): readonly string[] | undefined {
     const others = own.length > 0 ? own : (this.#shared?.nameServers ?? []);
     if (resolvers.length === 0) return own.length > 0 ? own : undefined;
-    return [...resolvers.slice(0, Math.max(1, MAX_NAME_SERVERS - others.length)), ...others].slice(0, MAX_NAME_SERVERS);
+    return [...resolvers.slice(0, Math.max(1, MAX_NAME_SERVERS - others.length)), ...others].slice(
+      0,
+      MAX_NAME_SERVERS,
+    );
   }
 
   /**
@@ -131,11 +155,21 @@ export class EngineNetworks {
       throw error;
     });
     for (const [id, name] of [...this.#localNames]) {
-      if (this.#used.has(id) || this.#attachable.has(id) || this.#pending.has(id) || !this.#localNames.delete(id)) continue;
-      const removal = this.#engine.call({ method: "DELETE", path: `/networks/${encodeURIComponent(name)}` });
+      if (
+        this.#used.has(id) ||
+        this.#attachable.has(id) ||
+        this.#pending.has(id) ||
+        !this.#localNames.delete(id)
+      )
+        continue;
+      const removal = this.#engine.call({
+        method: "DELETE",
+        path: `/networks/${encodeURIComponent(name)}`,
+      });
       this.#removals.set(id, removal);
       const { status } = await removal.finally(() => this.#removals.delete(id));
-      if (status >= 400 && status !== 404 && !this.#localNames.has(id)) this.#localNames.set(id, name);
+      if (status >= 400 && status !== 404 && !this.#localNames.has(id))
+        this.#localNames.set(id, name);
     }
   }
 
@@ -143,7 +177,10 @@ export class EngineNetworks {
    * Keeps the attachable networks present on the engine for standalone containers, even if no local
    * task uses them. Retries, since the engine may start after the agent.
    */
-  async #syncAttachable({ logger, clock }: Pick<NetworksOptions, "logger" | "clock">, signal: AbortSignal): Promise<void> {
+  async #syncAttachable(
+    { logger, clock }: Pick<NetworksOptions, "logger" | "clock">,
+    signal: AbortSignal,
+  ): Promise<void> {
     signal.addEventListener("abort", () => this.#wake(), { once: true });
     for (let done: readonly NetworkRow[] | undefined; !signal.aborted; ) {
       const networks = this.#attachableRows;
@@ -160,12 +197,17 @@ export class EngineNetworks {
       }
       try {
         if (this.#used !== undefined) await this.keepOnly(this.#used);
-        for (const network of networks) if (this.#attachable.has(network.id)) await this.#ensure(network);
-        if (done === undefined) for (const { id } of networks) await this.#shared?.keepAddresses(id, await this.#listAddresses(id));
+        for (const network of networks)
+          if (this.#attachable.has(network.id)) await this.#ensure(network);
+        if (done === undefined)
+          for (const { id } of networks)
+            await this.#shared?.keepAddresses(id, await this.#listAddresses(id));
         done = networks;
       } catch (error) {
         crashOnBug(error);
-        logger.debug("Failed to create an attachable network; retrying", { error: getErrorMessage(error) });
+        logger.debug("Failed to create an attachable network; retrying", {
+          error: getErrorMessage(error),
+        });
         await pause(clock, ATTACHABLE_RETRY_MS, signal);
       }
     }
@@ -175,7 +217,9 @@ export class EngineNetworks {
   async #listAddresses(networkId: string): Promise<ReadonlySet<string>> {
     const name = encodeURIComponent(this.#localNames.get(networkId) ?? networkId);
     const { Containers } = await this.#engine.object({ method: "GET", path: `/networks/${name}` });
-    const containers = Object.values(isJsonObject(Containers) ? Containers : {}).filter(isJsonObject);
+    const containers = Object.values(isJsonObject(Containers) ? Containers : {}).filter(
+      isJsonObject,
+    );
     return new Set(containers.map(({ IPv4Address }) => String(IPv4Address).split("/")[0] ?? ""));
   }
 
@@ -189,7 +233,9 @@ export class EngineNetworks {
 
   async #list(label: string): Promise<readonly JsonObject[]> {
     const filters = encodeURIComponent(JSON.stringify({ label: [label] }));
-    const listed = (await this.#engine.list({ method: "GET", path: `/networks?filters=${filters}` })).filter(isJsonObject);
+    const listed = (
+      await this.#engine.list({ method: "GET", path: `/networks?filters=${filters}` })
+    ).filter(isJsonObject);
     await this.#shared?.adopt(listed);
     return listed;
   }
@@ -213,10 +259,20 @@ export class EngineNetworks {
     const [found] = await this.#list(`${LABEL_NETWORK}=${id}`);
     if (found === undefined) return undefined;
     const isBridge = found["Driver"] === "bridge";
-    const needsOtherDriver = spec.Driver === "overlay" ? this.#shared !== undefined : spec.Driver !== "" && spec.Driver !== "bridge";
+    const needsOtherDriver =
+      spec.Driver === "overlay"
+        ? this.#shared !== undefined
+        : spec.Driver !== "" && spec.Driver !== "bridge";
     if (isBridge && needsOtherDriver) {
-      if ((await this.#engine.call({ method: "DELETE", path: `/networks/${String(found["Id"])}` })).status < 300) return undefined;
-      this.#logger.warn("A network is still a local bridge on this node; drain the node once to replace it", { network: spec.Name, driver: spec.Driver });
+      if (
+        (await this.#engine.call({ method: "DELETE", path: `/networks/${String(found["Id"])}` }))
+          .status < 300
+      )
+        return undefined;
+      this.#logger.warn(
+        "A network is still a local bridge on this node; drain the node once to replace it",
+        { network: spec.Name, driver: spec.Driver },
+      );
     }
     return { name: String(found["Name"]), isShared: spec.Driver === "overlay" && !isBridge };
   }
@@ -226,9 +282,17 @@ export class EngineNetworks {
     let removed = false;
     for (const { Id, Labels } of await this.#list(LABEL_NETWORK)) {
       const id = isJsonObject(Labels) ? String(Labels[LABEL_NETWORK]) : "";
-      if (this.#pending.has(id) || this.#attachable.has(id) || (this.#used ?? this.#localNames).has(id)) continue;
+      if (
+        this.#pending.has(id) ||
+        this.#attachable.has(id) ||
+        (this.#used ?? this.#localNames).has(id)
+      )
+        continue;
       // Fails while a container uses the network.
-      const { status } = await this.#engine.call({ method: "DELETE", path: `/networks/${String(Id)}` });
+      const { status } = await this.#engine.call({
+        method: "DELETE",
+        path: `/networks/${String(Id)}`,
+      });
       removed ||= status < 300;
     }
     return removed;
@@ -243,16 +307,24 @@ export class EngineNetworks {
       Internal: spec.Internal,
       EnableIPv6: spec.EnableIPv6,
       ...(await driverSettings(network, this.#engine, this.#shared)),
-      Labels: { ...spec.Labels, [LABEL_NETWORK]: id, ...(resolvers === undefined ? {} : { [LABEL_RESOLVERS]: resolvers.join(" ") }) },
+      Labels: {
+        ...spec.Labels,
+        [LABEL_NETWORK]: id,
+        ...(resolvers === undefined ? {} : { [LABEL_RESOLVERS]: resolvers.join(" ") }),
+      },
     };
-    const create = (): Promise<unknown> => this.#engine.request({ method: "POST", path: "/networks/create", body });
+    const create = (): Promise<unknown> =>
+      this.#engine.request({ method: "POST", path: "/networks/create", body });
     try {
       await create().catch(async (error: unknown) => {
         if (!(error instanceof DockerApiError && (await this.#removeLeftOvers()))) throw error;
         await create();
       });
     } catch (error) {
-      if (error instanceof DockerApiError) throw new TaskError(`could not create network ${spec.Name}: ${error.message}`, { cause: error });
+      if (error instanceof DockerApiError)
+        throw new TaskError(`could not create network ${spec.Name}: ${error.message}`, {
+          cause: error,
+        });
       throw error;
     }
     return { name: spec.Name, isShared: spec.Driver === "overlay" && this.#shared !== undefined };
@@ -261,5 +333,7 @@ export class EngineNetworks {
 
 /** Builds an endpoint's static address settings in the engine's format. */
 function toIpamConfig(addresses: readonly string[]): JsonObject {
-  return Object.fromEntries(addresses.map((address) => [address.includes(":") ? "IPv6Address" : "IPv4Address", address]));
+  return Object.fromEntries(
+    addresses.map((address) => [address.includes(":") ? "IPv6Address" : "IPv4Address", address]),
+  );
 }

@@ -7,14 +7,23 @@ import { getObjectField } from "./container-state.ts";
  * Returns the task that a listed container was created for, even if it was renamed. Returns
  * `undefined` for a user's container that inherits the label from a `docker commit` of a task.
  */
-export async function findTaskId(engine: Engine, container: JsonObject): Promise<string | undefined> {
+export async function findTaskId(
+  engine: Engine,
+  container: JsonObject,
+): Promise<string | undefined> {
   const taskId = getObjectField(container, "Labels")[LABEL_TASK_ID];
   if (typeof taskId !== "string") return undefined;
   const names = container["Names"];
-  if (isJsonArray(names) && names.some((name) => String(name).endsWith(`.${taskId}`))) return taskId;
+  if (isJsonArray(names) && names.some((name) => String(name).endsWith(`.${taskId}`)))
+    return taskId;
   try {
-    const image = await engine.object({ method: "GET", path: `/images/${encodeURIComponent(String(container["ImageID"]))}/json` });
-    return getObjectField(getObjectField(image, "Config"), "Labels")[LABEL_TASK_ID] === taskId ? undefined : taskId;
+    const image = await engine.object({
+      method: "GET",
+      path: `/images/${encodeURIComponent(String(container["ImageID"]))}/json`,
+    });
+    return getObjectField(getObjectField(image, "Config"), "Labels")[LABEL_TASK_ID] === taskId
+      ? undefined
+      : taskId;
   } catch (error) {
     // Without its image, the container's owner is unknown, so it is left alone.
     if (error instanceof DockerApiError && error.status === 404) return undefined;

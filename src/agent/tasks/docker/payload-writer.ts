@@ -18,19 +18,35 @@ interface PayloadWrite {
  * without root cannot set. The engine extracts an archive into the task's directory through a
  * temporary container that is never started. The task's own mounts stay read-only.
  */
-export async function writeThroughEngine(engine: Engine, { task, directory, payloads }: PayloadWrite): Promise<void> {
+export async function writeThroughEngine(
+  engine: Engine,
+  { task, directory, payloads }: PayloadWrite,
+): Promise<void> {
   const name = writerName(task.id);
-  const { Image: image = "" } = await engine.object({ method: "GET", path: `/containers/${taskName(task)}/json` });
+  const { Image: image = "" } = await engine.object({
+    method: "GET",
+    path: `/containers/${taskName(task)}/json`,
+  });
   const mounts = [{ Type: "bind", Source: directory, Target: MOUNT_POINT }];
-  const body = { Image: image, Entrypoint: ["none"], HostConfig: { NetworkMode: "none", Mounts: mounts } };
+  const body = {
+    Image: image,
+    Entrypoint: ["none"],
+    HostConfig: { NetworkMode: "none", Mounts: mounts },
+  };
   const archive = pack();
-  for (const { file, mode, uid, gid, bytes } of payloads) archive.entry({ name: file, mode, uid, gid }, bytes);
+  for (const { file, mode, uid, gid, bytes } of payloads)
+    archive.entry({ name: file, mode, uid, gid }, bytes);
   archive.finalize();
   await removePayloadWriter(engine, task.id);
   await engine.request({ method: "POST", path: `/containers/create?name=${name}`, body });
   try {
     const headers = { "Content-Type": "application/x-tar" };
-    await engine.request({ method: "PUT", path: `/containers/${name}/archive?path=${MOUNT_POINT}`, headers, body: await buffer(archive) });
+    await engine.request({
+      method: "PUT",
+      path: `/containers/${name}/archive?path=${MOUNT_POINT}`,
+      headers,
+      body: await buffer(archive),
+    });
   } finally {
     await removePayloadWriter(engine, task.id);
   }
@@ -39,7 +55,10 @@ export async function writeThroughEngine(engine: Engine, { task, directory, payl
 /** Removes the temporary container of `writeThroughEngine`, if it exists. */
 export async function removePayloadWriter(engine: Engine, taskId: string): Promise<void> {
   try {
-    await engine.request({ method: "DELETE", path: `/containers/${writerName(taskId)}?force=1&v=1` });
+    await engine.request({
+      method: "DELETE",
+      path: `/containers/${writerName(taskId)}?force=1&v=1`,
+    });
   } catch (error) {
     if (!(error instanceof DockerApiError && error.status === 404)) throw error;
   }

@@ -8,7 +8,12 @@ import type { ContainerSpec, TaskRow } from "../../../model/index.ts";
 import { isTransient } from "../errors.ts";
 import { LABEL_NODE_ID, LABEL_SANDBOX } from "../labels.ts";
 import { SANDBOX_IDLE_MS, SANDBOX_RETRY_MS } from "../limits.ts";
-import { type ContainerState, getSandboxId, isSandbox, parseContainerState } from "./container-state.ts";
+import {
+  type ContainerState,
+  getSandboxId,
+  isSandbox,
+  parseContainerState,
+} from "./container-state.ts";
 import type { ContainerWatch } from "./watch.ts";
 
 export interface SandboxOptions {
@@ -26,8 +31,18 @@ const IMAGE = { repo: "kvorum-sandbox", tag: "1" } as const;
 /**
  * Returns whether a task can use a sandbox, which requires that it has no custom network settings.
  */
-export function fitsSandbox({ networks, ports }: TaskRow, { Hostname = "", Hosts = [], DNSConfig = {}, Sysctls = {} }: ContainerSpec): boolean {
-  return [networks, ports, Hostname, Hosts, Object.values(DNSConfig).flat(), Object.keys(Sysctls)].every(({ length }) => length === 0);
+export function fitsSandbox(
+  { networks, ports }: TaskRow,
+  { Hostname = "", Hosts = [], DNSConfig = {}, Sysctls = {} }: ContainerSpec,
+): boolean {
+  return [
+    networks,
+    ports,
+    Hostname,
+    Hosts,
+    Object.values(DNSConfig).flat(),
+    Object.keys(Sysctls),
+  ].every(({ length }) => length === 0);
 }
 
 /**
@@ -97,7 +112,9 @@ export class Sandboxes {
   /** Inspects a sandbox. Returns `undefined` if it was removed. */
   async inspect(id: string): Promise<ContainerState | undefined> {
     try {
-      return parseContainerState(await this.#options.engine.object({ method: "GET", path: `/containers/${id}/json` }));
+      return parseContainerState(
+        await this.#options.engine.object({ method: "GET", path: `/containers/${id}/json` }),
+      );
     } catch (error) {
       if (error instanceof DockerApiError && error.status === 404) return undefined;
       throw error;
@@ -109,7 +126,11 @@ export class Sandboxes {
     this.#stop.abort();
     await this.#maintenance;
     try {
-      await Promise.all((await this.#options.watch.all()).filter(isSandbox).map((container) => this.#remove(getContainerId(container))));
+      await Promise.all(
+        (await this.#options.watch.all())
+          .filter(isSandbox)
+          .map((container) => this.#remove(getContainerId(container))),
+      );
     } catch (error) {
       crashOnBug(error);
       this.#options.logger.warn("Cannot remove spare sandboxes", { error: getErrorMessage(error) });
@@ -127,12 +148,16 @@ export class Sandboxes {
     await changes.next(signal); // Wait until the event stream is connected.
     while (!signal.aborted) {
       try {
-        if (this.#starting > 0 || this.#busyUntil > clock.now()) await pause(clock, SANDBOX_IDLE_MS / 2, signal);
+        if (this.#starting > 0 || this.#busyUntil > clock.now())
+          await pause(clock, SANDBOX_IDLE_MS / 2, signal);
         else if (!(await this.#step(signal))) await changes.next(signal);
       } catch (error) {
         crashOnBug(error);
         if (signal.aborted) return;
-        if (!isTransient(error)) logger.warn("Cannot keep sandboxes ready; tasks start without them", { error: getErrorMessage(error) });
+        if (!isTransient(error))
+          logger.warn("Cannot keep sandboxes ready; tasks start without them", {
+            error: getErrorMessage(error),
+          });
         await pause(clock, isTransient(error) ? SANDBOX_IDLE_MS : SANDBOX_RETRY_MS, signal);
       }
     }
@@ -145,15 +170,26 @@ export class Sandboxes {
   async #step(signal: AbortSignal): Promise<boolean> {
     const { watch, spareSandboxes } = this.#options;
     const containers = await watch.all(signal);
-    // A container with a task's labels may have joined any other one. Only sandboxes are ours to remove.
+    // A container with a task's labels may have joined any other one. Only sandboxes are ours to
+    // remove.
     const own = new Set(containers.filter(isSandbox).map(getContainerId));
     for (const id of this.#used) if (!own.has(id)) this.#used.delete(id);
     const joined = new Set(containers.map(getSandboxId));
-    const needed = new Set([...this.#assigned.values(), ...containers.filter(({ State }) => State !== "exited" && State !== "dead").map(getSandboxId)]);
-    const free = containers.filter((container) => isSandbox(container) && !needed.has(getContainerId(container)));
+    const needed = new Set([
+      ...this.#assigned.values(),
+      ...containers.filter(({ State }) => State !== "exited" && State !== "dead").map(getSandboxId),
+    ]);
+    const free = containers.filter(
+      (container) => isSandbox(container) && !needed.has(getContainerId(container)),
+    );
     const running = free.filter(({ State }) => State === "running").map(getContainerId);
-    this.#spare = running.filter((id) => !joined.has(id) && !this.#used.has(id)).slice(0, spareSandboxes);
-    const [surplus] = [...this.#used, ...free.map(getContainerId).filter((id) => !this.#spare.includes(id))];
+    this.#spare = running
+      .filter((id) => !joined.has(id) && !this.#used.has(id))
+      .slice(0, spareSandboxes);
+    const [surplus] = [
+      ...this.#used,
+      ...free.map(getContainerId).filter((id) => !this.#spare.includes(id)),
+    ];
     if (surplus !== undefined) await this.#remove(surplus);
     else if (this.#spare.length < spareSandboxes) this.#spare.push(await this.#create());
     else return false;
@@ -162,7 +198,11 @@ export class Sandboxes {
 
   async #create(): Promise<string> {
     const { engine, nodeId } = this.#options;
-    if ((await engine.call({ method: "GET", path: `/images/${IMAGE.repo}:${IMAGE.tag}/json` })).status === 404) await this.#importImage();
+    if (
+      (await engine.call({ method: "GET", path: `/images/${IMAGE.repo}:${IMAGE.tag}/json` }))
+        .status === 404
+    )
+      await this.#importImage();
     const body = {
       Image: `${IMAGE.repo}:${IMAGE.tag}`,
       Cmd: ["/pause"],
@@ -171,18 +211,28 @@ export class Sandboxes {
       Labels: { [LABEL_NODE_ID]: nodeId, [LABEL_SANDBOX]: "" },
       HostConfig: { CapDrop: ["ALL"], Init: false, LogConfig: { Type: "none" } },
     };
-    const id = getContainerId(await engine.object({ method: "POST", path: "/containers/create", body }));
+    const id = getContainerId(
+      await engine.object({ method: "POST", path: "/containers/create", body }),
+    );
     await engine.request({ method: "POST", path: `/containers/${id}/start` });
-    if ((await this.inspect(id))?.running !== true) throw new DockerApiError(500, "a sandbox ended right after its start");
+    if ((await this.inspect(id))?.running !== true)
+      throw new DockerApiError(500, "a sandbox ended right after its start");
     return id;
   }
 
   async #importImage(): Promise<void> {
     const { engine } = this.#options;
-    const architecture = String((await engine.object({ method: "GET", path: "/info" }))["Architecture"]);
+    const architecture = String(
+      (await engine.object({ method: "GET", path: "/info" }))["Architecture"],
+    );
     const body = await (await import("./pause-image.ts")).pauseImage(architecture);
-    if (body === undefined) throw new DockerApiError(501, `there is no sandbox image for ${architecture}`);
-    await engine.request({ method: "POST", path: `/images/create?${new URLSearchParams({ fromSrc: "-", ...IMAGE })}`, body });
+    if (body === undefined)
+      throw new DockerApiError(501, `there is no sandbox image for ${architecture}`);
+    await engine.request({
+      method: "POST",
+      path: `/images/create?${new URLSearchParams({ fromSrc: "-", ...IMAGE })}`,
+      body,
+    });
   }
 
   async #remove(id: string): Promise<void> {
@@ -190,8 +240,10 @@ export class Sandboxes {
       await this.#options.engine.request({ method: "DELETE", path: `/containers/${id}?force=1` });
     } catch (error) {
       // Already removed, or being removed.
-      if (!(error instanceof DockerApiError && (error.status === 404 || error.status === 409))) throw error;
-      if (error.status === 409) await pause(this.#options.clock, SANDBOX_IDLE_MS, this.#stop.signal);
+      if (!(error instanceof DockerApiError && (error.status === 404 || error.status === 409)))
+        throw error;
+      if (error.status === 409)
+        await pause(this.#options.clock, SANDBOX_IDLE_MS, this.#stop.signal);
     }
     this.#used.delete(id);
   }

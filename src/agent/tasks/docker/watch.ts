@@ -34,7 +34,11 @@ export class ContainerWatch {
       followEvents(engine, {
         clock,
         signal,
-        filters: { type: ["container"], label: [`${LABEL_NODE_ID}=${nodeId}`], event: ["die", "destroy", "health_status"] },
+        filters: {
+          type: ["container"],
+          label: [`${LABEL_NODE_ID}=${nodeId}`],
+          event: ["die", "destroy", "health_status"],
+        },
         onEvent: ({ id, attributes }) => {
           const taskId = attributes[LABEL_TASK_ID];
           if (taskId !== undefined) this.notify(taskId, attributes["exitCode"]);
@@ -42,7 +46,8 @@ export class ContainerWatch {
         },
         // Events may have been missed while disconnected, so make every task inspect its container.
         onConnected: () => this.notifyAll(),
-        onLost: (error) => logger.debug("Lost the Docker Engine's event stream", { error: String(error) }),
+        onLost: (error) =>
+          logger.debug("Lost the Docker Engine's event stream", { error: String(error) }),
       }),
     );
   }
@@ -54,7 +59,8 @@ export class ContainerWatch {
   subscribe(taskId: string): ContainerSubscription {
     const changes = new ContainerSubscription(() => {
       subscribers.delete(changes);
-      if (subscribers.size === 0 && this.#subscribers.get(taskId) === subscribers) this.#subscribers.delete(taskId);
+      if (subscribers.size === 0 && this.#subscribers.get(taskId) === subscribers)
+        this.#subscribers.delete(taskId);
     });
     const subscribers = this.#subscribers.get(taskId) ?? new Set();
     this.#subscribers.set(taskId, subscribers.add(changes));
@@ -67,18 +73,31 @@ export class ContainerWatch {
 
   /** Lists the containers of this node's tasks, running or not, or only those of one task. */
   async list(taskId?: string): Promise<readonly TaskContainer[]> {
-    const all = await this.all(undefined, taskId === undefined ? LABEL_TASK_ID : `${LABEL_TASK_ID}=${taskId}`);
-    const owners = await Promise.all(all.map((container) => findTaskId(this.#options.engine, container)));
+    const all = await this.all(
+      undefined,
+      taskId === undefined ? LABEL_TASK_ID : `${LABEL_TASK_ID}=${taskId}`,
+    );
+    const owners = await Promise.all(
+      all.map((container) => findTaskId(this.#options.engine, container)),
+    );
     return all.flatMap((container, index) => {
       const owner = owners[index];
       if (owner === undefined) return [];
-      return [{ id: String(container["Id"]), taskId: owner, isRunning: container["State"] === "running", sandbox: getSandboxId(container) }];
+      return [
+        {
+          id: String(container["Id"]),
+          taskId: owner,
+          isRunning: container["State"] === "running",
+          sandbox: getSandboxId(container),
+        },
+      ];
     });
   }
 
   /** Makes each subscriber inspect its container, except for the tasks in `skipped`. */
   notifyAll(skipped?: ReadonlySet<string>): void {
-    for (const taskId of this.#subscribers.keys()) if (skipped?.has(taskId) !== true) this.notify(taskId);
+    for (const taskId of this.#subscribers.keys())
+      if (skipped?.has(taskId) !== true) this.notify(taskId);
   }
 
   /**
@@ -86,8 +105,16 @@ export class ContainerWatch {
    * format.
    */
   async all(signal?: AbortSignal, ...labels: readonly string[]): Promise<readonly JsonObject[]> {
-    const filters = encodeURIComponent(JSON.stringify({ label: [`${LABEL_NODE_ID}=${this.#options.nodeId}`, ...labels] }));
-    return (await this.#options.engine.list({ method: "GET", path: `/containers/json?all=1&filters=${filters}`, signal })).filter(isJsonObject);
+    const filters = encodeURIComponent(
+      JSON.stringify({ label: [`${LABEL_NODE_ID}=${this.#options.nodeId}`, ...labels] }),
+    );
+    return (
+      await this.#options.engine.list({
+        method: "GET",
+        path: `/containers/json?all=1&filters=${filters}`,
+        signal,
+      })
+    ).filter(isJsonObject);
   }
 }
 

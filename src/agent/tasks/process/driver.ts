@@ -1,21 +1,21 @@
 import type {
   Accounts,
+  Cgroups,
   Clock,
   DetachedProcesses,
   Files,
   GrowingFiles,
   HeldProcess,
-  Cgroups,
   Logger,
   Network,
-  Processes,
   ProcessContext,
+  Processes,
   ProcessRestrictions,
   Random,
   SupervisedTask,
 } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
-import { KvorumError, getErrorMessage } from "../../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import {
   type ContainerSpec,
   isProcessUlimit,
@@ -83,12 +83,22 @@ export class ProcessDriver implements Driver {
   }
 
   async prepare({ task }: TaskAssignment): Promise<void> {
-    const { Command: command = [], Args: args = [], StopSignal: stopSignal } = task.spec.ContainerSpec ?? {};
-    if (command.length + args.length === 0) throw new TaskError("No command given: what follows the image name `process` is the command");
-    if (stopSignal && !this.#options.detached.isSignal(stopSignal)) throw new TaskError(`Invalid signal: ${stopSignal}`);
+    const {
+      Command: command = [],
+      Args: args = [],
+      StopSignal: stopSignal,
+    } = task.spec.ContainerSpec ?? {};
+    if (command.length + args.length === 0)
+      throw new TaskError("No command given: what follows the image name `process` is the command");
+    if (stopSignal && !this.#options.detached.isSignal(stopSignal))
+      throw new TaskError(`Invalid signal: ${stopSignal}`);
     // The API rejects these options. A service that an earlier version accepted must still run.
     const options = unsupportedProcessOptions(task.spec).join(", ");
-    if (options !== "") this.#options.logger.warn("Ignoring options that do not apply to a process", { task: task.id, options });
+    if (options !== "")
+      this.#options.logger.warn("Ignoring options that do not apply to a process", {
+        task: task.id,
+        options,
+      });
     await this.#taskDirectory(task.id).create();
   }
 
@@ -96,24 +106,35 @@ export class ProcessDriver implements Driver {
     const { task } = work;
     const record = (await this.#taskDirectory(task.id).read()) ?? (await this.#launch(work));
     await this.#recordStopPolicy(task, record);
-    const failure = await this.#whileAlive(task, { record, signal }, (over) => this.#health(task, record)?.then((health) => health.waitUntilHealthy(over)));
-    if (failure !== undefined) await this.#terminate(task, { ...record, fault: `unhealthy: ${failure}` });
-    return (await this.#options.detached.isAlive(record)) ? this.#getRuntimeInfo(task, record) : undefined;
+    const failure = await this.#whileAlive(task, { record, signal }, (over) =>
+      this.#health(task, record)?.then((health) => health.waitUntilHealthy(over)),
+    );
+    if (failure !== undefined)
+      await this.#terminate(task, { ...record, fault: `unhealthy: ${failure}` });
+    return (await this.#options.detached.isAlive(record))
+      ? this.#getRuntimeInfo(task, record)
+      : undefined;
   }
 
   async ended({ task }: TaskAssignment, signal: AbortSignal): Promise<TaskExit> {
     const record = await this.#taskDirectory(task.id).read();
     if (record === undefined) throw new TaskError("The folder of the task was removed");
     const failure = await this.#whileAlive(task, { record, signal }, (over) => {
-      const unhealthy = this.#health(task, record)?.then((health) => health.waitUntilUnhealthy(over));
+      const unhealthy = this.#health(task, record)?.then((health) =>
+        health.waitUntilUnhealthy(over),
+      );
       return unhealthy ?? this.#options.detached.ended(record, over).then(() => undefined);
     });
-    if (failure !== undefined) await this.#terminate(task, { ...record, fault: `unhealthy: ${failure}` });
+    if (failure !== undefined)
+      await this.#terminate(task, { ...record, fault: `unhealthy: ${failure}` });
     const ranOutOfMemory = await this.#options.limitedGroups.ranOutOfMemory(task.id);
     await this.#cleanUp(task.id, record);
     const facts = await this.#getRuntimeInfo(task, record);
     const { fault = "" } = (await this.#taskDirectory(task.id).read()) ?? {};
-    return { facts, fault: fault || (ranOutOfMemory && facts.exitCode !== 0 ? "out of memory" : "") };
+    return {
+      facts,
+      fault: fault || (ranOutOfMemory && facts.exitCode !== 0 ? "out of memory" : ""),
+    };
   }
 
   async stop({ task }: TaskAssignment): Promise<TaskRuntimeInfo | undefined> {
@@ -124,7 +145,11 @@ export class ProcessDriver implements Driver {
     return this.#getRuntimeInfo(task, record);
   }
 
-  logs({ id }: TaskRow, wish: TaskLogOptions, signal: AbortSignal): AsyncIterable<readonly LogLine[]> {
+  logs(
+    { id }: TaskRow,
+    wish: TaskLogOptions,
+    signal: AbortSignal,
+  ): AsyncIterable<readonly LogLine[]> {
     const isOver = async (): Promise<boolean> => {
       const record = await this.#taskDirectory(id).read();
       return record !== undefined && !(await this.#options.detached.isLogging(record));
@@ -150,7 +175,10 @@ export class ProcessDriver implements Driver {
   }
 
   async missingCapabilities(): Promise<MissingCapabilities> {
-    const [limits, ownNames] = await Promise.all([this.#options.limitedGroups.checkLimits(), this.#options.accounts.ownNames()]);
+    const [limits, ownNames] = await Promise.all([
+      this.#options.limitedGroups.checkLimits(),
+      this.#options.accounts.ownNames(),
+    ]);
     const limitsReason = `the agent cannot use cgroups to limit processes (${limits?.cause}): run it as root or from the Debian package`;
     const userReason = "only an agent that runs as root can run a process as another user";
     return {
@@ -170,11 +198,18 @@ export class ProcessDriver implements Driver {
       const expansion = expandTaskSpec(task, await this.#options.node());
       ports = await this.#ports.take(task, expansion.spec);
       const execContext = await this.#buildExecContext(task, expansion, ports);
-      if (listPayloads(expansion.spec).length > 0) await this.#writePayloads(work, expansion, execContext);
+      if (listPayloads(expansion.spec).length > 0)
+        await this.#writePayloads(work, expansion, execContext);
       const command = [...(expansion.spec.Command ?? []), ...(expansion.spec.Args ?? [])];
       held = await detached.start({ ...execContext, command, folder: folder.path });
       await this.#limit(task, held.mainPid);
-      const record = { pid: held.pid, identity: held.identity, logWriters: held.logWriters, ports, fault: "" };
+      const record = {
+        pid: held.pid,
+        identity: held.identity,
+        logWriters: held.logWriters,
+        ports,
+        fault: "",
+      };
       await folder.write(record);
       await held.release();
       return record;
@@ -185,48 +220,87 @@ export class ProcessDriver implements Driver {
     }
   }
 
-  async #writePayloads(work: TaskAssignment, expansion: ExpandedSpec, { user }: ExecContext): Promise<void> {
+  async #writePayloads(
+    work: TaskAssignment,
+    expansion: ExpandedSpec,
+    { user }: ExecContext,
+  ): Promise<void> {
     const { taskFiles } = this.#options;
     await taskFiles.createDirectory(work.task.id, { uid: -1, gid: -1 });
     for (const { kind, name, uid, gid } of await taskFiles.write(work, expansion, getPayloadPath)) {
       // 0 is the default. Without root, the process runs as the agent's user, which owns the file.
       const { fixedOwner } = taskFiles;
       if (![0, fixedOwner?.uid].includes(uid) || ![0, fixedOwner?.gid].includes(gid)) {
-        throw new TaskError(`only an agent that runs as root can give ${kind} ${name} to ${uid}:${gid}; remove its uid and gid`);
+        throw new TaskError(
+          `only an agent that runs as root can give ${kind} ${name} to ${uid}:${gid}; remove its uid and gid`,
+        );
       }
     }
     // Hand the directory over last, so that the task's user cannot redirect the writes above.
     if (user !== undefined) await taskFiles.createDirectory(work.task.id, user);
   }
 
-  async #buildExecContext(task: TaskRow, expansion: ExpandedSpec, ports: ProcessRecord["ports"]): Promise<ExecContext> {
+  async #buildExecContext(
+    task: TaskRow,
+    expansion: ExpandedSpec,
+    ports: ProcessRecord["ports"],
+  ): Promise<ExecContext> {
     const { accounts, taskFiles, env: own, workingFolder } = this.#options;
     const { User: name, Groups: groups = [], Dir: folder } = expansion.spec;
     const named = name ? await accounts.find(name, groups) : undefined;
-    const user = named ?? (groups.length === 0 ? undefined : await accounts.find(String(taskFiles.fixedOwner?.uid ?? 0), groups));
-    const files = listPayloads(expansion.spec).length === 0 ? undefined : await taskFiles.getDirectory(task.id);
+    const user =
+      named ??
+      (groups.length === 0
+        ? undefined
+        : await accounts.find(String(taskFiles.fixedOwner?.uid ?? 0), groups));
+    const files =
+      listPayloads(expansion.spec).length === 0 ? undefined : await taskFiles.getDirectory(task.id);
     const env = buildProcessEnvironment(task, expansion, { own, ports, user: named, files });
-    return { env, workingFolder: folder || workingFolder, user, restrictions: getRestrictions(expansion.spec) };
+    return {
+      env,
+      workingFolder: folder || workingFolder,
+      user,
+      restrictions: getRestrictions(expansion.spec),
+    };
   }
 
   /** Puts the process into its cgroup. A task with limits never runs without them. */
   async #limit(task: TaskRow, pid: number): Promise<void> {
-    const { NanoCPUs: cpus, MemoryBytes: memory, Pids: maxPids = 0 } = task.spec.Resources?.Limits ?? {};
-    const limits = { memoryBytes: memory || undefined, processors: cpus ? cpus / 1e9 : undefined, processes: maxPids > 0 ? maxPids : undefined };
+    const {
+      NanoCPUs: cpus,
+      MemoryBytes: memory,
+      Pids: maxPids = 0,
+    } = task.spec.Resources?.Limits ?? {};
+    const limits = {
+      memoryBytes: memory || undefined,
+      processors: cpus ? cpus / 1e9 : undefined,
+      processes: maxPids > 0 ? maxPids : undefined,
+    };
     try {
       await this.#options.limitedGroups.put(task.id, pid, limits);
     } catch (error) {
-      if (cpus || memory || maxPids > 0) throw new TaskError(`cannot apply the task's resource limits: ${getErrorMessage(error)}`, { cause: error });
-      this.#options.logger.warn("Running a task in the agent's cgroup", { task: task.id, error: getErrorMessage(error) });
+      if (cpus || memory || maxPids > 0)
+        throw new TaskError(`cannot apply the task's resource limits: ${getErrorMessage(error)}`, {
+          cause: error,
+        });
+      this.#options.logger.warn("Running a task in the agent's cgroup", {
+        task: task.id,
+        error: getErrorMessage(error),
+      });
     }
   }
 
   async #recordStopPolicy(task: TaskRow, record: ProcessRecord): Promise<void> {
     const { signal, graceMs } = getStopPolicy(task);
-    await this.#options.detached.recordStopPolicy(this.#supervised(task.id, record), signal, graceMs).catch((error: unknown) => {
-      crashOnBug(error);
-      this.#options.logger.warn("Cannot record how to stop a task at shutdown", { task: task.id, error: getErrorMessage(error) });
-    });
+    await this.#options.detached
+      .recordStopPolicy(this.#supervised(task.id, record), signal, graceMs)
+      .catch((error: unknown) => {
+        crashOnBug(error);
+        this.#options.logger.warn("Cannot record how to stop a task at shutdown", {
+          task: task.id,
+          error: getErrorMessage(error),
+        });
+      });
   }
 
   /** Returns the task's health checker, or `undefined` if it has no health check. */
@@ -238,10 +312,19 @@ export class ProcessDriver implements Driver {
       const { env, ...place } = execContext;
       const probe = async (timeoutMs: number, signal: AbortSignal): Promise<string | undefined> => {
         try {
-          const { exitCode, timedOut, output } = await this.#options.processes.run({ command, env, place, timeoutMs, keepBytes: HEALTH_OUTPUT_BYTES, signal });
+          const { exitCode, timedOut, output } = await this.#options.processes.run({
+            command,
+            env,
+            place,
+            timeoutMs,
+            keepBytes: HEALTH_OUTPUT_BYTES,
+            signal,
+          });
           if (exitCode === 0) return undefined;
           const outputText = output.kept.toString("utf8").trim();
-          return timedOut ? `no answer within ${timeoutMs / 1000} s` : outputText || `exit code ${exitCode ?? KILLED_EXIT_CODE}`;
+          return timedOut
+            ? `no answer within ${timeoutMs / 1000} s`
+            : outputText || `exit code ${exitCode ?? KILLED_EXIT_CODE}`;
         } catch (error) {
           return getErrorMessage(error);
         }
@@ -270,8 +353,15 @@ export class ProcessDriver implements Driver {
     const keeping = this.#maintainOutput(task.id, over.signal);
     try {
       const running = run(over.signal);
-      const result = running === undefined ? undefined : await Promise.race([running, this.#options.detached.ended(record, over.signal).then(() => undefined)]);
-      if (signal.aborted) throw new KvorumError("unavailable", "No one is waiting for the process any more");
+      const result =
+        running === undefined
+          ? undefined
+          : await Promise.race([
+              running,
+              this.#options.detached.ended(record, over.signal).then(() => undefined),
+            ]);
+      if (signal.aborted)
+        throw new KvorumError("unavailable", "No one is waiting for the process any more");
       return result;
     } finally {
       end();
@@ -286,7 +376,10 @@ export class ProcessDriver implements Driver {
       await this.#output(taskId).maintain(signal);
     } catch (error) {
       crashOnBug(error);
-      this.#options.logger.warn("Cannot limit the size of a task's output", { task: taskId, error: getErrorMessage(error) });
+      this.#options.logger.warn("Cannot limit the size of a task's output", {
+        task: taskId,
+        error: getErrorMessage(error),
+      });
     }
   }
 
@@ -316,11 +409,18 @@ export class ProcessDriver implements Driver {
     await limitedGroups.remove(taskId);
     const survivors = await detached.killTree(supervised);
     if (survivors.length > 0) {
-      logger.warn("Cannot kill some processes of a task", { task: taskId, pids: survivors.join(" ") });
+      logger.warn("Cannot kill some processes of a task", {
+        task: taskId,
+        pids: survivors.join(" "),
+      });
       const { pid } = await detached.outcome(supervised.folder);
-      if (survivors.includes(pid)) throw new KvorumError("unavailable", `Process ${pid} has not exited after SIGKILL`);
+      if (survivors.includes(pid))
+        throw new KvorumError("unavailable", `Process ${pid} has not exited after SIGKILL`);
     }
-    await Promise.all([taskFiles.remove(taskId), this.#maintainOutput(taskId, AbortSignal.abort())]);
+    await Promise.all([
+      taskFiles.remove(taskId),
+      this.#maintainOutput(taskId, AbortSignal.abort()),
+    ]);
     this.#ports.release(record.ports);
   }
 
@@ -330,9 +430,15 @@ export class ProcessDriver implements Driver {
 
   async #getRuntimeInfo(task: TaskRow, record: ProcessRecord): Promise<TaskRuntimeInfo> {
     const { detached } = this.#options;
-    const same = { containerId: "", ports: record.ports, address: "", hasHealthCheck: healthCommand(task.spec.ContainerSpec?.Healthcheck) !== undefined };
+    const same = {
+      containerId: "",
+      ports: record.ports,
+      address: "",
+      hasHealthCheck: healthCommand(task.spec.ContainerSpec?.Healthcheck) !== undefined,
+    };
     const { pid, exitCode } = await detached.outcome(this.#taskDirectory(task.id).path);
-    if (exitCode === undefined && (await detached.isAlive(record))) return { ...same, pid, exitCode: 0 };
+    if (exitCode === undefined && (await detached.isAlive(record)))
+      return { ...same, pid, exitCode: 0 };
     // No exit code was recorded: the process was killed along with its supervisor, or the host went
     // down.
     return { ...same, pid: 0, exitCode: exitCode ?? KILLED_EXIT_CODE };
@@ -340,7 +446,9 @@ export class ProcessDriver implements Driver {
 
   #output(taskId: string): ProcessOutput {
     const { clock, growingFiles: files } = this.#options;
-    const output = this.#outputs.get(taskId) ?? new ProcessOutput({ clock, files, folder: this.#taskDirectory(taskId).path });
+    const output =
+      this.#outputs.get(taskId) ??
+      new ProcessOutput({ clock, files, folder: this.#taskDirectory(taskId).path });
     this.#outputs.set(taskId, output);
     return output;
   }
@@ -352,13 +460,24 @@ export class ProcessDriver implements Driver {
 
 function getStopPolicy({ spec }: TaskRow): { readonly signal: string; readonly graceMs: number } {
   const { StopSignal: signal, StopGracePeriod: graceNs } = spec.ContainerSpec ?? {};
-  return { signal: signal || "SIGTERM", graceMs: graceNs === undefined ? STOP_GRACE_MS : graceNs / 1e6 };
+  return {
+    signal: signal || "SIGTERM",
+    graceMs: graceNs === undefined ? STOP_GRACE_MS : graceNs / 1e6,
+  };
 }
 
 function getRestrictions(spec: ContainerSpec): ProcessRestrictions | undefined {
-  const { Ulimits: limits = [], CapabilityAdd: capabilityAdd = [], CapabilityDrop: capabilityDrop = [] } = spec;
-  const ulimits = limits.filter(isProcessUlimit).map(({ Name: name, Soft: soft, Hard: hard }) => ({ name, soft, hard }));
-  return ulimits.length + capabilityAdd.length + capabilityDrop.length === 0 ? undefined : { ulimits, capabilityAdd, capabilityDrop };
+  const {
+    Ulimits: limits = [],
+    CapabilityAdd: capabilityAdd = [],
+    CapabilityDrop: capabilityDrop = [],
+  } = spec;
+  const ulimits = limits
+    .filter(isProcessUlimit)
+    .map(({ Name: name, Soft: soft, Hard: hard }) => ({ name, soft, hard }));
+  return ulimits.length + capabilityAdd.length + capabilityDrop.length === 0
+    ? undefined
+    : { ulimits, capabilityAdd, capabilityDrop };
 }
 
 /**

@@ -7,7 +7,18 @@ import type { ExpandedSpec } from "../expand-spec.ts";
  * Variables that a process inherits from the agent: paths, user and locale. None of them holds a
  * secret.
  */
-const INHERITED_VARIABLES = ["PATH", "HOME", "USER", "LOGNAME", "SHELL", "LANG", "LC_ALL", "LC_CTYPE", "TZ", "TMPDIR"];
+const INHERITED_VARIABLES = [
+  "PATH",
+  "HOME",
+  "USER",
+  "LOGNAME",
+  "SHELL",
+  "LANG",
+  "LC_ALL",
+  "LC_CTYPE",
+  "TZ",
+  "TMPDIR",
+];
 
 export interface EnvironmentOptions {
   /** The agent's environment. */
@@ -30,13 +41,16 @@ export function buildProcessEnvironment(
     const value = own[name];
     if (value !== undefined) env[name] = value;
   }
-  if (user !== undefined) Object.assign(env, { HOME: user.home, USER: user.name, LOGNAME: user.name, SHELL: "/bin/sh" });
+  if (user !== undefined)
+    Object.assign(env, { HOME: user.home, USER: user.name, LOGNAME: user.name, SHELL: "/bin/sh" });
   for (const { TargetPort, PublishedPort } of ports.toReversed()) {
     env["PORT"] = String(PublishedPort);
-    if (TargetPort !== undefined && TargetPort !== PublishedPort) env[`PORT_${TargetPort}`] = String(PublishedPort);
+    if (TargetPort !== undefined && TargetPort !== PublishedPort)
+      env[`PORT_${TargetPort}`] = String(PublishedPort);
   }
   env["HOSTNAME"] = spec.Hostname || taskName(task);
-  if (files !== undefined) Object.assign(env, { SECRETS_DIR: `${files}/secrets`, CONFIGS_DIR: `${files}/configs` });
+  if (files !== undefined)
+    Object.assign(env, { SECRETS_DIR: `${files}/secrets`, CONFIGS_DIR: `${files}/configs` });
   for (const line of [...(spec.Env ?? []), ...resourceEnv(task)]) {
     const at = line.indexOf("=");
     if (at < 0) delete env[line];

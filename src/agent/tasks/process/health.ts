@@ -1,9 +1,16 @@
 import { type Clock, pause } from "../../../lib/platform/index.ts";
 import type { Healthcheck } from "../../../model/index.ts";
-import { HEALTH_INTERVAL_MS, HEALTH_RETRIES, HEALTH_START_INTERVAL_MS, HEALTH_TIMEOUT_MS } from "../limits.ts";
+import {
+  HEALTH_INTERVAL_MS,
+  HEALTH_RETRIES,
+  HEALTH_START_INTERVAL_MS,
+  HEALTH_TIMEOUT_MS,
+} from "../limits.ts";
 
 /** Returns the command of a Docker `HEALTHCHECK`, or `undefined` if there is none. */
-export function healthCommand({ Test: test = [] }: Healthcheck = {}): readonly string[] | undefined {
+export function healthCommand({
+  Test: test = [],
+}: Healthcheck = {}): readonly string[] | undefined {
   const [kind, ...rest] = test;
   if (kind === undefined || kind === "NONE" || rest.length === 0) return undefined;
   return kind === "CMD-SHELL" ? ["/bin/sh", "-c", rest.join(" ")] : rest;
@@ -54,7 +61,9 @@ export class ProcessHealthChecker {
   async waitUntilUnhealthy(signal: AbortSignal): Promise<string | undefined> {
     for (let failures = 0; !signal.aborted; ) {
       await pause(this.#options.clock, this.#intervalMs, signal);
-      const failure = signal.aborted ? undefined : await this.#options.probe(this.#timeoutMs, signal);
+      const failure = signal.aborted
+        ? undefined
+        : await this.#options.probe(this.#timeoutMs, signal);
       failures = failure === undefined ? 0 : failures + 1;
       if (failures >= this.#retries && !signal.aborted) return failure;
     }

@@ -1,6 +1,10 @@
 import { type Clock, type GrowingFiles, pause } from "../../../lib/platform/index.ts";
 import type { LogLine, TaskLogOptions } from "../../../model/index.ts";
-import { OUTPUT_FALLBACK_POLL_MS, OUTPUT_POLL_MS, OUTPUT_TIMESTAMP_INTERVAL_MS } from "../limits.ts";
+import {
+  OUTPUT_FALLBACK_POLL_MS,
+  OUTPUT_POLL_MS,
+  OUTPUT_TIMESTAMP_INTERVAL_MS,
+} from "../limits.ts";
 import { StreamFile } from "./stream-file.ts";
 
 const LINE_END = 10;
@@ -26,7 +30,8 @@ export class ProcessOutput {
 
   constructor(options: OutputOptions) {
     this.#options = options;
-    const openStreamFile = (stream: Stream): StreamFile => new StreamFile(options, `${options.folder}/${FILES[stream]}`);
+    const openStreamFile = (stream: Stream): StreamFile =>
+      new StreamFile(options, `${options.folder}/${FILES[stream]}`);
     this.#files = { stdout: openStreamFile("stdout"), stderr: openStreamFile("stderr") };
   }
 
@@ -47,15 +52,22 @@ export class ProcessOutput {
    * Yields batches of lines in timestamp order. With `follow`, continues until `isOver` returns
    * true.
    */
-  async *lines(options: TaskLogOptions, { isOver, signal }: { isOver(): Promise<boolean>; readonly signal: AbortSignal }): AsyncGenerator<readonly LogLine[]> {
+  async *lines(
+    options: TaskLogOptions,
+    { isOver, signal }: { isOver(): Promise<boolean>; readonly signal: AbortSignal },
+  ): AsyncGenerator<readonly LogLine[]> {
     using changes = new OutputWatcher(this.#options);
-    const readers = STREAMS.filter((stream) => options[stream]).map((stream) => new StreamReader(this.#options.clock, this.#files[stream], stream));
-    const isWanted = ({ at }: LogLine): boolean => at >= options.sinceMs && (options.untilMs === 0 || at <= options.untilMs);
+    const readers = STREAMS.filter((stream) => options[stream]).map(
+      (stream) => new StreamReader(this.#options.clock, this.#files[stream], stream),
+    );
+    const isWanted = ({ at }: LogLine): boolean =>
+      at >= options.sinceMs && (options.untilMs === 0 || at <= options.untilMs);
     for (let first = true; !signal.aborted; first = false) {
       const over = !options.follow || (await isOver());
       const read = await Promise.all(readers.map((reader) => reader.next({ toEnd: over })));
       const lines = mergeByTime(read).filter(isWanted);
-      const shown = first && options.tail >= 0 ? lines.slice(Math.max(0, lines.length - options.tail)) : lines;
+      const shown =
+        first && options.tail >= 0 ? lines.slice(Math.max(0, lines.length - options.tail)) : lines;
       if (shown.length > 0) yield shown;
       if (over) return;
       await changes.next(signal);
@@ -73,7 +85,8 @@ function mergeByTime(streams: readonly (readonly LogLine[])[]): readonly LogLine
   const lines: LogLine[] = [];
   let next = 0;
   for (const line of one) {
-    for (let early = other[next]; early !== undefined && early.at < line.at; early = other[++next]) lines.push(early);
+    for (let early = other[next]; early !== undefined && early.at < line.at; early = other[++next])
+      lines.push(early);
     lines.push(line);
   }
   return lines.concat(other.slice(next));
@@ -105,7 +118,11 @@ class OutputWatcher implements Disposable {
       this.#wake = () => waiting.abort();
       signal.addEventListener("abort", this.#wake, { once: true });
       if (signal.aborted) waiting.abort();
-      await pause(this.#clock, this.#watching === undefined ? OUTPUT_POLL_MS : OUTPUT_FALLBACK_POLL_MS, waiting.signal);
+      await pause(
+        this.#clock,
+        this.#watching === undefined ? OUTPUT_POLL_MS : OUTPUT_FALLBACK_POLL_MS,
+        waiting.signal,
+      );
       signal.removeEventListener("abort", this.#wake);
     }
     this.#hasChanged = false;
@@ -139,7 +156,11 @@ class StreamReader {
       if (found < 0 && !toEnd) break;
       const end = found < 0 ? bytes.length : found;
       while ((times[time + 1]?.from ?? Number.POSITIVE_INFINITY) <= from + begin) time++;
-      lines.push({ stream: this.#stream, at: times[time]?.at ?? 0, text: bytes.subarray(begin, end) });
+      lines.push({
+        stream: this.#stream,
+        at: times[time]?.at ?? 0,
+        text: bytes.subarray(begin, end),
+      });
       begin = end + 1;
     }
     this.#next = from + Math.min(begin, bytes.length);

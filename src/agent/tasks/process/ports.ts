@@ -35,7 +35,9 @@ export class ProcessPorts {
         }
         taken.push({ ...port, PublishedPort: PublishedPort || (await this.#allocateFree()) });
       } else {
-        const number = chosen.get(TargetPort) ?? ((taken.length === 0 && requested) || (await this.#allocateFree()));
+        const number =
+          chosen.get(TargetPort) ??
+          ((taken.length === 0 && requested) || (await this.#allocateFree()));
         chosen.set(TargetPort, number);
         taken.push({ Protocol, TargetPort, PublishedPort: number, PublishMode: "host" });
       }
@@ -49,13 +51,16 @@ export class ProcessPorts {
 
   async #allocateFree(): Promise<number> {
     for (let tries = 0; tries <= PROCESS_PORT_LAST - PROCESS_PORT_FIRST; tries++) {
-      const port = PROCESS_PORT_FIRST + this.#random.int(PROCESS_PORT_LAST - PROCESS_PORT_FIRST + 1);
+      const port =
+        PROCESS_PORT_FIRST + this.#random.int(PROCESS_PORT_LAST - PROCESS_PORT_FIRST + 1);
       if (this.#allocated.has(port)) continue;
       this.#allocated.add(port);
       if (await this.#isFree(port)) return port;
       this.#allocated.delete(port);
     }
-    throw new TaskError(`no port between ${PROCESS_PORT_FIRST} and ${PROCESS_PORT_LAST} is free on this node`);
+    throw new TaskError(
+      `no port between ${PROCESS_PORT_FIRST} and ${PROCESS_PORT_LAST} is free on this node`,
+    );
   }
 
   async #isFree(port: number): Promise<boolean> {

@@ -29,7 +29,13 @@ export class TaskDirectory {
   }
 
   async write({ pid, identity, logWriters, ports, fault }: ProcessRecord): Promise<void> {
-    const value = { pid, identity, logWriters, ports: ports.map((port) => ({ ...port }) as JsonObject), fault };
+    const value = {
+      pid,
+      identity,
+      logWriters,
+      ports: ports.map((port) => ({ ...port }) as JsonObject),
+      fault,
+    };
     await this.#files.replace(`${this.path}/process.json`, Buffer.from(writeJson(value)));
   }
 

@@ -35,7 +35,10 @@ export class StreamFile {
    */
   #indexed: { readonly size: number; readonly notes: number } | undefined;
 
-  constructor({ clock, files }: { readonly clock: Clock; readonly files: GrowingFiles }, path: string) {
+  constructor(
+    { clock, files }: { readonly clock: Clock; readonly files: GrowingFiles },
+    path: string,
+  ) {
     this.#clock = clock;
     this.#files = files;
     this.#path = path;
@@ -52,7 +55,10 @@ export class StreamFile {
       // A program can truncate its log, for example with `> /dev/stdout` in a shell.
       const from = size < before ? 0 : before;
       await this.#files.append(timestampsPath(this.#path), `${from} ${this.#clock.wall()}\n`);
-      this.#indexed = size <= OUTPUT_MAX_BYTES && notes < OUTPUT_MAX_TIMESTAMPS ? { size, notes: notes + 1 } : await this.#rotate(size);
+      this.#indexed =
+        size <= OUTPUT_MAX_BYTES && notes < OUTPUT_MAX_TIMESTAMPS
+          ? { size, notes: notes + 1 }
+          : await this.#rotate(size);
     });
   }
 
@@ -65,21 +71,39 @@ export class StreamFile {
       const older = rotatedPath(this.#path);
       const current = await this.#readPart(this.#path, this.#begin, position);
       if (position >= this.#begin) return current;
-      const before = await this.#readPart(older, this.#begin - (await this.#files.size(older)), position);
-      return { from: before.from, bytes: Buffer.concat([before.bytes, current.bytes]), notes: before.notes.concat(current.notes) };
+      const before = await this.#readPart(
+        older,
+        this.#begin - (await this.#files.size(older)),
+        position,
+      );
+      return {
+        from: before.from,
+        bytes: Buffer.concat([before.bytes, current.bytes]),
+        notes: before.notes.concat(current.notes),
+      };
     });
   }
 
   async #loadIndexState(): Promise<{ readonly size: number; readonly notes: number }> {
     const notes = await this.#readTimestamps(this.#path);
-    return { size: notes.length === 0 ? 0 : await this.#files.size(this.#path), notes: notes.length };
+    return {
+      size: notes.length === 0 ? 0 : await this.#files.size(this.#path),
+      notes: notes.length,
+    };
   }
 
   async #rotate(size: number): Promise<{ readonly size: number; readonly notes: number }> {
     const notes = await this.#readTimestamps(this.#path);
-    const { from, to } = await this.#files.moveBeginning(this.#path, rotatedPath(this.#path), OUTPUT_MAX_BYTES);
+    const { from, to } = await this.#files.moveBeginning(
+      this.#path,
+      rotatedPath(this.#path),
+      OUTPUT_MAX_BYTES,
+    );
     const rest = sliceTimestamps(notes, to, Number.POSITIVE_INFINITY);
-    await this.#files.replace(timestampsPath(rotatedPath(this.#path)), formatTimestamps(sliceTimestamps(notes, from, to)));
+    await this.#files.replace(
+      timestampsPath(rotatedPath(this.#path)),
+      formatTimestamps(sliceTimestamps(notes, from, to)),
+    );
     await this.#files.replace(timestampsPath(this.#path), formatTimestamps(rest));
     this.#begin += to;
     return { size: Math.max(0, size - to), notes: rest.length };
@@ -91,19 +115,33 @@ export class StreamFile {
     // The program truncated the file.
     const start = from > (await this.#files.size(path)) ? 0 : from;
     const bytes = await this.#files.read(path, start);
-    const notes = (await this.#readTimestamps(path)).map(({ from: offset, at }) => ({ from: begin + offset, at }));
+    const notes = (await this.#readTimestamps(path)).map(({ from: offset, at }) => ({
+      from: begin + offset,
+      at,
+    }));
     return { from: begin + start, bytes, notes };
   }
 
   async #readTimestamps(path: string): Promise<readonly TimestampMark[]> {
-    const lines = (await this.#files.read(timestampsPath(path), 0)).toString("latin1").split("\n").slice(0, -1);
-    return lines.map((line) => line.split(" ")).map(([from, at]) => ({ from: Number(from), at: Number(at) }));
+    const lines = (await this.#files.read(timestampsPath(path), 0))
+      .toString("latin1")
+      .split("\n")
+      .slice(0, -1);
+    return lines
+      .map((line) => line.split(" "))
+      .map(([from, at]) => ({ from: Number(from), at: Number(at) }));
   }
 }
 
 /** Returns the timestamps for a byte range, relative to its start. */
-function sliceTimestamps(notes: readonly TimestampMark[], begin: number, end: number): readonly TimestampMark[] {
-  return notes.filter(({ from }, at) => from < end && (notes[at + 1]?.from ?? end) > begin).map(({ from, at }) => ({ from: Math.max(0, from - begin), at }));
+function sliceTimestamps(
+  notes: readonly TimestampMark[],
+  begin: number,
+  end: number,
+): readonly TimestampMark[] {
+  return notes
+    .filter(({ from }, at) => from < end && (notes[at + 1]?.from ?? end) > begin)
+    .map(({ from, at }) => ({ from: Math.max(0, from - begin), at }));
 }
 
 function formatTimestamps(notes: readonly TimestampMark[]): string {

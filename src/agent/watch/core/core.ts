@@ -63,16 +63,22 @@ export class WatchCore {
     if (index === before) return [{ kind: "wait", ms: UNBLOCKED_PAUSE_MS, failed: false }];
     // Reset if the index went backward, which indicates a snapshot restore. Event indexes are
     // unordered.
-    this.#index = this.#ordered && before !== undefined && BigInt(index) < BigInt(before) ? undefined : index;
+    this.#index =
+      this.#ordered && before !== undefined && BigInt(index) < BigInt(before) ? undefined : index;
     const isEvent = this.#plan.type === "event";
     const fresh = isEvent ? this.#getNewEvents(value) : value;
     const known = isEvent && isJsonArray(fresh) && fresh.length === 0;
     const normalized = fresh === null ? null : applyOutputSchema(fresh, this.#plan.shape);
     const text = writeJson(normalized);
     const digest = this.#digest(text);
-    if (!this.#unconditional && (known || (!isEvent && digest === this.#seen?.digest))) return [this.#nextQuery()];
+    if (!this.#unconditional && (known || (!isEvent && digest === this.#seen?.digest)))
+      return [this.#nextQuery()];
     this.#unconditional = false;
-    this.#handling = { digest, event: isEvent && isJsonArray(fresh) ? getEventId(fresh.at(-1)) || (this.#seen?.event ?? "") : "" };
+    this.#handling = {
+      digest,
+      event:
+        isEvent && isJsonArray(fresh) ? getEventId(fresh.at(-1)) || (this.#seen?.event ?? "") : "",
+    };
     return [{ kind: "handle", index, value: normalized, text }];
   }
 
@@ -86,7 +92,13 @@ export class WatchCore {
   #failed(): readonly WatchEffect[] {
     this.#failures += 1;
     this.#index = undefined;
-    return [{ kind: "wait", ms: Math.min(RETRY_BASE_MS * this.#failures * this.#failures, RETRY_MAX_MS), failed: true }];
+    return [
+      {
+        kind: "wait",
+        ms: Math.min(RETRY_BASE_MS * this.#failures * this.#failures, RETRY_MAX_MS),
+        failed: true,
+      },
+    ];
   }
 
   /**
@@ -94,7 +106,9 @@ export class WatchCore {
    */
   #getNewEvents(value: JsonValue): readonly JsonValue[] {
     const events = isJsonArray(value) ? value : [];
-    const known = events.findIndex((event) => getEventId(event) !== "" && getEventId(event) === this.#seen?.event);
+    const known = events.findIndex(
+      (event) => getEventId(event) !== "" && getEventId(event) === this.#seen?.event,
+    );
     return events.slice(known + 1);
   }
 

@@ -14,7 +14,11 @@ export class WatchParameters {
   readonly #remaining: Map<string, JsonValue>;
 
   constructor(input: Readonly<Record<string, JsonValue | undefined>>) {
-    this.#remaining = new Map(Object.entries(input).flatMap(([name, value]) => (value === undefined || value === null ? [] : [[name, value] as const])));
+    this.#remaining = new Map(
+      Object.entries(input).flatMap(([name, value]) =>
+        value === undefined || value === null ? [] : [[name, value] as const],
+      ),
+    );
   }
 
   has(name: string): boolean {
@@ -52,7 +56,8 @@ export class WatchParameters {
     const value = this.#remaining.get(name);
     if (value === undefined) return [];
     const list = isJsonArray(value) ? value : [value];
-    if (!list.every((each) => typeof each === "string")) throw new WatchConfigError(`Expecting ${name} to be a string or []string`);
+    if (!list.every((each) => typeof each === "string"))
+      throw new WatchConfigError(`Expecting ${name} to be a string or []string`);
     this.#remaining.delete(name);
     return list;
   }
@@ -74,7 +79,10 @@ function goSyntax(value: JsonValue): string {
   if (value === null) return "interface {}(nil)";
   if (typeof value !== "object") return String(value);
   // Consul unwraps single-element lists first.
-  if (isJsonArray(value)) return value.length === 1 ? goSyntax(value[0] ?? null) : `[]interface {}{${value.map(goSyntax).join(", ")}}`;
+  if (isJsonArray(value))
+    return value.length === 1
+      ? goSyntax(value[0] ?? null)
+      : `[]interface {}{${value.map(goSyntax).join(", ")}}`;
   const members = Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1));
   return `map[string]interface {}{${members.map(([key, each]) => `${JSON.stringify(key)}:${goSyntax(each ?? null)}`).join(", ")}}`;
 }

@@ -1,43 +1,70 @@
 import { WatchConfigError, type WatchParameters } from "./parameters.ts";
 import { WATCH_OUTPUT_SCHEMAS } from "./schemas.ts";
-import type { WatchQuery, WatchPlan } from "./types.ts";
+import type { WatchPlan, WatchQuery } from "./types.ts";
 
-type WatchTypeSpec = Pick<WatchPlan, "shape"> & { readonly question: Pick<WatchQuery, "path"> & Partial<WatchQuery> };
+type WatchTypeSpec = Pick<WatchPlan, "shape"> & {
+  readonly question: Pick<WatchQuery, "path"> & Partial<WatchQuery>;
+};
 
 /** Parameter parsers for each watch type. */
 const TYPES: Readonly<Record<string, (params: WatchParameters) => WatchTypeSpec>> = {
   key(params) {
     const query = { stale: params.flag("stale") };
     const key = required(params, "key", "Must specify a single key to watch");
-    return { shape: WATCH_OUTPUT_SCHEMAS.entry, question: { path: `/v1/kv/${keyPath(key)}`, query, mayBeAbsent: true } };
+    return {
+      shape: WATCH_OUTPUT_SCHEMAS.entry,
+      question: { path: `/v1/kv/${keyPath(key)}`, query, mayBeAbsent: true },
+    };
   },
   keyprefix(params) {
     const query = { stale: params.flag("stale"), recurse: true };
     const prefix = required(params, "prefix", "Must specify a single prefix to watch");
-    return { shape: WATCH_OUTPUT_SCHEMAS.entries, question: { path: `/v1/kv/${keyPath(prefix)}`, query, mayBeAbsent: true } };
+    return {
+      shape: WATCH_OUTPUT_SCHEMAS.entries,
+      question: { path: `/v1/kv/${keyPath(prefix)}`, query, mayBeAbsent: true },
+    };
   },
-  services: (params) => ({ shape: WATCH_OUTPUT_SCHEMAS.services, question: { path: "/v1/catalog/services", query: { stale: params.flag("stale") } } }),
-  nodes: (params) => ({ shape: WATCH_OUTPUT_SCHEMAS.nodes, question: { path: "/v1/catalog/nodes", query: { stale: params.flag("stale") } } }),
+  services: (params) => ({
+    shape: WATCH_OUTPUT_SCHEMAS.services,
+    question: { path: "/v1/catalog/services", query: { stale: params.flag("stale") } },
+  }),
+  nodes: (params) => ({
+    shape: WATCH_OUTPUT_SCHEMAS.nodes,
+    question: { path: "/v1/catalog/nodes", query: { stale: params.flag("stale") } },
+  }),
   service(params) {
     const stale = params.flag("stale");
     const service = params.text("service");
     const tag = params.texts("tag");
     if (service === "") throw new WatchConfigError("Must specify a single service to watch");
     const query = { stale, passing: params.flag("passingonly") ? "1" : undefined, tag };
-    return { shape: WATCH_OUTPUT_SCHEMAS.instances, question: { path: `/v1/health/service/${encodeURIComponent(service)}`, query } };
+    return {
+      shape: WATCH_OUTPUT_SCHEMAS.instances,
+      question: { path: `/v1/health/service/${encodeURIComponent(service)}`, query },
+    };
   },
   checks(params) {
     const query = { stale: params.flag("stale") };
     const service = params.text("service");
     const state = params.text("state");
-    if (service !== "" && state !== "") throw new WatchConfigError("Cannot specify service and state");
-    const path = service === "" ? `/v1/health/state/${encodeURIComponent(state || "any")}` : `/v1/health/checks/${encodeURIComponent(service)}`;
+    if (service !== "" && state !== "")
+      throw new WatchConfigError("Cannot specify service and state");
+    const path =
+      service === ""
+        ? `/v1/health/state/${encodeURIComponent(state || "any")}`
+        : `/v1/health/checks/${encodeURIComponent(service)}`;
     return { shape: WATCH_OUTPUT_SCHEMAS.checks, question: { path, query } };
   },
-  event: (params) => ({ shape: WATCH_OUTPUT_SCHEMAS.events, question: { path: "/v1/event/list", query: { name: params.text("name") || undefined } } }),
+  event: (params) => ({
+    shape: WATCH_OUTPUT_SCHEMAS.events,
+    question: { path: "/v1/event/list", query: { name: params.text("name") || undefined } },
+  }),
   agent_service: (params) => ({
     shape: WATCH_OUTPUT_SCHEMAS.agentService,
-    question: { path: `/v1/agent/service/${encodeURIComponent(params.text("service_id"))}`, blocking: "hash" },
+    question: {
+      path: `/v1/agent/service/${encodeURIComponent(params.text("service_id"))}`,
+      blocking: "hash",
+    },
   }),
   connect_roots: () => throwConnectUnsupported(),
   connect_leaf(params) {
@@ -69,12 +96,20 @@ export function parseCommonWatchParams(params: WatchParameters): CommonWatchPara
  * Consumes the type-specific parameters and builds a plan. Throws `WatchConfigError`, including for
  * Connect types; use `isConnectWatchType` to detect those first.
  */
-export function parseWatchPlan(params: WatchParameters, { type, datacenter, token }: CommonWatchParams): WatchPlan {
+export function parseWatchPlan(
+  params: WatchParameters,
+  { type, datacenter, token }: CommonWatchParams,
+): WatchPlan {
   const read = Object.hasOwn(TYPES, type) ? TYPES[type] : undefined;
   if (read === undefined) throw new WatchConfigError(`Unsupported watch type: ${type}`);
   const { question, shape } = read(params);
   const { path, query = {}, blocking = "index", mayBeAbsent = false } = question;
-  return { type, token, shape, question: { path, query: { ...query, dc: datacenter || undefined }, blocking, mayBeAbsent } };
+  return {
+    type,
+    token,
+    shape,
+    question: { path, query: { ...query, dc: datacenter || undefined }, blocking, mayBeAbsent },
+  };
 }
 
 export function isConnectWatchType(type: string): boolean {
@@ -83,7 +118,8 @@ export function isConnectWatchType(type: string): boolean {
 
 /** Throws `WatchConfigError` if any parameters were not consumed. */
 export function rejectUnknownWatchParams(params: WatchParameters): void {
-  if (params.remaining.length > 0) throw new WatchConfigError(`Invalid parameters: [${params.remaining.join(" ")}]`);
+  if (params.remaining.length > 0)
+    throw new WatchConfigError(`Invalid parameters: [${params.remaining.join(" ")}]`);
 }
 
 function required(params: WatchParameters, name: string, missingMessage: string): string {
@@ -93,7 +129,9 @@ function required(params: WatchParameters, name: string, missingMessage: string)
 }
 
 function throwConnectUnsupported(): never {
-  throw new WatchConfigError("Connect is not supported, so its roots and leaf certificates cannot be watched");
+  throw new WatchConfigError(
+    "Connect is not supported, so its roots and leaf certificates cannot be watched",
+  );
 }
 
 /** Encodes a key as a URL path, preserving slashes and dropping a leading one. */

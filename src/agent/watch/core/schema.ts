@@ -20,7 +20,10 @@ export interface Field {
 }
 
 /** Re-encodes a value according to a schema. */
-export function applyOutputSchema(value: JsonValue | undefined, shape: WatchOutputSchema): JsonValue {
+export function applyOutputSchema(
+  value: JsonValue | undefined,
+  shape: WatchOutputSchema,
+): JsonValue {
   switch (shape.kind) {
     case "text":
       return typeof value === "string" ? value : (shape.otherwise ?? "");
@@ -35,16 +38,24 @@ export function applyOutputSchema(value: JsonValue | undefined, shape: WatchOutp
     case "list":
       return isJsonArray(value) ? value.map((each) => applyOutputSchema(each, shape.of)) : null;
     case "first":
-      return isJsonArray(value) && value[0] !== undefined ? applyOutputSchema(value[0], shape.of) : null;
+      return isJsonArray(value) && value[0] !== undefined
+        ? applyOutputSchema(value[0], shape.of)
+        : null;
     case "map": {
       if (!isJsonObject(value)) return null;
-      return Object.fromEntries(sortedEntries(value).map(([key, each]) => [key, applyOutputSchema(each, shape.of)]));
+      return Object.fromEntries(
+        sortedEntries(value).map(([key, each]) => [key, applyOutputSchema(each, shape.of)]),
+      );
     }
     case "struct": {
       const from = isJsonObject(value) ? value : {};
-      const fields = shape.fields.map(({ name, shape: inner, optional }) => [name, from[name], inner, optional] as const);
+      const fields = shape.fields.map(
+        ({ name, shape: inner, optional }) => [name, from[name], inner, optional] as const,
+      );
       return Object.fromEntries(
-        fields.filter(([, raw, , optional]) => !optional || !isEmpty(raw)).map(([name, raw, inner]) => [name, applyOutputSchema(raw, inner)]),
+        fields
+          .filter(([, raw, , optional]) => !optional || !isEmpty(raw))
+          .map(([name, raw, inner]) => [name, applyOutputSchema(raw, inner)]),
       );
     }
     default:
@@ -60,10 +71,14 @@ function isEmpty(value: JsonValue | undefined): boolean {
 
 function sortKeys(value: JsonValue): JsonValue {
   if (isJsonArray(value)) return value.map(sortKeys);
-  return isJsonObject(value) ? Object.fromEntries(sortedEntries(value).map(([key, each]) => [key, sortKeys(each)])) : value;
+  return isJsonObject(value)
+    ? Object.fromEntries(sortedEntries(value).map(([key, each]) => [key, sortKeys(each)]))
+    : value;
 }
 
-function sortedEntries(value: { readonly [name: string]: JsonValue | undefined }): readonly (readonly [string, JsonValue])[] {
+function sortedEntries(value: {
+  readonly [name: string]: JsonValue | undefined;
+}): readonly (readonly [string, JsonValue])[] {
   return Object.entries(value)
     .map(([key, each]) => [key, each ?? null] as const)
     .sort(([a], [b]) => (a < b ? -1 : 1));

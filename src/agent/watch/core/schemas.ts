@@ -11,13 +11,25 @@ const TEXT_MAP: WatchOutputSchema = { kind: "map", of: TEXT };
 function struct(fields: Readonly<Record<string, WatchOutputSchema>>): WatchOutputSchema {
   return {
     kind: "struct",
-    fields: Object.entries(fields).map(([name, shape]): Field => ({ name: name.replace("?", ""), shape, optional: name.endsWith("?") })),
+    fields: Object.entries(fields).map(
+      ([name, shape]): Field => ({
+        name: name.replace("?", ""),
+        shape,
+        optional: name.endsWith("?"),
+      }),
+    ),
   };
 }
 
 /** As in Go, a struct value is printed even when empty, unlike a pointer. */
 const meshGateway = struct({ "Mode?": TEXT });
-const exposePath = struct({ "ListenerPort?": NUMBER, "Path?": TEXT, "LocalPathPort?": NUMBER, "Protocol?": TEXT, ParsedFromCheck: FLAG });
+const exposePath = struct({
+  "ListenerPort?": NUMBER,
+  "Path?": TEXT,
+  "LocalPathPort?": NUMBER,
+  "Protocol?": TEXT,
+  ParsedFromCheck: FLAG,
+});
 const proxy = struct({
   "DestinationServiceName?": TEXT,
   "DestinationServiceID?": TEXT,
@@ -124,7 +136,10 @@ export const WATCH_OUTPUT_SCHEMAS = {
   entries: { kind: "list", of: entry },
   services: { kind: "map", of: TEXTS },
   nodes: { kind: "list", of: node },
-  instances: { kind: "list", of: struct({ Node: node, Service: service, Checks: { kind: "list", of: check } }) },
+  instances: {
+    kind: "list",
+    of: struct({ Node: node, Service: service, Checks: { kind: "list", of: check } }),
+  },
   checks: { kind: "list", of: check },
   events: { kind: "list", of: event },
   agentService: service,

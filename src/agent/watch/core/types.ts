@@ -42,7 +42,12 @@ export type WatchEffect =
   /** Run the query, without blocking if `index` is `undefined`. */
   | { readonly kind: "ask"; readonly index: string | undefined }
   /** Run the handler. `text` is `value` as compact JSON. */
-  | { readonly kind: "handle"; readonly index: string; readonly value: JsonValue; readonly text: string }
+  | {
+      readonly kind: "handle";
+      readonly index: string;
+      readonly value: JsonValue;
+      readonly text: string;
+    }
   | { readonly kind: "remember"; readonly seen: WatchCheckpoint }
   /** Pause. `failed` means that a query failed and should be reported. */
   | { readonly kind: "wait"; readonly ms: number; readonly failed: boolean };

@@ -40,13 +40,26 @@ const MONITOR_RETRY_MS = 1_000;
  */
 export async function watchWhile<T>(
   query: (options: KvReadOptions) => Promise<Indexed<T>>,
-  { holds, retries, signal }: { readonly holds: (value: T) => boolean; readonly retries: number; readonly signal: AbortSignal },
+  {
+    holds,
+    retries,
+    signal,
+  }: {
+    readonly holds: (value: T) => boolean;
+    readonly retries: number;
+    readonly signal: AbortSignal;
+  },
 ): Promise<void> {
   let index: string | undefined;
   let retriesLeft = retries;
   while (!signal.aborted) {
     try {
-      const result = await query({ signal, consistent: true, wait: LOCK_QUERY_WAIT, ...(index === undefined ? {} : { index }) });
+      const result = await query({
+        signal,
+        consistent: true,
+        wait: LOCK_QUERY_WAIT,
+        ...(index === undefined ? {} : { index }),
+      });
       if (!holds(result.value)) return;
       index = result.index;
       retriesLeft = retries;

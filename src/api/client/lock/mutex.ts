@@ -1,6 +1,12 @@
 import type { KvClient, KvPair } from "../kv.ts";
 import { pause } from "../pause.ts";
-import { type DistributedLock, LOCK_RETRY_MS, LOCK_QUERY_WAIT, LockConflictError, watchWhile } from "./distributed-lock.ts";
+import {
+  type DistributedLock,
+  LOCK_QUERY_WAIT,
+  LOCK_RETRY_MS,
+  LockConflictError,
+  watchWhile,
+} from "./distributed-lock.ts";
 import type { RenewingSession } from "./renewing-session.ts";
 
 /**
@@ -37,14 +43,22 @@ export class Mutex implements DistributedLock {
   async acquire(signal: AbortSignal): Promise<boolean> {
     let index: string | undefined;
     while (!signal.aborted) {
-      const { value: pair, index: newest } = await this.#kv.get(this.#key, { signal, wait: LOCK_QUERY_WAIT, ...(index === undefined ? {} : { index }) });
-      if (pair !== undefined && pair.flags !== LOCK_FLAGS) throw new LockConflictError("Existing key does not match lock use");
+      const { value: pair, index: newest } = await this.#kv.get(this.#key, {
+        signal,
+        wait: LOCK_QUERY_WAIT,
+        ...(index === undefined ? {} : { index }),
+      });
+      if (pair !== undefined && pair.flags !== LOCK_FLAGS)
+        throw new LockConflictError("Existing key does not match lock use");
       if (pair !== undefined && pair.session === this.#session.id) return true;
       if (pair !== undefined && pair.session !== "") {
         index = newest;
         continue;
       }
-      if (await this.#kv.put(this.#key, this.#value, { acquire: this.#session.id, flags: LOCK_FLAGS })) return true;
+      if (
+        await this.#kv.put(this.#key, this.#value, { acquire: this.#session.id, flags: LOCK_FLAGS })
+      )
+        return true;
       index = undefined;
       // A lock-delay is in effect. Its expiry does not change the key, so poll.
       if (!(await this.#heldByOther(signal))) await pause(LOCK_RETRY_MS, signal);
@@ -54,7 +68,11 @@ export class Mutex implements DistributedLock {
 
   lost(signal: AbortSignal): Promise<void> {
     const isHeld = (pair: KvPair | undefined): boolean => pair?.session === this.#session.id;
-    return watchWhile((options) => this.#kv.get(this.#key, options), { holds: isHeld, retries: this.#retries, signal });
+    return watchWhile((options) => this.#kv.get(this.#key, options), {
+      holds: isHeld,
+      retries: this.#retries,
+      signal,
+    });
   }
 
   async release(): Promise<void> {
@@ -64,7 +82,8 @@ export class Mutex implements DistributedLock {
   async cleanup(): Promise<boolean> {
     const { value: pair } = await this.#kv.get(this.#key);
     if (pair === undefined) return true;
-    if (pair.flags !== LOCK_FLAGS) throw new LockConflictError("Existing key does not match lock use");
+    if (pair.flags !== LOCK_FLAGS)
+      throw new LockConflictError("Existing key does not match lock use");
     return pair.session === "" && (await this.#kv.delete(this.#key, { cas: pair.modifyIndex }));
   }
 

@@ -26,7 +26,10 @@ export class RenewingSession implements AsyncDisposable {
     this.#renewing = this.#renew(lost);
   }
 
-  static async create(client: Client, request: Omit<SessionRequest, "ttl">): Promise<RenewingSession> {
+  static async create(
+    client: Client,
+    request: Omit<SessionRequest, "ttl">,
+  ): Promise<RenewingSession> {
     return new RenewingSession(client, await createSession(client, { ...request, ttl: TTL }));
   }
 

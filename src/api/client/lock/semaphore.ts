@@ -2,9 +2,15 @@ import { isJsonObject, writeJson } from "../../../lib/util/json.ts";
 import { JsonSyntaxError, parseWholeJson } from "../../../lib/util/json-parse.ts";
 import type { KvClient, KvPair } from "../kv.ts";
 import { pause } from "../pause.ts";
-import { type DistributedLock, LOCK_RETRY_MS, LOCK_QUERY_WAIT, LockConflictError, watchWhile } from "./distributed-lock.ts";
-import type { RenewingSession } from "./renewing-session.ts";
+import {
+  type DistributedLock,
+  LOCK_QUERY_WAIT,
+  LOCK_RETRY_MS,
+  LockConflictError,
+  watchWhile,
+} from "./distributed-lock.ts";
 import type { DistributedLockOptions } from "./mutex.ts";
+import type { RenewingSession } from "./renewing-session.ts";
 
 /** Flags value that marks a key as part of a semaphore. Matches Consul. */
 const SEMAPHORE_FLAGS = 0xe0f69a2baa414de0n;
@@ -43,18 +49,28 @@ export class Semaphore implements DistributedLock {
 
   async acquire(signal: AbortSignal): Promise<boolean> {
     const contender = `${this.#prefix}/${this.#session.id}`;
-    while (!(await this.#kv.put(contender, "", { acquire: this.#session.id, flags: SEMAPHORE_FLAGS }))) {
+    while (
+      !(await this.#kv.put(contender, "", { acquire: this.#session.id, flags: SEMAPHORE_FLAGS }))
+    ) {
       await pause(LOCK_RETRY_MS, signal);
       if (signal.aborted) return false;
     }
     let index: string | undefined;
     while (!signal.aborted) {
-      const { value: pairs, index: newest } = await this.#kv.list(`${this.#prefix}/`, { signal, wait: LOCK_QUERY_WAIT, ...(index === undefined ? {} : { index }) });
+      const { value: pairs, index: newest } = await this.#kv.list(`${this.#prefix}/`, {
+        signal,
+        wait: LOCK_QUERY_WAIT,
+        ...(index === undefined ? {} : { index }),
+      });
       const state = this.#read(pairs);
-      if (state.limit !== this.#limit) throw new LockConflictError(`semaphore limit conflict (lock: ${state.limit}, local: ${this.#limit})`);
+      if (state.limit !== this.#limit)
+        throw new LockConflictError(
+          `semaphore limit conflict (lock: ${state.limit}, local: ${this.#limit})`,
+        );
       const liveHolders = this.#liveHolders(state, pairs);
       if (liveHolders.length >= state.limit) index = newest;
-      else if (await this.#write({ ...state, holders: [...liveHolders, this.#session.id] })) return true;
+      else if (await this.#write({ ...state, holders: [...liveHolders, this.#session.id] }))
+        return true;
       else index = undefined;
     }
     return false;
@@ -65,7 +81,11 @@ export class Semaphore implements DistributedLock {
       const state = this.#read(pairs);
       return this.#liveHolders(state, pairs).includes(this.#session.id);
     };
-    return watchWhile((options) => this.#kv.list(`${this.#prefix}/`, options), { holds: isHeld, retries: this.#retries, signal });
+    return watchWhile((options) => this.#kv.list(`${this.#prefix}/`, options), {
+      holds: isHeld,
+      retries: this.#retries,
+      signal,
+    });
   }
 
   async release(): Promise<void> {
@@ -73,7 +93,13 @@ export class Semaphore implements DistributedLock {
       const { value: pair } = await this.#kv.get(this.#stateKey);
       const state = this.#read(pair === undefined ? [] : [pair]);
       if (!state.holders.includes(this.#session.id)) break;
-      if (await this.#write({ ...state, holders: state.holders.filter((id) => id !== this.#session.id) })) break;
+      if (
+        await this.#write({
+          ...state,
+          holders: state.holders.filter((id) => id !== this.#session.id),
+        })
+      )
+        break;
     }
     await this.#kv.delete(`${this.#prefix}/${this.#session.id}`);
   }
@@ -89,18 +115,24 @@ export class Semaphore implements DistributedLock {
   #read(pairs: readonly KvPair[]): SemaphoreState {
     const pair = pairs.find(({ key }) => key === this.#stateKey);
     if (pair === undefined) return { limit: this.#limit, holders: [], modifyIndex: 0 };
-    if (pair.flags !== SEMAPHORE_FLAGS) throw new LockConflictError("Existing key does not match semaphore use");
+    if (pair.flags !== SEMAPHORE_FLAGS)
+      throw new LockConflictError("Existing key does not match semaphore use");
     return { ...decodeState(pair.value.toString("utf8")), modifyIndex: pair.modifyIndex };
   }
 
   /** Returns the holders whose sessions still lock their contender keys. */
   #liveHolders({ holders }: SemaphoreState, pairs: readonly KvPair[]): readonly string[] {
-    const alive = new Set(pairs.filter(({ session }) => session !== "").map(({ session }) => session));
+    const alive = new Set(
+      pairs.filter(({ session }) => session !== "").map(({ session }) => session),
+    );
     return holders.filter((id) => alive.has(id));
   }
 
   #write({ limit, holders, modifyIndex }: SemaphoreState): Promise<boolean> {
-    const text = writeJson({ Limit: limit, Holders: Object.fromEntries(holders.map((id) => [id, true])) });
+    const text = writeJson({
+      Limit: limit,
+      Holders: Object.fromEntries(holders.map((id) => [id, true])),
+    });
     return this.#kv.put(this.#stateKey, text, { cas: modifyIndex, flags: SEMAPHORE_FLAGS });
   }
 }
@@ -110,10 +142,17 @@ function decodeState(text: string): Omit<SemaphoreState, "modifyIndex"> {
     const value = parseWholeJson(text);
     const holders = isJsonObject(value) ? value["Holders"] : undefined;
     const limit = isJsonObject(value) ? Number(value["Limit"]) : Number.NaN;
-    if (!Number.isInteger(limit)) throw new LockConflictError("failed to read the semaphore's holders");
-    return { limit, holders: isJsonObject(holders) ? Object.keys(holders).filter((id) => holders[id] === true) : [] };
+    if (!Number.isInteger(limit))
+      throw new LockConflictError("failed to read the semaphore's holders");
+    return {
+      limit,
+      holders: isJsonObject(holders)
+        ? Object.keys(holders).filter((id) => holders[id] === true)
+        : [],
+    };
   } catch (error) {
-    if (error instanceof JsonSyntaxError) throw new LockConflictError(`failed to read the semaphore's holders: ${error.message}`);
+    if (error instanceof JsonSyntaxError)
+      throw new LockConflictError(`failed to read the semaphore's holders: ${error.message}`);
     throw error;
   }
 }

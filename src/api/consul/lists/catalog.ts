@@ -1,10 +1,12 @@
-import type { CheckedInstance, CatalogNodeDetails } from "../../../model/index.ts";
+import type { CatalogNodeDetails, CheckedInstance } from "../../../model/index.ts";
 import { readBackend, readOptions } from "../reads.ts";
-import { type List, type ListRow, formatCheckReason, findWorstCheck } from "./row.ts";
+import { findWorstCheck, formatCheckReason, type List, type ListRow } from "./row.ts";
 
 /** Lists one row per service, with the status of its worst check. */
 export const services: List = async (call, context) => {
-  const { value, meta } = await readBackend(call, context, "Internal.Services", { options: readOptions(call, context) });
+  const { value, meta } = await readBackend(call, context, "Internal.Services", {
+    options: readOptions(call, context),
+  });
   const byName = new Map<string, CheckedInstance[]>();
   for (const instance of value) {
     const { service } = instance.service;
@@ -16,20 +18,40 @@ export const services: List = async (call, context) => {
 };
 
 function serviceRow(name: string, instances: readonly CheckedInstance[]): ListRow {
-  const checks = instances.length === 1 ? (instances[0]?.checks ?? []) : instances.flatMap((instance) => instance.checks);
+  const checks =
+    instances.length === 1
+      ? (instances[0]?.checks ?? [])
+      : instances.flatMap((instance) => instance.checks);
   const { status, check } = findWorstCheck(checks);
   const tags = (): string[] => [...new Set(instances.flatMap(({ service }) => service.tags ?? []))];
-  const countUnhealthy = (): number => instances.filter((instance) => ["critical", "warning"].includes(findWorstCheck(instance.checks).status)).length;
+  const countUnhealthy = (): number =>
+    instances.filter((instance) =>
+      ["critical", "warning"].includes(findWorstCheck(instance.checks).status),
+    ).length;
   return {
     order: name,
     status,
-    search: () => [name, ...tags(), ...instances.flatMap(({ node, service }) => [node.node, service.address || node.address])].join("\n"),
-    shown: () => ({ Name: name, Status: status, Reason: formatCheckReason(check), Tags: tags().sort(), Instances: instances.length, Sick: countUnhealthy() }),
+    search: () =>
+      [
+        name,
+        ...tags(),
+        ...instances.flatMap(({ node, service }) => [node.node, service.address || node.address]),
+      ].join("\n"),
+    shown: () => ({
+      Name: name,
+      Status: status,
+      Reason: formatCheckReason(check),
+      Tags: tags().sort(),
+      Instances: instances.length,
+      Sick: countUnhealthy(),
+    }),
   };
 }
 
 export const nodes: List = async (call, context) => {
-  const { value, meta } = await readBackend(call, context, "Internal.Nodes", { options: readOptions(call, context) });
+  const { value, meta } = await readBackend(call, context, "Internal.Nodes", {
+    options: readOptions(call, context),
+  });
   return { rows: value.map(nodeRow), meta };
 };
 
@@ -39,6 +61,12 @@ function nodeRow({ node, services, checks }: CatalogNodeDetails): ListRow {
     order: node.node,
     status,
     search: () => `${node.node}\n${node.address}`,
-    shown: () => ({ Name: node.node, Status: status, Reason: formatCheckReason(check), Address: node.address, Services: services.length }),
+    shown: () => ({
+      Name: node.node,
+      Status: status,
+      Reason: formatCheckReason(check),
+      Address: node.address,
+      Services: services.length,
+    }),
   };
 }

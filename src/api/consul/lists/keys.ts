@@ -11,10 +11,17 @@ const SEPARATOR = utf8ToByteString("/");
 export const keys: List = async (call, context) => {
   const under = call.query.get("under");
   const separator = call.query.get("search") === "" ? SEPARATOR : EMPTY_BYTES;
-  const { value, meta } = await readBackend(call, context, "KV.Keys", { prefix: utf8ToByteString(under), separator, options: readOptions(call, context) });
+  const { value, meta } = await readBackend(call, context, "KV.Keys", {
+    prefix: utf8ToByteString(under),
+    separator,
+    options: readOptions(call, context),
+  });
   const names = value.map(byteStringToUtf8).filter((key) => key !== under);
   // Directories come first. Each group keeps the store's order.
-  const ordered = [...names.filter((key) => key.endsWith("/")), ...names.filter((key) => !key.endsWith("/"))];
+  const ordered = [
+    ...names.filter((key) => key.endsWith("/")),
+    ...names.filter((key) => !key.endsWith("/")),
+  ];
   return {
     meta,
     isSorted: true,

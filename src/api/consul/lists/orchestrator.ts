@@ -2,29 +2,56 @@ import { isOnLostNode, type NodeRow, type ServiceRow, type TaskRow } from "../..
 import { readBackend, readOptions } from "../reads.ts";
 import type { List, ListRow, RowStatus } from "./row.ts";
 
-const TERMINAL_STATES: ReadonlySet<string> = new Set(["complete", "shutdown", "failed", "rejected", "remove", "orphaned"]);
+const TERMINAL_STATES: ReadonlySet<string> = new Set([
+  "complete",
+  "shutdown",
+  "failed",
+  "rejected",
+  "remove",
+  "orphaned",
+]);
 
 /** Lists orchestrator services with their number of running tasks. */
 export const deployments: List = async (call, context) => {
   const options = readOptions(call, context);
   const tasks = await readBackend(call, context, "Swarm.Tasks", { options });
-  const services = await readBackend(call, context, "Swarm.Services", { options: { ...options, minIndex: 0 } });
+  const services = await readBackend(call, context, "Swarm.Services", {
+    options: { ...options, minIndex: 0 },
+  });
   const running = new Map<string, number>();
-  const nodes = await readBackend(call, context, "Swarm.Nodes", { options: { ...options, minIndex: 0 } });
+  const nodes = await readBackend(call, context, "Swarm.Nodes", {
+    options: { ...options, minIndex: 0 },
+  });
   const nodesById = new Map(nodes.value.map((node) => [node.id, node]));
   for (const task of tasks.value) {
-    const isUp = task.status.state === "running" && task.desiredState === "running" && !isOnLostNode(task, nodesById.get(task.nodeId));
+    const isUp =
+      task.status.state === "running" &&
+      task.desiredState === "running" &&
+      !isOnLostNode(task, nodesById.get(task.nodeId));
     if (isUp) running.set(task.serviceId, (running.get(task.serviceId) ?? 0) + 1);
   }
-  return { rows: services.value.map((service) => deploymentRow(service, running.get(service.id) ?? 0)), meta: tasks.meta };
+  return {
+    rows: services.value.map((service) => deploymentRow(service, running.get(service.id) ?? 0)),
+    meta: tasks.meta,
+  };
 };
 
 function deploymentRow({ spec, updateStatus }: ServiceRow, running: number): ListRow {
   const { Mode, TaskTemplate, Name, Labels } = spec;
   // A service that is not replicated has no fixed count, so one running task counts as healthy.
   const wanted = "Replicated" in Mode ? (Mode.Replicated?.Replicas ?? 1) : undefined;
-  const status: RowStatus = running >= (wanted ?? 1) ? (wanted === 0 ? "none" : "passing") : running > 0 ? "warning" : "critical";
-  const program = [TaskTemplate.ContainerSpec?.Image ?? "", ...(TaskTemplate.ContainerSpec?.Args ?? [])].join(" ");
+  const status: RowStatus =
+    running >= (wanted ?? 1)
+      ? wanted === 0
+        ? "none"
+        : "passing"
+      : running > 0
+        ? "warning"
+        : "critical";
+  const program = [
+    TaskTemplate.ContainerSpec?.Image ?? "",
+    ...(TaskTemplate.ContainerSpec?.Args ?? []),
+  ].join(" ");
   const stack = Labels?.["com.docker.stack.namespace"] ?? "";
   return {
     order: Name,
@@ -47,25 +74,45 @@ function deploymentRow({ spec, updateStatus }: ServiceRow, running: number): Lis
 export const tasks: List = async (call, context) => {
   const options = readOptions(call, context);
   const { value, meta } = await readBackend(call, context, "Swarm.Tasks", { options });
-  const nodes = await readBackend(call, context, "Swarm.Nodes", { options: { ...options, minIndex: 0 } });
+  const nodes = await readBackend(call, context, "Swarm.Nodes", {
+    options: { ...options, minIndex: 0 },
+  });
   const nodesById = new Map(nodes.value.map((node) => [node.id, node]));
   const under = call.query.get("under");
-  return { rows: value.filter(({ serviceName }) => under === "" || serviceName === under).map((task) => taskRow(task, nodesById.get(task.nodeId))), meta };
+  return {
+    rows: value
+      .filter(({ serviceName }) => under === "" || serviceName === under)
+      .map((task) => taskRow(task, nodesById.get(task.nodeId))),
+    meta,
+  };
 };
 
 function taskRow(task: TaskRow, nodeRow: NodeRow | undefined): ListRow {
   const { id, serviceName, slot, status, desiredState, reason } = task;
   const node = nodeRow?.agentName || (nodeRow?.description?.Hostname ?? "");
-  const isLost = toRowStatus(status.state, desiredState) === "passing" && isOnLostNode(task, nodeRow);
+  const isLost =
+    toRowStatus(status.state, desiredState) === "passing" && isOnLostNode(task, nodeRow);
   const name = slot === 0 ? `${serviceName}.${node || id}` : `${serviceName}.${slot}`;
-  const failureReason = status.error || (isLost ? "the node is unreachable" : "") || (reason?.kind === "pending" ? reason.message : "");
+  const failureReason =
+    status.error ||
+    (isLost ? "the node is unreachable" : "") ||
+    (reason?.kind === "pending" ? reason.message : "");
   const shown = isLost ? "critical" : toRowStatus(status.state, desiredState);
   return {
     // Padded so that slots sort numerically.
     order: `${serviceName}.${String(slot).padStart(6, "0")}`,
     status: shown,
     search: () => `${name}\n${node}\n${status.state}\n${failureReason}`,
-    shown: () => ({ ID: id, Name: name, Service: serviceName, Status: shown, State: status.state, Desired: desiredState, Node: node, Reason: failureReason }),
+    shown: () => ({
+      ID: id,
+      Name: name,
+      Service: serviceName,
+      Status: shown,
+      State: status.state,
+      Desired: desiredState,
+      Node: node,
+      Reason: failureReason,
+    }),
   };
 }
 

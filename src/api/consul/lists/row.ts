@@ -24,7 +24,10 @@ export interface ListResult {
 export type List = (call: Call, context: RouteContext) => Promise<ListResult>;
 
 /** Returns the worst status and the check that has it. An unknown status counts as critical. */
-export function findWorstCheck(checks: readonly Check[]): { readonly status: RowStatus; readonly check: Check | undefined } {
+export function findWorstCheck(checks: readonly Check[]): {
+  readonly status: RowStatus;
+  readonly check: Check | undefined;
+} {
   let warning: Check | undefined;
   for (const check of checks) {
     if (check.status === "warning") warning ??= check;

@@ -1,12 +1,17 @@
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import { writeJson } from "../../../lib/util/json.ts";
-import { decodeCheckDefinition, decodeCheckUpdate, unwrapConfigDefinition, writeAgentChecks } from "../../../model/index.ts";
-import { emptyResponse, jsonResponse, textResponse } from "../route-response.ts";
+import {
+  decodeCheckDefinition,
+  decodeCheckUpdate,
+  unwrapConfigDefinition,
+  writeAgentChecks,
+} from "../../../model/index.ts";
 import { decodeBody, jsonBody } from "../body.ts";
 import { rejectNamespace } from "../reads.ts";
-import { queryParam, NO_BODY, pathParam, type Route } from "../route.ts";
-import { parseMaintenanceRequest } from "./agent-maintenance.ts";
+import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
+import { emptyResponse, jsonResponse, textResponse } from "../route-response.ts";
 import { createLocalRoutes, withToken } from "./agent-local.ts";
+import { parseMaintenanceRequest } from "./agent-maintenance.ts";
 import { REQUEST_DECODE_FAILED } from "./catalog.ts";
 
 const ID = pathParam("id", "The check's id");
@@ -27,11 +32,23 @@ export const agentCheckRoutes: readonly Route[] = [
     about: "List a check's recent status changes, oldest first (Kvorum extension)",
     parameters: [ID],
     body: NO_BODY,
-    answers: { 200: "A list of At (milliseconds since 1970), From, To, Output", 404: "The check does not exist" },
+    answers: {
+      200: "A list of At (milliseconds since 1970), From, To, Output",
+      404: "The check does not exist",
+    },
     handle(call, context) {
       const transitions = context.agent.local.transitions(call.name);
       if (transitions === undefined) return textResponse(404, `unknown check ID: ${call.name}`);
-      return jsonResponse(writeJson(transitions.map(({ at, from, to, output }) => ({ At: at, From: from, To: to, Output: output }))));
+      return jsonResponse(
+        writeJson(
+          transitions.map(({ at, from, to, output }) => ({
+            At: at,
+            From: from,
+            To: to,
+            Output: output,
+          })),
+        ),
+      );
     },
   },
   {
@@ -39,11 +56,21 @@ export const agentCheckRoutes: readonly Route[] = [
     path: "/v1/agent/check/register",
     about: "Register a node or service check with this agent",
     parameters: [],
-    body: jsonBody("Name, ID, ServiceID, Notes, Status, TTL, HTTP, TCP, GRPC, Args, DockerContainerID, AliasNode, AliasService, Interval, Timeout, …"),
-    answers: { 200: "The check is registered and will be synced to the catalog", 400: "A field is invalid", 500: "The registration is not allowed" },
+    body: jsonBody(
+      "Name, ID, ServiceID, Notes, Status, TTL, HTTP, TCP, GRPC, Args, DockerContainerID, AliasNode, AliasService, Interval, Timeout, …",
+    ),
+    answers: {
+      200: "The check is registered and will be synced to the catalog",
+      400: "A field is invalid",
+      500: "The registration is not allowed",
+    },
     async handle(call, context) {
       rejectNamespace(call);
-      const input = decodeBody(call.body, (body) => decodeCheckDefinition(unwrapConfigDefinition(body, "check")), REQUEST_DECODE_FAILED);
+      const input = decodeBody(
+        call.body,
+        (body) => decodeCheckDefinition(unwrapConfigDefinition(body, "check")),
+        REQUEST_DECODE_FAILED,
+      );
       await context.agent.local.registerCheck(withToken(input, call));
       return emptyResponse(200);
     },
@@ -58,12 +85,17 @@ export const agentCheckRoutes: readonly Route[] = [
     about: "Set the status and output of a TTL check",
     parameters: [ID],
     body: jsonBody("Status, Output"),
-    answers: { 200: "The check was updated", 400: "The status is invalid", 500: "The check does not exist or is not a TTL check" },
+    answers: {
+      200: "The check was updated",
+      400: "The status is invalid",
+      500: "The check does not exist or is not a TTL check",
+    },
     async handle(call, context) {
       rejectNamespace(call);
       const input = decodeBody(call.body, decodeCheckUpdate, REQUEST_DECODE_FAILED);
       const status = STATUSES.find((known) => known === input.status);
-      if (status === undefined) throw new BadRequestError(`Invalid check status: '${input.status}'`);
+      if (status === undefined)
+        throw new BadRequestError(`Invalid check status: '${input.status}'`);
       await context.agent.local.report(call.name, status, input.output);
       return emptyResponse(200);
     },
@@ -72,7 +104,10 @@ export const agentCheckRoutes: readonly Route[] = [
     method: "PUT",
     path: "/v1/agent/maintenance",
     about: "Enable or disable maintenance mode for the node",
-    parameters: [queryParam("enable", "boolean", "true to enable maintenance mode, false to disable it"), queryParam("reason", "text", "A human-readable reason")],
+    parameters: [
+      queryParam("enable", "boolean", "true to enable maintenance mode, false to disable it"),
+      queryParam("reason", "text", "A human-readable reason"),
+    ],
     body: NO_BODY,
     answers: { 200: "Maintenance mode was updated", 400: "A parameter is invalid" },
     async handle(call, context) {
@@ -89,7 +124,10 @@ function createTtlRoute(path: Route["path"], status: (typeof STATUSES)[number]):
     about: `Mark a TTL check as ${status}`,
     parameters: [ID, queryParam("note", "text", "The check's new output")],
     body: NO_BODY,
-    answers: { 200: "The check was updated", 500: "The check does not exist or is not a TTL check" },
+    answers: {
+      200: "The check was updated",
+      500: "The check does not exist or is not a TTL check",
+    },
     async handle(call, context) {
       rejectNamespace(call);
       await context.agent.local.report(call.name, status, call.query.get("note"));

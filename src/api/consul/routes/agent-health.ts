@@ -1,19 +1,38 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { quoteJson } from "../../../lib/util/json.ts";
-import { type LocalHealth, type LocalService, writeLocalHealth, writeLocalHealths } from "../../../model/index.ts";
-import { type RouteResponse, jsonResponse } from "../route-response.ts";
+import {
+  type LocalHealth,
+  type LocalService,
+  writeLocalHealth,
+  writeLocalHealths,
+} from "../../../model/index.ts";
 import type { Call } from "../call.ts";
 import { badRequest } from "../errors.ts";
 import { requirePermission } from "../guarded-agent.ts";
 import type { LocalRegistry } from "../interfaces.ts";
 import { rejectNamespace } from "../reads.ts";
-import { queryParam, NO_BODY, pathParam, type Route } from "../route.ts";
+import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
+import { jsonResponse, type RouteResponse } from "../route-response.ts";
 
-const FORMAT = queryParam("format", "text", "Set to `text` to return only the status instead of JSON");
+const FORMAT = queryParam(
+  "format",
+  "text",
+  "Set to `text` to return only the status instead of JSON",
+);
 const NODE_MAINTENANCE_ID = "_node_maintenance";
 /** Maps each health status to the HTTP status that load balancers act on. */
-const STATUS: Readonly<Record<string, number>> = { passing: 200, warning: 429, critical: 503, maintenance: 503 };
-const RESPONSES = { 200: "All checks are passing", 404: "The service is not registered with this agent", 429: "At least one check is in the warning state", 503: "At least one check is critical, or maintenance mode is enabled" };
+const STATUS: Readonly<Record<string, number>> = {
+  passing: 200,
+  warning: 429,
+  critical: 503,
+  maintenance: 503,
+};
+const RESPONSES = {
+  200: "All checks are passing",
+  404: "The service is not registered with this agent",
+  429: "At least one check is in the warning state",
+  503: "At least one check is critical, or maintenance mode is enabled",
+};
 
 export const agentHealthRoutes: readonly Route[] = [
   {
@@ -29,7 +48,11 @@ export const agentHealthRoutes: readonly Route[] = [
       const found = local.service(call.name);
       if (found === undefined) {
         const reason = `ServiceId ${call.name} not found`;
-        return jsonHealthResponse({ status: 404, reason, body: isText(call) ? quoteJson(reason) : writeLocalHealth(undefined) });
+        return jsonHealthResponse({
+          status: 404,
+          reason,
+          body: isText(call) ? quoteJson(reason) : writeLocalHealth(undefined),
+        });
       }
       const health = getInstanceHealth(found.service, local);
       return healthResponse(call, health.status, writeLocalHealth(health));
@@ -49,10 +72,16 @@ export const agentHealthRoutes: readonly Route[] = [
       const all = listInstanceHealth(local, call.name);
       if (all.length === 0) {
         const reason = `ServiceName ${call.name} Not Found`;
-        return isText(call) ? textHealthResponse(404, reason, reason) : jsonHealthResponse({ status: 404, reason, body: "[]" });
+        return isText(call)
+          ? textHealthResponse(404, reason, reason)
+          : jsonHealthResponse({ status: 404, reason, body: "[]" });
       }
       const worst = getWorstStatus(all.map(({ status }) => status));
-      return healthResponse(call, worst, writeLocalHealths([...all].sort((a, b) => getSeverity(b.status) - getSeverity(a.status))));
+      return healthResponse(
+        call,
+        worst,
+        writeLocalHealths([...all].sort((a, b) => getSeverity(b.status) - getSeverity(a.status))),
+      );
     },
   },
 ];
@@ -72,12 +101,21 @@ function listInstanceHealth(local: LocalRegistry, name: string): readonly LocalH
 /** Aggregates an instance's health from its own checks and the node's. */
 function getInstanceHealth(service: LocalService, local: LocalRegistry): LocalHealth {
   const checks = local.checksOf(service.id);
-  const maintained = checks.some(({ checkId }) => checkId === NODE_MAINTENANCE_ID || checkId.startsWith("_service_maintenance:"));
-  return { status: maintained ? "maintenance" : getWorstStatus(checks.map(({ status }) => status)), service, checks };
+  const maintained = checks.some(
+    ({ checkId }) => checkId === NODE_MAINTENANCE_ID || checkId.startsWith("_service_maintenance:"),
+  );
+  return {
+    status: maintained ? "maintenance" : getWorstStatus(checks.map(({ status }) => status)),
+    service,
+    checks,
+  };
 }
 
 function getWorstStatus(statuses: readonly string[]): string {
-  return statuses.reduce((worst, status) => (getSeverity(status) > getSeverity(worst) ? status : worst), "passing");
+  return statuses.reduce(
+    (worst, status) => (getSeverity(status) > getSeverity(worst) ? status : worst),
+    "passing",
+  );
 }
 
 function getSeverity(status: string): number {
@@ -86,15 +124,31 @@ function getSeverity(status: string): number {
 
 function healthResponse(call: Call, status: string, body: string): RouteResponse {
   const code = STATUS[status] ?? 503;
-  return isText(call) ? textHealthResponse(code, status, status) : jsonHealthResponse({ status: code, reason: status, body });
+  return isText(call)
+    ? textHealthResponse(code, status, status)
+    : jsonHealthResponse({ status: code, reason: status, body });
 }
 
-function jsonHealthResponse({ status, reason, body }: { readonly status: number; readonly reason: string; readonly body: string }): RouteResponse {
+function jsonHealthResponse({
+  status,
+  reason,
+  body,
+}: {
+  readonly status: number;
+  readonly reason: string;
+  readonly body: string;
+}): RouteResponse {
   return jsonResponse(body, ["X-Consul-Reason", reason], status);
 }
 
 function textHealthResponse(status: number, reason: string, body: string): RouteResponse {
-  return { status, contentType: "text/plain", headers: ["X-Consul-Reason", reason], body, json: false };
+  return {
+    status,
+    contentType: "text/plain",
+    headers: ["X-Consul-Reason", reason],
+    body,
+    json: false,
+  };
 }
 
 function isText(call: Call): boolean {

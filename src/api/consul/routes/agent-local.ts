@@ -1,8 +1,8 @@
-import type { RouteResponse } from "../route-response.ts";
-import { emptyResponse, jsonResponse } from "../route-response.ts";
 import type { Call } from "../call.ts";
 import { rejectNamespace } from "../reads.ts";
-import { queryParam, NO_BODY, type Route, type RouteContext } from "../route.ts";
+import { NO_BODY, queryParam, type Route, type RouteContext } from "../route.ts";
+import type { RouteResponse } from "../route-response.ts";
+import { emptyResponse, jsonResponse } from "../route-response.ts";
 
 /** Describes a kind of local registration: services or checks. */
 interface LocalResource {
@@ -16,14 +16,20 @@ interface LocalResource {
 }
 
 /** Creates the list and deregister routes for local services or checks. */
-export function createLocalRoutes({ what, list, remove, id, along }: LocalResource): { readonly listRoute: Route; readonly deregisterRoute: Route } {
+export function createLocalRoutes({ what, list, remove, id, along }: LocalResource): {
+  readonly listRoute: Route;
+  readonly deregisterRoute: Route;
+} {
   const listed: Route = {
     method: "GET",
     path: `/v1/agent/${what}s`,
     about: `List the ${what}s of this agent`,
     parameters: [queryParam("filter", "text", `A filter expression that ${what}s must match`)],
     body: NO_BODY,
-    answers: { 200: `${what === "service" ? "Services" : "Checks"} by id`, 500: "The filter is invalid" },
+    answers: {
+      200: `${what === "service" ? "Services" : "Checks"} by id`,
+      500: "The filter is invalid",
+    },
     handle(call, context): RouteResponse {
       rejectNamespace(call);
       return jsonResponse(list(context, call.query.get("filter")));

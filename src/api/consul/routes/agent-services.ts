@@ -1,12 +1,22 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { decodeServiceDefinition, unwrapConfigDefinition, writeAgentService, writeAgentServices } from "../../../model/index.ts";
-import { type RouteResponse, emptyResponse, jsonResponse, textResponse } from "../route-response.ts";
+import {
+  decodeServiceDefinition,
+  unwrapConfigDefinition,
+  writeAgentService,
+  writeAgentServices,
+} from "../../../model/index.ts";
 import { decodeBody, jsonBody } from "../body.ts";
 import type { Call } from "../call.ts";
 import { rejectNamespace, waitOptions } from "../reads.ts";
-import { queryParam, NO_BODY, pathParam, type Route, type RouteContext } from "../route.ts";
-import { parseMaintenanceRequest } from "./agent-maintenance.ts";
+import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../route.ts";
+import {
+  emptyResponse,
+  jsonResponse,
+  type RouteResponse,
+  textResponse,
+} from "../route-response.ts";
 import { createLocalRoutes, withToken } from "./agent-local.ts";
+import { parseMaintenanceRequest } from "./agent-maintenance.ts";
 import { REQUEST_DECODE_FAILED } from "./catalog.ts";
 
 const ID = pathParam("id", "The service's id");
@@ -27,7 +37,11 @@ export const agentServiceRoutes: readonly Route[] = [
     about: "Read a service of this agent",
     parameters: [
       ID,
-      queryParam("hash", "text", "Block until the service's content hash differs from this value or `wait` elapses"),
+      queryParam(
+        "hash",
+        "text",
+        "Block until the service's content hash differs from this value or `wait` elapses",
+      ),
       queryParam("wait", "duration", "Maximum time to block with `hash`"),
     ],
     body: NO_BODY,
@@ -36,25 +50,48 @@ export const agentServiceRoutes: readonly Route[] = [
       rejectNamespace(call);
       const { maxWaitMs } = waitOptions(call, context);
       const hash = call.query.get("hash");
-      if (hash !== "" && context.agent.local.service(call.name)?.hash === hash) await waitForServiceChange(call, context, maxWaitMs);
+      if (hash !== "" && context.agent.local.service(call.name)?.hash === hash)
+        await waitForServiceChange(call, context, maxWaitMs);
       const found = context.agent.local.service(call.name);
       if (found === undefined) return textResponse(404, `unknown service ID: ${call.name}`);
-      return jsonResponse(writeAgentService(found.service, found.hash), ["X-Consul-Contenthash", found.hash]);
+      return jsonResponse(writeAgentService(found.service, found.hash), [
+        "X-Consul-Contenthash",
+        found.hash,
+      ]);
     },
   },
   {
     method: "PUT",
     path: "/v1/agent/service/register",
     about: "Register a service with this agent, with its checks and its sidecar",
-    parameters: [queryParam("replace-existing-checks", "boolean", "Deregister the service's existing checks that are not in the request body")],
-    body: jsonBody("Name, ID, Kind, Tags, Address, TaggedAddresses, Meta, Port, Weights, EnableTagOverride, Check, Checks, Proxy, Connect, Token"),
-    answers: { 200: "The service is registered and will be synced to the catalog", 400: "A field is invalid", 500: "The registration is not allowed" },
+    parameters: [
+      queryParam(
+        "replace-existing-checks",
+        "boolean",
+        "Deregister the service's existing checks that are not in the request body",
+      ),
+    ],
+    body: jsonBody(
+      "Name, ID, Kind, Tags, Address, TaggedAddresses, Meta, Port, Weights, EnableTagOverride, Check, Checks, Proxy, Connect, Token",
+    ),
+    answers: {
+      200: "The service is registered and will be synced to the catalog",
+      400: "A field is invalid",
+      500: "The registration is not allowed",
+    },
     async handle(call, context) {
       rejectNamespace(call);
-      const definition = decodeBody(call.body, (body) => decodeServiceDefinition(unwrapConfigDefinition(body, "service")), REQUEST_DECODE_FAILED);
+      const definition = decodeBody(
+        call.body,
+        (body) => decodeServiceDefinition(unwrapConfigDefinition(body, "service")),
+        REQUEST_DECODE_FAILED,
+      );
       const replace = call.query.get("replace-existing-checks");
-      const replaceExistingChecks = call.query.has("replace-existing-checks") && (replace === "" || replace === "true");
-      await context.agent.local.registerService(withToken(definition, call), { replaceExistingChecks });
+      const replaceExistingChecks =
+        call.query.has("replace-existing-checks") && (replace === "" || replace === "true");
+      await context.agent.local.registerService(withToken(definition, call), {
+        replaceExistingChecks,
+      });
       return emptyResponse(200);
     },
   },
@@ -63,9 +100,17 @@ export const agentServiceRoutes: readonly Route[] = [
     method: "PUT",
     path: "/v1/agent/service/maintenance/*id",
     about: "Enable or disable maintenance mode for a service",
-    parameters: [ID, queryParam("enable", "boolean", "true to enable maintenance mode, false to disable it"), queryParam("reason", "text", "A human-readable reason")],
+    parameters: [
+      ID,
+      queryParam("enable", "boolean", "true to enable maintenance mode, false to disable it"),
+      queryParam("reason", "text", "A human-readable reason"),
+    ],
     body: NO_BODY,
-    answers: { 200: "Maintenance mode was updated", 400: "A parameter is invalid", 404: "The service does not exist" },
+    answers: {
+      200: "Maintenance mode was updated",
+      400: "A parameter is invalid",
+      404: "The service does not exist",
+    },
     async handle(call, context): Promise<RouteResponse> {
       if (call.rest === "") throw new KvorumError("bad-request", "Missing service ID");
       rejectNamespace(call);
@@ -78,7 +123,11 @@ export const agentServiceRoutes: readonly Route[] = [
 /**
  * Waits until the service changes or is removed, the timeout elapses, or the client disconnects.
  */
-function waitForServiceChange(call: Call, { agent, platform }: RouteContext, maxWaitMs: number): Promise<void> {
+function waitForServiceChange(
+  call: Call,
+  { agent, platform }: RouteContext,
+  maxWaitMs: number,
+): Promise<void> {
   return new Promise((resolve) => {
     const done = (): void => {
       watching[Symbol.dispose]();
@@ -86,7 +135,10 @@ function waitForServiceChange(call: Call, { agent, platform }: RouteContext, max
       resolve();
     };
     const watching = agent.local.onService(call.name, done);
-    const timer = platform.clock.after(maxWaitMs + platform.random.int(Math.max(1, Math.trunc(maxWaitMs / 16))), done);
+    const timer = platform.clock.after(
+      maxWaitMs + platform.random.int(Math.max(1, Math.trunc(maxWaitMs / 16))),
+      done,
+    );
     call.onGone(done);
   });
 }

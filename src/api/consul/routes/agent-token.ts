@@ -1,9 +1,9 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { decodeAgentToken } from "../../../model/index.ts";
-import { emptyResponse, textResponse } from "../route-response.ts";
 import { decodeBody, jsonBody } from "../body.ts";
 import { requirePermission } from "../guarded-agent.ts";
 import { pathParam, type Route } from "../route.ts";
+import { emptyResponse, textResponse } from "../route-response.ts";
 import { aclRoute } from "./acl/shared.ts";
 
 export const agentTokenRoutes: readonly Route[] = [
@@ -13,15 +13,21 @@ export const agentTokenRoutes: readonly Route[] = [
     about: "Set one of the agent's own tokens",
     parameters: [pathParam("name", "default, agent, agent_master or replication")],
     body: jsonBody("Token"),
-    answers: { 200: "The token was updated", 400: "The request body is invalid", 404: "The token name is unknown" },
+    answers: {
+      200: "The token was updated",
+      400: "The request body is invalid",
+      404: "The token name is unknown",
+    },
     async handle(call, context) {
       requirePermission(context.may, context.may.allows("agent", context.config.nodeName, "write"));
-      if (call.body.length === 0) throw new KvorumError("bad-request", "Request decode failed: EOF");
+      if (call.body.length === 0)
+        throw new KvorumError("bad-request", "Request decode failed: EOF");
       const token = decodeBody(call.body, decodeAgentToken, "Request decode failed: ");
       try {
         await context.access.setToken(call.name, token);
       } catch (error) {
-        if (error instanceof KvorumError && error.code === "not-found") return textResponse(404, error.message);
+        if (error instanceof KvorumError && error.code === "not-found")
+          return textResponse(404, error.message);
         throw error;
       }
       return emptyResponse(200);

@@ -1,12 +1,17 @@
-import { formatLogJson, formatLogLine, type LogLevel, type MetricsReport } from "../../../lib/platform/index.ts";
+import {
+  formatLogJson,
+  formatLogLine,
+  type LogLevel,
+  type MetricsReport,
+} from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { quoteJson, writeJson } from "../../../lib/util/json.ts";
 import { type AgentMember, writeList } from "../../../model/index.ts";
-import { bytesResponse, emptyResponse, jsonResponse } from "../route-response.ts";
 import { badRequest, combineErrors } from "../errors.ts";
 import { requirePermission } from "../guarded-agent.ts";
 import { streamLog } from "../log-stream.ts";
-import { queryParam, NO_BODY, pathParam, type Route } from "../route.ts";
+import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
+import { bytesResponse, emptyResponse, jsonResponse } from "../route-response.ts";
 
 export const agentRoutes: readonly Route[] = [
   {
@@ -24,12 +29,23 @@ export const agentRoutes: readonly Route[] = [
     method: "GET",
     path: "/v1/agent/members",
     about: "List the members of the cluster, as this agent sees them",
-    parameters: [queryParam("wan", "presence", "List the WAN pool instead of the LAN pool"), queryParam("segment", "text", "The network segment. Only the default segment and _all are supported")],
+    parameters: [
+      queryParam("wan", "presence", "List the WAN pool instead of the LAN pool"),
+      queryParam(
+        "segment",
+        "text",
+        "The network segment. Only the default segment and _all are supported",
+      ),
+    ],
     body: NO_BODY,
     answers: { 200: "A list of members" },
     async handle(call, context) {
       const segment = call.query.get("segment");
-      if (segment !== "" && segment !== "_all") throw new KvorumError("internal", "Network segments are not supported in this version of Consul");
+      if (segment !== "" && segment !== "_all")
+        throw new KvorumError(
+          "internal",
+          "Network segments are not supported in this version of Consul",
+        );
       const wan = call.query.get("wan") !== ""; // Unlike in a join, `wan` needs a value here.
       return jsonResponse(writeList(await context.agent.members({ wan, segment }), writeMember));
     },
@@ -37,21 +53,32 @@ export const agentRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/agent/suspicions",
-    about: "List the members suspected of having failed, and which members suspect them (Kvorum extension)",
+    about:
+      "List the members suspected of having failed, and which members suspect them (Kvorum extension)",
     parameters: [queryParam("wan", "presence", "Use the WAN pool instead of the LAN pool")],
     body: NO_BODY,
     answers: { 200: "A list of Node, ForMs, Accusers" },
     handle(call, context) {
       const wan = call.query.get("wan") !== "" || call.query.has("wan");
       const list = context.agent.suspicions({ wan });
-      return jsonResponse(writeJson(list.map(({ name, forMs, accusers }) => ({ Node: name, ForMs: Math.round(forMs), Accusers: [...accusers] }))));
+      return jsonResponse(
+        writeJson(
+          list.map(({ name, forMs, accusers }) => ({
+            Node: name,
+            ForMs: Math.round(forMs),
+            Accusers: [...accusers],
+          })),
+        ),
+      );
     },
   },
   {
     method: "GET",
     path: "/v1/agent/metrics",
     about: "Get metrics for the last ten seconds as JSON, or since startup in Prometheus format",
-    parameters: [queryParam("format", "text", "Set to `prometheus` for the Prometheus text format")],
+    parameters: [
+      queryParam("format", "text", "Set to `prometheus` for the Prometheus text format"),
+    ],
     body: NO_BODY,
     answers: { 200: "Timestamp, Gauges, Points, Counters, Samples; or Prometheus' text" },
     async handle(call, context) {
@@ -66,9 +93,15 @@ export const agentRoutes: readonly Route[] = [
     method: "GET",
     path: "/v1/agent/monitor",
     about: "Stream the agent's log",
-    parameters: [queryParam("loglevel", "text", "trace, debug, info, warn or err. Defaults to info"), queryParam("logjson", "presence", "Format each line as a JSON object")],
+    parameters: [
+      queryParam("loglevel", "text", "trace, debug, info, warn or err. Defaults to info"),
+      queryParam("logjson", "presence", "Format each line as a JSON object"),
+    ],
     body: NO_BODY,
-    answers: { 200: "Log lines, streamed until the client disconnects", 400: "The log level is unknown" },
+    answers: {
+      200: "Log lines, streamed until the client disconnects",
+      400: "The log level is unknown",
+    },
     handle(call, context) {
       requirePermission(context.may, context.may.allows("agent", context.config.nodeName, "read"));
       const level = parseLogLevel(call.query.get("loglevel"));
@@ -93,7 +126,10 @@ export const agentRoutes: readonly Route[] = [
     about: "Reload the configuration",
     parameters: [],
     body: NO_BODY,
-    answers: { 200: "The configuration was reloaded", 500: "The configuration is invalid; the previous one stays in effect" },
+    answers: {
+      200: "The configuration was reloaded",
+      500: "The configuration is invalid; the previous one stays in effect",
+    },
     async handle(_call, context) {
       await context.agent.reload();
       return emptyResponse(200);
@@ -104,14 +140,22 @@ export const agentRoutes: readonly Route[] = [
     path: "/v1/agent/join/*address",
     about: "Join a cluster through one of its members",
     parameters: [
-      pathParam("address", "The member's address, including the gossip port if it is not the default"),
+      pathParam(
+        "address",
+        "The member's address, including the gossip port if it is not the default",
+      ),
       queryParam("wan", "presence", "Join the WAN pool instead of the LAN pool"),
     ],
     body: NO_BODY,
     answers: { 200: "The agent joined the cluster", 500: "The join failed" },
     async handle(call, context) {
-      const { joined, errors } = await context.agent.join([call.name], { wan: call.query.get("wan") !== "" || call.query.has("wan") });
-      const messages = errors.map(({ address, message, resolved }) => `Failed to ${resolved ? "join" : "resolve"} ${address}: ${message}`);
+      const { joined, errors } = await context.agent.join([call.name], {
+        wan: call.query.get("wan") !== "" || call.query.has("wan"),
+      });
+      const messages = errors.map(
+        ({ address, message, resolved }) =>
+          `Failed to ${resolved ? "join" : "resolve"} ${address}: ${message}`,
+      );
       if (joined === 0) throw combineErrors(messages);
       return emptyResponse(200);
     },
@@ -120,7 +164,10 @@ export const agentRoutes: readonly Route[] = [
     method: "PUT",
     path: "/v1/agent/force-leave/*node",
     about: "Force a failed member into the left state",
-    parameters: [pathParam("node", "The member's name"), queryParam("prune", "presence", "Also remove the member from the member list")],
+    parameters: [
+      pathParam("node", "The member's name"),
+      queryParam("prune", "presence", "Also remove the member from the member list"),
+    ],
     body: NO_BODY,
     answers: { 200: "The member was marked as left", 500: "The member does not exist" },
     async handle(call, context) {
@@ -128,7 +175,9 @@ export const agentRoutes: readonly Route[] = [
         await context.agent.forceLeave(call.name, { prune: call.query.has("prune") });
       } catch (error) {
         if (!(error instanceof KvorumError) || error.code !== "not-found") throw error;
-        throw new KvorumError("internal", `agent: No node found with name '${call.name}'`, { cause: error });
+        throw new KvorumError("internal", `agent: No node found with name '${call.name}'`, {
+          cause: error,
+        });
       }
       return emptyResponse(200);
     },
@@ -151,12 +200,16 @@ export const agentRoutes: readonly Route[] = [
 function acceptsPrometheus(accept: string): boolean {
   return accept.split(",").some((each) => {
     const [type = "", version = ""] = each.split(";").map((part) => part.trim().toLowerCase());
-    return type === "application/openmetrics-text" || (type === "text/plain" && version === "version=0.4.0");
+    return (
+      type === "application/openmetrics-text" ||
+      (type === "text/plain" && version === "version=0.4.0")
+    );
   });
 }
 
 function writeReport(report: MetricsReport): string {
-  const series = (items: MetricsReport["Counters"]) => items.map((one) => ({ ...one, Labels: { ...one.Labels } }));
+  const series = (items: MetricsReport["Counters"]) =>
+    items.map((one) => ({ ...one, Labels: { ...one.Labels } }));
   return writeJson({
     ...report,
     Gauges: report.Gauges.map((one) => ({ ...one, Labels: { ...one.Labels } })),
@@ -165,7 +218,14 @@ function writeReport(report: MetricsReport): string {
   });
 }
 
-const LEVELS: Readonly<Record<string, LogLevel>> = { trace: "trace", debug: "debug", info: "info", warn: "warn", err: "error", error: "error" };
+const LEVELS: Readonly<Record<string, LogLevel>> = {
+  trace: "trace",
+  debug: "debug",
+  info: "info",
+  warn: "warn",
+  err: "error",
+  error: "error",
+};
 
 function parseLogLevel(text: string): LogLevel {
   const level = text === "" ? "info" : LEVELS[text.toLowerCase()];

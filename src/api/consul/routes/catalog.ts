@@ -11,30 +11,52 @@ import {
   writeServiceTags,
   writeStringList,
 } from "../../../model/index.ts";
-import { type RouteResponse, jsonResponse, textResponse, TRUE_RESPONSE } from "../route-response.ts";
 import { decodeBody, jsonBody } from "../body.ts";
 import { parseCacheControl } from "../cache-control.ts";
-import { readThroughCache, CACHE_PARAMETERS, buildCacheHeaders } from "../cached.ts";
+import { buildCacheHeaders, CACHE_PARAMETERS, readThroughCache } from "../cached.ts";
 import type { Call } from "../call.ts";
-import { getNodeRemovalHeaders, addLiveAgentWarning } from "../live-agent.ts";
+import { addLiveAgentWarning, getNodeRemovalHeaders } from "../live-agent.ts";
 import {
-  readBackend,
   checkConsistency,
-  getTargetDatacenter,
   effectiveHeaders,
+  getTargetDatacenter,
   nodeMeta,
   READ_PARAMETERS,
-  withReadErrorHeaders,
+  readBackend,
   readOptions,
   rejectNamespace,
   WRITE_PARAMETERS,
+  withReadErrorHeaders,
 } from "../reads.ts";
-import { queryParam, NO_BODY, type Parameter, pathParam, type Route, type RouteContext } from "../route.ts";
-import { translateIfRemote, translateInstance, translateNode, translateService, needsWanTranslation } from "../translate-addresses.ts";
+import {
+  NO_BODY,
+  type Parameter,
+  pathParam,
+  queryParam,
+  type Route,
+  type RouteContext,
+} from "../route.ts";
+import {
+  jsonResponse,
+  type RouteResponse,
+  TRUE_RESPONSE,
+  textResponse,
+} from "../route-response.ts";
+import {
+  needsWanTranslation,
+  translateIfRemote,
+  translateInstance,
+  translateNode,
+  translateService,
+} from "../translate-addresses.ts";
 
 const NODE = pathParam("node", "The node's name or id");
 const SERVICE = pathParam("service", "The service's name");
-const META = queryParam("node-meta", "text", "Filter by node metadata, as name:value. Can be repeated");
+const META = queryParam(
+  "node-meta",
+  "text",
+  "Filter by node metadata, as name:value. Can be repeated",
+);
 const NEAR = queryParam("near", "text", "Sort by estimated round-trip time from this node");
 const FILTER = queryParam("filter", "text", "A filter expression that entries must match");
 const TAG = queryParam("tag", "text", "Filter instances by tag. Can be repeated");
@@ -51,7 +73,15 @@ function getConsistencyError(call: Call, context: RouteContext): string | undefi
 }
 
 /** Parameters of reads that return service instances. */
-export const INSTANCE_PARAMETERS: readonly Parameter[] = [SERVICE, TAG, META, NEAR, FILTER, ...CACHE_PARAMETERS, ...READ_PARAMETERS];
+export const INSTANCE_PARAMETERS: readonly Parameter[] = [
+  SERVICE,
+  TAG,
+  META,
+  NEAR,
+  FILTER,
+  ...CACHE_PARAMETERS,
+  ...READ_PARAMETERS,
+];
 
 export const catalogRoutes: readonly Route[] = [
   {
@@ -59,7 +89,9 @@ export const catalogRoutes: readonly Route[] = [
     path: "/v1/catalog/register",
     about: "Register or update a node, and optionally a service and checks",
     parameters: WRITE_PARAMETERS,
-    body: jsonBody("Node, Address, ID, TaggedAddresses, NodeMeta, Service, Check, Checks, SkipNodeUpdate"),
+    body: jsonBody(
+      "Node, Address, ID, TaggedAddresses, NodeMeta, Service, Check, Checks, SkipNodeUpdate",
+    ),
     answers: {
       200: "true. X-Kvorum-Warning is set if the node has a live agent, which may overwrite the change",
       400: "The request body is invalid",
@@ -69,7 +101,10 @@ export const catalogRoutes: readonly Route[] = [
       rejectNamespace(call);
       const input = decodeCatalogBody(call, decodeRegistration);
       const datacenter = getTargetDatacenter(call, context, input.datacenter);
-      const registration = { ...input.registration, node: { ...input.registration.node, datacenter: datacenter || context.config.datacenter } };
+      const registration = {
+        ...input.registration,
+        node: { ...input.registration.node, datacenter: datacenter || context.config.datacenter },
+      };
       const options = { datacenter, token: input.token || call.token };
       await context.backend.call("Catalog.Register", { registration, options });
       return addLiveAgentWarning(TRUE_RESPONSE, context, [registration.node.node], options);
@@ -78,7 +113,8 @@ export const catalogRoutes: readonly Route[] = [
   {
     method: "PUT",
     path: "/v1/catalog/deregister",
-    about: "Deregister a check, a service with its checks, or a node with all its services and checks",
+    about:
+      "Deregister a check, a service with its checks, or a node with all its services and checks",
     parameters: WRITE_PARAMETERS,
     body: jsonBody("Node, ServiceID, CheckID"),
     answers: {
@@ -88,9 +124,15 @@ export const catalogRoutes: readonly Route[] = [
     async handle(call, context) {
       rejectNamespace(call);
       const { datacenter, token, ...what } = decodeCatalogBody(call, decodeDeregistration);
-      const options = { datacenter: getTargetDatacenter(call, context, datacenter), token: token || call.token };
+      const options = {
+        datacenter: getTargetDatacenter(call, context, datacenter),
+        token: token || call.token,
+      };
       const wholeNode = what.serviceId === "" && what.checkId === "";
-      const headers = wholeNode && what.node !== "" ? await getNodeRemovalHeaders(context, what.node, options) : [];
+      const headers =
+        wholeNode && what.node !== ""
+          ? await getNodeRemovalHeaders(context, what.node, options)
+          : [];
       await context.backend.call("Catalog.Deregister", { ...what, options });
       return headers.length === 0 ? TRUE_RESPONSE : { ...TRUE_RESPONSE, headers };
     },
@@ -101,7 +143,10 @@ export const catalogRoutes: readonly Route[] = [
     about: "List the datacenters, nearest first",
     parameters: CACHE_PARAMETERS,
     body: NO_BODY,
-    answers: { 200: "A list of names", 400: "A parameter is invalid; the list still follows the error message" },
+    answers: {
+      200: "A list of names",
+      400: "A parameter is invalid; the list still follows the error message",
+    },
     async handle(call, context) {
       const { cache } = context;
       const cacheControl = parseCacheControl(call);
@@ -109,10 +154,22 @@ export const catalogRoutes: readonly Route[] = [
       if (errorMessage !== undefined) {
         const list = writeStringList(await context.backend.call("Catalog.Datacenters", {}));
         // Consul does not stop after this error, so the list follows the message.
-        return textResponse(400, errorMessage + (context.config.alwaysPretty || call.query.has("pretty") ? `${indentJson(list)}\n` : list));
+        return textResponse(
+          400,
+          errorMessage +
+            (context.config.alwaysPretty || call.query.has("pretty")
+              ? `${indentJson(list)}\n`
+              : list),
+        );
       }
-      if (cache === undefined || !call.query.has("cached")) return jsonResponse(writeStringList(await context.backend.call("Catalog.Datacenters", {})));
-      const { answer, hit, ageMs } = await cache.get("Catalog.Datacenters", {}, cacheControl, call.onGone);
+      if (cache === undefined || !call.query.has("cached"))
+        return jsonResponse(writeStringList(await context.backend.call("Catalog.Datacenters", {})));
+      const { answer, hit, ageMs } = await cache.get(
+        "Catalog.Datacenters",
+        {},
+        cacheControl,
+        call.onGone,
+      );
       return jsonResponse(writeStringList(answer), buildCacheHeaders(hit, ageMs));
     },
   },
@@ -126,8 +183,15 @@ export const catalogRoutes: readonly Route[] = [
     handle(call, context) {
       const options = readOptions(call, context);
       return withReadErrorHeaders(async () => {
-        const { value, meta } = await readBackend(call, context, "Catalog.Nodes", { nodeMeta: nodeMeta(call), near: getNearParam(call, context), options });
-        return jsonResponse(writeNodes(translateIfRemote(context, options.datacenter, value, translateNode)), effectiveHeaders(meta, options.consistency));
+        const { value, meta } = await readBackend(call, context, "Catalog.Nodes", {
+          nodeMeta: nodeMeta(call),
+          near: getNearParam(call, context),
+          options,
+        });
+        return jsonResponse(
+          writeNodes(translateIfRemote(context, options.datacenter, value, translateNode)),
+          effectiveHeaders(meta, options.consistency),
+        );
       });
     },
   },
@@ -142,15 +206,33 @@ export const catalogRoutes: readonly Route[] = [
       rejectNamespace(call);
       const options = readOptions(call, context);
       return withReadErrorHeaders(async () => {
-        const { read, source } = await readThroughCache(call, context, "Catalog.Services", { nodeMeta: nodeMeta(call), options });
-        return jsonResponse(writeServiceTags(read.value), [...source, ...effectiveHeaders(read.meta, options.consistency)]);
+        const { read, source } = await readThroughCache(call, context, "Catalog.Services", {
+          nodeMeta: nodeMeta(call),
+          options,
+        });
+        return jsonResponse(writeServiceTags(read.value), [
+          ...source,
+          ...effectiveHeaders(read.meta, options.consistency),
+        ]);
       });
     },
   },
   createInstancesRoute("/v1/catalog/service/*service", "List the instances of a service", false),
-  createInstancesRoute("/v1/catalog/connect/*service", "List a service's mesh-capable instances: proxies and Connect-native instances", true),
-  createNodeRoute("/v1/catalog/node/*node", "Read a node with its services by id", writeNodeServices),
-  createNodeRoute("/v1/catalog/node-services/*node", "Read a node with its services as a list", writeNodeServiceList),
+  createInstancesRoute(
+    "/v1/catalog/connect/*service",
+    "List a service's mesh-capable instances: proxies and Connect-native instances",
+    true,
+  ),
+  createNodeRoute(
+    "/v1/catalog/node/*node",
+    "Read a node with its services by id",
+    writeNodeServices,
+  ),
+  createNodeRoute(
+    "/v1/catalog/node-services/*node",
+    "Read a node with its services as a list",
+    writeNodeServiceList,
+  ),
 ];
 
 export const REQUEST_DECODE_FAILED = "Request decode failed: ";
@@ -160,8 +242,17 @@ function decodeCatalogBody<T>(call: Call, decode: (body: JsonValue) => T): T {
   try {
     return decodeBody(call.body, decode, REQUEST_DECODE_FAILED);
   } catch (error) {
-    if (!(error instanceof KvorumError) || !(error.cause instanceof UnknownFieldError) || error.cause.field !== "Namespace") throw error;
-    throw new KvorumError(error.code, `${error.message} - Namespaces are a Consul Enterprise feature`, { cause: error });
+    if (
+      !(error instanceof KvorumError) ||
+      !(error.cause instanceof UnknownFieldError) ||
+      error.cause.field !== "Namespace"
+    )
+      throw error;
+    throw new KvorumError(
+      error.code,
+      `${error.message} - Namespaces are a Consul Enterprise feature`,
+      { cause: error },
+    );
   }
 }
 
@@ -194,17 +285,36 @@ function createInstancesRoute(path: Route["path"], about: string, connect: boole
       rejectNamespace(call);
       const options = readOptions(call, context);
       const service = requiredName(call, "service name");
-      const request = { service, connect, tags: getTagParams(call, connect), nodeMeta: nodeMeta(call), near: getNearParam(call, context), options };
+      const request = {
+        service,
+        connect,
+        tags: getTagParams(call, connect),
+        nodeMeta: nodeMeta(call),
+        near: getNearParam(call, context),
+        options,
+      };
       return withReadErrorHeaders(async () => {
-        const { read, source } = await readThroughCache(call, context, "Catalog.ServiceNodes", request);
+        const { read, source } = await readThroughCache(
+          call,
+          context,
+          "Catalog.ServiceNodes",
+          request,
+        );
         const found = translateIfRemote(context, options.datacenter, read.value, translateInstance);
-        return jsonResponse(writeServiceNodes(found), [...source, ...effectiveHeaders(read.meta, options.consistency)]);
+        return jsonResponse(writeServiceNodes(found), [
+          ...source,
+          ...effectiveHeaders(read.meta, options.consistency),
+        ]);
       });
     },
   };
 }
 
-function createNodeRoute(path: Route["path"], about: string, write: typeof writeNodeServiceList): Route {
+function createNodeRoute(
+  path: Route["path"],
+  about: string,
+  write: typeof writeNodeServiceList,
+): Route {
   return {
     method: "GET",
     path,
@@ -217,10 +327,19 @@ function createNodeRoute(path: Route["path"], about: string, write: typeof write
       const options = readOptions(call, context);
       const node = requiredName(call, "node name");
       return withReadErrorHeaders(async () => {
-        const { value, meta } = await readBackend(call, context, "Catalog.NodeServices", { node, options });
-        const shouldTranslate = value !== undefined && needsWanTranslation(context, options.datacenter);
-        const found = shouldTranslate ? { node: translateNode(value.node), services: value.services.map(translateService) } : value;
-        return jsonResponse(write(found, options.filter !== ""), effectiveHeaders(meta, options.consistency));
+        const { value, meta } = await readBackend(call, context, "Catalog.NodeServices", {
+          node,
+          options,
+        });
+        const shouldTranslate =
+          value !== undefined && needsWanTranslation(context, options.datacenter);
+        const found = shouldTranslate
+          ? { node: translateNode(value.node), services: value.services.map(translateService) }
+          : value;
+        return jsonResponse(
+          write(found, options.filter !== ""),
+          effectiveHeaders(meta, options.consistency),
+        );
       });
     },
   };

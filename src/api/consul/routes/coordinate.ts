@@ -1,12 +1,28 @@
-import { decodeCoordinateUpdate, type NodeCoordinate, writeCoordinates, writeDatacenterCoordinates } from "../../../model/index.ts";
-import { emptyResponse, jsonResponse, metaHeaders } from "../route-response.ts";
+import {
+  decodeCoordinateUpdate,
+  type NodeCoordinate,
+  writeCoordinates,
+  writeDatacenterCoordinates,
+} from "../../../model/index.ts";
 import { decodeBody, jsonBody } from "../body.ts";
 import type { Call } from "../call.ts";
-import { readBackend, getTargetDatacenter, READ_PARAMETERS, withReadErrorHeaders, readOptions, WRITE_PARAMETERS } from "../reads.ts";
-import { queryParam, NO_BODY, pathParam, type Route } from "../route.ts";
+import {
+  getTargetDatacenter,
+  READ_PARAMETERS,
+  readBackend,
+  readOptions,
+  WRITE_PARAMETERS,
+  withReadErrorHeaders,
+} from "../reads.ts";
+import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
+import { emptyResponse, jsonResponse, metaHeaders } from "../route-response.ts";
 import { REQUEST_DECODE_FAILED } from "./catalog.ts";
 
-const SEGMENT = queryParam("segment", "text", "Filter by network segment. An empty value selects the default segment");
+const SEGMENT = queryParam(
+  "segment",
+  "text",
+  "Filter by network segment. An empty value selects the default segment",
+);
 
 /** Routes for network coordinates. */
 export const coordinateRoutes: readonly Route[] = [
@@ -18,7 +34,9 @@ export const coordinateRoutes: readonly Route[] = [
     body: NO_BODY,
     answers: { 200: "The servers of each datacenter" },
     async handle(_call, context) {
-      return jsonResponse(writeDatacenterCoordinates(await context.backend.call("Coordinate.Datacenters", {})));
+      return jsonResponse(
+        writeDatacenterCoordinates(await context.backend.call("Coordinate.Datacenters", {})),
+      );
     },
   },
   {
@@ -31,7 +49,9 @@ export const coordinateRoutes: readonly Route[] = [
     handle(call, context) {
       const options = readOptions(call, context);
       return withReadErrorHeaders(async () => {
-        const { value, meta } = await readBackend(call, context, "Coordinate.ListNodes", { options });
+        const { value, meta } = await readBackend(call, context, "Coordinate.ListNodes", {
+          options,
+        });
         return jsonResponse(writeCoordinates(filterBySegment(call, value)), metaHeaders(meta));
       });
     },
@@ -42,14 +62,22 @@ export const coordinateRoutes: readonly Route[] = [
     about: "Read the coordinates of a node",
     parameters: [pathParam("node", "The node's name"), SEGMENT, ...READ_PARAMETERS],
     body: NO_BODY,
-    answers: { 200: "The node's coordinates, one per segment", 404: "The node has no known coordinates" },
+    answers: {
+      200: "The node's coordinates, one per segment",
+      404: "The node has no known coordinates",
+    },
     handle(call, context) {
       const options = readOptions(call, context);
       return withReadErrorHeaders(async () => {
-        const { value, meta } = await readBackend(call, context, "Coordinate.Node", { node: call.name, options });
+        const { value, meta } = await readBackend(call, context, "Coordinate.Node", {
+          node: call.name,
+          options,
+        });
         // Echo the name as requested.
         const found = filterBySegment(call, value).map((one) => ({ ...one, node: call.name }));
-        return found.length === 0 ? emptyResponse(404) : jsonResponse(writeCoordinates(found), metaHeaders(meta));
+        return found.length === 0
+          ? emptyResponse(404)
+          : jsonResponse(writeCoordinates(found), metaHeaders(meta));
       });
     },
   },
@@ -59,15 +87,34 @@ export const coordinateRoutes: readonly Route[] = [
     about: "Update a node's coordinate; the change becomes visible after a few seconds",
     parameters: WRITE_PARAMETERS,
     body: jsonBody("Node, Segment, Coord"),
-    answers: { 200: "The update was accepted", 400: "The request body is invalid", 500: "The coordinate is invalid" },
+    answers: {
+      200: "The update was accepted",
+      400: "The request body is invalid",
+      500: "The coordinate is invalid",
+    },
     async handle(call, context) {
-      const { datacenter, token, update } = decodeBody(call.body, decodeCoordinateUpdate, REQUEST_DECODE_FAILED);
-      await context.backend.call("Coordinate.Update", { update, options: { datacenter: getTargetDatacenter(call, context, datacenter), token: token || call.token } });
+      const { datacenter, token, update } = decodeBody(
+        call.body,
+        decodeCoordinateUpdate,
+        REQUEST_DECODE_FAILED,
+      );
+      await context.backend.call("Coordinate.Update", {
+        update,
+        options: {
+          datacenter: getTargetDatacenter(call, context, datacenter),
+          token: token || call.token,
+        },
+      });
       return emptyResponse(200);
     },
   },
 ];
 
-function filterBySegment(call: Call, coordinates: readonly NodeCoordinate[]): readonly NodeCoordinate[] {
-  return call.query.has("segment") ? coordinates.filter(({ segment }) => segment === call.query.get("segment")) : coordinates;
+function filterBySegment(
+  call: Call,
+  coordinates: readonly NodeCoordinate[],
+): readonly NodeCoordinate[] {
+  return call.query.has("segment")
+    ? coordinates.filter(({ segment }) => segment === call.query.get("segment"))
+    : coordinates;
 }

@@ -1,13 +1,19 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { type JsonValue, writeJson } from "../../../lib/util/json.ts";
 import { ANONYMOUS_SECRET, type EngineRequest, type EngineResponse } from "../../../model/index.ts";
-import { type RouteResponse, bytesResponse, emptyResponse, jsonResponse, metaHeaders } from "../route-response.ts";
 import { decodeBody, jsonBody } from "../body.ts";
 import type { Call } from "../call.ts";
 import { requirePermission } from "../guarded-agent.ts";
 import { getEnginePath } from "../privileges.ts";
 import { readBackend, readOptions, writeOptions } from "../reads.ts";
-import { queryParam, NO_BODY, pathParam, type Route, type RouteContext } from "../route.ts";
+import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../route.ts";
+import {
+  bytesResponse,
+  emptyResponse,
+  jsonResponse,
+  metaHeaders,
+  type RouteResponse,
+} from "../route-response.ts";
 
 const SUMMARIES: Readonly<Record<"GET" | "POST" | "DELETE", string>> = {
   GET: "Read the cluster's services, tasks, nodes, secrets, configs and networks in Docker Engine API format",
@@ -19,24 +25,38 @@ const SUMMARIES: Readonly<Record<"GET" | "POST" | "DELETE", string>> = {
  * Exposes the swarm endpoints of the Docker Engine API (1.41) on the agent's HTTP address. Status
  * codes and messages match Docker's.
  */
-export const engineRoutes: readonly Route[] = (["GET", "POST", "DELETE"] as const).map((method) => ({
-  method,
-  path: "/v1/engine/*path" as const,
-  about: SUMMARIES[method],
-  parameters: [
-    pathParam("path", "The Engine API path without the version prefix, such as services/create"),
-    queryParam("token", "text", "The ACL token for the request"),
-    ...(method === "GET"
-      ? [
-          queryParam("index", "integer", "For `services`, `tasks` and `nodes`: block until the list changes after this index or `wait` elapses"),
-          queryParam("wait", "duration", "Maximum time to block with `index`. Defaults to 5m and is capped at 10m"),
-        ]
-      : []),
-  ],
-  body: method === "POST" ? jsonBody("The request body defined by the Docker Engine API") : NO_BODY,
-  answers: { 200: "The response defined by the Docker Engine API. Errors are objects with a `message` field", 403: "The caller is not allowed to administer the swarm" },
-  handle: handleEngineRequest,
-}));
+export const engineRoutes: readonly Route[] = (["GET", "POST", "DELETE"] as const).map(
+  (method) => ({
+    method,
+    path: "/v1/engine/*path" as const,
+    about: SUMMARIES[method],
+    parameters: [
+      pathParam("path", "The Engine API path without the version prefix, such as services/create"),
+      queryParam("token", "text", "The ACL token for the request"),
+      ...(method === "GET"
+        ? [
+            queryParam(
+              "index",
+              "integer",
+              "For `services`, `tasks` and `nodes`: block until the list changes after this index or `wait` elapses",
+            ),
+            queryParam(
+              "wait",
+              "duration",
+              "Maximum time to block with `index`. Defaults to 5m and is capped at 10m",
+            ),
+          ]
+        : []),
+    ],
+    body:
+      method === "POST" ? jsonBody("The request body defined by the Docker Engine API") : NO_BODY,
+    answers: {
+      200: "The response defined by the Docker Engine API. Errors are objects with a `message` field",
+      403: "The caller is not allowed to administer the swarm",
+    },
+    handle: handleEngineRequest,
+  }),
+);
 
 /** List endpoints that support blocking queries. */
 const BLOCKING_LISTS: Readonly<Record<string, "Swarm.Services" | "Swarm.Tasks" | "Swarm.Nodes">> = {
@@ -54,13 +74,19 @@ async function handleEngineRequest(call: Call, context: RouteContext): Promise<R
     path: getEnginePath(call),
     query: /\?(.*)$/s.exec(call.source.url)?.[1] ?? "",
     version: "1.41",
-    body: call.body.length === 0 ? undefined : decodeBody(call.body, (value: JsonValue) => value, "invalid JSON: "),
+    body:
+      call.body.length === 0
+        ? undefined
+        : decodeBody(call.body, (value: JsonValue) => value, "invalid JSON: "),
     node: context.agent.swarm?.nodeId ?? "",
     registryAuth: call.header("x-registry-auth"),
     acceptsBytes: true,
   };
   const { swarm } = context.agent;
-  const token = swarm?.needsNoToken(request) === true ? call.token : await authorizeEngineRequest(request, call, context);
+  const token =
+    swarm?.needsNoToken(request) === true
+      ? call.token
+      : await authorizeEngineRequest(request, call, context);
   const disconnect = new AbortController();
   const logs = await swarm?.logs(request, { token, signal: disconnect.signal });
   if (logs !== undefined && "chunks" in logs) {
@@ -69,14 +95,28 @@ async function handleEngineRequest(call: Call, context: RouteContext): Promise<R
   }
   if (logs !== undefined) return toRouteResponse(logs);
   // These requests restart the agent inside its process, and the client needs their real outcome.
-  if (MEMBERSHIP_PATHS.has(request.path) || request.path === "/swarm/unlock") call.source.surviveRestart?.();
+  if (MEMBERSHIP_PATHS.has(request.path) || request.path === "/swarm/unlock")
+    call.source.surviveRestart?.();
   const localResponse = swarm?.answer(request, token);
   if (localResponse !== undefined) return toRouteResponse(await localResponse);
   const blockingMethod = call.method === "GET" ? BLOCKING_LISTS[request.path] : undefined;
   // Read the index before the list. The list may then be newer than the index, but the client never
   // misses a change.
-  const headers = blockingMethod === undefined ? [] : metaHeaders((await readBackend(call, context, blockingMethod, { indexOnly: true, options: readOptions(call, context) })).meta);
-  const response = await context.backend.call("Swarm.Request", { request, options: writeOptions(call, context) });
+  const headers =
+    blockingMethod === undefined
+      ? []
+      : metaHeaders(
+          (
+            await readBackend(call, context, blockingMethod, {
+              indexOnly: true,
+              options: readOptions(call, context),
+            })
+          ).meta,
+        );
+  const response = await context.backend.call("Swarm.Request", {
+    request,
+    options: writeOptions(call, context),
+  });
   return toRouteResponse((await swarm?.refine?.(request, response)) ?? response, headers);
 }
 
@@ -84,24 +124,42 @@ async function handleEngineRequest(call: Call, context: RouteContext): Promise<R
  * Authorizes the request and returns the token to use for cluster calls. Throws
  * `permission-denied`.
  */
-async function authorizeEngineRequest({ method, path }: EngineRequest, { token }: Call, { config, access }: RouteContext): Promise<string> {
+async function authorizeEngineRequest(
+  { method, path }: EngineRequest,
+  { token }: Call,
+  { config, access }: RouteContext,
+): Promise<string> {
   if (!config.accessControl) return token;
   try {
     const may = await access.authorizer(token);
-    const isAllowed = may.allowsGlobal("operator", method === "GET" && path !== "/swarm/unlockkey" ? "read" : "write");
+    const isAllowed = may.allowsGlobal(
+      "operator",
+      method === "GET" && path !== "/swarm/unlockkey" ? "read" : "write",
+    );
     // An agent outside a cluster has no servers to consult, so `agent:write` is enough to change
     // its membership.
-    requirePermission(may, isAllowed || (MEMBERSHIP_PATHS.has(path) && may.allows("agent", config.nodeName, "write")));
+    requirePermission(
+      may,
+      isAllowed || (MEMBERSHIP_PATHS.has(path) && may.allows("agent", config.nodeName, "write")),
+    );
     return token;
   } catch (error) {
     // Swarm membership and role are public, because a user who is about to join a cluster has no
     // token for it yet.
-    if (method === "GET" && path === "/info" && error instanceof KvorumError && error.code === "permission-denied") return ANONYMOUS_SECRET;
+    if (
+      method === "GET" &&
+      path === "/info" &&
+      error instanceof KvorumError &&
+      error.code === "permission-denied"
+    )
+      return ANONYMOUS_SECRET;
     throw error;
   }
 }
 
 function toRouteResponse({ status, body }: EngineResponse, headers: string[] = []): RouteResponse {
   if (body instanceof Uint8Array) return jsonResponse(body, headers, status);
-  return body === undefined ? emptyResponse(status) : jsonResponse(writeJson(body as JsonValue), headers, status);
+  return body === undefined
+    ? emptyResponse(status)
+    : jsonResponse(writeJson(body as JsonValue), headers, status);
 }

@@ -1,13 +1,20 @@
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import { quoteJson } from "../../../lib/util/json.ts";
 import { eventIndex, writeList } from "../../../model/index.ts";
-import { type RouteResponse, jsonResponse } from "../route-response.ts";
 import type { Call } from "../call.ts";
+import type { AgentEvent } from "../interfaces.ts";
 import { MAX_EVENT_BODY_BYTES } from "../limits.ts";
 import { parseUint } from "../numbers.ts";
-import type { AgentEvent } from "../interfaces.ts";
 import { getTargetDatacenter, READ_PARAMETERS, WRITE_PARAMETERS, waitOptions } from "../reads.ts";
-import { queryParam, type BodyRule, NO_BODY, pathParam, type Route, type RouteContext } from "../route.ts";
+import {
+  type BodyRule,
+  NO_BODY,
+  pathParam,
+  queryParam,
+  type Route,
+  type RouteContext,
+} from "../route.ts";
+import { jsonResponse, type RouteResponse } from "../route-response.ts";
 
 const PAYLOAD: BodyRule = {
   kind: "collect",
@@ -25,13 +32,29 @@ export const eventRoutes: readonly Route[] = [
     about: "Fire an event",
     parameters: [
       pathParam("name", "The event's name"),
-      queryParam("node", "text", "Deliver only to nodes whose name matches this regular expression"),
-      queryParam("service", "text", "Deliver only to agents with a service that matches this regular expression"),
-      queryParam("tag", "text", "Deliver only to agents whose service has a tag that matches this regular expression"),
+      queryParam(
+        "node",
+        "text",
+        "Deliver only to nodes whose name matches this regular expression",
+      ),
+      queryParam(
+        "service",
+        "text",
+        "Deliver only to agents with a service that matches this regular expression",
+      ),
+      queryParam(
+        "tag",
+        "text",
+        "Deliver only to agents whose service has a tag that matches this regular expression",
+      ),
       ...WRITE_PARAMETERS,
     ],
     body: PAYLOAD,
-    answers: { 200: "The event", 400: "The name is missing", 500: "A filter is invalid, or the event is too large" },
+    answers: {
+      200: "The event",
+      400: "The name is missing",
+      500: "A filter is invalid, or the event is too large",
+    },
     async handle(call, context) {
       const { query } = call;
       if (call.rest === "") throw new BadRequestError("Missing name");
@@ -50,8 +73,12 @@ export const eventRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/event/list",
-    about: "List the recent events that this agent received; the index is derived from the latest event's ID and is not monotonic",
-    parameters: [queryParam("name", "text", "Only events with this name"), ...READ_PARAMETERS.filter(({ name }) => ["index", "wait", "pretty"].includes(name))],
+    about:
+      "List the recent events that this agent received; the index is derived from the latest event's ID and is not monotonic",
+    parameters: [
+      queryParam("name", "text", "Only events with this name"),
+      ...READ_PARAMETERS.filter(({ name }) => ["index", "wait", "pretty"].includes(name)),
+    ],
     body: NO_BODY,
     answers: { 200: "A list of events, oldest first", 400: "A parameter is invalid" },
     async handle(call, context) {
@@ -68,7 +95,12 @@ export const eventRoutes: readonly Route[] = [
  * Waits until the event index differs from `known` or the timeout elapses, then returns the
  * matching events.
  */
-function waitForEvents(call: Call, context: RouteContext, known: bigint, waitMs: number): Promise<readonly AgentEvent[]> {
+function waitForEvents(
+  call: Call,
+  context: RouteContext,
+  known: bigint,
+  waitMs: number,
+): Promise<readonly AgentEvent[]> {
   const name = call.query.get("name");
   return new Promise((resolve) => {
     let next: Disposable | undefined;
@@ -98,7 +130,10 @@ function parseEventIndex(call: Call): bigint {
 }
 
 function eventListResponse(events: readonly AgentEvent[]): RouteResponse {
-  return jsonResponse(writeList(events, writeEvent), ["X-Consul-Index", String(getLatestEventIndex(events))]);
+  return jsonResponse(writeList(events, writeEvent), [
+    "X-Consul-Index",
+    String(getLatestEventIndex(events)),
+  ]);
 }
 
 /**
@@ -110,6 +145,7 @@ function getLatestEventIndex(events: readonly AgentEvent[]): bigint {
 }
 
 function writeEvent(event: AgentEvent): string {
-  const payload = event.payload.length === 0 ? "null" : `"${Buffer.from(event.payload).toString("base64")}"`;
+  const payload =
+    event.payload.length === 0 ? "null" : `"${Buffer.from(event.payload).toString("base64")}"`;
   return `{"ID":${quoteJson(event.id)},"Name":${quoteJson(event.name)},"Payload":${payload},"NodeFilter":${quoteJson(event.nodeFilter)},"ServiceFilter":${quoteJson(event.serviceFilter)},"TagFilter":${quoteJson(event.tagFilter)},"Version":${event.version},"LTime":${event.ltime}}`;
 }

@@ -1,15 +1,41 @@
 import { BadRequestError } from "../../../lib/util/errors.ts";
-import { type Check, type CheckedInstance, type ReadResponse, type ReadOptions, writeCheckedInstances, writeCheckList } from "../../../model/index.ts";
-import { type RouteResponse, jsonResponse } from "../route-response.ts";
+import {
+  type Check,
+  type CheckedInstance,
+  type ReadOptions,
+  type ReadResponse,
+  writeCheckedInstances,
+  writeCheckList,
+} from "../../../model/index.ts";
 import { readThroughCache } from "../cached.ts";
 import type { Call } from "../call.ts";
 import { parseBool } from "../numbers.ts";
-import { readBackend, effectiveHeaders, nodeMeta, READ_PARAMETERS, withReadErrorHeaders, readOptions, rejectNamespace } from "../reads.ts";
-import { queryParam, NO_BODY, type Parameter, pathParam, type Route, type RouteContext } from "../route.ts";
+import {
+  effectiveHeaders,
+  nodeMeta,
+  READ_PARAMETERS,
+  readBackend,
+  readOptions,
+  rejectNamespace,
+  withReadErrorHeaders,
+} from "../reads.ts";
+import {
+  NO_BODY,
+  type Parameter,
+  pathParam,
+  queryParam,
+  type Route,
+  type RouteContext,
+} from "../route.ts";
+import { jsonResponse, type RouteResponse } from "../route-response.ts";
 import { translateIfRemote, translateInstance } from "../translate-addresses.ts";
-import { INSTANCE_PARAMETERS, getNearParam, requiredName, getTagParams } from "./catalog.ts";
+import { getNearParam, getTagParams, INSTANCE_PARAMETERS, requiredName } from "./catalog.ts";
 
-const META = queryParam("node-meta", "text", "Filter by node metadata, as name:value. Can be repeated");
+const META = queryParam(
+  "node-meta",
+  "text",
+  "Filter by node metadata, as name:value. Can be repeated",
+);
 const NEAR = queryParam("near", "text", "Sort by estimated round-trip time from this node");
 const FILTER = queryParam("filter", "text", "A filter expression that entries must match");
 
@@ -19,24 +45,57 @@ export const healthRoutes: readonly Route[] = [
     about: "List the checks of a node",
     parameters: [pathParam("node", "The node's name"), FILTER, ...READ_PARAMETERS],
     missing: "node name",
-    read: (node, options, call, context) => readBackend(call, context, "Health.Node", { node, options }),
+    read: (node, options, call, context) =>
+      readBackend(call, context, "Health.Node", { node, options }),
   }),
   createChecksRoute({
     path: "/v1/health/checks/*service",
     about: "List the checks of a service",
-    parameters: [pathParam("service", "The service's name"), META, NEAR, FILTER, ...READ_PARAMETERS],
+    parameters: [
+      pathParam("service", "The service's name"),
+      META,
+      NEAR,
+      FILTER,
+      ...READ_PARAMETERS,
+    ],
     missing: "service name",
-    read: (service, options, call, context) => readBackend(call, context, "Health.Checks", { service, nodeMeta: nodeMeta(call), near: getNearParam(call, context), options }),
+    read: (service, options, call, context) =>
+      readBackend(call, context, "Health.Checks", {
+        service,
+        nodeMeta: nodeMeta(call),
+        near: getNearParam(call, context),
+        options,
+      }),
   }),
   createChecksRoute({
     path: "/v1/health/state/*state",
     about: "List the checks in a given state",
-    parameters: [pathParam("state", "passing, warning, critical or any"), META, NEAR, FILTER, ...READ_PARAMETERS],
+    parameters: [
+      pathParam("state", "passing, warning, critical or any"),
+      META,
+      NEAR,
+      FILTER,
+      ...READ_PARAMETERS,
+    ],
     missing: "check state",
-    read: (state, options, call, context) => readBackend(call, context, "Health.State", { state, nodeMeta: nodeMeta(call), near: getNearParam(call, context), options }),
+    read: (state, options, call, context) =>
+      readBackend(call, context, "Health.State", {
+        state,
+        nodeMeta: nodeMeta(call),
+        near: getNearParam(call, context),
+        options,
+      }),
   }),
-  createInstancesRoute("/v1/health/service/*service", "List the instances of a service with their checks", false),
-  createInstancesRoute("/v1/health/connect/*service", "List a service's mesh-capable instances with their checks", true),
+  createInstancesRoute(
+    "/v1/health/service/*service",
+    "List the instances of a service with their checks",
+    false,
+  ),
+  createInstancesRoute(
+    "/v1/health/connect/*service",
+    "List a service's mesh-capable instances with their checks",
+    true,
+  ),
 ];
 
 interface ChecksRoute {
@@ -44,7 +103,12 @@ interface ChecksRoute {
   readonly about: string;
   readonly parameters: readonly Parameter[];
   readonly missing: string;
-  readonly read: (name: string, options: ReadOptions, call: Call, context: RouteContext) => Promise<ReadResponse<readonly Check[]>>;
+  readonly read: (
+    name: string,
+    options: ReadOptions,
+    call: Call,
+    context: RouteContext,
+  ) => Promise<ReadResponse<readonly Check[]>>;
 }
 
 function createChecksRoute({ path, about, parameters, missing, read }: ChecksRoute): Route {
@@ -72,20 +136,41 @@ function createInstancesRoute(path: Route["path"], about: string, connect: boole
     method: "GET",
     path,
     about,
-    parameters: [queryParam("passing", "boolean", "Only instances whose checks are all passing"), ...INSTANCE_PARAMETERS],
+    parameters: [
+      queryParam("passing", "boolean", "Only instances whose checks are all passing"),
+      ...INSTANCE_PARAMETERS,
+    ],
     body: NO_BODY,
-    answers: { 200: "A list of instances, each with its node, service and checks", 400: "A parameter is invalid" },
+    answers: {
+      200: "A list of instances, each with its node, service and checks",
+      400: "A parameter is invalid",
+    },
     handle(call, context): Promise<RouteResponse> {
       rejectNamespace(call);
       const options = readOptions(call, context);
       const service = requiredName(call, "service name");
       const onlyPassing = parsePassingParam(call);
-      const request = { service, connect, tags: getTagParams(call, connect), nodeMeta: nodeMeta(call), near: getNearParam(call, context), options };
+      const request = {
+        service,
+        connect,
+        tags: getTagParams(call, connect),
+        nodeMeta: nodeMeta(call),
+        near: getNearParam(call, context),
+        options,
+      };
       return withReadErrorHeaders(async () => {
-        const { read, source } = await readThroughCache(call, context, "Health.ServiceNodes", request);
+        const { read, source } = await readThroughCache(
+          call,
+          context,
+          "Health.ServiceNodes",
+          request,
+        );
         const found = onlyPassing ? filterPassing(read.value) : read.value;
         const translated = translateIfRemote(context, options.datacenter, found, translateInstance);
-        return jsonResponse(writeCheckedInstances(translated), [...source, ...effectiveHeaders(read.meta, options.consistency)]);
+        return jsonResponse(writeCheckedInstances(translated), [
+          ...source,
+          ...effectiveHeaders(read.meta, options.consistency),
+        ]);
       });
     },
   };
@@ -103,7 +188,9 @@ export function parsePassingParam(call: Call): boolean {
 /** Caches filtered lists, so that blocking queries woken by the same change share one result. */
 const passingCache = new WeakMap<readonly CheckedInstance[], readonly CheckedInstance[]>();
 
-function filterPassing(createInstancesRoute: readonly CheckedInstance[]): readonly CheckedInstance[] {
+function filterPassing(
+  createInstancesRoute: readonly CheckedInstance[],
+): readonly CheckedInstance[] {
   const known = passingCache.get(createInstancesRoute);
   if (known !== undefined) return known;
   const found = createInstancesRoute.filter(allPass);

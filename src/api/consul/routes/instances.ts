@@ -1,9 +1,18 @@
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import { type InstanceOrder, writeCheckedInstances } from "../../../model/index.ts";
-import { jsonResponse } from "../route-response.ts";
 import type { Call } from "../call.ts";
-import { readBackend, effectiveHeaders, parseLimitParam, nodeMeta, READ_PARAMETERS, withReadErrorHeaders, readOptions, rejectNamespace } from "../reads.ts";
-import { queryParam, NO_BODY, type Route } from "../route.ts";
+import {
+  effectiveHeaders,
+  nodeMeta,
+  parseLimitParam,
+  READ_PARAMETERS,
+  readBackend,
+  readOptions,
+  rejectNamespace,
+  withReadErrorHeaders,
+} from "../reads.ts";
+import { NO_BODY, queryParam, type Route } from "../route.ts";
+import { jsonResponse } from "../route-response.ts";
 import { translateIfRemote, translateInstance } from "../translate-addresses.ts";
 import { parsePassingParam } from "./health.ts";
 
@@ -15,19 +24,32 @@ export const instanceRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/health/services",
-    about: "List the instances of all services with their checks; X-Kvorum-Total is the total count and X-Kvorum-Next is the cursor for the next page",
+    about:
+      "List the instances of all services with their checks; X-Kvorum-Total is the total count and X-Kvorum-Next is the cursor for the next page",
     parameters: [
-      queryParam("filter", "text", "A filter expression, with the same selectors as health/service"),
+      queryParam(
+        "filter",
+        "text",
+        "A filter expression, with the same selectors as health/service",
+      ),
       queryParam("tag", "text", "Filter instances by tag. Can be repeated"),
       queryParam("node-meta", "text", "Filter by node metadata, as name:value. Can be repeated"),
       queryParam("passing", "boolean", "Only instances whose checks are all passing"),
-      queryParam("sort", "text", "service (default), node or status (worst first). Prefix with - to reverse the order"),
+      queryParam(
+        "sort",
+        "text",
+        "service (default), node or status (worst first). Prefix with - to reverse the order",
+      ),
       queryParam("limit", "integer", "Maximum number of instances to return. Defaults to all"),
       queryParam("after", "text", "The X-Kvorum-Next value from the previous page"),
       ...READ_PARAMETERS,
     ],
     body: NO_BODY,
-    answers: { 200: "A list of instances, each with its node, service and checks", 400: "A parameter is invalid", 500: "The filter is invalid" },
+    answers: {
+      200: "A list of instances, each with its node, service and checks",
+      400: "A parameter is invalid",
+      500: "The filter is invalid",
+    },
     handle(call, context) {
       rejectNamespace(call);
       const options = readOptions(call, context);
@@ -45,17 +67,31 @@ export const instanceRoutes: readonly Route[] = [
       return withReadErrorHeaders(async () => {
         const { value, meta } = await readBackend(call, context, "Health.Instances", request);
         const next = value.next === "" ? [] : ["X-Kvorum-Next", value.next];
-        const headers = [...effectiveHeaders(meta, options.consistency), "X-Kvorum-Total", String(value.total), ...next];
-        return jsonResponse(writeCheckedInstances(translateIfRemote(context, options.datacenter, value.instances, translateInstance)), headers);
+        const headers = [
+          ...effectiveHeaders(meta, options.consistency),
+          "X-Kvorum-Total",
+          String(value.total),
+          ...next,
+        ];
+        return jsonResponse(
+          writeCheckedInstances(
+            translateIfRemote(context, options.datacenter, value.instances, translateInstance),
+          ),
+          headers,
+        );
       });
     },
   },
 ];
 
-function parseSortOrder(call: Call): { readonly order: InstanceOrder; readonly descending: boolean } {
+function parseSortOrder(call: Call): {
+  readonly order: InstanceOrder;
+  readonly descending: boolean;
+} {
   const text = call.query.get("sort");
   const descending = text.startsWith("-");
   const order = descending ? text.slice(1) : text || "service";
-  if (order !== "service" && order !== "node" && order !== "status") throw new BadRequestError(`Invalid "sort": service, node or status, not "${text}"`);
+  if (order !== "service" && order !== "node" && order !== "status")
+    throw new BadRequestError(`Invalid "sort": service, node or status, not "${text}"`);
   return { order, descending };
 }

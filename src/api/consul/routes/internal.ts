@@ -1,7 +1,17 @@
-import { writeNodeDetailsList, writeNodeDetails, writeServiceSummaries } from "../../../model/index.ts";
+import {
+  writeNodeDetails,
+  writeNodeDetailsList,
+  writeServiceSummaries,
+} from "../../../model/index.ts";
+import {
+  READ_PARAMETERS,
+  readBackend,
+  readOptions,
+  rejectNamespace,
+  withReadErrorHeaders,
+} from "../reads.ts";
+import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
 import { emptyResponse, jsonResponse, metaHeaders } from "../route-response.ts";
-import { readBackend, READ_PARAMETERS, withReadErrorHeaders, readOptions, rejectNamespace } from "../reads.ts";
-import { queryParam, NO_BODY, pathParam, type Route } from "../route.ts";
 import { requiredName } from "./catalog.ts";
 
 const FILTER = queryParam("filter", "text", "A filter expression that entries must match");
@@ -36,8 +46,13 @@ export const internalRoutes: readonly Route[] = [
       rejectNamespace(call);
       const node = requiredName(call, "node name");
       return withReadErrorHeaders(async () => {
-        const { value, meta } = await readBackend(call, context, "Internal.Node", { node, options });
-        return value === undefined ? emptyResponse(404) : jsonResponse(writeNodeDetails(value), metaHeaders(meta));
+        const { value, meta } = await readBackend(call, context, "Internal.Node", {
+          node,
+          options,
+        });
+        return value === undefined
+          ? emptyResponse(404)
+          : jsonResponse(writeNodeDetails(value), metaHeaders(meta));
       });
     },
   },

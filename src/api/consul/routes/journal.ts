@@ -1,17 +1,32 @@
 import { goJsonTime } from "../../../lib/platform/index.ts";
 import { crashOnBug, unreachable } from "../../../lib/util/assert.ts";
-import { byteStringToBase64, byteStringToUtf8, utf8ToByteString } from "../../../lib/util/byte-string.ts";
+import {
+  byteStringToBase64,
+  byteStringToUtf8,
+  utf8ToByteString,
+} from "../../../lib/util/byte-string.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { type JsonValue, writeJson } from "../../../lib/util/json.ts";
-import { JOURNAL_EVENT_KINDS, type JournalPayload, type JournalEvent, type JournalPage, type MethodRequest } from "../../../model/index.ts";
-import { bytesResponse, jsonResponse, type LiveBody } from "../route-response.ts";
+import {
+  JOURNAL_EVENT_KINDS,
+  type JournalEvent,
+  type JournalPage,
+  type JournalPayload,
+  type MethodRequest,
+} from "../../../model/index.ts";
 import type { Call } from "../call.ts";
 import { badRequest } from "../errors.ts";
-import { STREAM_HEARTBEAT_MS, JOURNAL_EVENTS, JOURNAL_EVENTS_MAX, JOURNAL_FOLLOW_EVENTS } from "../limits.ts";
+import {
+  JOURNAL_EVENTS,
+  JOURNAL_EVENTS_MAX,
+  JOURNAL_FOLLOW_EVENTS,
+  STREAM_HEARTBEAT_MS,
+} from "../limits.ts";
 import { formatEndEvent, SLOW_CLIENT_EVENT } from "../live-response.ts";
 import { parseUint } from "../numbers.ts";
 import { writeOptions } from "../reads.ts";
-import { queryParam, NO_BODY, type Route, type RouteContext } from "../route.ts";
+import { NO_BODY, queryParam, type Route, type RouteContext } from "../route.ts";
+import { bytesResponse, jsonResponse, type LiveBody } from "../route-response.ts";
 
 type JournalRequest = MethodRequest<"Journal.Read">;
 
@@ -20,13 +35,26 @@ export const journalRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/agent/journal",
-    about: "List recent cluster events as observed by one server: elections, membership, checks, deployments and key writes",
+    about:
+      "List recent cluster events as observed by one server: elections, membership, checks, deployments and key writes",
     parameters: [
       queryParam("follow", "presence", "Stream new events as they occur (text/event-stream)"),
-      queryParam("kind", "text", `Comma-separated event kinds to include: ${JOURNAL_EVENT_KINDS.join(", ")}`),
+      queryParam(
+        "kind",
+        "text",
+        `Comma-separated event kinds to include: ${JOURNAL_EVENT_KINDS.join(", ")}`,
+      ),
       queryParam("key", "text", "Only writes to keys with this prefix"),
-      queryParam("values", "presence", "Only writes to exactly `key`, including the previous and new values"),
-      queryParam("after", "text", "Only events after this event ID. Equivalent to the `Last-Event-ID` header"),
+      queryParam(
+        "values",
+        "presence",
+        "Only writes to exactly `key`, including the previous and new values",
+      ),
+      queryParam(
+        "after",
+        "text",
+        "Only events after this event ID. Equivalent to the `Last-Event-ID` header",
+      ),
       queryParam(
         "limit",
         "integer",
@@ -35,14 +63,28 @@ export const journalRoutes: readonly Route[] = [
       queryParam("token", "text", "The ACL token. Only events that it can read are returned"),
     ],
     body: NO_BODY,
-    answers: { 200: "A list of events, oldest first, each with ID, Time, Kind and kind-specific fields", 400: "A parameter is invalid" },
+    answers: {
+      200: "A list of events, oldest first, each with ID, Time, Kind and kind-specific fields",
+      400: "A parameter is invalid",
+    },
     async handle(call, context) {
       const request = parseJournalRequest(call, context);
-      const follows = call.query.has("follow") || call.header("accept").includes("text/event-stream");
+      const follows =
+        call.query.has("follow") || call.header("accept").includes("text/event-stream");
       const resumes = follows && (request.journal !== "" || request.after > 0);
-      const first = await context.backend.call("Journal.Read", resumes ? { ...request, limit: JOURNAL_FOLLOW_EVENTS } : request);
-      if (!follows) return jsonResponse(writeJson(first.events.map((event) => toEventJson(event, first.journal))));
-      return bytesResponse("text/event-stream; charset=utf-8", streamJournal(context, request, first), ["Cache-Control", "no-store", "X-Accel-Buffering", "no"]);
+      const first = await context.backend.call(
+        "Journal.Read",
+        resumes ? { ...request, limit: JOURNAL_FOLLOW_EVENTS } : request,
+      );
+      if (!follows)
+        return jsonResponse(
+          writeJson(first.events.map((event) => toEventJson(event, first.journal))),
+        );
+      return bytesResponse(
+        "text/event-stream; charset=utf-8",
+        streamJournal(context, request, first),
+        ["Cache-Control", "no-store", "X-Accel-Buffering", "no"],
+      );
     },
   },
 ];
@@ -50,8 +92,11 @@ export const journalRoutes: readonly Route[] = [
 function parseJournalRequest(call: Call, context: RouteContext): JournalRequest {
   const { query } = call;
   const kinds = query.get("kind") === "" ? [] : query.get("kind").split(",").map(parseEventKind);
-  const position = /^(?:(\w+)\.)?(\d{0,15})$/.exec(query.get("after") || call.header("last-event-id"));
-  if (position === null) throw badRequest("Invalid after or Last-Event-ID: expected the ID of an event");
+  const position = /^(?:(\w+)\.)?(\d{0,15})$/.exec(
+    query.get("after") || call.header("last-event-id"),
+  );
+  if (position === null)
+    throw badRequest("Invalid after or Last-Event-ID: expected the ID of an event");
   const [, journal = "", after = "0"] = position;
   const limit = query.has("limit") ? parseUint(query.get("limit")) : BigInt(JOURNAL_EVENTS);
   if (typeof limit === "string") throw badRequest(`Invalid limit: ${limit}`);
@@ -71,14 +116,21 @@ function parseJournalRequest(call: Call, context: RouteContext): JournalRequest 
 
 function parseEventKind(word: string): JournalPayload["kind"] {
   const kind = JOURNAL_EVENT_KINDS.find((each) => each === word.trim().toLowerCase());
-  if (kind === undefined) throw badRequest(`Unknown kind "${word.trim()}": it is one of ${JOURNAL_EVENT_KINDS.join(", ")}`);
+  if (kind === undefined)
+    throw badRequest(
+      `Unknown kind "${word.trim()}": it is one of ${JOURNAL_EVENT_KINDS.join(", ")}`,
+    );
   return kind;
 }
 
 /**
  * Streams the existing events, then new ones. A comment is sent every few seconds as a heartbeat.
  */
-function streamJournal(context: RouteContext, request: JournalRequest, first: JournalPage): LiveBody {
+function streamJournal(
+  context: RouteContext,
+  request: JournalRequest,
+  first: JournalPage,
+): LiveBody {
   return {
     listen(sink) {
       let isOpen = true;
@@ -86,7 +138,12 @@ function streamJournal(context: RouteContext, request: JournalRequest, first: Jo
         for (let page = first; isOpen; ) {
           if (!sink.write(formatPage(page))) return sink.end(SLOW_CLIENT_EVENT);
           await new Promise<void>((resolve) => sink.afterEncoding(resolve));
-          const next = { journal: page.journal, after: page.last, limit: JOURNAL_FOLLOW_EVENTS, waitMs: STREAM_HEARTBEAT_MS };
+          const next = {
+            journal: page.journal,
+            after: page.last,
+            limit: JOURNAL_FOLLOW_EVENTS,
+            waitMs: STREAM_HEARTBEAT_MS,
+          };
           page = await context.backend.call("Journal.Read", { ...request, ...next });
         }
       };
@@ -109,7 +166,10 @@ function streamJournal(context: RouteContext, request: JournalRequest, first: Jo
  */
 function formatPage({ journal, server, hasGap, events, last }: JournalPage): string {
   const gap = hasGap ? `event: gap\ndata: ${writeJson({ Server: server })}\n\n` : "";
-  const formatted = events.map((event) => `id: ${journal}.${event.id}\nevent: ${event.what.kind}\ndata: ${writeJson(toEventJson(event, journal))}\n\n`);
+  const formatted = events.map(
+    (event) =>
+      `id: ${journal}.${event.id}\nevent: ${event.what.kind}\ndata: ${writeJson(toEventJson(event, journal))}\n\n`,
+  );
   return `${gap}${formatted.join("")}: ${journal}.${last}\n\n`;
 }
 
@@ -141,8 +201,15 @@ function getEventFields(what: JournalPayload): Readonly<Record<string, JsonValue
       return { Service: what.service, Change: what.change, Message: what.message };
     case "key": {
       const value = what.value === undefined ? {} : { Value: byteStringToBase64(what.value) };
-      const before = what.before === undefined ? {} : { ValueBefore: byteStringToBase64(what.before) };
-      return { Key: byteStringToUtf8(what.key), Change: what.change, Index: what.index, ...value, ...before };
+      const before =
+        what.before === undefined ? {} : { ValueBefore: byteStringToBase64(what.before) };
+      return {
+        Key: byteStringToUtf8(what.key),
+        Change: what.change,
+        Index: what.index,
+        ...value,
+        ...before,
+      };
     }
     case "restore":
       return {};

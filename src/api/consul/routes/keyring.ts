@@ -1,17 +1,30 @@
 import { findInvalidBase64Offset } from "../../../lib/util/base64.ts";
-import { decodeKeyringKey, type KeyringPoolResponse, type KeyringOperation, writeKeyringResponses } from "../../../model/index.ts";
-import { emptyResponse, jsonResponse } from "../route-response.ts";
+import {
+  decodeKeyringKey,
+  type KeyringOperation,
+  type KeyringPoolResponse,
+  writeKeyringResponses,
+} from "../../../model/index.ts";
 import { decodeBody, jsonBody } from "../body.ts";
 import type { Call } from "../call.ts";
 import { badRequest, combineErrors } from "../errors.ts";
 import { parseBool, parseInteger } from "../numbers.ts";
-import { queryParam, NO_BODY, type Route } from "../route.ts";
+import { NO_BODY, queryParam, type Route } from "../route.ts";
+import { emptyResponse, jsonResponse } from "../route-response.ts";
 import { REQUEST_DECODE_FAILED } from "./catalog.ts";
 
 const MAX_RELAY_FACTOR = 5;
 const PARAMETERS = [
-  queryParam("relay-factor", "integer", "Number of other members that relay each response, from 0 to 5"),
-  queryParam("local-only", "boolean", "Query only the members of the local datacenter. Valid only when listing keys"),
+  queryParam(
+    "relay-factor",
+    "integer",
+    "Number of other members that relay each response, from 0 to 5",
+  ),
+  queryParam(
+    "local-only",
+    "boolean",
+    "Query only the members of the local datacenter. Valid only when listing keys",
+  ),
 ];
 
 /** Routes that manage the gossip encryption keys on all members of all pools. */
@@ -22,7 +35,11 @@ export const keyringRoutes: readonly Route[] = [
   createKeyringRoute("DELETE", "remove", "Remove a gossip key"),
 ];
 
-function createKeyringRoute(method: "GET" | "POST" | "PUT" | "DELETE", operation: KeyringOperation, about: string): Route {
+function createKeyringRoute(
+  method: "GET" | "POST" | "PUT" | "DELETE",
+  operation: KeyringOperation,
+  about: string,
+): Route {
   return {
     method,
     path: "/v1/operator/keyring",
@@ -30,40 +47,70 @@ function createKeyringRoute(method: "GET" | "POST" | "PUT" | "DELETE", operation
     parameters: PARAMETERS,
     body: method === "GET" ? NO_BODY : jsonBody("Key"),
     answers: {
-      200: method === "GET" ? "The keys of each pool, with the number of members that have each key installed and as primary" : "The operation succeeded on all members",
+      200:
+        method === "GET"
+          ? "The keys of each pool, with the number of members that have each key installed and as primary"
+          : "The operation succeeded on all members",
       400: "A parameter is invalid",
       500: "A member failed or did not respond, or encryption is not enabled",
     },
     async handle(call, context) {
-      const text = operation === "list" ? "" : decodeBody(call.body, decodeKeyringKey, `Bad request: ${REQUEST_DECODE_FAILED}`);
+      const text =
+        operation === "list"
+          ? ""
+          : decodeBody(call.body, decodeKeyringKey, `Bad request: ${REQUEST_DECODE_FAILED}`);
       const { relayFactor, localOnly } = parseKeyringParams(call);
       const invalidOffset = findInvalidBase64Offset(text);
       if (invalidOffset !== undefined) {
         const message = `illegal base64 data at input byte ${invalidOffset}`;
-        throw combineErrors([`WAN error: ${message}`, `${context.config.datacenter} (LAN) error: ${message}`]);
+        throw combineErrors([
+          `WAN error: ${message}`,
+          `${context.config.datacenter} (LAN) error: ${message}`,
+        ]);
       }
       const options = { datacenter: "", token: call.token };
-      const answers = await context.backend.call("Operator.Keyring", { operation, key: Buffer.from(text, "base64"), relayFactor, localOnly, options });
+      const answers = await context.backend.call("Operator.Keyring", {
+        operation,
+        key: Buffer.from(text, "base64"),
+        relayFactor,
+        localOnly,
+        options,
+      });
       const failures = answers.flatMap(formatFailures);
       if (failures.length > 0) throw combineErrors(failures);
-      return operation === "list" ? jsonResponse(writeKeyringResponses(answers)) : emptyResponse(200);
+      return operation === "list"
+        ? jsonResponse(writeKeyringResponses(answers))
+        : emptyResponse(200);
     },
   };
 }
 
-function parseKeyringParams(call: Call): { readonly relayFactor: number; readonly localOnly: boolean } {
+function parseKeyringParams(call: Call): {
+  readonly relayFactor: number;
+  readonly localOnly: boolean;
+} {
   const factor = call.query.get("relay-factor");
   const relayFactor = factor === "" ? 0 : parseInteger(factor);
-  if (typeof relayFactor === "string") throw badRequest(`Error parsing relay factor: ${relayFactor}`);
-  if (relayFactor < 0 || relayFactor > MAX_RELAY_FACTOR) throw badRequest(`Invalid relay-factor: Relay factor must be in range: [0, ${MAX_RELAY_FACTOR}]`);
+  if (typeof relayFactor === "string")
+    throw badRequest(`Error parsing relay factor: ${relayFactor}`);
+  if (relayFactor < 0 || relayFactor > MAX_RELAY_FACTOR)
+    throw badRequest(
+      `Invalid relay-factor: Relay factor must be in range: [0, ${MAX_RELAY_FACTOR}]`,
+    );
   const local = call.query.get("local-only");
   const localOnly = local === "" ? false : parseBool(local);
   if (typeof localOnly === "string") throw badRequest(`Error parsing local-only: ${localOnly}`);
-  if (localOnly && call.method !== "GET") throw badRequest("Invalid use of local-only: local-only can only be set for list requests");
+  if (localOnly && call.method !== "GET")
+    throw badRequest("Invalid use of local-only: local-only can only be set for list requests");
   return { relayFactor, localOnly };
 }
 
-function formatFailures({ wan, datacenter, error, messages }: KeyringPoolResponse): readonly string[] {
+function formatFailures({
+  wan,
+  datacenter,
+  error,
+  messages,
+}: KeyringPoolResponse): readonly string[] {
   if (error === "") return [];
   return [
     `${wan ? "WAN" : `${datacenter} (LAN)`} error: ${error}`,

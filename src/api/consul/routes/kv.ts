@@ -1,21 +1,50 @@
 import { type ByteString, byteStringToBytes } from "../../../lib/util/byte-string.ts";
 import { BadRequestError, KvorumError } from "../../../lib/util/errors.ts";
 import { flatString } from "../../../lib/util/flat-string.ts";
-import { mapWhenReady, type MaybeAsync } from "../../../lib/util/later.ts";
+import { type MaybeAsync, mapWhenReady } from "../../../lib/util/later.ts";
 import type { KeyRange } from "../../../model/index.ts";
-import { KvListCache, type KvWrite, type MethodResponse, writeKeys, writeOneKvEntry } from "../../../model/index.ts";
-import { type RouteResponse, bytesResponse, emptyResponse, FALSE_RESPONSE, jsonResponse, metaHeaders, TRUE_RESPONSE } from "../route-response.ts";
+import {
+  KvListCache,
+  type KvWrite,
+  type MethodResponse,
+  writeKeys,
+  writeOneKvEntry,
+} from "../../../model/index.ts";
 import type { Call } from "../call.ts";
 import { extractKeyPage, parseKeyRange } from "../key-pages.ts";
-import { LIST_CACHE_BYTES, CHUNKED_VALUE_LIMIT_FACTOR } from "../limits.ts";
+import { CHUNKED_VALUE_LIMIT_FACTOR, LIST_CACHE_BYTES } from "../limits.ts";
 import { parseUint } from "../numbers.ts";
-import { readBackendSoon, READ_PARAMETERS, readOptions, rejectNamespace, WRITE_PARAMETERS, writeOptions } from "../reads.ts";
-import { queryParam, NO_BODY, pathParam, type Route, type RouteContext } from "../route.ts";
+import {
+  READ_PARAMETERS,
+  readBackendSoon,
+  readOptions,
+  rejectNamespace,
+  WRITE_PARAMETERS,
+  writeOptions,
+} from "../reads.ts";
+import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../route.ts";
+import {
+  bytesResponse,
+  emptyResponse,
+  FALSE_RESPONSE,
+  jsonResponse,
+  metaHeaders,
+  type RouteResponse,
+  TRUE_RESPONSE,
+} from "../route-response.ts";
 
-const KEY = pathParam("key", "The key, which may contain slashes. Treated as a prefix with `recurse` or `keys`");
+const KEY = pathParam(
+  "key",
+  "The key, which may contain slashes. Treated as a prefix with `recurse` or `keys`",
+);
 const lists = new KvListCache(LIST_CACHE_BYTES);
 /** Prevents browsers from running a raw value as a page of this origin. */
-const RAW_HEADERS = ["Content-Security-Policy", "sandbox", "X-Content-Type-Options", "nosniff"] as const;
+const RAW_HEADERS = [
+  "Content-Security-Policy",
+  "sandbox",
+  "X-Content-Type-Options",
+  "nosniff",
+] as const;
 
 export const kvGet: Route = {
   method: "GET",
@@ -25,14 +54,30 @@ export const kvGet: Route = {
     KEY,
     queryParam("recurse", "presence", "Return all entries with this prefix"),
     queryParam("keys", "presence", "Return only key names"),
-    queryParam("separator", "text", "With `keys`: list names only up to the first separator after the prefix"),
-    queryParam("limit", "integer", "With `recurse` or `keys`: maximum number of results. X-Kvorum-Next is set if there are more"),
-    queryParam("after", "text", "With `recurse` or `keys`: return only keys that sort after this one, such as X-Kvorum-Next from the previous page"),
+    queryParam(
+      "separator",
+      "text",
+      "With `keys`: list names only up to the first separator after the prefix",
+    ),
+    queryParam(
+      "limit",
+      "integer",
+      "With `recurse` or `keys`: maximum number of results. X-Kvorum-Next is set if there are more",
+    ),
+    queryParam(
+      "after",
+      "text",
+      "With `recurse` or `keys`: return only keys that sort after this one, such as X-Kvorum-Next from the previous page",
+    ),
     queryParam("raw", "presence", "Return the raw value instead of JSON"),
     ...READ_PARAMETERS,
   ],
   body: NO_BODY,
-  answers: { 200: "A list of entries, a list of names, or the value", 400: "A parameter is invalid", 404: "No such key" },
+  answers: {
+    200: "A list of entries, a list of names, or the value",
+    400: "A parameter is invalid",
+    404: "No such key",
+  },
   handle: kvRead,
 };
 
@@ -42,8 +87,14 @@ function kvRead(call: Call, context: RouteContext): MaybeAsync<RouteResponse> {
   if (query.has("keys")) {
     rejectNamespace(call);
     const range = parseKeyRange(call);
-    return mapWhenReady(readBackendSoon(call, context, "KV.Keys", { prefix: rest, separator: query.bytes("separator"), ...(range && { range }), options }), (found) =>
-      keysResponse(found, range),
+    return mapWhenReady(
+      readBackendSoon(call, context, "KV.Keys", {
+        prefix: rest,
+        separator: query.bytes("separator"),
+        ...(range && { range }),
+        options,
+      }),
+      (found) => keysResponse(found, range),
     );
   }
   const recurse = query.has("recurse");
@@ -51,9 +102,15 @@ function kvRead(call: Call, context: RouteContext): MaybeAsync<RouteResponse> {
   rejectNamespace(call);
   if (recurse) {
     const range = parseKeyRange(call);
-    return mapWhenReady(readBackendSoon(call, context, "KV.List", { prefix: rest, ...(range && { range }), options }), (found) => listResponse(rest, found, range));
+    return mapWhenReady(
+      readBackendSoon(call, context, "KV.List", { prefix: rest, ...(range && { range }), options }),
+      (found) => listResponse(rest, found, range),
+    );
   }
-  return mapWhenReady(readBackendSoon(call, context, "KV.Get", { key: flatString(rest), options }), query.has("raw") ? rawResponse : entryResponse);
+  return mapWhenReady(
+    readBackendSoon(call, context, "KV.Get", { key: flatString(rest), options }),
+    query.has("raw") ? rawResponse : entryResponse,
+  );
 }
 
 /** Rejects keys with control characters, which are usually a stray newline from a script. */
@@ -62,26 +119,44 @@ function rejectControlCharacters(key: ByteString): void {
   const found = /[\0-\x1f\x7f]/.exec(key);
   if (found === null) return;
   const code = found[0].charCodeAt(0).toString(16).toUpperCase().padStart(4, "0");
-  throw new BadRequestError(`Invalid key name: control character U+${code} after ${found.index} bytes. disable_http_unprintable_char_filter allows it`);
+  throw new BadRequestError(
+    `Invalid key name: control character U+${code} after ${found.index} bytes. disable_http_unprintable_char_filter allows it`,
+  );
 }
 
-function keysResponse({ value, meta }: MethodResponse<"KV.Keys">, range: KeyRange | undefined): RouteResponse {
+function keysResponse(
+  { value, meta }: MethodResponse<"KV.Keys">,
+  range: KeyRange | undefined,
+): RouteResponse {
   const { rows, headers } = extractKeyPage(value, range, (key) => key);
-  return rows.length === 0 ? emptyResponse(404, metaHeaders(meta)) : jsonResponse(writeKeys(rows), metaHeaders(meta).concat(headers));
+  return rows.length === 0
+    ? emptyResponse(404, metaHeaders(meta))
+    : jsonResponse(writeKeys(rows), metaHeaders(meta).concat(headers));
 }
 
-function listResponse(prefix: ByteString, { value, meta }: MethodResponse<"KV.List">, range: KeyRange | undefined): RouteResponse {
+function listResponse(
+  prefix: ByteString,
+  { value, meta }: MethodResponse<"KV.List">,
+  range: KeyRange | undefined,
+): RouteResponse {
   const { rows, headers } = extractKeyPage(value, range, ({ key }) => key);
-  return rows.length === 0 ? emptyResponse(404, metaHeaders(meta)) : jsonResponse(lists.write(prefix, rows), metaHeaders(meta).concat(headers));
+  return rows.length === 0
+    ? emptyResponse(404, metaHeaders(meta))
+    : jsonResponse(lists.write(prefix, rows), metaHeaders(meta).concat(headers));
 }
 
 function rawResponse({ value, meta }: MethodResponse<"KV.Get">): RouteResponse {
   if (value === undefined) return emptyResponse(404, metaHeaders(meta));
-  return bytesResponse("text/plain", byteStringToBytes(value.value), [...RAW_HEADERS, ...metaHeaders(meta)]);
+  return bytesResponse("text/plain", byteStringToBytes(value.value), [
+    ...RAW_HEADERS,
+    ...metaHeaders(meta),
+  ]);
 }
 
 function entryResponse({ value, meta }: MethodResponse<"KV.Get">): RouteResponse {
-  return value === undefined ? emptyResponse(404, metaHeaders(meta)) : jsonResponse(writeOneKvEntry(value), metaHeaders(meta));
+  return value === undefined
+    ? emptyResponse(404, metaHeaders(meta))
+    : jsonResponse(writeOneKvEntry(value), metaHeaders(meta));
 }
 
 export const kvPut: Route = {
@@ -91,7 +166,11 @@ export const kvPut: Route = {
   parameters: [
     KEY,
     queryParam("flags", "integer", "An opaque number to store with the key, up to 2^64-1"),
-    queryParam("cas", "integer", "Write only if the key's ModifyIndex equals this value. With 0, write only if the key does not exist"),
+    queryParam(
+      "cas",
+      "integer",
+      "Write only if the key's ModifyIndex equals this value. With 0, write only if the key does not exist",
+    ),
     queryParam("acquire", "text", "Acquire the key's lock for this session"),
     queryParam("release", "text", "Release the key's lock held by this session"),
     ...WRITE_PARAMETERS,
@@ -100,18 +179,28 @@ export const kvPut: Route = {
     kind: "collect",
     type: "application/octet-stream",
     about: "The value",
-    limit: ({ kvMaxValueBytes }) => ({ announced: kvMaxValueBytes, collected: kvMaxValueBytes * CHUNKED_VALUE_LIMIT_FACTOR }),
+    limit: ({ kvMaxValueBytes }) => ({
+      announced: kvMaxValueBytes,
+      collected: kvMaxValueBytes * CHUNKED_VALUE_LIMIT_FACTOR,
+    }),
     tooLarge: (size, limit) =>
       `Request body(${size} bytes) too large, max size: ${limit} bytes. See https://www.consul.io/docs/agent/options.html#kv_max_value_size.`,
   },
-  answers: { 200: "true if the key was written, otherwise false", 400: "A parameter is invalid", 413: "The value is too large" },
+  answers: {
+    200: "true if the key was written, otherwise false",
+    400: "A parameter is invalid",
+    413: "The value is too large",
+  },
   async handle(call, context) {
     readOptions(call, context); // Invalid read options are rejected on writes too.
     rejectNamespace(call);
     const key = requireKey(call.rest);
     if (!context.config.disableUnprintableCharFilter) rejectControlCharacters(key);
     rejectConflictingParams(call, ["acquire", "cas", "release"]);
-    const done = await context.backend.call("KV.Apply", { write: parseKvWrite(key, call), options: writeOptions(call, context) });
+    const done = await context.backend.call("KV.Apply", {
+      write: parseKvWrite(key, call),
+      options: writeOptions(call, context),
+    });
     return done ? TRUE_RESPONSE : FALSE_RESPONSE;
   },
 };
@@ -127,7 +216,10 @@ export const kvDelete: Route = {
     ...WRITE_PARAMETERS,
   ],
   body: NO_BODY,
-  answers: { 200: "true if the key was deleted or did not exist, otherwise false", 400: "A parameter is invalid" },
+  answers: {
+    200: "true if the key was deleted or did not exist, otherwise false",
+    400: "A parameter is invalid",
+  },
   async handle(call, context) {
     readOptions(call, context); // Invalid read options are rejected on writes too.
     rejectNamespace(call);
@@ -140,7 +232,10 @@ export const kvDelete: Route = {
       : query.has("cas")
         ? { verb: "delete-cas", key, index: parseCasIndex(call) }
         : { verb: "delete", key };
-    const done = await context.backend.call("KV.Apply", { write, options: writeOptions(call, context) });
+    const done = await context.backend.call("KV.Apply", {
+      write,
+      options: writeOptions(call, context),
+    });
     return done ? TRUE_RESPONSE : FALSE_RESPONSE;
   },
 };
@@ -156,8 +251,10 @@ function parseKvWrite(key: ByteString, call: Call): KvWrite {
   const { query, body: value } = call;
   const flags = query.has("flags") ? parseUintParam(query.get("flags")) : 0n;
   if (query.has("cas")) return { verb: "cas", key, value, flags, index: parseCasIndex(call) };
-  if (query.has("acquire")) return { verb: "lock", key, value, flags, session: query.get("acquire") };
-  if (query.has("release")) return { verb: "unlock", key, value, flags, session: query.get("release") };
+  if (query.has("acquire"))
+    return { verb: "lock", key, value, flags, session: query.get("acquire") };
+  if (query.has("release"))
+    return { verb: "unlock", key, value, flags, session: query.get("release") };
   return { verb: "set", key, value, flags };
 }
 
@@ -179,6 +276,8 @@ function parseUintParam(text: string): bigint {
 function rejectConflictingParams(call: Call, names: readonly string[]): void {
   const present = names.filter((name) => call.query.has(name));
   if (present.length > 1) {
-    throw new BadRequestError(`Conflicting flags: ${present.map((name) => `${name}=${call.query.get(name)}`).join("&")}`);
+    throw new BadRequestError(
+      `Conflicting flags: ${present.map((name) => `${name}=${call.query.get(name)}`).join("&")}`,
+    );
   }
 }

@@ -1,13 +1,13 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { type JsonValue, writeJson } from "../../../lib/util/json.ts";
-import { jsonResponse, metaHeaders } from "../route-response.ts";
 import type { Call } from "../call.ts";
 import { badRequest } from "../errors.ts";
 import { LIST_ROWS, LIST_ROWS_MAX } from "../limits.ts";
-import { type ListResult, type ListRow, findUiList } from "../lists/index.ts";
+import { findUiList, type ListResult, type ListRow } from "../lists/index.ts";
 import { parseUint } from "../numbers.ts";
 import { READ_PARAMETERS, withReadErrorHeaders } from "../reads.ts";
-import { queryParam, NO_BODY, pathParam, type Route } from "../route.ts";
+import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
+import { jsonResponse, metaHeaders } from "../route-response.ts";
 
 /**
  * Lists for the web UI. The agent searches, sorts and paginates them, so that the browser never
@@ -21,15 +21,27 @@ export const listRoutes: readonly Route[] = [
     parameters: [
       pathParam("of", "services, nodes, keys, deployments or tasks"),
       queryParam("search", "text", "Words that each row must contain, ignoring case"),
-      queryParam("status", "text", "Only rows with this status: critical, warning, passing or none"),
+      queryParam(
+        "status",
+        "text",
+        "Only rows with this status: critical, warning, passing or none",
+      ),
       queryParam("under", "text", "For keys, the directory to list. For tasks, the service name"),
       queryParam("sort", "text", "status (default, worst first) or name"),
       queryParam("offset", "integer", "Number of rows to skip"),
-      queryParam("limit", "integer", `Maximum number of rows. Defaults to ${LIST_ROWS} and is capped at ${LIST_ROWS_MAX}`),
+      queryParam(
+        "limit",
+        "integer",
+        `Maximum number of rows. Defaults to ${LIST_ROWS} and is capped at ${LIST_ROWS_MAX}`,
+      ),
       ...READ_PARAMETERS,
     ],
     body: NO_BODY,
-    answers: { 200: "Total, Found, Counts by status, Rows", 400: "A parameter is invalid", 404: "No such list" },
+    answers: {
+      200: "Total, Found, Counts by status, Rows",
+      400: "A parameter is invalid",
+      404: "No such list",
+    },
     handle(call, context) {
       const list = findUiList(call.name);
       if (list === undefined) throw new KvorumError("not-found", `No such list: "${call.name}"`);
@@ -52,7 +64,8 @@ interface PageOptions {
 
 function parsePageOptions({ query }: Call): PageOptions {
   const sort = query.get("sort") || "status";
-  if (sort !== "status" && sort !== "name") throw badRequest(`Invalid sort: "${sort}" is neither status nor name`);
+  if (sort !== "status" && sort !== "name")
+    throw badRequest(`Invalid sort: "${sort}" is neither status nor name`);
   return {
     words: query.get("search").toLowerCase().split(/\s+/).filter(Boolean),
     status: query.get("status"),
@@ -71,13 +84,25 @@ function parseCount(text: string, fallback: number): number {
 
 const ORDER = ["critical", "warning", "passing", "none"] as const;
 
-function paginate({ rows, isSorted }: ListResult, { words, status, byName, offset, limit }: PageOptions): JsonValue {
+function paginate(
+  { rows, isSorted }: ListResult,
+  { words, status, byName, offset, limit }: PageOptions,
+): JsonValue {
   const matching = words.length === 0 ? rows : rows.filter(({ search }) => hasAll(search(), words));
   const counts = Object.fromEntries(ORDER.map((each) => [each, 0]));
   for (const row of matching) counts[row.status] = (counts[row.status] ?? 0) + 1;
   const found = status === "" ? matching : matching.filter((row) => row.status === status);
-  const ordered = isSorted ? found : found.toSorted((a, b) => (byName ? 0 : ORDER.indexOf(a.status) - ORDER.indexOf(b.status)) || compare(a, b));
-  return { Total: rows.length, Found: found.length, Counts: counts, Rows: ordered.slice(offset, offset + limit).map((row) => row.shown()) };
+  const ordered = isSorted
+    ? found
+    : found.toSorted(
+        (a, b) => (byName ? 0 : ORDER.indexOf(a.status) - ORDER.indexOf(b.status)) || compare(a, b),
+      );
+  return {
+    Total: rows.length,
+    Found: found.length,
+    Counts: counts,
+    Rows: ordered.slice(offset, offset + limit).map((row) => row.shown()),
+  };
 }
 
 function hasAll(text: string, words: readonly string[]): boolean {

@@ -2,11 +2,24 @@ import { BadRequestError, KvorumError } from "../../../lib/util/errors.ts";
 import { goQuote } from "../../../lib/util/go-quote.ts";
 import { quoteJson } from "../../../lib/util/json.ts";
 import type { ReadMeta } from "../../../model/index.ts";
-import { type RouteResponse, emptyResponse, jsonResponse, metaHeaders, textResponse } from "../route-response.ts";
 import type { Call } from "../call.ts";
 import { badRequest } from "../errors.ts";
 import { effectiveHeaders, READ_PARAMETERS, readOptions, rejectNamespace } from "../reads.ts";
-import { queryParam, NO_BODY, type Parameter, pathParam, type Route, type RouteContext } from "../route.ts";
+import {
+  NO_BODY,
+  type Parameter,
+  pathParam,
+  queryParam,
+  type Route,
+  type RouteContext,
+} from "../route.ts";
+import {
+  emptyResponse,
+  jsonResponse,
+  metaHeaders,
+  type RouteResponse,
+  textResponse,
+} from "../route-response.ts";
 import { requiredName } from "./catalog.ts";
 import { parsePassingParam } from "./health.ts";
 
@@ -16,7 +29,15 @@ const MESH_UNSUPPORTED = "Kvorum has no service mesh: config entries and intenti
 const EMPTY_META: ReadMeta = { index: 1, lastContactMs: 0, knownLeader: true };
 /** The metadata that Consul reports for a failed read when Connect is disabled. */
 const FAILED_META: ReadMeta = { index: 1, lastContactMs: 0, knownLeader: false };
-const KINDS = ["service-defaults", "proxy-defaults", "service-router", "service-splitter", "service-resolver", "ingress-gateway", "terminating-gateway"];
+const KINDS = [
+  "service-defaults",
+  "proxy-defaults",
+  "service-router",
+  "service-splitter",
+  "service-resolver",
+  "ingress-gateway",
+  "terminating-gateway",
+];
 const NAME = pathParam("name", "The name to look up");
 const ID = pathParam("id", "An intention's id");
 
@@ -26,7 +47,9 @@ const ID = pathParam("id", "An intention's id");
  * for a mesh keep working. Writes are rejected.
  */
 export const meshRoutes: readonly Route[] = [
-  ...["/v1/agent/connect/ca/roots", "/v1/agent/connect/ca/leaf/*name"].map((path) => createDisabledRoute("GET", path as Route["path"], [])),
+  ...["/v1/agent/connect/ca/roots", "/v1/agent/connect/ca/leaf/*name"].map((path) =>
+    createDisabledRoute("GET", path as Route["path"], []),
+  ),
   createDisabledRoute("GET", "/v1/connect/ca/roots", metaHeaders(FAILED_META)),
   createDisabledRoute("GET", "/v1/connect/ca/configuration", []),
   createDisabledRoute("PUT", "/v1/connect/ca/configuration", []),
@@ -49,36 +72,102 @@ export const meshRoutes: readonly Route[] = [
   createEmptyRoute("/v1/internal/ui/gateway-services-nodes/*name", "gateway name", "[]"),
   createEmptyRoute("/v1/internal/federation-states", undefined, "[]"),
   createEmptyRoute("/v1/internal/federation-states/mesh-gateways", undefined, "{}"),
-  createMeshRoute("GET", "/v1/internal/federation-state/*name", "Read a datacenter's federation state; always not found", [NAME], (call) => {
-    if (call.rest === "") throw badRequest("Missing datacenter name");
-    return emptyResponse(404);
-  }),
+  createMeshRoute(
+    "GET",
+    "/v1/internal/federation-state/*name",
+    "Read a datacenter's federation state; always not found",
+    [NAME],
+    (call) => {
+      if (call.rest === "") throw badRequest("Missing datacenter name");
+      return emptyResponse(404);
+    },
+  ),
   createMeshRoute("PUT", "/v1/config", "Write a config entry; not supported", [], rejectWrite),
-  createMeshRoute("GET", "/v1/config/*name", "Read config entries; always empty", [NAME, ...READ_PARAMETERS], configEntries),
-  createMeshRoute("DELETE", "/v1/config/*name", "Delete a config entry; has no effect", [NAME], (call) => {
-    const [kind = "", ...name] = call.name.split("/");
-    if (kind === "" || name.length === 0) return textResponse(404, "Must provide both a kind and name to delete");
-    if (!KINDS.includes(kind)) throw new BadRequestError(`invalid config entry kind: ${kind}`);
-    return jsonResponse("{}");
-  }),
+  createMeshRoute(
+    "GET",
+    "/v1/config/*name",
+    "Read config entries; always empty",
+    [NAME, ...READ_PARAMETERS],
+    configEntries,
+  ),
+  createMeshRoute(
+    "DELETE",
+    "/v1/config/*name",
+    "Delete a config entry; has no effect",
+    [NAME],
+    (call) => {
+      const [kind = "", ...name] = call.name.split("/");
+      if (kind === "" || name.length === 0)
+        return textResponse(404, "Must provide both a kind and name to delete");
+      if (!KINDS.includes(kind)) throw new BadRequestError(`invalid config entry kind: ${kind}`);
+      return jsonResponse("{}");
+    },
+  ),
   createEmptyRoute("/v1/connect/intentions", undefined, "[]"),
-  createMeshRoute("POST", "/v1/connect/intentions", "Create an intention; not supported", [], rejectWrite),
-  createMeshRoute("GET", "/v1/connect/intentions/match", "List the intentions that match a service; always empty", [queryParam("by", "text", "source or destination")], matchIntentions),
-  createMeshRoute("GET", "/v1/connect/intentions/check", "Check whether a source may connect to a destination; always denied if ACLs are enabled, and otherwise allowed", [], (call, { config }) => {
-    for (const name of ["source", "destination"]) if (!call.query.has(name)) throw missingParamError(name);
-    return jsonResponse(`{"Allowed":${!config.accessControl}}`);
-  }),
-  createMeshRoute("GET", "/v1/connect/intentions/*id", "Read an intention; always not found", [ID], () => textResponse(404, "Intention not found")),
-  createMeshRoute("PUT", "/v1/connect/intentions/*id", "Update an intention; not supported", [ID], rejectWrite),
-  createMeshRoute("DELETE", "/v1/connect/intentions/*id", "Delete an intention; always fails because none exist", [ID], (call) => {
-    throw new KvorumError("internal", `Cannot delete non-existent intention: '${call.name}'`);
-  }),
+  createMeshRoute(
+    "POST",
+    "/v1/connect/intentions",
+    "Create an intention; not supported",
+    [],
+    rejectWrite,
+  ),
+  createMeshRoute(
+    "GET",
+    "/v1/connect/intentions/match",
+    "List the intentions that match a service; always empty",
+    [queryParam("by", "text", "source or destination")],
+    matchIntentions,
+  ),
+  createMeshRoute(
+    "GET",
+    "/v1/connect/intentions/check",
+    "Check whether a source may connect to a destination; always denied if ACLs are enabled, and otherwise allowed",
+    [],
+    (call, { config }) => {
+      for (const name of ["source", "destination"])
+        if (!call.query.has(name)) throw missingParamError(name);
+      return jsonResponse(`{"Allowed":${!config.accessControl}}`);
+    },
+  ),
+  createMeshRoute(
+    "GET",
+    "/v1/connect/intentions/*id",
+    "Read an intention; always not found",
+    [ID],
+    () => textResponse(404, "Intention not found"),
+  ),
+  createMeshRoute(
+    "PUT",
+    "/v1/connect/intentions/*id",
+    "Update an intention; not supported",
+    [ID],
+    rejectWrite,
+  ),
+  createMeshRoute(
+    "DELETE",
+    "/v1/connect/intentions/*id",
+    "Delete an intention; always fails because none exist",
+    [ID],
+    (call) => {
+      throw new KvorumError("internal", `Cannot delete non-existent intention: '${call.name}'`);
+    },
+  ),
 ];
 
 type Handle = (call: Call, context: RouteContext) => RouteResponse | Promise<RouteResponse>;
 
-function createMeshRoute(method: Route["method"], path: Route["path"], about: string, parameters: readonly Parameter[], handle: Handle): Route {
-  const answers = { 200: "The response that Consul returns with Connect disabled", 404: "Not found", 500: "The service mesh is not supported" };
+function createMeshRoute(
+  method: Route["method"],
+  path: Route["path"],
+  about: string,
+  parameters: readonly Parameter[],
+  handle: Handle,
+): Route {
+  const answers = {
+    200: "The response that Consul returns with Connect disabled",
+    404: "Not found",
+    500: "The service mesh is not supported",
+  };
   return {
     method,
     path,
@@ -93,43 +182,73 @@ function createMeshRoute(method: Route["method"], path: Route["path"], about: st
   };
 }
 
-function createDisabledRoute(method: Route["method"], path: Route["path"], headers: readonly string[]): Route {
-  return createMeshRoute(method, path, "Service mesh endpoint; always reports that Connect is disabled", path.endsWith("*name") ? [NAME] : [], (call) => {
-    if (path.startsWith("/v1/discovery-chain/") && call.rest === "") throw badRequest("Missing chain name");
-    if (path.endsWith("*name")) rejectNamespace(call);
-    return textResponse(500, CONNECT_DISABLED, headers);
-  });
+function createDisabledRoute(
+  method: Route["method"],
+  path: Route["path"],
+  headers: readonly string[],
+): Route {
+  return createMeshRoute(
+    method,
+    path,
+    "Service mesh endpoint; always reports that Connect is disabled",
+    path.endsWith("*name") ? [NAME] : [],
+    (call) => {
+      if (path.startsWith("/v1/discovery-chain/") && call.rest === "")
+        throw badRequest("Missing chain name");
+      if (path.endsWith("*name")) rejectNamespace(call);
+      return textResponse(500, CONNECT_DISABLED, headers);
+    },
+  );
 }
 
 function createEmptyRoute(path: Route["path"], name: string | undefined, text: string): Route {
   const reportsConsistency = path.startsWith("/v1/catalog/") || path.startsWith("/v1/health/");
   const parameters = name === undefined ? READ_PARAMETERS : [NAME, ...READ_PARAMETERS];
-  return createMeshRoute("GET", path, "Service mesh endpoint; always returns an empty result", parameters, async (call, context) => {
-    if (name !== undefined) rejectNamespace(call);
-    const options = readOptions(call, context);
-    if (name !== undefined) requiredName(call, name);
-    if (path.startsWith("/v1/health/")) parsePassingParam(call);
-    await blockUntilTimeout(call, context);
-    return jsonResponse(text, reportsConsistency ? effectiveHeaders(EMPTY_META, options.consistency) : metaHeaders(EMPTY_META));
-  });
+  return createMeshRoute(
+    "GET",
+    path,
+    "Service mesh endpoint; always returns an empty result",
+    parameters,
+    async (call, context) => {
+      if (name !== undefined) rejectNamespace(call);
+      const options = readOptions(call, context);
+      if (name !== undefined) requiredName(call, name);
+      if (path.startsWith("/v1/health/")) parsePassingParam(call);
+      await blockUntilTimeout(call, context);
+      return jsonResponse(
+        text,
+        reportsConsistency
+          ? effectiveHeaders(EMPTY_META, options.consistency)
+          : metaHeaders(EMPTY_META),
+      );
+    },
+  );
 }
 
 async function configEntries(call: Call, context: RouteContext): Promise<RouteResponse> {
   rejectNamespace(call);
   const [kind = "", ...name] = call.name.split("/");
-  if (kind !== "" && !KINDS.includes(kind)) throw new KvorumError("internal", `invalid config entry kind: ${kind}`);
+  if (kind !== "" && !KINDS.includes(kind))
+    throw new KvorumError("internal", `invalid config entry kind: ${kind}`);
   await blockUntilTimeout(call, context);
   if (name.length === 0) return jsonResponse("[]", metaHeaders(EMPTY_META));
-  return textResponse(404, `Config entry not found for ${goQuote(kind)} / ${goQuote(name.join("/"))}`, metaHeaders(EMPTY_META));
+  return textResponse(
+    404,
+    `Config entry not found for ${goQuote(kind)} / ${goQuote(name.join("/"))}`,
+    metaHeaders(EMPTY_META),
+  );
 }
 
 function matchIntentions(call: Call): RouteResponse {
   const by = call.query.get("by");
   if (!call.query.has("by")) throw missingParamError("by");
-  if (by !== "source" && by !== "destination") throw new KvorumError("internal", "'by' parameter must be one of 'source' or 'destination'");
+  if (by !== "source" && by !== "destination")
+    throw new KvorumError("internal", "'by' parameter must be one of 'source' or 'destination'");
   const names = call.query.all("name");
   if (names.length === 0) throw missingParamError("name");
-  return jsonResponse(`{${[...new Set(names)].map((name) => `${quoteJson(name)}:null`).join(",")}}`);
+  return jsonResponse(
+    `{${[...new Set(names)].map((name) => `${quoteJson(name)}:null`).join(",")}}`,
+  );
 }
 
 function missingParamError(name: string): KvorumError {
@@ -148,7 +267,10 @@ function blockUntilTimeout(call: Call, context: RouteContext): Promise<void> {
   const { minIndex, maxWaitMs } = readOptions(call, context);
   if (minIndex < EMPTY_META.index) return Promise.resolve();
   return new Promise((resolve) => {
-    const timer = context.platform.clock.after(maxWaitMs + context.platform.random.int(Math.max(1, Math.trunc(maxWaitMs / 16))), resolve);
+    const timer = context.platform.clock.after(
+      maxWaitMs + context.platform.random.int(Math.max(1, Math.trunc(maxWaitMs / 16))),
+      resolve,
+    );
     call.onGone(() => {
       timer[Symbol.dispose]();
       resolve();

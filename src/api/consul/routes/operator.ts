@@ -7,14 +7,20 @@ import {
   writeOperatorHealth,
   writeRaftConfiguration,
 } from "../../../model/index.ts";
-import { emptyResponse, FALSE_RESPONSE, jsonResponse, TRUE_RESPONSE } from "../route-response.ts";
 import { decodeBody, jsonBody } from "../body.ts";
 import type { Call } from "../call.ts";
 import { badRequest } from "../errors.ts";
 import { TRACE_WAIT_MS } from "../limits.ts";
 import { parseUint } from "../numbers.ts";
-import { durationMs, READ_PARAMETERS, readOptions, WRITE_PARAMETERS, writeOptions } from "../reads.ts";
-import { queryParam, NO_BODY, type Route } from "../route.ts";
+import {
+  durationMs,
+  READ_PARAMETERS,
+  readOptions,
+  WRITE_PARAMETERS,
+  writeOptions,
+} from "../reads.ts";
+import { NO_BODY, queryParam, type Route } from "../route.ts";
+import { emptyResponse, FALSE_RESPONSE, jsonResponse, TRUE_RESPONSE } from "../route-response.ts";
 
 /**
  * Operator routes. Adding a server and transferring leadership are Kvorum extensions, for clusters
@@ -29,23 +35,45 @@ export const operatorRoutes: readonly Route[] = [
     body: NO_BODY,
     answers: { 200: "Servers and the index of the configuration" },
     async handle(call, context) {
-      return jsonResponse(writeRaftConfiguration(await context.backend.call("Operator.RaftConfiguration", { options: readOptions(call, context) })));
+      return jsonResponse(
+        writeRaftConfiguration(
+          await context.backend.call("Operator.RaftConfiguration", {
+            options: readOptions(call, context),
+          }),
+        ),
+      );
     },
   },
   {
     method: "DELETE",
     path: "/v1/operator/raft/peer",
     about: "Remove a server from the cluster",
-    parameters: [queryParam("id", "text", "The server's ID"), queryParam("address", "text", "The server's ip:port"), ...WRITE_PARAMETERS],
+    parameters: [
+      queryParam("id", "text", "The server's ID"),
+      queryParam("address", "text", "The server's ip:port"),
+      ...WRITE_PARAMETERS,
+    ],
     body: NO_BODY,
-    answers: { 200: "The server was removed", 400: "Exactly one of id and address is required", 500: "No such server" },
+    answers: {
+      200: "The server was removed",
+      400: "Exactly one of id and address is required",
+      500: "No such server",
+    },
     async handle(call, context) {
       const byId = call.query.has("id");
       const byAddress = call.query.has("address");
-      if (!byId && !byAddress) throw badRequest("Must specify either ?id with the server's ID or ?address with IP:port of peer to remove");
+      if (!byId && !byAddress)
+        throw badRequest(
+          "Must specify either ?id with the server's ID or ?address with IP:port of peer to remove",
+        );
       if (byId && byAddress) throw badRequest("Must specify only one of ?id or ?address");
       const options = writeOptions(call, context);
-      await context.backend.call("Operator.RaftRemovePeer", { id: call.query.get("id"), address: call.query.get("address"), byAddress, options });
+      await context.backend.call("Operator.RaftRemovePeer", {
+        id: call.query.get("id"),
+        address: call.query.get("address"),
+        byAddress,
+        options,
+      });
       return emptyResponse(200);
     },
   },
@@ -53,13 +81,24 @@ export const operatorRoutes: readonly Route[] = [
     method: "PUT",
     path: "/v1/operator/kvorum/server",
     about: "Add a server by address; it becomes a voter once it has caught up",
-    parameters: [queryParam("address", "text", "The server's RPC address, as ip:port"), ...WRITE_PARAMETERS],
+    parameters: [
+      queryParam("address", "text", "The server's RPC address, as ip:port"),
+      ...WRITE_PARAMETERS,
+    ],
     body: NO_BODY,
-    answers: { 200: "The server's ID", 400: "The address is missing", 500: "The server is unreachable or cannot be added" },
+    answers: {
+      200: "The server's ID",
+      400: "The address is missing",
+      500: "The server is unreachable or cannot be added",
+    },
     async handle(call, context) {
       const address = call.query.get("address");
-      if (address === "") throw badRequest("Must specify ?address with IP:port of the server to add");
-      const { id } = await context.backend.call("Operator.RaftAddPeer", { address, options: writeOptions(call, context) });
+      if (address === "")
+        throw badRequest("Must specify ?address with IP:port of the server to add");
+      const { id } = await context.backend.call("Operator.RaftAddPeer", {
+        address,
+        options: writeOptions(call, context),
+      });
       return jsonResponse(`{"ID":${JSON.stringify(id)}}`);
     },
   },
@@ -67,11 +106,17 @@ export const operatorRoutes: readonly Route[] = [
     method: "PUT",
     path: "/v1/operator/kvorum/transfer-leader",
     about: "Transfer leadership to another server",
-    parameters: [queryParam("id", "text", "The target server's ID. Defaults to the most up-to-date server"), ...WRITE_PARAMETERS],
+    parameters: [
+      queryParam("id", "text", "The target server's ID. Defaults to the most up-to-date server"),
+      ...WRITE_PARAMETERS,
+    ],
     body: NO_BODY,
     answers: { 200: "true", 500: "No server can take over leadership" },
     async handle(call, context) {
-      await context.backend.call("Operator.RaftTransferLeader", { id: call.query.get("id"), options: writeOptions(call, context) });
+      await context.backend.call("Operator.RaftTransferLeader", {
+        id: call.query.get("id"),
+        options: writeOptions(call, context),
+      });
       return TRUE_RESPONSE;
     },
   },
@@ -81,9 +126,13 @@ export const operatorRoutes: readonly Route[] = [
     about: "Query each server for its current Raft state",
     parameters: WRITE_PARAMETERS,
     body: NO_BODY,
-    answers: { 200: "A list of ID, Node, Address, Voter. Servers that respond also have Role, Term, LastIndex, CommitIndex, AppliedIndex, LastContactMs" },
+    answers: {
+      200: "A list of ID, Node, Address, Voter. Servers that respond also have Role, Term, LastIndex, CommitIndex, AppliedIndex, LastContactMs",
+    },
     async handle(call, context) {
-      const servers = await context.backend.call("Operator.RaftServers", { options: writeOptions(call, context) });
+      const servers = await context.backend.call("Operator.RaftServers", {
+        options: writeOptions(call, context),
+      });
       return jsonResponse(writeJson(servers.map(toServerJson)));
     },
   },
@@ -91,15 +140,27 @@ export const operatorRoutes: readonly Route[] = [
     method: "GET",
     path: "/v1/operator/kvorum/trace",
     about: "Trace the next write through the leader's Raft log",
-    parameters: [queryParam("wait", "duration", "Maximum time to wait for a write. Defaults to 2s and is capped at 10s"), ...WRITE_PARAMETERS],
+    parameters: [
+      queryParam(
+        "wait",
+        "duration",
+        "Maximum time to wait for a write. Defaults to 2s and is capped at 10s",
+      ),
+      ...WRITE_PARAMETERS,
+    ],
     body: NO_BODY,
     answers: {
       200: "Index, Term, Bytes, Batch, and the milliseconds until the entry was synced, replicated, committed and applied",
       204: "No write occurred before the timeout",
     },
     async handle(call, context) {
-      const waitMs = call.query.has("wait") ? durationMs(call.query.get("wait"), "Invalid wait time") : TRACE_WAIT_MS;
-      const trace = await context.backend.call("Operator.RaftTrace", { waitMs, options: writeOptions(call, context) });
+      const waitMs = call.query.has("wait")
+        ? durationMs(call.query.get("wait"), "Invalid wait time")
+        : TRACE_WAIT_MS;
+      const trace = await context.backend.call("Operator.RaftTrace", {
+        waitMs,
+        options: writeOptions(call, context),
+      });
       return trace === undefined ? emptyResponse(204) : jsonResponse(writeJson(toTraceJson(trace)));
     },
   },
@@ -111,19 +172,45 @@ export const operatorRoutes: readonly Route[] = [
     body: NO_BODY,
     answers: { 200: "The autopilot configuration" },
     async handle(call, context) {
-      return jsonResponse(writeAutopilotConfig(await context.backend.call("Operator.AutopilotGetConfig", { options: readOptions(call, context) })));
+      return jsonResponse(
+        writeAutopilotConfig(
+          await context.backend.call("Operator.AutopilotGetConfig", {
+            options: readOptions(call, context),
+          }),
+        ),
+      );
     },
   },
   {
     method: "PUT",
     path: "/v1/operator/autopilot/configuration",
     about: "Replace the autopilot configuration; omitted fields are set to zero",
-    parameters: [queryParam("cas", "integer", "Write only if the configuration's ModifyIndex equals this value"), ...WRITE_PARAMETERS],
-    body: jsonBody("CleanupDeadServers, LastContactThreshold, MaxTrailingLogs, MinQuorum, ServerStabilizationTime"),
-    answers: { 200: "true if the configuration was written, otherwise false", 400: "The request body or cas is invalid" },
+    parameters: [
+      queryParam(
+        "cas",
+        "integer",
+        "Write only if the configuration's ModifyIndex equals this value",
+      ),
+      ...WRITE_PARAMETERS,
+    ],
+    body: jsonBody(
+      "CleanupDeadServers, LastContactThreshold, MaxTrailingLogs, MinQuorum, ServerStabilizationTime",
+    ),
+    answers: {
+      200: "true if the configuration was written, otherwise false",
+      400: "The request body or cas is invalid",
+    },
     async handle(call, context) {
-      const config = decodeBody(call.body, decodeAutopilotConfig, "Bad request: Error parsing autopilot config: ");
-      const done = await context.backend.call("Operator.AutopilotSetConfig", { config, cas: parseCasIndex(call), options: writeOptions(call, context) });
+      const config = decodeBody(
+        call.body,
+        decodeAutopilotConfig,
+        "Bad request: Error parsing autopilot config: ",
+      );
+      const done = await context.backend.call("Operator.AutopilotSetConfig", {
+        config,
+        cas: parseCasIndex(call),
+        options: writeOptions(call, context),
+      });
       return done ? TRUE_RESPONSE : FALSE_RESPONSE;
     },
   },
@@ -135,7 +222,9 @@ export const operatorRoutes: readonly Route[] = [
     body: NO_BODY,
     answers: { 200: "All servers are healthy", 429: "At least one server is unhealthy" },
     async handle(call, context) {
-      const health = await context.backend.call("Operator.AutopilotHealth", { options: readOptions(call, context) });
+      const health = await context.backend.call("Operator.AutopilotHealth", {
+        options: readOptions(call, context),
+      });
       return jsonResponse(writeOperatorHealth(health), [], health.healthy ? 200 : 429);
     },
   },
@@ -152,11 +241,34 @@ function toServerJson({ id, name, address, voter, stats }: RaftServerState): Jso
   const base = { ID: id, Node: name, Address: address, Voter: voter };
   if (stats === undefined) return base;
   const { raft, lastIndex, lastContactMs } = stats;
-  const progress = raft === undefined ? {} : { Role: raft.role, Term: raft.term, CommitIndex: raft.commitIndex, AppliedIndex: raft.appliedIndex };
-  return { ...base, ...progress, LastIndex: lastIndex, ...(lastContactMs === undefined ? {} : { LastContactMs: lastContactMs }) };
+  const progress =
+    raft === undefined
+      ? {}
+      : {
+          Role: raft.role,
+          Term: raft.term,
+          CommitIndex: raft.commitIndex,
+          AppliedIndex: raft.appliedIndex,
+        };
+  return {
+    ...base,
+    ...progress,
+    LastIndex: lastIndex,
+    ...(lastContactMs === undefined ? {} : { LastContactMs: lastContactMs }),
+  };
 }
 
-function toTraceJson({ leader, index, term, bytes, batch, syncedMs, followers, committedMs, appliedMs }: EntryTrace): JsonValue {
+function toTraceJson({
+  leader,
+  index,
+  term,
+  bytes,
+  batch,
+  syncedMs,
+  followers,
+  committedMs,
+  appliedMs,
+}: EntryTrace): JsonValue {
   const ms = (value: number): number => Math.round(value * 100) / 100;
   return {
     Leader: leader,

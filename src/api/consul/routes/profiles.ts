@@ -1,8 +1,8 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { bytesResponse, jsonResponse, textResponse } from "../route-response.ts";
 import { PROFILE_DEFAULT_S, PROFILE_MAX_S } from "../limits.ts";
 import { parseUint } from "../numbers.ts";
-import { queryParam, NO_BODY, pathParam, type Route } from "../route.ts";
+import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
+import { bytesResponse, jsonResponse, textResponse } from "../route-response.ts";
 
 /**
  * Serves process profiles at Go's `pprof` paths, where the `debug` command expects them. The
@@ -14,17 +14,35 @@ export const profileRoutes: readonly Route[] = [
     path: "/debug/pprof/*profile",
     about: "Capture a V8 profile of the agent as JSON; requires enable_debug",
     parameters: [
-      pathParam("profile", "profile: CPU time by function (.cpuprofile). heap: memory use by heap space. goroutine: pending operations by type"),
-      queryParam("seconds", "integer", "Duration of the CPU profile in seconds. Defaults to 30 and is capped at 120"),
+      pathParam(
+        "profile",
+        "profile: CPU time by function (.cpuprofile). heap: memory use by heap space. goroutine: pending operations by type",
+      ),
+      queryParam(
+        "seconds",
+        "integer",
+        "Duration of the CPU profile in seconds. Defaults to 30 and is capped at 120",
+      ),
     ],
     body: NO_BODY,
-    answers: { 200: "The profile", 401: "enable_debug is off", 404: "The profile name is unknown", 500: "Another profile is in progress" },
+    answers: {
+      200: "The profile",
+      401: "enable_debug is off",
+      404: "The profile name is unknown",
+      500: "Another profile is in progress",
+    },
     async handle(call, context) {
       const { profiler } = context.agent;
       if (profiler === undefined) return textResponse(401, "ACL support disabled");
       switch (call.name) {
         case "profile":
-          return bytesResponse("application/json", await profiler.processor(1_000 * parseProfileSeconds(call.query.get("seconds")), call.onGone));
+          return bytesResponse(
+            "application/json",
+            await profiler.processor(
+              1_000 * parseProfileSeconds(call.query.get("seconds")),
+              call.onGone,
+            ),
+          );
         case "heap":
           return jsonResponse(profiler.memory());
         case "goroutine":

@@ -1,24 +1,46 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { type Consistency, type QuerySource, writeExecution, writeExplanation } from "../../../model/index.ts";
-import { type RouteResponse, jsonResponse, textResponse } from "../route-response.ts";
+import {
+  type Consistency,
+  type QuerySource,
+  writeExecution,
+  writeExplanation,
+} from "../../../model/index.ts";
 import { readThroughCache } from "../cached.ts";
 import type { Call } from "../call.ts";
 import { parseBool, parseInteger } from "../numbers.ts";
-import { readBackend, effectiveHeaders, withReadErrorHeaders, readOptions } from "../reads.ts";
+import { effectiveHeaders, readBackend, readOptions, withReadErrorHeaders } from "../reads.ts";
 import type { RouteContext } from "../route.ts";
+import { jsonResponse, type RouteResponse, textResponse } from "../route-response.ts";
 import { translateIfRemote, translateInstance } from "../translate-addresses.ts";
 import { getNearParam } from "./catalog.ts";
 
 /** Executes a prepared query. It never blocks, even if `index` is set. */
 export function executeQuery(call: Call, context: RouteContext): Promise<RouteResponse> {
   const options = { ...readOptions(call, context), minIndex: 0 };
-  const request = { idOrName: getQueryIdOrName(call, "/execute"), connect: parseConnectParam(call), limit: parseLimit(call), source: getQuerySource(call, context), options };
+  const request = {
+    idOrName: getQueryIdOrName(call, "/execute"),
+    connect: parseConnectParam(call),
+    limit: parseLimit(call),
+    source: getQuerySource(call, context),
+    options,
+  };
   return runQueryRead(async () => {
     const { read, source } = await readThroughCache(call, context, "Query.Execute", request);
     const headers = [...source, ...effectiveHeaders(read.meta, options.consistency)];
     const { found } = read;
-    const instances = translateIfRemote(context, found.datacenter, found.instances, translateInstance);
-    return jsonResponse(writeExecution({ ...read, found: { ...found, instances } }, formatConsistency(options.consistency)), headers);
+    const instances = translateIfRemote(
+      context,
+      found.datacenter,
+      found.instances,
+      translateInstance,
+    );
+    return jsonResponse(
+      writeExecution(
+        { ...read, found: { ...found, instances } },
+        formatConsistency(options.consistency),
+      ),
+      headers,
+    );
   }, call.query.has("cached"));
 }
 
@@ -27,13 +49,24 @@ export function explainQuery(call: Call, context: RouteContext): Promise<RouteRe
   const options = { ...readOptions(call, context), minIndex: 0 };
   parseLimit(call);
   return runQueryRead(async () => {
-    const { value, meta } = await readBackend(call, context, "Query.Resolve", { idOrName: getQueryIdOrName(call, "/explain"), connect: false, explain: true, options });
-    return jsonResponse(writeExplanation(value.query, meta, formatConsistency(options.consistency)), effectiveHeaders(meta, options.consistency));
+    const { value, meta } = await readBackend(call, context, "Query.Resolve", {
+      idOrName: getQueryIdOrName(call, "/explain"),
+      connect: false,
+      explain: true,
+      options,
+    });
+    return jsonResponse(
+      writeExplanation(value.query, meta, formatConsistency(options.consistency)),
+      effectiveHeaders(meta, options.consistency),
+    );
   });
 }
 
 /** Runs a prepared query read. An unknown query results in a 404 without read metadata headers. */
-export function runQueryRead(read: () => Promise<RouteResponse>, throughCache = false): Promise<RouteResponse> {
+export function runQueryRead(
+  read: () => Promise<RouteResponse>,
+  throughCache = false,
+): Promise<RouteResponse> {
   return withReadErrorHeaders(async () => {
     try {
       return await read();
@@ -64,7 +97,8 @@ function parseLimit(call: Call): number {
 function parseConnectParam(call: Call): boolean {
   const text = call.query.get("connect");
   const connect = text === "" ? false : parseBool(text);
-  if (typeof connect === "string") throw new KvorumError("internal", `Error parsing 'connect' value: ${connect}`);
+  if (typeof connect === "string")
+    throw new KvorumError("internal", `Error parsing 'connect' value: ${connect}`);
   return connect;
 }
 

@@ -1,20 +1,40 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { quoteJson } from "../../../lib/util/json.ts";
 import { decodeQuery, writeQueries } from "../../../model/index.ts";
-import { type RouteResponse, emptyResponse, jsonResponse } from "../route-response.ts";
 import { decodeBody, jsonBody } from "../body.ts";
 import { CACHE_PARAMETERS } from "../cached.ts";
 import type { Call } from "../call.ts";
 import { MethodNotAllowedError } from "../errors.ts";
-import { readBackend, effectiveHeaders, READ_PARAMETERS, withReadErrorHeaders, readOptions, WRITE_PARAMETERS, writeOptions } from "../reads.ts";
-import { queryParam, NO_BODY, pathParam, type Route } from "../route.ts";
+import {
+  effectiveHeaders,
+  READ_PARAMETERS,
+  readBackend,
+  readOptions,
+  WRITE_PARAMETERS,
+  withReadErrorHeaders,
+  writeOptions,
+} from "../reads.ts";
+import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
+import { emptyResponse, jsonResponse, type RouteResponse } from "../route-response.ts";
 import { REQUEST_DECODE_FAILED } from "./catalog.ts";
 import { executeQuery, explainQuery, runQueryRead } from "./query-execution.ts";
 
 const QUERY = pathParam("query", "The query's id");
-const LIMIT = queryParam("limit", "integer", "With /execute: maximum number of instances to return");
-const CONNECT = queryParam("connect", "boolean", "With /execute: return the service's Connect-capable instances");
-const NEAR = queryParam("near", "text", "With /execute: sort by estimated round-trip time from this node. Use _agent for the agent's node or _ip for the client's");
+const LIMIT = queryParam(
+  "limit",
+  "integer",
+  "With /execute: maximum number of instances to return",
+);
+const CONNECT = queryParam(
+  "connect",
+  "boolean",
+  "With /execute: return the service's Connect-capable instances",
+);
+const NEAR = queryParam(
+  "near",
+  "text",
+  "With /execute: sort by estimated round-trip time from this node. Use _agent for the agent's node or _ip for the client's",
+);
 /** Substitute for an empty update body. */
 const EMPTY_OBJECT = Buffer.from("{}");
 const BODY = jsonBody("Name, Session, Token, Service, DNS, Template");
@@ -41,10 +61,17 @@ export const queryRoutes: readonly Route[] = [
     about: "Create a prepared query",
     parameters: WRITE_PARAMETERS,
     body: BODY,
-    answers: { 200: "The query's ID", 400: "The request body is invalid", 500: "A field is invalid" },
+    answers: {
+      200: "The query's ID",
+      400: "The request body is invalid",
+      500: "A field is invalid",
+    },
     async handle(call, context) {
       const query = decodeBody(call.body, decodeQuery, REQUEST_DECODE_FAILED);
-      const id = await context.backend.call("Query.Create", { query, options: writeOptions(call, context) });
+      const id = await context.backend.call("Query.Create", {
+        query,
+        options: writeOptions(call, context),
+      });
       return jsonResponse(`{"ID":${quoteJson(id)}}`);
     },
   },
@@ -54,13 +81,19 @@ export const queryRoutes: readonly Route[] = [
     about: "Read a prepared query, or execute or explain it by id or name",
     parameters: [QUERY, LIMIT, CONNECT, NEAR, ...CACHE_PARAMETERS, ...READ_PARAMETERS],
     body: NO_BODY,
-    answers: { 200: "A list containing the query. With /execute, its results; with /explain, the query as it would be executed", 404: "No such query" },
+    answers: {
+      200: "A list containing the query. With /execute, its results; with /explain, the query as it would be executed",
+      404: "No such query",
+    },
     handle(call, context) {
       if (call.path.endsWith("/execute")) return executeQuery(call, context);
       if (call.path.endsWith("/explain")) return explainQuery(call, context);
       const options = readOptions(call, context);
       return runQueryRead(async () => {
-        const { value, meta } = await readBackend(call, context, "Query.Get", { id: call.name, options });
+        const { value, meta } = await readBackend(call, context, "Query.Get", {
+          id: call.name,
+          options,
+        });
         // The oldest servers report a missing query this way.
         if (value === undefined) throw new KvorumError("not-found", "Query not found");
         return jsonResponse(writeQueries([value]), effectiveHeaders(meta, options.consistency));
@@ -73,10 +106,21 @@ export const queryRoutes: readonly Route[] = [
     about: "Update a prepared query",
     parameters: [QUERY, ...WRITE_PARAMETERS],
     body: BODY,
-    answers: { 200: "The query was updated", 400: "The request body is invalid", 500: "A field is invalid, or the query does not exist" },
+    answers: {
+      200: "The query was updated",
+      400: "The request body is invalid",
+      500: "A field is invalid, or the query does not exist",
+    },
     async handle(call, context) {
       rejectSubresourceWrite(call);
-      const query = { ...decodeBody(call.body.length === 0 ? EMPTY_OBJECT : call.body, decodeQuery, REQUEST_DECODE_FAILED), id: call.name };
+      const query = {
+        ...decodeBody(
+          call.body.length === 0 ? EMPTY_OBJECT : call.body,
+          decodeQuery,
+          REQUEST_DECODE_FAILED,
+        ),
+        id: call.name,
+      };
       await context.backend.call("Query.Update", { query, options: writeOptions(call, context) });
       return emptyResponse(200);
     },
@@ -90,7 +134,10 @@ export const queryRoutes: readonly Route[] = [
     answers: { 200: "The query was deleted", 500: "No such query" },
     async handle(call, context) {
       rejectSubresourceWrite(call);
-      await context.backend.call("Query.Delete", { id: call.name, options: writeOptions(call, context) });
+      await context.backend.call("Query.Delete", {
+        id: call.name,
+        options: writeOptions(call, context),
+      });
       return emptyResponse(200);
     },
   },
@@ -101,7 +148,8 @@ export const queryRoutes: readonly Route[] = [
     parameters: [QUERY],
     body: NO_BODY,
     answers: { 200: "{}" },
-    handle: (call): RouteResponse => jsonResponse("{}", ["Allow", `OPTIONS,${getAllowedMethods(call)}`]),
+    handle: (call): RouteResponse =>
+      jsonResponse("{}", ["Allow", `OPTIONS,${getAllowedMethods(call)}`]),
   },
   {
     method: "*",

@@ -1,11 +1,25 @@
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import { quoteJson } from "../../../lib/util/json.ts";
-import { decodeSessionBody, type SessionBody, type SessionRequest, writeSession, writeSessions } from "../../../model/index.ts";
-import { jsonResponse, metaHeaders, textResponse, TRUE_RESPONSE } from "../route-response.ts";
+import {
+  decodeSessionBody,
+  type SessionBody,
+  type SessionRequest,
+  writeSession,
+  writeSessions,
+} from "../../../model/index.ts";
 import { decodeBody, jsonBody } from "../body.ts";
 import type { Call } from "../call.ts";
-import { readBackend, READ_PARAMETERS, withReadErrorHeaders, readOptions, rejectNamespace, WRITE_PARAMETERS, writeOptions } from "../reads.ts";
+import {
+  READ_PARAMETERS,
+  readBackend,
+  readOptions,
+  rejectNamespace,
+  WRITE_PARAMETERS,
+  withReadErrorHeaders,
+  writeOptions,
+} from "../reads.ts";
 import { NO_BODY, pathParam, type Route } from "../route.ts";
+import { jsonResponse, metaHeaders, TRUE_RESPONSE, textResponse } from "../route-response.ts";
 
 const SESSION = pathParam("session", "The session's id");
 const NODE_CHECK = "serfHealth";
@@ -19,12 +33,25 @@ export const sessionRoutes: readonly Route[] = [
     path: "/v1/session/create",
     about: "Create a session",
     parameters: WRITE_PARAMETERS,
-    body: jsonBody("Name, Node, LockDelay, Behavior, TTL, NodeChecks, ServiceChecks; all are optional"),
-    answers: { 200: "The session's ID", 400: "The request body is invalid", 500: "A field is invalid" },
+    body: jsonBody(
+      "Name, Node, LockDelay, Behavior, TTL, NodeChecks, ServiceChecks; all are optional",
+    ),
+    answers: {
+      200: "The session's ID",
+      400: "The request body is invalid",
+      500: "A field is invalid",
+    },
     async handle(call, context) {
       rejectNamespace(call);
-      const request = decodeBody(call.body.length === 0 ? EMPTY : call.body, decodeSessionBody, "Request decode failed: ");
-      const id = await context.backend.call("Session.Create", { session: buildSessionRequest(request, context.config.nodeName), options: writeOptions(call, context) });
+      const request = decodeBody(
+        call.body.length === 0 ? EMPTY : call.body,
+        decodeSessionBody,
+        "Request decode failed: ",
+      );
+      const id = await context.backend.call("Session.Create", {
+        session: buildSessionRequest(request, context.config.nodeName),
+        options: writeOptions(call, context),
+      });
       return jsonResponse(`{"ID":${quoteJson(id)}}`);
     },
   },
@@ -37,7 +64,10 @@ export const sessionRoutes: readonly Route[] = [
     answers: { 200: "true, even if the session did not exist" },
     async handle(call, context) {
       rejectNamespace(call);
-      await context.backend.call("Session.Destroy", { id: requirePathParam(call, "Missing session"), options: writeOptions(call, context) });
+      await context.backend.call("Session.Destroy", {
+        id: requirePathParam(call, "Missing session"),
+        options: writeOptions(call, context),
+      });
       return TRUE_RESPONSE;
     },
   },
@@ -52,8 +82,13 @@ export const sessionRoutes: readonly Route[] = [
       readOptions(call, context); // Invalid read options are rejected on writes too.
       rejectNamespace(call);
       const id = requirePathParam(call, "Missing session");
-      const session = await context.backend.call("Session.Renew", { id, options: writeOptions(call, context) });
-      return session === undefined ? textResponse(404, `Session id '${id}' not found`) : jsonResponse(`[${writeSession(session)}]`);
+      const session = await context.backend.call("Session.Renew", {
+        id,
+        options: writeOptions(call, context),
+      });
+      return session === undefined
+        ? textResponse(404, `Session id '${id}' not found`)
+        : jsonResponse(`[${writeSession(session)}]`);
     },
   },
   {
@@ -120,7 +155,8 @@ function requirePathParam(call: Call, errorMessage: string): string {
  */
 function buildSessionRequest(request: SessionBody, thisNode: string): SessionRequest {
   const nodeChecks = request.checks?.length === 0 ? [] : (request.nodeChecks ?? [NODE_CHECK]);
-  const checks = nodeChecks.length === 0 ? [] : (request.checks ?? []).filter((check) => check !== NODE_CHECK);
+  const checks =
+    nodeChecks.length === 0 ? [] : (request.checks ?? []).filter((check) => check !== NODE_CHECK);
   return {
     id: "",
     name: request.name ?? "",

@@ -1,9 +1,9 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import type { ReadOptions } from "../../../model/index.ts";
-import { bytesResponse, emptyResponse, metaHeaders } from "../route-response.ts";
 import type { Call } from "../call.ts";
 import { getTargetDatacenter, writeOptions } from "../reads.ts";
-import { queryParam, NO_BODY, type Route, type RouteContext } from "../route.ts";
+import { NO_BODY, queryParam, type Route, type RouteContext } from "../route.ts";
+import { bytesResponse, emptyResponse, metaHeaders } from "../route-response.ts";
 
 const DC = queryParam("dc", "text", "The target datacenter. Defaults to the agent's datacenter");
 
@@ -12,11 +12,16 @@ export const snapshotRoutes: readonly Route[] = [
     method: "GET",
     path: "/v1/snapshot",
     about: "Save a snapshot of the cluster state",
-    parameters: [DC, queryParam("stale", "presence", "Allow any server to respond, possibly with stale data")],
+    parameters: [
+      DC,
+      queryParam("stale", "presence", "Allow any server to respond, possibly with stale data"),
+    ],
     body: NO_BODY,
     answers: { 200: "A gzipped archive with checksums" },
     async handle(call, context) {
-      const { chunks, meta } = await context.backend.saveSnapshot({ options: snapshotOptions(call, context) });
+      const { chunks, meta } = await context.backend.saveSnapshot({
+        options: snapshotOptions(call, context),
+      });
       return bytesResponse("application/x-gzip", { chunks }, metaHeaders(meta));
     },
   },
@@ -26,10 +31,17 @@ export const snapshotRoutes: readonly Route[] = [
     about: "Replace the cluster state with a snapshot",
     parameters: [DC],
     body: { kind: "stream", about: "A snapshot archive from GET /v1/snapshot" },
-    answers: { 200: "The snapshot was restored", 500: "The archive is corrupt or is not a snapshot; the state is unchanged" },
+    answers: {
+      200: "The snapshot was restored",
+      500: "The archive is corrupt or is not a snapshot; the state is unchanged",
+    },
     async handle(call, context) {
-      if (call.query.has("stale")) throw new KvorumError("internal", "stale not allowed for restore");
-      await context.backend.restoreSnapshot({ options: writeOptions(call, context), body: call.stream });
+      if (call.query.has("stale"))
+        throw new KvorumError("internal", "stale not allowed for restore");
+      await context.backend.restoreSnapshot({
+        options: writeOptions(call, context),
+        body: call.stream,
+      });
       return emptyResponse(200);
     },
   },

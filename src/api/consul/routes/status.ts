@@ -1,8 +1,8 @@
 import { quoteJson } from "../../../lib/util/json.ts";
 import { writeStringList } from "../../../model/index.ts";
-import { jsonResponse } from "../route-response.ts";
 import { getTargetDatacenter, readOptions } from "../reads.ts";
-import { queryParam, NO_BODY, type Route } from "../route.ts";
+import { NO_BODY, queryParam, type Route } from "../route.ts";
+import { jsonResponse } from "../route-response.ts";
 
 const DC = queryParam("dc", "text", "The datacenter to query");
 
@@ -16,7 +16,13 @@ export const statusRoutes: readonly Route[] = [
     answers: { 200: "The address as an ip:port string, or an empty string if there is no leader" },
     async handle(call, context) {
       readOptions(call, context); // Only validates the options.
-      return jsonResponse(quoteJson(await context.backend.call("Status.Leader", { datacenter: getTargetDatacenter(call, context) })));
+      return jsonResponse(
+        quoteJson(
+          await context.backend.call("Status.Leader", {
+            datacenter: getTargetDatacenter(call, context),
+          }),
+        ),
+      );
     },
   },
   {
@@ -28,7 +34,13 @@ export const statusRoutes: readonly Route[] = [
     answers: { 200: "A list of ip:port" },
     async handle(call, context) {
       readOptions(call, context); // Only validates the options.
-      return jsonResponse(writeStringList(await context.backend.call("Status.Peers", { datacenter: getTargetDatacenter(call, context) })));
+      return jsonResponse(
+        writeStringList(
+          await context.backend.call("Status.Peers", {
+            datacenter: getTargetDatacenter(call, context),
+          }),
+        ),
+      );
     },
   },
 ];

@@ -2,11 +2,11 @@ import { unreachable } from "../../../lib/util/assert.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { goQuoteBytes } from "../../../lib/util/go-quote.ts";
 import { decodeTxn, type TxnOp, writeTxnErrors, writeTxnResults } from "../../../model/index.ts";
-import { jsonResponse, metaHeaders } from "../route-response.ts";
 import { decodeBody } from "../body.ts";
 import { addLiveAgentWarning } from "../live-agent.ts";
-import { readBackend, READ_PARAMETERS, readOptions, writeOptions } from "../reads.ts";
+import { READ_PARAMETERS, readBackend, readOptions, writeOptions } from "../reads.ts";
 import type { Route, RouteContext } from "../route.ts";
+import { jsonResponse, metaHeaders } from "../route-response.ts";
 
 /** Maximum number of operations per transaction, as in Consul. */
 const MAX_OPS = 64;
@@ -32,20 +32,43 @@ export const txnRoutes: readonly Route[] = [
       413: "The request is too large, has too many operations, or reads more than 64 MiB",
     },
     async handle(call, context) {
-      const request = decodeBody(call.body, (body) => decodeTxn(body, context.config.datacenter), "Failed to parse body: ");
-      if (request.given > MAX_OPS) throw new KvorumError("too-large", `Transaction contains too many operations (${request.given} > ${MAX_OPS})`);
+      const request = decodeBody(
+        call.body,
+        (body) => decodeTxn(body, context.config.datacenter),
+        "Failed to parse body: ",
+      );
+      if (request.given > MAX_OPS)
+        throw new KvorumError(
+          "too-large",
+          `Transaction contains too many operations (${request.given} > ${MAX_OPS})`,
+        );
       for (const op of request.ops) rejectLargeValue(op, context);
       if (request.writes) {
         const options = writeOptions(call, context);
-        const { results, errors } = await context.backend.call("Txn.Apply", { ops: request.ops, options });
+        const { results, errors } = await context.backend.call("Txn.Apply", {
+          ops: request.ops,
+          options,
+        });
         if (errors.length > 0) return jsonResponse(formatTxnResponse(results, errors, ""), [], 409);
-        return addLiveAgentWarning(jsonResponse(formatTxnResponse(results, errors, ""), [], 200), context, writtenNodes(request.ops), options);
+        return addLiveAgentWarning(
+          jsonResponse(formatTxnResponse(results, errors, ""), [], 200),
+          context,
+          writtenNodes(request.ops),
+          options,
+        );
       }
       const options = { ...readOptions(call, context), minIndex: 0 };
-      const { value, meta } = await readBackend(call, context, "Txn.Read", { ops: request.ops, options });
+      const { value, meta } = await readBackend(call, context, "Txn.Read", {
+        ops: request.ops,
+        options,
+      });
       const metaFields = `,"Index":0,"LastContact":${Math.trunc(meta.lastContactMs) * 1_000_000},"KnownLeader":${meta.knownLeader},"ConsistencyLevel":""`;
       // Transactions do not support blocking, so the index header is omitted.
-      return jsonResponse(formatTxnResponse(value.results, value.errors, metaFields), metaHeaders(meta).slice(2), value.errors.length > 0 ? 409 : 200);
+      return jsonResponse(
+        formatTxnResponse(value.results, value.errors, metaFields),
+        metaHeaders(meta).slice(2),
+        value.errors.length > 0 ? 409 : 200,
+      );
     },
   },
 ];
@@ -54,7 +77,8 @@ export const txnRoutes: readonly Route[] = [
 function writtenNodes(ops: readonly TxnOp[]): ReadonlySet<string> {
   const nodes = new Set<string>();
   for (const op of ops) {
-    if (op.kind === "kv" || op.kind === "refused" || (op.verb !== "set" && op.verb !== "cas")) continue;
+    if (op.kind === "kv" || op.kind === "refused" || (op.verb !== "set" && op.verb !== "cas"))
+      continue;
     nodes.add(getOpNode(op));
   }
   return nodes;
@@ -77,13 +101,23 @@ function bodyLimit(config: RouteContext["config"]): number {
   return Math.max(config.kvMaxValueBytes, config.txnMaxBytes);
 }
 
-function formatTxnResponse(results: Parameters<typeof writeTxnResults>[0], errors: Parameters<typeof writeTxnErrors>[0], metaFields: string): string {
-  return errors.length > 0 ? `{"Results":null,"Errors":${writeTxnErrors(errors)}${metaFields}}` : `{"Results":${writeTxnResults(results)},"Errors":null${metaFields}}`;
+function formatTxnResponse(
+  results: Parameters<typeof writeTxnResults>[0],
+  errors: Parameters<typeof writeTxnErrors>[0],
+  metaFields: string,
+): string {
+  return errors.length > 0
+    ? `{"Results":null,"Errors":${writeTxnErrors(errors)}${metaFields}}`
+    : `{"Results":${writeTxnResults(results)},"Errors":null${metaFields}}`;
 }
 
 function rejectLargeValue(op: TxnOp, context: RouteContext): void {
   if (op.kind !== "kv" || !("value" in op.op)) return;
   const limit = context.config.kvMaxValueBytes;
   const size = op.op.value.byteLength;
-  if (size > limit) throw new KvorumError("too-large", `Value for key ${goQuoteBytes(op.op.key)} is too large (${size} > ${limit} bytes)`);
+  if (size > limit)
+    throw new KvorumError(
+      "too-large",
+      `Value for key ${goQuoteBytes(op.op.key)} is too large (${size} > ${limit} bytes)`,
+    );
 }

@@ -1,17 +1,21 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { bytesResponse } from "../route-response.ts";
 import type { Call } from "../call.ts";
 import { badRequest } from "../errors.ts";
 import { MAX_RESUMABLE_WATCHES, STREAM_WATCHES_MAX } from "../limits.ts";
 import { parseUint } from "../numbers.ts";
 import { Query } from "../query.ts";
 import { resolveRequestTarget } from "../resolve.ts";
-import { queryParam, NO_BODY, type Route } from "../route.ts";
+import { NO_BODY, queryParam, type Route } from "../route.ts";
+import { bytesResponse } from "../route-response.ts";
 import { RouteTable } from "../table.ts";
 import { type WatchSpec, WatchStream } from "../watch-stream.ts";
 
 /** Reads that accept `index` but never block, so a stream would miss their changes. */
-const NON_BLOCKING_PATHS = [/^\/v1\/operator\//, /^\/v1\/query\/.*\/(execute|explain)$/, /^\/v1\/engine\/(?!(services|tasks|nodes)$)/];
+const NON_BLOCKING_PATHS = [
+  /^\/v1\/operator\//,
+  /^\/v1\/query\/.*\/(execute|explain)$/,
+  /^\/v1\/engine\/(?!(services|tasks|nodes)$)/,
+];
 
 let table: RouteTable | undefined;
 
@@ -20,7 +24,8 @@ export const watchRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/watch",
-    about: "Watch many reads on one connection; sends a server-sent event with each initial result and each change",
+    about:
+      "Watch many reads on one connection; sends a server-sent event with each initial result and each change",
     parameters: [
       queryParam(
         "on",
@@ -42,12 +47,11 @@ export const watchRoutes: readonly Route[] = [
     },
     handle(call, context) {
       table ??= new RouteTable(context.routes.filter(isWatchable));
-      return bytesResponse("text/event-stream; charset=utf-8", new WatchStream(parseWatches(call, table), call, context), [
-        "Cache-Control",
-        "no-store",
-        "X-Accel-Buffering",
-        "no",
-      ]);
+      return bytesResponse(
+        "text/event-stream; charset=utf-8",
+        new WatchStream(parseWatches(call, table), call, context),
+        ["Cache-Control", "no-store", "X-Accel-Buffering", "no"],
+      );
     },
   },
 ];
@@ -57,14 +61,22 @@ export const watchRoutes: readonly Route[] = [
  * authorized differently.
  */
 function isWatchable({ method, path, parameters }: Route): boolean {
-  return method === "GET" && !path.startsWith("/v1/agent/") && !path.startsWith("/v1/event/") && parameters.some(({ name }) => name === "index");
+  return (
+    method === "GET" &&
+    !path.startsWith("/v1/agent/") &&
+    !path.startsWith("/v1/event/") &&
+    parameters.some(({ name }) => name === "index")
+  );
 }
 
 function parseWatches(call: Call, reads: RouteTable): readonly WatchSpec[] {
   const names = call.query.all("on");
   if (names.length === 0) throw badRequest("Missing on: a read to follow, such as on=kv/a");
   if (names.length > STREAM_WATCHES_MAX)
-    throw new KvorumError("bad-request", `Cannot follow ${names.length} reads on one connection: at most ${STREAM_WATCHES_MAX}`);
+    throw new KvorumError(
+      "bad-request",
+      `Cannot follow ${names.length} reads on one connection: at most ${STREAM_WATCHES_MAX}`,
+    );
   const last = call.header("last-event-id");
   const known = /^\d{1,15}(\.\d{1,15})*$/.test(last) ? last.split(".").map(Number) : [];
   return names.map((name, at) => {
@@ -72,10 +84,21 @@ function parseWatches(call: Call, reads: RouteTable): readonly WatchSpec[] {
     const where = resolveRequestTarget(url, reads);
     const route = where.kind === "endpoint" ? where.endpoint.byMethod.get("GET") : undefined;
     const query = where.kind === "endpoint" ? Query.parse(where.rawQuery) : undefined;
-    if (where.kind !== "endpoint" || route === undefined || query === undefined || NON_BLOCKING_PATHS.some((path) => path.test(where.path)))
+    if (
+      where.kind !== "endpoint" ||
+      route === undefined ||
+      query === undefined ||
+      NON_BLOCKING_PATHS.some((path) => path.test(where.path))
+    )
       throw badRequest(`Cannot follow "${name}": the endpoint does not support blocking queries`);
     const index = query.has("index") ? parseUint(query.get("index")) : 0n;
     if (typeof index === "string") throw badRequest(`Cannot follow "${name}": Invalid index`);
-    return { name, url, where, route, index: (known.length === names.length ? known[at] : undefined) ?? Number(index) };
+    return {
+      name,
+      url,
+      where,
+      route,
+      index: (known.length === names.length ? known[at] : undefined) ?? Number(index),
+    };
   });
 }

@@ -17,22 +17,34 @@ export interface EventQuery {
 }
 
 /** Streams the local engine's events. Rejects with the engine's error, or with `unavailable`. */
-export async function* engineEvents(engine: Engine, { since, until, filters, signal }: EventQuery): AsyncGenerator<TimedEvent> {
+export async function* engineEvents(
+  engine: Engine,
+  { since, until, filters, signal }: EventQuery,
+): AsyncGenerator<TimedEvent> {
   const query = new URLSearchParams({
     since: formatTime(since),
     ...(until === undefined ? {} : { until: formatTime(until) }),
     ...(filters === "" ? {} : { filters }),
   });
-  const stream: IncomingMessage = await engine.stream({ method: "GET", path: `/events?${query}`, signal });
+  const stream: IncomingMessage = await engine.stream({
+    method: "GET",
+    path: `/events?${query}`,
+    signal,
+  });
   stream.setEncoding("utf8");
   let rest = "";
   for await (const chunk of stream as AsyncIterable<string>) {
     const lines = (rest + chunk).split("\n");
     rest = lines.pop() ?? "";
-    if (rest.length > MAX_EVENTS_BACKLOG_BYTES) throw new KvorumError("too-large", `The engine sent an event of more than ${MAX_EVENTS_BACKLOG_BYTES} bytes`);
+    if (rest.length > MAX_EVENTS_BACKLOG_BYTES)
+      throw new KvorumError(
+        "too-large",
+        `The engine sent an event of more than ${MAX_EVENTS_BACKLOG_BYTES} bytes`,
+      );
     for (const line of lines) {
       const event = line.trim() === "" ? undefined : parseJson(line);
-      if (isJsonObject(event)) yield { event, at: BigInt((event["timeNano"] as number | bigint | undefined) ?? 0) };
+      if (isJsonObject(event))
+        yield { event, at: BigInt((event["timeNano"] as number | bigint | undefined) ?? 0) };
     }
   }
 }

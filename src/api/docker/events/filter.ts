@@ -1,21 +1,43 @@
-import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../../../lib/util/json.ts";
+import {
+  isJsonArray,
+  isJsonObject,
+  type JsonObject,
+  type JsonValue,
+} from "../../../lib/util/json.ts";
 
 /**
  * Object types that can be used as filter names. Each matches a prefix of the object's ID or name.
  */
-const KINDS = ["container", "daemon", "image", "network", "node", "plugin", "secret", "config", "service", "volume"];
+const KINDS = [
+  "container",
+  "daemon",
+  "image",
+  "network",
+  "node",
+  "plugin",
+  "secret",
+  "config",
+  "service",
+  "volume",
+];
 
 /**
  * Returns whether a cluster event matches the `filters` of `GET /events`. As in Docker, unknown
  * filter names are ignored.
  */
 export function matchesEventFilters(event: JsonObject, filters: JsonValue): boolean {
-  const wanted = (name: string): readonly string[] => getFilterValues(isJsonObject(filters) ? filters[name] : undefined);
-  const matchesValue = (name: string, value: unknown): boolean => wanted(name).length === 0 || wanted(name).includes(String(value));
+  const wanted = (name: string): readonly string[] =>
+    getFilterValues(isJsonObject(filters) ? filters[name] : undefined);
+  const matchesValue = (name: string, value: unknown): boolean =>
+    wanted(name).length === 0 || wanted(name).includes(String(value));
   const { Type, Action, scope, Actor } = event;
-  const { ID, Attributes } = Actor as { readonly ID: string; readonly Attributes: Readonly<Record<string, string>> };
+  const { ID, Attributes } = Actor as {
+    readonly ID: string;
+    readonly Attributes: Readonly<Record<string, string>>;
+  };
   const matchesPrefix = (name: string): boolean =>
-    wanted(name).length === 0 || wanted(name).some((text) => ID.startsWith(text) || (Attributes["name"] ?? "").startsWith(text));
+    wanted(name).length === 0 ||
+    wanted(name).some((text) => ID.startsWith(text) || (Attributes["name"] ?? "").startsWith(text));
   return (
     matchesValue("type", Type) &&
     matchesValue("event", Action) &&
@@ -27,7 +49,9 @@ export function matchesEventFilters(event: JsonObject, filters: JsonValue): bool
 
 function hasLabel(labels: Readonly<Record<string, string>>, wanted: string): boolean {
   const at = wanted.indexOf("=");
-  return at === -1 ? labels[wanted] !== undefined : labels[wanted.slice(0, at)] === wanted.slice(at + 1);
+  return at === -1
+    ? labels[wanted] !== undefined
+    : labels[wanted.slice(0, at)] === wanted.slice(at + 1);
 }
 
 /** Returns a filter's values, from either `["a"]` or the older `{"a":true}` format. */

@@ -28,7 +28,17 @@ export class EventLog {
     const at = now > this.#last ? now : this.#last + 1n;
     this.#last = at;
     const time = Number(at / 1_000_000_000n);
-    const timed = { at, event: { Type: type, Action: action, Actor: { ID: id, Attributes: attributes }, scope: "swarm", time, timeNano: at } };
+    const timed = {
+      at,
+      event: {
+        Type: type,
+        Action: action,
+        Actor: { ID: id, Attributes: attributes },
+        scope: "swarm",
+        time,
+        timeNano: at,
+      },
+    };
     this.#events.push(timed);
     if (this.#events.length > MAX_RETAINED_EVENTS) this.#events.shift();
     for (const listener of this.#listeners) listener(timed);

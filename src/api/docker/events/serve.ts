@@ -3,11 +3,11 @@ import type { Clock } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { type JsonValue, writeJson } from "../../../lib/util/json.ts";
 import { JsonSyntaxError, parseWholeJson } from "../../../lib/util/json-parse.ts";
-import { apiHeaders } from "../response.ts";
 import { MAX_EVENTS_BACKLOG_BYTES } from "../limits.ts";
 import type { ApiServerInfo } from "../node-engine.ts";
+import { apiHeaders } from "../response.ts";
 import type { EngineApiContext } from "../system-routes.ts";
-import { engineEvents, type EventQuery } from "./engine-events.ts";
+import { type EventQuery, engineEvents } from "./engine-events.ts";
 import { matchesEventFilters } from "./filter.ts";
 import type { TimedEvent } from "./log.ts";
 import { parseEngineTimestamp } from "./time.ts";
@@ -23,9 +23,15 @@ export async function serveEvents(
   { query, facts }: { readonly query: string; readonly facts: ApiServerInfo },
 ): Promise<void> {
   const params = new URLSearchParams(query);
-  const [since, until] = [parseEngineTimestamp(params.get("since")), parseEngineTimestamp(params.get("until"))];
+  const [since, until] = [
+    parseEngineTimestamp(params.get("since")),
+    parseEngineTimestamp(params.get("until")),
+  ];
   if (since !== undefined && until !== undefined && since > until)
-    throw new KvorumError("bad-request", `\`since\` time (${params.get("since")}) cannot be after \`until\` time (${params.get("until")})`);
+    throw new KvorumError(
+      "bad-request",
+      `\`since\` time (${params.get("since")}) cannot be after \`until\` time (${params.get("until")})`,
+    );
   const filters = params.get("filters") ?? "";
   const wanted = parseFilters(filters);
   const disconnect = new AbortController();
@@ -34,7 +40,10 @@ export async function serveEvents(
 
   const now = BigInt(Math.floor(context.platform.clock.wall())) * 1_000_000n;
   const isOver = until !== undefined && until <= now;
-  const past = since === undefined ? [] : await getPastEvents(context, { ...span, since, until: isOver ? until : now });
+  const past =
+    since === undefined
+      ? []
+      : await getPastEvents(context, { ...span, since, until: isOver ? until : now });
   response.writeHead(200, { ...apiHeaders(facts), "Content-Type": "application/json" });
   response.flushHeaders();
   const emit = ({ event, at }: TimedEvent): void => {
@@ -49,9 +58,13 @@ export async function serveEvents(
   response.end();
 }
 
-async function getPastEvents({ engine, events }: EngineApiContext, span: EventQuery & { readonly until: bigint }): Promise<readonly TimedEvent[]> {
+async function getPastEvents(
+  { engine, events }: EngineApiContext,
+  span: EventQuery & { readonly until: bigint },
+): Promise<readonly TimedEvent[]> {
   const all = events.from(span.since).filter(({ at }) => at <= span.until);
-  if (engine !== undefined) for await (const event of engineEvents(engine.client, span)) all.push(event);
+  if (engine !== undefined)
+    for await (const event of engineEvents(engine.client, span)) all.push(event);
   return all.sort((a, b) => (a.at < b.at ? -1 : a.at > b.at ? 1 : 0));
 }
 
@@ -59,7 +72,11 @@ async function getPastEvents({ engine, events }: EngineApiContext, span: EventQu
  * Streams live events until `until` is reached, the client disconnects or the engine ends its
  * stream.
  */
-async function streamLiveEvents({ engine, events, platform }: EngineApiContext, span: EventQuery, emit: (event: TimedEvent) => void): Promise<void> {
+async function streamLiveEvents(
+  { engine, events, platform }: EngineApiContext,
+  span: EventQuery,
+  emit: (event: TimedEvent) => void,
+): Promise<void> {
   for (const event of events.from(span.since)) emit(event);
   using _ours = events.onEvent(emit);
   if (engine === undefined) {
@@ -75,7 +92,10 @@ async function streamLiveEvents({ engine, events, platform }: EngineApiContext, 
 
 function waitUntil(clock: Clock, { until, signal }: EventQuery): Promise<void> {
   return new Promise((done) => {
-    const timer = until === undefined ? undefined : clock.after(Math.max(0, Number(until / 1_000_000n) - clock.wall()), done);
+    const timer =
+      until === undefined
+        ? undefined
+        : clock.after(Math.max(0, Number(until / 1_000_000n) - clock.wall()), done);
     signal.addEventListener("abort", () => {
       timer?.[Symbol.dispose]();
       done();

@@ -11,7 +11,8 @@ const DIGITS = 9;
 export function parseEngineTimestamp(text: string | null): bigint | undefined {
   if (text === null || text === "") return undefined;
   const [, seconds, fraction = ""] = /^([+-]?\d+)(?:\.(\d{1,9}))?$/.exec(text) ?? [];
-  if (seconds === undefined) throw new KvorumError("internal", `strconv.ParseInt: parsing ${goQuote(text)}: invalid syntax`);
+  if (seconds === undefined)
+    throw new KvorumError("internal", `strconv.ParseInt: parsing ${goQuote(text)}: invalid syntax`);
   return BigInt(seconds) * NANOS + BigInt(fraction.padEnd(DIGITS, "0"));
 }
 

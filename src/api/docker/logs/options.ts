@@ -14,9 +14,11 @@ const FALSE_VALUES = ["", "0", "no", "false", "none"];
 
 /** Parses the query of `GET /services/{id}/logs`. Error messages match Docker's. */
 export function parseLogOptions(query: URLSearchParams): LogOptions {
-  const flag = (name: string): boolean => !FALSE_VALUES.includes((query.get(name) ?? "").trim().toLowerCase());
+  const flag = (name: string): boolean =>
+    !FALSE_VALUES.includes((query.get(name) ?? "").trim().toLowerCase());
   const [stdout, stderr] = [flag("stdout"), flag("stderr")];
-  if (!stdout && !stderr) throw new KvorumError("internal", "Bad parameters: you must choose at least one stream");
+  if (!stdout && !stderr)
+    throw new KvorumError("internal", "Bad parameters: you must choose at least one stream");
   const wish = {
     stdout,
     stderr,
@@ -30,7 +32,8 @@ export function parseLogOptions(query: URLSearchParams): LogOptions {
 
 function parseTail(text: string): number {
   if (text === "" || text === "all") return -1;
-  if (!/^\d{1,15}$/.test(text)) throw new KvorumError("internal", 'tail value must be a positive integer or "all"');
+  if (!/^\d{1,15}$/.test(text))
+    throw new KvorumError("internal", 'tail value must be a positive integer or "all"');
   return Number(text);
 }
 

@@ -4,12 +4,12 @@ import { encodeDockerFrame } from "../../../lib/docker-client/index.ts";
 import { type Clock, goJsonTime } from "../../../lib/platform/index.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../lib/util/json.ts";
 import type { EngineResponse, LogLine, LogSource, TaskLogs } from "../../../model/index.ts";
-import { apiHeaders, engineApiError } from "../response.ts";
 import { getNotManagerReason } from "../cluster.ts";
+import type { SwarmNodeApi } from "../interfaces.ts";
 import { MAX_LOG_PREFIXES } from "../limits.ts";
 import type { ApiServerInfo } from "../node-engine.ts";
+import { apiHeaders, engineApiError } from "../response.ts";
 import type { EngineApiContext } from "../system-routes.ts";
-import type { SwarmNodeApi } from "../interfaces.ts";
 import { type LogOptions, parseLogOptions } from "./options.ts";
 
 const STREAMS = { stdout: 1, stderr: 2 } as const;
@@ -45,7 +45,8 @@ export async function serveLogs(
   response.flushHeaders();
   for await (const chunk of logs.chunks) {
     // A disconnect also ends the source.
-    if (!response.write(chunk)) await once(response, "drain", { signal: disconnect.signal }).catch(() => undefined);
+    if (!response.write(chunk))
+      await once(response, "drain", { signal: disconnect.signal }).catch(() => undefined);
   }
   response.end();
   return undefined;
@@ -65,15 +66,33 @@ export async function readLogs(
   const options = parseLogOptions(new URLSearchParams(call.query));
   const [, table = "", id = ""] = LOGS.exec(call.path) ?? [];
   const get = (path: string, query = ""): Promise<EngineResponse> =>
-    port.request({ method: "GET", path, query, version: call.version, body: undefined, node: port.state().nodeId, registryAuth: "" });
+    port.request({
+      method: "GET",
+      path,
+      query,
+      version: call.version,
+      body: undefined,
+      node: port.state().nodeId,
+      registryAuth: "",
+    });
   const found = await get(`/${table}/${id}`);
   if (found.status !== 200) return found;
   const source = found.body as JsonObject;
-  const of: LogSource = table === "tasks" ? { taskId: String(source["ID"]) } : { serviceId: String(source["ID"]) };
+  const of: LogSource =
+    table === "tasks" ? { taskId: String(source["ID"]) } : { serviceId: String(source["ID"]) };
 
   const hasTerminal = hasTty(source);
-  const writers = new LogPrefixCache(async (taskId) => (await get(`/tasks/${taskId}`)).body as JsonValue);
-  return { chunks: formatLogs(port.logs(of, { wish: options.wish, signal }), { options, hasTerminal, writers, clock }) };
+  const writers = new LogPrefixCache(
+    async (taskId) => (await get(`/tasks/${taskId}`)).body as JsonValue,
+  );
+  return {
+    chunks: formatLogs(port.logs(of, { wish: options.wish, signal }), {
+      options,
+      hasTerminal,
+      writers,
+      clock,
+    }),
+  };
 }
 
 interface LogFormat {
@@ -83,10 +102,16 @@ interface LogFormat {
   readonly clock: Clock;
 }
 
-async function* formatLogs(batches: AsyncIterable<TaskLogs>, { options, hasTerminal, writers, clock }: LogFormat): AsyncGenerator<Buffer> {
+async function* formatLogs(
+  batches: AsyncIterable<TaskLogs>,
+  { options, hasTerminal, writers, clock }: LogFormat,
+): AsyncGenerator<Buffer> {
   const missing: string[] = [];
   for await (const batch of batches) {
-    if (batch.kind === "missing") missing.push(...batch.nodes.map(({ id: node, name }) => `node ${name || node} is not available`));
+    if (batch.kind === "missing")
+      missing.push(
+        ...batch.nodes.map(({ id: node, name }) => `node ${name || node} is not available`),
+      );
     else {
       const prefix = options.details ? await writers.describe(batch.taskId) : "";
       const lines = batch.kind === "lines" ? batch.lines : [errorLine(batch.fault, clock)];
@@ -104,11 +129,21 @@ async function* formatLogs(batches: AsyncIterable<TaskLogs>, { options, hasTermi
 
 /** Reports a gap in one task's output on stderr. The error stream would end every task's logs. */
 function errorLine(reason: string, clock: Clock): LogLine {
-  return { stream: "stderr", at: clock.wall(), text: Buffer.from(`kvorum: the logs of this task are incomplete: ${reason.replaceAll("\n", " ")}`) };
+  return {
+    stream: "stderr",
+    at: clock.wall(),
+    text: Buffer.from(
+      `kvorum: the logs of this task are incomplete: ${reason.replaceAll("\n", " ")}`,
+    ),
+  };
 }
 
 function lineBytes({ at, text }: LogLine, prefix: string, { timestamps }: LogOptions): Buffer {
-  return Buffer.concat([Buffer.from(`${timestamps ? `${formatFixedTime(at)} ` : ""}${prefix}`), text, Buffer.from("\n")]);
+  return Buffer.concat([
+    Buffer.from(`${timestamps ? `${formatFixedTime(at)} ` : ""}${prefix}`),
+    text,
+    Buffer.from("\n"),
+  ]);
 }
 
 /** Formats a timestamp with nine decimals, so that lines align. */

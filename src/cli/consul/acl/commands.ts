@@ -76,15 +76,24 @@ export const acl: CommandGroup = {
   kind: "group",
   synopsis: "Manages access control",
   usage: "acl <subcommand> [options] [args]",
-  help: "Manages ACL tokens, policies and roles. For example, to create the initial token and then a token for a web server:\n\n    $ kvorum acl bootstrap\n    $ kvorum acl policy create -name web -rules 'service \"web\" { policy = \"write\" }'\n    $ kvorum acl token create -policy-name web",
+  help: 'Manages ACL tokens, policies and roles. For example, to create the initial token and then a token for a web server:\n\n    $ kvorum acl bootstrap\n    $ kvorum acl policy create -name web -rules \'service "web" { policy = "write" }\'\n    $ kvorum acl token create -policy-name web',
   commands: {
     "auth-method": aclMethod,
     "binding-rule": aclRule,
-    bootstrap: leaf("Creates the initial management token", async () => (await import("./misc-commands.ts")).bootstrap),
+    bootstrap: leaf(
+      "Creates the initial management token",
+      async () => (await import("./misc-commands.ts")).bootstrap,
+    ),
     policy: aclPolicy,
     role: aclRole,
-    "set-agent-token": leaf("Sets one of an agent's ACL tokens", async () => (await import("./misc-commands.ts")).setAgentToken),
+    "set-agent-token": leaf(
+      "Sets one of an agent's ACL tokens",
+      async () => (await import("./misc-commands.ts")).setAgentToken,
+    ),
     token: aclToken,
-    "translate-rules": leaf("Translates legacy rules to the current syntax", async () => (await import("./misc-commands.ts")).translateRules),
+    "translate-rules": leaf(
+      "Translates legacy rules to the current syntax",
+      async () => (await import("./misc-commands.ts")).translateRules,
+    ),
   },
 };

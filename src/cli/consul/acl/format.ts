@@ -1,4 +1,11 @@
-import { indentJson, isJsonArray, isJsonObject, type JsonObject, type JsonValue, writeJson } from "../../../lib/util/json.ts";
+import {
+  indentJson,
+  isJsonArray,
+  isJsonObject,
+  type JsonObject,
+  type JsonValue,
+  writeJson,
+} from "../../../lib/util/json.ts";
 import type { Terminal } from "../../command.ts";
 import type { FlagSpec, Flags } from "../../flags.ts";
 
@@ -13,7 +20,10 @@ export type AclFieldLine = readonly [label: string, value: string | readonly str
 export interface AclResourceLayout {
   /** Width of the label column. */
   readonly width: number;
-  readonly lines: (row: JsonObject, how: { readonly meta: boolean; readonly listed: boolean }) => readonly AclFieldLine[];
+  readonly lines: (
+    row: JsonObject,
+    how: { readonly meta: boolean; readonly listed: boolean },
+  ) => readonly AclFieldLine[];
 }
 export interface AclOutputContext {
   readonly flags: Flags;
@@ -21,19 +31,37 @@ export interface AclOutputContext {
 }
 
 /** Prints one resource in Consul's layout, with aligned labels and indented lists. */
-export function printAclResource(row: JsonObject, shown: AclResourceLayout, { flags, terminal }: AclOutputContext): void {
+export function printAclResource(
+  row: JsonObject,
+  shown: AclResourceLayout,
+  { flags, terminal }: AclOutputContext,
+): void {
   if (isJson(flags)) return printJson(row, terminal);
-  const { lines, endsBlank } = formatLines(shown.lines(row, { meta: flags.bool("meta"), listed: false }), shown.width, "");
+  const { lines, endsBlank } = formatLines(
+    shown.lines(row, { meta: flags.bool("meta"), listed: false }),
+    shown.width,
+    "",
+  );
   for (const line of lines) terminal.print(line);
   if (endsBlank) terminal.print("");
 }
 
 /** Prints each resource under a heading with its name. */
-export function printAclResourceList(rows: readonly JsonObject[], name: string, shown: AclResourceLayout, { flags, terminal }: AclOutputContext): void {
+export function printAclResourceList(
+  rows: readonly JsonObject[],
+  name: string,
+  shown: AclResourceLayout,
+  { flags, terminal }: AclOutputContext,
+): void {
   if (isJson(flags)) return printJson([...rows], terminal);
   for (const row of rows) {
     terminal.print(`${toDisplayText(row[name])}:`);
-    for (const line of formatLines(shown.lines(row, { meta: flags.bool("meta"), listed: true }), LISTED_WIDTH, "   ").lines) terminal.print(line);
+    for (const line of formatLines(
+      shown.lines(row, { meta: flags.bool("meta"), listed: true }),
+      LISTED_WIDTH,
+      "   ",
+    ).lines)
+      terminal.print(line);
   }
   terminal.print("");
 }
@@ -48,37 +76,60 @@ const LISTED_WIDTH = 14;
 /** Multi-line fields, which are printed last and below their label. */
 const MULTILINE_FIELDS = new Set(["Rules", "Config"]);
 
-function formatLines(shown: readonly AclFieldLine[], width: number, indent: string): { readonly lines: readonly string[]; readonly endsBlank: boolean } {
+function formatLines(
+  shown: readonly AclFieldLine[],
+  width: number,
+  indent: string,
+): { readonly lines: readonly string[]; readonly endsBlank: boolean } {
   const lines = shown.flatMap(([label, value]) => {
-    if (typeof value !== "string") return value.length === 0 ? [] : [`${indent}${label}:`, ...value.map((item) => `${indent}   ${item}`)];
-    return MULTILINE_FIELDS.has(label) ? [`${indent}${label}:`, value] : [`${indent}${`${label}:`.padEnd(width)}${value}`];
+    if (typeof value !== "string")
+      return value.length === 0
+        ? []
+        : [`${indent}${label}:`, ...value.map((item) => `${indent}   ${item}`)];
+    return MULTILINE_FIELDS.has(label)
+      ? [`${indent}${label}:`, value]
+      : [`${indent}${`${label}:`.padEnd(width)}${value}`];
   });
   return { lines, endsBlank: !shown.some(([label]) => MULTILINE_FIELDS.has(label)) };
 }
 
 export function toDisplayText(value: JsonValue | undefined): string {
-  return typeof value === "string" ? value : value === undefined || value === null ? "" : String(value);
+  return typeof value === "string"
+    ? value
+    : value === undefined || value === null
+      ? ""
+      : String(value);
 }
 
 export function toObjectList(value: JsonValue | undefined): readonly JsonObject[] {
   return value !== undefined && isJsonArray(value) ? value.filter(isJsonObject) : [];
 }
 
-const hex = (row: JsonObject): string => Buffer.from(toDisplayText(row["Hash"]), "base64").toString("hex");
+const hex = (row: JsonObject): string =>
+  Buffer.from(toDisplayText(row["Hash"]), "base64").toString("hex");
 export function formatMetaLines(row: JsonObject, enabled: boolean): readonly AclFieldLine[] {
   if (!enabled) return [];
   const digest: readonly AclFieldLine[] = row["Hash"] === undefined ? [] : [["Hash", hex(row)]];
-  return [...digest, ["Create Index", toDisplayText(row["CreateIndex"])], ["Modify Index", toDisplayText(row["ModifyIndex"])]];
+  return [
+    ...digest,
+    ["Create Index", toDisplayText(row["CreateIndex"])],
+    ["Modify Index", toDisplayText(row["ModifyIndex"])],
+  ];
 }
 
 /** Formats the policies, roles and identities attached to a token or role. */
 export function formatGrantLines(row: JsonObject): readonly AclFieldLine[] {
-  const links = (name: string): readonly string[] => toObjectList(row[name]).map((link) => `${toDisplayText(link["ID"])} - ${toDisplayText(link["Name"])}`);
+  const links = (name: string): readonly string[] =>
+    toObjectList(row[name]).map(
+      (link) => `${toDisplayText(link["ID"])} - ${toDisplayText(link["Name"])}`,
+    );
   const services = toObjectList(row["ServiceIdentities"]).map((one) => {
     const datacenters = one["Datacenters"];
     return `${toDisplayText(one["ServiceName"])} (Datacenters: ${datacenters !== undefined && isJsonArray(datacenters) && datacenters.length > 0 ? datacenters.map(toDisplayText).join(", ") : "all"})`;
   });
-  const nodes = toObjectList(row["NodeIdentities"]).map((one) => `${toDisplayText(one["NodeName"])} (Datacenter: ${toDisplayText(one["Datacenter"])})`);
+  const nodes = toObjectList(row["NodeIdentities"]).map(
+    (one) => `${toDisplayText(one["NodeName"])} (Datacenter: ${toDisplayText(one["Datacenter"])})`,
+  );
   return [
     ["Policies", links("Policies")],
     ["Roles", links("Roles")],

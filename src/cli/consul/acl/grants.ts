@@ -1,16 +1,27 @@
 import type { JsonObject } from "../../../lib/util/json.ts";
 import type { FlagSpec, Flags } from "../../flags.ts";
 
-const repeatableFlag = (name: string, help: string): FlagSpec => ({ name, kind: "strings", value: "value", help: `${help} May be specified multiple times.` });
+const repeatableFlag = (name: string, help: string): FlagSpec => ({
+  name,
+  kind: "strings",
+  value: "value",
+  help: `${help} May be specified multiple times.`,
+});
 
 /** Flags that attach policies and identities to a role or token. */
 export const GRANT_FLAGS: readonly FlagSpec[] = [
   repeatableFlag("policy-id", "ID of a policy to grant."),
   repeatableFlag("policy-name", "Name of a policy to grant."),
-  repeatableFlag("service-identity", "Service identity to grant: NAME or NAME:DATACENTER1,DATACENTER2."),
+  repeatableFlag(
+    "service-identity",
+    "Service identity to grant: NAME or NAME:DATACENTER1,DATACENTER2.",
+  ),
   repeatableFlag("node-identity", "Node identity to grant: NAME:DATACENTER."),
 ];
-export const ROLE_FLAGS: readonly FlagSpec[] = [repeatableFlag("role-id", "ID of a role to grant."), repeatableFlag("role-name", "Name of a role to grant.")];
+export const ROLE_FLAGS: readonly FlagSpec[] = [
+  repeatableFlag("role-id", "ID of a role to grant."),
+  repeatableFlag("role-name", "Name of a role to grant."),
+];
 
 /** Builds the policy, role and identity fields of a request body from flags. */
 export function buildGrants(flags: Flags): JsonObject {

@@ -1,12 +1,22 @@
 import { indentJson, isJsonObject, type JsonObject, writeJson } from "../../../lib/util/json.ts";
 import { parseJsonFile } from "../../../lib/util/json-parse.ts";
 import { NAMESPACE_FLAG } from "../../api-flags.ts";
-import { withApiClient, failCommand } from "../../command-helpers.ts";
 import type { Command, Terminal } from "../../command.ts";
+import { failCommand, withApiClient } from "../../command-helpers.ts";
 import type { FlagSpec, Flags } from "../../flags.ts";
 import { readTextArgument } from "../../input.ts";
-import { ACL_API_FLAGS, createAclDeleteCommand, found, createIdFlag, type AclResourceKind, createAclListCommand, createNameFlag, createAclReadCommand, writeAclResource } from "./resources.ts";
 import { formatMetaLines, OUTPUT_FLAGS, toDisplayText } from "./format.ts";
+import {
+  ACL_API_FLAGS,
+  type AclResourceKind,
+  createAclDeleteCommand,
+  createAclListCommand,
+  createAclReadCommand,
+  createIdFlag,
+  createNameFlag,
+  found,
+  writeAclResource,
+} from "./resources.ts";
 
 const METHOD: AclResourceKind = {
   subcommand: "auth-method",
@@ -18,15 +28,23 @@ const METHOD: AclResourceKind = {
   layout: {
     width: 15,
     lines: (row, { meta, listed }) => {
-      const optionalLine = (label: string, name: string) => (toDisplayText(row[name]) === "" ? [] : [[label, toDisplayText(row[name])] as const]);
+      const optionalLine = (label: string, name: string) =>
+        toDisplayText(row[name]) === "" ? [] : [[label, toDisplayText(row[name])] as const];
       return [
         ...(listed ? [] : [["Name", toDisplayText(row["Name"])] as const]),
         ["Type", toDisplayText(row["Type"])],
         ...optionalLine("DisplayName", "DisplayName"),
         ["Description", toDisplayText(row["Description"])],
-        ...(listed ? [] : [...optionalLine("MaxTokenTTL", "MaxTokenTTL"), ...optionalLine("TokenLocality", "TokenLocality")]),
+        ...(listed
+          ? []
+          : [
+              ...optionalLine("MaxTokenTTL", "MaxTokenTTL"),
+              ...optionalLine("TokenLocality", "TokenLocality"),
+            ]),
         ...formatMetaLines(row, meta),
-        ...(listed ? [] : [["Config", indentJson(writeJson(row["Config"] ?? null), "  ")] as const]),
+        ...(listed
+          ? []
+          : [["Config", indentJson(writeJson(row["Config"] ?? null), "  ")] as const]),
       ];
     },
   },
@@ -42,7 +60,9 @@ const RULE: AclResourceKind = {
     width: 14,
     lines: (row, { meta, listed }) => [
       ...(listed ? [] : [["ID", toDisplayText(row["ID"])] as const]),
-      ...["AuthMethod", "Description", "BindType", "BindName", "Selector"].map((name) => [name, toDisplayText(row[name])] as const),
+      ...["AuthMethod", "Description", "BindType", "BindName", "Selector"].map(
+        (name) => [name, toDisplayText(row[name])] as const,
+      ),
       ...formatMetaLines(row, meta),
     ],
   },
@@ -59,23 +79,49 @@ const METHOD_FLAGS: readonly FlagSpec[] = [
   ...OUTPUT_FLAGS,
   NAMESPACE_FLAG,
   createNameFlag(METHOD),
-  { name: "config", kind: "string", help: "Type-specific configuration as JSON. Use @FILE to read a file, or - for standard input." },
+  {
+    name: "config",
+    kind: "string",
+    help: "Type-specific configuration as JSON. Use @FILE to read a file, or - for standard input.",
+  },
   { name: "description", kind: "string", help: "Description of the auth method." },
   { name: "display-name", kind: "string", help: "Human-readable name of the auth method." },
-  { name: "max-token-ttl", kind: "string", value: "duration", help: "Lifetime of tokens created by login, from 1m to 24h." },
-  { name: "token-locality", kind: "string", help: "Scope of the created tokens: local, or global for all datacenters." },
+  {
+    name: "max-token-ttl",
+    kind: "string",
+    value: "duration",
+    help: "Lifetime of tokens created by login, from 1m to 24h.",
+  },
+  {
+    name: "token-locality",
+    kind: "string",
+    help: "Scope of the created tokens: local, or global for all datacenters.",
+  },
 ];
 
 export const methodCreate: Command = {
   usage: "acl auth-method create -name NAME -type TYPE [options]",
   help: "Creates an auth method of type jwt or kubernetes.\n\n    $ kvorum acl auth-method create -name staff -type jwt -config @staff.json",
   api: ACL_API_FLAGS,
-  flags: [...METHOD_FLAGS, { name: "type", kind: "string", help: "Type of the auth method: jwt or kubernetes." }],
+  flags: [
+    ...METHOD_FLAGS,
+    { name: "type", kind: "string", help: "Type of the auth method: jwt or kubernetes." },
+  ],
   async run(flags, terminal) {
     if (flags.string("type") === "") return failCommand(terminal, "Missing required '-type' flag");
     if (flags.string("name") === "") return failCommand(terminal, "Missing required '-name' flag");
-    return withApiClient({ flags, terminal, fault: "Failed to create new auth method" }, async (client) =>
-      writeAclResource(client, METHOD, { path: METHOD.itemPath, body: { Type: flags.string("type"), ...(await buildMethodBody(flags, terminal, {})) } }, { flags, terminal }),
+    return withApiClient(
+      { flags, terminal, fault: "Failed to create new auth method" },
+      async (client) =>
+        writeAclResource(
+          client,
+          METHOD,
+          {
+            path: METHOD.itemPath,
+            body: { Type: flags.string("type"), ...(await buildMethodBody(flags, terminal, {})) },
+          },
+          { flags, terminal },
+        ),
     );
   },
 };
@@ -84,21 +130,38 @@ export const methodUpdate: Command = {
   usage: "acl auth-method update -name NAME [options]",
   help: "Updates an auth method. Unspecified fields keep their values unless -no-merge is set.",
   api: ACL_API_FLAGS,
-  flags: [...METHOD_FLAGS, { name: "no-merge", kind: "bool", help: "Replaces everything but the name and the type." }],
+  flags: [
+    ...METHOD_FLAGS,
+    { name: "no-merge", kind: "bool", help: "Replaces everything but the name and the type." },
+  ],
   async run(flags, terminal) {
-    if (flags.string("name") === "") return failCommand(terminal, "Cannot update an auth method without specifying the -name parameter");
+    if (flags.string("name") === "")
+      return failCommand(
+        terminal,
+        "Cannot update an auth method without specifying the -name parameter",
+      );
     return found({ flags, terminal }, METHOD, async (client, key) => {
       const path = `${METHOD.itemPath}/${encodeURIComponent(key)}`;
       const current = await client.json("GET", path);
       const before: JsonObject = isJsonObject(current) ? current : {};
       const body = await buildMethodBody(flags, terminal, flags.bool("no-merge") ? {} : before);
-      return writeAclResource(client, METHOD, { path, body: { Type: before["Type"] ?? "", ...body } }, { flags, terminal });
+      return writeAclResource(
+        client,
+        METHOD,
+        { path, body: { Type: before["Type"] ?? "", ...body } },
+        { flags, terminal },
+      );
     });
   },
 };
 
-async function buildMethodBody(flags: Flags, terminal: Terminal, before: JsonObject): Promise<JsonObject> {
-  const fromFlags = (flag: string, name: string): string => flags.string(flag, toDisplayText(before[name]));
+async function buildMethodBody(
+  flags: Flags,
+  terminal: Terminal,
+  before: JsonObject,
+): Promise<JsonObject> {
+  const fromFlags = (flag: string, name: string): string =>
+    flags.string(flag, toDisplayText(before[name]));
   const ttl = fromFlags("max-token-ttl", "MaxTokenTTL");
   return {
     Name: flags.string("name"),
@@ -106,7 +169,9 @@ async function buildMethodBody(flags: Flags, terminal: Terminal, before: JsonObj
     Description: fromFlags("description", "Description"),
     TokenLocality: fromFlags("token-locality", "TokenLocality"),
     ...(ttl === "" ? {} : { MaxTokenTTL: ttl }),
-    Config: flags.has("config") ? parseJsonFile(await readTextArgument(flags.string("config"), terminal)) : (before["Config"] ?? {}),
+    Config: flags.has("config")
+      ? parseJsonFile(await readTextArgument(flags.string("config"), terminal))
+      : (before["Config"] ?? {}),
   };
 }
 
@@ -120,9 +185,18 @@ const RULE_FLAGS: readonly FlagSpec[] = [
   },
   { name: "bind-type", kind: "string", help: "Type of binding: service, node or role." },
   { name: "description", kind: "string", help: "Description of the binding rule." },
-  { name: "selector", kind: "string", help: "Expression that selects the identities the rule applies to. Defaults to all identities." },
+  {
+    name: "selector",
+    kind: "string",
+    help: "Expression that selects the identities the rule applies to. Defaults to all identities.",
+  },
 ];
-const RULE_FIELDS = { "bind-name": "BindName", "bind-type": "BindType", description: "Description", selector: "Selector" } as const;
+const RULE_FIELDS = {
+  "bind-name": "BindName",
+  "bind-type": "BindType",
+  description: "Description",
+  selector: "Selector",
+} as const;
 
 export const ruleCreate: Command = {
   usage: "acl binding-rule create -method NAME [options]",
@@ -130,10 +204,20 @@ export const ruleCreate: Command = {
   api: ACL_API_FLAGS,
   flags: [...RULE_FLAGS, { name: "method", kind: "string", help: "Name of the auth method." }],
   async run(flags, terminal) {
-    if (flags.string("method") === "") return failCommand(terminal, "Missing required '-method' flag");
-    const fromFlags = Object.fromEntries(Object.entries(RULE_FIELDS).map(([flag, name]) => [name, flags.string(flag)]));
-    return withApiClient({ flags, terminal, fault: "Failed to create new binding rule" }, (client) =>
-      writeAclResource(client, RULE, { path: RULE.itemPath, body: { AuthMethod: flags.string("method"), ...fromFlags } }, { flags, terminal }),
+    if (flags.string("method") === "")
+      return failCommand(terminal, "Missing required '-method' flag");
+    const fromFlags = Object.fromEntries(
+      Object.entries(RULE_FIELDS).map(([flag, name]) => [name, flags.string(flag)]),
+    );
+    return withApiClient(
+      { flags, terminal, fault: "Failed to create new binding rule" },
+      (client) =>
+        writeAclResource(
+          client,
+          RULE,
+          { path: RULE.itemPath, body: { AuthMethod: flags.string("method"), ...fromFlags } },
+          { flags, terminal },
+        ),
     );
   },
 };
@@ -142,14 +226,27 @@ export const ruleUpdate: Command = {
   usage: "acl binding-rule update -id ID [options]",
   help: "Updates a binding rule. Unspecified fields keep their values unless -no-merge is set.",
   api: ACL_API_FLAGS,
-  flags: [...RULE_FLAGS, createIdFlag(RULE), { name: "no-merge", kind: "bool", help: "Replaces everything but the ID and the auth method." }],
+  flags: [
+    ...RULE_FLAGS,
+    createIdFlag(RULE),
+    { name: "no-merge", kind: "bool", help: "Replaces everything but the ID and the auth method." },
+  ],
   async run(flags, terminal) {
-    if (flags.string("id") === "") return failCommand(terminal, "Cannot update a binding rule without specifying the -id parameter");
+    if (flags.string("id") === "")
+      return failCommand(
+        terminal,
+        "Cannot update a binding rule without specifying the -id parameter",
+      );
     return found({ flags, terminal }, RULE, async (client, key) => {
       const path = `${RULE.itemPath}/${key}`;
       const current = await client.json("GET", path);
       const before: JsonObject = isJsonObject(current) && !flags.bool("no-merge") ? current : {};
-      const fromFlags = Object.fromEntries(Object.entries(RULE_FIELDS).map(([flag, name]) => [name, flags.string(flag, toDisplayText(before[name]))]));
+      const fromFlags = Object.fromEntries(
+        Object.entries(RULE_FIELDS).map(([flag, name]) => [
+          name,
+          flags.string(flag, toDisplayText(before[name])),
+        ]),
+      );
       return writeAclResource(client, RULE, { path, body: fromFlags }, { flags, terminal });
     });
   },

@@ -1,10 +1,10 @@
 import { isJsonObject, writeJson } from "../../../lib/util/json.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../../api-flags.ts";
-import { withApiClient, failCommand } from "../../command-helpers.ts";
 import type { Command } from "../../command.ts";
-import { readTextArgument, readSecretArgument } from "../../input.ts";
-import { ACL_API_FLAGS } from "./resources.ts";
+import { failCommand, withApiClient } from "../../command-helpers.ts";
+import { readSecretArgument, readTextArgument } from "../../input.ts";
 import { OUTPUT_FLAGS, printAclResource } from "./format.ts";
+import { ACL_API_FLAGS } from "./resources.ts";
 import { TOKEN } from "./token.ts";
 
 export const bootstrap: Command = {
@@ -28,11 +28,14 @@ export const setAgentToken: Command = {
   api: ACL_API_FLAGS,
   async run(flags, terminal) {
     const [kind = "", token] = flags.rest;
-    if (kind === "" && token === undefined) return failCommand(terminal, "Error! Missing TYPE and TOKEN arguments");
+    if (kind === "" && token === undefined)
+      return failCommand(terminal, "Error! Missing TYPE and TOKEN arguments");
     if (token === undefined) return failCommand(terminal, "Error! Missing TOKEN argument");
     if (!AGENT_TOKEN_TYPES.has(kind)) return failCommand(terminal, "Unknown token type");
     return withApiClient({ flags, terminal, fault: "Failed to set ACL token" }, async (client) => {
-      await client.ask("PUT", `/v1/agent/token/${kind === "master" ? "agent_master" : kind}`, { body: writeJson({ Token: await readSecretArgument(token, terminal) }) });
+      await client.ask("PUT", `/v1/agent/token/${kind === "master" ? "agent_master" : kind}`, {
+        body: writeJson({ Token: await readSecretArgument(token, terminal) }),
+      });
       terminal.print(`ACL token ${JSON.stringify(kind)} set successfully`);
       return 0;
     });
@@ -44,25 +47,43 @@ export const translateRules: Command = {
   help: "Translates legacy rules (before Consul 1.4) to the current syntax. RULES is the rule text, @FILE, or - for standard input.\n\n    $ kvorum acl translate-rules @old.hcl",
   api: ACL_API_FLAGS,
   flags: [
-    { name: "token-accessor", kind: "bool", help: "Treats RULES as the AccessorID of a token whose rules are translated." },
-    { name: "token-secret", kind: "bool", help: "Treats RULES as the SecretID of a token whose rules are translated." },
+    {
+      name: "token-accessor",
+      kind: "bool",
+      help: "Treats RULES as the AccessorID of a token whose rules are translated.",
+    },
+    {
+      name: "token-secret",
+      kind: "bool",
+      help: "Treats RULES as the SecretID of a token whose rules are translated.",
+    },
   ],
   async run(flags, terminal) {
     const [input] = flags.rest;
     if (input === undefined) return failCommand(terminal, "Missing required argument: RULES");
-    return withApiClient({ flags, terminal, fault: "Failed to translate rules" }, async (client) => {
-      const byToken = flags.bool("token-accessor") || flags.bool("token-secret");
-      const response = byToken
-        ? await client.ask("GET", `/v1/acl/rules/translate/${flags.bool("token-secret") ? await lookUpAccessorId(input) : input}`)
-        : await client.ask("POST", "/v1/acl/rules/translate", { body: await readTextArgument(input, terminal) });
-      terminal.print(response.body.toString("utf8"));
-      return 0;
+    return withApiClient(
+      { flags, terminal, fault: "Failed to translate rules" },
+      async (client) => {
+        const byToken = flags.bool("token-accessor") || flags.bool("token-secret");
+        const response = byToken
+          ? await client.ask(
+              "GET",
+              `/v1/acl/rules/translate/${flags.bool("token-secret") ? await lookUpAccessorId(input) : input}`,
+            )
+          : await client.ask("POST", "/v1/acl/rules/translate", {
+              body: await readTextArgument(input, terminal),
+            });
+        terminal.print(response.body.toString("utf8"));
+        return 0;
 
-      async function lookUpAccessorId(secret: string): Promise<string> {
-        const token = await client.json("GET", "/v1/acl/token/self", { query: { token: secret } });
-        return isJsonObject(token) ? String(token["AccessorID"]) : "";
-      }
-    });
+        async function lookUpAccessorId(secret: string): Promise<string> {
+          const token = await client.json("GET", "/v1/acl/token/self", {
+            query: { token: secret },
+          });
+          return isJsonObject(token) ? String(token["AccessorID"]) : "";
+        }
+      },
+    );
   },
 };
 
@@ -71,21 +92,46 @@ export const login: Command = {
   help: "Exchanges a bearer token for an ACL token using an auth method, and writes the ACL token to a file.\n\n    $ kvorum login -method staff -bearer-token-file staff.jwt -token-sink-file ~/.kvorum-token",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [
-    { name: "bearer-token-file", kind: "string", help: "File that contains the bearer token to log in with." },
-    { name: "meta", kind: "strings", value: "value", help: "Metadata to set on the token, as key=value. May be specified multiple times." },
+    {
+      name: "bearer-token-file",
+      kind: "string",
+      help: "File that contains the bearer token to log in with.",
+    },
+    {
+      name: "meta",
+      kind: "strings",
+      value: "value",
+      help: "Metadata to set on the token, as key=value. May be specified multiple times.",
+    },
     { name: "method", kind: "string", help: "Name of the auth method." },
-    { name: "token-sink-file", kind: "string", help: "File to write the token to. It is readable only by its owner." },
+    {
+      name: "token-sink-file",
+      kind: "string",
+      help: "File to write the token to. It is readable only by its owner.",
+    },
   ],
   async run(flags, terminal) {
     for (const name of ["method", "token-sink-file", "bearer-token-file"]) {
-      if (flags.string(name) === "") return failCommand(terminal, `Missing required '-${name}' flag`);
+      if (flags.string(name) === "")
+        return failCommand(terminal, `Missing required '-${name}' flag`);
     }
     return withApiClient({ flags, terminal, fault: "Error logging in" }, async (client) => {
-      const bearer = (await readTextArgument(`@${flags.string("bearer-token-file")}`, terminal)).trim();
-      const meta = Object.fromEntries(flags.strings("meta").map((pair) => [pair.split("=")[0] ?? "", pair.slice(pair.indexOf("=") + 1)]));
-      const token = await client.json("POST", "/v1/acl/login", { body: writeJson({ AuthMethod: flags.string("method"), BearerToken: bearer, Meta: meta }) });
+      const bearer = (
+        await readTextArgument(`@${flags.string("bearer-token-file")}`, terminal)
+      ).trim();
+      const meta = Object.fromEntries(
+        flags
+          .strings("meta")
+          .map((pair) => [pair.split("=")[0] ?? "", pair.slice(pair.indexOf("=") + 1)]),
+      );
+      const token = await client.json("POST", "/v1/acl/login", {
+        body: writeJson({ AuthMethod: flags.string("method"), BearerToken: bearer, Meta: meta }),
+      });
       const { writePrivateFile: writePrivate } = await import("./sink.ts");
-      await writePrivate(flags.string("token-sink-file"), isJsonObject(token) ? String(token["SecretID"]) : "");
+      await writePrivate(
+        flags.string("token-sink-file"),
+        isJsonObject(token) ? String(token["SecretID"]) : "",
+      );
       return 0;
     });
   },

@@ -1,11 +1,21 @@
 import { isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import { NAMESPACE_FLAG } from "../../api-flags.ts";
-import { withApiClient, failCommand } from "../../command-helpers.ts";
 import type { Command } from "../../command.ts";
+import { failCommand, withApiClient } from "../../command-helpers.ts";
 import type { FlagSpec } from "../../flags.ts";
 import { readTextArgument } from "../../input.ts";
-import { ACL_API_FLAGS, createAclDeleteCommand, found, createIdFlag, type AclResourceKind, createAclListCommand, createNameFlag, createAclReadCommand, writeAclResource } from "./resources.ts";
 import { formatMetaLines, OUTPUT_FLAGS, toDisplayText } from "./format.ts";
+import {
+  ACL_API_FLAGS,
+  type AclResourceKind,
+  createAclDeleteCommand,
+  createAclListCommand,
+  createAclReadCommand,
+  createIdFlag,
+  createNameFlag,
+  found,
+  writeAclResource,
+} from "./resources.ts";
 
 const POLICY: AclResourceKind = {
   subcommand: "policy",
@@ -31,8 +41,17 @@ const POLICY_FLAGS: readonly FlagSpec[] = [
   ...OUTPUT_FLAGS,
   NAMESPACE_FLAG,
   { name: "description", kind: "string", help: "Description of the policy." },
-  { name: "rules", kind: "string", help: "Policy rules. Use @FILE to read a file, or - for standard input." },
-  { name: "valid-datacenter", kind: "strings", value: "value", help: "Datacenter in which the policy is valid. Defaults to all. May be specified multiple times." },
+  {
+    name: "rules",
+    kind: "string",
+    help: "Policy rules. Use @FILE to read a file, or - for standard input.",
+  },
+  {
+    name: "valid-datacenter",
+    kind: "strings",
+    value: "value",
+    help: "Datacenter in which the policy is valid. Defaults to all. May be specified multiple times.",
+  },
 ];
 
 export const policyList = createAclListCommand(POLICY);
@@ -49,11 +68,24 @@ export const policyCreate: Command = {
   flags: [...POLICY_FLAGS, createNameFlag(POLICY)],
   async run(flags, terminal) {
     if (flags.string("name") === "") return failCommand(terminal, "Missing require '-name' flag");
-    return withApiClient({ flags, terminal, fault: "Failed to create new policy" }, async (client) => {
-      const rules = await readTextArgument(flags.string("rules"), terminal);
-      const body = { Name: flags.string("name"), Description: flags.string("description"), Datacenters: [...flags.strings("valid-datacenter")], Rules: rules };
-      return writeAclResource(client, POLICY, { path: POLICY.itemPath, body }, { flags, terminal });
-    });
+    return withApiClient(
+      { flags, terminal, fault: "Failed to create new policy" },
+      async (client) => {
+        const rules = await readTextArgument(flags.string("rules"), terminal);
+        const body = {
+          Name: flags.string("name"),
+          Description: flags.string("description"),
+          Datacenters: [...flags.strings("valid-datacenter")],
+          Rules: rules,
+        };
+        return writeAclResource(
+          client,
+          POLICY,
+          { path: POLICY.itemPath, body },
+          { flags, terminal },
+        );
+      },
+    );
   },
 };
 
@@ -61,14 +93,22 @@ export const policyUpdate: Command = {
   usage: "acl policy update [options]",
   help: "Updates a policy. Unspecified fields keep their values unless -no-merge is set.\n\n    $ kvorum acl policy update -name web -rules @web.hcl",
   api: ACL_API_FLAGS,
-  flags: [...POLICY_FLAGS, createIdFlag(POLICY), createNameFlag(POLICY), { name: "no-merge", kind: "bool", help: "Replaces everything but the ID." }],
+  flags: [
+    ...POLICY_FLAGS,
+    createIdFlag(POLICY),
+    createNameFlag(POLICY),
+    { name: "no-merge", kind: "bool", help: "Replaces everything but the ID." },
+  ],
   async run(flags, terminal) {
-    if (flags.string("id") === "" && flags.string("name") === "") return failCommand(terminal, "Must specify either the -id or -name parameters");
+    if (flags.string("id") === "" && flags.string("name") === "")
+      return failCommand(terminal, "Must specify either the -id or -name parameters");
     return found({ flags, terminal }, POLICY, async (client, key) => {
       const path = `${POLICY.itemPath}/${key}`;
       const current = await client.json("GET", path);
       const before: JsonObject = isJsonObject(current) && !flags.bool("no-merge") ? current : {};
-      const rules = flags.has("rules") ? await readTextArgument(flags.string("rules"), terminal) : toDisplayText(before["Rules"]);
+      const rules = flags.has("rules")
+        ? await readTextArgument(flags.string("rules"), terminal)
+        : toDisplayText(before["Rules"]);
       const datacenters = flags.strings("valid-datacenter");
       const body = {
         Name: flags.string("name") || toDisplayText(isJsonObject(current) ? current["Name"] : ""),

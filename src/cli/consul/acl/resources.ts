@@ -1,12 +1,25 @@
 import { type Client, StatusError } from "../../../api/client/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { isJsonObject, type JsonObject, type JsonValue, writeJson } from "../../../lib/util/json.ts";
+import {
+  isJsonObject,
+  type JsonObject,
+  type JsonValue,
+  writeJson,
+} from "../../../lib/util/json.ts";
 import { ANONYMOUS_TOKEN_ID, MANAGEMENT_POLICY_ID } from "../../../model/index.ts";
 import { CLIENT_FLAGS, NAMESPACE_FLAG, SERVER_FLAGS } from "../../api-flags.ts";
-import { withApiClient, failCommand, reportCommandError } from "../../command-helpers.ts";
 import type { Command } from "../../command.ts";
+import { failCommand, reportCommandError, withApiClient } from "../../command-helpers.ts";
 import type { FlagSpec, Flags } from "../../flags.ts";
-import { OUTPUT_FLAGS, type AclOutputContext, printAclResourceList, printAclResource, toObjectList, type AclResourceLayout, toDisplayText } from "./format.ts";
+import {
+  type AclOutputContext,
+  type AclResourceLayout,
+  OUTPUT_FLAGS,
+  printAclResource,
+  printAclResourceList,
+  toDisplayText,
+  toObjectList,
+} from "./format.ts";
 
 export const ACL_API_FLAGS: readonly FlagSpec[] = [...CLIENT_FLAGS, ...SERVER_FLAGS];
 
@@ -25,8 +38,16 @@ export interface AclResourceKind {
   readonly layout: AclResourceLayout;
 }
 
-export const createIdFlag = (kind: AclResourceKind): FlagSpec => ({ name: "id", kind: "string", help: `${kind.key} of the ${kind.name}, or a unique prefix of it.` });
-export const createNameFlag = (kind: AclResourceKind): FlagSpec => ({ name: "name", kind: "string", help: `Name of the ${kind.name}.` });
+export const createIdFlag = (kind: AclResourceKind): FlagSpec => ({
+  name: "id",
+  kind: "string",
+  help: `${kind.key} of the ${kind.name}, or a unique prefix of it.`,
+});
+export const createNameFlag = (kind: AclResourceKind): FlagSpec => ({
+  name: "name",
+  kind: "string",
+  help: `Name of the ${kind.name}.`,
+});
 
 /** Aliases that Consul's commands accept for built-in IDs. */
 const BUILT_IN: Readonly<Record<string, string>> = {
@@ -38,7 +59,11 @@ const BUILT_IN: Readonly<Record<string, string>> = {
  * Resolves `-id` or `-name` to a resource key. Rejects with Consul's error message unless exactly
  * one resource matches.
  */
-export async function resolveResourceKey(client: Client, kind: AclResourceKind, flags: Flags): Promise<string> {
+export async function resolveResourceKey(
+  client: Client,
+  kind: AclResourceKind,
+  flags: Flags,
+): Promise<string> {
   const id = flags.string("id");
   const name = flags.string("name");
   if (kind.key === "Name") return name;
@@ -46,32 +71,47 @@ export async function resolveResourceKey(client: Client, kind: AclResourceKind, 
   const builtIn = BUILT_IN[`${kind.name} ${id}`];
   if (builtIn !== undefined) return builtIn;
   const rows = toObjectList(await client.json("GET", kind.listPath));
-  const found = rows.filter((row) => (id === "" ? toDisplayText(row["Name"]) === name : toDisplayText(row[kind.key]).startsWith(id)));
+  const found = rows.filter((row) =>
+    id === "" ? toDisplayText(row["Name"]) === name : toDisplayText(row[kind.key]).startsWith(id),
+  );
   const [only] = found;
   if (only !== undefined && found.length === 1) return toDisplayText(only[kind.key]);
   const what = id === "" ? `with name ${name}` : `ID with prefix: ${id}`;
-  const why = found.length > 1 ? `multiple ${kind.name} IDs with prefix: ${id}` : `No such ${kind.name} ${what}`;
+  const why =
+    found.length > 1
+      ? `multiple ${kind.name} IDs with prefix: ${id}`
+      : `No such ${kind.name} ${what}`;
   throw new KvorumError("not-found", why);
 }
 
 export function createAclListCommand(
   kind: AclResourceKind,
-  printAll: (rows: readonly JsonObject[], output: AclOutputContext) => void = (rows, output) => printAclResourceList(rows, kind.listedBy, kind.layout, output),
+  printAll: (rows: readonly JsonObject[], output: AclOutputContext) => void = (rows, output) =>
+    printAclResourceList(rows, kind.listedBy, kind.layout, output),
 ): Command {
   return {
     usage: `acl ${kind.subcommand} list [options]`,
-    help: `Lists the ${kind.name} rows of the cluster.`.replace("policy rows", "policies").replace(/ rows/, "s"),
+    help: `Lists the ${kind.name} rows of the cluster.`
+      .replace("policy rows", "policies")
+      .replace(/ rows/, "s"),
     api: ACL_API_FLAGS,
     flags: [...OUTPUT_FLAGS, NAMESPACE_FLAG],
     run: (flags, terminal) =>
-      withApiClient({ flags, terminal, fault: `Failed to retrieve the ${kind.name} list` }, async (client) => {
-        printAll(toObjectList(await client.json("GET", kind.listPath)), { flags, terminal });
-        return 0;
-      }),
+      withApiClient(
+        { flags, terminal, fault: `Failed to retrieve the ${kind.name} list` },
+        async (client) => {
+          printAll(toObjectList(await client.json("GET", kind.listPath)), { flags, terminal });
+          return 0;
+        },
+      ),
   };
 }
 
-export function createAclReadCommand(kind: AclResourceKind, extraFlags: readonly FlagSpec[] = [], pathOf?: (flags: Flags) => string | undefined): Command {
+export function createAclReadCommand(
+  kind: AclResourceKind,
+  extraFlags: readonly FlagSpec[] = [],
+  pathOf?: (flags: Flags) => string | undefined,
+): Command {
   const byId = kind.key === "Name" ? [] : [createIdFlag(kind)];
   const byName = kind.listedBy === "Name" ? [createNameFlag(kind)] : [];
   return {
@@ -84,20 +124,40 @@ export function createAclReadCommand(kind: AclResourceKind, extraFlags: readonly
       const fault = path === undefined ? validateSelector(kind, flags) : undefined;
       if (fault !== undefined) return failCommand(terminal, fault);
       if (path !== undefined)
-        return withApiClient({ flags, terminal, fault: `Error reading ${kind.name}` }, (client) => readAclResource(client, kind, path, { flags, terminal }));
-      return found({ flags, terminal }, kind, (client, key) => readAclResource(client, kind, `${kind.itemPath}/${encodeURIComponent(key)}`, { flags, terminal }));
+        return withApiClient({ flags, terminal, fault: `Error reading ${kind.name}` }, (client) =>
+          readAclResource(client, kind, path, { flags, terminal }),
+        );
+      return found({ flags, terminal }, kind, (client, key) =>
+        readAclResource(client, kind, `${kind.itemPath}/${encodeURIComponent(key)}`, {
+          flags,
+          terminal,
+        }),
+      );
     },
   };
 }
 
-async function readAclResource(client: Client, kind: AclResourceKind, path: string, { flags, terminal }: AclOutputContext): Promise<number> {
+async function readAclResource(
+  client: Client,
+  kind: AclResourceKind,
+  path: string,
+  { flags, terminal }: AclOutputContext,
+): Promise<number> {
   try {
     const row = await client.json("GET", path);
     if (isJsonObject(row)) printAclResource(row, kind.layout, { flags, terminal });
     return 0;
   } catch (error) {
-    if (error instanceof StatusError && error.status === 404) return failCommand(terminal, `${capitalize(kind.name)} not found with ${describeSelector(flags)}`);
-    return reportCommandError(error, `Error reading ${kind.name} ${JSON.stringify(path.slice(path.lastIndexOf("/") + 1))}`, terminal);
+    if (error instanceof StatusError && error.status === 404)
+      return failCommand(
+        terminal,
+        `${capitalize(kind.name)} not found with ${describeSelector(flags)}`,
+      );
+    return reportCommandError(
+      error,
+      `Error reading ${kind.name} ${JSON.stringify(path.slice(path.lastIndexOf("/") + 1))}`,
+      terminal,
+    );
   }
 }
 
@@ -106,7 +166,11 @@ export function createAclDeleteCommand(kind: AclResourceKind): Command {
     usage: `acl ${kind.subcommand} delete [options]`,
     help: `Removes one ${kind.name}.`,
     api: ACL_API_FLAGS,
-    flags: [NAMESPACE_FLAG, ...(kind.key === "Name" ? [] : [createIdFlag(kind)]), ...(kind.listedBy === "Name" ? [createNameFlag(kind)] : [])],
+    flags: [
+      NAMESPACE_FLAG,
+      ...(kind.key === "Name" ? [] : [createIdFlag(kind)]),
+      ...(kind.listedBy === "Name" ? [createNameFlag(kind)] : []),
+    ],
     async run(flags, terminal) {
       const fault = validateSelector(kind, flags);
       if (fault !== undefined) return failCommand(terminal, fault);
@@ -132,7 +196,11 @@ export async function writeAclResource(
 }
 
 /** Resolves the resource specified by the flags and runs a task with its key. */
-export function found({ flags, terminal }: AclOutputContext, kind: AclResourceKind, task: (client: Client, key: string) => Promise<number>): Promise<number> {
+export function found(
+  { flags, terminal }: AclOutputContext,
+  kind: AclResourceKind,
+  task: (client: Client, key: string) => Promise<number>,
+): Promise<number> {
   return withApiClient({ flags, terminal, fault: `Error reading ${kind.name}` }, async (client) => {
     let key: string;
     try {
@@ -145,10 +213,14 @@ export function found({ flags, terminal }: AclOutputContext, kind: AclResourceKi
 }
 
 const capitalize = (text: string): string => `${text[0]?.toUpperCase()}${text.slice(1)}`;
-const describeSelector = (flags: Flags): string => (flags.string("id") === "" ? `name "${flags.string("name")}"` : `ID "${flags.string("id")}"`);
+const describeSelector = (flags: Flags): string =>
+  flags.string("id") === "" ? `name "${flags.string("name")}"` : `ID "${flags.string("id")}"`;
 
 function validateSelector(kind: AclResourceKind, flags: Flags): string | undefined {
-  if (flags.string("id") !== "" || flags.string("name") !== "" || flags.bool("self")) return undefined;
+  if (flags.string("id") !== "" || flags.string("name") !== "" || flags.bool("self"))
+    return undefined;
   if (kind.key === "Name") return "Must specify the -name parameter";
-  return kind.listedBy === "Name" ? "Must specify either the -id or -name parameters" : "Must specify the -id parameter";
+  return kind.listedBy === "Name"
+    ? "Must specify either the -id or -name parameters"
+    : "Must specify the -id parameter";
 }

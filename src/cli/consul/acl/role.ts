@@ -1,11 +1,21 @@
 import { isJsonArray, isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import { NAMESPACE_FLAG } from "../../api-flags.ts";
-import { withApiClient, failCommand } from "../../command-helpers.ts";
 import type { Command } from "../../command.ts";
+import { failCommand, withApiClient } from "../../command-helpers.ts";
 import type { FlagSpec } from "../../flags.ts";
-import { GRANT_FLAGS, grantsNothing, buildGrants } from "./grants.ts";
-import { ACL_API_FLAGS, createAclDeleteCommand, found, createIdFlag, type AclResourceKind, createAclListCommand, createNameFlag, createAclReadCommand, writeAclResource } from "./resources.ts";
 import { formatGrantLines, formatMetaLines, OUTPUT_FLAGS, toDisplayText } from "./format.ts";
+import { buildGrants, GRANT_FLAGS, grantsNothing } from "./grants.ts";
+import {
+  ACL_API_FLAGS,
+  type AclResourceKind,
+  createAclDeleteCommand,
+  createAclListCommand,
+  createAclReadCommand,
+  createIdFlag,
+  createNameFlag,
+  found,
+  writeAclResource,
+} from "./resources.ts";
 
 const ROLE: AclResourceKind = {
   subcommand: "role",
@@ -26,11 +36,18 @@ const ROLE: AclResourceKind = {
   },
 };
 
-const COMMON_FLAGS: readonly FlagSpec[] = [...OUTPUT_FLAGS, NAMESPACE_FLAG, ...GRANT_FLAGS, { name: "description", kind: "string", help: "Description of the role." }];
+const COMMON_FLAGS: readonly FlagSpec[] = [
+  ...OUTPUT_FLAGS,
+  NAMESPACE_FLAG,
+  ...GRANT_FLAGS,
+  { name: "description", kind: "string", help: "Description of the role." },
+];
 
 export const roleList = createAclListCommand(ROLE);
 export const roleRead = createAclReadCommand(ROLE, [], (flags) =>
-  flags.string("id") === "" && flags.string("name") !== "" ? `${ROLE.itemPath}/name/${encodeURIComponent(flags.string("name"))}` : undefined,
+  flags.string("id") === "" && flags.string("name") !== ""
+    ? `${ROLE.itemPath}/name/${encodeURIComponent(flags.string("name"))}`
+    : undefined,
 );
 export const roleDelete = createAclDeleteCommand(ROLE);
 
@@ -43,12 +60,18 @@ export const roleCreate: Command = {
     if (flags.string("name") === "") return failCommand(terminal, "Missing require '-name' flag");
     const { Roles: none, ...grants } = buildGrants(flags);
     if (grantsNothing(grants))
-      return failCommand(terminal, "Cannot create a role without specifying -policy-name, -policy-id, -service-identity, or -node-identity at least once");
+      return failCommand(
+        terminal,
+        "Cannot create a role without specifying -policy-name, -policy-id, -service-identity, or -node-identity at least once",
+      );
     return withApiClient({ flags, terminal, fault: "Failed to create new role" }, (client) =>
       writeAclResource(
         client,
         ROLE,
-        { path: ROLE.itemPath, body: { Name: flags.string("name"), Description: flags.string("description"), ...grants } },
+        {
+          path: ROLE.itemPath,
+          body: { Name: flags.string("name"), Description: flags.string("description"), ...grants },
+        },
         { flags, terminal },
       ),
     );
@@ -59,9 +82,15 @@ export const roleUpdate: Command = {
   usage: "acl role update -id ID [options]",
   help: "Updates a role. The specified policies and identities are added to the existing ones unless -no-merge is set.\n\n    $ kvorum acl role update -id 160d274d -policy-name readers",
   api: ACL_API_FLAGS,
-  flags: [...COMMON_FLAGS, createIdFlag(ROLE), createNameFlag(ROLE), { name: "no-merge", kind: "bool", help: "Replaces everything but the ID." }],
+  flags: [
+    ...COMMON_FLAGS,
+    createIdFlag(ROLE),
+    createNameFlag(ROLE),
+    { name: "no-merge", kind: "bool", help: "Replaces everything but the ID." },
+  ],
   async run(flags, terminal) {
-    if (flags.string("id") === "") return failCommand(terminal, "Cannot update a role without specifying the -id parameter");
+    if (flags.string("id") === "")
+      return failCommand(terminal, "Cannot update a role without specifying the -id parameter");
     return found({ flags, terminal }, ROLE, async (client, key) => {
       const path = `${ROLE.itemPath}/${key}`;
       const current = await client.json("GET", path);
@@ -70,7 +99,10 @@ export const roleUpdate: Command = {
       const merged = Object.fromEntries(
         Object.entries(grants).map(([name, added]) => [
           name,
-          [...(isJsonArray(before[name] ?? null) ? (before[name] as readonly JsonObject[]) : []), ...(added as readonly JsonObject[])],
+          [
+            ...(isJsonArray(before[name] ?? null) ? (before[name] as readonly JsonObject[]) : []),
+            ...(added as readonly JsonObject[]),
+          ],
         ]),
       );
       const body = {

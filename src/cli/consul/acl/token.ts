@@ -1,17 +1,37 @@
 import { parseJsonTime } from "../../../lib/platform/index.ts";
 import { isJsonArray, isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import { NAMESPACE_FLAG } from "../../api-flags.ts";
-import { withApiClient, failCommand } from "../../command-helpers.ts";
 import type { Command } from "../../command.ts";
+import { failCommand, withApiClient } from "../../command-helpers.ts";
 import type { FlagSpec } from "../../flags.ts";
 import { readSecretArgument } from "../../input.ts";
-import { GRANT_FLAGS, grantsNothing, buildGrants, ROLE_FLAGS } from "./grants.ts";
-import { ACL_API_FLAGS, createAclDeleteCommand, found, createIdFlag, type AclResourceKind, createAclListCommand, createAclReadCommand, writeAclResource } from "./resources.ts";
-import { formatGrantLines, isJson, type AclFieldLine, formatMetaLines, OUTPUT_FLAGS, printJson, printAclResource, toDisplayText } from "./format.ts";
+import {
+  type AclFieldLine,
+  formatGrantLines,
+  formatMetaLines,
+  isJson,
+  OUTPUT_FLAGS,
+  printAclResource,
+  printJson,
+  toDisplayText,
+} from "./format.ts";
+import { buildGrants, GRANT_FLAGS, grantsNothing, ROLE_FLAGS } from "./grants.ts";
+import {
+  ACL_API_FLAGS,
+  type AclResourceKind,
+  createAclDeleteCommand,
+  createAclListCommand,
+  createAclReadCommand,
+  createIdFlag,
+  found,
+  writeAclResource,
+} from "./resources.ts";
 
 /** Formats a timestamp as Go does, such as `2026-12-21 05:09:09.922077038 +0000 UTC`. */
 function formatGoTimestamp(text: string): string {
-  return Number.isNaN(parseJsonTime(text)) ? text : text.replace("T", " ").replace("Z", " +0000 UTC");
+  return Number.isNaN(parseJsonTime(text))
+    ? text
+    : text.replace("T", " ").replace("Z", " +0000 UTC");
 }
 
 export const TOKEN: AclResourceKind = {
@@ -24,7 +44,11 @@ export const TOKEN: AclResourceKind = {
   layout: {
     width: 18,
     lines: (row, { meta, listed }) => {
-      const optionalLine = (label: string, name: string, show = toDisplayText): readonly AclFieldLine[] => (row[name] === undefined ? [] : [[label, show(row[name])]]);
+      const optionalLine = (
+        label: string,
+        name: string,
+        show = toDisplayText,
+      ): readonly AclFieldLine[] => (row[name] === undefined ? [] : [[label, show(row[name])]]);
       return [
         ["AccessorID", toDisplayText(row["AccessorID"])],
         ...(listed ? [] : optionalLine("SecretID", "SecretID")),
@@ -32,7 +56,9 @@ export const TOKEN: AclResourceKind = {
         ["Local", toDisplayText(row["Local"])],
         ...optionalLine("Auth Method", "AuthMethod"),
         ["Create Time", formatGoTimestamp(toDisplayText(row["CreateTime"]))],
-        ...optionalLine("Expiration Time", "ExpirationTime", (value) => formatGoTimestamp(toDisplayText(value))),
+        ...optionalLine("Expiration Time", "ExpirationTime", (value) =>
+          formatGoTimestamp(toDisplayText(value)),
+        ),
         ...(listed ? [["Legacy", String(row["Legacy"] === true)] as const] : []),
         ...formatMetaLines(row, meta),
         ...formatGrantLines(row),
@@ -53,11 +79,17 @@ const TOKEN_FLAGS: readonly FlagSpec[] = [
 /** Tokens have no names, so the list separates them with blank lines instead of headings. */
 export const tokenList = createAclListCommand(TOKEN, (rows, output) => {
   if (isJson(output.flags)) return printJson([...rows], output.terminal);
-  const listed = { ...TOKEN.layout, lines: (row: JsonObject) => TOKEN.layout.lines(row, { meta: output.flags.bool("meta"), listed: true }) };
+  const listed = {
+    ...TOKEN.layout,
+    lines: (row: JsonObject) =>
+      TOKEN.layout.lines(row, { meta: output.flags.bool("meta"), listed: true }),
+  };
   for (const row of rows) printAclResource(row, listed, output);
 });
-export const tokenRead = createAclReadCommand(TOKEN, [{ name: "self", kind: "bool", help: "Prints the token used for the request." }], (flags) =>
-  flags.bool("self") ? "/v1/acl/token/self" : undefined,
+export const tokenRead = createAclReadCommand(
+  TOKEN,
+  [{ name: "self", kind: "bool", help: "Prints the token used for the request." }],
+  (flags) => (flags.bool("self") ? "/v1/acl/token/self" : undefined),
 );
 export const tokenDelete = createAclDeleteCommand(TOKEN);
 
@@ -70,10 +102,23 @@ export const tokenCreate: Command = {
   api: ACL_API_FLAGS,
   flags: [
     ...TOKEN_FLAGS,
-    { name: "accessor", kind: "string", help: "AccessorID to assign to the token. Must be a UUID." },
-    { name: "secret", kind: "string", help: "SecretID to assign to the token: a UUID, @FILE, or - for standard input." },
+    {
+      name: "accessor",
+      kind: "string",
+      help: "AccessorID to assign to the token. Must be a UUID.",
+    },
+    {
+      name: "secret",
+      kind: "string",
+      help: "SecretID to assign to the token: a UUID, @FILE, or - for standard input.",
+    },
     { name: "local", kind: "bool", help: "Creates a token that is valid only in this datacenter." },
-    { name: "expires-ttl", kind: "string", value: "duration", help: "Lifetime of the token, from 1m to 24h. By default, the token does not expire." },
+    {
+      name: "expires-ttl",
+      kind: "string",
+      value: "duration",
+      help: "Lifetime of the token, from 1m to 24h. By default, the token does not expire.",
+    },
   ],
   async run(flags, terminal) {
     const grants = buildGrants(flags);
@@ -85,14 +130,21 @@ export const tokenCreate: Command = {
     }
     const body = async (): Promise<JsonObject> => ({
       ...(flags.has("accessor") ? { AccessorID: flags.string("accessor") } : {}),
-      ...(flags.has("secret") ? { SecretID: await readSecretArgument(flags.string("secret"), terminal) } : {}),
+      ...(flags.has("secret")
+        ? { SecretID: await readSecretArgument(flags.string("secret"), terminal) }
+        : {}),
       ...(flags.has("expires-ttl") ? { ExpirationTTL: flags.string("expires-ttl") } : {}),
       Description: flags.string("description"),
       Local: flags.bool("local"),
       ...grants,
     });
     return withApiClient({ flags, terminal, fault: "Failed to create new token" }, async (client) =>
-      writeAclResource(client, TOKEN, { path: TOKEN.itemPath, body: await body() }, { flags, terminal }),
+      writeAclResource(
+        client,
+        TOKEN,
+        { path: TOKEN.itemPath, body: await body() },
+        { flags, terminal },
+      ),
     );
   },
 };
@@ -113,20 +165,37 @@ export const tokenUpdate: Command = {
     ...TOKEN_FLAGS,
     createIdFlag(TOKEN),
     ...Object.values(MERGE_FLAGS).map(
-      (name): FlagSpec => ({ name, kind: "bool", help: `Adds to the token's ${name.slice(6).replaceAll("-", " ")} instead of replacing them.` }),
+      (name): FlagSpec => ({
+        name,
+        kind: "bool",
+        help: `Adds to the token's ${name.slice(6).replaceAll("-", " ")} instead of replacing them.`,
+      }),
     ),
   ],
   async run(flags, terminal) {
-    if (flags.string("id") === "") return failCommand(terminal, "Cannot update a token without specifying the -id parameter");
+    if (flags.string("id") === "")
+      return failCommand(terminal, "Cannot update a token without specifying the -id parameter");
     return found({ flags, terminal }, TOKEN, async (client, key) => {
       const path = `${TOKEN.itemPath}/${key}`;
       const current = await client.json("GET", path);
       const before: JsonObject = isJsonObject(current) ? current : {};
       const grants = Object.entries(buildGrants(flags)).map(([name, added]) => {
-        const existing = flags.bool(MERGE_FLAGS[name as keyof typeof MERGE_FLAGS]) ? before[name] : undefined;
-        return [name, [...(existing !== undefined && isJsonArray(existing) ? existing : []), ...(added as readonly JsonObject[])]];
+        const existing = flags.bool(MERGE_FLAGS[name as keyof typeof MERGE_FLAGS])
+          ? before[name]
+          : undefined;
+        return [
+          name,
+          [
+            ...(existing !== undefined && isJsonArray(existing) ? existing : []),
+            ...(added as readonly JsonObject[]),
+          ],
+        ];
       });
-      const body = { Description: flags.string("description", toDisplayText(before["Description"])), Local: before["Local"] ?? false, ...Object.fromEntries(grants) };
+      const body = {
+        Description: flags.string("description", toDisplayText(before["Description"])),
+        Local: before["Local"] ?? false,
+        ...Object.fromEntries(grants),
+      };
       return writeAclResource(client, TOKEN, { path, body }, { flags, terminal });
     });
   },
@@ -136,11 +205,29 @@ export const tokenClone: Command = {
   usage: "acl token clone -id ID [options]",
   help: "Creates a token with the same permissions as an existing token.",
   api: ACL_API_FLAGS,
-  flags: [...OUTPUT_FLAGS, NAMESPACE_FLAG, createIdFlag(TOKEN), { name: "description", kind: "string", help: "Description of the new token. Defaults to that of the original." }],
+  flags: [
+    ...OUTPUT_FLAGS,
+    NAMESPACE_FLAG,
+    createIdFlag(TOKEN),
+    {
+      name: "description",
+      kind: "string",
+      help: "Description of the new token. Defaults to that of the original.",
+    },
+  ],
   async run(flags, terminal) {
-    if (flags.string("id") === "") return failCommand(terminal, "Cannot clone a token without specifying the -id parameter");
+    if (flags.string("id") === "")
+      return failCommand(terminal, "Cannot clone a token without specifying the -id parameter");
     return found({ flags, terminal }, TOKEN, (client, key) =>
-      writeAclResource(client, TOKEN, { path: `${TOKEN.itemPath}/${key}/clone`, body: { Description: flags.string("description") } }, { flags, terminal }),
+      writeAclResource(
+        client,
+        TOKEN,
+        {
+          path: `${TOKEN.itemPath}/${key}/clone`,
+          body: { Description: flags.string("description") },
+        },
+        { flags, terminal },
+      ),
     );
   },
 };

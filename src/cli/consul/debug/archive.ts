@@ -10,7 +10,11 @@ import { FileError } from "../../../lib/util/file-error.ts";
  * Packs a directory recursively into a gzipped tar file with owner-only permissions. Rejects with
  * `FileError`.
  */
-export async function archiveDirectory(directory: string, archive: string, name: string): Promise<void> {
+export async function archiveDirectory(
+  directory: string,
+  archive: string,
+  name: string,
+): Promise<void> {
   const tar = pack();
   const written = pipeline(tar, createGzip(), createWriteStream(archive, { mode: 0o600 }));
   try {
@@ -23,7 +27,9 @@ export async function archiveDirectory(directory: string, archive: string, name:
 async function addDirectory(tar: Pack, directory: string, name: string): Promise<void> {
   const { mtime } = await stat(directory);
   tar.entry({ name, type: "directory", mode: 0o755, mtime });
-  for (const each of (await readdir(directory, { withFileTypes: true })).sort((a, b) => (a.name < b.name ? -1 : 1))) {
+  for (const each of (await readdir(directory, { withFileTypes: true })).sort((a, b) =>
+    a.name < b.name ? -1 : 1,
+  )) {
     const path = `${directory}/${each.name}`;
     if (each.isDirectory()) await addDirectory(tar, path, `${name}/${each.name}`);
     else await addFile(tar, path, `${name}/${each.name}`);

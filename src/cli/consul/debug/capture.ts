@@ -3,7 +3,7 @@ import { createWriteStream } from "node:fs";
 import { mkdir, writeFile } from "node:fs/promises";
 import { type Client, pause } from "../../../api/client/index.ts";
 import { goTime, realClock } from "../../../lib/platform/index.ts";
-import { KvorumError, getErrorMessage } from "../../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import { toFileError } from "../../../lib/util/file-error.ts";
 import { indentJson, writeJson } from "../../../lib/util/json.ts";
 import type { Terminal } from "../../command.ts";
@@ -20,7 +20,12 @@ export function isCaptureTarget(text: string): text is CaptureTarget {
 const LOG_BYTES_MAX = 64 * 1024 * 1024;
 
 /** Targets that are captured once, with their output file and API request. */
-const STATIC_TARGETS: readonly (readonly [target: CaptureTarget, file: string, path: string, query: Readonly<Record<string, string>>])[] = [
+const STATIC_TARGETS: readonly (readonly [
+  target: CaptureTarget,
+  file: string,
+  path: string,
+  query: Readonly<Record<string, string>>,
+])[] = [
   ["host", "host.json", "/v1/agent/host", {}],
   ["agent", "agent.json", "/v1/agent/self", {}],
   ["cluster", "cluster.json", "/v1/agent/members", { wan: "1" }],
@@ -50,7 +55,10 @@ export class DebugCapture {
 
   async captureStatic(): Promise<void> {
     for (const [target, file, path, query] of STATIC_TARGETS) {
-      if (this.#isEnabled(target)) await this.#tryCapture(file, async () => this.write(file, writeJson(await this.#options.client.json("GET", path, { query }))));
+      if (this.#isEnabled(target))
+        await this.#tryCapture(file, async () =>
+          this.write(file, writeJson(await this.#options.client.json("GET", path, { query }))),
+        );
     }
   }
 
@@ -66,7 +74,8 @@ export class DebugCapture {
       const end = pause(leftMs, AbortSignal.any([signal, controller.signal]));
       const folder = String(Math.trunc(realClock.wall() / 1_000));
       await this.#captureInterval(folder, { ms: leftMs, end });
-      if (!signal.aborted) terminal.print(`==> Capture successful ${goTime(realClock.wall())} (${number})`);
+      if (!signal.aborted)
+        terminal.print(`==> Capture successful ${goTime(realClock.wall())} (${number})`);
       await end;
       controller.abort();
     }
@@ -77,14 +86,25 @@ export class DebugCapture {
     await this.#save(file, `${indentJson(json, "\t")}`);
   }
 
-  async #captureInterval(folder: string, { ms, end }: { readonly ms: number; readonly end: Promise<void> }): Promise<void> {
+  async #captureInterval(
+    folder: string,
+    { ms, end }: { readonly ms: number; readonly end: Promise<void> },
+  ): Promise<void> {
     const { client, directory: root } = this.#options;
     await mkdir(`${root}/${folder}`);
     const tasks: Promise<void>[] = [];
     if (this.#isEnabled("metrics")) {
-      tasks.push(this.#tryCapture("metrics", async () => this.write(`${folder}/metrics.json`, writeJson(await client.json("GET", "/v1/agent/metrics")))));
+      tasks.push(
+        this.#tryCapture("metrics", async () =>
+          this.write(
+            `${folder}/metrics.json`,
+            writeJson(await client.json("GET", "/v1/agent/metrics")),
+          ),
+        ),
+      );
     }
-    if (this.#isEnabled("logs")) tasks.push(this.#tryCapture("logs", () => this.#captureLog(`${folder}/consul.log`, end)));
+    if (this.#isEnabled("logs"))
+      tasks.push(this.#tryCapture("logs", () => this.#captureLog(`${folder}/consul.log`, end)));
     if (this.#isEnabled("pprof")) {
       const seconds = String(Math.max(1, Math.trunc(ms / 1_000)));
       const profiles = {
@@ -93,7 +113,8 @@ export class DebugCapture {
         "profile.prof": `profile?seconds=${seconds}`,
         "trace.out": `trace?seconds=${seconds}`,
       };
-      for (const [file, path] of Object.entries(profiles)) tasks.push(this.#tryCapture(file, () => this.#captureProfile(`${folder}/${file}`, path)));
+      for (const [file, path] of Object.entries(profiles))
+        tasks.push(this.#tryCapture(file, () => this.#captureProfile(`${folder}/${file}`, path)));
     }
     await Promise.all(tasks);
   }
@@ -103,7 +124,12 @@ export class DebugCapture {
     const { body, headers } = await client.ask("GET", `/debug/pprof/${path}`, { signal });
     // Kvorum agents return V8 profiles, which need different tools and file extensions than Go's.
     const json = headers["content-type"]?.startsWith("application/json") === true;
-    await this.#save(json ? file.replace(/\.prof$/, file.endsWith("profile.prof") ? ".cpuprofile" : ".json") : file, body);
+    await this.#save(
+      json
+        ? file.replace(/\.prof$/, file.endsWith("profile.prof") ? ".cpuprofile" : ".json")
+        : file,
+      body,
+    );
   }
 
   /** Streams the agent's log to a file until the interval ends. */
@@ -114,7 +140,10 @@ export class DebugCapture {
     const out = createWriteStream(`${folder}/${file}`);
     let bytes = 0;
     try {
-      const message = await client.open("GET", "/v1/agent/monitor", { query: { loglevel: "DEBUG" }, signal: controller.signal });
+      const message = await client.open("GET", "/v1/agent/monitor", {
+        query: { loglevel: "DEBUG" },
+        signal: controller.signal,
+      });
       for await (const chunk of message as AsyncIterable<Buffer>) {
         bytes += chunk.length;
         if (bytes > LOG_BYTES_MAX) break;

@@ -16,21 +16,31 @@ export class JobProgress {
   #finished = 0;
   #failed = 0;
 
-  constructor({ terminal, verbose, waitMs }: { readonly terminal: Terminal; readonly verbose: boolean; readonly waitMs: number }) {
+  constructor({
+    terminal,
+    verbose,
+    waitMs,
+  }: { readonly terminal: Terminal; readonly verbose: boolean; readonly waitMs: number }) {
     this.#terminal = terminal;
     this.#verbose = verbose;
     this.#waitMs = waitMs;
   }
 
   /** Consumes the results and returns the exit code. Rejects if reading them fails. */
-  async follow(results: AsyncGenerator<ExecResult, void, void>, stop: AbortSignal): Promise<number> {
+  async follow(
+    results: AsyncGenerator<ExecResult, void, void>,
+    stop: AbortSignal,
+  ): Promise<number> {
     const { realClock } = await import("../../../lib/platform/index.ts");
     const startedAt = realClock.now();
     let next = results.next();
     for (;;) {
       // Wait longer while some nodes are still running the job.
       const timeoutController = new AbortController();
-      const timeout = pause(this.#acknowledged > this.#finished ? 2 * this.#waitMs : this.#waitMs, AbortSignal.any([timeoutController.signal, stop]));
+      const timeout = pause(
+        this.#acknowledged > this.#finished ? 2 * this.#waitMs : this.#waitMs,
+        AbortSignal.any([timeoutController.signal, stop]),
+      );
       const first = await Promise.race([next, timeout]);
       timeoutController.abort();
       if (stop.aborted) {
@@ -42,8 +52,13 @@ export class JobProgress {
       next = results.next();
     }
     next.catch(() => undefined); // The caller aborts the pending read.
-    this.#terminal.print(`${this.#finished} / ${this.#acknowledged} node(s) completed / acknowledged`);
-    if (this.#verbose) this.#terminal.print(`Completed in ${((realClock.now() - startedAt) / 1_000).toFixed(2)} seconds`);
+    this.#terminal.print(
+      `${this.#finished} / ${this.#acknowledged} node(s) completed / acknowledged`,
+    );
+    if (this.#verbose)
+      this.#terminal.print(
+        `Completed in ${((realClock.now() - startedAt) / 1_000).toFixed(2)} seconds`,
+      );
     return this.#failed > 0 || this.#finished < this.#acknowledged ? FAILED : 0;
   }
 

@@ -15,12 +15,20 @@ const KEY = /^(.+)\/(ack|exit|out\/[0-9a-f]+)$/;
  */
 export async function* watchJobResults(
   kv: KvClient,
-  { folder, waitMs, signal }: { readonly folder: string; readonly waitMs: number; readonly signal: AbortSignal },
+  {
+    folder,
+    waitMs,
+    signal,
+  }: { readonly folder: string; readonly waitMs: number; readonly signal: AbortSignal },
 ): AsyncGenerator<ExecResult, void, void> {
   const seen = new Set<string>();
   let index: string | undefined;
   while (!signal.aborted) {
-    const { value: keys, index: newest } = await kv.keys(folder, "", { wait: formatDurationMs(waitMs), signal, ...(index === undefined ? {} : { index }) });
+    const { value: keys, index: newest } = await kv.keys(folder, "", {
+      wait: formatDurationMs(waitMs),
+      signal,
+      ...(index === undefined ? {} : { index }),
+    });
     if (newest === index) continue;
     index = newest;
     for (const key of keys) {
@@ -28,7 +36,10 @@ export async function* watchJobResults(
       seen.add(key);
       const [, node, what] = KEY.exec(key.slice(folder.length)) ?? [];
       if (node === undefined || what === undefined) continue; // This key is the job specification.
-      const result = what === "ack" ? ({ kind: "ack", node } as const) : await readResult(kv, { key, node, what, signal });
+      const result =
+        what === "ack"
+          ? ({ kind: "ack", node } as const)
+          : await readResult(kv, { key, node, what, signal });
       if (result !== undefined) yield result;
     }
   }
@@ -36,7 +47,17 @@ export async function* watchJobResults(
 
 async function readResult(
   kv: KvClient,
-  { key, node, what, signal }: { readonly key: string; readonly node: string; readonly what: string; readonly signal: AbortSignal },
+  {
+    key,
+    node,
+    what,
+    signal,
+  }: {
+    readonly key: string;
+    readonly node: string;
+    readonly what: string;
+    readonly signal: AbortSignal;
+  },
 ): Promise<ExecResult | undefined> {
   const { value } = await kv.get(key, { signal });
   if (value === undefined) return undefined; // The key was deleted along with its session.

@@ -3,15 +3,21 @@ import { BadRequestError } from "../../../lib/util/errors.ts";
 import type { JsonObject, JsonValue } from "../../../lib/util/json.ts";
 import { readBytes } from "../../input.ts";
 import type { DockerCommandContext } from "../command.ts";
+import { compareNaturally } from "../display.ts";
 import { EngineResponseError } from "../engine-api.ts";
 import { getAtPath, getNumberAt, getObjectAt, getStringAt } from "../json.ts";
 import { buildRegistryAuthHeaders } from "../registry-auth.ts";
 import { omitEmpty } from "../service-spec.ts";
-import { compareNaturally } from "../display.ts";
 import type { Stack } from "./load.ts";
-import { getClusterResourceName, isExternal, STACK_NAMESPACE_LABEL, buildStackLabels, toStringMap } from "./names.ts";
+import {
+  buildStackLabels,
+  getClusterResourceName,
+  isExternal,
+  STACK_NAMESPACE_LABEL,
+  toStringMap,
+} from "./names.ts";
 import type { ComposeFile, ComposeNetwork } from "./schema.ts";
-import { type FileIds, getNetworkKeys, buildStackServiceSpec } from "./service.ts";
+import { buildStackServiceSpec, type FileIds, getNetworkKeys } from "./service.ts";
 import { createComposeError } from "./values.ts";
 
 export interface Deployment {
@@ -31,30 +37,69 @@ type Section = "secrets" | "configs";
  */
 export async function deploy(deployment: Deployment): Promise<void> {
   const { stack } = deployment;
-  const services = Object.entries(stack.compose.services ?? {}).sort(([a], [b]) => compareNaturally(a, b));
+  const services = Object.entries(stack.compose.services ?? {}).sort(([a], [b]) =>
+    compareNaturally(a, b),
+  );
   const emptyIds = { secrets: new Map(), configs: new Map() };
   const preview = (section: Section): ReadonlyMap<string, string> =>
-    new Map(Object.entries(stack.compose[section] ?? {}).map(([key, about]) => [getClusterResourceName(deployment.name, key, about), key]));
+    new Map(
+      Object.entries(stack.compose[section] ?? {}).map(([key, about]) => [
+        getClusterResourceName(deployment.name, key, about),
+        key,
+      ]),
+    );
   const placeholderIds = { ...emptyIds, secrets: preview("secrets"), configs: preview("configs") };
-  for (const [key, service] of services) buildStackServiceSpec({ ...deployment, key, service }, placeholderIds);
+  for (const [key, service] of services)
+    buildStackServiceSpec({ ...deployment, key, service }, placeholderIds);
   const existing = await listStackServices(deployment);
-  const networks = await findMissingNetworks(deployment, new Set(services.flatMap(([, service]) => getNetworkKeys(service))));
-  const files = { secrets: await buildFileSpecs(deployment, "secrets"), configs: await buildFileSpecs(deployment, "configs") };
+  const networks = await findMissingNetworks(
+    deployment,
+    new Set(services.flatMap(([, service]) => getNetworkKeys(service))),
+  );
+  const files = {
+    secrets: await buildFileSpecs(deployment, "secrets"),
+    configs: await buildFileSpecs(deployment, "configs"),
+  };
   if (deployment.prunes) await prune(deployment, existing);
   for (const body of networks) {
-    const warning = getStringAt(await applyChange(deployment, "Creating network", getStringAt(body, "Name"), "/networks/create", { body }), "Warning");
+    const warning = getStringAt(
+      await applyChange(
+        deployment,
+        "Creating network",
+        getStringAt(body, "Name"),
+        "/networks/create",
+        { body },
+      ),
+      "Warning",
+    );
     if (warning !== "") deployment.call.terminal.error(`Warning: ${warning}`);
   }
-  const ids: FileIds = { secrets: await applyFiles(deployment, "secret", files.secrets), configs: await applyFiles(deployment, "config", files.configs) };
-  for (const [key, service] of services) await applyService(deployment, buildStackServiceSpec({ ...deployment, key, service }, ids), existing);
+  const ids: FileIds = {
+    secrets: await applyFiles(deployment, "secret", files.secrets),
+    configs: await applyFiles(deployment, "config", files.configs),
+  };
+  for (const [key, service] of services)
+    await applyService(
+      deployment,
+      buildStackServiceSpec({ ...deployment, key, service }, ids),
+      existing,
+    );
 }
 
-async function listStackServices({ call: { api }, name }: Deployment): Promise<ReadonlyMap<string, JsonObject>> {
-  const services = await api.list("/services", { filters: { label: [`${STACK_NAMESPACE_LABEL}=${name}`] } });
+async function listStackServices({
+  call: { api },
+  name,
+}: Deployment): Promise<ReadonlyMap<string, JsonObject>> {
+  const services = await api.list("/services", {
+    filters: { label: [`${STACK_NAMESPACE_LABEL}=${name}`] },
+  });
   return new Map(services.map((service) => [getStringAt(service, "Spec.Name"), service]));
 }
 
-async function prune({ call: { api, terminal }, name, stack }: Deployment, existing: ReadonlyMap<string, JsonObject>): Promise<void> {
+async function prune(
+  { call: { api, terminal }, name, stack }: Deployment,
+  existing: ReadonlyMap<string, JsonObject>,
+): Promise<void> {
   const wanted = new Set(Object.keys(stack.compose.services ?? {}).map((key) => `${name}_${key}`));
   for (const [service, row] of existing) {
     if (wanted.has(service)) continue;
@@ -64,24 +109,38 @@ async function prune({ call: { api, terminal }, name, stack }: Deployment, exist
 }
 
 /** Returns the specs of the networks that services use but that do not exist yet. */
-async function findMissingNetworks({ call: { api }, stack, name }: Deployment, used: ReadonlySet<string>): Promise<readonly JsonObject[]> {
-  const known = new Map((await api.list("/networks")).map((network) => [getStringAt(network, "Name"), getStringAt(network, "Scope")]));
+async function findMissingNetworks(
+  { call: { api }, stack, name }: Deployment,
+  used: ReadonlySet<string>,
+): Promise<readonly JsonObject[]> {
+  const known = new Map(
+    (await api.list("/networks")).map((network) => [
+      getStringAt(network, "Name"),
+      getStringAt(network, "Scope"),
+    ]),
+  );
   const missing: JsonObject[] = [];
   for (const key of [...used].sort(compareNaturally)) {
     const about: ComposeNetwork = stack.compose.networks?.[key] ?? {};
     const named = getClusterResourceName(name, key, about);
     if (!isExternal(about)) {
-      if (!known.has(named)) missing.push(buildNetworkSpec(named, buildStackLabels(name, about.labels), about));
+      if (!known.has(named))
+        missing.push(buildNetworkSpec(named, buildStackLabels(name, about.labels), about));
     } else if (!["host", "bridge", "none"].includes(named) && known.get(named) !== "swarm") {
       const reason = known.has(named) ? "has local scope" : "does not exist";
-      throw createComposeError(stack.locate("networks", key), `the external network ${named} ${reason}; create it first with network create --driver overlay`);
+      throw createComposeError(
+        stack.locate("networks", key),
+        `the external network ${named} ${reason}; create it first with network create --driver overlay`,
+      );
     }
   }
   return missing;
 }
 
 function buildNetworkSpec(Name: string, Labels: JsonObject, about: ComposeNetwork): JsonObject {
-  const configs = (about.ipam?.config ?? []).map(({ subnet, gateway, ip_range: range }) => omitEmpty({ Subnet: subnet, Gateway: gateway, IPRange: range }));
+  const configs = (about.ipam?.config ?? []).map(({ subnet, gateway, ip_range: range }) =>
+    omitEmpty({ Subnet: subnet, Gateway: gateway, IPRange: range }),
+  );
   return {
     Name,
     Driver: about.driver ?? "overlay",
@@ -91,17 +150,28 @@ function buildNetworkSpec(Name: string, Labels: JsonObject, about: ComposeNetwor
       Attachable: about.attachable,
       Internal: about.internal,
       EnableIPv6: about.enable_ipv6,
-      IPAM: about.ipam && { Driver: about.ipam.driver ?? "default", ...omitEmpty({ Config: configs, Options: toStringMap(about.ipam.options ?? {}) }) },
+      IPAM: about.ipam && {
+        Driver: about.ipam.driver ?? "default",
+        ...omitEmpty({ Config: configs, Options: toStringMap(about.ipam.options ?? {}) }),
+      },
     }),
   };
 }
 
 /** Builds the spec of each secret or config. External ones map to `undefined`. */
-async function buildFileSpecs(deployment: Deployment, section: Section): Promise<ReadonlyMap<string, JsonObject | undefined>> {
+async function buildFileSpecs(
+  deployment: Deployment,
+  section: Section,
+): Promise<ReadonlyMap<string, JsonObject | undefined>> {
   const all = new Map<string, JsonObject | undefined>();
   for (const [key, about] of Object.entries(deployment.stack.compose[section] ?? {})) {
     const named = getClusterResourceName(deployment.name, key, about);
-    all.set(named, isExternal(about) ? undefined : await buildFileSpec(deployment, { section, key, named, about }));
+    all.set(
+      named,
+      isExternal(about)
+        ? undefined
+        : await buildFileSpec(deployment, { section, key, named, about }),
+    );
   }
   return all;
 }
@@ -113,16 +183,27 @@ interface StackFile {
   readonly about: ComposeFile;
 }
 
-async function buildFileSpec({ call, stack, name }: Deployment, { section, key, named, about }: StackFile): Promise<JsonObject> {
+async function buildFileSpec(
+  { call, stack, name }: Deployment,
+  { section, key, named, about }: StackFile,
+): Promise<JsonObject> {
   const { file, content, environment, driver } = about;
   const own = environment === undefined ? content : call.terminal.env[environment];
   if (file === undefined && own === undefined && driver === undefined)
-    throw createComposeError(stack.locate(section, key), environment === undefined ? "needs a file, or external: true" : `the variable ${environment} is not set`);
-  const data = file === undefined ? Buffer.from(own ?? "") : await readBytes(resolve(stack.directory, file));
+    throw createComposeError(
+      stack.locate(section, key),
+      environment === undefined
+        ? "needs a file, or external: true"
+        : `the variable ${environment} is not set`,
+    );
+  const data =
+    file === undefined ? Buffer.from(own ?? "") : await readBytes(resolve(stack.directory, file));
   return {
     Name: named,
     Labels: buildStackLabels(name, about.labels),
-    ...(driver === undefined ? { Data: data.toString("base64") } : { Driver: omitEmpty({ Name: driver, Options: toStringMap(about.driver_opts ?? {}) }) }),
+    ...(driver === undefined
+      ? { Data: data.toString("base64") }
+      : { Driver: omitEmpty({ Name: driver, Options: toStringMap(about.driver_opts ?? {}) }) }),
     ...omitEmpty({ Templating: omitEmpty({ Name: about.template_driver }) }),
   };
 }
@@ -137,14 +218,22 @@ async function applyFiles(
   files: ReadonlyMap<string, JsonObject | undefined>,
 ): Promise<ReadonlyMap<string, string>> {
   const { api } = deployment.call;
-  const rows = files.size === 0 ? [] : await api.list(`/${kind}s`, { filters: { name: [...files.keys()] } });
+  const rows =
+    files.size === 0 ? [] : await api.list(`/${kind}s`, { filters: { name: [...files.keys()] } });
   const known = new Map(rows.map((row) => [getStringAt(row, "Spec.Name"), row]));
   const ids = new Map<string, string>();
   for (const [named, body] of files) {
     const row = known.get(named);
     if (row !== undefined) ids.set(named, getStringAt(row, "ID"));
     if (body === undefined) continue;
-    if (row === undefined) ids.set(named, getStringAt(await applyChange(deployment, `Creating ${kind}`, named, `/${kind}s/create`, { body }), "ID"));
+    if (row === undefined)
+      ids.set(
+        named,
+        getStringAt(
+          await applyChange(deployment, `Creating ${kind}`, named, `/${kind}s/create`, { body }),
+          "ID",
+        ),
+      );
     else await relabel(deployment, { kind, named, row, body });
   }
   return ids;
@@ -152,33 +241,67 @@ async function applyFiles(
 
 async function relabel(
   { call: { api } }: Deployment,
-  { kind, named, row, body }: { readonly kind: string; readonly named: string; readonly row: JsonObject; readonly body: JsonObject },
+  {
+    kind,
+    named,
+    row,
+    body,
+  }: {
+    readonly kind: string;
+    readonly named: string;
+    readonly row: JsonObject;
+    readonly body: JsonObject;
+  },
 ): Promise<void> {
   try {
-    await api.request("POST", `/${kind}s/${getStringAt(row, "ID")}/update`, { query: { version: getNumberAt(row, "Version.Index") }, body });
+    await api.request("POST", `/${kind}s/${getStringAt(row, "ID")}/update`, {
+      query: { version: getNumberAt(row, "Version.Index") },
+      body,
+    });
   } catch (error) {
     if (!(error instanceof EngineResponseError)) throw error;
-    const hint = error.message.includes("only updates to Labels") ? `. Its content is immutable: give the new version a different name, using name: under ${kind}s` : "";
-    throw new BadRequestError(`failed to update ${kind} ${named}: ${error.displayMessage}${hint}`, { cause: error });
+    const hint = error.message.includes("only updates to Labels")
+      ? `. Its content is immutable: give the new version a different name, using name: under ${kind}s`
+      : "";
+    throw new BadRequestError(`failed to update ${kind} ${named}: ${error.displayMessage}${hint}`, {
+      cause: error,
+    });
   }
 }
 
-async function applyService(deployment: Deployment, spec: JsonObject, existing: ReadonlyMap<string, JsonObject>): Promise<void> {
+async function applyService(
+  deployment: Deployment,
+  spec: JsonObject,
+  existing: ReadonlyMap<string, JsonObject>,
+): Promise<void> {
   const named = getStringAt(spec, "Name");
   const row = existing.get(named);
   const headers = await buildRegistryAuthHeaders(spec, deployment.call);
   if (row === undefined) {
-    await applyChange(deployment, "Creating service", named, "/services/create", { body: spec, headers });
+    await applyChange(deployment, "Creating service", named, "/services/create", {
+      body: spec,
+      headers,
+    });
     return;
   }
   const id = getStringAt(row, "ID");
   // Preserve ForceUpdate, because changing it recreates the tasks even if nothing else changed.
   const force = getNumberAt(row, "Spec.TaskTemplate.ForceUpdate");
-  const body = { ...spec, TaskTemplate: { ...getObjectAt(spec, "TaskTemplate"), ForceUpdate: force } };
+  const body = {
+    ...spec,
+    TaskTemplate: { ...getObjectAt(spec, "TaskTemplate"), ForceUpdate: force },
+  };
   const query = { version: getNumberAt(row, "Version.Index"), registryAuthFrom: "spec" };
-  const response = await applyChange(deployment, "Updating service", named, `/services/${id}/update`, { body, query, headers, more: ` (id: ${id})` });
+  const response = await applyChange(
+    deployment,
+    "Updating service",
+    named,
+    `/services/${id}/update`,
+    { body, query, headers, more: ` (id: ${id})` },
+  );
   const warnings = getAtPath(response, "Warnings");
-  for (const warning of Array.isArray(warnings) ? warnings : []) deployment.call.terminal.error(String(warning));
+  for (const warning of Array.isArray(warnings) ? warnings : [])
+    deployment.call.terminal.error(String(warning));
 }
 
 interface ChangeRequest {
@@ -202,6 +325,9 @@ async function applyChange(
     return await api.request("POST", path, { body, query, headers });
   } catch (error) {
     if (!(error instanceof EngineResponseError)) throw error;
-    throw new BadRequestError(`failed to ${action.replace("ing ", "e ").toLowerCase()} ${named}: ${error.displayMessage}`, { cause: error });
+    throw new BadRequestError(
+      `failed to ${action.replace("ing ", "e ").toLowerCase()} ${named}: ${error.displayMessage}`,
+      { cause: error },
+    );
   }
 }

@@ -1,7 +1,20 @@
-import { type Alias, type Document, isAlias, isMap, isScalar, isSeq, LineCounter, type ParsedNode, parseDocument, Scalar, visit, type YAMLMap } from "yaml";
+import {
+  type Alias,
+  type Document,
+  isAlias,
+  isMap,
+  isScalar,
+  isSeq,
+  LineCounter,
+  type ParsedNode,
+  parseDocument,
+  Scalar,
+  visit,
+  type YAMLMap,
+} from "yaml";
 import type { Environment } from "../../../api/client/index.ts";
 import { MAX_VALUES } from "./limits.ts";
-import { createComposeError, type ComposeLocation, type ComposeValue } from "./values.ts";
+import { type ComposeLocation, type ComposeValue, createComposeError } from "./values.ts";
 import { interpolateVariables } from "./variables.ts";
 
 /** Unquoted scalars that YAML treats as null. */
@@ -16,17 +29,27 @@ export function readDocument(file: string, text: string, env: Environment): Comp
     return read(file, text, env);
   } catch (error) {
     // The parser overflowed the call stack.
-    if (error instanceof RangeError) throw createComposeError({ file, line: 1, path: "" }, "the file nests too deeply");
+    if (error instanceof RangeError)
+      throw createComposeError({ file, line: 1, path: "" }, "the file nests too deeply");
     throw error;
   }
 }
 
 function read(file: string, text: string, env: Environment): ComposeValue {
   const lines = new LineCounter();
-  const document = parseDocument(text, { schema: "failsafe", lineCounter: lines, prettyErrors: false, uniqueKeys: false });
+  const document = parseDocument(text, {
+    schema: "failsafe",
+    lineCounter: lines,
+    prettyErrors: false,
+    uniqueKeys: false,
+  });
   const [parseError] = document.errors;
   if (parseError?.message.includes("call stack") === true) throw new RangeError(parseError.message);
-  if (parseError !== undefined) throw createComposeError({ file, line: lines.linePos(parseError.pos[0]).line, path: "" }, parseError.message);
+  if (parseError !== undefined)
+    throw createComposeError(
+      { file, line: lines.linePos(parseError.pos[0]).line, path: "" },
+      parseError.message,
+    );
   return new DocumentReader(file, document, lines, env).value(document.contents, "");
 }
 
@@ -54,11 +77,18 @@ class DocumentReader {
 
   value(node: unknown, path: string, line = 1): ComposeValue {
     const at = this.#locate(node, path, line);
-    if (--this.#remaining < 0) throw createComposeError(at, `the file has more than ${MAX_VALUES} values`);
+    if (--this.#remaining < 0)
+      throw createComposeError(at, `the file has more than ${MAX_VALUES} values`);
     if (isAlias(node)) return this.value(this.#aliasTargets.get(node), path, at.line);
     if (isMap(node)) return { at, kind: "map", entries: this.#entries(node, at) };
-    if (isSeq(node)) return { at, kind: "list", items: node.items.map((item, index) => this.value(item, `${path}.${index}`, at.line)) };
-    if (!isScalar(node) || (node.type === Scalar.PLAIN && EMPTY.has(String(node.value)))) return { at, kind: "empty" };
+    if (isSeq(node))
+      return {
+        at,
+        kind: "list",
+        items: node.items.map((item, index) => this.value(item, `${path}.${index}`, at.line)),
+      };
+    if (!isScalar(node) || (node.type === Scalar.PLAIN && EMPTY.has(String(node.value))))
+      return { at, kind: "empty" };
     return { at, kind: "text", text: this.#interpolate(String(node.value), at) };
   }
 
@@ -74,7 +104,9 @@ class DocumentReader {
       if (at.path === "" && name.startsWith("x-")) continue;
       const read = this.value(value, name === "<<" ? at.path : inner, line);
       if (name !== "<<") own.set(name, { ...read, at: { ...read.at, line } });
-      else for (const [other, taken] of this.#getMergedEntries(read)) if (!merged.has(other)) merged.set(other, taken);
+      else
+        for (const [other, taken] of this.#getMergedEntries(read))
+          if (!merged.has(other)) merged.set(other, taken);
     }
     return new Map([...merged, ...own]);
   }
@@ -91,7 +123,11 @@ class DocumentReader {
 
   #locate(node: unknown, path: string, line: number): ComposeLocation {
     const begin = (node as ParsedNode | undefined)?.range?.[0];
-    return { file: this.#file, path, line: begin === undefined ? line : this.#lines.linePos(begin).line };
+    return {
+      file: this.#file,
+      path,
+      line: begin === undefined ? line : this.#lines.linePos(begin).line,
+    };
   }
 
   #interpolate(text: string, at: ComposeLocation): string {

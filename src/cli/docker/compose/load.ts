@@ -7,7 +7,7 @@ import { loadEnvironmentVariables } from "../spec/environment.ts";
 import { readDocument } from "./document.ts";
 import { mergeComposeValues } from "./merge.ts";
 import { type Compose, type ComposeService, composeFile } from "./schema.ts";
-import { createComposeError, type ComposeLocation, type ComposeValue } from "./values.ts";
+import { type ComposeLocation, type ComposeValue, createComposeError } from "./values.ts";
 
 /** The merged contents of one or more Compose files. */
 export interface Stack {
@@ -39,10 +39,14 @@ export async function loadStack(files: readonly string[], terminal: Terminal): P
   for (const file of files) {
     const text = file === "-" ? await readStdinText(terminal) : await readText(file);
     const value = readDocument(file === "-" ? "standard input" : file, text, terminal.env);
-    if (value.kind !== "map") throw createComposeError(value.at, "a compose file is a mapping with services in it");
+    if (value.kind !== "map")
+      throw createComposeError(value.at, "a compose file is a mapping with services in it");
     values.push(value);
     const read = composeFile(value);
-    compose = mergeComposeValues(compose, { ...read, services: await inlineEnvFiles(read.services ?? {}, directory, terminal.env) });
+    compose = mergeComposeValues(compose, {
+      ...read,
+      services: await inlineEnvFiles(read.services ?? {}, directory, terminal.env),
+    });
   }
   return { compose, directory, locate: (...path) => findLocation(values, path) };
 }
@@ -54,17 +58,28 @@ async function inlineEnvFiles(
   env: Environment,
 ): Promise<Readonly<Record<string, ComposeService>>> {
   const all: Record<string, ComposeService> = {};
-  for (const [name, { env_file: files = [], environment = {}, ...service }] of Object.entries(services)) {
+  for (const [name, { env_file: files = [], environment = {}, ...service }] of Object.entries(
+    services,
+  )) {
     const lines: string[] = [];
-    for (const { path = "", required = true } of files) lines.push(...(await readEnvFile(resolve(directory, path), required, env)));
-    const own = Object.entries(environment).map(([key, value]) => [key, value ?? env[key] ?? null] as const);
-    const read = lines.map((line) => [line.split("=")[0] ?? "", line.slice(line.indexOf("=") + 1)] as const);
+    for (const { path = "", required = true } of files)
+      lines.push(...(await readEnvFile(resolve(directory, path), required, env)));
+    const own = Object.entries(environment).map(
+      ([key, value]) => [key, value ?? env[key] ?? null] as const,
+    );
+    const read = lines.map(
+      (line) => [line.split("=")[0] ?? "", line.slice(line.indexOf("=") + 1)] as const,
+    );
     all[name] = { ...service, environment: Object.fromEntries([...read, ...own]) };
   }
   return all;
 }
 
-async function readEnvFile(file: string, required: boolean, env: Environment): Promise<readonly string[]> {
+async function readEnvFile(
+  file: string,
+  required: boolean,
+  env: Environment,
+): Promise<readonly string[]> {
   try {
     return await loadEnvironmentVariables([file], [], env);
   } catch (error) {

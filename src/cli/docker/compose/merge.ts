@@ -4,10 +4,19 @@
  */
 const MERGE_KEYS: Readonly<Record<string, (item: never) => string>> = {
   volumes: ({ target }: { readonly target?: string }) => target ?? "",
-  secrets: ({ target, source }: { readonly target?: string; readonly source?: string }) => target ?? source ?? "",
-  configs: ({ target, source }: { readonly target?: string; readonly source?: string }) => target ?? source ?? "",
-  ports: ({ target, published, protocol = "tcp" }: { readonly target?: number; readonly published?: number; readonly protocol?: string }) =>
-    `${published ?? `any for ${target}`}/${protocol}`,
+  secrets: ({ target, source }: { readonly target?: string; readonly source?: string }) =>
+    target ?? source ?? "",
+  configs: ({ target, source }: { readonly target?: string; readonly source?: string }) =>
+    target ?? source ?? "",
+  ports: ({
+    target,
+    published,
+    protocol = "tcp",
+  }: {
+    readonly target?: number;
+    readonly published?: number;
+    readonly protocol?: string;
+  }) => `${published ?? `any for ${target}`}/${protocol}`,
 };
 /** Lists that are replaced entirely instead of merged. */
 const REPLACED_LISTS = new Set(["command", "entrypoint", "test"]);
@@ -27,7 +36,8 @@ export function mergeComposeValues<T>(before: T, after: T, key = ""): T {
   }
   if (!isMapping(before) || !isMapping(after)) return after;
   const all: Record<string, unknown> = { ...before };
-  for (const [name, value] of Object.entries(after)) all[name] = mergeComposeValues(before[name], value, name);
+  for (const [name, value] of Object.entries(after))
+    all[name] = mergeComposeValues(before[name], value, name);
   return all as T;
 }
 

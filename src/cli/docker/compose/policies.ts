@@ -7,11 +7,18 @@ import { createComposeError } from "./values.ts";
 
 type Deploy = NonNullable<ComposeService["deploy"]>;
 
-export function buildComposeMode({ stack, key, service: { deploy = {} } }: StackService): JsonObject {
+export function buildComposeMode({
+  stack,
+  key,
+  service: { deploy = {} },
+}: StackService): JsonObject {
   const { mode = "replicated", replicas } = deploy;
-  const place = (): ReturnType<typeof stack.locate> => stack.locate("services", key, "deploy", "replicas");
-  if (replicas !== undefined && replicas < 0) throw createComposeError(place(), "must not be negative");
-  if (replicas !== undefined && mode.startsWith("global")) throw createComposeError(place(), "a global service has one task on each node");
+  const place = (): ReturnType<typeof stack.locate> =>
+    stack.locate("services", key, "deploy", "replicas");
+  if (replicas !== undefined && replicas < 0)
+    throw createComposeError(place(), "must not be negative");
+  if (replicas !== undefined && mode.startsWith("global"))
+    throw createComposeError(place(), "a global service has one task on each node");
   switch (mode) {
     case "global":
       return { Global: {} };
@@ -20,20 +27,34 @@ export function buildComposeMode({ stack, key, service: { deploy = {} } }: Stack
     case "replicated":
       return { Replicated: replicas === undefined ? {} : { Replicas: replicas } };
     case "replicated-job":
-      return { ReplicatedJob: replicas === undefined ? {} : { MaxConcurrent: replicas, TotalCompletions: replicas } };
+      return {
+        ReplicatedJob:
+          replicas === undefined ? {} : { MaxConcurrent: replicas, TotalCompletions: replicas },
+      };
   }
 }
 
 const NANO = 1e9;
 
-export function buildComposeResources({ limits = {}, reservations = {} }: NonNullable<Deploy["resources"]> = {}): JsonObject {
-  const amounts = ({ cpus, memory }: { readonly cpus?: number; readonly memory?: number }): Record<string, JsonValue | undefined> => ({
+export function buildComposeResources({
+  limits = {},
+  reservations = {},
+}: NonNullable<Deploy["resources"]> = {}): JsonObject {
+  const amounts = ({
+    cpus,
+    memory,
+  }: {
+    readonly cpus?: number;
+    readonly memory?: number;
+  }): Record<string, JsonValue | undefined> => ({
     NanoCPUs: cpus === undefined ? undefined : Math.round(cpus * NANO),
     MemoryBytes: memory,
   });
-  const generic = (reservations.generic_resources ?? []).map(({ discrete_resource_spec: { kind = "", value = 0 } = {} }) => ({
-    DiscreteResourceSpec: { Kind: kind, Value: value },
-  }));
+  const generic = (reservations.generic_resources ?? []).map(
+    ({ discrete_resource_spec: { kind = "", value = 0 } = {} }) => ({
+      DiscreteResourceSpec: { Kind: kind, Value: value },
+    }),
+  );
   return omitEmpty({
     Limits: omitEmpty({ ...amounts(limits), Pids: limits.pids }),
     Reservations: omitEmpty({ ...amounts(reservations), GenericResources: generic }),
@@ -41,18 +62,38 @@ export function buildComposeResources({ limits = {}, reservations = {} }: NonNul
 }
 
 /** Builds the restart policy from `deploy.restart_policy`, falling back to the `restart` key. */
-export function buildComposeRestartPolicy({ stack, key, service: { restart, deploy = {} } }: StackService): JsonObject | undefined {
+export function buildComposeRestartPolicy({
+  stack,
+  key,
+  service: { restart, deploy = {} },
+}: StackService): JsonObject | undefined {
   const { restart_policy: policy } = deploy;
-  if (policy !== undefined) return omitUndefined({ Condition: policy.condition, Delay: policy.delay, MaxAttempts: policy.max_attempts, Window: policy.window });
+  if (policy !== undefined)
+    return omitUndefined({
+      Condition: policy.condition,
+      Delay: policy.delay,
+      MaxAttempts: policy.max_attempts,
+      Window: policy.window,
+    });
   if (restart === undefined) return undefined;
-  const [, word = "", attempts] = /^(no|false|always|unless-stopped|on-failure)(?::(\d+))?$/.exec(restart) ?? [];
+  const [, word = "", attempts] =
+    /^(no|false|always|unless-stopped|on-failure)(?::(\d+))?$/.exec(restart) ?? [];
   if (word === "")
-    throw createComposeError(stack.locate("services", key, "restart"), `${JSON.stringify(restart)} is none of no, always, unless-stopped, on-failure`);
-  const condition = word === "no" || word === "false" ? "none" : word === "on-failure" ? "on-failure" : "any";
-  return omitUndefined({ Condition: condition, MaxAttempts: attempts === undefined ? undefined : Number(attempts) });
+    throw createComposeError(
+      stack.locate("services", key, "restart"),
+      `${JSON.stringify(restart)} is none of no, always, unless-stopped, on-failure`,
+    );
+  const condition =
+    word === "no" || word === "false" ? "none" : word === "on-failure" ? "on-failure" : "any";
+  return omitUndefined({
+    Condition: condition,
+    MaxAttempts: attempts === undefined ? undefined : Number(attempts),
+  });
 }
 
-export function buildComposeUpdateConfig(config: ComposeUpdate | undefined): JsonObject | undefined {
+export function buildComposeUpdateConfig(
+  config: ComposeUpdate | undefined,
+): JsonObject | undefined {
   if (config === undefined) return undefined;
   return omitUndefined({
     Parallelism: config.parallelism ?? 1,
@@ -66,5 +107,7 @@ export function buildComposeUpdateConfig(config: ComposeUpdate | undefined): Jso
 
 /** Omits undefined fields, but keeps zero values. */
 function omitUndefined(fields: Readonly<Record<string, JsonValue | undefined>>): JsonObject {
-  return Object.fromEntries(Object.entries(fields).filter((entry): entry is [string, JsonValue] => entry[1] !== undefined));
+  return Object.fromEntries(
+    Object.entries(fields).filter((entry): entry is [string, JsonValue] => entry[1] !== undefined),
+  );
 }

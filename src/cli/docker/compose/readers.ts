@@ -2,7 +2,7 @@ import { DurationError, parseDuration } from "../../../lib/util/duration.ts";
 import { parseFlagBoolean } from "../../flags.ts";
 import { findClosestWord } from "../../nearest.ts";
 import { parseByteSize, splitShellWords } from "../spec/values.ts";
-import { createComposeError, type ComposeValue } from "./values.ts";
+import { type ComposeValue, createComposeError } from "./values.ts";
 
 /**
  * Decodes a Compose value. Throws a `BadRequestError` with the source location if it is invalid.
@@ -11,7 +11,11 @@ export type Reader<T> = (value: ComposeValue) => T;
 export type ReadBy<R> = R extends Reader<infer T> ? T : never;
 
 export const text: Reader<string> = (value) => {
-  if (value.kind !== "text") throw createComposeError(value.at, `must be a text${value.kind === "empty" ? ", but is empty" : `, not a ${describeKind(value)}`}`);
+  if (value.kind !== "text")
+    throw createComposeError(
+      value.at,
+      `must be a text${value.kind === "empty" ? ", but is empty" : `, not a ${describeKind(value)}`}`,
+    );
   return value.text;
 };
 
@@ -20,7 +24,8 @@ export function oneOf<W extends string>(...words: readonly W[]): Reader<W> {
   return (value) => {
     const input = text(value);
     const known = words.find((each) => each === input.toLowerCase());
-    if (known === undefined) throw createComposeError(value.at, `${JSON.stringify(input)} is none of ${words.join(", ")}`);
+    if (known === undefined)
+      throw createComposeError(value.at, `${JSON.stringify(input)} is none of ${words.join(", ")}`);
     return known;
   };
 }
@@ -40,16 +45,25 @@ export function parseWith<T>(read: (text: string) => T): Reader<T> {
 }
 
 export const integer = parseWith((input) => {
-  if (!/^[+-]?\d+$/.test(input)) throw new Error(`must be an integer, not ${JSON.stringify(input)}`);
+  if (!/^[+-]?\d+$/.test(input))
+    throw new Error(`must be an integer, not ${JSON.stringify(input)}`);
   return Number(input);
 });
 
 export const decimal = parseWith((input) => {
-  if (input.trim() === "" || !Number.isFinite(Number(input))) throw new Error(`must be a number, not ${JSON.stringify(input)}`);
+  if (input.trim() === "" || !Number.isFinite(Number(input)))
+    throw new Error(`must be a number, not ${JSON.stringify(input)}`);
   return Number(input);
 });
 
-const WORDS: Readonly<Record<string, boolean>> = { yes: true, y: true, on: true, no: false, n: false, off: false };
+const WORDS: Readonly<Record<string, boolean>> = {
+  yes: true,
+  y: true,
+  on: true,
+  no: false,
+  n: false,
+  off: false,
+};
 
 export const booleanValue = parseWith((input) => {
   const value = WORDS[input.toLowerCase()] ?? parseFlagBoolean(input.toLowerCase());
@@ -72,14 +86,16 @@ export const bytes = parseWith(parseByteSize);
 /** Reads a file mode. Both `0440` and `0o440` are octal. */
 export const permissions = parseWith((input) => {
   const octal = /^0o?([0-7]+)$/.exec(input)?.[1];
-  if (octal === undefined && !/^\d+$/.test(input)) throw new Error(`must be permissions such as 0440, not ${JSON.stringify(input)}`);
+  if (octal === undefined && !/^\d+$/.test(input))
+    throw new Error(`must be permissions such as 0440, not ${JSON.stringify(input)}`);
   return octal === undefined ? Number(input) : Number.parseInt(octal, 8);
 });
 
 export function list<T>(read: Reader<T>): Reader<readonly T[]> {
   return (value) => {
     if (value.kind === "empty") return [];
-    if (value.kind !== "list") throw createComposeError(value.at, `must be a list, not a ${describeKind(value)}`);
+    if (value.kind !== "list")
+      throw createComposeError(value.at, `must be a list, not a ${describeKind(value)}`);
     return value.items.map(read);
   };
 }
@@ -91,17 +107,20 @@ export function oneOrMany<T>(read: Reader<T>): Reader<readonly T[]> {
 }
 
 /** Reads a command from a list of arguments, or from a string that is split using shell rules. */
-export const command: Reader<readonly string[]> = (value) => (value.kind === "text" ? parseWith(splitShellWords)(value) : list(text)(value));
+export const command: Reader<readonly string[]> = (value) =>
+  value.kind === "text" ? parseWith(splitShellWords)(value) : list(text)(value);
 
 export function mapping<T>(read: Reader<T>): Reader<Readonly<Record<string, T>>> {
   return (value) => {
     if (value.kind === "empty") return {};
-    if (value.kind !== "map") throw createComposeError(value.at, `must be a mapping, not a ${describeKind(value)}`);
+    if (value.kind !== "map")
+      throw createComposeError(value.at, `must be a mapping, not a ${describeKind(value)}`);
     return Object.fromEntries([...value.entries].map(([name, each]) => [name, read(each)]));
   };
 }
 
-const nullableText: Reader<string | null> = (value) => (value.kind === "empty" ? null : text(value));
+const nullableText: Reader<string | null> = (value) =>
+  value.kind === "empty" ? null : text(value);
 
 /**
  * Returns a reader for a `NAME: value` mapping or a list of `NAME=value`. A bare name maps to null.
@@ -125,15 +144,19 @@ type Members<S> = { readonly [K in keyof S]?: ReadBy<S[K]> };
  * Returns a reader for a mapping with known keys. It ignores `x-` extension fields and empty
  * values.
  */
-export function struct<S extends Readonly<Record<string, Reader<unknown>>>>(readers: S): Reader<Members<S>> {
+export function struct<S extends Readonly<Record<string, Reader<unknown>>>>(
+  readers: S,
+): Reader<Members<S>> {
   return (value) => {
     if (value.kind === "empty") return {};
-    if (value.kind !== "map") throw createComposeError(value.at, `must be a mapping, not a ${describeKind(value)}`);
+    if (value.kind !== "map")
+      throw createComposeError(value.at, `must be a mapping, not a ${describeKind(value)}`);
     const read: Record<string, unknown> = {};
     for (const [name, each] of value.entries) {
       if (name.startsWith("x-")) continue;
       const reader = Object.hasOwn(readers, name) ? readers[name] : undefined;
-      if (reader === undefined) throw createComposeError(each.at, formatUnknownKey(name, Object.keys(readers)));
+      if (reader === undefined)
+        throw createComposeError(each.at, formatUnknownKey(name, Object.keys(readers)));
       if (each.kind !== "empty") read[name] = reader(each);
     }
     return read as Members<S>;

@@ -1,25 +1,25 @@
 import { parsePublishFlag } from "../spec/ports.ts";
 import {
+  booleanValue,
   bytes,
   command,
   decimal,
   duration,
+  integer,
   list,
   mapping,
+  oneOf,
+  oneOrMany,
   pairs,
   parseWith,
   permissions,
   type ReadBy,
   type Reader,
   shortOrLong,
-  oneOrMany,
   struct,
   text,
-  booleanValue,
-  integer,
-  oneOf,
 } from "./readers.ts";
-import { createComposeError, type ComposeValue } from "./values.ts";
+import { type ComposeValue, createComposeError } from "./values.ts";
 import { parseShortVolume } from "./volumes.ts";
 
 /** Accepts and ignores a key that has no equivalent in the cluster. */
@@ -34,7 +34,14 @@ function unsupported(advice: string): Reader<never> {
 
 const LIMITS = unsupported("set limits with deploy.resources");
 
-const port = struct({ target: integer, published: integer, protocol: oneOf("tcp", "udp", "sctp"), mode: oneOf("ingress", "host"), name: text, app_protocol: text });
+const port = struct({
+  target: integer,
+  published: integer,
+  protocol: oneOf("tcp", "udp", "sctp"),
+  mode: oneOf("ingress", "host"),
+  name: text,
+  app_protocol: text,
+});
 export type ComposePort = ReadBy<typeof port>;
 
 /** Reads a list of ports. The short syntax can expand to a range. */
@@ -42,16 +49,24 @@ const ports: Reader<readonly ComposePort[]> = (value) =>
   list(
     shortOrLong<readonly ComposePort[]>(
       parseWith((input) =>
-        parsePublishFlag(input).map(({ TargetPort: target = 0, PublishedPort: published, Protocol: protocol = "tcp", PublishMode: mode = "ingress" }) => ({
-          target,
-          ...(published === undefined ? {} : { published }),
-          protocol,
-          mode,
-        })),
+        parsePublishFlag(input).map(
+          ({
+            TargetPort: target = 0,
+            PublishedPort: published,
+            Protocol: protocol = "tcp",
+            PublishMode: mode = "ingress",
+          }) => ({
+            target,
+            ...(published === undefined ? {} : { published }),
+            protocol,
+            mode,
+          }),
+        ),
       ),
       (long) => {
         const read = port(long);
-        if (read.target === undefined) throw createComposeError(long.at, "target, the port in the container, is missing");
+        if (read.target === undefined)
+          throw createComposeError(long.at, "target, the port in the container, is missing");
         return [read];
       },
     ),
@@ -74,12 +89,15 @@ const attachment = struct({ aliases: list(text), ipv4_address: unused, ipv6_addr
 
 /** Reads a list of network names, or a mapping from network names to attachment options. */
 const attachments: Reader<Readonly<Record<string, ReadBy<typeof attachment>>>> = (value) =>
-  value.kind === "list" ? Object.fromEntries(value.items.map((item) => [text(item), {}])) : mapping(attachment)(value);
+  value.kind === "list"
+    ? Object.fromEntries(value.items.map((item) => [text(item), {}]))
+    : mapping(attachment)(value);
 
 const limit: Reader<{ readonly soft: number; readonly hard: number }> = (value) => {
   if (value.kind === "text") return { soft: integer(value), hard: integer(value) };
   const { soft, hard = soft } = struct({ soft: integer, hard: integer })(value);
-  if (soft === undefined || hard === undefined) throw createComposeError(value.at, "must be a number, or have soft and hard");
+  if (soft === undefined || hard === undefined)
+    throw createComposeError(value.at, "must be a number, or have soft and hard");
   return { soft, hard };
 };
 
@@ -100,21 +118,39 @@ const deploy = struct({
   replicas: integer,
   labels: pairs(),
   endpoint_mode: oneOf("vip", "dnsrr"),
-  placement: struct({ constraints: list(text), preferences: list(struct({ spread: text })), max_replicas_per_node: integer }),
-  resources: struct({ limits: struct({ ...amounts, pids: integer }), reservations: struct({ ...amounts, generic_resources: list(generic) }) }),
-  restart_policy: struct({ condition: oneOf("none", "on-failure", "any"), delay: duration, max_attempts: integer, window: duration }),
+  placement: struct({
+    constraints: list(text),
+    preferences: list(struct({ spread: text })),
+    max_replicas_per_node: integer,
+  }),
+  resources: struct({
+    limits: struct({ ...amounts, pids: integer }),
+    reservations: struct({ ...amounts, generic_resources: list(generic) }),
+  }),
+  restart_policy: struct({
+    condition: oneOf("none", "on-failure", "any"),
+    delay: duration,
+    max_attempts: integer,
+    window: duration,
+  }),
   update_config: update,
   rollback_config: update,
 });
 
-const shellTest: Reader<readonly string[]> = (value) => (value.kind === "text" ? ["CMD-SHELL", text(value)] : list(text)(value));
+const shellTest: Reader<readonly string[]> = (value) =>
+  value.kind === "text" ? ["CMD-SHELL", text(value)] : list(text)(value);
 
 const service = struct({
   image: text,
   command,
   entrypoint: command,
   environment: pairs(),
-  env_file: oneOrMany(shortOrLong<{ readonly path?: string; readonly required?: boolean }>((value) => ({ path: text(value) }), struct({ path: text, required: booleanValue }))),
+  env_file: oneOrMany(
+    shortOrLong<{ readonly path?: string; readonly required?: boolean }>(
+      (value) => ({ path: text(value) }),
+      struct({ path: text, required: booleanValue }),
+    ),
+  ),
   hostname: text,
   user: text,
   working_dir: text,
@@ -137,7 +173,14 @@ const service = struct({
   sysctls: pairs(),
   ulimits: mapping(limit),
   logging: struct({ driver: text, options: pairs() }),
-  healthcheck: struct({ test: shellTest, interval: duration, timeout: duration, start_period: duration, retries: integer, disable: booleanValue }),
+  healthcheck: struct({
+    test: shellTest,
+    interval: duration,
+    timeout: duration,
+    start_period: duration,
+    retries: integer,
+    disable: booleanValue,
+  }),
   volumes: list(shortOrLong(parseWith(parseShortVolume), volume)),
   secrets: list(shortOrLong((value) => ({ source: text(value) }), file)),
   configs: list(shortOrLong((value) => ({ source: text(value) }), file)),
@@ -170,27 +213,49 @@ const service = struct({
   memswap_limit: LIMITS,
   extends: unsupported("pass multiple files with -c, or use YAML anchors"),
   volume_driver: unsupported("set the driver of a volume under volumes, at the top of the file"),
-  volumes_from: unsupported("name a volume under volumes, at the top of the file, and use it in both services"),
+  volumes_from: unsupported(
+    "name a volume under volumes, at the top of the file, and use it in both services",
+  ),
   credential_spec: unsupported("it applies only to Windows"),
 });
 
 /** Reads `external: true`, or the legacy form with a nested `name`. */
-const external = shortOrLong<{ readonly name?: string } | boolean>(booleanValue, struct({ name: text }));
-const shared = { name: text, external, labels: pairs(), driver: text, driver_opts: pairs() } as const;
+const external = shortOrLong<{ readonly name?: string } | boolean>(
+  booleanValue,
+  struct({ name: text }),
+);
+const shared = {
+  name: text,
+  external,
+  labels: pairs(),
+  driver: text,
+  driver_opts: pairs(),
+} as const;
 
 const network = struct({
   ...shared,
   attachable: booleanValue,
   internal: booleanValue,
   enable_ipv6: booleanValue,
-  ipam: struct({ driver: text, config: list(struct({ subnet: text, gateway: text, ip_range: text })), options: pairs() }),
+  ipam: struct({
+    driver: text,
+    config: list(struct({ subnet: text, gateway: text, ip_range: text })),
+    options: pairs(),
+  }),
 });
-const fileSource = struct({ ...shared, file: text, environment: text, content: text, template_driver: text });
+const fileSource = struct({
+  ...shared,
+  file: text,
+  environment: text,
+  content: text,
+  template_driver: text,
+});
 
 /** Schema of a version 3 Compose file. */
 export const composeFile = struct({
   version: parseWith((input) => {
-    if (!/^3(\.\d+)?$/.test(input)) throw new Error(`stacks require Compose file version 3, not ${input}`);
+    if (!/^3(\.\d+)?$/.test(input))
+      throw new Error(`stacks require Compose file version 3, not ${input}`);
     return input;
   }),
   name: text,
@@ -210,6 +275,8 @@ export type ComposeUpdate = ReadBy<typeof update>;
 
 /** Service keys that are accepted but ignored in a stack. */
 export const IGNORED_SERVICE_KEYS = [
-  ..."build cgroup_parent container_name devices domainname expose external_links ipc links mac_address network_mode pid".split(" "),
+  ..."build cgroup_parent container_name devices domainname expose external_links ipc links mac_address network_mode pid".split(
+    " ",
+  ),
   ..."privileged security_opt shm_size userns_mode".split(" "),
 ] as readonly (keyof ComposeService)[];

@@ -4,8 +4,19 @@ import type { JsonObject, JsonValue } from "../../../lib/util/json.ts";
 
 import { normalizeCapabilities, omitEmpty, withDefaultTag } from "../service-spec.ts";
 import type { StackService } from "./load.ts";
-import { getClusterResourceName, isExternal, resolveComposeReference, buildStackLabels, toStringMap } from "./names.ts";
-import { buildComposeMode, buildComposeResources, buildComposeRestartPolicy, buildComposeUpdateConfig } from "./policies.ts";
+import {
+  buildStackLabels,
+  getClusterResourceName,
+  isExternal,
+  resolveComposeReference,
+  toStringMap,
+} from "./names.ts";
+import {
+  buildComposeMode,
+  buildComposeResources,
+  buildComposeRestartPolicy,
+  buildComposeUpdateConfig,
+} from "./policies.ts";
 import type { ComposePort, ComposeService, ComposeVolume } from "./schema.ts";
 import { createComposeError } from "./values.ts";
 
@@ -20,7 +31,9 @@ export function buildStackServiceSpec(stackService: StackService, ids: FileIds):
   const { name, key, service } = stackService;
   const { image = "", deploy = {} } = service;
   const { placement = {}, endpoint_mode: mode } = deploy;
-  const ports = [...(service.ports ?? [])].sort((a, b) => (a.published ?? 0) - (b.published ?? 0)).map(buildPortConfig);
+  const ports = [...(service.ports ?? [])]
+    .sort((a, b) => (a.published ?? 0) - (b.published ?? 0))
+    .map(buildPortConfig);
   return {
     Name: `${name}_${key}`,
     Labels: { ...buildStackLabels(name, deploy.labels), "com.docker.stack.image": image },
@@ -29,29 +42,53 @@ export function buildStackServiceSpec(stackService: StackService, ids: FileIds):
       ...omitEmpty({
         Resources: buildComposeResources(deploy.resources),
         RestartPolicy: buildComposeRestartPolicy(stackService),
-        LogDriver: service.logging && omitEmpty({ Name: service.logging.driver, Options: toStringMap(service.logging.options ?? {}) }),
+        LogDriver:
+          service.logging &&
+          omitEmpty({
+            Name: service.logging.driver,
+            Options: toStringMap(service.logging.options ?? {}),
+          }),
       }),
       Placement: omitEmpty({
         Constraints: [...(placement.constraints ?? [])],
-        Preferences: (placement.preferences ?? []).map(({ spread = "" }) => ({ Spread: { SpreadDescriptor: spread } })),
+        Preferences: (placement.preferences ?? []).map(({ spread = "" }) => ({
+          Spread: { SpreadDescriptor: spread },
+        })),
         MaxReplicas: placement.max_replicas_per_node,
       }),
       Networks: buildNetworkAttachments(stackService),
       ForceUpdate: 0,
     },
     Mode: buildComposeMode(stackService),
-    ...omitEmpty({ UpdateConfig: buildComposeUpdateConfig(deploy.update_config), RollbackConfig: buildComposeUpdateConfig(deploy.rollback_config) }),
+    ...omitEmpty({
+      UpdateConfig: buildComposeUpdateConfig(deploy.update_config),
+      RollbackConfig: buildComposeUpdateConfig(deploy.rollback_config),
+    }),
     EndpointSpec: omitEmpty({ Mode: mode, Ports: ports }),
   };
 }
 
-function buildPortConfig({ target = 0, published, protocol = "tcp", mode = "ingress" }: ComposePort): JsonObject {
-  return { Protocol: protocol, TargetPort: target, ...(published === undefined ? {} : { PublishedPort: published }), PublishMode: mode };
+function buildPortConfig({
+  target = 0,
+  published,
+  protocol = "tcp",
+  mode = "ingress",
+}: ComposePort): JsonObject {
+  return {
+    Protocol: protocol,
+    TargetPort: target,
+    ...(published === undefined ? {} : { PublishedPort: published }),
+    PublishMode: mode,
+  };
 }
 
 function buildContainerSpec(stackService: StackService, ids: FileIds): JsonObject {
   const { service, name, stack, key } = stackService;
-  if (service.image === undefined) throw createComposeError(stack.locate("services", key), "image is required: a stack can run only prebuilt images");
+  if (service.image === undefined)
+    throw createComposeError(
+      stack.locate("services", key),
+      "image is required: a stack can run only prebuilt images",
+    );
   const { healthcheck } = service;
   return {
     Image: withDefaultTag(service.image),
@@ -72,8 +109,13 @@ function buildContainerSpec(stackService: StackService, ids: FileIds): JsonObjec
       OpenStdin: service.stdin_open,
       ReadOnly: service.read_only,
       Isolation: service.isolation,
-      Mounts: [...(service.volumes ?? []).map((volume) => buildMount(stackService, volume)), ...(service.tmpfs ?? []).map(buildTmpfsMount)],
-      Hosts: Object.entries(service.extra_hosts ?? {}).map(([host, address]) => `${address ?? ""} ${host}`),
+      Mounts: [
+        ...(service.volumes ?? []).map((volume) => buildMount(stackService, volume)),
+        ...(service.tmpfs ?? []).map(buildTmpfsMount),
+      ],
+      Hosts: Object.entries(service.extra_hosts ?? {}).map(
+        ([host, address]) => `${address ?? ""} ${host}`,
+      ),
       Secrets: buildFileReferences(stackService, "secrets", ids),
       Configs: buildFileReferences(stackService, "configs", ids),
       Sysctls: toStringMap(service.sysctls ?? {}),
@@ -107,46 +149,100 @@ export function getNetworkKeys({ networks = {} }: ComposeService): readonly stri
 
 function buildNetworkAttachments({ stack, name, key, service }: StackService): JsonValue {
   const attached = getNetworkKeys(service).map((network) => {
-    const about = network === "default" ? (stack.compose.networks?.["default"] ?? {}) : resolveComposeReference(stack, key, "networks", network);
+    const about =
+      network === "default"
+        ? (stack.compose.networks?.["default"] ?? {})
+        : resolveComposeReference(stack, key, "networks", network);
     const Target = getClusterResourceName(name, network, about);
     // Docker's predefined networks do not support aliases.
     const isPredefined = isExternal(about) && ["host", "bridge", "none"].includes(Target);
-    return { Target, ...(isPredefined ? {} : { Aliases: [...(service.networks?.[network]?.aliases ?? []), key] }) };
+    return {
+      Target,
+      ...(isPredefined ? {} : { Aliases: [...(service.networks?.[network]?.aliases ?? []), key] }),
+    };
   });
   return attached.sort((a, b) => (a.Target < b.Target ? -1 : 1));
 }
 
-function buildFileReferences({ stack, name, key, service }: StackService, section: "secrets" | "configs", ids: FileIds): readonly JsonObject[] {
+function buildFileReferences(
+  { stack, name, key, service }: StackService,
+  section: "secrets" | "configs",
+  ids: FileIds,
+): readonly JsonObject[] {
   const what = section === "secrets" ? "Secret" : "Config";
-  const files = (service[section] ?? []).map(({ source = "", target = source, uid = "0", gid = "0", mode = 0o444 }) => {
-    const named = getClusterResourceName(name, source, resolveComposeReference(stack, key, section, source));
-    const id = ids[section].get(named);
-    if (id === undefined) throw createComposeError(stack.locate(section, source), `the cluster has no ${what.toLowerCase()} ${named}`);
-    return { named, file: { File: { Name: target, UID: uid, GID: gid, Mode: mode }, [`${what}ID`]: id, [`${what}Name`]: named } };
-  });
+  const files = (service[section] ?? []).map(
+    ({ source = "", target = source, uid = "0", gid = "0", mode = 0o444 }) => {
+      const named = getClusterResourceName(
+        name,
+        source,
+        resolveComposeReference(stack, key, section, source),
+      );
+      const id = ids[section].get(named);
+      if (id === undefined)
+        throw createComposeError(
+          stack.locate(section, source),
+          `the cluster has no ${what.toLowerCase()} ${named}`,
+        );
+      return {
+        named,
+        file: {
+          File: { Name: target, UID: uid, GID: gid, Mode: mode },
+          [`${what}ID`]: id,
+          [`${what}Name`]: named,
+        },
+      };
+    },
+  );
   return files.sort((a, b) => (a.named < b.named ? -1 : 1)).map(({ file }) => file);
 }
 
-function buildMount({ stack, name, key }: StackService, { type = "volume", source = "", target = "", ...volume }: ComposeVolume): JsonObject {
-  const common = { Type: type, Target: target, ...omitEmpty({ ReadOnly: volume.read_only, Consistency: volume.consistency }) };
+function buildMount(
+  { stack, name, key }: StackService,
+  { type = "volume", source = "", target = "", ...volume }: ComposeVolume,
+): JsonObject {
+  const common = {
+    Type: type,
+    Target: target,
+    ...omitEmpty({ ReadOnly: volume.read_only, Consistency: volume.consistency }),
+  };
   switch (type) {
     case "bind":
-      if (source === "") throw createComposeError(stack.locate("services", key, "volumes"), `the bind mount at ${target} needs a source`);
+      if (source === "")
+        throw createComposeError(
+          stack.locate("services", key, "volumes"),
+          `the bind mount at ${target} needs a source`,
+        );
       return {
         ...common,
         Source: resolve(stack.directory, source.replace(/^~(?=\/|$)/, homedir())),
         ...omitEmpty({ BindOptions: omitEmpty({ Propagation: volume.bind?.propagation }) }),
       };
     case "tmpfs":
-      return { ...common, ...omitEmpty({ TmpfsOptions: omitEmpty({ SizeBytes: volume.tmpfs?.size, Mode: volume.tmpfs?.mode }) }) };
+      return {
+        ...common,
+        ...omitEmpty({
+          TmpfsOptions: omitEmpty({ SizeBytes: volume.tmpfs?.size, Mode: volume.tmpfs?.mode }),
+        }),
+      };
     case "volume": {
       const NoCopy = volume.volume?.nocopy;
-      if (source === "") return { ...common, ...omitEmpty({ VolumeOptions: omitEmpty({ NoCopy }) }) };
+      if (source === "")
+        return { ...common, ...omitEmpty({ VolumeOptions: omitEmpty({ NoCopy }) }) };
       const about = resolveComposeReference(stack, key, "volumes", source);
       const own = isExternal(about)
         ? {}
-        : { Labels: buildStackLabels(name, about.labels), DriverConfig: omitEmpty({ Name: about.driver, Options: toStringMap(about.driver_opts ?? {}) }) };
-      return { ...common, Source: getClusterResourceName(name, source, about), ...omitEmpty({ VolumeOptions: omitEmpty({ NoCopy, ...own }) }) };
+        : {
+            Labels: buildStackLabels(name, about.labels),
+            DriverConfig: omitEmpty({
+              Name: about.driver,
+              Options: toStringMap(about.driver_opts ?? {}),
+            }),
+          };
+      return {
+        ...common,
+        Source: getClusterResourceName(name, source, about),
+        ...omitEmpty({ VolumeOptions: omitEmpty({ NoCopy, ...own }) }),
+      };
     }
   }
 }

@@ -21,6 +21,9 @@ export type ComposeValue = { readonly at: ComposeLocation } & (
 );
 
 /** Creates an error whose message includes the file, line and key path. */
-export function createComposeError({ file, line, path }: ComposeLocation, message: string): BadRequestError {
+export function createComposeError(
+  { file, line, path }: ComposeLocation,
+  message: string,
+): BadRequestError {
   return new BadRequestError(`${file}:${line}: ${path === "" ? "" : `${path}: `}${message}`);
 }

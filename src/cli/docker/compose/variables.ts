@@ -9,21 +9,39 @@ const VARIABLE = /\$(?:(\$)|([A-Za-z_]\w*)|\{([A-Za-z_]\w*)(?:(:?[-?+])([^}]*))?
  * variable counts as unset. Throws an `Error` on invalid syntax or a missing required variable.
  */
 export function interpolateVariables(text: string, env: Environment): string {
-  return text.replace(VARIABLE, (whole, dollar?: string, plain?: string, name: string = plain ?? "", operator = "", operand = "") => {
-    if (dollar !== undefined) return "$";
-    if (name === "") throw new Error(`a variable is $NAME or \${NAME}, not ${JSON.stringify(text)}; a dollar sign is written $$`);
-    const value = env[name];
-    const isSet = operator.startsWith(":") ? value !== undefined && value !== "" : value !== undefined;
-    switch (operator.at(-1)) {
-      case "-":
-        return isSet ? (value ?? "") : interpolateVariables(operand, env);
-      case "+":
-        return isSet ? interpolateVariables(operand, env) : "";
-      case "?":
-        if (!isSet) throw new Error(`the variable ${name} is needed${operand === "" ? "" : `: ${operand}`}`);
-        return value ?? "";
-      default:
-        return whole === "" ? "" : (value ?? "");
-    }
-  });
+  return text.replace(
+    VARIABLE,
+    (
+      whole,
+      dollar?: string,
+      plain?: string,
+      name: string = plain ?? "",
+      operator = "",
+      operand = "",
+    ) => {
+      if (dollar !== undefined) return "$";
+      if (name === "")
+        throw new Error(
+          `a variable is $NAME or \${NAME}, not ${JSON.stringify(text)}; a dollar sign is written $$`,
+        );
+      const value = env[name];
+      const isSet = operator.startsWith(":")
+        ? value !== undefined && value !== ""
+        : value !== undefined;
+      switch (operator.at(-1)) {
+        case "-":
+          return isSet ? (value ?? "") : interpolateVariables(operand, env);
+        case "+":
+          return isSet ? interpolateVariables(operand, env) : "";
+        case "?":
+          if (!isSet)
+            throw new Error(
+              `the variable ${name} is needed${operand === "" ? "" : `: ${operand}`}`,
+            );
+          return value ?? "";
+        default:
+          return whole === "" ? "" : (value ?? "");
+      }
+    },
+  );
 }

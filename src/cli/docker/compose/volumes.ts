@@ -17,14 +17,20 @@ interface Volume {
  */
 export function parseShortVolume(text: string): Volume {
   const [first = "", second, options = "", more] = text.split(":");
-  if (first === "" || second === "" || more !== undefined) throw new Error(`must be SOURCE:TARGET or SOURCE:TARGET:ro, not ${JSON.stringify(text)}`);
+  if (first === "" || second === "" || more !== undefined)
+    throw new Error(`must be SOURCE:TARGET or SOURCE:TARGET:ro, not ${JSON.stringify(text)}`);
   if (second === undefined) return { type: "volume", target: first };
-  let volume: Volume = { type: /^[./~]/.test(first) ? "bind" : "volume", source: first, target: second };
+  let volume: Volume = {
+    type: /^[./~]/.test(first) ? "bind" : "volume",
+    source: first,
+    target: second,
+  };
   for (const option of options.split(",").filter((each) => each !== "")) {
     if (option === "ro") volume = { ...volume, read_only: true };
     else if (option === "nocopy") volume = { ...volume, volume: { nocopy: true } };
     else if (PROPAGATIONS.has(option)) volume = { ...volume, bind: { propagation: option } };
-    else if (option !== "rw" && option !== "z" && option !== "Z" && !CONSISTENCIES.has(option)) throw new Error(`unknown option ${option} of a volume`);
+    else if (option !== "rw" && option !== "z" && option !== "Z" && !CONSISTENCIES.has(option))
+      throw new Error(`unknown option ${option} of a volume`);
   }
   return volume;
 }

@@ -1,6 +1,6 @@
 import type { JsonObject } from "../../../lib/util/json.ts";
-import { getArrayAt, getNumberAt, getObjectAt, getStringAt } from "../json.ts";
 import { capitalize } from "../display.ts";
+import { getArrayAt, getNumberAt, getObjectAt, getStringAt } from "../json.ts";
 import { formatBinaryBytes, formatLabelLines, prettyTime } from "./values.ts";
 
 /** Formats a node like `docker node inspect --pretty`. */
@@ -29,7 +29,9 @@ export function prettyNode(node: JsonObject): string {
     ` Memory:\t\t${formatBinaryBytes(getNumberAt(node, "Description.Resources.MemoryBytes"))}`,
     ...pluginLines(node),
     `Engine Version:\t\t${text("Description.Engine.EngineVersion")}`,
-    ...(Object.keys(engineLabels).length === 0 ? [] : ["Engine Labels:", ...formatLabelLines(engineLabels)]),
+    ...(Object.keys(engineLabels).length === 0
+      ? []
+      : ["Engine Labels:", ...formatLabelLines(engineLabels)]),
     ...tlsLines(node),
   ];
   return `${lines.join("\n")}\n`;

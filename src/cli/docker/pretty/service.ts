@@ -1,6 +1,6 @@
 import type { JsonObject, JsonValue } from "../../../lib/util/json.ts";
-import { getAtPath, getArrayAt, getNumberAt, getObjectAt, getStringAt } from "../json.ts";
-import { formatBinaryBytes, goDuration, formatLabelLines } from "./values.ts";
+import { getArrayAt, getAtPath, getNumberAt, getObjectAt, getStringAt } from "../json.ts";
+import { formatBinaryBytes, formatLabelLines, goDuration } from "./values.ts";
 
 /**
  * Formats a service like `docker service inspect --pretty`. `networks` maps network IDs to names.
@@ -8,7 +8,9 @@ import { formatBinaryBytes, goDuration, formatLabelLines } from "./values.ts";
 export function prettyService(service: JsonObject, networks: ReadonlyMap<string, string>): string {
   const text = (path: string): string => getStringAt(service, path);
   const labels = getObjectAt(service, "Spec.Labels");
-  const attached = getArrayAt(service, "Spec.TaskTemplate.Networks").map((network) => networks.get(getStringAt(network, "Target")) ?? getStringAt(network, "Target"));
+  const attached = getArrayAt(service, "Spec.TaskTemplate.Networks").map(
+    (network) => networks.get(getStringAt(network, "Target")) ?? getStringAt(network, "Target"),
+  );
   const lines = [
     "",
     `ID:\t\t${text("ID")}`,
@@ -18,12 +20,23 @@ export function prettyService(service: JsonObject, networks: ReadonlyMap<string,
     ...updateStatusLines(service),
     "Placement:",
     ...placementLines(getObjectAt(service, "Spec.TaskTemplate.Placement")),
-    ...policyLines("UpdateConfig", getObjectAt(service, "Spec.UpdateConfig"), "Update order:      "),
-    ...policyLines("RollbackConfig", getObjectAt(service, "Spec.RollbackConfig"), "Rollback order:    "),
+    ...policyLines(
+      "UpdateConfig",
+      getObjectAt(service, "Spec.UpdateConfig"),
+      "Update order:      ",
+    ),
+    ...policyLines(
+      "RollbackConfig",
+      getObjectAt(service, "Spec.RollbackConfig"),
+      "Rollback order:    ",
+    ),
     "ContainerSpec:",
     ...containerLines(getObjectAt(service, "Spec.TaskTemplate.ContainerSpec")),
     "Resources:",
-    ...resourceLines("Reservations", getObjectAt(service, "Spec.TaskTemplate.Resources.Reservations")),
+    ...resourceLines(
+      "Reservations",
+      getObjectAt(service, "Spec.TaskTemplate.Resources.Reservations"),
+    ),
     ...resourceLines("Limits", getObjectAt(service, "Spec.TaskTemplate.Resources.Limits")),
     ...(attached.length === 0 ? [] : [`Networks: ${attached.join(" ")}`]),
     `Endpoint Mode:\t${text("Endpoint.Spec.Mode") || text("Spec.EndpointSpec.Mode")}`,
@@ -35,19 +48,27 @@ export function prettyService(service: JsonObject, networks: ReadonlyMap<string,
 
 function modeLines(mode: JsonObject): readonly string[] {
   if (mode["Global"] !== undefined) return ["Service Mode:\tGlobal"];
-  if (mode["Replicated"] !== undefined) return ["Service Mode:\tReplicated", ` Replicas:\t${getNumberAt(mode, "Replicated.Replicas")}`];
+  if (mode["Replicated"] !== undefined)
+    return ["Service Mode:\tReplicated", ` Replicas:\t${getNumberAt(mode, "Replicated.Replicas")}`];
   return ["Service Mode:"];
 }
 
 function updateStatusLines(service: JsonObject): readonly string[] {
   const status = getObjectAt(service, "UpdateStatus");
   if (getStringAt(status, "State") === "") return [];
-  return ["UpdateStatus:", ` State:\t\t${getStringAt(status, "State")}`, ` Started:\t${getStringAt(status, "StartedAt")}`, ` Message:\t${getStringAt(status, "Message")}`];
+  return [
+    "UpdateStatus:",
+    ` State:\t\t${getStringAt(status, "State")}`,
+    ` Started:\t${getStringAt(status, "StartedAt")}`,
+    ` Message:\t${getStringAt(status, "Message")}`,
+  ];
 }
 
 function placementLines(placement: JsonObject): readonly string[] {
   const constraints = getArrayAt(placement, "Constraints").map(String);
-  const preferences = getArrayAt(placement, "Preferences").map((preference) => `spread=${getStringAt(preference, "Spread.SpreadDescriptor")}`);
+  const preferences = getArrayAt(placement, "Preferences").map(
+    (preference) => `spread=${getStringAt(preference, "Spread.SpreadDescriptor")}`,
+  );
   const maxReplicas = getNumberAt(placement, "MaxReplicas");
   return [
     ...(constraints.length === 0 ? [] : [` Constraints:\t[${constraints.join(" ")}]`]),
@@ -72,7 +93,8 @@ function policyLines(title: string, config: JsonObject, order: string): readonly
 
 function containerLines(container: JsonObject): readonly string[] {
   const list = (name: string): string => getArrayAt(container, name).map(String).join(" ");
-  const line = (title: string, value: string): readonly string[] => (value === "" ? [] : [` ${title}${value}`]);
+  const line = (title: string, value: string): readonly string[] =>
+    value === "" ? [] : [` ${title}${value}`];
   const mounts = getArrayAt(container, "Mounts");
   return [
     ` Image:\t\t${getStringAt(container, "Image")}`,
@@ -80,7 +102,9 @@ function containerLines(container: JsonObject): readonly string[] {
     ...line("Env:\t\t", list("Env")),
     ...line("Dir:\t\t", getStringAt(container, "Dir")),
     ...line("User:\t\t", getStringAt(container, "User")),
-    ...(getAtPath(container, "Init") === undefined ? [] : [` Init:\t\t${String(getAtPath(container, "Init"))}`]),
+    ...(getAtPath(container, "Init") === undefined
+      ? []
+      : [` Init:\t\t${String(getAtPath(container, "Init"))}`]),
     ...(mounts.length === 0 ? [] : [" Mounts:", ...mounts.flatMap(mountLines)]),
     ...fileLines("Configs", getArrayAt(container, "Configs"), "ConfigName"),
     ...fileLines("Secrets", getArrayAt(container, "Secrets"), "SecretName"),
@@ -98,13 +122,23 @@ function mountLines(mount: JsonValue): readonly string[] {
 
 function fileLines(title: string, files: readonly JsonValue[], name: string): readonly string[] {
   if (files.length === 0) return [];
-  return [`${title}:`, ...files.flatMap((file) => [` Target:\t${getStringAt(file, "File.Name")}`, `  Source:\t${getStringAt(file, name)}`])];
+  return [
+    `${title}:`,
+    ...files.flatMap((file) => [
+      ` Target:\t${getStringAt(file, "File.Name")}`,
+      `  Source:\t${getStringAt(file, name)}`,
+    ]),
+  ];
 }
 
 function resourceLines(title: string, resources: JsonObject): readonly string[] {
   const [cpu, memory] = [getNumberAt(resources, "NanoCPUs"), getNumberAt(resources, "MemoryBytes")];
   if (cpu === 0 && memory === 0) return [];
-  return [` ${title}:`, ...(cpu === 0 ? [] : [`  CPU:\t\t${cpu / 1e9}`]), ...(memory === 0 ? [] : [`  Memory:\t${formatBinaryBytes(memory)}`])];
+  return [
+    ` ${title}:`,
+    ...(cpu === 0 ? [] : [`  CPU:\t\t${cpu / 1e9}`]),
+    ...(memory === 0 ? [] : [`  Memory:\t${formatBinaryBytes(memory)}`]),
+  ];
 }
 
 function portLines(ports: readonly JsonValue[]): readonly string[] {

@@ -5,11 +5,18 @@ import { getAtPath } from "../json.ts";
  * Returns a copy of the object with a value set at a dotted path, creating missing parents.
  * `undefined` deletes the field.
  */
-export function setAtPath(object: JsonObject, path: string, value: JsonValue | undefined): JsonObject {
+export function setAtPath(
+  object: JsonObject,
+  path: string,
+  value: JsonValue | undefined,
+): JsonObject {
   const [name = "", ...rest] = path.split(".");
   if (rest.length > 0) {
     const inner = object[name];
-    return { ...object, [name]: setAtPath(isJsonObject(inner) ? inner : {}, rest.join("."), value) };
+    return {
+      ...object,
+      [name]: setAtPath(isJsonObject(inner) ? inner : {}, rest.join("."), value),
+    };
   }
   const { [name]: _before, ...others } = object;
   return value === undefined ? others : { ...others, [name]: value };
@@ -36,8 +43,12 @@ export function editSpecList(
 ): JsonObject {
   if (add.length === 0 && remove.length === 0) return spec;
   const before = getAtPath(spec, path);
-  const tests = remove.map((text) => removes?.(text) ?? ((item: JsonValue) => keyOf(item) === text));
-  const remaining = (Array.isArray(before) ? (before as readonly JsonValue[]) : []).filter((item) => !tests.some((test) => test(item)));
+  const tests = remove.map(
+    (text) => removes?.(text) ?? ((item: JsonValue) => keyOf(item) === text),
+  );
+  const remaining = (Array.isArray(before) ? (before as readonly JsonValue[]) : []).filter(
+    (item) => !tests.some((test) => test(item)),
+  );
   const byKey = new Map(remaining.map((item) => [keyOf(item), item]));
   for (const item of add) byKey.set(keyOf(item), item);
   const after = [...byKey];
@@ -49,10 +60,15 @@ export function editSpecList(
 export function editSpecMap(
   spec: JsonObject,
   path: string,
-  { add, remove }: { readonly add: Readonly<Record<string, string>>; readonly remove: readonly string[] },
+  {
+    add,
+    remove,
+  }: { readonly add: Readonly<Record<string, string>>; readonly remove: readonly string[] },
 ): JsonObject {
   if (Object.keys(add).length === 0 && remove.length === 0) return spec;
   const before = getAtPath(spec, path);
-  const remaining = Object.entries(isJsonObject(before) ? before : {}).filter(([name]) => !remove.includes(name));
+  const remaining = Object.entries(isJsonObject(before) ? before : {}).filter(
+    ([name]) => !remove.includes(name),
+  );
   return setAtPath(spec, path, { ...Object.fromEntries(remaining), ...add });
 }

@@ -7,7 +7,11 @@ import { createInvalidFlagError } from "../flags.ts";
  * Collects environment variables from files and flags. A bare name takes its value from the local
  * environment, and the last definition wins. Throws Docker's error for invalid input.
  */
-export async function loadEnvironmentVariables(files: readonly string[], texts: readonly string[], env: Environment): Promise<readonly string[]> {
+export async function loadEnvironmentVariables(
+  files: readonly string[],
+  texts: readonly string[],
+  env: Environment,
+): Promise<readonly string[]> {
   const all = new Map<string, string>();
   for (const file of files) for (const line of await readEnvFile(file, env)) setVariable(all, line);
   for (const text of texts) setVariable(all, withValue(text, env));
@@ -22,7 +26,12 @@ function setVariable(all: Map<string, string>, line: string): void {
 }
 
 function withValue(text: string, env: Environment): string {
-  if (text.startsWith("=") || text === "") throw createInvalidFlagError({ name: "env", short: "e", kind: "strings", help: "" }, text, `invalid environment variable: ${text}`);
+  if (text.startsWith("=") || text === "")
+    throw createInvalidFlagError(
+      { name: "env", short: "e", kind: "strings", help: "" },
+      text,
+      `invalid environment variable: ${text}`,
+    );
   const own = text.includes("=") ? undefined : env[text];
   return own === undefined ? text : `${text}=${own}`;
 }
@@ -33,8 +42,12 @@ async function readEnvFile(file: string, env: Environment): Promise<readonly str
     const trimmed = line.trimStart();
     if (trimmed === "" || trimmed.startsWith("#")) return [];
     const name = trimmed.split("=")[0] ?? "";
-    if (/\s/.test(name)) throw new BadRequestError(`poorly formatted environment: variable '${name}' contains whitespaces`);
-    if (name === "") throw new BadRequestError(`poorly formatted environment: no variable name on line '${line}'`);
+    if (/\s/.test(name))
+      throw new BadRequestError(
+        `poorly formatted environment: variable '${name}' contains whitespaces`,
+      );
+    if (name === "")
+      throw new BadRequestError(`poorly formatted environment: no variable name on line '${line}'`);
     if (trimmed.includes("=")) return [trimmed];
     return env[name] === undefined ? [] : [`${name}=${env[name]}`];
   });

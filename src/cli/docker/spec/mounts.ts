@@ -2,7 +2,12 @@ import type { JsonObject } from "../../../lib/util/json.ts";
 import { parseFlagBoolean } from "../../flags.ts";
 import { parseByteSize, parseCsvFields, splitAt } from "./values.ts";
 
-const VALUELESS_OPTIONS: Readonly<Record<string, true>> = { readonly: true, ro: true, "volume-nocopy": true, "bind-nonrecursive": true };
+const VALUELESS_OPTIONS: Readonly<Record<string, true>> = {
+  readonly: true,
+  ro: true,
+  "volume-nocopy": true,
+  "bind-nonrecursive": true,
+};
 
 /**
  * Parses a mount such as `type=bind,source=/a,target=/b,readonly`. Throws Docker's error for
@@ -12,30 +17,44 @@ export function parseMountFlag(text: string): JsonObject {
   const options = new Map<string, string>();
   const [labels, driver]: [Record<string, string>, Record<string, string>] = [{}, {}];
   for (const [name, given] of parseCsvFields(text)) {
-    if (given === undefined && VALUELESS_OPTIONS[name] !== true) throw new Error(`invalid field '${name}' must be a key=value pair`);
+    if (given === undefined && VALUELESS_OPTIONS[name] !== true)
+      throw new Error(`invalid field '${name}' must be a key=value pair`);
     const value = given ?? "true";
-    if (name === "volume-label" || name === "volume-opt") (name === "volume-opt" ? driver : labels)[splitAt(value)[0]] = splitAt(value)[1];
+    if (name === "volume-label" || name === "volume-opt")
+      (name === "volume-opt" ? driver : labels)[splitAt(value)[0]] = splitAt(value)[1];
     else options.set(NAMES[name] ?? unknown(name, value), value);
   }
   const type = options.get("type") ?? "volume";
   const target = options.get("target");
   if (type === "") throw new Error("type is required");
   if (target === undefined || target === "") throw new Error("target is required");
-  const getBoolean = (name: string): boolean => parseFlagBoolean(options.get(name) ?? "false") ?? invalid(name, options.get(name) ?? "");
+  const getBoolean = (name: string): boolean =>
+    parseFlagBoolean(options.get(name) ?? "false") ?? invalid(name, options.get(name) ?? "");
   const own = {
-    bind: given({ Propagation: options.get("bind-propagation"), NonRecursive: getBoolean("bind-nonrecursive") || undefined }),
+    bind: given({
+      Propagation: options.get("bind-propagation"),
+      NonRecursive: getBoolean("bind-nonrecursive") || undefined,
+    }),
     volume: given({
       NoCopy: getBoolean("volume-nocopy") || undefined,
       Labels: given(labels),
       DriverConfig: given({ Name: options.get("volume-driver"), Options: given(driver) }),
     }),
-    tmpfs: given({ SizeBytes: parseSize(options.get("tmpfs-size")), Mode: parseMode(options.get("tmpfs-mode")) }),
+    tmpfs: given({
+      SizeBytes: parseSize(options.get("tmpfs-size")),
+      Mode: parseMode(options.get("tmpfs-mode")),
+    }),
   };
   for (const kind of ["volume", "bind", "tmpfs"] as const)
-    if (own[kind] !== undefined && type !== kind) throw new Error(`cannot mix '${kind}-*' options with mount type '${type}'`);
+    if (own[kind] !== undefined && type !== kind)
+      throw new Error(`cannot mix '${kind}-*' options with mount type '${type}'`);
   return {
     Type: type,
-    ...given({ Source: options.get("source"), ReadOnly: getBoolean("readonly") || undefined, Consistency: options.get("consistency")?.toLowerCase() }),
+    ...given({
+      Source: options.get("source"),
+      ReadOnly: getBoolean("readonly") || undefined,
+      Consistency: options.get("consistency")?.toLowerCase(),
+    }),
     Target: target,
     ...given({ BindOptions: own.bind, VolumeOptions: own.volume, TmpfsOptions: own.tmpfs }),
   };
@@ -78,6 +97,8 @@ function parseMode(text: string | undefined): number | undefined {
 
 /** Omits undefined fields. Returns `undefined` if no fields remain. */
 function given<T>(fields: Readonly<Record<string, T | undefined>>): Record<string, T> | undefined {
-  const defined = Object.entries(fields).filter((entry): entry is [string, T] => entry[1] !== undefined);
+  const defined = Object.entries(fields).filter(
+    (entry): entry is [string, T] => entry[1] !== undefined,
+  );
   return defined.length === 0 ? undefined : Object.fromEntries(defined);
 }

@@ -9,15 +9,22 @@ export function getDurationFlagNs(flags: Flags, name: string): number | undefine
 }
 
 function omitUndefined(all: Readonly<Record<string, JsonValue | undefined>>): JsonObject {
-  return Object.fromEntries(Object.entries(all).filter((entry): entry is [string, JsonValue] => entry[1] !== undefined));
+  return Object.fromEntries(
+    Object.entries(all).filter((entry): entry is [string, JsonValue] => entry[1] !== undefined),
+  );
 }
 
 /**
  * Applies the `--update-*` or `--rollback-*` flags to a configuration. Returns `before` if none is
  * set.
  */
-export function buildUpdateConfig(flags: Flags, prefix: "update" | "rollback", before?: JsonObject): JsonObject | undefined {
-  const text = (name: string): string | undefined => (flags.has(`${prefix}-${name}`) ? flags.string(`${prefix}-${name}`) : undefined);
+export function buildUpdateConfig(
+  flags: Flags,
+  prefix: "update" | "rollback",
+  before?: JsonObject,
+): JsonObject | undefined {
+  const text = (name: string): string | undefined =>
+    flags.has(`${prefix}-${name}`) ? flags.string(`${prefix}-${name}`) : undefined;
   const parallelism = flags.big(`${prefix}-parallelism`);
   const ratio = text("max-failure-ratio");
   const changes = omitUndefined({
@@ -33,7 +40,13 @@ export function buildUpdateConfig(flags: Flags, prefix: "update" | "rollback", b
 }
 
 /** Docker's defaults, which are sent as soon as any one of the settings is specified. */
-const UPDATE_DEFAULTS = { Parallelism: 1, Monitor: 5_000_000_000, FailureAction: "pause", MaxFailureRatio: 0, Order: "stop-first" } as const;
+const UPDATE_DEFAULTS = {
+  Parallelism: 1,
+  Monitor: 5_000_000_000,
+  FailureAction: "pause",
+  MaxFailureRatio: 0,
+  Order: "stop-first",
+} as const;
 
 export function buildRestartPolicy(flags: Flags, before?: JsonObject): JsonObject | undefined {
   const attempts = flags.big("restart-max-attempts");
@@ -61,7 +74,8 @@ export function buildHealthcheck(flags: Flags, before?: JsonObject): JsonObject 
     Retries: flags.has("health-retries") ? flags.int("health-retries", 0) : undefined,
   });
   if (flags.bool("no-healthcheck")) {
-    if (Object.keys(changes).length > 0) throw new BadRequestError("--no-healthcheck conflicts with --health-* options");
+    if (Object.keys(changes).length > 0)
+      throw new BadRequestError("--no-healthcheck conflicts with --health-* options");
     return { Test: ["NONE"] };
   }
   if (Object.keys(changes).length === 0) return before;

@@ -19,7 +19,8 @@ function parseLongSyntax(text: string): PortConfig {
         port = { ...port, Protocol: parseProtocol(value) };
         break;
       case "mode":
-        if (value !== "ingress" && value !== "host") throw new Error(`invalid publish mode value ${value}`);
+        if (value !== "ingress" && value !== "host")
+          throw new Error(`invalid publish mode value ${value}`);
         port = { ...port, PublishMode: value };
         break;
       case "target":
@@ -43,7 +44,8 @@ function parseProtocol(text: string): "tcp" | "udp" | "sctp" {
 }
 
 function parsePortNumber(text: string): number {
-  if (!/^\d+$/.test(text) || Number(text) > 65_535) throw new Error(`strconv.ParseUint: parsing "${text}": invalid syntax`);
+  if (!/^\d+$/.test(text) || Number(text) > 65_535)
+    throw new Error(`strconv.ParseUint: parsing "${text}": invalid syntax`);
   return Number(text);
 }
 
@@ -59,18 +61,32 @@ function parseShortSyntax(text: string): readonly PortConfig[] {
   const hostPorts = published === "" ? undefined : parsePortRange(published, "hostPort");
   if (hostPorts !== undefined && hostPorts.length !== containerPorts.length) {
     // A single container port may be published on a range of host ports.
-    if (containerPorts.length !== 1) throw new Error(`Invalid ranges specified for container and host Ports: ${target} and ${published}`);
-    return hostPorts.map((port) => ({ Protocol: protocol, TargetPort: containerPorts[0] ?? 0, PublishedPort: port, PublishMode: "ingress" }));
+    if (containerPorts.length !== 1)
+      throw new Error(
+        `Invalid ranges specified for container and host Ports: ${target} and ${published}`,
+      );
+    return hostPorts.map((port) => ({
+      Protocol: protocol,
+      TargetPort: containerPorts[0] ?? 0,
+      PublishedPort: port,
+      PublishMode: "ingress",
+    }));
   }
   return containerPorts.map((port, at) => {
     const hostPort = hostPorts?.[at];
-    return { Protocol: protocol, TargetPort: port, ...(hostPort === undefined ? {} : { PublishedPort: hostPort }), PublishMode: "ingress" };
+    return {
+      Protocol: protocol,
+      TargetPort: port,
+      ...(hostPort === undefined ? {} : { PublishedPort: hostPort }),
+      PublishMode: "ingress",
+    };
   });
 }
 
 function parsePortRange(text: string, what: string): readonly number[] {
   const [, first = "", last = first] = /^(\d+)(?:-(\d+))?$/.exec(text) ?? [];
   const [from, to] = [Number(first), Number(last)];
-  if (first === "" || from > 65_535 || to > 65_535 || to < from) throw new Error(`Invalid ${what}: ${text}`);
+  if (first === "" || from > 65_535 || to > 65_535 || to < from)
+    throw new Error(`Invalid ${what}: ${text}`);
   return Array.from({ length: to - from + 1 }, (_, at) => from + at);
 }

@@ -21,7 +21,8 @@ export function parseFileReference(text: string): FileReference {
   const fields = parseCsvFields(text);
   const [first] = fields;
   // Use the original text for a bare name, to preserve its case.
-  if (fields.length === 1 && first?.[1] === undefined) return { source: text, target: text, uid: "0", gid: "0", mode: 0o444 };
+  if (fields.length === 1 && first?.[1] === undefined)
+    return { source: text, target: text, uid: "0", gid: "0", mode: 0o444 };
   let reference: FileReference = { source: "", target: "", uid: "0", gid: "0", mode: 0o444 };
   for (const [name, value] of fields) {
     if (value === undefined) throw new Error(`invalid field '${name}' must be a key=value pair`);
@@ -29,7 +30,10 @@ export function parseFileReference(text: string): FileReference {
     else if (name === "target") reference = { ...reference, target: value };
     else if (name === "uid" || name === "gid") reference = { ...reference, [name]: value };
     else if (name === "mode") {
-      if (!/^[0-7]+$/.test(value)) throw new Error(`invalid mode specified: strconv.ParseUint: parsing "${value}": invalid syntax`);
+      if (!/^[0-7]+$/.test(value))
+        throw new Error(
+          `invalid mode specified: strconv.ParseUint: parsing "${value}": invalid syntax`,
+        );
       reference = { ...reference, mode: Number.parseInt(value, 8) };
     } else throw new Error(`invalid field in ${name} request: ${name}`);
   }
@@ -38,14 +42,21 @@ export function parseFileReference(text: string): FileReference {
 }
 
 /** Resolves secret or config names to references with IDs. Throws if one does not exist. */
-export async function resolveFileReferences(api: EngineApi, kind: "secret" | "config", requested: readonly FileReference[]): Promise<readonly JsonObject[]> {
+export async function resolveFileReferences(
+  api: EngineApi,
+  kind: "secret" | "config",
+  requested: readonly FileReference[],
+): Promise<readonly JsonObject[]> {
   if (requested.length === 0) return [];
   const targets = new Set<string>();
   for (const { target, source } of requested) {
-    if (targets.has(target)) throw new BadRequestError(`duplicate ${kind} target for ${source} not allowed`);
+    if (targets.has(target))
+      throw new BadRequestError(`duplicate ${kind} target for ${source} not allowed`);
     targets.add(target);
   }
-  const found = await api.list(`/${kind}s`, { filters: { name: requested.map(({ source }) => source) } });
+  const found = await api.list(`/${kind}s`, {
+    filters: { name: requested.map(({ source }) => source) },
+  });
   const ids = new Map(found.map((row) => [getStringAt(row, "Spec.Name"), getStringAt(row, "ID")]));
   const [id, name] = kind === "secret" ? ["SecretID", "SecretName"] : ["ConfigID", "ConfigName"];
   return requested.map(({ source, target, uid, gid, mode }) => {
@@ -81,10 +92,16 @@ export function parseNetworkFlag(text: string): NetworkAttachment {
 }
 
 /** Resolves network names to a task's network attachments. */
-export async function resolveNetworkAttachments(api: EngineApi, requested: readonly NetworkAttachment[]): Promise<readonly JsonObject[]> {
+export async function resolveNetworkAttachments(
+  api: EngineApi,
+  requested: readonly NetworkAttachment[],
+): Promise<readonly JsonObject[]> {
   const attachments = await Promise.all(
     requested.map(async ({ target, aliases, options }) => ({
-      Target: getStringAt(await api.object(`/networks/${encodeURIComponent(target)}`, { query: { scope: "swarm" } }), "Id"),
+      Target: getStringAt(
+        await api.object(`/networks/${encodeURIComponent(target)}`, { query: { scope: "swarm" } }),
+        "Id",
+      ),
       ...(aliases.length === 0 ? {} : { Aliases: [...aliases] }),
       ...(Object.keys(options).length === 0 ? {} : { DriverOpts: { ...options } }),
     })),
@@ -97,7 +114,9 @@ export function parseGenericResourceFlag(text: string): readonly JsonObject[] {
   return text.split(",").map((each) => {
     const [kind, value] = splitAt(each.trim());
     if (!/^\d+$/.test(value))
-      throw new BadRequestError(`invalid generic-resource request \`${each.trim()}\`, Named Generic Resources is not supported for service create or update`);
+      throw new BadRequestError(
+        `invalid generic-resource request \`${each.trim()}\`, Named Generic Resources is not supported for service create or update`,
+      );
     return { DiscreteResourceSpec: { Kind: kind, Value: parseCount(value) } };
   });
 }

@@ -16,18 +16,32 @@ interface Subnet {
  * Docker's error for invalid input.
  */
 export function buildIpamConfigs(flags: Flags): readonly JsonObject[] {
-  const [ranges, gateways, others] = [flags.strings("ip-range"), flags.strings("gateway"), flags.strings("aux-address")];
+  const [ranges, gateways, others] = [
+    flags.strings("ip-range"),
+    flags.strings("gateway"),
+    flags.strings("aux-address"),
+  ];
   const texts = flags.strings("subnet");
-  if (texts.length < ranges.length || texts.length < gateways.length) throw new BadRequestError("every ip-range or gateway must have a corresponding subnet");
+  if (texts.length < ranges.length || texts.length < gateways.length)
+    throw new BadRequestError("every ip-range or gateway must have a corresponding subnet");
   const subnets = texts.map((text): Subnet => ({ text, others: {} }));
   for (const [at, { text }] of subnets.entries())
-    if (subnets.some((other, otherIndex) => otherIndex !== at && containsAddress(parseCidr(other.text), stripPrefixLength(text))))
+    if (
+      subnets.some(
+        (other, otherIndex) =>
+          otherIndex !== at && containsAddress(parseCidr(other.text), stripPrefixLength(text)),
+      )
+    )
       throw new BadRequestError("multiple overlapping subnet configuration is not supported");
-  for (const range of ranges) findSubnet(subnets, stripPrefixLength(range), `no matching subnet for range ${range}`).ipRange = range;
-  for (const gateway of gateways) findSubnet(subnets, gateway, `no matching subnet for gateway ${gateway}`).gateway = gateway;
+  for (const range of ranges)
+    findSubnet(subnets, stripPrefixLength(range), `no matching subnet for range ${range}`).ipRange =
+      range;
+  for (const gateway of gateways)
+    findSubnet(subnets, gateway, `no matching subnet for gateway ${gateway}`).gateway = gateway;
   for (const each of others) {
     const [name, address] = splitAt(each);
-    findSubnet(subnets, address, `no matching subnet for aux-address ${address}`).others[name] = address;
+    findSubnet(subnets, address, `no matching subnet for aux-address ${address}`).others[name] =
+      address;
   }
   return subnets.map(({ text, ipRange, gateway, others: own }) => ({
     Subnet: text,

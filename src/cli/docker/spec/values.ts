@@ -1,7 +1,14 @@
 import { goQuote } from "../../../lib/util/go-quote.ts";
 
 /** Size units, as in Go's `units` package. A size may also end in `b`. */
-const UNITS: Readonly<Record<string, number>> = { "": 1, k: 1024, m: 1024 ** 2, g: 1024 ** 3, t: 1024 ** 4, p: 1024 ** 5 };
+const UNITS: Readonly<Record<string, number>> = {
+  "": 1,
+  k: 1024,
+  m: 1024 ** 2,
+  g: 1024 ** 3,
+  t: 1024 ** 4,
+  p: 1024 ** 5,
+};
 
 /**
  * Parses a size such as `512m`, `1.5g` or `100` into bytes. Throws Docker's error for invalid
@@ -15,7 +22,8 @@ export function parseByteSize(text: string): number {
 
 /** Parses a CPU count such as `0.5` into billionths of a CPU. */
 export function parseNanoCpus(text: string): number {
-  if (!/^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i.test(text)) throw new Error(`failed to parse ${text} as a rational number`);
+  if (!/^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i.test(text))
+    throw new Error(`failed to parse ${text} as a rational number`);
   const nano = Number(text) * 1e9;
   if (Math.abs(nano - Math.round(nano)) > 1e-3) throw new Error("value is too precise");
   return Math.round(nano);
@@ -25,7 +33,9 @@ export function parseNanoCpus(text: string): number {
  * Parses a CSV line such as `name=value,"name=a,b"` into pairs with lowercase names. A bare name
  * has an undefined value.
  */
-export function parseCsvFields(text: string): readonly (readonly [name: string, value: string | undefined])[] {
+export function parseCsvFields(
+  text: string,
+): readonly (readonly [name: string, value: string | undefined])[] {
   const fields: string[] = [];
   let field = "";
   let quoted = false;
@@ -42,7 +52,9 @@ export function parseCsvFields(text: string): readonly (readonly [name: string, 
   }
   return [...fields, field].map((each) => {
     const separator = each.indexOf("=");
-    return separator < 0 ? [each.trim().toLowerCase(), undefined] : [each.slice(0, separator).trim().toLowerCase(), each.slice(separator + 1).trim()];
+    return separator < 0
+      ? [each.trim().toLowerCase(), undefined]
+      : [each.slice(0, separator).trim().toLowerCase(), each.slice(separator + 1).trim()];
   });
 }
 
@@ -58,7 +70,8 @@ export function splitAt(text: string, separator = "="): [string, string] {
 
 /** Parses a non-negative integer. Throws Go's error message for invalid input. */
 export function parseCount(text: string, parser = "ParseUint"): number {
-  if (!/^\d+$/.test(text)) throw new Error(`strconv.${parser}: parsing ${goQuote(text)}: invalid syntax`);
+  if (!/^\d+$/.test(text))
+    throw new Error(`strconv.${parser}: parsing ${goQuote(text)}: invalid syntax`);
   return Number(text);
 }
 

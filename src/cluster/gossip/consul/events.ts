@@ -24,7 +24,10 @@ export interface UserEventBody {
 }
 
 /** Encodes a user event as a gossip event name and payload. */
-export function encodeUserEvent(event: Omit<UserEventBody, "version">): { readonly name: string; readonly payload: Uint8Array } {
+export function encodeUserEvent(event: Omit<UserEventBody, "version">): {
+  readonly name: string;
+  readonly payload: Uint8Array;
+} {
   const { id, name, payload, nodeFilter, serviceFilter, tagFilter } = event;
   const body = {
     ID: id,
@@ -39,21 +42,30 @@ export function encodeUserEvent(event: Omit<UserEventBody, "version">): { readon
 }
 
 /** Decodes a Consul user event. Returns `undefined` for other or malformed events. */
-export function decodeUserEvent(event: Pick<PoolEvent, "name" | "payload">): UserEventBody | undefined {
+export function decodeUserEvent(
+  event: Pick<PoolEvent, "name" | "payload">,
+): UserEventBody | undefined {
   if (!event.name.startsWith(USER_EVENT_PREFIX)) return undefined;
   const body = tryDecode(event.payload);
   if (typeof body !== "object" || body === null) return undefined;
   const fields = new Map(Object.entries(body));
   const text = (key: string): string => {
     const value: unknown = fields.get(key);
-    return typeof value === "string" ? value : value instanceof Uint8Array ? Buffer.from(value).toString("utf8") : "";
+    return typeof value === "string"
+      ? value
+      : value instanceof Uint8Array
+        ? Buffer.from(value).toString("utf8")
+        : "";
   };
   const payload: unknown = fields.get("p");
   const version: unknown = fields.get("v");
   return {
     id: text("ID"),
     name: text("n"),
-    payload: payload instanceof Uint8Array ? Uint8Array.from(payload) : Uint8Array.from(Buffer.from(text("p"))),
+    payload:
+      payload instanceof Uint8Array
+        ? Uint8Array.from(payload)
+        : Uint8Array.from(Buffer.from(text("p"))),
     nodeFilter: text("nf"),
     serviceFilter: text("sf"),
     tagFilter: text("tf"),
@@ -67,15 +79,22 @@ export function decodeUserEvent(event: Pick<PoolEvent, "name" | "payload">): Use
  */
 export function userEventMatches(
   event: Pick<UserEventBody, "nodeFilter" | "serviceFilter" | "tagFilter">,
-  agent: { readonly node: string; readonly services: readonly { readonly name: string; readonly tags: readonly string[] }[] },
+  agent: {
+    readonly node: string;
+    readonly services: readonly { readonly name: string; readonly tags: readonly string[] }[];
+  },
 ): boolean {
   const { nodeFilter, serviceFilter, tagFilter } = event;
-  if (nodeFilter !== "" && !(LinearPattern.parse(nodeFilter)?.test(agent.node) ?? false)) return false;
+  if (nodeFilter !== "" && !(LinearPattern.parse(nodeFilter)?.test(agent.node) ?? false))
+    return false;
   if (serviceFilter === "") return true;
   const service = LinearPattern.parse(serviceFilter);
   const tag = tagFilter === "" ? undefined : LinearPattern.parse(tagFilter);
   if (service === undefined || (tag === undefined && tagFilter !== "")) return false;
-  return agent.services.some(({ name, tags }) => service.test(name) && (tag === undefined || tags.some((each) => tag.test(each))));
+  return agent.services.some(
+    ({ name, tags }) =>
+      service.test(name) && (tag === undefined || tags.some((each) => tag.test(each))),
+  );
 }
 
 function tryDecode(payload: Uint8Array): unknown {

@@ -21,7 +21,10 @@ export function lanGuard(own: GuardOptions): MergeGuard {
   const holders = new NodeIdIndex();
   return {
     refuse: (node) =>
-      checkDatacenterAndSegment(node, own) ?? checkLocalIdConflict(node, own) ?? checkClusterId(node, own.pool?.()) ?? holders.claim(node, own.pool?.()),
+      checkDatacenterAndSegment(node, own) ??
+      checkLocalIdConflict(node, own) ??
+      checkClusterId(node, own.pool?.()) ??
+      holders.claim(node, own.pool?.()),
     refuseList: (nodes) => checkDuplicateIds(nodes),
   };
 }
@@ -39,15 +42,18 @@ function checkDatacenterAndSegment(node: Candidate, own: GuardOptions): string |
   const { tags } = node;
   const datacenter = tags.get("dc") ?? "";
   const isAgent = tags.get("role") === "node" || isServer(node);
-  if (isAgent && datacenter !== own.datacenter) return `its datacenter is "${datacenter}", this one is "${own.datacenter}"`;
+  if (isAgent && datacenter !== own.datacenter)
+    return `its datacenter is "${datacenter}", this one is "${own.datacenter}"`;
   const segment = tags.get("segment") ?? "";
-  if (segment !== (own.segment ?? "")) return `its segment is "${segment}", this one is "${own.segment ?? ""}"`;
+  if (segment !== (own.segment ?? ""))
+    return `its segment is "${segment}", this one is "${own.segment ?? ""}"`;
   return undefined;
 }
 
 function checkLocalIdConflict(node: Candidate, own: GuardOptions): string | undefined {
   const id = node.tags.get("id");
-  if (node.gone || id === undefined || id === "" || id !== own.id || node.name === own.name) return undefined;
+  if (node.gone || id === undefined || id === "" || id !== own.id || node.name === own.name)
+    return undefined;
   return `its node id "${id}" is that of this node, "${own.name}"`;
 }
 
@@ -55,11 +61,19 @@ function checkLocalIdConflict(node: Candidate, own: GuardOptions): string | unde
  * Rejects a joining node that belongs to another cluster. Existing members may change cluster ID,
  * which happens when servers restore another cluster's snapshot.
  */
-function checkClusterId({ name, tags, gone }: Candidate, pool: Pick<Gossip, "member" | "members"> | undefined): string | undefined {
+function checkClusterId(
+  { name, tags, gone }: Candidate,
+  pool: Pick<Gossip, "member" | "members"> | undefined,
+): string | undefined {
   const theirs = tags.get(CLUSTER_TAG);
-  if (theirs === undefined || gone || pool === undefined || pool.member(name) !== undefined) return undefined;
-  const own = pool.members().find((member) => member.status === "alive" && member.tags.has(CLUSTER_TAG));
-  return own === undefined || own.tags.get(CLUSTER_TAG) === theirs ? undefined : "it is a server of another cluster";
+  if (theirs === undefined || gone || pool === undefined || pool.member(name) !== undefined)
+    return undefined;
+  const own = pool
+    .members()
+    .find((member) => member.status === "alive" && member.tags.has(CLUSTER_TAG));
+  return own === undefined || own.tags.get(CLUSTER_TAG) === theirs
+    ? undefined
+    : "it is a server of another cluster";
 }
 
 function checkDuplicateIds(nodes: readonly Candidate[]): string | undefined {
@@ -68,7 +82,8 @@ function checkDuplicateIds(nodes: readonly Candidate[]): string | undefined {
     const id = tags.get("id");
     if (gone || id === undefined || id === "") continue;
     const holder = holders.get(id);
-    if (holder !== undefined) return `node id "${id}" is held by "${holder}" and by "${name}"; once one of them has failed: kvorum force-leave NAME`;
+    if (holder !== undefined)
+      return `node id "${id}" is held by "${holder}" and by "${name}"; once one of them has failed: kvorum force-leave NAME`;
     holders.set(id, name);
   }
   return undefined;

@@ -27,7 +27,8 @@ export class NodeIdIndex {
   }
 
   #prune(pool: Pool): void {
-    for (const [id, name] of this.#names) if (pool.member(name) === undefined) this.#names.delete(id);
+    for (const [id, name] of this.#names)
+      if (pool.member(name) === undefined) this.#names.delete(id);
     this.#pruneAt = Math.max(MIN_PRUNE_SIZE, 2 * this.#names.size);
   }
 }

@@ -35,17 +35,33 @@ const ACLS_UNKNOWN = 3;
  * Parses the tags of a LAN or WAN member. Returns `undefined` if it is not a server or its tags are
  * invalid.
  */
-export function parseServerTags(member: Pick<PoolMember, "name" | "ip" | "tags" | "status">): ServerInfo | undefined {
+export function parseServerTags(
+  member: Pick<PoolMember, "name" | "ip" | "tags" | "status">,
+): ServerInfo | undefined {
   const { tags } = member;
   if (tags.get("role") !== "consul") return undefined;
   const port = parseInteger(tags.get("port"));
   const version = parseInteger(tags.get("vsn"));
   const build = /\d+\.\d+\.\d+/.exec(tags.get("build") ?? "")?.[0];
-  const optional = ["expect", "raft_vsn", "wan_join_port"].map((tag) => (tags.has(tag) ? parseInteger(tags.get(tag)) : 0));
+  const optional = ["expect", "raft_vsn", "wan_join_port"].map((tag) =>
+    tags.has(tag) ? parseInteger(tags.get(tag)) : 0,
+  );
   const [expect, raftVersion, wanJoinPort] = optional;
   const featureFlags = parseFeatureFlags(tags);
-  if (port === undefined || version === undefined || build === undefined || featureFlags === undefined) return undefined;
-  if (expect === undefined || raftVersion === undefined || wanJoinPort === undefined || !hasValidSegmentTags(tags)) return undefined;
+  if (
+    port === undefined ||
+    version === undefined ||
+    build === undefined ||
+    featureFlags === undefined
+  )
+    return undefined;
+  if (
+    expect === undefined ||
+    raftVersion === undefined ||
+    wanJoinPort === undefined ||
+    !hasValidSegmentTags(tags)
+  )
+    return undefined;
   const datacenter = tags.get("dc") ?? "";
   const suffix = `.${datacenter}`;
   return {
@@ -75,7 +91,9 @@ function parseInteger(text: string | undefined): number | undefined {
   return text !== undefined && /^[+-]?\d{1,15}$/.test(text) ? Number(text) : undefined;
 }
 
-function parseFeatureFlags(tags: ReadonlyMap<string, string>): ReadonlyMap<string, number> | undefined {
+function parseFeatureFlags(
+  tags: ReadonlyMap<string, string>,
+): ReadonlyMap<string, number> | undefined {
   const found = new Map<string, number>();
   for (const [tag, text] of tags) {
     if (!tag.startsWith("ft_")) continue;
@@ -90,5 +108,7 @@ function parseFeatureFlags(tags: ReadonlyMap<string, string>): ReadonlyMap<strin
  * Checks that segment address tags are valid `host:port` pairs. Kvorum does not otherwise use them.
  */
 function hasValidSegmentTags(tags: ReadonlyMap<string, string>): boolean {
-  return [...tags].every(([tag, text]) => !tag.startsWith("sl_") || /^(\[[^\]]*\]|[^:]*):\d{1,5}$/.test(text));
+  return [...tags].every(
+    ([tag, text]) => !tag.startsWith("sl_") || /^(\[[^\]]*\]|[^:]*):\d{1,5}$/.test(text),
+  );
 }

@@ -58,7 +58,13 @@ export function wanName(node: string, datacenter: string): string {
   return `${node}.${datacenter}`;
 }
 
-function buildCommonTags({ datacenter, id, segment = "", acls = 0, build = `${consulVersion}:` }: AgentTags): Record<string, string> {
+function buildCommonTags({
+  datacenter,
+  id,
+  segment = "",
+  acls = 0,
+  build = `${consulVersion}:`,
+}: AgentTags): Record<string, string> {
   return { dc: datacenter, segment, id, ...PROTOCOL, build, acls: String(acls) };
 }
 

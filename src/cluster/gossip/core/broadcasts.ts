@@ -36,11 +36,20 @@ export class BroadcastQueue {
    * Queues a broadcast, replacing any with the same key. Calls `done` after its last transmission
    * or when it is replaced.
    */
-  add(message: { readonly key?: string; readonly bytes: Uint8Array; readonly done?: () => void }): void {
+  add(message: {
+    readonly key?: string;
+    readonly bytes: Uint8Array;
+    readonly done?: () => void;
+  }): void {
     const key = message.key;
     const old = key === undefined ? undefined : this.#byKey.get(key);
     if (old !== undefined) this.#remove(old);
-    const broadcast: Broadcast = { key, bytes: message.bytes, id: this.#nextId++, done: message.done };
+    const broadcast: Broadcast = {
+      key,
+      bytes: message.bytes,
+      id: this.#nextId++,
+      done: message.done,
+    };
     if (key !== undefined) this.#byKey.set(key, broadcast);
     this.#insert(broadcast, 0);
     this.#size++;
@@ -57,9 +66,16 @@ export class BroadcastQueue {
     let remainingBytes = limitBytes;
     for (const [transmits, tier] of this.#tiers.entries()) {
       // The last entry in a tier is the shortest.
-      for (let at = 0; at < tier.length && (tier.at(-1)?.bytes.length ?? 0) + PART_OVERHEAD_BYTES <= remainingBytes; ) {
+      for (
+        let at = 0;
+        at < tier.length &&
+        (tier.at(-1)?.bytes.length ?? 0) + PART_OVERHEAD_BYTES <= remainingBytes;
+      ) {
         const broadcast = tier[at];
-        if (broadcast === undefined || broadcast.bytes.length + PART_OVERHEAD_BYTES > remainingBytes) {
+        if (
+          broadcast === undefined ||
+          broadcast.bytes.length + PART_OVERHEAD_BYTES > remainingBytes
+        ) {
           at++;
           continue;
         }
@@ -110,7 +126,8 @@ export class BroadcastQueue {
 
   #forget(broadcast: Broadcast): void {
     this.#size--;
-    if (broadcast.key !== undefined && this.#byKey.get(broadcast.key) === broadcast) this.#byKey.delete(broadcast.key);
+    if (broadcast.key !== undefined && this.#byKey.get(broadcast.key) === broadcast)
+      this.#byKey.delete(broadcast.key);
     broadcast.done?.();
   }
 }

@@ -19,7 +19,12 @@ const ZERO = 1e-6;
 const RTT_MAX_SECONDS = 10;
 
 /** The initial coordinate: the origin, with maximum error. */
-export const ORIGIN: Coordinate = { adjustment: 0, error: ERROR_MAX, height: HEIGHT_MIN, vec: new Array<number>(DIMENSIONS).fill(0) };
+export const ORIGIN: Coordinate = {
+  adjustment: 0,
+  error: ERROR_MAX,
+  height: HEIGHT_MIN,
+  vec: new Array<number>(DIMENSIONS).fill(0),
+};
 
 /**
  * Maintains this node's network coordinate from round-trip samples, using Vivaldi (SIGCOMM 2004)
@@ -59,7 +64,12 @@ export class CoordinateClient {
     const rtt = Math.max(this.#medianLatency(node, rttSeconds), ZERO);
     this.#coordinate = this.#applyVivaldi(other, rtt);
     this.#adjust(other, rtt);
-    this.#coordinate = applyForce(this.#coordinate, ORIGIN, gravity(this.#coordinate), this.#random);
+    this.#coordinate = applyForce(
+      this.#coordinate,
+      ORIGIN,
+      gravity(this.#coordinate),
+      this.#random,
+    );
     if (!isUsable(this.#coordinate)) this.#reset();
     return true;
   }
@@ -82,14 +92,23 @@ export class CoordinateClient {
     const distance = distanceSeconds(own, other);
     const relativeError = Math.abs(distance - rtt) / rtt;
     const weight = own.error / Math.max(own.error + other.error, ZERO);
-    const error = Math.min(ERROR_MAX, ERROR_GAIN * weight * relativeError + own.error * (1 - ERROR_GAIN * weight));
-    return applyForce({ ...own, error }, other, FORCE_GAIN * weight * (rtt - distance), this.#random);
+    const error = Math.min(
+      ERROR_MAX,
+      ERROR_GAIN * weight * relativeError + own.error * (1 - ERROR_GAIN * weight),
+    );
+    return applyForce(
+      { ...own, error },
+      other,
+      FORCE_GAIN * weight * (rtt - distance),
+      this.#random,
+    );
   }
 
   #adjust(other: Coordinate, rtt: number): void {
     this.#adjustments[this.#adjustmentAt] = rtt - rawDistance(this.#coordinate, other);
     this.#adjustmentAt = (this.#adjustmentAt + 1) % ADJUSTMENT_WINDOW;
-    const adjustment = this.#adjustments.reduce((sum, each) => sum + each, 0) / (2 * ADJUSTMENT_WINDOW);
+    const adjustment =
+      this.#adjustments.reduce((sum, each) => sum + each, 0) / (2 * ADJUSTMENT_WINDOW);
     this.#coordinate = { ...this.#coordinate, adjustment };
   }
 
@@ -105,17 +124,29 @@ function gravity(own: Coordinate): number {
   return -1 * (distanceSeconds(ORIGIN, own) / GRAVITY_RHO) ** 2;
 }
 
-function applyForce(own: Coordinate, other: Coordinate, force: number, random: () => number): Coordinate {
+function applyForce(
+  own: Coordinate,
+  other: Coordinate,
+  force: number,
+  random: () => number,
+): Coordinate {
   const { unit, length } = direction(own.vec, other.vec, random);
   const vec = own.vec.map((each, at) => each + (unit[at] ?? 0) * force);
-  const height = length > ZERO ? Math.max(HEIGHT_MIN, ((own.height + other.height) * force) / length + own.height) : own.height;
+  const height =
+    length > ZERO
+      ? Math.max(HEIGHT_MIN, ((own.height + other.height) * force) / length + own.height)
+      : own.height;
   return { ...own, vec, height };
 }
 
 /**
  * Returns the unit vector from `to` toward `from`, or a random one if the points nearly coincide.
  */
-function direction(from: readonly number[], to: readonly number[], random: () => number): { unit: readonly number[]; length: number } {
+function direction(
+  from: readonly number[],
+  to: readonly number[],
+  random: () => number,
+): { unit: readonly number[]; length: number } {
   const apart = difference(from, to);
   const length = magnitude(apart);
   if (length > ZERO) return { unit: apart.map((each) => each / length), length };

@@ -41,7 +41,8 @@ export class GossipCore {
       suspicion: undefined,
     };
     members.add(self);
-    for (const node of options.known ?? []) if (node.name !== options.name) members.add(toMemberRow(node, nowMs));
+    for (const node of options.known ?? [])
+      if (node.name !== options.name) members.add(toMemberRow(node, nowMs));
     const queue = new BroadcastQueue(options.timing.retransmitMult, () => members.size);
     this.#shared = {
       options,
@@ -59,7 +60,8 @@ export class GossipCore {
     this.#prober = new Prober(this.#shared, this.#rules, this.#dissemination);
     // Delay the first push/pull by one interval plus jitter to desynchronize agents that start
     // together.
-    this.#pushPullAtMs = nowMs + options.timing.pushPullIntervalMs + options.random(options.timing.pushPullIntervalMs);
+    this.#pushPullAtMs =
+      nowMs + options.timing.pushPullIntervalMs + options.random(options.timing.pushPullIntervalMs);
     this.#rules.announce();
   }
 
@@ -108,7 +110,8 @@ export class GossipCore {
   /** The time at which the next `tick` is due. */
   get dueMs(): number {
     let due = Math.min(this.#prober.dueMs, this.#dissemination.dueMs, this.#pushPullAtMs);
-    for (const { suspicion } of this.#shared.members.suspects) due = Math.min(due, suspicion?.deadlineMs ?? due);
+    for (const { suspicion } of this.#shared.members.suspects)
+      due = Math.min(due, suspicion?.deadlineMs ?? due);
     return due;
   }
 
@@ -118,7 +121,9 @@ export class GossipCore {
    */
   get quietDueMs(): number {
     const { queue, members } = this.#shared;
-    return queue.size > 0 || members.suspects.size > 0 || this.#prober.isProbing ? this.dueMs : Math.min(this.#prober.dueMs, this.#pushPullAtMs);
+    return queue.size > 0 || members.suspects.size > 0 || this.#prober.isProbing
+      ? this.dueMs
+      : Math.min(this.#prober.dueMs, this.#pushPullAtMs);
   }
 
   step(event: GossipEvent, nowMs: number): readonly GossipEffect[] {
@@ -133,7 +138,13 @@ export class GossipCore {
     return this.#shared.members.rows().map((row) => {
       const { name, ip: addr, port, meta, incarnation, state, versions } = row;
       const cached = this.#pushPullCache.get(row);
-      if (cached !== undefined && cached.incarnation === incarnation && cached.state === state && cached.addr === addr && cached.port === port) {
+      if (
+        cached !== undefined &&
+        cached.incarnation === incarnation &&
+        cached.state === state &&
+        cached.addr === addr &&
+        cached.port === port
+      ) {
         if (cached.meta === meta && cached.versions === versions) return cached;
       }
       const node = { name, addr, port, meta, incarnation, state, versions };
@@ -145,7 +156,9 @@ export class GossipCore {
   /** Returns up to `count` random live peers. */
   randomAlive(count: number, filter: (member: Member) => boolean = () => true): readonly Member[] {
     const { members, self } = this.#shared;
-    return members.sample(count, (row) => row !== self && row.state === "alive" && filter(toMember(row))).map(toMember);
+    return members
+      .sample(count, (row) => row !== self && row.state === "alive" && filter(toMember(row)))
+      .map(toMember);
   }
 
   #dispatch(event: GossipEvent): void {
@@ -183,12 +196,20 @@ export class GossipCore {
     if (nowMs < this.#pushPullAtMs) return;
     this.#pushPullAtMs = nowMs + pushPullScaledMs(options.timing.pushPullIntervalMs, members.size);
     const partner = members.sample(1, (row) => row !== self && row.state === "alive")[0];
-    if (partner !== undefined) this.#shared.effects.push({ kind: "push-pull", to: { ip: partner.ip, port: partner.port }, name: partner.name });
+    if (partner !== undefined)
+      this.#shared.effects.push({
+        kind: "push-pull",
+        to: { ip: partner.ip, port: partner.port },
+        name: partner.name,
+      });
   }
 
   #datagram(from: Address, messages: readonly DatagramMessage[]): void {
-    for (const message of sortByPriority(messages)) if (message.kind !== "user") this.#message(from, message);
-    const payloads = messages.flatMap((message) => (message.kind === "user" ? [message.payload] : []));
+    for (const message of sortByPriority(messages))
+      if (message.kind !== "user") this.#message(from, message);
+    const payloads = messages.flatMap((message) =>
+      message.kind === "user" ? [message.payload] : [],
+    );
     if (payloads.length > 0) this.#shared.effects.push({ kind: "user", payloads });
   }
 
@@ -231,19 +252,46 @@ export class GossipCore {
 
   #forget(name: string): void {
     const row = this.#shared.members.get(name);
-    if (row !== undefined && row !== this.#shared.self && (row.state === "dead" || row.state === "left")) this.#shared.members.remove(new Set([name]));
+    if (
+      row !== undefined &&
+      row !== this.#shared.self &&
+      (row.state === "dead" || row.state === "left")
+    )
+      this.#shared.members.remove(new Set([name]));
   }
 }
 
-function toMemberRow({ name, addr, port, meta, versions, incarnation }: PushPullNode, nowMs: number): MemberRow {
-  return { name, ip: addr ?? new Uint8Array(), port, meta, versions, incarnation, state: "alive", sinceMs: nowMs, suspicion: undefined };
+function toMemberRow(
+  { name, addr, port, meta, versions, incarnation }: PushPullNode,
+  nowMs: number,
+): MemberRow {
+  return {
+    name,
+    ip: addr ?? new Uint8Array(),
+    port,
+    meta,
+    versions,
+    incarnation,
+    state: "alive",
+    sinceMs: nowMs,
+    suspicion: undefined,
+  };
 }
 
 /**
  * Processing order: probes and acks, then alive messages, then the rest, so that a refutation is
  * handled before the suspicion that it refutes.
  */
-const RANK: Readonly<Record<DatagramMessage["kind"], number>> = { ping: 0, "indirect-ping": 0, ack: 0, nack: 0, alive: 1, suspect: 2, dead: 2, user: 3 };
+const RANK: Readonly<Record<DatagramMessage["kind"], number>> = {
+  ping: 0,
+  "indirect-ping": 0,
+  ack: 0,
+  nack: 0,
+  alive: 1,
+  suspect: 2,
+  dead: 2,
+  user: 3,
+};
 
 function sortByPriority(messages: readonly DatagramMessage[]): readonly DatagramMessage[] {
   return messages.length < 2 ? messages : messages.toSorted((a, b) => RANK[a.kind] - RANK[b.kind]);

@@ -24,7 +24,8 @@ export class Dissemination {
   constructor(shared: GossipCoreState) {
     this.#shared = shared;
     this.#intervalMs = shared.options.timing.gossipIntervalMs;
-    this.#gossipAtMs = shared.nowMs + 1 + shared.options.random(shared.options.timing.gossipIntervalMs);
+    this.#gossipAtMs =
+      shared.nowMs + 1 + shared.options.random(shared.options.timing.gossipIntervalMs);
   }
 
   get dueMs(): number {
@@ -42,11 +43,19 @@ export class Dissemination {
     if (nowMs < this.#gossipAtMs) return;
     this.#gossipAtMs = nowMs + this.#intervalMs;
     const isTarget = (row: MemberRow): boolean =>
-      row !== self && (row.state === "alive" || row.state === "suspect" || (row.state === "dead" && nowMs - row.sinceMs <= options.timing.gossipToTheDeadMs));
+      row !== self &&
+      (row.state === "alive" ||
+        row.state === "suspect" ||
+        (row.state === "dead" && nowMs - row.sinceMs <= options.timing.gossipToTheDeadMs));
     for (const row of members.sample(options.timing.gossipNodes, isTarget)) {
       const messages = this.#broadcasts(options.timing.datagramBytes - COMPOUND_BYTES);
       if (messages.length === 0) return;
-      this.#shared.effects.push({ kind: "send", to: { ip: row.ip, port: row.port }, messages, crc: (row.versions?.[1] ?? 0) >= CRC_VERSION });
+      this.#shared.effects.push({
+        kind: "send",
+        to: { ip: row.ip, port: row.port },
+        messages,
+        crc: (row.versions?.[1] ?? 0) >= CRC_VERSION,
+      });
     }
   }
 
@@ -54,11 +63,19 @@ export class Dissemination {
    * Sends messages and piggybacks queued broadcasts, but only if `name` is a known member at that
    * address. Otherwise spoofed pings could exhaust the broadcasts' retransmissions.
    */
-  send(to: Address, messages: readonly Uint8Array[], options: { readonly name: string; readonly crc?: boolean }): void {
+  send(
+    to: Address,
+    messages: readonly Uint8Array[],
+    options: { readonly name: string; readonly crc?: boolean },
+  ): void {
     const known = this.#shared.members.get(options.name);
     const crc = options.crc ?? false;
-    if (known === undefined || !sameAddress(known, to)) return void this.#shared.effects.push({ kind: "send", to, messages, crc });
-    const used = messages.reduce((sum, message) => sum + message.length + PART_BYTES, COMPOUND_BYTES);
+    if (known === undefined || !sameAddress(known, to))
+      return void this.#shared.effects.push({ kind: "send", to, messages, crc });
+    const used = messages.reduce(
+      (sum, message) => sum + message.length + PART_BYTES,
+      COMPOUND_BYTES,
+    );
     const piggybacked = this.#broadcasts(this.#shared.options.timing.datagramBytes - used);
     this.#shared.effects.push({ kind: "send", to, messages: [...messages, ...piggybacked], crc });
   }
@@ -67,7 +84,8 @@ export class Dissemination {
     const { queue, options } = this.#shared;
     const availableBytes = limitBytes - options.reservedBytes();
     const own = queue.take(availableBytes);
-    const left = availableBytes - own.reduce((sum, message) => sum + message.length + PART_BYTES, 0);
+    const left =
+      availableBytes - own.reduce((sum, message) => sum + message.length + PART_BYTES, 0);
     return [...own, ...options.moreBroadcasts(left)].slice(0, MAX_PARTS - 2);
   }
 }

@@ -11,7 +11,9 @@ interface Seen<T> {
 
 /** Deduplicates recent events or queries by Lamport time. */
 export class SeenBuffer<T> {
-  readonly #slots: (Seen<T> | undefined)[] = new Array<Seen<T> | undefined>(BUFFER_SLOTS).fill(undefined);
+  readonly #slots: (Seen<T> | undefined)[] = new Array<Seen<T> | undefined>(BUFFER_SLOTS).fill(
+    undefined,
+  );
   readonly #same: (a: T, b: T) => boolean;
 
   constructor(same: (a: T, b: T) => boolean) {
@@ -31,7 +33,11 @@ export class SeenBuffer<T> {
       this.#slots[at] = { ltime, items: [item] };
       return true;
     }
-    if (slot.items.length >= MAX_ITEMS_PER_LTIME || slot.items.some((seen) => this.#same(seen, item))) return false;
+    if (
+      slot.items.length >= MAX_ITEMS_PER_LTIME ||
+      slot.items.some((seen) => this.#same(seen, item))
+    )
+      return false;
     slot.items.push(item);
     return true;
   }
@@ -45,5 +51,7 @@ export type SeenEvent = Pick<UserEvent, "name" | "payload">;
 
 /** Converts the buffer to its push/pull representation, one entry per slot. */
 export function eventSlots(buffer: SeenBuffer<SeenEvent>): readonly (EventSlot | undefined)[] {
-  return buffer.slots().map((slot) => (slot === undefined ? undefined : { ltime: slot.ltime, events: slot.items }));
+  return buffer
+    .slots()
+    .map((slot) => (slot === undefined ? undefined : { ltime: slot.ltime, events: slot.items }));
 }

@@ -70,7 +70,11 @@ export class MemberTable {
     if (isAlive(row.state)) this.#alive++;
   }
 
-  setState(row: MemberRow, state: MemberState, options: { readonly nowMs: number; readonly suspicion?: Suspicion }): void {
+  setState(
+    row: MemberRow,
+    state: MemberState,
+    options: { readonly nowMs: number; readonly suspicion?: Suspicion },
+  ): void {
     if (isAlive(row.state) !== isAlive(state)) this.#alive += isAlive(state) ? 1 : -1;
     if (row.state !== state) row.sinceMs = options.nowMs;
     row.state = state;
@@ -139,7 +143,17 @@ export class MemberTable {
 /** Returns an immutable snapshot of a member. */
 export function toMember(row: MemberRow): Member {
   const { name, ip, port, meta, versions, incarnation, state, sinceMs, suspicion } = row;
-  return { name, ip, port, meta, versions, incarnation, state, sinceMs, accusers: suspicion?.accusers ?? [] };
+  return {
+    name,
+    ip,
+    port,
+    meta,
+    versions,
+    incarnation,
+    state,
+    sinceMs,
+    accusers: suspicion?.accusers ?? [],
+  };
 }
 
 export function sameAddress(a: Address, b: Address): boolean {

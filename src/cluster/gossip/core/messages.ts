@@ -122,7 +122,9 @@ export interface JoinIntent {
 }
 export interface EventSlot {
   readonly ltime: LamportTime;
-  readonly events: readonly { readonly name: string; readonly payload: Uint8Array | undefined }[] | undefined;
+  readonly events:
+    | readonly { readonly name: string; readonly payload: Uint8Array | undefined }[]
+    | undefined;
 }
 export interface SerfState {
   readonly kind: "state";
@@ -190,7 +192,17 @@ export interface Relay {
   readonly name: string;
   readonly inner: Uint8Array;
 }
-export type SerfMessage = LeaveIntent | JoinIntent | SerfState | UserEvent | Query | QueryResponse | ConflictResponse | KeyRequest | KeyResponse | Relay;
+export type SerfMessage =
+  | LeaveIntent
+  | JoinIntent
+  | SerfState
+  | UserEvent
+  | Query
+  | QueryResponse
+  | ConflictResponse
+  | KeyRequest
+  | KeyResponse
+  | Relay;
 
 /** A Serf network coordinate (Vivaldi with height and adjustment), in seconds. */
 export interface Coordinate {

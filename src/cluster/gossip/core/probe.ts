@@ -52,12 +52,14 @@ export class Prober {
     this.#shared = shared;
     this.#rules = rules;
     this.#dissemination = dissemination;
-    this.#nextAtMs = shared.nowMs + 1 + shared.options.random(shared.options.timing.probeIntervalMs);
+    this.#nextAtMs =
+      shared.nowMs + 1 + shared.options.random(shared.options.timing.probeIntervalMs);
   }
 
   get dueMs(): number {
     let due = this.#shared.leaving ? Number.POSITIVE_INFINITY : this.#nextAtMs;
-    if (this.#probe !== undefined) due = this.#probe.indirect ? this.#probe.deadlineMs : this.#probe.timeoutMs;
+    if (this.#probe !== undefined)
+      due = this.#probe.indirect ? this.#probe.deadlineMs : this.#probe.timeoutMs;
     for (const { untilMs } of this.#forwarded.values()) due = Math.min(due, untilMs);
     return due;
   }
@@ -70,9 +72,11 @@ export class Prober {
     const { nowMs } = this.#shared;
     this.#expireForwarded();
     const probe = this.#probe;
-    if (probe !== undefined && !probe.indirect && nowMs >= probe.timeoutMs) this.#probeIndirectly(probe);
+    if (probe !== undefined && !probe.indirect && nowMs >= probe.timeoutMs)
+      this.#probeIndirectly(probe);
     if (probe !== undefined && nowMs >= probe.deadlineMs) this.#failed(probe);
-    if (this.#probe === undefined && nowMs >= this.#nextAtMs && !this.#shared.leaving) this.#start();
+    if (this.#probe === undefined && nowMs >= this.#nextAtMs && !this.#shared.leaving)
+      this.#start();
   }
 
   postpone(ms: number): void {
@@ -84,18 +88,36 @@ export class Prober {
   ping(from: Address, message: Ping): void {
     const { self, options } = this.#shared;
     if (message.node !== "" && message.node !== self.name) return;
-    const to = message.sourceAddr !== undefined && message.sourcePort > 0 ? { ip: message.sourceAddr, port: message.sourcePort } : from;
-    this.#dissemination.send(to, [options.encode({ kind: "ack", seqNo: message.seqNo, payload: options.ackPayload() })], { name: message.sourceNode });
+    const to =
+      message.sourceAddr !== undefined && message.sourcePort > 0
+        ? { ip: message.sourceAddr, port: message.sourcePort }
+        : from;
+    this.#dissemination.send(
+      to,
+      [options.encode({ kind: "ack", seqNo: message.seqNo, payload: options.ackPayload() })],
+      { name: message.sourceNode },
+    );
   }
 
   indirectPing(from: Address, message: IndirectPing): void {
     const { self, options, nowMs } = this.#shared;
     if (message.target === undefined || this.#forwarded.size >= MAX_FORWARDED) return;
-    const to = message.sourceAddr !== undefined && message.sourcePort > 0 ? { ip: message.sourceAddr, port: message.sourcePort } : from;
+    const to =
+      message.sourceAddr !== undefined && message.sourcePort > 0
+        ? { ip: message.sourceAddr, port: message.sourcePort }
+        : from;
     const seqNo = this.#nextSeqNo();
-    this.#forwarded.set(seqNo, { to, name: message.sourceNode, seqNo: message.seqNo, nack: message.nack, untilMs: nowMs + options.timing.probeTimeoutMs });
+    this.#forwarded.set(seqNo, {
+      to,
+      name: message.sourceNode,
+      seqNo: message.seqNo,
+      nack: message.nack,
+      untilMs: nowMs + options.timing.probeTimeoutMs,
+    });
     const target = { ip: message.target, port: message.port === 0 ? self.port : message.port };
-    this.#dissemination.send(target, [options.encode(this.#buildPing(seqNo, message.node))], { name: message.node });
+    this.#dissemination.send(target, [options.encode(this.#buildPing(seqNo, message.node))], {
+      name: message.node,
+    });
   }
 
   ack(message: Ack): void {
@@ -103,12 +125,21 @@ export class Prober {
     const forwarded = this.#forwarded.get(message.seqNo);
     if (forwarded !== undefined) {
       this.#forwarded.delete(message.seqNo);
-      return this.#dissemination.send(forwarded.to, [options.encode({ kind: "ack", seqNo: forwarded.seqNo, payload: undefined })], { name: forwarded.name });
+      return this.#dissemination.send(
+        forwarded.to,
+        [options.encode({ kind: "ack", seqNo: forwarded.seqNo, payload: undefined })],
+        { name: forwarded.name },
+      );
     }
     const probe = this.#probe;
     if (probe === undefined || probe.seqNo !== message.seqNo || nowMs > probe.deadlineMs) return;
     if (message.payload !== undefined && !probe.indirect)
-      effects.push({ kind: "round-trip", name: probe.row.name, rttMs: nowMs - probe.startedMs, payload: message.payload });
+      effects.push({
+        kind: "round-trip",
+        name: probe.row.name,
+        rttMs: nowMs - probe.startedMs,
+        payload: message.payload,
+      });
     this.#succeeded(probe);
   }
 
@@ -121,7 +152,8 @@ export class Prober {
   }
 
   sendFailed(to: Address): void {
-    if (this.#probe !== undefined && !this.#probe.indirect && sameAddress(this.#probe.row, to)) this.#end();
+    if (this.#probe !== undefined && !this.#probe.indirect && sameAddress(this.#probe.row, to))
+      this.#end();
   }
 
   #start(): void {
@@ -147,9 +179,15 @@ export class Prober {
       streamAcked: false,
     };
     const ping = options.encode(this.#buildPing(seqNo, row.name));
-    if (row.state === "alive" || options.timing.plainSwim === true) return this.#dissemination.send(row, [ping], { name: row.name });
+    if (row.state === "alive" || options.timing.plainSwim === true)
+      return this.#dissemination.send(row, [ping], { name: row.name });
     // Notify the suspect so that it can refute immediately (Lifeguard §IV-C).
-    const accusation = options.encode({ kind: "suspect", incarnation: row.incarnation, node: row.name, from: self.name });
+    const accusation = options.encode({
+      kind: "suspect",
+      incarnation: row.incarnation,
+      node: row.name,
+      from: self.name,
+    });
     this.#dissemination.send(row, [ping, accusation], { name: row.name, crc: true });
   }
 
@@ -157,7 +195,10 @@ export class Prober {
     const { members, self, options, effects } = this.#shared;
     probe.indirect = true;
     const source = { sourceAddr: self.ip, sourcePort: self.port, sourceNode: self.name };
-    const helpers = members.sample(options.timing.indirectChecks, (row) => row !== self && row !== probe.row && row.state === "alive");
+    const helpers = members.sample(
+      options.timing.indirectChecks,
+      (row) => row !== self && row !== probe.row && row.state === "alive",
+    );
     for (const helper of helpers) {
       const nack = (helper.versions?.[1] ?? 0) >= NACK_VERSION && options.timing.plainSwim !== true;
       if (nack) probe.nacksExpected++;
@@ -174,7 +215,12 @@ export class Prober {
     }
     if ((probe.row.versions?.[1] ?? 0) < STREAM_PING_VERSION) return;
     const ping = this.#buildPing(probe.seqNo, probe.row.name);
-    effects.push({ kind: "stream-ping", to: { ip: probe.row.ip, port: probe.row.port }, ping, deadlineMs: probe.deadlineMs });
+    effects.push({
+      kind: "stream-ping",
+      to: { ip: probe.row.ip, port: probe.row.port },
+      ping,
+      deadlineMs: probe.deadlineMs,
+    });
   }
 
   #succeeded(probe: Probe): void {
@@ -192,9 +238,18 @@ export class Prober {
       return;
     }
     // Missing nacks suggest that the problem is local (Lifeguard §III-A).
-    awareness.change(probe.nacksExpected > 0 ? probe.nacksExpected - Math.min(probe.nacks, probe.nacksExpected) : 1);
+    awareness.change(
+      probe.nacksExpected > 0
+        ? probe.nacksExpected - Math.min(probe.nacks, probe.nacksExpected)
+        : 1,
+    );
     effects.push({ kind: "note", note: "probe-failed", name: probe.row.name });
-    this.#rules.suspect({ kind: "suspect", incarnation: probe.row.incarnation, node: probe.row.name, from: self.name });
+    this.#rules.suspect({
+      kind: "suspect",
+      incarnation: probe.row.incarnation,
+      node: probe.row.name,
+      from: self.name,
+    });
   }
 
   #end(): void {
@@ -207,19 +262,31 @@ export class Prober {
     for (const [seqNo, { to, name, seqNo: theirs, nack, untilMs }] of this.#forwarded) {
       if (untilMs > nowMs) continue;
       this.#forwarded.delete(seqNo);
-      if (nack) this.#dissemination.send(to, [options.encode({ kind: "nack", seqNo: theirs })], { name });
+      if (nack)
+        this.#dissemination.send(to, [options.encode({ kind: "nack", seqNo: theirs })], { name });
     }
   }
 
   #dropDead(): void {
     const { members, nowMs, options } = this.#shared;
-    const gone = members.rows().filter((row) => row.state === "dead" && nowMs - row.sinceMs > options.timing.gossipToTheDeadMs);
+    const gone = members
+      .rows()
+      .filter(
+        (row) => row.state === "dead" && nowMs - row.sinceMs > options.timing.gossipToTheDeadMs,
+      );
     members.remove(new Set(gone.map(({ name }) => name)));
   }
 
   #buildPing(seqNo: number, node: string): Ping {
     const { self } = this.#shared;
-    return { kind: "ping", seqNo, node, sourceAddr: self.ip, sourcePort: self.port, sourceNode: self.name };
+    return {
+      kind: "ping",
+      seqNo,
+      node,
+      sourceAddr: self.ip,
+      sourcePort: self.port,
+      sourceNode: self.name,
+    };
   }
 
   #nextSeqNo(): number {

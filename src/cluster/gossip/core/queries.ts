@@ -66,14 +66,20 @@ export class Queries {
       name,
       payload,
     };
-    this.#pending.set(id, { ltime: query.ltime, deadlineMs: nowMs + request.timeoutMs, acked: new Set(), answered: new Set() });
+    this.#pending.set(id, {
+      ltime: query.ltime,
+      deadlineMs: nowMs + request.timeoutMs,
+      acked: new Set(),
+      answered: new Set(),
+    });
     this.#handle(query, nowMs);
     queue.add({ bytes: options.wrap(query) });
   }
 
   /** Handles a query and rebroadcasts it, even if its filters exclude this node. */
   receive(query: Query, nowMs: number): void {
-    if (this.#handle(query, nowMs) && (query.flags & FLAG_NO_BROADCAST) === 0) this.#context.queue.add({ bytes: this.#context.options.wrap(query) });
+    if (this.#handle(query, nowMs) && (query.flags & FLAG_NO_BROADCAST) === 0)
+      this.#context.queue.add({ bytes: this.#context.options.wrap(query) });
   }
 
   respond(query: Query, payload: Uint8Array): void {
@@ -87,7 +93,13 @@ export class Queries {
     const senders = ack ? pending.acked : pending.answered;
     if (senders.has(message.from)) return;
     senders.add(message.from);
-    this.#context.emit({ kind: "answered", id: message.id, from: message.from, ack, payload: message.payload });
+    this.#context.emit({
+      kind: "answered",
+      id: message.id,
+      from: message.from,
+      ack,
+      payload: message.payload,
+    });
   }
 
   tick(nowMs: number): void {
@@ -101,18 +113,37 @@ export class Queries {
   /** Returns true if the query has not been seen before. */
   #handle(query: Query, nowMs: number): boolean {
     this.clock.witness(query.ltime);
-    if (query.ltime < this.#minTime || !this.#seen.add(query.ltime, query.id, this.clock.now)) return false;
+    if (query.ltime < this.#minTime || !this.#seen.add(query.ltime, query.id, this.clock.now))
+      return false;
     if (!this.#context.options.matches(query.filters)) return true;
     if ((query.flags & FLAG_ACK) !== 0) this.#reply(query, undefined, RESPONSE_ACK);
-    this.#context.emit({ kind: "asked", query, deadlineMs: nowMs + Number(query.timeoutNs / NANOS_PER_MS) });
+    this.#context.emit({
+      kind: "asked",
+      query,
+      deadlineMs: nowMs + Number(query.timeoutNs / NANOS_PER_MS),
+    });
     return true;
   }
 
   #reply(query: Query, payload: Uint8Array | undefined, flags: number): void {
     const { options, emit } = this.#context;
-    const response: QueryResponse = { kind: "response", ltime: query.ltime, id: query.id, from: options.name, flags, payload };
+    const response: QueryResponse = {
+      kind: "response",
+      ltime: query.ltime,
+      id: query.id,
+      from: options.name,
+      flags,
+      payload,
+    };
     const to = { ip: query.addr ?? new Uint8Array(), port: query.port };
     emit({ kind: "send", to, message: options.wrap(response) });
-    if (query.relayFactor > 0) emit({ kind: "relay", to, toName: query.sourceNode, message: response, factor: query.relayFactor });
+    if (query.relayFactor > 0)
+      emit({
+        kind: "relay",
+        to,
+        toName: query.sourceNode,
+        message: response,
+        factor: query.relayFactor,
+      });
   }
 }

@@ -1,5 +1,10 @@
 import { unreachable } from "../../../lib/util/assert.ts";
-import { INCARNATION_MAX, MAX_SUSPICION_EXTENSIONS, MEMBERS_MAX, MIN_MEMBERS_FOR_EXTENSION } from "./limits.ts";
+import {
+  INCARNATION_MAX,
+  MAX_SUSPICION_EXTENSIONS,
+  MEMBERS_MAX,
+  MIN_MEMBERS_FOR_EXTENSION,
+} from "./limits.ts";
 import { type MemberRow, sameAddress, sameBytes, toMember } from "./members.ts";
 import type { Alive, Dead, PushPullNode, Suspect } from "./messages.ts";
 import type { GossipCoreState } from "./shared.ts";
@@ -56,22 +61,41 @@ export class MembershipRules {
     effects.push({ kind: "member", change: "leave", member: toMember(self) });
     const gone = (): void => void this.#shared.effects.push({ kind: "left" });
     if (members.aliveCount === 0) effects.push({ kind: "left" });
-    else this.#broadcast(self.name, { kind: "dead", incarnation: self.incarnation, node: self.name, from: self.name }, gone);
+    else
+      this.#broadcast(
+        self.name,
+        { kind: "dead", incarnation: self.incarnation, node: self.name, from: self.name },
+        gone,
+      );
   }
 
   alive(message: Alive): void {
     const { members, self, options, nowMs } = this.#shared;
     if (message.node === self.name && this.#shared.leaving) return;
-    if (!areVersionsSane(message.versions) || !isAddress(message.addr) || message.node === "") return;
+    if (!areVersionsSane(message.versions) || !isAddress(message.addr) || message.node === "")
+      return;
     const reason = options.refuse?.(message);
-    if (reason !== undefined) return void this.#shared.effects.push({ kind: "refused", name: message.node, reason });
+    if (reason !== undefined)
+      return void this.#shared.effects.push({ kind: "refused", name: message.node, reason });
     const known = members.get(message.node);
     if (known === undefined && members.size >= MEMBERS_MAX)
-      return void this.#shared.effects.push({ kind: "refused", name: message.node, reason: `the limit of ${MEMBERS_MAX} members has been reached` });
-    const address = { ip: message.addr ?? NO_BYTES, port: message.port === 0 ? self.port : message.port };
+      return void this.#shared.effects.push({
+        kind: "refused",
+        name: message.node,
+        reason: `the limit of ${MEMBERS_MAX} members has been reached`,
+      });
+    const address = {
+      ip: message.addr ?? NO_BYTES,
+      port: message.port === 0 ? self.port : message.port,
+    };
     const row = known ?? this.#addUnknownMember(message.node, address);
     const moved = known !== undefined && !sameAddress(known, address);
-    if (moved && !this.#canReclaimName(known)) return void this.#shared.effects.push({ kind: "conflict", existing: toMember(known), other: message });
+    if (moved && !this.#canReclaimName(known))
+      return void this.#shared.effects.push({
+        kind: "conflict",
+        existing: toMember(known),
+        other: message,
+      });
     if (row === self) return this.#handleOwnAlive(message);
     if (!moved && message.incarnation <= row.incarnation) return void this.#shared.staleMessages++;
     const was = row.state;
@@ -85,13 +109,15 @@ export class MembershipRules {
     this.#broadcast(row.name, message);
     const back = was === "dead" || was === "left";
     if (back) this.#shared.effects.push({ kind: "member", change: "join", member: toMember(row) });
-    else if (changed) this.#shared.effects.push({ kind: "member", change: "update", member: toMember(row) });
+    else if (changed)
+      this.#shared.effects.push({ kind: "member", change: "update", member: toMember(row) });
   }
 
   suspect(message: Suspect): void {
     const { members, self, options, nowMs } = this.#shared;
     const row = members.get(message.node);
-    if (row === undefined || message.incarnation < row.incarnation) return void this.#shared.staleMessages++;
+    if (row === undefined || message.incarnation < row.incarnation)
+      return void this.#shared.staleMessages++;
     if (row.suspicion !== undefined) {
       if (!row.suspicion.confirm(message.from)) return void this.#shared.staleMessages++;
       this.#shared.effects.push({ kind: "note", note: "confirmed", name: row.name });
@@ -109,7 +135,13 @@ export class MembershipRules {
   dead(message: Dead): void {
     const { members, self, nowMs } = this.#shared;
     const row = members.get(message.node);
-    if (row === undefined || message.incarnation < row.incarnation || row.state === "dead" || row.state === "left") return void this.#shared.staleMessages++;
+    if (
+      row === undefined ||
+      message.incarnation < row.incarnation ||
+      row.state === "dead" ||
+      row.state === "left"
+    )
+      return void this.#shared.staleMessages++;
     if (row === self && !this.#shared.leaving) return this.#refute(message.incarnation);
     row.incarnation = message.incarnation;
     members.setState(row, message.from === message.node ? "left" : "dead", { nowMs });
@@ -120,14 +152,21 @@ export class MembershipRules {
   /** Declares members dead whose suspicion expired without a refutation. */
   expireSuspicions(): void {
     const { members, self, nowMs } = this.#shared;
-    const due = [...members.suspects].filter(({ suspicion }) => suspicion !== undefined && suspicion.deadlineMs <= nowMs);
+    const due = [...members.suspects].filter(
+      ({ suspicion }) => suspicion !== undefined && suspicion.deadlineMs <= nowMs,
+    );
     if (due.length === 0) return;
     const likelyLocal = this.#isLocalFailureLikely(due.length);
     for (const row of due) {
       const { suspicion } = row;
       // Extend only if no other member confirmed the suspicion and the extension limit is not
       // reached.
-      if (likelyLocal && suspicion !== undefined && suspicion.accusers.length < 2 && suspicion.extensions < MAX_SUSPICION_EXTENSIONS) {
+      if (
+        likelyLocal &&
+        suspicion !== undefined &&
+        suspicion.accusers.length < 2 &&
+        suspicion.extensions < MAX_SUSPICION_EXTENSIONS
+      ) {
         suspicion.extend();
         this.#shared.effects.push({ kind: "note", note: "held-back", name: row.name });
         continue;
@@ -157,8 +196,15 @@ export class MembershipRules {
    */
   merge(nodes: readonly PushPullNode[], join: boolean): void {
     const { self, options, effects } = this.#shared;
-    const rejection = findVersionConflict([...this.#shared.members.rows(), ...nodes]) ?? (join ? findRejectedNode(nodes, options) : undefined);
-    if (rejection !== undefined) return void effects.push({ kind: "merge-refused", name: rejection.name, reason: rejection.reason });
+    const rejection =
+      findVersionConflict([...this.#shared.members.rows(), ...nodes]) ??
+      (join ? findRejectedNode(nodes, options) : undefined);
+    if (rejection !== undefined)
+      return void effects.push({
+        kind: "merge-refused",
+        name: rejection.name,
+        reason: rejection.reason,
+      });
     for (const node of nodes) {
       const { state, incarnation, name, addr, port, meta, versions } = node;
       switch (state) {
@@ -181,7 +227,10 @@ export class MembershipRules {
   #handleOwnAlive(message: Alive): void {
     const { self } = this.#shared;
     if (message.incarnation < self.incarnation) return;
-    const same = message.incarnation === self.incarnation && sameBytes(message.meta, self.meta) && sameBytes(message.versions, self.versions);
+    const same =
+      message.incarnation === self.incarnation &&
+      sameBytes(message.meta, self.meta) &&
+      sameBytes(message.versions, self.versions);
     if (!same) this.#refute(message.incarnation);
   }
 
@@ -197,9 +246,21 @@ export class MembershipRules {
     effects.push({ kind: "note", note: "refuted", name: self.name });
   }
 
-  #addUnknownMember(name: string, address: { readonly ip: Uint8Array; readonly port: number }): MemberRow {
+  #addUnknownMember(
+    name: string,
+    address: { readonly ip: Uint8Array; readonly port: number },
+  ): MemberRow {
     const { members, nowMs } = this.#shared;
-    const row: MemberRow = { name, ...address, meta: undefined, versions: undefined, incarnation: 0, state: "dead", sinceMs: nowMs, suspicion: undefined };
+    const row: MemberRow = {
+      name,
+      ...address,
+      meta: undefined,
+      versions: undefined,
+      incarnation: 0,
+      state: "dead",
+      sinceMs: nowMs,
+      suspicion: undefined,
+    };
     members.add(row);
     return row;
   }
@@ -211,7 +272,11 @@ export class MembershipRules {
   #canReclaimName(row: MemberRow): boolean {
     const { options, nowMs } = this.#shared;
     if (row.state === "left") return true;
-    return row.state === "dead" && options.timing.reclaimMs > 0 && nowMs - row.sinceMs > options.timing.reclaimMs;
+    return (
+      row.state === "dead" &&
+      options.timing.reclaimMs > 0 &&
+      nowMs - row.sinceMs > options.timing.reclaimMs
+    );
   }
 
   #broadcast(key: string, message: Alive | Suspect | Dead, done?: () => void): void {
@@ -234,7 +299,10 @@ function areVersionsSane(versions: Uint8Array | undefined): boolean {
   return min !== 0 && max !== 0 && min <= max;
 }
 
-function findRejectedNode(nodes: readonly PushPullNode[], { refuse, refuseList }: GossipOptions): { name: string; reason: string } | undefined {
+function findRejectedNode(
+  nodes: readonly PushPullNode[],
+  { refuse, refuseList }: GossipOptions,
+): { name: string; reason: string } | undefined {
   for (const node of nodes) {
     if (node.state === "left" || node.state === "dead") continue;
     const reason = refuse?.(node);
@@ -254,7 +322,9 @@ interface Versioned {
  * Checks that each member's memberlist (bytes 0 to 2) and Serf (bytes 3 to 5) version is supported
  * by all live members.
  */
-function findVersionConflict(all: readonly Versioned[]): { name: string; reason: string } | undefined {
+function findVersionConflict(
+  all: readonly Versioned[],
+): { name: string; reason: string } | undefined {
   for (const at of [0, 3]) {
     let [lowest, highest] = [0, 0xff];
     for (const { state, versions } of all) {
@@ -262,7 +332,9 @@ function findVersionConflict(all: readonly Versioned[]): { name: string; reason:
       lowest = Math.max(lowest, versions?.[at] ?? 0);
       highest = Math.min(highest, versions?.[at + 1] ?? 0);
     }
-    const incompatible = all.find(({ versions }) => (versions?.[at + 2] ?? 0) < lowest || (versions?.[at + 2] ?? 0) > highest);
+    const incompatible = all.find(
+      ({ versions }) => (versions?.[at + 2] ?? 0) < lowest || (versions?.[at + 2] ?? 0) > highest,
+    );
     if (incompatible !== undefined) {
       const what = at === 0 ? "memberlist" : "Serf";
       return {

@@ -118,13 +118,25 @@ export class SerfMembers {
   }
 
   announceJoin(nowMs: number): void {
-    this.#announce({ kind: "join", ltime: this.#context.clock.now, node: this.#context.options.name }, nowMs);
+    this.#announce(
+      { kind: "join", ltime: this.#context.clock.now, node: this.#context.options.name },
+      nowMs,
+    );
   }
 
   announceLeave(nowMs: number): void {
     this.#leaving = true;
     const told = (): void => this.#context.emit({ kind: "leave-told" });
-    this.#announce({ kind: "leave", ltime: this.#context.clock.increment(), node: this.#context.options.name, prune: false }, nowMs, told);
+    this.#announce(
+      {
+        kind: "leave",
+        ltime: this.#context.clock.increment(),
+        node: this.#context.options.name,
+        prune: false,
+      },
+      nowMs,
+      told,
+    );
   }
 
   forceLeave(node: string, prune: boolean, nowMs: number): void {
@@ -134,7 +146,8 @@ export class SerfMembers {
   merge(state: SerfState, nowMs: number): void {
     const left = new Set(state.leftMembers ?? []);
     for (const [node, ltime] of state.statusLTimes ?? []) {
-      if (left.has(node)) this.intent({ kind: "leave", ltime: ltime + 1n, node, prune: false }, nowMs);
+      if (left.has(node))
+        this.intent({ kind: "leave", ltime: ltime + 1n, node, prune: false }, nowMs);
       else this.intent({ kind: "join", ltime, node }, nowMs);
     }
   }
@@ -160,8 +173,16 @@ export class SerfMembers {
     if (!left && row.status !== "alive") return;
     row.status = left ? "left" : "failed";
     row.goneMs = nowMs;
-    if (!left) this.#reconnectAtMs = Math.min(this.#reconnectAtMs, nowMs + this.#context.options.reconnectIntervalMs / RECENT_FAILURE_SPEEDUP);
-    this.#context.emit({ kind: "member", change: left ? "leave" : "failed", member: toSerfMember(row) });
+    if (!left)
+      this.#reconnectAtMs = Math.min(
+        this.#reconnectAtMs,
+        nowMs + this.#context.options.reconnectIntervalMs / RECENT_FAILURE_SPEEDUP,
+      );
+    this.#context.emit({
+      kind: "member",
+      change: left ? "leave" : "failed",
+      member: toSerfMember(row),
+    });
   }
 
   #applyLeaveIntent(row: Row, message: LeaveIntent, nowMs: number): void {
@@ -198,10 +219,13 @@ export class SerfMembers {
   #reap(nowMs: number): void {
     const { reconnectTimeoutMs, tombstoneTimeoutMs } = this.#context.options;
     this.#reapAtMs = nowMs + REAP_INTERVAL_MS;
-    for (const [name, { atMs }] of this.#early) if (nowMs - atMs > INTENT_TTL_MS) this.#early.delete(name);
+    for (const [name, { atMs }] of this.#early)
+      if (nowMs - atMs > INTENT_TTL_MS) this.#early.delete(name);
     for (const row of this.#rows.values()) {
       const gone = nowMs - row.goneMs;
-      const over = (row.status === "failed" && gone > reconnectTimeoutMs) || (row.status === "left" && gone > tombstoneTimeoutMs);
+      const over =
+        (row.status === "failed" && gone > reconnectTimeoutMs) ||
+        (row.status === "left" && gone > tombstoneTimeoutMs);
       if (over || nowMs >= row.eraseAtMs) this.#erase(row);
     }
   }
@@ -221,10 +245,13 @@ export class SerfMembers {
     const rows = [...this.#rows.values()];
     const failed = rows.filter(({ status }) => status === "failed");
     const hasRecentFailure = failed.some(({ goneMs }) => nowMs - goneMs < RECENT_FAILURE_MS);
-    this.#reconnectAtMs = nowMs + (hasRecentFailure ? reconnectIntervalMs / RECENT_FAILURE_SPEEDUP : reconnectIntervalMs);
+    this.#reconnectAtMs =
+      nowMs +
+      (hasRecentFailure ? reconnectIntervalMs / RECENT_FAILURE_SPEEDUP : reconnectIntervalMs);
     const alive = Math.max(1, rows.filter(({ status }) => status === "alive").length);
     const chosen = failed[random(Math.max(1, failed.length))];
-    if (chosen !== undefined && random(alive) < failed.length) this.#context.emit({ kind: "reconnect", member: toSerfMember(chosen) });
+    if (chosen !== undefined && random(alive) < failed.length)
+      this.#context.emit({ kind: "reconnect", member: toSerfMember(chosen) });
   }
 
   #newRow(name: string): Row {
@@ -252,8 +279,13 @@ const NO_BYTES = new Uint8Array();
 function toSerfMember(row: Row): SerfMember {
   const { name, member, tags, status, statusLTime, goneMs, snapshot: told } = row;
   const [ip, port, versions] = [member?.ip ?? NO_BYTES, member?.port ?? 0, member?.versions];
-  const isUnchanged = told?.tags === tags && told.status === status && told.statusLTime === statusLTime && told.goneMs === goneMs;
-  if (isUnchanged && told.ip === ip && told.port === port && told.versions === versions) return told;
+  const isUnchanged =
+    told?.tags === tags &&
+    told.status === status &&
+    told.statusLTime === statusLTime &&
+    told.goneMs === goneMs;
+  if (isUnchanged && told.ip === ip && told.port === port && told.versions === versions)
+    return told;
   row.snapshot = { name, ip, port, tags, status, statusLTime, versions, goneMs };
   return row.snapshot;
 }

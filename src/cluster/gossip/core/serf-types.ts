@@ -1,4 +1,11 @@
-import type { LamportTime, Query, SerfMessage, SerfState, SerfStatus, UserEvent } from "./messages.ts";
+import type {
+  LamportTime,
+  Query,
+  SerfMessage,
+  SerfState,
+  SerfStatus,
+  UserEvent,
+} from "./messages.ts";
 import type { Address, Member } from "./types.ts";
 
 /** A Serf member, whose status reflects join and leave intents as well as failure detection. */
@@ -34,7 +41,11 @@ export interface SerfOptions {
   /** Known members, dead and left ones included. */
   readonly poolSize: () => number;
   /** Lamport clocks saved by the previous run. */
-  readonly clocks?: { readonly member: LamportTime; readonly event: LamportTime; readonly query: LamportTime };
+  readonly clocks?: {
+    readonly member: LamportTime;
+    readonly event: LamportTime;
+    readonly query: LamportTime;
+  };
   /** Returns whether a query's filters match this node. */
   readonly matches: (filters: Query["filters"]) => boolean;
 }
@@ -42,7 +53,11 @@ export interface SerfOptions {
 export type SerfEvent =
   | { readonly kind: "tick" }
   /** A membership change reported by the gossip core. */
-  | { readonly kind: "member"; readonly change: "join" | "leave" | "update"; readonly member: Member }
+  | {
+      readonly kind: "member";
+      readonly change: "join" | "leave" | "update";
+      readonly member: Member;
+    }
   | { readonly kind: "message"; readonly message: SerfMessage }
   /** The Serf state from a push/pull. `ignoreOld` suppresses events that predate a join. */
   | { readonly kind: "merge"; readonly state: SerfState; readonly ignoreOld: boolean }
@@ -52,7 +67,12 @@ export type SerfEvent =
   | { readonly kind: "leave" }
   /** Mark a failed member as left on all nodes. `prune` also removes it. */
   | { readonly kind: "force-leave"; readonly node: string; readonly prune: boolean }
-  | { readonly kind: "fire"; readonly name: string; readonly payload: Uint8Array; readonly coalesce: boolean }
+  | {
+      readonly kind: "fire";
+      readonly name: string;
+      readonly payload: Uint8Array;
+      readonly coalesce: boolean;
+    }
   | { readonly kind: "ask"; readonly query: OutgoingQuery }
   /** Respond to a received query. */
   | { readonly kind: "answer"; readonly query: Query; readonly payload: Uint8Array };
@@ -69,15 +89,31 @@ export interface OutgoingQuery {
 }
 
 export type SerfEffect =
-  | { readonly kind: "member"; readonly change: "join" | "leave" | "failed" | "update" | "reap"; readonly member: SerfMember }
+  | {
+      readonly kind: "member";
+      readonly change: "join" | "leave" | "failed" | "update" | "reap";
+      readonly member: SerfMember;
+    }
   | { readonly kind: "event"; readonly event: UserEvent }
   /** A query that matches this node. Respond before the deadline. */
   | { readonly kind: "asked"; readonly query: Query; readonly deadlineMs: number }
   /** Send a user message directly to one member. */
   | { readonly kind: "send"; readonly to: Address; readonly message: Uint8Array }
   /** Send a message through other members, in case the direct path is down. */
-  | { readonly kind: "relay"; readonly to: Address; readonly toName: string; readonly message: SerfMessage; readonly factor: number }
-  | { readonly kind: "answered"; readonly id: number; readonly from: string; readonly ack: boolean; readonly payload: Uint8Array | undefined }
+  | {
+      readonly kind: "relay";
+      readonly to: Address;
+      readonly toName: string;
+      readonly message: SerfMessage;
+      readonly factor: number;
+    }
+  | {
+      readonly kind: "answered";
+      readonly id: number;
+      readonly from: string;
+      readonly ack: boolean;
+      readonly payload: Uint8Array | undefined;
+    }
   | { readonly kind: "asking-done"; readonly id: number }
   /** Try to join this failed member again. */
   | { readonly kind: "reconnect"; readonly member: SerfMember }

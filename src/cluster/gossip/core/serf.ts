@@ -31,14 +31,17 @@ export class SerfCore {
   readonly #queryQueue: BroadcastQueue;
   readonly #members: SerfMembers;
   readonly #queries: Queries;
-  readonly #seenEvents = new SeenBuffer<SeenEvent>((a, b) => a.name === b.name && sameBytes(a.payload, b.payload));
+  readonly #seenEvents = new SeenBuffer<SeenEvent>(
+    (a, b) => a.name === b.name && sameBytes(a.payload, b.payload),
+  );
   #minEventTime: LamportTime;
   #queuesCheckedMs: number;
   #effects: SerfEffect[] = [];
   #nowMs: number;
 
   constructor(options: SerfOptions, nowMs: number) {
-    const queue = (): BroadcastQueue => new BroadcastQueue(options.retransmitMult, options.poolSize);
+    const queue = (): BroadcastQueue =>
+      new BroadcastQueue(options.retransmitMult, options.poolSize);
     const emit = (effect: SerfEffect): void => void this.#effects.push(effect);
     this.#options = options;
     this.#nowMs = nowMs;
@@ -47,17 +50,33 @@ export class SerfCore {
     this.#eventClock = new LamportClock(nextTime(options.clocks?.event));
     this.#minEventTime = options.clocks === undefined ? 0n : options.clocks.event + 1n;
     [this.#intents, this.#queryQueue, this.#events] = [queue(), queue(), queue()];
-    this.#members = new SerfMembers({ options, clock: this.#clock, intents: this.#intents, emit }, nowMs);
-    this.#queries = new Queries({ options, queue: this.#queryQueue, emit, firstTime: options.clocks?.query });
+    this.#members = new SerfMembers(
+      { options, clock: this.#clock, intents: this.#intents, emit },
+      nowMs,
+    );
+    this.#queries = new Queries({
+      options,
+      queue: this.#queryQueue,
+      emit,
+      firstTime: options.clocks?.query,
+    });
   }
 
-  get clocks(): { readonly member: LamportTime; readonly event: LamportTime; readonly query: LamportTime } {
+  get clocks(): {
+    readonly member: LamportTime;
+    readonly event: LamportTime;
+    readonly query: LamportTime;
+  } {
     return { member: this.#clock.now, event: this.#eventClock.now, query: this.#queries.clock.now };
   }
 
   get dueMs(): number {
     if (this.#effects.length > 0) return this.#nowMs;
-    return Math.min(this.#members.dueMs, this.#queries.dueMs, this.#queuesCheckedMs + QUEUE_CHECK_MS);
+    return Math.min(
+      this.#members.dueMs,
+      this.#queries.dueMs,
+      this.#queuesCheckedMs + QUEUE_CHECK_MS,
+    );
   }
 
   members(): readonly SerfMember[] {
@@ -85,7 +104,11 @@ export class SerfCore {
 
   /** The depth of each broadcast queue. */
   get queued(): { readonly intents: number; readonly queries: number; readonly events: number } {
-    return { intents: this.#intents.size, queries: this.#queryQueue.size, events: this.#events.size };
+    return {
+      intents: this.#intents.size,
+      queries: this.#queryQueue.size,
+      events: this.#events.size,
+    };
   }
 
   /**
@@ -143,7 +166,8 @@ export class SerfCore {
     switch (message.kind) {
       case "join":
       case "leave":
-        if (this.#members.intent(message, this.#nowMs)) this.#intents.add({ bytes: this.#options.wrap(message) });
+        if (this.#members.intent(message, this.#nowMs))
+          this.#intents.add({ bytes: this.#options.wrap(message) });
         return;
       case "event":
         if (this.#deliver(message)) this.#events.add({ bytes: this.#options.wrap(message) });
@@ -169,8 +193,18 @@ export class SerfCore {
     }
   }
 
-  #fire(event: { readonly name: string; readonly payload: Uint8Array; readonly coalesce: boolean }): void {
-    const message: UserEvent = { kind: "event", ltime: this.#eventClock.increment(), name: event.name, payload: event.payload, coalesce: event.coalesce };
+  #fire(event: {
+    readonly name: string;
+    readonly payload: Uint8Array;
+    readonly coalesce: boolean;
+  }): void {
+    const message: UserEvent = {
+      kind: "event",
+      ltime: this.#eventClock.increment(),
+      name: event.name,
+      payload: event.payload,
+      coalesce: event.coalesce,
+    };
     this.#deliver(message);
     this.#events.add({ bytes: this.#options.wrap(message) });
   }
@@ -179,7 +213,14 @@ export class SerfCore {
   #deliver(event: UserEvent): boolean {
     this.#eventClock.witness(event.ltime);
     if (event.ltime < this.#minEventTime) return false;
-    if (!this.#seenEvents.add(event.ltime, { name: event.name, payload: event.payload }, this.#eventClock.now)) return false;
+    if (
+      !this.#seenEvents.add(
+        event.ltime,
+        { name: event.name, payload: event.payload },
+        this.#eventClock.now,
+      )
+    )
+      return false;
     this.#effects.push({ kind: "event", event });
     return true;
   }
@@ -197,7 +238,8 @@ export class SerfCore {
     const slots = (state.events ?? []).filter((slot) => slot !== undefined);
     // Sort by time because the slots form a ring buffer that may have wrapped.
     for (const slot of slots.toSorted((a, b) => compareTimes(a.ltime, b.ltime))) {
-      for (const { name, payload } of slot.events ?? []) this.#deliver({ kind: "event", ltime: slot.ltime, name, payload, coalesce: false });
+      for (const { name, payload } of slot.events ?? [])
+        this.#deliver({ kind: "event", ltime: slot.ltime, name, payload, coalesce: false });
     }
   }
 
@@ -219,7 +261,10 @@ export class SerfCore {
 export function sortEventsByTime(messages: readonly SerfMessage[]): readonly SerfMessage[] {
   const events = messages.filter((message) => message.kind === "event");
   if (events.length < 2) return messages;
-  return [...messages.filter((message) => message.kind !== "event"), ...events.toSorted((a, b) => compareTimes(a.ltime, b.ltime))];
+  return [
+    ...messages.filter((message) => message.kind !== "event"),
+    ...events.toSorted((a, b) => compareTimes(a.ltime, b.ltime)),
+  ];
 }
 
 function compareTimes(a: LamportTime, b: LamportTime): number {

@@ -1,4 +1,10 @@
-import { expectedConfirmations, suspicionMaxMs, suspicionMinMs, suspicionTotalMs, type Timing } from "./timing.ts";
+import {
+  expectedConfirmations,
+  suspicionMaxMs,
+  suspicionMinMs,
+  suspicionTotalMs,
+  type Timing,
+} from "./timing.ts";
 
 /** A suspicion timer and the members that confirmed it (SWIM §4.2, Lifeguard §IV-B). */
 export class Suspicion {
@@ -14,7 +20,10 @@ export class Suspicion {
    * `n` is the number of known members, including dead and departed ones. The first accuser does
    * not count as a confirmation.
    */
-  constructor(timing: Timing, options: { readonly n: number; readonly from: string; readonly nowMs: number }) {
+  constructor(
+    timing: Timing,
+    options: { readonly n: number; readonly from: string; readonly nowMs: number },
+  ) {
     this.#k = expectedConfirmations(timing, options.n);
     this.#minMs = suspicionMinMs(timing, options.n);
     this.#maxMs = suspicionMaxMs(timing, options.n);
@@ -56,7 +65,12 @@ export class Suspicion {
   confirm(from: string): boolean {
     if (this.#accusers.size > this.#k || this.#accusers.has(from)) return false;
     this.#accusers.add(from);
-    const totalMs = suspicionTotalMs({ confirmations: this.#accusers.size - 1, k: this.#k, minMs: this.#minMs, maxMs: this.#maxMs });
+    const totalMs = suspicionTotalMs({
+      confirmations: this.#accusers.size - 1,
+      k: this.#k,
+      minMs: this.#minMs,
+      maxMs: this.#maxMs,
+    });
     this.#deadlineMs = this.#startedMs + totalMs;
     return true;
   }

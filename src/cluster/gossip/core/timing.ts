@@ -38,7 +38,12 @@ export interface Timing {
 }
 
 const COMMON = { retransmitMult: 4, awarenessMax: 8, datagramBytes: 1400, reclaimMs: 1 };
-const DETECTION_LAN = { probeIntervalMs: 1_000, probeTimeoutMs: 500, suspicionMult: 4, indirectChecks: 3 };
+const DETECTION_LAN = {
+  probeIntervalMs: 1_000,
+  probeTimeoutMs: 500,
+  suspicionMult: 4,
+  indirectChecks: 3,
+};
 export const LAN: Timing = {
   ...COMMON,
   ...DETECTION_LAN,
@@ -74,7 +79,13 @@ export const LOCAL: Timing = {
   streamTimeoutMs: 1_000,
 };
 /** Fast timing for `agent -dev` on a single machine. */
-export const DEV: Timing = { ...LAN, probeIntervalMs: 100, probeTimeoutMs: 100, suspicionMult: 3, gossipIntervalMs: 100 };
+export const DEV: Timing = {
+  ...LAN,
+  probeIntervalMs: 100,
+  probeTimeoutMs: 100,
+  suspicionMult: 3,
+  gossipIntervalMs: 100,
+};
 
 /** Ratio of the maximum to the minimum suspicion timeout (Lifeguard §IV-B). */
 const SUSPICION_MAX_MULT = 6;
@@ -92,7 +103,12 @@ export function suspicionMaxMs(timing: Timing, n: number): number {
 }
 
 /** Returns the total suspicion timeout after `confirmations` of `k` expected confirmations. */
-export function suspicionTotalMs(options: { readonly confirmations: number; readonly k: number; readonly minMs: number; readonly maxMs: number }): number {
+export function suspicionTotalMs(options: {
+  readonly confirmations: number;
+  readonly k: number;
+  readonly minMs: number;
+  readonly maxMs: number;
+}): number {
   const { confirmations, k, minMs, maxMs } = options;
   if (k < 1) return minMs;
   const share = Math.log(confirmations + 1) / Math.log(k + 1);

@@ -60,7 +60,11 @@ export type GossipEvent =
   /** Runs any timers that are due. */
   | { readonly kind: "tick" }
   /** Messages of one datagram, in order. */
-  | { readonly kind: "datagram"; readonly from: Address; readonly messages: readonly DatagramMessage[] }
+  | {
+      readonly kind: "datagram";
+      readonly from: Address;
+      readonly messages: readonly DatagramMessage[];
+    }
   /** A peer's member list from a push/pull. */
   | { readonly kind: "merge"; readonly join: boolean; readonly nodes: readonly PushPullNode[] }
   /** A TCP ping was acknowledged. */
@@ -78,11 +82,25 @@ export type GossipEvent =
   | { readonly kind: "forget"; readonly name: string };
 
 export type GossipEffect =
-  | { readonly kind: "send"; readonly to: Address; readonly messages: readonly Uint8Array[]; readonly crc: boolean }
+  | {
+      readonly kind: "send";
+      readonly to: Address;
+      readonly messages: readonly Uint8Array[];
+      readonly crc: boolean;
+    }
   /** Open a stream, send the ping, report `stream-ack` if its ack comes before the deadline. */
-  | { readonly kind: "stream-ping"; readonly to: Address; readonly ping: Ping; readonly deadlineMs: number }
+  | {
+      readonly kind: "stream-ping";
+      readonly to: Address;
+      readonly ping: Ping;
+      readonly deadlineMs: number;
+    }
   | { readonly kind: "push-pull"; readonly to: Address; readonly name: string }
-  | { readonly kind: "member"; readonly change: "join" | "leave" | "update"; readonly member: Member }
+  | {
+      readonly kind: "member";
+      readonly change: "join" | "leave" | "update";
+      readonly member: Member;
+    }
   /** Another node claims a name that is already in use. */
   | { readonly kind: "conflict"; readonly existing: Member; readonly other: Alive }
   | { readonly kind: "refused"; readonly name: string; readonly reason: string }
@@ -91,11 +109,23 @@ export type GossipEffect =
   /** The user messages of one datagram, in packet order rather than send order. */
   | { readonly kind: "user"; readonly payloads: readonly Uint8Array[] }
   /** The round-trip time and payload of a direct ack. */
-  | { readonly kind: "round-trip"; readonly name: string; readonly rttMs: number; readonly payload: Uint8Array | undefined }
+  | {
+      readonly kind: "round-trip";
+      readonly name: string;
+      readonly rttMs: number;
+      readonly payload: Uint8Array | undefined;
+    }
   | { readonly kind: "left" }
   /** For logs and metrics. */
   | {
       readonly kind: "note";
-      readonly note: "suspected" | "refuted" | "confirmed" | "probe-failed" | "only-stream-works" | "degraded" | "held-back";
+      readonly note:
+        | "suspected"
+        | "refuted"
+        | "confirmed"
+        | "probe-failed"
+        | "only-stream-works"
+        | "degraded"
+        | "held-back";
       readonly name: string;
     };

@@ -1,7 +1,20 @@
 import type { DatagramMessage, StreamMessage } from "../core/index.ts";
 import { TruncatedError, WireError } from "./error.ts";
-import { decodeCompressed, encodeCompound, encodeCompressed, encodeCrc, stripCrc, unwrapLayers } from "./layers.ts";
-import { MAX_COMPRESSED_BYTES, MAX_SEALED_BYTES, MAX_STREAM_SCAN_BYTES, MAX_UNPACKED_BYTES, MAX_UNPACKED_DATAGRAM_BYTES } from "./limits.ts";
+import {
+  decodeCompressed,
+  encodeCompound,
+  encodeCompressed,
+  encodeCrc,
+  stripCrc,
+  unwrapLayers,
+} from "./layers.ts";
+import {
+  MAX_COMPRESSED_BYTES,
+  MAX_SEALED_BYTES,
+  MAX_STREAM_SCAN_BYTES,
+  MAX_UNPACKED_BYTES,
+  MAX_UNPACKED_DATAGRAM_BYTES,
+} from "./limits.ts";
 import { decodeMessage, decodeStreamMessage, encodeStreamMessage, TYPE } from "./memberlist.ts";
 import { SEAL_OVERHEAD_BYTES, seal, unseal } from "./seal.ts";
 
@@ -35,17 +48,28 @@ export interface DatagramOptions {
  */
 export function encodeDatagram(messages: readonly Uint8Array[], options: DatagramOptions): Buffer {
   const first = messages[0];
-  let out: Uint8Array = messages.length === 1 && first !== undefined ? first : encodeCompound(messages);
+  let out: Uint8Array =
+    messages.length === 1 && first !== undefined ? first : encodeCompound(messages);
   if (options.compress) out = encodeCompressed(out);
   if (options.crc) out = encodeCrc(out);
-  if (options.sealing !== undefined) return seal(out, { key: options.sealing.key, nonce: options.sealing.nonce(), version: 1, associated: new Uint8Array() });
+  if (options.sealing !== undefined)
+    return seal(out, {
+      key: options.sealing.key,
+      nonce: options.sealing.nonce(),
+      version: 1,
+      associated: new Uint8Array(),
+    });
   return Buffer.from(out.buffer, out.byteOffset, out.byteLength);
 }
 
 /**
  * Decodes a datagram's messages in order. Malformed parts are reported to `onError` and skipped.
  */
-export function decodeDatagram(datagram: Uint8Array, decryption: DecryptionParams, onError: (error: WireError) => void): readonly DatagramMessage[] {
+export function decodeDatagram(
+  datagram: Uint8Array,
+  decryption: DecryptionParams,
+  onError: (error: WireError) => void,
+): readonly DatagramMessage[] {
   const messages: DatagramMessage[] = [];
   const guarded = (read: () => void): void => {
     try {
@@ -57,7 +81,8 @@ export function decodeDatagram(datagram: Uint8Array, decryption: DecryptionParam
   };
   guarded(() => {
     const plain = stripCrc(decryptDatagram(datagram, decryption));
-    for (const part of unwrapLayers(plain, MAX_UNPACKED_DATAGRAM_BYTES, onError)) guarded(() => messages.push(decodeMessage(part)));
+    for (const part of unwrapLayers(plain, MAX_UNPACKED_DATAGRAM_BYTES, onError))
+      guarded(() => messages.push(decodeMessage(part)));
   });
   return messages;
 }
@@ -66,7 +91,8 @@ function decryptDatagram(datagram: Uint8Array, decryption: DecryptionParams): Ui
   if (decryption.keys.length === 0) return datagram;
   const plain = unseal(datagram, decryption.keys, new Uint8Array());
   if (plain !== undefined) return plain;
-  if (decryption.verify) throw new WireError("Cannot read datagram: no installed key can decrypt it");
+  if (decryption.verify)
+    throw new WireError("Cannot read datagram: no installed key can decrypt it");
   return datagram;
 }
 
@@ -74,14 +100,25 @@ function decryptDatagram(datagram: Uint8Array, decryption: DecryptionParams): Ui
  * Encodes a stream message with optional compression and encryption. Unlike memberlist, skips
  * compression for large messages; peers accept both forms.
  */
-export function encodeStream(message: StreamMessage, options: { readonly compress: boolean; readonly sealing: EncryptionParams | undefined }): Buffer {
+export function encodeStream(
+  message: StreamMessage,
+  options: { readonly compress: boolean; readonly sealing: EncryptionParams | undefined },
+): Buffer {
   let out: Uint8Array = encodeStreamMessage(message);
   if (options.compress && out.length <= MAX_COMPRESSED_BYTES) out = encodeCompressed(out, true);
   if (options.sealing === undefined) return Buffer.from(out.buffer, out.byteOffset, out.byteLength);
   const header = Buffer.alloc(SEAL_HEADER_BYTES);
   header[0] = TYPE.encrypt;
   header.writeUInt32BE(SEAL_OVERHEAD_BYTES + out.length, 1);
-  return Buffer.concat([header, seal(out, { key: options.sealing.key, nonce: options.sealing.nonce(), version: 1, associated: header })]);
+  return Buffer.concat([
+    header,
+    seal(out, {
+      key: options.sealing.key,
+      nonce: options.sealing.nonce(),
+      version: 1,
+      associated: header,
+    }),
+  ]);
 }
 
 /** A stream was rejected before decoding. The message matches memberlist's error response. */
@@ -104,11 +141,16 @@ export class StreamReader {
   }
 
   push(chunk: Uint8Array, ended: boolean): StreamMessage | undefined {
-    this.#bytes = this.#bytes.length === 0 ? Buffer.from(chunk.buffer, chunk.byteOffset, chunk.byteLength) : Buffer.concat([this.#bytes, chunk]);
-    if (this.#bytes.length > MAX_UNPACKED_BYTES) throw new WireError(`Cannot read stream: it is longer than ${MAX_UNPACKED_BYTES} bytes`);
+    this.#bytes =
+      this.#bytes.length === 0
+        ? Buffer.from(chunk.buffer, chunk.byteOffset, chunk.byteLength)
+        : Buffer.concat([this.#bytes, chunk]);
+    if (this.#bytes.length > MAX_UNPACKED_BYTES)
+      throw new WireError(`Cannot read stream: it is longer than ${MAX_UNPACKED_BYTES} bytes`);
     if (this.#bytes.length < this.#neededBytes && !ended) return undefined;
     this.#scannedBytes += this.#bytes.length;
-    if (this.#scannedBytes > MAX_STREAM_SCAN_BYTES) throw new WireError("Cannot read stream: it arrived in too many small chunks");
+    if (this.#scannedBytes > MAX_STREAM_SCAN_BYTES)
+      throw new WireError("Cannot read stream: it arrived in too many small chunks");
     try {
       return this.#read(this.#bytes);
     } catch (error) {
@@ -128,14 +170,26 @@ export class StreamReader {
   }
 
   #readEncrypted(bytes: Buffer): StreamMessage {
-    if (this.#decryption.keys.length === 0) throw new StreamRejectedError("Remote state is encrypted and encryption is not configured");
+    if (this.#decryption.keys.length === 0)
+      throw new StreamRejectedError("Remote state is encrypted and encryption is not configured");
     if (bytes.length < SEAL_HEADER_BYTES) throw new TruncatedError(SEAL_HEADER_BYTES);
     const length = bytes.readUInt32BE(1);
-    if (length > MAX_SEALED_BYTES) throw new StreamRejectedError(`Remote node state is larger than limit (${length})`);
-    if (bytes.length < SEAL_HEADER_BYTES + length) throw new TruncatedError(SEAL_HEADER_BYTES + length);
-    const plain = unseal(bytes.subarray(SEAL_HEADER_BYTES, SEAL_HEADER_BYTES + length), this.#decryption.keys, bytes.subarray(0, SEAL_HEADER_BYTES));
-    if (plain === undefined) throw new StreamRejectedError("No installed keys could decrypt the message");
-    return decodeComplete(() => (plain[0] === TYPE.compress ? decodeStreamMessage(decodeCompressed(plain, MAX_UNPACKED_BYTES)) : decodeStreamMessage(plain)));
+    if (length > MAX_SEALED_BYTES)
+      throw new StreamRejectedError(`Remote node state is larger than limit (${length})`);
+    if (bytes.length < SEAL_HEADER_BYTES + length)
+      throw new TruncatedError(SEAL_HEADER_BYTES + length);
+    const plain = unseal(
+      bytes.subarray(SEAL_HEADER_BYTES, SEAL_HEADER_BYTES + length),
+      this.#decryption.keys,
+      bytes.subarray(0, SEAL_HEADER_BYTES),
+    );
+    if (plain === undefined)
+      throw new StreamRejectedError("No installed keys could decrypt the message");
+    return decodeComplete(() =>
+      plain[0] === TYPE.compress
+        ? decodeStreamMessage(decodeCompressed(plain, MAX_UNPACKED_BYTES))
+        : decodeStreamMessage(plain),
+    );
   }
 }
 

@@ -21,7 +21,9 @@ export function compoundOverheadBytes(parts: number): number {
 /** Combines 1 to 127 messages, each at most 65,535 bytes, into a compound message. */
 export function encodeCompound(parts: readonly Uint8Array[]): Buffer {
   if (parts.length === 0 || parts.length > MAX_COMPOUND_PARTS)
-    throw new WireError(`Cannot make compound: ${parts.length} parts are not 1 to ${MAX_COMPOUND_PARTS}`);
+    throw new WireError(
+      `Cannot make compound: ${parts.length} parts are not 1 to ${MAX_COMPOUND_PARTS}`,
+    );
   const header = Buffer.alloc(compoundOverheadBytes(parts.length));
   header[0] = TYPE.compound;
   header[1] = parts.length;
@@ -62,7 +64,8 @@ export function stripCrc(datagram: Uint8Array): Uint8Array {
 /** Decompresses a message to at most `maxBytes`. */
 export function decodeCompressed(message: Uint8Array, maxBytes: number): Buffer {
   const { algorithm, buffer } = compress.read(new Unpacker(message, 1));
-  if (algorithm !== 0) throw new WireError(`Cannot unpack message: algorithm ${algorithm} is unknown`);
+  if (algorithm !== 0)
+    throw new WireError(`Cannot unpack message: algorithm ${algorithm} is unknown`);
   const plain = lzwDecompress(buffer ?? new Uint8Array(), maxBytes);
   if (plain.length === 0) throw new WireError("Cannot unpack message: it is empty");
   return plain;
@@ -72,7 +75,11 @@ export function decodeCompressed(message: Uint8Array, maxBytes: number): Buffer 
  * Unwraps compression and compound layers and returns the inner messages in order. Malformed parts
  * are reported to `onError` and skipped.
  */
-export function unwrapLayers(message: Uint8Array, maxBytes: number, onError: (error: WireError) => void): readonly Uint8Array[] {
+export function unwrapLayers(
+  message: Uint8Array,
+  maxBytes: number,
+  onError: (error: WireError) => void,
+): readonly Uint8Array[] {
   const messages: Uint8Array[] = [];
   let budget = maxBytes;
   const visit = (part: Uint8Array, depth: number): void => {
@@ -81,7 +88,8 @@ export function unwrapLayers(message: Uint8Array, maxBytes: number, onError: (er
       const plain = decodeCompressed(part, budget);
       budget -= plain.length;
       visit(plain, depth + 1);
-    } else if (part[0] === TYPE.compound) for (const inner of compoundParts(part)) guarded(inner, depth + 1);
+    } else if (part[0] === TYPE.compound)
+      for (const inner of compoundParts(part)) guarded(inner, depth + 1);
     else if (part.length === 0) throw new WireError("Cannot read message: a part is empty");
     else messages.push(part);
   };

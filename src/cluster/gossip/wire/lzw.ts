@@ -61,7 +61,8 @@ export function lzwDecompress(input: Uint8Array, maxBytes: number): Buffer {
       last = -1;
       continue;
     }
-    if (code > next || (code === next && last < 0) || (code >= next && next >= TABLE)) throw new WireError("Cannot unpack message: a code is not in the table");
+    if (code > next || (code === next && last < 0) || (code >= next && next >= TABLE))
+      throw new WireError("Cannot unpack message: a code is not in the table");
     const known = code < next;
     const start = out.length;
     if (code < CLEAR) out.push(code);
@@ -108,7 +109,8 @@ class BitWriter {
   }
 
   #byte(value: number): void {
-    if (this.#length === this.#out.length) this.#out = Buffer.concat([this.#out], this.#out.length * 2);
+    if (this.#length === this.#out.length)
+      this.#out = Buffer.concat([this.#out], this.#out.length * 2);
     this.#out[this.#length++] = value;
   }
 }
@@ -179,8 +181,12 @@ class GrowingBuffer {
 
   #reserve(count: number): void {
     const needed = this.#length + count;
-    if (needed > this.#max) throw new WireError(`Cannot unpack message: it is larger than ${this.#max} bytes`);
+    if (needed > this.#max)
+      throw new WireError(`Cannot unpack message: it is larger than ${this.#max} bytes`);
     if (needed > this.#bytes.length)
-      this.#bytes = Buffer.concat([this.#bytes.subarray(0, this.#length)], Math.min(Math.max(needed, this.#bytes.length * 2), this.#max));
+      this.#bytes = Buffer.concat(
+        [this.#bytes.subarray(0, this.#length)],
+        Math.min(Math.max(needed, this.#bytes.length * 2), this.#max),
+      );
   }
 }

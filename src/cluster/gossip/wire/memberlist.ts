@@ -1,5 +1,11 @@
 import { unreachable } from "../../../lib/util/assert.ts";
-import type { DatagramMessage, PushPull, PushPullNode, StreamMessage, WireState } from "../core/index.ts";
+import type {
+  DatagramMessage,
+  PushPull,
+  PushPullNode,
+  StreamMessage,
+  WireState,
+} from "../core/index.ts";
 import { TruncatedError, WireError } from "./error.ts";
 import { MAX_PUSH_PULL_NODES } from "./limits.ts";
 import { Packer } from "./pack.ts";
@@ -32,9 +38,17 @@ const source = {
   sourcePort: { wire: "SourcePort", codec: u16, optional: true },
   sourceNode: { wire: "SourceNode", codec: text, optional: true },
 } as const;
-const accusation = { incarnation: { wire: "Incarnation", codec: u32 }, node: { wire: "Node", codec: text }, from: { wire: "From", codec: text } } as const;
+const accusation = {
+  incarnation: { wire: "Incarnation", codec: u32 },
+  node: { wire: "Node", codec: text },
+  from: { wire: "From", codec: text },
+} as const;
 
-const ping: Codec<Of<"ping">> = struct({ seqNo: { wire: "SeqNo", codec: u32 }, node: { wire: "Node", codec: text }, ...source });
+const ping: Codec<Of<"ping">> = struct({
+  seqNo: { wire: "SeqNo", codec: u32 },
+  node: { wire: "Node", codec: text },
+  ...source,
+});
 const indirectPing: Codec<Of<"indirect-ping">> = struct({
   seqNo: { wire: "SeqNo", codec: u32 },
   target: { wire: "Target", codec: bytes },
@@ -43,7 +57,10 @@ const indirectPing: Codec<Of<"indirect-ping">> = struct({
   nack: { wire: "Nack", codec: bool },
   ...source,
 });
-const ack: Codec<Of<"ack">> = struct({ seqNo: { wire: "SeqNo", codec: u32 }, payload: { wire: "Payload", codec: bytes } });
+const ack: Codec<Of<"ack">> = struct({
+  seqNo: { wire: "SeqNo", codec: u32 },
+  payload: { wire: "Payload", codec: bytes },
+});
 const nack: Codec<Of<"nack">> = struct({ seqNo: { wire: "SeqNo", codec: u32 } });
 const suspect: Codec<Of<"suspect">> = struct(accusation);
 const dead: Codec<Of<"dead">> = struct(accusation);
@@ -56,7 +73,9 @@ const alive: Codec<Of<"alive">> = struct({
   versions: { wire: "Vsn", codec: bytes },
 });
 const error: Codec<{ error: string }> = struct({ error: { wire: "Error", codec: text } });
-const userHeader: Codec<{ length: number }> = struct({ length: { wire: "UserMsgLen", codec: count } });
+const userHeader: Codec<{ length: number }> = struct({
+  length: { wire: "UserMsgLen", codec: count },
+});
 const pushPullHeader: Codec<{ nodes: number; userStateLength: number; join: boolean }> = struct({
   nodes: { wire: "Nodes", codec: count },
   userStateLength: { wire: "UserStateLen", codec: count },
@@ -69,7 +88,8 @@ const state: Codec<WireState> = {
   read(from) {
     const number = count.read(from);
     const value = STATES[number];
-    if (value === undefined) throw new WireError(`Cannot read push/pull: state ${number} is unknown`);
+    if (value === undefined)
+      throw new WireError(`Cannot read push/pull: state ${number} is unknown`);
     return value;
   },
 };
@@ -128,7 +148,9 @@ export function decodeMessage(bytesIn: Uint8Array): DatagramMessage {
     case TYPE.user:
       return { kind: "user", payload: Uint8Array.from(bytesIn.subarray(1)) };
     default:
-      throw new WireError(`Cannot read datagram: message type ${bytesIn[0] ?? "nothing"} is unknown`);
+      throw new WireError(
+        `Cannot read datagram: message type ${bytesIn[0] ?? "nothing"} is unknown`,
+      );
   }
 }
 
@@ -173,10 +195,18 @@ export function decodeStreamMessage(bytesIn: Uint8Array): StreamMessage {
     }
     case TYPE.pushPull: {
       const header = pushPullHeader.read(from);
-      if (header.nodes > MAX_PUSH_PULL_NODES) throw new WireError(`Cannot read push/pull: ${header.nodes} nodes are more than ${MAX_PUSH_PULL_NODES}`);
+      if (header.nodes > MAX_PUSH_PULL_NODES)
+        throw new WireError(
+          `Cannot read push/pull: ${header.nodes} nodes are more than ${MAX_PUSH_PULL_NODES}`,
+        );
       const nodes: PushPullNode[] = [];
       for (let left = header.nodes; left > 0; left--) nodes.push(pushPullNode.read(from));
-      return { kind: "push-pull", join: header.join, nodes, userState: tail(bytesIn, from.position, header.userStateLength) };
+      return {
+        kind: "push-pull",
+        join: header.join,
+        nodes,
+        userState: tail(bytesIn, from.position, header.userStateLength),
+      };
     }
     case undefined:
       throw new TruncatedError(1);
@@ -188,7 +218,11 @@ export function decodeStreamMessage(bytesIn: Uint8Array): StreamMessage {
 function encodePushPull(message: PushPull): Buffer {
   const out = new Packer(message.nodes.length * 256 + message.userState.length + 64);
   out.byte(TYPE.pushPull);
-  pushPullHeader.write(out, { nodes: message.nodes.length, userStateLength: message.userState.length, join: message.join });
+  pushPullHeader.write(out, {
+    nodes: message.nodes.length,
+    userStateLength: message.userState.length,
+    join: message.join,
+  });
   for (const node of message.nodes) out.append(encodeNode(node));
   out.append(message.userState);
   return out.bytes();

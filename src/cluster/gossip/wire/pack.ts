@@ -57,7 +57,8 @@ export class Packer {
   }
 
   int(value: number | bigint): void {
-    if (typeof value === "bigint" && value >= -0x8000_0000n && value <= 0xffff_ffffn) this.int(Number(value));
+    if (typeof value === "bigint" && value >= -0x8000_0000n && value <= 0xffff_ffffn)
+      this.int(Number(value));
     else if (typeof value === "bigint") this.#long(value);
     else {
       assert(Number.isSafeInteger(value), "an integer on the wire is a whole number");

@@ -9,24 +9,48 @@ export interface Codec<T> {
   read(from: Unpacker): T;
 }
 
-const integer = (max: number): Codec<number> => ({ zero: 0, write: (out, value) => out.int(value), read: (from) => from.unsigned(max) });
+const integer = (max: number): Codec<number> => ({
+  zero: 0,
+  write: (out, value) => out.int(value),
+  read: (from) => from.unsigned(max),
+});
 
-export const text: Codec<string> = { zero: "", write: (out, value) => out.text(value), read: (from) => from.text() };
+export const text: Codec<string> = {
+  zero: "",
+  write: (out, value) => out.text(value),
+  read: (from) => from.text(),
+};
 /** A byte string, where `undefined` is nil. */
 export const bytes: Codec<Uint8Array | undefined> = {
   zero: undefined,
   write: (out, value) => (value === undefined ? out.nil() : out.raw(value)),
   read: (from) => from.raw(),
 };
-export const bool: Codec<boolean> = { zero: false, write: (out, value) => out.bool(value), read: (from) => from.bool() };
-export const float: Codec<number> = { zero: 0, write: (out, value) => out.float(value), read: (from) => from.float() };
+export const bool: Codec<boolean> = {
+  zero: false,
+  write: (out, value) => out.bool(value),
+  read: (from) => from.bool(),
+};
+export const float: Codec<number> = {
+  zero: 0,
+  write: (out, value) => out.float(value),
+  read: (from) => from.float(),
+};
 export const u8 = integer(0xff);
 export const u16 = integer(0xffff);
 export const u32 = integer(0xffff_ffff);
 /** A non-negative int64 within the safe integer range, for counts and ports. */
 export const count = integer(Number.MAX_SAFE_INTEGER);
-export const u64: Codec<bigint> = { zero: 0n, write: (out, value) => out.int(value), read: (from) => from.uint64() };
-export const i64: Codec<bigint> = { zero: 0n, write: (out, value) => out.int(value), read: (from) => from.int64() };
+export const u64: Codec<bigint> = {
+  zero: 0n,
+  write: (out, value) => out.int(value),
+  read: (from) => from.uint64(),
+};
+export const i64: Codec<bigint> = {
+  zero: 0n,
+  write: (out, value) => out.int(value),
+  read: (from) => from.int64(),
+};
 
 /** Returns a list codec. `undefined` is encoded as nil, as Go does for a nil slice. */
 export function listOf<T>(element: Codec<T>): Codec<readonly T[] | undefined> {
@@ -100,12 +124,16 @@ type Fields<T> = { readonly [K in keyof T]-?: Field<T[K]> };
 export function struct<T extends object>(fields: Fields<T>): Codec<T> {
   const declared = Object.entries(fields) as [keyof T & string, Field<T[keyof T & string]>][];
   const sorted = declared.toSorted(([, a], [, b]) => (a.wire < b.wire ? -1 : 1));
-  const byWire = new Map(declared.map(([name, field]) => [field.wire, { name, codec: field.codec }]));
+  const byWire = new Map(
+    declared.map(([name, field]) => [field.wire, { name, codec: field.codec }]),
+  );
   const zero = Object.fromEntries(declared.map(([name, field]) => [name, field.codec.zero])) as T;
   return {
     zero,
     write(out, value) {
-      const present = sorted.filter(([name, field]) => field.optional !== true || value[name] !== field.codec.zero);
+      const present = sorted.filter(
+        ([name, field]) => field.optional !== true || value[name] !== field.codec.zero,
+      );
       out.map(present.length);
       for (const [name, field] of present) {
         out.text(field.wire);

@@ -27,15 +27,28 @@ export function seal(plain: Uint8Array, options: SealOptions): Buffer {
   const cipher = createCipheriv(algorithm(options.key), options.key, options.nonce);
   cipher.setAAD(options.associated);
   const padding = options.version === 0 ? BLOCK - (plain.length % BLOCK) : 0;
-  const body = [cipher.update(plain), cipher.update(new Uint8Array(padding).fill(padding)), cipher.final()];
-  return Buffer.concat([Uint8Array.of(options.version), options.nonce, ...body, cipher.getAuthTag()]);
+  const body = [
+    cipher.update(plain),
+    cipher.update(new Uint8Array(padding).fill(padding)),
+    cipher.final(),
+  ];
+  return Buffer.concat([
+    Uint8Array.of(options.version),
+    options.nonce,
+    ...body,
+    cipher.getAuthTag(),
+  ]);
 }
 
 /**
  * Decrypts with the first key that works. Returns `undefined` if none does or the message is
  * malformed.
  */
-export function unseal(sealed: Uint8Array, keys: readonly Uint8Array[], associated: Uint8Array): Buffer | undefined {
+export function unseal(
+  sealed: Uint8Array,
+  keys: readonly Uint8Array[],
+  associated: Uint8Array,
+): Buffer | undefined {
   const version = sealed[0];
   if ((version !== 0 && version !== 1) || sealed.length < SEAL_OVERHEAD_BYTES) return undefined;
   for (const key of keys) {
@@ -45,12 +58,19 @@ export function unseal(sealed: Uint8Array, keys: readonly Uint8Array[], associat
   return undefined;
 }
 
-function tryDecrypt(sealed: Uint8Array, key: Uint8Array, associated: Uint8Array): Buffer | undefined {
+function tryDecrypt(
+  sealed: Uint8Array,
+  key: Uint8Array,
+  associated: Uint8Array,
+): Buffer | undefined {
   const decipher = createDecipheriv(algorithm(key), key, sealed.subarray(1, 1 + NONCE_BYTES));
   decipher.setAAD(associated);
   decipher.setAuthTag(sealed.subarray(sealed.length - TAG_BYTES));
   try {
-    return Buffer.concat([decipher.update(sealed.subarray(1 + NONCE_BYTES, sealed.length - TAG_BYTES)), decipher.final()]);
+    return Buffer.concat([
+      decipher.update(sealed.subarray(1 + NONCE_BYTES, sealed.length - TAG_BYTES)),
+      decipher.final(),
+    ]);
   } catch {
     return undefined; // authentication failed: wrong key or forged message
   }
@@ -58,7 +78,9 @@ function tryDecrypt(sealed: Uint8Array, key: Uint8Array, associated: Uint8Array)
 
 function unpad(plain: Buffer): Buffer | undefined {
   const padding = plain.at(-1) ?? 0;
-  return padding === 0 || padding > BLOCK || padding > plain.length ? undefined : plain.subarray(0, plain.length - padding);
+  return padding === 0 || padding > BLOCK || padding > plain.length
+    ? undefined
+    : plain.subarray(0, plain.length - padding);
 }
 
 function algorithm(key: Uint8Array): "aes-128-gcm" | "aes-192-gcm" | "aes-256-gcm" {

@@ -1,14 +1,51 @@
 import { unreachable } from "../../../lib/util/assert.ts";
-import type { Coordinate, EventSlot, MemberRecord, Query, QueryFilter, QueryResponse, SerfMessage, SerfState, UserEvent } from "../core/index.ts";
+import type {
+  Coordinate,
+  EventSlot,
+  MemberRecord,
+  Query,
+  QueryFilter,
+  QueryResponse,
+  SerfMessage,
+  SerfState,
+  UserEvent,
+} from "../core/index.ts";
 import { WireError } from "./error.ts";
 import { Packer } from "./pack.ts";
-import { bool, bytes, type Codec, count, float, i64, listOf, mapOf, orNil, struct, text, u8, u16, u32, u64 } from "./schema.ts";
+import {
+  bool,
+  bytes,
+  type Codec,
+  count,
+  float,
+  i64,
+  listOf,
+  mapOf,
+  orNil,
+  struct,
+  text,
+  u8,
+  u16,
+  u32,
+  u64,
+} from "./schema.ts";
 import { Unpacker } from "./unpack.ts";
 
 type Body<T> = Omit<T, "kind">;
 
 /** Message types of Serf 0.9.4, the first byte inside a user message. Append only. */
-const TYPE = { leave: 0, join: 1, state: 2, event: 3, query: 4, response: 5, conflict: 6, keyRequest: 7, keyResponse: 8, relay: 9 } as const;
+const TYPE = {
+  leave: 0,
+  join: 1,
+  state: 2,
+  event: 3,
+  query: 4,
+  response: 5,
+  conflict: 6,
+  keyRequest: 7,
+  keyResponse: 8,
+  relay: 9,
+} as const;
 const META_MAGIC = 0xff;
 const COORDINATE_VERSION = 1;
 const FILTER = { nodes: 0, tag: 1 } as const;
@@ -18,10 +55,20 @@ const node = { wire: "Node", codec: text } as const;
 const payload = { wire: "Payload", codec: bytes } as const;
 const name = { wire: "Name", codec: text } as const;
 
-const leave: Codec<{ ltime: bigint; node: string; prune: boolean }> = struct({ ltime, node, prune: { wire: "Prune", codec: bool } });
+const leave: Codec<{ ltime: bigint; node: string; prune: boolean }> = struct({
+  ltime,
+  node,
+  prune: { wire: "Prune", codec: bool },
+});
 const join: Codec<{ ltime: bigint; node: string }> = struct({ ltime, node });
-const slotEvent: Codec<{ name: string; payload: Uint8Array | undefined }> = struct({ name, payload });
-const slot: Codec<EventSlot> = struct({ ltime, events: { wire: "Events", codec: listOf(slotEvent) } });
+const slotEvent: Codec<{ name: string; payload: Uint8Array | undefined }> = struct({
+  name,
+  payload,
+});
+const slot: Codec<EventSlot> = struct({
+  ltime,
+  events: { wire: "Events", codec: listOf(slotEvent) },
+});
 const serfState: Codec<Body<SerfState>> = struct({
   ltime,
   statusLTimes: { wire: "StatusLTimes", codec: mapOf(u64) },
@@ -30,7 +77,12 @@ const serfState: Codec<Body<SerfState>> = struct({
   events: { wire: "Events", codec: listOf(orNil(slot)) },
   queryLTime: { wire: "QueryLTime", codec: u64 },
 });
-const userEvent: Codec<Body<UserEvent>> = struct({ ltime, name, payload, coalesce: { wire: "CC", codec: bool } });
+const userEvent: Codec<Body<UserEvent>> = struct({
+  ltime,
+  name,
+  payload,
+  coalesce: { wire: "CC", codec: bool },
+});
 const query: Codec<Body<Query>> = struct({
   ltime,
   id: { wire: "ID", codec: u32 },
@@ -65,8 +117,15 @@ const member: Codec<MemberRecord> = struct({
   delegateCur: { wire: "DelegateCur", codec: u8 },
 });
 const conflictMember = orNil(member);
-const keyRequest: Codec<{ key: Uint8Array | undefined }> = struct({ key: { wire: "Key", codec: bytes } });
-const keyResponse: Codec<{ result: boolean; message: string; keys: readonly string[] | undefined; primaryKey: string }> = struct({
+const keyRequest: Codec<{ key: Uint8Array | undefined }> = struct({
+  key: { wire: "Key", codec: bytes },
+});
+const keyResponse: Codec<{
+  result: boolean;
+  message: string;
+  keys: readonly string[] | undefined;
+  primaryKey: string;
+}> = struct({
   result: { wire: "Result", codec: bool },
   message: { wire: "Message", codec: text },
   keys: { wire: "Keys", codec: listOf(text) },
@@ -77,17 +136,28 @@ const udpAddress: Codec<{ ip: Uint8Array | undefined; port: number; zone: string
   port: { wire: "Port", codec: count },
   zone: { wire: "Zone", codec: text },
 });
-const relayHeader: Codec<{ address: { ip: Uint8Array | undefined; port: number; zone: string }; name: string }> = struct({
+const relayHeader: Codec<{
+  address: { ip: Uint8Array | undefined; port: number; zone: string };
+  name: string;
+}> = struct({
   address: { wire: "DestAddr", codec: udpAddress },
   name: { wire: "DestName", codec: text },
 });
-const coordinate: Codec<{ vec: readonly number[] | undefined; error: number; adjustment: number; height: number }> = struct({
+const coordinate: Codec<{
+  vec: readonly number[] | undefined;
+  error: number;
+  adjustment: number;
+  height: number;
+}> = struct({
   vec: { wire: "Vec", codec: listOf(float) },
   error: { wire: "Error", codec: float },
   adjustment: { wire: "Adjustment", codec: float },
   height: { wire: "Height", codec: float },
 });
-const tagFilter: Codec<{ tag: string; expression: string }> = struct({ tag: { wire: "Tag", codec: text }, expression: { wire: "Expr", codec: text } });
+const tagFilter: Codec<{ tag: string; expression: string }> = struct({
+  tag: { wire: "Tag", codec: text },
+  expression: { wire: "Expr", codec: text },
+});
 const names = listOf(text);
 const tagMap = mapOf(text);
 
@@ -115,7 +185,10 @@ export function encodeSerf(message: SerfMessage): Buffer {
     case "key-response":
       return encodeWithType(TYPE.keyResponse, keyResponse, message);
     case "relay": {
-      const header = encodeWithType(TYPE.relay, relayHeader, { address: { ip: message.ip, port: message.port, zone: message.zone }, name: message.name });
+      const header = encodeWithType(TYPE.relay, relayHeader, {
+        address: { ip: message.ip, port: message.port, zone: message.zone },
+        name: message.name,
+      });
       return Buffer.concat([header, message.inner]);
     }
     default:
@@ -147,7 +220,12 @@ export function decodeSerf(bytesIn: Uint8Array): SerfMessage {
       return { kind: "key-response", ...keyResponse.read(from) };
     case TYPE.relay: {
       const { address, name: to } = relayHeader.read(from);
-      return { kind: "relay", ...address, name: to, inner: Uint8Array.from(bytesIn.subarray(from.position)) };
+      return {
+        kind: "relay",
+        ...address,
+        name: to,
+        inner: Uint8Array.from(bytesIn.subarray(from.position)),
+      };
     }
     default:
       throw new WireError(`Cannot read Serf message: type ${bytesIn[0] ?? "nothing"} is unknown`);
@@ -164,7 +242,8 @@ export function encodeTags(tags: ReadonlyMap<string, string>): Buffer {
  * malformed map yields the tags read so far.
  */
 export function decodeTags(meta: Uint8Array | undefined): ReadonlyMap<string, string> {
-  if (meta === undefined || meta[0] !== META_MAGIC) return new Map([["role", Buffer.from(meta ?? []).toString("utf8")]]);
+  if (meta === undefined || meta[0] !== META_MAGIC)
+    return new Map([["role", Buffer.from(meta ?? []).toString("utf8")]]);
   const tags = new Map<string, string>();
   try {
     const from = new Unpacker(meta, 1);
@@ -191,7 +270,9 @@ export function decodeCoordinate(payloadIn: Uint8Array | undefined): Coordinate 
 }
 
 export function encodeFilter(filter: QueryFilter): Buffer {
-  return filter.kind === "nodes" ? encodeWithType(FILTER.nodes, names, filter.names) : encodeWithType(FILTER.tag, tagFilter, filter);
+  return filter.kind === "nodes"
+    ? encodeWithType(FILTER.nodes, names, filter.names)
+    : encodeWithType(FILTER.tag, tagFilter, filter);
 }
 
 /**
@@ -199,8 +280,10 @@ export function encodeFilter(filter: QueryFilter): Buffer {
  * throws `WireError` if it is malformed.
  */
 export function decodeFilter(bytesIn: Uint8Array | undefined): QueryFilter | undefined {
-  if (bytesIn?.[0] === FILTER.nodes) return { kind: "nodes", names: names.read(new Unpacker(bytesIn, 1)) ?? [] };
-  if (bytesIn?.[0] === FILTER.tag) return { kind: "tag", ...tagFilter.read(new Unpacker(bytesIn, 1)) };
+  if (bytesIn?.[0] === FILTER.nodes)
+    return { kind: "nodes", names: names.read(new Unpacker(bytesIn, 1)) ?? [] };
+  if (bytesIn?.[0] === FILTER.tag)
+    return { kind: "tag", ...tagFilter.read(new Unpacker(bytesIn, 1)) };
   return undefined;
 }
 

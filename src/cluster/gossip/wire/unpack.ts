@@ -46,7 +46,9 @@ export class Unpacker {
     const tag = this.#peek();
     if (tag === 0xcb || tag === 0xca) {
       this.#at++;
-      return tag === 0xcb ? this.#bytes.readDoubleBE(this.#take(8)) : this.#bytes.readFloatBE(this.#take(4));
+      return tag === 0xcb
+        ? this.#bytes.readDoubleBE(this.#take(8))
+        : this.#bytes.readFloatBE(this.#take(4));
     }
     return Number(this.#integer());
   }
@@ -54,19 +56,26 @@ export class Unpacker {
   /** Reads an unsigned integer up to `max`. */
   unsigned(max: number): number {
     const value = this.#integer();
-    if (value < 0n || value > BigInt(max)) throw new WireError(`Cannot read message: integer ${value} at byte ${this.#at} is out of range`);
+    if (value < 0n || value > BigInt(max))
+      throw new WireError(
+        `Cannot read message: integer ${value} at byte ${this.#at} is out of range`,
+      );
     return Number(value);
   }
 
   uint64(): bigint {
     const value = this.#integer();
-    if (value < 0n) throw new WireError(`Cannot read message: integer ${value} at byte ${this.#at} is negative`);
+    if (value < 0n)
+      throw new WireError(`Cannot read message: integer ${value} at byte ${this.#at} is negative`);
     return value;
   }
 
   int64(): bigint {
     const value = this.#integer();
-    if (value >= 1n << 63n) throw new WireError(`Cannot read message: integer ${value} at byte ${this.#at} is out of range`);
+    if (value >= 1n << 63n)
+      throw new WireError(
+        `Cannot read message: integer ${value} at byte ${this.#at} is out of range`,
+      );
     return value;
   }
 
@@ -106,7 +115,8 @@ export class Unpacker {
     if (tag < 0x80 || tag >= 0xe0 || tag === 0xc0 || tag === 0xc2 || tag === 0xc3) this.#at++;
     else if (tag < 0x90 || tag === 0xde || tag === 0xdf) this.#skipMany(this.map() * 2, depth);
     else if (tag < 0xa0 || tag === 0xdc || tag === 0xdd) this.#skipMany(this.list() ?? 0, depth);
-    else if (tag < 0xc0 || (tag >= 0xd9 && tag <= 0xdb) || (tag >= 0xc4 && tag <= 0xc6)) this.#blob(true);
+    else if (tag < 0xc0 || (tag >= 0xd9 && tag <= 0xdb) || (tag >= 0xc4 && tag <= 0xc6))
+      this.#blob(true);
     else if (tag === 0xca || tag === 0xcb || (tag >= 0xcc && tag <= 0xd3)) this.float();
     else this.#skipExt(tag);
   }
@@ -144,7 +154,9 @@ export class Unpacker {
   /** Reads a length of 1, 2 or 4 bytes for `size` 0, 1 or 2. */
   #length(size: number): number {
     if (size === 0) return this.#bytes.readUInt8(this.#take(1));
-    return size === 1 ? this.#bytes.readUInt16BE(this.#take(2)) : this.#bytes.readUInt32BE(this.#take(4));
+    return size === 1
+      ? this.#bytes.readUInt16BE(this.#take(2))
+      : this.#bytes.readUInt32BE(this.#take(4));
   }
 
   #count(what: string, fix: number, wide: number, valuesEach: number): number {
@@ -155,7 +167,8 @@ export class Unpacker {
     else if (tag === wide || tag === wide + 1) count = this.#length(tag - wide + 1);
     else throw this.#typeError(what, tag);
     // each value takes at least one byte
-    if (count * valuesEach > this.#bytes.length - this.#at) throw new TruncatedError(this.#at + count * valuesEach);
+    if (count * valuesEach > this.#bytes.length - this.#at)
+      throw new TruncatedError(this.#at + count * valuesEach);
     return count;
   }
 
@@ -207,6 +220,8 @@ export class Unpacker {
   }
 
   #typeError(expected: string, tag: number): WireError {
-    return new WireError(`Cannot read message: byte ${this.#at - 1} is 0x${tag.toString(16)}, which does not begin ${expected}`);
+    return new WireError(
+      `Cannot read message: byte ${this.#at - 1} is 0x${tag.toString(16)}, which does not begin ${expected}`,
+    );
   }
 }

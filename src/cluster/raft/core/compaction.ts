@@ -35,7 +35,8 @@ function compactionLimit(state: CoreState, index: Index): Index {
   let limit = index as number;
   if (state.lead === undefined || state.log.bytes > MAX_HELD_LOG_BYTES) return index;
   for (const peer of state.lead.list) {
-    if (peer.sending === undefined || state.ticks - peer.contactTick >= state.timing.electionTicks) continue;
+    if (peer.sending === undefined || state.ticks - peer.contactTick >= state.timing.electionTicks)
+      continue;
     limit = Math.min(limit, peer.sending.meta.index);
   }
   return asIndex(limit);

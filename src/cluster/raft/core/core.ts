@@ -2,7 +2,15 @@ import { unreachable } from "../../../lib/util/assert.ts";
 import { asIndex, asTerm, type Index, type NodeId, type Term } from "../../../lib/util/ids.ts";
 import { snapshotMetaAt, snapshotSaved } from "./compaction.ts";
 import type { Effect } from "./effects.ts";
-import { campaign, handleTimeoutNow, handleVoteRequest, handleVoteResponse, ownVotePersisted, tickElection, ticksToElection } from "./election.ts";
+import {
+  campaign,
+  handleTimeoutNow,
+  handleVoteRequest,
+  handleVoteResponse,
+  ownVotePersisted,
+  tickElection,
+  ticksToElection,
+} from "./election.ts";
 import type { RaftEvent } from "./events.ts";
 import { handleAppend, handleCommit, handleHeartbeat, handleSnapshot } from "./follower.ts";
 import { checkInvariants } from "./invariants.ts";
@@ -13,7 +21,16 @@ import type { RaftCoreOptions } from "./options.ts";
 import type { Progress } from "./progress.ts";
 import { holdsLease, releaseReads } from "./read-index.ts";
 import { handleAppendOk, handleHeartbeatOk, handleReject, sendCommitIndex } from "./replication.ts";
-import { bootstrap, changeMembership, handleStall, propose, readIndex, resign, serverUnreachable, transferLeadership } from "./requests.ts";
+import {
+  bootstrap,
+  changeMembership,
+  handleStall,
+  propose,
+  readIndex,
+  resign,
+  serverUnreachable,
+  transferLeadership,
+} from "./requests.ts";
 import { becomeFollower } from "./roles.ts";
 import { chunkWritten, handleSnapshotInstalled, installFailed } from "./snapshot-receiver.ts";
 import { handleSnapshotAck, snapshotMissing } from "./snapshot-sender.ts";
@@ -36,12 +53,24 @@ export interface PeerView {
  */
 export class RaftCore {
   readonly #state: CoreState;
-  #reported: { role: Role; term: Term; leader: NodeId | undefined; commit: Index; configuration: Configuration | undefined };
+  #reported: {
+    role: Role;
+    term: Term;
+    leader: NodeId | undefined;
+    commit: Index;
+    configuration: Configuration | undefined;
+  };
 
   constructor(options: RaftCoreOptions) {
     const state = new CoreState(options);
     this.#state = state;
-    this.#reported = { role: state.role, term: state.term, leader: undefined, commit: asIndex(0), configuration: undefined };
+    this.#reported = {
+      role: state.role,
+      term: state.term,
+      leader: undefined,
+      commit: asIndex(0),
+      configuration: undefined,
+    };
   }
 
   get role(): Role {
@@ -92,11 +121,17 @@ export class RaftCore {
     return this.#state.lead?.termStart;
   }
   get peers(): readonly PeerView[] {
-    return (this.#state.lead?.list ?? []).map((peer) => ({ id: peer.id, matchIndex: peer.match, state: peer.state }));
+    return (this.#state.lead?.list ?? []).map((peer) => ({
+      id: peer.id,
+      matchIndex: peer.match,
+      state: peer.state,
+    }));
   }
   /** Indexes of the snapshots currently being sent to peers. */
   get sendingSnapshots(): readonly Index[] {
-    return (this.#state.lead?.list ?? []).flatMap((peer) => (peer.sending === undefined ? [] : [peer.sending.meta.index]));
+    return (this.#state.lead?.list ?? []).flatMap((peer) =>
+      peer.sending === undefined ? [] : [peer.sending.meta.index],
+    );
   }
 
   entryAt(index: number): Entry | undefined {
@@ -118,8 +153,14 @@ export class RaftCore {
    */
   get quietTicks(): number {
     const { timing, lead } = this.#state;
-    if (lead === undefined) return Math.max(1, Math.min(timing.withholdTicks, ticksToElection(this.#state)));
-    return Math.max(1, lead.list.length === 0 ? timing.leaseTicks >> 1 : timing.heartbeatTicks - lead.heartbeatElapsed);
+    if (lead === undefined)
+      return Math.max(1, Math.min(timing.withholdTicks, ticksToElection(this.#state)));
+    return Math.max(
+      1,
+      lead.list.length === 0
+        ? timing.leaseTicks >> 1
+        : timing.heartbeatTicks - lead.heartbeatElapsed,
+    );
   }
 
   /**
@@ -234,7 +275,10 @@ export class RaftCore {
     }
   }
 
-  #handleResponse(from: NodeId, message: AppendOk | AppendReject | HeartbeatOk | SnapshotAck): void {
+  #handleResponse(
+    from: NodeId,
+    message: AppendOk | AppendReject | HeartbeatOk | SnapshotAck,
+  ): void {
     const state = this.#state;
     const { lead } = state;
     const peer = lead?.peers.get(from);
@@ -284,7 +328,11 @@ export class RaftCore {
       reported.configuration = configuration;
       state.out.push({ kind: "configuration", configuration, index: state.configs.currentIndex });
     }
-    if (state.role !== reported.role || state.term !== reported.term || state.leader !== reported.leader) {
+    if (
+      state.role !== reported.role ||
+      state.term !== reported.term ||
+      state.leader !== reported.leader
+    ) {
       reported.role = state.role;
       reported.term = state.term;
       reported.leader = state.leader;

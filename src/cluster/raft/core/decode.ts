@@ -116,7 +116,8 @@ function checkAppend(message: Fields): void {
   let term = expectUint(message, "prevTerm");
   expectUint(message, "commit");
   const entries = message["entries"];
-  if (!Array.isArray(entries) || entries.length > MAX_DECODED_ENTRIES) return throwInvalid("entries");
+  if (!Array.isArray(entries) || entries.length > MAX_DECODED_ENTRIES)
+    return throwInvalid("entries");
   const own = expectUint(message, "term");
   for (let at = 0; at < entries.length; at++) {
     const entry = decodeEntry(entries[at]);
@@ -131,7 +132,8 @@ function checkChunk(message: Fields): void {
   const size = expectUint(message, "sizeBytes");
   const offset = expectUint(message, "offset");
   const data = message["data"];
-  if (!(data instanceof Uint8Array) || data.length > MAX_DECODED_CHUNK_BYTES) return throwInvalid("data");
+  if (!(data instanceof Uint8Array) || data.length > MAX_DECODED_CHUNK_BYTES)
+    return throwInvalid("data");
   if (offset + data.length > size) throwInvalid("offset");
 }
 

@@ -10,11 +10,21 @@ export type Effect =
    * With `when: "persisted"`, send only after all earlier `persist` effects complete (Raft paper,
    * figure 2).
    */
-  | { readonly kind: "send"; readonly to: NodeId; readonly message: RaftMessage; readonly when: "now" | "persisted" }
+  | {
+      readonly kind: "send";
+      readonly to: NodeId;
+      readonly message: RaftMessage;
+      readonly when: "now" | "persisted";
+    }
   /** Entries up to and including this one are committed. */
   | { readonly kind: "apply"; readonly upTo: Index }
   /** Role, term or leader have changed. */
-  | { readonly kind: "role"; readonly role: Role; readonly term: Term; readonly leader: NodeId | undefined }
+  | {
+      readonly kind: "role";
+      readonly role: Role;
+      readonly term: Term;
+      readonly leader: NodeId | undefined;
+    }
   /** This configuration is now in effect, whether or not it is committed. */
   | { readonly kind: "configuration"; readonly configuration: Configuration; readonly index: Index }
   /**

@@ -24,7 +24,12 @@ export function tickElection(state: CoreState, counted: number): void {
   if (state.soleVoter) {
     if (state.role !== "candidate" && !state.withholding) campaign(state, false);
   } else if (state.electionElapsed >= state.electionTimeout) preCampaign(state);
-  else if (state.role === "follower" && state.disconnectTimeout !== undefined && state.ticksSinceLeaderContact >= state.disconnectTimeout) preCampaign(state);
+  else if (
+    state.role === "follower" &&
+    state.disconnectTimeout !== undefined &&
+    state.ticksSinceLeaderContact >= state.disconnectTimeout
+  )
+    preCampaign(state);
 }
 
 /**
@@ -32,9 +37,11 @@ export function tickElection(state: CoreState, counted: number): void {
  * only until the vote-withholding period ends.
  */
 export function leaderUnreachable(state: CoreState, id: NodeId): void {
-  if (state.role !== "follower" || state.leader !== id || state.disconnectTimeout !== undefined) return;
+  if (state.role !== "follower" || state.leader !== id || state.disconnectTimeout !== undefined)
+    return;
   const spread = Math.ceil(state.timing.withholdTicks / 2);
-  state.disconnectTimeout = Math.max(state.ticksSinceLeaderContact, state.timing.withholdTicks) + 1 + state.random(spread);
+  state.disconnectTimeout =
+    Math.max(state.ticksSinceLeaderContact, state.timing.withholdTicks) + 1 + state.random(spread);
 }
 
 /**
@@ -74,10 +81,20 @@ function beginRound(state: CoreState, role: "pre-candidate" | "candidate"): void
   state.electionTimeout = state.timing.withholdTicks + state.random(state.timing.withholdTicks);
 }
 
-function requestVotes(state: CoreState, { pre, force }: { readonly pre: boolean; readonly force: boolean }): void {
+function requestVotes(
+  state: CoreState,
+  { pre, force }: { readonly pre: boolean; readonly force: boolean },
+): void {
   const { log } = state;
   const term = pre ? asTerm(state.term + 1) : state.term;
-  const request: VoteRequest = { kind: "vote-request", term, pre, force, lastIndex: log.lastIndex, lastTerm: log.lastTerm };
+  const request: VoteRequest = {
+    kind: "vote-request",
+    term,
+    pre,
+    force,
+    lastIndex: log.lastIndex,
+    lastTerm: log.lastTerm,
+  };
   for (const server of state.configs.current.servers) {
     if (server.suffrage === "voter" && server.id !== state.id) state.out.send(server.id, request);
   }
@@ -95,11 +112,21 @@ export function handleVoteRequest(state: CoreState, from: NodeId, request: VoteR
   const upToDate = state.log.isUpToDate(request.lastIndex, request.lastTerm);
   if (request.pre) {
     const granted = request.term > state.term && upToDate && !state.withholding;
-    state.out.send(from, { kind: "vote-response", term: granted ? request.term : state.term, pre: true, granted });
+    state.out.send(from, {
+      kind: "vote-response",
+      term: granted ? request.term : state.term,
+      pre: true,
+      granted,
+    });
     return;
   }
   const free = state.votedFor === undefined || state.votedFor === from;
-  const granted = request.term === state.term && free && upToDate && state.role === "follower" && (request.force || !state.withholding);
+  const granted =
+    request.term === state.term &&
+    free &&
+    upToDate &&
+    state.role === "follower" &&
+    (request.force || !state.withholding);
   if (granted) {
     state.electionElapsed = 0;
     if (state.votedFor === undefined) {
@@ -112,7 +139,8 @@ export function handleVoteRequest(state: CoreState, from: NodeId, request: VoteR
 
 export function handleVoteResponse(state: CoreState, from: NodeId, response: VoteResponse): void {
   if (response.pre) {
-    if (state.role !== "pre-candidate" || (response.granted && response.term !== state.term + 1)) return;
+    if (state.role !== "pre-candidate" || (response.granted && response.term !== state.term + 1))
+      return;
   } else if (state.role !== "candidate" || response.term !== state.term) return;
   state.votes?.record(from, response.granted);
   countVotes(state);
@@ -145,6 +173,13 @@ function countVotes(state: CoreState): void {
  * received, or if a later one has, since the leader may have regained its lease.
  */
 export function handleTimeoutNow(state: CoreState, from: NodeId, message: TimeoutNow): void {
-  if (message.term !== state.term || state.role !== "follower" || state.leader !== from || !state.isVoter) return;
-  if (state.lastHeartbeatSent >= 0 && message.sent >= state.lastHeartbeatSent) campaign(state, true);
+  if (
+    message.term !== state.term ||
+    state.role !== "follower" ||
+    state.leader !== from ||
+    !state.isVoter
+  )
+    return;
+  if (state.lastHeartbeatSent >= 0 && message.sent >= state.lastHeartbeatSent)
+    campaign(state, true);
 }

@@ -35,7 +35,11 @@ export function handleAppend(state: CoreState, from: NodeId, message: Append): v
 function store(state: CoreState, entries: readonly Entry[]): void {
   const { log } = state;
   let fresh = 0;
-  while (fresh < entries.length && log.termAt((entries[fresh] as Entry).index) === entries[fresh]?.term) fresh++;
+  while (
+    fresh < entries.length &&
+    log.termAt((entries[fresh] as Entry).index) === entries[fresh]?.term
+  )
+    fresh++;
   const first = entries[fresh];
   if (first === undefined) return;
   if (first.index <= log.lastIndex) {
@@ -61,7 +65,8 @@ function reject(state: CoreState, from: NodeId, prevIndex: Index): void {
     kind: "append-reject",
     term: state.term,
     prevIndex,
-    conflictIndex: conflictTerm === undefined ? asIndex(log.lastIndex + 1) : log.firstOfTermAt(prevIndex),
+    conflictIndex:
+      conflictTerm === undefined ? asIndex(log.lastIndex + 1) : log.firstOfTermAt(prevIndex),
     conflictTerm: conflictTerm ?? asTerm(0),
   });
 }
@@ -75,7 +80,12 @@ export function handleHeartbeat(state: CoreState, from: NodeId, message: Heartbe
   if (!acceptLeader(state, from, message.term)) return;
   if (message.sent > state.lastHeartbeatSent) state.lastHeartbeatSent = message.sent;
   commitUpTo(state, message.commit);
-  state.out.send(from, { kind: "heartbeat-ok", term: state.term, sent: message.sent, read: message.read });
+  state.out.send(from, {
+    kind: "heartbeat-ok",
+    term: state.term,
+    sent: message.sent,
+    read: message.read,
+  });
 }
 
 export function handleCommit(state: CoreState, from: NodeId, message: CommitNotice): void {

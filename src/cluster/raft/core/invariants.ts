@@ -5,7 +5,10 @@ import type { CoreState } from "./state.ts";
  * Asserts the invariants that must hold after every step (Raft paper, figure 3). Takes only
  * nanoseconds.
  */
-export function checkInvariants(state: CoreState, before: Pick<CoreState, "term" | "commit">): void {
+export function checkInvariants(
+  state: CoreState,
+  before: Pick<CoreState, "term" | "commit">,
+): void {
   assert(state.term >= before.term, "the term never decreases");
   assert(state.commit >= before.commit, "the commit index never decreases");
   assert(state.commit <= state.log.lastIndex, "the commit index is within the log");

@@ -24,18 +24,36 @@ export function becomeLeader(state: CoreState): void {
   broadcastHeartbeat(state, lead);
 }
 
-export function appendCommands(state: CoreState, lead: Leadership, commands: readonly Uint8Array[]): void {
+export function appendCommands(
+  state: CoreState,
+  lead: Leadership,
+  commands: readonly Uint8Array[],
+): void {
   const entries: Entry[] = [];
   let index = state.log.lastIndex as number;
   for (let at = 0; at < commands.length; at++) {
-    entries.push({ kind: "command", term: state.term, index: asIndex(++index), data: commands[at] as Uint8Array });
+    entries.push({
+      kind: "command",
+      term: state.term,
+      index: asIndex(++index),
+      data: commands[at] as Uint8Array,
+    });
   }
   appendEntries(state, lead, entries);
 }
 
 /** Appends a configuration entry, which takes effect immediately (thesis §4.1). */
-export function appendConfiguration(state: CoreState, lead: Leadership, configuration: Configuration): void {
-  const entry: Entry = { kind: "config", term: state.term, index: asIndex(state.log.lastIndex + 1), configuration };
+export function appendConfiguration(
+  state: CoreState,
+  lead: Leadership,
+  configuration: Configuration,
+): void {
+  const entry: Entry = {
+    kind: "config",
+    term: state.term,
+    index: asIndex(state.log.lastIndex + 1),
+    configuration,
+  };
   state.configs.append([entry]);
   lead.syncPeers(state); // before appending, so that a new peer is sent this entry first
   state.log.append([entry]);
@@ -57,7 +75,11 @@ function appendEntries(state: CoreState, lead: Leadership, entries: readonly Ent
  * Advances the leader's timers. Heartbeats use `elapsed`, so one is sent immediately after a late
  * tick.
  */
-export function tickLeader(state: CoreState, lead: Leadership, { elapsed, counted }: { readonly elapsed: number; readonly counted: number }): void {
+export function tickLeader(
+  state: CoreState,
+  lead: Leadership,
+  { elapsed, counted }: { readonly elapsed: number; readonly counted: number },
+): void {
   const { timing } = state;
   lead.markElapsed += counted;
   if (lead.markElapsed >= timing.electionTicks) {
@@ -92,7 +114,8 @@ export function advanceCommit(state: CoreState, lead: Leadership): void {
     releaseReads(state);
   }
   if (state.commit === state.log.lastIndex) broadcastCommit(state, lead);
-  if (before < state.configs.currentIndex && state.commit >= state.configs.currentIndex) configurationCommitted(state, lead);
+  if (before < state.configs.currentIndex && state.commit >= state.configs.currentIndex)
+    configurationCommitted(state, lead);
 }
 
 /** Sends the commit index in its own message because no append is pending to carry it. */
@@ -120,5 +143,6 @@ function configurationCommitted(state: CoreState, lead: Leadership): void {
 /** Sends TimeoutNow to the best successor without waiting for the outcome. */
 export function handOver(state: CoreState, lead: Leadership): void {
   const successor = findBestSuccessor(state, lead);
-  if (successor !== undefined) state.out.send(successor.id, { kind: "timeout-now", term: state.term, sent: state.time });
+  if (successor !== undefined)
+    state.out.send(successor.id, { kind: "timeout-now", term: state.term, sent: state.time });
 }

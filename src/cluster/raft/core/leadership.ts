@@ -73,7 +73,15 @@ export class Leadership {
       if (server.id === state.id) continue;
       const known = this.peers.get(server.id);
       if (known === undefined) {
-        this.peers.set(server.id, new Progress(server.id, server.suffrage === "voter", asIndex(state.log.lastIndex + 1), state.ticks));
+        this.peers.set(
+          server.id,
+          new Progress(
+            server.id,
+            server.suffrage === "voter",
+            asIndex(state.log.lastIndex + 1),
+            state.ticks,
+          ),
+        );
       } else {
         known.voter = server.suffrage === "voter";
         known.leavingAt = undefined;

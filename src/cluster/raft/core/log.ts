@@ -19,11 +19,15 @@ export class EntryLog {
   #baseTerm: Term | undefined;
   #bytes = 0;
 
-  constructor(entries: readonly Entry[], base: { readonly index: Index; readonly term: Term } | undefined) {
+  constructor(
+    entries: readonly Entry[],
+    base: { readonly index: Index; readonly term: Term } | undefined,
+  ) {
     this.#entries = [...entries];
     const first = this.#entries[0];
     this.#baseIndex = first === undefined ? (base?.index ?? 0) : first.index - 1;
-    this.#baseTerm = this.#baseIndex === 0 ? asTerm(0) : this.#baseIndex === base?.index ? base.term : undefined;
+    this.#baseTerm =
+      this.#baseIndex === 0 ? asTerm(0) : this.#baseIndex === base?.index ? base.term : undefined;
     for (const entry of this.#entries) this.#bytes += entryBytes(entry);
   }
 
@@ -49,7 +53,9 @@ export class EntryLog {
 
   /** Returns the term at `index`, or `undefined` if it is compacted or beyond the log. */
   termAt(index: number): Term | undefined {
-    return index === this.#baseIndex ? this.#baseTerm : this.#entries[index - this.#baseIndex - 1]?.term;
+    return index === this.#baseIndex
+      ? this.#baseTerm
+      : this.#entries[index - this.#baseIndex - 1]?.term;
   }
 
   entryAt(index: number): Entry | undefined {
@@ -78,7 +84,10 @@ export class EntryLog {
 
   append(entries: readonly Entry[]): void {
     const expected = this.#baseIndex + this.#entries.length + 1;
-    assert(entries.length === 0 || entries[0]?.index === expected, "entries follow the log without a gap");
+    assert(
+      entries.length === 0 || entries[0]?.index === expected,
+      "entries follow the log without a gap",
+    );
     for (let at = 0; at < entries.length; at++) {
       const entry = entries[at] as Entry;
       this.#entries.push(entry);
@@ -89,14 +98,16 @@ export class EntryLog {
   /** Removes the entry at `index` and all later ones. */
   truncateFrom(index: number): void {
     assert(index > this.#baseIndex, "what was compacted is never truncated");
-    for (const entry of this.#entries.splice(index - this.#baseIndex - 1)) this.#bytes -= entryBytes(entry);
+    for (const entry of this.#entries.splice(index - this.#baseIndex - 1))
+      this.#bytes -= entryBytes(entry);
   }
 
   /** Discards entries up to and including `upTo`, retaining its term. */
   compact(upTo: Index): void {
     const term = this.termAt(upTo);
     assert(term !== undefined && upTo <= this.lastIndex, "only what is in the log is compacted");
-    for (const entry of this.#entries.splice(0, upTo - this.#baseIndex)) this.#bytes -= entryBytes(entry);
+    for (const entry of this.#entries.splice(0, upTo - this.#baseIndex))
+      this.#bytes -= entryBytes(entry);
     this.#baseIndex = upTo;
     this.#baseTerm = term;
   }
@@ -131,7 +142,10 @@ export class EntryLog {
    * Returns the compaction index that retains `tail.entries` entries, capped at `tail.bytes`. Never
    * exceeds `limit`.
    */
-  getCompactionIndex(tail: { readonly entries: number; readonly bytes: number }, limit: Index): Index {
+  getCompactionIndex(
+    tail: { readonly entries: number; readonly bytes: number },
+    limit: Index,
+  ): Index {
     let at = this.lastIndex as number;
     let bytes = 0;
     for (let retained = 0; at > this.#baseIndex && retained < tail.entries; at--, retained++) {

@@ -20,9 +20,13 @@ export class ConfigurationHistory {
 
   constructor(snapshot: SnapshotMeta | undefined, entries: readonly Entry[]) {
     this.#history = [
-      snapshot === undefined ? { index: asIndex(0), configuration: NO_SERVERS } : { index: snapshot.configurationIndex, configuration: snapshot.configuration },
+      snapshot === undefined
+        ? { index: asIndex(0), configuration: NO_SERVERS }
+        : { index: snapshot.configurationIndex, configuration: snapshot.configuration },
     ];
-    this.append(snapshot === undefined ? entries : entries.filter((entry) => entry.index > snapshot.index));
+    this.append(
+      snapshot === undefined ? entries : entries.filter((entry) => entry.index > snapshot.index),
+    );
   }
 
   get current(): Configuration {
@@ -41,7 +45,8 @@ export class ConfigurationHistory {
   append(entries: readonly Entry[]): void {
     for (let at = 0; at < entries.length; at++) {
       const entry = entries[at] as Entry;
-      if (entry.kind === "config") this.#history.push({ index: entry.index, configuration: entry.configuration });
+      if (entry.kind === "config")
+        this.#history.push({ index: entry.index, configuration: entry.configuration });
     }
   }
 
@@ -113,7 +118,11 @@ export type PlannedChange =
   | { readonly kind: "refused"; readonly code: ErrorCode; readonly reason: string };
 
 /** `undefined` means that the server is removed. */
-const SUFFRAGE_AFTER = { promote: "voter", demote: "learner", remove: undefined } as const satisfies Record<
+const SUFFRAGE_AFTER = {
+  promote: "voter",
+  demote: "learner",
+  remove: undefined,
+} as const satisfies Record<
   Exclude<MembershipChange["kind"], "add-learner">,
   ServerEntry["suffrage"] | undefined
 >;
@@ -125,22 +134,55 @@ const SUFFRAGE_AFTER = { promote: "voter", demote: "learner", remove: undefined 
 export function planChange(current: Configuration, change: MembershipChange): PlannedChange {
   const known = findServer(current, change.id);
   if (change.kind === "add-learner") return planAdd(current, known, change);
-  if (known === undefined) return { kind: "refused", code: "not-found", reason: `Cannot ${change.kind} server "${change.id}": it is not a member` };
+  if (known === undefined)
+    return {
+      kind: "refused",
+      code: "not-found",
+      reason: `Cannot ${change.kind} server "${change.id}": it is not a member`,
+    };
   const suffrage = SUFFRAGE_AFTER[change.kind];
   if (known.suffrage === suffrage) return { kind: "nothing" };
   const others = current.servers.filter((server) => server !== known);
-  if (suffrage !== "voter" && known.suffrage === "voter" && !others.some((server) => server.suffrage === "voter")) {
-    return { kind: "refused", code: "conflict", reason: `Cannot ${change.kind} server "${change.id}": it is the last voter` };
+  if (
+    suffrage !== "voter" &&
+    known.suffrage === "voter" &&
+    !others.some((server) => server.suffrage === "voter")
+  ) {
+    return {
+      kind: "refused",
+      code: "conflict",
+      reason: `Cannot ${change.kind} server "${change.id}": it is the last voter`,
+    };
   }
-  return { kind: "change", configuration: suffrage === undefined ? { servers: others } : buildRaftConfiguration([...others, { ...known, suffrage }]) };
+  return {
+    kind: "change",
+    configuration:
+      suffrage === undefined
+        ? { servers: others }
+        : buildRaftConfiguration([...others, { ...known, suffrage }]),
+  };
 }
 
-function planAdd(current: Configuration, known: ServerEntry | undefined, change: MembershipChange & { readonly kind: "add-learner" }): PlannedChange {
+function planAdd(
+  current: Configuration,
+  known: ServerEntry | undefined,
+  change: MembershipChange & { readonly kind: "add-learner" },
+): PlannedChange {
   const { id, address, name } = change;
   if (known?.address === address && known.name === name) return { kind: "nothing" };
   if (known === undefined && current.servers.length >= MAX_SERVERS) {
-    return { kind: "refused", code: "conflict", reason: `Cannot add server "${id}": there are ${MAX_SERVERS} already` };
+    return {
+      kind: "refused",
+      code: "conflict",
+      reason: `Cannot add server "${id}": there are ${MAX_SERVERS} already`,
+    };
   }
   const added: ServerEntry = { id, address, name, suffrage: known?.suffrage ?? "learner" };
-  return { kind: "change", configuration: buildRaftConfiguration([...current.servers.filter((server) => server !== known), added]) };
+  return {
+    kind: "change",
+    configuration: buildRaftConfiguration([
+      ...current.servers.filter((server) => server !== known),
+      added,
+    ]),
+  };
 }

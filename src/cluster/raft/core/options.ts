@@ -16,7 +16,12 @@ export interface RaftTiming {
  * With 10 ms ticks: 50 ms heartbeat (the driver uses a longer one), 500 to 1000 ms election
  * timeout, 250 ms vote withholding and a 200 ms lease.
  */
-export const DEFAULT_TIMING: RaftTiming = { heartbeatTicks: 5, electionTicks: 50, withholdTicks: 25, leaseTicks: 20 };
+export const DEFAULT_TIMING: RaftTiming = {
+  heartbeatTicks: 5,
+  electionTicks: 50,
+  withholdTicks: 25,
+  leaseTicks: 20,
+};
 
 export interface RaftCoreOptions {
   readonly id: NodeId;

@@ -91,7 +91,12 @@ export class Outbox {
   take(lastIndex: Index): readonly Effect[] {
     const effects = this.#effects;
     this.#effects = [];
-    if (this.#hardState === undefined && this.#truncateFrom === undefined && this.#entries.length === 0) return effects;
+    if (
+      this.#hardState === undefined &&
+      this.#truncateFrom === undefined &&
+      this.#entries.length === 0
+    )
+      return effects;
     this.#sequence++;
     this.#pending.push({ sequence: this.#sequence, last: lastIndex });
     effects.unshift({

@@ -64,7 +64,11 @@ export class Progress {
 
   /** Whether flow control allows another append. */
   get ready(): boolean {
-    if (this.state === "replicate") return this.#inflightLastIndexes.length < MAX_INFLIGHT_MESSAGES && this.#inflightBytes < MAX_INFLIGHT_BYTES;
+    if (this.state === "replicate")
+      return (
+        this.#inflightLastIndexes.length < MAX_INFLIGHT_MESSAGES &&
+        this.#inflightBytes < MAX_INFLIGHT_BYTES
+      );
     return this.state === "probe" && this.pausedAt === undefined;
   }
 
@@ -89,7 +93,10 @@ export class Progress {
     if (match > this.match) this.match = match;
     if (this.next <= match) this.next = asIndex(match + 1);
     let done = 0;
-    while (done < this.#inflightLastIndexes.length && (this.#inflightLastIndexes[done] as number) <= match)
+    while (
+      done < this.#inflightLastIndexes.length &&
+      (this.#inflightLastIndexes[done] as number) <= match
+    )
       this.#inflightBytes -= this.#inflightSizes[done++] as number;
     if (done > 0) {
       this.#inflightLastIndexes.splice(0, done);

@@ -11,7 +11,8 @@ export function quorumValue(values: number[], count: number): number {
   for (let at = 1; at < count; at++) {
     const value = values[at] as number;
     let to = at;
-    for (; to > 0 && (values[to - 1] as number) < value; to--) values[to] = values[to - 1] as number;
+    for (; to > 0 && (values[to - 1] as number) < value; to--)
+      values[to] = values[to - 1] as number;
     values[to] = value;
   }
   return count === 0 ? 0 : (values[majority(count) - 1] as number);

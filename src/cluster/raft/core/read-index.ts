@@ -5,7 +5,11 @@ export function releaseReads(state: CoreState): void {
   const { lead } = state;
   if (lead === undefined) return;
   const confirmed = lead.readsConfirmed(state);
-  for (let read = lead.reads.take(confirmed); read !== undefined; read = lead.reads.take(confirmed)) {
+  for (
+    let read = lead.reads.take(confirmed);
+    read !== undefined;
+    read = lead.reads.take(confirmed)
+  ) {
     state.out.push({ kind: "read-ready", batch: read.batch, index: read.index });
   }
 }
@@ -20,7 +24,14 @@ export function releaseReads(state: CoreState): void {
  */
 export function holdsLease(state: CoreState, sinceTick: number): boolean {
   const { lead } = state;
-  if (lead === undefined || state.halted || !state.isVoter || lead.transfer !== undefined || state.commit < lead.termStart) return false;
+  if (
+    lead === undefined ||
+    state.halted ||
+    !state.isVoter ||
+    lead.transfer !== undefined ||
+    state.commit < lead.termStart
+  )
+    return false;
   if (lead.leaseBlock !== undefined) {
     const { to, sent } = lead.leaseBlock;
     const peer = lead.peers.get(to);

@@ -33,11 +33,24 @@ export function replicate(state: CoreState, lead: Leadership, peer: Progress): v
 function buildAppend(state: CoreState, lead: Leadership, next: Index): Append | undefined {
   const { log } = state;
   const { shared } = lead;
-  if (shared !== undefined && shared.prevIndex === next - 1 && lead.sharedEnd === log.lastIndex && shared.commit === state.commit) return shared;
+  if (
+    shared !== undefined &&
+    shared.prevIndex === next - 1 &&
+    lead.sharedEnd === log.lastIndex &&
+    shared.commit === state.commit
+  )
+    return shared;
   const prevTerm = log.termAt(next - 1);
   if (prevTerm === undefined) return undefined;
   const entries = log.slice(next, MAX_APPEND_ENTRIES, MAX_APPEND_BYTES);
-  const message: Append = { kind: "append", term: state.term, prevIndex: asIndex(next - 1), prevTerm, commit: state.commit, entries };
+  const message: Append = {
+    kind: "append",
+    term: state.term,
+    prevIndex: asIndex(next - 1),
+    prevTerm,
+    commit: state.commit,
+    entries,
+  };
   lead.shared = message;
   lead.sharedEnd = log.lastIndex;
   return message;
@@ -50,10 +63,21 @@ function buildAppend(state: CoreState, lead: Leadership, next: Index): Append | 
 export function shareBatch(state: CoreState, lead: Leadership, entries: readonly Entry[]): void {
   const first = entries[0];
   if (first === undefined || lead.list.length === 0) return;
-  if (entries.length > MAX_APPEND_ENTRIES || (entries.length > 1 && getAppendBytes(entries) > MAX_APPEND_BYTES)) return;
+  if (
+    entries.length > MAX_APPEND_ENTRIES ||
+    (entries.length > 1 && getAppendBytes(entries) > MAX_APPEND_BYTES)
+  )
+    return;
   const prevTerm = state.log.termAt(first.index - 1);
   if (prevTerm === undefined) return;
-  lead.shared = { kind: "append", term: state.term, prevIndex: asIndex(first.index - 1), prevTerm, commit: state.commit, entries };
+  lead.shared = {
+    kind: "append",
+    term: state.term,
+    prevIndex: asIndex(first.index - 1),
+    prevTerm,
+    commit: state.commit,
+    entries,
+  };
   lead.sharedEnd = state.log.lastIndex;
 }
 
@@ -69,7 +93,14 @@ function sendEmpty(state: CoreState, peer: Progress): void {
   const prevTerm = state.log.termAt(prevIndex);
   if (prevTerm === undefined) return startSending(state, peer);
   if (peer.state === "probe") peer.pausedAt = state.time;
-  state.out.send(peer.id, { kind: "append", term: state.term, prevIndex, prevTerm, commit: state.commit, entries: [] });
+  state.out.send(peer.id, {
+    kind: "append",
+    term: state.term,
+    prevIndex,
+    prevTerm,
+    commit: state.commit,
+    entries: [],
+  });
 }
 
 export function broadcastHeartbeat(state: CoreState, lead: Leadership): void {
@@ -78,11 +109,22 @@ export function broadcastHeartbeat(state: CoreState, lead: Leadership): void {
   for (const peer of lead.list) {
     const commit = asIndex(Math.min(peer.match, state.commit));
     peer.sentCommit = Math.max(peer.sentCommit, commit);
-    state.out.send(peer.id, { kind: "heartbeat", term: state.term, commit, sent: state.time, read });
+    state.out.send(peer.id, {
+      kind: "heartbeat",
+      term: state.term,
+      commit,
+      sent: state.time,
+      read,
+    });
   }
 }
 
-export function handleAppendOk(state: CoreState, lead: Leadership, peer: Progress, message: AppendOk): void {
+export function handleAppendOk(
+  state: CoreState,
+  lead: Leadership,
+  peer: Progress,
+  message: AppendOk,
+): void {
   const { match } = message;
   if (match > state.log.lastIndex) return; // Not a response to anything sent in this term.
   const { sending } = peer;
@@ -103,11 +145,20 @@ export function sendCommitIndex(state: CoreState, peer: Progress): void {
 /**
  * Handles a rejected append by backing up a term at a time until the logs match (Raft paper §5.3).
  */
-export function handleReject(state: CoreState, lead: Leadership, peer: Progress, message: AppendReject): void {
+export function handleReject(
+  state: CoreState,
+  lead: Leadership,
+  peer: Progress,
+  message: AppendReject,
+): void {
   if (peer.state === "snapshot") return;
   // Stale response to an earlier append.
   if (peer.state === "probe" && message.prevIndex !== peer.next - 1) return;
-  if (message.prevIndex === peer.match && peer.state === "probe" && message.conflictIndex <= peer.match) {
+  if (
+    message.prevIndex === peer.match &&
+    peer.state === "probe" &&
+    message.conflictIndex <= peer.match
+  ) {
     // The peer lost entries that it had synced. Lowering its match index is the safe choice.
     peer.match = asIndex(Math.max(0, message.conflictIndex - 1));
   } else if (message.prevIndex <= peer.match) return;
@@ -115,14 +166,22 @@ export function handleReject(state: CoreState, lead: Leadership, peer: Progress,
   replicate(state, lead, peer);
 }
 
-function nextAfterConflict(state: CoreState, { prevIndex, conflictIndex, conflictTerm }: AppendReject): number {
+function nextAfterConflict(
+  state: CoreState,
+  { prevIndex, conflictIndex, conflictTerm }: AppendReject,
+): number {
   const latest = Math.min(conflictIndex, prevIndex);
   if (conflictTerm === 0) return Math.max(1, latest);
   const agreed = state.log.lastWithTermAtMost(conflictTerm, prevIndex - 1);
   return Math.max(1, state.log.termAt(agreed) === conflictTerm ? agreed + 1 : latest);
 }
 
-export function handleHeartbeatOk(state: CoreState, lead: Leadership, peer: Progress, message: HeartbeatOk): void {
+export function handleHeartbeatOk(
+  state: CoreState,
+  lead: Leadership,
+  peer: Progress,
+  message: HeartbeatOk,
+): void {
   peer.ackedSent = Math.max(peer.ackedSent, message.sent);
   peer.readAck = Math.max(peer.readAck, message.read);
   if (peer.state === "snapshot") {
@@ -135,7 +194,10 @@ export function handleHeartbeatOk(state: CoreState, lead: Leadership, peer: Prog
   if (peer.match < state.log.lastIndex) {
     const stuck = peer.matchAtHeartbeat === peer.match && peer.next > peer.match + 1;
     replicate(state, lead, peer);
-    const idle = peer.state === "probe" ? peer.pausedAt === undefined && peer.next > state.log.lastIndex : stuck;
+    const idle =
+      peer.state === "probe"
+        ? peer.pausedAt === undefined && peer.next > state.log.lastIndex
+        : stuck;
     if (idle && peer.sending === undefined) sendEmpty(state, peer);
   }
   peer.matchAtHeartbeat = peer.match;

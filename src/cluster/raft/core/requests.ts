@@ -18,8 +18,10 @@ import type { Entry, MembershipChange, ServerEntry } from "./types.ts";
  */
 function requireLeadership(state: CoreState, action: string): Leadership | undefined {
   const { lead } = state;
-  if (lead === undefined) refuse(state, "not-leader", `Cannot ${action}: this server is not the leader`);
-  else if (lead.transfer !== undefined) refuse(state, "not-leader", `Cannot ${action}: leadership is being transferred`);
+  if (lead === undefined)
+    refuse(state, "not-leader", `Cannot ${action}: this server is not the leader`);
+  else if (lead.transfer !== undefined)
+    refuse(state, "not-leader", `Cannot ${action}: leadership is being transferred`);
   else return lead;
   return undefined;
 }
@@ -50,7 +52,11 @@ export function changeMembership(state: CoreState, change: MembershipChange): vo
   if (lead === undefined) return;
   const { configs } = state;
   if (state.commit < lead.termStart || configs.currentIndex > state.commit) {
-    refuse(state, "conflict", "Cannot change the configuration: an earlier change is not committed yet");
+    refuse(
+      state,
+      "conflict",
+      "Cannot change the configuration: an earlier change is not committed yet",
+    );
     return;
   }
   const plan = planChange(configs.current, change);
@@ -59,7 +65,12 @@ export function changeMembership(state: CoreState, change: MembershipChange): vo
       state.out.push(plan);
       return;
     case "nothing":
-      state.out.push({ kind: "accepted", first: configs.currentIndex, last: configs.currentIndex, term: state.term });
+      state.out.push({
+        kind: "accepted",
+        first: configs.currentIndex,
+        last: configs.currentIndex,
+        term: state.term,
+      });
       return;
     case "change":
       if (change.kind === "promote" && !isCaughtUp(state, lead, change.id)) {
@@ -82,17 +93,27 @@ function isCaughtUp(state: CoreState, lead: Leadership, id: NodeId): boolean {
   if (id === state.id) return true;
   const peer = lead.peers.get(id);
   if (peer === undefined || !peer.responded || peer.state !== "replicate") return false;
-  return peer.match >= lead.caughtUpAt && peer.match >= lead.termStart && state.ticks - peer.contactTick < state.timing.electionTicks;
+  return (
+    peer.match >= lead.caughtUpAt &&
+    peer.match >= lead.termStart &&
+    state.ticks - peer.contactTick < state.timing.electionTicks
+  );
 }
 
 /** Writes the first entry of a new cluster, which is identical on all bootstrapped servers. */
 export function bootstrap(state: CoreState, servers: readonly ServerEntry[]): void {
   const problem = validateRaftConfiguration(servers);
-  if (state.log.lastIndex > 0) return refuse(state, "conflict", "Cannot bootstrap: this server has a log already");
+  if (state.log.lastIndex > 0)
+    return refuse(state, "conflict", "Cannot bootstrap: this server has a log already");
   if (problem !== undefined) return refuse(state, "bad-request", `Cannot bootstrap: ${problem}`);
   const term = asTerm(1);
   if (state.term < term) becomeFollower(state, term, undefined);
-  const entry: Entry = { kind: "config", term, index: asIndex(1), configuration: buildRaftConfiguration(servers) };
+  const entry: Entry = {
+    kind: "config",
+    term,
+    index: asIndex(1),
+    configuration: buildRaftConfiguration(servers),
+  };
   state.log.append([entry]);
   state.configs.append([entry]);
   state.out.writeEntries([entry]);
@@ -108,7 +129,8 @@ export function bootstrap(state: CoreState, servers: readonly ServerEntry[]): vo
  */
 export function readIndex(state: CoreState, batch: number): void {
   const { lead } = state;
-  if (lead === undefined) return refuse(state, "not-leader", "Cannot read: this server is not the leader");
+  if (lead === undefined)
+    return refuse(state, "not-leader", "Cannot read: this server is not the leader");
   const begun = state.commit >= lead.termStart;
   lead.reads.add(batch, begun ? state.commit : undefined);
   if (!begun) return;
@@ -118,7 +140,8 @@ export function readIndex(state: CoreState, batch: number): void {
 
 /** Starts a leadership transfer (thesis §3.10). */
 export function transferLeadership(state: CoreState, to: NodeId | undefined): void {
-  if (state.lead === undefined) refuse(state, "not-leader", "Cannot transfer leadership: this server is not the leader");
+  if (state.lead === undefined)
+    refuse(state, "not-leader", "Cannot transfer leadership: this server is not the leader");
   else startTransfer(state, state.lead, to);
 }
 

@@ -28,7 +28,13 @@ export function acceptLeader(state: CoreState, from: NodeId, term: Term): boolea
   if (term < state.term) {
     // Raft paper §5.1. This also lets a server rejoin after its term ran ahead during a partition
     // (thesis §9.6).
-    state.out.sendPersisted(from, { kind: "append-reject", term: state.term, prevIndex: ZERO, conflictIndex: ZERO, conflictTerm: NO_TERM });
+    state.out.sendPersisted(from, {
+      kind: "append-reject",
+      term: state.term,
+      prevIndex: ZERO,
+      conflictIndex: ZERO,
+      conflictTerm: NO_TERM,
+    });
     return false;
   }
   assert(state.role !== "leader", "a term has one leader");

@@ -16,7 +16,9 @@ export function handleChunk(state: CoreState, from: NodeId, chunk: SnapshotChunk
     state.out.sendPersisted(from, { kind: "append-ok", term: state.term, match: meta.index });
     return;
   }
-  const receiving = sameSnapshot(state.receiving, from, chunk) ? state.receiving : startReceiving(state, from, chunk);
+  const receiving = sameSnapshot(state.receiving, from, chunk)
+    ? state.receiving
+    : startReceiving(state, from, chunk);
   if (receiving === undefined || chunk.offset !== receiving.accepted || receiving.complete) {
     acknowledge(state, from, meta, receiving?.written ?? 0);
     return;
@@ -24,17 +26,38 @@ export function handleChunk(state: CoreState, from: NodeId, chunk: SnapshotChunk
   receiving.accepted += chunk.data.length;
   receiving.complete = receiving.accepted === receiving.sizeBytes;
   const { sizeBytes, offset, data } = chunk;
-  if (data.length > 0 || receiving.complete) state.out.push({ kind: "receive-chunk", meta, sizeBytes, offset, data, last: receiving.complete });
+  if (data.length > 0 || receiving.complete)
+    state.out.push({
+      kind: "receive-chunk",
+      meta,
+      sizeBytes,
+      offset,
+      data,
+      last: receiving.complete,
+    });
   else acknowledge(state, from, meta, receiving.written);
 }
 
-function sameSnapshot(receiving: ReceivingSnapshot | undefined, from: NodeId, { meta, sizeBytes }: SnapshotChunk): boolean {
+function sameSnapshot(
+  receiving: ReceivingSnapshot | undefined,
+  from: NodeId,
+  { meta, sizeBytes }: SnapshotChunk,
+): boolean {
   if (receiving === undefined) return false;
-  return receiving.from === from && receiving.meta.index === meta.index && receiving.meta.term === meta.term && receiving.sizeBytes === sizeBytes;
+  return (
+    receiving.from === from &&
+    receiving.meta.index === meta.index &&
+    receiving.meta.term === meta.term &&
+    receiving.sizeBytes === sizeBytes
+  );
 }
 
 /** Starts receiving a new snapshot. Requires offset 0 and no restore in progress. */
-function startReceiving(state: CoreState, from: NodeId, { meta, sizeBytes, offset }: SnapshotChunk): ReceivingSnapshot | undefined {
+function startReceiving(
+  state: CoreState,
+  from: NodeId,
+  { meta, sizeBytes, offset }: SnapshotChunk,
+): ReceivingSnapshot | undefined {
   const { receiving } = state;
   if (offset !== 0 || receiving?.complete === true) return undefined;
   state.receiving = { from, meta, sizeBytes, accepted: 0, written: 0, complete: false };
@@ -43,16 +66,22 @@ function startReceiving(state: CoreState, from: NodeId, { meta, sizeBytes, offse
 
 export function chunkWritten(state: CoreState, index: number, offset: number): void {
   const { receiving } = state;
-  if (receiving === undefined || receiving.meta.index !== index || offset > receiving.accepted) return;
+  if (receiving === undefined || receiving.meta.index !== index || offset > receiving.accepted)
+    return;
   receiving.written = offset;
   acknowledge(state, receiving.from, receiving.meta, offset);
 }
 
 /** Updates the log and configuration after a snapshot has been restored. */
-export function handleSnapshotInstalled(state: CoreState, meta: SnapshotMeta, sizeBytes: number): void {
+export function handleSnapshotInstalled(
+  state: CoreState,
+  meta: SnapshotMeta,
+  sizeBytes: number,
+): void {
   const from = state.receiving?.from;
   state.receiving = undefined;
-  if (state.snapshot === undefined || state.snapshot.meta.index < meta.index) state.snapshot = { meta, sizeBytes };
+  if (state.snapshot === undefined || state.snapshot.meta.index < meta.index)
+    state.snapshot = { meta, sizeBytes };
   if (state.log.termAt(meta.index) !== meta.term && meta.index > state.commit) {
     if (state.log.lastIndex > meta.index) state.out.truncateFrom(meta.index + 1);
     state.log.reset(meta.index, meta.term);
@@ -70,9 +99,21 @@ export function installFailed(state: CoreState, index: number): void {
   const { receiving } = state;
   if (receiving === undefined || receiving.meta.index !== index) return;
   state.receiving = undefined;
-  state.out.send(receiving.from, { kind: "snapshot-ack", term: state.term, index: receiving.meta.index, offset: 0, failed: true });
+  state.out.send(receiving.from, {
+    kind: "snapshot-ack",
+    term: state.term,
+    index: receiving.meta.index,
+    offset: 0,
+    failed: true,
+  });
 }
 
 function acknowledge(state: CoreState, to: NodeId, meta: SnapshotMeta, offset: number): void {
-  state.out.send(to, { kind: "snapshot-ack", term: state.term, index: meta.index, offset, failed: false });
+  state.out.send(to, {
+    kind: "snapshot-ack",
+    term: state.term,
+    index: meta.index,
+    offset,
+    failed: false,
+  });
 }

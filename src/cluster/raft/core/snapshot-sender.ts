@@ -11,7 +11,13 @@ import type { CoreState } from "./state.ts";
 export function startSending(state: CoreState, peer: Progress): void {
   const { snapshot } = state;
   assert(snapshot !== undefined, "compacted entries are covered by a snapshot");
-  peer.toSnapshot({ meta: snapshot.meta, sizeBytes: snapshot.sizeBytes, acked: 0, sent: 0, progressAt: state.ticks });
+  peer.toSnapshot({
+    meta: snapshot.meta,
+    sizeBytes: snapshot.sizeBytes,
+    acked: 0,
+    sent: 0,
+    progressAt: state.ticks,
+  });
   if (snapshot.sizeBytes === 0) requestOffset(state, peer);
   else sendChunks(state, peer);
 }
@@ -33,7 +39,8 @@ export function sendChunks(state: CoreState, peer: Progress): void {
  */
 export function handleSnapshotAck(state: CoreState, peer: Progress, ack: SnapshotAck): void {
   const { sending } = peer;
-  if (sending === undefined || sending.meta.index !== ack.index || ack.offset > sending.sizeBytes) return;
+  if (sending === undefined || sending.meta.index !== ack.index || ack.offset > sending.sizeBytes)
+    return;
   if (ack.offset === sending.acked && !ack.failed) return;
   if (ack.offset < sending.acked) sending.sent = ack.offset;
   sending.acked = ack.offset;
@@ -53,7 +60,8 @@ export function handleSnapshotAck(state: CoreState, peer: Progress, ack: Snapsho
  */
 export function checkSending(state: CoreState, peer: Progress): void {
   const { sending } = peer;
-  if (sending === undefined || state.ticks - sending.progressAt < state.timing.withholdTicks) return;
+  if (sending === undefined || state.ticks - sending.progressAt < state.timing.withholdTicks)
+    return;
   sending.progressAt = state.ticks;
   sending.sent = sending.acked;
   if (isSuperseded(state, peer)) startSending(state, peer);
@@ -69,7 +77,10 @@ export function checkSending(state: CoreState, peer: Progress): void {
 function isSuperseded(state: CoreState, peer: Progress): boolean {
   const { sending } = peer;
   if (sending === undefined || state.snapshot === undefined) return false;
-  return state.snapshot.meta.index > sending.meta.index && state.log.termAt(sending.meta.index) === undefined;
+  return (
+    state.snapshot.meta.index > sending.meta.index &&
+    state.log.termAt(sending.meta.index) === undefined
+  );
 }
 
 /** Handles a missing snapshot file by restarting with the latest snapshot. */
@@ -91,5 +102,13 @@ function pushChunk(state: CoreState, peer: Progress, offset: number, length: num
   const { sending } = peer;
   if (sending === undefined) return;
   const { meta, sizeBytes } = sending;
-  state.out.push({ kind: "send-chunk", to: peer.id, term: state.term, meta, sizeBytes, offset, length });
+  state.out.push({
+    kind: "send-chunk",
+    to: peer.id,
+    term: state.term,
+    meta,
+    sizeBytes,
+    offset,
+    length,
+  });
 }

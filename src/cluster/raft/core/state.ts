@@ -80,7 +80,10 @@ export class CoreState {
     this.votedFor = stored.hardState.votedFor;
     const meta = stored.snapshot?.meta;
     const { entries } = stored;
-    assert(entriesConsistentWithSnapshot(entries, meta).length === entries.length, "the log fits the snapshot");
+    assert(
+      entriesConsistentWithSnapshot(entries, meta).length === entries.length,
+      "the log fits the snapshot",
+    );
     this.log = new EntryLog(entries, meta);
     this.configs = new ConfigurationHistory(meta, entries);
     this.out = new Outbox(this.log.lastIndex);
@@ -89,7 +92,8 @@ export class CoreState {
     this.commit = meta?.index ?? asIndex(0);
     // This server may have confirmed a lease before it crashed, so it withholds its vote as if it
     // had just heard from the leader.
-    this.ticksSinceLeaderContact = this.log.lastIndex > 0 && !this.soleVoter ? 0 : this.timing.withholdTicks;
+    this.ticksSinceLeaderContact =
+      this.log.lastIndex > 0 && !this.soleVoter ? 0 : this.timing.withholdTicks;
     this.resetElectionTimer();
   }
 
@@ -107,7 +111,10 @@ export class CoreState {
    * then (thesis §4.2.2).
    */
   get mayCampaign(): boolean {
-    return this.isVoter || (this.configs.currentIndex > this.commit && isVoter(this.configs.previous, this.id));
+    return (
+      this.isVoter ||
+      (this.configs.currentIndex > this.commit && isVoter(this.configs.previous, this.id))
+    );
   }
 
   get soleVoter(): boolean {
@@ -130,7 +137,10 @@ export class CoreState {
  * Returns the entries if they are consistent with the snapshot, otherwise none. A crash during
  * snapshot installation can leave a log that ends before the snapshot or conflicts with it.
  */
-export function entriesConsistentWithSnapshot(entries: readonly Entry[], snapshot: SnapshotMeta | undefined): readonly Entry[] {
+export function entriesConsistentWithSnapshot(
+  entries: readonly Entry[],
+  snapshot: SnapshotMeta | undefined,
+): readonly Entry[] {
   const first = entries[0];
   const last = entries[entries.length - 1];
   if (snapshot === undefined || first === undefined || last === undefined) return entries;

@@ -7,7 +7,12 @@ import type { CoreState } from "./state.ts";
 export function findBestSuccessor(state: CoreState, lead: Leadership): Progress | undefined {
   let best: Progress | undefined;
   for (const peer of lead.list) {
-    if (!peer.voter || !peer.responded || state.ticks - peer.contactTick >= state.timing.electionTicks) continue;
+    if (
+      !peer.voter ||
+      !peer.responded ||
+      state.ticks - peer.contactTick >= state.timing.electionTicks
+    )
+      continue;
     if (best === undefined || peer.match > best.match) best = peer;
   }
   return best;
@@ -19,16 +24,30 @@ export function findBestSuccessor(state: CoreState, lead: Leadership): Progress 
 export function startTransfer(state: CoreState, lead: Leadership, to: NodeId | undefined): void {
   const peer = to === undefined ? findBestSuccessor(state, lead) : lead.peers.get(to);
   if (peer === undefined || !peer.voter) {
-    const reason = to === undefined ? "no other voter answers" : `server "${to}" is not another voter`;
-    state.out.push({ kind: "refused", code: "conflict", reason: `Cannot transfer leadership: ${reason}` });
+    const reason =
+      to === undefined ? "no other voter answers" : `server "${to}" is not another voter`;
+    state.out.push({
+      kind: "refused",
+      code: "conflict",
+      reason: `Cannot transfer leadership: ${reason}`,
+    });
     return;
   }
   if (lead.transfer !== undefined) {
-    state.out.push({ kind: "refused", code: "conflict", reason: `Cannot transfer leadership: already on its way to "${lead.transfer.to}"` });
+    state.out.push({
+      kind: "refused",
+      code: "conflict",
+      reason: `Cannot transfer leadership: already on its way to "${lead.transfer.to}"`,
+    });
     return;
   }
   lead.transfer = { to: peer.id, startedAt: state.ticks, timeoutNowSent: false };
-  state.out.push({ kind: "accepted", first: state.log.lastIndex, last: state.log.lastIndex, term: state.term });
+  state.out.push({
+    kind: "accepted",
+    first: state.log.lastIndex,
+    last: state.log.lastIndex,
+    term: state.term,
+  });
   checkTransfer(state, lead);
 }
 
@@ -40,13 +59,15 @@ export function checkTransfer(state: CoreState, lead: Leadership): void {
   const { transfer } = lead;
   if (transfer === undefined) return;
   const peer = lead.peers.get(transfer.to);
-  if (peer === undefined || !peer.voter) return abortTransfer(state, lead, transfer.to, "it is no longer a voter");
+  if (peer === undefined || !peer.voter)
+    return abortTransfer(state, lead, transfer.to, "it is no longer a voter");
   if (!transfer.timeoutNowSent && peer.match === state.log.lastIndex) {
     transfer.timeoutNowSent = true;
     lead.leaseBlock = { to: peer.id, sent: state.time };
     state.out.send(peer.id, { kind: "timeout-now", term: state.term, sent: state.time });
   }
-  if (state.ticks - transfer.startedAt >= state.timing.electionTicks) abortTransfer(state, lead, transfer.to, "it did not take over in time");
+  if (state.ticks - transfer.startedAt >= state.timing.electionTicks)
+    abortTransfer(state, lead, transfer.to, "it did not take over in time");
 }
 
 function abortTransfer(state: CoreState, lead: Leadership, to: NodeId, reason: string): void {

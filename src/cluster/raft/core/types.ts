@@ -2,11 +2,21 @@ import type { Index, NodeId, Term } from "../../../lib/util/ids.ts";
 
 /** A log entry. Only `command` entries are applied to the state machine. */
 export type Entry =
-  | { readonly kind: "command"; readonly term: Term; readonly index: Index; readonly data: Uint8Array }
+  | {
+      readonly kind: "command";
+      readonly term: Term;
+      readonly index: Index;
+      readonly data: Uint8Array;
+    }
   /** Appended by a new leader, so that entries of older terms commit. Raft paper §8. */
   | { readonly kind: "noop"; readonly term: Term; readonly index: Index }
   /** Takes effect as soon as it is in the log. Thesis §4.1. */
-  | { readonly kind: "config"; readonly term: Term; readonly index: Index; readonly configuration: Configuration };
+  | {
+      readonly kind: "config";
+      readonly term: Term;
+      readonly index: Index;
+      readonly configuration: Configuration;
+    };
 
 export interface ServerEntry {
   readonly id: NodeId;
@@ -18,7 +28,10 @@ export interface ServerEntry {
   readonly name: string;
 }
 
-/** The servers of a cluster, sorted by id. Changes add, remove or alter one server at a time. Thesis §4.1. */
+/**
+ * The servers of a cluster, sorted by id. Changes add, remove or alter one server at a time. Thesis
+ * §4.1.
+ */
 export interface Configuration {
   readonly servers: readonly ServerEntry[];
 }
@@ -45,7 +58,12 @@ export type MembershipChange =
   /**
    * Adds a learner, or updates an existing server's address or name without changing its suffrage.
    */
-  | { readonly kind: "add-learner"; readonly id: NodeId; readonly address: string; readonly name: string }
+  | {
+      readonly kind: "add-learner";
+      readonly id: NodeId;
+      readonly address: string;
+      readonly name: string;
+    }
   /**
    * Promotes a learner to voter. Rejected with `conflict` if it lags by more than one election
    * timeout.

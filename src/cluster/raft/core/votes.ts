@@ -22,7 +22,11 @@ export class Votes {
 
   /** Returns the election result, counting only voters in `configuration`. */
   tally(configuration: Configuration): Tally {
-    return tally(countVoters(configuration), count(this.#granted, configuration), count(this.#refused, configuration));
+    return tally(
+      countVoters(configuration),
+      count(this.#granted, configuration),
+      count(this.#refused, configuration),
+    );
   }
 }
 

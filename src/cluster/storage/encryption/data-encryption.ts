@@ -2,14 +2,21 @@ import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import type { Files, Logger, Platform } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
-import { KvorumError, getErrorMessage } from "../../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import { DeferredChanges } from "../deferred-changes.ts";
 import { FormatFile } from "../format.ts";
 import { DataKeys } from "./data-keys.ts";
 import { EncryptedFiles } from "./encrypted-files.ts";
 import { type MasterKey, parseMasterKey, readMasterKeys } from "./master-key.ts";
 import { checkNothingEncrypted } from "./missing-keys.ts";
-import { type KeyProtection, readStoredKeys, type StoredKeys, unwrapKey, wrapKey, writeStoredKeys } from "./stored-keys.ts";
+import {
+  type KeyProtection,
+  readStoredKeys,
+  type StoredKeys,
+  unwrapKey,
+  wrapKey,
+  writeStoredKeys,
+} from "./stored-keys.ts";
 
 export interface DataEncryptionOptions {
   readonly platform: Pick<Platform, "files" | "log">;
@@ -58,7 +65,13 @@ export class DataEncryption {
     this.#logger = options.platform.log.logger.named("storage");
     this.format = new FormatFile(options.platform.files, options.folder);
     const { folder, platform } = options;
-    this.#encryptedFiles = new EncryptedFiles({ files: platform.files, folder, keys: this.keys, format: this.format, logger: this.#logger });
+    this.#encryptedFiles = new EncryptedFiles({
+      files: platform.files,
+      folder,
+      keys: this.keys,
+      format: this.format,
+      logger: this.#logger,
+    });
     this.files = this.#encryptedFiles;
     this.#stored = stored;
   }
@@ -71,13 +84,21 @@ export class DataEncryption {
     const { platform, folder, keyFile } = options;
     const stored = await readStoredKeys(platform.files, folder);
     const encryption = new DataEncryption(options, stored);
-    if (stored === undefined && (await encryption.format.read())?.encrypted === true) await checkNothingEncrypted(platform.files, folder);
+    if (stored === undefined && (await encryption.format.read())?.encrypted === true)
+      await checkNothingEncrypted(platform.files, folder);
     const masters = keyFile === "" ? [] : await readMasterKeys(platform.files, keyFile);
     encryption.#configured = masters[0];
     if (stored === undefined) encryption.#plain = new Map();
-    else if (!masters.some((master) => encryption.#open(master)) && !encryption.#open(undefined) && stored.holder === "key-file") {
+    else if (
+      !masters.some((master) => encryption.#open(master)) &&
+      !encryption.#open(undefined) &&
+      stored.holder === "key-file"
+    ) {
       const missing = `it is encrypted. Set data_key_file to the file with its key`;
-      throw new KvorumError("config", `Cannot open data directory "${folder}": ${keyFile === "" ? missing : `no key in "${keyFile}" fits it`}`);
+      throw new KvorumError(
+        "config",
+        `Cannot open data directory "${folder}": ${keyFile === "" ? missing : `no key in "${keyFile}" fits it`}`,
+      );
     }
     return encryption;
   }
@@ -102,7 +123,8 @@ export class DataEncryption {
    * `config` without changing anything.
    */
   async prepare(keyFile: string): Promise<() => Promise<void>> {
-    const [master] = keyFile === "" ? [] : await readMasterKeys(this.#options.platform.files, keyFile);
+    const [master] =
+      keyFile === "" ? [] : await readMasterKeys(this.#options.platform.files, keyFile);
     return () => {
       this.#configured = master;
       return this.#applyMasterKey();
@@ -121,7 +143,11 @@ export class DataEncryption {
    * `config` while the directory is locked.
    */
   async own({ isNew = false }: { readonly isNew?: boolean } = {}): Promise<AsyncDisposable> {
-    if (this.locked) throw new KvorumError("config", `Cannot open data directory "${this.#options.folder}": it is locked. Use \`kvorum swarm unlock\``);
+    if (this.locked)
+      throw new KvorumError(
+        "config",
+        `Cannot open data directory "${this.#options.folder}": it is locked. Use \`kvorum swarm unlock\``,
+      );
     const ending = new AbortController();
     let working: Promise<void> | undefined;
     const begin = async (): Promise<void> => {
@@ -166,7 +192,11 @@ export class DataEncryption {
   }
 
   #open(master: MasterKey | undefined): boolean {
-    const { holder = "anybody", current = 0, keys = new Map<number, Buffer>() } = this.#stored ?? {};
+    const {
+      holder = "anybody",
+      current = 0,
+      keys = new Map<number, Buffer>(),
+    } = this.#stored ?? {};
     if ((holder === "anybody") !== (master === undefined)) return false;
     const plain = new Map<number, Buffer>();
     for (const [number, key] of keys) {
@@ -187,16 +217,26 @@ export class DataEncryption {
    */
   #applyMasterKey(): Promise<void> {
     const done = this.#queue.then(async () => {
-      const holder: KeyProtection = this.#unlockKey !== undefined ? "unlock-key" : this.#configured !== undefined ? "key-file" : "anybody";
+      const holder: KeyProtection =
+        this.#unlockKey !== undefined
+          ? "unlock-key"
+          : this.#configured !== undefined
+            ? "key-file"
+            : "anybody";
       const master = this.#unlockKey ?? this.#configured;
       if (!this.#owned || this.#plain === undefined) return;
       if (isSameKey(master, this.#master) && holder === (this.#stored?.holder ?? "anybody")) return;
       const plain = new Map(this.#plain);
       if (master !== undefined) plain.set(Math.max(0, ...plain.keys()) + 1, randomBytes(32));
       await this.#store(plain, { holder, master, complete: false });
-      this.#logger.info(master === undefined ? "Writing the data directory as plain text" : "Encrypting the data directory with a new key", {
-        folder: this.#options.folder,
-      });
+      this.#logger.info(
+        master === undefined
+          ? "Writing the data directory as plain text"
+          : "Encrypting the data directory with a new key",
+        {
+          folder: this.#options.folder,
+        },
+      );
       this.#changed();
     });
     this.#queue = done.catch(() => undefined); // the caller receives the error
@@ -210,7 +250,12 @@ export class DataEncryption {
     const { files } = this.#options.platform;
     const current = master === undefined ? 0 : Math.max(...plain.keys());
     const isPlain = current === 0 && plain.size === 0;
-    const wrapped = new Map([...plain].map(([number, key]) => [number, master === undefined ? key : wrapKey(master, number, key)]));
+    const wrapped = new Map(
+      [...plain].map(([number, key]) => [
+        number,
+        master === undefined ? key : wrapKey(master, number, key),
+      ]),
+    );
     if (this.#stored === undefined) await this.format.update({ encrypted: true });
     const stored = isPlain ? undefined : { holder, current, complete, keys: wrapped };
     await writeStoredKeys(files, folder, stored);
@@ -229,10 +274,15 @@ export class DataEncryption {
       try {
         if (this.#stored?.complete === false) await this.#reencrypt(signal);
         // Earlier versions left some kinds of files unencrypted.
-        else if (isFirst && this.#stored !== undefined) await this.#encryptedFiles.reencrypt(signal);
+        else if (isFirst && this.#stored !== undefined)
+          await this.#encryptedFiles.reencrypt(signal);
       } catch (error) {
         crashOnBug(error);
-        if (!signal.aborted) this.#logger.warn("Failed to re-encrypt the data directory; will retry at the next start", { error: getErrorMessage(error) });
+        if (!signal.aborted)
+          this.#logger.warn(
+            "Failed to re-encrypt the data directory; will retry at the next start",
+            { error: getErrorMessage(error) },
+          );
       }
       if (!signal.aborted) await change;
     }
@@ -257,7 +307,12 @@ export class DataEncryption {
         master: this.#master,
         complete: true,
       });
-      this.#logger.info(current === 0 ? "The data directory is plain text again" : "The data directory is encrypted", { folder });
+      this.#logger.info(
+        current === 0
+          ? "The data directory is plain text again"
+          : "The data directory is encrypted",
+        { folder },
+      );
     });
     this.#queue = done.catch(() => undefined); // the caller receives the error
     await done;

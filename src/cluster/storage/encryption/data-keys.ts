@@ -1,4 +1,11 @@
-import { createCipheriv, createDecipheriv, createSecretKey, hkdfSync, type KeyObject, randomBytes } from "node:crypto";
+import {
+  createCipheriv,
+  createDecipheriv,
+  createSecretKey,
+  hkdfSync,
+  type KeyObject,
+  randomBytes,
+} from "node:crypto";
 import { assert } from "../../../lib/util/assert.ts";
 
 /*
@@ -28,8 +35,14 @@ const MAX_DERIVED_KEYS = 256;
 
 /** Returns the number of the key that encrypted the bytes, or 0 for plaintext. */
 export function readKeyNumber(bytes: Uint8Array): number {
-  const start = Buffer.from(bytes.buffer, bytes.byteOffset, Math.min(bytes.length, FILE_HEADER_BYTES));
-  const isEncrypted = start.length === FILE_HEADER_BYTES && (start.subarray(0, 4).equals(RECORD_MAGIC) || start.subarray(0, 4).equals(FILE_MAGIC));
+  const start = Buffer.from(
+    bytes.buffer,
+    bytes.byteOffset,
+    Math.min(bytes.length, FILE_HEADER_BYTES),
+  );
+  const isEncrypted =
+    start.length === FILE_HEADER_BYTES &&
+    (start.subarray(0, 4).equals(RECORD_MAGIC) || start.subarray(0, 4).equals(FILE_MAGIC));
   return isEncrypted ? start.readUInt32BE(4) : 0;
 }
 
@@ -48,7 +61,9 @@ export function getPlaintextSize(storedBytes: number): number {
 export class DataKeys {
   #keys: ReadonlyMap<number, Buffer> = new Map();
   readonly #derived = new Map<string, KeyObject>();
-  #writing: { readonly number: number; readonly header: Buffer; readonly key: KeyObject } | undefined;
+  #writing:
+    | { readonly number: number; readonly header: Buffer; readonly key: KeyObject }
+    | undefined;
   #count = 0;
 
   /** The number of the key for new records, or 0 for plaintext. */
@@ -93,13 +108,22 @@ export class DataKeys {
     if (readKeyNumber(bytes) === 0 || !bytes.subarray(0, 4).equals(RECORD_MAGIC)) return bytes;
     if (bytes.length < RECORD_HEADER_BYTES + TAG_BYTES) return undefined;
     const key = this.#derive(bytes);
-    return key && decrypt(key, { count: bytes.readUIntBE(COUNTER_OFFSET, 6), place }, bytes.subarray(RECORD_HEADER_BYTES));
+    return (
+      key &&
+      decrypt(
+        key,
+        { count: bytes.readUIntBE(COUNTER_OFFSET, 6), place },
+        bytes.subarray(RECORD_HEADER_BYTES),
+      )
+    );
   }
 
   /**
    * Returns the header and block encryptor for a new file, or `undefined` if it is to be plaintext.
    */
-  newFile(): { readonly header: Buffer; readonly seal: (place: string, bytes: Uint8Array) => Buffer } | undefined {
+  newFile():
+    | { readonly header: Buffer; readonly seal: (place: string, bytes: Uint8Array) => Buffer }
+    | undefined {
     const header = buildHeader(FILE_MAGIC, this.current);
     const key = this.#derive(header);
     if (key === undefined) return undefined;
@@ -115,7 +139,11 @@ export class DataKeys {
   /**
    * Decrypts a block of the file with this header. Returns `undefined` in the same cases as `open`.
    */
-  openBlock(header: Buffer, at: { readonly place: string; readonly number: number }, stored: Buffer): Buffer | undefined {
+  openBlock(
+    header: Buffer,
+    at: { readonly place: string; readonly number: number },
+    stored: Buffer,
+  ): Buffer | undefined {
     const key = this.#derive(header);
     return key && decrypt(key, { count: at.number, place: at.place }, stored);
   }
@@ -127,7 +155,11 @@ export class DataKeys {
     if (cached !== undefined) return cached;
     const secret = this.#keys.get(header.readUInt32BE(4));
     if (secret === undefined) return undefined;
-    const key = createSecretKey(Buffer.from(hkdfSync("sha256", secret, header.subarray(8, 8 + SALT_BYTES), header.subarray(0, 4), 32)));
+    const key = createSecretKey(
+      Buffer.from(
+        hkdfSync("sha256", secret, header.subarray(8, 8 + SALT_BYTES), header.subarray(0, 4), 32),
+      ),
+    );
     if (this.#derived.size >= MAX_DERIVED_KEYS) this.#derived.clear();
     this.#derived.set(id, key);
     return key;
@@ -151,7 +183,11 @@ function buildNonce(count: number): Buffer {
   return nonce;
 }
 
-function encrypt(key: KeyObject, { count, place, into }: CipherPosition & { readonly into: Buffer }, bytes: Uint8Array): void {
+function encrypt(
+  key: KeyObject,
+  { count, place, into }: CipherPosition & { readonly into: Buffer },
+  bytes: Uint8Array,
+): void {
   const cipher = createCipheriv("aes-256-gcm", key, buildNonce(count));
   cipher.setAAD(Buffer.from(place));
   into.set(cipher.update(bytes), 0);
@@ -159,9 +195,15 @@ function encrypt(key: KeyObject, { count, place, into }: CipherPosition & { read
   into.set(cipher.getAuthTag(), bytes.length);
 }
 
-function decrypt(key: KeyObject, { count, place }: CipherPosition, stored: Buffer): Buffer | undefined {
+function decrypt(
+  key: KeyObject,
+  { count, place }: CipherPosition,
+  stored: Buffer,
+): Buffer | undefined {
   if (stored.length < TAG_BYTES) return undefined;
-  const decipher = createDecipheriv("aes-256-gcm", key, buildNonce(count), { authTagLength: TAG_BYTES });
+  const decipher = createDecipheriv("aes-256-gcm", key, buildNonce(count), {
+    authTagLength: TAG_BYTES,
+  });
   decipher.setAAD(Buffer.from(place));
   decipher.setAuthTag(stored.subarray(stored.length - TAG_BYTES));
   const bytes = decipher.update(stored.subarray(0, stored.length - TAG_BYTES));

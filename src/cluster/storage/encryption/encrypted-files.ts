@@ -2,9 +2,23 @@ import { isAbsolute, join, relative } from "node:path";
 import type { Files, FileWriter, Logger } from "../../../lib/platform/index.ts";
 import { CorruptError } from "../errors.ts";
 import type { FormatFile } from "../format.ts";
-import { type DataKeys, FILE_BLOCK_BYTES, FILE_HEADER_BYTES, getPlaintextSize, readKeyNumber, STORED_BLOCK_BYTES } from "./data-keys.ts";
+import {
+  type DataKeys,
+  FILE_BLOCK_BYTES,
+  FILE_HEADER_BYTES,
+  getPlaintextSize,
+  readKeyNumber,
+  STORED_BLOCK_BYTES,
+} from "./data-keys.ts";
 import { EncryptingWriter, WatchedWriter } from "./encrypting-writer.ts";
-import { isAgentFile, isEncryptable, isKnownToFormat2, isLeftover, isSetAside, listEncryptable } from "./layout.ts";
+import {
+  isAgentFile,
+  isEncryptable,
+  isKnownToFormat2,
+  isLeftover,
+  isSetAside,
+  listEncryptable,
+} from "./layout.ts";
 
 const SNAPSHOTS = "raft/snapshots";
 /** Raises the data format to 3, the first in which every file may be encrypted. */
@@ -53,9 +67,14 @@ export class EncryptedFiles implements Files {
   read(path: string): Promise<Buffer | undefined> {
     return this.#readOneVersion(async () => {
       const stored = await this.#files.read(path);
-      if (stored === undefined || !this.#isSecret(path) || readKeyNumber(stored) === 0) return stored;
+      if (stored === undefined || !this.#isSecret(path) || readKeyNumber(stored) === 0)
+        return stored;
       const header = stored.subarray(0, FILE_HEADER_BYTES);
-      return this.#decrypt(path, { header, storedBytes: stored.length, from: 0 }, stored.subarray(FILE_HEADER_BYTES));
+      return this.#decrypt(
+        path,
+        { header, storedBytes: stored.length, from: 0 },
+        stored.subarray(FILE_HEADER_BYTES),
+      );
     });
   }
 
@@ -66,7 +85,11 @@ export class EncryptedFiles implements Files {
       const storedBytes = (await this.#files.size(path)) ?? 0;
       const first = Math.floor(offset / FILE_BLOCK_BYTES);
       const blocks = Math.ceil((offset + length) / FILE_BLOCK_BYTES) - first;
-      const stored = await this.#files.readAt(path, FILE_HEADER_BYTES + first * STORED_BLOCK_BYTES, blocks * STORED_BLOCK_BYTES);
+      const stored = await this.#files.readAt(
+        path,
+        FILE_HEADER_BYTES + first * STORED_BLOCK_BYTES,
+        blocks * STORED_BLOCK_BYTES,
+      );
       const plain = this.#decrypt(path, { header, storedBytes, from: first }, stored);
       const start = offset - first * FILE_BLOCK_BYTES;
       return plain.subarray(start, start + length);
@@ -76,7 +99,9 @@ export class EncryptedFiles implements Files {
   size(path: string): Promise<number | undefined> {
     return this.#readOneVersion(async () => {
       const storedBytes = await this.#files.size(path);
-      return storedBytes !== undefined && (await this.#readHeader(path)) !== undefined ? getPlaintextSize(storedBytes) : storedBytes;
+      return storedBytes !== undefined && (await this.#readHeader(path)) !== undefined
+        ? getPlaintextSize(storedBytes)
+        : storedBytes;
     });
   }
 
@@ -128,11 +153,16 @@ export class EncryptedFiles implements Files {
   async reencrypt(signal: AbortSignal): Promise<void> {
     for (let left = true; left && !signal.aborted; ) {
       const current = this.#keys.current;
-      await Promise.all([...this.#open].filter(({ keyNumber }) => keyNumber !== current).map(({ closed }) => closed));
+      await Promise.all(
+        [...this.#open]
+          .filter(({ keyNumber }) => keyNumber !== current)
+          .map(({ closed }) => closed),
+      );
       left = false;
       for (const name of await listEncryptable(this.#dataDir)) {
         if (signal.aborted) return;
-        if (await this.#runSerialized(join(this.#dataDir, name), () => this.#convert(name))) left = true;
+        if (await this.#runSerialized(join(this.#dataDir, name), () => this.#convert(name)))
+          left = true;
       }
     }
   }
@@ -141,7 +171,8 @@ export class EncryptedFiles implements Files {
   async removeEncrypted(): Promise<void> {
     for (const name of (await listEncryptable(this.#dataDir)).filter(isAgentFile)) {
       const path = join(this.#dataDir, name);
-      if (readKeyNumber(await this.#files.readAt(path, 0, FILE_HEADER_BYTES)) !== 0) await this.remove(path);
+      if (readKeyNumber(await this.#files.readAt(path, 0, FILE_HEADER_BYTES)) !== 0)
+        await this.remove(path);
     }
   }
 
@@ -174,7 +205,10 @@ export class EncryptedFiles implements Files {
     if (keyNumber === undefined || keyNumber === this.#keys.current) return false;
     if (isSetAside(name)) {
       // It would either remain as plaintext or become unreadable once the old key is dropped.
-      this.#logger.warn("Deleting damaged data that was set aside, because the encryption key changed", { file: path });
+      this.#logger.warn(
+        "Deleting damaged data that was set aside, because the encryption key changed",
+        { file: path },
+      );
       await this.#files.remove(path);
       return false;
     }
@@ -184,7 +218,10 @@ export class EncryptedFiles implements Files {
     } catch (error) {
       await this.#files.remove(`${path}.new`);
       if (!(error instanceof CorruptError)) throw error;
-      this.#logger.warn("Skipping a file that cannot be decrypted; it is damaged or a copy of another file", { file: path });
+      this.#logger.warn(
+        "Skipping a file that cannot be decrypted; it is damaged or a copy of another file",
+        { file: path },
+      );
       return false;
     }
   }
@@ -206,7 +243,8 @@ export class EncryptedFiles implements Files {
     const temporary = `${path}.new`;
     const writer = await this.#newFile(temporary, path);
     try {
-      for (let at = 0; at < sizeBytes; at += 4 * FILE_BLOCK_BYTES) await writer.write(await this.readAt(path, at, 4 * FILE_BLOCK_BYTES));
+      for (let at = 0; at < sizeBytes; at += 4 * FILE_BLOCK_BYTES)
+        await writer.write(await this.readAt(path, at, 4 * FILE_BLOCK_BYTES));
       await writer.sync();
     } finally {
       await writer.close();
@@ -223,12 +261,19 @@ export class EncryptedFiles implements Files {
     const writer = await this.#files.create(path);
     if (file === undefined) return writer;
     await writer.write(file.header);
-    return new EncryptingWriter(writer, (bytes, isLast) => file.seal(this.#getLocation(finalPath, isLast), bytes));
+    return new EncryptingWriter(writer, (bytes, isLast) =>
+      file.seal(this.#getLocation(finalPath, isLast), bytes),
+    );
   }
 
   /** Makes older builds refuse the directory before it holds a file that they cannot decrypt. */
   async #raiseFormatFor(path: string): Promise<void> {
-    if (this.#keys.current !== 0 && this.#isSecret(path) && !isKnownToFormat2(this.#toRelativeName(path))) await this.#format.update(ALL_FILES_FORMAT);
+    if (
+      this.#keys.current !== 0 &&
+      this.#isSecret(path) &&
+      !isKnownToFormat2(this.#toRelativeName(path))
+    )
+      await this.#format.update(ALL_FILES_FORMAT);
   }
 
   async #readHeader(path: string): Promise<Buffer | undefined> {
@@ -243,7 +288,9 @@ export class EncryptedFiles implements Files {
     const parts = [file.header];
     let at = 0;
     for (; content.length - at >= FILE_BLOCK_BYTES; at += FILE_BLOCK_BYTES)
-      parts.push(file.seal(this.#getLocation(path, false), content.subarray(at, at + FILE_BLOCK_BYTES)));
+      parts.push(
+        file.seal(this.#getLocation(path, false), content.subarray(at, at + FILE_BLOCK_BYTES)),
+      );
     parts.push(file.seal(this.#getLocation(path, true), content.subarray(at)));
     return Buffer.concat(parts);
   }
@@ -251,15 +298,27 @@ export class EncryptedFiles implements Files {
   /** Decrypts complete blocks, starting at block number `from`. */
   #decrypt(
     path: string,
-    { header, storedBytes, from }: { readonly header: Buffer; readonly storedBytes: number; readonly from: number },
+    {
+      header,
+      storedBytes,
+      from,
+    }: { readonly header: Buffer; readonly storedBytes: number; readonly from: number },
     stored: Buffer,
   ): Buffer {
     const parts: Buffer[] = [];
     for (let at = 0, number = from; at < stored.length; at += STORED_BLOCK_BYTES, number++) {
       const block = stored.subarray(at, at + STORED_BLOCK_BYTES);
       const isLast = FILE_HEADER_BYTES + number * STORED_BLOCK_BYTES + block.length === storedBytes;
-      const plain = this.#keys.openBlock(header, { place: this.#getLocation(path, isLast), number }, block);
-      if (plain === undefined) throw new CorruptError(path, "it was changed after it was encrypted, or belongs to another place");
+      const plain = this.#keys.openBlock(
+        header,
+        { place: this.#getLocation(path, isLast), number },
+        block,
+      );
+      if (plain === undefined)
+        throw new CorruptError(
+          path,
+          "it was changed after it was encrypted, or belongs to another place",
+        );
       parts.push(plain);
     }
     return parts.length === 1 && parts[0] !== undefined ? parts[0] : Buffer.concat(parts);

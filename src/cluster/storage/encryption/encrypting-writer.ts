@@ -21,7 +21,8 @@ export class EncryptingWriter implements FileWriter {
     const all = Buffer.concat([this.#pending, bytes]);
     const parts: Buffer[] = [];
     let at = 0;
-    for (; all.length - at >= FILE_BLOCK_BYTES; at += FILE_BLOCK_BYTES) parts.push(this.#seal(all.subarray(at, at + FILE_BLOCK_BYTES), false));
+    for (; all.length - at >= FILE_BLOCK_BYTES; at += FILE_BLOCK_BYTES)
+      parts.push(this.#seal(all.subarray(at, at + FILE_BLOCK_BYTES), false));
     this.#pending = all.subarray(at);
     if (parts.length > 0) await this.#writer.write(Buffer.concat(parts));
   }

@@ -1,6 +1,6 @@
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
-import { KvorumError, getErrorMessage } from "../../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 
 // All names are relative to the data directory and use forward slashes.
 
@@ -27,7 +27,8 @@ const AGENT_FILE =
   /^(?:(?:raft|serf|services|checks|watches)\/|(?:acl-tokens\.json|auto-config\.json|swarm\.json|traffic|restore-[0-9a-f-]{36})(?:\.tmp|\.new)?$)/;
 
 /** The files that builds of data format 2 can decrypt. */
-const FORMAT_2_FILE = /^(?:(?:raft|serf|services|checks)\/|(?:acl-tokens\.json|swarm\.json|traffic|restore-[0-9a-f-]{36})$)/;
+const FORMAT_2_FILE =
+  /^(?:(?:raft|serf|services|checks)\/|(?:acl-tokens\.json|swarm\.json|traffic|restore-[0-9a-f-]{36})$)/;
 
 export function isEncryptable(name: string): boolean {
   return name !== "" && !NEVER_ENCRYPTED.some((pattern) => pattern.test(name));
@@ -54,18 +55,26 @@ export function isSetAside(name: string): boolean {
 /** Lists the regular files that can be encrypted, without following links. Rejects with `disk`. */
 export async function listEncryptable(dataDir: string, parent = ""): Promise<readonly string[]> {
   const path = join(dataDir, parent);
-  const entries = await readdir(path, { withFileTypes: true }).catch((error: NodeJS.ErrnoException) => {
-    // A foreign directory such as lost+found may be unreadable.
-    if (error.code === "ENOENT" || (parent !== "" && !isAgentFile(parent))) return [];
-    throw new KvorumError("disk", `Cannot list "${path}": ${getErrorMessage(error)}`, { cause: error });
-  });
+  const entries = await readdir(path, { withFileTypes: true }).catch(
+    (error: NodeJS.ErrnoException) => {
+      // A foreign directory such as lost+found may be unreadable.
+      if (error.code === "ENOENT" || (parent !== "" && !isAgentFile(parent))) return [];
+      throw new KvorumError("disk", `Cannot list "${path}": ${getErrorMessage(error)}`, {
+        cause: error,
+      });
+    },
+  );
   const names: string[] = [];
   for (const entry of entries) {
     const name = parent + entry.name;
     if (!isEncryptable(name)) continue;
     if (entry.isFile()) names.push(name);
     // Operators link the agent's directories to other disks.
-    else if (entry.isDirectory() || (parent === "" && isAgentFile(`${name}/`)) || name === "raft/snapshots")
+    else if (
+      entry.isDirectory() ||
+      (parent === "" && isAgentFile(`${name}/`)) ||
+      name === "raft/snapshots"
+    )
       for (const child of await listEncryptable(dataDir, `${name}/`)) names.push(child);
   }
   return names;

@@ -22,9 +22,13 @@ export function parseMasterKey(text: string): MasterKey | undefined {
  * Reads a key file with one key per line. The first key is used for encryption, and the others only
  * for decryption. Rejects with `config`; errors never include the file's contents.
  */
-export async function readMasterKeys(files: Pick<Files, "read">, path: string): Promise<readonly MasterKey[]> {
+export async function readMasterKeys(
+  files: Pick<Files, "read">,
+  path: string,
+): Promise<readonly MasterKey[]> {
   const content = await files.read(path);
-  if (content === undefined) throw new KvorumError("config", `Cannot read data_key_file "${path}": there is no such file`);
+  if (content === undefined)
+    throw new KvorumError("config", `Cannot read data_key_file "${path}": there is no such file`);
   const keys: MasterKey[] = [];
   for (const [at, line] of decodeAsciiText(content, path)
     .split(/\r\n|\r|\n/)
@@ -32,9 +36,17 @@ export async function readMasterKeys(files: Pick<Files, "read">, path: string): 
     const text = line.trim();
     if (text === "" || text.startsWith("#")) continue;
     const key = parseMasterKey(text);
-    if (key === undefined) throw new KvorumError("config", `Cannot use data_key_file "${path}": line ${at + 1} is no key; \`kvorum keygen\` prints one`);
+    if (key === undefined)
+      throw new KvorumError(
+        "config",
+        `Cannot use data_key_file "${path}": line ${at + 1} is no key; \`kvorum keygen\` prints one`,
+      );
     keys.push(key);
   }
-  if (keys.length === 0) throw new KvorumError("config", `Cannot use data_key_file "${path}": it holds no key; \`kvorum keygen\` prints one`);
+  if (keys.length === 0)
+    throw new KvorumError(
+      "config",
+      `Cannot use data_key_file "${path}": it holds no key; \`kvorum keygen\` prints one`,
+    );
   return keys;
 }

@@ -20,11 +20,18 @@ export async function checkNothingEncrypted(files: Files, dataDir: string): Prom
 
 async function findEncryptedFile(files: Files, dataDir: string): Promise<string | undefined> {
   for (const name of await listEncryptable(dataDir)) {
-    if (isAgentFile(name) && !isSetAside(name) && readKeyNumber(await files.readAt(join(dataDir, name), 0, FILE_HEADER_BYTES)) !== 0) return name;
+    if (
+      isAgentFile(name) &&
+      !isSetAside(name) &&
+      readKeyNumber(await files.readAt(join(dataDir, name), 0, FILE_HEADER_BYTES)) !== 0
+    )
+      return name;
   }
   // Opening LevelDB would rewrite its files. They are not compressed, so records appear verbatim.
   for (const name of await files.list(join(dataDir, "raft", "log"))) {
-    const content = /\.(?:log|ldb|sst)$/.test(name) ? await files.read(join(dataDir, "raft", "log", name)) : undefined;
+    const content = /\.(?:log|ldb|sst)$/.test(name)
+      ? await files.read(join(dataDir, "raft", "log", name))
+      : undefined;
     if (content !== undefined && containsEncryptedRecord(content)) return `raft/log/${name}`;
   }
   return undefined;

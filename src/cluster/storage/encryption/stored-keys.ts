@@ -33,7 +33,10 @@ const TAG_BYTES = 16;
  * Reads the stored keys, or returns `undefined` if the directory is not encrypted. Rejects with
  * `corrupt`.
  */
-export async function readStoredKeys(files: Files, dataDir: string): Promise<StoredKeys | undefined> {
+export async function readStoredKeys(
+  files: Files,
+  dataDir: string,
+): Promise<StoredKeys | undefined> {
   const path = join(dataDir, FILE);
   const content = await files.read(path);
   if (content === undefined) return undefined;
@@ -45,10 +48,16 @@ export async function readStoredKeys(files: Files, dataDir: string): Promise<Sto
 }
 
 /** Writes the stored keys, or deletes the file if `stored` is `undefined`. */
-export async function writeStoredKeys(files: Files, dataDir: string, stored: StoredKeys | undefined): Promise<void> {
+export async function writeStoredKeys(
+  files: Files,
+  dataDir: string,
+  stored: StoredKeys | undefined,
+): Promise<void> {
   const path = join(dataDir, FILE);
   if (stored === undefined) return files.remove(path);
-  const keys = Object.fromEntries([...stored.keys].map(([number, key]) => [number, key.toString("base64")]));
+  const keys = Object.fromEntries(
+    [...stored.keys].map(([number, key]) => [number, key.toString("base64")]),
+  );
   await files.replace(path, Buffer.from(`${JSON.stringify({ ...stored, keys })}\n`));
 }
 
@@ -61,7 +70,9 @@ export function wrapKey(master: MasterKey, number: number, key: Buffer): Buffer 
 /** Unwraps a data key. Returns `undefined` if it was wrapped with another master key. */
 export function unwrapKey(master: MasterKey, number: number, wrapped: Buffer): Buffer | undefined {
   const end = wrapped.length - TAG_BYTES;
-  const decipher = createDecipheriv("aes-256-gcm", master, wrapped.subarray(0, NONCE_BYTES), { authTagLength: TAG_BYTES });
+  const decipher = createDecipheriv("aes-256-gcm", master, wrapped.subarray(0, NONCE_BYTES), {
+    authTagLength: TAG_BYTES,
+  });
   decipher.setAAD(buildAad(number)).setAuthTag(wrapped.subarray(end));
   try {
     return Buffer.concat([decipher.update(wrapped.subarray(NONCE_BYTES, end)), decipher.final()]);
@@ -77,12 +88,15 @@ function buildAad(number: number): Buffer {
 function decode(json: unknown): StoredKeys {
   if (typeof json !== "object" || json === null) throw new Error("it is not an object");
   const { holder, current, complete, keys } = json as Readonly<Record<string, unknown>>;
-  if (holder !== "key-file" && holder !== "unlock-key" && holder !== "anybody") throw new Error("its key holder is missing or invalid");
-  if (typeof current !== "number" || typeof keys !== "object" || keys === null) throw new Error("it holds no keys");
+  if (holder !== "key-file" && holder !== "unlock-key" && holder !== "anybody")
+    throw new Error("its key holder is missing or invalid");
+  if (typeof current !== "number" || typeof keys !== "object" || keys === null)
+    throw new Error("it holds no keys");
   const all = new Map<number, Buffer>();
   for (const [number, key] of Object.entries(keys)) {
     const bytes = Buffer.from(String(key), "base64");
-    if (!/^[1-9]\d{0,8}$/.test(number) || bytes.length < NONCE_BYTES + TAG_BYTES) throw new Error(`key ${number} is malformed`);
+    if (!/^[1-9]\d{0,8}$/.test(number) || bytes.length < NONCE_BYTES + TAG_BYTES)
+      throw new Error(`key ${number} is malformed`);
     all.set(Number(number), bytes);
   }
   if (current !== 0 && !all.has(current)) throw new Error(`key ${current} is missing`);

@@ -39,12 +39,14 @@ export async function inspectLevel(files: Files, directory: string): Promise<Lev
   const current = await files.read(join(directory, "CURRENT"));
   if (current === undefined) {
     const table = names.find((name) => /\.(ldb|sst|log)$/.test(name));
-    if (table !== undefined) throw new CorruptError(join(directory, "CURRENT"), `it is missing while "${table}" is there`);
+    if (table !== undefined)
+      throw new CorruptError(join(directory, "CURRENT"), `it is missing while "${table}" is there`);
     return { isNew: true, torn: undefined, tornManifest: undefined };
   }
   const manifestPath = join(directory, manifestName(directory, current));
   const manifest = await inspectManifest(files, manifestPath);
-  for (const [number, sizeBytes] of manifest.tables) await checkTableSize(files, directory, { number, sizeBytes });
+  for (const [number, sizeBytes] of manifest.tables)
+    await checkTableSize(files, directory, { number, sizeBytes });
   const torn = await inspectLogs(files, directory, { names, logNumber: manifest.logNumber });
   return { isNew: false, torn, tornManifest: manifest.isWhole ? undefined : manifestPath };
 }
@@ -53,7 +55,10 @@ export async function inspectLevel(files: Files, directory: string): Promise<Lev
  * Returns the first damaged table and its problem, if any. Reads every table in full, so use it
  * only to diagnose known corruption.
  */
-export async function findDamagedTable(files: Files, directory: string): Promise<{ readonly path: string; readonly fault: string } | undefined> {
+export async function findDamagedTable(
+  files: Files,
+  directory: string,
+): Promise<{ readonly path: string; readonly fault: string } | undefined> {
   for (const name of await files.list(directory)) {
     if (!/\.(ldb|sst)$/.test(name)) continue;
     const path = join(directory, name);
@@ -66,11 +71,15 @@ export async function findDamagedTable(files: Files, directory: string): Promise
 
 function manifestName(directory: string, current: Buffer): string {
   const name = current.toString("latin1").trimEnd();
-  if (!/^MANIFEST-\d+$/.test(name)) throw new CorruptError(join(directory, "CURRENT"), "it does not name a manifest");
+  if (!/^MANIFEST-\d+$/.test(name))
+    throw new CorruptError(join(directory, "CURRENT"), "it does not name a manifest");
   return name;
 }
 
-async function inspectManifest(files: Files, path: string): Promise<Manifest & { readonly isWhole: boolean }> {
+async function inspectManifest(
+  files: Files,
+  path: string,
+): Promise<Manifest & { readonly isWhole: boolean }> {
   const content = await files.read(path);
   if (content === undefined) throw new CorruptError(path, "it is missing");
   const scan = scanLogFile(content);
@@ -85,11 +94,20 @@ async function inspectManifest(files: Files, path: string): Promise<Manifest & {
   }
 }
 
-async function checkTableSize(files: Files, directory: string, table: { readonly number: number; readonly sizeBytes: number }): Promise<void> {
+async function checkTableSize(
+  files: Files,
+  directory: string,
+  table: { readonly number: number; readonly sizeBytes: number },
+): Promise<void> {
   const path = join(directory, `${String(table.number).padStart(6, "0")}.ldb`);
   const sizeBytes = await files.size(path);
   if (sizeBytes === table.sizeBytes) return;
-  throw new CorruptError(path, sizeBytes === undefined ? "it is missing" : `it has ${sizeBytes} bytes in place of ${table.sizeBytes}`);
+  throw new CorruptError(
+    path,
+    sizeBytes === undefined
+      ? "it is missing"
+      : `it has ${sizeBytes} bytes in place of ${table.sizeBytes}`,
+  );
 }
 
 async function inspectLogs(
@@ -99,13 +117,18 @@ async function inspectLogs(
 ): Promise<TornLog | undefined> {
   const numbers = from.names.flatMap((name) => /^(\d+)\.log$/.exec(name)?.[1] ?? []).map(Number);
   const live = numbers.filter((number) => number >= from.logNumber).sort((a, b) => a - b);
-  if (from.logNumber > 0 && !live.includes(from.logNumber)) throw new CorruptError(logPath(directory, from.logNumber), "it is missing");
+  if (from.logNumber > 0 && !live.includes(from.logNumber))
+    throw new CorruptError(logPath(directory, from.logNumber), "it is missing");
   let torn: TornLog | undefined;
   let sequence = 0;
   for (const number of live) {
     const path = logPath(directory, number);
     const content = (await files.read(path)) ?? Buffer.alloc(0);
-    if (torn !== undefined) throw new CorruptError(torn.path, `the record at byte ${torn.brokenAt} is damaged, and later ones are in "${path}"`);
+    if (torn !== undefined)
+      throw new CorruptError(
+        torn.path,
+        `the record at byte ${torn.brokenAt} is damaged, and later ones are in "${path}"`,
+      );
     const scan = scanLogFile(content);
     for (const record of scan.records) sequence = Math.max(sequence, getLastSequence(record));
     if (scan.brokenAt === undefined) continue;
@@ -119,11 +142,21 @@ async function inspectLogs(
  * Throws if a later batch follows the damaged record. A batch starts only after the previous one is
  * synced, so the damage cannot be a torn write.
  */
-function rejectMidLogCorruption(path: string, content: Buffer, broken: { readonly brokenAt: number; readonly sequence: number }): void {
+function rejectMidLogCorruption(
+  path: string,
+  content: Buffer,
+  broken: { readonly brokenAt: number; readonly sequence: number },
+): void {
   for (const start of recordStartsAfter(content, broken.brokenAt)) {
     const first = start.length >= 12 ? Number(start.readBigUInt64LE(0)) : 0;
-    const isLater = first > broken.sequence && (broken.sequence === 0 || first < broken.sequence + MAX_SEQUENCE_STEP);
-    if (isLater) throw new CorruptError(path, `the record at byte ${broken.brokenAt} is damaged, and later ones follow it`);
+    const isLater =
+      first > broken.sequence &&
+      (broken.sequence === 0 || first < broken.sequence + MAX_SEQUENCE_STEP);
+    if (isLater)
+      throw new CorruptError(
+        path,
+        `the record at byte ${broken.brokenAt} is damaged, and later ones follow it`,
+      );
   }
 }
 

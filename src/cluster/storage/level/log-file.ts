@@ -32,7 +32,8 @@ export function scanLogFile(file: Buffer): LogFileScan {
     if (parts.length === 0) recordAt = at;
     const fragment = readFragment(file, at);
     const begins = fragment?.type === FULL || fragment?.type === FIRST;
-    if (fragment === undefined || begins !== (parts.length === 0)) return { records, brokenAt: recordAt };
+    if (fragment === undefined || begins !== (parts.length === 0))
+      return { records, brokenAt: recordAt };
     parts.push(fragment.data);
     if (fragment.type === FULL || fragment.type === LAST) {
       records.push(parts.length === 1 ? fragment.data : Buffer.concat(parts));
@@ -56,7 +57,10 @@ export function* recordStartsAfter(file: Buffer, from: number): Generator<Buffer
   }
 }
 
-function readFragment(file: Buffer, at: number): { readonly type: number; readonly data: Buffer } | undefined {
+function readFragment(
+  file: Buffer,
+  at: number,
+): { readonly type: number; readonly data: Buffer } | undefined {
   const left = Math.min(file.length - at, BLOCK_BYTES - (at % BLOCK_BYTES));
   if (left < HEADER_BYTES) return undefined;
   const length = file.readUInt16LE(at + 4);

@@ -9,7 +9,16 @@ export interface Manifest {
 }
 
 /** The field tags of manifest records, as defined in LevelDB's db/version_edit.cc. */
-const TAG = { comparator: 1, logNumber: 2, nextFile: 3, lastSequence: 4, compactPointer: 5, deletedFile: 6, newFile: 7, previousLog: 9 } as const;
+const TAG = {
+  comparator: 1,
+  logNumber: 2,
+  nextFile: 3,
+  lastSequence: 4,
+  compactPointer: 5,
+  deletedFile: 6,
+  newFile: 7,
+  previousLog: 9,
+} as const;
 
 /** Replays the edits in a manifest. Throws a plain `Error` if a record is malformed. */
 export function readManifest(records: readonly Buffer[]): Manifest {

@@ -2,8 +2,9 @@ import { crc32c, maskedCrc32c } from "./crc32c.ts";
 import { VarintReader } from "./varint.ts";
 
 /*
- * LevelDB's table format (its doc/table_format.md): blocks with a trailer of type u8 and checksum u32; the footer, the last
- * 48 bytes, points to the index block, whose entries point to the data blocks.
+ * LevelDB's table format (its doc/table_format.md): blocks with a trailer of type u8 and checksum
+ * u32; the footer, the last 48 bytes, points to the index block, whose entries point to the data
+ * blocks.
  */
 const FOOTER_BYTES = 48;
 const TRAILER_BYTES = 5;
@@ -17,7 +18,8 @@ const MAGIC_HIGH = 0xdb47_7524;
 export function verifyTable(file: Buffer): string | undefined {
   if (file.length < FOOTER_BYTES) return "it is cut off";
   const footer = file.subarray(file.length - FOOTER_BYTES);
-  if (footer.readUInt32LE(40) !== MAGIC_LOW || footer.readUInt32LE(44) !== MAGIC_HIGH) return "its end is damaged";
+  if (footer.readUInt32LE(40) !== MAGIC_LOW || footer.readUInt32LE(44) !== MAGIC_HIGH)
+    return "its end is damaged";
   try {
     const handles = new VarintReader(footer);
     readBlock(file, handles.number(), handles.number());
@@ -30,9 +32,11 @@ export function verifyTable(file: Buffer): string | undefined {
 }
 
 function readBlock(file: Buffer, offset: number, size: number): Buffer {
-  if (offset + size + TRAILER_BYTES > file.length) throw new Error(`the block at byte ${offset} is cut off`);
+  if (offset + size + TRAILER_BYTES > file.length)
+    throw new Error(`the block at byte ${offset} is cut off`);
   const checked = file.subarray(offset, offset + size + 1);
-  if (maskedCrc32c(crc32c(checked)) !== file.readUInt32LE(offset + size + 1)) throw new Error(`the block at byte ${offset} fails its checksum`);
+  if (maskedCrc32c(crc32c(checked)) !== file.readUInt32LE(offset + size + 1))
+    throw new Error(`the block at byte ${offset} fails its checksum`);
   return checked.subarray(0, size);
 }
 

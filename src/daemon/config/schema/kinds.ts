@@ -45,7 +45,18 @@ export function object(keys: () => KeySchema): SettingKind {
  * keys individually.
  */
 export function keys(
-  plain: { readonly [K in "string" | "bool" | "int" | "uint" | "uint32" | "uint64" | "float" | "strings" | "stringMap"]?: string },
+  plain: {
+    readonly [K in
+      | "string"
+      | "bool"
+      | "int"
+      | "uint"
+      | "uint32"
+      | "uint64"
+      | "float"
+      | "strings"
+      | "stringMap"]?: string;
+  },
   others: Readonly<Record<string, SettingKind>> = {},
   aliases: Readonly<Record<string, string>> = {},
 ): KeySchema {

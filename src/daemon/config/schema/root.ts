@@ -1,5 +1,5 @@
 import { SETTINGS } from "../table/index.ts";
-import { type KeySchema, type SettingKind, object } from "./kinds.ts";
+import { type KeySchema, object, type SettingKind } from "./kinds.ts";
 
 interface Section extends Map<string, SettingKind | Section> {}
 

@@ -1,4 +1,13 @@
-import { type KeySchema, type SettingKind, keys, listOf, mapOf, OPAQUE_MAP, object, STRINGS } from "./kinds.ts";
+import {
+  type KeySchema,
+  keys,
+  listOf,
+  mapOf,
+  OPAQUE_MAP,
+  object,
+  type SettingKind,
+  STRINGS,
+} from "./kinds.ts";
 
 /** Schema of a Consul check definition. The aliases come from older Consul releases. */
 export const CHECK: KeySchema = keys(
@@ -22,24 +31,41 @@ export const CHECK: KeySchema = keys(
 const check: SettingKind = object(() => CHECK);
 const service: SettingKind = object(() => SERVICE);
 const meshGateway: SettingKind = object(() => keys({ string: "mode" }));
-const exposePath: SettingKind = object(() => keys({ string: "path protocol", int: "listener_port local_path_port" }));
-const expose: SettingKind = object(() => keys({ bool: "checks", int: "port" }, { paths: listOf(exposePath) }));
+const exposePath: SettingKind = object(() =>
+  keys({ string: "path protocol", int: "listener_port local_path_port" }),
+);
+const expose: SettingKind = object(() =>
+  keys({ bool: "checks", int: "port" }, { paths: listOf(exposePath) }),
+);
 const upstream: SettingKind = object(() =>
   keys(
-    { string: "destination_type destination_namespace destination_name datacenter local_bind_address", int: "local_bind_port" },
+    {
+      string:
+        "destination_type destination_namespace destination_name datacenter local_bind_address",
+      int: "local_bind_port",
+    },
     { config: OPAQUE_MAP, mesh_gateway: meshGateway },
   ),
 );
 const proxy: SettingKind = object(() =>
   keys(
-    { string: "destination_service_name destination_service_id local_service_address", int: "local_service_port" },
+    {
+      string: "destination_service_name destination_service_id local_service_address",
+      int: "local_service_port",
+    },
     { config: OPAQUE_MAP, upstreams: listOf(upstream), mesh_gateway: meshGateway, expose },
   ),
 );
 
 /** Schema of a Consul service definition. */
 export const SERVICE: KeySchema = keys(
-  { string: "kind id name address token", int: "port", bool: "enable_tag_override", strings: "tags", stringMap: "meta" },
+  {
+    string: "kind id name address token",
+    int: "port",
+    bool: "enable_tag_override",
+    strings: "tags",
+    stringMap: "meta",
+  },
   {
     check,
     checks: listOf(check),

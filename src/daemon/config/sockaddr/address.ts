@@ -89,14 +89,20 @@ export function getAddressAttribute(entry: NetInterface, name: string): string {
   }
 }
 
-function getFamilyAttribute({ family }: NetInterface, name: string, { bits, last }: Pick<AddressRange, "bits" | "last">): string {
+function getFamilyAttribute(
+  { family }: NetInterface,
+  name: string,
+  { bits, last }: Pick<AddressRange, "bits" | "last">,
+): string {
   if (family === 4 && name === "broadcast") return formatIpNumber(last, 4);
   if (name === (family === 4 ? "uint32" : "uint128")) return String(bits);
   throw new AddressTemplateError(`unsupported attribute name ${JSON.stringify(name)}`);
 }
 
 function octets(bits: bigint, width: number): readonly number[] {
-  return Array.from({ length: width / 8 }, (_, at) => Number((bits >> BigInt(width - 8 * (at + 1))) & 255n));
+  return Array.from({ length: width / 8 }, (_, at) =>
+    Number((bits >> BigInt(width - 8 * (at + 1))) & 255n),
+  );
 }
 
 function flagNames(entry: NetInterface): readonly string[] {
@@ -111,7 +117,10 @@ function flagNames(entry: NetInterface): readonly string[] {
   return set.flatMap(([name, is]) => (is ? [name] : []));
 }
 
-export function getInterfaceFlags({ flags, loopback }: NetInterface): NonNullable<NetInterface["flags"]> {
+export function getInterfaceFlags({
+  flags,
+  loopback,
+}: NetInterface): NonNullable<NetInterface["flags"]> {
   return flags ?? { up: true, broadcast: !loopback, pointToPoint: false, multicast: !loopback };
 }
 
@@ -119,10 +128,18 @@ export function getInterfaceFlags({ flags, loopback }: NetInterface): NonNullabl
  * Implements go-sockaddr's `math`. `address` adds an offset to the address, `network` selects the
  * nth address of the network (from the end if negative), and `mask` applies a prefix length.
  */
-export function applyAddressMath(entry: NetInterface, operation: string, value: string): NetInterface {
+export function applyAddressMath(
+  entry: NetInterface,
+  operation: string,
+  value: string,
+): NetInterface {
   const { width, bits, mask, network } = getRange(entry);
   const all = (1n << BigInt(width)) - 1n;
-  const at = (of: bigint, prefixLength = entry.prefixLength): NetInterface => ({ ...entry, address: formatIpNumber(of & all, entry.family), prefixLength });
+  const at = (of: bigint, prefixLength = entry.prefixLength): NetInterface => ({
+    ...entry,
+    address: formatIpNumber(of & all, entry.family),
+    prefixLength,
+  });
   switch (operation.toLowerCase()) {
     case "address":
       return at(bits + parseOffset(value, operation));
@@ -130,7 +147,10 @@ export function applyAddressMath(entry: NetInterface, operation: string, value: 
       return at(network + (parseOffset(value, operation) & all & ~mask));
     case "mask": {
       const length = /^\d{1,3}$/.test(value) ? Number(value) : Number.NaN;
-      if (!(length <= width)) throw new AddressTemplateError(`parameter for operation "mask" must be between 0 and ${width}, not ${JSON.stringify(value)}`);
+      if (!(length <= width))
+        throw new AddressTemplateError(
+          `parameter for operation "mask" must be between 0 and ${width}, not ${JSON.stringify(value)}`,
+        );
       return at(bits & buildMask(length, width), Math.min(length, entry.prefixLength));
     }
     default:
@@ -139,7 +159,13 @@ export function applyAddressMath(entry: NetInterface, operation: string, value: 
 }
 
 function parseOffset(value: string, operation: string): bigint {
-  if (!/^\s*[+-]/.test(value)) throw new AddressTemplateError(`sign (+/-) is required for operation ${JSON.stringify(operation)}`);
-  if (!/^[+-]\d{1,19}$/.test(value)) throw new AddressTemplateError(`unable to convert ${JSON.stringify(value)} to int for operation ${JSON.stringify(operation)}`);
+  if (!/^\s*[+-]/.test(value))
+    throw new AddressTemplateError(
+      `sign (+/-) is required for operation ${JSON.stringify(operation)}`,
+    );
+  if (!/^[+-]\d{1,19}$/.test(value))
+    throw new AddressTemplateError(
+      `unable to convert ${JSON.stringify(value)} to int for operation ${JSON.stringify(operation)}`,
+    );
   return BigInt(value);
 }

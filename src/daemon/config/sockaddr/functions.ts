@@ -1,6 +1,14 @@
 import type { NetInterface } from "../interfaces.ts";
-import { getAddressAttribute, applyAddressMath, AddressTemplateError } from "./address.ts";
-import { type Addresses, buildAddressFilter, getInterfaceAddresses, getDefaultRouteAddresses, getReachableAddresses, sortAddresses, dedupeAddresses } from "./lists.ts";
+import { AddressTemplateError, applyAddressMath, getAddressAttribute } from "./address.ts";
+import {
+  type Addresses,
+  buildAddressFilter,
+  dedupeAddresses,
+  getDefaultRouteAddresses,
+  getInterfaceAddresses,
+  getReachableAddresses,
+  sortAddresses,
+} from "./lists.ts";
 import { isForwardable } from "./networks.ts";
 
 export type Value = string | number | boolean | NetInterface | Addresses;
@@ -19,11 +27,17 @@ function source(run: (all: Addresses) => Value): Call {
 }
 
 /** Defines a template function that takes string arguments followed by an address list. */
-function onList(stringCount: number, run: (list: Addresses, first: string, second: string) => Value): Call {
+function onList(
+  stringCount: number,
+  run: (list: Addresses, first: string, second: string) => Value,
+): Call {
   return (args) => {
     checkArgCount(args, stringCount + 1);
     const list = args[stringCount] ?? "";
-    if (!isAddresses(list)) throw new AddressTemplateError(`wrong type for value; expected a list of addresses; got ${typeof list}`);
+    if (!isAddresses(list))
+      throw new AddressTemplateError(
+        `wrong type for value; expected a list of addresses; got ${typeof list}`,
+      );
     return run(list, stringCount > 0 ? text(args[0]) : "", stringCount > 1 ? text(args[1]) : "");
   };
 }
@@ -33,8 +47,12 @@ function onNumber(run: (list: Addresses, by: number) => Addresses): Call {
     checkArgCount(args, 2);
     const [by, list = ""] = args;
     const number = typeof by === "string" && /^-?\d+$/.test(by) ? Number(by) : by;
-    if (typeof number !== "number") throw new AddressTemplateError(`expected integer; found ${JSON.stringify(by)}`);
-    if (!isAddresses(list)) throw new AddressTemplateError(`wrong type for value; expected a list of addresses; got ${typeof list}`);
+    if (typeof number !== "number")
+      throw new AddressTemplateError(`expected integer; found ${JSON.stringify(by)}`);
+    if (!isAddresses(list))
+      throw new AddressTemplateError(
+        `wrong type for value; expected a list of addresses; got ${typeof list}`,
+      );
     return run(list, number);
   };
 }
@@ -47,11 +65,13 @@ function named(run: (all: Addresses, name: string) => Value): Call {
 }
 
 function checkArgCount(args: readonly Value[], expected: number): void {
-  if (args.length !== expected) throw new AddressTemplateError(`wrong number of args: want ${expected} got ${args.length}`);
+  if (args.length !== expected)
+    throw new AddressTemplateError(`wrong number of args: want ${expected} got ${args.length}`);
 }
 
 function text(value: Value | undefined): string {
-  if (typeof value !== "string") throw new AddressTemplateError(`expected string; found ${String(value)}`);
+  if (typeof value !== "string")
+    throw new AddressTemplateError(`expected string; found ${String(value)}`);
   return value;
 }
 
@@ -60,7 +80,10 @@ function attr(args: readonly Value[]): Value {
   const [name, of = ""] = args;
   const one = isAddresses(of) ? of[0] : of;
   if (one === undefined) return "";
-  if (typeof one !== "object") throw new AddressTemplateError(`unable to obtain attribute ${String(name)} from type ${typeof one} (${String(one)})`);
+  if (typeof one !== "object")
+    throw new AddressTemplateError(
+      `unable to obtain attribute ${String(name)} from type ${typeof one} (${String(one)})`,
+    );
   return getAddressAttribute(one, text(name).toLowerCase());
 }
 
@@ -71,7 +94,9 @@ function limited(list: Addresses, limit: number): Addresses {
 
 function offset(list: Addresses, by: number): Addresses {
   if (Math.abs(by) > list.length)
-    throw new AddressTemplateError(`unable to seek past the end of the interface array: offset (${Math.abs(by)}) exceeds the number of interfaces (${list.length})`);
+    throw new AddressTemplateError(
+      `unable to seek past the end of the interface array: offset (${Math.abs(by)}) exceeds the number of interfaces (${list.length})`,
+    );
   return by < 0 ? list.slice(list.length + by) : list.slice(by);
 }
 
@@ -82,8 +107,13 @@ const all = (list: Addresses): string => list.map(({ address }) => address).join
  * one with the default route.
  */
 const filterForwardable = (list: Addresses, isPrivate: boolean): Addresses =>
-  list.filter((one) => buildAddressFilter("flags", "forwardable")(one) && buildAddressFilter("rfc", "6890")(one) === isPrivate);
-const isTruthy = (value: Value | undefined): boolean => (value !== undefined && isAddresses(value) ? value.length > 0 : Boolean(value));
+  list.filter(
+    (one) =>
+      buildAddressFilter("flags", "forwardable")(one) &&
+      buildAddressFilter("rfc", "6890")(one) === isPrivate,
+  );
+const isTruthy = (value: Value | undefined): boolean =>
+  value !== undefined && isAddresses(value) ? value.length > 0 : Boolean(value);
 
 /**
  * The functions available in templates: those documented for go-sockaddr, plus the relevant Go
@@ -96,27 +126,64 @@ export const FUNCTIONS: ReadonlyMap<string, Call> = new Map<string, Call>([
   ["GetPublicInterfaces", source((list) => getReachableAddresses(list, "public"))],
   ["GetPrivateIP", source((list) => first(getReachableAddresses(list, "private")))],
   ["GetPublicIP", source((list) => first(getReachableAddresses(list, "public")))],
-  ["GetPrivateIPs", source((list) => all(sortAddresses(filterForwardable(list, true), "type,size")))],
-  ["GetPublicIPs", source((list) => all(sortAddresses(filterForwardable(list, false), "type,size")))],
-  ["GetInterfaceIP", named((list, name) => first(getInterfaceAddresses(list, name).filter(({ address }) => isForwardable(address))))],
+  [
+    "GetPrivateIPs",
+    source((list) => all(sortAddresses(filterForwardable(list, true), "type,size"))),
+  ],
+  [
+    "GetPublicIPs",
+    source((list) => all(sortAddresses(filterForwardable(list, false), "type,size"))),
+  ],
+  [
+    "GetInterfaceIP",
+    named((list, name) =>
+      first(getInterfaceAddresses(list, name).filter(({ address }) => isForwardable(address))),
+    ),
+  ],
   ["GetInterfaceIPs", named((list, name) => all(getInterfaceAddresses(list, name)))],
   ["include", onList(2, (list, by, expected) => list.filter(buildAddressFilter(by, expected)))],
-  ["exclude", onList(2, (list, by, unwanted) => list.filter((one) => !buildAddressFilter(by, unwanted)(one)))],
+  [
+    "exclude",
+    onList(2, (list, by, unwanted) => list.filter((one) => !buildAddressFilter(by, unwanted)(one))),
+  ],
   ["sort", onList(1, sortAddresses)],
   ["unique", onList(1, dedupeAddresses)],
-  ["join", onList(2, (list, name, between) => list.map((one) => getAddressAttribute(one, name.toLowerCase())).join(between))],
-  ["math", onList(2, (list, operation, value) => list.map((one) => applyAddressMath(one, operation, value)))],
+  [
+    "join",
+    onList(2, (list, name, between) =>
+      list.map((one) => getAddressAttribute(one, name.toLowerCase())).join(between),
+    ),
+  ],
+  [
+    "math",
+    onList(2, (list, operation, value) =>
+      list.map((one) => applyAddressMath(one, operation, value)),
+    ),
+  ],
   ["limit", onNumber(limited)],
   ["offset", onNumber(offset)],
   ["attr", attr],
   ["Attr", attr],
-  ["index", ([of, at]) => (of !== undefined && isAddresses(of) && typeof at === "number" ? (of[at] ?? "") : "")],
-  ["len", ([of]) => (of !== undefined && (isAddresses(of) || typeof of === "string") ? of.length : 0)],
+  [
+    "index",
+    ([of, at]) =>
+      of !== undefined && isAddresses(of) && typeof at === "number" ? (of[at] ?? "") : "",
+  ],
+  [
+    "len",
+    ([of]) => (of !== undefined && (isAddresses(of) || typeof of === "string") ? of.length : 0),
+  ],
   ["eq", ([one, ...others]) => others.some((other) => other === one)],
   ["ne", ([one, other]) => one !== other],
   ["not", ([one]) => !isTruthy(one)],
   ["and", (args) => args.find((one) => !isTruthy(one)) ?? args.at(-1) ?? ""],
   ["or", (args) => args.find(isTruthy) ?? args.at(-1) ?? ""],
   ["print", (args) => args.join("")],
-  ["printf", ([format, ...args]) => text(format).replace(/%[sdvq]/g, (verb) => (verb === "%q" ? JSON.stringify(args.shift()) : String(args.shift())))],
+  [
+    "printf",
+    ([format, ...args]) =>
+      text(format).replace(/%[sdvq]/g, (verb) =>
+        verb === "%q" ? JSON.stringify(args.shift()) : String(args.shift()),
+      ),
+  ],
 ]);

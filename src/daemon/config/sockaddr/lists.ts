@@ -1,7 +1,13 @@
 import { parseCidr } from "../../../lib/util/subnet.ts";
 import type { NetInterface } from "../interfaces.ts";
 import { inNetwork, ipBits } from "../ip.ts";
-import { getAddressAttribute, getInterfaceFlags, getNetworkSize, AddressTemplateError, formatInterfaceAddress } from "./address.ts";
+import {
+  AddressTemplateError,
+  formatInterfaceAddress,
+  getAddressAttribute,
+  getInterfaceFlags,
+  getNetworkSize,
+} from "./address.ts";
 import { inRfc, isForwardable, isSpecial } from "./networks.ts";
 
 export type Addresses = readonly NetInterface[];
@@ -22,7 +28,9 @@ export function getDefaultRouteAddresses(all: Addresses): Addresses {
  */
 export function getReachableAddresses(all: Addresses, which: "private" | "public"): Addresses {
   const usable = all.filter((entry) => isForwardable(entry.address) && getInterfaceFlags(entry).up);
-  return sortAddresses(usable, "default,type,size").filter((entry) => isSpecial(entry.address) === (which === "private"));
+  return sortAddresses(usable, "default,type,size").filter(
+    (entry) => isSpecial(entry.address) === (which === "private"),
+  );
 }
 
 /**
@@ -59,7 +67,8 @@ export function buildAddressFilter(by: string, text: string): Predicate {
     case "rfcs":
       return anyOf(text, ofRfc);
     case "size": {
-      if (!/^\d{1,3}$/.test(text)) throw new AddressTemplateError(`invalid size argument (${JSON.stringify(text)})`);
+      if (!/^\d{1,3}$/.test(text))
+        throw new AddressTemplateError(`invalid size argument (${JSON.stringify(text)})`);
       return ({ prefixLength }) => prefixLength === Number(text);
     }
     default:
@@ -77,23 +86,29 @@ function matching(text: string, of: (entry: NetInterface) => string): Predicate 
     const pattern = new RegExp(text);
     return (entry) => pattern.test(of(entry));
   } catch {
-    throw new AddressTemplateError(`unable to compile regexp ${JSON.stringify(text)}: not a regular expression`);
+    throw new AddressTemplateError(
+      `unable to compile regexp ${JSON.stringify(text)}: not a regular expression`,
+    );
   }
 }
 
 function inside(cidr: string): Predicate {
-  if (parseCidr(cidr) === undefined && ipBits(cidr) === undefined) throw new AddressTemplateError(`unable to create an IP address from ${JSON.stringify(cidr)}`);
-  return ({ address }) => (cidr.includes("/") ? inNetwork(address, cidr) : ipBits(address) === ipBits(cidr));
+  if (parseCidr(cidr) === undefined && ipBits(cidr) === undefined)
+    throw new AddressTemplateError(`unable to create an IP address from ${JSON.stringify(cidr)}`);
+  return ({ address }) =>
+    cidr.includes("/") ? inNetwork(address, cidr) : ipBits(address) === ipBits(cidr);
 }
 
 function ofType(type: string): Predicate {
-  if (!["ip", "ipv4", "ipv6", "unix"].includes(type)) throw new AddressTemplateError(`unsupported type ${JSON.stringify(type)}`);
+  if (!["ip", "ipv4", "ipv6", "unix"].includes(type))
+    throw new AddressTemplateError(`unsupported type ${JSON.stringify(type)}`);
   return ({ family }) => type === "ip" || type === `ipv${family}`;
 }
 
 function ofRfc(text: string): Predicate {
   const rfc = /^\d{1,5}$/.test(text) ? Number(text) : Number.NaN;
-  if (inRfc("127.0.0.1", rfc) === undefined) throw new AddressTemplateError(`unsupported RFC ${text}`);
+  if (inRfc("127.0.0.1", rfc) === undefined)
+    throw new AddressTemplateError(`unsupported RFC ${text}`);
   return ({ address }) => inRfc(address, rfc) === true;
 }
 
@@ -105,7 +120,8 @@ function withFlags(names: readonly string[]): Predicate {
   const flags = names.filter((name) => INTERFACE_FLAGS.has(name));
   const kinds = names.filter((name) => ADDRESS_KINDS.has(name));
   const unknown = names.find((name) => !INTERFACE_FLAGS.has(name) && !ADDRESS_KINDS.has(name));
-  if (unknown !== undefined) throw new AddressTemplateError(`unknown interface flag: ${JSON.stringify(unknown)}`);
+  if (unknown !== undefined)
+    throw new AddressTemplateError(`unknown interface flag: ${JSON.stringify(unknown)}`);
   return (entry) =>
     (flags.length > 0 && flags.every((name) => INTERFACE_FLAGS.get(name)?.(entry) === true)) ||
     kinds.some((name) => ADDRESS_KINDS.get(name)?.(entry.address) === true);
@@ -131,7 +147,13 @@ const loopback = within("127.0.0.0/8", "::1/128");
 
 const ADDRESS_KINDS: ReadonlyMap<string, (address: string) => boolean> = new Map([
   ["forwardable", isForwardable],
-  ["global unicast", (address: string) => ![linkLocal, multicast, unspecified, loopback, within("255.255.255.255/32")].some((kind) => kind(address))],
+  [
+    "global unicast",
+    (address: string) =>
+      ![linkLocal, multicast, unspecified, loopback, within("255.255.255.255/32")].some((kind) =>
+        kind(address),
+      ),
+  ],
   ["interface-local multicast", within("ff01::/16")],
   ["link-local multicast", within("224.0.0.0/24", "ff02::/16")],
   ["link-local unicast", linkLocal],
@@ -141,7 +163,8 @@ const ADDRESS_KINDS: ReadonlyMap<string, (address: string) => boolean> = new Map
 type Order = (a: NetInterface, b: NetInterface) => number;
 
 const ORDERS: Readonly<Record<string, Order>> = {
-  address: (a, b) => a.family - b.family || compare(ipBits(a.address) ?? 0n, ipBits(b.address) ?? 0n),
+  address: (a, b) =>
+    a.family - b.family || compare(ipBits(a.address) ?? 0n, ipBits(b.address) ?? 0n),
   default: (a, b) => Number(b.defaultRoute) - Number(a.defaultRoute),
   name: (a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : 0),
   port: () => 0,
@@ -158,17 +181,22 @@ export function sortAddresses(list: Addresses, by: string): Addresses {
   const orders = by.split(",").map((part): Order => {
     const [, sign, name = ""] = /^([+-]?)(.*)$/s.exec(part.trim().toLowerCase()) ?? [];
     const order = Object.hasOwn(ORDERS, name) ? ORDERS[name] : undefined;
-    if (order === undefined) throw new AddressTemplateError(`unknown sort type: ${JSON.stringify(part)}`);
+    if (order === undefined)
+      throw new AddressTemplateError(`unknown sort type: ${JSON.stringify(part)}`);
     return sign === "-" ? (a, b) => order(b, a) : order;
   });
-  return [...list].sort((a, b) => orders.reduce((result, order) => (result === 0 ? order(a, b) : result), 0));
+  return [...list].sort((a, b) =>
+    orders.reduce((result, order) => (result === 0 ? order(a, b) : result), 0),
+  );
 }
 
 /** Removes consecutive duplicates. */
 export function dedupeAddresses(list: Addresses, by: string): Addresses {
   const name = by.toLowerCase();
-  if (name !== "address" && name !== "name") throw new AddressTemplateError(`unsupported unique constraint ${JSON.stringify(by)}`);
-  const of = (entry: NetInterface): string => getAddressAttribute(entry, name === "address" ? "string" : name);
+  if (name !== "address" && name !== "name")
+    throw new AddressTemplateError(`unsupported unique constraint ${JSON.stringify(by)}`);
+  const of = (entry: NetInterface): string =>
+    getAddressAttribute(entry, name === "address" ? "string" : name);
   return list.filter((entry, at) => {
     const before = list[at - 1];
     return before === undefined || of(before) !== of(entry);

@@ -1,9 +1,16 @@
-import { type Command, DEPTH_MAX, type Node, type Operand, type Pipe, parseNodes } from "../../../lib/template/syntax.ts";
+import {
+  type Command,
+  DEPTH_MAX,
+  type Node,
+  type Operand,
+  type Pipe,
+  parseNodes,
+} from "../../../lib/template/syntax.ts";
 import { TemplateSyntaxError } from "../../../lib/template/tokens.ts";
 import { unreachable } from "../../../lib/util/assert.ts";
 import { ConfigError } from "../decode.ts";
 import type { ListInterfaces, NetInterface } from "../interfaces.ts";
-import { getAddressAttribute, AddressTemplateError, formatInterfaceAddress } from "./address.ts";
+import { AddressTemplateError, formatInterfaceAddress, getAddressAttribute } from "./address.ts";
 import { FUNCTIONS, isAddresses, type Value } from "./functions.ts";
 import { isNotPublic } from "./networks.ts";
 
@@ -21,11 +28,17 @@ export function expandAddressTemplate(text: string, interfaces: ListInterfaces):
     return new TemplateEvaluator(interfaces()).list(nodes).trim();
   } catch (error) {
     if (error instanceof TemplateSyntaxError)
-      throw new ConfigError(`error parsing ${quoted}: unable to parse template ${quoted}: template: sockaddr.Parse:1: ${describeSyntaxError(error)}`, {
-        cause: error,
-      });
+      throw new ConfigError(
+        `error parsing ${quoted}: unable to parse template ${quoted}: template: sockaddr.Parse:1: ${describeSyntaxError(error)}`,
+        {
+          cause: error,
+        },
+      );
     if (error instanceof AddressTemplateError)
-      throw new ConfigError(`error parsing ${quoted}: unable to execute sockaddr input ${quoted}: ${error.message}`, { cause: error });
+      throw new ConfigError(
+        `error parsing ${quoted}: unable to execute sockaddr input ${quoted}: ${error.message}`,
+        { cause: error },
+      );
     throw error;
   }
 }
@@ -35,7 +48,9 @@ export function expandAddressTemplate(text: string, interfaces: ListInterfaces):
  * default. Interfaces without a carrier are used only if no other interface has such an address.
  */
 export function privateAddresses(interfaces: ListInterfaces): readonly NetInterface[] {
-  const found = interfaces().filter((one) => one.family === 4 && !one.loopback && isNotPublic(one.address));
+  const found = interfaces().filter(
+    (one) => one.family === 4 && !one.loopback && isNotPublic(one.address),
+  );
   const withCarrier = found.filter(({ noCarrier }) => noCarrier !== true);
   return withCarrier.length > 0 ? withCarrier : found;
 }
@@ -71,8 +86,16 @@ function checkPipe(pipe: Pipe): void {
   if (pipe.variables.length > 1) throw new TemplateSyntaxError('unexpected "," in command', 0);
   for (const operand of pipe.commands.flat()) {
     if (operand.kind === "pipe") checkPipe(operand.pipe);
-    if (operand.kind === "function" && !FUNCTIONS.has(operand.name)) throw new TemplateSyntaxError(`function ${JSON.stringify(operand.name)} not defined`, operand.at);
-    if (operand.kind === "constant" && typeof operand.value === "number" && !Number.isInteger(operand.value))
+    if (operand.kind === "function" && !FUNCTIONS.has(operand.name))
+      throw new TemplateSyntaxError(
+        `function ${JSON.stringify(operand.name)} not defined`,
+        operand.at,
+      );
+    if (
+      operand.kind === "constant" &&
+      typeof operand.value === "number" &&
+      !Number.isInteger(operand.value)
+    )
       throw new TemplateSyntaxError('unexpected "." in command', operand.at);
   }
 }
@@ -109,8 +132,11 @@ class TemplateEvaluator {
       }
       case "range": {
         const value = this.#pipe(node.pipe);
-        if (!isAddresses(value)) throw new AddressTemplateError("range can't iterate over this value");
-        return value.length === 0 ? this.list(node.otherwise) : value.map((one) => this.#within(one, node.then)).join("");
+        if (!isAddresses(value))
+          throw new AddressTemplateError("range can't iterate over this value");
+        return value.length === 0
+          ? this.list(node.otherwise)
+          : value.map((one) => this.#within(one, node.then)).join("");
       }
       default:
         return unreachable(node);
@@ -138,7 +164,10 @@ class TemplateEvaluator {
     if (head === undefined) throw new AddressTemplateError("missing value for command");
     const call = head.kind === "function" ? FUNCTIONS.get(head.name) : undefined;
     if (call === undefined) {
-      if (operands.length > 0 || piped !== undefined) throw new AddressTemplateError(`can't give argument to non-function ${describeOperand(head)}`);
+      if (operands.length > 0 || piped !== undefined)
+        throw new AddressTemplateError(
+          `can't give argument to non-function ${describeOperand(head)}`,
+        );
       return this.#operand(head);
     }
     const args = operands.map((operand) => this.#operand(operand));
@@ -146,7 +175,8 @@ class TemplateEvaluator {
     try {
       return call(args, this.#all);
     } catch (error) {
-      if (error instanceof AddressTemplateError) throw new AddressTemplateError(`error calling ${describeOperand(head)}: ${error.message}`);
+      if (error instanceof AddressTemplateError)
+        throw new AddressTemplateError(`error calling ${describeOperand(head)}: ${error.message}`);
       throw error;
     }
   }
@@ -154,13 +184,18 @@ class TemplateEvaluator {
   #operand(operand: Operand): Value {
     switch (operand.kind) {
       case "constant":
-        if (operand.value === undefined) throw new TemplateSyntaxError('function "nil" not defined', operand.at);
+        if (operand.value === undefined)
+          throw new TemplateSyntaxError('function "nil" not defined', operand.at);
         return operand.value;
       case "pipe":
         return operand.path.reduce(readField, this.#pipe(operand.pipe));
       case "variable": {
         const value = this.#variables.get(operand.name);
-        if (value === undefined) throw new TemplateSyntaxError(`undefined variable ${JSON.stringify(operand.name)}`, operand.at);
+        if (value === undefined)
+          throw new TemplateSyntaxError(
+            `undefined variable ${JSON.stringify(operand.name)}`,
+            operand.at,
+          );
         return operand.path.reduce(readField, value);
       }
       case "dot":
@@ -174,7 +209,8 @@ class TemplateEvaluator {
 }
 
 function readField(value: Value, name: string): Value {
-  if (isAddresses(value) || typeof value !== "object") throw new AddressTemplateError(`can't evaluate field ${name}`);
+  if (isAddresses(value) || typeof value !== "object")
+    throw new AddressTemplateError(`can't evaluate field ${name}`);
   return getAddressAttribute(value, name.toLowerCase());
 }
 

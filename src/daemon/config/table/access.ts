@@ -2,40 +2,68 @@ import { bool, duration, text } from "./entry.ts";
 
 export const ACCESS = {
   enabled: bool("acl.enabled", "Enables access control (ACLs)."),
-  defaultPolicy: text("acl.default_policy", "Policy for operations that no rule of the token covers: allow or deny.", {
-    default: "allow",
-    formerly: "acl_default_policy",
-    shown: "ACLDefaultPolicy",
-  }),
-  downPolicy: text("acl.down_policy", "How tokens are resolved while no server is reachable: allow, deny, extend-cache or async-cache.", {
-    default: "extend-cache",
-    formerly: "acl_down_policy",
-    shown: "ACLDownPolicy",
-  }),
-  enableKeyListPolicy: bool("acl.enable_key_list_policy", "Requires the `list` permission, instead of only `read`, to list keys.", {
-    formerly: "acl_enable_key_list_policy",
-    shown: "ACLEnableKeyListPolicy",
-  }),
-  journalValues: bool("journal.keep_values", "Servers keep recent values of keys in memory for the journal, including overwritten and deleted values.", {
-    default: true,
-    own: true,
-  }),
+  defaultPolicy: text(
+    "acl.default_policy",
+    "Policy for operations that no rule of the token covers: allow or deny.",
+    {
+      default: "allow",
+      formerly: "acl_default_policy",
+      shown: "ACLDefaultPolicy",
+    },
+  ),
+  downPolicy: text(
+    "acl.down_policy",
+    "How tokens are resolved while no server is reachable: allow, deny, extend-cache or async-cache.",
+    {
+      default: "extend-cache",
+      formerly: "acl_down_policy",
+      shown: "ACLDownPolicy",
+    },
+  ),
+  enableKeyListPolicy: bool(
+    "acl.enable_key_list_policy",
+    "Requires the `list` permission, instead of only `read`, to list keys.",
+    {
+      formerly: "acl_enable_key_list_policy",
+      shown: "ACLEnableKeyListPolicy",
+    },
+  ),
+  journalValues: bool(
+    "journal.keep_values",
+    "Servers keep recent values of keys in memory for the journal, including overwritten and deleted values.",
+    {
+      default: true,
+      own: true,
+    },
+  ),
   enableHostPolicy: bool(
     "acl.enable_host_policy",
     "Requires a `host` rule to run programs on agent hosts. When disabled, a token without a `host` rule may run them.",
     { own: true },
   ),
-  tokenTtlMs: duration("acl.token_ttl", "How long a token is cached before it is fetched from the servers again.", {
-    default: "30s",
-    formerly: "acl_ttl",
-    shown: "ACLTokenTTL",
-  }),
-  persistTokens: bool("acl.enable_token_persistence", "Persists tokens that were set through the HTTP API across agent restarts.", {
-    shown: "ACLEnableTokenPersistence",
-  }),
-  replicatesTokens: bool("acl.enable_token_replication", "Makes servers replicate policies, roles and global tokens from `primary_datacenter`.", {
-    shown: "ACLTokenReplication",
-  }),
+  tokenTtlMs: duration(
+    "acl.token_ttl",
+    "How long a token is cached before it is fetched from the servers again.",
+    {
+      default: "30s",
+      formerly: "acl_ttl",
+      shown: "ACLTokenTTL",
+    },
+  ),
+  persistTokens: bool(
+    "acl.enable_token_persistence",
+    "Persists tokens that were set through the HTTP API across agent restarts.",
+    {
+      shown: "ACLEnableTokenPersistence",
+    },
+  ),
+  replicatesTokens: bool(
+    "acl.enable_token_replication",
+    "Makes servers replicate policies, roles and global tokens from `primary_datacenter`.",
+    {
+      shown: "ACLTokenReplication",
+    },
+  ),
 };
 
 export const TOKENS = {
@@ -44,23 +72,42 @@ export const TOKENS = {
     shown: "ACLMasterToken",
     secret: true,
   }),
-  agent: text("acl.tokens.agent", "Token that the agent uses for its own requests to the servers.", {
-    formerly: "acl_agent_token",
-    shown: "ACLAgentToken",
+  agent: text(
+    "acl.tokens.agent",
+    "Token that the agent uses for its own requests to the servers.",
+    {
+      formerly: "acl_agent_token",
+      shown: "ACLAgentToken",
+      secret: true,
+    },
+  ),
+  agentMaster: text(
+    "acl.tokens.agent_master",
+    "Token that can manage this agent, even while no server is reachable.",
+    {
+      formerly: "acl_agent_master_token",
+      shown: "ACLAgentMasterToken",
+      secret: true,
+    },
+  ),
+  default: text("acl.tokens.default", "Token used for requests that do not provide one.", {
+    formerly: "acl_token",
+    shown: "ACLToken",
     secret: true,
   }),
-  agentMaster: text("acl.tokens.agent_master", "Token that can manage this agent, even while no server is reachable.", {
-    formerly: "acl_agent_master_token",
-    shown: "ACLAgentMasterToken",
-    secret: true,
-  }),
-  default: text("acl.tokens.default", "Token used for requests that do not provide one.", { formerly: "acl_token", shown: "ACLToken", secret: true }),
-  replication: text("acl.tokens.replication", "Token that servers present to the primary datacenter for `acl.enable_token_replication`. Requires `acl:write`.", {
-    formerly: "acl_replication_token",
-    shown: "ACLReplicationToken",
-    secret: true,
-  }),
+  replication: text(
+    "acl.tokens.replication",
+    "Token that servers present to the primary datacenter for `acl.enable_token_replication`. Requires `acl:write`.",
+    {
+      formerly: "acl_replication_token",
+      shown: "ACLReplicationToken",
+      secret: true,
+    },
+  ),
 };
 
 /** A legacy setting. Keys that were only renamed are listed under `formerly` above. */
-export const ACL_DATACENTER = text("acl_datacenter", "Legacy setting that enables ACLs and names the primary datacenter.");
+export const ACL_DATACENTER = text(
+  "acl_datacenter",
+  "Legacy setting that enables ACLs and names the primary datacenter.",
+);

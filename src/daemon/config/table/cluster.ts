@@ -1,25 +1,58 @@
 import { bool, duration, int, text, texts, uint } from "./entry.ts";
 
 export const JOIN = {
-  startJoin: texts("start_join", "Address of a member to join at startup.", { flag: "join", shown: "StartJoinAddrsLAN" }),
-  retryJoin: texts("retry_join", "Address of a member to join, retried until it succeeds.", { flag: "retry-join", shown: "RetryJoinLAN" }),
-  retryIntervalMs: duration("retry_interval", "Time to wait between join attempts.", { default: "30s", flag: "retry-interval", shown: "RetryJoinIntervalLAN" }),
-  retryMax: int("retry_max", "Maximum number of join attempts, or 0 for no limit.", { flag: "retry-max", shown: "RetryJoinMaxAttemptsLAN" }),
-  startJoinWan: texts("start_join_wan", "Address of a server in another datacenter to join at startup.", { flag: "join-wan", shown: "StartJoinAddrsWAN" }),
-  retryJoinWan: texts("retry_join_wan", "Address of a server in another datacenter to join, retried until it succeeds.", {
-    flag: "retry-join-wan",
-    shown: "RetryJoinWAN",
+  startJoin: texts("start_join", "Address of a member to join at startup.", {
+    flag: "join",
+    shown: "StartJoinAddrsLAN",
   }),
-  retryIntervalWanMs: duration("retry_interval_wan", "Time between attempts to join another datacenter.", {
+  retryJoin: texts("retry_join", "Address of a member to join, retried until it succeeds.", {
+    flag: "retry-join",
+    shown: "RetryJoinLAN",
+  }),
+  retryIntervalMs: duration("retry_interval", "Time to wait between join attempts.", {
     default: "30s",
-    flag: "retry-interval-wan",
-    shown: "RetryJoinIntervalWAN",
+    flag: "retry-interval",
+    shown: "RetryJoinIntervalLAN",
   }),
-  retryMaxWan: int("retry_max_wan", "Maximum number of attempts to join another datacenter, or 0 for no limit.", {
-    flag: "retry-max-wan",
-    shown: "RetryJoinMaxAttemptsWAN",
+  retryMax: int("retry_max", "Maximum number of join attempts, or 0 for no limit.", {
+    flag: "retry-max",
+    shown: "RetryJoinMaxAttemptsLAN",
   }),
-  rejoinAfterLeave: bool("rejoin_after_leave", "Rejoins the cluster at startup even if the agent previously left it.", { flag: "rejoin", shown: "RejoinAfterLeave" }),
+  startJoinWan: texts(
+    "start_join_wan",
+    "Address of a server in another datacenter to join at startup.",
+    { flag: "join-wan", shown: "StartJoinAddrsWAN" },
+  ),
+  retryJoinWan: texts(
+    "retry_join_wan",
+    "Address of a server in another datacenter to join, retried until it succeeds.",
+    {
+      flag: "retry-join-wan",
+      shown: "RetryJoinWAN",
+    },
+  ),
+  retryIntervalWanMs: duration(
+    "retry_interval_wan",
+    "Time between attempts to join another datacenter.",
+    {
+      default: "30s",
+      flag: "retry-interval-wan",
+      shown: "RetryJoinIntervalWAN",
+    },
+  ),
+  retryMaxWan: int(
+    "retry_max_wan",
+    "Maximum number of attempts to join another datacenter, or 0 for no limit.",
+    {
+      flag: "retry-max-wan",
+      shown: "RetryJoinMaxAttemptsWAN",
+    },
+  ),
+  rejoinAfterLeave: bool(
+    "rejoin_after_leave",
+    "Rejoins the cluster at startup even if the agent previously left it.",
+    { flag: "rejoin", shown: "RejoinAfterLeave" },
+  ),
 };
 
 export const RAFT = {
@@ -28,33 +61,74 @@ export const RAFT = {
     "Scales all Raft election timeouts, from 1 to 10. At 1, failover takes about a second, which suits machines that are not overloaded.",
     { default: 5, inDev: 1 },
   ),
-  snapshotThreshold: int("raft_snapshot_threshold", "Number of new log entries that triggers a snapshot, provided that they total at least half the size of the last snapshot.", {
-    zero: 16_384,
-    shown: "RaftSnapshotThreshold",
+  snapshotThreshold: int(
+    "raft_snapshot_threshold",
+    "Number of new log entries that triggers a snapshot, provided that they total at least half the size of the last snapshot.",
+    {
+      zero: 16_384,
+      shown: "RaftSnapshotThreshold",
+    },
+  ),
+  snapshotIntervalMs: duration("raft_snapshot_interval", "", {
+    zero: "30s",
+    shown: "RaftSnapshotInterval",
+    effect: "none",
   }),
-  snapshotIntervalMs: duration("raft_snapshot_interval", "", { zero: "30s", shown: "RaftSnapshotInterval", effect: "none" }),
-  trailingLogs: int("raft_trailing_logs", "Number of log entries retained after a snapshot so that slow followers can catch up.", { zero: 10_240, shown: "RaftTrailingLogs" }),
+  trailingLogs: int(
+    "raft_trailing_logs",
+    "Number of log entries retained after a snapshot so that slow followers can catch up.",
+    { zero: 10_240, shown: "RaftTrailingLogs" },
+  ),
 };
 
 export const AUTOPILOT = {
-  cleanupDeadServers: bool("autopilot.cleanup_dead_servers", "Removes failed servers from the cluster, provided that a quorum remains.", {
-    default: true,
-    shown: "AutopilotCleanupDeadServers",
+  cleanupDeadServers: bool(
+    "autopilot.cleanup_dead_servers",
+    "Removes failed servers from the cluster, provided that a quorum remains.",
+    {
+      default: true,
+      shown: "AutopilotCleanupDeadServers",
+    },
+  ),
+  lastContactThresholdMs: duration(
+    "autopilot.last_contact_threshold",
+    "Maximum time without contact with the leader before a server is considered unhealthy.",
+    {
+      default: "200ms",
+      shown: "AutopilotLastContactThreshold",
+    },
+  ),
+  maxTrailingLogs: int(
+    "autopilot.max_trailing_logs",
+    "Maximum number of log entries that a server can lag behind before it is considered unhealthy.",
+    {
+      default: 250,
+      shown: "AutopilotMaxTrailingLogs",
+    },
+  ),
+  minQuorum: uint(
+    "autopilot.min_quorum",
+    "Minimum number of servers that must remain when dead servers are removed.",
+    { default: 0, shown: "AutopilotMinQuorum" },
+  ),
+  serverStabilizationTimeMs: duration(
+    "autopilot.server_stabilization_time",
+    "How long a new server must be healthy before it becomes a voter.",
+    {
+      default: "10s",
+      shown: "AutopilotServerStabilizationTime",
+    },
+  ),
+  redundancyZoneTag: text("autopilot.redundancy_zone_tag", "", {
+    shown: "AutopilotRedundancyZoneTag",
+    effect: "enterprise",
   }),
-  lastContactThresholdMs: duration("autopilot.last_contact_threshold", "Maximum time without contact with the leader before a server is considered unhealthy.", {
-    default: "200ms",
-    shown: "AutopilotLastContactThreshold",
+  disableUpgradeMigration: bool("autopilot.disable_upgrade_migration", "", {
+    shown: "AutopilotDisableUpgradeMigration",
+    effect: "enterprise",
   }),
-  maxTrailingLogs: int("autopilot.max_trailing_logs", "Maximum number of log entries that a server can lag behind before it is considered unhealthy.", {
-    default: 250,
-    shown: "AutopilotMaxTrailingLogs",
+  upgradeVersionTag: text("autopilot.upgrade_version_tag", "", {
+    shown: "AutopilotUpgradeVersionTag",
+    effect: "enterprise",
   }),
-  minQuorum: uint("autopilot.min_quorum", "Minimum number of servers that must remain when dead servers are removed.", { default: 0, shown: "AutopilotMinQuorum" }),
-  serverStabilizationTimeMs: duration("autopilot.server_stabilization_time", "How long a new server must be healthy before it becomes a voter.", {
-    default: "10s",
-    shown: "AutopilotServerStabilizationTime",
-  }),
-  redundancyZoneTag: text("autopilot.redundancy_zone_tag", "", { shown: "AutopilotRedundancyZoneTag", effect: "enterprise" }),
-  disableUpgradeMigration: bool("autopilot.disable_upgrade_migration", "", { shown: "AutopilotDisableUpgradeMigration", effect: "enterprise" }),
-  upgradeVersionTag: text("autopilot.upgrade_version_tag", "", { shown: "AutopilotUpgradeVersionTag", effect: "enterprise" }),
 };

@@ -1,44 +1,110 @@
 import { bool, duration, int, type SettingEntry, text, textMap, texts, uint32 } from "./entry.ts";
 
 export const DNS = {
-  allowStale: bool("dns_config.allow_stale", "Allows any server, not only the leader, to serve the data for DNS queries.", { default: true, reloads: true, shown: "DNSAllowStale" }),
-  maxStaleMs: duration("dns_config.max_stale", "Maximum staleness of a result. Older results are fetched again from the leader.", { default: "87600h", reloads: true, shown: "DNSMaxStale" }),
-  onlyPassing: bool("dns_config.only_passing", "Excludes instances with warning checks, in addition to those with critical checks.", { reloads: true, shown: "DNSOnlyPassing" }),
-  enableTruncate: bool("dns_config.enable_truncate", "Sets the truncated (TC) flag on truncated responses, so that clients retry over TCP.", {
+  allowStale: bool(
+    "dns_config.allow_stale",
+    "Allows any server, not only the leader, to serve the data for DNS queries.",
+    { default: true, reloads: true, shown: "DNSAllowStale" },
+  ),
+  maxStaleMs: duration(
+    "dns_config.max_stale",
+    "Maximum staleness of a result. Older results are fetched again from the leader.",
+    { default: "87600h", reloads: true, shown: "DNSMaxStale" },
+  ),
+  onlyPassing: bool(
+    "dns_config.only_passing",
+    "Excludes instances with warning checks, in addition to those with critical checks.",
+    { reloads: true, shown: "DNSOnlyPassing" },
+  ),
+  enableTruncate: bool(
+    "dns_config.enable_truncate",
+    "Sets the truncated (TC) flag on truncated responses, so that clients retry over TCP.",
+    {
+      reloads: true,
+      shown: "DNSEnableTruncate",
+    },
+  ),
+  disableCompression: bool(
+    "dns_config.disable_compression",
+    "Disables name compression in DNS responses.",
+    { reloads: true, shown: "DNSDisableCompression" },
+  ),
+  aRecordLimit: int(
+    "dns_config.a_record_limit",
+    "Maximum number of addresses in a response, or 0 for no limit.",
+    { default: 0, reloads: true, shown: "DNSARecordLimit" },
+  ),
+  udpAnswerLimit: int(
+    "dns_config.udp_answer_limit",
+    "Maximum number of records in a UDP response without EDNS.",
+    { default: 3, reloads: true, shown: "DNSUDPAnswerLimit" },
+  ),
+  nodeMetaTxt: bool(
+    "dns_config.enable_additional_node_meta_txt",
+    "Includes node metadata in responses as TXT records.",
+    {
+      default: true,
+      reloads: true,
+      shown: "DNSNodeMetaTXT",
+    },
+  ),
+  useCache: bool("dns_config.use_cache", "Serves DNS queries from the agent's cache.", {
     reloads: true,
-    shown: "DNSEnableTruncate",
+    shown: "DNSUseCache",
   }),
-  disableCompression: bool("dns_config.disable_compression", "Disables name compression in DNS responses.", { reloads: true, shown: "DNSDisableCompression" }),
-  aRecordLimit: int("dns_config.a_record_limit", "Maximum number of addresses in a response, or 0 for no limit.", { default: 0, reloads: true, shown: "DNSARecordLimit" }),
-  udpAnswerLimit: int("dns_config.udp_answer_limit", "Maximum number of records in a UDP response without EDNS.", { default: 3, reloads: true, shown: "DNSUDPAnswerLimit" }),
-  nodeMetaTxt: bool("dns_config.enable_additional_node_meta_txt", "Includes node metadata in responses as TXT records.", {
-    default: true,
-    reloads: true,
-    shown: "DNSNodeMetaTXT",
-  }),
-  useCache: bool("dns_config.use_cache", "Serves DNS queries from the agent's cache.", { reloads: true, shown: "DNSUseCache" }),
-  cacheMaxAgeMs: duration("dns_config.cache_max_age", "Maximum age of a cached result when `use_cache` is enabled.", {
-    reloads: true,
-    shown: "DNSCacheMaxAge",
-  }),
-  recursorTimeoutMs: duration("dns_config.recursor_timeout", "Timeout for a query to each upstream DNS server.", {
-    default: "2s",
-    reloads: true,
-    shown: "DNSRecursorTimeout",
-  }),
-  translateWanAddrs: bool("translate_wan_addrs", "Returns WAN addresses for nodes and services in other datacenters.", { shown: "TranslateWANAddrs" }),
+  cacheMaxAgeMs: duration(
+    "dns_config.cache_max_age",
+    "Maximum age of a cached result when `use_cache` is enabled.",
+    {
+      reloads: true,
+      shown: "DNSCacheMaxAge",
+    },
+  ),
+  recursorTimeoutMs: duration(
+    "dns_config.recursor_timeout",
+    "Timeout for a query to each upstream DNS server.",
+    {
+      default: "2s",
+      reloads: true,
+      shown: "DNSRecursorTimeout",
+    },
+  ),
+  translateWanAddrs: bool(
+    "translate_wan_addrs",
+    "Returns WAN addresses for nodes and services in other datacenters.",
+    { shown: "TranslateWANAddrs" },
+  ),
 };
 
 export const SOA = {
-  refresh: uint32("dns_config.soa.refresh", "Refresh interval in the SOA record.", { default: 3600, unit: "seconds", reloads: true, shown: "DNSSOA.Refresh" }),
-  retry: uint32("dns_config.soa.retry", "Retry interval in the SOA record.", { default: 600, unit: "seconds", reloads: true, shown: "DNSSOA.Retry" }),
-  expire: uint32("dns_config.soa.expire", "Expire time in the SOA record.", { default: 86_400, unit: "seconds", reloads: true, shown: "DNSSOA.Expire" }),
-  minTtl: uint32("dns_config.soa.min_ttl", "Minimum TTL in the SOA record, which controls how long clients cache negative responses.", {
+  refresh: uint32("dns_config.soa.refresh", "Refresh interval in the SOA record.", {
+    default: 3600,
     unit: "seconds",
-    default: 0,
     reloads: true,
-    shown: "DNSSOA.Minttl",
+    shown: "DNSSOA.Refresh",
   }),
+  retry: uint32("dns_config.soa.retry", "Retry interval in the SOA record.", {
+    default: 600,
+    unit: "seconds",
+    reloads: true,
+    shown: "DNSSOA.Retry",
+  }),
+  expire: uint32("dns_config.soa.expire", "Expire time in the SOA record.", {
+    default: 86_400,
+    unit: "seconds",
+    reloads: true,
+    shown: "DNSSOA.Expire",
+  }),
+  minTtl: uint32(
+    "dns_config.soa.min_ttl",
+    "Minimum TTL in the SOA record, which controls how long clients cache negative responses.",
+    {
+      unit: "seconds",
+      default: 0,
+      reloads: true,
+      shown: "DNSSOA.Minttl",
+    },
+  ),
 };
 
 /** Settings that are converted before they are stored in `DnsConfig`. */
@@ -46,6 +112,14 @@ export const DNS_OTHERS: readonly SettingEntry[] = [
   text("domain", "Domain to serve DNS queries for. Defaults to `consul.`.", { flag: "domain" }),
   text("alt_domain", "Additional domain to serve DNS queries for.", { flag: "alt-domain" }),
   duration("dns_config.node_ttl", "TTL for node lookups.", { default: "0s", reloads: true }),
-  textMap("dns_config.service_ttl", "TTL for service lookups, by service name. `*` matches all other services.", { reloads: true }),
-  texts("recursors", "Upstream DNS server for names outside the domain.", { flag: "recursor", reloads: true, shown: "DNSRecursors" }),
+  textMap(
+    "dns_config.service_ttl",
+    "TTL for service lookups, by service name. `*` matches all other services.",
+    { reloads: true },
+  ),
+  texts("recursors", "Upstream DNS server for names outside the domain.", {
+    flag: "recursor",
+    reloads: true,
+    shown: "DNSRecursors",
+  }),
 ];

@@ -1,7 +1,22 @@
 import { durationToMs, formatDurationMs, parseDuration } from "../../../lib/util/duration.ts";
 import type { JsonValue } from "../../../lib/util/json.ts";
 import type { ConfigReader } from "../reader.ts";
-import { BOOL, FLOAT, INT, type KeySchema, type SettingKind, listOf, OPAQUE_MAP, object, STRING, STRING_MAP, STRINGS, UINT, UINT32, UINT64 } from "../schema/kinds.ts";
+import {
+  BOOL,
+  FLOAT,
+  INT,
+  type KeySchema,
+  listOf,
+  OPAQUE_MAP,
+  object,
+  type SettingKind,
+  STRING,
+  STRING_MAP,
+  STRINGS,
+  UINT,
+  UINT32,
+  UINT64,
+} from "../schema/kinds.ts";
 import type { Definition, Setting } from "../settings.ts";
 
 /** Optional attributes of a setting. `W` is the type of its value in a configuration file. */
@@ -57,13 +72,24 @@ export interface SettingEntry<T = unknown> extends SettingOptions<Setting> {
 }
 
 /** The parsed values of a group of settings, keyed like the group. */
-export type SettingValues<G extends Readonly<Record<string, SettingEntry>>> = { readonly [K in keyof G]: ReturnType<G[K]["read"]> };
+export type SettingValues<G extends Readonly<Record<string, SettingEntry>>> = {
+  readonly [K in keyof G]: ReturnType<G[K]["read"]>;
+};
 
-export function readSettings<G extends Readonly<Record<string, SettingEntry>>>(from: ConfigReader, group: G): SettingValues<G> {
-  return Object.fromEntries(Object.entries(group).map(([name, entry]) => [name, entry.read(from)])) as SettingValues<G>;
+export function readSettings<G extends Readonly<Record<string, SettingEntry>>>(
+  from: ConfigReader,
+  group: G,
+): SettingValues<G> {
+  return Object.fromEntries(
+    Object.entries(group).map(([name, entry]) => [name, entry.read(from)]),
+  ) as SettingValues<G>;
 }
 
-type SettingFactory<T, W extends Setting> = (key: string, about: string, options?: SettingOptions<W>) => SettingEntry<T>;
+type SettingFactory<T, W extends Setting> = (
+  key: string,
+  about: string,
+  options?: SettingOptions<W>,
+) => SettingEntry<T>;
 
 interface SettingType<T, W extends Setting> {
   readonly kind: SettingKind;
@@ -76,10 +102,20 @@ interface SettingType<T, W extends Setting> {
   readonly show?: (value: T) => JsonValue;
 }
 
-function createSettingFactory<T, W extends Setting>({ kind, type, read, show = (value) => value as JsonValue }: SettingType<T, W>): SettingFactory<T, W> {
+function createSettingFactory<T, W extends Setting>({
+  kind,
+  type,
+  read,
+  show = (value) => value as JsonValue,
+}: SettingType<T, W>): SettingFactory<T, W> {
   return (key, about, options = {}) => {
     const { zero, formerly, secret = false, unit } = options;
-    const readConfigured = (from: ConfigReader): T => read(from, formerly !== undefined && !isSet(from, key) && isSet(from, formerly) ? formerly : key, options.default);
+    const readConfigured = (from: ConfigReader): T =>
+      read(
+        from,
+        formerly !== undefined && !isSet(from, key) && isSet(from, formerly) ? formerly : key,
+        options.default,
+      );
     return {
       ...options,
       key,
@@ -103,11 +139,23 @@ function isSet(from: ConfigReader, key: string): boolean {
 }
 
 function createNumberFactory(kind: SettingKind, type: string): SettingFactory<number, number> {
-  return createSettingFactory({ kind, type, read: (from, key, fallback = 0) => from.number(key, fallback) });
+  return createSettingFactory({
+    kind,
+    type,
+    read: (from, key, fallback = 0) => from.number(key, fallback),
+  });
 }
 
-export const text: SettingFactory<string, string> = createSettingFactory({ kind: STRING, type: "text", read: (from, key, fallback) => from.string(key, fallback) });
-export const bool: SettingFactory<boolean, boolean> = createSettingFactory({ kind: BOOL, type: "true or false", read: (from, key, fallback) => from.bool(key, fallback) });
+export const text: SettingFactory<string, string> = createSettingFactory({
+  kind: STRING,
+  type: "text",
+  read: (from, key, fallback) => from.string(key, fallback),
+});
+export const bool: SettingFactory<boolean, boolean> = createSettingFactory({
+  kind: BOOL,
+  type: "true or false",
+  read: (from, key, fallback) => from.bool(key, fallback),
+});
 export const int = createNumberFactory(INT, "integer");
 export const uint = createNumberFactory(UINT, "integer");
 export const uint32 = createNumberFactory(UINT32, "integer");
@@ -120,8 +168,15 @@ export const duration: SettingFactory<number, string> = createSettingFactory({
   read: (from, key, fallback = "0s") => from.duration(key, durationToMs(parseDuration(fallback))),
   show: formatDurationMs,
 });
-export const texts: SettingFactory<readonly string[], readonly string[]> = createSettingFactory({ kind: STRINGS, type: "list of strings", read: (from, key) => from.strings(key) });
-export const textMap: SettingFactory<Readonly<Record<string, string>>, Definition> = createSettingFactory({
+export const texts: SettingFactory<readonly string[], readonly string[]> = createSettingFactory({
+  kind: STRINGS,
+  type: "list of strings",
+  read: (from, key) => from.strings(key),
+});
+export const textMap: SettingFactory<
+  Readonly<Record<string, string>>,
+  Definition
+> = createSettingFactory({
   kind: STRING_MAP,
   type: "map of strings",
   read: (from, key) => from.stringMap(key),
@@ -134,13 +189,16 @@ export const textMap: SettingFactory<Readonly<Record<string, string>>, Definitio
 export function definitions(
   key: string,
   about: string,
-  options: SettingOptions<Definition> & { readonly of?: () => KeySchema; readonly list?: true } = {},
+  options: SettingOptions<Definition> & {
+    readonly of?: () => KeySchema;
+    readonly list?: true;
+  } = {},
 ): SettingEntry<readonly Definition[]> {
   const { of, list = false, ...others } = options;
   const one = of === undefined ? OPAQUE_MAP : object(of);
-  return createSettingFactory<readonly Definition[], Definition>({ kind: list ? listOf(one) : one, type: list ? "list" : "object", read: (from, at) => from.trees(at) })(
-    key,
-    about,
-    others,
-  );
+  return createSettingFactory<readonly Definition[], Definition>({
+    kind: list ? listOf(one) : one,
+    type: list ? "list" : "object",
+    read: (from, at) => from.trees(at),
+  })(key, about, others);
 }

@@ -7,87 +7,178 @@ export const LAN_TIMING = {
     inDev: "100ms",
     shown: "GossipLANGossipInterval",
   }),
-  gossipNodes: int("gossip_lan.gossip_nodes", "Number of members to gossip to in each round.", { default: 3, shown: "GossipLANGossipNodes" }),
-  probeIntervalMs: duration("gossip_lan.probe_interval", "Interval between failure detection probes.", { default: "1s", inDev: "100ms", shown: "GossipLANProbeInterval" }),
-  probeTimeoutMs: duration("gossip_lan.probe_timeout", "How long to wait for a probe response before falling back to indirect probes.", {
-    default: "500ms",
-    inDev: "100ms",
-    shown: "GossipLANProbeTimeout",
+  gossipNodes: int("gossip_lan.gossip_nodes", "Number of members to gossip to in each round.", {
+    default: 3,
+    shown: "GossipLANGossipNodes",
   }),
-  suspicionMult: int("gossip_lan.suspicion_mult", "Multiplier for how long an unresponsive member is suspected before it is declared failed. Higher values slow detection but reduce false positives.", {
-    default: 4,
-    inDev: 3,
-    shown: "GossipLANSuspicionMult",
-  }),
-  retransmitMult: int("gossip_lan.retransmit_mult", "Multiplier for gossip retransmissions. Each message is sent this many times the logarithm of the pool size.", {
-    default: 4,
-    shown: "GossipLANRetransmitMult",
-  }),
+  probeIntervalMs: duration(
+    "gossip_lan.probe_interval",
+    "Interval between failure detection probes.",
+    { default: "1s", inDev: "100ms", shown: "GossipLANProbeInterval" },
+  ),
+  probeTimeoutMs: duration(
+    "gossip_lan.probe_timeout",
+    "How long to wait for a probe response before falling back to indirect probes.",
+    {
+      default: "500ms",
+      inDev: "100ms",
+      shown: "GossipLANProbeTimeout",
+    },
+  ),
+  suspicionMult: int(
+    "gossip_lan.suspicion_mult",
+    "Multiplier for how long an unresponsive member is suspected before it is declared failed. Higher values slow detection but reduce false positives.",
+    {
+      default: 4,
+      inDev: 3,
+      shown: "GossipLANSuspicionMult",
+    },
+  ),
+  retransmitMult: int(
+    "gossip_lan.retransmit_mult",
+    "Multiplier for gossip retransmissions. Each message is sent this many times the logarithm of the pool size.",
+    {
+      default: 4,
+      shown: "GossipLANRetransmitMult",
+    },
+  ),
 };
 
 /** The `gossip_wan` settings. */
 export const WAN_TIMING = {
-  gossipIntervalMs: duration("gossip_wan.gossip_interval", "Like `gossip_lan.gossip_interval`, but for the WAN pool.", {
-    default: "500ms",
-    inDev: "100ms",
-    shown: "GossipWANGossipInterval",
-  }),
-  gossipNodes: int("gossip_wan.gossip_nodes", "Like `gossip_lan.gossip_nodes`, but for the WAN pool.", { default: 3, shown: "GossipWANGossipNodes" }),
-  probeIntervalMs: duration("gossip_wan.probe_interval", "Like `gossip_lan.probe_interval`, but for the WAN pool.", {
-    default: "5s",
-    inDev: "100ms",
-    shown: "GossipWANProbeInterval",
-  }),
-  probeTimeoutMs: duration("gossip_wan.probe_timeout", "Like `gossip_lan.probe_timeout`, but for the WAN pool.", {
-    default: "3s",
-    inDev: "100ms",
-    shown: "GossipWANProbeTimeout",
-  }),
-  suspicionMult: int("gossip_wan.suspicion_mult", "Like `gossip_lan.suspicion_mult`, but for the WAN pool.", {
-    default: 6,
-    inDev: 3,
-    shown: "GossipWANSuspicionMult",
-  }),
-  retransmitMult: int("gossip_wan.retransmit_mult", "Like `gossip_lan.retransmit_mult`, but for the WAN pool.", { default: 4, shown: "GossipWANRetransmitMult" }),
+  gossipIntervalMs: duration(
+    "gossip_wan.gossip_interval",
+    "Like `gossip_lan.gossip_interval`, but for the WAN pool.",
+    {
+      default: "500ms",
+      inDev: "100ms",
+      shown: "GossipWANGossipInterval",
+    },
+  ),
+  gossipNodes: int(
+    "gossip_wan.gossip_nodes",
+    "Like `gossip_lan.gossip_nodes`, but for the WAN pool.",
+    { default: 3, shown: "GossipWANGossipNodes" },
+  ),
+  probeIntervalMs: duration(
+    "gossip_wan.probe_interval",
+    "Like `gossip_lan.probe_interval`, but for the WAN pool.",
+    {
+      default: "5s",
+      inDev: "100ms",
+      shown: "GossipWANProbeInterval",
+    },
+  ),
+  probeTimeoutMs: duration(
+    "gossip_wan.probe_timeout",
+    "Like `gossip_lan.probe_timeout`, but for the WAN pool.",
+    {
+      default: "3s",
+      inDev: "100ms",
+      shown: "GossipWANProbeTimeout",
+    },
+  ),
+  suspicionMult: int(
+    "gossip_wan.suspicion_mult",
+    "Like `gossip_lan.suspicion_mult`, but for the WAN pool.",
+    {
+      default: 6,
+      inDev: 3,
+      shown: "GossipWANSuspicionMult",
+    },
+  ),
+  retransmitMult: int(
+    "gossip_wan.retransmit_mult",
+    "Like `gossip_lan.retransmit_mult`, but for the WAN pool.",
+    { default: 4, shown: "GossipWANRetransmitMult" },
+  ),
 };
 
 /** Reconnect timeouts, in milliseconds. */
 export const RECONNECT = {
-  lan: duration("reconnect_timeout", "Time after which a failed member is removed from the pool. Must be at least 8h.", { zero: "72h", shown: "ReconnectTimeoutLAN" }),
-  wan: duration("reconnect_timeout_wan", "Like `reconnect_timeout`, but for servers in other datacenters.", { zero: "72h", shown: "ReconnectTimeoutWAN" }),
+  lan: duration(
+    "reconnect_timeout",
+    "Time after which a failed member is removed from the pool. Must be at least 8h.",
+    { zero: "72h", shown: "ReconnectTimeoutLAN" },
+  ),
+  wan: duration(
+    "reconnect_timeout_wan",
+    "Like `reconnect_timeout`, but for servers in other datacenters.",
+    { zero: "72h", shown: "ReconnectTimeoutWAN" },
+  ),
 };
 
 /** Controls how agents report their network coordinates to the servers. */
 export const COORDINATES = {
-  ratePerSecond: float("sync_coordinate_rate_target", "Target number of coordinate updates per second across the whole pool.", {
-    default: 64,
-    shown: "SyncCoordinateRateTarget",
-  }),
-  intervalMinMs: duration("sync_coordinate_interval_min", "Minimum interval between coordinate updates from one node.", {
-    default: "15s",
-    shown: "SyncCoordinateIntervalMin",
-  }),
-  flushMs: duration("consul.coordinate.update_period", "Interval between batched writes of coordinate updates.", {
-    default: "5s",
-    inDev: "100ms",
-    shown: "ConsulCoordinateUpdatePeriod",
-  }),
+  ratePerSecond: float(
+    "sync_coordinate_rate_target",
+    "Target number of coordinate updates per second across the whole pool.",
+    {
+      default: 64,
+      shown: "SyncCoordinateRateTarget",
+    },
+  ),
+  intervalMinMs: duration(
+    "sync_coordinate_interval_min",
+    "Minimum interval between coordinate updates from one node.",
+    {
+      default: "15s",
+      shown: "SyncCoordinateIntervalMin",
+    },
+  ),
+  flushMs: duration(
+    "consul.coordinate.update_period",
+    "Interval between batched writes of coordinate updates.",
+    {
+      default: "5s",
+      inDev: "100ms",
+      shown: "ConsulCoordinateUpdatePeriod",
+    },
+  ),
 };
 
 export const GOSSIP: readonly SettingEntry[] = [
-  text("serf_lan", "Address to listen on for gossip within the datacenter.", { flag: "serf-lan-bind" }),
-  text("serf_wan", "Address to listen on for gossip between datacenters.", { flag: "serf-wan-bind" }),
-  texts("serf_lan_allowed_cidrs", "Network (CIDR) that members may join from.", { flag: "serf-lan-allowed-cidrs", shown: "SerfAllowedCIDRsLAN" }),
-  texts("serf_wan_allowed_cidrs", "Network (CIDR) that servers in other datacenters may join from.", {
-    flag: "serf-wan-allowed-cidrs",
-    shown: "SerfAllowedCIDRsWAN",
+  text("serf_lan", "Address to listen on for gossip within the datacenter.", {
+    flag: "serf-lan-bind",
   }),
-  text("encrypt", "Gossip encryption key, as generated by kvorum keygen.", { flag: "encrypt", shown: "EncryptKey", secret: true }),
-  bool("encrypt_verify_incoming", "Rejects unencrypted gossip. Set to false while migrating a running cluster to encryption.", {
+  text("serf_wan", "Address to listen on for gossip between datacenters.", {
+    flag: "serf-wan-bind",
+  }),
+  texts("serf_lan_allowed_cidrs", "Network (CIDR) that members may join from.", {
+    flag: "serf-lan-allowed-cidrs",
+    shown: "SerfAllowedCIDRsLAN",
+  }),
+  texts(
+    "serf_wan_allowed_cidrs",
+    "Network (CIDR) that servers in other datacenters may join from.",
+    {
+      flag: "serf-wan-allowed-cidrs",
+      shown: "SerfAllowedCIDRsWAN",
+    },
+  ),
+  text("encrypt", "Gossip encryption key, as generated by kvorum keygen.", {
+    flag: "encrypt",
+    shown: "EncryptKey",
+    secret: true,
+  }),
+  bool(
+    "encrypt_verify_incoming",
+    "Rejects unencrypted gossip. Set to false while migrating a running cluster to encryption.",
+    {
+      default: true,
+      shown: "EncryptVerifyIncoming",
+    },
+  ),
+  bool("encrypt_verify_outgoing", "Encrypts outgoing gossip.", {
     default: true,
-    shown: "EncryptVerifyIncoming",
+    shown: "EncryptVerifyOutgoing",
   }),
-  bool("encrypt_verify_outgoing", "Encrypts outgoing gossip.", { default: true, shown: "EncryptVerifyOutgoing" }),
-  bool("disable_keyring_file", "Does not store the gossip keys in the data directory.", { flag: "disable-keyring-file" }),
-  bool("disable_coordinates", "Disables network coordinates, which `near=` and `rtt` need to estimate distances between nodes.", { shown: "DisableCoordinates" }),
+  bool("disable_keyring_file", "Does not store the gossip keys in the data directory.", {
+    flag: "disable-keyring-file",
+  }),
+  bool(
+    "disable_coordinates",
+    "Disables network coordinates, which `near=` and `rtt` need to estimate distances between nodes.",
+    { shown: "DisableCoordinates" },
+  ),
 ];

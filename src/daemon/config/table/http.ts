@@ -1,12 +1,24 @@
 import { bool, duration, float, int, text, textMap, texts, uint64 } from "./entry.ts";
 
 export const HTTP = {
-  blockEndpoints: texts("http_config.block_endpoints", "Path prefixes to block. Matching requests receive a 403 response.", { shown: "HTTPBlockEndpoints" }),
-  responseHeaders: textMap("http_config.response_headers", "Headers to add to every HTTP response.", { shown: "HTTPResponseHeaders" }),
-  allowWriteHttpFrom: texts("http_config.allow_write_http_from", "Network (CIDR) from which HTTP writes are allowed.", {
-    flag: "allow-write-http-from",
-    shown: "AllowWriteHTTPFrom",
-  }),
+  blockEndpoints: texts(
+    "http_config.block_endpoints",
+    "Path prefixes to block. Matching requests receive a 403 response.",
+    { shown: "HTTPBlockEndpoints" },
+  ),
+  responseHeaders: textMap(
+    "http_config.response_headers",
+    "Headers to add to every HTTP response.",
+    { shown: "HTTPResponseHeaders" },
+  ),
+  allowWriteHttpFrom: texts(
+    "http_config.allow_write_http_from",
+    "Network (CIDR) from which HTTP writes are allowed.",
+    {
+      flag: "allow-write-http-from",
+      shown: "AllowWriteHTTPFrom",
+    },
+  ),
   allowAdminFrom: texts(
     "http_config.allow_admin_from",
     "Networks (CIDR) whose clients may administer a restricted swarm, in addition to root and the agent's user.",
@@ -21,55 +33,122 @@ export const HTTP = {
       own: true,
     },
   ),
-  useCache: bool("http_config.use_cache", "Honors the `?cached` query parameter.", { default: true, shown: "HTTPUseCache" }),
-  debug: bool("enable_debug", "Serves profiles under `/debug/pprof/`.", { inDev: true, shown: "EnableDebug" }),
-  disableUnprintableCharFilter: bool("disable_http_unprintable_char_filter", "Allows writing keys whose names contain control characters.", {
-    shown: "DisableHTTPUnprintableCharFilter",
+  useCache: bool("http_config.use_cache", "Honors the `?cached` query parameter.", {
+    default: true,
+    shown: "HTTPUseCache",
   }),
+  debug: bool("enable_debug", "Serves profiles under `/debug/pprof/`.", {
+    inDev: true,
+    shown: "EnableDebug",
+  }),
+  disableUnprintableCharFilter: bool(
+    "disable_http_unprintable_char_filter",
+    "Allows writing keys whose names contain control characters.",
+    {
+      shown: "DisableHTTPUnprintableCharFilter",
+    },
+  ),
 };
 
 export const UNIX_SOCKETS = {
-  user: text("unix_sockets.user", "Owner of the Unix sockets in `addresses`, as a name or UID. Only root can assign them to another user.", { shown: "UnixSocketUser" }),
-  group: text("unix_sockets.group", "Group of the Unix sockets in `addresses`, as a name or GID.", { shown: "UnixSocketGroup" }),
-  mode: text("unix_sockets.mode", "File mode of the Unix sockets in `addresses`, in octal, such as `0660`.", { shown: "UnixSocketMode" }),
+  user: text(
+    "unix_sockets.user",
+    "Owner of the Unix sockets in `addresses`, as a name or UID. Only root can assign them to another user.",
+    { shown: "UnixSocketUser" },
+  ),
+  group: text("unix_sockets.group", "Group of the Unix sockets in `addresses`, as a name or GID.", {
+    shown: "UnixSocketGroup",
+  }),
+  mode: text(
+    "unix_sockets.mode",
+    "File mode of the Unix sockets in `addresses`, in octal, such as `0660`.",
+    { shown: "UnixSocketMode" },
+  ),
 };
 
 export const UI = {
   enabled: bool("ui", "Serves the web UI.", { inDev: true, flag: "ui", shown: "EnableUI" }),
-  dir: text("ui_dir", "Directory that contains a custom web UI.", { flag: "ui-dir", shown: "UIDir", effect: "none" }),
-  contentPath: text("ui_content_path", "URL path of the web UI. Defaults to /ui/.", { default: "/ui/", flag: "ui-content-path" }),
+  dir: text("ui_dir", "Directory that contains a custom web UI.", {
+    flag: "ui-dir",
+    shown: "UIDir",
+    effect: "none",
+  }),
+  contentPath: text("ui_content_path", "URL path of the web UI. Defaults to /ui/.", {
+    default: "/ui/",
+    flag: "ui-content-path",
+  }),
 };
 
 export const LIMITS = {
-  httpMaxConnsPerClient: int("limits.http_max_conns_per_client", "Maximum number of HTTP connections per client address, or 0 for no limit.", {
-    default: 200,
+  httpMaxConnsPerClient: int(
+    "limits.http_max_conns_per_client",
+    "Maximum number of HTTP connections per client address, or 0 for no limit.",
+    {
+      default: 200,
+      reloads: true,
+      shown: "HTTPMaxConnsPerClient",
+    },
+  ),
+  httpMaxRequestsPerClient: float(
+    "limits.http_max_requests_per_client",
+    "Maximum number of API requests per second per client address, or 0 for no limit.",
+    {
+      own: true,
+      reloads: true,
+    },
+  ),
+  httpMaxBytesPerClient: float(
+    "limits.http_max_bytes_per_client",
+    "Maximum bytes per second sent to and received from one client address, or 0 for no limit.",
+    {
+      own: true,
+      reloads: true,
+    },
+  ),
+  httpsHandshakeTimeoutMs: duration(
+    "limits.https_handshake_timeout",
+    "Timeout for the TLS handshake of an HTTPS connection.",
+    { default: "5s", shown: "HTTPSHandshakeTimeout" },
+  ),
+  rpcHandshakeTimeoutMs: duration(
+    "limits.rpc_handshake_timeout",
+    "Timeout for another agent to complete the RPC handshake.",
+    {
+      default: "5s",
+      shown: "RPCHandshakeTimeout",
+    },
+  ),
+  rpcMaxConnsPerClient: int(
+    "limits.rpc_max_conns_per_client",
+    "Maximum number of RPC connections from one agent to a server.",
+    {
+      default: 100,
+      reloads: true,
+      shown: "RPCMaxConnsPerClient",
+    },
+  ),
+  rpcRate: float(
+    "limits.rpc_rate",
+    "Maximum number of RPC requests per second from a client agent to the servers, or -1 for no limit.",
+    {
+      default: -1,
+      reloads: true,
+      shown: "RPCRateLimit",
+    },
+  ),
+  rpcMaxBurst: int("limits.rpc_max_burst", "Maximum burst of requests that `rpc_rate` allows.", {
+    default: 1000,
     reloads: true,
-    shown: "HTTPMaxConnsPerClient",
+    shown: "RPCMaxBurst",
   }),
-  httpMaxRequestsPerClient: float("limits.http_max_requests_per_client", "Maximum number of API requests per second per client address, or 0 for no limit.", {
-    own: true,
-    reloads: true,
+  kvMaxValueBytes: uint64("limits.kv_max_value_size", "Maximum size of a KV value.", {
+    default: 512 * 1024,
+    unit: "bytes",
+    shown: "KVMaxValueSize",
   }),
-  httpMaxBytesPerClient: float("limits.http_max_bytes_per_client", "Maximum bytes per second sent to and received from one client address, or 0 for no limit.", {
-    own: true,
-    reloads: true,
+  txnMaxReqBytes: uint64("limits.txn_max_req_len", "Maximum size of a transaction request.", {
+    unit: "bytes",
+    default: 512 * 1024,
+    shown: "TxnMaxReqLen",
   }),
-  httpsHandshakeTimeoutMs: duration("limits.https_handshake_timeout", "Timeout for the TLS handshake of an HTTPS connection.", { default: "5s", shown: "HTTPSHandshakeTimeout" }),
-  rpcHandshakeTimeoutMs: duration("limits.rpc_handshake_timeout", "Timeout for another agent to complete the RPC handshake.", {
-    default: "5s",
-    shown: "RPCHandshakeTimeout",
-  }),
-  rpcMaxConnsPerClient: int("limits.rpc_max_conns_per_client", "Maximum number of RPC connections from one agent to a server.", {
-    default: 100,
-    reloads: true,
-    shown: "RPCMaxConnsPerClient",
-  }),
-  rpcRate: float("limits.rpc_rate", "Maximum number of RPC requests per second from a client agent to the servers, or -1 for no limit.", {
-    default: -1,
-    reloads: true,
-    shown: "RPCRateLimit",
-  }),
-  rpcMaxBurst: int("limits.rpc_max_burst", "Maximum burst of requests that `rpc_rate` allows.", { default: 1000, reloads: true, shown: "RPCMaxBurst" }),
-  kvMaxValueBytes: uint64("limits.kv_max_value_size", "Maximum size of a KV value.", { default: 512 * 1024, unit: "bytes", shown: "KVMaxValueSize" }),
-  txnMaxReqBytes: uint64("limits.txn_max_req_len", "Maximum size of a transaction request.", { unit: "bytes", default: 512 * 1024, shown: "TxnMaxReqLen" }),
 };

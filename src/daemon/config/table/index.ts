@@ -58,8 +58,21 @@ const NAMED = [
  * drives parsing, defaults, flags, `validate`, startup warnings, reload, `agent/self` and
  * `docs/configuration.md`.
  */
-export const SETTINGS: readonly SettingEntry[] = NAMED.flatMap((entry) => (entry.formerly === undefined ? [entry] : [entry, createLegacyEntry(entry, entry.formerly)]));
+export const SETTINGS: readonly SettingEntry[] = NAMED.flatMap((entry) =>
+  entry.formerly === undefined ? [entry] : [entry, createLegacyEntry(entry, entry.formerly)],
+);
 
-function createLegacyEntry({ key, kind, type, effect, read, show }: SettingEntry, formerly: string): SettingEntry {
-  return { key: formerly, about: `Legacy name for \`${key}\`.`, kind, type, read, show, ...(effect === undefined ? {} : { effect }) };
+function createLegacyEntry(
+  { key, kind, type, effect, read, show }: SettingEntry,
+  formerly: string,
+): SettingEntry {
+  return {
+    key: formerly,
+    about: `Legacy name for \`${key}\`.`,
+    kind,
+    type,
+    read,
+    show,
+    ...(effect === undefined ? {} : { effect }),
+  };
 }

@@ -2,7 +2,10 @@ import { bool, duration, int, type SettingEntry, text, texts } from "./entry.ts"
 
 export const LOG = {
   json: bool("log_json", "Writes the log as JSON.", { flag: "log-json", shown: "Logging.LogJSON" }),
-  file: text("log_file", "Also writes the log to this file.", { flag: "log-file", shown: "Logging.LogFilePath" }),
+  file: text("log_file", "Also writes the log to this file.", {
+    flag: "log-file",
+    shown: "Logging.LogFilePath",
+  }),
   rotateBytes: int("log_rotate_bytes", "Size at which a new log file is started.", {
     unit: "bytes",
     flag: "log-rotate-bytes",
@@ -13,30 +16,73 @@ export const LOG = {
     flag: "log-rotate-duration",
     shown: "Logging.LogRotateDuration",
   }),
-  rotateMaxFiles: int("log_rotate_max_files", "Number of rotated log files to keep: 0 keeps all, and -1 keeps none.", {
-    flag: "log-rotate-max-files",
-    shown: "Logging.LogRotateMaxFiles",
+  rotateMaxFiles: int(
+    "log_rotate_max_files",
+    "Number of rotated log files to keep: 0 keeps all, and -1 keeps none.",
+    {
+      flag: "log-rotate-max-files",
+      shown: "Logging.LogRotateMaxFiles",
+    },
+  ),
+  syslog: bool("enable_syslog", "Also sends the log to syslog, through `/dev/log`. Linux only.", {
+    flag: "syslog",
+    shown: "Logging.EnableSyslog",
   }),
-  syslog: bool("enable_syslog", "Also sends the log to syslog, through `/dev/log`. Linux only.", { flag: "syslog", shown: "Logging.EnableSyslog" }),
-  syslogFacility: text("syslog_facility", "Facility of the messages sent to syslog.", { default: "LOCAL0", shown: "Logging.SyslogFacility" }),
+  syslogFacility: text("syslog_facility", "Facility of the messages sent to syslog.", {
+    default: "LOCAL0",
+    shown: "Logging.SyslogFacility",
+  }),
 };
 
 export const TELEMETRY = {
-  disableHostname: bool("telemetry.disable_hostname", "Omits the host name from metric names.", { shown: "Telemetry.DisableHostname" }),
-  metricsPrefix: text("telemetry.metrics_prefix", "Prefix for all metric names.", { default: "consul", shown: "Telemetry.MetricsPrefix" }),
-  prometheusRetentionMs: duration("telemetry.prometheus_retention_time", "Accepted for compatibility. Prometheus metrics are always available.", {
-    shown: "Telemetry.PrometheusRetentionTime",
+  disableHostname: bool("telemetry.disable_hostname", "Omits the host name from metric names.", {
+    shown: "Telemetry.DisableHostname",
   }),
-  filterDefault: bool("telemetry.filter_default", "Whether to report metrics that match no `prefix_filter` rule.", {
-    default: true,
-    reloads: true,
-    shown: "Telemetry.FilterDefault",
+  metricsPrefix: text("telemetry.metrics_prefix", "Prefix for all metric names.", {
+    default: "consul",
+    shown: "Telemetry.MetricsPrefix",
   }),
-  prefixFilter: texts("telemetry.prefix_filter", "Metric name prefixes to allow (starting with `+`) or block (starting with `-`).", { reloads: true }),
-  statsdAddress: text("telemetry.statsd_address", "Address (`host:port`) of a StatsD server to send metrics to.", { shown: "Telemetry.StatsdAddr" }),
-  statsiteAddress: text("telemetry.statsite_address", "Address (`host:port`) of a statsite server to send metrics to.", { shown: "Telemetry.StatsiteAddr" }),
-  dogstatsdAddress: text("telemetry.dogstatsd_addr", "Address (`host:port`) of a DogStatsD server to send metrics to.", { shown: "Telemetry.DogstatsdAddr" }),
-  dogstatsdTags: texts("telemetry.dogstatsd_tags", "Tags (`name:value`) to add to all DogStatsD metrics.", { shown: "Telemetry.DogstatsdTags" }),
+  prometheusRetentionMs: duration(
+    "telemetry.prometheus_retention_time",
+    "Accepted for compatibility. Prometheus metrics are always available.",
+    {
+      shown: "Telemetry.PrometheusRetentionTime",
+    },
+  ),
+  filterDefault: bool(
+    "telemetry.filter_default",
+    "Whether to report metrics that match no `prefix_filter` rule.",
+    {
+      default: true,
+      reloads: true,
+      shown: "Telemetry.FilterDefault",
+    },
+  ),
+  prefixFilter: texts(
+    "telemetry.prefix_filter",
+    "Metric name prefixes to allow (starting with `+`) or block (starting with `-`).",
+    { reloads: true },
+  ),
+  statsdAddress: text(
+    "telemetry.statsd_address",
+    "Address (`host:port`) of a StatsD server to send metrics to.",
+    { shown: "Telemetry.StatsdAddr" },
+  ),
+  statsiteAddress: text(
+    "telemetry.statsite_address",
+    "Address (`host:port`) of a statsite server to send metrics to.",
+    { shown: "Telemetry.StatsiteAddr" },
+  ),
+  dogstatsdAddress: text(
+    "telemetry.dogstatsd_addr",
+    "Address (`host:port`) of a DogStatsD server to send metrics to.",
+    { shown: "Telemetry.DogstatsdAddr" },
+  ),
+  dogstatsdTags: texts(
+    "telemetry.dogstatsd_tags",
+    "Tags (`name:value`) to add to all DogStatsD metrics.",
+    { shown: "Telemetry.DogstatsdTags" },
+  ),
 };
 
 /** Settings that are converted before they are stored in `LogSettings`. */

@@ -1,7 +1,14 @@
 import type { AgentAclService } from "../../../api/consul/index.ts";
 import { type Clock, pause } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { ALLOW_ALL, type Authorizer, createAuthorizer, createAuthorizerFromGrants, DENY_ALL, withDenialDetail } from "../../../model/acl/index.ts";
+import {
+  ALLOW_ALL,
+  type Authorizer,
+  createAuthorizer,
+  createAuthorizerFromGrants,
+  DENY_ALL,
+  withDenialDetail,
+} from "../../../model/acl/index.ts";
 import type { Backend } from "../../../model/index.ts";
 import type { AccessConfig } from "../../config/index.ts";
 import { MAX_CACHED_TOKENS, OWN_TOKEN_WAIT_MS } from "../limits.ts";
@@ -58,7 +65,9 @@ export class AgentAccess implements AgentAclService, HostAccess {
       "deny",
       { needsHost: options.config.enableHostPolicy },
     );
-    this.#ownTokenFallback = createAuthorizer([], "deny", { needsHost: options.config.enableHostPolicy });
+    this.#ownTokenFallback = createAuthorizer([], "deny", {
+      needsHost: options.config.enableHostPolicy,
+    });
   }
 
   async authorizer(requestToken: string): Promise<Authorizer> {
@@ -66,7 +75,13 @@ export class AgentAccess implements AgentAclService, HostAccess {
     const token = requestToken || tokens.forRequests;
     if (tokens.isMaster(token)) return this.#master;
     const cached = this.#cache.get(token);
-    if (cached !== undefined && !isServer && clock.now() - cached.at < config.tokenTtlMs && !this.#isExpired(cached)) return cached.may;
+    if (
+      cached !== undefined &&
+      !isServer &&
+      clock.now() - cached.at < config.tokenTtlMs &&
+      !this.#isExpired(cached)
+    )
+      return cached.may;
     try {
       return await this.#resolveToken(token);
     } catch (error) {
@@ -79,25 +94,36 @@ export class AgentAccess implements AgentAclService, HostAccess {
   }
 
   async checkHost(requestToken: string, access: "read" | "write"): Promise<void> {
-    const authz = requestToken === "" ? await this.#resolveOwnToken() : await this.authorizer(requestToken);
+    const authz =
+      requestToken === "" ? await this.#resolveOwnToken() : await this.authorizer(requestToken);
     withDenialDetail(authz, () => {
-      if (!authz.allowsGlobal("host", access)) throw new KvorumError("permission-denied", "Permission denied");
+      if (!authz.allowsGlobal("host", access))
+        throw new KvorumError("permission-denied", "Permission denied");
     });
   }
 
   async checkSwarm(requestToken: string, action: "events" | "membership"): Promise<void> {
-    const authz = requestToken === "" ? await this.#resolveOwnToken() : await this.authorizer(requestToken);
-    // A worker's own token has only a node identity, and `docker swarm leave` has to work for whoever controls its engine.
-    const managesNode = (requestToken === "" && authz.allowsGlobal("host", "write")) || authz.allows("agent", this.#options.nodeName, "write");
+    const authz =
+      requestToken === "" ? await this.#resolveOwnToken() : await this.authorizer(requestToken);
+    // A worker's own token has only a node identity, and `docker swarm leave` has to work for
+    // whoever controls its engine.
+    const managesNode =
+      (requestToken === "" && authz.allowsGlobal("host", "write")) ||
+      authz.allows("agent", this.#options.nodeName, "write");
     withDenialDetail(authz, () => {
-      const isAllowed = action === "events" ? authz.allowsGlobal("operator", "read") : managesNode || authz.allowsGlobal("operator", "write");
+      const isAllowed =
+        action === "events"
+          ? authz.allowsGlobal("operator", "read")
+          : managesNode || authz.allowsGlobal("operator", "write");
       if (!isAllowed) throw new KvorumError("permission-denied", "Permission denied");
     });
   }
 
   async accessorId(requestToken: string): Promise<string> {
     try {
-      return (requestToken === "" ? await this.#resolveOwnToken() : await this.authorizer(requestToken)).accessorId;
+      return (
+        requestToken === "" ? await this.#resolveOwnToken() : await this.authorizer(requestToken)
+      ).accessorId;
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
       return "";
@@ -114,7 +140,9 @@ export class AgentAccess implements AgentAclService, HostAccess {
     const cached = this.#cache.get(token);
     const resolved = new AbortController();
     try {
-      const timeout = pause(clock, OWN_TOKEN_WAIT_MS, resolved.signal).then(() => this.#applyDownPolicy(cached, this.#ownTokenFallback));
+      const timeout = pause(clock, OWN_TOKEN_WAIT_MS, resolved.signal).then(() =>
+        this.#applyDownPolicy(cached, this.#ownTokenFallback),
+      );
       return await Promise.race([this.authorizer(token), timeout]);
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
@@ -127,7 +155,8 @@ export class AgentAccess implements AgentAclService, HostAccess {
   async setToken(name: string, token: string): Promise<void> {
     const { tokens, kept } = this.#options;
     const field = TOKEN_NAMES[name];
-    if (field === undefined) throw new KvorumError("not-found", `Token ${JSON.stringify(name)} is unknown`);
+    if (field === undefined)
+      throw new KvorumError("not-found", `Token ${JSON.stringify(name)} is unknown`);
     tokens.set({ [field]: token });
     await kept.save(tokens.all);
   }
@@ -135,10 +164,20 @@ export class AgentAccess implements AgentAclService, HostAccess {
   async #resolveToken(token: string): Promise<Authorizer> {
     const { backend, datacenter, clock, config, isServer } = this.#options;
     const consistency = isServer ? "stale" : "default";
-    const options = { datacenter: "", token, consistency, maxStaleMs: undefined, minIndex: 0, maxWaitMs: 0, filter: "" } as const;
+    const options = {
+      datacenter: "",
+      token,
+      consistency,
+      maxStaleMs: undefined,
+      minIndex: 0,
+      maxWaitMs: 0,
+      filter: "",
+    } as const;
     const { value } = await backend.call("Acl.Resolve", { datacenter, options });
     if (this.#cache.size >= MAX_CACHED_TOKENS) this.#cache.clear();
-    const authz = createAuthorizerFromGrants(value, config.defaultPolicy, { needsHost: config.enableHostPolicy });
+    const authz = createAuthorizerFromGrants(value, config.defaultPolicy, {
+      needsHost: config.enableHostPolicy,
+    });
     this.#cache.set(token, { at: clock.now(), expiresAt: value.expiresAt, may: authz });
     return authz;
   }

@@ -8,8 +8,14 @@ import type { NodeOptions } from "../options.ts";
 import { aclsDenyByDefault, fetchRestricted } from "./restriction.ts";
 
 /** Builds the policy that the HTTP API and the Engine API share. Only servers have a `state`. */
-export function buildCallerPolicy({ config, swarmState }: NodeOptions, backend: Backend, state?: StateStore): CallerPolicy {
-  const corsHeader = Object.entries(config.http.responseHeaders).find(([name]) => name.toLowerCase() === "access-control-allow-origin");
+export function buildCallerPolicy(
+  { config, swarmState }: NodeOptions,
+  backend: Backend,
+  state?: StateStore,
+): CallerPolicy {
+  const corsHeader = Object.entries(config.http.responseHeaders).find(
+    ([name]) => name.toLowerCase() === "access-control-allow-origin",
+  );
   const localCluster = (): ClusterRow | undefined => state?.swarm.cluster().value;
   let lastKnown: boolean | undefined;
   return {
@@ -34,7 +40,13 @@ function getOwnHostNames({ nodeName, dns }: RuntimeConfig): readonly string[] {
   const machine = hostname();
   const [shortName = machine] = machine.split(".");
   const domains = [dns.domain, dns.altDomain].filter((domain) => domain !== "");
-  return [nodeName, machine, shortName, `${shortName}.local`, ...domains.map((domain) => `*.${domain}`)];
+  return [
+    nodeName,
+    machine,
+    shortName,
+    `${shortName}.local`,
+    ...domains.map((domain) => `*.${domain}`),
+  ];
 }
 
 function normalizeName(name: string): string {

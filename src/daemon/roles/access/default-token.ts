@@ -5,19 +5,28 @@ import { AgentTokenStore } from "./tokens.ts";
 /** Wraps a backend to add a default token to requests that have none. */
 export function withToken(backend: Backend, token: () => string): Backend {
   return {
-    call: (method, request, onCancel) => backend.call(method, applyDefaultToken(request, token()), onCancel),
+    call: (method, request, onCancel) =>
+      backend.call(method, applyDefaultToken(request, token()), onCancel),
     saveSnapshot: (request) => backend.saveSnapshot(applyDefaultToken(request, token())),
     restoreSnapshot: (request) => backend.restoreSnapshot(applyDefaultToken(request, token())),
   };
 }
 
-export function applyDefaultToken<R extends MethodRequest<MethodName> | { readonly options: { readonly token: string } }>(request: R, token: string): R {
+export function applyDefaultToken<
+  R extends MethodRequest<MethodName> | { readonly options: { readonly token: string } },
+>(request: R, token: string): R {
   if (token === "" || !("options" in request) || request.options.token !== "") return request;
   return { ...request, options: { ...request.options, token } };
 }
 
 /** Creates the agent's token store and a backend that uses the agent token by default. */
-export function createAgentTokenBackend({ access }: RuntimeConfig, backend: Backend): { readonly tokens: AgentTokenStore; readonly ownBackend: Backend } {
+export function createAgentTokenBackend(
+  { access }: RuntimeConfig,
+  backend: Backend,
+): { readonly tokens: AgentTokenStore; readonly ownBackend: Backend } {
   const tokens = new AgentTokenStore(access.tokens);
-  return { tokens, ownBackend: access.enabled ? withToken(backend, () => tokens.forAgent) : backend };
+  return {
+    tokens,
+    ownBackend: access.enabled ? withToken(backend, () => tokens.forAgent) : backend,
+  };
 }

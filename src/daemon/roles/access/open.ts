@@ -25,18 +25,39 @@ export interface AccessDeps {
   readonly platform: NodePlatform;
 }
 
-export async function openAccess({ backend, tokens, config, platform }: AccessDeps): Promise<GuardedBackends> {
+export async function openAccess({
+  backend,
+  tokens,
+  config,
+  platform,
+}: AccessDeps): Promise<GuardedBackends> {
   const { access, datacenter, nodeName, server, dataDir } = config;
-  if (!access.enabled) return { own: backend, asked: backend, access: undefined, guardReads: (reads) => reads };
-  const kept = new TokenFile({ files: platform.files, folder: dataDir, isOn: access.persistTokens });
+  if (!access.enabled)
+    return { own: backend, asked: backend, access: undefined, guardReads: (reads) => reads };
+  const kept = new TokenFile({
+    files: platform.files,
+    folder: dataDir,
+    isOn: access.persistTokens,
+  });
   // Configured tokens take precedence over those persisted by a previous run.
-  const persisted = Object.entries(await kept.load()).filter(([name]) => tokens.all[name as keyof typeof tokens.all] === "");
+  const persisted = Object.entries(await kept.load()).filter(
+    ([name]) => tokens.all[name as keyof typeof tokens.all] === "",
+  );
   tokens.set(Object.fromEntries(persisted));
   const asked = withToken(backend, () => tokens.forRequests);
   return {
     own: withToken(backend, () => tokens.forAgent),
     asked,
-    access: new AgentAccess({ config: access, tokens, kept, backend, clock: platform.clock, datacenter, nodeName, isServer: server }),
+    access: new AgentAccess({
+      config: access,
+      tokens,
+      kept,
+      backend,
+      clock: platform.clock,
+      datacenter,
+      nodeName,
+      isServer: server,
+    }),
     guardReads: ({ read, execute, contact }) => ({
       read: (method, request) => read(method, applyDefaultToken(request, tokens.forRequests)),
       execute: (request) => execute(applyDefaultToken(request, tokens.forRequests)),

@@ -2,8 +2,15 @@ import type { PeerGuard, Rpc, RpcPeer } from "../../../cluster/rpc/index.ts";
 import { BACKDATED_MS } from "../../../lib/pki/index.ts";
 import { unreachable } from "../../../lib/util/assert.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { toAwaitable, type MaybeAsync } from "../../../lib/util/later.ts";
-import { type Backend, type ClusterRow, type MethodName, NO_ASSIGNMENTS, type MethodRequest, type MethodResponse } from "../../../model/index.ts";
+import { type MaybeAsync, toAwaitable } from "../../../lib/util/later.ts";
+import {
+  type Backend,
+  type ClusterRow,
+  type MethodName,
+  type MethodRequest,
+  type MethodResponse,
+  NO_ASSIGNMENTS,
+} from "../../../model/index.ts";
 import { type StateStore, WatchSet } from "../../../server/state/index.ts";
 import { admin, PEER_RULES, type PeerRule } from "./peer-rules.ts";
 import { fetchRestricted } from "./restriction.ts";
@@ -30,7 +37,8 @@ export function guardPeers(rpc: Rpc, options: PeerGuardOptions): Disposable {
     const watch = new WatchSet();
     const removed = swarm.cluster(watch).value?.removedAgents;
     subscription = watch.wait(disconnectRemoved);
-    if (removed !== known) rpc.disconnect((peer) => guard.getRevocation(peer) === "revoked", REMOVED);
+    if (removed !== known)
+      rpc.disconnect((peer) => guard.getRevocation(peer) === "revoked", REMOVED);
     known = removed;
   };
   disconnectRemoved();
@@ -46,21 +54,28 @@ class SwarmPeerGuard implements PeerGuard {
 
   /** A removed worker may still connect, but only to learn of its removal and stop its tasks. */
   reject(peer: RpcPeer): string | undefined {
-    return peer.hello.purpose !== "client" && this.getRevocation(peer) === "revoked" ? REMOVED : undefined;
+    return peer.hello.purpose !== "client" && this.getRevocation(peer) === "revoked"
+      ? REMOVED
+      : undefined;
   }
 
   restrict(backend: Backend, peer: RpcPeer): Backend {
     return {
       call: (method, request, onCancel) => {
-        const notice = this.getRevocation(peer) === "revoked" ? this.#removalNotice(method) : undefined;
+        const notice =
+          this.getRevocation(peer) === "revoked" ? this.#removalNotice(method) : undefined;
         if (notice !== undefined) return notice as MethodResponse<typeof method>;
         // The leader rejects the admission of a removed node itself, and its state is current.
         if (method !== "Swarm.Admit") this.#rejectRemoved(peer);
         const rule: (request: MethodRequest<typeof method>) => PeerRule = PEER_RULES[method];
-        return this.#enforce(rule(request), { backend, peer }, () => backend.call(method, request, onCancel));
+        return this.#enforce(rule(request), { backend, peer }, () =>
+          backend.call(method, request, onCancel),
+        );
       },
-      saveSnapshot: (request) => this.#enforceOnStream({ backend, peer }, () => backend.saveSnapshot(request)),
-      restoreSnapshot: (request) => this.#enforceOnStream({ backend, peer }, () => backend.restoreSnapshot(request)),
+      saveSnapshot: (request) =>
+        this.#enforceOnStream({ backend, peer }, () => backend.saveSnapshot(request)),
+      restoreSnapshot: (request) =>
+        this.#enforceOnStream({ backend, peer }, () => backend.restoreSnapshot(request)),
     };
   }
 
@@ -82,14 +97,23 @@ class SwarmPeerGuard implements PeerGuard {
 
   #rejectRemoved(peer: RpcPeer): void {
     const revocation = this.getRevocation(peer);
-    if (revocation !== undefined) throw new KvorumError(revocation === "revoked" ? "permission-denied" : "unavailable", REMOVED);
+    if (revocation !== undefined)
+      throw new KvorumError(
+        revocation === "revoked" ? "permission-denied" : "unavailable",
+        REMOVED,
+      );
   }
 
   /** Returns the response that reports its removal to a node, for the two methods that have one. */
-  #removalNotice(method: MethodName): MethodResponse<"Swarm.Report" | "Swarm.Assignments"> | undefined {
+  #removalNotice(
+    method: MethodName,
+  ): MethodResponse<"Swarm.Report" | "Swarm.Assignments"> | undefined {
     if (method === "Swarm.Report") return { known: false };
     if (method !== "Swarm.Assignments") return undefined;
-    return { value: NO_ASSIGNMENTS, meta: { index: this.#options.state.lastIndex, lastContactMs: 0, knownLeader: true } };
+    return {
+      value: NO_ASSIGNMENTS,
+      meta: { index: this.#options.state.lastIndex, lastContactMs: 0, knownLeader: true },
+    };
   }
 
   async #enforceOnStream<T>(caller: Caller, run: () => Promise<T>): Promise<T> {
@@ -119,17 +143,24 @@ class SwarmPeerGuard implements PeerGuard {
     }
   }
 
-  #requireOwnNode({ nodeId, taskId = "", allowsUnknown }: PeerRule & { readonly kind: "node" }, agentId: string | undefined): void {
+  #requireOwnNode(
+    { nodeId, taskId = "", allowsUnknown }: PeerRule & { readonly kind: "node" },
+    agentId: string | undefined,
+  ): void {
     const { nodes, tasks } = this.#options.state.swarm.view();
     const node = nodes.get(nodeId);
     if (node === undefined && allowsUnknown) return;
     // This server may not have applied the admission yet; the caller retries on another one.
-    if (node === undefined) throw new KvorumError("unavailable", `Node ${nodeId} is not known to this server`);
-    if (node.agentId !== agentId || (tasks.get(taskId)?.nodeId ?? nodeId) !== nodeId) throw otherNodeError();
+    if (node === undefined)
+      throw new KvorumError("unavailable", `Node ${nodeId} is not known to this server`);
+    if (node.agentId !== agentId || (tasks.get(taskId)?.nodeId ?? nodeId) !== nodeId)
+      throw otherNodeError();
   }
 
   async #unlessRestricted<T>(backend: Backend, run: () => MaybeAsync<T>): Promise<T> {
-    const isRestricted = this.#cluster?.restricted === true || ((await fetchRestricted(backend)) ?? this.#cluster === undefined);
+    const isRestricted =
+      this.#cluster?.restricted === true ||
+      ((await fetchRestricted(backend)) ?? this.#cluster === undefined);
     if (isRestricted) throw new KvorumError("permission-denied", NOT_A_MANAGER);
     return toAwaitable(run());
   }
@@ -141,5 +172,8 @@ interface Caller {
 }
 
 function otherNodeError(): KvorumError {
-  return new KvorumError("permission-denied", "Permission denied: a worker can act only for its own node");
+  return new KvorumError(
+    "permission-denied",
+    "Permission denied: a worker can act only for its own node",
+  );
 }

@@ -1,4 +1,10 @@
-import { type EngineRequest, type MethodName, REMOTE_EXEC_EVENT, type MethodRequest, USER_EVENT_PREFIX } from "../../../model/index.ts";
+import {
+  type EngineRequest,
+  type MethodName,
+  type MethodRequest,
+  REMOTE_EXEC_EVENT,
+  USER_EVENT_PREFIX,
+} from "../../../model/index.ts";
 
 /** What a server requires of a worker that calls a method. ACLs apply in addition. */
 export type PeerRule =
@@ -11,17 +17,30 @@ export type PeerRule =
   /** The call must be about the worker itself. */
   | { readonly kind: "agent"; readonly agentId: string }
   /** The call must be about the worker's own node, or about a task on it. */
-  | { readonly kind: "node"; readonly nodeId: string; readonly taskId?: string; readonly allowsUnknown: boolean };
+  | {
+      readonly kind: "node";
+      readonly nodeId: string;
+      readonly taskId?: string;
+      readonly allowsUnknown: boolean;
+    };
 
 const open = (): PeerRule => ({ kind: "open" });
 export const admin = (): PeerRule => ({ kind: "admin" });
 const managers = (): PeerRule => ({ kind: "managers" });
-const ownNode = ({ nodeId }: { readonly nodeId: string }): PeerRule => ({ kind: "node", nodeId, allowsUnknown: false });
+const ownNode = ({ nodeId }: { readonly nodeId: string }): PeerRule => ({
+  kind: "node",
+  nodeId,
+  allowsUnknown: false,
+});
 /**
  * The rule for methods that return an empty result for an unknown node, which tells the node that
  * it was removed.
  */
-const ownOrUnknownNode = ({ nodeId }: { readonly nodeId: string }): PeerRule => ({ kind: "node", nodeId, allowsUnknown: true });
+const ownOrUnknownNode = ({ nodeId }: { readonly nodeId: string }): PeerRule => ({
+  kind: "node",
+  nodeId,
+  allowsUnknown: true,
+});
 
 /** The rule for every method. A method without an entry does not compile. */
 export const PEER_RULES: { readonly [M in MethodName]: (request: MethodRequest<M>) => PeerRule } = {
@@ -65,7 +84,10 @@ export const PEER_RULES: { readonly [M in MethodName]: (request: MethodRequest<M
   "Query.Instances": open,
   "Query.Execute": open,
   "Journal.Read": open,
-  "Event.Fire": ({ name }) => (name.startsWith(USER_EVENT_PREFIX) && name !== USER_EVENT_PREFIX + REMOTE_EXEC_EVENT ? open() : admin()),
+  "Event.Fire": ({ name }) =>
+    name.startsWith(USER_EVENT_PREFIX) && name !== USER_EVENT_PREFIX + REMOTE_EXEC_EVENT
+      ? open()
+      : admin(),
 
   "Acl.Self": open,
   "Acl.Resolve": open,
@@ -86,7 +108,8 @@ export const PEER_RULES: { readonly [M in MethodName]: (request: MethodRequest<M
   "Swarm.Nodes": admin,
   "Swarm.TakeLogs": admin,
   // Nodes with a join token are admitted through a manager's join listener.
-  "Swarm.Admit": ({ admission: { secret, managerAddress, agentId } }) => (secret === "" && managerAddress === "" ? { kind: "agent", agentId } : managers()),
+  "Swarm.Admit": ({ admission: { secret, managerAddress, agentId } }) =>
+    secret === "" && managerAddress === "" ? { kind: "agent", agentId } : managers(),
   "Swarm.Report": ({ report }) => ownOrUnknownNode(report),
   "Swarm.Assignments": ownOrUnknownNode,
   "Swarm.JoinVersion": ownOrUnknownNode,

@@ -5,7 +5,10 @@ import { decodeText } from "../../../lib/util/text-file.ts";
  * Accesses the ACL bootstrap reset file in the leader's data directory. As in Consul, it contains
  * the reset index that allows one more bootstrap.
  */
-export function openAclResetFile(files: Files, dataDir: string): { read(): Promise<number | undefined>; remove(): Promise<void> } {
+export function openAclResetFile(
+  files: Files,
+  dataDir: string,
+): { read(): Promise<number | undefined>; remove(): Promise<void> } {
   const path = `${dataDir}/acl-bootstrap-reset`;
   return {
     async read() {

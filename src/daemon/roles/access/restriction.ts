@@ -2,7 +2,15 @@ import { KvorumError } from "../../../lib/util/errors.ts";
 import type { Backend } from "../../../model/index.ts";
 import type { RuntimeConfig } from "../../config/index.ts";
 
-const READ = { datacenter: "", token: "", consistency: "default", maxStaleMs: undefined, minIndex: 0, maxWaitMs: 0, filter: "" } as const;
+const READ = {
+  datacenter: "",
+  token: "",
+  consistency: "default",
+  maxStaleMs: undefined,
+  minIndex: 0,
+  maxWaitMs: 0,
+  filter: "",
+} as const;
 
 /** Returns whether ACLs reject every request that no policy allows. */
 export function aclsDenyByDefault({ access }: Pick<RuntimeConfig, "access">): boolean {

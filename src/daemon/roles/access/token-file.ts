@@ -5,7 +5,12 @@ import type { AgentTokens } from "../../config/index.ts";
 
 /** The file name and fields match Consul's. */
 const FILE = "acl-tokens.json";
-const FIELDS = { default: "default", agent: "agent", agentMaster: "agent_master", replication: "replication" } as const;
+const FIELDS = {
+  default: "default",
+  agent: "agent",
+  agentMaster: "agent_master",
+  replication: "replication",
+} as const;
 
 /**
  * Persists tokens that are set at runtime in the data directory, if `acl.enable_token_persistence`
@@ -16,13 +21,18 @@ export class TokenFile {
   /** Empty if persistence is disabled. */
   readonly #dataDir: string;
 
-  constructor({ files, folder, isOn }: { readonly files: Files; readonly folder: string; readonly isOn: boolean }) {
+  constructor({
+    files,
+    folder,
+    isOn,
+  }: { readonly files: Files; readonly folder: string; readonly isOn: boolean }) {
     this.#files = files;
     this.#dataDir = isOn ? folder : "";
   }
 
   async load(): Promise<Partial<AgentTokens>> {
-    const content = this.#dataDir === "" ? undefined : await this.#files.read(`${this.#dataDir}/${FILE}`);
+    const content =
+      this.#dataDir === "" ? undefined : await this.#files.read(`${this.#dataDir}/${FILE}`);
     const json = content === undefined ? {} : parseJson(content.toString("utf8"));
     if (!isJsonObject(json)) return {};
     const text = (name: string): string => (typeof json[name] === "string" ? json[name] : "");
@@ -35,7 +45,9 @@ export class TokenFile {
 
   async save(tokens: AgentTokens): Promise<void> {
     if (this.#dataDir === "") return;
-    const json = Object.fromEntries(Object.entries(FIELDS).map(([name, field]) => [field, tokens[name as keyof typeof FIELDS]]));
+    const json = Object.fromEntries(
+      Object.entries(FIELDS).map(([name, field]) => [field, tokens[name as keyof typeof FIELDS]]),
+    );
     await this.#files.replace(`${this.#dataDir}/${FILE}`, Buffer.from(`${writeJson(json)}\n`));
   }
 }

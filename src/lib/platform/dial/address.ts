@@ -13,7 +13,8 @@ export function parseAddress(address: string): HostPort {
   const match = /^(?:\[([^\]]+)\]|([^:]*)):(\d{1,5})$/.exec(address);
   const host = match?.[1] ?? match?.[2];
   const port = Number(match?.[3]);
-  if (host === undefined || !(port <= 65_535)) throw new BadRequestError(`Cannot read address "${address}": it is not host:port`);
+  if (host === undefined || !(port <= 65_535))
+    throw new BadRequestError(`Cannot read address "${address}": it is not host:port`);
   return { host, port };
 }
 

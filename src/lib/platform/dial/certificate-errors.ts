@@ -2,7 +2,7 @@ import type { X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
 import { checkServerIdentity, type TLSSocket } from "node:tls";
 import { getErrorMessage } from "../../util/errors.ts";
-import { getSystemErrorCode, describeHandshakeError, UNKNOWN_AUTHORITY } from "./go-errors.ts";
+import { describeHandshakeError, getSystemErrorCode, UNKNOWN_AUTHORITY } from "./go-errors.ts";
 
 /**
  * Returns the first error that Go would report for the peer's certificate, or `undefined` if it is
@@ -11,17 +11,27 @@ import { getSystemErrorCode, describeHandshakeError, UNKNOWN_AUTHORITY } from ".
 export function checkPeerCertificate(socket: TLSSocket, name: string): string | undefined {
   const leaf = socket.getPeerX509Certificate();
   if (leaf === undefined) return UNKNOWN_AUTHORITY;
-  if (checkValidityPeriod(leaf) === undefined && checkServerIdentity(name, leaf.toLegacyObject()) !== undefined)
+  if (
+    checkValidityPeriod(leaf) === undefined &&
+    checkServerIdentity(name, leaf.toLegacyObject()) !== undefined
+  )
     return describeNameMismatch(leaf.subjectAltName ?? "", leaf.subject, name);
   return checkCertificateTrust(socket, leaf);
 }
 
 /** Like `checkPeerCertificate`, but does not verify the host name. */
-export function checkCertificateTrust(socket: TLSSocket, leaf: X509Certificate): string | undefined {
+export function checkCertificateTrust(
+  socket: TLSSocket,
+  leaf: X509Certificate,
+): string | undefined {
   const validityError = checkValidityPeriod(leaf);
   if (validityError !== undefined || socket.authorized) return validityError;
   const { authorizationError } = socket;
-  return describeHandshakeError(Object.assign(new Error(getErrorMessage(authorizationError)), { code: String(getSystemErrorCode(authorizationError) || authorizationError) }));
+  return describeHandshakeError(
+    Object.assign(new Error(getErrorMessage(authorizationError)), {
+      code: String(getSystemErrorCode(authorizationError) || authorizationError),
+    }),
+  );
 }
 
 function checkValidityPeriod({ validFrom, validTo }: X509Certificate): string | undefined {
@@ -38,9 +48,11 @@ function describeNameMismatch(alternatives: string, subject: string, name: strin
       .filter((one) => one.startsWith(kind))
       .map((one) => one.slice(kind.length));
   const addresses = namesOfType("IP Address:");
-  if (isIP(name) !== 0 && addresses.length === 0) return `x509: cannot validate certificate for ${name} because it doesn't contain any IP SANs`;
+  if (isIP(name) !== 0 && addresses.length === 0)
+    return `x509: cannot validate certificate for ${name} because it doesn't contain any IP SANs`;
   const common = alternatives === "" ? /^CN=(.*)$/m.exec(subject)?.[1] : undefined;
-  const valid = isIP(name) !== 0 ? addresses : common === undefined ? namesOfType("DNS:") : [common];
+  const valid =
+    isIP(name) !== 0 ? addresses : common === undefined ? namesOfType("DNS:") : [common];
   return valid.length === 0
     ? `x509: certificate is not valid for any names, but wanted to match ${name}`
     : `x509: certificate is valid for ${valid.join(", ")}, not ${name}`;

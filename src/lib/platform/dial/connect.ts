@@ -1,4 +1,10 @@
-import { connect, isIPv6, type Socket, type SocketConstructorOpts, type TcpSocketConnectOpts } from "node:net";
+import {
+  connect,
+  isIPv6,
+  type Socket,
+  type SocketConstructorOpts,
+  type TcpSocketConnectOpts,
+} from "node:net";
 import { CONNECT_FALLBACK_MS, CONNECT_SHARE_MIN_MS } from "./limits.ts";
 import { systemResolver } from "./names/resolver.ts";
 import { Timer } from "./timer.ts";
@@ -29,15 +35,25 @@ class ConnectTimeoutError extends Error {
  * timeout, and races the other address family after a short delay (RFC 8305). Node's own
  * implementation allows only 250 ms per address. Rejects with the first address's error.
  */
-export async function connectTo(host: string, port: number, { timeoutMs, signal, socket }: ConnectOptions): Promise<Socket> {
+export async function connectTo(
+  host: string,
+  port: number,
+  { timeoutMs, signal, socket }: ConnectOptions,
+): Promise<Socket> {
   const deadline = performance.now() + timeoutMs;
   const end = new AbortController();
   const onAbort = (): void => end.abort(signal?.reason);
-  const timer = new Timer(timeoutMs, () => end.abort(new ConnectTimeoutError(host, port, timeoutMs)));
+  const timer = new Timer(timeoutMs, () =>
+    end.abort(new ConnectTimeoutError(host, port, timeoutMs)),
+  );
   signal?.addEventListener("abort", onAbort, { once: true });
   if (signal?.aborted === true) onAbort();
   try {
-    return await connectToAny(await systemResolver.lookUp(host, end.signal), port, { deadline, signal: end.signal, socket });
+    return await connectToAny(await systemResolver.lookUp(host, end.signal), port, {
+      deadline,
+      signal: end.signal,
+      socket,
+    });
   } catch (error) {
     throw signal?.aborted === true ? signal.reason : error;
   } finally {
@@ -53,7 +69,11 @@ interface Attempt {
 }
 
 /** Like `connectTo`, for addresses that are already resolved. */
-export function connectToAny(addresses: readonly string[], port: number, attempt: Attempt): Promise<Socket> {
+export function connectToAny(
+  addresses: readonly string[],
+  port: number,
+  attempt: Attempt,
+): Promise<Socket> {
   const prefersV6 = isIPv6(addresses[0] ?? "");
   const preferred = addresses.filter((address) => isIPv6(address) === prefersV6);
   const others = addresses.filter((address) => isIPv6(address) !== prefersV6);
@@ -83,11 +103,18 @@ export function connectToAny(addresses: readonly string[], port: number, attempt
   });
 }
 
-async function connectSequentially(addresses: readonly string[], port: number, attempt: Attempt): Promise<Socket> {
+async function connectSequentially(
+  addresses: readonly string[],
+  port: number,
+  attempt: Attempt,
+): Promise<Socket> {
   let first: unknown;
   for (const [at, address] of addresses.entries()) {
     const leftMs = attempt.deadline - performance.now();
-    const shareMs = Math.max(leftMs / (addresses.length - at), Math.min(leftMs, CONNECT_SHARE_MIN_MS));
+    const shareMs = Math.max(
+      leftMs / (addresses.length - at),
+      Math.min(leftMs, CONNECT_SHARE_MIN_MS),
+    );
     try {
       return await connectToAddress(address, port, shareMs, attempt);
     } catch (error) {
@@ -98,7 +125,12 @@ async function connectSequentially(addresses: readonly string[], port: number, a
   throw first;
 }
 
-function connectToAddress(host: string, port: number, ms: number, { signal, socket: options }: Attempt): Promise<Socket> {
+function connectToAddress(
+  host: string,
+  port: number,
+  ms: number,
+  { signal, socket: options }: Attempt,
+): Promise<Socket> {
   return new Promise((resolve, reject) => {
     const socket = connect({ ...options, host, port });
     const settle = (): void => {

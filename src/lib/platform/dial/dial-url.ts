@@ -12,18 +12,28 @@ export interface UrlConnection {
    * Set if the socket leads to a proxy. The request must then use the absolute URL and add these
    * headers (RFC 9112 §3.2.2).
    */
-  readonly proxy: { readonly headers: readonly (readonly [name: string, value: string])[] } | undefined;
+  readonly proxy:
+    | { readonly headers: readonly (readonly [name: string, value: string])[] }
+    | undefined;
 }
 
 /**
  * Connects to a URL's host, using TLS for https and the proxy configured in the environment, if
  * any. Rejects with `DialError`.
  */
-export async function dialUrl(url: URL, tlsOptions: Pick<TlsDialTarget, "identity" | "skipVerify">, limits: DialLimits): Promise<UrlConnection> {
+export async function dialUrl(
+  url: URL,
+  tlsOptions: Pick<TlsDialTarget, "identity" | "skipVerify">,
+  limits: DialLimits,
+): Promise<UrlConnection> {
   const target: TlsDialTarget = { ...getUrlEndpoint(url), ...tlsOptions, protocols: ["http/1.1"] };
   const isSecure = url.protocol === "https:";
   const proxy = resolveProxy(url);
-  if (proxy === undefined) return { socket: await (isSecure ? dialSecure(target, limits) : dial(target, limits)), proxy: undefined };
+  if (proxy === undefined)
+    return {
+      socket: await (isSecure ? dialSecure(target, limits) : dial(target, limits)),
+      proxy: undefined,
+    };
   const tls = isSecure ? await import("./secure.ts") : undefined;
   const proxySocket = await dialProxy(proxy, limits);
   const credentials = proxyCredentials(proxy);
@@ -41,14 +51,23 @@ function resolveProxy(url: URL): URL | undefined {
   }
 }
 
-function getUrlEndpoint({ hostname, port, protocol }: URL): { readonly host: string; readonly port: number } {
-  return { host: hostname.replace(/^\[|\]$/g, ""), port: Number(port || (protocol === "https:" ? 443 : 80)) };
+function getUrlEndpoint({ hostname, port, protocol }: URL): {
+  readonly host: string;
+  readonly port: number;
+} {
+  return {
+    host: hostname.replace(/^\[|\]$/g, ""),
+    port: Number(port || (protocol === "https:" ? 443 : 80)),
+  };
 }
 
 async function dialProxy(proxy: URL, limits: DialLimits): Promise<Socket> {
   try {
     if (proxy.protocol === "http:") return await dial(getUrlEndpoint(proxy), limits);
-    return await dialSecure({ ...getUrlEndpoint(proxy), identity: undefined, skipVerify: false, protocols: ["http/1.1"] }, limits);
+    return await dialSecure(
+      { ...getUrlEndpoint(proxy), identity: undefined, skipVerify: false, protocols: ["http/1.1"] },
+      limits,
+    );
   } catch (error) {
     if (!(error instanceof DialError)) throw error;
     throw new DialError(error.phase, `proxyconnect tcp: ${error.message}`, error);
@@ -56,7 +75,12 @@ async function dialProxy(proxy: URL, limits: DialLimits): Promise<Socket> {
 }
 
 /** Opens a tunnel to `target` with a CONNECT request (RFC 9110 §9.3.6). */
-function tunnel(socket: Socket, target: string, headers: readonly (readonly [string, string])[], signal: AbortSignal): Promise<void> {
+function tunnel(
+  socket: Socket,
+  target: string,
+  headers: readonly (readonly [string, string])[],
+  signal: AbortSignal,
+): Promise<void> {
   return new Promise((resolve, reject) => {
     let head = "";
     const settle = (failure?: string): void => {
@@ -73,15 +97,22 @@ function tunnel(socket: Socket, target: string, headers: readonly (readonly [str
     const read = (): void => {
       for (let byte: Buffer | null = socket.read(1); byte !== null; byte = socket.read(1)) {
         head += byte.toString("latin1");
-        if (head.length > PROXY_HEAD_MAX_BYTES) return settle("proxyconnect tcp: the proxy's response headers are too long");
+        if (head.length > PROXY_HEAD_MAX_BYTES)
+          return settle("proxyconnect tcp: the proxy's response headers are too long");
         if (!/\r?\n\r?\n$/.test(head)) continue;
         const [, status, statusText = ""] = /^HTTP\/1\.\d (\d{3}) ?([^\r\n]*)/.exec(head) ?? [];
-        return settle(status === "200" ? undefined : statusText || `proxy answered ${status ?? "with a non-HTTP response"}`);
+        return settle(
+          status === "200"
+            ? undefined
+            : statusText || `proxy answered ${status ?? "with a non-HTTP response"}`,
+        );
       }
     };
     signal.addEventListener("abort", stop, { once: true });
     socket.on("readable", read).once("error", broken).once("end", ended);
-    const lines = [["Host", target] as const, ...headers].map(([name, value]) => `${name}: ${value}\r\n`);
+    const lines = [["Host", target] as const, ...headers].map(
+      ([name, value]) => `${name}: ${value}\r\n`,
+    );
     socket.write(`CONNECT ${target} HTTP/1.1\r\n${lines.join("")}\r\n`);
   });
 }

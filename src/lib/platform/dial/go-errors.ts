@@ -67,20 +67,27 @@ export function describeDialError(error: unknown, address: string, network = "tc
   const code = getSystemErrorCode(cause);
   if (code === "ENOENT") return `dial ${network} ${address}: connect: no such file or directory`;
   const goMessage = SYSCALL_MESSAGES[code];
-  return goMessage === undefined ? `dial ${network} ${address}: ${getErrorMessage(cause)}` : `dial ${network} ${getDialedAddress(cause, address)}: ${goMessage}`;
+  return goMessage === undefined
+    ? `dial ${network} ${address}: ${getErrorMessage(cause)}`
+    : `dial ${network} ${getDialedAddress(cause, address)}: ${goMessage}`;
 }
 
 /** Returns Go's message for a common TLS handshake error, or `undefined` for any other error. */
 export function describeTlsError(error: unknown): string | undefined {
   const cause = getRootCause(error);
   const message = getErrorMessage(cause);
-  if (message.includes("wrong version number")) return "tls: first record does not look like a TLS handshake";
+  if (message.includes("wrong version number"))
+    return "tls: first record does not look like a TLS handshake";
   const alert = /SSL alert number (\d+)/.exec(message)?.[1];
-  return alert === undefined ? TLS_MESSAGES[getSystemErrorCode(cause)] : `remote error: tls: ${ALERTS[alert] ?? `alert(${alert})`}`;
+  return alert === undefined
+    ? TLS_MESSAGES[getSystemErrorCode(cause)]
+    : `remote error: tls: ${ALERTS[alert] ?? `alert(${alert})`}`;
 }
 
 /** The local and remote endpoints of a connection. */
-export type SocketEndpoints = { readonly [K in "localAddress" | "localPort" | "remoteAddress" | "remotePort"]: Socket[K] };
+export type SocketEndpoints = {
+  readonly [K in "localAddress" | "localPort" | "remoteAddress" | "remotePort"]: Socket[K];
+};
 
 /**
  * Describes a handshake error with Go's message if there is one, and Node's otherwise. `over`
@@ -93,24 +100,31 @@ export function describeHandshakeError(error: unknown, over?: SocketEndpoints): 
   if (getSystemErrorCode(cause) !== "ECONNRESET") return getErrorMessage(cause);
   // The peer closed the connection during the handshake.
   if (!getErrorMessage(cause).startsWith("read ")) return "EOF";
-  const ends = over === undefined ? "" : ` tcp ${formatAddress(over.localAddress, over.localPort)}->${formatAddress(over.remoteAddress, over.remotePort)}`;
+  const ends =
+    over === undefined
+      ? ""
+      : ` tcp ${formatAddress(over.localAddress, over.localPort)}->${formatAddress(over.remoteAddress, over.remotePort)}`;
   return `read${ends}: read: connection reset by peer`;
 }
 
 function findLookupError(error: unknown): LookupError | undefined {
   if (error instanceof LookupError) return error;
-  return error instanceof Error && error.cause !== undefined ? findLookupError(error.cause) : undefined;
+  return error instanceof Error && error.cause !== undefined
+    ? findLookupError(error.cause)
+    : undefined;
 }
 
 /** Returns an error's `code` property, or an empty string if it has none. */
 export function getSystemErrorCode(error: unknown): string {
-  const code: unknown = typeof error === "object" && error !== null ? Reflect.get(error, "code") : undefined;
+  const code: unknown =
+    typeof error === "object" && error !== null ? Reflect.get(error, "code") : undefined;
   return typeof code === "string" ? code : "";
 }
 
 /** Returns the root cause of an error. For an `AggregateError`, follows the first error. */
 export function getRootCause(error: unknown): unknown {
-  if (error instanceof AggregateError && error.errors.length > 0) return getRootCause(error.errors[0]);
+  if (error instanceof AggregateError && error.errors.length > 0)
+    return getRootCause(error.errors[0]);
   return error instanceof Error && error.cause !== undefined ? getRootCause(error.cause) : error;
 }
 

@@ -3,7 +3,13 @@ export { checkCertificateTrust } from "./certificate-errors.ts";
 export { type ConnectOptions, connectTo } from "./connect.ts";
 export { dial, dialSecure } from "./dial.ts";
 export { dialUrl, type UrlConnection } from "./dial-url.ts";
-export { getSystemErrorCode, describeDialError, describeHandshakeError, getRootCause, describeTlsError } from "./go-errors.ts";
+export {
+  describeDialError,
+  describeHandshakeError,
+  describeTlsError,
+  getRootCause,
+  getSystemErrorCode,
+} from "./go-errors.ts";
 export { systemResolver } from "./names/resolver.ts";
 export { proxyCredentials, proxyFor } from "./proxy.ts";
 export { DialError, type DialLimits, type TlsDialTarget } from "./target.ts";

@@ -25,7 +25,8 @@ export function proxyFor(url: URL, env: Environment = process.env): URL | undefi
   const proxyUrl = /^[a-z][a-z0-9+.-]*:\/\//i.test(proxy) ? proxy : `http://${proxy}`;
   if (!URL.canParse(proxyUrl)) throw new Error(`invalid proxy address ${JSON.stringify(proxy)}`);
   const found = new URL(proxyUrl);
-  if (found.protocol !== "http:" && found.protocol !== "https:") throw new Error(`${name} is ${proxy}: only proxies by http and https are supported`);
+  if (found.protocol !== "http:" && found.protocol !== "https:")
+    throw new Error(`${name} is ${proxy}: only proxies by http and https are supported`);
   return found;
 }
 
@@ -56,5 +57,7 @@ function matchesNoProxy(item: string, host: string, port: string): boolean {
   const [, name = item, entryPort] = /^(\[[^\]]+\]|[^:]+):(\d+)$/.exec(item) ?? [];
   if (entryPort !== undefined && entryPort !== port) return false;
   const bare = name.replace(/^\[|\]$/g, "").replace(/^\*(?=\.)/, "");
-  return bare.startsWith(".") ? host.endsWith(bare) : host === bare || (isIP(host) === 0 && host.endsWith(`.${bare}`));
+  return bare.startsWith(".")
+    ? host.endsWith(bare)
+    : host === bare || (isIP(host) === 0 && host.endsWith(`.${bare}`));
 }

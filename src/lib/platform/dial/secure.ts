@@ -10,7 +10,11 @@ import { getClientSecureContext } from "./trust.ts";
  * before anything can be written. Checks validity period, host name and CA in that order, so that
  * it reports the same error as Go.
  */
-export async function secure(tcp: Socket, { host, identity, skipVerify, protocols }: TlsDialTarget, signal: AbortSignal): Promise<TLSSocket> {
+export async function secure(
+  tcp: Socket,
+  { host, identity, skipVerify, protocols }: TlsDialTarget,
+  signal: AbortSignal,
+): Promise<TLSSocket> {
   const name = identity?.serverName || host;
   const { localAddress, localPort, remoteAddress, remotePort } = tcp;
   // A closed socket no longer reports its endpoints.
@@ -37,7 +41,10 @@ export async function secure(tcp: Socket, { host, identity, skipVerify, protocol
       tcp.destroy();
       reject(failure);
     };
-    const failed = (error: unknown): void => rejectWith(new DialError("handshake", describeHandshakeError(tcpError ?? error, over), error));
+    const failed = (error: unknown): void =>
+      rejectWith(
+        new DialError("handshake", describeHandshakeError(tcpError ?? error, over), error),
+      );
     signal.addEventListener("abort", failed, { once: true });
     if (signal.aborted) failed(signal.reason);
     socket.once("error", failed);

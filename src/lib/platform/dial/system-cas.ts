@@ -11,15 +11,25 @@ const FILES = [
   "/etc/ssl/cert.pem", // Alpine, BSD
 ];
 /** Directories with additional CA certificates. The first one that contains any is used. */
-const DIRECTORIES = ["/etc/ssl/certs", "/system/etc/security/cacerts", "/usr/local/share/certs", "/etc/pki/tls/certs", "/etc/openssl/certs", "/var/ssl/certs"];
+const DIRECTORIES = [
+  "/etc/ssl/certs",
+  "/system/etc/security/cacerts",
+  "/usr/local/share/certs",
+  "/etc/pki/tls/certs",
+  "/etc/openssl/certs",
+  "/var/ssl/certs",
+];
 
-const CERTIFICATE = /-----BEGIN (?:TRUSTED )?CERTIFICATE-----[^-]+-----END (?:TRUSTED )?CERTIFICATE-----/g;
+const CERTIFICATE =
+  /-----BEGIN (?:TRUSTED )?CERTIFICATE-----[^-]+-----END (?:TRUSTED )?CERTIFICATE-----/g;
 
 /**
  * Returns the trusted CA certificates in PEM format, without duplicates. `SSL_CERT_FILE` and
  * `SSL_CERT_DIR` override the default locations, and `NODE_EXTRA_CA_CERTS` adds to them.
  */
-export async function findSystemCas(env: Readonly<Record<string, string | undefined>>): Promise<readonly string[]> {
+export async function findSystemCas(
+  env: Readonly<Record<string, string | undefined>>,
+): Promise<readonly string[]> {
   const { SSL_CERT_FILE: file, SSL_CERT_DIR: directories, NODE_EXTRA_CA_CERTS: extra } = env;
   const found = new Set<string>(extra ? await readCertificateFile(extra) : []);
   const add = (some: readonly string[]): boolean => {
@@ -27,7 +37,8 @@ export async function findSystemCas(env: Readonly<Record<string, string | undefi
     return some.length > 0;
   };
   for (const path of file ? [file] : FILES) if (add(await readCertificateFile(path))) break;
-  for (const path of directories ? directories.split(":") : DIRECTORIES) if (add(await readCertificateDirectory(path))) break;
+  for (const path of directories ? directories.split(":") : DIRECTORIES)
+    if (add(await readCertificateDirectory(path))) break;
   return [...found];
 }
 
@@ -43,7 +54,13 @@ async function readCertificateDirectory(path: string): Promise<readonly string[]
   try {
     const names = await readdir(path);
     // Skip OpenSSL's hash links, such as 02265526.0, which point to the other files.
-    return (await Promise.all(names.filter((name) => !/^[0-9a-f]{8}\.\d+$/.test(name)).map((name) => readCertificateFile(join(path, name))))).flat();
+    return (
+      await Promise.all(
+        names
+          .filter((name) => !/^[0-9a-f]{8}\.\d+$/.test(name))
+          .map((name) => readCertificateFile(join(path, name))),
+      )
+    ).flat();
   } catch {
     return [];
   }

@@ -35,6 +35,8 @@ export class Timer implements Disposable {
 export function createTimeoutSignal(delayMs: number): AbortSignal {
   if (delayMs <= MAX_DELAY_MS) return AbortSignal.timeout(Math.max(0, Math.ceil(delayMs)));
   const controller = new AbortController();
-  new Timer(delayMs, () => controller.abort(new DOMException("The operation timed out", "TimeoutError"))).unref();
+  new Timer(delayMs, () =>
+    controller.abort(new DOMException("The operation timed out", "TimeoutError")),
+  ).unref();
   return controller.signal;
 }

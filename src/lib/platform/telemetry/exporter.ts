@@ -1,5 +1,5 @@
-import { METRICS_INTERVAL_MS, TELEMETRY_FLUSH_MS } from "../limits.ts";
 import type { Clock, Counter, Logger, Metrics, Network } from "../interfaces.ts";
+import { METRICS_INTERVAL_MS, TELEMETRY_FLUSH_MS } from "../limits.ts";
 import type { LineSender } from "./line-sender.ts";
 import { LineFormatter, type LineStyle } from "./lines.ts";
 import { MetricsBuffer } from "./metrics-buffer.ts";
@@ -47,17 +47,23 @@ export class TelemetryExporter implements TelemetrySink, AsyncDisposable {
     const add = (lineStyle: LineStyle, sender: LineSender): void => {
       found.push({ buffer: new MetricsBuffer(new LineFormatter(lineStyle)), sender });
     };
-    if (targets.statsiteAddress !== "") add(plain, new StatsiteSender(withDefaultPort(targets.statsiteAddress), deps));
+    if (targets.statsiteAddress !== "")
+      add(plain, new StatsiteSender(withDefaultPort(targets.statsiteAddress), deps));
     const datagrams = (address: string): LineSender => {
       const path = /^unix(?:gram)?:\/\/(.+)$/.exec(address)?.[1];
-      return path === undefined ? new StatsdSender(withDefaultPort(address), deps) : new UnixSender(path, logger);
+      return path === undefined
+        ? new StatsdSender(withDefaultPort(address), deps)
+        : new UnixSender(path, logger);
     };
     if (targets.statsdAddress !== "") add(plain, datagrams(targets.statsdAddress));
     if (targets.dogstatsdAddress !== "") add(tagged, datagrams(targets.dogstatsdAddress));
     this.#targets = found;
     this.#clock = clock;
     this.#metrics = metrics;
-    this.#dropped = metrics.counter("telemetry.dropped", "Metric lines dropped because the buffer was full or the receiver was unavailable");
+    this.#dropped = metrics.counter(
+      "telemetry.dropped",
+      "Metric lines dropped because the buffer was full or the receiver was unavailable",
+    );
     this.#refreshedAt = clock.now();
     this.#timer = clock.after(TELEMETRY_FLUSH_MS, () => this.#flush());
   }

@@ -21,7 +21,10 @@ export type LineKind = "c" | "g" | "ms";
 export class LineFormatter {
   readonly #style: LineStyle;
   /** Caches the text before and after the value of each series. */
-  readonly #frames = new WeakMap<TelemetrySeries, { readonly plain: string; readonly gauge: string; readonly after: string }>();
+  readonly #frames = new WeakMap<
+    TelemetrySeries,
+    { readonly plain: string; readonly gauge: string; readonly after: string }
+  >();
 
   constructor(style: LineStyle) {
     this.#style = style;
@@ -35,10 +38,16 @@ export class LineFormatter {
 
   /** Formats a value. DogStatsD expects counters as integers. */
   #value(kind: LineKind, value: number): string {
-    return this.#style.labels === "tags" && kind === "c" && Number.isInteger(value) ? String(value) : value.toFixed(6);
+    return this.#style.labels === "tags" && kind === "c" && Number.isInteger(value)
+      ? String(value)
+      : value.toFixed(6);
   }
 
-  #getFrame(series: TelemetrySeries): { readonly plain: string; readonly gauge: string; readonly after: string } {
+  #getFrame(series: TelemetrySeries): {
+    readonly plain: string;
+    readonly gauge: string;
+    readonly after: string;
+  } {
     const known = this.#frames.get(series);
     if (known !== undefined) return known;
     const { prefix, hostName, labels, tags } = this.#style;
@@ -49,8 +58,15 @@ export class LineFormatter {
       plain: sanitizeName(`${prefix}.${series.name}${end}`),
       // DogStatsD tags the host itself. A host name in the metric name would create one metric per
       // host.
-      gauge: sanitizeName(hostName === undefined || labels === "tags" ? `${prefix}.${series.name}${end}` : `${prefix}.${hostName}.${series.name}${end}`),
-      after: labels === "tags" && all.length > 0 ? `|#${all.map((tag) => tag.replaceAll(/[,|\n]/g, "_")).join(",")}` : "",
+      gauge: sanitizeName(
+        hostName === undefined || labels === "tags"
+          ? `${prefix}.${series.name}${end}`
+          : `${prefix}.${hostName}.${series.name}${end}`,
+      ),
+      after:
+        labels === "tags" && all.length > 0
+          ? `|#${all.map((tag) => tag.replaceAll(/[,|\n]/g, "_")).join(",")}`
+          : "",
     };
     this.#frames.set(series, frame);
     return frame;

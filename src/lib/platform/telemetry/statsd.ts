@@ -1,7 +1,7 @@
 import { getErrorMessage } from "../../util/errors.ts";
 import { formatAddress, parseAddress } from "../dial/index.ts";
-import { TELEMETRY_DATAGRAM_BYTES, TELEMETRY_RETRY_MS } from "../limits.ts";
 import type { Clock, DatagramSocket, Logger, Network } from "../interfaces.ts";
+import { TELEMETRY_DATAGRAM_BYTES, TELEMETRY_RETRY_MS } from "../limits.ts";
 import type { LineSender } from "./line-sender.ts";
 
 /**
@@ -11,13 +11,21 @@ import type { LineSender } from "./line-sender.ts";
 export class StatsdSender implements LineSender {
   readonly #address: string;
   readonly #deps: { readonly network: Network; readonly clock: Clock; readonly logger: Logger };
-  #open: { readonly socket: DatagramSocket; readonly to: { readonly host: string; readonly port: number } } | undefined;
+  #open:
+    | {
+        readonly socket: DatagramSocket;
+        readonly to: { readonly host: string; readonly port: number };
+      }
+    | undefined;
   #opening = false;
   #closed = false;
   #hasWarned = false;
   #retry: Disposable | undefined;
 
-  constructor(address: string, deps: { readonly network: Network; readonly clock: Clock; readonly logger: Logger }) {
+  constructor(
+    address: string,
+    deps: { readonly network: Network; readonly clock: Clock; readonly logger: Logger },
+  ) {
     this.#address = address;
     this.#deps = deps;
     void this.#openSocket();
@@ -52,16 +60,24 @@ export class StatsdSender implements LineSender {
       const { host, port } = parseAddress(this.#address);
       const [ip] = await network.resolve(host === "" ? "127.0.0.1" : host);
       if (ip === undefined) throw new Error("no address");
-      const socket = await network.bindDatagrams(formatAddress(ip.includes(":") ? "::" : "0.0.0.0", 0), {
-        onMessage: () => undefined,
-        onSendFailed: () => undefined,
-      });
+      const socket = await network.bindDatagrams(
+        formatAddress(ip.includes(":") ? "::" : "0.0.0.0", 0),
+        {
+          onMessage: () => undefined,
+          onSendFailed: () => undefined,
+        },
+      );
       if (this.#closed) await socket[Symbol.asyncDispose]();
       else this.#open = { socket, to: { host: ip, port } };
     } catch (error) {
-      if (!this.#hasWarned) logger.warn("Cannot send metrics: receiver is unreachable", { address: this.#address, error: getErrorMessage(error) });
+      if (!this.#hasWarned)
+        logger.warn("Cannot send metrics: receiver is unreachable", {
+          address: this.#address,
+          error: getErrorMessage(error),
+        });
       this.#hasWarned = true; // Warn only once, because the outage may be long.
-      if (!this.#closed) this.#retry = clock.after(TELEMETRY_RETRY_MS, () => void this.#openSocket());
+      if (!this.#closed)
+        this.#retry = clock.after(TELEMETRY_RETRY_MS, () => void this.#openSocket());
     } finally {
       this.#opening = false;
     }

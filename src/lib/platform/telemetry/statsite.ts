@@ -1,6 +1,6 @@
 import { getErrorMessage } from "../../util/errors.ts";
-import { TELEMETRY_BACKLOG_BYTES, TELEMETRY_CONNECT_MS, TELEMETRY_RETRY_MS } from "../limits.ts";
 import type { Clock, Connection, Logger, Network } from "../interfaces.ts";
+import { TELEMETRY_BACKLOG_BYTES, TELEMETRY_CONNECT_MS, TELEMETRY_RETRY_MS } from "../limits.ts";
 import type { LineSender } from "./line-sender.ts";
 
 /**
@@ -15,7 +15,10 @@ export class StatsiteSender implements LineSender {
   #hasWarned = false;
   #retry: Disposable | undefined;
 
-  constructor(address: string, deps: { readonly network: Network; readonly clock: Clock; readonly logger: Logger }) {
+  constructor(
+    address: string,
+    deps: { readonly network: Network; readonly clock: Clock; readonly logger: Logger },
+  ) {
     this.#address = address;
     this.#deps = deps;
     void this.#connect();
@@ -41,7 +44,11 @@ export class StatsiteSender implements LineSender {
   async #connect(): Promise<void> {
     const { network } = this.#deps;
     try {
-      const connection = await network.connect(this.#address, () => ({ onData: () => undefined, onClose: (error) => this.#onDisconnect(error) }), TELEMETRY_CONNECT_MS);
+      const connection = await network.connect(
+        this.#address,
+        () => ({ onData: () => undefined, onClose: (error) => this.#onDisconnect(error) }),
+        TELEMETRY_CONNECT_MS,
+      );
       this.#hasWarned = false;
       if (this.#closed) connection.end();
       else this.#connection = connection;

@@ -5,7 +5,9 @@ import { openUnixDatagramSocket, type UnixDatagramSocket } from "../unix-datagra
 import type { LineSender } from "./line-sender.ts";
 import { packDatagrams } from "./statsd.ts";
 
-/** Sends metrics to a Unix datagram socket. They are dropped while the receiver is absent or slow. */
+/**
+ * Sends metrics to a Unix datagram socket. They are dropped while the receiver is absent or slow.
+ */
 export class UnixSender implements LineSender {
   readonly #path: string;
   readonly #logger: Logger;
@@ -27,7 +29,11 @@ export class UnixSender implements LineSender {
     if (this.#socket === undefined) return false;
     let error: string | undefined;
     for (const datagram of packDatagrams(lines)) error ??= this.#socket.send(datagram);
-    if (error !== undefined && !this.#isFailing) this.#logger.warn("Cannot send metrics: receiver is unreachable", { address: this.#path, error });
+    if (error !== undefined && !this.#isFailing)
+      this.#logger.warn("Cannot send metrics: receiver is unreachable", {
+        address: this.#path,
+        error,
+      });
     this.#isFailing = error !== undefined;
     return !this.#isFailing;
   }

@@ -15,7 +15,9 @@ export function networkJson(row: NetworkRow): Readonly<Record<string, unknown>> 
     Scope: "swarm",
     Driver: allocated || isLocal ? spec.Driver : "",
     EnableIPv6: spec.EnableIPv6,
-    IPAM: allocated ? { Driver: ipam.Driver, Options: ipam.Options ?? null, Config: ipam.Config } : { Driver: "", Options: null, Config: isLocal ? [] : null },
+    IPAM: allocated
+      ? { Driver: ipam.Driver, Options: ipam.Options ?? null, Config: ipam.Config }
+      : { Driver: "", Options: null, Config: isLocal ? [] : null },
     Internal: spec.Internal,
     Attachable: spec.Attachable,
     Ingress: spec.Ingress,
@@ -35,17 +37,33 @@ export function attachedNetworkJson(row: NetworkRow): Readonly<Record<string, un
     Spec: {
       Name: spec.Name,
       Labels: spec.Labels,
-      DriverConfiguration: { ...omitZeroValues({ Name: spec.Driver }), ...(Object.keys(spec.Options).length === 0 ? {} : { Options: spec.Options }) },
-      ...omitZeroValues({ IPv6Enabled: spec.EnableIPv6, Internal: spec.Internal, Attachable: spec.Attachable, Ingress: spec.Ingress }),
+      DriverConfiguration: {
+        ...omitZeroValues({ Name: spec.Driver }),
+        ...(Object.keys(spec.Options).length === 0 ? {} : { Options: spec.Options }),
+      },
+      ...omitZeroValues({
+        IPv6Enabled: spec.EnableIPv6,
+        Internal: spec.Internal,
+        Attachable: spec.Attachable,
+        Ingress: spec.Ingress,
+      }),
       ...(spec.IPAM === undefined ? {} : { IPAMOptions: ipamJson(spec.IPAM) }),
       Scope: "swarm",
     },
-    DriverState: { ...omitZeroValues({ Name: spec.Driver }), ...(Object.keys(driverOptions).length === 0 ? {} : { Options: driverOptions }) },
+    DriverState: {
+      ...omitZeroValues({ Name: spec.Driver }),
+      ...(Object.keys(driverOptions).length === 0 ? {} : { Options: driverOptions }),
+    },
     IPAMOptions: ipamJson(ipam),
   };
 }
 
 function ipamJson({ Driver, Options, Config }: NetworkIpam): Readonly<Record<string, unknown>> {
-  const configs = Config.map(({ Subnet, IPRange, Gateway }) => omitZeroValues({ Subnet, Range: IPRange, Gateway }));
-  return { Driver: { ...omitZeroValues({ Name: Driver }), ...(Options === undefined ? {} : { Options }) }, ...omitEmptyList("Configs", configs) };
+  const configs = Config.map(({ Subnet, IPRange, Gateway }) =>
+    omitZeroValues({ Subnet, Range: IPRange, Gateway }),
+  );
+  return {
+    Driver: { ...omitZeroValues({ Name: Driver }), ...(Options === undefined ? {} : { Options }) },
+    ...omitEmptyList("Configs", configs),
+  };
 }

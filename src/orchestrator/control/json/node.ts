@@ -13,11 +13,19 @@ interface NodeContext {
 }
 
 /** Serializes a node for `GET /nodes/{id}`. */
-export function nodeJson(row: NodeRow, { tls, managers }: NodeContext): Readonly<Record<string, unknown>> {
+export function nodeJson(
+  row: NodeRow,
+  { tls, managers }: NodeContext,
+): Readonly<Record<string, unknown>> {
   const { spec, description, status } = row;
   return {
     ...metaJson(row),
-    Spec: { ...omitZeroValues({ Name: spec.Name }), Labels: spec.Labels, Role: spec.Role, Availability: spec.Availability },
+    Spec: {
+      ...omitZeroValues({ Name: spec.Name }),
+      Labels: spec.Labels,
+      Role: spec.Role,
+      Availability: spec.Availability,
+    },
     Description:
       description === undefined
         ? { Hostname: getNodeHostname(row), Platform: {}, Resources: {}, Engine: {}, TLSInfo: {} }
@@ -28,7 +36,11 @@ export function nodeJson(row: NodeRow, { tls, managers }: NodeContext): Readonly
 }
 
 /** Omits the fields that Docker's API does not have. */
-function dockerDescription({ MissingCapabilities: _missing, EngineOutage: _outage, ...description }: NodeDescription): NodeDescription {
+function dockerDescription({
+  MissingCapabilities: _missing,
+  EngineOutage: _outage,
+  ...description
+}: NodeDescription): NodeDescription {
   return description;
 }
 
@@ -42,11 +54,19 @@ export interface Managers {
 }
 
 export function getManagers(context: OrchestratorContext): Managers {
-  const servers = context.members().filter(({ server, voter, status }) => server && (voter || status === "alive"));
-  return { byAgent: new Map(servers.map((member) => [member.id, member])), leader: context.leader() };
+  const servers = context
+    .members()
+    .filter(({ server, voter, status }) => server && (voter || status === "alive"));
+  return {
+    byAgent: new Map(servers.map((member) => [member.id, member])),
+    leader: context.leader(),
+  };
 }
 
-function managerJson({ agentId, spec, status, managerAddress = "" }: NodeRow, managers: Managers): Readonly<Record<string, unknown>> {
+function managerJson(
+  { agentId, spec, status, managerAddress = "" }: NodeRow,
+  managers: Managers,
+): Readonly<Record<string, unknown>> {
   const member = managers.byAgent.get(agentId);
   // A demoted node is offline while it restarts as a worker. Do not report it as an unreachable
   // manager.
@@ -54,8 +74,11 @@ function managerJson({ agentId, spec, status, managerAddress = "" }: NodeRow, ma
   const manager = {
     ...omitZeroValues({ Leader: managers.leader === agentId }),
     // A non-voter does not count toward the quorum yet.
-    Reachability: member.status !== "alive" ? "unreachable" : member.voter ? "reachable" : "unknown",
-    Addr: managerAddress || `${status.address.includes(":") ? `[${status.address}]` : status.address}:${MANAGER_PORT}`,
+    Reachability:
+      member.status !== "alive" ? "unreachable" : member.voter ? "reachable" : "unknown",
+    Addr:
+      managerAddress ||
+      `${status.address.includes(":") ? `[${status.address}]` : status.address}:${MANAGER_PORT}`,
   };
   return { ManagerStatus: manager };
 }

@@ -5,20 +5,39 @@ import { metaJson, omitEmptyList, omitZeroValues } from "./common.ts";
 /** Serializes a service for `GET /services/{id}`. */
 export function serviceJson(row: ServiceRow): Readonly<Record<string, unknown>> {
   const { spec, previousSpec, endpoint, updateStatus, job } = row;
-  const virtualIps = endpoint.virtualIps.map(({ networkId, address }) => omitZeroValues({ NetworkID: networkId, Addr: address }));
+  const virtualIps = endpoint.virtualIps.map(({ networkId, address }) =>
+    omitZeroValues({ NetworkID: networkId, Addr: address }),
+  );
   return {
     ...metaJson(row),
     Spec: specJson(spec),
     ...(previousSpec === undefined ? {} : { PreviousSpec: specJson(previousSpec) }),
-    Endpoint: { Spec: endpoint.spec, ...omitEmptyList("Ports", endpoint.ports), ...omitEmptyList("VirtualIPs", virtualIps) },
+    Endpoint: {
+      Spec: endpoint.spec,
+      ...omitEmptyList("Ports", endpoint.ports),
+      ...omitEmptyList("VirtualIPs", virtualIps),
+    },
     ...(updateStatus === undefined ? {} : { UpdateStatus: updateStatusJson(updateStatus) }),
-    ...(job === undefined ? {} : { JobStatus: { JobIteration: omitZeroValues({ Index: job.iteration }), LastExecution: goJsonTime(job.startedAt) } }),
+    ...(job === undefined
+      ? {}
+      : {
+          JobStatus: {
+            JobIteration: omitZeroValues({ Index: job.iteration }),
+            LastExecution: goJsonTime(job.startedAt),
+          },
+        }),
   };
 }
 
 /** Serializes previous specs, newest first, with the version numbers used for rollback. */
-export function versionsJson({ versions }: ServiceRow): readonly Readonly<Record<string, unknown>>[] {
-  return versions.map(({ number, at, spec }) => ({ Number: number, ReplacedAt: goJsonTime(at), Spec: specJson(spec) }));
+export function versionsJson({
+  versions,
+}: ServiceRow): readonly Readonly<Record<string, unknown>>[] {
+  return versions.map(({ number, at, spec }) => ({
+    Number: number,
+    ReplacedAt: goJsonTime(at),
+    Spec: specJson(spec),
+  }));
 }
 
 function specJson(spec: ServiceSpec): ServiceSpec {
@@ -32,7 +51,12 @@ export function taskSpecJson(spec: TaskSpec): TaskSpec {
   return { ...spec, ContainerSpec: container };
 }
 
-function updateStatusJson({ state, startedAt, completedAt, message }: UpdateStatus): Readonly<Record<string, unknown>> {
+function updateStatusJson({
+  state,
+  startedAt,
+  completedAt,
+  message,
+}: UpdateStatus): Readonly<Record<string, unknown>> {
   return {
     State: state,
     StartedAt: goJsonTime(startedAt),

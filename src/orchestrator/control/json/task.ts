@@ -10,7 +10,9 @@ export function taskJson(view: SwarmView, row: TaskRow): Readonly<Record<string,
   const { Runtime: _, ...spec } = taskSpecJson(row.spec);
   const networks = row.networks.flatMap(({ networkId, addresses }) => {
     const network = view.networks.get(networkId);
-    return network === undefined ? [] : [{ Network: attachedNetworkJson(network), ...omitEmptyList("Addresses", addresses) }];
+    return network === undefined
+      ? []
+      : [{ Network: attachedNetworkJson(network), ...omitEmptyList("Addresses", addresses) }];
   });
   return {
     ...metaJson(row),
@@ -22,7 +24,9 @@ export function taskJson(view: SwarmView, row: TaskRow): Readonly<Record<string,
     DesiredState: row.desiredState,
     ...omitEmptyList("NetworksAttachments", networks),
     ...omitEmptyList("GenericResources", row.genericResources),
-    ...(row.jobIteration === undefined ? {} : { JobIteration: omitZeroValues({ Index: row.jobIteration }) }),
+    ...(row.jobIteration === undefined
+      ? {}
+      : { JobIteration: omitZeroValues({ Index: row.jobIteration }) }),
   };
 }
 
@@ -33,7 +37,8 @@ function statusJson({ status, ports: published }: TaskRow): Readonly<Record<stri
   const { state, at, message, error, containerId, pid, exitCode } = status;
   // Hide the ports that are published only for node-to-node forwarding, which Docker does not have.
   const isShown = ({ TargetPort }: PortConfig): boolean =>
-    containerId === "" || published.some((port) => port.PublishMode === "host" && port.TargetPort === TargetPort);
+    containerId === "" ||
+    published.some((port) => port.PublishMode === "host" && port.TargetPort === TargetPort);
   const ports = status.ports.filter(isShown);
   const container = { ContainerID: containerId, PID: pid, ExitCode: exitCode ?? 0 };
   return {

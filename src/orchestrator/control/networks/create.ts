@@ -1,6 +1,11 @@
 import { isIP } from "node:net";
 import { containsAddress, parseCidr } from "../../../lib/util/subnet.ts";
-import { type NetworkIpam, type NetworkRow, type NetworkSpec, newSwarmId } from "../../../model/index.ts";
+import {
+  type NetworkIpam,
+  type NetworkRow,
+  type NetworkSpec,
+  newSwarmId,
+} from "../../../model/index.ts";
 import { allocateNetwork } from "../../plan/index.ts";
 import { type Call, decodeRequestBody, type Handler, respond, write } from "../call.ts";
 import { internalError, invalid, rpcError, SwarmApiError } from "../errors.ts";
@@ -22,19 +27,27 @@ export const createNetwork: Handler = async (call) => {
   const { context, view } = call;
   const input = decodeRequestBody(call, networkCreate);
   const { Name } = input;
-  if (Name !== "" && findNetwork(view, Name)?.spec.Name === Name) throw new SwarmApiError(409, `network with name ${Name} already exists`);
-  if (PREDEFINED.includes(Name)) throw new SwarmApiError(403, `operation is not permitted on predefined ${Name} network `);
+  if (Name !== "" && findNetwork(view, Name)?.spec.Name === Name)
+    throw new SwarmApiError(409, `network with name ${Name} already exists`);
+  if (PREDEFINED.includes(Name))
+    throw new SwarmApiError(403, `operation is not permitted on predefined ${Name} network `);
   // Docker resolves an empty name to its default bridge network.
-  if (Name === "") throw input.CheckDuplicate ? new SwarmApiError(409, "network with name  already exists") : internalError("invalid name: ");
+  if (Name === "")
+    throw input.CheckDuplicate
+      ? new SwarmApiError(409, "network with name  already exists")
+      : internalError("invalid name: ");
   for (const { Subnet = "" } of input.IPAM?.Config ?? []) {
-    if (parseCidr(Subnet) === undefined) throw internalError(`Invalid subnet ${Subnet} : invalid CIDR address: ${Subnet}`);
+    if (parseCidr(Subnet) === undefined)
+      throw internalError(`Invalid subnet ${Subnet} : invalid CIDR address: ${Subnet}`);
   }
-  if (input.Scope === "local") throw new SwarmApiError(403, "cannot downgrade network scope for overlay networks");
+  if (input.Scope === "local")
+    throw new SwarmApiError(403, "cannot downgrade network scope for overlay networks");
   checkDnsName(Name);
   checkIpam(input.IPAM);
   checkIngress(call, input);
   checkNetworkOptions(input);
-  if (view.idOf("networks", Name) !== undefined) throw rpcError("Unknown", "name conflicts with an existing object");
+  if (view.idOf("networks", Name) !== undefined)
+    throw rpcError("Unknown", "name conflicts with an existing object");
   const id = newSwarmId(context.platform.random);
   const network = newNetwork(id, toNetworkSpec(input));
   await write(call, { table: "networks", seen: 0, put: network });
@@ -43,9 +56,14 @@ export const createNetwork: Handler = async (call) => {
 };
 
 /** Warns if the network cannot get its subnets, or if one of them contains a node's address. */
-function listAllocationWarnings({ view }: Call, network: ReturnType<typeof newNetwork>): readonly string[] {
+function listAllocationWarnings(
+  { view }: Call,
+  network: ReturnType<typeof newNetwork>,
+): readonly string[] {
   const { cluster, nodes } = view;
-  const allocated = cluster && allocateNetwork(network, { rows: () => listRows(view.networks) }, { cluster, nodes });
+  const allocated =
+    cluster &&
+    allocateNetwork(network, { rows: () => listRows(view.networks) }, { cluster, nodes });
   if (allocated === undefined) return [];
   if ("fault" in allocated) return [`Tasks on this network have to wait: ${allocated.fault}`];
   return allocated.ipam.Config.flatMap(({ Subnet = "" }) => {
@@ -53,18 +71,31 @@ function listAllocationWarnings({ view }: Call, network: ReturnType<typeof newNe
     const node = listRows(view.nodes).find(({ status }) => containsAddress(subnet, status.address));
     if (node === undefined) return [];
     const name = node.description?.Hostname ?? node.id;
-    return [`Subnet ${Subnet} contains the address ${node.status.address} of node ${name}, so published ports of tasks on this network will not work`];
+    return [
+      `Subnet ${Subnet} contains the address ${node.status.address} of node ${name}, so published ports of tasks on this network will not work`,
+    ];
   });
 }
 
 /** Creates a network row with no addresses allocated yet. */
-export function newNetwork(id: string, spec: NetworkSpec): Omit<NetworkRow, "createIndex" | "modifyIndex" | "createdAt" | "updatedAt"> {
-  return { id, spec, ipam: { Driver: spec.IPAM?.Driver ?? "default", Config: [] }, driverOptions: {} };
+export function newNetwork(
+  id: string,
+  spec: NetworkSpec,
+): Omit<NetworkRow, "createIndex" | "modifyIndex" | "createdAt" | "updatedAt"> {
+  return {
+    id,
+    spec,
+    ipam: { Driver: spec.IPAM?.Driver ?? "default", Config: [] },
+    driverOptions: {},
+  };
 }
 
 function toNetworkSpec(input: CreateNetworkRequest): NetworkSpec {
   const { IPAM, ConfigFrom } = input;
-  const options = Object.keys(IPAM?.Options ?? {}).length === 0 ? {} : { Options: { ...IPAM?.Options, ...SERIAL } };
+  const options =
+    Object.keys(IPAM?.Options ?? {}).length === 0
+      ? {}
+      : { Options: { ...IPAM?.Options, ...SERIAL } };
   // As in Docker, auxiliary addresses are left to the engine.
   const ipam: NetworkIpam = {
     Driver: IPAM?.Driver || "default",
@@ -87,15 +118,19 @@ function toNetworkSpec(input: CreateNetworkRequest): NetworkSpec {
 
 function checkIpam(ipam: CreateNetworkRequest["IPAM"]): void {
   if (ipam === undefined) return;
-  if (ipam.Driver !== "" && ipam.Driver !== "default") throw invalid(`error during lookup of plugin ${ipam.Driver}`);
+  if (ipam.Driver !== "" && ipam.Driver !== "default")
+    throw invalid(`error during lookup of plugin ${ipam.Driver}`);
   for (const { Subnet = "", IPRange = "", Gateway = "" } of ipam.Config) {
     const subnet = parseCidr(Subnet);
     if (subnet === undefined) throw invalid(`ipam configuration: invalid subnet ${Subnet}`);
-    if (IPRange !== "" && parseCidr(IPRange) === undefined) throw invalid(`ipam configuration: invalid range ${IPRange}`);
+    if (IPRange !== "" && parseCidr(IPRange) === undefined)
+      throw invalid(`ipam configuration: invalid range ${IPRange}`);
     if (IPRange !== "" && !containsAddress(subnet, IPRange.slice(0, IPRange.indexOf("/"))))
       throw invalid(`ipam configuration: subnet ${Subnet} does not contain range ${IPRange}`);
-    if (Gateway !== "" && isIP(Gateway) === 0) throw invalid(`ipam configuration: invalid gateway ${Gateway}`);
-    if (Gateway !== "" && !containsAddress(subnet, Gateway)) throw invalid(`ipam configuration: subnet ${Subnet} does not contain gateway ${Gateway}`);
+    if (Gateway !== "" && isIP(Gateway) === 0)
+      throw invalid(`ipam configuration: invalid gateway ${Gateway}`);
+    if (Gateway !== "" && !containsAddress(subnet, Gateway))
+      throw invalid(`ipam configuration: subnet ${Subnet} does not contain gateway ${Gateway}`);
   }
 }
 
@@ -104,5 +139,6 @@ function checkIngress({ view }: Call, { Ingress, Attachable }: CreateNetworkRequ
   if (!Ingress) return;
   if (Attachable) throw invalid("ingress network cannot be attachable");
   const ingress = listRows(view.networks).find(({ spec }) => spec.Ingress);
-  if (ingress !== undefined) throw rpcError("AlreadyExists", `ingress network (${ingress.id}) is already present`);
+  if (ingress !== undefined)
+    throw rpcError("AlreadyExists", `ingress network (${ingress.id}) is already present`);
 }

@@ -2,10 +2,23 @@ import type { Random } from "../../../lib/platform/index.ts";
 import { type NetworkSpec, newSwarmId, type SwarmChange } from "../../../model/index.ts";
 import { newNetwork } from "./create.ts";
 
-const PLAIN = { Options: {}, Internal: false, Attachable: false, Ingress: false, EnableIPv6: false } as const;
+const PLAIN = {
+  Options: {},
+  Internal: false,
+  Attachable: false,
+  Ingress: false,
+  EnableIPv6: false,
+} as const;
 const PREDEFINED = { "com.docker.swarm.predefined": "true" } as const;
 const DEFAULT_NETWORKS: readonly NetworkSpec[] = [
-  { ...PLAIN, Name: "ingress", Labels: {}, Driver: "overlay", Ingress: true, IPAM: { Driver: "default", Config: [] } },
+  {
+    ...PLAIN,
+    Name: "ingress",
+    Labels: {},
+    Driver: "overlay",
+    Ingress: true,
+    IPAM: { Driver: "default", Config: [] },
+  },
   { ...PLAIN, Name: "bridge", Labels: PREDEFINED, Driver: "bridge" },
   { ...PLAIN, Name: "host", Labels: PREDEFINED, Driver: "host" },
 ];
@@ -15,5 +28,9 @@ const DEFAULT_NETWORKS: readonly NetworkSpec[] = [
  * each engine's `bridge` and `host` networks.
  */
 export function createDefaultNetworks(random: Random): readonly SwarmChange[] {
-  return DEFAULT_NETWORKS.map((spec) => ({ table: "networks", seen: 0, put: newNetwork(newSwarmId(random), spec) }));
+  return DEFAULT_NETWORKS.map((spec) => ({
+    table: "networks",
+    seen: 0,
+    put: newNetwork(newSwarmId(random), spec),
+  }));
 }

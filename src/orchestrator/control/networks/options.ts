@@ -12,10 +12,13 @@ const MIN_IPV6_MTU = { plain: 1_350, encrypted: 1_430 };
 export function checkNetworkOptions({ Driver, Options, EnableIPv6 }: NetworkRequest): void {
   if (Driver !== "overlay") return;
   const mtu = parseMtuOption(Options);
-  const minForIpv6 = OVERLAY_OPTIONS.encrypted in Options ? MIN_IPV6_MTU.encrypted : MIN_IPV6_MTU.plain;
+  const minForIpv6 =
+    OVERLAY_OPTIONS.encrypted in Options ? MIN_IPV6_MTU.encrypted : MIN_IPV6_MTU.plain;
   const min = EnableIPv6 ? minForIpv6 : MTU_RANGE.min;
   if (mtu === "invalid" || (mtu !== undefined && mtu < min))
-    throw invalid(`invalid ${OVERLAY_OPTIONS.mtu} ${JSON.stringify(Options[OVERLAY_OPTIONS.mtu])}: use a number from ${min} to ${MTU_RANGE.max}`);
+    throw invalid(
+      `invalid ${OVERLAY_OPTIONS.mtu} ${JSON.stringify(Options[OVERLAY_OPTIONS.mtu])}: use a number from ${min} to ${MTU_RANGE.max}`,
+    );
 }
 
 /** Returns a warning for each part of the request that is accepted but has no effect. */
@@ -24,21 +27,36 @@ export function listIgnoredOptions(request: NetworkRequest): readonly string[] {
   const configs = IPAM?.Config ?? [];
   const warnings = Driver === "overlay" ? listIgnoredByOverlay(request) : [];
   if (Driver !== "overlay" && configs.length > 0)
-    warnings.push("Subnets are ignored, because each node assigns this network's addresses itself; set them per node with --config-from");
-  else if (configs.some(({ AuxiliaryAddresses = {} }) => Object.keys(AuxiliaryAddresses).length > 0))
+    warnings.push(
+      "Subnets are ignored, because each node assigns this network's addresses itself; set them per node with --config-from",
+    );
+  else if (
+    configs.some(({ AuxiliaryAddresses = {} }) => Object.keys(AuxiliaryAddresses).length > 0)
+  )
     warnings.push("Auxiliary addresses are ignored; keep addresses free with --ip-range");
-  for (const name of Object.keys(IPAM?.Options ?? {})) warnings.push(`IPAM option ${JSON.stringify(name)} is ignored`);
-  if (ConfigOnly) warnings.push("--config-only is ignored for a network of the cluster; create such a network on each node, without --driver and --scope");
+  for (const name of Object.keys(IPAM?.Options ?? {}))
+    warnings.push(`IPAM option ${JSON.stringify(name)} is ignored`);
+  if (ConfigOnly)
+    warnings.push(
+      "--config-only is ignored for a network of the cluster; create such a network on each node, without --driver and --scope",
+    );
   return warnings;
 }
 
 function listIgnoredByOverlay({ Options, Ingress, ConfigFrom }: NetworkRequest): string[] {
   const known: readonly string[] = Object.values(OVERLAY_OPTIONS);
   const warnings = Object.keys(Options).flatMap((name) => {
-    if (Ingress) return [`Option ${JSON.stringify(name)} is ignored, because published ports do not use the ingress network`];
-    return known.includes(name) ? [] : [`Option ${JSON.stringify(name)} is ignored by the overlay driver`];
+    if (Ingress)
+      return [
+        `Option ${JSON.stringify(name)} is ignored, because published ports do not use the ingress network`,
+      ];
+    return known.includes(name)
+      ? []
+      : [`Option ${JSON.stringify(name)} is ignored by the overlay driver`];
   });
-  if (Options[OVERLAY_OPTIONS.vxlanIds]?.includes(",") === true) warnings.push("Only the first VXLAN ID is used, for all subnets");
-  if ((ConfigFrom?.Network ?? "") !== "") warnings.push("--config-from is ignored by the overlay driver");
+  if (Options[OVERLAY_OPTIONS.vxlanIds]?.includes(",") === true)
+    warnings.push("Only the first VXLAN ID is used, for all subnets");
+  if ((ConfigFrom?.Network ?? "") !== "")
+    warnings.push("--config-from is ignored by the overlay driver");
   return warnings;
 }

@@ -8,21 +8,40 @@ interface ServiceOnNetwork {
   readonly VIP: string;
   readonly Ports: readonly string[];
   readonly LocalLBIndex: number;
-  readonly Tasks: readonly { readonly Name: string; readonly EndpointID: string; readonly EndpointIP: string; readonly Info: { readonly "Host IP": string } }[];
+  readonly Tasks: readonly {
+    readonly Name: string;
+    readonly EndpointID: string;
+    readonly EndpointIP: string;
+    readonly Info: { readonly "Host IP": string };
+  }[];
 }
 
 /** Lists the nodes that run tasks on a network and, if `verbose` is set, its services by name. */
-export function peersJson(view: SwarmView, network: NetworkRow, verbose: boolean): Readonly<Record<string, unknown>> {
-  const tasks = listRows(view.tasks).filter((task) => task.nodeId !== "" && !hasEnded(task) && getTaskAddress(network, task) !== undefined);
-  const nodes = [...new Set(tasks.map(({ nodeId }) => nodeId))].flatMap((id) => view.nodes.get(id) ?? []);
+export function peersJson(
+  view: SwarmView,
+  network: NetworkRow,
+  verbose: boolean,
+): Readonly<Record<string, unknown>> {
+  const tasks = listRows(view.tasks).filter(
+    (task) => task.nodeId !== "" && !hasEnded(task) && getTaskAddress(network, task) !== undefined,
+  );
+  const nodes = [...new Set(tasks.map(({ nodeId }) => nodeId))].flatMap(
+    (id) => view.nodes.get(id) ?? [],
+  );
   const peers = { Peers: nodes.map((node) => ({ Name: peerName(node), IP: node.status.address })) };
   if (!verbose) return peers;
   const services: Record<string, ServiceOnNetwork> = {};
-  for (const task of tasks) services[task.serviceName] = withTask(view, network, task, services[task.serviceName]);
+  for (const task of tasks)
+    services[task.serviceName] = withTask(view, network, task, services[task.serviceName]);
   return { ...peers, Services: services };
 }
 
-function withTask(view: SwarmView, network: NetworkRow, task: TaskRow, service: ServiceOnNetwork | undefined): ServiceOnNetwork {
+function withTask(
+  view: SwarmView,
+  network: NetworkRow,
+  task: TaskRow,
+  service: ServiceOnNetwork | undefined,
+): ServiceOnNetwork {
   const { virtualIps = [] } = view.services.get(task.serviceId)?.endpoint ?? {};
   const vip = virtualIps.find(({ networkId }) => networkId === network.id)?.address;
   const shown = {
@@ -32,7 +51,12 @@ function withTask(view: SwarmView, network: NetworkRow, task: TaskRow, service: 
     EndpointIP: getTaskAddress(network, task) ?? "",
     Info: { "Host IP": view.nodes.get(task.nodeId)?.status.address ?? "" },
   };
-  return { VIP: vip === undefined ? "<nil>" : withoutPrefix(vip), Ports: [], LocalLBIndex: 0, Tasks: [...(service?.Tasks ?? []), shown] };
+  return {
+    VIP: vip === undefined ? "<nil>" : withoutPrefix(vip),
+    Ports: [],
+    LocalLBIndex: 0,
+    Tasks: [...(service?.Tasks ?? []), shown],
+  };
 }
 
 function getTaskAddress({ id }: NetworkRow, { networks }: TaskRow): string | undefined {

@@ -38,14 +38,18 @@ export function listNetworks(call: Pick<Call, "view" | "query">): EngineResponse
 /** `GET /networks/{id}` */
 export const inspectNetwork: Handler = (call) => {
   const network = requireNetwork(call);
-  return respond(200, { ...networkJson(network), ...peersJson(call.view, network, parseStrictFlag(call, "verbose")) });
+  return respond(200, {
+    ...networkJson(network),
+    ...peersJson(call.view, network, parseStrictFlag(call, "verbose")),
+  });
 };
 
 /** `DELETE /networks/{id}` */
 export const removeNetwork: Handler = async (call) => {
   const network = requireNetwork(call);
   const { spec, id, modifyIndex } = network;
-  if (spec.Labels[PREDEFINED] === "true") throw new SwarmApiError(403, `${spec.Name} is a pre-defined network and cannot be removed`);
+  if (spec.Labels[PREDEFINED] === "true")
+    throw new SwarmApiError(403, `${spec.Name} is a pre-defined network and cannot be removed`);
   const user = describeNetworkUse(call.view, network);
   if (user !== undefined) throw rpcError("FailedPrecondition", user);
   await write(call, { table: "networks", seen: modifyIndex, delete: id });
@@ -61,11 +65,19 @@ export const pruneNetworks: Handler = async (call) => {
       !network.spec.Ingress &&
       network.spec.Labels[PREDEFINED] !== "true" &&
       hasLabels(filters, "label", network.spec.Labels) &&
-      (filters.get("label!") ?? []).every((label) => !hasLabels(new Map([["label", [label]]]), "label", network.spec.Labels)) &&
+      (filters.get("label!") ?? []).every(
+        (label) => !hasLabels(new Map([["label", [label]]]), "label", network.spec.Labels),
+      ) &&
       !(network.createdAt / 1000 > until) &&
       describeNetworkUse(call.view, network) === undefined,
   );
-  if (unused.length > 0) await write(call, ...unused.map(({ id, modifyIndex }) => ({ table: "networks", seen: modifyIndex, delete: id }) as const));
+  if (unused.length > 0)
+    await write(
+      call,
+      ...unused.map(
+        ({ id, modifyIndex }) => ({ table: "networks", seen: modifyIndex, delete: id }) as const,
+      ),
+    );
   return respond(200, { NetworksDeleted: unused.map(({ spec }) => spec.Name) });
 };
 
@@ -78,13 +90,23 @@ function requireNetwork({ view, id }: Call): NetworkRow {
 /**
  * Returns SwarmKit's error message for a network that is in use, or `undefined` if it is unused.
  */
-function describeNetworkUse(view: SwarmView, { id, spec, containers = [] }: NetworkRow): string | undefined {
+function describeNetworkUse(
+  view: SwarmView,
+  { id, spec, containers = [] }: NetworkRow,
+): string | undefined {
   if (spec.Ingress) {
-    const user = listRows(view.services).find((service) => (service.spec.EndpointSpec?.Ports ?? []).some(({ PublishMode }) => PublishMode === "ingress"));
-    return user === undefined ? undefined : `ingress network cannot be removed because service ${user.id} depends on it`;
+    const user = listRows(view.services).find((service) =>
+      (service.spec.EndpointSpec?.Ports ?? []).some(({ PublishMode }) => PublishMode === "ingress"),
+    );
+    return user === undefined
+      ? undefined
+      : `ingress network cannot be removed because service ${user.id} depends on it`;
   }
-  const attached = (networks: readonly { readonly Target?: string }[] = []): boolean => networks.some(({ Target }) => Target === id);
-  const service = listRows(view.services).find((row) => attached(row.spec.TaskTemplate.Networks) || attached(row.spec.Networks));
+  const attached = (networks: readonly { readonly Target?: string }[] = []): boolean =>
+    networks.some(({ Target }) => Target === id);
+  const service = listRows(view.services).find(
+    (row) => attached(row.spec.TaskTemplate.Networks) || attached(row.spec.Networks),
+  );
   if (service !== undefined) return `network ${id} is in use by service ${service.id}`;
   const [container] = containers;
   if (container === undefined) return undefined;

@@ -55,7 +55,11 @@ function checkTask({ Resources, RestartPolicy, Placement, ContainerSpec }: TaskS
   if (ContainerSpec === undefined) throw invalid("TaskSpec: missing runtime");
   checkReferences(
     "secret",
-    (ContainerSpec.Secrets ?? []).map(({ SecretID, SecretName, File }) => ({ id: SecretID, name: SecretName, target: File?.Name })),
+    (ContainerSpec.Secrets ?? []).map(({ SecretID, SecretName, File }) => ({
+      id: SecretID,
+      name: SecretName,
+      target: File?.Name,
+    })),
   );
   checkReferences(
     "config",
@@ -70,8 +74,10 @@ function checkTask({ Resources, RestartPolicy, Placement, ContainerSpec }: TaskS
 }
 
 function checkResources({ NanoCPUs = 0, MemoryBytes = 0 }: Resources): void {
-  if (NanoCPUs !== 0 && NanoCPUs < MIN_NANO_CPUS) throw invalid(`invalid cpu value ${formatGoFloat(NanoCPUs / 1e9)}: Must be at least 0.001`);
-  if (MemoryBytes !== 0 && MemoryBytes < MIN_MEMORY) throw invalid(`invalid memory value ${MemoryBytes}: Must be at least 4MiB`);
+  if (NanoCPUs !== 0 && NanoCPUs < MIN_NANO_CPUS)
+    throw invalid(`invalid cpu value ${formatGoFloat(NanoCPUs / 1e9)}: Must be at least 0.001`);
+  if (MemoryBytes !== 0 && MemoryBytes < MIN_MEMORY)
+    throw invalid(`invalid memory value ${MemoryBytes}: Must be at least 4MiB`);
 }
 
 /** Formats a number like Go's `%g`: values below 1e-4 use an exponent of at least two digits. */
@@ -99,9 +105,13 @@ function checkReferences(kind: "secret" | "config", references: readonly Referen
     if (id === "" || name === "") throw invalid(`malformed ${kind} reference`);
     if (runtime === true) continue;
     if (target === undefined) throw invalid(`malformed ${kind} reference, no target provided`);
-    if (target === "") throw invalid(`malformed file ${kind} reference, invalid target file name provided`);
+    if (target === "")
+      throw invalid(`malformed file ${kind} reference, invalid target file name provided`);
     const other = targets.get(target);
-    if (other !== undefined) throw invalid(`${kind} references '${other}' and '${name}' have a conflicting target: '${target}'`);
+    if (other !== undefined)
+      throw invalid(
+        `${kind} references '${other}' and '${name}' have a conflicting target: '${target}'`,
+      );
     targets.set(target, name);
   }
 }
@@ -116,7 +126,8 @@ const PLACEHOLDER_CONTEXT: ExpansionContext = {
 function checkContainer(spec: ContainerSpec): void {
   const { Image, Mounts, Healthcheck } = expandTemplates(spec);
   if (Image === undefined) throw invalid("ContainerSpec: image reference must be provided");
-  if (!isImageReference(Image)) throw invalid(`ContainerSpec: ${goQuote(Image)} is not a valid repository/tag`);
+  if (!isImageReference(Image))
+    throw invalid(`ContainerSpec: ${goQuote(Image)} is not a valid repository/tag`);
   checkMounts(Mounts ?? []);
   if (Healthcheck !== undefined) checkHealth(Healthcheck);
 }
@@ -140,27 +151,34 @@ function checkMounts(mounts: readonly Mount[]): void {
 function checkHealth(health: Healthcheck): void {
   for (const member of ["Interval", "Timeout", "StartPeriod"] as const) {
     const value = health[member] ?? 0;
-    if (value !== 0 && value < MIN_HEALTH_NS) throw invalid(`ContainerSpec: ${member} in HealthConfig cannot be less than 1ms`);
+    if (value !== 0 && value < MIN_HEALTH_NS)
+      throw invalid(`ContainerSpec: ${member} in HealthConfig cannot be less than 1ms`);
   }
-  if ((health.Retries ?? 0) < 0) throw invalid("ContainerSpec: Retries in HealthConfig cannot be negative");
+  if ((health.Retries ?? 0) < 0)
+    throw invalid("ContainerSpec: Retries in HealthConfig cannot be negative");
 }
 
 function checkMode({ Mode: { Replicated, ReplicatedJob } }: ServiceSpec): void {
-  if ((Replicated?.Replicas ?? 0) >= MIN_WRAPPED_NEGATIVE) throw invalid("Number of replicas must be non-negative");
-  if ((ReplicatedJob?.MaxConcurrent ?? 0) >= MIN_WRAPPED_NEGATIVE) throw invalid("Maximum concurrent jobs must not be negative");
-  if ((ReplicatedJob?.TotalCompletions ?? 0) >= MIN_WRAPPED_NEGATIVE) throw invalid("Total completed jobs must not be negative");
+  if ((Replicated?.Replicas ?? 0) >= MIN_WRAPPED_NEGATIVE)
+    throw invalid("Number of replicas must be non-negative");
+  if ((ReplicatedJob?.MaxConcurrent ?? 0) >= MIN_WRAPPED_NEGATIVE)
+    throw invalid("Maximum concurrent jobs must not be negative");
+  if ((ReplicatedJob?.TotalCompletions ?? 0) >= MIN_WRAPPED_NEGATIVE)
+    throw invalid("Total completed jobs must not be negative");
 }
 
 function checkUpdate({ Delay = 0, Monitor = 0, MaxFailureRatio }: UpdateConfig): void {
   if (Delay < 0) throw invalid("TaskSpec: update-delay cannot be negative");
   if (Monitor < 0) throw invalid("TaskSpec: update-monitor cannot be negative");
-  if (MaxFailureRatio < 0 || MaxFailureRatio > 1) throw invalid("TaskSpec: update-maxfailureratio cannot be less than 0 or bigger than 1");
+  if (MaxFailureRatio < 0 || MaxFailureRatio > 1)
+    throw invalid("TaskSpec: update-maxfailureratio cannot be less than 0 or bigger than 1");
 }
 
 function checkEndpoint({ Mode, Ports }: EndpointSpec): void {
   const published = new Set<string>();
   for (const { Protocol, PublishedPort = 0, PublishMode } of Ports ?? []) {
-    if (Mode === "dnsrr" && PublishMode === "ingress") throw invalid("EndpointSpec: port published with ingress mode can't be used with dnsrr mode");
+    if (Mode === "dnsrr" && PublishMode === "ingress")
+      throw invalid("EndpointSpec: port published with ingress mode can't be used with dnsrr mode");
     if (PublishedPort === 0) continue;
     const key = `${PublishedPort}/${Protocol}`;
     if (published.has(key)) throw invalid("EndpointSpec: duplicate published ports provided");

@@ -6,7 +6,10 @@ import { MAX_REPLICAS_PER_NODE, MAX_SPEC_BYTES } from "../limits.ts";
 import { findNetwork } from "../references.ts";
 
 /** Resolves network names in the attachments to network IDs. */
-export function withNetworkIds<A extends readonly NetworkAttachmentConfig[]>(view: SwarmView, attachments: A): readonly NetworkAttachmentConfig[] {
+export function withNetworkIds<A extends readonly NetworkAttachmentConfig[]>(
+  view: SwarmView,
+  attachments: A,
+): readonly NetworkAttachmentConfig[] {
   return attachments.map((attachment) => {
     const name = attachment.Target ?? "";
     const network = findNetwork(view, name);
@@ -19,9 +22,15 @@ export function withNetworkIds<A extends readonly NetworkAttachmentConfig[]>(vie
 export function checkSize(view: SwarmView, spec: ServiceSpec): void {
   const size = Buffer.byteLength(writeJson(spec as never));
   if (size > MAX_SPEC_BYTES)
-    throw badRequest(`Specification of service ${spec.Name} has ${size} bytes, at most ${MAX_SPEC_BYTES} are allowed; put files into configs`);
+    throw badRequest(
+      `Specification of service ${spec.Name} has ${size} bytes, at most ${MAX_SPEC_BYTES} are allowed; put files into configs`,
+    );
   const { Replicated, ReplicatedJob } = spec.Mode;
-  const requested = Math.max(Replicated?.Replicas ?? 0, ReplicatedJob?.MaxConcurrent ?? 0, ReplicatedJob?.TotalCompletions ?? 0);
+  const requested = Math.max(
+    Replicated?.Replicas ?? 0,
+    ReplicatedJob?.MaxConcurrent ?? 0,
+    ReplicatedJob?.TotalCompletions ?? 0,
+  );
   const maxTasks = MAX_REPLICAS_PER_NODE * Math.max(1, view.nodes.size);
   if (requested > maxTasks)
     throw badRequest(
@@ -33,28 +42,40 @@ export function checkSize(view: SwarmView, spec: ServiceSpec): void {
 export function checkNetworks(view: SwarmView, spec: ServiceSpec): void {
   for (const { Target = "" } of spec.TaskTemplate.Networks ?? []) {
     const network = view.networks.get(Target);
-    if (network?.spec.Ingress === true) throw invalid(`Service cannot be explicitly attached to the ingress network "${network.spec.Name}"`);
+    if (network?.spec.Ingress === true)
+      throw invalid(
+        `Service cannot be explicitly attached to the ingress network "${network.spec.Name}"`,
+      );
   }
 }
 
 export function checkIngress(view: SwarmView, spec: ServiceSpec): void {
-  if (!(spec.EndpointSpec?.Ports ?? []).some(({ PublishMode }) => PublishMode === "ingress")) return;
+  if (!(spec.EndpointSpec?.Ports ?? []).some(({ PublishMode }) => PublishMode === "ingress"))
+    return;
   for (const [, network] of view.networks.entries()) if (network.spec.Ingress) return;
-  throw rpcError("FailedPrecondition", "service needs ingress network, but no ingress network is present");
+  throw rpcError(
+    "FailedPrecondition",
+    "service needs ingress network, but no ingress network is present",
+  );
 }
 
 export function checkFiles(view: SwarmView, spec: ServiceSpec): void {
   const container = spec.TaskTemplate.ContainerSpec;
   rejectMissing(
     "secret",
-    (container?.Secrets ?? []).filter(({ SecretID, SecretName }) => view.secrets.get(SecretID)?.spec.Name !== SecretName).map(({ SecretName }) => SecretName),
+    (container?.Secrets ?? [])
+      .filter(({ SecretID, SecretName }) => view.secrets.get(SecretID)?.spec.Name !== SecretName)
+      .map(({ SecretName }) => SecretName),
   );
   rejectMissing(
     "config",
-    (container?.Configs ?? []).filter(({ ConfigID, ConfigName }) => view.configs.get(ConfigID)?.spec.Name !== ConfigName).map(({ ConfigName }) => ConfigName),
+    (container?.Configs ?? [])
+      .filter(({ ConfigID, ConfigName }) => view.configs.get(ConfigID)?.spec.Name !== ConfigName)
+      .map(({ ConfigName }) => ConfigName),
   );
 }
 
 function rejectMissing(kind: string, names: readonly string[]): void {
-  if (names.length > 0) throw invalid(`${kind}${names.length === 1 ? "" : "s"} not found: ${names.join(", ")}`);
+  if (names.length > 0)
+    throw invalid(`${kind}${names.length === 1 ? "" : "s"} not found: ${names.join(", ")}`);
 }

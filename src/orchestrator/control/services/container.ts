@@ -38,26 +38,50 @@ function normalizeMount(input: MountInput): Mount {
   };
 }
 
-function normalizeBindOptions({ Propagation, NonRecursive }: NonNullable<MountInput["BindOptions"]>): Mount["BindOptions"] | undefined {
+function normalizeBindOptions({
+  Propagation,
+  NonRecursive,
+}: NonNullable<MountInput["BindOptions"]>): Mount["BindOptions"] | undefined {
   if (Propagation === undefined && NonRecursive !== true) return undefined;
-  const propagation = Propagation === undefined ? "rprivate" : parseEnum(PROPAGATIONS, Propagation, "MountPropagation");
+  const propagation =
+    Propagation === undefined
+      ? "rprivate"
+      : parseEnum(PROPAGATIONS, Propagation, "MountPropagation");
   return { Propagation: propagation, ...(NonRecursive === true ? { NonRecursive } : {}) };
 }
 
-function validateConfigReference(input: NonNullable<ContainerSpecInput["Configs"]>[number]): ConfigReference {
-  if (input.Runtime === undefined && input.File === undefined) throw badRequest("invalid Config: either File or Runtime should be set");
-  if (input.Runtime !== undefined && input.File !== undefined) throw badRequest("invalid Config: cannot specify both File and Runtime");
+function validateConfigReference(
+  input: NonNullable<ContainerSpecInput["Configs"]>[number],
+): ConfigReference {
+  if (input.Runtime === undefined && input.File === undefined)
+    throw badRequest("invalid Config: either File or Runtime should be set");
+  if (input.Runtime !== undefined && input.File !== undefined)
+    throw badRequest("invalid Config: cannot specify both File and Runtime");
   return input;
 }
 
 /** Validates the privileges and returns both fields, using `null` for an unset one. */
-function normalizePrivileges({ CredentialSpec, SELinuxContext }: NonNullable<ContainerSpecInput["Privileges"]>): unknown {
+function normalizePrivileges({
+  CredentialSpec,
+  SELinuxContext,
+}: NonNullable<ContainerSpecInput["Privileges"]>): unknown {
   if (CredentialSpec !== undefined) {
-    const sources = (["Config", "File", "Registry"] as const).filter((source) => CredentialSpec[source] !== "").map((source) => `"${source.toLowerCase()}"`);
+    const sources = (["Config", "File", "Registry"] as const)
+      .filter((source) => CredentialSpec[source] !== "")
+      .map((source) => `"${source.toLowerCase()}"`);
     const last = sources.at(-1);
-    if (last === undefined) throw badRequest('invalid CredentialSpec: must either provide "file", "registry", or "config" for credential spec');
-    if (sources.length === 2) throw badRequest(`invalid CredentialSpec: cannot specify both ${sources[0]} and ${last} credential specs`);
-    if (sources.length > 2) throw badRequest(`invalid CredentialSpec: cannot specify both ${sources.slice(0, -1).join(", ")}, and ${last} credential specs`);
+    if (last === undefined)
+      throw badRequest(
+        'invalid CredentialSpec: must either provide "file", "registry", or "config" for credential spec',
+      );
+    if (sources.length === 2)
+      throw badRequest(
+        `invalid CredentialSpec: cannot specify both ${sources[0]} and ${last} credential specs`,
+      );
+    if (sources.length > 2)
+      throw badRequest(
+        `invalid CredentialSpec: cannot specify both ${sources.slice(0, -1).join(", ")}, and ${last} credential specs`,
+      );
   }
   return { CredentialSpec: CredentialSpec ?? null, SELinuxContext: SELinuxContext ?? null };
 }

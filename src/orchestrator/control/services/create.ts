@@ -22,23 +22,38 @@ export const createService: Handler = async (call) => {
     request.registryAuth,
   );
   checkServiceSpec(spec);
-  const allWarnings = [...warnings, ...checkLabels(spec, context.platform.clock.wall()), ...checkProcessOptions(view, spec)];
+  const allWarnings = [
+    ...warnings,
+    ...checkLabels(spec, context.platform.clock.wall()),
+    ...checkProcessOptions(view, spec),
+  ];
   checkSize(view, spec);
   checkNetworks(view, spec);
   checkPorts(view, spec, "");
   checkIngress(view, spec);
   checkFiles(view, spec);
   if (view.idOf("services", spec.Name) !== undefined) {
-    throw rpcError("AlreadyExists", `name conflicts with an existing object: service ${spec.Name} already exists`);
+    throw rpcError(
+      "AlreadyExists",
+      `name conflicts with an existing object: service ${spec.Name} already exists`,
+    );
   }
   const inherited = inheritBindings(view, spec);
   allWarnings.push(...inherited.warnings);
   const id = newSwarmId(context.platform.random);
-  await write(call, { table: "services", seen: 0, put: { ...newService(id, spec, context.platform.clock.wall()), ...inherited.row } });
+  await write(call, {
+    table: "services",
+    seen: 0,
+    put: { ...newService(id, spec, context.platform.clock.wall()), ...inherited.row },
+  });
   return respond(201, { ID: id, ...(allWarnings.length === 0 ? {} : { Warnings: allWarnings }) });
 };
 
-function newService(id: string, spec: ServiceSpec, now: number): Omit<ServiceRow, "createIndex" | "modifyIndex" | "createdAt" | "updatedAt"> {
+function newService(
+  id: string,
+  spec: ServiceSpec,
+  now: number,
+): Omit<ServiceRow, "createIndex" | "modifyIndex" | "createdAt" | "updatedAt"> {
   return {
     id,
     spec,

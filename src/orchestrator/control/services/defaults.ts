@@ -1,17 +1,34 @@
 import type { ServiceSpec, UpdateConfig } from "../../../model/index.ts";
 
 const SECOND = 1e9;
-const UPDATE: UpdateConfig = { Parallelism: 1, FailureAction: "pause", Monitor: 5 * SECOND, MaxFailureRatio: 0, Order: "stop-first" };
+const UPDATE: UpdateConfig = {
+  Parallelism: 1,
+  FailureAction: "pause",
+  Monitor: 5 * SECOND,
+  MaxFailureRatio: 0,
+  Order: "stop-first",
+};
 
 /** Fills in defaults for unset fields, for `?insertDefaults=true`. */
 export function withDefaults(spec: ServiceSpec): ServiceSpec {
-  const { ContainerSpec, Resources = {}, RestartPolicy, Placement = {}, ...task } = spec.TaskTemplate;
+  const {
+    ContainerSpec,
+    Resources = {},
+    RestartPolicy,
+    Placement = {},
+    ...task
+  } = spec.TaskTemplate;
   return {
     ...spec,
     TaskTemplate: {
-      ...(ContainerSpec === undefined ? {} : { ContainerSpec: { StopGracePeriod: 10 * SECOND, DNSConfig: {}, ...ContainerSpec } }),
+      ...(ContainerSpec === undefined
+        ? {}
+        : { ContainerSpec: { StopGracePeriod: 10 * SECOND, DNSConfig: {}, ...ContainerSpec } }),
       Resources,
-      RestartPolicy: RestartPolicy === undefined ? { Condition: "any", Delay: 5 * SECOND, MaxAttempts: 0 } : { Delay: 5 * SECOND, ...RestartPolicy },
+      RestartPolicy:
+        RestartPolicy === undefined
+          ? { Condition: "any", Delay: 5 * SECOND, MaxAttempts: 0 }
+          : { Delay: 5 * SECOND, ...RestartPolicy },
       Placement,
       ...task,
     },

@@ -9,7 +9,11 @@ import { withNetworkIds } from "./cluster-checks.ts";
  */
 export function resolveServiceNetworks(view: SwarmView, input: ServiceSpecInput): ServiceSpecInput {
   const { TaskTemplate, Networks } = input;
-  if (TaskTemplate.Networks !== undefined) return { ...input, TaskTemplate: { ...TaskTemplate, Networks: withNetworkIds(view, TaskTemplate.Networks) } };
+  if (TaskTemplate.Networks !== undefined)
+    return {
+      ...input,
+      TaskTemplate: { ...TaskTemplate, Networks: withNetworkIds(view, TaskTemplate.Networks) },
+    };
   return Networks === undefined ? input : { ...input, Networks: withNetworkIds(view, Networks) };
 }
 
@@ -25,7 +29,13 @@ export function restrictToApiVersion(version: string, input: ServiceSpecInput): 
   if (!isOlderApiVersion(version, "1.41")) return input;
   const { ContainerSpec, Resources, Placement, ...task } = input.TaskTemplate;
   const { Replicated, Global } = input.Mode;
-  const { CapabilityAdd: _a, CapabilityDrop: _d, Ulimits: _u, Sysctls, ...container } = ContainerSpec ?? {};
+  const {
+    CapabilityAdd: _a,
+    CapabilityDrop: _d,
+    Ulimits: _u,
+    Sysctls,
+    ...container
+  } = ContainerSpec ?? {};
   const { MaxReplicas, ...placement } = Placement ?? {};
   const { Pids: _p, ...limits } = Resources?.Limits ?? {};
   const before140 = isOlderApiVersion(version, "1.40");
@@ -33,11 +43,35 @@ export function restrictToApiVersion(version: string, input: ServiceSpecInput): 
     ...input,
     TaskTemplate: {
       ...task,
-      ...(ContainerSpec === undefined ? {} : { ContainerSpec: { ...container, ...(before140 || Sysctls === undefined ? {} : { Sysctls }) } }),
-      ...(Resources === undefined ? {} : { Resources: { ...Resources, ...(Resources.Limits === undefined ? {} : { Limits: limits }) } }),
-      ...(Placement === undefined ? {} : { Placement: { ...placement, ...(before140 || MaxReplicas === undefined ? {} : { MaxReplicas }) } }),
+      ...(ContainerSpec === undefined
+        ? {}
+        : {
+            ContainerSpec: {
+              ...container,
+              ...(before140 || Sysctls === undefined ? {} : { Sysctls }),
+            },
+          }),
+      ...(Resources === undefined
+        ? {}
+        : {
+            Resources: {
+              ...Resources,
+              ...(Resources.Limits === undefined ? {} : { Limits: limits }),
+            },
+          }),
+      ...(Placement === undefined
+        ? {}
+        : {
+            Placement: {
+              ...placement,
+              ...(before140 || MaxReplicas === undefined ? {} : { MaxReplicas }),
+            },
+          }),
     },
-    Mode: { ...(Replicated === undefined ? {} : { Replicated }), ...(Global === undefined ? {} : { Global }) },
+    Mode: {
+      ...(Replicated === undefined ? {} : { Replicated }),
+      ...(Global === undefined ? {} : { Global }),
+    },
   };
 }
 
@@ -45,5 +79,11 @@ export function restrictToApiVersion(version: string, input: ServiceSpecInput): 
 export function withPullOptions(spec: ServiceSpec, registryAuth: string | undefined): ServiceSpec {
   const { ContainerSpec } = spec.TaskTemplate;
   if (registryAuth === undefined || registryAuth === "" || ContainerSpec === undefined) return spec;
-  return { ...spec, TaskTemplate: { ...spec.TaskTemplate, ContainerSpec: { ...ContainerSpec, PullOptions: { RegistryAuth: registryAuth } } } };
+  return {
+    ...spec,
+    TaskTemplate: {
+      ...spec.TaskTemplate,
+      ContainerSpec: { ...ContainerSpec, PullOptions: { RegistryAuth: registryAuth } },
+    },
+  };
 }

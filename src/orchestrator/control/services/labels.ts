@@ -48,7 +48,11 @@ const LABEL_PREFIX = "kvorum.";
  * Rejects invalid values of Kvorum labels and returns a warning for each label that has no effect.
  * Labels that are unchanged from `before` are not checked again.
  */
-export function checkLabels(spec: ServiceSpec, now: number, before: Labels = {}): readonly string[] {
+export function checkLabels(
+  spec: ServiceSpec,
+  now: number,
+  before: Labels = {},
+): readonly string[] {
   const warnings: string[] = [];
   for (const [name, value] of Object.entries(spec.Labels)) {
     if (!name.startsWith(LABEL_PREFIX) || before[name] === value) continue;
@@ -57,8 +61,14 @@ export function checkLabels(spec: ServiceSpec, now: number, before: Labels = {})
     else {
       const problem = check(value, spec.Labels);
       if (problem !== "") throw badRequest(`invalid value "${value}" of label ${name}: ${problem}`);
-      if (name === SCHEDULE_LABEL && !isJob(spec)) warnings.push(`Label ${name} has no effect: only jobs run at set times (--mode replicated-job)`);
-      else if (name === SCHEDULE_LABEL && nextCronTime(getJobSchedule({ spec }), now) === undefined) {
+      if (name === SCHEDULE_LABEL && !isJob(spec))
+        warnings.push(
+          `Label ${name} has no effect: only jobs run at set times (--mode replicated-job)`,
+        );
+      else if (
+        name === SCHEDULE_LABEL &&
+        nextCronTime(getJobSchedule({ spec }), now) === undefined
+      ) {
         warnings.push(`Schedule "${value}" is never due: the job runs only with --force`);
       }
     }

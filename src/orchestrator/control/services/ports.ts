@@ -14,18 +14,23 @@ const portKey = ({ PublishedPort, Protocol }: PortConfig): string => `${Publishe
 export function checkPorts(view: SwarmView, spec: ServiceSpec, serviceId: string): void {
   for (const { TargetPort = 0, PublishedPort = 0 } of spec.EndpointSpec?.Ports ?? []) {
     const highest = Math.max(TargetPort, PublishedPort);
-    if (highest > MAX_PORT) throw invalid(`EndpointSpec: port ${highest} is out of range: the maximum is ${MAX_PORT}`);
+    if (highest > MAX_PORT)
+      throw invalid(`EndpointSpec: port ${highest} is out of range: the maximum is ${MAX_PORT}`);
   }
   const requested = new Map<string, PortConfig>();
-  for (const port of spec.EndpointSpec?.Ports ?? []) if ((port.PublishedPort ?? 0) !== 0) requested.set(portKey(port), port);
+  for (const port of spec.EndpointSpec?.Ports ?? [])
+    if ((port.PublishedPort ?? 0) !== 0) requested.set(portKey(port), port);
   if (requested.size === 0) return;
   for (const [id, service] of view.services.entries()) {
     if (id === serviceId) continue;
     for (const port of [...(service.spec.EndpointSpec?.Ports ?? []), ...service.endpoint.ports]) {
       const mine = requested.get(portKey(port));
-      if (mine === undefined || (port.PublishMode === "host" && mine.PublishMode === "host")) continue;
+      if (mine === undefined || (port.PublishMode === "host" && mine.PublishMode === "host"))
+        continue;
       const how = port.PublishMode === "host" ? "a host-published" : "an ingress";
-      throw invalid(`port '${port.PublishedPort}' is already in use by service '${service.spec.Name}' (${id}) as ${how} port`);
+      throw invalid(
+        `port '${port.PublishedPort}' is already in use by service '${service.spec.Name}' (${id}) as ${how} port`,
+      );
     }
   }
 }

@@ -1,4 +1,10 @@
-import { isEncryptedNetwork, isProcessImage, type NetworkRow, type ServiceSpec, unsupportedProcessOptions } from "../../../model/index.ts";
+import {
+  isEncryptedNetwork,
+  isProcessImage,
+  type NetworkRow,
+  type ServiceSpec,
+  unsupportedProcessOptions,
+} from "../../../model/index.ts";
 import type { SwarmView } from "../../../server/state/index.ts";
 import { invalid } from "../errors.ts";
 
@@ -9,26 +15,46 @@ import { invalid } from "../errors.ts";
  * earlier version can still be updated. So do networks that promise no isolation, because a stack
  * attaches every service to one.
  */
-export function checkProcessOptions(view: SwarmView, spec: ServiceSpec, previous?: ServiceSpec): readonly string[] {
+export function checkProcessOptions(
+  view: SwarmView,
+  spec: ServiceSpec,
+  previous?: ServiceSpec,
+): readonly string[] {
   const options = unsupportedOptions(view, spec);
   const existing = previous === undefined ? [] : unsupportedOptions(view, previous);
   const added = options.filter((option) => !existing.includes(option));
-  if (added.length > 0) throw invalid(`the image "process" does not support ${added.join("; ")}: remove the option, or use a container image`);
+  if (added.length > 0)
+    throw invalid(
+      `the image "process" does not support ${added.join("; ")}: remove the option, or use a container image`,
+    );
   const networks = processNetworks(view, spec).filter((network) => !isolates(network));
   return [
-    ...options.map((option) => `The image "process" does not support ${option}; the option has no effect`),
-    ...networks.map((network) => `Processes use the network of their node and are not attached to ${network.spec.Name}`),
+    ...options.map(
+      (option) => `The image "process" does not support ${option}; the option has no effect`,
+    ),
+    ...networks.map(
+      (network) =>
+        `Processes use the network of their node and are not attached to ${network.spec.Name}`,
+    ),
   ];
 }
 
 function unsupportedOptions(view: SwarmView, spec: ServiceSpec): readonly string[] {
   const isolating = processNetworks(view, spec).filter(isolates);
-  return [...unsupportedProcessOptions(spec.TaskTemplate), ...isolating.map((network) => `the internal or encrypted network ${network.spec.Name}`)];
+  return [
+    ...unsupportedProcessOptions(spec.TaskTemplate),
+    ...isolating.map((network) => `the internal or encrypted network ${network.spec.Name}`),
+  ];
 }
 
-function processNetworks(view: SwarmView, { TaskTemplate: task }: ServiceSpec): readonly NetworkRow[] {
+function processNetworks(
+  view: SwarmView,
+  { TaskTemplate: task }: ServiceSpec,
+): readonly NetworkRow[] {
   if (!isProcessImage(task.ContainerSpec?.Image ?? "")) return [];
-  return (task.Networks ?? []).flatMap(({ Target = "" }) => view.networks.get(Target) ?? []).filter(({ spec }) => spec.Name !== "host");
+  return (task.Networks ?? [])
+    .flatMap(({ Target = "" }) => view.networks.get(Target) ?? [])
+    .filter(({ spec }) => spec.Name !== "host");
 }
 
 function isolates(network: NetworkRow): boolean {

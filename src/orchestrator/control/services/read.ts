@@ -15,7 +15,9 @@ const FILTERS = ["id", "label", "mode", "name", "runtime"];
 export const listServices: Handler = (call) => {
   const { view, request } = call;
   const filters = parseFilters(call, FILTERS, 400);
-  const status = !isOlderApiVersion(request.version, "1.41") && parseFlag(call.query.get("status") ?? "", "status");
+  const status =
+    !isOlderApiVersion(request.version, "1.41") &&
+    parseFlag(call.query.get("status") ?? "", "status");
   const services = listRows(view.services).filter(
     ({ id, spec }) =>
       matchesPrefixFilter(filters, "name", spec.Name) &&
@@ -26,7 +28,11 @@ export const listServices: Handler = (call) => {
   );
   return respond(
     200,
-    services.map((service) => (status ? { ...serviceJson(service), ServiceStatus: getServiceStatus(call, service) } : serviceJson(service))),
+    services.map((service) =>
+      status
+        ? { ...serviceJson(service), ServiceStatus: getServiceStatus(call, service) }
+        : serviceJson(service),
+    ),
   );
 };
 
@@ -34,33 +40,55 @@ export const listServices: Handler = (call) => {
 export const inspectService: Handler = ({ view, query, id }) => {
   const defaults = parseFlag(query.get("insertDefaults") ?? "", "insertDefaults");
   const service = findService(view, id);
-  return respond(200, serviceJson(defaults ? { ...service, spec: withDefaults(service.spec) } : service));
+  return respond(
+    200,
+    serviceJson(defaults ? { ...service, spec: withDefaults(service.spec) } : service),
+  );
 };
 
 /** `DELETE /services/{id}` */
 export const removeService: Handler = async (call) => {
   const service = findService(call.view, call.id);
-  await write(call, { table: "services", seen: service.modifyIndex, delete: service.id }, ...retainBindings(call.view, service));
+  await write(
+    call,
+    { table: "services", seen: service.modifyIndex, delete: service.id },
+    ...retainBindings(call.view, service),
+  );
   return EMPTY;
 };
 
 function parseFlag(text: string, name: string): boolean {
   if (text === "") return false;
   const value = parseBool(text);
-  if (value === undefined) throw badRequest(`invalid value for ${name}: ${text}: strconv.ParseBool: parsing ${JSON.stringify(text)}: invalid syntax`);
+  if (value === undefined)
+    throw badRequest(
+      `invalid value for ${name}: ${text}: strconv.ParseBool: parsing ${JSON.stringify(text)}: invalid syntax`,
+    );
   return value;
 }
 
-const MODES = { Replicated: "replicated", Global: "global", ReplicatedJob: "replicated-job", GlobalJob: "global-job" } as const;
+const MODES = {
+  Replicated: "replicated",
+  Global: "global",
+  ReplicatedJob: "replicated-job",
+  GlobalJob: "global-job",
+} as const;
 
 function modeName({ Mode }: ServiceSpec): string {
   return MODES[Object.keys(Mode)[0] as keyof typeof MODES];
 }
 
 /** Returns the running, desired and completed task counts that `docker service ls` shows. */
-function getServiceStatus({ view, taskCounts }: Call, service: ServiceRow): Readonly<Record<string, number>> {
+function getServiceStatus(
+  { view, taskCounts }: Call,
+  service: ServiceRow,
+): Readonly<Record<string, number>> {
   const { running, completed, wanted } = taskCounts.of(view, service);
   const { Replicated, ReplicatedJob } = service.spec.Mode;
   const isJob = service.job !== undefined;
-  return { RunningTasks: running, DesiredTasks: Replicated?.Replicas ?? ReplicatedJob?.MaxConcurrent ?? wanted, CompletedTasks: isJob ? completed : 0 };
+  return {
+    RunningTasks: running,
+    DesiredTasks: Replicated?.Replicas ?? ReplicatedJob?.MaxConcurrent ?? wanted,
+    CompletedTasks: isJob ? completed : 0,
+  };
 }

@@ -1,5 +1,22 @@
-import { isOnLostNode, type NodeRow, type ServiceRow, type SwarmChange, type TaskRow, type VolumeBinding, type VolumeRelease } from "../../../model/index.ts";
-import { describeNode, findDataNode, groupBySlot, isRunning, isStateful, isUnplaced, isWanted, withoutTimes } from "../../plan/index.ts";
+import {
+  isOnLostNode,
+  type NodeRow,
+  type ServiceRow,
+  type SwarmChange,
+  type TaskRow,
+  type VolumeBinding,
+  type VolumeRelease,
+} from "../../../model/index.ts";
+import {
+  describeNode,
+  findDataNode,
+  groupBySlot,
+  isRunning,
+  isStateful,
+  isUnplaced,
+  isWanted,
+  withoutTimes,
+} from "../../plan/index.ts";
 import { type Call, type Handler, respond, write } from "../call.ts";
 import { badRequest, rpcError } from "../errors.ts";
 import { findNode, findService } from "../references.ts";
@@ -30,11 +47,25 @@ export const releaseSlots: Handler = async (call) => {
     if (from === undefined && target === undefined) continue;
     bindings[number] = { ...describeDestination(target), index: view.index };
     // The planner fills the slot with a new task, which is not covered by the old binding.
-    const reason = { kind: "stopped", at: now, index: view.index, by: "user", message: "the slot was released from its node" } as const;
+    const reason = {
+      kind: "stopped",
+      at: now,
+      index: view.index,
+      by: "user",
+      message: "the slot was released from its node",
+    } as const;
     for (const task of slot.filter((one) => isWanted(one) && one.status.state !== "complete")) {
-      changes.push({ table: "tasks", seen: task.modifyIndex, put: { ...withoutTimes(task), desiredState: "shutdown", reason } });
+      changes.push({
+        table: "tasks",
+        seen: task.modifyIndex,
+        put: { ...withoutTimes(task), desiredState: "shutdown", reason },
+      });
     }
-    released.push({ slot: `${Name}.${number}`, from: from?.hostname ?? "", to: describeDestination(target).hostname });
+    released.push({
+      slot: `${Name}.${number}`,
+      from: from?.hostname ?? "",
+      to: describeDestination(target).hostname,
+    });
   }
   if (released.length === 0) throw nothingToRelease(call, Name);
   const put = { ...withoutTimes(service), volumeBindings: bindings };
@@ -47,18 +78,36 @@ function describeDestination(node: NodeRow | undefined): Omit<VolumeBinding, "in
 }
 
 /** Returns the slot numbers to release. Rejects a slot whose task is running normally. */
-function selectSlots({ view, query }: Call, service: ServiceRow, slots: ReadonlyMap<number | string, readonly TaskRow[]>): readonly number[] {
+function selectSlots(
+  { view, query }: Call,
+  service: ServiceRow,
+  slots: ReadonlyMap<number | string, readonly TaskRow[]>,
+): readonly number[] {
   const isBlocked = (slot: readonly TaskRow[]): boolean =>
-    slot.some((task) => isUnplaced(task) || (isWanted(task) && task.status.state !== "complete" && isOnLostNode(task, view.nodes.get(task.nodeId))));
+    slot.some(
+      (task) =>
+        isUnplaced(task) ||
+        (isWanted(task) &&
+          task.status.state !== "complete" &&
+          isOnLostNode(task, view.nodes.get(task.nodeId))),
+    );
   const text = query.get("slot");
-  if (text === null) return [...slots].flatMap(([key, slot]) => (typeof key === "number" && isBlocked(slot) ? [key] : [])).sort((a, b) => a - b);
-  if (!/^[1-9]\d{0,8}$/.test(text)) throw badRequest(`invalid slot "${text}": expected a replica number, starting at 1`);
+  if (text === null)
+    return [...slots]
+      .flatMap(([key, slot]) => (typeof key === "number" && isBlocked(slot) ? [key] : []))
+      .sort((a, b) => a - b);
+  if (!/^[1-9]\d{0,8}$/.test(text))
+    throw badRequest(`invalid slot "${text}": expected a replica number, starting at 1`);
   const number = Number(text);
   const slot = slots.get(number) ?? [];
   const name = `${service.spec.Name}.${number}`;
-  if (slot.length === 0 && service.volumeBindings?.[number] === undefined) throw rpcError("NotFound", `slot ${name} not found`);
+  if (slot.length === 0 && service.volumeBindings?.[number] === undefined)
+    throw rpcError("NotFound", `slot ${name} not found`);
   if (!isBlocked(slot) && slot.some((task) => isWanted(task) && isRunning(task))) {
-    throw rpcError("FailedPrecondition", `${name} is running with its volumes; drain its node or scale the service down before you release it`);
+    throw rpcError(
+      "FailedPrecondition",
+      `${name} is running with its volumes; drain its node or scale the service down before you release it`,
+    );
   }
   return [number];
 }
@@ -66,6 +115,8 @@ function selectSlots({ view, query }: Call, service: ServiceRow, slots: Readonly
 function nothingToRelease({ query }: Call, name: string): Error {
   const slot = query.get("slot");
   const message =
-    slot === null ? `no slot of service ${name} is waiting for its node; specify a slot, such as ${name}.1` : `${name}.${slot} is not bound to a node`;
+    slot === null
+      ? `no slot of service ${name} is waiting for its node; specify a slot, such as ${name}.1`
+      : `${name}.${slot} is not bound to a node`;
   return rpcError("FailedPrecondition", message);
 }

@@ -1,22 +1,50 @@
-import type { RetainedBindings, ServiceRow, ServiceSpec, SwarmChange, VolumeBinding } from "../../../model/index.ts";
+import type {
+  RetainedBindings,
+  ServiceRow,
+  ServiceSpec,
+  SwarmChange,
+  VolumeBinding,
+} from "../../../model/index.ts";
 import type { SwarmView } from "../../../server/state/index.ts";
-import { compileConstraints, isStateful, listLocalVolumes, withoutTimes } from "../../plan/index.ts";
+import {
+  compileConstraints,
+  isStateful,
+  listLocalVolumes,
+  withoutTimes,
+} from "../../plan/index.ts";
 import { MAX_RETAINED_BINDINGS } from "../limits.ts";
 
 /** Returns the change that remembers where the volumes of a service are when it is removed. */
-export function retainBindings({ cluster }: SwarmView, service: ServiceRow): readonly SwarmChange[] {
-  if (cluster === undefined || service.volumeBindings === undefined || !isStateful(service)) return [];
+export function retainBindings(
+  { cluster }: SwarmView,
+  service: ServiceRow,
+): readonly SwarmChange[] {
+  if (cluster === undefined || service.volumeBindings === undefined || !isStateful(service))
+    return [];
   const { Name, TaskTemplate } = service.spec;
-  const newest = { serviceName: Name, volumes: listLocalVolumes(TaskTemplate), bindings: service.volumeBindings };
+  const newest = {
+    serviceName: Name,
+    volumes: listLocalVolumes(TaskTemplate),
+    bindings: service.volumeBindings,
+  };
   const retainedBindings: RetainedBindings[] = [];
   let capacity = MAX_RETAINED_BINDINGS;
-  for (const entry of [newest, ...(cluster.retainedBindings ?? []).filter(({ serviceName }) => serviceName !== Name)]) {
+  for (const entry of [
+    newest,
+    ...(cluster.retainedBindings ?? []).filter(({ serviceName }) => serviceName !== Name),
+  ]) {
     const size = Object.keys(entry.bindings).length;
     if (size > capacity) continue;
     capacity -= size;
     retainedBindings.push(entry);
   }
-  return [{ table: "clusters", seen: cluster.modifyIndex, put: { ...withoutTimes(cluster), retainedBindings } }];
+  return [
+    {
+      table: "clusters",
+      seen: cluster.modifyIndex,
+      put: { ...withoutTimes(cluster), retainedBindings },
+    },
+  ];
 }
 
 /**
@@ -27,18 +55,29 @@ export function inheritBindings(
   view: SwarmView,
   spec: ServiceSpec,
 ): { readonly row: Pick<ServiceRow, "volumeBindings">; readonly warnings: readonly string[] } {
-  const retained = view.cluster?.retainedBindings?.find(({ serviceName }) => serviceName === spec.Name);
-  const sharesVolume = listLocalVolumes(spec.TaskTemplate).some((name) => retained?.volumes.includes(name));
-  if (retained === undefined || !sharesVolume || !isStateful({ spec })) return { row: {}, warnings: [] };
+  const retained = view.cluster?.retainedBindings?.find(
+    ({ serviceName }) => serviceName === spec.Name,
+  );
+  const sharesVolume = listLocalVolumes(spec.TaskTemplate).some((name) =>
+    retained?.volumes.includes(name),
+  );
+  if (retained === undefined || !sharesVolume || !isStateful({ spec }))
+    return { row: {}, warnings: [] };
   const meetsConstraints = compileConstraints(spec.TaskTemplate.Placement?.Constraints);
   const volumeBindings: Record<string, VolumeBinding> = {};
   const skipped = new Set<string>();
   for (const [slot, binding] of Object.entries(retained.bindings)) {
     const node = view.nodes.get(binding.nodeId);
-    const isEligible = node?.status.state === "ready" && node.spec.Availability === "active" && meetsConstraints(node);
+    const isEligible =
+      node?.status.state === "ready" &&
+      node.spec.Availability === "active" &&
+      meetsConstraints(node);
     if (isEligible) volumeBindings[slot] = binding;
     else if (binding.nodeId !== "") skipped.add(binding.hostname);
   }
   const warning = `An earlier service ${spec.Name} left volume data on nodes that cannot run this one: ${[...skipped].join(", ")}. The affected replicas start without that data`;
-  return { row: Object.keys(volumeBindings).length === 0 ? {} : { volumeBindings }, warnings: skipped.size === 0 ? [] : [warning] };
+  return {
+    row: Object.keys(volumeBindings).length === 0 ? {} : { volumeBindings },
+    warnings: skipped.size === 0 ? [] : [warning],
+  };
 }

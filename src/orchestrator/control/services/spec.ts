@@ -1,5 +1,13 @@
 import { goQuote } from "../../../lib/util/go-quote.ts";
-import type { EndpointSpec, PortConfig, RestartPolicy, ServiceMode, ServiceSpec, TaskSpec, UpdateConfig } from "../../../model/index.ts";
+import type {
+  EndpointSpec,
+  PortConfig,
+  RestartPolicy,
+  ServiceMode,
+  ServiceSpec,
+  TaskSpec,
+  UpdateConfig,
+} from "../../../model/index.ts";
 import { badRequest } from "../errors.ts";
 import type { ServiceSpecInput, TaskSpecInput } from "../shapes/service.ts";
 import { normalizeContainerSpec } from "./container.ts";
@@ -28,16 +36,28 @@ export function normalizeServiceSpec(input: ServiceSpecInput, name: () => string
 }
 
 function normalizeTaskSpec(input: TaskSpecInput): TaskSpec {
-  const { Runtime, ContainerSpec, PluginSpec, NetworkAttachmentSpec: _, RestartPolicy, Placement, ...rest } = input;
+  const {
+    Runtime,
+    ContainerSpec,
+    PluginSpec,
+    NetworkAttachmentSpec: _,
+    RestartPolicy,
+    Placement,
+    ...rest
+  } = input;
   const runtime = Runtime ?? "container";
   if (runtime !== "container" && runtime !== "plugin") throw badRequest("unsupported runtime");
-  if (runtime === "container" ? ContainerSpec === undefined : PluginSpec === undefined) throw badRequest("mismatched Runtime and *Spec fields");
-  if (runtime === "plugin" || ContainerSpec === undefined) throw badRequest('runtime type "plugin" only supported in experimental');
+  if (runtime === "container" ? ContainerSpec === undefined : PluginSpec === undefined)
+    throw badRequest("mismatched Runtime and *Spec fields");
+  if (runtime === "plugin" || ContainerSpec === undefined)
+    throw badRequest('runtime type "plugin" only supported in experimental');
   const container = normalizeContainerSpec(ContainerSpec);
   return {
     ContainerSpec: container,
     ...rest,
-    ...(RestartPolicy === undefined ? {} : { RestartPolicy: normalizeRestartPolicy(RestartPolicy) }),
+    ...(RestartPolicy === undefined
+      ? {}
+      : { RestartPolicy: normalizeRestartPolicy(RestartPolicy) }),
     ...(Placement === undefined ? {} : { Placement: normalizePlacement(Placement) }),
     Runtime: runtime,
   };
@@ -45,11 +65,14 @@ function normalizeTaskSpec(input: TaskSpecInput): TaskSpec {
 
 function normalizeRestartPolicy(input: NonNullable<TaskSpecInput["RestartPolicy"]>): RestartPolicy {
   const condition = input.Condition ?? "any";
-  if (condition !== "none" && condition !== "on-failure" && condition !== "any") throw badRequest(`invalid RestartCondition: ${goQuote(condition)}`);
+  if (condition !== "none" && condition !== "on-failure" && condition !== "any")
+    throw badRequest(`invalid RestartCondition: ${goQuote(condition)}`);
   return { ...input, Condition: condition, MaxAttempts: input.MaxAttempts ?? 0 };
 }
 
-function normalizePlacement(input: NonNullable<TaskSpecInput["Placement"]>): NonNullable<TaskSpec["Placement"]> {
+function normalizePlacement(
+  input: NonNullable<TaskSpecInput["Placement"]>,
+): NonNullable<TaskSpec["Placement"]> {
   const { Preferences, ...rest } = input;
   const spreads = Preferences?.filter(({ Spread }) => Spread !== undefined) ?? [];
   return { ...rest, ...(spreads.length === 0 ? {} : { Preferences: spreads }) };
@@ -57,15 +80,21 @@ function normalizePlacement(input: NonNullable<TaskSpecInput["Placement"]>): Non
 
 function normalizeUpdateConfig(input: NonNullable<ServiceSpecInput["UpdateConfig"]>): UpdateConfig {
   const action = input.FailureAction ?? "pause";
-  if (action !== "pause" && action !== "continue" && action !== "rollback") throw badRequest(`unrecognized update failure action ${action}`);
+  if (action !== "pause" && action !== "continue" && action !== "rollback")
+    throw badRequest(`unrecognized update failure action ${action}`);
   const order = input.Order === "" ? "stop-first" : input.Order;
-  if (order !== "stop-first" && order !== "start-first") throw badRequest(`unrecognized update order ${order}`);
+  if (order !== "stop-first" && order !== "start-first")
+    throw badRequest(`unrecognized update order ${order}`);
   return { ...input, FailureAction: action, Order: order };
 }
 
-function normalizeEndpointSpec({ Mode, Ports }: NonNullable<ServiceSpecInput["EndpointSpec"]>): EndpointSpec {
+function normalizeEndpointSpec({
+  Mode,
+  Ports,
+}: NonNullable<ServiceSpecInput["EndpointSpec"]>): EndpointSpec {
   const mode = Mode ?? "vip";
-  if (mode !== "vip" && mode !== "dnsrr") throw badRequest(`invalid resolution mode: ${goQuote(mode)}`);
+  if (mode !== "vip" && mode !== "dnsrr")
+    throw badRequest(`invalid resolution mode: ${goQuote(mode)}`);
   return { Mode: mode, ...(Ports === undefined ? {} : { Ports: Ports.map(normalizePort) }) };
 }
 
@@ -86,12 +115,20 @@ function normalizePort({ Protocol, PublishMode, ...rest }: PortInput): PortConfi
 
 function normalizeMode(input: ServiceSpecInput["Mode"]): ServiceMode {
   const { Replicated, Global, ReplicatedJob, GlobalJob } = input;
-  if ([Replicated, Global, ReplicatedJob, GlobalJob].filter((mode) => mode !== undefined).length > 1) throw badRequest("must specify only one service mode");
+  if (
+    [Replicated, Global, ReplicatedJob, GlobalJob].filter((mode) => mode !== undefined).length > 1
+  )
+    throw badRequest("must specify only one service mode");
   if (Global !== undefined) return { Global: {} };
   if (GlobalJob !== undefined) return { GlobalJob: {} };
   if (ReplicatedJob !== undefined) {
     const concurrent = ReplicatedJob.MaxConcurrent ?? 1;
-    return { ReplicatedJob: { MaxConcurrent: concurrent, TotalCompletions: ReplicatedJob.TotalCompletions ?? concurrent } };
+    return {
+      ReplicatedJob: {
+        MaxConcurrent: concurrent,
+        TotalCompletions: ReplicatedJob.TotalCompletions ?? concurrent,
+      },
+    };
   }
   return { Replicated: { Replicas: Replicated?.Replicas ?? 1 } };
 }

@@ -20,22 +20,38 @@ export class TaskCounts {
   #lastView: SwarmView | undefined;
 
   /** For a job, only the latest run counts. `wanted` is 0 for replicated modes. */
-  of(view: SwarmView, { id, job }: Pick<ServiceRow, "id" | "job">): { readonly running: number; readonly completed: number; readonly wanted: number } {
-    if (view.tasks.root !== this.#lastView?.tasks.root || view.nodes.root !== this.#lastView.nodes.root) this.#advance(view);
+  of(
+    view: SwarmView,
+    { id, job }: Pick<ServiceRow, "id" | "job">,
+  ): { readonly running: number; readonly completed: number; readonly wanted: number } {
+    if (
+      view.tasks.root !== this.#lastView?.tasks.root ||
+      view.nodes.root !== this.#lastView.nodes.root
+    )
+      this.#advance(view);
     const counts = this.#counts.get(countsKey(id, job?.iteration));
-    return { running: counts?.running ?? 0, completed: counts?.completed ?? 0, wanted: counts?.wantedByNode.size ?? 0 };
+    return {
+      running: counts?.running ?? 0,
+      completed: counts?.completed ?? 0,
+      wanted: counts?.wantedByNode.size ?? 0,
+    };
   }
 
   #advance(view: SwarmView): void {
     const seen = this.#lastView;
     this.#lastView = view;
-    for (const { key, before, after } of seen === undefined ? [] : diffTrees(seen.nodes, view.nodes)) {
+    for (const { key, before, after } of seen === undefined
+      ? []
+      : diffTrees(seen.nodes, view.nodes)) {
       for (const task of seen?.tasksOfNode(key) ?? []) {
         this.#count(task, before, -1);
         this.#count(task, after, 1);
       }
     }
-    for (const { before, after } of diffTrees(seen?.tasks ?? new CowTree<TaskRow>().freeze(), view.tasks)) {
+    for (const { before, after } of diffTrees(
+      seen?.tasks ?? new CowTree<TaskRow>().freeze(),
+      view.tasks,
+    )) {
       if (before !== undefined) this.#count(before, view.nodes.get(before.nodeId), -1);
       if (after !== undefined) this.#count(after, view.nodes.get(after.nodeId), 1);
     }
@@ -44,14 +60,20 @@ export class TaskCounts {
   #count(task: TaskRow, node: NodeRow | undefined, by: 1 | -1): void {
     const { serviceId, jobIteration, status, slot, nodeId } = task;
     const key = countsKey(serviceId, jobIteration);
-    const counts = this.#counts.get(key) ?? { running: 0, completed: 0, wantedByNode: new Map<string, number>() };
+    const counts = this.#counts.get(key) ?? {
+      running: 0,
+      completed: 0,
+      wantedByNode: new Map<string, number>(),
+    };
     if (status.state === "complete") counts.completed += by;
     else if (!isOnLostNode(task, node)) {
       if (status.state === "running") counts.running += by;
-      if (slot === 0 && isWanted(task)) counts.wantedByNode.set(nodeId, (counts.wantedByNode.get(nodeId) ?? 0) + by);
+      if (slot === 0 && isWanted(task))
+        counts.wantedByNode.set(nodeId, (counts.wantedByNode.get(nodeId) ?? 0) + by);
       if (counts.wantedByNode.get(nodeId) === 0) counts.wantedByNode.delete(nodeId);
     }
-    if (counts.running + counts.completed + counts.wantedByNode.size === 0) this.#counts.delete(key);
+    if (counts.running + counts.completed + counts.wantedByNode.size === 0)
+      this.#counts.delete(key);
     else this.#counts.set(key, counts);
   }
 }

@@ -1,6 +1,11 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import type { ServiceRow, ServiceSpec } from "../../../model/index.ts";
-import { type RevisionContext, reviseService, rollBackService, withoutTimes } from "../../plan/index.ts";
+import {
+  type RevisionContext,
+  reviseService,
+  rollBackService,
+  withoutTimes,
+} from "../../plan/index.ts";
 import { type Call, decodeBodyWithWarnings, type Handler, respond, write } from "../call.ts";
 import { internalError, outOfSequence, rpcError } from "../errors.ts";
 import { randomName } from "../names.ts";
@@ -20,17 +25,34 @@ export const updateService: Handler = async (call) => {
   const { view, request, context } = call;
   const { value: body, warnings } = decodeBodyWithWarnings(call, serviceSpec);
   const version = parseVersionParam(call, "service");
-  const input = normalizeServiceSpec(resolveServiceNetworks(view, restrictToApiVersion(request.version, body)), () => randomName(context.platform.random));
+  const input = normalizeServiceSpec(
+    resolveServiceNetworks(view, restrictToApiVersion(request.version, body)),
+    () => randomName(context.platform.random),
+  );
   const row = findService(view, call.id);
   const spec = withPullOptions(input, getRegistryAuth(call, row));
   const rollback = parseRollbackTarget(call);
   validateUpdate(call, row, spec);
-  const allWarnings = [...warnings, ...checkLabels(spec, context.platform.clock.wall(), row.spec.Labels), ...checkProcessOptions(view, spec, row.spec)];
+  const allWarnings = [
+    ...warnings,
+    ...checkLabels(spec, context.platform.clock.wall(), row.spec.Labels),
+    ...checkProcessOptions(view, spec, row.spec),
+  ];
   if (!isCurrentVersion(row, version)) throw outOfSequence();
-  const revision = { at: context.platform.clock.wall(), listTasks: () => view.tasksOfService(row.id) };
-  const next = rollback === undefined ? reviseService(row, spec, revision) : applyRollback(row, rollback, revision);
+  const revision = {
+    at: context.platform.clock.wall(),
+    listTasks: () => view.tasksOfService(row.id),
+  };
+  const next =
+    rollback === undefined
+      ? reviseService(row, spec, revision)
+      : applyRollback(row, rollback, revision);
   checkIngress(view, next.spec);
-  await write(call, { table: "services", seen: row.modifyIndex, put: { ...withoutTimes(next), changedOn: row.modifyIndex } });
+  await write(call, {
+    table: "services",
+    seen: row.modifyIndex,
+    put: { ...withoutTimes(next), changedOn: row.modifyIndex },
+  });
   return respond(200, { Warnings: allWarnings.length === 0 ? null : allWarnings });
 };
 
@@ -38,13 +60,19 @@ function validateUpdate({ view }: Call, row: ServiceRow, spec: ServiceSpec): voi
   checkServiceSpec(spec);
   checkSize(view, spec);
   checkNetworks(view, spec);
-  if (spec.EndpointSpec !== undefined && !deepEqual(spec.EndpointSpec, row.spec.EndpointSpec)) checkPorts(view, spec, row.id);
-  if (!deepEqual(spec.Networks, row.spec.Networks) && deepEqual(spec.TaskTemplate.Networks, row.spec.TaskTemplate.Networks)) {
+  if (spec.EndpointSpec !== undefined && !deepEqual(spec.EndpointSpec, row.spec.EndpointSpec))
+    checkPorts(view, spec, row.id);
+  if (
+    !deepEqual(spec.Networks, row.spec.Networks) &&
+    deepEqual(spec.TaskTemplate.Networks, row.spec.TaskTemplate.Networks)
+  ) {
     throw rpcError("Unimplemented", "networks must be migrated to TaskSpec before being changed");
   }
   checkFiles(view, spec);
-  if (Object.keys(spec.Mode)[0] !== Object.keys(row.spec.Mode)[0]) throw rpcError("Unimplemented", "service mode change is not allowed");
-  if (spec.Name !== row.spec.Name) throw rpcError("Unimplemented", "renaming services is not supported");
+  if (Object.keys(spec.Mode)[0] !== Object.keys(row.spec.Mode)[0])
+    throw rpcError("Unimplemented", "service mode change is not allowed");
+  if (spec.Name !== row.spec.Name)
+    throw rpcError("Unimplemented", "renaming services is not supported");
 }
 
 /**
@@ -59,7 +87,8 @@ function isCurrentVersion(row: ServiceRow, version: number): boolean {
 function getRegistryAuth({ request, query }: Call, row: ServiceRow): string | undefined {
   if (request.registryAuth !== "") return request.registryAuth;
   const from = query.get("registryAuthFrom") ?? "";
-  if (from !== "" && from !== "spec" && from !== "previous-spec") throw internalError("unsupported registryAuthFrom value");
+  if (from !== "" && from !== "spec" && from !== "previous-spec")
+    throw internalError("unsupported registryAuthFrom value");
   const spec = from === "previous-spec" ? row.previousSpec : row.spec;
   if (spec === undefined) throw internalError("service does not have a previous spec");
   return spec.TaskTemplate.ContainerSpec?.PullOptions?.RegistryAuth;
@@ -76,8 +105,16 @@ function parseRollbackTarget({ query }: Call): "previous" | number | undefined {
   return Number(text);
 }
 
-function applyRollback(row: ServiceRow, to: "previous" | number, revision: RevisionContext): ServiceRow {
+function applyRollback(
+  row: ServiceRow,
+  to: "previous" | number,
+  revision: RevisionContext,
+): ServiceRow {
   const back = rollBackService(row, revision, to === "previous" ? undefined : to);
-  if (back === undefined) throw rpcError("FailedPrecondition", `service ${row.id} does not have a ${to === "previous" ? "previous spec" : `version ${to}`}`);
+  if (back === undefined)
+    throw rpcError(
+      "FailedPrecondition",
+      `service ${row.id} does not have a ${to === "previous" ? "previous spec" : `version ${to}`}`,
+    );
   return back;
 }

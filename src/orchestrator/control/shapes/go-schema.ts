@@ -1,6 +1,11 @@
 import { findInvalidBase64Offset } from "../../../lib/util/base64.ts";
 import { formatGoTypeError } from "../../../lib/util/go-type-error.ts";
-import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../../../lib/util/json.ts";
+import {
+  isJsonArray,
+  isJsonObject,
+  type JsonObject,
+  type JsonValue,
+} from "../../../lib/util/json.ts";
 import { badRequest } from "../errors.ts";
 
 /**
@@ -26,19 +31,30 @@ export interface DecodeContext {
 }
 
 /**
- * A struct field. Kind `always` is kept even when zero, `omitEmpty` is omitted when zero, and `optional`
- * is omitted only when unset.
+ * A struct field. Kind `always` is kept even when zero, `omitEmpty` is omitted when zero, and
+ * `optional` is omitted only when unset.
  */
 export interface StructField<T, Kind extends "always" | "filled" | "given"> {
   readonly kind: Kind;
   readonly shape: GoSchema<T>;
 }
-export const always = <T>(shape: GoSchema<T>): StructField<T, "always"> => ({ kind: "always", shape });
-export const omitEmpty = <T>(shape: GoSchema<T>): StructField<T, "filled"> => ({ kind: "filled", shape });
-export const optional = <T>(shape: GoSchema<T>): StructField<T, "given"> => ({ kind: "given", shape });
+export const always = <T>(shape: GoSchema<T>): StructField<T, "always"> => ({
+  kind: "always",
+  shape,
+});
+export const omitEmpty = <T>(shape: GoSchema<T>): StructField<T, "filled"> => ({
+  kind: "filled",
+  shape,
+});
+export const optional = <T>(shape: GoSchema<T>): StructField<T, "given"> => ({
+  kind: "given",
+  shape,
+});
 
 type StructFields = Readonly<Record<string, StructField<unknown, "always" | "filled" | "given">>>;
-type Always<M extends StructFields> = { [K in keyof M]: M[K] extends StructField<unknown, "always"> ? K : never }[keyof M];
+type Always<M extends StructFields> = {
+  [K in keyof M]: M[K] extends StructField<unknown, "always"> ? K : never;
+}[keyof M];
 type ValueOf<M> = M extends StructField<infer T, infer _> ? T : never;
 /** The decoded type of a struct with these fields. */
 export type Struct<M extends StructFields> = { readonly [K in Always<M>]: ValueOf<M[K]> } & {
@@ -48,14 +64,24 @@ export type Struct<M extends StructFields> = { readonly [K in Always<M>]: ValueO
 export type Decoded<S> = S extends GoSchema<infer T> ? T : never;
 
 /** Decodes a request body. `unknown` lists the paths of unrecognized fields. */
-export function readBody<T>(shape: GoSchema<T>, body: JsonValue): { readonly value: T; readonly unknown: readonly string[] } {
+export function readBody<T>(
+  shape: GoSchema<T>,
+  body: JsonValue,
+): { readonly value: T; readonly unknown: readonly string[] } {
   const unknown: string[] = [];
-  return { value: body === null ? shape.zero : shape.read(body, { struct: "", path: [], unknown }), unknown };
+  return {
+    value: body === null ? shape.zero : shape.read(body, { struct: "", path: [], unknown }),
+    unknown,
+  };
 }
 
 export function struct<M extends StructFields>(type: string, fields: M): GoSchema<Struct<M>> {
   const names = new Map(Object.keys(fields).map((name) => [name.toLowerCase(), name]));
-  const zero = Object.fromEntries(Object.entries(fields).flatMap(([name, { kind, shape }]) => (kind === "always" ? [[name, shape.zero]] : [])));
+  const zero = Object.fromEntries(
+    Object.entries(fields).flatMap(([name, { kind, shape }]) =>
+      kind === "always" ? [[name, shape.zero]] : [],
+    ),
+  );
   const bare = type.slice(type.lastIndexOf(".") + 1);
   return {
     type,
@@ -69,8 +95,10 @@ export function struct<M extends StructFields>(type: string, fields: M): GoSchem
         const field = known === undefined ? undefined : fields[known];
         if (known === undefined || field === undefined) {
           if (member !== null && !isZero(member)) context.unknown.push(path.join("."));
-        } else if (member !== null) found[known] = field.shape.read(member, { ...context, struct: bare, path });
-        if (known !== undefined && field?.kind === "filled" && isZero(found[known])) delete found[known];
+        } else if (member !== null)
+          found[known] = field.shape.read(member, { ...context, struct: bare, path });
+        if (known !== undefined && field?.kind === "filled" && isZero(found[known]))
+          delete found[known];
       }
       return found as Struct<M>;
     },
@@ -111,9 +139,12 @@ export function integer(range: keyof typeof RANGES, type: string = range): GoSch
     type,
     zero: 0,
     read(value, context) {
-      if (typeof value !== "number" && typeof value !== "bigint") throw typeMismatchError(value, type, context);
-      if (typeof value === "number" && !Number.isInteger(value)) throw typeMismatchError(value, type, context, { showsNumber: true });
-      if (value < min || value > max) throw typeMismatchError(value, type, context, { showsNumber: true });
+      if (typeof value !== "number" && typeof value !== "bigint")
+        throw typeMismatchError(value, type, context);
+      if (typeof value === "number" && !Number.isInteger(value))
+        throw typeMismatchError(value, type, context, { showsNumber: true });
+      if (value < min || value > max)
+        throw typeMismatchError(value, type, context, { showsNumber: true });
       return Number(value);
     },
   };
@@ -125,7 +156,8 @@ export const fraction: GoSchema<number> = {
   type: "float32",
   zero: 0,
   read(value, context) {
-    if (typeof value !== "number" && typeof value !== "bigint") throw typeMismatchError(value, "float32", context);
+    if (typeof value !== "number" && typeof value !== "bigint")
+      throw typeMismatchError(value, "float32", context);
     return Number(value);
   },
 };
@@ -161,7 +193,12 @@ export function dictionary<T>(of: GoSchema<T>): GoSchema<Readonly<Record<string,
       if (!isJsonObject(value)) throw typeMismatchError(value, `map[string]${of.type}`, context);
       // `fromEntries` defines properties instead of assigning them, so any key is safe, including
       // `__proto__`.
-      return Object.fromEntries(listEntries(value).map(([name, item]) => [name, item === null ? of.zero : of.read(item, context)]));
+      return Object.fromEntries(
+        listEntries(value).map(([name, item]) => [
+          name,
+          item === null ? of.zero : of.read(item, context),
+        ]),
+      );
     },
   };
 }
@@ -177,6 +214,18 @@ function isZero(value: unknown): boolean {
   return value === 0 || value === "" || value === false || value === undefined;
 }
 
-function typeMismatchError(value: Exclude<JsonValue, null>, type: string, context: DecodeContext, { showsNumber = false } = {}): Error {
-  return badRequest(formatGoTypeError(value, { type, struct: context.struct, path: context.path.join("."), showsNumber }));
+function typeMismatchError(
+  value: Exclude<JsonValue, null>,
+  type: string,
+  context: DecodeContext,
+  { showsNumber = false } = {},
+): Error {
+  return badRequest(
+    formatGoTypeError(value, {
+      type,
+      struct: context.struct,
+      path: context.path.join("."),
+      showsNumber,
+    }),
+  );
 }

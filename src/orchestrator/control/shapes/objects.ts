@@ -1,12 +1,33 @@
-import { always, bytes, dictionary, duration, flag, integer, list, omitEmpty, optional, struct, text } from "./go-schema.ts";
+import {
+  always,
+  bytes,
+  dictionary,
+  duration,
+  flag,
+  integer,
+  list,
+  omitEmpty,
+  optional,
+  struct,
+  text,
+} from "./go-schema.ts";
 
 /** Request body schemas for all objects except services, matching Docker API 1.41. */
 const labels = dictionary(text());
 const annotations = { Name: omitEmpty(text()), Labels: always(labels) } as const;
 const driver = struct("swarm.Driver", { Name: omitEmpty(text()), Options: omitEmpty(labels) });
 
-export const secretSpec = struct("swarm.SecretSpec", { ...annotations, Data: omitEmpty(bytes), Driver: optional(driver), Templating: optional(driver) });
-export const configSpec = struct("swarm.ConfigSpec", { ...annotations, Data: omitEmpty(bytes), Templating: optional(driver) });
+export const secretSpec = struct("swarm.SecretSpec", {
+  ...annotations,
+  Data: omitEmpty(bytes),
+  Driver: optional(driver),
+  Templating: optional(driver),
+});
+export const configSpec = struct("swarm.ConfigSpec", {
+  ...annotations,
+  Data: omitEmpty(bytes),
+  Templating: optional(driver),
+});
 
 export const nodeSpec = struct("swarm.NodeSpec", {
   ...annotations,
@@ -26,7 +47,13 @@ export const networkCreate = struct("types.NetworkCreateRequest", {
   Driver: always(text()),
   Scope: always(text()),
   EnableIPv6: always(flag),
-  IPAM: optional(struct("network.IPAM", { Driver: always(text()), Options: always(labels), Config: always(list(ipamConfig)) })),
+  IPAM: optional(
+    struct("network.IPAM", {
+      Driver: always(text()),
+      Options: always(labels),
+      Config: always(list(ipamConfig)),
+    }),
+  ),
   Internal: always(flag),
   Attachable: always(flag),
   Ingress: always(flag),
@@ -38,7 +65,9 @@ export const networkCreate = struct("types.NetworkCreateRequest", {
 
 export const swarmSpec = struct("swarm.Spec", {
   ...annotations,
-  Orchestration: always(struct("swarm.OrchestrationConfig", { TaskHistoryRetentionLimit: optional(integer("int64")) })),
+  Orchestration: always(
+    struct("swarm.OrchestrationConfig", { TaskHistoryRetentionLimit: optional(integer("int64")) }),
+  ),
   Raft: always(
     struct("swarm.RaftConfig", {
       SnapshotInterval: omitEmpty(integer("uint64")),
@@ -54,7 +83,12 @@ export const swarmSpec = struct("swarm.Spec", {
       NodeCertExpiry: omitEmpty(duration),
       ExternalCAs: omitEmpty(
         list(
-          struct("swarm.ExternalCA", { Protocol: always(text()), URL: always(text()), Options: omitEmpty(labels), CACert: always(text()) }),
+          struct("swarm.ExternalCA", {
+            Protocol: always(text()),
+            URL: always(text()),
+            Options: omitEmpty(labels),
+            CACert: always(text()),
+          }),
           "[]*swarm.ExternalCA",
         ),
       ),

@@ -1,4 +1,17 @@
-import { always, type Decoded, dictionary, duration, flag, fraction, integer, list, omitEmpty, optional, struct, text } from "./go-schema.ts";
+import {
+  always,
+  type Decoded,
+  dictionary,
+  duration,
+  flag,
+  fraction,
+  integer,
+  list,
+  omitEmpty,
+  optional,
+  struct,
+  text,
+} from "./go-schema.ts";
 
 /**
  * Request body schemas for services, matching the fields, types and `omitempty` tags of Docker API
@@ -24,18 +37,35 @@ const mount = struct("mount.Mount", {
   Target: omitEmpty(text()),
   ReadOnly: omitEmpty(flag),
   Consistency: omitEmpty(text("mount.Consistency")),
-  BindOptions: optional(struct("mount.BindOptions", { Propagation: omitEmpty(text("mount.Propagation")), NonRecursive: omitEmpty(flag) })),
+  BindOptions: optional(
+    struct("mount.BindOptions", {
+      Propagation: omitEmpty(text("mount.Propagation")),
+      NonRecursive: omitEmpty(flag),
+    }),
+  ),
   VolumeOptions: optional(
     struct("mount.VolumeOptions", {
       NoCopy: omitEmpty(flag),
       Labels: omitEmpty(labels),
-      DriverConfig: optional(struct("mount.Driver", { Name: omitEmpty(text()), Options: omitEmpty(labels) })),
+      DriverConfig: optional(
+        struct("mount.Driver", { Name: omitEmpty(text()), Options: omitEmpty(labels) }),
+      ),
     }),
   ),
-  TmpfsOptions: optional(struct("mount.TmpfsOptions", { SizeBytes: omitEmpty(integer("int64")), Mode: omitEmpty(integer("uint32", "fs.FileMode")) })),
+  TmpfsOptions: optional(
+    struct("mount.TmpfsOptions", {
+      SizeBytes: omitEmpty(integer("int64")),
+      Mode: omitEmpty(integer("uint32", "fs.FileMode")),
+    }),
+  ),
 });
 
-const fileFields = { Name: always(text()), UID: always(text()), GID: always(text()), Mode: always(integer("uint32", "fs.FileMode")) } as const;
+const fileFields = {
+  Name: always(text()),
+  UID: always(text()),
+  GID: always(text()),
+  Mode: always(integer("uint32", "fs.FileMode")),
+} as const;
 const secretReference = struct("swarm.SecretReference", {
   File: optional(struct("swarm.SecretReferenceFileTarget", fileFields)),
   SecretID: always(text()),
@@ -49,9 +79,21 @@ const configReference = struct("swarm.ConfigReference", {
 });
 
 const privileges = struct("swarm.Privileges", {
-  CredentialSpec: optional(struct("swarm.CredentialSpec", { Config: always(text()), File: always(text()), Registry: always(text()) })),
+  CredentialSpec: optional(
+    struct("swarm.CredentialSpec", {
+      Config: always(text()),
+      File: always(text()),
+      Registry: always(text()),
+    }),
+  ),
   SELinuxContext: optional(
-    struct("swarm.SELinuxContext", { Disable: always(flag), User: always(text()), Role: always(text()), Type: always(text()), Level: always(text()) }),
+    struct("swarm.SELinuxContext", {
+      Disable: always(flag),
+      User: always(text()),
+      Role: always(text()),
+      Type: always(text()),
+      Level: always(text()),
+    }),
   ),
 });
 
@@ -75,23 +117,49 @@ const containerSpec = struct("swarm.ContainerSpec", {
   StopGracePeriod: optional(duration),
   Healthcheck: optional(healthcheck),
   Hosts: omitEmpty(strings),
-  DNSConfig: optional(struct("swarm.DNSConfig", { Nameservers: omitEmpty(strings), Search: omitEmpty(strings), Options: omitEmpty(strings) })),
+  DNSConfig: optional(
+    struct("swarm.DNSConfig", {
+      Nameservers: omitEmpty(strings),
+      Search: omitEmpty(strings),
+      Options: omitEmpty(strings),
+    }),
+  ),
   Secrets: omitEmpty(list(secretReference, "[]*swarm.SecretReference")),
   Configs: omitEmpty(list(configReference, "[]*swarm.ConfigReference")),
   Isolation: omitEmpty(text("container.Isolation")),
   Sysctls: omitEmpty(labels),
   CapabilityAdd: omitEmpty(strings),
   CapabilityDrop: omitEmpty(strings),
-  Ulimits: omitEmpty(list(struct("units.Ulimit", { Name: always(text()), Hard: always(integer("int64")), Soft: always(integer("int64")) }), "[]*units.Ulimit")),
+  Ulimits: omitEmpty(
+    list(
+      struct("units.Ulimit", {
+        Name: always(text()),
+        Hard: always(integer("int64")),
+        Soft: always(integer("int64")),
+      }),
+      "[]*units.Ulimit",
+    ),
+  ),
 });
 
 const genericResource = struct("swarm.GenericResource", {
-  NamedResourceSpec: optional(struct("swarm.NamedGenericResource", { Kind: always(text()), Value: always(text()) })),
-  DiscreteResourceSpec: optional(struct("swarm.DiscreteGenericResource", { Kind: always(text()), Value: always(integer("int64")) })),
+  NamedResourceSpec: optional(
+    struct("swarm.NamedGenericResource", { Kind: always(text()), Value: always(text()) }),
+  ),
+  DiscreteResourceSpec: optional(
+    struct("swarm.DiscreteGenericResource", {
+      Kind: always(text()),
+      Value: always(integer("int64")),
+    }),
+  ),
 });
 const resources = struct("swarm.ResourceRequirements", {
   Limits: optional(
-    struct("swarm.Limit", { NanoCPUs: omitEmpty(integer("int64")), MemoryBytes: omitEmpty(integer("int64")), Pids: omitEmpty(integer("int64")) }),
+    struct("swarm.Limit", {
+      NanoCPUs: omitEmpty(integer("int64")),
+      MemoryBytes: omitEmpty(integer("int64")),
+      Pids: omitEmpty(integer("int64")),
+    }),
   ),
   Reservations: optional(
     struct("swarm.Resources", {
@@ -103,15 +171,28 @@ const resources = struct("swarm.ResourceRequirements", {
 });
 
 const networkAttachments = omitEmpty(
-  list(struct("swarm.NetworkAttachmentConfig", { Target: omitEmpty(text()), Aliases: omitEmpty(strings), DriverOpts: omitEmpty(labels) })),
+  list(
+    struct("swarm.NetworkAttachmentConfig", {
+      Target: omitEmpty(text()),
+      Aliases: omitEmpty(strings),
+      DriverOpts: omitEmpty(labels),
+    }),
+  ),
 );
 
 const taskSpec = struct("swarm.TaskSpec", {
   ContainerSpec: optional(containerSpec),
   PluginSpec: optional(
-    struct("runtime.PluginSpec", { name: omitEmpty(text()), remote: omitEmpty(text()), disabled: omitEmpty(flag), env: omitEmpty(strings) }),
+    struct("runtime.PluginSpec", {
+      name: omitEmpty(text()),
+      remote: omitEmpty(text()),
+      disabled: omitEmpty(flag),
+      env: omitEmpty(strings),
+    }),
   ),
-  NetworkAttachmentSpec: optional(struct("swarm.NetworkAttachmentSpec", { ContainerID: always(text()) })),
+  NetworkAttachmentSpec: optional(
+    struct("swarm.NetworkAttachmentSpec", { ContainerID: always(text()) }),
+  ),
   Resources: optional(resources),
   RestartPolicy: optional(
     struct("swarm.RestartPolicy", {
@@ -124,9 +205,17 @@ const taskSpec = struct("swarm.TaskSpec", {
   Placement: optional(
     struct("swarm.Placement", {
       Constraints: omitEmpty(strings),
-      Preferences: omitEmpty(list(struct("swarm.PlacementPreference", { Spread: optional(struct("swarm.SpreadOver", { SpreadDescriptor: always(text()) })) }))),
+      Preferences: omitEmpty(
+        list(
+          struct("swarm.PlacementPreference", {
+            Spread: optional(struct("swarm.SpreadOver", { SpreadDescriptor: always(text()) })),
+          }),
+        ),
+      ),
       MaxReplicas: omitEmpty(integer("uint64")),
-      Platforms: omitEmpty(list(struct("swarm.Platform", { Architecture: omitEmpty(text()), OS: omitEmpty(text()) }))),
+      Platforms: omitEmpty(
+        list(struct("swarm.Platform", { Architecture: omitEmpty(text()), OS: omitEmpty(text()) })),
+      ),
     }),
   ),
   Networks: networkAttachments,
@@ -160,9 +249,16 @@ const endpointSpec = struct("swarm.EndpointSpec", {
 });
 
 const mode = struct("swarm.ServiceMode", {
-  Replicated: optional(struct("swarm.ReplicatedService", { Replicas: optional(integer("uint64")) })),
+  Replicated: optional(
+    struct("swarm.ReplicatedService", { Replicas: optional(integer("uint64")) }),
+  ),
   Global: optional(struct("swarm.GlobalService", {})),
-  ReplicatedJob: optional(struct("swarm.ReplicatedJob", { MaxConcurrent: optional(integer("uint64")), TotalCompletions: optional(integer("uint64")) })),
+  ReplicatedJob: optional(
+    struct("swarm.ReplicatedJob", {
+      MaxConcurrent: optional(integer("uint64")),
+      TotalCompletions: optional(integer("uint64")),
+    }),
+  ),
   GlobalJob: optional(struct("swarm.GlobalJob", {})),
 });
 

@@ -22,20 +22,27 @@ export class BoundSlots {
   remediesFor(task: TaskRow, nodeLoads: NodeLoads): readonly string[] | undefined {
     const { services, nodes, networks } = this.#view;
     const service = services.get(task.serviceId);
-    if (service === undefined || !isWanted(task) || hasEnded(task) || !needsSlotData(service, task)) return undefined;
+    if (service === undefined || !isWanted(task) || hasEnded(task) || !needsSlotData(service, task))
+      return undefined;
     if (!isUnplaced(task) && !isOnLostNode(task, nodes.get(task.nodeId))) return undefined;
     const slot = this.#getSlot(task);
-    const dataNode = findDataNode(service, task.slot, slot, { findNode: (id) => nodes.get(id), now: this.#now });
+    const dataNode = findDataNode(service, task.slot, slot, {
+      findNode: (id) => nodes.get(id),
+      now: this.#now,
+    });
     if (dataNode === undefined) return undefined;
     const command = `kvorum service release ${service.spec.Name}.${task.slot}`;
     const release = `To start it on another node, without the data on ${dataNode.hostname}, run: ${command}`;
     if (!isUnplaced(task)) return [release];
     const host = findDataHost(dataNode, nodeLoads);
-    return host === undefined ? [release] : [...remediesFor(task, [host], { networks, nodeLoads }), release];
+    return host === undefined
+      ? [release]
+      : [...remediesFor(task, [host], { networks, nodeLoads }), release];
   }
 
   #getSlot({ serviceId, slot }: TaskRow): Slot {
-    const slots = this.#slotsByService.get(serviceId) ?? groupBySlot(this.#view.tasksOfService(serviceId));
+    const slots =
+      this.#slotsByService.get(serviceId) ?? groupBySlot(this.#view.tasksOfService(serviceId));
     this.#slotsByService.set(serviceId, slots);
     return slots.get(slot) ?? [];
   }

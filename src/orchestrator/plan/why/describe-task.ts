@@ -1,4 +1,9 @@
-import { isOnLostEngine, type NodeRow, type TaskReasonBy, type TaskRow } from "../../../model/index.ts";
+import {
+  isOnLostEngine,
+  type NodeRow,
+  type TaskReasonBy,
+  type TaskRow,
+} from "../../../model/index.ts";
 import { isUnplaced } from "../place.ts";
 import { hasEnded, isWanted } from "../states.ts";
 
@@ -11,14 +16,18 @@ export function describeTask(task: TaskRow, node: NodeRow | undefined, nodes: nu
   if (hasEnded(task)) return describeEnded(task, name);
   if (!isWanted(task)) {
     if (task.nodeId === "") return `Was cancelled before it was scheduled${formatReason(task)}`;
-    if (node === undefined || node.status.state === "down") return `Is waiting to stop on ${name}, which cannot be reached${formatReason(task)}`;
-    if (isOnLostEngine(task, node)) return `Is waiting to stop on ${name}, whose Docker Engine is unavailable${formatReason(task)}`;
+    if (node === undefined || node.status.state === "down")
+      return `Is waiting to stop on ${name}, which cannot be reached${formatReason(task)}`;
+    if (isOnLostEngine(task, node))
+      return `Is waiting to stop on ${name}, whose Docker Engine is unavailable${formatReason(task)}`;
     return `Is stopping on ${name}${formatReason(task)}`;
   }
-  if (isUnplaced(task)) return `Waits for a node: ${task.status.error || "the next plan places it"}${formatReason(task)}`;
+  if (isUnplaced(task))
+    return `Waits for a node: ${task.status.error || "the next plan places it"}${formatReason(task)}`;
   if (node === undefined) return `Was on node ${name}, which has left the cluster`;
   if (node.status.state === "down") return `Was last seen on ${name}, which is down`;
-  if (isOnLostEngine(task, node)) return `Was last seen on ${name}, whose Docker Engine is unavailable`;
+  if (isOnLostEngine(task, node))
+    return `Was last seen on ${name}, whose Docker Engine is unavailable`;
   return `${describeProgress(task, name)}${formatReason(task)}${nodes === 1 ? "" : describeCandidates(task)}`;
 }
 
@@ -35,9 +44,18 @@ function describeProgress({ status, desiredState, notBefore }: TaskRow, name: st
 function describeEnded({ status, reason }: TaskRow, name: string): string {
   const { state, error, exitCode } = status;
   const where = name === "" ? "" : ` on ${name}`;
-  const code = exitCode === undefined || exitCode === 0 || error.includes(`(${exitCode})`) ? "" : ` with exit code ${exitCode}`;
-  const outcome = { complete: "Completed", failed: "Failed", rejected: "Was rejected", orphaned: "Was orphaned" }[state as string];
-  if (outcome === undefined) return `Stopped${where}${reason?.kind === "stopped" ? formatReason({ reason }) : ""}`;
+  const code =
+    exitCode === undefined || exitCode === 0 || error.includes(`(${exitCode})`)
+      ? ""
+      : ` with exit code ${exitCode}`;
+  const outcome = {
+    complete: "Completed",
+    failed: "Failed",
+    rejected: "Was rejected",
+    orphaned: "Was orphaned",
+  }[state as string];
+  if (outcome === undefined)
+    return `Stopped${where}${reason?.kind === "stopped" ? formatReason({ reason }) : ""}`;
   const last = reason?.by === "policy" ? "; the restart policy allows no other task" : "";
   return `${outcome}${where}${code}${error === "" ? "" : `: ${error}`}${last}`;
 }
@@ -61,5 +79,7 @@ function formatReason({ reason }: Pick<TaskRow, "reason">): string {
 
 function describeCandidates({ reason }: TaskRow): string {
   if (reason?.kind !== "placed" || reason.candidates === undefined) return "";
-  return reason.candidates === 1 ? "; no other node was suitable" : `; ${reason.candidates} nodes were suitable`;
+  return reason.candidates === 1
+    ? "; no other node was suitable"
+    : `; ${reason.candidates} nodes were suitable`;
 }

@@ -26,12 +26,21 @@ export type Subject =
  * Explains the placement of a task, or of all tasks of a service or node. Yields after each unit of
  * work, since there may be many.
  */
-export function* explain(view: SwarmView, subject: Subject, now: number): Generator<void, Explanation> {
+export function* explain(
+  view: SwarmView,
+  subject: Subject,
+  now: number,
+): Generator<void, Explanation> {
   const { kind, row } = subject;
   const tasks = listSubjectTasks(view, subject);
   // When truncating, list unscheduled tasks first.
   const shown =
-    tasks.length <= MAX_EXPLAINED_TASKS ? tasks : [...tasks.filter(isUnplaced), ...tasks.filter((task) => !isUnplaced(task))].slice(0, MAX_EXPLAINED_TASKS);
+    tasks.length <= MAX_EXPLAINED_TASKS
+      ? tasks
+      : [...tasks.filter(isUnplaced), ...tasks.filter((task) => !isUnplaced(task))].slice(
+          0,
+          MAX_EXPLAINED_TASKS,
+        );
   const nodeLoads = shown.some(isUnplaced) ? yield* buildNodeLoads(view) : new NodeLoads();
   /** Cached, because tasks with the same spec have the same remedies. */
   const remedies = new Map<string, readonly string[]>();
@@ -45,12 +54,19 @@ export function* explain(view: SwarmView, subject: Subject, now: number): Genera
       continue;
     }
     const key = `${task.serviceId} ${task.specIndex} ${task.nodeId}`;
-    if (isUnplaced(task) && !remedies.has(key)) remedies.set(key, remediesFor(task, hostsFor(task, nodeLoads), { networks: view.networks, nodeLoads }));
+    if (isUnplaced(task) && !remedies.has(key))
+      remedies.set(
+        key,
+        remediesFor(task, hostsFor(task, nodeLoads), { networks: view.networks, nodeLoads }),
+      );
     explained.push(explainTask(view, task, isUnplaced(task) ? (remedies.get(key) ?? []) : []));
     yield;
   }
   const summary = summarize(view, subject, tasks) ?? explained[0]?.text ?? "";
-  const awaitsPromotion = kind === "service" && row.updateStatus?.state === "paused" && row.updateStatus.awaitsPromotion === true;
+  const awaitsPromotion =
+    kind === "service" &&
+    row.updateStatus?.state === "paused" &&
+    row.updateStatus.awaitsPromotion === true;
   return {
     kind,
     id: row.id,
@@ -74,7 +90,11 @@ function listSubjectTasks(view: SwarmView, { kind, row }: Subject): readonly Tas
 }
 
 /** Returns the summary of a service or node, or `undefined` for a single task. */
-function summarize(view: SwarmView, { kind, row }: Subject, tasks: readonly TaskRow[]): string | undefined {
+function summarize(
+  view: SwarmView,
+  { kind, row }: Subject,
+  tasks: readonly TaskRow[],
+): string | undefined {
   switch (kind) {
     case "service":
       return summarizeService(view, row, tasks);
@@ -96,7 +116,10 @@ function* buildNodeLoads(view: SwarmView): Generator<void, NodeLoads> {
   return nodeLoads;
 }
 
-function hostsFor({ nodeId }: TaskRow, nodeLoads: NodeLoads): Iterable<ReturnType<NodeLoads["hosts"]> extends Iterable<infer H> ? H : never> {
+function hostsFor(
+  { nodeId }: TaskRow,
+  nodeLoads: NodeLoads,
+): Iterable<ReturnType<NodeLoads["hosts"]> extends Iterable<infer H> ? H : never> {
   if (nodeId === "") return nodeLoads.hosts();
   const own = nodeLoads.host(nodeId);
   return own === undefined ? [] : [own];
@@ -130,13 +153,20 @@ function shortName(view: SwarmView, { serviceId, serviceName, slot, nodeId }: Ta
   return `${view.services.get(serviceId)?.spec.Name ?? serviceName}.${slot || nodeId}`;
 }
 
-function summarizeService(view: SwarmView, { spec, updateStatus, job }: ServiceRow, tasks: readonly TaskRow[]): string {
+function summarizeService(
+  view: SwarmView,
+  { spec, updateStatus, job }: ServiceRow,
+  tasks: readonly TaskRow[],
+): string {
   const { Replicated, ReplicatedJob, GlobalJob } = spec.Mode;
-  const isLost = (task: TaskRow): boolean => !hasEnded(task) && isOnLostNode(task, view.nodes.get(task.nodeId));
+  const isLost = (task: TaskRow): boolean =>
+    !hasEnded(task) && isOnLostNode(task, view.nodes.get(task.nodeId));
   const wanted = tasks.filter((task) => isWanted(task) && !isLost(task));
   const running = wanted.filter(isRunning).length;
   const lost = tasks.filter((task) => isWanted(task) && isRunning(task) && isLost(task)).length;
-  const completed = tasks.filter(({ jobIteration, status }) => jobIteration === job?.iteration && status.state === "complete").length;
+  const completed = tasks.filter(
+    ({ jobIteration, status }) => jobIteration === job?.iteration && status.state === "complete",
+  ).length;
   const waiting = wanted.filter((task) => isUnplaced(task));
   const counts =
     ReplicatedJob !== undefined || GlobalJob !== undefined
@@ -149,26 +179,41 @@ function summarizeService(view: SwarmView, { spec, updateStatus, job }: ServiceR
     first === undefined
       ? ""
       : `; ${waiting.length} ${waiting.length === 1 ? "waits" : "wait"} for a node: ${first.status.error || "the next plan places them"}`;
-  const update = updateStatus === undefined || updateStatus.completedAt !== undefined ? "" : `; ${updateStatus.message}`;
-  const unreachable = lost === 0 ? "" : `; ${lost} ${lost === 1 ? "task is" : "tasks are"} unreachable`;
+  const update =
+    updateStatus === undefined || updateStatus.completedAt !== undefined
+      ? ""
+      : `; ${updateStatus.message}`;
+  const unreachable =
+    lost === 0 ? "" : `; ${lost} ${lost === 1 ? "task is" : "tasks are"} unreachable`;
   return `${counts}${unreachable}${pending}${update}`;
 }
 
 function summarizeNode({ spec, status }: NodeRow, tasks: readonly TaskRow[]): string {
   const count = tasks.filter((task) => isWanted(task) && !hasEnded(task)).length;
   const has = `${count} ${count === 1 ? "task is" : "tasks are"} here`;
-  if (status.state !== "ready") return `The node is ${status.state}${status.message === "" ? "" : ` (${status.message})`}: it gets no tasks; ${has}`;
+  if (status.state !== "ready")
+    return `The node is ${status.state}${status.message === "" ? "" : ` (${status.message})`}: it gets no tasks; ${has}`;
   if (spec.Availability === "drain") return `The node is drained: its tasks move to others; ${has}`;
-  if (spec.Availability === "pause") return `The node is paused: it keeps its tasks and gets no others; ${has}`;
+  if (spec.Availability === "pause")
+    return `The node is paused: it keeps its tasks and gets no others; ${has}`;
   return `The node is ready and takes tasks; ${has}`;
 }
 
 function describeMissingCapabilities(node: NodeRow): readonly string[] {
-  return listMissingCapabilities(node).map(([name, { reason }]) => `${CAPABILITY_TITLES[name]} are unavailable (${reason})`);
+  return listMissingCapabilities(node).map(
+    ([name, { reason }]) => `${CAPABILITY_TITLES[name]} are unavailable (${reason})`,
+  );
 }
 
 function bySlot(a: TaskRow, b: TaskRow): number {
-  return a.slot - b.slot || (a.slot === 0 && a.nodeId !== b.nodeId ? (a.nodeId < b.nodeId ? -1 : 1) : b.createIndex - a.createIndex);
+  return (
+    a.slot - b.slot ||
+    (a.slot === 0 && a.nodeId !== b.nodeId
+      ? a.nodeId < b.nodeId
+        ? -1
+        : 1
+      : b.createIndex - a.createIndex)
+  );
 }
 
 function byName(a: TaskRow, b: TaskRow): number {

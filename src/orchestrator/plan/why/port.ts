@@ -1,4 +1,11 @@
-import type { ExplainedTask, Explanation, NodeRow, PortConfig, ServiceRow, TaskRow } from "../../../model/index.ts";
+import type {
+  ExplainedTask,
+  Explanation,
+  NodeRow,
+  PortConfig,
+  ServiceRow,
+  TaskRow,
+} from "../../../model/index.ts";
 import type { SwarmView } from "../../../server/state/index.ts";
 import { MAX_NAMED_NODES } from "../limits.ts";
 import { hasEnded, isRunning, isWanted } from "../states.ts";
@@ -28,23 +35,46 @@ export interface PortQuery {
  */
 export function* explainPort(view: SwarmView, query: PortQuery): Generator<void, Explanation> {
   const { service, port: asked } = query;
-  const { name, id, tasks, omitted } = yield* explain(view, { kind: "service", row: service }, query.now);
+  const { name, id, tasks, omitted } = yield* explain(
+    view,
+    { kind: "service", row: service },
+    query.now,
+  );
   const about = { kind: "port", id, name: `${name}:${asked}` } as const;
   const port = findPort(service, asked);
-  if (port === undefined) return { ...about, summary: describeUnpublished(view, service), tasks: [], omitted: 0 };
-  const shown = tasks.flatMap((task) => explainTaskPort(view, view.tasks.get(task.id), { task, port }));
+  if (port === undefined)
+    return { ...about, summary: describeUnpublished(view, service), tasks: [], omitted: 0 };
+  const shown = tasks.flatMap((task) =>
+    explainTaskPort(view, view.tasks.get(task.id), { task, port }),
+  );
   const backends = shown.filter(({ takes }) => takes).map(({ task }) => task);
-  return { ...about, summary: summarizePort(port, backends, query), tasks: shown.map(({ task }) => task), omitted };
+  return {
+    ...about,
+    summary: summarizePort(port, backends, query),
+    tasks: shown.map(({ task }) => task),
+    omitted,
+  };
 }
 
 function findPort({ endpoint }: ServiceRow, asked: number): PortConfig | undefined {
-  return endpoint.ports.find(({ PublishedPort }) => PublishedPort === asked) ?? endpoint.ports.find(({ TargetPort }) => TargetPort === asked);
+  return (
+    endpoint.ports.find(({ PublishedPort }) => PublishedPort === asked) ??
+    endpoint.ports.find(({ TargetPort }) => TargetPort === asked)
+  );
 }
 
 function describeUnpublished(view: SwarmView, { endpoint, spec }: ServiceRow): string {
-  const published = endpoint.ports.map(({ PublishedPort, TargetPort }) => `${PublishedPort ?? "a port of each node"} for port ${TargetPort}`);
-  const networks = (spec.TaskTemplate.Networks ?? spec.Networks ?? []).flatMap(({ Target = "" }) => view.networks.get(Target)?.spec.Name ?? []);
-  const inside = networks.length === 0 ? "" : `; containers on ${networks.join(" and ")} reach all its ports at ${spec.Name}`;
+  const published = endpoint.ports.map(
+    ({ PublishedPort, TargetPort }) =>
+      `${PublishedPort ?? "a port of each node"} for port ${TargetPort}`,
+  );
+  const networks = (spec.TaskTemplate.Networks ?? spec.Networks ?? []).flatMap(
+    ({ Target = "" }) => view.networks.get(Target)?.spec.Name ?? [],
+  );
+  const inside =
+    networks.length === 0
+      ? ""
+      : `; containers on ${networks.join(" and ")} reach all its ports at ${spec.Name}`;
   return `It is not published${published.length === 0 ? "" : `: the service publishes ${published.join(", ")}`}${inside}`;
 }
 
@@ -61,11 +91,25 @@ function explainTaskPort(
 ): readonly Explained[] {
   if (row === undefined || hasEnded(row)) return [];
   const node = view.nodes.get(row.nodeId);
-  const own = row.status.ports.find(({ TargetPort, Protocol }) => TargetPort === port.TargetPort && (Protocol ?? "tcp") === (port.Protocol ?? "tcp"));
-  const isReached = isRunning(row) && isWanted(row) && node !== undefined && node.status.state !== "down";
+  const own = row.status.ports.find(
+    ({ TargetPort, Protocol }) =>
+      TargetPort === port.TargetPort && (Protocol ?? "tcp") === (port.Protocol ?? "tcp"),
+  );
+  const isReached =
+    isRunning(row) && isWanted(row) && node !== undefined && node.status.state !== "down";
   if (isReached && own !== undefined)
-    return [{ task: { ...task, text: `Takes connections at ${formatNodeAddress(node)}:${own.PublishedPort} on ${task.node}` }, takes: true }];
-  const because = isReached ? `it was started before the port was published` : `${task.text.charAt(0).toLowerCase()}${task.text.slice(1)}`;
+    return [
+      {
+        task: {
+          ...task,
+          text: `Takes connections at ${formatNodeAddress(node)}:${own.PublishedPort} on ${task.node}`,
+        },
+        takes: true,
+      },
+    ];
+  const because = isReached
+    ? `it was started before the port was published`
+    : `${task.text.charAt(0).toLowerCase()}${task.text.slice(1)}`;
   return [{ task: { ...task, text: `Takes no connections: ${because}` }, takes: false }];
 }
 
@@ -73,25 +117,39 @@ function formatNodeAddress({ status }: NodeRow): string {
   return status.address.includes(":") ? `[${status.address}]` : status.address;
 }
 
-function summarizePort(port: PortConfig, backends: readonly ExplainedTask[], { node, fault, service }: PortQuery): string {
+function summarizePort(
+  port: PortConfig,
+  backends: readonly ExplainedTask[],
+  { node, fault, service }: PortQuery,
+): string {
   const { PublishedPort, Protocol = "tcp" } = port;
   const here = node?.description?.Hostname || node?.id;
   const at = `Port ${PublishedPort ?? port.TargetPort}`;
   const isHostMode = port.PublishMode === "host";
   if (isHostMode || service.spec.Labels[LOCAL]?.trim().toLowerCase() === "true") {
-    const why = isHostMode ? "it is published with mode=host" : `the service has the label ${LOCAL}`;
+    const why = isHostMode
+      ? "it is published with mode=host"
+      : `the service has the label ${LOCAL}`;
     const nodes = [...new Set(backends.map((task) => task.node))];
-    if (here !== undefined && nodes.includes(here)) return `${at} of ${here} leads to the task there alone, since ${why}`;
-    const elsewhere = nodes.length === 0 ? "and no task takes connections" : `such as ${nodes.slice(0, MAX_NAMED_NODES).join(", ")}`;
+    if (here !== undefined && nodes.includes(here))
+      return `${at} of ${here} leads to the task there alone, since ${why}`;
+    const elsewhere =
+      nodes.length === 0
+        ? "and no task takes connections"
+        : `such as ${nodes.slice(0, MAX_NAMED_NODES).join(", ")}`;
     return `${at} is ${here === undefined ? "open" : `closed on ${here}: since ${why}, it is open`} only on nodes with a task, ${elsewhere}`;
   }
   const closed = fault(`${PublishedPort}/${Protocol}`);
-  if (closed !== "") return `${at} is closed on ${here}: ${closed}. Free it, or use another node: ${describeBackends(backends)}`;
+  if (closed !== "")
+    return `${at} is closed on ${here}: ${closed}. Free it, or use another node: ${describeBackends(backends)}`;
   return `${at} of ${here ?? "every node"} ${describeBackends(backends)}`;
 }
 
 function describeBackends(backends: readonly ExplainedTask[]): string {
   const [first] = backends;
-  if (first === undefined) return "leads nowhere: no task takes connections, and clients wait up to ten seconds for one";
-  return backends.length === 1 ? `leads to ${first.name} on ${first.node}` : `leads to ${backends.length} tasks (round-robin)`;
+  if (first === undefined)
+    return "leads nowhere: no task takes connections, and clients wait up to ten seconds for one";
+  return backends.length === 1
+    ? `leads to ${first.name} on ${first.node}`
+    : `leads to ${backends.length} tasks (round-robin)`;
 }

@@ -20,9 +20,16 @@ interface UnmetRequirement {
 /**
  * Suggests changes that would make a task schedulable, on the nodes that fail the fewest filters.
  */
-export function remediesFor(task: TaskRow, hosts: Iterable<Host>, cluster: ClusterLayout): readonly string[] {
+export function remediesFor(
+  task: TaskRow,
+  hosts: Iterable<Host>,
+  cluster: ClusterLayout,
+): readonly string[] {
   const needs = getTaskRequirements(task, cluster);
-  const groups = new Map<string, { readonly filters: readonly FilterName[]; readonly hosts: Host[] }>();
+  const groups = new Map<
+    string,
+    { readonly filters: readonly FilterName[]; readonly hosts: Host[] }
+  >();
   for (const host of hosts) {
     const filters = listFailingFilters(host, needs);
     // The task now fits, so the next plan will schedule it.
@@ -31,27 +38,47 @@ export function remediesFor(task: TaskRow, hosts: Iterable<Host>, cluster: Clust
     groups.set(filters.join(), group);
     group.hosts.push(host);
   }
-  const [nearest] = [...groups.values()].sort((a, b) => a.filters.length - b.filters.length || b.hosts.length - a.hosts.length);
+  const [nearest] = [...groups.values()].sort(
+    (a, b) => a.filters.length - b.filters.length || b.hosts.length - a.hosts.length,
+  );
   if (nearest === undefined) return ["Add a node: the cluster has none that could run it"];
   // If some nodes fail only one filter, each such group is an alternative. Otherwise all fixes must
   // apply to the same node.
-  const alternatives = nearest.filters.length === 1 ? [...groups.values()].filter(({ filters }) => filters.length === 1) : [nearest];
+  const alternatives =
+    nearest.filters.length === 1
+      ? [...groups.values()].filter(({ filters }) => filters.length === 1)
+      : [nearest];
   return alternatives.flatMap(({ filters, hosts: own }) =>
-    filters.flatMap((filter) => REMEDIES[filter]({ task, needs, hosts: own, names: formatHostNames(own) })),
+    filters.flatMap((filter) =>
+      REMEDIES[filter]({ task, needs, hosts: own, names: formatHostNames(own) }),
+    ),
   );
 }
 
 const REMEDIES: Readonly<Record<FilterName, (lack: UnmetRequirement) => readonly string[]>> = {
   ready: ({ hosts }) => {
-    const [idle, unready] = [hosts.filter(({ node }) => node.status.state === "ready"), hosts.filter(({ node }) => node.status.state !== "ready")];
+    const [idle, unready] = [
+      hosts.filter(({ node }) => node.status.state === "ready"),
+      hosts.filter(({ node }) => node.status.state !== "ready"),
+    ];
     return [
-      ...(idle.length === 0 ? [] : [`Set ${formatHostNames(idle)} to active again: ${idle.length === 1 ? "it takes" : "they take"} no new tasks`]),
-      ...(unready.length === 0 ? [] : [`Bring ${formatHostNames(unready)} back: ${unready.length === 1 ? "it is" : "they are"} not ready`]),
+      ...(idle.length === 0
+        ? []
+        : [
+            `Set ${formatHostNames(idle)} to active again: ${idle.length === 1 ? "it takes" : "they take"} no new tasks`,
+          ]),
+      ...(unready.length === 0
+        ? []
+        : [
+            `Bring ${formatHostNames(unready)} back: ${unready.length === 1 ? "it is" : "they are"} not ready`,
+          ]),
     ];
   },
   capabilities: capabilityRemedies,
   resources: resourceRemedies,
-  plugins: ({ needs, names }) => [`Install the plugins it needs (${needs.plugins.join(", ")}) on ${names}`],
+  plugins: ({ needs, names }) => [
+    `Install the plugins it needs (${needs.plugins.join(", ")}) on ${names}`,
+  ],
   constraints: ({ task, hosts }) =>
     (task.spec.Placement?.Constraints ?? []).flatMap((text) => {
       const meets = compileConstraints([text]);
@@ -64,21 +91,32 @@ const REMEDIES: Readonly<Record<FilterName, (lack: UnmetRequirement) => readonly
   "host-ports": ({ needs, hosts, names }) => [
     `Free port ${needs.ports.filter((port) => hosts.some(({ ports }) => ports.has(port))).join(", ")} of ${names}, or add a node`,
   ],
-  "max-replicas": ({ needs }) => [`Allow more than ${needs.maxReplicas} of its tasks on a node, or add a node`],
+  "max-replicas": ({ needs }) => [
+    `Allow more than ${needs.maxReplicas} of its tasks on a node, or add a node`,
+  ],
 };
 
 /** Returns one remedy for each distinct reason, up to `MAX_NAMED_NODES` of them. */
 function capabilityRemedies({ needs, hosts }: UnmetRequirement): readonly string[] {
-  const groups = new Map<string, { readonly title: string; readonly reason: string; readonly hosts: Host[] }>();
+  const groups = new Map<
+    string,
+    { readonly title: string; readonly reason: string; readonly hosts: Host[] }
+  >();
   for (const host of hosts) {
     const unmet = findUnmet(host.node, needs.capabilities);
     if (unmet === undefined) continue;
     const key = `${unmet.capability} ${unmet.reason}`;
-    const group = groups.get(key) ?? { title: CAPABILITY_TITLES[unmet.capability], reason: unmet.reason, hosts: [] };
+    const group = groups.get(key) ?? {
+      title: CAPABILITY_TITLES[unmet.capability],
+      reason: unmet.reason,
+      hosts: [],
+    };
     group.hosts.push(host);
     groups.set(key, group);
   }
-  return [...groups.values()].slice(0, MAX_NAMED_NODES).map((group) => `Enable ${group.title} on ${formatHostNames(group.hosts)}: ${group.reason}`);
+  return [...groups.values()]
+    .slice(0, MAX_NAMED_NODES)
+    .map((group) => `Enable ${group.title} on ${formatHostNames(group.hosts)}: ${group.reason}`);
 }
 
 const NODE_LABEL = "node.labels.";
@@ -87,20 +125,35 @@ function constraintRemedy(text: string, names: string): string {
   const constraint = parseConstraint(text);
   if ("fault" in constraint) return `Correct the constraint ${text}: ${constraint.fault}`;
   const { key, equal, value } = constraint;
-  if (!key.toLowerCase().startsWith(NODE_LABEL)) return `Change the constraint ${text}, or add a node that meets it`;
+  if (!key.toLowerCase().startsWith(NODE_LABEL))
+    return `Change the constraint ${text}, or add a node that meets it`;
   const label = `${key.slice(NODE_LABEL.length)}=${value}`;
   return `${equal ? `Give ${names} the label ${label}` : `Remove the label ${label} from ${names}`}, or change the constraint ${text}`;
 }
 
 function resourceRemedies({ needs, hosts }: UnmetRequirement): readonly string[] {
-  const memory = (host: Host): Amount => ({ total: host.node.description?.Resources.MemoryBytes ?? 0, taken: host.memoryBytes });
-  const cpus = (host: Host): Amount => ({ total: host.node.description?.Resources.NanoCPUs ?? 0, taken: host.nanoCpus });
+  const memory = (host: Host): Amount => ({
+    total: host.node.description?.Resources.MemoryBytes ?? 0,
+    taken: host.memoryBytes,
+  });
+  const cpus = (host: Host): Amount => ({
+    total: host.node.description?.Resources.NanoCPUs ?? 0,
+    taken: host.nanoCpus,
+  });
   return [
-    ...resourceRemedy(hosts, needs.memoryBytes, { amountOf: memory, text: (bytes) => `${Math.ceil(bytes / 2 ** 20)} MiB of memory` }),
-    ...resourceRemedy(hosts, needs.nanoCpus, { amountOf: cpus, text: (nanos) => `${Math.ceil(nanos / 1e7) / 100} CPUs` }),
+    ...resourceRemedy(hosts, needs.memoryBytes, {
+      amountOf: memory,
+      text: (bytes) => `${Math.ceil(bytes / 2 ** 20)} MiB of memory`,
+    }),
+    ...resourceRemedy(hosts, needs.nanoCpus, {
+      amountOf: cpus,
+      text: (nanos) => `${Math.ceil(nanos / 1e7) / 100} CPUs`,
+    }),
     ...[...needs.generic].flatMap(([kind, wanted]) => {
       const maxFree = Math.max(...hosts.map((host) => getFreeGenericResources(host, kind).amount));
-      return wanted <= maxFree ? [] : [`Free ${wanted - maxFree} of ${kind} on a node, or add a node that has ${wanted}`];
+      return wanted <= maxFree
+        ? []
+        : [`Free ${wanted - maxFree} of ${kind} on a node, or add a node that has ${wanted}`];
     }),
   ];
 }
@@ -115,14 +168,23 @@ interface Resource {
   text(amount: number): string;
 }
 
-function resourceRemedy(hosts: readonly Host[], wanted: number, { amountOf, text }: Resource): readonly string[] {
+function resourceRemedy(
+  hosts: readonly Host[],
+  wanted: number,
+  { amountOf, text }: Resource,
+): readonly string[] {
   const amounts = hosts.map((host) => ({ name: getHostName(host), ...amountOf(host) }));
   const [freest] = amounts.sort((a, b) => b.total - b.taken - (a.total - a.taken));
   if (freest === undefined || wanted <= freest.total - freest.taken) return [];
   const largest = Math.max(...amounts.map(({ total }) => total));
-  if (wanted > largest) return [`Reserve less than ${text(wanted)}, or add a larger node: the largest has ${text(largest)}`];
+  if (wanted > largest)
+    return [
+      `Reserve less than ${text(wanted)}, or add a larger node: the largest has ${text(largest)}`,
+    ];
   const free = Math.max(0, freest.total - freest.taken);
-  return [`Free ${text(wanted - free)} on ${freest.name}, reserve less than ${text(wanted)}, or add a node`];
+  return [
+    `Free ${text(wanted - free)} on ${freest.name}, reserve less than ${text(wanted)}, or add a node`,
+  ];
 }
 
 export function getHostName({ node }: Host): string {
@@ -131,6 +193,7 @@ export function getHostName({ node }: Host): string {
 
 function formatHostNames(hosts: readonly Host[]): string {
   const names = hosts.slice(0, MAX_NAMED_NODES).map(getHostName);
-  if (hosts.length > MAX_NAMED_NODES) return `${names.join(", ")} or one of ${hosts.length - MAX_NAMED_NODES} others`;
+  if (hosts.length > MAX_NAMED_NODES)
+    return `${names.join(", ")} or one of ${hosts.length - MAX_NAMED_NODES} others`;
   return names.length < 2 ? names.join("") : `${names.slice(0, -1).join(", ")} or ${names.at(-1)}`;
 }

@@ -16,7 +16,10 @@ export async function bootstrapAcl(context: ServerContext): Promise<AclQueryResu
   if (last !== 0 && (await reset?.read()) !== last) throw bootstrapNotAllowedError(last);
   const ids = allocateTokenIds(context);
   try {
-    await writeAcl(context, [buildManagementToken(ids, "Bootstrap Token (Global Management)"), ...buildConflictGuard(context)]);
+    await writeAcl(context, [
+      buildManagementToken(ids, "Bootstrap Token (Global Management)"),
+      ...buildConflictGuard(context),
+    ]);
   } catch (error) {
     if (!(error instanceof KvorumError) || error.code !== "conflict") throw error;
     throw bootstrapNotAllowedError(state.acl.bootstrapIndex);
@@ -26,7 +29,10 @@ export async function bootstrapAcl(context: ServerContext): Promise<AclQueryResu
 }
 
 function bootstrapNotAllowedError(last: number): KvorumError {
-  return new KvorumError("permission-denied", `Permission denied: ACL bootstrap no longer allowed (reset index: ${last})`);
+  return new KvorumError(
+    "permission-denied",
+    `Permission denied: ACL bootstrap no longer allowed (reset index: ${last})`,
+  );
 }
 
 /**
@@ -35,12 +41,34 @@ function bootstrapNotAllowedError(last: number): KvorumError {
  */
 function buildConflictGuard({ state }: ServerContext): readonly AclChange[] {
   const policy = state.acl.get("aclPolicies", MANAGEMENT_POLICY_ID).value;
-  if (policy === undefined) throw new KvorumError("unavailable", "The ACL system is not initialized yet; try again");
+  if (policy === undefined)
+    throw new KvorumError("unavailable", "The ACL system is not initialized yet; try again");
   const { createIndex, modifyIndex, createdAt, updatedAt, ...put } = policy;
   return [{ table: "aclPolicies", seen: modifyIndex, put }];
 }
 
-export function buildManagementToken(ids: { readonly id: string; readonly secretId: string }, description: string): AclChange {
-  const defaults = { serviceIdentities: [], nodeIdentities: [], roles: [], local: false, authMethod: "", expiresAt: undefined, legacyRules: "" };
-  return { table: "aclTokens", seen: 0, put: { ...ids, ...defaults, description, policies: [{ id: MANAGEMENT_POLICY_ID }], legacyType: "management" } };
+export function buildManagementToken(
+  ids: { readonly id: string; readonly secretId: string },
+  description: string,
+): AclChange {
+  const defaults = {
+    serviceIdentities: [],
+    nodeIdentities: [],
+    roles: [],
+    local: false,
+    authMethod: "",
+    expiresAt: undefined,
+    legacyRules: "",
+  };
+  return {
+    table: "aclTokens",
+    seen: 0,
+    put: {
+      ...ids,
+      ...defaults,
+      description,
+      policies: [{ id: MANAGEMENT_POLICY_ID }],
+      legacyType: "management",
+    },
+  };
 }

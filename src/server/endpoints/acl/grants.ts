@@ -4,31 +4,53 @@ import { rejectAclRequest } from "./write.ts";
 
 const IDENTITY_NAME = /^[a-z0-9]([a-z0-9\-_]*[a-z0-9])?$/;
 const MAX_IDENTITY_NAME = 256;
-export const isValidIdentityName = (name: string): boolean => name.length <= MAX_IDENTITY_NAME && IDENTITY_NAME.test(name);
+export const isValidIdentityName = (name: string): boolean =>
+  name.length <= MAX_IDENTITY_NAME && IDENTITY_NAME.test(name);
 
 /**
  * Validates the grants of a token or role and resolves names to IDs. `owner` is used in error
  * messages. Throws `internal` with Consul's messages.
  */
-export function checkGrants(state: StateStore, input: GrantsInput, owner: "token" | "role", isLocal: boolean): Grants {
+export function checkGrants(
+  state: StateStore,
+  input: GrantsInput,
+  owner: "token" | "role",
+  isLocal: boolean,
+): Grants {
   const policies = resolveAclLinks(state, "aclPolicies", input.policies);
   for (const { serviceName, datacenters } of input.serviceIdentities) {
-    if (serviceName === "") rejectAclRequest(`Service identity is missing the service name field on this ${owner}`);
+    if (serviceName === "")
+      rejectAclRequest(`Service identity is missing the service name field on this ${owner}`);
     if (isLocal && datacenters.length > 0)
-      rejectAclRequest(`Service identity ${JSON.stringify(serviceName)} cannot specify a list of datacenters on a local token`);
+      rejectAclRequest(
+        `Service identity ${JSON.stringify(serviceName)} cannot specify a list of datacenters on a local token`,
+      );
     if (!isValidIdentityName(serviceName)) {
-      rejectAclRequest(`Service identity ${JSON.stringify(serviceName)} has an invalid name. Only alphanumeric characters, '-' and '_' are allowed`);
+      rejectAclRequest(
+        `Service identity ${JSON.stringify(serviceName)} has an invalid name. Only alphanumeric characters, '-' and '_' are allowed`,
+      );
     }
   }
   for (const { nodeName, datacenter } of input.nodeIdentities) {
-    if (nodeName === "") rejectAclRequest(`Node identity is missing the node name field on this ${owner}`);
-    if (datacenter === "") rejectAclRequest(`Node identity is missing the datacenter field on this ${owner}`);
-    if (!isValidIdentityName(nodeName)) rejectAclRequest("Node identity has an invalid name. Only alphanumeric characters, '-' and '_' are allowed");
+    if (nodeName === "")
+      rejectAclRequest(`Node identity is missing the node name field on this ${owner}`);
+    if (datacenter === "")
+      rejectAclRequest(`Node identity is missing the datacenter field on this ${owner}`);
+    if (!isValidIdentityName(nodeName))
+      rejectAclRequest(
+        "Node identity has an invalid name. Only alphanumeric characters, '-' and '_' are allowed",
+      );
   }
   return {
     policies,
-    serviceIdentities: uniqueBy(input.serviceIdentities, ({ serviceName, datacenters }) => `${serviceName} ${datacenters.join()}`),
-    nodeIdentities: uniqueBy(input.nodeIdentities, ({ nodeName, datacenter }) => `${nodeName} ${datacenter}`),
+    serviceIdentities: uniqueBy(
+      input.serviceIdentities,
+      ({ serviceName, datacenters }) => `${serviceName} ${datacenters.join()}`,
+    ),
+    nodeIdentities: uniqueBy(
+      input.nodeIdentities,
+      ({ nodeName, datacenter }) => `${nodeName} ${datacenter}`,
+    ),
   };
 }
 
@@ -36,11 +58,22 @@ export function checkGrants(state: StateStore, input: GrantsInput, owner: "token
  * Resolves policies or roles by ID or name and removes duplicates. Throws `internal` if one does
  * not exist.
  */
-export function resolveAclLinks(state: StateStore, table: "aclPolicies" | "aclRoles", inputs: readonly AclLinkInput[]): readonly AclLink[] {
+export function resolveAclLinks(
+  state: StateStore,
+  table: "aclPolicies" | "aclRoles",
+  inputs: readonly AclLinkInput[],
+): readonly AclLink[] {
   const kind = table === "aclPolicies" ? "policy" : "role";
   const links = inputs.map(({ id, name }) => {
-    const found = id === "" ? state.acl.getByName(table, name).value : state.acl.get(table, id).value;
-    return { id: found?.id ?? rejectAclRequest(`No such ACL ${kind} with ${id === "" ? `name ${JSON.stringify(name)}` : `ID ${JSON.stringify(id)}`}`) };
+    const found =
+      id === "" ? state.acl.getByName(table, name).value : state.acl.get(table, id).value;
+    return {
+      id:
+        found?.id ??
+        rejectAclRequest(
+          `No such ACL ${kind} with ${id === "" ? `name ${JSON.stringify(name)}` : `ID ${JSON.stringify(id)}`}`,
+        ),
+    };
   });
   return uniqueBy(links, ({ id }) => id);
 }

@@ -1,4 +1,4 @@
-import { KvorumError, getErrorMessage } from "../../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import type { MethodRequest } from "../../../model/index.ts";
 import { interpolate } from "../../access/interpolate.ts";
 import type { LoginIdentity } from "../../auth-method-service.ts";
@@ -13,12 +13,22 @@ const NODE_NAME = /^[\w.-]{1,128}$/;
  * Verifies an agent's `auto_config` JWT and issues an ACL token for it (empty if ACLs are
  * disabled). Throws `permission-denied` with Consul's messages.
  */
-export async function authorizeAutoConfig(context: ServerContext, { node, bearerToken }: MethodRequest<"Acl.Introduce">): Promise<{ readonly secretId: string }> {
+export async function authorizeAutoConfig(
+  context: ServerContext,
+  { node, bearerToken }: MethodRequest<"Acl.Introduce">,
+): Promise<{ readonly secretId: string }> {
   const { introductions, datacenter } = context.settings;
-  if (introductions === undefined) throw new KvorumError("permission-denied", "Permission denied: Auto Config is disabled");
-  if (!NODE_NAME.test(node)) throw new KvorumError("permission-denied", `Permission denied: ${JSON.stringify(node)} is not a valid node name`);
+  if (introductions === undefined)
+    throw new KvorumError("permission-denied", "Permission denied: Auto Config is disabled");
+  if (!NODE_NAME.test(node))
+    throw new KvorumError(
+      "permission-denied",
+      `Permission denied: ${JSON.stringify(node)} is not a valid node name`,
+    );
   const identity = await authenticateJwt(context, introductions.method, bearerToken);
-  const expected = introductions.claimAssertions.map((assertion) => interpolate(assertion, { node, segment: "" }));
+  const expected = introductions.claimAssertions.map((assertion) =>
+    interpolate(assertion, { node, segment: "" }),
+  );
   if (!expected.every((selector) => selector !== undefined && identity.matches(selector)))
     throw new KvorumError("permission-denied", "Permission denied: Failed JWT claim assertion");
   if (!context.access.settings.enabled) return { secretId: "" };
@@ -40,11 +50,19 @@ export async function authorizeAutoConfig(context: ServerContext, { node, bearer
   return { secretId: ids.secretId };
 }
 
-async function authenticateJwt({ logins }: ServerContext, config: Readonly<Record<string, unknown>>, bearerToken: string): Promise<LoginIdentity> {
+async function authenticateJwt(
+  { logins }: ServerContext,
+  config: Readonly<Record<string, unknown>>,
+  bearerToken: string,
+): Promise<LoginIdentity> {
   try {
     return await logins.authenticate({ type: "jwt", config }, bearerToken);
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
-    throw new KvorumError(error.code, `Permission denied: Failed JWT authorization: ${getErrorMessage(error)}`, { cause: error });
+    throw new KvorumError(
+      error.code,
+      `Permission denied: Failed JWT authorization: ${getErrorMessage(error)}`,
+      { cause: error },
+    );
   }
 }

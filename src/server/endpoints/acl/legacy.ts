@@ -1,6 +1,11 @@
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import { parseRules } from "../../../model/acl/index.ts";
-import type { AclQueryResult, AclTokenRow, LegacyTokenInput, Unstored } from "../../../model/index.ts";
+import type {
+  AclQueryResult,
+  AclTokenRow,
+  LegacyTokenInput,
+  Unstored,
+} from "../../../model/index.ts";
 import { deny } from "../../access/gate.ts";
 import type { ServerContext } from "../../context.ts";
 import { allocateTokenIds } from "./tokens.ts";
@@ -10,11 +15,15 @@ import { rejectAclRequest, writeAclRow } from "./write.ts";
  * Creates or updates a legacy (before Consul 1.4) token, whose ID is its secret and which embeds
  * its own rules.
  */
-export async function writeLegacyToken(context: ServerContext, { id, name, type, rules }: LegacyTokenInput): Promise<AclQueryResult> {
+export async function writeLegacyToken(
+  context: ServerContext,
+  { id, name, type, rules }: LegacyTokenInput,
+): Promise<AclQueryResult> {
   if (type !== "client" && type !== "management") rejectAclRequest("Invalid ACL Type");
   parseRules(rules);
   const found = id === "" ? undefined : context.state.acl.getByName("aclTokens", id).value;
-  if (id === "anonymous" && found === undefined) throw new BadRequestError("The anonymous token does not exist yet");
+  if (id === "anonymous" && found === undefined)
+    throw new BadRequestError("The anonymous token does not exist yet");
   const ids = found ?? { ...allocateTokenIds(context), ...(id === "" ? {} : { secretId: id }) };
   const put: Unstored<AclTokenRow> = {
     ...(found === undefined ? TOKEN_DEFAULTS : omitStoredFields(found)),
@@ -27,14 +36,35 @@ export async function writeLegacyToken(context: ServerContext, { id, name, type,
   return writeAclRow(context, { table: "aclTokens", seen: found?.modifyIndex ?? 0, put });
 }
 
-export async function cloneLegacyToken(context: ServerContext, secretId: string): Promise<AclQueryResult> {
+export async function cloneLegacyToken(
+  context: ServerContext,
+  secretId: string,
+): Promise<AclQueryResult> {
   const source = context.state.acl.getByName("aclTokens", secretId).value;
   if (source === undefined || source.legacyType === "") return deny();
-  return writeAclRow(context, { table: "aclTokens", seen: 0, put: { ...omitStoredFields(source), ...allocateTokenIds(context) } });
+  return writeAclRow(context, {
+    table: "aclTokens",
+    seen: 0,
+    put: { ...omitStoredFields(source), ...allocateTokenIds(context) },
+  });
 }
 
-const TOKEN_DEFAULTS = { policies: [], serviceIdentities: [], nodeIdentities: [], roles: [], local: false, authMethod: "", expiresAt: undefined };
+const TOKEN_DEFAULTS = {
+  policies: [],
+  serviceIdentities: [],
+  nodeIdentities: [],
+  roles: [],
+  local: false,
+  authMethod: "",
+  expiresAt: undefined,
+};
 
-function omitStoredFields({ createIndex, modifyIndex, createdAt, updatedAt, ...token }: AclTokenRow): Unstored<AclTokenRow> {
+function omitStoredFields({
+  createIndex,
+  modifyIndex,
+  createdAt,
+  updatedAt,
+  ...token
+}: AclTokenRow): Unstored<AclTokenRow> {
   return token;
 }

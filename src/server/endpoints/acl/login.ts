@@ -1,4 +1,9 @@
-import type { AclBindingRuleRow, AclQueryResult, Grants, MethodRequest } from "../../../model/index.ts";
+import type {
+  AclBindingRuleRow,
+  AclQueryResult,
+  Grants,
+  MethodRequest,
+} from "../../../model/index.ts";
 import { deny, unknownTokenError } from "../../access/gate.ts";
 import { interpolate } from "../../access/interpolate.ts";
 import type { LoginIdentity } from "../../auth-method-service.ts";
@@ -11,16 +16,25 @@ import { deleteAclRow, rejectAclRequest, writeAclRow } from "./write.ts";
  * Authenticates the bearer token and creates an ACL token from the auth method's matching binding
  * rules.
  */
-export async function login(context: ServerContext, { authMethod, bearerToken, meta }: MethodRequest<"Acl.Login">): Promise<AclQueryResult> {
+export async function login(
+  context: ServerContext,
+  { authMethod, bearerToken, meta }: MethodRequest<"Acl.Login">,
+): Promise<AclQueryResult> {
   const { acl } = context.state;
   const method = acl.get("aclAuthMethods", authMethod).value;
   if (method === undefined) throw unknownTokenError();
   const identity = await context.logins.authenticate(method, bearerToken);
-  const rules = acl.linkedTo("aclBindingRules", "method", authMethod).filter(({ selector }) => selector === "" || identity.matches(selector));
+  const rules = acl
+    .linkedTo("aclBindingRules", "method", authMethod)
+    .filter(({ selector }) => selector === "" || identity.matches(selector));
   const grants = applyBindingRules(context, rules, identity);
-  if (grants.roles.length + grants.serviceIdentities.length + grants.nodeIdentities.length === 0) deny();
+  if (grants.roles.length + grants.serviceIdentities.length + grants.nodeIdentities.length === 0)
+    deny();
   const metaSuffix = Object.keys(meta).length === 0 ? "" : `: ${JSON.stringify(meta)}`;
-  const expiresAt = method.maxTokenTtlNs === 0 ? undefined : context.platform.clock.wall() + method.maxTokenTtlNs / 1e6;
+  const expiresAt =
+    method.maxTokenTtlNs === 0
+      ? undefined
+      : context.platform.clock.wall() + method.maxTokenTtlNs / 1e6;
   const put = {
     ...allocateTokenIds(context),
     ...grants,
@@ -34,8 +48,14 @@ export async function login(context: ServerContext, { authMethod, bearerToken, m
   return writeAclRow(context, { table: "aclTokens", seen: 0, put });
 }
 
-export async function logout(context: ServerContext, { options }: MethodRequest<"Acl.Logout">): Promise<void> {
-  const token = options.token === "" ? undefined : context.state.acl.getByName("aclTokens", options.token).value;
+export async function logout(
+  context: ServerContext,
+  { options }: MethodRequest<"Acl.Logout">,
+): Promise<void> {
+  const token =
+    options.token === ""
+      ? undefined
+      : context.state.acl.getByName("aclTokens", options.token).value;
   if (token === undefined) throw unknownTokenError();
   if (token.authMethod === "" && token.swarmNode === undefined) deny();
   await deleteAclRow(context, "aclTokens", token.id);
@@ -49,12 +69,19 @@ function applyBindingRules(
   rules: readonly AclBindingRuleRow[],
   identity: LoginIdentity,
 ): Grants & { readonly roles: Grants["policies"] } {
-  const variables = Object.fromEntries(Object.entries(identity.variables).map(([name, value]) => [name, value.toLowerCase()]));
+  const variables = Object.fromEntries(
+    Object.entries(identity.variables).map(([name, value]) => [name, value.toLowerCase()]),
+  );
   const getBindNames = (type: AclBindingRuleRow["bindType"]): readonly string[] => {
-    const names = rules.filter(({ bindType }) => bindType === type).flatMap(({ bindName }) => interpolate(bindName, variables) ?? []);
+    const names = rules
+      .filter(({ bindType }) => bindType === type)
+      .flatMap(({ bindName }) => interpolate(bindName, variables) ?? []);
     // Claims come from outside, and an identity's name ends up in the text of a policy.
     const invalid = type === "role" ? undefined : names.find((name) => !isValidIdentityName(name));
-    if (invalid !== undefined) rejectAclRequest(`computed ${JSON.stringify(type)} bind name for bind target is invalid: ${JSON.stringify(invalid)}`);
+    if (invalid !== undefined)
+      rejectAclRequest(
+        `computed ${JSON.stringify(type)} bind name for bind target is invalid: ${JSON.stringify(invalid)}`,
+      );
     return [...new Set(names)];
   };
   return {
@@ -63,7 +90,13 @@ function applyBindingRules(
       const role = state.acl.getByName("aclRoles", name).value;
       return role === undefined ? [] : [{ id: role.id }];
     }),
-    serviceIdentities: getBindNames("service").map((serviceName) => ({ serviceName, datacenters: [] })),
-    nodeIdentities: getBindNames("node").map((nodeName) => ({ nodeName, datacenter: settings.datacenter })),
+    serviceIdentities: getBindNames("service").map((serviceName) => ({
+      serviceName,
+      datacenters: [],
+    })),
+    nodeIdentities: getBindNames("node").map((nodeName) => ({
+      nodeName,
+      datacenter: settings.datacenter,
+    })),
   };
 }

@@ -1,5 +1,11 @@
 import { parseRules } from "../../../model/acl/index.ts";
-import { type AclQueryResult, type AclPolicyRow, type AclRoleInput, MANAGEMENT_POLICY_ID, type Unstored } from "../../../model/index.ts";
+import {
+  type AclPolicyRow,
+  type AclQueryResult,
+  type AclRoleInput,
+  MANAGEMENT_POLICY_ID,
+  type Unstored,
+} from "../../../model/index.ts";
 import type { ServerContext } from "../../context.ts";
 import { newUuid } from "../../uuid.ts";
 import { checkGrants } from "./grants.ts";
@@ -12,29 +18,50 @@ const ROLE_NAME = /^[A-Za-z0-9\-_]{1,256}$/;
  * Creates or updates a policy. Validates in Consul's order and throws `internal` with Consul's
  * messages.
  */
-export async function writePolicy(context: ServerContext, policy: Unstored<AclPolicyRow>): Promise<AclQueryResult> {
+export async function writePolicy(
+  context: ServerContext,
+  policy: Unstored<AclPolicyRow>,
+): Promise<AclQueryResult> {
   const { acl } = context.state;
   const found = validateAndFindExisting(context, "aclPolicies", policy, POLICY_NAME);
   if (found !== undefined && policy.id === MANAGEMENT_POLICY_ID) {
-    if (policy.datacenters.length > 0) rejectAclRequest("Changing the Datacenters of the builtin global-management policy is not permitted");
+    if (policy.datacenters.length > 0)
+      rejectAclRequest(
+        "Changing the Datacenters of the builtin global-management policy is not permitted",
+      );
     if (policy.rules !== acl.get("aclPolicies", policy.id).value?.rules)
-      rejectAclRequest("Changing the Rules for the builtin global-management policy is not permitted");
+      rejectAclRequest(
+        "Changing the Rules for the builtin global-management policy is not permitted",
+      );
   }
   parseRules(policy.rules);
   const id = found?.id ?? newUuid(context.platform.random);
-  return writeAclRow(context, { table: "aclPolicies", seen: found?.modifyIndex ?? 0, put: { ...policy, id } });
+  return writeAclRow(context, {
+    table: "aclPolicies",
+    seen: found?.modifyIndex ?? 0,
+    put: { ...policy, id },
+  });
 }
 
-export async function writeRole(context: ServerContext, role: AclRoleInput): Promise<AclQueryResult> {
+export async function writeRole(
+  context: ServerContext,
+  role: AclRoleInput,
+): Promise<AclQueryResult> {
   const found = validateAndFindExisting(context, "aclRoles", role, ROLE_NAME);
   const grants = checkGrants(context.state, role, "role", false);
-  const put = { id: found?.id ?? newUuid(context.platform.random), name: role.name, description: role.description, ...grants };
+  const put = {
+    id: found?.id ?? newUuid(context.platform.random),
+    name: role.name,
+    description: role.description,
+    ...grants,
+  };
   return writeAclRow(context, { table: "aclRoles", seen: found?.modifyIndex ?? 0, put });
 }
 
 /** Deletes a policy and all links to it. */
 export async function deletePolicy(context: ServerContext, id: string): Promise<void> {
-  if (id === MANAGEMENT_POLICY_ID) rejectAclRequest("Delete operation not permitted on the builtin global-management policy");
+  if (id === MANAGEMENT_POLICY_ID)
+    rejectAclRequest("Delete operation not permitted on the builtin global-management policy");
   await deleteLinked(context, "aclPolicies", id);
 }
 
@@ -43,24 +70,36 @@ export async function deleteRole(context: ServerContext, id: string): Promise<vo
   await deleteLinked(context, "aclRoles", id);
 }
 
-async function deleteLinked(context: ServerContext, table: "aclPolicies" | "aclRoles", id: string): Promise<void> {
+async function deleteLinked(
+  context: ServerContext,
+  table: "aclPolicies" | "aclRoles",
+  id: string,
+): Promise<void> {
   const { acl } = context.state;
   if (acl.get(table, id).value === undefined) return;
   const group = table === "aclPolicies" ? "policy" : "role";
-  const withoutLink = <T extends { readonly id: string }>(links: readonly T[]): readonly T[] => links.filter((link) => link.id !== id);
-  const tokens = acl.linkedTo("aclTokens", group, id).map(({ createIndex, modifyIndex, createdAt, updatedAt, ...token }) => {
-    const links = group === "policy" ? { policies: withoutLink(token.policies) } : { roles: withoutLink(token.roles) };
-    return { table: "aclTokens", seen: modifyIndex, put: { ...token, ...links } } as const;
-  });
+  const withoutLink = <T extends { readonly id: string }>(links: readonly T[]): readonly T[] =>
+    links.filter((link) => link.id !== id);
+  const tokens = acl
+    .linkedTo("aclTokens", group, id)
+    .map(({ createIndex, modifyIndex, createdAt, updatedAt, ...token }) => {
+      const links =
+        group === "policy"
+          ? { policies: withoutLink(token.policies) }
+          : { roles: withoutLink(token.roles) };
+      return { table: "aclTokens", seen: modifyIndex, put: { ...token, ...links } } as const;
+    });
   const roles =
     group === "role"
       ? []
-      : acl
-          .linkedTo("aclRoles", "policy", id)
-          .map(
-            ({ createIndex, modifyIndex, createdAt, updatedAt, ...role }) =>
-              ({ table: "aclRoles", seen: modifyIndex, put: { ...role, policies: withoutLink(role.policies) } }) as const,
-          );
+      : acl.linkedTo("aclRoles", "policy", id).map(
+          ({ createIndex, modifyIndex, createdAt, updatedAt, ...role }) =>
+            ({
+              table: "aclRoles",
+              seen: modifyIndex,
+              put: { ...role, policies: withoutLink(role.policies) },
+            }) as const,
+        );
   await deleteAclRow(context, table, id, [...tokens, ...roles]);
 }
 
@@ -73,14 +112,24 @@ function validateAndFindExisting(
 ): { readonly id: string; readonly modifyIndex: number } | undefined {
   const kind = table === "aclPolicies" ? "Policy" : "Role";
   if (name === "") rejectAclRequest(`Invalid ${kind}: no Name is set`);
-  if (!valid.test(name)) rejectAclRequest(`Invalid ${kind}: invalid Name. Only alphanumeric characters, '-' and '_' are allowed`);
+  if (!valid.test(name))
+    rejectAclRequest(
+      `Invalid ${kind}: invalid Name. Only alphanumeric characters, '-' and '_' are allowed`,
+    );
   const holder = state.acl.getByName(table, name).value;
   if (id === "") {
-    if (holder !== undefined) rejectAclRequest(`Invalid ${kind}: A ${kind} with Name ${JSON.stringify(name)} already exists`);
+    if (holder !== undefined)
+      rejectAclRequest(
+        `Invalid ${kind}: A ${kind} with Name ${JSON.stringify(name)} already exists`,
+      );
     return undefined;
   }
   if (!isUuid(id)) rejectAclRequest(`${kind} ID invalid UUID`);
-  const found = state.acl.get(table, id).value ?? rejectAclRequest(`cannot find ${kind.toLowerCase()} ${id}`);
-  if (holder !== undefined && holder.id !== id) rejectAclRequest(`Invalid ${kind}: A ${kind.toLowerCase()} with name ${JSON.stringify(name)} already exists`);
+  const found =
+    state.acl.get(table, id).value ?? rejectAclRequest(`cannot find ${kind.toLowerCase()} ${id}`);
+  if (holder !== undefined && holder.id !== id)
+    rejectAclRequest(
+      `Invalid ${kind}: A ${kind.toLowerCase()} with name ${JSON.stringify(name)} already exists`,
+    );
   return found;
 }

@@ -5,14 +5,20 @@ import type { ServerContext } from "../../context.ts";
  * Returns true if the write must be forwarded to the primary datacenter, which is the case for
  * everything but datacenter-local objects.
  */
-export function writesToPrimary({ state, access }: ServerContext, { input }: MethodRequest<"Acl.Write">): boolean {
+export function writesToPrimary(
+  { state, access }: ServerContext,
+  { input }: MethodRequest<"Acl.Write">,
+): boolean {
   if (access.settings.primary === undefined) return false;
   switch (input.kind) {
     case "method":
     case "rule":
       return false;
     case "token":
-      return !input.token.local && state.acl.get("aclTokens", input.token.accessorId).value?.local !== true;
+      return (
+        !input.token.local &&
+        state.acl.get("aclTokens", input.token.accessorId).value?.local !== true
+      );
     case "token-clone":
       return state.acl.get("aclTokens", input.accessorId).value?.local !== true;
     default:
@@ -20,9 +26,16 @@ export function writesToPrimary({ state, access }: ServerContext, { input }: Met
   }
 }
 
-export function deletesInPrimary({ state, access }: ServerContext, { table, id }: MethodRequest<"Acl.Delete">): boolean {
+export function deletesInPrimary(
+  { state, access }: ServerContext,
+  { table, id }: MethodRequest<"Acl.Delete">,
+): boolean {
   if (access.settings.primary === undefined) return false;
-  return table === "aclPolicies" || table === "aclRoles" || (table === "aclTokens" && state.acl.get(table, id).value?.local !== true);
+  return (
+    table === "aclPolicies" ||
+    table === "aclRoles" ||
+    (table === "aclTokens" && state.acl.get(table, id).value?.local !== true)
+  );
 }
 
 /** Clears the request's datacenter so that the receiver handles it locally. */

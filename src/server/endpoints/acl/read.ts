@@ -1,22 +1,45 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
-import type { AclQueryResult, AclLink, AclQuery, AclRows, AclTable, MethodRequest } from "../../../model/index.ts";
+import type {
+  AclLink,
+  AclQuery,
+  AclQueryResult,
+  AclRows,
+  AclTable,
+  MethodRequest,
+} from "../../../model/index.ts";
 import type { Indexed, StateStore, WatchSet } from "../../state/index.ts";
 
 /** The name of each row type in Consul's lookup errors. */
-export const ACL_LOOKUP_NAMES = { aclTokens: "token", aclPolicies: "policy", aclRoles: "role", aclBindingRules: "binding rule" } as const;
+export const ACL_LOOKUP_NAMES = {
+  aclTokens: "token",
+  aclPolicies: "policy",
+  aclRoles: "role",
+  aclBindingRules: "binding rule",
+} as const;
 
 /** Throws `internal` with Consul's message if the ID does not have the length of a UUID. */
 export function checkAclId(what: string, id: string): void {
-  if (id.length !== UUID_LENGTH) throw new KvorumError("internal", `failed acl ${what} lookup: index error: UUID must be ${UUID_LENGTH} characters`);
+  if (id.length !== UUID_LENGTH)
+    throw new KvorumError(
+      "internal",
+      `failed acl ${what} lookup: index error: UUID must be ${UUID_LENGTH} characters`,
+    );
 }
 const UUID_LENGTH = 36;
 
 /** Reads rows from an ACL table, along with the names of linked policies and roles. */
-export function readAcl(state: StateStore, query: AclQuery, watch?: WatchSet): Indexed<AclQueryResult> {
+export function readAcl(
+  state: StateStore,
+  query: AclQuery,
+  watch?: WatchSet,
+): Indexed<AclQueryResult> {
   const { acl } = state;
   const { table, by, of } = query;
   if (by === "id" && table !== "aclAuthMethods") checkAclId(ACL_LOOKUP_NAMES[table], of);
-  const toList = <T>({ index, value }: Indexed<T | undefined>): Indexed<readonly T[]> => ({ index, value: value === undefined ? [] : [value] });
+  const toList = <T>({ index, value }: Indexed<T | undefined>): Indexed<readonly T[]> => ({
+    index,
+    value: value === undefined ? [] : [value],
+  });
   switch (by) {
     case "id":
       return withLinkNames(state, table, toList(acl.get(table, of, watch)));
@@ -32,7 +55,11 @@ export function readAcl(state: StateStore, query: AclQuery, watch?: WatchSet): I
 }
 
 /** Reads the caller's own token. An empty secret does not resolve to the anonymous token. */
-export function readOwnToken(state: StateStore, { options }: MethodRequest<"Acl.Self">, watch?: WatchSet): Indexed<AclQueryResult> {
+export function readOwnToken(
+  state: StateStore,
+  { options }: MethodRequest<"Acl.Self">,
+  watch?: WatchSet,
+): Indexed<AclQueryResult> {
   return readAcl(state, { table: "aclTokens", by: "name", of: options.token }, watch);
 }
 
@@ -41,7 +68,11 @@ export function readAclRow(state: StateStore, table: AclTable, id: string): AclQ
   return readAcl(state, { table, by: "id", of: id }).value;
 }
 
-function withLinkNames<T extends AclTable>(state: StateStore, table: T, { index, value }: Indexed<readonly AclRows[T][]>): Indexed<AclQueryResult> {
+function withLinkNames<T extends AclTable>(
+  state: StateStore,
+  table: T,
+  { index, value }: Indexed<readonly AclRows[T][]>,
+): Indexed<AclQueryResult> {
   const names: Record<string, string> = {};
   const addNames = (linked: "aclPolicies" | "aclRoles", links: readonly AclLink[]): void => {
     for (const { id } of links) names[id] ??= state.acl.get(linked, id).value?.name ?? "";

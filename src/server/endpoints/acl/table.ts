@@ -8,7 +8,10 @@ import { ACL_LOOKUP_NAMES, checkAclId } from "./read.ts";
 import { cloneToken, deleteToken, writeToken } from "./tokens.ts";
 import { deleteAclRow } from "./write.ts";
 
-export async function writeAcl(context: ServerContext, { input }: MethodRequest<"Acl.Write">): Promise<AclQueryResult> {
+export async function writeAcl(
+  context: ServerContext,
+  { input }: MethodRequest<"Acl.Write">,
+): Promise<AclQueryResult> {
   switch (input.kind) {
     case "token":
       return writeToken(context, input.token, input.isNew);
@@ -31,9 +34,13 @@ export async function writeAcl(context: ServerContext, { input }: MethodRequest<
   }
 }
 
-export async function deleteAcl(context: ServerContext, request: MethodRequest<"Acl.Delete">): Promise<void> {
+export async function deleteAcl(
+  context: ServerContext,
+  request: MethodRequest<"Acl.Delete">,
+): Promise<void> {
   const { table, id } = request;
-  if (table === "aclPolicies" || table === "aclRoles" || table === "aclBindingRules") checkAclId(ACL_LOOKUP_NAMES[table], id);
+  if (table === "aclPolicies" || table === "aclRoles" || table === "aclBindingRules")
+    checkAclId(ACL_LOOKUP_NAMES[table], id);
   switch (table) {
     case "aclTokens":
       return deleteToken(context, request);
@@ -44,7 +51,9 @@ export async function deleteAcl(context: ServerContext, request: MethodRequest<"
     case "aclAuthMethods":
       return deleteAuthMethod(context, id);
     case "aclBindingRules":
-      return context.state.acl.get(table, id).value === undefined ? undefined : deleteAclRow(context, table, id);
+      return context.state.acl.get(table, id).value === undefined
+        ? undefined
+        : deleteAclRow(context, table, id);
     default:
       return unreachable(table);
   }

@@ -1,5 +1,11 @@
 import { formatDuration } from "../../../lib/util/duration.ts";
-import { type AclQueryResult, type AclTokenInput, type AclTokenRow, ANONYMOUS_TOKEN_ID, type MethodRequest } from "../../../model/index.ts";
+import {
+  type AclQueryResult,
+  type AclTokenInput,
+  type AclTokenRow,
+  ANONYMOUS_TOKEN_ID,
+  type MethodRequest,
+} from "../../../model/index.ts";
 import { unknownTokenError } from "../../access/gate.ts";
 import type { ServerContext } from "../../context.ts";
 import { newUuid } from "../../uuid.ts";
@@ -15,7 +21,11 @@ const NS_PER_MS = 1_000_000;
  * Updates a token, or creates one if `isNew` is set or there is no accessor ID. Validates in
  * Consul's order and throws `internal` with Consul's messages.
  */
-export async function writeToken(context: ServerContext, input: AclTokenInput, isNew: boolean): Promise<AclQueryResult> {
+export async function writeToken(
+  context: ServerContext,
+  input: AclTokenInput,
+  isNew: boolean,
+): Promise<AclQueryResult> {
   const { state } = context;
   const found = isNew || input.accessorId === "" ? undefined : getTokenForUpdate(context, input);
   const ids = found ?? allocateTokenIds(context, input);
@@ -38,22 +48,36 @@ export async function writeToken(context: ServerContext, input: AclTokenInput, i
 }
 
 /** Creates a new token with the same permissions. */
-export async function cloneToken(context: ServerContext, accessorId: string, description: string): Promise<AclQueryResult> {
+export async function cloneToken(
+  context: ServerContext,
+  accessorId: string,
+  description: string,
+): Promise<AclQueryResult> {
   const source = context.state.acl.get("aclTokens", accessorId).value;
   if (source === undefined) throw unknownTokenError();
-  if (source.authMethod !== "") rejectAclRequest("Cannot clone a token created from an auth method");
+  if (source.authMethod !== "")
+    rejectAclRequest("Cannot clone a token created from an auth method");
   if (source.legacyRules !== "") rejectAclRequest("Cannot clone a legacy ACL with this endpoint");
   const { createIndex, modifyIndex, createdAt, updatedAt, swarmNode, ...row } = source;
-  const put = { ...row, ...allocateTokenIds(context), description: description === "" ? source.description : description };
+  const put = {
+    ...row,
+    ...allocateTokenIds(context),
+    description: description === "" ? source.description : description,
+  };
   return writeAclRow(context, { table: "aclTokens", seen: 0, put });
 }
 
-export async function deleteToken(context: ServerContext, { id, options }: MethodRequest<"Acl.Delete">): Promise<void> {
+export async function deleteToken(
+  context: ServerContext,
+  { id, options }: MethodRequest<"Acl.Delete">,
+): Promise<void> {
   if (!isUuid(id)) rejectAclRequest("Accessor ID is missing or an invalid UUID");
-  if (id === ANONYMOUS_TOKEN_ID) rejectAclRequest("Delete operation not permitted on the anonymous token");
+  if (id === ANONYMOUS_TOKEN_ID)
+    rejectAclRequest("Delete operation not permitted on the anonymous token");
   const token = context.state.acl.get("aclTokens", id).value;
   if (token === undefined) return;
-  if (token.secretId === options.token) rejectAclRequest("Deletion of the request's authorization token is not permitted");
+  if (token.secretId === options.token)
+    rejectAclRequest("Deletion of the request's authorization token is not permitted");
   await deleteAclRow(context, "aclTokens", token.id);
 }
 
@@ -71,42 +95,67 @@ export function allocateTokenIds(
     return id;
   };
   const hasAccessor = (id: string): boolean => state.acl.get("aclTokens", id).value !== undefined;
-  const hasSecret = (secret: string): boolean => state.acl.getByName("aclTokens", secret).value !== undefined;
+  const hasSecret = (secret: string): boolean =>
+    state.acl.getByName("aclTokens", secret).value !== undefined;
   if (input.accessorId !== "") {
     if (input.accessorId.length !== 36)
-      rejectAclRequest("Failed acl token lookup by accessor: failed acl token lookup: index error: UUID must be 36 characters");
-    if (!isUuid(input.accessorId)) rejectAclRequest("Invalid Token: AccessorID is not a valid UUID");
-    if (hasAccessor(input.accessorId)) rejectAclRequest("Invalid Token: AccessorID is already in use");
+      rejectAclRequest(
+        "Failed acl token lookup by accessor: failed acl token lookup: index error: UUID must be 36 characters",
+      );
+    if (!isUuid(input.accessorId))
+      rejectAclRequest("Invalid Token: AccessorID is not a valid UUID");
+    if (hasAccessor(input.accessorId))
+      rejectAclRequest("Invalid Token: AccessorID is already in use");
   }
   if (input.secretId !== "") {
     if (!isUuid(input.secretId)) rejectAclRequest("Invalid Token: SecretID is not a valid UUID");
     if (hasSecret(input.secretId)) rejectAclRequest("Invalid Token: SecretID is already in use");
   }
-  return { id: input.accessorId || generateId(hasAccessor), secretId: input.secretId || generateId(hasSecret) };
+  return {
+    id: input.accessorId || generateId(hasAccessor),
+    secretId: input.secretId || generateId(hasSecret),
+  };
 }
 
 /** Returns the token to update, after checking that its immutable fields are unchanged. */
 function getTokenForUpdate({ state }: ServerContext, input: AclTokenInput): AclTokenRow {
   const { accessorId } = input;
   if (!isUuid(accessorId)) rejectAclRequest("AccessorID is not a valid UUID");
-  const found = state.acl.get("aclTokens", accessorId).value ?? rejectAclRequest(`Cannot find token ${JSON.stringify(accessorId)}`);
-  if (input.secretId !== "" && input.secretId !== found.secretId) rejectAclRequest("Changing a tokens SecretID is not permitted");
+  const found =
+    state.acl.get("aclTokens", accessorId).value ??
+    rejectAclRequest(`Cannot find token ${JSON.stringify(accessorId)}`);
+  if (input.secretId !== "" && input.secretId !== found.secretId)
+    rejectAclRequest("Changing a tokens SecretID is not permitted");
   if (input.local !== found.local) rejectAclRequest(`cannot toggle local mode of ${accessorId}`);
-  if (input.expirationTtlNs !== 0 || (input.expiresAt !== undefined && input.expiresAt !== found.expiresAt))
+  if (
+    input.expirationTtlNs !== 0 ||
+    (input.expiresAt !== undefined && input.expiresAt !== found.expiresAt)
+  )
     rejectAclRequest(`Cannot change expiration time of ${accessorId}`);
   return found;
 }
 
-function computeExpiry({ platform }: ServerContext, { expiresAt, expirationTtlNs }: AclTokenInput): number | undefined {
+function computeExpiry(
+  { platform }: ServerContext,
+  { expiresAt, expirationTtlNs }: AclTokenInput,
+): number | undefined {
   const now = platform.clock.wall();
   const text = (ms: number): string => formatDuration(BigInt(Math.round(ms)) * BigInt(NS_PER_MS));
-  if (expirationTtlNs < 0) rejectAclRequest(`Token Expiration TTL '${text(expirationTtlNs / NS_PER_MS)}' should be > 0`);
-  if (expirationTtlNs > 0 && expiresAt !== undefined) rejectAclRequest("Token Expiration TTL and Expiration Time cannot both be set");
+  if (expirationTtlNs < 0)
+    rejectAclRequest(`Token Expiration TTL '${text(expirationTtlNs / NS_PER_MS)}' should be > 0`);
+  if (expirationTtlNs > 0 && expiresAt !== undefined)
+    rejectAclRequest("Token Expiration TTL and Expiration Time cannot both be set");
   const at = expirationTtlNs > 0 ? now + expirationTtlNs / NS_PER_MS : expiresAt;
   if (at === undefined) return undefined;
   const left = at - now;
   if (left < 0) rejectAclRequest("ExpirationTime cannot be before CreateTime");
-  if (left > MAX_TTL_MS) rejectAclRequest(`ExpirationTime cannot be more than ${text(MAX_TTL_MS)} in the future (was ${text(left)})`);
-  if (left < MIN_TTL_MS) rejectAclRequest(`ExpirationTime cannot be less than ${text(MIN_TTL_MS)} in the future (was ${text(left)})`);
+  if (left > MAX_TTL_MS)
+    rejectAclRequest(
+      `ExpirationTime cannot be more than ${text(MAX_TTL_MS)} in the future (was ${text(left)})`,
+    );
+  if (left < MIN_TTL_MS)
+    rejectAclRequest(
+      `ExpirationTime cannot be less than ${text(MIN_TTL_MS)} in the future (was ${text(left)})`,
+    );
   return Math.round(at);
 }

@@ -4,19 +4,37 @@ import { propose, type ServerContext, unwrapOutcome } from "../../context.ts";
 import { readAclRow } from "./read.ts";
 
 /** Applies the changes atomically. Throws `conflict` if a row was modified concurrently. */
-export async function writeAcl(context: ServerContext, changes: readonly AclChange[]): Promise<void> {
-  const { conflicts } = unwrapOutcome(await propose(context, "acl.write", { changes, whole: true, at: context.platform.clock.wall() }));
-  if (conflicts.length > 0) throw new KvorumError("conflict", "The ACL data was modified concurrently; try again");
+export async function writeAcl(
+  context: ServerContext,
+  changes: readonly AclChange[],
+): Promise<void> {
+  const { conflicts } = unwrapOutcome(
+    await propose(context, "acl.write", {
+      changes,
+      whole: true,
+      at: context.platform.clock.wall(),
+    }),
+  );
+  if (conflicts.length > 0)
+    throw new KvorumError("conflict", "The ACL data was modified concurrently; try again");
 }
 
 /** Writes one row and returns it as stored. */
-export async function writeAclRow(context: ServerContext, change: Extract<AclChange, { readonly put: unknown }>): Promise<AclQueryResult> {
+export async function writeAclRow(
+  context: ServerContext,
+  change: Extract<AclChange, { readonly put: unknown }>,
+): Promise<AclQueryResult> {
   await writeAcl(context, [change]);
   return readAclRow(context.state, change.table, change.put.id);
 }
 
 /** Deletes a row and applies related changes in the same write. A missing row is not an error. */
-export async function deleteAclRow(context: ServerContext, table: AclTable, id: string, relatedChanges: readonly AclChange[] = []): Promise<void> {
+export async function deleteAclRow(
+  context: ServerContext,
+  table: AclTable,
+  id: string,
+  relatedChanges: readonly AclChange[] = [],
+): Promise<void> {
   await writeAcl(context, [{ table, seen: undefined, delete: id }, ...relatedChanges]);
 }
 

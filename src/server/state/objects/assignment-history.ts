@@ -29,7 +29,16 @@ export class AssignmentHistory {
 
   /** How long a node should wait between polls. */
   get pauseMs(): number {
-    return Math.round(Math.max(0, Math.min(this.#load - ASSIGNMENT_LOAD_THRESHOLD, this.#nodes.size * ASSIGNMENT_PAUSE_PER_NODE_MS, MAX_ASSIGNMENT_PAUSE_MS)));
+    return Math.round(
+      Math.max(
+        0,
+        Math.min(
+          this.#load - ASSIGNMENT_LOAD_THRESHOLD,
+          this.#nodes.size * ASSIGNMENT_PAUSE_PER_NODE_MS,
+          MAX_ASSIGNMENT_PAUSE_MS,
+        ),
+      ),
+    );
   }
 
   /** Decays the load to a command's timestamp, which comes from the leader's clock. */
@@ -42,7 +51,8 @@ export class AssignmentHistory {
     this.#load += 1;
     const changes = this.#byNode.get(nodeId);
     if (changes === undefined) {
-      if (this.#nodes.get(nodeId) !== undefined) this.#byNode.set(nodeId, { indexes: [index], taskIds: [taskId] });
+      if (this.#nodes.get(nodeId) !== undefined)
+        this.#byNode.set(nodeId, { indexes: [index], taskIds: [taskId] });
       return;
     }
     if (changes.indexes.length === MAX_ASSIGNMENT_HISTORY) {

@@ -1,5 +1,20 @@
-import { flag, withFields, list, record, type Schema, text, integer } from "../../../lib/util/schema.ts";
-import { type AclTable, type ChangeOf, SWARM_TABLES, type SwarmTable, type TaskReport, type BatchWriteResult } from "../../../model/index.ts";
+import {
+  flag,
+  integer,
+  list,
+  record,
+  type Schema,
+  text,
+  withFields,
+} from "../../../lib/util/schema.ts";
+import {
+  type AclTable,
+  type BatchWriteResult,
+  type ChangeOf,
+  SWARM_TABLES,
+  type SwarmTable,
+  type TaskReport,
+} from "../../../model/index.ts";
 import { type CommandDefinition, defineCommand } from "../command.ts";
 import type { Outcome } from "../outcome.ts";
 import { packSharedFields, unpackSharedFields } from "./shared.ts";
@@ -16,7 +31,11 @@ interface Batch<T extends ObjectTableName> {
   readonly at: number;
 }
 
-const reportSchema = record<TaskReport>({ taskId: text, seen: integer, status: withFields({ state: text as Schema<never> }) });
+const reportSchema = record<TaskReport>({
+  taskId: text,
+  seen: integer,
+  status: withFields({ state: text as Schema<never> }),
+});
 
 const swarmWrite = defineWriteCommand<SwarmTable>(17, SWARM_TABLES);
 
@@ -27,7 +46,13 @@ export const OBJECT_COMMANDS = {
     packedSince: 1,
     body: (body: unknown, path: string) => swarmWrite.body(unpackSharedFields(body, path), path),
   },
-  "acl.write": defineWriteCommand<AclTable>(18, ["aclTokens", "aclPolicies", "aclRoles", "aclAuthMethods", "aclBindingRules"]),
+  "acl.write": defineWriteCommand<AclTable>(18, [
+    "aclTokens",
+    "aclPolicies",
+    "aclRoles",
+    "aclAuthMethods",
+    "aclBindingRules",
+  ]),
   /**
    * Task status reports from nodes. They have a compact command because they are most of the
    * orchestrator's writes and change little of each row.
@@ -36,13 +61,26 @@ export const OBJECT_COMMANDS = {
     number: 19,
     since: 1,
     neverHalfDone: true,
-    body: record<{ readonly reports: readonly TaskReport[]; readonly at: number }>({ reports: list(reportSchema), at: integer }),
-    apply: (tx, body): Outcome<BatchWriteResult> => ({ kind: "done", value: applyReports(tx, body) }),
+    body: record<{ readonly reports: readonly TaskReport[]; readonly at: number }>({
+      reports: list(reportSchema),
+      at: integer,
+    }),
+    apply: (tx, body): Outcome<BatchWriteResult> => ({
+      kind: "done",
+      value: applyReports(tx, body),
+    }),
   }),
 };
 
-function defineWriteCommand<T extends ObjectTableName>(number: number, tables: readonly T[]): CommandDefinition<Batch<T>, Outcome<BatchWriteResult>> {
-  const body = record<Batch<T>>({ changes: list(createChangeSchema<T>(...tables)), whole: flag, at: integer });
+function defineWriteCommand<T extends ObjectTableName>(
+  number: number,
+  tables: readonly T[],
+): CommandDefinition<Batch<T>, Outcome<BatchWriteResult>> {
+  const body = record<Batch<T>>({
+    changes: list(createChangeSchema<T>(...tables)),
+    whole: flag,
+    at: integer,
+  });
   return defineCommand({
     number,
     since: 1,

@@ -1,4 +1,13 @@
-import { list, object, oneOf, plain, type Schema, text, integer, throwSchemaError } from "../../../lib/util/schema.ts";
+import {
+  integer,
+  list,
+  object,
+  oneOf,
+  plain,
+  type Schema,
+  text,
+  throwSchemaError,
+} from "../../../lib/util/schema.ts";
 import type { ObjectRows, ObjectTableName } from "./table.ts";
 import { OBJECT_TABLE_NAMES, OBJECT_TABLES } from "./tables.ts";
 
@@ -10,12 +19,17 @@ export function decodeObjectRecord(value: unknown): readonly [ObjectTableName, R
   const [name, raw] = cells(value, "object");
   const table = oneOf<ObjectTableName>(...OBJECT_TABLE_NAMES)(name, "object.table");
   const found = decodeObjectRow(table, raw, table);
-  for (const field of ["createIndex", "modifyIndex", "createdAt", "updatedAt"]) integer(found[field], `${table}.${field}`);
+  for (const field of ["createIndex", "modifyIndex", "createdAt", "updatedAt"])
+    integer(found[field], `${table}.${field}`);
   return [table, found as unknown as Row];
 }
 
 /** Validates a decoded row of the given table. */
-export function decodeObjectRow(table: ObjectTableName, value: unknown, path: string): Readonly<Record<string, unknown>> {
+export function decodeObjectRow(
+  table: ObjectTableName,
+  value: unknown,
+  path: string,
+): Readonly<Record<string, unknown>> {
   const raw = object(value, path);
   const id = text(raw["id"], `${path}.id`);
   if (id === "") return throwSchemaError("an id", `${path}.id`);

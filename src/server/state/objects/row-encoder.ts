@@ -22,7 +22,10 @@ export class RowEncoder {
   readonly #fields: EncodedField[] = [];
 
   constructor(table: string) {
-    this.#head = Buffer.concat([encodeMsgpack([table, null]).subarray(0, -1), Buffer.of(MAP_16, 0, 0)]);
+    this.#head = Buffer.concat([
+      encodeMsgpack([table, null]).subarray(0, -1),
+      Buffer.of(MAP_16, 0, 0),
+    ]);
   }
 
   /** Returns the encoded row in chunks, which are valid until the next call. */

@@ -1,18 +1,34 @@
 import { object, type Schema, text } from "../../../lib/util/schema.ts";
-import type { JournalPayload, NetworkRow, NodeRow, ServiceRow, SwarmRows, SwarmTable, TaskRow, TaskState } from "../../../model/index.ts";
+import type {
+  JournalPayload,
+  NetworkRow,
+  NodeRow,
+  ServiceRow,
+  SwarmRows,
+  SwarmTable,
+  TaskRow,
+  TaskState,
+} from "../../../model/index.ts";
 import { TOPIC } from "../topics.ts";
 import type { ObjectTable } from "./table.ts";
 
-const named: Schema<unknown> = (value, path) => text(object(object(value, path)["spec"], `${path}.spec`)["Name"], `${path}.spec.Name`);
+const named: Schema<unknown> = (value, path) =>
+  text(object(object(value, path)["spec"], `${path}.spec`)["Name"], `${path}.spec.Name`);
 /** Names are used in DNS, so they must be unique regardless of case. */
-const byName = { shape: named, unique: ({ spec }: { readonly spec: { readonly Name: string } }) => [spec.Name.toLowerCase()] };
+const byName = {
+  shape: named,
+  unique: ({ spec }: { readonly spec: { readonly Name: string } }) => [spec.Name.toLowerCase()],
+};
 
 const NONE: readonly string[] = [];
 
 /** The orchestrator's tables. */
 export const SWARM_OBJECTS: { readonly [T in SwarmTable]: ObjectTable<SwarmRows[T]> } = {
   clusters: byName,
-  nodes: { shape: (value, path) => object(object(value, path)["spec"], `${path}.spec`), topics: nodeTopics },
+  nodes: {
+    shape: (value, path) => object(object(value, path)["spec"], `${path}.spec`),
+    topics: nodeTopics,
+  },
   services: { ...byName, happened: toDeploymentEvent },
   tasks: {
     shape: validateTask,
@@ -32,13 +48,29 @@ export const SWARM_OBJECTS: { readonly [T in SwarmTable]: ObjectTable<SwarmRows[
  * Returns the journal event for a user's change to a service or a step of its update. Ignores the
  * leader's own bookkeeping.
  */
-function toDeploymentEvent(before: ServiceRow | undefined, after: ServiceRow | undefined): JournalPayload | undefined {
+function toDeploymentEvent(
+  before: ServiceRow | undefined,
+  after: ServiceRow | undefined,
+): JournalPayload | undefined {
   const service = (after ?? before)?.spec.Name ?? "";
-  if (before === undefined || after === undefined) return { kind: "deployment", service, change: after === undefined ? "removed" : "created", message: "" };
+  if (before === undefined || after === undefined)
+    return {
+      kind: "deployment",
+      service,
+      change: after === undefined ? "removed" : "created",
+      message: "",
+    };
   const { updateStatus } = after;
   if (updateStatus !== undefined && updateStatus.state !== before.updateStatus?.state)
-    return { kind: "deployment", service, change: updateStatus.state, message: updateStatus.message };
-  const isUnchanged = after.specIndex === before.specIndex && after.versions[0]?.number === before.versions[0]?.number;
+    return {
+      kind: "deployment",
+      service,
+      change: updateStatus.state,
+      message: updateStatus.message,
+    };
+  const isUnchanged =
+    after.specIndex === before.specIndex &&
+    after.versions[0]?.number === before.versions[0]?.number;
   return isUnchanged ? undefined : { kind: "deployment", service, change: "changed", message: "" };
 }
 
@@ -49,16 +81,32 @@ function validateTask(value: unknown, path: string): void {
 }
 
 function nodeTopics(before: NodeRow | undefined, after: NodeRow | undefined): readonly string[] {
-  const moved = before?.status.address === after?.status.address && before?.tunnelKey === after?.tunnelKey ? [] : [TOPIC.nodePlaces];
-  const same = before !== undefined && after !== undefined && before.spec.Role === after.spec.Role && before.spec.Availability === after.spec.Availability;
+  const moved =
+    before?.status.address === after?.status.address && before?.tunnelKey === after?.tunnelKey
+      ? []
+      : [TOPIC.nodePlaces];
+  const same =
+    before !== undefined &&
+    after !== undefined &&
+    before.spec.Role === after.spec.Role &&
+    before.spec.Availability === after.spec.Availability;
   return same ? moved : [...moved, TOPIC.assignments((before ?? after)?.id ?? "")];
 }
 
-function networkRowTopics(before: NetworkRow | undefined, after: NetworkRow | undefined): readonly string[] {
+function networkRowTopics(
+  before: NetworkRow | undefined,
+  after: NetworkRow | undefined,
+): readonly string[] {
   const one = after ?? before;
-  const nodes = new Set([before, after].flatMap((row) => (row?.containers ?? []).map(({ nodeId }) => nodeId)));
+  const nodes = new Set(
+    [before, after].flatMap((row) => (row?.containers ?? []).map(({ nodeId }) => nodeId)),
+  );
   const isSame = before?.ipam.Config.length === after?.ipam.Config.length;
-  return [TOPIC.network(one?.id ?? ""), ...[...nodes].map(TOPIC.assignments), ...(one?.spec.Attachable === true && !isSame ? [TOPIC.attachable] : [])];
+  return [
+    TOPIC.network(one?.id ?? ""),
+    ...[...nodes].map(TOPIC.assignments),
+    ...(one?.spec.Attachable === true && !isSame ? [TOPIC.attachable] : []),
+  ];
 }
 
 /** Task states before the scheduler assigns a node. */
@@ -73,7 +121,14 @@ export function isAssigned({ nodeId, status }: TaskRow): boolean {
 }
 
 /** Task states in which the task has released its addresses. */
-const ENDED: ReadonlySet<TaskState> = new Set<TaskState>(["complete", "shutdown", "failed", "rejected", "remove", "orphaned"]);
+const ENDED: ReadonlySet<TaskState> = new Set<TaskState>([
+  "complete",
+  "shutdown",
+  "failed",
+  "rejected",
+  "remove",
+  "orphaned",
+]);
 
 /** Returns true if the task is, or is about to be, reachable on its networks. */
 export function isOnNetworks(task: TaskRow): boolean {
@@ -92,29 +147,54 @@ function taskTopics(before: TaskRow | undefined, after: TaskRow | undefined): re
  */
 function networkTopics(before: TaskRow | undefined, after: TaskRow | undefined): readonly string[] {
   if ((before?.networks.length ?? 0) + (after?.networks.length ?? 0) === 0) return NONE;
-  const present = [before, after].flatMap((task) => (task !== undefined && isOnNetworks(task) ? [task] : []));
+  const present = [before, after].flatMap((task) =>
+    task !== undefined && isOnNetworks(task) ? [task] : [],
+  );
   const [first, second] = present;
-  if (first !== undefined && second !== undefined && first.nodeId === second.nodeId && hasSameAddresses(first, second)) return NONE;
-  return [...new Set(present.flatMap(({ networks }) => networks.map(({ networkId }) => networkId)))].map(TOPIC.network);
+  if (
+    first !== undefined &&
+    second !== undefined &&
+    first.nodeId === second.nodeId &&
+    hasSameAddresses(first, second)
+  )
+    return NONE;
+  return [
+    ...new Set(present.flatMap(({ networks }) => networks.map(({ networkId }) => networkId))),
+  ].map(TOPIC.network);
 }
 
 /**
  * Returns the nodes whose assignments this change affects. Excludes status changes, so that an
  * agent is not woken by its own reports.
  */
-export function reassignedNodes(before: TaskRow | undefined, after: TaskRow | undefined): readonly string[] {
+export function reassignedNodes(
+  before: TaskRow | undefined,
+  after: TaskRow | undefined,
+): readonly string[] {
   const previous = before !== undefined && isAssigned(before) ? before : undefined;
   const current = after !== undefined && isAssigned(after) ? after : undefined;
-  if (previous !== undefined && current !== undefined && isSameAssignment(previous, current)) return NONE;
+  if (previous !== undefined && current !== undefined && isSameAssignment(previous, current))
+    return NONE;
   if (previous === undefined) return current === undefined ? NONE : [current.nodeId];
-  return current === undefined || current.nodeId === previous.nodeId ? [previous.nodeId] : [previous.nodeId, current.nodeId];
+  return current === undefined || current.nodeId === previous.nodeId
+    ? [previous.nodeId]
+    : [previous.nodeId, current.nodeId];
 }
 
 function isSameAssignment(a: TaskRow, b: TaskRow): boolean {
-  return a.nodeId === b.nodeId && a.desiredState === b.desiredState && a.notBefore === b.notBefore && a.specIndex === b.specIndex && hasSameAddresses(a, b);
+  return (
+    a.nodeId === b.nodeId &&
+    a.desiredState === b.desiredState &&
+    a.notBefore === b.notBefore &&
+    a.specIndex === b.specIndex &&
+    hasSameAddresses(a, b)
+  );
 }
 
 function hasSameAddresses(a: TaskRow, b: TaskRow): boolean {
   if (a.networks === b.networks) return true;
-  return a.networks.length === b.networks.length && a.networks.every((network, at) => network.addresses.join() === b.networks[at]?.addresses.join());
+  return (
+    a.networks.length === b.networks.length &&
+    a.networks.every((network, at) => network.addresses.join() === b.networks[at]?.addresses.join())
+  );
 }

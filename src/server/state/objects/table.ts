@@ -25,5 +25,8 @@ export interface ObjectTable<Row> {
    */
   readonly topics?: (before: Row | undefined, after: Row | undefined) => readonly string[];
   /** Returns the journal event for a change, if any. */
-  readonly happened?: (before: Row | undefined, after: Row | undefined) => JournalPayload | undefined;
+  readonly happened?: (
+    before: Row | undefined,
+    after: Row | undefined,
+  ) => JournalPayload | undefined;
 }

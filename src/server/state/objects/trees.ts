@@ -19,7 +19,9 @@ const joinKey = (...parts: readonly string[]): string => parts.join(SEPARATOR);
 /** Stores the rows of the object tables and their secondary indexes. */
 export class ObjectTrees implements SnapshotTable {
   readonly record = 14;
-  readonly rows = Object.fromEntries(OBJECT_TABLE_NAMES.map((table) => [table, new CowTree<Row>()])) as unknown as {
+  readonly rows = Object.fromEntries(
+    OBJECT_TABLE_NAMES.map((table) => [table, new CowTree<Row>()]),
+  ) as unknown as {
     readonly [T in ObjectTableName]: CowTree<ObjectRows[T]>;
   };
   /** Maps a table and unique value to a row ID. */
@@ -44,7 +46,9 @@ export class ObjectTrees implements SnapshotTable {
   freeze(): (to: ChunkWriter) => Iterable<unknown> {
     const tables = OBJECT_TABLE_NAMES.map((table) => {
       const encoder = new RowEncoder(table);
-      return createRowWriter((this.rows[table] as CowTree<Row>).freeze(), (to, _, row) => to.addEncoded(this.record, encoder.encode(row)));
+      return createRowWriter((this.rows[table] as CowTree<Row>).freeze(), (to, _, row) =>
+        to.addEncoded(this.record, encoder.encode(row)),
+      );
     });
     return function* (to) {
       for (const write of tables) yield* write(to);
@@ -63,7 +67,12 @@ export class ObjectTrees implements SnapshotTable {
     const { unique, groups } = getObjectTable(table);
     const names = unique?.(row) ?? [];
     const groupEntries = groups?.(row) ?? [];
-    if (before !== undefined && isSame(names, unique?.(before)) && isSameGroups(groupEntries, groups?.(before))) return before;
+    if (
+      before !== undefined &&
+      isSame(names, unique?.(before)) &&
+      isSameGroups(groupEntries, groups?.(before))
+    )
+      return before;
     const keys = groupEntries.map(([group, of]) => joinKey(table, group, of, row.id));
     if (before !== undefined) this.#unindex(table, before, { names, keys });
     for (const name of names) this.names.set(joinKey(table, name), row.id);
@@ -83,7 +92,11 @@ export class ObjectTrees implements SnapshotTable {
   }
 
   /** Removes a row's index entries, except those in `retained`, which are about to be rewritten. */
-  #unindex(table: ObjectTableName, row: Row, retained: { readonly names: readonly string[]; readonly keys: readonly string[] } = NOTHING): void {
+  #unindex(
+    table: ObjectTableName,
+    row: Row,
+    retained: { readonly names: readonly string[]; readonly keys: readonly string[] } = NOTHING,
+  ): void {
     const { unique, groups } = getObjectTable(table);
     for (const name of unique?.(row) ?? []) {
       const key = joinKey(table, name);
@@ -109,7 +122,10 @@ function isSame(texts: readonly string[], others: readonly string[] = []): boole
   return texts.length === others.length && texts.every((text, at) => text === others[at]);
 }
 
-function isSameGroups(groups: readonly (readonly string[])[], others: readonly (readonly string[])[] = []): boolean {
+function isSameGroups(
+  groups: readonly (readonly string[])[],
+  others: readonly (readonly string[])[] = [],
+): boolean {
   return groups.length === others.length && groups.every((group, at) => isSame(group, others[at]));
 }
 

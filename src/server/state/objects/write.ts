@@ -1,7 +1,16 @@
-import { object, oneOf, optional, type Schema, text, integer } from "../../../lib/util/schema.ts";
+import { integer, object, oneOf, optional, type Schema, text } from "../../../lib/util/schema.ts";
 import { shareEqual } from "../../../lib/util/share-equal.ts";
 import { STABLE_SHAPE } from "../../../lib/util/stable-shape.ts";
-import type { ChangeOf, Conflict, ObjectRow, TaskReport, TaskRow, TaskStatus, Unstored, BatchWriteResult } from "../../../model/index.ts";
+import type {
+  BatchWriteResult,
+  ChangeOf,
+  Conflict,
+  ObjectRow,
+  TaskReport,
+  TaskRow,
+  TaskStatus,
+  Unstored,
+} from "../../../model/index.ts";
 import { TOPIC } from "../topics.ts";
 import type { WriteTx } from "../tx.ts";
 import { decodeObjectRow } from "./record.ts";
@@ -45,7 +54,10 @@ export function applyObjects(tx: WriteTx, { changes, whole, at }: ObjectBatch): 
  * Applies task status reports. Reports based on an outdated row are skipped and reported as
  * conflicts.
  */
-export function applyReports(tx: WriteTx, { reports, at }: { readonly reports: readonly TaskReport[]; readonly at: number }): BatchWriteResult {
+export function applyReports(
+  tx: WriteTx,
+  { reports, at }: { readonly reports: readonly TaskReport[]; readonly at: number },
+): BatchWriteResult {
   const conflicts: Conflict[] = [];
   const { tasks } = tx.tables.objects.rows;
   tx.tables.objects.history.advance(at);
@@ -54,7 +66,13 @@ export function applyReports(tx: WriteTx, { reports, at }: { readonly reports: r
     const task = tasks.get(taskId);
     if (task?.modifyIndex === seen) {
       previous = shareEqual(status, previous);
-      const row: TaskRow = { ...STABLE_SHAPE, ...task, status: previous, modifyIndex: tx.index, updatedAt: at };
+      const row: TaskRow = {
+        ...STABLE_SHAPE,
+        ...task,
+        status: previous,
+        modifyIndex: tx.index,
+        updatedAt: at,
+      };
       tasks.set(task.id, row); // a status change affects no index
       recordChange(tx, "tasks", task, row);
     } else conflicts.push({ at: position, why: task === undefined ? "missing" : "stale" });
@@ -80,14 +98,24 @@ function putRow(tx: WriteTx, table: ObjectTableName, input: Unstored<ObjectRow>,
  * Records a row change: updates topic indexes and the assignment history, and emits a journal
  * event.
  */
-function recordChange(tx: WriteTx, table: ObjectTableName, before: Row | undefined, after: Row | undefined): void {
+function recordChange(
+  tx: WriteTx,
+  table: ObjectTableName,
+  before: Row | undefined,
+  after: Row | undefined,
+): void {
   const definition = getObjectTable(table);
   for (const topic of [TOPIC.objects(table), ...(definition.topics?.(before, after) ?? [])]) {
     if (tx.changedTopic(topic)) tx.tables.indexes.rows.set(topic, tx.index);
   }
   const { history } = tx.tables.objects;
   const id = (after ?? before)?.id ?? "";
-  if (table === "tasks") for (const nodeId of reassignedNodes(before as TaskRow | undefined, after as TaskRow | undefined)) history.add(nodeId, id, tx.index);
+  if (table === "tasks")
+    for (const nodeId of reassignedNodes(
+      before as TaskRow | undefined,
+      after as TaskRow | undefined,
+    ))
+      history.add(nodeId, id, tx.index);
   else if (table === "nodes" && after === undefined) history.forget(id);
   const what = definition.happened?.(before, after);
   if (what !== undefined) tx.emit({ kind: "happened", what });
@@ -98,17 +126,28 @@ function recordChange(tx: WriteTx, table: ObjectTableName, before: Row | undefin
  * two changes may not take the same name.
  */
 function findBatchConflicts(objects: ObjectTrees, changes: readonly ObjectChange[]): Conflict[] {
-  const deleted = new Set(changes.flatMap((change) => ("delete" in change ? [`${change.table} ${change.delete}`] : [])));
+  const deleted = new Set(
+    changes.flatMap((change) => ("delete" in change ? [`${change.table} ${change.delete}`] : [])),
+  );
   const taken = new Set<string>();
   return changes.flatMap((change, at) => {
-    const names = "put" in change ? getUniqueValues(change.table, change.put).map((name) => `${change.table} ${name}`) : [];
-    const why = findConflict(objects, change, deleted) ?? (names.some((name) => taken.has(name)) ? "name" : undefined);
+    const names =
+      "put" in change
+        ? getUniqueValues(change.table, change.put).map((name) => `${change.table} ${name}`)
+        : [];
+    const why =
+      findConflict(objects, change, deleted) ??
+      (names.some((name) => taken.has(name)) ? "name" : undefined);
     for (const name of names) taken.add(name);
     return why === undefined ? [] : [{ at, why }];
   });
 }
 
-function findConflict(objects: ObjectTrees, change: ObjectChange, deleted?: ReadonlySet<string>): Conflict["why"] | undefined {
+function findConflict(
+  objects: ObjectTrees,
+  change: ObjectChange,
+  deleted?: ReadonlySet<string>,
+): Conflict["why"] | undefined {
   const { table, seen } = change;
   const id = "put" in change ? change.put.id : change.delete;
   const before = objects.rows[table].get(id);
@@ -130,7 +169,9 @@ function getUniqueValues(table: ObjectTableName, row: Unstored<ObjectRow>): read
 }
 
 /** Returns a decoder for a logged change to one of the given tables. */
-export function createChangeSchema<T extends ObjectTableName>(...tables: readonly T[]): Schema<ChangeOf<Pick<ObjectRows, T>>> {
+export function createChangeSchema<T extends ObjectTableName>(
+  ...tables: readonly T[]
+): Schema<ChangeOf<Pick<ObjectRows, T>>> {
   const oneTable = oneOf<T>(...tables);
   return (value, path) => {
     const input = object(value, path);

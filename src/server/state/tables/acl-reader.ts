@@ -17,23 +17,37 @@ export class AclReader {
   get<T extends AclTable>(table: T, id: string, watch?: WatchSet): Indexed<AclRows[T] | undefined> {
     const { rows, groups } = this.#source.tables.objects;
     const row =
-      rows[table].get(id) ?? rows[table].get(normalizeUuid(id)) ?? listGroupRows<T>({ rows: rows[table], groups }, table, "accessor", normalizeUuid(id))[0];
+      rows[table].get(id) ??
+      rows[table].get(normalizeUuid(id)) ??
+      listGroupRows<T>({ rows: rows[table], groups }, table, "accessor", normalizeUuid(id))[0];
     return this.#indexed(table, watch, row as AclRows[T] | undefined);
   }
 
   /** Looks up a row by name, or a token by its secret. */
-  getByName<T extends AclTable>(table: T, name: string, watch?: WatchSet): Indexed<AclRows[T] | undefined> {
+  getByName<T extends AclTable>(
+    table: T,
+    name: string,
+    watch?: WatchSet,
+  ): Indexed<AclRows[T] | undefined> {
     const id = this.#source.tables.objects.findId(table, name);
     return id === undefined ? this.#indexed(table, watch, undefined) : this.get(table, id, watch);
   }
 
   /** Returns all rows of a table, ordered by ID. */
   list<T extends AclTable>(table: T, watch?: WatchSet): Indexed<readonly AclRows[T][]> {
-    return this.#indexed(table, watch, this.#source.tables.objects.rows[table].valuesUnder("") as readonly AclRows[T][]);
+    return this.#indexed(
+      table,
+      watch,
+      this.#source.tables.objects.rows[table].valuesUnder("") as readonly AclRows[T][],
+    );
   }
 
   /** Returns the rows that reference this policy, role or auth method. */
-  linkedTo<T extends AclTable>(table: T, group: "policy" | "role" | "method", id: string): readonly AclRows[T][] {
+  linkedTo<T extends AclTable>(
+    table: T,
+    group: "policy" | "role" | "method",
+    id: string,
+  ): readonly AclRows[T][] {
     const { rows, groups } = this.#source.tables.objects;
     return listGroupRows<T>({ rows: rows[table], groups }, table, group, id);
   }
@@ -45,7 +59,9 @@ export class AclReader {
 
   /** Index of the last change to tokens, policies or roles. */
   get decisionIndex(): number {
-    return Math.max(...(["aclTokens", "aclPolicies", "aclRoles"] as const).map((table) => this.#indexOf(table)));
+    return Math.max(
+      ...(["aclTokens", "aclPolicies", "aclRoles"] as const).map((table) => this.#indexOf(table)),
+    );
   }
 
   /** Index of the last ACL bootstrap, or 0 if no management token was ever created. */

@@ -1,4 +1,4 @@
-import { optional, record, integer } from "../../../lib/util/schema.ts";
+import { integer, optional, record } from "../../../lib/util/schema.ts";
 import { type AutopilotConfig, autopilotInputSchema } from "../../../model/index.ts";
 import { defineCommand } from "../command.ts";
 import { type Indexed, indexed } from "../indexed.ts";
@@ -13,7 +13,10 @@ export const AUTOPILOT_COMMANDS = {
   "autopilot.set": defineCommand({
     number: 8,
     since: 0,
-    body: record<{ readonly config: Omit<AutopilotConfig, "createIndex" | "modifyIndex">; readonly cas: number | undefined }>({
+    body: record<{
+      readonly config: Omit<AutopilotConfig, "createIndex" | "modifyIndex">;
+      readonly cas: number | undefined;
+    }>({
       config: autopilotInputSchema,
       cas: optional(integer),
     }),
@@ -25,16 +28,30 @@ export const AUTOPILOT_COMMANDS = {
  * Sets the autopilot configuration. Returns false if `cas` is set and differs from the current
  * modify index (0 if there is none).
  */
-export function applyAutopilotSet(tx: WriteTx, input: Omit<AutopilotConfig, "createIndex" | "modifyIndex">, cas: number | undefined): boolean {
+export function applyAutopilotSet(
+  tx: WriteTx,
+  input: Omit<AutopilotConfig, "createIndex" | "modifyIndex">,
+  cas: number | undefined,
+): boolean {
   const old = tx.tables.autopilot.rows.get(AUTOPILOT_KEY);
   if (cas !== undefined && cas !== (old?.modifyIndex ?? 0)) return false;
-  tx.tables.autopilot.put({ ...input, createIndex: old?.createIndex ?? tx.index, modifyIndex: tx.index });
+  tx.tables.autopilot.put({
+    ...input,
+    createIndex: old?.createIndex ?? tx.index,
+    modifyIndex: tx.index,
+  });
   tx.bump("autopilot-config");
   tx.changedTopic(TOPIC.autopilot);
   return true;
 }
 
-export function readAutopilot(from: ReadSource, watch?: WatchSet): Indexed<AutopilotConfig | undefined> {
+export function readAutopilot(
+  from: ReadSource,
+  watch?: WatchSet,
+): Indexed<AutopilotConfig | undefined> {
   watchTopics(from, watch, TOPIC.autopilot);
-  return indexed(from.tables.indexOf("autopilot-config"), from.tables.autopilot.rows.get(AUTOPILOT_KEY));
+  return indexed(
+    from.tables.indexOf("autopilot-config"),
+    from.tables.autopilot.rows.get(AUTOPILOT_KEY),
+  );
 }

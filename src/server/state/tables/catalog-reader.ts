@@ -49,7 +49,10 @@ export class CatalogReader {
   }
 
   /** Maps each service name to the tags of all its instances, in order of first appearance. */
-  services(nodeMeta: NodeMetaFilter, watch?: WatchSet): Indexed<Readonly<Record<string, readonly string[]>>> {
+  services(
+    nodeMeta: NodeMetaFilter,
+    watch?: WatchSet,
+  ): Indexed<Readonly<Record<string, readonly string[]>>> {
     const { tables } = this.#source;
     const filtered = Object.keys(nodeMeta).length > 0;
     watchTopics(this.#source, watch, TOPIC.serviceNames, ...(filtered ? [TOPIC.nodes] : []));
@@ -62,8 +65,14 @@ export class CatalogReader {
       return true;
     });
     const value = Object.fromEntries([...tags].map(([name, set]) => [name, [...set]]));
-    const index = filtered ? Math.max(serviceNamesIndex(tables), tables.indexOf("nodes")) : serviceNamesIndex(tables);
-    return indexedWithTableIndex(index, filtered ? tables.indexOf("services", "nodes") : tables.indexOf("services"), value);
+    const index = filtered
+      ? Math.max(serviceNamesIndex(tables), tables.indexOf("nodes"))
+      : serviceNamesIndex(tables);
+    return indexedWithTableIndex(
+      index,
+      filtered ? tables.indexOf("services", "nodes") : tables.indexOf("services"),
+      value,
+    );
   }
 
   /**
@@ -77,17 +86,28 @@ export class CatalogReader {
     const instances = listServiceInstances(this.#source, query, connect ? watch : undefined);
     const wholeCatalog = ["nodes", "services"] as const;
     const shown = serviceIndex(tables, service, instances.length > 0, wholeCatalog);
-    const index = connect ? shown : instancesIndex(tables, service, instances.length > 0, wholeCatalog);
+    const index = connect
+      ? shown
+      : instancesIndex(tables, service, instances.length > 0, wholeCatalog);
     return indexedWithTableIndex(index, shown, filterInstancesWithNodes(tables, instances, query));
   }
 
   /**
    * Returns a node and its services, by node name or ID. An unknown node has index 1, as in Consul.
    */
-  nodeServices(nameOrId: string, watch?: WatchSet): Indexed<{ readonly node: CatalogNode; readonly services: readonly ServiceInstance[] } | undefined> {
+  nodeServices(
+    nameOrId: string,
+    watch?: WatchSet,
+  ): Indexed<
+    { readonly node: CatalogNode; readonly services: readonly ServiceInstance[] } | undefined
+  > {
     const { tables } = this.#source;
     const node = findNode(tables, nameOrId) ?? findNodeById(tables, nameOrId);
-    watchTopics(this.#source, watch, node === undefined ? TOPIC.nodes : TOPIC.node(foldName(node.node)));
+    watchTopics(
+      this.#source,
+      watch,
+      node === undefined ? TOPIC.nodes : TOPIC.node(foldName(node.node)),
+    );
     if (node === undefined) return indexed(0, undefined);
     const tableNames = ["nodes", "services"] as const;
     const index = nodeIndex(tables, "node", node.node, tableNames);
@@ -99,20 +119,35 @@ export class CatalogReader {
 }
 
 /** Returns the query's instances before filtering by tags and metadata. */
-export function listServiceInstances(source: ReadSource, { service, connect }: ServiceQuery, watch: WatchSet | undefined): readonly ServiceInstance[] {
+export function listServiceInstances(
+  source: ReadSource,
+  { service, connect }: ServiceQuery,
+  watch: WatchSet | undefined,
+): readonly ServiceInstance[] {
   const { tables } = source;
-  watchTopics(source, watch, connect ? TOPIC.connect(foldName(service)) : TOPIC.service(foldName(service)));
-  return (connect ? tables.services.by.connect : tables.services.by.name).valuesUnder(compoundKeyPrefix(foldName(service)));
+  watchTopics(
+    source,
+    watch,
+    connect ? TOPIC.connect(foldName(service)) : TOPIC.service(foldName(service)),
+  );
+  return (connect ? tables.services.by.connect : tables.services.by.name).valuesUnder(
+    compoundKeyPrefix(foldName(service)),
+  );
 }
 
 /** Filters instances by tags and node metadata, and joins them with their nodes. */
-export function filterInstancesWithNodes(tables: Tables, instances: readonly ServiceInstance[], { tags, nodeMeta }: ServiceQuery): ServiceWithNode[] {
+export function filterInstancesWithNodes(
+  tables: Tables,
+  instances: readonly ServiceInstance[],
+  { tags, nodeMeta }: ServiceQuery,
+): ServiceWithNode[] {
   const wanted = tags.map(foldName);
   const found: ServiceWithNode[] = [];
   for (const service of instances) {
     const node = findNode(tables, service.node);
     const own = (service.tags ?? []).map(foldName);
-    if (node !== undefined && hasMeta(node, nodeMeta) && wanted.every((tag) => own.includes(tag))) found.push({ service, node });
+    if (node !== undefined && hasMeta(node, nodeMeta) && wanted.every((tag) => own.includes(tag)))
+      found.push({ service, node });
   }
   return found;
 }

@@ -33,10 +33,16 @@ export function findCheck(tables: Tables, node: string, checkId: string): Check 
 export function ensureCheck(tx: WriteTx, input: CatalogCheckInput): void {
   const { tables } = tx;
   const old = findCheck(tables, input.node, input.checkId);
-  if (tables.nodes.rows.get(foldName(input.node)) === undefined) throw new CommandRejectedError("Missing node registration");
-  const service = input.serviceId === "" ? undefined : tables.services.rows.get(compoundKey(foldName(input.node), foldName(input.serviceId)));
-  if (input.serviceId !== "" && service === undefined) throw new CommandRejectedError("Missing service registration", "unknown-service");
-  if (input.checkId === "") throw new CommandRejectedError("failed inserting check: object missing primary index");
+  if (tables.nodes.rows.get(foldName(input.node)) === undefined)
+    throw new CommandRejectedError("Missing node registration");
+  const service =
+    input.serviceId === ""
+      ? undefined
+      : tables.services.rows.get(compoundKey(foldName(input.node), foldName(input.serviceId)));
+  if (input.serviceId !== "" && service === undefined)
+    throw new CommandRejectedError("Missing service registration", "unknown-service");
+  if (input.checkId === "")
+    throw new CommandRejectedError("failed inserting check: object missing primary index");
   clearRemoval(tx, { node: input.node, serviceId: "", checkId: input.checkId });
 
   const check: Check = {
@@ -60,7 +66,8 @@ export function ensureCheck(tx: WriteTx, input: CatalogCheckInput): void {
   if (old !== undefined) recordChange(tx, old);
   tables.checks.put(check);
   recordChange(tx, check);
-  if (check.status !== (old?.status ?? "passing")) tx.emit({ kind: "happened", what: toCheckEvent(check, old?.status ?? "") });
+  if (check.status !== (old?.status ?? "passing"))
+    tx.emit({ kind: "happened", what: toCheckEvent(check, old?.status ?? "") });
 }
 
 /**
@@ -68,8 +75,18 @@ export function ensureCheck(tx: WriteTx, input: CatalogCheckInput): void {
  * events for hours.
  */
 function toCheckEvent(check: Check, before: string): JournalPayload {
-  const output = check.output.trimStart().split("\n", 1)[0]?.slice(0, MAX_EVENT_OUTPUT_LENGTH) ?? "";
-  return { kind: "check", node: check.node, check: check.checkId, name: check.name, service: check.serviceName, status: check.status, before, output };
+  const output =
+    check.output.trimStart().split("\n", 1)[0]?.slice(0, MAX_EVENT_OUTPUT_LENGTH) ?? "";
+  return {
+    kind: "check",
+    node: check.node,
+    check: check.checkId,
+    name: check.name,
+    service: check.serviceName,
+    status: check.status,
+    before,
+    output,
+  };
 }
 
 /** Deletes a check, if it exists, and invalidates the sessions bound to it. */
@@ -77,7 +94,10 @@ export function deleteCheck(tx: WriteTx, node: string, checkId: string): void {
   const { tables } = tx;
   const check = findCheck(tables, node, checkId);
   if (check === undefined) return;
-  const service = check.serviceId === "" ? undefined : tables.services.rows.get(compoundKey(foldName(node), foldName(check.serviceId)));
+  const service =
+    check.serviceId === ""
+      ? undefined
+      : tables.services.rows.get(compoundKey(foldName(node), foldName(check.serviceId)));
   if (service !== undefined) bumpService(tx, service, "checks");
   else if (check.serviceId === "") {
     bumpServicesOfNode(tx, node, "checks");
@@ -99,7 +119,8 @@ export function stateIndex(tables: Tables, status: string): number {
 function recordChange(tx: WriteTx, check: Check): void {
   tx.bump("checks");
   bumpNode(tx, "node-checks", check.node);
-  if (STATUSES.has(check.status)) tx.tables.indexes.rows.set(stateIndexName(check.status), tx.index);
+  if (STATUSES.has(check.status))
+    tx.tables.indexes.rows.set(stateIndexName(check.status), tx.index);
   tx.changedTopic(TOPIC.checks);
   tx.changedTopic(TOPIC.checksOfNode(foldName(check.node)));
   tx.changedTopic(TOPIC.checksInState(check.status));
@@ -108,5 +129,8 @@ function recordChange(tx: WriteTx, check: Check): void {
 
 /** Compares two checks, ignoring their indexes and, as Consul does, their type. */
 function sameCheck(a: Check, b: Check): boolean {
-  return deepEqual({ ...a, type: "", createIndex: 0, modifyIndex: 0 }, { ...b, type: "", createIndex: 0, modifyIndex: 0 });
+  return deepEqual(
+    { ...a, type: "", createIndex: 0, modifyIndex: 0 },
+    { ...b, type: "", createIndex: 0, modifyIndex: 0 },
+  );
 }

@@ -11,7 +11,9 @@ export const COORDINATE_COMMANDS = {
   "coordinates.update": defineCommand({
     number: 11,
     since: 0,
-    body: record<{ readonly updates: readonly NodeCoordinate[] }>({ updates: list(coordinateSchema) }),
+    body: record<{ readonly updates: readonly NodeCoordinate[] }>({
+      updates: list(coordinateSchema),
+    }),
     apply: withoutResult((tx, { updates }) => applyCoordinates(tx, updates)),
   }),
 };
@@ -30,7 +32,8 @@ export function applyCoordinates(tx: WriteTx, updates: readonly NodeCoordinate[]
 }
 
 export function deleteCoordinates(tx: WriteTx, node: string): void {
-  if (tx.tables.coordinates.rows.deletePrefix(compoundKeyPrefix(foldName(node))) > 0) recordChange(tx, node);
+  if (tx.tables.coordinates.rows.deletePrefix(compoundKeyPrefix(foldName(node))) > 0)
+    recordChange(tx, node);
 }
 
 function recordChange(tx: WriteTx, node: string): void {
@@ -49,7 +52,9 @@ export class CoordinateReader {
 
   node(node: string, watch?: WatchSet): Indexed<readonly NodeCoordinate[]> {
     watchTopics(this.#source, watch, TOPIC.coordinatesOfNode(foldName(node)));
-    return this.#indexed(this.#source.tables.coordinates.rows.valuesUnder(compoundKeyPrefix(foldName(node))));
+    return this.#indexed(
+      this.#source.tables.coordinates.rows.valuesUnder(compoundKeyPrefix(foldName(node))),
+    );
   }
 
   list(watch?: WatchSet): Indexed<readonly NodeCoordinate[]> {

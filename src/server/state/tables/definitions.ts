@@ -40,7 +40,9 @@ export const SERVICES: TableDefinition<ServiceInstance, "name" | "connect"> = {
     /** Indexed by the service that the instance serves over Connect. */
     connect: (instance) => {
       const name = connectName(instance);
-      return name === undefined ? NONE : [compoundKey(foldName(name), foldName(instance.node), foldName(instance.id))];
+      return name === undefined
+        ? NONE
+        : [compoundKey(foldName(name), foldName(instance.node), foldName(instance.id))];
     },
   },
 };
@@ -61,7 +63,9 @@ export function connectName(instance: NamedInstance): string | undefined {
 }
 
 function getField(value: unknown, name: string): unknown {
-  return typeof value === "object" && value !== null ? (value as Readonly<Record<string, unknown>>)[name] : undefined;
+  return typeof value === "object" && value !== null
+    ? (value as Readonly<Record<string, unknown>>)[name]
+    : undefined;
 }
 
 export const CHECKS: TableDefinition<Check, "service" | "instance" | "trouble"> = {
@@ -69,11 +73,17 @@ export const CHECKS: TableDefinition<Check, "service" | "instance" | "trouble"> 
   stored: checkSchema,
   key: ({ node, checkId }) => compoundKey(foldName(node), foldName(checkId)),
   by: {
-    service: ({ serviceName, node, checkId }) => (serviceName === "" ? NONE : [compoundKey(foldName(serviceName), foldName(node), foldName(checkId))]),
+    service: ({ serviceName, node, checkId }) =>
+      serviceName === ""
+        ? NONE
+        : [compoundKey(foldName(serviceName), foldName(node), foldName(checkId))],
     /** Indexed by node and service ID, which is empty for node checks. */
-    instance: ({ node, serviceId, checkId }) => [compoundKey(foldName(node), foldName(serviceId), foldName(checkId))],
+    instance: ({ node, serviceId, checkId }) => [
+      compoundKey(foldName(node), foldName(serviceId), foldName(checkId)),
+    ],
     /** Indexed by status. Passing checks, the vast majority, are not indexed. */
-    trouble: ({ status, node, checkId }) => (status === "passing" ? NONE : [compoundKey(status, foldName(node), foldName(checkId))]),
+    trouble: ({ status, node, checkId }) =>
+      status === "passing" ? NONE : [compoundKey(status, foldName(node), foldName(checkId))],
   },
 };
 
@@ -83,13 +93,22 @@ export const SESSIONS: TableDefinition<Session, "node" | "check"> = {
   key: ({ id }) => foldSessionId(id),
   by: {
     node: ({ node, id }) => [compoundKey(foldName(node), foldSessionId(id))],
-    check: (session) => getSessionCheckIds(session).map((checkId) => compoundKey(foldName(session.node), foldName(checkId), foldSessionId(session.id))),
+    check: (session) =>
+      getSessionCheckIds(session).map((checkId) =>
+        compoundKey(foldName(session.node), foldName(checkId), foldSessionId(session.id)),
+      ),
   },
 };
 
 /** Returns the IDs of the checks that a session is bound to. */
-export function getSessionCheckIds(session: Pick<Session, "checks" | "nodeChecks" | "serviceChecks">): readonly string[] {
-  return [...(session.checks ?? []), ...session.nodeChecks, ...(session.serviceChecks ?? []).map(({ id }) => id)];
+export function getSessionCheckIds(
+  session: Pick<Session, "checks" | "nodeChecks" | "serviceChecks">,
+): readonly string[] {
+  return [
+    ...(session.checks ?? []),
+    ...session.nodeChecks,
+    ...(session.serviceChecks ?? []).map(({ id }) => id),
+  ];
 }
 
 export const QUERIES: TableDefinition<PreparedQuery, "name" | "session"> = {
@@ -98,7 +117,8 @@ export const QUERIES: TableDefinition<PreparedQuery, "name" | "session"> = {
   key: ({ id }) => id,
   by: {
     name: (query) => (isNamed(query) ? [foldName(query.name)] : NONE),
-    session: ({ session, id }) => (session === "" ? NONE : [compoundKey(foldSessionId(session), id)]),
+    session: ({ session, id }) =>
+      session === "" ? NONE : [compoundKey(foldSessionId(session), id)],
   },
 };
 
@@ -119,7 +139,11 @@ export const COORDINATES: TableDefinition<NodeCoordinate> = {
 
 /** The key of the table's only row. */
 export const AUTOPILOT_KEY = "";
-export const AUTOPILOT: TableDefinition<AutopilotConfig> = { record: 9, stored: autopilotSchema, key: () => AUTOPILOT_KEY };
+export const AUTOPILOT: TableDefinition<AutopilotConfig> = {
+  record: 9,
+  stored: autopilotSchema,
+  key: () => AUTOPILOT_KEY,
+};
 
 const KV_RECORD = 11;
 export const KV: TableDefinition<KvEntry, "session"> = {
@@ -132,8 +156,18 @@ export const KV: TableDefinition<KvEntry, "session"> = {
 };
 
 /** Records of catalog removals, keyed by node, kind and ID. */
-export const REMOVALS: TableDefinition<Removal> = { record: 13, stored: removalSchema, key: removalKey };
+export const REMOVALS: TableDefinition<Removal> = {
+  record: 13,
+  stored: removalSchema,
+  key: removalKey,
+};
 
-export function removalKey({ node, serviceId, checkId }: Pick<Removal, "node" | "serviceId" | "checkId">): string {
-  return serviceId === "" ? compoundKey(foldName(node), "check", foldName(checkId)) : compoundKey(foldName(node), "service", foldName(serviceId));
+export function removalKey({
+  node,
+  serviceId,
+  checkId,
+}: Pick<Removal, "node" | "serviceId" | "checkId">): string {
+  return serviceId === ""
+    ? compoundKey(foldName(node), "check", foldName(checkId))
+    : compoundKey(foldName(node), "service", foldName(serviceId));
 }

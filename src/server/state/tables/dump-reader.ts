@@ -1,4 +1,4 @@
-import type { CheckedInstance, CatalogNodeDetails } from "../../../model/index.ts";
+import type { CatalogNodeDetails, CheckedInstance } from "../../../model/index.ts";
 import { type Indexed, indexed, indexedWithTableIndex } from "../indexed.ts";
 import { type ReadSource, TOPIC, watchTopics } from "../read-source.ts";
 import type { WatchSet } from "../watch.ts";
@@ -33,8 +33,16 @@ export class DumpReader {
   /** Returns a node with its services and checks, by name. */
   node(name: string, watch?: WatchSet): Indexed<CatalogNodeDetails | undefined> {
     const { tables } = this.#source;
-    watchTopics(this.#source, watch, TOPIC.node(foldName(name)), TOPIC.checksOfNode(foldName(name)));
-    const index = Math.max(nodeIndex(tables, "node", name, ["nodes", "services"]), nodeIndex(tables, "node-checks", name, ["checks"]));
+    watchTopics(
+      this.#source,
+      watch,
+      TOPIC.node(foldName(name)),
+      TOPIC.checksOfNode(foldName(name)),
+    );
+    const index = Math.max(
+      nodeIndex(tables, "node", name, ["nodes", "services"]),
+      nodeIndex(tables, "node-checks", name, ["checks"]),
+    );
     return indexedWithTableIndex(index, tables.indexOf(...ALL_TABLES), dumpNode(tables, name));
   }
 
@@ -48,7 +56,8 @@ export class DumpReader {
     const value: CheckedInstance[] = [];
     tables.services.by.name.scan("", (_, service) => {
       const node = findNode(tables, service.node);
-      if (node !== undefined && hasMeta(node, nodeMeta)) value.push({ service, node, checks: listInstanceChecks(tables, service) });
+      if (node !== undefined && hasMeta(node, nodeMeta))
+        value.push({ service, node, checks: listInstanceChecks(tables, service) });
       return true;
     });
     return indexedWithTableIndex(allInstancesIndex(tables), tables.indexOf(...ALL_TABLES), value);
@@ -59,5 +68,9 @@ function dumpNode(tables: Tables, name: string): CatalogNodeDetails | undefined 
   const node = findNode(tables, name);
   if (node === undefined) return undefined;
   const prefix = compoundKeyPrefix(foldName(name));
-  return { node, services: tables.services.rows.valuesUnder(prefix), checks: tables.checks.rows.valuesUnder(prefix) };
+  return {
+    node,
+    services: tables.services.rows.valuesUnder(prefix),
+    checks: tables.checks.rows.valuesUnder(prefix),
+  };
 }

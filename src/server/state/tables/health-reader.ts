@@ -2,7 +2,13 @@ import type { Check, CheckedInstance, ServiceInstance } from "../../../model/ind
 import { type Indexed, indexed, indexedWithTableIndex } from "../indexed.ts";
 import { type ReadSource, TOPIC, watchTopics } from "../read-source.ts";
 import type { WatchSet } from "../watch.ts";
-import { filterInstancesWithNodes, hasMeta, listServiceInstances, type NodeMetaFilter, type ServiceQuery } from "./catalog-reader.ts";
+import {
+  filterInstancesWithNodes,
+  hasMeta,
+  listServiceInstances,
+  type NodeMetaFilter,
+  type ServiceQuery,
+} from "./catalog-reader.ts";
 import { stateIndex } from "./checks.ts";
 import { compoundKeyPrefix, foldName } from "./keys.ts";
 import { checksOfNodeIndex } from "./node-index.ts";
@@ -23,7 +29,11 @@ export class HealthReader {
   node(node: string, watch?: WatchSet): Indexed<readonly Check[]> {
     const { tables } = this.#source;
     watchTopics(this.#source, watch, TOPIC.checksOfNode(foldName(node)));
-    return indexedWithTableIndex(checksOfNodeIndex(tables, node), tables.indexOf("checks"), tables.checks.rows.valuesUnder(compoundKeyPrefix(foldName(node))));
+    return indexedWithTableIndex(
+      checksOfNodeIndex(tables, node),
+      tables.indexOf("checks"),
+      tables.checks.rows.valuesUnder(compoundKeyPrefix(foldName(node))),
+    );
   }
 
   /**
@@ -36,7 +46,12 @@ export class HealthReader {
     watchTopics(this.#source, watch, TOPIC.checksOfService(foldName(service)));
     const index = checksIndex(tables, service);
     // Cap the index at the table's, so that a service without checks does not advance it.
-    if (Object.keys(nodeMeta).length === 0) return indexedWithTableIndex(Math.min(index, tables.indexOf("checks")), tables.indexOf("checks"), checks);
+    if (Object.keys(nodeMeta).length === 0)
+      return indexedWithTableIndex(
+        Math.min(index, tables.indexOf("checks")),
+        tables.indexOf("checks"),
+        checks,
+      );
     watchTopics(this.#source, watch, TOPIC.service(foldName(service)));
     return indexed(index, this.#filterByNodeMeta(checks, nodeMeta));
   }
@@ -45,12 +60,21 @@ export class HealthReader {
   state(state: string, nodeMeta: NodeMetaFilter, watch?: WatchSet): Indexed<readonly Check[]> {
     const { tables } = this.#source;
     const filtered = Object.keys(nodeMeta).length > 0;
-    watchTopics(this.#source, watch, state === "any" ? TOPIC.checks : TOPIC.checksInState(state), ...(filtered ? [TOPIC.nodes] : []));
+    watchTopics(
+      this.#source,
+      watch,
+      state === "any" ? TOPIC.checks : TOPIC.checksInState(state),
+      ...(filtered ? [TOPIC.nodes] : []),
+    );
     const checks = listChecksByStatus(tables, state);
     // A metadata filter also depends on nodes, whose changes the status index does not reflect.
     const index = state === "any" ? tables.indexOf("checks") : stateIndex(tables, state);
     if (!filtered) return indexedWithTableIndex(index, tables.indexOf("checks"), checks);
-    return indexedWithTableIndex(Math.max(index, tables.indexOf("nodes")), tables.indexOf("checks"), this.#filterByNodeMeta(checks, nodeMeta));
+    return indexedWithTableIndex(
+      Math.max(index, tables.indexOf("nodes")),
+      tables.indexOf("checks"),
+      this.#filterByNodeMeta(checks, nodeMeta),
+    );
   }
 
   /** Returns a service's instances with their nodes and the checks of both. */
@@ -63,8 +87,13 @@ export class HealthReader {
       node,
       checks: listInstanceChecks(tables, service),
     }));
-    if (!connect) return indexed(serviceIndex(tables, name, instances.length > 0, ALL_TABLES), found);
-    return indexedWithTableIndex(connectIndex(tables, name, ALL_TABLES), reportedConnectIndex(tables, name, instances), found);
+    if (!connect)
+      return indexed(serviceIndex(tables, name, instances.length > 0, ALL_TABLES), found);
+    return indexedWithTableIndex(
+      connectIndex(tables, name, ALL_TABLES),
+      reportedConnectIndex(tables, name, instances),
+      found,
+    );
   }
 
   #filterByNodeMeta(checks: readonly Check[], nodeMeta: NodeMetaFilter): readonly Check[] {
@@ -76,19 +105,32 @@ export class HealthReader {
  * Returns the index that Consul reports for a Connect query: the highest index among the services
  * that serve it, or that of a missing service if there are none.
  */
-function reportedConnectIndex(tables: Tables, name: string, instances: readonly ServiceInstance[]): number {
+function reportedConnectIndex(
+  tables: Tables,
+  name: string,
+  instances: readonly ServiceInstance[],
+): number {
   if (instances.length === 0) return serviceIndex(tables, name, false, ALL_TABLES);
-  return Math.max(...new Set(instances.map(({ service }) => serviceIndex(tables, service, true, ALL_TABLES))));
+  return Math.max(
+    ...new Set(instances.map(({ service }) => serviceIndex(tables, service, true, ALL_TABLES))),
+  );
 }
 
 function listChecksByStatus({ checks }: Tables, state: string): readonly Check[] {
   if (state === "any") return checks.rows.valuesUnder("");
-  return state === "passing" ? checks.rows.valuesUnder("").filter(({ status }) => status === state) : checks.by.trouble.valuesUnder(compoundKeyPrefix(state));
+  return state === "passing"
+    ? checks.rows.valuesUnder("").filter(({ status }) => status === state)
+    : checks.by.trouble.valuesUnder(compoundKeyPrefix(state));
 }
 
 /** Returns the checks of the instance's node, followed by its own. */
-export function listInstanceChecks(tables: Tables, { node, id }: ServiceInstance): readonly Check[] {
+export function listInstanceChecks(
+  tables: Tables,
+  { node, id }: ServiceInstance,
+): readonly Check[] {
   const ofNode = tables.checks.by.instance.valuesUnder(compoundKeyPrefix(foldName(node), ""));
-  const own = tables.checks.by.instance.valuesUnder(compoundKeyPrefix(foldName(node), foldName(id)));
+  const own = tables.checks.by.instance.valuesUnder(
+    compoundKeyPrefix(foldName(node), foldName(id)),
+  );
   return ofNode.length === 0 ? own : [...ofNode, ...own];
 }

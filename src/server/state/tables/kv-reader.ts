@@ -50,8 +50,16 @@ export class KvReader {
    * Returns the keys under a prefix. With a separator, truncates each key after the first separator
    * past the prefix and removes duplicates.
    */
-  keys(prefix: ByteString, separator: ByteString, watch?: WatchSet, range?: VisibleRange): Indexed<readonly ByteString[]> {
-    const keys = separator === "" ? this.#entries(prefix, range).map(({ key }) => key) : this.#listDirectories(prefix, separator, range ?? EVERYTHING);
+  keys(
+    prefix: ByteString,
+    separator: ByteString,
+    watch?: WatchSet,
+    range?: VisibleRange,
+  ): Indexed<readonly ByteString[]> {
+    const keys =
+      separator === ""
+        ? this.#entries(prefix, range).map(({ key }) => key)
+        : this.#listDirectories(prefix, separator, range ?? EVERYTHING);
     return indexed(this.#prefixIndex(prefix, watch), keys);
   }
 
@@ -75,7 +83,12 @@ export class KvReader {
       if (key === undefined || !key.startsWith(prefix)) break;
       const at = key.indexOf(separator, prefix.length);
       const name = (at < 0 ? key : key.slice(0, at + separator.length)) as ByteString;
-      if ((range.after === "" || name > range.after) && range.isVisible(name) && names.push(name) === range.limit) break;
+      if (
+        (range.after === "" || name > range.after) &&
+        range.isVisible(name) &&
+        names.push(name) === range.limit
+      )
+        break;
       from = at < 0 ? `${key}\0` : prefixEnd(name);
     }
     return names;
@@ -83,7 +96,8 @@ export class KvReader {
 
   #prefixIndex(prefix: ByteString, watch: WatchSet | undefined): number {
     const { kv, tombstones } = this.#source.tables;
-    if (watch !== undefined && kv.rows.ceiling(prefix)?.startsWith(prefix)) watch.add(this.#source.hub, "prefix", prefix);
+    if (watch !== undefined && kv.rows.ceiling(prefix)?.startsWith(prefix))
+      watch.add(this.#source.hub, "prefix", prefix);
     else this.#watchMissing(prefix, watch);
     if (prefix === "") return this.#tableIndex();
     const index = Math.max(kv.rows.maxUnder(prefix), tombstones.rows.maxUnder(prefix));
@@ -97,7 +111,10 @@ export class KvReader {
   #watchMissing(key: ByteString, watch: WatchSet | undefined): void {
     if (watch === undefined) return;
     const { rows } = this.#source.tables.kv;
-    const shared = Math.max(commonPrefixLength(key, rows.below(key)), commonPrefixLength(key, rows.ceiling(key)));
+    const shared = Math.max(
+      commonPrefixLength(key, rows.below(key)),
+      commonPrefixLength(key, rows.ceiling(key)),
+    );
     watch.add(this.#source.hub, "prefix", key.slice(0, shared));
   }
 }
@@ -109,6 +126,7 @@ function getScanStart(prefix: string, { after }: KeyRange): string {
 function commonPrefixLength(a: string, b: string | undefined): number {
   if (b === undefined) return 0;
   let length = 0;
-  while (length < a.length && length < b.length && a.charCodeAt(length) === b.charCodeAt(length)) length += 1;
+  while (length < a.length && length < b.length && a.charCodeAt(length) === b.charCodeAt(length))
+    length += 1;
   return length;
 }

@@ -15,11 +15,13 @@ export const KV_HEADER_BYTES = 44;
  */
 export function decodeKv(body: Uint8Array): KvEntry {
   const row = Buffer.from(body.buffer, body.byteOffset, body.byteLength);
-  if (row.length < KV_HEADER_BYTES) throw new KvorumError("corrupt", "Cannot read snapshot: a key is cut short");
+  if (row.length < KV_HEADER_BYTES)
+    throw new KvorumError("corrupt", "Cannot read snapshot: a key is cut short");
   const keyEnd = KV_HEADER_BYTES + row.readUInt32BE(0);
   const valueEnd = keyEnd + row.readUInt32BE(4);
   const sessionEnd = valueEnd + row.readUInt32BE(8);
-  if (sessionEnd !== row.length) throw new KvorumError("corrupt", "Cannot read snapshot: the parts of a key do not add up");
+  if (sessionEnd !== row.length)
+    throw new KvorumError("corrupt", "Cannot read snapshot: the parts of a key do not add up");
   const flags = row.readBigUInt64BE(12);
   return {
     key: row.toString("latin1", KV_HEADER_BYTES, keyEnd) as ByteString,

@@ -1,6 +1,14 @@
 import { unreachable } from "../../../lib/util/assert.ts";
 import type { ByteString } from "../../../lib/util/byte-string.ts";
-import { bytes, list, plain, text, uint64, integer, throwSchemaError } from "../../../lib/util/schema.ts";
+import {
+  bytes,
+  integer,
+  list,
+  plain,
+  text,
+  throwSchemaError,
+  uint64,
+} from "../../../lib/util/schema.ts";
 import type { KvWrite } from "../../../model/index.ts";
 
 /**
@@ -33,7 +41,11 @@ export function unpackKvWrite(body: unknown): KvWrite {
   const cells = list(plain)(body, "kv.write");
   // keys are always written as byte strings
   const key = text(cells[1], "kv.write.key") as ByteString;
-  const put = () => ({ key, value: bytes(cells[2], "kv.write.value"), flags: uint64(cells[3], "kv.write.flags") });
+  const put = () => ({
+    key,
+    value: bytes(cells[2], "kv.write.value"),
+    flags: uint64(cells[3], "kv.write.flags"),
+  });
   switch (cells[0]) {
     case 1:
       return { verb: "set", ...put() };

@@ -1,7 +1,7 @@
 import { unreachable } from "../../../lib/util/assert.ts";
 import { type ByteString, bytesToByteString } from "../../../lib/util/byte-string.ts";
 import { goQuote } from "../../../lib/util/go-quote.ts";
-import { record, integer } from "../../../lib/util/schema.ts";
+import { integer, record } from "../../../lib/util/schema.ts";
 import { STABLE_SHAPE } from "../../../lib/util/stable-shape.ts";
 import type { KvEntry, KvWrite } from "../../../model/index.ts";
 import { defineCommand, withoutResult } from "../command.ts";
@@ -102,7 +102,8 @@ export function applyKvReap(tx: WriteTx, upTo: number): void {
 /** Releases the lock on a key whose session has ended. */
 export function releaseKey(tx: WriteTx, key: ByteString): void {
   const entry = tx.tables.kv.rows.get(key);
-  if (entry !== undefined) put(tx, entry, { ...STABLE_SHAPE, ...entry, session: "", modifyIndex: tx.index });
+  if (entry !== undefined)
+    put(tx, entry, { ...STABLE_SHAPE, ...entry, session: "", modifyIndex: tx.index });
 }
 
 export function deleteKey(tx: WriteTx, key: ByteString): void {
@@ -111,7 +112,17 @@ export function deleteKey(tx: WriteTx, key: ByteString): void {
   addTombstone(tx, key);
   tx.bump("kvs");
   tx.changedKey(key);
-  tx.emit({ kind: "happened", what: { kind: "key", key, change: "delete", index: tx.index, value: undefined, before: entry.value } });
+  tx.emit({
+    kind: "happened",
+    what: {
+      kind: "key",
+      key,
+      change: "delete",
+      index: tx.index,
+      value: undefined,
+      before: entry.value,
+    },
+  });
 }
 
 /** Sets a key. Keeps the session and resets the lock index to 0, as Consul 1.8.7 does. */
@@ -130,7 +141,8 @@ function lock(tx: WriteTx, write: Put & { readonly session: string }): boolean {
   const problem = validateSessionId(write.session);
   if (problem !== undefined) throw new CommandRejectedError(problem);
   const session = tx.tables.sessions.rows.get(foldSessionId(write.session))?.id;
-  if (session === undefined) throw new CommandRejectedError(`invalid session ${goQuote(write.session)}`);
+  if (session === undefined)
+    throw new CommandRejectedError(`invalid session ${goQuote(write.session)}`);
   if (failsKvCondition(tx.tables, write)) return false;
   const old = tx.tables.kv.rows.get(write.key);
   const lockIndex = (old?.lockIndex ?? 0) + (old?.session === session ? 0 : 1);
@@ -169,7 +181,17 @@ function deleteTree(tx: WriteTx, prefix: ByteString): void {
   if (prefix !== "") addTombstone(tx, prefix);
   tx.bump("kvs");
   tx.changedUnder(prefix);
-  tx.emit({ kind: "happened", what: { kind: "key", key: prefix, change: "delete-tree", index: tx.index, value: undefined, before: undefined } });
+  tx.emit({
+    kind: "happened",
+    what: {
+      kind: "key",
+      key: prefix,
+      change: "delete-tree",
+      index: tx.index,
+      value: undefined,
+      before: undefined,
+    },
+  });
 }
 
 /**
@@ -202,11 +224,24 @@ function addTombstone(tx: WriteTx, key: ByteString): void {
   if (last?.kind !== "tombstone") tx.emit({ kind: "tombstone", index: tx.index });
 }
 
-function buildEntry(tx: WriteTx, write: Put, old: KvEntry | undefined, held: { readonly lockIndex: number; readonly session: string }): KvEntry {
+function buildEntry(
+  tx: WriteTx,
+  write: Put,
+  old: KvEntry | undefined,
+  held: { readonly lockIndex: number; readonly session: string },
+): KvEntry {
   const createIndex = old?.createIndex ?? tx.index;
   const value = bytesToByteString(write.value);
   // Reuse the old key string, so that the row and the tree share one copy.
-  return { key: old?.key ?? write.key, value, flags: write.flags, lockIndex: held.lockIndex, session: held.session, createIndex, modifyIndex: tx.index };
+  return {
+    key: old?.key ?? write.key,
+    value,
+    flags: write.flags,
+    lockIndex: held.lockIndex,
+    session: held.session,
+    createIndex,
+    modifyIndex: tx.index,
+  };
 }
 
 /** Stores an entry unless it is unchanged, in which case no index advances and no watcher wakes. */
@@ -215,12 +250,28 @@ function put(tx: WriteTx, old: KvEntry | undefined, entry: KvEntry): void {
   tx.tables.kv.put(entry);
   tx.bump("kvs");
   tx.changedKey(entry.key);
-  const change = (old?.session ?? "") === entry.session ? "set" : entry.session === "" ? "unlock" : "lock";
-  tx.emit({ kind: "happened", what: { kind: "key", key: entry.key, change, index: tx.index, value: entry.value, before: old?.value } });
+  const change =
+    (old?.session ?? "") === entry.session ? "set" : entry.session === "" ? "unlock" : "lock";
+  tx.emit({
+    kind: "happened",
+    what: {
+      kind: "key",
+      key: entry.key,
+      change,
+      index: tx.index,
+      value: entry.value,
+      before: old?.value,
+    },
+  });
 }
 
 function isSameEntry(a: KvEntry, b: KvEntry): boolean {
-  return a.value === b.value && a.flags === b.flags && a.session === b.session && a.lockIndex === b.lockIndex;
+  return (
+    a.value === b.value &&
+    a.flags === b.flags &&
+    a.session === b.session &&
+    a.lockIndex === b.lockIndex
+  );
 }
 
 /** Returns the keys that a session has locked. */

@@ -14,7 +14,8 @@ export function bumpNode(tx: WriteTx, part: Part, node: string): void {
 
 /** Deletes a removed node's indexes and advances the shared index for missing nodes. */
 export function dropNodeIndexes(tx: WriteTx, node: string): void {
-  for (const part of ["node", "node-checks"] as const) tx.tables.indexes.rows.delete(indexName(part, node));
+  for (const part of ["node", "node-checks"] as const)
+    tx.tables.indexes.rows.delete(indexName(part, node));
   tx.tables.indexes.rows.set(EXTINCTION, tx.index);
 }
 
@@ -23,9 +24,19 @@ export function dropNodeIndexes(tx: WriteTx, node: string): void {
  * of any node, then to the tables' index. The result never decreases and, unlike in Consul, is
  * unaffected by changes to other nodes.
  */
-export function nodeIndex(tables: Tables, part: Part, node: string, fallbackTables: readonly TableName[]): number {
+export function nodeIndex(
+  tables: Tables,
+  part: Part,
+  node: string,
+  fallbackTables: readonly TableName[],
+): number {
   const { rows: indexes } = tables.indexes;
-  return indexes.get(indexName(part, node)) ?? indexes.get(indexName("node", node)) ?? indexes.get(EXTINCTION) ?? tables.indexOf(...fallbackTables);
+  return (
+    indexes.get(indexName(part, node)) ??
+    indexes.get(indexName("node", node)) ??
+    indexes.get(EXTINCTION) ??
+    tables.indexOf(...fallbackTables)
+  );
 }
 
 /**
@@ -34,7 +45,10 @@ export function nodeIndex(tables: Tables, part: Part, node: string, fallbackTabl
  */
 export function checksOfNodeIndex(tables: Tables, node: string): number {
   const { rows: indexes } = tables.indexes;
-  return Math.min(indexes.get(indexName("node-checks", node)) ?? indexes.get(EXTINCTION) ?? 0, tables.indexOf("checks"));
+  return Math.min(
+    indexes.get(indexName("node-checks", node)) ?? indexes.get(EXTINCTION) ?? 0,
+    tables.indexOf("checks"),
+  );
 }
 
 function indexName(part: Part, node: string): string {

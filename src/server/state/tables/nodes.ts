@@ -33,7 +33,12 @@ export function ensureNode(tx: WriteTx, input: CatalogNodeInput): void {
   const { tables } = tx;
   const old = nodeToReplace(tx, input) ?? findNode(tables, input.node);
   if (input.node === "") throw new CommandRejectedError("object missing primary index");
-  const node: CatalogNode = { ...STABLE_SHAPE, ...input, createIndex: old?.createIndex ?? tx.index, modifyIndex: tx.index };
+  const node: CatalogNode = {
+    ...STABLE_SHAPE,
+    ...input,
+    createIndex: old?.createIndex ?? tx.index,
+    modifyIndex: tx.index,
+  };
   if (old !== undefined && sameNode(old, node)) return;
   tables.nodes.put(node);
   recordChange(tx, node.node);
@@ -73,10 +78,16 @@ function nodeToReplace(tx: WriteTx, input: CatalogNodeInput): CatalogNode | unde
   const old = findNodeById(tx.tables, input.id);
   if (old === undefined) {
     const conflict = findNameConflict(tx.tables, input, true);
-    if (conflict !== undefined) throw new CommandRejectedError(`Error while renaming Node ID: ${goQuote(input.id)}: ${conflict}`);
+    if (conflict !== undefined)
+      throw new CommandRejectedError(
+        `Error while renaming Node ID: ${goQuote(input.id)}: ${conflict}`,
+      );
   } else if (old.node !== input.node) {
     const conflict = findNameConflict(tx.tables, input, false);
-    if (conflict !== undefined) throw new CommandRejectedError(`Error while renaming Node ID: ${goQuote(input.id)} (${input.address}): ${conflict}`);
+    if (conflict !== undefined)
+      throw new CommandRejectedError(
+        `Error while renaming Node ID: ${goQuote(input.id)} (${input.address}): ${conflict}`,
+      );
     deleteNode(tx, old.node);
   }
   return old;
@@ -86,9 +97,14 @@ function nodeToReplace(tx: WriteTx, input: CatalogNodeInput): CatalogNode | unde
  * Returns Consul's error message if a live node holds the name. With `mayLackId`, a node without an
  * ID may be given one.
  */
-function findNameConflict(tables: Tables, input: CatalogNodeInput, mayLackId: boolean): string | undefined {
+function findNameConflict(
+  tables: Tables,
+  input: CatalogNodeInput,
+  mayLackId: boolean,
+): string | undefined {
   const holder = findNode(tables, input.node);
-  if (holder === undefined || holder.id === input.id || (holder.id === "" && mayLackId)) return undefined;
+  if (holder === undefined || holder.id === input.id || (holder.id === "" && mayLackId))
+    return undefined;
   const health = tables.checks.rows.get(compoundKey(foldName(holder.node), foldName("serfHealth")));
   if (health === undefined || health.status === "critical") return undefined;
   return `Node name ${input.node} is reserved by node ${holder.id} with name ${holder.node} (${holder.address})`;

@@ -19,7 +19,9 @@ export const QUERY_COMMANDS = {
     number: 9,
     since: 0,
     neverHalfDone: true,
-    body: record<{ readonly query: Omit<PreparedQuery, "createIndex" | "modifyIndex"> }>({ query: queryInputSchema }),
+    body: record<{ readonly query: Omit<PreparedQuery, "createIndex" | "modifyIndex"> }>({
+      query: queryInputSchema,
+    }),
     apply: withoutResult((tx, { query }) => applyQuerySet(tx, query)),
   }),
   "query.delete": defineCommand({
@@ -34,12 +36,19 @@ export const QUERY_COMMANDS = {
  * Creates or replaces a prepared query. Throws `CommandRejectedError` if its name matches another
  * query's name or ID, or if its session does not exist.
  */
-export function applyQuerySet(tx: WriteTx, input: Omit<PreparedQuery, "createIndex" | "modifyIndex">): void {
+export function applyQuerySet(
+  tx: WriteTx,
+  input: Omit<PreparedQuery, "createIndex" | "modifyIndex">,
+): void {
   const { tables } = tx;
   const old = tables.queries.rows.get(input.id);
   const problem = findQueryConflict(tables, input);
   if (problem !== undefined) throw new CommandRejectedError(problem);
-  tables.queries.put({ ...input, createIndex: old?.createIndex ?? tx.index, modifyIndex: tx.index });
+  tables.queries.put({
+    ...input,
+    createIndex: old?.createIndex ?? tx.index,
+    modifyIndex: tx.index,
+  });
   recordChange(tx);
 }
 
@@ -55,16 +64,25 @@ function findQueryConflict(tables: Tables, input: QueryIdentity): string | undef
   if (taken !== undefined || session === "") return taken;
   const problem = validateUuidFormat(session);
   if (problem !== undefined) return `invalid session: index error: ${problem}`;
-  return tables.sessions.rows.get(foldSessionId(session)) === undefined ? `invalid session ${goQuote(session)}` : undefined;
+  return tables.sessions.rows.get(foldSessionId(session)) === undefined
+    ? `invalid session ${goQuote(session)}`
+    : undefined;
 }
 
-function findNameConflict(tables: Tables, { id, name, template }: QueryIdentity): string | undefined {
+function findNameConflict(
+  tables: Tables,
+  { id, name, template }: QueryIdentity,
+): string | undefined {
   if (!isNamed({ name, template })) return undefined;
   const named = tables.queries.by.name.get(foldName(name))?.id;
   if (named !== undefined && named !== id) {
-    return name === "" ? "a query template with an empty name already exists" : `name '${name}' aliases an existing query name`;
+    return name === ""
+      ? "a query template with an empty name already exists"
+      : `name '${name}' aliases an existing query name`;
   }
-  return name !== id && tables.queries.rows.get(name) !== undefined ? `name '${name}' aliases an existing query ID` : undefined;
+  return name !== id && tables.queries.rows.get(name) !== undefined
+    ? `name '${name}' aliases an existing query ID`
+    : undefined;
 }
 
 export function deleteQuery(tx: WriteTx, id: string): void {
@@ -93,7 +111,10 @@ export class QueryReader {
    */
   find(idOrName: string, watch?: WatchSet): Indexed<PreparedQuery | undefined> {
     const { rows, by } = this.#source.tables.queries;
-    const named = idOrName === "" ? undefined : (by.name.get(foldName(idOrName)) ?? this.#findTemplate(idOrName));
+    const named =
+      idOrName === ""
+        ? undefined
+        : (by.name.get(foldName(idOrName)) ?? this.#findTemplate(idOrName));
     return this.#indexed(watch, rows.get(normalizeUuid(idOrName)) ?? named);
   }
 

@@ -1,7 +1,14 @@
 import { goQuote } from "../../../lib/util/go-quote.ts";
-import { record, text, integer } from "../../../lib/util/schema.ts";
+import { integer, record, text } from "../../../lib/util/schema.ts";
 import { STABLE_SHAPE } from "../../../lib/util/stable-shape.ts";
-import { removalCutoffsSchema, type Registration, type Removal, type RemovalCutoffs, type RemovedCatalogIds, registrationSchema } from "../../../model/index.ts";
+import {
+  type Registration,
+  type Removal,
+  type RemovalCutoffs,
+  type RemovedCatalogIds,
+  registrationSchema,
+  removalCutoffsSchema,
+} from "../../../model/index.ts";
 import { defineCommand, withoutResult } from "../command.ts";
 import { CommandRejectedError, type Outcome } from "../outcome.ts";
 import type { WriteTx } from "../tx.ts";
@@ -19,9 +26,19 @@ interface CatalogTarget {
 const named = { node: text, serviceId: text, checkId: text };
 
 export const CATALOG_COMMANDS = {
-  "catalog.register": defineCommand({ number: 5, since: 0, body: registrationSchema, apply: withoutResult(applyRegister) }),
+  "catalog.register": defineCommand({
+    number: 5,
+    since: 0,
+    body: registrationSchema,
+    apply: withoutResult(applyRegister),
+  }),
   /** Deletes a service or check, or the whole node if neither ID is set. */
-  "catalog.deregister": defineCommand({ number: 6, since: 0, body: record<CatalogTarget>(named), apply: withoutResult(applyDeregister) }),
+  "catalog.deregister": defineCommand({
+    number: 6,
+    since: 0,
+    body: record<CatalogTarget>(named),
+    apply: withoutResult(applyDeregister),
+  }),
   /**
    * Deletes a service (or a check, if `serviceId` is empty) and records the removal so that its
    * agent does not re-register it. `at` is a Unix time in milliseconds.
@@ -60,10 +77,17 @@ interface SyncBody {
  * Registers a node with an optional service and checks. Unchanged data advances no index. Throws
  * `CommandRejectedError`.
  */
-export function applyRegister(tx: WriteTx, { node, skipNodeUpdate, service, checks }: Registration): void {
+export function applyRegister(
+  tx: WriteTx,
+  { node, skipNodeUpdate, service, checks }: Registration,
+): void {
   const old = findNode(tx.tables, node.node);
-  if (old === undefined || (!skipNodeUpdate && !sameNode(old, node))) withErrorContext("failed inserting node: ", "", () => ensureNode(tx, node));
-  if (service !== undefined) withErrorContext("failed inserting service: ", "", () => ensureService(tx, { ...STABLE_SHAPE, ...service, node: node.node }));
+  if (old === undefined || (!skipNodeUpdate && !sameNode(old, node)))
+    withErrorContext("failed inserting node: ", "", () => ensureNode(tx, node));
+  if (service !== undefined)
+    withErrorContext("failed inserting service: ", "", () =>
+      ensureService(tx, { ...STABLE_SHAPE, ...service, node: node.node }),
+    );
   for (const check of checks) registerCheck(tx, node.node, check);
 }
 
@@ -74,24 +98,37 @@ export function applyRegister(tx: WriteTx, { node, skipNodeUpdate, service, chec
  */
 export function applySync(tx: WriteTx, { registration, heeds }: SyncBody): RemovedCatalogIds {
   const { node, service, checks } = registration;
-  const getRemoval = (serviceId: string, checkId: string): Removal | undefined => findRemoval(tx.tables, { node: node.node, serviceId, checkId });
-  const writesService = service !== undefined && !isRemovedAfter(getRemoval(service.id, ""), heeds.service, heeds.registered?.service);
+  const getRemoval = (serviceId: string, checkId: string): Removal | undefined =>
+    findRemoval(tx.tables, { node: node.node, serviceId, checkId });
+  const writesService =
+    service !== undefined &&
+    !isRemovedAfter(getRemoval(service.id, ""), heeds.service, heeds.registered?.service);
   const services = new Set(service === undefined || writesService ? [] : [service.id]);
   const removedChecks: string[] = [];
   const remaining = checks.filter(({ checkId, serviceId }, at) => {
     const belongsToWrittenService = writesService && foldName(service.id) === foldName(serviceId);
-    const orphaned = serviceId !== "" && !belongsToWrittenService && getRemoval(serviceId, "") !== undefined;
-    const removed = !orphaned && isRemovedAfter(getRemoval("", checkId), heeds.checks[at], heeds.registered?.checks[at]);
+    const orphaned =
+      serviceId !== "" && !belongsToWrittenService && getRemoval(serviceId, "") !== undefined;
+    const removed =
+      !orphaned &&
+      isRemovedAfter(getRemoval("", checkId), heeds.checks[at], heeds.registered?.checks[at]);
     if (orphaned) services.add(serviceId);
     if (removed) removedChecks.push(checkId);
     return !orphaned && !removed;
   });
-  applyRegister(tx, { ...registration, service: writesService ? service : undefined, checks: remaining });
+  applyRegister(tx, {
+    ...registration,
+    service: writesService ? service : undefined,
+    checks: remaining,
+  });
   return { services: [...services], checks: removedChecks };
 }
 
 function isRemovedAfter(removal: Removal | undefined, heeds = 0, registered = 0): boolean {
-  return removal !== undefined && removal.at > (removal.restored === true ? Math.max(heeds, registered) : heeds);
+  return (
+    removal !== undefined &&
+    removal.at > (removal.restored === true ? Math.max(heeds, registered) : heeds)
+  );
 }
 
 /**
@@ -100,7 +137,10 @@ function isRemovedAfter(removal: Removal | undefined, heeds = 0, registered = 0)
  */
 export function applyRemove(tx: WriteTx, removal: Omit<Removal, "index">): void {
   const { node, serviceId, checkId } = removal;
-  const found = serviceId === "" ? findCheck(tx.tables, node, checkId) : findService(tx.tables, node, serviceId);
+  const found =
+    serviceId === ""
+      ? findCheck(tx.tables, node, checkId)
+      : findService(tx.tables, node, serviceId);
   if (found === undefined) return;
   applyDeregister(tx, removal);
   recordRemoval(tx, { node, serviceId, checkId: serviceId === "" ? checkId : "", at: removal.at });
@@ -117,15 +157,21 @@ export function applyDeregister(tx: WriteTx, { node, serviceId, checkId }: Catal
 }
 
 function registerCheck(tx: WriteTx, node: string, check: CatalogCheckInput): void {
-  if (check.node !== node) throw new CommandRejectedError(`check node ${goQuote(check.node)} does not match node ${goQuote(node)}`);
-  withErrorContext("failed inserting check: ", ` on node ${goQuote(node)}`, () => ensureCheck(tx, check));
+  if (check.node !== node)
+    throw new CommandRejectedError(
+      `check node ${goQuote(check.node)} does not match node ${goQuote(node)}`,
+    );
+  withErrorContext("failed inserting check: ", ` on node ${goQuote(node)}`, () =>
+    ensureCheck(tx, check),
+  );
 }
 
 function withErrorContext(before: string, after: string, write: () => void): void {
   try {
     write();
   } catch (error) {
-    if (error instanceof CommandRejectedError) throw new CommandRejectedError(`${before}${error.message}${after}`, error.code);
+    if (error instanceof CommandRejectedError)
+      throw new CommandRejectedError(`${before}${error.message}${after}`, error.code);
     throw error;
   }
 }

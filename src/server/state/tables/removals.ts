@@ -9,7 +9,10 @@ import type { Tables } from "./tables.ts";
  * Returns the removal record of a service or check. Registering it again deletes the record
  * (`clearRemoval`).
  */
-export function findRemoval(tables: Tables, target: Pick<Removal, "node" | "serviceId" | "checkId">): Removal | undefined {
+export function findRemoval(
+  tables: Tables,
+  target: Pick<Removal, "node" | "serviceId" | "checkId">,
+): Removal | undefined {
   return tables.removals.rows.size === 0 ? undefined : tables.removals.rows.get(removalKey(target));
 }
 
@@ -20,18 +23,25 @@ export function recordRemoval(tx: WriteTx, removal: Omit<Removal, "index">): voi
   const { removals } = tx.tables;
   removals.put({ ...STABLE_SHAPE, ...removal, index: tx.index });
   if (removals.rows.size <= MAX_REMOVALS) return;
-  const oldestFirst = [...removals.rows.entries()].sort(([aKey, a], [bKey, b]) => a.index - b.index || (aKey < bKey ? -1 : 1));
-  for (const [key] of oldestFirst.slice(0, removals.rows.size - REMOVALS_AFTER_EVICTION)) removals.remove(key);
+  const oldestFirst = [...removals.rows.entries()].sort(
+    ([aKey, a], [bKey, b]) => a.index - b.index || (aKey < bKey ? -1 : 1),
+  );
+  for (const [key] of oldestFirst.slice(0, removals.rows.size - REMOVALS_AFTER_EVICTION))
+    removals.remove(key);
 }
 
 /** Deletes the removal record of a service or check that was explicitly registered again. */
-export function clearRemoval(tx: WriteTx, target: Pick<Removal, "node" | "serviceId" | "checkId">): void {
+export function clearRemoval(
+  tx: WriteTx,
+  target: Pick<Removal, "node" | "serviceId" | "checkId">,
+): void {
   if (tx.tables.removals.rows.size > 0) tx.tables.removals.remove(removalKey(target));
 }
 
 /** Deletes removal records older than `before`. */
 export function applyReapRemovals(tx: WriteTx, { before }: { readonly before: number }): void {
-  for (const [key, { at }] of [...tx.tables.removals.rows.entries()]) if (at < before) tx.tables.removals.remove(key);
+  for (const [key, { at }] of [...tx.tables.removals.rows.entries()])
+    if (at < before) tx.tables.removals.remove(key);
 }
 
 /**
@@ -46,5 +56,6 @@ export function oldestRemoval(tables: Tables): number | undefined {
 
 /** Marks all removal records as restored from a snapshot. */
 export function markRestored(tables: Tables): void {
-  for (const [, removal] of [...tables.removals.rows.entries()]) tables.removals.put({ ...removal, restored: true });
+  for (const [, removal] of [...tables.removals.rows.entries()])
+    tables.removals.put({ ...removal, restored: true });
 }

@@ -55,7 +55,8 @@ export function dropServiceIndexes(tx: WriteTx, instance: ServiceInstance): void
  * checks.
  */
 export function bumpServicesOfNode(tx: WriteTx, node: string, part: Part = "instances"): void {
-  for (const instance of tx.tables.services.rows.valuesUnder(compoundKeyPrefix(foldName(node)))) bumpService(tx, instance, part);
+  for (const instance of tx.tables.services.rows.valuesUnder(compoundKeyPrefix(foldName(node))))
+    bumpService(tx, instance, part);
 }
 
 /**
@@ -63,13 +64,23 @@ export function bumpServicesOfNode(tx: WriteTx, node: string, part: Part = "inst
  * to the catalog's index. The result never decreases, and changes to other services do not advance
  * an existing service's index.
  */
-export function serviceIndex(tables: Tables, service: string, found: boolean, wholeCatalog: readonly TableName[]): number {
+export function serviceIndex(
+  tables: Tables,
+  service: string,
+  found: boolean,
+  wholeCatalog: readonly TableName[],
+): number {
   const extinct = found ? undefined : tables.indexes.rows.get(EXTINCTION);
   return extinct ?? tables.indexes.rows.get(indexName(service)) ?? tables.indexOf(...wholeCatalog);
 }
 
 /** Like `serviceIndex`, but ignores check changes, which advance the index in Consul. */
-export function instancesIndex(tables: Tables, service: string, found: boolean, wholeCatalog: readonly TableName[]): number {
+export function instancesIndex(
+  tables: Tables,
+  service: string,
+  found: boolean,
+  wholeCatalog: readonly TableName[],
+): number {
   const own = found ? tables.indexes.rows.get(instancesName(service)) : undefined;
   return own ?? serviceIndex(tables, service, found, wholeCatalog);
 }
@@ -86,15 +97,26 @@ export function allInstancesIndex(tables: Tables): number {
  * checks do not advance it.
  */
 export function checksIndex(tables: Tables, service: string): number {
-  return serviceIndex(tables, service, tables.indexes.rows.get(indexName(service)) !== undefined, ["nodes", "services", "checks"]);
+  return serviceIndex(tables, service, tables.indexes.rows.get(indexName(service)) !== undefined, [
+    "nodes",
+    "services",
+    "checks",
+  ]);
 }
 
 /**
  * Returns the index of a service's Connect instances, whatever names they are registered under. If
  * there never were any, returns the index of a missing service.
  */
-export function connectIndex(tables: Tables, service: string, wholeCatalog: readonly TableName[]): number {
-  return tables.indexes.rows.get(connectIndexName(service)) ?? serviceIndex(tables, service, false, wholeCatalog);
+export function connectIndex(
+  tables: Tables,
+  service: string,
+  wholeCatalog: readonly TableName[],
+): number {
+  return (
+    tables.indexes.rows.get(connectIndexName(service)) ??
+    serviceIndex(tables, service, false, wholeCatalog)
+  );
 }
 
 function recordServiceChange(tx: WriteTx, instance: NamedInstance, part: Part): void {

@@ -24,14 +24,25 @@ export function findService(tables: Tables, node: string, id: string): ServiceIn
  */
 export function ensureService(tx: WriteTx, input: CatalogServiceInput): void {
   const { tables } = tx;
-  if (tables.nodes.rows.get(foldName(input.node)) === undefined) throw new CommandRejectedError("Missing node registration");
+  if (tables.nodes.rows.get(foldName(input.node)) === undefined)
+    throw new CommandRejectedError("Missing node registration");
   const old = findService(tables, input.node, input.id);
   const problem = getServiceMetaError(input.meta, input.kind);
-  if (problem !== undefined) throw new CommandRejectedError(`Invalid Service Meta for node ${input.node} and serviceID ${input.id}: ${problem}`);
-  if (input.id === "") throw new CommandRejectedError("failed inserting service: object missing primary index");
+  if (problem !== undefined)
+    throw new CommandRejectedError(
+      `Invalid Service Meta for node ${input.node} and serviceID ${input.id}: ${problem}`,
+    );
+  if (input.id === "")
+    throw new CommandRejectedError("failed inserting service: object missing primary index");
   clearRemoval(tx, { node: input.node, serviceId: input.id, checkId: "" });
-  const instance: ServiceInstance = { ...STABLE_SHAPE, ...input, createIndex: old?.createIndex ?? tx.index, modifyIndex: tx.index };
-  if (old !== undefined && deepEqual({ ...old, modifyIndex: 0 }, { ...instance, modifyIndex: 0 })) return;
+  const instance: ServiceInstance = {
+    ...STABLE_SHAPE,
+    ...input,
+    createIndex: old?.createIndex ?? tx.index,
+    modifyIndex: tx.index,
+  };
+  if (old !== undefined && deepEqual({ ...old, modifyIndex: 0 }, { ...instance, modifyIndex: 0 }))
+    return;
   tables.services.put(instance);
   if (old !== undefined) {
     // Renaming an instance removes it from its old service. Consul 1.8.7 fails to advance that
@@ -40,7 +51,8 @@ export function ensureService(tx: WriteTx, input: CatalogServiceInput): void {
     else if (connectName(old) !== connectName(instance)) bumpService(tx, old);
   }
   recordChange(tx, instance);
-  if (old?.service !== instance.service || !deepEqual(old.tags, instance.tags)) bumpServiceNames(tx);
+  if (old?.service !== instance.service || !deepEqual(old.tags, instance.tags))
+    bumpServiceNames(tx);
   bumpService(tx, instance);
 }
 
@@ -49,7 +61,10 @@ export function deleteService(tx: WriteTx, node: string, id: string): void {
   const { tables } = tx;
   const instance = findService(tables, node, id);
   if (instance === undefined) return;
-  for (const check of tables.checks.by.instance.valuesUnder(compoundKeyPrefix(foldName(node), foldName(id)))) deleteCheck(tx, node, check.checkId);
+  for (const check of tables.checks.by.instance.valuesUnder(
+    compoundKeyPrefix(foldName(node), foldName(id)),
+  ))
+    deleteCheck(tx, node, check.checkId);
   tx.bump("checks");
   tables.services.remove(compoundKey(foldName(node), foldName(id)));
   recordChange(tx, instance);
@@ -59,7 +74,8 @@ export function deleteService(tx: WriteTx, node: string, id: string): void {
 
 function onInstanceRemoved(tx: WriteTx, instance: ServiceInstance): void {
   const next = tx.tables.services.by.name.ceiling(compoundKeyPrefix(foldName(instance.service)));
-  if (next?.startsWith(compoundKeyPrefix(foldName(instance.service))) === true) bumpService(tx, instance);
+  if (next?.startsWith(compoundKeyPrefix(foldName(instance.service))) === true)
+    bumpService(tx, instance);
   else dropServiceIndexes(tx, instance);
 }
 

@@ -23,8 +23,13 @@ export const SESSION_COMMANDS = {
     number: 3,
     since: 0,
     neverHalfDone: true,
-    body: record<{ readonly session: Omit<Session, "createIndex" | "modifyIndex"> }>({ session: sessionInputSchema }),
-    apply: (tx, { session }): Outcome<string> => ({ kind: "done", value: applySessionCreate(tx, session) }),
+    body: record<{ readonly session: Omit<Session, "createIndex" | "modifyIndex"> }>({
+      session: sessionInputSchema,
+    }),
+    apply: (tx, { session }): Outcome<string> => ({
+      kind: "done",
+      value: applySessionCreate(tx, session),
+    }),
   }),
   "session.destroy": defineCommand({
     number: 4,
@@ -39,19 +44,30 @@ export const SESSION_COMMANDS = {
  * Creates a session. Throws `CommandRejectedError` if its node is missing or any of its checks is
  * missing or critical.
  */
-export function applySessionCreate(tx: WriteTx, input: Omit<Session, "createIndex" | "modifyIndex">): string {
+export function applySessionCreate(
+  tx: WriteTx,
+  input: Omit<Session, "createIndex" | "modifyIndex">,
+): string {
   const problem = validateSessionId(input.id);
   if (problem !== undefined) throw new CommandRejectedError(problem);
   const { tables } = tx;
   // IDs are random, so a duplicate is a retry of the same command after a lost response.
   if (tables.sessions.rows.get(foldSessionId(input.id)) !== undefined) return input.id;
-  if (tables.nodes.rows.get(foldName(input.node)) === undefined) throw new CommandRejectedError("Missing node registration");
+  if (tables.nodes.rows.get(foldName(input.node)) === undefined)
+    throw new CommandRejectedError("Missing node registration");
   for (const checkId of getSessionCheckIds(input)) {
     const check = tables.checks.rows.get(compoundKey(foldName(input.node), foldName(checkId)));
-    if (check === undefined) throw new CommandRejectedError(`Missing check '${checkId}' registration`);
-    if (check.status === "critical") throw new CommandRejectedError(`Check '${checkId}' is in critical state`);
+    if (check === undefined)
+      throw new CommandRejectedError(`Missing check '${checkId}' registration`);
+    if (check.status === "critical")
+      throw new CommandRejectedError(`Check '${checkId}' is in critical state`);
   }
-  const session: Session = { ...STABLE_SHAPE, ...input, createIndex: tx.index, modifyIndex: tx.index };
+  const session: Session = {
+    ...STABLE_SHAPE,
+    ...input,
+    createIndex: tx.index,
+    modifyIndex: tx.index,
+  };
   tables.sessions.put(session);
   recordChange(tx, session);
   tx.emit({ kind: "session-created", session });
@@ -90,11 +106,15 @@ export function endSession(tx: WriteTx, id: string): void {
 
 /** Invalidates all sessions that are bound to a check. */
 export function endSessionsOfCheck(tx: WriteTx, node: string, checkId: string): void {
-  for (const { id } of tx.tables.sessions.by.check.valuesUnder(compoundKeyPrefix(foldName(node), foldName(checkId)))) endSession(tx, id);
+  for (const { id } of tx.tables.sessions.by.check.valuesUnder(
+    compoundKeyPrefix(foldName(node), foldName(checkId)),
+  ))
+    endSession(tx, id);
 }
 
 export function endSessionsOfNode(tx: WriteTx, node: string): void {
-  for (const { id } of tx.tables.sessions.by.node.valuesUnder(compoundKeyPrefix(foldName(node)))) endSession(tx, id);
+  for (const { id } of tx.tables.sessions.by.node.valuesUnder(compoundKeyPrefix(foldName(node))))
+    endSession(tx, id);
 }
 
 function recordChange(tx: WriteTx, session: Session): void {
@@ -130,7 +150,9 @@ export class SessionReader {
 
   node(node: string, watch?: WatchSet): Indexed<readonly Session[]> {
     watchTopics(this.#source, watch, TOPIC.sessionsOfNode(foldName(node)));
-    return this.#indexed(this.#source.tables.sessions.by.node.valuesUnder(compoundKeyPrefix(foldName(node))));
+    return this.#indexed(
+      this.#source.tables.sessions.by.node.valuesUnder(compoundKeyPrefix(foldName(node))),
+    );
   }
 
   #indexed<T>(value: T): Indexed<T> {

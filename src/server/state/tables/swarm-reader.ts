@@ -5,6 +5,7 @@ import {
   type ClusterRow,
   type ConfigRow,
   diffAssignments,
+  getTaskDependencyIds,
   type NetworkRow,
   type NodeNetworks,
   type NodeRow,
@@ -13,7 +14,6 @@ import {
   type SwarmRows,
   type SwarmTable,
   type TaskRow,
-  getTaskDependencyIds,
 } from "../../../model/index.ts";
 import { type Indexed, indexed } from "../indexed.ts";
 import { isAssigned, isOnNetworks } from "../objects/swarm.ts";
@@ -51,7 +51,14 @@ export class SwarmReader {
   readonly #source: ReadSource & { readonly lastIndex: number };
 
   /** Caches each network's members, along with the index at which they were computed. */
-  readonly #memberCache = new Map<string, { readonly tables: Tables; readonly index: number; readonly members: NodeNetworks["networks"][number]["members"] }>();
+  readonly #memberCache = new Map<
+    string,
+    {
+      readonly tables: Tables;
+      readonly index: number;
+      readonly members: NodeNetworks["networks"][number]["members"];
+    }
+  >();
 
   constructor(source: ReadSource & { readonly lastIndex: number }) {
     this.#source = source;
@@ -89,8 +96,18 @@ export class SwarmReader {
   }
 
   /** Returns all rows of a table, ordered by ID, or just the index if `indexOnly` is set. */
-  list<T extends SwarmTable>(table: T, watch?: WatchSet, indexOnly = false): Indexed<readonly SwarmRows[T][]> {
-    return this.#indexed(TOPIC.objects(table), watch, indexOnly ? [] : (this.#source.tables.objects.rows[table].valuesUnder("") as readonly SwarmRows[T][]));
+  list<T extends SwarmTable>(
+    table: T,
+    watch?: WatchSet,
+    indexOnly = false,
+  ): Indexed<readonly SwarmRows[T][]> {
+    return this.#indexed(
+      TOPIC.objects(table),
+      watch,
+      indexOnly
+        ? []
+        : (this.#source.tables.objects.rows[table].valuesUnder("") as readonly SwarmRows[T][]),
+    );
   }
 
   /**
@@ -98,7 +115,12 @@ export class SwarmReader {
    * status. If `since` is positive, returns only later changes. If `held` is set, the node accepts
    * a delta and already has those secrets, configs and networks.
    */
-  assignments(nodeId: string, watch?: WatchSet, since = 0, held?: readonly string[]): Indexed<Assignments> {
+  assignments(
+    nodeId: string,
+    watch?: WatchSet,
+    since = 0,
+    held?: readonly string[],
+  ): Indexed<Assignments> {
     const { objects, indexes } = this.#source.tables;
     const row = objects.rows.nodes.get(nodeId);
     const node = row === undefined ? undefined : assignedNode(row);
@@ -112,13 +134,23 @@ export class SwarmReader {
       const assignments = { node, tasks, ...rowsUsedBy(objects, tasks) };
       return indexed(index, since > 0 ? diffAssignments(assignments, since) : assignments);
     }
-    const delta = { since, tasks: [] as TaskRow[], removed: [] as string[], pauseMs: objects.history.pauseMs };
+    const delta = {
+      since,
+      tasks: [] as TaskRow[],
+      removed: [] as string[],
+      pauseMs: objects.history.pauseMs,
+    };
     for (const id of changed) {
       const task = objects.rows.tasks.get(id);
       if (task?.nodeId === nodeId && isAssigned(task)) delta.tasks.push(task);
       else delta.removed.push(id);
     }
-    return indexed(index, { node, tasks: NOTHING.tasks, ...rowsUsedBy(objects, delta.tasks, held), delta });
+    return indexed(index, {
+      node,
+      tasks: NOTHING.tasks,
+      ...rowsUsedBy(objects, delta.tasks, held),
+      delta,
+    });
   }
 
   /** Returns the networks that a node uses and the addresses reachable on them. */
@@ -127,9 +159,22 @@ export class SwarmReader {
     const { rows } = objects;
     const own = listGroupRows(taskTables(objects), "tasks", "node", nodeId).filter(isOnNetworks);
     const all = rows.networks.valuesUnder("");
-    const attached = all.filter(({ containers = [] }) => containers.some((container) => container.nodeId === nodeId));
-    const ids = [...new Set([...own.flatMap(({ networks }) => networks.map(({ networkId }) => networkId)), ...attached.map(({ id }) => id)])];
-    const topics = [TOPIC.assignments(nodeId), TOPIC.objects("clusters"), TOPIC.nodePlaces, TOPIC.attachable, ...ids.map(TOPIC.network)];
+    const attached = all.filter(({ containers = [] }) =>
+      containers.some((container) => container.nodeId === nodeId),
+    );
+    const ids = [
+      ...new Set([
+        ...own.flatMap(({ networks }) => networks.map(({ networkId }) => networkId)),
+        ...attached.map(({ id }) => id),
+      ]),
+    ];
+    const topics = [
+      TOPIC.assignments(nodeId),
+      TOPIC.objects("clusters"),
+      TOPIC.nodePlaces,
+      TOPIC.attachable,
+      ...ids.map(TOPIC.network),
+    ];
     watchTopics(this.#source, watch, ...topics);
     const networks = ids.flatMap((id) => {
       const network = rows.networks.get(id);
@@ -158,9 +203,13 @@ export class SwarmReader {
     const index = tables.indexes.rows.get(TOPIC.network(network.id)) ?? 0;
     const cached = this.#memberCache.get(network.id);
     if (cached?.tables === tables && cached.index === index) return cached.members;
-    const members = addressesByNode(listGroupRows(taskTables(tables.objects), "tasks", "network", network.id), network);
+    const members = addressesByNode(
+      listGroupRows(taskTables(tables.objects), "tasks", "network", network.id),
+      network,
+    );
     // The cache contains entries for deleted networks.
-    if (this.#memberCache.size > tables.objects.rows.networks.valuesUnder("").length) this.#memberCache.clear();
+    if (this.#memberCache.size > tables.objects.rows.networks.valuesUnder("").length)
+      this.#memberCache.clear();
     this.#memberCache.set(network.id, { tables, index, members });
     return members;
   }
@@ -171,19 +220,24 @@ export class SwarmReader {
   }
 }
 
-function addressesByNode(tasks: readonly TaskRow[], { id, containers = [] }: NetworkRow): Readonly<Record<string, readonly string[]>> {
+function addressesByNode(
+  tasks: readonly TaskRow[],
+  { id, containers = [] }: NetworkRow,
+): Readonly<Record<string, readonly string[]>> {
   const byNode: Record<string, string[]> = {};
   const getOrCreateList = (nodeId: string): string[] => {
     const found = byNode[nodeId] ?? [];
     byNode[nodeId] = found;
     return found;
   };
-  for (const { nodeId, address } of containers) getOrCreateList(nodeId).push(address.slice(0, address.indexOf("/")));
+  for (const { nodeId, address } of containers)
+    getOrCreateList(nodeId).push(address.slice(0, address.indexOf("/")));
   for (const task of tasks) {
     if (!isOnNetworks(task)) continue;
     const found = getOrCreateList(task.nodeId);
     for (const { networkId, addresses } of task.networks) {
-      if (networkId === id && addresses.length > 0) found.push(addresses.map((address) => address.slice(0, address.indexOf("/"))).join(" "));
+      if (networkId === id && addresses.length > 0)
+        found.push(addresses.map((address) => address.slice(0, address.indexOf("/"))).join(" "));
     }
   }
   return byNode;
@@ -206,12 +260,20 @@ function rowsUsedBy(
   };
 }
 
-function taskTables({ rows, groups }: Tables["objects"]): Parameters<typeof listGroupRows<"tasks">>[0] {
+function taskTables({
+  rows,
+  groups,
+}: Tables["objects"]): Parameters<typeof listGroupRows<"tasks">>[0] {
   return { rows: rows.tasks, groups };
 }
 
 function assignedNode({ id, spec, observedRole }: NodeRow): AssignedNode {
-  return { id, role: spec.Role, observedRole: observedRole ?? spec.Role, availability: spec.Availability };
+  return {
+    id,
+    role: spec.Role,
+    observedRole: observedRole ?? spec.Role,
+    availability: spec.Availability,
+  };
 }
 
 function getCluster(tables: Tables): ClusterRow | undefined {

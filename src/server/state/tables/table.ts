@@ -1,6 +1,6 @@
 import { CowTree, type TreeView } from "../../../lib/util/cow-tree.ts";
 import { decodeMsgpack } from "../../../lib/util/msgpack.ts";
-import { list, plain, type Schema, text, integer } from "../../../lib/util/schema.ts";
+import { integer, list, plain, type Schema, text } from "../../../lib/util/schema.ts";
 import type { ChunkWriter } from "../snapshot-writer.ts";
 
 /** The interface through which snapshots and restores access a table. */
@@ -55,9 +55,13 @@ export class Table<Row, By extends string = never> implements SnapshotTable {
     this.record = definition.record;
     this.rows = new CowTree<Row>(definition.weigh);
     const keys = Object.entries(definition.by ?? {}) as [By, SecondaryIndex<Row>["keys"]][];
-    const derived = keys.map(([name, getKeys]) => [name, { tree: new CowTree<Row>(), keys: getKeys }] as const);
+    const derived = keys.map(
+      ([name, getKeys]) => [name, { tree: new CowTree<Row>(), keys: getKeys }] as const,
+    );
     this.#secondaryIndexes = derived.map(([, one]) => one);
-    this.by = Object.fromEntries(derived.map(([name, { tree }]) => [name, tree])) as { readonly [B in By]: CowTree<Row> };
+    this.by = Object.fromEntries(derived.map(([name, { tree }]) => [name, tree])) as {
+      readonly [B in By]: CowTree<Row>;
+    };
   }
 
   get trees(): readonly CowTree<unknown>[] {
@@ -69,7 +73,8 @@ export class Table<Row, By extends string = never> implements SnapshotTable {
     const before = this.rows.set(this.#definition.key(row), row);
     for (const { tree, keys } of this.#secondaryIndexes) {
       const now = keys(row);
-      if (before !== undefined) for (const key of keys(before)) if (!now.includes(key)) tree.delete(key);
+      if (before !== undefined)
+        for (const key of keys(before)) if (!now.includes(key)) tree.delete(key);
       for (const key of now) tree.set(key, row);
     }
     return before;
@@ -78,7 +83,9 @@ export class Table<Row, By extends string = never> implements SnapshotTable {
   /** Deletes a row and returns it. */
   remove(key: string): Row | undefined {
     const before = this.rows.delete(key);
-    if (before !== undefined) for (const { tree, keys } of this.#secondaryIndexes) for (const at of keys(before)) tree.delete(at);
+    if (before !== undefined)
+      for (const { tree, keys } of this.#secondaryIndexes)
+        for (const at of keys(before)) tree.delete(at);
     return before;
   }
 
@@ -114,7 +121,9 @@ export class IndexTable implements SnapshotTable {
   }
 
   freeze(): (to: ChunkWriter) => Iterable<unknown> {
-    return createRowWriter(this.rows.freeze(), (to, name, index) => to.add(this.record, [name, index]));
+    return createRowWriter(this.rows.freeze(), (to, name, index) =>
+      to.add(this.record, [name, index]),
+    );
   }
 
   load(body: Uint8Array, name: string): void {
@@ -127,7 +136,10 @@ export class IndexTable implements SnapshotTable {
  * Returns a generator function that writes one row per step, so that the caller can pause between
  * rows.
  */
-export function createRowWriter<V>(tree: TreeView<V>, write: (to: ChunkWriter, key: string, row: V) => void): (to: ChunkWriter) => Iterable<unknown> {
+export function createRowWriter<V>(
+  tree: TreeView<V>,
+  write: (to: ChunkWriter, key: string, row: V) => void,
+): (to: ChunkWriter) => Iterable<unknown> {
   return function* (to) {
     for (const [key, row] of tree.entries()) {
       write(to, key, row);

@@ -1,10 +1,29 @@
 import type { SavePoint } from "../../../lib/util/cow-tree.ts";
 import { ObjectTrees } from "../objects/trees.ts";
-import { AUTOPILOT, CHECKS, COORDINATES, KV, NODES, QUERIES, REMOVALS, SERVICES, SESSIONS } from "./definitions.ts";
+import {
+  AUTOPILOT,
+  CHECKS,
+  COORDINATES,
+  KV,
+  NODES,
+  QUERIES,
+  REMOVALS,
+  SERVICES,
+  SESSIONS,
+} from "./definitions.ts";
 import { IndexTable, type SnapshotTable, Table } from "./table.ts";
 
 /** The tables whose last modification index is tracked for table-wide blocking queries. */
-export type TableName = "kvs" | "tombstones" | "sessions" | "nodes" | "services" | "checks" | "prepared-queries" | "coordinates" | "autopilot-config";
+export type TableName =
+  | "kvs"
+  | "tombstones"
+  | "sessions"
+  | "nodes"
+  | "services"
+  | "checks"
+  | "prepared-queries"
+  | "coordinates"
+  | "autopilot-config";
 
 /** All tables of the state, in snapshot order. */
 export class Tables {

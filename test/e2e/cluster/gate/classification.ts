@@ -108,9 +108,18 @@ export function classifyMethod(method: MethodName): MethodClass {
   return findClass(METHODS, method, (entry) => entry === method);
 }
 
-function findClass<Class extends string>(table: Readonly<Record<Class, string>>, name: string, matches: (entry: string) => boolean): Class {
+function findClass<Class extends string>(
+  table: Readonly<Record<Class, string>>,
+  name: string,
+  matches: (entry: string) => boolean,
+): Class {
   const classes = Object.keys(table) as Class[];
-  const found = classes.find((each) => table[each].split(";").some((entry) => matches(entry.trim())));
-  assert.ok(found !== undefined, `${name} has no class: add it to test/e2e/cluster/gate/classification.ts`);
+  const found = classes.find((each) =>
+    table[each].split(";").some((entry) => matches(entry.trim())),
+  );
+  assert.ok(
+    found !== undefined,
+    `${name} has no class: add it to test/e2e/cluster/gate/classification.ts`,
+  );
   return found;
 }

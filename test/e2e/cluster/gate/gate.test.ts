@@ -16,9 +16,16 @@ import { HANDLERS } from "../../../../src/orchestrator/control/handle.ts";
 import { until } from "../../../support/until.ts";
 import { testNodeId } from "../../../unit/cluster/rpc/helpers.ts";
 import { READ } from "../../../unit/server/cluster.ts";
-import { ENGINE_PORT, type GuardedServer, MARK, MASTER, UNPRIVILEGED_TOKEN, startGuardedServer } from "./guarded-server.ts";
-import { OPEN_ROUTES, OTHER_DENIALS, buildSampleRequest } from "./http-samples.ts";
-import { OPEN_METHODS, buildRpcSample } from "./rpc-samples.ts";
+import {
+  ENGINE_PORT,
+  type GuardedServer,
+  MARK,
+  MASTER,
+  startGuardedServer,
+  UNPRIVILEGED_TOKEN,
+} from "./guarded-server.ts";
+import { buildSampleRequest, OPEN_ROUTES, OTHER_DENIALS } from "./http-samples.ts";
+import { buildRpcSample, OPEN_METHODS } from "./rpc-samples.ts";
 
 /**
  * These tests iterate over the product's own route and method tables, so a new entry fails until it
@@ -32,13 +39,31 @@ describe("a server under default deny", { timeout: 120_000 }, () => {
   before(async () => {
     guarded = scope.use(await startGuardedServer());
     const platform = createRealPlatform(scope, { log: { level: "error", write: () => undefined } });
-    rpc = scope.use(await Rpc.start({ platform, id: testNodeId(9), name: "stranger", datacenter: "dc1", bind: "", advertise: "" }));
+    rpc = scope.use(
+      await Rpc.start({
+        platform,
+        id: testNodeId(9),
+        name: "stranger",
+        datacenter: "dc1",
+        bind: "",
+        advertise: "",
+      }),
+    );
   });
   after(() => scope[Symbol.asyncDispose]());
 
   /** Sends a request and returns the status and body as one line. */
-  async function send(method: string, target: string, { token = UNPRIVILEGED_TOKEN, port = 8500, body = "{}" } = {}): Promise<string> {
-    const options = { method, headers: { "X-Consul-Token": token }, body: method === "GET" ? null : body, signal: AbortSignal.timeout(10_000) };
+  async function send(
+    method: string,
+    target: string,
+    { token = UNPRIVILEGED_TOKEN, port = 8500, body = "{}" } = {},
+  ): Promise<string> {
+    const options = {
+      method,
+      headers: { "X-Consul-Token": token },
+      body: method === "GET" ? null : body,
+      signal: AbortSignal.timeout(10_000),
+    };
     const response = await fetch(`http://${guarded.server.address}:${port}${target}`, options);
     let text = "";
     for await (const chunk of response.body ?? []) {
@@ -48,8 +73,16 @@ describe("a server under default deny", { timeout: 120_000 }, () => {
     return `${response.status} ${text}`.trim();
   }
 
-  function call(method: MethodName, changes: object = {}, token = UNPRIVILEGED_TOKEN): Promise<unknown> {
-    return rpc.call({ address: guarded.server.serverAddress }, method, { ...buildRpcSample(method, guarded), ...changes, options: { ...READ, token } } as never);
+  function call(
+    method: MethodName,
+    changes: object = {},
+    token = UNPRIVILEGED_TOKEN,
+  ): Promise<unknown> {
+    return rpc.call({ address: guarded.server.serverAddress }, method, {
+      ...buildRpcSample(method, guarded),
+      ...changes,
+      options: { ...READ, token },
+    } as never);
   }
 
   for (const [who, token] of [
@@ -61,37 +94,61 @@ describe("a server under default deny", { timeout: 120_000 }, () => {
       for (const route of ROUTES) {
         const name = `${route.method} ${route.path}`;
         const { target, ...body } = buildSampleRequest(route, guarded);
-        const response = await send(route.method === "*" ? "PATCH" : route.method, target, { token, ...body });
+        const response = await send(route.method === "*" ? "PATCH" : route.method, target, {
+          token,
+          ...body,
+        });
         const isEmpty = route.method === "GET" && /^200 (\[\]|\{\}|null)$/.test(response);
-        const isRefused = response.startsWith("403") || OTHER_DENIALS.some(([routes, form]) => routes.test(name) && form.test(response));
-        if (response.includes(MARK) || !(isEmpty || isRefused || OPEN_ROUTES.has(name))) unguarded.push(`${name}: ${response.slice(0, 200)}`);
+        const isRefused =
+          response.startsWith("403") ||
+          OTHER_DENIALS.some(([routes, form]) => routes.test(name) && form.test(response));
+        if (response.includes(MARK) || !(isEmpty || isRefused || OPEN_ROUTES.has(name)))
+          unguarded.push(`${name}: ${response.slice(0, 200)}`);
       }
       assert.deepEqual(unguarded, []);
     });
 
   it("denies or filters every RPC method", async () => {
     const unguarded: string[] = [];
-    const shown = (value: unknown): string => inspect(value, { depth: null, breakLength: Number.POSITIVE_INFINITY, compact: true });
+    const shown = (value: unknown): string =>
+      inspect(value, { depth: null, breakLength: Number.POSITIVE_INFINITY, compact: true });
     for (const method of Object.keys(METHODS) as MethodName[]) {
       try {
         const response = shown(await call(method));
         // A response counts as filtered only if a management token gets more data for the same
         // request.
-        const isFiltered = METHODS[method].looks && shown(await call(method, {}, MASTER)).length > response.length;
-        const isGuarded = isFiltered || response.includes("Permission denied") || OPEN_METHODS.has(method);
-        if (response.includes(MARK) || !isGuarded) unguarded.push(`${method}: ${response.slice(0, 200)}`);
+        const isFiltered =
+          METHODS[method].looks && shown(await call(method, {}, MASTER)).length > response.length;
+        const isGuarded =
+          isFiltered || response.includes("Permission denied") || OPEN_METHODS.has(method);
+        if (response.includes(MARK) || !isGuarded)
+          unguarded.push(`${method}: ${response.slice(0, 200)}`);
       } catch (error) {
         if (!(error instanceof KvorumError)) throw error;
-        if (error.code !== "permission-denied" && !/denied by ACLs/.test(error.message)) unguarded.push(`${method}: ${error.message}`);
+        if (error.code !== "permission-denied" && !/denied by ACLs/.test(error.message))
+          unguarded.push(`${method}: ${error.message}`);
       }
     }
     assert.deepEqual(unguarded, []);
   });
 
   it("rejects an invented node ID and an attempt to retire another node's task", async () => {
-    for (const method of ["Swarm.Traffic", "Swarm.Retire", "Swarm.TellLogs", "Swarm.Attach", "Swarm.NameAttached", "Swarm.Detach"] as const)
-      await assert.rejects(call(method, { nodeId: "invented" }), { code: "permission-denied" }, method);
-    const { SecretID } = await guarded.manage<{ SecretID: string }>("PUT", "/v1/acl/token", { NodeIdentities: [{ NodeName: "web", Datacenter: "dc1" }] });
+    for (const method of [
+      "Swarm.Traffic",
+      "Swarm.Retire",
+      "Swarm.TellLogs",
+      "Swarm.Attach",
+      "Swarm.NameAttached",
+      "Swarm.Detach",
+    ] as const)
+      await assert.rejects(
+        call(method, { nodeId: "invented" }),
+        { code: "permission-denied" },
+        method,
+      );
+    const { SecretID } = await guarded.manage<{ SecretID: string }>("PUT", "/v1/acl/token", {
+      NodeIdentities: [{ NodeName: "web", Datacenter: "dc1" }],
+    });
     await call("Swarm.Traffic", {}, SecretID);
     await assert.rejects(call("Swarm.Retire", {}, SecretID), { code: "permission-denied" });
   });
@@ -101,13 +158,26 @@ describe("a server under default deny", { timeout: 120_000 }, () => {
     ["/v1/engine", 8500],
   ] as const)
     it(`denies every Engine API route under ${prefix}`, async () => {
-      const streams = ["GET /events?since=1&until=2", "GET /services/*/logs?stdout=1", "GET /tasks/*/logs?stdout=1"];
+      const streams = [
+        "GET /events?since=1&until=2",
+        "GET /services/*/logs?stdout=1",
+        "GET /tasks/*/logs?stdout=1",
+      ];
       const unguarded: string[] = [];
-      for (const route of [...Object.keys({ ...HANDLERS, ...SYSTEM_ROUTES }), ...streams, ...MEMBERSHIP_ROUTES]) {
+      for (const route of [
+        ...Object.keys({ ...HANDLERS, ...SYSTEM_ROUTES }),
+        ...streams,
+        ...MEMBERSHIP_ROUTES,
+      ]) {
         const [method = "", path = ""] = route.split(" ");
-        const response = await send(method, prefix + path.replace("*", "web"), { port, body: '{"Name":"web","Driver":"overlay"}' });
-        const isOpen = route === "GET /version" || (route === "GET /info" && !response.includes('"Cluster"'));
-        if (!response.startsWith("403") && !isOpen) unguarded.push(`${route}: ${response.slice(0, 200)}`);
+        const response = await send(method, prefix + path.replace("*", "web"), {
+          port,
+          body: '{"Name":"web","Driver":"overlay"}',
+        });
+        const isOpen =
+          route === "GET /version" || (route === "GET /info" && !response.includes('"Cluster"'));
+        if (!response.startsWith("403") && !isOpen)
+          unguarded.push(`${route}: ${response.slice(0, 200)}`);
       }
       assert.deepEqual(unguarded, []);
     });
@@ -116,20 +186,38 @@ describe("a server under default deny", { timeout: 120_000 }, () => {
     await send("GET", "/services/audited", { port: ENGINE_PORT });
     const { folder } = guarded.server;
     await until("the audit log has the entry", () =>
-      readdirSync(folder).some((name) => name.startsWith("audit") && readFileSync(join(folder, name), "utf8").includes("/services/audited")),
+      readdirSync(folder).some(
+        (name) =>
+          name.startsWith("audit") &&
+          readFileSync(join(folder, name), "utf8").includes("/services/audited"),
+      ),
     );
   });
 
   it("executes a prepared query with its stored token and hides that token from readers", async () => {
-    await guarded.manage("POST", "/v1/query", { Name: "public", Token: MASTER, Service: { Service: "web" } });
-    await guarded.manage("PUT", "/v1/acl/policy", { Name: "queries", Rules: 'query_prefix "" { policy = "read" }' });
-    const reader = await guarded.manage<{ SecretID: string }>("PUT", "/v1/acl/token", { Policies: [{ Name: "queries" }] });
+    await guarded.manage("POST", "/v1/query", {
+      Name: "public",
+      Token: MASTER,
+      Service: { Service: "web" },
+    });
+    await guarded.manage("PUT", "/v1/acl/policy", {
+      Name: "queries",
+      Rules: 'query_prefix "" { policy = "read" }',
+    });
+    const reader = await guarded.manage<{ SecretID: string }>("PUT", "/v1/acl/token", {
+      Policies: [{ Name: "queries" }],
+    });
 
     assert.ok((await send("GET", "/v1/query/public/execute")).includes(MARK));
     assert.ok(!(await send("GET", "/v1/query/web/execute")).includes(MARK));
     assert.equal(await send("GET", "/v1/query/public/explain"), "403 Permission denied");
-    assert.match(await send("GET", "/v1/query/public/explain", { token: reader.SecretID }), /^200 .*"Token":"[^"]*hidden/);
-    assert.ok(!JSON.stringify(await call("Query.Resolve", { idOrName: "public" })).includes(MASTER));
+    assert.match(
+      await send("GET", "/v1/query/public/explain", { token: reader.SecretID }),
+      /^200 .*"Token":"[^"]*hidden/,
+    );
+    assert.ok(
+      !JSON.stringify(await call("Query.Resolve", { idOrName: "public" })).includes(MASTER),
+    );
   });
 
   it("resolves DNS names only while the anonymous token has read access", async () => {
@@ -147,11 +235,16 @@ describe("a server under default deny", { timeout: 120_000 }, () => {
     const answered = async (): Promise<readonly unknown[]> => {
       const dns = new Resolver();
       dns.setServers([`${address}:8600`]);
-      const outcomes = await Promise.allSettled(questions.map(([name, type]) => dns.resolve(name, type)));
+      const outcomes = await Promise.allSettled(
+        questions.map(([name, type]) => dns.resolve(name, type)),
+      );
       return questions.filter((_, at) => outcomes[at]?.status === "fulfilled");
     };
     assert.deepEqual(await answered(), []);
-    await grantToAnonymous("find", 'node_prefix "" { policy = "read" } service_prefix "" { policy = "read" }');
+    await grantToAnonymous(
+      "find",
+      'node_prefix "" { policy = "read" } service_prefix "" { policy = "read" }',
+    );
     await until("all names resolve", async () => (await answered()).length === questions.length);
     await grantToAnonymous("nothing", "");
     await until("no name resolves from the cache", async () => (await answered()).length === 0);
@@ -165,6 +258,8 @@ describe("a server under default deny", { timeout: 120_000 }, () => {
 
   async function grantToAnonymous(Name: string, Rules: string): Promise<void> {
     await guarded.manage("PUT", "/v1/acl/policy", { Name, Rules });
-    await guarded.manage("PUT", "/v1/acl/token/00000000-0000-0000-0000-000000000002", { Policies: [{ Name }] });
+    await guarded.manage("PUT", "/v1/acl/token/00000000-0000-0000-0000-000000000002", {
+      Policies: [{ Name }],
+    });
   }
 });

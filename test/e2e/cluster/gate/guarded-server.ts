@@ -1,7 +1,7 @@
 import { randomUUID } from "node:crypto";
 import { join } from "node:path";
 import { freeLoopback } from "../../../support/addresses.ts";
-import { removeDirectory, createTempDirectory } from "../../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 import { PROGRAM } from "../../../support/programs.ts";
 import { ServerProcess } from "../../../support/server-process.ts";
 import { until } from "../../../support/until.ts";
@@ -12,7 +12,10 @@ export const MASTER = randomUUID();
 /** A valid token without any permission. */
 export const UNPRIVILEGED_TOKEN: string = randomUUID();
 export const NODE = "web";
-export const COORDINATE = { Node: NODE, Coord: { Vec: [0, 0, 0, 0, 0, 0, 0, 0], Error: 1, Adjustment: 0, Height: 1 } };
+export const COORDINATE = {
+  Node: NODE,
+  Coord: { Vec: [0, 0, 0, 0, 0, 0, 0, 0], Error: 1, Adjustment: 0, Height: 1 },
+};
 export const ENGINE_PORT = 2375;
 
 /** The objects and addresses that sample requests refer to. */
@@ -41,7 +44,12 @@ export async function startGuardedServer(): Promise<GuardedServer> {
     enable_debug: true,
     node_meta: { mark: MARK },
     audit: { enabled: true, sink: { main: { path: join(folder, "audit.json") } } },
-    acl: { enabled: true, default_policy: "deny", enable_host_policy: true, tokens: { master: MASTER, agent: MASTER } },
+    acl: {
+      enabled: true,
+      default_policy: "deny",
+      enable_host_policy: true,
+      tokens: { master: MASTER, agent: MASTER },
+    },
   };
   const server = new ServerProcess({
     program: PROGRAM,
@@ -52,7 +60,10 @@ export async function startGuardedServer(): Promise<GuardedServer> {
     flags: ["-engine=none", `-engine-api=tcp://${address}:${ENGINE_PORT}`],
   });
   const manage = async <T>(method: string, path: string, body?: unknown): Promise<T> => {
-    const answer = await server.api.request(method, path, { headers: { "X-Consul-Token": MASTER }, body: JSON.stringify(body) });
+    const answer = await server.api.request(method, path, {
+      headers: { "X-Consul-Token": MASTER },
+      body: JSON.stringify(body),
+    });
     if (answer.status >= 300) throw new Error(`${method} ${path}: ${answer.status} ${answer.body}`);
     return JSON.parse(answer.body.toString() || "null") as T;
   };
@@ -71,7 +82,8 @@ export async function startGuardedServer(): Promise<GuardedServer> {
 
 async function populate(manage: GuardedServer["manage"]): Promise<GuardedServer["ids"]> {
   type Created = { readonly ID: string };
-  const first = (path: string): Promise<Created> => until(`${path} is not empty`, async () => (await manage<Created[]>("GET", path))[0]);
+  const first = (path: string): Promise<Created> =>
+    until(`${path} is not empty`, async () => (await manage<Created[]>("GET", path))[0]);
   const node = await first("/v1/engine/nodes");
   await manage("PUT", "/v1/acl/token", { SecretID: UNPRIVILEGED_TOKEN });
   await manage("PUT", `/v1/kv/web/${MARK}`, MARK);
@@ -85,12 +97,23 @@ async function populate(manage: GuardedServer["manage"]): Promise<GuardedServer[
   await manage("POST", "/v1/engine/services/create", {
     Name: "web",
     Labels: { MARK },
-    TaskTemplate: { ContainerSpec: { Image: MARK }, Placement: { Constraints: ["node.hostname==nowhere"] } },
+    TaskTemplate: {
+      ContainerSpec: { Image: MARK },
+      Placement: { Constraints: ["node.hostname==nowhere"] },
+    },
   });
   await first("/v1/health/checks/web");
   await manage("PUT", "/v1/coordinate/update", COORDINATE);
   await first("/v1/coordinate/nodes");
   const session = await manage<Created>("PUT", "/v1/session/create", { Name: MARK, Checks: [] });
-  const query = await manage<Created>("POST", "/v1/query", { Name: "web", Service: { Service: "web" } });
-  return { node: node.ID, session: session.ID, query: query.ID, task: (await first("/v1/engine/tasks")).ID };
+  const query = await manage<Created>("POST", "/v1/query", {
+    Name: "web",
+    Service: { Service: "web" },
+  });
+  return {
+    node: node.ID,
+    session: session.ID,
+    query: query.ID,
+    task: (await first("/v1/engine/tasks")).ID,
+  };
 }

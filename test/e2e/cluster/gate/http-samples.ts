@@ -44,7 +44,10 @@ const BODIES: readonly (readonly [path: RegExp, body: unknown])[] = [
 ];
 
 /** Builds a valid request for a route, so that only access control can reject it. */
-export function buildSampleRequest({ method, path }: Route, { ids, server }: SampleTargets): { readonly target: string; readonly body?: string } {
+export function buildSampleRequest(
+  { method, path }: Route,
+  { ids, server }: SampleTargets,
+): { readonly target: string; readonly body?: string } {
   const names: Readonly<Record<string, string>> = {
     ...ids,
     node: NODE,
@@ -56,10 +59,19 @@ export function buildSampleRequest({ method, path }: Route, { ids, server }: Sam
   };
   const name = (placeholder: string): string => {
     if (path.startsWith("/v1/agent/token/")) return "default";
-    return path.startsWith("/v1/acl/") && placeholder === "id" ? randomUUID() : (names[placeholder] ?? "web");
+    return path.startsWith("/v1/acl/") && placeholder === "id"
+      ? randomUUID()
+      : (names[placeholder] ?? "web");
   };
-  const queries = { watch: "on=kv/web", maintenance: "enable=true", "raft/peer": `id=${randomUUID()}`, "kvorum/server": `address=${server.serverAddress}` };
+  const queries = {
+    watch: "on=kv/web",
+    maintenance: "enable=true",
+    "raft/peer": `id=${randomUUID()}`,
+    "kvorum/server": `address=${server.serverAddress}`,
+  };
   const query = Object.entries(queries).find(([part]) => path.includes(part))?.[1] ?? "";
   const target = `${path.replace(/\*(\w+)/, (_, placeholder: string) => name(placeholder))}?${query}`;
-  return method === "GET" ? { target } : { target, body: JSON.stringify(BODIES.find(([pattern]) => pattern.test(path))?.[1] ?? {}) };
+  return method === "GET"
+    ? { target }
+    : { target, body: JSON.stringify(BODIES.find(([pattern]) => pattern.test(path))?.[1] ?? {}) };
 }

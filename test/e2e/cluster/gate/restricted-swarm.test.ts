@@ -19,7 +19,7 @@ import { HANDLERS } from "../../../../src/orchestrator/control/handle.ts";
 import { freeLoopback } from "../../../support/addresses.ts";
 import { Machine } from "../../../support/machine.ts";
 import { cannotRun } from "../../../support/missing.ts";
-import { removeDirectory, createTempDirectory } from "../../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 import { until } from "../../../support/until.ts";
 import { READ } from "../../../unit/server/cluster.ts";
 import { classifyMethod, classifyRoute } from "./classification.ts";
@@ -62,17 +62,25 @@ describe("a new swarm without ACLs", { timeout: 300_000 }, () => {
   let targets: SampleTargets;
 
   const http = ({ address }: Machine, port = 8500): Endpoint => ({ host: address, port });
-  const readMembership = ({ dataDir }: Machine): Membership => JSON.parse(readFileSync(join(dataDir, "swarm.json"), "utf8"));
+  const readMembership = ({ dataDir }: Machine): Membership =>
+    JSON.parse(readFileSync(join(dataDir, "swarm.json"), "utf8"));
 
   /** Returns an endpoint whose requests reach the target from an unprivileged user. */
-  async function asNobody(t: TestContext, { host, port, socketPath: path }: Endpoint): Promise<Endpoint> {
-    const relay = spawn(process.execPath, ["-e", RELAY, JSON.stringify({ host, port, path })], { stdio: ["pipe", "pipe", "inherit"] });
+  async function asNobody(
+    t: TestContext,
+    { host, port, socketPath: path }: Endpoint,
+  ): Promise<Endpoint> {
+    const relay = spawn(process.execPath, ["-e", RELAY, JSON.stringify({ host, port, path })], {
+      stdio: ["pipe", "pipe", "inherit"],
+    });
     t.after(() => void relay.kill());
     return { host: "127.0.0.1", port: Number(String(await once(relay.stdout, "data"))) };
   }
 
   function asRoot(title: string, run: (t: TestContext) => Promise<void>): void {
-    it(title, (t) => (process.getuid?.() === 0 ? run(t) : cannotRun(t, "root, to act as another user")));
+    it(title, (t) =>
+      process.getuid?.() === 0 ? run(t) : cannotRun(t, "root, to act as another user"),
+    );
   }
 
   /** Connects to the manager's RPC port with the worker's certificate. */
@@ -81,35 +89,87 @@ describe("a new swarm without ACLs", { timeout: 300_000 }, () => {
     assert.ok(identity !== undefined);
     const own = { cert: Buffer.from(identity.certificate), key: Buffer.from(identity.key) };
     const authorities = identity.authorities.map((pem) => Buffer.from(pem));
-    const context = new TlsContext({ authorities, own, minVersion: "TLSv1.2", ciphers: "", preferOurCiphers: false });
-    const security = { context, verifyIncoming: true, verifyOutgoing: true, verifyServerHostname: true, domain: "swarm", givesCertificates: false };
+    const context = new TlsContext({
+      authorities,
+      own,
+      minVersion: "TLSv1.2",
+      ciphers: "",
+      preferOurCiphers: false,
+    });
+    const security = {
+      context,
+      verifyIncoming: true,
+      verifyOutgoing: true,
+      verifyServerHostname: true,
+      domain: "swarm",
+      givesCertificates: false,
+    };
     const platform = createRealPlatform(scope, { log: { level: "error", write: () => undefined } });
-    return scope.use(await Rpc.start({ platform, id: asNodeId(randomUUID()), name: "copy", datacenter: "dc1", bind: "", advertise: "", security }));
+    return scope.use(
+      await Rpc.start({
+        platform,
+        id: asNodeId(randomUUID()),
+        name: "copy",
+        datacenter: "dc1",
+        bind: "",
+        advertise: "",
+        security,
+      }),
+    );
   }
 
   async function isDenied(rpc: Rpc, method: MethodName, nodeId: string): Promise<boolean> {
-    const sample = { ...buildRpcSample(method, { ...targets, ids: { ...targets.ids, node: nodeId } }), options: READ };
+    const sample = {
+      ...buildRpcSample(method, { ...targets, ids: { ...targets.ids, node: nodeId } }),
+      options: READ,
+    };
     try {
       await rpc.call({ address: targets.server.serverAddress }, method, sample as never);
       return false;
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
-      return error.code === "permission-denied" && /not a swarm manager|its own node|was removed/.test(error.message);
+      return (
+        error.code === "permission-denied" &&
+        /not a swarm manager|its own node|was removed/.test(error.message)
+      );
     }
   }
 
-  async function assertRoutes(endpoint: Endpoint, denial: RegExp, denied: readonly string[]): Promise<void> {
+  async function assertRoutes(
+    endpoint: Endpoint,
+    denial: RegExp,
+    denied: readonly string[],
+  ): Promise<void> {
     for (const route of ROUTES) {
       const { target, body } = buildSampleRequest(route, targets);
-      const response = await send(endpoint, route.method === "*" ? "PATCH" : route.method, target, body);
-      assert.equal(denial.test(response), denied.includes(classifyRoute(route)), `${route.method} ${route.path}: ${response}`);
+      const response = await send(
+        endpoint,
+        route.method === "*" ? "PATCH" : route.method,
+        target,
+        body,
+      );
+      assert.equal(
+        denial.test(response),
+        denied.includes(classifyRoute(route)),
+        `${route.method} ${route.path}: ${response}`,
+      );
     }
   }
 
   async function assertEngineDenies(endpoint: Endpoint, denial: RegExp): Promise<void> {
-    for (const route of [...Object.keys(HANDLERS), ...MEMBERSHIP_ROUTES, "GET /events", "GET /services/*/logs", "GET /containers/json"]) {
+    for (const route of [
+      ...Object.keys(HANDLERS),
+      ...MEMBERSHIP_ROUTES,
+      "GET /events",
+      "GET /services/*/logs",
+      "GET /containers/json",
+    ]) {
       const [method = "", path = ""] = route.split(" ");
-      assert.match(await send(endpoint, method, `/v1.41${path.replace("*", "web")}`), denial, route);
+      assert.match(
+        await send(endpoint, method, `/v1.41${path.replace("*", "web")}`),
+        denial,
+        route,
+      );
     }
   }
 
@@ -117,17 +177,35 @@ describe("a new swarm without ACLs", { timeout: 300_000 }, () => {
     const network = await freeLoopback();
     chmodSync(directory, 0o755);
     [manager, worker] = ["m", "w"].map((name, index) => {
-      const machine = new Machine({ name, address: `${network}.${index + 1}`, directory: join(directory, name) });
-      Object.assign(machine.settings, { engine_api: `tcp://${machine.address}:${ENGINE_PORT}`, enable_script_checks: true });
+      const machine = new Machine({
+        name,
+        address: `${network}.${index + 1}`,
+        directory: join(directory, name),
+      });
+      Object.assign(machine.settings, {
+        engine_api: `tcp://${machine.address}:${ENGINE_PORT}`,
+        enable_script_checks: true,
+      });
       scope.defer(() => machine.kill());
       return machine;
     }) as [Machine, Machine];
-    Object.assign(manager.settings, { addresses: { http: `${manager.address} unix://${socketPath}` }, unix_sockets: { mode: "0666" } });
+    Object.assign(manager.settings, {
+      addresses: { http: `${manager.address} unix://${socketPath}` },
+      unix_sockets: { mode: "0666" },
+    });
     await Promise.all([manager.start(), worker.start()]);
     await manager.run(["swarm", "init", "--listen-addr", manager.address]);
     await worker.join(manager, "worker");
-    const ids = { session: randomUUID(), query: randomUUID(), node: readMembership(worker).nodeId, task: "unknown" };
-    targets = { ids, server: { address: manager.address, serverAddress: `${manager.address}:8300` } };
+    const ids = {
+      session: randomUUID(),
+      query: randomUUID(),
+      node: readMembership(worker).nodeId,
+      task: "unknown",
+    };
+    targets = {
+      ids,
+      server: { address: manager.address, serverAddress: `${manager.address}:8300` },
+    };
   });
   after(async () => {
     await scope[Symbol.asyncDispose]();
@@ -136,38 +214,61 @@ describe("a new swarm without ACLs", { timeout: 300_000 }, () => {
 
   it("lets the agent's user administer it on every listener of the manager", async () => {
     for (const endpoint of [http(manager), { socketPath }])
-      for (const path of ["/v1/snapshot", "/v1/engine/swarm", "/v1/operator/keyring"]) assert.match(await send(endpoint, "GET", path), /^200/, path);
+      for (const path of ["/v1/snapshot", "/v1/engine/swarm", "/v1/operator/keyring"])
+        assert.match(await send(endpoint, "GET", path), /^200/, path);
     assert.match(await send(http(manager, ENGINE_PORT), "GET", "/swarm"), /^200 .*SWMTKN/);
     assert.match(await send(http(manager), "GET", "/v1/watch?on=/v1/engine/nodes"), /"Status":200/);
     assert.doesNotMatch(manager.program.log(), /not restricted/);
   });
 
-  asRoot("denies an unprivileged user exactly the administrative routes, on managers and workers", async (t) => {
-    const denial = /^403 .*uid 65534/;
-    for (const machine of [manager, worker]) {
-      const endpoint = await asNobody(t, http(machine));
-      await assertRoutes(endpoint, denial, ["admin", "bootstrap"]);
-      await assertEngineDenies(await asNobody(t, http(machine, ENGINE_PORT)), denial);
-      assert.match(await send(endpoint, "GET", "/v1/watch?on=/v1/engine/services"), /"Status":403/);
-      const script = JSON.stringify({ Name: "script", Args: ["true"], Interval: "1h" });
-      assert.match(await send(endpoint, "PUT", "/v1/agent/check/register", script), denial);
-      assert.match(await send(http(machine), "PUT", "/v1/agent/check/register", script), /^200/);
-    }
-    assert.match(await send(await asNobody(t, { socketPath }), "GET", "/v1/snapshot"), denial);
-  });
+  asRoot(
+    "denies an unprivileged user exactly the administrative routes, on managers and workers",
+    async (t) => {
+      const denial = /^403 .*uid 65534/;
+      for (const machine of [manager, worker]) {
+        const endpoint = await asNobody(t, http(machine));
+        await assertRoutes(endpoint, denial, ["admin", "bootstrap"]);
+        await assertEngineDenies(await asNobody(t, http(machine, ENGINE_PORT)), denial);
+        assert.match(
+          await send(endpoint, "GET", "/v1/watch?on=/v1/engine/services"),
+          /"Status":403/,
+        );
+        const script = JSON.stringify({ Name: "script", Args: ["true"], Interval: "1h" });
+        assert.match(await send(endpoint, "PUT", "/v1/agent/check/register", script), denial);
+        assert.match(await send(http(machine), "PUT", "/v1/agent/check/register", script), /^200/);
+      }
+      assert.match(await send(await asNobody(t, { socketPath }), "GET", "/v1/snapshot"), denial);
+    },
+  );
 
   it("denies a web page the privileged routes of both listeners", async () => {
     const headers = { Host: "site.example:8500", Origin: "http://site.example:8500" };
-    await assertRoutes({ ...http(manager), headers }, /^403 .*web pages/, ["registration", "admin", "bootstrap"]);
+    await assertRoutes({ ...http(manager), headers }, /^403 .*web pages/, [
+      "registration",
+      "admin",
+      "bootstrap",
+    ]);
     await assertEngineDenies({ ...http(manager, ENGINE_PORT), headers }, /^403 .*web pages/);
     const ownPage = { Host: "m:8500", Origin: "http://m:8500" };
-    assert.match(await send({ ...http(manager), headers: ownPage }, "GET", "/v1/engine/services"), /^200/);
+    assert.match(
+      await send({ ...http(manager), headers: ownPage }, "GET", "/v1/engine/services"),
+      /^200/,
+    );
   });
 
   it("does not lend the agent's privileges to a health check", async () => {
-    const check = { Name: "probe", HTTP: `http://${manager.address}:8500/v1/engine/swarm`, Interval: "1s" };
-    assert.match(await send(http(manager), "PUT", "/v1/agent/check/register", JSON.stringify(check)), /^200/);
-    await until("the check has been denied", async () => (await send(http(manager), "GET", "/v1/agent/checks")).includes("comes from a health check"));
+    const check = {
+      Name: "probe",
+      HTTP: `http://${manager.address}:8500/v1/engine/swarm`,
+      Interval: "1s",
+    };
+    assert.match(
+      await send(http(manager), "PUT", "/v1/agent/check/register", JSON.stringify(check)),
+      /^200/,
+    );
+    await until("the check has been denied", async () =>
+      (await send(http(manager), "GET", "/v1/agent/checks")).includes("comes from a health check"),
+    );
     await send(http(manager), "PUT", "/v1/agent/check/deregister/probe");
   });
 
@@ -175,10 +276,16 @@ describe("a new swarm without ACLs", { timeout: 300_000 }, () => {
     const rpc = await rpcAsWorker();
     for (const method of Object.keys(METHODS) as MethodName[]) {
       const kind = classifyMethod(method);
-      assert.equal(await isDenied(rpc, method, targets.ids.node), kind === "admin" || kind === "managers", method);
-      if (kind === "own") assert.equal(await isDenied(rpc, method, readMembership(manager).nodeId), true, method);
+      assert.equal(
+        await isDenied(rpc, method, targets.ids.node),
+        kind === "admin" || kind === "managers",
+        method,
+      );
+      if (kind === "own")
+        assert.equal(await isDenied(rpc, method, readMembership(manager).nodeId), true, method);
     }
-    for (const method of ["GET", "PUT"]) assert.match(await send(http(worker), method, "/v1/snapshot"), /^403 .*not a swarm manager/);
+    for (const method of ["GET", "PUT"])
+      assert.match(await send(http(worker), method, "/v1/snapshot"), /^403 .*not a swarm manager/);
     assert.match((await worker.try(["swarm", "join-token", "manager"])).err, /not a swarm manager/);
   });
 
@@ -187,12 +294,19 @@ describe("a new swarm without ACLs", { timeout: 300_000 }, () => {
     assert.match(await send(http(worker), "GET", "/v1/snapshot"), /^200/);
     await manager.stop();
     await manager.start();
-    await until("the warning is logged", () => manager.program.log().includes("swarm update --restrict-access"));
-    assert.match(await send(http(manager, ENGINE_PORT), "GET", "/info"), /WARNING: This swarm is not restricted/);
+    await until("the warning is logged", () =>
+      manager.program.log().includes("swarm update --restrict-access"),
+    );
+    assert.match(
+      await send(http(manager, ENGINE_PORT), "GET", "/info"),
+      /WARNING: This swarm is not restricted/,
+    );
 
     await manager.run(["swarm", "update", "--restrict-access"]);
 
-    await until("the worker is denied", async () => (await send(http(worker), "GET", "/v1/snapshot")).startsWith("403"));
+    await until("the worker is denied", async () =>
+      (await send(http(worker), "GET", "/v1/snapshot")).startsWith("403"),
+    );
     assert.doesNotMatch(await send(http(manager, ENGINE_PORT), "GET", "/info"), /not restricted/);
   });
 
@@ -204,8 +318,13 @@ describe("a new swarm without ACLs", { timeout: 300_000 }, () => {
       await worker.start();
     };
     await restartAs("manager");
-    await until("the leader has tried to add it", () => manager.program.log().includes("Cannot add server yet"));
-    assert.equal(await manager.run(["node", "inspect", "w", "--format", "{{.Spec.Role}}"]), "worker");
+    await until("the leader has tried to add it", () =>
+      manager.program.log().includes("Cannot add server yet"),
+    );
+    assert.equal(
+      await manager.run(["node", "inspect", "w", "--format", "{{.Spec.Role}}"]),
+      "worker",
+    );
     await restartAs("worker");
     await until("the worker is active", async () => (await worker.state()) === "active");
   });
@@ -214,16 +333,28 @@ describe("a new swarm without ACLs", { timeout: 300_000 }, () => {
     const rpc = await rpcAsWorker();
     const server = { address: targets.server.serverAddress };
     const { meta } = await rpc.call(server, "KV.Get", { key: "absent", options: READ } as never);
-    const blocked = assert.rejects(rpc.call(server, "KV.Get", { key: "absent", options: { ...READ, minIndex: meta.index } } as never), /EOF/);
+    const blocked = assert.rejects(
+      rpc.call(server, "KV.Get", {
+        key: "absent",
+        options: { ...READ, minIndex: meta.index },
+      } as never),
+      /EOF/,
+    );
 
     await manager.run(["node", "rm", "--force", "w"]);
 
     await blocked;
     const allowed: string[] = [];
-    for (const method of Object.keys(METHODS) as MethodName[]) if (!(await isDenied(rpc, method, targets.ids.node))) allowed.push(method);
+    for (const method of Object.keys(METHODS) as MethodName[])
+      if (!(await isDenied(rpc, method, targets.ids.node))) allowed.push(method);
     assert.deepEqual(allowed, ["Swarm.Report", "Swarm.Assignments"]);
-    await until("the worker reports its removal", async () => (await send(http(worker), "GET", "/v1/engine/info")).includes("was removed"));
-    await until("the worker has left the catalog", async () => !(await send(http(manager), "GET", "/v1/catalog/nodes")).includes('"Node":"w"'));
+    await until("the worker reports its removal", async () =>
+      (await send(http(worker), "GET", "/v1/engine/info")).includes("was removed"),
+    );
+    await until(
+      "the worker has left the catalog",
+      async () => !(await send(http(manager), "GET", "/v1/catalog/nodes")).includes('"Node":"w"'),
+    );
     assert.match(await send(http(worker), "GET", "/v1/kv/web"), /^403 .*was removed/);
 
     await worker.run(["swarm", "leave"]);

@@ -17,11 +17,17 @@ export const OPEN_METHODS: ReadonlySet<MethodName> = new Set([
 ]);
 
 /** Builds a request that is valid for any method, because servers ignore unknown fields. */
-export function buildRpcSample(method: MethodName, { ids, server }: SampleTargets): Readonly<Record<string, unknown>> {
+export function buildRpcSample(
+  method: MethodName,
+  { ids, server }: SampleTargets,
+): Readonly<Record<string, unknown>> {
   const { address } = server;
   const write = { verb: "set", key: "web", value: Buffer.from("x"), flags: 0 };
   return {
-    ...fillFields("web", "key prefix node service name idOrName networkId session authMethod bearerToken"),
+    ...fillFields(
+      "web",
+      "key prefix node service name idOrName networkId session authMethod bearerToken",
+    ),
     ...fillFields("", "separator near serviceId checkId after of seen journal datacenter founder"),
     ...fillFields(false, "connect onlyPassing descending localOnly begin values"),
     ...fillFields(0, "limit relayFactor waitMs"),
@@ -39,15 +45,35 @@ export function buildRpcSample(method: MethodName, { ids, server }: SampleTarget
     payload: Buffer.alloc(0),
     source: fillFields("", "near ip agent datacenter"),
     report: { nodeId: ids.node, statuses: [] },
-    request: { method: "GET", path: "/services", ...fillFields("", "query version node registryAuth") },
-    admission: { ...fillFields("other", "secret agentName agentId"), address, managerAddress: "", availability: "active" },
+    request: {
+      method: "GET",
+      path: "/services",
+      ...fillFields("", "query version node registryAuth"),
+    },
+    admission: {
+      ...fillFields("other", "secret agentName agentId"),
+      address,
+      managerAddress: "",
+      availability: "active",
+    },
     ops: [{ kind: "kv", op: method === "Txn.Read" ? { verb: "get-tree", prefix: "web" } : write }],
-    registration: { node: { id: "", node: NODE, address, datacenter: "dc1" }, skipNodeUpdate: false, checks: [] },
-    update: { node: NODE, segment: "", coord: { vec: [], ...fillFields(0, "error adjustment height") } },
+    registration: {
+      node: { id: "", node: NODE, address, datacenter: "dc1" },
+      skipNodeUpdate: false,
+      checks: [],
+    },
+    update: {
+      node: NODE,
+      segment: "",
+      coord: { vec: [], ...fillFields(0, "error adjustment height") },
+    },
     input: { kind: "legacy-clone", secretId: "" },
     config: {
       ...fillFields(false, "cleanupDeadServers disableUpgradeMigration"),
-      ...fillFields(0, "lastContactThresholdMs maxTrailingLogs minQuorum serverStabilizationTimeMs"),
+      ...fillFields(
+        0,
+        "lastContactThresholdMs maxTrailingLogs minQuorum serverStabilizationTimeMs",
+      ),
       ...fillFields("", "redundancyZoneTag upgradeVersionTag"),
     },
     query: {
@@ -55,10 +81,23 @@ export function buildRpcSample(method: MethodName, { ids, server }: SampleTarget
       ...fillFields(0, "createIndex modifyIndex"),
       name: "web",
       template: { type: "", regexp: "", removeEmptyTags: false },
-      service: { service: "web", failover: { nearestN: 0 }, onlyPassing: false, near: "", connect: false },
+      service: {
+        service: "web",
+        failover: { nearestN: 0 },
+        onlyPassing: false,
+        near: "",
+        connect: false,
+      },
       dns: { ttl: "" },
     },
-    ...(method === "Session.Create" && { session: { ...fillFields("", "id name ttl behavior"), node: NODE, lockDelayNs: 0, nodeChecks: [] } }),
+    ...(method === "Session.Create" && {
+      session: {
+        ...fillFields("", "id name ttl behavior"),
+        node: NODE,
+        lockDelayNs: 0,
+        nodeChecks: [],
+      },
+    }),
     ...(method === "Operator.Keyring" && { operation: "list", key: Buffer.alloc(0) }),
     ...(method === "Event.Fire" && { name: "consul:event:web" }),
     ...(method === "Journal.Read" && { after: 0, limit: 100, key: undefined }),

@@ -39,7 +39,10 @@ export class Operator {
 
   constructor(directory: string, addresses: readonly string[]) {
     this.#directory = directory;
-    this.machines = addresses.map((address, at) => new Machine({ name: `h${at + 1}`, address, directory: join(directory, `h${at + 1}`) }));
+    this.machines = addresses.map(
+      (address, at) =>
+        new Machine({ name: `h${at + 1}`, address, directory: join(directory, `h${at + 1}`) }),
+    );
   }
 
   get members(): readonly Machine[] {
@@ -81,7 +84,8 @@ export class Operator {
 
   /** Runs a command that turns autolock on or off, or rotates the unlock key. */
   async changeUnlockKey(manager: Machine, argv: readonly string[]): Promise<void> {
-    for (const other of this.managers) if (other !== manager) this.#previousKeys.set(other, this.unlockKey);
+    for (const other of this.managers)
+      if (other !== manager) this.#previousKeys.set(other, this.unlockKey);
     this.unlockKey = findUnlockKey(await manager.run(argv));
     if (this.unlockKey !== "") this.#secrets.push(this.unlockKey.slice("SWMKEY-1-".length));
   }
@@ -91,7 +95,11 @@ export class Operator {
     const key = randomBytes(32).toString("base64");
     this.#secrets.push(key);
     // A member that has just restarted may miss a request. Each of them is idempotent.
-    for (const flag of [`-install=${key}`, `-use=${key}`, ...[...oldKeys].map((old) => `-remove=${old}`)])
+    for (const flag of [
+      `-install=${key}`,
+      `-use=${key}`,
+      ...[...oldKeys].map((old) => `-remove=${old}`),
+    ])
       await until(`keyring ${flag}`, async () => (await manager.try(["keyring", flag])).code === 0);
   }
 
@@ -134,7 +142,9 @@ export class Operator {
     await Promise.all(this.machines.map((machine) => machine.kill()));
   }
 
-  /** Checks that every node works and holds every write, and that its disk opens and hides secrets. */
+  /**
+   * Checks that every node works and holds every write, and that its disk opens and hides secrets.
+   */
   async checkInvariants(): Promise<void> {
     await this.#checkNodes();
     for (const member of this.members) await this.#checkValues(member);
@@ -143,24 +153,43 @@ export class Operator {
   }
 
   async #checkNodes(): Promise<void> {
-    const expected = this.members.map((member) => `${member.name} Ready ${this.roles.get(member) === "manager" ? "Reachable" : ""}`.trim()).sort();
+    const expected = this.members
+      .map((member) =>
+        `${member.name} Ready ${this.roles.get(member) === "manager" ? "Reachable" : ""}`.trim(),
+      )
+      .sort();
     for (const manager of this.managers) {
       await eventually(`${manager.name} lists all nodes as ready`, async () => {
-        const lines = await manager.lines(["node", "ls", "--format", "{{.Hostname}} {{.Status}} {{.ManagerStatus}}"]);
+        const lines = await manager.lines([
+          "node",
+          "ls",
+          "--format",
+          "{{.Hostname}} {{.Status}} {{.ManagerStatus}}",
+        ]);
         assert.deepEqual(
           lines.map((line) => line.replace("Leader", "Reachable").trim()),
           expected,
         );
       });
       const shown = await manager.try(["swarm", "unlock-key", "-q"]);
-      assert.equal(shown.out.trim(), this.unlockKey, `${manager.name} shows another unlock key: ${shown.err}`);
+      assert.equal(
+        shown.out.trim(),
+        this.unlockKey,
+        `${manager.name} shows another unlock key: ${shown.err}`,
+      );
     }
   }
 
   async #checkValues(member: Machine): Promise<void> {
-    const output = await until(`${member.name} can read`, () => member.run(["kv", "get", "-recurse"]));
+    const output = await until(`${member.name} can read`, () =>
+      member.run(["kv", "get", "-recurse"]),
+    );
     const expected = [...this.#values].map(([key, value]) => `${key}:${value}`).sort();
-    assert.deepEqual(output === "" ? [] : output.split("\n").sort(), expected, `${member.name} has other values`);
+    assert.deepEqual(
+      output === "" ? [] : output.split("\n").sort(),
+      expected,
+      `${member.name} has other values`,
+    );
   }
 
   async #checkDisk(member: Machine): Promise<void> {
@@ -169,13 +198,22 @@ export class Operator {
     const platform = createRealPlatform(scope, { log: { level: "error", write: () => undefined } });
     // Only the newest data key may be needed.
     const keyFile = usesKeyFile(member) ? `${this.#getKeyFilePath(member)}.newest` : "";
-    if (keyFile !== "") writeFileSync(keyFile, readFileSync(this.#getKeyFilePath(member), "utf8").split("\n")[0] ?? "");
+    if (keyFile !== "")
+      writeFileSync(
+        keyFile,
+        readFileSync(this.#getKeyFilePath(member), "utf8").split("\n")[0] ?? "",
+      );
     const encryption = await DataEncryption.open({ platform, folder: member.dataDir, keyFile });
     assert.equal(encryption.locked, isAutolocked, `whether ${member.name} would start locked`);
-    if (isAutolocked) assert.ok(encryption.unlock(this.unlockKey), `the unlock key does not open the disk of ${member.name}`);
+    if (isAutolocked)
+      assert.ok(
+        encryption.unlock(this.unlockKey),
+        `the unlock key does not open the disk of ${member.name}`,
+      );
 
     await eventually(`${member.name} has rewritten its files`, async () => {
-      if (isAutolocked || keyFile !== "") return assert.deepEqual(member.findPlaintext(this.#secrets), []);
+      if (isAutolocked || keyFile !== "")
+        return assert.deepEqual(member.findPlaintext(this.#secrets), []);
       assert.ok(!existsSync(join(member.dataDir, "encryption.json")));
       // This also proves that the search can find secrets.
       assert.ok(member.findPlaintext(this.#secrets).includes("swarm.json"));

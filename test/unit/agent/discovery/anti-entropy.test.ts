@@ -1,14 +1,24 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
-import { check, KEEP_EXISTING_CHECKS, NODE, OneNodeCatalog, service, startAgent } from "./support.ts";
+import {
+  check,
+  KEEP_EXISTING_CHECKS,
+  NODE,
+  OneNodeCatalog,
+  service,
+  startAgent,
+} from "./support.ts";
 
 const TTL = check({ ttlMs: 60_000, name: "beat" });
 
 describe("anti-entropy", () => {
   it("syncs a service and its checks immediately in one write", async () => {
     const { agent, catalog, clock } = await startAgent();
-    await agent.registerService(service("web", { checks: [TTL, check({ ttlMs: 1_000, status: "passing" })] }), KEEP_EXISTING_CHECKS);
+    await agent.registerService(
+      service("web", { checks: [TTL, check({ ttlMs: 1_000, status: "passing" })] }),
+      KEEP_EXISTING_CHECKS,
+    );
     await clock.pass(0);
     assert.deepEqual(catalog.writes, ["node", "web service:web:1=critical service:web:2=passing"]);
     assert.equal(agent.syncState, "partial");
@@ -25,7 +35,9 @@ describe("anti-entropy", () => {
   });
 
   it("syncs only the latest output-only change, after check_update_interval", async () => {
-    const { agent, catalog, clock } = await startAgent({ settings: { checkUpdateIntervalMs: 10_000, fullSyncIntervalMs: 1_000_000 } });
+    const { agent, catalog, clock } = await startAgent({
+      settings: { checkUpdateIntervalMs: 10_000, fullSyncIntervalMs: 1_000_000 },
+    });
     await agent.registerCheck(check({ id: "c", name: "c", ttlMs: 600_000, status: "passing" }));
     await clock.pass(0);
     const before = catalog.writes.length;
@@ -85,7 +97,10 @@ describe("anti-entropy", () => {
 
   it("adopts the catalog's tags when enable_tag_override is set", async () => {
     const { agent, catalog, clock } = await startAgent();
-    await agent.registerService(service("db", { tags: ["replica"], enableTagOverride: true, checks: [TTL] }), KEEP_EXISTING_CHECKS);
+    await agent.registerService(
+      service("db", { tags: ["replica"], enableTagOverride: true, checks: [TTL] }),
+      KEEP_EXISTING_CHECKS,
+    );
     await clock.pass(0);
     const db = catalog.services.get("db");
     const beat = catalog.checks.get("service:db");
@@ -109,7 +124,8 @@ describe("anti-entropy", () => {
     const { agent, catalog, clock } = await startAgent();
     await clock.pass(0);
     await agent.registerService(service("web"), KEEP_EXISTING_CHECKS);
-    catalog.asked = () => agent.updateNodeSettings({ meta: { rack: "2" }, discardCheckOutput: false });
+    catalog.asked = () =>
+      agent.updateNodeSettings({ meta: { rack: "2" }, discardCheckOutput: false });
     await clock.pass(0);
     assert.deepEqual(catalog.node?.meta, { rack: "2" });
   });
@@ -143,25 +159,38 @@ describe("anti-entropy", () => {
 
   it("promptly restores lost catalog entries after a server joins, even when it was in sync", async () => {
     const { agent, catalog, clock } = await startAgent({ int: (below) => below - 1, members: 10 });
-    await agent.registerService(service("web", { checks: [check({ ttlMs: 90_000 })] }), KEEP_EXISTING_CHECKS);
+    await agent.registerService(
+      service("web", { checks: [check({ ttlMs: 90_000 })] }),
+      KEEP_EXISTING_CHECKS,
+    );
     await clock.pass(10_000);
     catalog.services.clear();
     catalog.checks.clear();
     agent.serverUp();
     await clock.pass(100);
-    assert.deepEqual([...catalog.services.keys(), ...catalog.checks.keys()], ["web", "service:web"]);
+    assert.deepEqual(
+      [...catalog.services.keys(), ...catalog.checks.keys()],
+      ["web", "service:web"],
+    );
   });
 
   it("rewrites the service and runs a full sync when a check is rejected for an unknown service", async () => {
     const { agent, catalog, clock } = await startAgent();
-    for (const name of ["db", "web"]) await agent.registerService(service(name, { checks: [check({ ttlMs: 90_000 })] }), KEEP_EXISTING_CHECKS);
+    for (const name of ["db", "web"])
+      await agent.registerService(
+        service(name, { checks: [check({ ttlMs: 90_000 })] }),
+        KEEP_EXISTING_CHECKS,
+      );
     await clock.pass(0);
     catalog.services.clear();
     catalog.checks.clear();
     await agent.report("service:web", "warning", "");
     await clock.pass(0);
     assert.deepEqual([...catalog.services.keys()].sort(), ["db", "web"]);
-    assert.deepEqual([...catalog.checks.values()].map(({ checkId, status }) => `${checkId} ${status}`).sort(), ["service:db critical", "service:web warning"]);
+    assert.deepEqual(
+      [...catalog.checks.values()].map(({ checkId, status }) => `${checkId} ${status}`).sort(),
+      ["service:db critical", "service:web warning"],
+    );
   });
 
   it("retries a rejected write before the interval ends without blocking other writes", async () => {

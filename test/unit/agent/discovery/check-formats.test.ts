@@ -2,16 +2,31 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { getWorstResult } from "../../../../src/agent/discovery/checks/alias.ts";
 import { decodeStatus, encodeRequest } from "../../../../src/agent/discovery/checks/grpc.ts";
-import { formatCommandOutput, truncateCheckOutput } from "../../../../src/agent/discovery/checks/output.ts";
+import {
+  formatCommandOutput,
+  truncateCheckOutput,
+} from "../../../../src/agent/discovery/checks/output.ts";
 import { Thresholds } from "../../../../src/agent/discovery/checks/thresholds.ts";
 import { parseDockerHost, stripFrameHeaders } from "../../../../src/lib/docker-client/index.ts";
 
 describe("DOCKER_HOST parsing", () => {
   it("parses socket and TCP addresses and defaults to the standard socket", () => {
-    assert.deepEqual(parseDockerHost(""), { url: "http://docker", socketPath: "/var/run/docker.sock" });
-    assert.deepEqual(parseDockerHost("unix:///run/user/1/docker.sock"), { url: "http://docker", socketPath: "/run/user/1/docker.sock" });
-    assert.deepEqual(parseDockerHost("tcp://10.0.0.1:2375/"), { url: "http://10.0.0.1:2375", socketPath: undefined });
-    assert.throws(() => parseDockerHost("ssh://host"), { code: "unavailable", message: /^Invalid Docker host "ssh:\/\/host"/ });
+    assert.deepEqual(parseDockerHost(""), {
+      url: "http://docker",
+      socketPath: "/var/run/docker.sock",
+    });
+    assert.deepEqual(parseDockerHost("unix:///run/user/1/docker.sock"), {
+      url: "http://docker",
+      socketPath: "/run/user/1/docker.sock",
+    });
+    assert.deepEqual(parseDockerHost("tcp://10.0.0.1:2375/"), {
+      url: "http://10.0.0.1:2375",
+      socketPath: undefined,
+    });
+    assert.throws(() => parseDockerHost("ssh://host"), {
+      code: "unavailable",
+      message: /^Invalid Docker host "ssh:\/\/host"/,
+    });
   });
 });
 
@@ -21,9 +36,21 @@ describe("Thresholds", () => {
       .reduce<{ readonly thresholds: Thresholds; readonly out: string }>(
         ({ thresholds, out }, letter) => ({
           thresholds,
-          out: out + (thresholds.shouldReport({ status: letter === "p" ? "passing" : letter === "w" ? "warning" : "critical" }) ? letter : "."),
+          out:
+            out +
+            (thresholds.shouldReport({
+              status: letter === "p" ? "passing" : letter === "w" ? "warning" : "critical",
+            })
+              ? letter
+              : "."),
         }),
-        { thresholds: new Thresholds({ successBeforePassing: limits[0], failuresBeforeCritical: limits[1] }), out: "" },
+        {
+          thresholds: new Thresholds({
+            successBeforePassing: limits[0],
+            failuresBeforeCritical: limits[1],
+          }),
+          out: "",
+        },
       )
       .out.trim();
   for (const [limits, statuses, reported] of [
@@ -32,7 +59,8 @@ describe("Thresholds", () => {
     [[3, 0], "ppcppwp", "..c..wp"],
     [[0, 2], "cpccc", ".p.cc"],
   ] as const) {
-    it(`reports ${reported} for results ${statuses} with thresholds ${limits}`, () => assert.equal(run(limits, statuses), reported));
+    it(`reports ${reported} for results ${statuses} with thresholds ${limits}`, () =>
+      assert.equal(run(limits, statuses), reported));
   }
 });
 
@@ -40,20 +68,31 @@ describe("check output and wire formats", () => {
   it("truncates TTL and script output in Consul's format", () => {
     assert.equal(truncateCheckOutput("abcdef", 6), "abcdef");
     assert.equal(truncateCheckOutput("abcdef", 4), "abcd ... (captured 4 of 6 bytes)");
-    assert.equal(formatCommandOutput({ kept: Buffer.from("ef"), totalBytes: 6 }), "Captured 2 of 6 bytes\n...\nef");
+    assert.equal(
+      formatCommandOutput({ kept: Buffer.from("ef"), totalBytes: 6 }),
+      "Captured 2 of 6 bytes\n...\nef",
+    );
     assert.equal(formatCommandOutput({ kept: Buffer.from("ef"), totalBytes: 2 }), "ef");
   });
 
   it("selects the worst status of several checks", () => {
-    const of = (...statuses: string[]) => getWorstResult(statuses.map((status) => ({ name: status, status, output: "o" })));
-    assert.deepEqual(of("passing", "warning", "critical", "warning"), { status: "critical", output: 'Aliased check "critical" failing: o' });
+    const of = (...statuses: string[]) =>
+      getWorstResult(statuses.map((status) => ({ name: status, status, output: "o" })));
+    assert.deepEqual(of("passing", "warning", "critical", "warning"), {
+      status: "critical",
+      output: 'Aliased check "critical" failing: o',
+    });
     assert.equal(of("passing", "warning").status, "warning");
     assert.deepEqual(of("passing"), { status: "passing", output: "All checks passing." });
   });
 
   it("demultiplexes Docker stream frames", () => {
-    const frame = (stream: number, text: string): Buffer => Buffer.concat([Buffer.from([stream, 0, 0, 0, 0, 0, 0, text.length]), Buffer.from(text)]);
-    assert.equal(stripFrameHeaders(Buffer.concat([frame(1, "out "), frame(2, "err")])).toString(), "out err");
+    const frame = (stream: number, text: string): Buffer =>
+      Buffer.concat([Buffer.from([stream, 0, 0, 0, 0, 0, 0, text.length]), Buffer.from(text)]);
+    assert.equal(
+      stripFrameHeaders(Buffer.concat([frame(1, "out "), frame(2, "err")])).toString(),
+      "out err",
+    );
     assert.equal(stripFrameHeaders(Buffer.from([1, 0, 0])).toString(), "");
   });
 
@@ -72,6 +111,7 @@ describe("check output and wire formats", () => {
       [[0x11, 1, 2, 3], "unexpected EOF"],
       [[0x0f], "proto: illegal wireType 7"],
     ];
-    for (const [reply, state] of rows) assert.equal(decodeStatus(Buffer.from(reply)), state, String(reply));
+    for (const [reply, state] of rows)
+      assert.equal(decodeStatus(Buffer.from(reply)), state, String(reply));
   });
 });

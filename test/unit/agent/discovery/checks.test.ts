@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { CHECK_SLOT_HOLD_MS, SCRIPT_CHECK_CONCURRENCY } from "../../../../src/agent/discovery/limits.ts";
+import {
+  CHECK_SLOT_HOLD_MS,
+  SCRIPT_CHECK_CONCURRENCY,
+} from "../../../../src/agent/discovery/limits.ts";
 import { check, KEEP_EXISTING_CHECKS, service, startAgent } from "./support.ts";
 
 const HTTP = check({ id: "h", name: "h", http: "http://10.0.0.9/", intervalMs: 10_000 });
@@ -57,9 +60,13 @@ describe("health checks", () => {
         return {};
       },
     });
-    for (let number = 0; number < 300; number++) await agent.registerCheck({ ...HTTP, id: `h${number}` });
+    for (let number = 0; number < 300; number++)
+      await agent.registerCheck({ ...HTTP, id: `h${number}` });
     await clock.pass(1_000);
-    assert(started > 6 && started < 75, `expected about a tenth of the checks to have started, got ${started}`);
+    assert(
+      started > 6 && started < 75,
+      `expected about a tenth of the checks to have started, got ${started}`,
+    );
     await clock.pass(9_000);
     assert.equal(agent.checks("Status == passing").length, 300);
   });
@@ -72,11 +79,17 @@ describe("health checks", () => {
         if (program === "hangs") started++;
         return program === "hangs"
           ? new Promise(() => undefined)
-          : Promise.resolve({ exitCode: 0, output: { kept: Buffer.alloc(0), totalBytes: 0 }, timedOut: false });
+          : Promise.resolve({
+              exitCode: 0,
+              output: { kept: Buffer.alloc(0), totalBytes: 0 },
+              timedOut: false,
+            });
       },
     });
-    const script = (id: string, args: readonly string[]) => check({ id, name: id, args, intervalMs: 10_000 });
-    for (let number = 0; number < SCRIPT_CHECK_CONCURRENCY + 2; number++) await agent.registerCheck(script(`disk${number}`, ["hangs"]));
+    const script = (id: string, args: readonly string[]) =>
+      check({ id, name: id, args, intervalMs: 10_000 });
+    for (let number = 0; number < SCRIPT_CHECK_CONCURRENCY + 2; number++)
+      await agent.registerCheck(script(`disk${number}`, ["hangs"]));
     await agent.registerCheck(script("web", ["works"]));
     await clock.pass(0);
     assert.equal(started, SCRIPT_CHECK_CONCURRENCY);
@@ -92,7 +105,9 @@ describe("health checks", () => {
     const signals: (AbortSignal | undefined)[] = [];
     const hang = (signal: AbortSignal | undefined): Promise<never> => {
       signals.push(signal);
-      return new Promise((_, reject) => signal?.addEventListener("abort", () => reject(new Error("given up"))));
+      return new Promise((_, reject) =>
+        signal?.addEventListener("abort", () => reject(new Error("given up"))),
+      );
     };
     const { agent, clock } = await startAgent({
       settings: { remotePrograms: true },
@@ -122,7 +137,9 @@ describe("health checks", () => {
 
   it("reports critical with the reason when a check cannot run", async () => {
     const { agent, clock } = await startAgent({ settings: { remotePrograms: true } });
-    await agent.registerCheck(check({ id: "s", name: "s", args: ["true"], intervalMs: 1_000, status: "passing" }));
+    await agent.registerCheck(
+      check({ id: "s", name: "s", args: ["true"], intervalMs: 1_000, status: "passing" }),
+    );
     await clock.pass(0);
     assert.deepEqual(
       agent.checks().map(({ status, output }) => [status, output]),
@@ -133,7 +150,10 @@ describe("health checks", () => {
   it("maps script exit code 0 to passing, 1 to warning and others to critical", async () => {
     const codes = [0, 1, 2, undefined];
     const output = { kept: Buffer.from("out\n"), totalBytes: 4 };
-    const { agent, clock } = await startAgent({ settings: { remotePrograms: true }, run: async () => ({ exitCode: codes.shift(), output, timedOut: false }) });
+    const { agent, clock } = await startAgent({
+      settings: { remotePrograms: true },
+      run: async () => ({ exitCode: codes.shift(), output, timedOut: false }),
+    });
     await agent.registerCheck(check({ id: "s", name: "s", args: ["x"], intervalMs: 1_000 }));
     const seen: (string | undefined)[] = [];
     for (let times = 0; times < 4; times++) {
@@ -145,18 +165,28 @@ describe("health checks", () => {
 
   it("runs a Docker check through the exec API", async () => {
     const asked: string[] = [];
-    const body = (text: string | Buffer) => ({ body: { kept: Buffer.from(text), totalBytes: text.length } });
+    const body = (text: string | Buffer) => ({
+      body: { kept: Buffer.from(text), totalBytes: text.length },
+    });
     const { agent, clock } = await startAgent({
       settings: { remotePrograms: true },
       web: async (url) => {
         asked.push(url);
         if (url.endsWith("/exec")) return body('{"Id":"e1"}');
-        return url.endsWith("/start") ? body(Buffer.from([1, 0, 0, 0, 0, 0, 0, 3, 0x68, 0x69, 0x0a])) : body('{"ExitCode":1}');
+        return url.endsWith("/start")
+          ? body(Buffer.from([1, 0, 0, 0, 0, 0, 0, 3, 0x68, 0x69, 0x0a]))
+          : body('{"ExitCode":1}');
       },
     });
-    await agent.registerCheck(check({ id: "d", name: "d", args: ["true"], dockerContainerId: "box", intervalMs: 1_000 }));
+    await agent.registerCheck(
+      check({ id: "d", name: "d", args: ["true"], dockerContainerId: "box", intervalMs: 1_000 }),
+    );
     await clock.pass(0);
-    assert.deepEqual(asked, ["http://docker/containers/box/exec", "http://docker/exec/e1/start", "http://docker/exec/e1/json"]);
+    assert.deepEqual(asked, [
+      "http://docker/containers/box/exec",
+      "http://docker/exec/e1/start",
+      "http://docker/exec/e1/json",
+    ]);
     assert.deepEqual(
       agent.checks().map(({ status, output, type }) => [status, output, type]),
       [["warning", "hi\n", "docker"]],
@@ -168,9 +198,13 @@ describe("health checks", () => {
     const { agent, clock } = await startAgent({
       settings: { remotePrograms: true },
       web: async (url) => {
-        const body = (text: string) => ({ status: 200, body: { kept: Buffer.from(text), totalBytes: text.length } });
+        const body = (text: string) => ({
+          status: 200,
+          body: { kept: Buffer.from(text), totalBytes: text.length },
+        });
         if (url.endsWith("/exec")) return body('{"Id":"e1"}');
-        if (url.endsWith("/json")) return body(JSON.stringify({ Running: running > 0, ExitCode: 0 }));
+        if (url.endsWith("/json"))
+          return body(JSON.stringify({ Running: running > 0, ExitCode: 0 }));
         running++;
         throw new Error("context deadline exceeded");
       },
@@ -179,9 +213,19 @@ describe("health checks", () => {
       await clock.pass(ms);
       return agent.checks()[0]?.output;
     };
-    await agent.registerCheck(check({ id: "d", name: "d", args: ["true"], dockerContainerId: "box", intervalMs: 1_000, timeoutMs: 1_000 }));
+    await agent.registerCheck(
+      check({
+        id: "d",
+        name: "d",
+        args: ["true"],
+        dockerContainerId: "box",
+        intervalMs: 1_000,
+        timeoutMs: 1_000,
+      }),
+    );
     assert.match((await of(0)) ?? "", /deadline exceeded/);
-    for (let times = 0; times < 3; times++) assert.match((await of(1_000)) ?? "", /its program still runs in container box$/);
+    for (let times = 0; times < 3; times++)
+      assert.match((await of(1_000)) ?? "", /its program still runs in container box$/);
     assert.equal(running, 1);
     running = 0; // the exec has exited
     await of(1_000);
@@ -199,7 +243,9 @@ describe("health checks", () => {
   });
 
   it("measures the critical time from the first critical result with a monotonic clock", async () => {
-    const { agent, clock } = await startAgent({ settings: { deregisterMinMs: 1_000, reapIntervalMs: 1_000 } });
+    const { agent, clock } = await startAgent({
+      settings: { deregisterMinMs: 1_000, reapIntervalMs: 1_000 },
+    });
     const nightly = check({ ttlMs: 1_200_000, deregisterCriticalServiceAfterMs: 60_000 });
     await agent.registerService(service("nightly", { checks: [nightly] }), KEEP_EXISTING_CHECKS);
     clock.wallShiftMs = 50 * 365 * 86_400_000;
@@ -211,8 +257,13 @@ describe("health checks", () => {
   });
 
   it("resets the critical time when the service is re-registered", async () => {
-    const { agent, clock } = await startAgent({ settings: { deregisterMinMs: 1_000, reapIntervalMs: 1_000 }, web: async () => ({ status: 500 }) });
-    const web = service("web", { checks: [{ ...HTTP, intervalMs: 1_000, deregisterCriticalServiceAfterMs: 10_000 }] });
+    const { agent, clock } = await startAgent({
+      settings: { deregisterMinMs: 1_000, reapIntervalMs: 1_000 },
+      web: async () => ({ status: 500 }),
+    });
+    const web = service("web", {
+      checks: [{ ...HTTP, intervalMs: 1_000, deregisterCriticalServiceAfterMs: 10_000 }],
+    });
     await agent.registerService(web, KEEP_EXISTING_CHECKS);
     await clock.pass(9_000);
     await agent.registerService(web, KEEP_EXISTING_CHECKS);
@@ -230,8 +281,14 @@ describe("health checks", () => {
     await clock.pass(4_999);
     assert.equal(agent.checks()[0]?.status, "passing");
     await clock.pass(1);
-    assert.equal(agent.checks()[0]?.output, "TTL expired (last output before timeout follows): alive");
-    await assert.rejects(agent.report("nobody", "passing", ""), /CheckID "nobody" does not have associated TTL/);
+    assert.equal(
+      agent.checks()[0]?.output,
+      "TTL expired (last output before timeout follows): alive",
+    );
+    await assert.rejects(
+      agent.report("nobody", "passing", ""),
+      /CheckID "nobody" does not have associated TTL/,
+    );
   });
 
   it("extends a TTL by the time that the agent was stalled", async () => {
@@ -264,12 +321,34 @@ describe("health checks", () => {
 });
 
 describe("alias check of a service on another node", () => {
-  const FAR = { node: "far", checkId: "c", name: "far check", status: "warning", output: "tired", serviceId: "db" };
+  const FAR = {
+    node: "far",
+    checkId: "c",
+    name: "far check",
+    status: "warning",
+    output: "tired",
+    serviceId: "db",
+  };
 
   for (const [title, services, checks, expected] of [
-    ["mirrors the service's worst check", ["db"], [FAR], ["warning", 'Aliased check "far check" failing: tired']],
-    ["ignores the checks of other services", ["db"], [{ ...FAR, serviceId: "web" }], ["passing", "No checks found."]],
-    ["is critical when the service does not exist, regardless of the node's checks", ["web"], [FAR], ["critical", "Service db could not be found on node far"]],
+    [
+      "mirrors the service's worst check",
+      ["db"],
+      [FAR],
+      ["warning", 'Aliased check "far check" failing: tired'],
+    ],
+    [
+      "ignores the checks of other services",
+      ["db"],
+      [{ ...FAR, serviceId: "web" }],
+      ["passing", "No checks found."],
+    ],
+    [
+      "is critical when the service does not exist, regardless of the node's checks",
+      ["web"],
+      [FAR],
+      ["critical", "Service db could not be found on node far"],
+    ],
   ] as const) {
     it(title, async () => {
       const { agent, catalog, clock } = await startAgent();
@@ -280,11 +359,19 @@ describe("alias check of a service on another node", () => {
       Object.assign(catalog.backend, {
         call: (method: string, request: { readonly node?: unknown }) => {
           if (request.node !== "far") return Reflect.apply(near, undefined, [method, request]);
-          if (method === "Health.Node") return asked++ === 0 ? Promise.resolve({ value: checks, meta }) : new Promise(() => undefined);
-          return Promise.resolve({ value: { node: {}, services: services.map((id) => ({ id })) }, meta });
+          if (method === "Health.Node")
+            return asked++ === 0
+              ? Promise.resolve({ value: checks, meta })
+              : new Promise(() => undefined);
+          return Promise.resolve({
+            value: { node: {}, services: services.map((id) => ({ id })) },
+            meta,
+          });
         },
       });
-      await agent.registerCheck(check({ id: "a", name: "a", aliasNode: "far", aliasService: "db" }));
+      await agent.registerCheck(
+        check({ id: "a", name: "a", aliasNode: "far", aliasService: "db" }),
+      );
       for (let turns = 0; turns < 3; turns++) await clock.pass(0);
 
       const [{ status, output } = { status: "", output: "" }] = agent.checks('CheckID == "a"');

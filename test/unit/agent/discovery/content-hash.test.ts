@@ -12,7 +12,11 @@ describe("contentHash", () => {
   });
 
   it("changes with every client-visible field and ignores the others", () => {
-    const proxy = { DestinationServiceName: "db", Config: { a: 1, b: [true, { c: null }] }, Upstreams: [{ DestinationName: "x", LocalBindPort: 4 }] };
+    const proxy = {
+      DestinationServiceName: "db",
+      Config: { a: 1, b: [true, { c: null }] },
+      Upstreams: [{ DestinationName: "x", LocalBindPort: 4 }],
+    };
     const others: LocalService[] = [
       FOO,
       { ...FOO, tags: ["baz", "bar"] },

@@ -8,9 +8,16 @@ import type { Backend } from "../../../../src/model/index.ts";
 import { ManualClock } from "../../../support/hand-clock.ts";
 import { TestLog } from "../../api/consul/scripted-backend.ts";
 
-const COORDINATE: Coordinate = { vec: [0, 0, 0, 0, 0, 0, 0, 0], error: 1.5, adjustment: 0, height: 1e-5 };
+const COORDINATE: Coordinate = {
+  vec: [0, 0, 0, 0, 0, 0, 0, 0],
+  error: 1.5,
+  adjustment: 0,
+  height: 1e-5,
+};
 
-function start(options: { readonly members?: number; readonly failing?: boolean; readonly known?: boolean } = {}) {
+function start(
+  options: { readonly members?: number; readonly failing?: boolean; readonly known?: boolean } = {},
+) {
   const clock = new ManualClock();
   const sent: unknown[] = [];
   const call = async (method: string, request: object) => {
@@ -24,7 +31,10 @@ function start(options: { readonly members?: number; readonly failing?: boolean;
     intervalMinMs: 15_000,
     ratePerSecond: 64,
     backend: { call: call as Backend["call"] },
-    platform: { clock, random: { int: (below) => below - 1, bytes: (count) => new Uint8Array(count) } },
+    platform: {
+      clock,
+      random: { int: (below) => below - 1, bytes: (count) => new Uint8Array(count) },
+    },
     logger: new TestLog().logger,
   });
   return { clock, sent, reports };
@@ -36,7 +46,15 @@ describe("CoordinateReporter", () => {
     clock.advanceTo(29_998);
     assert.deepEqual(sent, []);
     clock.advanceTo(29_999);
-    assert.deepEqual(sent, [["Coordinate.Update", { update: { node: "n1", segment: "", coord: COORDINATE }, options: { datacenter: "", token: "" } }]]);
+    assert.deepEqual(sent, [
+      [
+        "Coordinate.Update",
+        {
+          update: { node: "n1", segment: "", coord: COORDINATE },
+          options: { datacenter: "", token: "" },
+        },
+      ],
+    ]);
     await setImmediate();
     clock.advanceTo(60_000);
     assert.equal(sent.length, 2);

@@ -1,6 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { broadcastUserEvent, UserEvents, type UserEventsOptions } from "../../../../src/agent/discovery/index.ts";
+import {
+  broadcastUserEvent,
+  UserEvents,
+  type UserEventsOptions,
+} from "../../../../src/agent/discovery/index.ts";
 import { encodeUserEvent } from "../../../../src/cluster/gossip/index.ts";
 import { BadRequestError, KvorumError } from "../../../../src/lib/util/errors.ts";
 import type { Backend } from "../../../../src/model/index.ts";
@@ -10,10 +14,16 @@ const EMPTY_EVENT = { payload: new Uint8Array(), nodeFilter: "", serviceFilter: 
 const ID = "15d63cc5-7ac7-ccc0-1572-9b45bddd3d37";
 
 /** Creates a `UserEvents` that receives its own events, as in a single-member pool. */
-function createEvents(changes: Partial<UserEventsOptions> = {}): { readonly events: UserEvents; readonly asked: unknown[] } {
+function createEvents(changes: Partial<UserEventsOptions> = {}): {
+  readonly events: UserEvents;
+  readonly asked: unknown[];
+} {
   const asked: unknown[] = [];
   let ltime = 0n;
-  const call = async (method: string, request: { readonly name: string; readonly payload: Uint8Array; readonly options: object }) => {
+  const call = async (
+    method: string,
+    request: { readonly name: string; readonly payload: Uint8Array; readonly options: object },
+  ) => {
     asked.push([method, request.options]);
     events.receive({ ...request, ltime: ++ltime });
   };
@@ -31,31 +41,59 @@ function createEvents(changes: Partial<UserEventsOptions> = {}): { readonly even
 describe("UserEvents", () => {
   it("fires an event through a server in the datacenter and buffers it on receipt", async () => {
     const { events, asked } = createEvents();
-    const fired = await events.fire({ ...EMPTY_EVENT, name: "deploy", payload: Buffer.from("v2"), datacenter: "dc2", token: "t" });
+    const fired = await events.fire({
+      ...EMPTY_EVENT,
+      name: "deploy",
+      payload: Buffer.from("v2"),
+      datacenter: "dc2",
+      token: "t",
+    });
     assert.deepEqual(asked, [["Event.Fire", { datacenter: "dc2", token: "t" }]]);
     assert.equal(fired.id, "07070707-0707-0707-0707-070707070707");
     assert.equal(fired.ltime, 0n);
     const [kept] = events.recent();
-    assert.deepEqual([kept?.id, kept?.name, Buffer.from(kept?.payload ?? []).toString(), kept?.version, kept?.ltime], [fired.id, "deploy", "v2", 1, 1n]);
+    assert.deepEqual(
+      [
+        kept?.id,
+        kept?.name,
+        Buffer.from(kept?.payload ?? []).toString(),
+        kept?.version,
+        kept?.ltime,
+      ],
+      [fired.id, "deploy", "v2", 1, 1n],
+    );
   });
 
-  const invalidRequests: readonly (readonly [Partial<typeof EMPTY_EVENT & { name: string }>, string])[] = [
+  const invalidRequests: readonly (readonly [
+    Partial<typeof EMPTY_EVENT & { name: string }>,
+    string,
+  ])[] = [
     [{ name: "" }, "User event missing name"],
     [{ tagFilter: "a" }, "Cannot provide tag filter without service filter"],
     [{ nodeFilter: "(" }, "Invalid node filter: error parsing regexp: missing closing ): `(`"],
-    [{ serviceFilter: "[a" }, "Invalid service filter: error parsing regexp: missing closing ]: `[a`"],
-    [{ serviceFilter: "a", tagFilter: "*" }, "Invalid tag filter: error parsing regexp: missing argument to repetition operator: `*`"],
+    [
+      { serviceFilter: "[a" },
+      "Invalid service filter: error parsing regexp: missing closing ]: `[a`",
+    ],
+    [
+      { serviceFilter: "a", tagFilter: "*" },
+      "Invalid tag filter: error parsing regexp: missing argument to repetition operator: `*`",
+    ],
   ];
   for (const [wanted, message] of invalidRequests)
     it(`rejects ${JSON.stringify(wanted)} without sending it`, async () => {
       const { events, asked } = createEvents();
-      await assert.rejects(events.fire({ ...EMPTY_EVENT, name: "x", datacenter: "", token: "", ...wanted }), { message });
+      await assert.rejects(
+        events.fire({ ...EMPTY_EVENT, name: "x", datacenter: "", token: "", ...wanted }),
+        { message },
+      );
       assert.deepEqual(asked, []);
     });
 
   it("buffers the last 256 events, oldest first", async () => {
     const { events } = createEvents();
-    for (let at = 0; at < 300; at++) await events.fire({ ...EMPTY_EVENT, name: `e${at}`, datacenter: "", token: "" });
+    for (let at = 0; at < 300; at++)
+      await events.fire({ ...EMPTY_EVENT, name: `e${at}`, datacenter: "", token: "" });
     const names = events.recent().map(({ name }) => name);
     assert.equal(names.length, 256);
     assert.deepEqual([names[0], names.at(-1)], ["e44", "e299"]);
@@ -76,14 +114,20 @@ describe("UserEvents", () => {
   for (const [filter, matches] of filters)
     it(`${matches ? "accepts" : "ignores"} an event with filters ${JSON.stringify(filter)}`, () => {
       const { events } = createEvents({ services: () => services });
-      events.receive({ ...encodeUserEvent({ ...EMPTY_EVENT, id: ID, name: "x", ...filter }), ltime: 1n });
+      events.receive({
+        ...encodeUserEvent({ ...EMPTY_EVENT, id: ID, name: "x", ...filter }),
+        ltime: 1n,
+      });
       assert.equal(events.recent().length, matches ? 1 : 0);
     });
 
   it("evaluates a filter without catastrophic backtracking", () => {
     const { events } = createEvents({ nodeName: "a".repeat(60) });
     const began = performance.now();
-    events.receive({ ...encodeUserEvent({ ...EMPTY_EVENT, id: ID, name: "x", nodeFilter: "(a+)+$b" }), ltime: 1n });
+    events.receive({
+      ...encodeUserEvent({ ...EMPTY_EVENT, id: ID, name: "x", nodeFilter: "(a+)+$b" }),
+      ltime: 1n,
+    });
     assert.deepEqual(events.recent(), []);
     assert.ok(performance.now() - began < 30_000);
   });
@@ -101,15 +145,24 @@ describe("UserEvents", () => {
     events.onNext(() => void woken.push("a"));
     const gone = events.onNext(() => void woken.push("b"));
     gone[Symbol.dispose]();
-    for (let at = 0; at < 2; at++) await events.fire({ ...EMPTY_EVENT, name: "x", datacenter: "", token: "" });
+    for (let at = 0; at < 2; at++)
+      await events.fire({ ...EMPTY_EVENT, name: "x", datacenter: "", token: "" });
     assert.deepEqual(woken, ["a"]);
   });
 });
 
 describe("broadcastUserEvent", () => {
   const failures: readonly (readonly [size: number, error: KvorumError, why: string])[] = [
-    [600, new BadRequestError("x"), "user event exceeds configured limit of 512 bytes before encoding"],
-    [500, new BadRequestError("x"), "encoded user event exceeds configured limit of 512 bytes after encoding"],
+    [
+      600,
+      new BadRequestError("x"),
+      "user event exceeds configured limit of 512 bytes before encoding",
+    ],
+    [
+      500,
+      new BadRequestError("x"),
+      "encoded user event exceeds configured limit of 512 bytes after encoding",
+    ],
     [1, new KvorumError("unavailable", "the pool is closed"), "the pool is closed"],
   ];
   for (const [size, error, why] of failures)
@@ -120,6 +173,9 @@ describe("broadcastUserEvent", () => {
         },
       };
       const message = `1 error occurred:\n\t* error broadcasting event to segment "": ${why}\n\n`;
-      assert.throws(() => broadcastUserEvent(pool, "x", new Uint8Array(size)), { code: "internal", message });
+      assert.throws(() => broadcastUserEvent(pool, "x", new Uint8Array(size)), {
+        code: "internal",
+        message,
+      });
     });
 });

@@ -4,13 +4,35 @@ import { queryKeyring } from "../../../../src/agent/discovery/index.ts";
 import type { Gossip, KeyResult, PoolMember } from "../../../../src/cluster/gossip/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 
-const RESULT: KeyResult = { nodes: 2, answers: 2, errors: 0, messages: new Map(), keys: new Map(), primaryKeys: new Map() };
+const RESULT: KeyResult = {
+  nodes: 2,
+  answers: 2,
+  errors: 0,
+  messages: new Map(),
+  keys: new Map(),
+  primaryKeys: new Map(),
+};
 const KEY = new Uint8Array(16);
-const QUERY = { operation: "list", key: new Uint8Array(), relayFactor: 2, wan: true, datacenter: "dc1" } as const;
+const QUERY = {
+  operation: "list",
+  key: new Uint8Array(),
+  relayFactor: 2,
+  wan: true,
+  datacenter: "dc1",
+} as const;
 const RANGE = { min: 1, max: 5, current: 2 };
 
 function member(name: string, status: PoolMember["status"]): PoolMember {
-  return { name, ip: "10.0.0.1", port: 8301, tags: new Map(), status, protocol: RANGE, delegate: RANGE, goneSinceMs: undefined };
+  return {
+    name,
+    ip: "10.0.0.1",
+    port: 8301,
+    tags: new Map(),
+    status,
+    protocol: RANGE,
+    delegate: RANGE,
+    goneSinceMs: undefined,
+  };
 }
 
 /** Creates a fake pool that returns a fixed result and records its calls. */
@@ -23,8 +45,18 @@ function pool(result: Partial<KeyResult> | Error, encrypted = true) {
       if (result instanceof Error) throw result;
       return { ...RESULT, ...result };
     };
-  const keys: Gossip["keys"] = { list: answer("list"), install: answer("install"), use: answer("use"), remove: answer("remove") };
-  return { asked, encrypted, keys, members: () => [member("a", "alive"), member("b", "alive"), member("c", "failed")] };
+  const keys: Gossip["keys"] = {
+    list: answer("list"),
+    install: answer("install"),
+    use: answer("use"),
+    remove: answer("remove"),
+  };
+  return {
+    asked,
+    encrypted,
+    keys,
+    members: () => [member("a", "alive"), member("b", "alive"), member("c", "failed")],
+  };
 }
 
 describe("queryKeyring", () => {
@@ -52,16 +84,33 @@ describe("queryKeyring", () => {
   });
 
   it("reports how many members failed or did not respond", async () => {
-    const refused = await queryKeyring(pool({ errors: 1, messages: new Map([["b", "no"]]) }), { ...QUERY, operation: "use", key: KEY });
-    assert.deepEqual([refused.error, refused.messages], ["1/2 nodes reported failure", { b: "no" }]);
-    assert.equal((await queryKeyring(pool({ answers: 1 }), QUERY)).error, "1/2 nodes reported success");
+    const refused = await queryKeyring(pool({ errors: 1, messages: new Map([["b", "no"]]) }), {
+      ...QUERY,
+      operation: "use",
+      key: KEY,
+    });
+    assert.deepEqual(
+      [refused.error, refused.messages],
+      ["1/2 nodes reported failure", { b: "no" }],
+    );
+    assert.equal(
+      (await queryKeyring(pool({ answers: 1 }), QUERY)).error,
+      "1/2 nodes reported success",
+    );
   });
 
   it("rejects a key of invalid size without querying the members", async () => {
     const of = pool({});
-    const { error, messages } = await queryKeyring(of, { ...QUERY, operation: "install", key: new Uint8Array(3) });
+    const { error, messages } = await queryKeyring(of, {
+      ...QUERY,
+      operation: "install",
+      key: new Uint8Array(3),
+    });
     assert.equal(error, "2/2 nodes reported failure");
-    assert.deepEqual(messages, { a: "key size must be 16, 24 or 32 bytes", b: "key size must be 16, 24 or 32 bytes" });
+    assert.deepEqual(messages, {
+      a: "key size must be 16, 24 or 32 bytes",
+      b: "key size must be 16, 24 or 32 bytes",
+    });
     assert.deepEqual(of.asked, []);
   });
 
@@ -72,7 +121,10 @@ describe("queryKeyring", () => {
   });
 
   it("reports the error when the pool cannot be queried", async () => {
-    const { error, nodes } = await queryKeyring(pool(new KvorumError("unavailable", "closed")), QUERY);
+    const { error, nodes } = await queryKeyring(
+      pool(new KvorumError("unavailable", "closed")),
+      QUERY,
+    );
     assert.deepEqual([error, nodes], ["closed", 2]);
   });
 });

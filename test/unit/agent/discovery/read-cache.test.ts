@@ -1,20 +1,42 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { ReadCache } from "../../../../src/agent/discovery/index.ts";
-import { CACHE_ENTRIES_MAX, CACHE_MAX_BYTES, CACHE_REAUTHORIZE_WAIT_MS, CACHE_TTL_MS } from "../../../../src/agent/discovery/limits.ts";
+import {
+  CACHE_ENTRIES_MAX,
+  CACHE_MAX_BYTES,
+  CACHE_REAUTHORIZE_WAIT_MS,
+  CACHE_TTL_MS,
+} from "../../../../src/agent/discovery/limits.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import type { Backend, MethodName, MethodRequest } from "../../../../src/model/index.ts";
 import { ManualClock } from "../../../support/hand-clock.ts";
 import { TestLog } from "../../api/consul/scripted-backend.ts";
 
-const READ = { datacenter: "", token: "", consistency: "default", maxStaleMs: undefined, minIndex: 0, maxWaitMs: 0, filter: "" } as const;
-const ANY: { readonly maxAgeMs: number | undefined; readonly staleIfErrorMs: number; readonly mustRevalidate: boolean } = {
+const READ = {
+  datacenter: "",
+  token: "",
+  consistency: "default",
+  maxStaleMs: undefined,
+  minIndex: 0,
+  maxWaitMs: 0,
+  filter: "",
+} as const;
+const ANY: {
+  readonly maxAgeMs: number | undefined;
+  readonly staleIfErrorMs: number;
+  readonly mustRevalidate: boolean;
+} = {
   maxAgeMs: undefined,
   staleIfErrorMs: 0,
   mustRevalidate: false,
 };
 const ignore = (): void => undefined;
-type RecordedCall = { readonly method: MethodName; readonly request: { readonly options?: { readonly minIndex: number; readonly consistency: string } } };
+type RecordedCall = {
+  readonly method: MethodName;
+  readonly request: {
+    readonly options?: { readonly minIndex: number; readonly consistency: string };
+  };
+};
 
 /** A fake backend whose pending requests the test resolves one at a time. */
 class ManualBackend {
@@ -53,14 +75,31 @@ function turn(): Promise<void> {
 function createFixture(acl?: { readonly defaultToken: () => string; readonly tokenTtlMs: number }) {
   const clock = new ManualClock();
   const backend = new ManualBackend();
-  const cache = new ReadCache({ backend, acl, clock, random: { int: () => 0, bytes: (count) => new Uint8Array(count) }, logger: new TestLog().logger });
-  const services = (options: Partial<MethodRequest<"Catalog.Services">["options"]> = {}, freshness = ANY) =>
-    cache.get("Catalog.Services", { nodeMeta: {}, options: { ...READ, ...options } }, freshness, ignore);
+  const cache = new ReadCache({
+    backend,
+    acl,
+    clock,
+    random: { int: () => 0, bytes: (count) => new Uint8Array(count) },
+    logger: new TestLog().logger,
+  });
+  const services = (
+    options: Partial<MethodRequest<"Catalog.Services">["options"]> = {},
+    freshness = ANY,
+  ) =>
+    cache.get(
+      "Catalog.Services",
+      { nodeMeta: {}, options: { ...READ, ...options } },
+      freshness,
+      ignore,
+    );
   const datacenters = (freshness = ANY) => cache.get("Catalog.Datacenters", {}, freshness, ignore);
   return { clock, backend, cache, services, datacenters };
 }
 
-const tagsAt = (index: number) => ({ value: { web: [String(index)] }, meta: { index, lastContactMs: 0, knownLeader: true } });
+const tagsAt = (index: number) => ({
+  value: { web: [String(index)] },
+  meta: { index, lastContactMs: 0, knownLeader: true },
+});
 
 describe("ReadCache", () => {
   it("coalesces concurrent reads, then refreshes with a stale blocking query", async () => {
@@ -142,10 +181,16 @@ describe("ReadCache", () => {
     const tooOld = datacenters({ ...ANY, maxAgeMs: 2_000 });
     await backend.answer(["dc1", "dc2"]);
     assert.deepEqual(await tooOld, { answer: ["dc1", "dc2"], hit: false, ageMs: 0 });
-    const revalidated = assert.rejects(datacenters({ ...ANY, mustRevalidate: true }), { code: "no-leader" });
+    const revalidated = assert.rejects(datacenters({ ...ANY, mustRevalidate: true }), {
+      code: "no-leader",
+    });
     await backend.fail();
     await revalidated;
-    const staleIfError = datacenters({ mustRevalidate: true, maxAgeMs: undefined, staleIfErrorMs: 10_000 });
+    const staleIfError = datacenters({
+      mustRevalidate: true,
+      maxAgeMs: undefined,
+      staleIfErrorMs: 10_000,
+    });
     await backend.fail();
     assert.equal((await staleIfError).hit, true);
   });
@@ -173,20 +218,26 @@ describe("ReadCache limits", () => {
   it("evicts the least recently used entry when responses exceed the byte limit", async () => {
     const { backend, cache, services } = createFixture();
     const large = { ...tagsAt(5), value: { web: ["x".repeat(CACHE_MAX_BYTES / 5)] } };
-    for (const filter of ["a", "b", "c"]) await Promise.all([services({ filter }), backend.answer(large)]);
+    for (const filter of ["a", "b", "c"])
+      await Promise.all([services({ filter }), backend.answer(large)]);
     assert.equal(cache.size, 2);
     assert.equal((await services({ filter: "c" })).hit, true);
   });
 
   it("serves a new request while every other entry has a waiter", async () => {
     const { backend, services } = createFixture();
-    const reads = Array.from({ length: CACHE_ENTRIES_MAX + 1 }, (_, index) => services({ filter: String(index) }));
+    const reads = Array.from({ length: CACHE_ENTRIES_MAX + 1 }, (_, index) =>
+      services({ filter: String(index) }),
+    );
     assert.equal(backend.asked.length, reads.length);
     await Promise.all([...reads, ...reads.map(() => backend.answer(tagsAt(5)))]);
   });
 
   it("serves the cached response when the servers cannot authorize the token again", async () => {
-    const { backend, clock, services } = createFixture({ defaultToken: () => "t", tokenTtlMs: 30_000 });
+    const { backend, clock, services } = createFixture({
+      defaultToken: () => "t",
+      tokenTtlMs: 30_000,
+    });
     await Promise.all([services(), backend.answer(tagsAt(5))]);
     clock.advanceTo(30_000);
     await Promise.all([services().then(({ hit }) => assert.ok(hit)), backend.fail()]);

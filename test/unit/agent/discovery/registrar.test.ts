@@ -22,8 +22,13 @@ describe("agent registrations", () => {
   it("restores services, sidecars, checks and maintenance after a restart", async () => {
     const dataDir = await createTempDir();
     const first = await startAgent({ folder: dataDir });
-    await first.agent.registerService(service("web", { port: 80, checks: [TTL], connect: { native: false, sidecar: service("") } }), KEEP_EXISTING_CHECKS);
-    await first.agent.registerCheck(check({ id: "disk", name: "disk", http: "http://x/", intervalMs: 10_000 }));
+    await first.agent.registerService(
+      service("web", { port: 80, checks: [TTL], connect: { native: false, sidecar: service("") } }),
+      KEEP_EXISTING_CHECKS,
+    );
+    await first.agent.registerCheck(
+      check({ id: "disk", name: "disk", http: "http://x/", intervalMs: 10_000 }),
+    );
     await first.agent.serviceMaintenance("web", { ...IN, reason: "moving" });
     await first.agent[Symbol.asyncDispose]();
 
@@ -40,12 +45,20 @@ describe("agent registrations", () => {
         .checks()
         .map(({ checkId }) => checkId)
         .sort(),
-      ["_service_maintenance:web", "disk", "service:web", "service:web-sidecar-proxy:1", "service:web-sidecar-proxy:2"],
+      [
+        "_service_maintenance:web",
+        "disk",
+        "service:web",
+        "service:web-sidecar-proxy:1",
+        "service:web-sidecar-proxy:2",
+      ],
     );
     assert.equal(agent.checks('CheckID == "_service_maintenance:web"')[0]?.notes, "moving");
     await agent.deregisterService("web");
     assert.deepEqual(
-      [...agent.services(), ...agent.checks()].map((each) => ("checkId" in each ? each.checkId : each.id)),
+      [...agent.services(), ...agent.checks()].map((each) =>
+        "checkId" in each ? each.checkId : each.id,
+      ),
       ["disk"],
     );
     await agent[Symbol.asyncDispose]();
@@ -94,7 +107,12 @@ describe("agent registrations", () => {
   it("uses the last status of duplicate check IDs, unless the check already exists", async () => {
     const { agent } = await startAgent();
     const several = (...statuses: readonly string[]) =>
-      agent.registerService(service("web", { checks: statuses.map((status) => check({ id: "k", ttlMs: 60_000, status })) }), KEEP_EXISTING_CHECKS);
+      agent.registerService(
+        service("web", {
+          checks: statuses.map((status) => check({ id: "k", ttlMs: 60_000, status })),
+        }),
+        KEEP_EXISTING_CHECKS,
+      );
     const status = () => agent.checks()[0]?.status;
     await several("", "warning");
     assert.equal(status(), "warning");
@@ -104,7 +122,10 @@ describe("agent registrations", () => {
 
   it("leaves the old service name and tags on a retained check while updating the catalog", async () => {
     const { agent, clock, catalog } = await startAgent();
-    await agent.registerService(service("web", { id: "w", tags: ["a"], checks: [TTL] }), KEEP_EXISTING_CHECKS);
+    await agent.registerService(
+      service("web", { id: "w", tags: ["a"], checks: [TTL] }),
+      KEEP_EXISTING_CHECKS,
+    );
     await agent.registerService(service("site", { id: "w", tags: ["b"] }), KEEP_EXISTING_CHECKS);
     await clock.pass(0);
     assert.deepEqual(
@@ -131,13 +152,19 @@ describe("agent registrations", () => {
 describe("service with a Unix socket path", () => {
   it("syncs the socket path to the catalog", async () => {
     const { agent, catalog, clock } = await startAgent();
-    await agent.registerService(service("db", { socketPath: "/run/db.sock" }), KEEP_EXISTING_CHECKS);
+    await agent.registerService(
+      service("db", { socketPath: "/run/db.sock" }),
+      KEEP_EXISTING_CHECKS,
+    );
     await clock.pass(0);
     assert.deepEqual(
       [...catalog.services.values()].map(({ socketPath }) => socketPath),
       ["/run/db.sock"],
     );
-    assert.match(writeAgentServices(agent.services()), /"Address":"","SocketPath":"\/run\/db.sock"/);
+    assert.match(
+      writeAgentServices(agent.services()),
+      /"Address":"","SocketPath":"\/run\/db.sock"/,
+    );
   });
 });
 
@@ -145,22 +172,32 @@ describe("sidecars", () => {
   it("allocates a stable port from the range and fails when the range is exhausted", async () => {
     const { agent } = await startAgent();
     const withSidecar = (name: string) =>
-      agent.registerService(service(name, { port: 80, connect: { native: false, sidecar: service("") } }), KEEP_EXISTING_CHECKS);
+      agent.registerService(
+        service(name, { port: 80, connect: { native: false, sidecar: service("") } }),
+        KEEP_EXISTING_CHECKS,
+      );
     await withSidecar("a");
     await withSidecar("b");
     await withSidecar("a");
     const port = (id: string) => agent.service(`${id}-sidecar-proxy`)?.service.port;
     assert.deepEqual([port("a"), port("b")], [21_000, 21_001]);
-    await assert.rejects(withSidecar("c"), /No ports left for sidecars in the configured range \[21000, 21001\]/);
+    await assert.rejects(
+      withSidecar("c"),
+      /No ports left for sidecars in the configured range \[21000, 21001\]/,
+    );
     assert.equal(agent.service("c"), undefined);
   });
 
   it("handles concurrent registrations and deregistrations without port conflicts", async () => {
     const { agent } = await startAgent({ folder: await createTempDir() });
     const register = (name: string) =>
-      agent.registerService(service(name, { port: 80, connect: { native: false, sidecar: service("") } }), KEEP_EXISTING_CHECKS);
+      agent.registerService(
+        service(name, { port: 80, connect: { native: false, sidecar: service("") } }),
+        KEEP_EXISTING_CHECKS,
+      );
     await Promise.all([register("a"), register("b")]);
-    const ports = (): readonly number[] => agent.services('Kind == "connect-proxy"').map(({ port }) => port);
+    const ports = (): readonly number[] =>
+      agent.services('Kind == "connect-proxy"').map(({ port }) => port);
     assert.deepEqual(ports(), [21_000, 21_001]);
     await Promise.all([agent.deregisterService("a"), register("a")]);
     assert.equal(ports().length, 2);
@@ -169,14 +206,26 @@ describe("sidecars", () => {
   it("preserves the kind and Connect settings, and validates only checks and metadata", async () => {
     const { agent } = await startAgent();
     const withSidecar = (changes: Partial<ServiceDefinition>) =>
-      agent.registerService(service("a", { port: 80, connect: { native: false, sidecar: service("", changes) } }), KEEP_EXISTING_CHECKS);
+      agent.registerService(
+        service("a", { port: 80, connect: { native: false, sidecar: service("", changes) } }),
+        KEEP_EXISTING_CHECKS,
+      );
     const proxy = { Upstreams: [{ DestinationName: "" }] };
-    await withSidecar({ kind: "mesh-gateway", proxy, weights: { passing: 0, warning: 0 }, connect: { native: true, sidecar: undefined } });
+    await withSidecar({
+      kind: "mesh-gateway",
+      proxy,
+      weights: { passing: 0, warning: 0 },
+      connect: { native: true, sidecar: undefined },
+    });
     const made = agent.service("a-sidecar-proxy")?.service;
-    assert.deepEqual([made?.kind, made?.connect, made?.weights], ["mesh-gateway", { Native: true }, { passing: 1, warning: 0 }]);
+    assert.deepEqual(
+      [made?.kind, made?.connect, made?.weights],
+      ["mesh-gateway", { Native: true }, { passing: 1, warning: 0 }],
+    );
     await assert.rejects(withSidecar({ meta: { "consul-x": "y" } }), {
       code: "internal",
-      message: "Bad request: Invalid SidecarService: Couldn't load metadata pair ('consul-x', 'y'): Key prefix 'consul-' is reserved for internal use",
+      message:
+        "Bad request: Invalid SidecarService: Couldn't load metadata pair ('consul-x', 'y'): Key prefix 'consul-' is reserved for internal use",
     });
   });
 
@@ -202,11 +251,19 @@ describe("configured definitions", () => {
   };
 
   it("removes dropped definitions on reload and keeps API registrations", async () => {
-    const { agent, clock } = await startAgent({ definitions: { services: [web, { name: "db" }], checks: [{ name: "disk", ttl: "10s", status: "passing" }] } });
+    const { agent, clock } = await startAgent({
+      definitions: {
+        services: [web, { name: "db" }],
+        checks: [{ name: "disk", ttl: "10s", status: "passing" }],
+      },
+    });
     await agent.registerService(service("own"), KEEP_EXISTING_CHECKS);
     await agent.report("own", "passing", "fine");
     assert.deepEqual(agent.service("web")?.service.meta, { my_key: "v" });
-    assert.deepEqual(agent.service("web")?.service.taggedAddresses?.["lan"], { address: "10.0.0.2", port: 1 });
+    assert.deepEqual(agent.service("web")?.service.taggedAddresses?.["lan"], {
+      address: "10.0.0.2",
+      port: 1,
+    });
     await clock.pass(6_000);
     await agent.configure({ services: [web], checks: [] });
     assert.deepEqual(
@@ -229,7 +286,10 @@ describe("configured definitions", () => {
     const first = await startAgent({ folder: dataDir });
     await first.agent.registerService(service("web", { port: 1 }), KEEP_EXISTING_CHECKS);
     await first.agent[Symbol.asyncDispose]();
-    const { agent } = await startAgent({ folder: dataDir, definitions: { services: [web], checks: [] } });
+    const { agent } = await startAgent({
+      folder: dataDir,
+      definitions: { services: [web], checks: [] },
+    });
     assert.equal(agent.service("web")?.service.port, 80);
     await agent[Symbol.asyncDispose]();
     assert.deepEqual(await readdir(join(dataDir, "services")), []);
@@ -237,21 +297,50 @@ describe("configured definitions", () => {
 
   it("skips invalid definitions that are not fatal", async () => {
     const { agent } = await startAgent({
-      definitions: { services: [{ port: 80 }, { name: "ok" }, { name: "nowhere", address: "0.0.0.0" }], checks: [{ name: "z", ttl: "1s", status: "bogus" }] },
+      definitions: {
+        services: [{ port: 80 }, { name: "ok" }, { name: "nowhere", address: "0.0.0.0" }],
+        checks: [{ name: "z", ttl: "1s", status: "bogus" }],
+      },
     });
     assert.deepEqual([...agent.services(), ...agent.checks()].length, 1);
   });
 
-  const fatal: readonly (readonly [services: readonly JsonValue[], checks: readonly JsonValue[], words: string])[] = [
-    [[], [{ name: "x" }], "Failed to register check 'x': Check is not valid: TTL must be > 0 for TTL checks"],
-    [[], [{ name: "x", http: "y" }], "Failed to register check 'x': Check is not valid: Interval must be > 0 for Script, HTTP, or TCP checks"],
-    [[], [{ name: "y", args: ["true"], interval: "10s" }], "Failed to register check 'y': Scripts are disabled on this agent; to enable"],
-    [[{ name: "a", check: { name: "c" } }], [], 'Failed to validate checks for service "a": TTL must be > 0 for TTL checks'],
-    [[{ name: "a", check: { args: ["true"], interval: "1s" } }], [], 'Failed to register service "a": Scripts are disabled on this agent; to enable'],
+  const fatal: readonly (readonly [
+    services: readonly JsonValue[],
+    checks: readonly JsonValue[],
+    words: string,
+  ])[] = [
+    [
+      [],
+      [{ name: "x" }],
+      "Failed to register check 'x': Check is not valid: TTL must be > 0 for TTL checks",
+    ],
+    [
+      [],
+      [{ name: "x", http: "y" }],
+      "Failed to register check 'x': Check is not valid: Interval must be > 0 for Script, HTTP, or TCP checks",
+    ],
+    [
+      [],
+      [{ name: "y", args: ["true"], interval: "10s" }],
+      "Failed to register check 'y': Scripts are disabled on this agent; to enable",
+    ],
+    [
+      [{ name: "a", check: { name: "c" } }],
+      [],
+      'Failed to validate checks for service "a": TTL must be > 0 for TTL checks',
+    ],
+    [
+      [{ name: "a", check: { args: ["true"], interval: "1s" } }],
+      [],
+      'Failed to register service "a": Scripts are disabled on this agent; to enable',
+    ],
   ];
   for (const [services, checks, message] of fatal) {
     it(`fails startup as Consul does: ${message}`, async () => {
-      await assert.rejects(startAgent({ definitions: { services, checks } }), (error: Error) => error.message.startsWith(message));
+      await assert.rejects(startAgent({ definitions: { services, checks } }), (error: Error) =>
+        error.message.startsWith(message),
+      );
     });
   }
 });

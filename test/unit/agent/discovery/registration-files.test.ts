@@ -13,7 +13,8 @@ class BlockingDisk {
 
   readonly files = {
     makeFolder: () => Promise.resolve(),
-    replace: (path: string, content: Uint8Array) => this.#enqueue("write", () => this.content.set(path, Buffer.from(content).toString())),
+    replace: (path: string, content: Uint8Array) =>
+      this.#enqueue("write", () => this.content.set(path, Buffer.from(content).toString())),
     remove: (path: string) => this.#enqueue("remove", () => this.content.delete(path)),
   } as unknown as Files;
 
@@ -39,15 +40,29 @@ class BlockingDisk {
   }
 }
 
-const persistedService = (tag: string) => ({ definition: service("web", { tags: [tag] }), checks: [], sidecar: false, at: 0, checksAt: [] });
+const persistedService = (tag: string) => ({
+  definition: service("web", { tags: [tag] }),
+  checks: [],
+  sidecar: false,
+  at: 0,
+  checksAt: [],
+});
 
 describe("RegistrationFiles", () => {
   it("coalesces saves made during a write into one further write", async () => {
     const disk = new BlockingDisk();
-    const registrationFiles = new RegistrationFiles({ folder: "d", files: disk.files, logger: new TestLog().logger });
+    const registrationFiles = new RegistrationFiles({
+      folder: "d",
+      files: disk.files,
+      logger: new TestLog().logger,
+    });
     const saved = Promise.all([registrationFiles.saveService("web", persistedService("one"))]);
     await new Promise((resolve) => setImmediate(resolve));
-    const later = Promise.all(["two", "three", "four"].map((tag) => registrationFiles.saveService("web", persistedService(tag))));
+    const later = Promise.all(
+      ["two", "three", "four"].map((tag) =>
+        registrationFiles.saveService("web", persistedService(tag)),
+      ),
+    );
     await disk.releaseAll();
     await Promise.all([saved, later]);
     assert.deepEqual(disk.done, ["write", "write"]);
@@ -56,7 +71,11 @@ describe("RegistrationFiles", () => {
 
   it("keeps a save that follows a delete on a slow disk", async () => {
     const disk = new BlockingDisk();
-    const registrationFiles = new RegistrationFiles({ folder: "d", files: disk.files, logger: new TestLog().logger });
+    const registrationFiles = new RegistrationFiles({
+      folder: "d",
+      files: disk.files,
+      logger: new TestLog().logger,
+    });
     const all = [registrationFiles.saveService("web", persistedService("one"))];
     await new Promise((resolve) => setImmediate(resolve));
     all.push(

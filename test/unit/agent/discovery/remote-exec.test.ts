@@ -4,17 +4,23 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import { RemoteExec } from "../../../../src/agent/discovery/index.ts";
 import { createRealPlatform } from "../../../../src/lib/platform/index.ts";
-import { byteStringToUtf8, bytesToByteString, utf8ToByteString } from "../../../../src/lib/util/byte-string.ts";
+import {
+  byteStringToUtf8,
+  bytesToByteString,
+  utf8ToByteString,
+} from "../../../../src/lib/util/byte-string.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import type { Backend, MethodRequest } from "../../../../src/model/index.ts";
-import { isAlive, removeDirectory, createTempDirectory } from "../../../support/processes.ts";
+import { createTempDirectory, isAlive, removeDirectory } from "../../../support/processes.ts";
 import { until } from "../../../support/until.ts";
 
 /** A fake KV store whose keys are locked by one session. Set `gone` to end the session. */
 class FakeKvStore {
   readonly values = new Map<string, string>();
   gone = false;
-  readonly backend: Pick<Backend, "call"> = { call: ((method: string, request: unknown) => this.#call(method, request)) as Backend["call"] };
+  readonly backend: Pick<Backend, "call"> = {
+    call: ((method: string, request: unknown) => this.#call(method, request)) as Backend["call"],
+  };
 
   async #call(method: string, request: unknown): Promise<unknown> {
     if (method === "KV.Get") {
@@ -31,7 +37,9 @@ class FakeKvStore {
 
   /** All output of the node, in order. */
   get output(): string {
-    const names = [...this.values.keys()].filter((key) => key.startsWith("_rexec/s1/n1/out/")).sort();
+    const names = [...this.values.keys()]
+      .filter((key) => key.startsWith("_rexec/s1/n1/out/"))
+      .sort();
     return names.map((key) => this.values.get(key)).join("");
   }
 }
@@ -48,9 +56,17 @@ describe("RemoteExec", () => {
     folder = createTempDirectory("exec");
     log.length = 0;
     keys = new FakeKvStore();
-    const platform = createRealPlatform(scope, { log: { level: "trace", write: (text) => void log.push(text) } });
+    const platform = createRealPlatform(scope, {
+      log: { level: "trace", write: (text) => void log.push(text) },
+    });
     exec = scope.use(
-      new RemoteExec({ nodeName: "n1", backend: keys.backend, clock: platform.clock, processes: platform.processes, logger: platform.log.logger }),
+      new RemoteExec({
+        nodeName: "n1",
+        backend: keys.backend,
+        clock: platform.clock,
+        processes: platform.processes,
+        logger: platform.log.logger,
+      }),
     );
   });
   afterEach(async () => {
@@ -59,15 +75,29 @@ describe("RemoteExec", () => {
   });
 
   const submitJob = (job: object | string, id = "e1"): void => {
-    keys.values.set("_rexec/s1/job", typeof job === "string" ? job : JSON.stringify({ Command: "", Args: null, Script: null, Wait: 2_000_000_000, ...job }));
-    exec.handleEvent({ id, payload: Buffer.from(JSON.stringify({ Prefix: "_rexec", Session: "s1" })) });
+    keys.values.set(
+      "_rexec/s1/job",
+      typeof job === "string"
+        ? job
+        : JSON.stringify({ Command: "", Args: null, Script: null, Wait: 2_000_000_000, ...job }),
+    );
+    exec.handleEvent({
+      id,
+      payload: Buffer.from(JSON.stringify({ Prefix: "_rexec", Session: "s1" })),
+    });
   };
-  const exitCode = (): Promise<string> => until("the exit code is written", () => keys.values.get("_rexec/s1/n1/exit"));
+  const exitCode = (): Promise<string> =>
+    until("the exit code is written", () => keys.values.get("_rexec/s1/n1/exit"));
 
   const jobs: readonly (readonly [what: string, job: object, output: string, code: string])[] = [
     ["a shell command", { Command: "echo $((1 + 2)); echo err >&2" }, "3\nerr\n", "0"],
     ["a program with arguments", { Args: ["/bin/echo", "a  b", "$HOME"] }, "a  b $HOME\n", "0"],
-    ["a script", { Script: Buffer.from("#!/bin/sh\necho from script\nexit 4\n").toString("base64") }, "from script\n", "4"],
+    [
+      "a script",
+      { Script: Buffer.from("#!/bin/sh\necho from script\nexit 4\n").toString("base64") },
+      "from script\n",
+      "4",
+    ],
     ["a failing command", { Command: "exit 3" }, "", "3"],
     ["a command that cannot start", { Args: ["/nosuch"] }, "", "255"],
     ["a command killed by a signal", { Command: "kill -9 $$" }, "", "-1"],
@@ -91,7 +121,10 @@ describe("RemoteExec", () => {
   });
 
   it("sends heartbeats while there is no output", async () => {
-    submitJob({ Command: `while [ ! -e ${join(folder, "go")} ]; do sleep 0.02; done`, Wait: 100_000_000 });
+    submitJob({
+      Command: `while [ ! -e ${join(folder, "go")} ]; do sleep 0.02; done`,
+      Wait: 100_000_000,
+    });
     await until("two heartbeats are sent", () => keys.values.has("_rexec/s1/n1/out/00001"));
 
     assert.equal(keys.output, "");
@@ -101,15 +134,27 @@ describe("RemoteExec", () => {
   it("kills the command when the session ends or the agent stops", async () => {
     const sleeper = (name: string): string => `sleep 300 & echo $! > ${join(folder, name)}; wait`;
     submitJob({ Command: sleeper("a"), Wait: 100_000_000 }, "e1");
-    await until("the first command is running", () => existsSync(join(folder, "a")) && readFileSync(join(folder, "a"), "utf8").endsWith("\n"));
+    await until(
+      "the first command is running",
+      () => existsSync(join(folder, "a")) && readFileSync(join(folder, "a"), "utf8").endsWith("\n"),
+    );
     keys.gone = true;
-    await until("the first command has exited", () => !isAlive(Number(readFileSync(join(folder, "a"), "utf8"))));
+    await until(
+      "the first command has exited",
+      () => !isAlive(Number(readFileSync(join(folder, "a"), "utf8"))),
+    );
 
     keys.gone = false;
     submitJob({ Command: sleeper("b") }, "e2");
-    await until("the second command is running", () => existsSync(join(folder, "b")) && readFileSync(join(folder, "b"), "utf8").endsWith("\n"));
+    await until(
+      "the second command is running",
+      () => existsSync(join(folder, "b")) && readFileSync(join(folder, "b"), "utf8").endsWith("\n"),
+    );
     await scope[Symbol.asyncDispose]();
-    await until("the second command has exited", () => !isAlive(Number(readFileSync(join(folder, "b"), "utf8"))));
+    await until(
+      "the second command has exited",
+      () => !isAlive(Number(readFileSync(join(folder, "b"), "utf8"))),
+    );
   });
 
   it("logs an error and runs nothing for a malformed event or job", async () => {
@@ -118,7 +163,10 @@ describe("RemoteExec", () => {
     submitJob("[]", "e3");
     submitJob({ Args: [1] }, "e4");
 
-    await until("all errors are logged", () => log.filter((line) => line.includes("[ERROR]")).length === 4);
+    await until(
+      "all errors are logged",
+      () => log.filter((line) => line.includes("[ERROR]")).length === 4,
+    );
     assert.equal([...keys.values.keys()].join(" "), "_rexec/s1/job");
   });
 

@@ -46,7 +46,14 @@ export class RemovalFixture {
 
   async start(services: readonly { readonly [key: string]: string }[] = []): Promise<void> {
     const definitions = { services, checks: [] };
-    this.#agent = (await startAgent({ clock: this.clock, folder: this.#dataDir, backend: this.#backend, definitions })).agent;
+    this.#agent = (
+      await startAgent({
+        clock: this.clock,
+        folder: this.#dataDir,
+        backend: this.#backend,
+        definitions,
+      })
+    ).agent;
   }
 
   async stop(): Promise<void> {
@@ -62,7 +69,15 @@ export class RemovalFixture {
   /** Removes an entry from the catalog, advancing the clock by one second before and after. */
   async remove(what: { readonly serviceId?: string; readonly checkId?: string }): Promise<void> {
     await this.clock.pass(1_000);
-    assertDone(this.#bench.run("catalog.remove", { node: "N1", serviceId: "", checkId: "", ...what, at: this.#leaderTime }));
+    assertDone(
+      this.#bench.run("catalog.remove", {
+        node: "N1",
+        serviceId: "",
+        checkId: "",
+        ...what,
+        at: this.#leaderTime,
+      }),
+    );
     await this.clock.pass(1_000);
   }
 
@@ -71,7 +86,8 @@ export class RemovalFixture {
     const chunks = [...this.#bench.store.snapshot().chunks()];
     return () => {
       assertDone(this.#bench.run("restore", { step: "begin", id: "r" }));
-      for (const [number, bytes] of chunks.entries()) assertDone(this.#bench.run("restore", { step: "chunk", id: "r", number, bytes }));
+      for (const [number, bytes] of chunks.entries())
+        assertDone(this.#bench.run("restore", { step: "chunk", id: "r", number, bytes }));
       assertDone(this.#bench.run("restore", { step: "commit", id: "r", chunks: chunks.length }));
     };
   }
@@ -100,9 +116,17 @@ export class RemovalFixture {
   /** Summarizes the local state, the catalog and the files on disk. */
   async #describeState(): Promise<string> {
     const { store } = this.#bench;
-    const there = [...(store.catalog.nodeServices("n1").value?.services ?? []).map(({ id }) => id), ...store.health.node("n1").value.map((one) => one.checkId)];
-    const here = [...this.agent.services().map(({ id }) => id), ...this.agent.checks().map(({ checkId }) => checkId)];
-    const files = await Promise.all(["services", "checks"].map((name) => readdir(join(this.#dataDir, name)).catch(() => [])));
+    const there = [
+      ...(store.catalog.nodeServices("n1").value?.services ?? []).map(({ id }) => id),
+      ...store.health.node("n1").value.map((one) => one.checkId),
+    ];
+    const here = [
+      ...this.agent.services().map(({ id }) => id),
+      ...this.agent.checks().map(({ checkId }) => checkId),
+    ];
+    const files = await Promise.all(
+      ["services", "checks"].map((name) => readdir(join(this.#dataDir, name)).catch(() => [])),
+    );
     return `here ${here.sort().join(",") || "-"}; there ${there.sort().join(",") || "-"}; files ${files.flat().filter((name) => name.length === 64).length}`;
   }
 
@@ -111,24 +135,34 @@ export class RemovalFixture {
       await Promise.resolve();
       if (this.cut) throw new KvorumError("unavailable", "cut off");
       const answer = this.#handle(method, request);
-      if (this.mute && method === "Catalog.Register") throw new KvorumError("leadership-lost", "EOF");
+      if (this.mute && method === "Catalog.Register")
+        throw new KvorumError("leadership-lost", "EOF");
       return answer;
     }) as Backend["call"],
   };
 
   #handle(method: string, request: never): unknown {
     const { store } = this.#bench;
-    if (method === "Catalog.NodeServices") return { value: store.catalog.nodeServices(NODE.node).value };
+    if (method === "Catalog.NodeServices")
+      return { value: store.catalog.nodeServices(NODE.node).value };
     if (method === "Health.Node") return { value: store.health.node(NODE.node).value };
     if (method === "Catalog.Register") return this.#register(request);
     const { byOwner, serviceId, checkId } = request as MethodRequest<"Catalog.Deregister">;
-    assert(method === "Catalog.Deregister" && byOwner === true, "an agent must deregister with byOwner set");
-    return assertDone(this.#bench.run("catalog.deregister", { node: NODE.node, serviceId, checkId }));
+    assert(
+      method === "Catalog.Deregister" && byOwner === true,
+      "an agent must deregister with byOwner set",
+    );
+    return assertDone(
+      this.#bench.run("catalog.deregister", { node: NODE.node, serviceId, checkId }),
+    );
   }
 
   #register({ registration, heeds, sentAt }: MethodRequest<"Catalog.Register">): unknown {
     if (heeds === undefined) return assertDone(this.#bench.run("catalog.register", registration));
-    const outcome = this.#bench.run("catalog.sync", { registration, heeds: translateCutoffs(heeds, sentAt, this.#leaderTime) });
+    const outcome = this.#bench.run("catalog.sync", {
+      registration,
+      heeds: translateCutoffs(heeds, sentAt, this.#leaderTime),
+    });
     assertDone(outcome);
     return outcome.kind === "done" ? outcome.value : undefined;
   }

@@ -148,7 +148,10 @@ describe("removal from the catalog", () => {
   it("drops the sidecar along with its service", async () => {
     const fixture = await RemovalFixture.create();
     await fixture.start();
-    await fixture.agent.registerService(service("web", { connect: { native: false, sidecar: service("") } }), KEEP_EXISTING_CHECKS);
+    await fixture.agent.registerService(
+      service("web", { connect: { native: false, sidecar: service("") } }),
+      KEEP_EXISTING_CHECKS,
+    );
     await fixture.clock.pass(0);
     await fixture.stop();
     await fixture.remove({ serviceId: "web" });

@@ -10,7 +10,11 @@ export class SteppedClock implements Clock {
   wallShiftMs = 0;
   #now = 0;
   #nextSequence = 0;
-  readonly #timers = new Set<{ readonly at: number; readonly made: number; readonly run: () => void }>();
+  readonly #timers = new Set<{
+    readonly at: number;
+    readonly made: number;
+    readonly run: () => void;
+  }>();
 
   now(): MonotonicMs {
     return this.#now as MonotonicMs;
@@ -48,7 +52,9 @@ export class SteppedClock implements Clock {
     this.#now = until;
   }
 
-  #first(until: number): { readonly at: number; readonly made: number; readonly run: () => void } | undefined {
+  #first(
+    until: number,
+  ): { readonly at: number; readonly made: number; readonly run: () => void } | undefined {
     const due = [...this.#timers].filter(({ at }) => at <= until);
     return due.sort((a, b) => a.at - b.at || a.made - b.made)[0];
   }

@@ -1,9 +1,27 @@
-import { LocalAgent, type LocalAgentOptions, type LocalAgentSettings } from "../../../../src/agent/discovery/index.ts";
+import {
+  LocalAgent,
+  type LocalAgentOptions,
+  type LocalAgentSettings,
+} from "../../../../src/agent/discovery/index.ts";
 import { EMPTY_CHECK_DEFINITION } from "../../../../src/agent/discovery/sidecar.ts";
 import { RealFiles } from "../../../../src/lib/platform/files.ts";
-import type { Network, ProcessRequest, ProcessResult, WebResponse, WebRequest } from "../../../../src/lib/platform/index.ts";
+import type {
+  Network,
+  ProcessRequest,
+  ProcessResult,
+  WebRequest,
+  WebResponse,
+} from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
-import type { Backend, CatalogNode, Check, CheckDefinition, MethodRequest, ServiceDefinition, ServiceInstance } from "../../../../src/model/index.ts";
+import type {
+  Backend,
+  CatalogNode,
+  Check,
+  CheckDefinition,
+  MethodRequest,
+  ServiceDefinition,
+  ServiceInstance,
+} from "../../../../src/model/index.ts";
 import { TestLog } from "../../api/consul/scripted-backend.ts";
 import { SteppedClock } from "./stepped-clock.ts";
 
@@ -35,7 +53,13 @@ export class OneNodeCatalog {
     const meta = { index: 1, lastContactMs: 0, knownLeader: true };
     switch (method) {
       case "Catalog.NodeServices":
-        return { value: this.node === undefined ? undefined : { node: this.node, services: [...this.services.values()] }, meta };
+        return {
+          value:
+            this.node === undefined
+              ? undefined
+              : { node: this.node, services: [...this.services.values()] },
+          meta,
+        };
       case "Health.Node":
         return { value: [...this.checks.values()], meta };
       case "Catalog.Register":
@@ -52,21 +76,36 @@ export class OneNodeCatalog {
     if (service !== undefined) this.services.set(service.id, service);
     for (const check of checks) {
       if (check.serviceId !== "" && !this.services.has(check.serviceId))
-        throw new KvorumError("unknown-service", "failed inserting check: Missing service registration");
+        throw new KvorumError(
+          "unknown-service",
+          "failed inserting check: Missing service registration",
+        );
       this.checks.set(check.checkId, check);
     }
-    this.writes.push([service?.id ?? "", ...checks.map(({ checkId, status }) => `${checkId}=${status}`)].join(" ").trim() || "node");
+    this.writes.push(
+      [service?.id ?? "", ...checks.map(({ checkId, status }) => `${checkId}=${status}`)]
+        .join(" ")
+        .trim() || "node",
+    );
   }
 
   #deregister({ serviceId, checkId }: MethodRequest<"Catalog.Deregister">): void {
     this.services.delete(serviceId);
     this.checks.delete(checkId);
-    for (const check of [...this.checks.values()]) if (serviceId !== "" && check.serviceId === serviceId) this.checks.delete(check.checkId);
+    for (const check of [...this.checks.values()])
+      if (serviceId !== "" && check.serviceId === serviceId) this.checks.delete(check.checkId);
     this.writes.push(`-${serviceId || checkId}`);
   }
 }
 
-export const NODE = { id: "id-1", node: "n1", address: "10.0.0.1", datacenter: "dc1", taggedAddresses: { lan: "10.0.0.1" }, meta: {} };
+export const NODE = {
+  id: "id-1",
+  node: "n1",
+  address: "10.0.0.1",
+  datacenter: "dc1",
+  taggedAddresses: { lan: "10.0.0.1" },
+  meta: {},
+};
 
 const SETTINGS: LocalAgentSettings = {
   checkUpdateIntervalMs: 300_000,
@@ -119,14 +158,22 @@ export async function startAgent(
       random: { int: options.int ?? (() => 0), bytes: (count) => new Uint8Array(count) },
       network: {} as Network, // no check in these tests opens a connection
       files: new RealFiles(),
-      web: { ask: async (request) => ({ status: 200, statusText: "OK", body: empty, ...(await options.web?.(request.url, request)) }) },
+      web: {
+        ask: async (request) => ({
+          status: 200,
+          statusText: "OK",
+          body: empty,
+          ...(await options.web?.(request.url, request)),
+        }),
+      },
       ...(options.run === undefined
         ? {}
         : {
             processes: {
               shell: (line) => ["sh", "-c", line],
               scriptFile: () => Promise.reject(new Error("no file")),
-              run: (request) => options.run?.(request.command, request) ?? Promise.reject(new Error("no program")),
+              run: (request) =>
+                options.run?.(request.command, request) ?? Promise.reject(new Error("no program")),
             },
           }),
     },

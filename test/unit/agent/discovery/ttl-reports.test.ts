@@ -19,13 +19,17 @@ describe("checks after an agent restart", () => {
   it("restores a TTL update for its remaining time and marks other checks critical", async () => {
     const dataDir = await createTempDir();
     const first = await startAgent({ folder: dataDir });
-    await first.agent.registerService(service("web", { checks: [TTL, check({ ttlMs: 10_000, status: "passing" })] }), KEEP_EXISTING_CHECKS);
+    await first.agent.registerService(
+      service("web", { checks: [TTL, check({ ttlMs: 10_000, status: "passing" })] }),
+      KEEP_EXISTING_CHECKS,
+    );
     await first.agent.report("service:web:1", "warning", "hm");
     await first.agent[Symbol.asyncDispose]();
 
     await first.clock.pass(50_000);
     const { agent, clock } = await startAgent({ folder: dataDir, clock: first.clock });
-    const statuses = (): readonly string[] => agent.checks().map(({ status, output }) => `${status} ${output}`.trim());
+    const statuses = (): readonly string[] =>
+      agent.checks().map(({ status, output }) => `${status} ${output}`.trim());
     assert.deepEqual(statuses().toSorted(), ["critical", "warning hm"]);
     await clock.pass(9_999);
     assert.equal(agent.checks('Output == "hm"').length, 1);
@@ -43,7 +47,8 @@ describe("checks after an agent restart", () => {
     await first.agent.report("ttl", "passing", "second");
 
     const afterCrash = await startAgent({ folder: dataDir, clock });
-    const outputs = ({ agent }: typeof first): readonly string[] => agent.checks("Status == passing").map(({ output }) => output);
+    const outputs = ({ agent }: typeof first): readonly string[] =>
+      agent.checks("Status == passing").map(({ output }) => output);
     await clock.pass(59_000);
     assert.deepEqual(outputs(afterCrash), ["first"]);
     await afterCrash.agent.report("ttl", "passing", "third");
@@ -59,12 +64,19 @@ describe("checks after an agent restart", () => {
 
   it("restores the last update of a configured node check, as Consul 1.8.7 does", async () => {
     const sharedDir = await createTempDir();
-    const definitions = { services: [{ name: "db", check: { id: "db", ttl: "1m" } }], checks: [{ name: "disk", ttl: "1m" }] };
+    const definitions = {
+      services: [{ name: "db", check: { id: "db", ttl: "1m" } }],
+      checks: [{ name: "disk", ttl: "1m" }],
+    };
     const first = await startAgent({ folder: sharedDir, definitions });
     for (const id of ["disk", "db"]) await first.agent.report(id, "warning", "hm");
     await first.agent[Symbol.asyncDispose]();
     await first.clock.pass(50_000);
-    const { agent, clock } = await startAgent({ folder: sharedDir, clock: first.clock, definitions });
+    const { agent, clock } = await startAgent({
+      folder: sharedDir,
+      clock: first.clock,
+      definitions,
+    });
     const statuses = () =>
       agent
         .checks()

@@ -8,7 +8,14 @@ import type { TaskStatus } from "../../../../src/model/index.ts";
 import { until } from "../../../support/until.ts";
 import { task } from "./servers.ts";
 
-const FACTS: TaskRuntimeInfo = { containerId: "c", pid: 1, exitCode: 0, ports: [], address: "", hasHealthCheck: false };
+const FACTS: TaskRuntimeInfo = {
+  containerId: "c",
+  pid: 1,
+  exitCode: 0,
+  ports: [],
+  address: "",
+  hasHealthCheck: false,
+};
 const assigned = { secrets: [], configs: [], networks: [] };
 
 describe("a task that cannot be stopped", () => {
@@ -18,7 +25,10 @@ describe("a task that cannot be stopped", () => {
     const driver: Partial<Driver> = {
       prepare: async () => undefined,
       start: async () => FACTS,
-      ended: (_, signal) => new Promise((_resolve, reject) => signal.addEventListener("abort", () => reject(new Error("given up")), { once: true })),
+      ended: (_, signal) =>
+        new Promise((_resolve, reject) =>
+          signal.addEventListener("abort", () => reject(new Error("given up")), { once: true }),
+        ),
       stop: async () => {
         tries++;
         if (tries < 3) throw new TaskError("cannot stop container: permission denied");
@@ -26,12 +36,23 @@ describe("a task that cannot be stopped", () => {
       },
     };
     const log = { debug: () => undefined, warn: () => undefined } as never;
-    const registrations = { register: () => undefined, deregister: async () => undefined, retire: async () => undefined };
+    const registrations = {
+      register: () => undefined,
+      deregister: async () => undefined,
+      retire: async () => undefined,
+    };
     const one = task({ Image: "a" });
     const onStatus = ({ state }: TaskStatus): void => void states.push(state);
     const controller = new TaskController(
       { task: one, assigned },
-      { clock: realClock, logger: log, driver: driver as Driver, registrations, onStatus, isInherited: false },
+      {
+        clock: realClock,
+        logger: log,
+        driver: driver as Driver,
+        registrations,
+        onStatus,
+        isInherited: false,
+      },
     );
     const running = controller.run();
     await until("the task is running", () => states.includes("running"));

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import { ENGINE_LOST_MS } from "../../../../src/agent/tasks/limits.ts";
 import { type NodeDescription, type TaskRow, taskName } from "../../../../src/model/index.ts";
-import { removeDirectory, createTempDirectory } from "../../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 import { SkippingClock } from "../../../support/skipping-clock.ts";
 import { MockEngine } from "./mock-engine.ts";
 import { TestNode } from "./node.ts";
@@ -21,9 +21,12 @@ describe("a node with an unusable engine", { timeout: 120_000 }, () => {
   });
   afterEach(() => removeDirectory(directory));
 
-  const descriptions = (): readonly NodeDescription[] => servers.reports.flatMap(({ description }) => description ?? []);
-  const reason = (): string | undefined => descriptions().at(-1)?.MissingCapabilities?.containers?.reason;
-  const getStatus = ({ id }: TaskRow): TaskRow["status"] | undefined => servers.tasks.get(id)?.status;
+  const descriptions = (): readonly NodeDescription[] =>
+    servers.reports.flatMap(({ description }) => description ?? []);
+  const reason = (): string | undefined =>
+    descriptions().at(-1)?.MissingCapabilities?.containers?.reason;
+  const getStatus = ({ id }: TaskRow): TaskRow["status"] | undefined =>
+    servers.tasks.get(id)?.status;
 
   async function runContainer(): Promise<TaskRow> {
     const container = task({ Image: "a" });
@@ -32,14 +35,34 @@ describe("a node with an unusable engine", { timeout: 120_000 }, () => {
     return container;
   }
 
-  const failures: readonly (readonly [string, (engine: MockEngine) => string | undefined, RegExp])[] = [
+  const failures: readonly (readonly [
+    string,
+    (engine: MockEngine) => string | undefined,
+    RegExp,
+  ])[] = [
     ["is disabled", () => undefined, /configured without a container engine/],
-    ["is missing", () => `unix://${directory}/absent.sock`, /no Docker Engine at .*absent\.sock \(ENOENT\)/],
-    ["has left a stale socket", () => `unix://${createFile("stale.sock")}`, /Cannot connect to .*stale\.sock/],
+    [
+      "is missing",
+      () => `unix://${directory}/absent.sock`,
+      /no Docker Engine at .*absent\.sock \(ENOENT\)/,
+    ],
+    [
+      "has left a stale socket",
+      () => `unix://${createFile("stale.sock")}`,
+      /Cannot connect to .*stale\.sock/,
+    ],
     ["has an unsupported scheme", () => "ssh://user@host.invalid", /Invalid Docker host "ssh:/],
     ["has a malformed address", () => "tcp://[", /Invalid Docker host "tcp:/],
-    ["forbids requests", (engine) => Object.assign(engine, { isForbidden: true }).url, /Cannot use .*engine\.sock: access denied/],
-    ["hangs", (engine) => Object.assign(engine, { isHung: true }).url, /engine\.sock is not responding/],
+    [
+      "forbids requests",
+      (engine) => Object.assign(engine, { isForbidden: true }).url,
+      /Cannot use .*engine\.sock: access denied/,
+    ],
+    [
+      "hangs",
+      (engine) => Object.assign(engine, { isHung: true }).url,
+      /engine\.sock is not responding/,
+    ],
   ];
   function createFile(name: string): string {
     writeFileSync(join(directory, name), "");
@@ -48,7 +71,12 @@ describe("a node with an unusable engine", { timeout: 120_000 }, () => {
   for (const [title, breakEngine, expected] of failures) {
     it(`reports the reason, runs processes and stops if the engine ${title}`, async () => {
       await using engine = await MockEngine.start(directory);
-      await using node = new TestNode(servers, { engine: breakEngine(engine), folder: directory, clock, processes: true });
+      await using node = new TestNode(servers, {
+        engine: breakEngine(engine),
+        folder: directory,
+        clock,
+        processes: true,
+      });
       await clock.skipUntil("the reason is reported", () => expected.test(reason() ?? ""));
       // The second task shows that the node keeps following its assignments.
       for (let count = 0; count < 2; count++) {
@@ -62,7 +90,11 @@ describe("a node with an unusable engine", { timeout: 120_000 }, () => {
   }
 
   it("runs containers once the engine appears", async () => {
-    await using _node = new TestNode(servers, { engine: `unix://${directory}/engine.sock`, folder: directory, clock });
+    await using _node = new TestNode(servers, {
+      engine: `unix://${directory}/engine.sock`,
+      folder: directory,
+      clock,
+    });
     await clock.skipUntil("the outage is reported", () => reason() !== undefined);
     await using _engine = await MockEngine.start(directory);
     await clock.skipUntil("the recovery is reported", () => reason() === undefined);
@@ -80,7 +112,10 @@ describe("a node with an unusable engine", { timeout: 120_000 }, () => {
     await clock.skipUntil("the recovery is reported", () => reason() === undefined);
     await clock.skip(ENGINE_LOST_MS);
     assert.ok(descriptions().every(({ EngineOutage }) => EngineOutage !== "lost"));
-    assert.deepEqual([getStatus(container)?.state, getStatus(container)?.error, node.registered.size], ["running", "", 1]);
+    assert.deepEqual(
+      [getStatus(container)?.state, getStatus(container)?.error, node.registered.size],
+      ["running", "", 1],
+    );
   });
 
   it("withdraws the containers of a hung engine, and restores only those that survived", async () => {
@@ -89,13 +124,22 @@ describe("a node with an unusable engine", { timeout: 120_000 }, () => {
     const [survivor, victim] = [await runContainer(), await runContainer()];
     engine.isHung = true;
     engine.exit(taskName(victim), 9);
-    await clock.skipUntil("the engine is lost", () => descriptions().at(-1)?.EngineOutage === "lost" && getStatus(victim)?.error !== "");
+    await clock.skipUntil(
+      "the engine is lost",
+      () => descriptions().at(-1)?.EngineOutage === "lost" && getStatus(victim)?.error !== "",
+    );
     assert.equal(node.registered.size, 0);
     assert.match(getStatus(victim)?.error ?? "", /^state unknown: .* is not responding/);
 
     engine.isHung = false;
-    await clock.skipUntil("both are inspected", () => getStatus(victim)?.state === "failed" && getStatus(survivor)?.error === "");
-    assert.deepEqual([[...node.registered.keys()], getStatus(survivor)?.state], [[survivor.id], "running"]);
+    await clock.skipUntil(
+      "both are inspected",
+      () => getStatus(victim)?.state === "failed" && getStatus(survivor)?.error === "",
+    );
+    assert.deepEqual(
+      [[...node.registered.keys()], getStatus(survivor)?.state],
+      [[survivor.id], "running"],
+    );
   });
 
   it("confirms the stop of a task only if the task never started", async () => {
@@ -107,10 +151,16 @@ describe("a node with an unusable engine", { timeout: 120_000 }, () => {
     servers.assign(unstarted);
     await servers.reached(unstarted.id, "preparing");
     for (const { id } of [started, unstarted]) servers.setDesiredState(id, "shutdown");
-    await clock.skipUntil("the unstarted task has stopped", () => getStatus(unstarted)?.state === "shutdown");
+    await clock.skipUntil(
+      "the unstarted task has stopped",
+      () => getStatus(unstarted)?.state === "shutdown",
+    );
     assert.equal(getStatus(started)?.state, "running");
     engine.isHung = false;
-    await clock.skipUntil("the started task has stopped", () => getStatus(started)?.state === "shutdown");
+    await clock.skipUntil(
+      "the started task has stopped",
+      () => getStatus(started)?.state === "shutdown",
+    );
   });
 
   it("leaves its cluster without the engine, and removes the containers when the engine recovers", async () => {

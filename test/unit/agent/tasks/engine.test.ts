@@ -4,7 +4,7 @@ import type { SharedNetworks } from "../../../../src/agent/tasks/interfaces.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import type { JsonObject } from "../../../../src/lib/util/json.ts";
 import { type NetworkRow, taskName } from "../../../../src/model/index.ts";
-import { removeDirectory, createTempDirectory } from "../../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 import { until } from "../../../support/until.ts";
 import { MockEngine } from "./mock-engine.ts";
 import { TestNode } from "./node.ts";
@@ -22,8 +22,16 @@ describe("container tasks", () => {
     const tasks = Array.from({ length: 20 }, () => task({ Image: "a" }));
     for (const one of tasks) servers.assign(one);
     for (const { id } of tasks) await servers.reached(id, "running");
-    await until("all containers are inspected", () => engine.calls.filter((call) => call === "GET * json").length >= 40);
-    const counts = Object.fromEntries(["POST create", "POST * start", "GET * json"].map((call) => [call, engine.calls.filter((one) => one === call).length]));
+    await until(
+      "all containers are inspected",
+      () => engine.calls.filter((call) => call === "GET * json").length >= 40,
+    );
+    const counts = Object.fromEntries(
+      ["POST create", "POST * start", "GET * json"].map((call) => [
+        call,
+        engine.calls.filter((one) => one === call).length,
+      ]),
+    );
     assert.deepEqual(counts, { "POST create": 20, "POST * start": 20, "GET * json": 40 });
   });
 
@@ -46,7 +54,9 @@ describe("container tasks", () => {
   it("releases the overlay addresses of containers that exited while the agent was stopped", async () => {
     await using engine = await MockEngine.start(directory);
     const Containers = { c1: { Name: "guest", IPv4Address: "10.0.1.5/24" } };
-    engine.networks = [{ Name: "app", Id: "e1", Labels: { "io.kvorum.network.id": "app0" }, Containers }];
+    engine.networks = [
+      { Name: "app", Id: "e1", Labels: { "io.kvorum.network.id": "app0" }, Containers },
+    ];
     const retained: unknown[] = [];
     const sharedNetworks: SharedNetworks = {
       nameServers: [],
@@ -55,9 +65,16 @@ describe("container tasks", () => {
       expect: () => undefined,
       nameAttached: async () => undefined,
       keepAddresses: async (id, addresses) => void retained.push([id, ...addresses]),
-      onAttachable: (listener) => void setTimeout(listener, 50, [{ id: "app0", spec: { Name: "app", Driver: "overlay" } } as NetworkRow]),
+      onAttachable: (listener) =>
+        void setTimeout(listener, 50, [
+          { id: "app0", spec: { Name: "app", Driver: "overlay" } } as NetworkRow,
+        ]),
     };
-    await using _node = new TestNode(new FakeServers(), { engine: engine.url, folder: directory, sharedNetworks });
+    await using _node = new TestNode(new FakeServers(), {
+      engine: engine.url,
+      folder: directory,
+      sharedNetworks,
+    });
     await until("the addresses are reported", () => retained.length > 0);
     assert.deepEqual(retained, [["app0", "10.0.1.5"]]);
   });
@@ -66,13 +83,19 @@ describe("container tasks", () => {
     await using engine = await MockEngine.start(directory);
     const label = { "io.kvorum.network.id": "app0" };
     engine.networks = [{ Name: "app", Id: "e1", Labels: label }];
-    const container = (id: string, Labels: Readonly<Record<string, string>>, Networks: JsonObject): JsonObject => ({
+    const container = (
+      id: string,
+      Labels: Readonly<Record<string, string>>,
+      Networks: JsonObject,
+    ): JsonObject => ({
       Id: id,
       Names: [`/other/${id}`, `/${id}-name`],
       Labels,
       NetworkSettings: { Networks },
     });
-    const app = (address: string): JsonObject => ({ app: { IPAddress: address, Aliases: ["www", "c1"] } });
+    const app = (address: string): JsonObject => ({
+      app: { IPAddress: address, Aliases: ["www", "c1"] },
+    });
     engine.others = [
       container("c1", {}, { ...app("10.0.1.5"), bridge: { IPAddress: "172.17.0.2", Aliases: [] } }),
       container("c2", { "com.docker.swarm.task.id": "t1" }, app("10.0.1.6")),
@@ -92,18 +115,32 @@ describe("container tasks", () => {
       },
       onAttachable: () => undefined,
     };
-    await using _node = new TestNode(new FakeServers(), { engine: engine.url, folder: directory, sharedNetworks });
+    await using _node = new TestNode(new FakeServers(), {
+      engine: engine.url,
+      folder: directory,
+      sharedNetworks,
+    });
     const countListCalls = (): number => engine.calls.filter((call) => call === "GET json").length;
     await until("a report was attempted", () => countListCalls() > 1);
     isUnavailable = false;
     await until("the names are reported", () => reported.length > 0);
     assert.deepEqual(reported, [["app0", "10.0.1.5", ["c1-name", "www", "c1"]]]);
     const joins = (id: string, timeNano: number): void =>
-      engine.emit({ Type: "network", Action: "connect", Actor: { ID: "e1", Attributes: { container: id } }, timeNano });
+      engine.emit({
+        Type: "network",
+        Action: "connect",
+        Actor: { ID: "e1", Attributes: { container: id } },
+        timeNano,
+      });
     joins("c2", 1);
     joins("c1", 2);
     await until("the names are reported after a reconnect", () => reported.length > 1);
-    engine.emit({ Type: "container", Action: "start", Actor: { ID: "c1", Attributes: { name: "c1-name" } }, timeNano: 3 });
+    engine.emit({
+      Type: "container",
+      Action: "start",
+      Actor: { ID: "c1", Attributes: { name: "c1-name" } },
+      timeNano: 3,
+    });
     await until("the names are reported after a restart", () => reported.length > 2);
     assert.deepEqual([reported[1], reported[2]], [reported[0], reported[0]]);
   });

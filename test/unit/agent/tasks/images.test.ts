@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import { REGISTRY_TIMEOUT_MS } from "../../../../src/agent/tasks/limits.ts";
 import type { TaskRow, TaskStatus } from "../../../../src/model/index.ts";
-import { removeDirectory, createTempDirectory } from "../../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 import { SkippingClock } from "../../../support/skipping-clock.ts";
 import { until } from "../../../support/until.ts";
 import { MockEngine } from "./mock-engine.ts";
@@ -63,7 +63,10 @@ describe("pulling images", { timeout: 120_000 }, () => {
   it("rejects the task with the registry's error if there is no local image", async () => {
     engine.hasImage = false;
     engine.onPull = (response) => response.end('{"error":"access denied"}\n');
-    assert.equal((await servers.reached(assign("app"), "rejected")).error, "No such image: app; it cannot be pulled: access denied");
+    assert.equal(
+      (await servers.reached(assign("app"), "rejected")).error,
+      "No such image: app; it cannot be pulled: access denied",
+    );
   });
 
   it("waits only once for a registry that does not respond", async () => {

@@ -91,7 +91,8 @@ export class MockEngine implements AsyncDisposable {
     const chunks: Buffer[] = [];
     for await (const chunk of request as AsyncIterable<Buffer>) chunks.push(chunk);
     if (this.isHung) return;
-    if (this.isForbidden && url.pathname !== "/_ping") return void response.writeHead(403).end('{"message":"access denied"}');
+    if (this.isForbidden && url.pathname !== "/_ping")
+      return void response.writeHead(403).end('{"message":"access denied"}');
     if (url.pathname === "/images/create") {
       this.pulls++;
       return this.onPull(response);
@@ -104,16 +105,32 @@ export class MockEngine implements AsyncDisposable {
     const [action = ""] = /create$|start$/.exec(url.pathname) ?? [];
     if (action !== "") await this.#waitForBatch(action);
     const body = chunks.length === 0 ? {} : parseJson(Buffer.concat(chunks).toString());
-    const [status, result] = this.#respond(request.method ?? "", url, isJsonObject(body) ? body : {});
-    response.writeHead(status, { "Api-Version": "1.41" }).end(result === undefined ? undefined : JSON.stringify(result));
+    const [status, result] = this.#respond(
+      request.method ?? "",
+      url,
+      isJsonObject(body) ? body : {},
+    );
+    response
+      .writeHead(status, { "Api-Version": "1.41" })
+      .end(result === undefined ? undefined : JSON.stringify(result));
   }
 
   #list(filters: string | null): readonly JsonObject[] {
     const { label = [] } = JSON.parse(filters ?? "{}") as { readonly label?: readonly string[] };
     const matches = (labels: JsonObject): boolean =>
-      label.map((filter) => filter.split("=")).every(([key = "", value]) => key in labels && (value === undefined || labels[key] === value));
+      label
+        .map((filter) => filter.split("="))
+        .every(
+          ([key = "", value]) => key in labels && (value === undefined || labels[key] === value),
+        );
     const found = [...this.containers].filter(([, { labels }]) => matches(labels));
-    return found.map(([name, { labels, state }]) => ({ Id: name, ImageID: name, Names: [`/${name}`], Labels: labels, State: state }));
+    return found.map(([name, { labels, state }]) => ({
+      Id: name,
+      ImageID: name,
+      Names: [`/${name}`],
+      Labels: labels,
+      State: state,
+    }));
   }
 
   #waitForBatch(action: string): Promise<void> {
@@ -125,23 +142,38 @@ export class MockEngine implements AsyncDisposable {
     });
   }
 
-  #respond(method: string, { pathname, searchParams }: URL, body: JsonObject): readonly [status: number, body?: unknown] {
+  #respond(
+    method: string,
+    { pathname, searchParams }: URL,
+    body: JsonObject,
+  ): readonly [status: number, body?: unknown] {
     const [, kind, target = "", action = ""] = pathname.split("/");
-    if (kind === "networks") return [200, target === "" ? this.networks : this.networks.find(({ Name }) => Name === target)];
+    if (kind === "networks")
+      return [
+        200,
+        target === "" ? this.networks : this.networks.find(({ Name }) => Name === target),
+      ];
     if (kind === "plugins") return [200, this.plugins];
     const committed = kind === "images" ? this.containers.get(target) : undefined;
     if (committed?.inheritsLabels === true) return [200, { Config: { Labels: committed.labels } }];
     if (kind === "images") return [this.hasImage ? 200 : 404, {}];
     if (kind !== "containers") return [200, {}];
     const name = searchParams.get("name") ?? target;
-    this.calls.push(`${method} ${target === "create" || target === "json" ? target : `* ${action}`.trim()}`);
-    if (target === "json") return [200, [...this.#list(searchParams.get("filters")), ...this.others]];
+    this.calls.push(
+      `${method} ${target === "create" || target === "json" ? target : `* ${action}`.trim()}`,
+    );
+    if (target === "json")
+      return [200, [...this.#list(searchParams.get("filters")), ...this.others]];
     const other = this.others.find(({ Id }) => Id === target);
     if (other !== undefined) return [200, other];
     if (target === "create") {
       if (!this.hasImage) return [404, { message: `No such image: ${String(body["Image"])}` }];
       if (this.containers.has(name)) return [409, { message: "the name is in use" }];
-      this.containers.set(name, { labels: isJsonObject(body["Labels"]) ? body["Labels"] : {}, state: "created", exitCode: 0 });
+      this.containers.set(name, {
+        labels: isJsonObject(body["Labels"]) ? body["Labels"] : {},
+        state: "created",
+        exitCode: 0,
+      });
       return [201, { Id: name }];
     }
     const container = this.containers.get(name);
@@ -152,6 +184,12 @@ export class MockEngine implements AsyncDisposable {
     if (action !== "json") return [204];
     const { state, exitCode } = container;
     const startedAt = state === "created" ? "0001-01-01T00:00:00Z" : "2026-01-01T00:00:00Z";
-    return [200, { Id: name, State: { Running: state === "running", StartedAt: startedAt, Pid: 1, ExitCode: exitCode } }];
+    return [
+      200,
+      {
+        Id: name,
+        State: { Running: state === "running", StartedAt: startedAt, Pid: 1, ExitCode: exitCode },
+      },
+    ];
   }
 }

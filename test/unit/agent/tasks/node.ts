@@ -1,4 +1,9 @@
-import { type Runner, type RunnerOptions, startRunner, type TaskInstance } from "../../../../src/agent/tasks/index.ts";
+import {
+  type Runner,
+  type RunnerOptions,
+  startRunner,
+  type TaskInstance,
+} from "../../../../src/agent/tasks/index.ts";
 import { type Clock, createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { type FakeServers, NODE } from "./servers.ts";
@@ -25,7 +30,9 @@ export class TestNode implements AsyncDisposable {
       readonly nodeId?: string;
     },
   ) {
-    const platform = createRealPlatform(this.scope, { log: { level: "debug", write: (line) => this.log.push(line) } });
+    const platform = createRealPlatform(this.scope, {
+      log: { level: "debug", write: (line) => this.log.push(line) },
+    });
     this.runner = startRunner(this.scope, {
       nodeId: options.nodeId ?? NODE,
       platform: { ...platform, clock: options.clock ?? platform.clock },

@@ -10,7 +10,7 @@ import { FALLOC_FL_COLLAPSE_RANGE } from "../../../../src/lib/platform/linux.ts"
 import { loadSystemCalls } from "../../../../src/lib/platform/system-calls.ts";
 import { ManualClock } from "../../../support/hand-clock.ts";
 import { cannotRun } from "../../../support/missing.ts";
-import { removeDirectory, createTempDirectory } from "../../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 
 const MB = 1024 * 1024;
 const LINE_END = 10;
@@ -27,22 +27,29 @@ describe("process log files", () => {
     path = join(directory, `${++count}`);
     writeFileSync(path, Buffer.alloc(MB));
     const file = openSync(path, "r+");
-    canCollapse = (await (await loadSystemCalls())?.fallocate(file, FALLOC_FL_COLLAPSE_RANGE, 0, MB / 2)) === 0;
+    canCollapse =
+      (await (await loadSystemCalls())?.fallocate(file, FALLOC_FL_COLLAPSE_RANGE, 0, MB / 2)) === 0;
     closeSync(file);
     writeFileSync(path, "");
   });
 
   const assertMatchesOutput = ({ from, bytes }: StreamContent): void => {
-    assert(bytes.equals(all.subarray(from, from + bytes.length)), `${bytes.length} bytes from ${from} on`);
+    assert(
+      bytes.equals(all.subarray(from, from + bytes.length)),
+      `${bytes.length} bytes from ${from} on`,
+    );
     assert(from === 0 || all[from - 1] === LINE_END, "starts at a line boundary");
   };
 
   it("loses no output from a program that writes continuously", async (t) => {
-    if (!canCollapse) return cannotRun(t, "a file system with FALLOC_FL_COLLAPSE_RANGE, and the package koffi");
+    if (!canCollapse)
+      return cannotRun(t, "a file system with FALLOC_FL_COLLAPSE_RANGE, and the package koffi");
     const file = new StreamFile({ clock: new ManualClock(), files: new RealGrowingFiles() }, path);
     const output = openSync(path, "a");
     writeFileSync(`${path}.all`, all);
-    const program = spawn("dd", [`if=${path}.all`, "bs=100"], { stdio: ["ignore", output, "ignore"] });
+    const program = spawn("dd", [`if=${path}.all`, "bs=100"], {
+      stdio: ["ignore", output, "ignore"],
+    });
     closeSync(output);
     const begins = new Set<number>();
     for (let isOver = false; !isOver; ) {
@@ -65,13 +72,17 @@ describe("process log files", () => {
         appendFileSync(path, all.subarray(written, written + bytes));
         written += bytes;
       };
-      if (way === "the file is collapsed" && !canCollapse) return cannotRun(t, "a file system with FALLOC_FL_COLLAPSE_RANGE");
+      if (way === "the file is collapsed" && !canCollapse)
+        return cannotRun(t, "a file system with FALLOC_FL_COLLAPSE_RANGE");
       // The program writes while the file is copied.
       const fallocate = async (): Promise<number> => {
         write(100_001);
         return -1;
       };
-      const files = way === "the file is truncated" ? new RealGrowingFiles(async () => ({ fallocate })) : new RealGrowingFiles();
+      const files =
+        way === "the file is truncated"
+          ? new RealGrowingFiles(async () => ({ fallocate }))
+          : new RealGrowingFiles();
       const clock = new ManualClock();
       const file = new StreamFile({ clock, files }, path);
       const times: { readonly from: number; readonly at: number }[] = [];
@@ -95,11 +106,20 @@ describe("process log files", () => {
       const retained = await file.read();
       assertMatchesOutput(retained);
       assert.equal(retained.from + retained.bytes.length, written);
-      assert(retained.from > 0 && retained.bytes.length >= 4 * MB, `${retained.bytes.length} bytes from ${retained.from} on`);
-      const timestampAt = (notes: readonly { readonly from: number; readonly at: number }[], at: number): number | undefined =>
-        notes.findLast(({ from }) => from <= at)?.at;
+      assert(
+        retained.from > 0 && retained.bytes.length >= 4 * MB,
+        `${retained.bytes.length} bytes from ${retained.from} on`,
+      );
+      const timestampAt = (
+        notes: readonly { readonly from: number; readonly at: number }[],
+        at: number,
+      ): number | undefined => notes.findLast(({ from }) => from <= at)?.at;
       for (let at = retained.from; at < written; at += 9_999)
-        assert.equal(timestampAt(retained.notes, at), timestampAt(times, at), `timestamp at offset ${at}`);
+        assert.equal(
+          timestampAt(retained.notes, at),
+          timestampAt(times, at),
+          `timestamp at offset ${at}`,
+        );
 
       // A reader that fell behind resumes at the first retained line.
       const late = await file.read(offset);
@@ -145,10 +165,17 @@ describe("process log files", () => {
       writeFileSync(join(own, file), texts[file]);
       writeFileSync(join(own, `${file}.times`), times[file]);
     }
-    const output = new ProcessOutput({ clock: new ManualClock(), files: new RealGrowingFiles(), folder: own });
+    const output = new ProcessOutput({
+      clock: new ManualClock(),
+      files: new RealGrowingFiles(),
+      folder: own,
+    });
     const options = { stdout: true, stderr: true, tail: -1, sinceMs: 0, untilMs: 0, follow: false };
     const lines: string[] = [];
-    for await (const some of output.lines(options, { isOver: async () => true, signal: new AbortController().signal }))
+    for await (const some of output.lines(options, {
+      isOver: async () => true,
+      signal: new AbortController().signal,
+    }))
       lines.push(...some.map(({ text }) => text.toString()));
     assert.deepEqual(lines, ["one", "two", "first", "second"]);
   });

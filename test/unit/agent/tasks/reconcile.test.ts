@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, it } from "node:test";
 import { taskLabels } from "../../../../src/agent/tasks/labels.ts";
 import { RECONCILE_INTERVAL_MS } from "../../../../src/agent/tasks/limits.ts";
 import { type TaskRow, taskName } from "../../../../src/model/index.ts";
-import { removeDirectory, createTempDirectory } from "../../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 import { SkippingClock } from "../../../support/skipping-clock.ts";
 import { until } from "../../../support/until.ts";
 import { MockEngine } from "./mock-engine.ts";
@@ -51,7 +51,10 @@ describe("reconciliation of containers", { timeout: 120_000 }, () => {
     await clock.skip(1_000);
     const stored = engine.containers.get(taskName(container)) ?? assert.fail();
     stored.state = "exited";
-    await clock.skipUntil("the exit is reported", () => servers.tasks.get(container.id)?.status.state === "complete");
+    await clock.skipUntil(
+      "the exit is reported",
+      () => servers.tasks.get(container.id)?.status.state === "complete",
+    );
     Object.assign(stored, { state: "running" });
     await clock.skipUntil("the container is stopped", () => stored.state === "exited");
   });
@@ -61,35 +64,75 @@ describe("reconciliation of containers", { timeout: 120_000 }, () => {
     await using _node = new TestNode(servers, { engine: engine.url, folder, clock });
     const assigned = await run(servers);
     const leftover = task({ Image: "a" });
-    engine.containers.set(taskName(leftover), { labels: taskLabels(leftover), state: "running", exitCode: 0 });
-    engine.containers.set("renamed", { labels: taskLabels(leftover), state: "running", exitCode: 0 });
-    engine.containers.set("from-commit", { labels: taskLabels(leftover), inheritsLabels: true, state: "running", exitCode: 0 });
-    await clock.skipUntil("the leftover is removed", () => !engine.containers.has(taskName(leftover)));
+    engine.containers.set(taskName(leftover), {
+      labels: taskLabels(leftover),
+      state: "running",
+      exitCode: 0,
+    });
+    engine.containers.set("renamed", {
+      labels: taskLabels(leftover),
+      state: "running",
+      exitCode: 0,
+    });
+    engine.containers.set("from-commit", {
+      labels: taskLabels(leftover),
+      inheritsLabels: true,
+      state: "running",
+      exitCode: 0,
+    });
+    await clock.skipUntil(
+      "the leftover is removed",
+      () => !engine.containers.has(taskName(leftover)),
+    );
     await clock.skip(RECONCILE_INTERVAL_MS);
     assert.deepEqual([...engine.containers.keys()], [taskName(assigned), "from-commit"]);
   });
 
   it("removes the containers of the agent's former node, but not those of another agent", async () => {
-    const [formerId = "", otherId = "", newId = ""] = [1, 2, 3].map(() => randomBytes(13).toString("hex").slice(1));
+    const [formerId = "", otherId = "", newId = ""] = [1, 2, 3].map(() =>
+      randomBytes(13).toString("hex").slice(1),
+    );
     const otherServers = new FakeServers();
-    await using other = new TestNode(otherServers, { engine: engine.url, folder: join(folder, "other"), nodeId: otherId });
+    await using other = new TestNode(otherServers, {
+      engine: engine.url,
+      folder: join(folder, "other"),
+      nodeId: otherId,
+    });
     const foreign = await run(otherServers, { nodeId: otherId });
     {
-      await using _former = new TestNode(servers, { engine: engine.url, folder: join(folder, "own"), nodeId: formerId });
+      await using _former = new TestNode(servers, {
+        engine: engine.url,
+        folder: join(folder, "own"),
+        nodeId: formerId,
+      });
       await run(servers, { nodeId: formerId });
     }
     const newServers = new FakeServers();
-    await using node = new TestNode(newServers, { engine: engine.url, folder: join(folder, "own"), nodeId: newId });
+    await using node = new TestNode(newServers, {
+      engine: engine.url,
+      folder: join(folder, "own"),
+      nodeId: newId,
+    });
     const current = await run(newServers, { nodeId: newId });
     assert.deepEqual([...engine.containers.keys()], [taskName(foreign), taskName(current)]);
     await Promise.all([node.runner.removeAll(), other.runner.removeAll()]);
   });
 
   it("reports enabled managed plugins", async () => {
-    const plugin = (Name: string, Enabled: boolean, type: string) => ({ Name, Enabled, Config: { Interface: { Types: [type] } } });
-    engine.plugins = [plugin("sshfs:latest", true, "docker.volumedriver/1.0"), plugin("off:latest", false, "docker.volumedriver/1.0")];
+    const plugin = (Name: string, Enabled: boolean, type: string) => ({
+      Name,
+      Enabled,
+      Config: { Interface: { Types: [type] } },
+    });
+    engine.plugins = [
+      plugin("sshfs:latest", true, "docker.volumedriver/1.0"),
+      plugin("off:latest", false, "docker.volumedriver/1.0"),
+    ];
     await using _node = new TestNode(servers, { engine: engine.url, folder });
-    const description = await until("the engine is described", () => servers.reports.find((one) => one.description?.Engine.Plugins?.length)?.description);
+    const description = await until(
+      "the engine is described",
+      () => servers.reports.find((one) => one.description?.Engine.Plugins?.length)?.description,
+    );
     assert.deepEqual(description.Engine.Plugins, [{ Type: "Volume", Name: "sshfs:latest" }]);
   });
 });

@@ -1,5 +1,12 @@
 import type { RunnerClient } from "../../../../src/agent/tasks/index.ts";
-import type { Assignments, NodeReport, ReadResponse, TaskRow, TaskState, TaskStatus } from "../../../../src/model/index.ts";
+import type {
+  Assignments,
+  NodeReport,
+  ReadResponse,
+  TaskRow,
+  TaskState,
+  TaskStatus,
+} from "../../../../src/model/index.ts";
 import { until } from "../../../support/until.ts";
 
 export const NODE = "node00000000000000000test1";
@@ -10,7 +17,11 @@ export class FakeServers implements RunnerClient {
   readonly reports: NodeReport[] = [];
   /** The reported states of each task, in order. */
   readonly states = new Map<string, TaskState[]>();
-  assigned: Pick<Assignments, "secrets" | "configs" | "networks"> = { secrets: [], configs: [], networks: [] };
+  assigned: Pick<Assignments, "secrets" | "configs" | "networks"> = {
+    secrets: [],
+    configs: [],
+    networks: [],
+  };
   away = false;
   #index = 1;
   readonly #waiting = new Set<() => void>();
@@ -66,12 +77,15 @@ export class FakeServers implements RunnerClient {
       `task ${id} is ${state}`,
       () => {
         last = this.tasks.get(id)?.status;
-        return last !== undefined && (last.state === state || FINAL.includes(last.state)) ? last : undefined;
+        return last !== undefined && (last.state === state || FINAL.includes(last.state))
+          ? last
+          : undefined;
       },
       undefined,
       5,
     );
-    if (found.state !== state) throw new Error(`task ${id} is ${found.state}, not ${state}: ${found.error}`);
+    if (found.state !== state)
+      throw new Error(`task ${id} is ${found.state}, not ${state}: ${found.error}`);
     return found;
   }
 
@@ -112,7 +126,16 @@ export function task(spec: TaskRow["spec"]["ContainerSpec"], more: Partial<TaskR
     serviceLabels: {},
     specIndex: 1,
     desiredState: "running",
-    status: { state: "assigned", at: 0, message: "", error: "", containerId: "", pid: 0, exitCode: undefined, ports: [] },
+    status: {
+      state: "assigned",
+      at: 0,
+      message: "",
+      error: "",
+      containerId: "",
+      pid: 0,
+      exitCode: undefined,
+      ports: [],
+    },
     networks: [],
     ports: [],
     genericResources: [],

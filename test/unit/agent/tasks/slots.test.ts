@@ -3,12 +3,14 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import type { TaskRow } from "../../../../src/model/index.ts";
-import { removeDirectory, createTempDirectory } from "../../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 import { until } from "../../../support/until.ts";
 import { TestNode } from "./node.ts";
 import { FakeServers, task } from "./servers.ts";
 
-const SUCCESSIONS: Readonly<Record<string, (servers: FakeServers, old: TaskRow, next: TaskRow) => void>> = {
+const SUCCESSIONS: Readonly<
+  Record<string, (servers: FakeServers, old: TaskRow, next: TaskRow) => void>
+> = {
   "a restore has erased": (servers, old, next) => {
     servers.forget(old.id);
     servers.assign(next);
@@ -26,12 +28,20 @@ describe("the runner", () => {
   for (const [number, [name, replace]] of Object.entries(SUCCESSIONS).entries()) {
     it(`waits for the end of a predecessor that ${name}`, async () => {
       const log = join(directory, `log${number}`);
-      const readLog = (): string[] => (existsSync(log) ? readFileSync(log, "utf8").trim().split("\n") : []);
-      const script = (line: string): TaskRow => task({ Image: "process", Args: ["sh", "-c", line], Env: [`LOG=${log}`] });
+      const readLog = (): string[] =>
+        existsSync(log) ? readFileSync(log, "utf8").trim().split("\n") : [];
+      const script = (line: string): TaskRow =>
+        task({ Image: "process", Args: ["sh", "-c", line], Env: [`LOG=${log}`] });
       const servers = new FakeServers();
-      await using node = new TestNode(servers, { engine: undefined, folder: join(directory, String(number)), processes: true });
+      await using node = new TestNode(servers, {
+        engine: undefined,
+        folder: join(directory, String(number)),
+        processes: true,
+      });
       try {
-        const old = script('trap \'trap "" TERM; sleep 0.5; echo end >>"$LOG"; exit\' TERM; echo old >>"$LOG"; sleep 1000 & wait');
+        const old = script(
+          'trap \'trap "" TERM; sleep 0.5; echo end >>"$LOG"; exit\' TERM; echo old >>"$LOG"; sleep 1000 & wait',
+        );
         servers.assign(old);
         await servers.reached(old.id, "running");
         await until("the old task has started", () => readLog().includes("old"));

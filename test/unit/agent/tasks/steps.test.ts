@@ -11,7 +11,9 @@ describe("nextStep", () => {
   };
 
   it("advances a task to running and a job to completion", () => {
-    const path = (["assigned", "accepted", "preparing", "ready", "starting", "running"] as const).map((state) => step(state, "running"));
+    const path = (
+      ["assigned", "accepted", "preparing", "ready", "starting", "running"] as const
+    ).map((state) => step(state, "running"));
     assert.deepEqual(path, ["accepted", "preparing", "prepare", "starting", "start", "await-end"]);
     assert.equal(step("running", "complete"), "await-end");
   });
@@ -22,8 +24,10 @@ describe("nextStep", () => {
   });
 
   it("stops an unwanted task unless it has already ended", () => {
-    for (const state of ["assigned", "preparing", "ready", "starting", "running"] as const) assert.equal(step(state, "shutdown"), "stop");
-    for (const state of ["complete", "shutdown", "failed", "rejected"] as const) assert.equal(step(state, "remove"), "rest");
+    for (const state of ["assigned", "preparing", "ready", "starting", "running"] as const)
+      assert.equal(step(state, "shutdown"), "stop");
+    for (const state of ["complete", "shutdown", "failed", "rejected"] as const)
+      assert.equal(step(state, "remove"), "rest");
   });
 
   it("never moves backwards for any combination of states", () => {

@@ -9,18 +9,37 @@ const wish = { stdout: true, stderr: true, tail: -1, sinceMs: 0, untilMs: 0, fol
 
 it("splits an endless line from a terminal, and keeps its text and timestamp", async () => {
   const chunk = "a b ".repeat(16_384);
-  const chunks = ["2024-01-01T00:00:00Z ", ...Array.from({ length: 50 }, () => chunk), "\n"].map((text) => Buffer.from(text));
+  const chunks = ["2024-01-01T00:00:00Z ", ...Array.from({ length: 50 }, () => chunk), "\n"].map(
+    (text) => Buffer.from(text),
+  );
   const engine = { stream: async () => Readable.from(chunks) } as unknown as Engine;
   const lines: LogLine[] = [];
-  for await (const batch of containerLogs({ engine, container: "c", hasTerminal: true, wish, signal: new AbortController().signal })) lines.push(...batch);
-  assert.ok(lines.every(({ at, text }) => at === Date.UTC(2024, 0, 1) && text.length < 2 * 1024 * 1024));
+  for await (const batch of containerLogs({
+    engine,
+    container: "c",
+    hasTerminal: true,
+    wish,
+    signal: new AbortController().signal,
+  }))
+    lines.push(...batch);
+  assert.ok(
+    lines.every(({ at, text }) => at === Date.UTC(2024, 0, 1) && text.length < 2 * 1024 * 1024),
+  );
   assert.ok(String(Buffer.concat(lines.map(({ text }) => text))) === chunk.repeat(50));
 });
 
 it("returns no lines for a missing container or a write-only log driver, and reports any other error", async () => {
   const readFirst = (status: number): Promise<IteratorResult<readonly LogLine[]>> => {
-    const engine = { stream: () => Promise.reject(new DockerApiError(status, "the reason")) } as unknown as Engine;
-    return containerLogs({ engine, container: "c", hasTerminal: false, wish, signal: new AbortController().signal }).next();
+    const engine = {
+      stream: () => Promise.reject(new DockerApiError(status, "the reason")),
+    } as unknown as Engine;
+    return containerLogs({
+      engine,
+      container: "c",
+      hasTerminal: false,
+      wish,
+      signal: new AbortController().signal,
+    }).next();
   };
   for (const status of [404, 501]) assert.equal((await readFirst(status)).done, true);
   await assert.rejects(readFirst(500), /the reason/);

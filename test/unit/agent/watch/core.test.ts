@@ -1,6 +1,12 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { parseCommonWatchParams, parseWatchPlan, WatchCore, WatchParameters, type WatchPlan } from "../../../../src/agent/watch/index.ts";
+import {
+  parseCommonWatchParams,
+  parseWatchPlan,
+  WatchCore,
+  WatchParameters,
+  type WatchPlan,
+} from "../../../../src/agent/watch/index.ts";
 import type { JsonValue } from "../../../../src/lib/util/json.ts";
 
 function buildPlan(definition: Readonly<Record<string, JsonValue>>): WatchPlan {
@@ -10,9 +16,17 @@ function buildPlan(definition: Readonly<Record<string, JsonValue>>): WatchPlan {
 
 function createCore(
   definition: Readonly<Record<string, JsonValue>>,
-  options: { readonly seen?: { digest: string; event: string }; readonly fireAtStart?: boolean } = {},
+  options: {
+    readonly seen?: { digest: string; event: string };
+    readonly fireAtStart?: boolean;
+  } = {},
 ) {
-  return new WatchCore({ plan: buildPlan(definition), digest: (text) => `<${text}>`, seen: options.seen, fireAtStart: options.fireAtStart ?? false });
+  return new WatchCore({
+    plan: buildPlan(definition),
+    digest: (text) => `<${text}>`,
+    seen: options.seen,
+    fireAtStart: options.fireAtStart ?? false,
+  });
 }
 
 const SERVICES = { type: "services" };
@@ -22,7 +36,9 @@ describe("a watch", () => {
     const core = createCore(SERVICES);
 
     assert.deepEqual(core.step({ kind: "begin" }), [{ kind: "ask", index: undefined }]);
-    assert.deepEqual(core.step({ kind: "answered", index: "7", value: { web: [] } }), [{ kind: "handle", index: "7", value: { web: [] }, text: '{"web":[]}' }]);
+    assert.deepEqual(core.step({ kind: "answered", index: "7", value: { web: [] } }), [
+      { kind: "handle", index: "7", value: { web: [] }, text: '{"web":[]}' },
+    ]);
     assert.deepEqual(core.step({ kind: "handled" }), [
       { kind: "remember", seen: { digest: '<{"web":[]}>', event: "" } },
       { kind: "ask", index: "7" },
@@ -32,9 +48,22 @@ describe("a watch", () => {
   it("does not fire for a result handled before a restart unless fireAtStart is set", () => {
     const seen = { digest: '<{"web":[]}>', event: "" };
 
-    assert.deepEqual(createCore(SERVICES, { seen }).step({ kind: "answered", index: "7", value: { web: [] } }), [{ kind: "ask", index: "7" }]);
-    assert.equal(createCore(SERVICES, { seen }).step({ kind: "answered", index: "7", value: {} })[0]?.kind, "handle");
-    assert.equal(createCore(SERVICES, { seen, fireAtStart: true }).step({ kind: "answered", index: "7", value: { web: [] } })[0]?.kind, "handle");
+    assert.deepEqual(
+      createCore(SERVICES, { seen }).step({ kind: "answered", index: "7", value: { web: [] } }),
+      [{ kind: "ask", index: "7" }],
+    );
+    assert.equal(
+      createCore(SERVICES, { seen }).step({ kind: "answered", index: "7", value: {} })[0]?.kind,
+      "handle",
+    );
+    assert.equal(
+      createCore(SERVICES, { seen, fireAtStart: true }).step({
+        kind: "answered",
+        index: "7",
+        value: { web: [] },
+      })[0]?.kind,
+      "handle",
+    );
   });
 
   it("does not fire when only the index has moved", () => {
@@ -42,7 +71,9 @@ describe("a watch", () => {
     core.step({ kind: "answered", index: "7", value: {} });
     core.step({ kind: "handled" });
 
-    assert.deepEqual(core.step({ kind: "answered", index: "9", value: {} }), [{ kind: "ask", index: "9" }]);
+    assert.deepEqual(core.step({ kind: "answered", index: "9", value: {} }), [
+      { kind: "ask", index: "9" },
+    ]);
   });
 
   it("pauses when the index is unchanged to avoid a busy loop", () => {
@@ -50,7 +81,9 @@ describe("a watch", () => {
     core.step({ kind: "answered", index: "7", value: {} });
     core.step({ kind: "handled" });
 
-    assert.deepEqual(core.step({ kind: "answered", index: "7", value: { web: [] } }), [{ kind: "wait", ms: 1_000, failed: false }]);
+    assert.deepEqual(core.step({ kind: "answered", index: "7", value: { web: [] } }), [
+      { kind: "wait", ms: 1_000, failed: false },
+    ]);
     assert.deepEqual(core.step({ kind: "waited" }), [{ kind: "ask", index: "7" }]);
   });
 
@@ -59,7 +92,9 @@ describe("a watch", () => {
     core.step({ kind: "answered", index: "70", value: {} });
     core.step({ kind: "handled" });
 
-    assert.deepEqual(core.step({ kind: "answered", index: "7", value: {} }), [{ kind: "ask", index: undefined }]);
+    assert.deepEqual(core.step({ kind: "answered", index: "7", value: {} }), [
+      { kind: "ask", index: undefined },
+    ]);
   });
 
   it("backs off up to three minutes after failures and does not refire for an unchanged result", () => {
@@ -73,14 +108,24 @@ describe("a watch", () => {
       [5, 20, 45, 80, 125, 180, 180],
     );
     assert.deepEqual(core.step({ kind: "waited" }), [{ kind: "ask", index: undefined }]);
-    assert.deepEqual(core.step({ kind: "answered", index: "7", value: {} }), [{ kind: "ask", index: "7" }]);
+    assert.deepEqual(core.step({ kind: "answered", index: "7", value: {} }), [
+      { kind: "ask", index: "7" },
+    ]);
     assert.deepEqual(core.step({ kind: "failed" }), [{ kind: "wait", ms: 5_000, failed: true }]);
   });
 
   it("formats a key like Consul's client, as one entry or null", () => {
     const core = createCore({ type: "key", key: "a/b c" });
-    const entry = { LockIndex: 0, Key: "a", Flags: 18446744073709551615n, Value: "MQ==", CreateIndex: 1, ModifyIndex: 2 };
-    const expected = '{"Key":"a","CreateIndex":1,"ModifyIndex":2,"LockIndex":0,"Flags":18446744073709551615,"Value":"MQ==","Session":""}';
+    const entry = {
+      LockIndex: 0,
+      Key: "a",
+      Flags: 18446744073709551615n,
+      Value: "MQ==",
+      CreateIndex: 1,
+      ModifyIndex: 2,
+    };
+    const expected =
+      '{"Key":"a","CreateIndex":1,"ModifyIndex":2,"LockIndex":0,"Flags":18446744073709551615,"Value":"MQ==","Session":""}';
 
     const [first] = core.step({ kind: "answered", index: "7", value: [entry] });
     core.step({ kind: "handled" });
@@ -95,22 +140,41 @@ describe("a watch", () => {
     const core = createCore(SERVICES);
     core.step({ kind: "answered", index: "7", value: {} });
 
-    assert.throws(() => createCore(SERVICES).step({ kind: "handled" }), /a handler that ended had begun/);
+    assert.throws(
+      () => createCore(SERVICES).step({ kind: "handled" }),
+      /a handler that ended had begun/,
+    );
     assert.equal(core.step({ kind: "handled" })[0]?.kind, "remember");
   });
 });
 
 describe("an event watch", () => {
-  const event = (id: string): JsonValue => ({ ID: id, Name: "deploy", Payload: null, NodeFilter: "", ServiceFilter: "", TagFilter: "", Version: 1, LTime: 2 });
-  const getEventIds = (effect: unknown): string[] => [...JSON.stringify(effect).matchAll(/"ID":"(\w+)"/g)].map(([, id = ""]) => id);
+  const event = (id: string): JsonValue => ({
+    ID: id,
+    Name: "deploy",
+    Payload: null,
+    NodeFilter: "",
+    ServiceFilter: "",
+    TagFilter: "",
+    Version: 1,
+    LTime: 2,
+  });
+  const getEventIds = (effect: unknown): string[] =>
+    [...JSON.stringify(effect).matchAll(/"ID":"(\w+)"/g)].map(([, id = ""]) => id);
 
   it("delivers only new events and does not fire without any", () => {
     const core = createCore({ type: "event" });
 
-    assert.deepEqual(core.step({ kind: "answered", index: "1", value: [] }), [{ kind: "ask", index: "1" }]);
+    assert.deepEqual(core.step({ kind: "answered", index: "1", value: [] }), [
+      { kind: "ask", index: "1" },
+    ]);
     const [first] = core.step({ kind: "answered", index: "20", value: [event("a"), event("b")] });
     core.step({ kind: "handled" });
-    const [second] = core.step({ kind: "answered", index: "3", value: [event("a"), event("b"), event("c")] });
+    const [second] = core.step({
+      kind: "answered",
+      index: "3",
+      value: [event("a"), event("b"), event("c")],
+    });
 
     assert.deepEqual(getEventIds(first), ["a", "b"]);
     assert.deepEqual(getEventIds(second), ["c"]);
@@ -120,14 +184,25 @@ describe("an event watch", () => {
     const seen = { digest: "", event: "b" };
     const core = createCore({ type: "event" }, { seen });
 
-    assert.deepEqual(core.step({ kind: "answered", index: "9", value: [event("a"), event("b")] }), [{ kind: "ask", index: "9" }]);
+    assert.deepEqual(core.step({ kind: "answered", index: "9", value: [event("a"), event("b")] }), [
+      { kind: "ask", index: "9" },
+    ]);
     core.step({ kind: "failed" });
-    assert.deepEqual(core.step({ kind: "answered", index: "9", value: [event("a"), event("b")] }), [{ kind: "ask", index: "9" }]);
-    assert.deepEqual(getEventIds(core.step({ kind: "answered", index: "8", value: [event("x"), event("y")] })[0]), ["x", "y"]);
+    assert.deepEqual(core.step({ kind: "answered", index: "9", value: [event("a"), event("b")] }), [
+      { kind: "ask", index: "9" },
+    ]);
+    assert.deepEqual(
+      getEventIds(core.step({ kind: "answered", index: "8", value: [event("x"), event("y")] })[0]),
+      ["x", "y"],
+    );
   });
 
   it("fires at startup with no events when fireAtStart is set, as Consul does", () => {
-    const [first] = createCore({ type: "event" }, { fireAtStart: true }).step({ kind: "answered", index: "1", value: [] });
+    const [first] = createCore({ type: "event" }, { fireAtStart: true }).step({
+      kind: "answered",
+      index: "1",
+      value: [],
+    });
 
     assert.equal(first?.kind === "handle" && first.text, "[]");
   });

@@ -5,11 +5,11 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import { decodeWatches, Watches } from "../../../../src/agent/watch/index.ts";
-import { type RealPlatform, createRealPlatform } from "../../../../src/lib/platform/index.ts";
+import { createRealPlatform, type RealPlatform } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import type { JsonObject, JsonValue } from "../../../../src/lib/util/json.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
-import { isAlive, removeDirectory, createTempDirectory } from "../../../support/processes.ts";
+import { createTempDirectory, isAlive, removeDirectory } from "../../../support/processes.ts";
 import { until } from "../../../support/until.ts";
 
 /** A fake agent that serves one value and supports blocking queries. */
@@ -25,11 +25,15 @@ class FakeAgent {
     for (const wake of this.#waiting) wake();
   }
 
-  async read(index: string | undefined, signal: AbortSignal): Promise<{ value: JsonValue; index: string }> {
+  async read(
+    index: string | undefined,
+    signal: AbortSignal,
+  ): Promise<{ value: JsonValue; index: string }> {
     this.queryCount += 1;
     if (index === String(this.#index)) {
       await new Promise<void>((resolve, reject) => {
-        const wake = (): void => (signal.aborted ? reject(new KvorumError("unavailable", "aborted")) : resolve());
+        const wake = (): void =>
+          signal.aborted ? reject(new KvorumError("unavailable", "aborted")) : resolve();
         this.#waiting.add(wake);
         signal.addEventListener("abort", wake);
       });
@@ -49,7 +53,9 @@ describe("agent watches", () => {
     directory = createTempDirectory("watches");
     scope = new Scope();
     log.length = 0;
-    platform = createRealPlatform(scope, { log: { level: "trace", write: (text) => void log.push(text) } });
+    platform = createRealPlatform(scope, {
+      log: { level: "trace", write: (text) => void log.push(text) },
+    });
     agent = new FakeAgent();
   });
   afterEach(async () => {
@@ -63,7 +69,10 @@ describe("agent watches", () => {
         folder: dataDir,
         platform,
         logger: platform.log.logger.named("watch"),
-        createClient: () => ({ ask: (_question, { index, signal }) => agent.read(index, signal), [Symbol.dispose]() {} }),
+        createClient: () => ({
+          ask: (_question, { index, signal }) => agent.read(index, signal),
+          [Symbol.dispose]() {},
+        }),
       }),
     );
     await watches.configure(decodeWatches(definitions));
@@ -75,13 +84,23 @@ describe("agent watches", () => {
     args: ["sh", "-c", `echo $CONSUL_INDEX $(cat) >> ${join(directory, name)}`],
     ...overrides,
   });
-  const readOutput = (name: string): string => (existsSync(join(directory, name)) ? readFileSync(join(directory, name), "utf8") : "");
+  const readOutput = (name: string): string =>
+    existsSync(join(directory, name)) ? readFileSync(join(directory, name), "utf8") : "";
 
   it("pass the JSON result and index to a script initially and on each change", async () => {
-    await startWatches([recordingWatch("a"), { type: "services", handler: `echo $CONSUL_INDEX $(cat) >> ${join(directory, "b")}` }]);
-    await until("both handlers received the first value", async () => readOutput("a") !== "" && readOutput("b") !== "");
+    await startWatches([
+      recordingWatch("a"),
+      { type: "services", handler: `echo $CONSUL_INDEX $(cat) >> ${join(directory, "b")}` },
+    ]);
+    await until(
+      "both handlers received the first value",
+      async () => readOutput("a") !== "" && readOutput("b") !== "",
+    );
     agent.set({ web: ["v2"] });
-    await until("both handlers received the second value", async () => readOutput("a").includes("v2") && readOutput("b").includes("v2"));
+    await until(
+      "both handlers received the second value",
+      async () => readOutput("a").includes("v2") && readOutput("b").includes("v2"),
+    );
 
     assert.equal(readOutput("a"), '7 {"web":[]}\n8 {"web":["v2"]}\n');
     assert.equal(readOutput("b"), readOutput("a"));
@@ -93,12 +112,18 @@ describe("agent watches", () => {
     const before = await startWatches(definitions, directory);
     await until(
       "both have fired and saved their state",
-      async () => readOutput("a") !== "" && readOutput("b") !== "" && readdirSync(join(directory, "watches")).length === 2,
+      async () =>
+        readOutput("a") !== "" &&
+        readOutput("b") !== "" &&
+        readdirSync(join(directory, "watches")).length === 2,
     );
     await before[Symbol.asyncDispose]();
 
     const again = await startWatches(definitions, directory);
-    await until("the fire_on_start watch has fired", async () => readOutput("b").split("\n").length === 3);
+    await until(
+      "the fire_on_start watch has fired",
+      async () => readOutput("b").split("\n").length === 3,
+    );
     await until("the other watch is blocking", async () => agent.queryCount >= 6);
     await again[Symbol.asyncDispose]();
     agent.set({ web: ["v2"] });
@@ -113,9 +138,15 @@ describe("agent watches", () => {
     await until("both have fired", async () => readOutput("a") !== "" && readOutput("b") !== "");
 
     await watches.configure(decodeWatches([recordingWatch("a"), recordingWatch("c")]));
-    await until("the new watch has fired and saved its state", async () => readOutput("c") !== "" && readdirSync(join(directory, "watches")).length === 2);
+    await until(
+      "the new watch has fired and saved its state",
+      async () => readOutput("c") !== "" && readdirSync(join(directory, "watches")).length === 2,
+    );
     agent.set({});
-    await until("both have the change", async () => readOutput("a").includes("{}") && readOutput("c").includes("{}"));
+    await until(
+      "both have the change",
+      async () => readOutput("a").includes("{}") && readOutput("c").includes("{}"),
+    );
 
     assert.equal(watches.count, 2);
     assert.equal(readOutput("a"), '7 {"web":[]}\n8 {}\n');
@@ -124,7 +155,16 @@ describe("agent watches", () => {
 
   it("run one handler at a time and coalesce changes during a run", async () => {
     const gate = join(directory, "gate");
-    await startWatches([{ type: "services", args: ["sh", "-c", `cat >> ${join(directory, "a")}; while [ ! -e ${gate} ]; do sleep 0.02; done`] }]);
+    await startWatches([
+      {
+        type: "services",
+        args: [
+          "sh",
+          "-c",
+          `cat >> ${join(directory, "a")}; while [ ! -e ${gate} ]; do sleep 0.02; done`,
+        ],
+      },
+    ]);
     await until("the first run waits", async () => readOutput("a") !== "");
     for (const tag of ["v2", "v3", "v4"]) agent.set({ web: [tag] });
     assert.equal(readOutput("a"), '{"web":[]}\n');
@@ -135,7 +175,16 @@ describe("agent watches", () => {
   });
 
   it("kill a handler and its children on stop, and redeliver the change after a restart", async () => {
-    const long = [{ type: "services", args: ["sh", "-c", `cat >> ${join(directory, "a")}; sleep 300 & echo $! > ${join(directory, "pid")}; wait`] }];
+    const long = [
+      {
+        type: "services",
+        args: [
+          "sh",
+          "-c",
+          `cat >> ${join(directory, "a")}; sleep 300 & echo $! > ${join(directory, "pid")}; wait`,
+        ],
+      },
+    ];
     const watches = await startWatches(long, directory);
     await until("it runs", async () => readOutput("pid").endsWith("\n"));
     const pid = Number(readOutput("pid"));
@@ -144,7 +193,10 @@ describe("agent watches", () => {
     await until("its child has ended", async () => !isAlive(pid));
     assert.equal(existsSync(join(directory, "watches")), false);
     const again = await startWatches(long, directory);
-    await until("the change is redelivered", async () => readOutput("a") === '{"web":[]}\n{"web":[]}\n');
+    await until(
+      "the change is redelivered",
+      async () => readOutput("a") === '{"web":[]}\n{"web":[]}\n',
+    );
     await again[Symbol.asyncDispose]();
   });
 
@@ -153,29 +205,56 @@ describe("agent watches", () => {
       { type: "services", args: ["sleep", "300"], handler_timeout: "50ms" },
       { type: "services", args: ["sh", "-c", "echo why; exit 3"] },
       { type: "services", args: ["/nosuch/program"] },
-      { type: "services", handler_type: "http", http_handler_config: { path: "http://127.0.0.1:1/" } },
+      {
+        type: "services",
+        handler_type: "http",
+        http_handler_config: { path: "http://127.0.0.1:1/" },
+      },
     ]);
-    const messages = ["timed out", "exit status 3", "fork/exec /nosuch/program: no such file or directory", "connect: connection refused"];
+    const messages = [
+      "timed out",
+      "exit status 3",
+      "fork/exec /nosuch/program: no such file or directory",
+      "connect: connection refused",
+    ];
 
-    await until("all failures are logged", async () => messages.every((word) => log.some((line) => line.includes("[ERROR]") && line.includes(word))));
+    await until("all failures are logged", async () =>
+      messages.every((word) => log.some((line) => line.includes("[ERROR]") && line.includes(word))),
+    );
   });
 
   it("call an HTTP handler with the JSON result, index and configured headers", async () => {
-    const calls: { readonly line: string; readonly headers: IncomingHttpHeaders; readonly body: string }[] = [];
+    const calls: {
+      readonly line: string;
+      readonly headers: IncomingHttpHeaders;
+      readonly body: string;
+    }[] = [];
     const server = createServer(async (request, response) => {
       const chunks: Buffer[] = [];
       for await (const chunk of request as AsyncIterable<Buffer>) chunks.push(chunk);
-      calls.push({ line: `${request.method} ${request.url}`, headers: request.headers, body: Buffer.concat(chunks).toString() });
+      calls.push({
+        line: `${request.method} ${request.url}`,
+        headers: request.headers,
+        body: Buffer.concat(chunks).toString(),
+      });
       response.writeHead(calls.length === 1 ? 200 : 500).end("no");
     });
     await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
     scope.defer(() => void server.close());
     const path = `http://127.0.0.1:${(server.address() as AddressInfo).port}/hook`;
 
-    await startWatches([{ type: "services", handler_type: "http", http_handler_config: { path, method: "PUT", header: { "X-Own": ["a"] } } }]);
+    await startWatches([
+      {
+        type: "services",
+        handler_type: "http",
+        http_handler_config: { path, method: "PUT", header: { "X-Own": ["a"] } },
+      },
+    ]);
     await until("it was called", async () => calls.length === 1);
     agent.set({});
-    await until("the failure is logged", async () => log.some((line) => line.includes("HTTP watch handler failed with output")));
+    await until("the failure is logged", async () =>
+      log.some((line) => line.includes("HTTP watch handler failed with output")),
+    );
 
     const [first, second] = calls;
     assert.equal(first?.line, "PUT /hook");
@@ -190,7 +269,10 @@ describe("agent watches", () => {
     const watches = await startWatches([recordingWatch("a")], directory);
     await until(
       "it has fired and saved its state",
-      async () => readOutput("a") !== "" && existsSync(join(directory, "watches")) && readdirSync(join(directory, "watches")).length === 1,
+      async () =>
+        readOutput("a") !== "" &&
+        existsSync(join(directory, "watches")) &&
+        readdirSync(join(directory, "watches")).length === 1,
     );
     await watches[Symbol.asyncDispose]();
     const [name = ""] = readdirSync(join(directory, "watches"));

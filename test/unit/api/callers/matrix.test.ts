@@ -3,11 +3,11 @@ import type { IncomingMessage } from "node:http";
 import { describe, it } from "node:test";
 import type { CallerPolicy } from "../../../../src/api/callers/index.ts";
 import { handleRoute } from "../../../../src/api/consul/access.ts";
-import { emptyResponse } from "../../../../src/api/consul/route-response.ts";
 import { Call, type CallSource } from "../../../../src/api/consul/call.ts";
 import { Query } from "../../../../src/api/consul/query.ts";
 import { resolveRequestTarget } from "../../../../src/api/consul/resolve.ts";
 import type { Route, RouteContext } from "../../../../src/api/consul/route.ts";
+import { emptyResponse } from "../../../../src/api/consul/route-response.ts";
 import { ROUTES } from "../../../../src/api/consul/routes/index.ts";
 import { RouteTable } from "../../../../src/api/consul/table.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
@@ -15,7 +15,10 @@ import { parseCidrs } from "../../../../src/lib/util/subnet.ts";
 import { classifyRoute, type RouteClass } from "../../../e2e/cluster/gate/classification.ts";
 import { buildSampleRequest } from "../../../e2e/cluster/gate/http-samples.ts";
 
-const TARGETS = { server: { address: "192.0.2.1", serverAddress: "192.0.2.1:8300" }, ids: { session: "s", query: "q", node: "n", task: "t" } };
+const TARGETS = {
+  server: { address: "192.0.2.1", serverAddress: "192.0.2.1:8300" },
+  ids: { session: "s", query: "q", node: "n", task: "t" },
+};
 const TABLE = new RouteTable(ROUTES);
 const adminNetworks = parseCidrs(["198.51.100.0/24"]);
 
@@ -29,7 +32,11 @@ const UNRESTRICTED: CallerPolicy = {
   mayBeRestricted: () => false,
   isRestricted: async () => false,
 };
-const RESTRICTED: CallerPolicy = { ...UNRESTRICTED, mayBeRestricted: () => true, isRestricted: async () => true };
+const RESTRICTED: CallerPolicy = {
+  ...UNRESTRICTED,
+  mayBeRestricted: () => true,
+  isRestricted: async () => true,
+};
 const WITH_ACLS: CallerPolicy = { ...RESTRICTED, aclsDenyByDefault: true };
 
 interface Caller {
@@ -39,20 +46,45 @@ interface Caller {
 
 const REMOTE: Caller = { address: "203.0.113.9" };
 const ADMIN: Caller = { address: "::ffff:198.51.100.9" };
-const PAGE: Caller = { ...ADMIN, headers: { host: "site.example:8500", origin: "http://site.example:8500" } };
-const withToken = (caller: Caller, token: string): Caller => ({ ...caller, headers: { ...caller.headers, "x-consul-token": token } });
+const PAGE: Caller = {
+  ...ADMIN,
+  headers: { host: "site.example:8500", origin: "http://site.example:8500" },
+};
+const withToken = (caller: Caller, token: string): Caller => ({
+  ...caller,
+  headers: { ...caller.headers, "x-consul-token": token },
+});
 
 /** Sends a request through the router and the access checks, to a handler that does nothing. */
-async function isAllowed(callers: CallerPolicy, { address, headers = {} }: Caller, method: string, url: string): Promise<boolean> {
+async function isAllowed(
+  callers: CallerPolicy,
+  { address, headers = {} }: Caller,
+  method: string,
+  url: string,
+): Promise<boolean> {
   const resolved = resolveRequestTarget(url, TABLE);
   assert.ok(resolved.kind === "endpoint", url);
   const route = (resolved.endpoint.byMethod.get(method) ?? resolved.endpoint.otherwise) as Route;
-  const socket = { remoteAddress: address, remotePort: 40_000, localAddress: "192.0.2.1", localPort: 8500 };
+  const socket = {
+    remoteAddress: address,
+    remotePort: 40_000,
+    localAddress: "192.0.2.1",
+    localPort: 8500,
+  };
   const request = { headers: { host: "192.0.2.1:8500", ...headers }, socket } as IncomingMessage;
-  const source = { method, url, request, header: (name: string) => headers[name] ?? "" } as CallSource;
+  const source = {
+    method,
+    url,
+    request,
+    header: (name: string) => headers[name] ?? "",
+  } as CallSource;
   const context = { callers, config: { accessControl: false } } as RouteContext;
   try {
-    await handleRoute({ ...route, handle: () => emptyResponse(200) }, new Call({ ...resolved, query: Query.NONE }, source), context);
+    await handleRoute(
+      { ...route, handle: () => emptyResponse(200) },
+      new Call({ ...resolved, query: Query.NONE }, source),
+      context,
+    );
     return true;
   } catch (error) {
     if (error instanceof KvorumError && error.code === "permission-denied") return false;
@@ -64,25 +96,59 @@ describe("every HTTP route", () => {
   const all: readonly RouteClass[] = ["open", "registration", "admin", "bootstrap"];
   const matrix: readonly (readonly [string, CallerPolicy, Caller, readonly RouteClass[]])[] = [
     ["a remote client of an unrestricted cluster", UNRESTRICTED, REMOTE, all],
-    ["a remote client of a swarm that the leader reports as unrestricted", { ...RESTRICTED, isRestricted: async () => false }, REMOTE, all],
+    [
+      "a remote client of a swarm that the leader reports as unrestricted",
+      { ...RESTRICTED, isRestricted: async () => false },
+      REMOTE,
+      all,
+    ],
     ["a web page in an unrestricted cluster", UNRESTRICTED, PAGE, ["open"]],
-    ["a web page when CORS allows every origin", { ...UNRESTRICTED, corsOrigin: "*" }, PAGE, ["open", "registration"]],
-    ["a web page whose origin CORS allows", { ...UNRESTRICTED, corsOrigin: "http://site.example:8500" }, PAGE, all],
+    [
+      "a web page when CORS allows every origin",
+      { ...UNRESTRICTED, corsOrigin: "*" },
+      PAGE,
+      ["open", "registration"],
+    ],
+    [
+      "a web page whose origin CORS allows",
+      { ...UNRESTRICTED, corsOrigin: "http://site.example:8500" },
+      PAGE,
+      all,
+    ],
     ["an administrator of a restricted swarm", RESTRICTED, ADMIN, all],
     ["a remote client of a restricted swarm", RESTRICTED, REMOTE, ["open", "registration"]],
-    ["a remote client with a token while ACLs are off", RESTRICTED, withToken(REMOTE, "t"), ["open", "registration"]],
+    [
+      "a remote client with a token while ACLs are off",
+      RESTRICTED,
+      withToken(REMOTE, "t"),
+      ["open", "registration"],
+    ],
     ["a connection without an address", RESTRICTED, {}, ["open", "registration"]],
     ["a web page in an administrator's browser", RESTRICTED, PAGE, ["open"]],
     ["a remote client when ACLs decide", WITH_ACLS, REMOTE, ["open", "registration", "admin"]],
     ["a web page without a token when ACLs decide", WITH_ACLS, PAGE, ["open"]],
     ["a web page with the anonymous token", WITH_ACLS, withToken(PAGE, "anonymous"), ["open"]],
-    ["a web page with a token when ACLs decide", WITH_ACLS, withToken(PAGE, "t"), ["open", "registration", "admin"]],
+    [
+      "a web page with a token when ACLs decide",
+      WITH_ACLS,
+      withToken(PAGE, "t"),
+      ["open", "registration", "admin"],
+    ],
   ];
   for (const [who, policy, caller, allowed] of matrix)
     it(`is limited to the classes ${allowed.join(", ")} for ${who}`, async () => {
       for (const route of ROUTES) {
-        const actual = await isAllowed(policy, caller, route.method === "*" ? "PATCH" : route.method, buildSampleRequest(route, TARGETS).target);
-        assert.equal(actual, allowed.includes(classifyRoute(route)), `${route.method} ${route.path}`);
+        const actual = await isAllowed(
+          policy,
+          caller,
+          route.method === "*" ? "PATCH" : route.method,
+          buildSampleRequest(route, TARGETS).target,
+        );
+        assert.equal(
+          actual,
+          allowed.includes(classifyRoute(route)),
+          `${route.method} ${route.path}`,
+        );
       }
     });
 });
@@ -108,8 +174,16 @@ describe("cross-site request protection", () => {
   const sameOrigin = { ...browser, "sec-fetch-site": "same-origin" };
   const cases: readonly (readonly [string, boolean, Readonly<Record<string, string>>])[] = [
     ["curl by any name", true, { host: "kv.example.org:8500", "user-agent": "curl/8" }],
-    ["Node's fetch by any name", true, { host: "kv.example.org", "accept-language": "*", "sec-fetch-mode": "cors" }],
-    ["PowerShell by any name", true, { host: "kv.example.org", "user-agent": "Mozilla/5.0 (Windows NT 10.0) PowerShell/7.4" }],
+    [
+      "Node's fetch by any name",
+      true,
+      { host: "kv.example.org", "accept-language": "*", "sec-fetch-mode": "cors" },
+    ],
+    [
+      "PowerShell by any name",
+      true,
+      { host: "kv.example.org", "user-agent": "Mozilla/5.0 (Windows NT 10.0) PowerShell/7.4" },
+    ],
     ["a client behind a proxy", true, { host: "kv.example.org", "x-forwarded-for": "203.0.113.9" }],
     ...[
       "192.0.2.1:8500",
@@ -127,23 +201,63 @@ describe("cross-site request protection", () => {
           [`a write by the UI at ${host}`, true, { ...browser, host, origin: `http://${host}` }],
         ] as const,
     ),
-    ["a read by the UI behind an HTTPS proxy", true, { ...sameOrigin, host: "kv.example.org", "x-forwarded-proto": "https" }],
-    ["a write by the UI behind an HTTPS proxy", true, { ...browser, host: "kv.example.org", origin: "https://kv.example.org" }],
-    ["a write by the UI behind an HTTPS proxy that replaces Host", true, { ...sameOrigin, origin: "https://kv.example.org" }],
-    ["a write by the UI behind a proxy on the node", true, { ...browser, origin: "http://node1:8080", "x-forwarded-host": "node1:8080" }],
+    [
+      "a read by the UI behind an HTTPS proxy",
+      true,
+      { ...sameOrigin, host: "kv.example.org", "x-forwarded-proto": "https" },
+    ],
+    [
+      "a write by the UI behind an HTTPS proxy",
+      true,
+      { ...browser, host: "kv.example.org", origin: "https://kv.example.org" },
+    ],
+    [
+      "a write by the UI behind an HTTPS proxy that replaces Host",
+      true,
+      { ...sameOrigin, origin: "https://kv.example.org" },
+    ],
+    [
+      "a write by the UI behind a proxy on the node",
+      true,
+      { ...browser, origin: "http://node1:8080", "x-forwarded-host": "node1:8080" },
+    ],
     ["a cross-origin write", false, { ...browser, origin: "https://site.example" }],
-    ["a write from another port of the same host", false, { ...browser, origin: "http://192.0.2.1:3000" }],
+    [
+      "a write from another port of the same host",
+      false,
+      { ...browser, origin: "http://192.0.2.1:3000" },
+    ],
     ["a write from a sandboxed page", false, { ...browser, origin: "null" }],
     ["a cross-site read without Origin", false, { ...browser, "sec-fetch-site": "cross-site" }],
     ["a read after DNS rebinding", false, { ...browser, host: "site.example:8500" }],
-    ["a read after DNS rebinding with replaced headers", false, { host: "site.example:8500", "user-agent": "curl/8", "accept-language": "" }],
-    ["a read after DNS rebinding with proxy headers", false, { ...browser, host: "site.example", "x-forwarded-host": "node1", "x-forwarded-proto": "https" }],
-    ["a write after DNS rebinding", false, { ...sameOrigin, host: "site.example:8500", origin: "http://site.example:8500" }],
+    [
+      "a read after DNS rebinding with replaced headers",
+      false,
+      { host: "site.example:8500", "user-agent": "curl/8", "accept-language": "" },
+    ],
+    [
+      "a read after DNS rebinding with proxy headers",
+      false,
+      {
+        ...browser,
+        host: "site.example",
+        "x-forwarded-host": "node1",
+        "x-forwarded-proto": "https",
+      },
+    ],
+    [
+      "a write after DNS rebinding",
+      false,
+      { ...sameOrigin, host: "site.example:8500", origin: "http://site.example:8500" },
+    ],
     ["a name that only begins like the node's", false, { ...browser, host: "node1.site.example" }],
     ["a name that only ends like an allowed one", false, { ...browser, host: "evilcorp.example" }],
   ];
   for (const [what, expected, headers] of cases)
     it(`${expected ? "allows" : "denies"} ${what}`, async () => {
-      assert.equal(await isAllowed(UNRESTRICTED, { ...REMOTE, headers }, "GET", "/v1/snapshot"), expected);
+      assert.equal(
+        await isAllowed(UNRESTRICTED, { ...REMOTE, headers }, "GET", "/v1/snapshot"),
+        expected,
+      );
     });
 });

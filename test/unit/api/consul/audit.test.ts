@@ -10,8 +10,14 @@ describe("the audit log", () => {
   it("records writes and denied reads with the accessor ID, but never the token", async () => {
     const records: AuditRecord[] = [];
     const { platform } = testOptions(new ScriptedBackend({}), {}, new TestLog());
-    const access = { authorizer: async () => createAuthorizer([], "deny", { accessorId: "7c5a" }), setToken: async () => undefined };
-    const options = { access, platform: { ...platform, audit: (record: AuditRecord) => records.push(record) } };
+    const access = {
+      authorizer: async () => createAuthorizer([], "deny", { accessorId: "7c5a" }),
+      setToken: async () => undefined,
+    };
+    const options = {
+      access,
+      platform: { ...platform, audit: (record: AuditRecord) => records.push(record) },
+    };
     const { port } = await start({ "KV.Apply": () => true }, { accessControl: true }, {}, options);
 
     await get(port, "/v1/kv/read");

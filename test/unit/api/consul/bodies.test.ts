@@ -3,14 +3,23 @@ import { describe, it } from "node:test";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { until } from "../../../support/until.ts";
 import { get, put, start } from "./started.ts";
-import { splitResponses, getResponseBody, openIdleConnection, getResponseStatus, sendRaw } from "./wire-client.ts";
+import {
+  getResponseBody,
+  getResponseStatus,
+  openIdleConnection,
+  sendRaw,
+  splitResponses,
+} from "./wire-client.ts";
 
 describe("request bodies", () => {
   it("rejects a KV value whose Content-Length exceeds limits.kv_max_value_size", async () => {
     const { port, backend } = await start({}, { kvMaxValueBytes: 10 });
     const answer = await put(port, "/v1/kv/a", "12345678901");
     assert.equal(getResponseStatus(answer), 413);
-    assert.equal(getResponseBody(answer), "Request body(11 bytes) too large, max size: 10 bytes. See https://www.consul.io/docs/agent/options.html#kv_max_value_size.");
+    assert.equal(
+      getResponseBody(answer),
+      "Request body(11 bytes) too large, max size: 10 bytes. See https://www.consul.io/docs/agent/options.html#kv_max_value_size.",
+    );
     assert.equal(getResponseStatus(await put(port, "/v1/kv/a", "1234567890")), 200);
     assert.equal(backend.asked.length, 1);
   });
@@ -18,8 +27,14 @@ describe("request bodies", () => {
   it("applies a higher limit to chunked KV values", async () => {
     const { port, backend } = await start({}, { kvMaxValueBytes: 10 });
     const chunked = (size: number) =>
-      sendRaw(port, `PUT /v1/kv/a HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n${size.toString(16)}\r\n${"v".repeat(size)}\r\n0\r\n\r\n`);
-    assert.deepEqual([getResponseStatus((await chunked(11)).text), getResponseStatus((await chunked(100)).text)], [200, 413]);
+      sendRaw(
+        port,
+        `PUT /v1/kv/a HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n${size.toString(16)}\r\n${"v".repeat(size)}\r\n0\r\n\r\n`,
+      );
+    assert.deepEqual(
+      [getResponseStatus((await chunked(11)).text), getResponseStatus((await chunked(100)).text)],
+      [200, 413],
+    );
     assert.equal(backend.asked.length, 1);
   });
 
@@ -43,7 +58,11 @@ describe("request bodies", () => {
       for await (const _ of body) throw new KvorumError("internal", "not a snapshot");
     };
     const restore = `PUT /v1/snapshot HTTP/1.1\r\nHost: x\r\nContent-Length: 2000000\r\n\r\n${"x".repeat(2_000_000)}`;
-    const { text } = await sendRaw(port, `${restore}GET /v1/status/leader HTTP/1.1\r\nHost: x\r\n\r\n`, (heard) => splitResponses(heard).length === 2);
+    const { text } = await sendRaw(
+      port,
+      `${restore}GET /v1/status/leader HTTP/1.1\r\nHost: x\r\n\r\n`,
+      (heard) => splitResponses(heard).length === 2,
+    );
     assert.deepEqual(splitResponses(text).map(getResponseStatus), [500, 200]);
     assert.equal(getResponseBody(splitResponses(text)[0] ?? ""), "not a snapshot");
   });
@@ -72,8 +91,14 @@ describe("request bodies", () => {
         (heard) => splitResponses(heard).length === answers,
       );
     const taken = await asked(3, "xyz", 2);
-    assert.deepEqual([splitResponses(taken.text).map(getResponseStatus), taken.closed], [[100, 200], false]);
+    assert.deepEqual(
+      [splitResponses(taken.text).map(getResponseStatus), taken.closed],
+      [[100, 200], false],
+    );
     const refused = await asked(11, "", 1);
-    assert.deepEqual([splitResponses(refused.text).map(getResponseStatus), refused.closed], [[413], true]);
+    assert.deepEqual(
+      [splitResponses(refused.text).map(getResponseStatus), refused.closed],
+      [[413], true],
+    );
   });
 });

@@ -1,6 +1,10 @@
 import assert from "node:assert/strict";
 import { after, describe, it } from "node:test";
-import { type HttpServer, type AgentReadCache, startHttp } from "../../../../src/api/consul/index.ts";
+import {
+  type AgentReadCache,
+  type HttpServer,
+  startHttp,
+} from "../../../../src/api/consul/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import type { CheckedInstance, MethodRequest } from "../../../../src/model/index.ts";
 import { sampleCheck } from "../../../support/samples.ts";
@@ -23,25 +27,47 @@ async function start(script: Script = {}) {
   const cache: AgentReadCache = {
     get: async (method, request, params) => {
       wishes.push(params);
-      return { answer: await backend.call(method, request), hit: !params.mustRevalidate, ageMs: 3_500 };
+      return {
+        answer: await backend.call(method, request),
+        hit: !params.mustRevalidate,
+        ageMs: 3_500,
+      };
     },
   };
-  const server = await startHttp({ ...testOptions(backend), cache, listenAddresses: ["127.0.0.1:0"] });
+  const server = await startHttp({
+    ...testOptions(backend),
+    cache,
+    listenAddresses: ["127.0.0.1:0"],
+  });
   open.push(server);
-  const ask = (path: string, init: RequestInit = {}): Promise<Response> => fetch(`http://${server.addresses[0]}${path}`, init);
+  const ask = (path: string, init: RequestInit = {}): Promise<Response> =>
+    fetch(`http://${server.addresses[0]}${path}`, init);
   return { ask, backend, wishes };
 }
 
 describe("agent caching", () => {
-  for (const path of ["catalog/services", "catalog/service/web", "catalog/connect/web", "catalog/datacenters", "health/service/web", "query/q/execute"]) {
+  for (const path of [
+    "catalog/services",
+    "catalog/service/web",
+    "catalog/connect/web",
+    "catalog/datacenters",
+    "health/service/web",
+    "query/q/execute",
+  ]) {
     it(`reads ${path} through the cache and sets X-Cache and Age`, async () => {
       const { ask } = await start();
 
       const hit = await ask(`/v1/${path}?cached`);
-      const miss = await ask(`/v1/${path}?cached`, { headers: { "Cache-Control": "must-revalidate" } });
+      const miss = await ask(`/v1/${path}?cached`, {
+        headers: { "Cache-Control": "must-revalidate" },
+      });
       const without = await ask(`/v1/${path}`);
       assert.deepEqual(
-        [hit, miss, without].map(({ status, headers }) => [status, headers.get("x-cache"), headers.get("age")]),
+        [hit, miss, without].map(({ status, headers }) => [
+          status,
+          headers.get("x-cache"),
+          headers.get("age"),
+        ]),
         [
           [200, "HIT", "3"],
           [200, "MISS", null],
@@ -64,7 +90,11 @@ describe("agent caching", () => {
     ]);
     for (const path of ["catalog/services?cached", "catalog/nodes", "kv/x"]) {
       const refused = await ask(`/v1/${path}`, { headers: { "Cache-Control": "max-age=x" } });
-      assert.deepEqual([refused.status, await refused.text()], [400, "Invalid Cache-Control header."], path);
+      assert.deepEqual(
+        [refused.status, await refused.text()],
+        [400, "Invalid Cache-Control header."],
+        path,
+      );
     }
   });
 });
@@ -79,8 +109,13 @@ describe("prepared query execution", () => {
       },
     });
 
-    const response = await ask("/v1/query/a/b/execute?near=_ip&limit=3&connect=true&index=9", { headers: { "X-Forwarded-For": "10.1.2.3, 10.0.0.1" } });
-    assert.deepEqual([response.status, await response.text(), response.headers.get("x-consul-index")], [404, "Query not found", null]);
+    const response = await ask("/v1/query/a/b/execute?near=_ip&limit=3&connect=true&index=9", {
+      headers: { "X-Forwarded-For": "10.1.2.3, 10.0.0.1" },
+    });
+    assert.deepEqual(
+      [response.status, await response.text(), response.headers.get("x-consul-index")],
+      [404, "Query not found", null],
+    );
     assert.deepEqual(
       asked.map(({ idOrName, limit, connect, source, options }) => ({
         idOrName,
@@ -99,21 +134,42 @@ describe("health/services", () => {
   it("requests one page and returns the next cursor", async () => {
     const { ask, backend } = await start();
 
-    const response = await ask("/v1/health/services?sort=-status&limit=1&passing&tag=a&node-meta=k:v&after=xyz&filter=f");
-    assert.deepEqual([response.status, response.headers.get("x-kvorum-total"), response.headers.get("x-kvorum-next")], [200, "2", "d2Vi"]);
+    const response = await ask(
+      "/v1/health/services?sort=-status&limit=1&passing&tag=a&node-meta=k:v&after=xyz&filter=f",
+    );
+    assert.deepEqual(
+      [
+        response.status,
+        response.headers.get("x-kvorum-total"),
+        response.headers.get("x-kvorum-next"),
+      ],
+      [200, "2", "d2Vi"],
+    );
     assert.equal(((await response.json()) as CheckedInstance[]).length, 1);
     const asked = backend.asked.at(-1);
     assert.ok(asked);
     const { options, ...params } = asked.request as MethodRequest<"Health.Instances">;
     assert.deepEqual(
       [params, options.filter],
-      [{ tags: ["a"], nodeMeta: { k: "v" }, onlyPassing: true, order: "status", descending: true, limit: 1, after: "xyz" }, "f"],
+      [
+        {
+          tags: ["a"],
+          nodeMeta: { k: "v" },
+          onlyPassing: true,
+          order: "status",
+          descending: true,
+          limit: 1,
+          after: "xyz",
+        },
+        "f",
+      ],
     );
   });
 
   it("rejects invalid sort, limit and passing parameters", async () => {
     const { ask } = await start();
-    for (const query of ["sort=age", "limit=-1", "limit=x", "passing=maybe"]) assert.equal((await ask(`/v1/health/services?${query}`)).status, 400, query);
+    for (const query of ["sort=age", "limit=-1", "limit=x", "passing=maybe"])
+      assert.equal((await ask(`/v1/health/services?${query}`)).status, 400, query);
   });
 });
 
@@ -121,18 +177,29 @@ describe("a write to the catalog", () => {
   it("warns when the node has a live agent", async () => {
     const health = (status: string): Script => ({
       "Health.Node": () => ({
-        value: [{ ...sampleCheck("serfHealth", { node: NODE.node, status }), createIndex: 1, modifyIndex: 1 }],
+        value: [
+          {
+            ...sampleCheck("serfHealth", { node: NODE.node, status }),
+            createIndex: 1,
+            modifyIndex: 1,
+          },
+        ],
         meta: META,
       }),
     });
     const warning = async (status: string, path: string, body: unknown): Promise<boolean> => {
-      const { ask } = await start({ ...health(status), "Txn.Apply": () => ({ results: [], errors: [] }) });
+      const { ask } = await start({
+        ...health(status),
+        "Txn.Apply": () => ({ results: [], errors: [] }),
+      });
       const response = await ask(path, { method: "PUT", body: JSON.stringify(body) });
       assert.equal(response.status, 200, await response.text());
       return response.headers.has("x-kvorum-warning");
     };
     const registration = { Node: NODE.node, Address: "10.0.0.1" };
-    const service = (Verb: string): unknown => [{ Service: { Verb, Node: NODE.node, Service: { ID: "web", Service: "web" } } }];
+    const service = (Verb: string): unknown => [
+      { Service: { Verb, Node: NODE.node, Service: { ID: "web", Service: "web" } } },
+    ];
 
     for (const [path, body, warns] of [
       ["/v1/catalog/register", registration, true],
@@ -142,7 +209,11 @@ describe("a write to the catalog", () => {
       ["/v1/txn", service("delete"), false],
       ["/v1/txn", [{ KV: { Verb: "set", Key: "k", Value: "" } }], false],
     ] as const) {
-      assert.deepEqual([await warning("passing", path, body), await warning("critical", path, body)], [warns, false], `${path} ${JSON.stringify(body)}`);
+      assert.deepEqual(
+        [await warning("passing", path, body), await warning("critical", path, body)],
+        [warns, false],
+        `${path} ${JSON.stringify(body)}`,
+      );
     }
   });
 });

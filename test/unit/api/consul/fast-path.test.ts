@@ -8,7 +8,14 @@ import { Later } from "../../../../src/lib/util/later.ts";
 import type { Backend, MethodResponse } from "../../../../src/model/index.ts";
 import { until } from "../../../support/until.ts";
 import { ENTRY, META, ScriptedBackend, testOptions } from "./scripted-backend.ts";
-import { splitResponses, getResponseBody, openIdleConnection, getResponseStatus, stripDateHeader, sendRaw } from "./wire-client.ts";
+import {
+  getResponseBody,
+  getResponseStatus,
+  openIdleConnection,
+  sendRaw,
+  splitResponses,
+  stripDateHeader,
+} from "./wire-client.ts";
 
 /** A read with this index blocks until the test releases it. */
 const HELD_INDEX = 7;
@@ -20,9 +27,20 @@ describe("the fast path", () => {
   let held = 0;
   const backend = new ScriptedBackend({
     "KV.Get": ({ key, options }, onCancel) => {
-      if (options.minIndex === HELD_INDEX) return new Promise((resolve) => releases.push(() => resolve({ value: undefined, meta: META })));
-      if (key === ("long" as typeof key)) return { value: { ...ENTITY, key, value: "h\u00e9llo".repeat(10_000) as typeof ENTRY.value }, meta: META };
-      if (options.minIndex === 0) return { value: key === ("missing" as typeof key) ? undefined : { ...ENTITY, key }, meta: META };
+      if (options.minIndex === HELD_INDEX)
+        return new Promise((resolve) =>
+          releases.push(() => resolve({ value: undefined, meta: META })),
+        );
+      if (key === ("long" as typeof key))
+        return {
+          value: { ...ENTITY, key, value: "h\u00e9llo".repeat(10_000) as typeof ENTRY.value },
+          meta: META,
+        };
+      if (options.minIndex === 0)
+        return {
+          value: key === ("missing" as typeof key) ? undefined : { ...ENTITY, key },
+          meta: META,
+        };
       held++;
       return new Promise((_, reject) =>
         onCancel?.(() => {
@@ -83,9 +101,13 @@ describe("the fast path", () => {
   for (const [method, target, body] of targets) {
     it(`matches node:http byte for byte for ${method} ${target} with a body of ${body.length} bytes`, async () => {
       const length = body === "" ? "" : `Content-Length: ${body.length}\r\n`;
-      const request = (headers: string): string => `${method} ${target} HTTP/1.1\r\nHost: x\r\n${headers}${length}\r\n${body}`;
+      const request = (headers: string): string =>
+        `${method} ${target} HTTP/1.1\r\nHost: x\r\n${headers}${length}\r\n${body}`;
       for (const asked of ["", "Accept-Encoding: gzip\r\n"]) {
-        const [plain, odd] = await Promise.all([sendRaw(port, request(asked)), sendRaw(port, request(`${asked}TE: trailers\r\n`))]);
+        const [plain, odd] = await Promise.all([
+          sendRaw(port, request(asked)),
+          sendRaw(port, request(`${asked}TE: trailers\r\n`)),
+        ]);
         assert.match(plain.text, /^HTTP\/1\.1 [2-5]\d\d /);
         assert.equal(stripDateHeader(plain.text), stripDateHeader(odd.text));
         assert.equal(plain.closed, odd.closed);
@@ -115,15 +137,25 @@ describe("the fast path", () => {
 
   it("handles pipelined requests in order, and a request split across packets", async () => {
     const many = "GET /v1/kv/a?raw HTTP/1.1\r\nHost: x\r\n\r\n".repeat(5);
-    const heard = await sendRaw(port, `${many}GET /v1/kv/missing HTTP/1.1\r\nHost: x\r\n\r\n`, (text) => splitResponses(text).length === 6);
-    assert.deepEqual(splitResponses(heard.text).map(getResponseStatus), [200, 200, 200, 200, 200, 404]);
+    const heard = await sendRaw(
+      port,
+      `${many}GET /v1/kv/missing HTTP/1.1\r\nHost: x\r\n\r\n`,
+      (text) => splitResponses(text).length === 6,
+    );
+    assert.deepEqual(
+      splitResponses(heard.text).map(getResponseStatus),
+      [200, 200, 200, 200, 200, 404],
+    );
     const socket = await openIdleConnection(port);
     let text = "";
     socket.on("data", (chunk) => {
       text += chunk.toString("latin1");
     });
     socket.write("PUT /v1/kv/a HTTP/1.1\r\nHo");
-    await until("the first packet is sent", () => socket.bytesWritten > 0 && socket.writableLength === 0);
+    await until(
+      "the first packet is sent",
+      () => socket.bytesWritten > 0 && socket.writableLength === 0,
+    );
     socket.write("st: x\r\nContent-Length: 4\r\n\r\nva");
     socket.write("l!");
     await until("the response arrives", () => splitResponses(text).length === 1);
@@ -141,14 +173,26 @@ describe("the fast path", () => {
       request.repeat(count),
     );
     (await until("the first request blocks", () => releases.pop()))();
-    assert.deepEqual(splitResponses((await heard).text).map(getResponseStatus), [404, ...Array.from({ length: count }, () => 200)]);
+    assert.deepEqual(splitResponses((await heard).text).map(getResponseStatus), [
+      404,
+      ...Array.from({ length: count }, () => 200),
+    ]);
   });
 
   it("keeps request bodies intact when connections share the read buffer", async () => {
     const asked = backend.asked.length;
-    const puts = Array.from({ length: 8 }, (_, at) => sendRaw(port, `PUT /v1/kv/many HTTP/1.1\r\nHost: x\r\nContent-Length: 4\r\n\r\n${String(at).repeat(4)}`));
+    const puts = Array.from({ length: 8 }, (_, at) =>
+      sendRaw(
+        port,
+        `PUT /v1/kv/many HTTP/1.1\r\nHost: x\r\nContent-Length: 4\r\n\r\n${String(at).repeat(4)}`,
+      ),
+    );
     await Promise.all(puts);
-    const values = backend.asked.slice(asked).map(({ request }) => Buffer.from((request as { write: { value: Uint8Array } }).write.value).toString());
+    const values = backend.asked
+      .slice(asked)
+      .map(({ request }) =>
+        Buffer.from((request as { write: { value: Uint8Array } }).write.value).toString(),
+      );
     assert.deepEqual(
       values.sort(),
       puts.map((_, at) => String(at).repeat(4)),
@@ -169,7 +213,10 @@ describe("the fast path with a backend that does not use promises", () => {
   it("sends the same bytes for synchronous, deferred and failed results", async () => {
     const found: MethodResponse<"KV.Get"> = { value: ENTITY, meta: META };
     const refused = new KvorumError("no-leader", "No cluster leader");
-    const outcomes: readonly (readonly [call: () => Promise<typeof found>, look: () => typeof found | Later<typeof found>])[] = [
+    const outcomes: readonly (readonly [
+      call: () => Promise<typeof found>,
+      look: () => typeof found | Later<typeof found>,
+    ])[] = [
       [async () => found, () => found],
       [() => Promise.reject(refused), () => raise(refused)],
       [
@@ -191,10 +238,21 @@ describe("the fast path with a backend that does not use promises", () => {
     ];
     for (const [call, look] of outcomes) {
       const texts: string[] = [];
-      for (const backend of [new ScriptedBackend({ "KV.Get": call }), Object.assign(new ScriptedBackend(), { call: look as unknown as Backend["call"] })]) {
-        await using server = await startHttp({ ...testOptions(backend), listenAddresses: ["127.0.0.1:0"] });
+      for (const backend of [
+        new ScriptedBackend({ "KV.Get": call }),
+        Object.assign(new ScriptedBackend(), { call: look as unknown as Backend["call"] }),
+      ]) {
+        await using server = await startHttp({
+          ...testOptions(backend),
+          listenAddresses: ["127.0.0.1:0"],
+        });
         const { port } = parseAddress(server.addresses[0] ?? "");
-        for (const odd of ["", "TE: trailers\r\n"]) texts.push(stripDateHeader((await sendRaw(port, `GET /v1/kv/a HTTP/1.1\r\nHost: x\r\n${odd}\r\n`)).text));
+        for (const odd of ["", "TE: trailers\r\n"])
+          texts.push(
+            stripDateHeader(
+              (await sendRaw(port, `GET /v1/kv/a HTTP/1.1\r\nHost: x\r\n${odd}\r\n`)).text,
+            ),
+          );
       }
       assert.equal(new Set(texts).size, 1, texts.join("\n"));
     }
@@ -221,11 +279,20 @@ describe("parsePlainRequest", () => {
     ["another method", plain.replace("GET", "HEAD")],
     ["a path outside the API", plain.replace("/v1/", "/ui/")],
     ["a chunked body", plain.replace("Host: x", "Host: x\r\nTransfer-Encoding: chunked")],
-    ["Content-Length combined with chunked encoding", plain.replace("Host: x", "Host: x\r\nContent-Length: 0\r\nTransfer-Encoding: chunked")],
-    ["a duplicate Content-Length", plain.replace("Host: x", "Host: x\r\nContent-Length: 0\r\nContent-Length: 0")],
+    [
+      "Content-Length combined with chunked encoding",
+      plain.replace("Host: x", "Host: x\r\nContent-Length: 0\r\nTransfer-Encoding: chunked"),
+    ],
+    [
+      "a duplicate Content-Length",
+      plain.replace("Host: x", "Host: x\r\nContent-Length: 0\r\nContent-Length: 0"),
+    ],
     ["an invalid Content-Length", plain.replace("Host: x", "Host: x\r\nContent-Length: +0")],
     ["a body with a GET", `${plain.replace("Host: x", "Host: x\r\nContent-Length: 1")}x`],
-    ["a body shorter than Content-Length", `${plain.replace("GET", "PUT").replace("Host: x", "Host: x\r\nContent-Length: 2")}x`],
+    [
+      "a body shorter than Content-Length",
+      `${plain.replace("GET", "PUT").replace("Host: x", "Host: x\r\nContent-Length: 2")}x`,
+    ],
     ["a request without Host", plain.replace("Host: x\r\n", "")],
     ["a duplicate header", plain.replace("Host: x", "Host: x\r\nA: 1\r\na: 2")],
     ["a folded header", plain.replace("Host: x", "Host: x\r\n y")],

@@ -5,24 +5,34 @@ import { describe, it } from "node:test";
 import { connect as connectTls } from "node:tls";
 import { type HttpServer, startHttp } from "../../../../src/api/consul/index.ts";
 import { parseAddress } from "../../../../src/lib/platform/index.ts";
-import { TEST_CA_CERT, SERVER_CERT, SERVER_KEY } from "../../../support/tls.ts";
+import { SERVER_CERT, SERVER_KEY, TEST_CA_CERT } from "../../../support/tls.ts";
 import { until } from "../../../support/until.ts";
 import { ScriptedBackend, testOptions } from "./scripted-backend.ts";
-import { splitResponses, getResponseStatus, sendRaw, turns } from "./wire-client.ts";
+import { getResponseStatus, sendRaw, splitResponses, turns } from "./wire-client.ts";
 
 const WRITE = "PUT /v1/kv/a HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: 1\r\n\r\nx";
-const CHUNKED_WRITE = "PUT /v1/kv/a HTTP/1.1\r\nHost: 127.0.0.1\r\nTransfer-Encoding: chunked\r\n\r\n1\r\nx\r\n0\r\n\r\n";
+const CHUNKED_WRITE =
+  "PUT /v1/kv/a HTTP/1.1\r\nHost: 127.0.0.1\r\nTransfer-Encoding: chunked\r\n\r\n1\r\nx\r\n0\r\n\r\n";
 
 function startBoth(backend: ScriptedBackend): Promise<HttpServer> {
   const pems = { cert: Buffer.from(SERVER_CERT), key: Buffer.from(SERVER_KEY), authorities: [] };
-  const credentials = { ...pems, clientsMustShow: false, minVersion: "TLSv1.2", ciphers: "", preferOurCiphers: false } as const;
+  const credentials = {
+    ...pems,
+    clientsMustShow: false,
+    minVersion: "TLSv1.2",
+    ciphers: "",
+    preferOurCiphers: false,
+  } as const;
   const secure = { listenAddresses: ["127.0.0.1:0"], credentials, handshakeTimeoutMs: 60_000 };
   return startHttp({ ...testOptions(backend), listenAddresses: ["127.0.0.1:0"], secure });
 }
 
 async function dial(server: HttpServer, protocol: string): Promise<Socket> {
-  const address = parseAddress((protocol === "https" ? server.secureAddresses[0] : server.addresses[0]) ?? "");
-  const socket = protocol === "https" ? connectTls({ ...address, ca: TEST_CA_CERT }) : connect(address);
+  const address = parseAddress(
+    (protocol === "https" ? server.secureAddresses[0] : server.addresses[0]) ?? "",
+  );
+  const socket =
+    protocol === "https" ? connectTls({ ...address, ca: TEST_CA_CERT }) : connect(address);
   await once(socket, protocol === "https" ? "secureConnect" : "connect");
   return socket.setNoDelay();
 }
@@ -41,7 +51,10 @@ describe("a client that half-closes its connection", { timeout: 120_000 }, () =>
         let hasClosed = false;
         // Writes complete only after the server has had the chance to see the end of the input.
         const backend = new ScriptedBackend({
-          "KV.Apply": () => until("the client has closed", () => hasClosed, 60_000, 5).then(() => turns(20).then(() => true)),
+          "KV.Apply": () =>
+            until("the client has closed", () => hasClosed, 60_000, 5).then(() =>
+              turns(20).then(() => true),
+            ),
         });
         await using server = await startBoth(backend);
         const socket = await dial(server, protocol);
@@ -68,8 +81,14 @@ describe("the HTTPS port", () => {
   it("responds to plain HTTP with a 400 that names the mistake", async () => {
     await using server = await startBoth(new ScriptedBackend());
     for (const method of ["GET", "PUT", "DELETE", "OPTIONS"]) {
-      const { text } = await sendRaw(parseAddress(server.secureAddresses[0] ?? "").port, `${method} /v1/kv/a HTTP/1.1\r\nHost: x\r\n\r\n`);
-      assert.equal(text, "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n");
+      const { text } = await sendRaw(
+        parseAddress(server.secureAddresses[0] ?? "").port,
+        `${method} /v1/kv/a HTTP/1.1\r\nHost: x\r\n\r\n`,
+      );
+      assert.equal(
+        text,
+        "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n",
+      );
     }
   });
 });

@@ -3,7 +3,13 @@ import { before, describe, it } from "node:test";
 import type { Route } from "../../../../src/api/consul/route.ts";
 import { ROUTES } from "../../../../src/api/consul/routes/index.ts";
 import { get, start } from "./started.ts";
-import { splitResponses, getResponseHeader, getResponseStatus, stripDateHeader, sendRaw } from "./wire-client.ts";
+import {
+  getResponseHeader,
+  getResponseStatus,
+  sendRaw,
+  splitResponses,
+  stripDateHeader,
+} from "./wire-client.ts";
 
 /** The fast path never serves this request, so it moves the connection to Koa. */
 const LEAVE_FAST_PATH = "GET /v1/status/leader HTTP/1.1\r\nHost: x\r\n\r\n";
@@ -16,7 +22,11 @@ const BODIES: Readonly<Record<string, string>> = {
 };
 
 async function sendThroughKoa(port: number, request: string): Promise<string> {
-  const { text } = await sendRaw(port, LEAVE_FAST_PATH + request, (received) => splitResponses(received).length === 2);
+  const { text } = await sendRaw(
+    port,
+    LEAVE_FAST_PATH + request,
+    (received) => splitResponses(received).length === 2,
+  );
   return splitResponses(text)[1] ?? "";
 }
 
@@ -34,20 +44,42 @@ describe("the fast path and Koa", () => {
     for (const headers of ["", "Accept-Encoding: gzip\r\n"]) {
       it(`send the same bytes for ${route.method} ${route.path}${headers === "" ? "" : ", compressed"} (R7)`, async () => {
         const request = requestFor(route, headers);
-        const [{ text }, fromKoa] = await Promise.all([sendRaw(port, request), sendThroughKoa(port, request)]);
-        assert.equal(decodeHeader(text, "x-site"), "Kraków – Łódź", "the request reached an API route");
+        const [{ text }, fromKoa] = await Promise.all([
+          sendRaw(port, request),
+          sendThroughKoa(port, request),
+        ]);
+        assert.equal(
+          decodeHeader(text, "x-site"),
+          "Kraków – Łódź",
+          "the request reached an API route",
+        );
         assert.equal(stripDateHeader(fromKoa), stripDateHeader(text));
         assert.equal(splitResponses(text).length, 1);
       });
     }
   }
 
-  const statuses = { "/v1/nope": 404, "/V1/kv/a": 404, "/v1/status/leader/": 404, "/v1/kv": 301, "/v1//kv/a": 301, "/v1/kv/a?%zz": 500 };
+  const statuses = {
+    "/v1/nope": 404,
+    "/V1/kv/a": 404,
+    "/v1/status/leader/": 404,
+    "/v1/kv": 301,
+    "/v1//kv/a": 301,
+    "/v1/kv/a?%zz": 500,
+  };
   for (const [target, status] of Object.entries(statuses)) {
-    it(`respond to ${target} with ${status}`, async () => assert.equal(getResponseStatus(await get(port, target)), status));
+    it(`respond to ${target} with ${status}`, async () =>
+      assert.equal(getResponseStatus(await get(port, target)), status));
   }
 
-  for (const target of ["/v1/kv/%01", "/v1/kv/%0a", "/v1/kv/%ff%fe?keys", "/v1/kv/a%2Fb%20c", "/v1/%6bv/%25", "http://h:1/v1/kv/a"]) {
+  for (const target of [
+    "/v1/kv/%01",
+    "/v1/kv/%0a",
+    "/v1/kv/%ff%fe?keys",
+    "/v1/kv/a%2Fb%20c",
+    "/v1/%6bv/%25",
+    "http://h:1/v1/kv/a",
+  ]) {
     it(`send the same bytes for ${target}`, async () => {
       const fromKoa = await sendThroughKoa(port, `GET ${target} HTTP/1.1\r\nHost: x\r\n\r\n`);
       assert.equal(decodeHeader(fromKoa, "x-site"), "Kraków – Łódź");
@@ -55,19 +87,35 @@ describe("the fast path and Koa", () => {
     });
   }
 
-  for (const [value, expected = value] of [["Zürich"], ["Łódź 🙂"], ["a\r\nX-Other: b\0c", "a  X-Other: b c"]] as const) {
+  for (const [value, expected = value] of [
+    ["Zürich"],
+    ["Łódź 🙂"],
+    ["a\r\nX-Other: b\0c", "a  X-Other: b c"],
+  ] as const) {
     it(`encode the configured header value ${JSON.stringify(value)} as UTF-8 on one line`, async () => {
       const server = await start({}, { responseHeaders: { "Content-Disposition": value } });
-      const requests = ["GET /v1/kv/a", "GET /v1/kv/a?index=%C5%81", "GET /v1/kv/a?%zz", "HEAD /v1/kv/a", "GET /v1/snapshot", "ODD /v1/kv/a"];
+      const requests = [
+        "GET /v1/kv/a",
+        "GET /v1/kv/a?index=%C5%81",
+        "GET /v1/kv/a?%zz",
+        "HEAD /v1/kv/a",
+        "GET /v1/snapshot",
+        "ODD /v1/kv/a",
+      ];
       for (const line of requests) {
-        const { text } = await sendRaw(server.port, `${line} HTTP/1.1\r\nHost: x\r\n\r\n`, (received) => received.includes("\r\n\r\n"));
+        const { text } = await sendRaw(
+          server.port,
+          `${line} HTTP/1.1\r\nHost: x\r\n\r\n`,
+          (received) => received.includes("\r\n\r\n"),
+        );
         assert.equal(decodeHeader(text, "content-disposition"), expected, line);
       }
     });
   }
 
   it("send a Connection header only if it differs from the protocol default, as Go does", async () => {
-    const asked = (version: string, header: string) => sendRaw(port, `GET /v1/status/leader HTTP/${version}\r\nHost: x\r\n${header}\r\n`);
+    const asked = (version: string, header: string) =>
+      sendRaw(port, `GET /v1/status/leader HTTP/${version}\r\nHost: x\r\n${header}\r\n`);
     const kept = await asked("1.1", "");
     assert.deepEqual([kept.closed, getResponseHeader(kept.text, "connection")], [false, undefined]);
     const ended = await asked("1.1", "Connection: close\r\n");
@@ -75,7 +123,10 @@ describe("the fast path and Koa", () => {
     const old = await asked("1.0", "");
     assert.deepEqual([old.closed, old.text.slice(0, 12)], [true, "HTTP/1.0 200"]);
     const oldKept = await asked("1.0", "Connection: keep-alive\r\n");
-    assert.deepEqual([oldKept.closed, getResponseHeader(oldKept.text, "connection")], [false, "keep-alive"]);
+    assert.deepEqual(
+      [oldKept.closed, getResponseHeader(oldKept.text, "connection")],
+      [false, "keep-alive"],
+    );
   });
 });
 

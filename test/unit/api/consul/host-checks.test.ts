@@ -13,10 +13,17 @@ describe("script checks with ACLs enabled", () => {
   ] as const) {
     it(`are ${status === 200 ? "accepted" : "rejected"} for a token with ${rule || "no host rule"}`, async () => {
       const rules = `node_prefix "" { policy = "write" } service_prefix "" { policy = "write" } ${rule}`;
-      const access = { authorizer: async () => createAuthorizer([parseRules(rules)], "deny", { accessorId: "7c5a" }), setToken: async () => undefined };
+      const access = {
+        authorizer: async () =>
+          createAuthorizer([parseRules(rules)], "deny", { accessorId: "7c5a" }),
+        setToken: async () => undefined,
+      };
       const { port } = await start({}, { accessControl: true }, {}, { access });
       const register = (what: string, body: object): Promise<Response> =>
-        fetch(`http://127.0.0.1:${port}/v1/agent/${what}/register`, { method: "PUT", body: JSON.stringify(body) });
+        fetch(`http://127.0.0.1:${port}/v1/agent/${what}/register`, {
+          method: "PUT",
+          body: JSON.stringify(body),
+        });
 
       const docker = { ...SCRIPT, DockerContainerID: "c1" };
       const asked: readonly (readonly [string, object])[] = [
@@ -28,7 +35,10 @@ describe("script checks with ACLs enabled", () => {
       for (const [what, body] of asked) {
         const answer = await register(what, body);
         assert.equal(answer.status, status, JSON.stringify(body));
-        assert.equal(answer.headers.get("X-Kvorum-Missing-Permission"), status === 403 ? "host: write, token 7c5a" : null);
+        assert.equal(
+          answer.headers.get("X-Kvorum-Missing-Permission"),
+          status === 403 ? "host: write, token 7c5a" : null,
+        );
       }
       assert.equal((await register("service", { Name: "web", Check: { TTL: "10s" } })).status, 200);
     });

@@ -5,7 +5,13 @@ import { connect } from "node:tls";
 import { Client, type TlsClientOptions } from "../../../../src/api/client/index.ts";
 import { type Credentials, type HttpServer, startHttp } from "../../../../src/api/consul/index.ts";
 import { parseAddress } from "../../../../src/lib/platform/index.ts";
-import { TEST_CA_CERT, CLIENT_CERT, CLIENT_KEY, SERVER_CERT, SERVER_KEY } from "../../../support/tls.ts";
+import {
+  CLIENT_CERT,
+  CLIENT_KEY,
+  SERVER_CERT,
+  SERVER_KEY,
+  TEST_CA_CERT,
+} from "../../../support/tls.ts";
 import { ScriptedBackend, testOptions } from "./scripted-backend.ts";
 
 const CREDENTIALS: Credentials = {
@@ -18,14 +24,28 @@ const CREDENTIALS: Credentials = {
   preferOurCiphers: false,
 };
 const TRUSTING: TlsClientOptions = { authorities: [Buffer.from(TEST_CA_CERT)] };
-const WITH_CLIENT_CERT: TlsClientOptions = { ...TRUSTING, cert: Buffer.from(CLIENT_CERT), key: Buffer.from(CLIENT_KEY) };
+const WITH_CLIENT_CERT: TlsClientOptions = {
+  ...TRUSTING,
+  cert: Buffer.from(CLIENT_CERT),
+  key: Buffer.from(CLIENT_KEY),
+};
 
-function start(changes: Partial<Credentials> = {}, handshakeTimeoutMs = 60_000): Promise<HttpServer> {
-  const secure = { listenAddresses: ["127.0.0.1:0"], credentials: { ...CREDENTIALS, ...changes }, handshakeTimeoutMs };
+function start(
+  changes: Partial<Credentials> = {},
+  handshakeTimeoutMs = 60_000,
+): Promise<HttpServer> {
+  const secure = {
+    listenAddresses: ["127.0.0.1:0"],
+    credentials: { ...CREDENTIALS, ...changes },
+    handshakeTimeoutMs,
+  };
   return startHttp({ ...testOptions(new ScriptedBackend()), listenAddresses: [], secure });
 }
 
-async function getLeader({ secureAddresses: [address = ""] }: HttpServer, tls: TlsClientOptions): Promise<string> {
+async function getLeader(
+  { secureAddresses: [address = ""] }: HttpServer,
+  tls: TlsClientOptions,
+): Promise<string> {
   using client = new Client({ address: `https://${address}`, tls });
   const { status, body } = await client.call("GET", "/v1/status/leader", { timeoutMs: 60_000 });
   return `${status} ${body.toString()}`;
@@ -34,11 +54,22 @@ async function getLeader({ secureAddresses: [address = ""] }: HttpServer, tls: T
 describe("the HTTPS listener", () => {
   it("responds like the HTTP listener, on both the fast path and node:http", async () => {
     await using server = await start();
-    const plain = await startHttp({ ...testOptions(new ScriptedBackend()), listenAddresses: ["127.0.0.1:0"] });
+    const plain = await startHttp({
+      ...testOptions(new ScriptedBackend()),
+      listenAddresses: ["127.0.0.1:0"],
+    });
     using secret = new Client({ address: `https://${server.secureAddresses[0]}`, tls: TRUSTING });
     using open = new Client({ address: plain.addresses[0] ?? "" });
-    for (const path of ["/v1/kv/a", "/v1/status/leader", "/v1/catalog/nodes", "/v1/nothing", "/ui/"]) {
-      const [ours, theirs] = await Promise.all([secret, open].map((client) => client.call("GET", path)));
+    for (const path of [
+      "/v1/kv/a",
+      "/v1/status/leader",
+      "/v1/catalog/nodes",
+      "/v1/nothing",
+      "/ui/",
+    ]) {
+      const [ours, theirs] = await Promise.all(
+        [secret, open].map((client) => client.call("GET", path)),
+      );
       assert.equal(ours?.status, theirs?.status, path);
       assert.deepEqual(ours?.body, theirs?.body, path);
     }
@@ -47,9 +78,16 @@ describe("the HTTPS listener", () => {
 
   it("passes verification only for clients that trust its CA and use a matching name", async () => {
     await using server = await start();
-    await assert.rejects(getLeader(server, { authorities: [] }), { message: /x509: certificate signed by unknown authority$/ });
-    await assert.rejects(getLeader(server, { ...TRUSTING, serverName: "other" }), { message: /x509: certificate is valid for .*localhost.*, not other$/ });
-    assert.match(await getLeader(server, { ...TRUSTING, serverName: "server.dc1.consul" }), /^200 /);
+    await assert.rejects(getLeader(server, { authorities: [] }), {
+      message: /x509: certificate signed by unknown authority$/,
+    });
+    await assert.rejects(getLeader(server, { ...TRUSTING, serverName: "other" }), {
+      message: /x509: certificate is valid for .*localhost.*, not other$/,
+    });
+    assert.match(
+      await getLeader(server, { ...TRUSTING, serverName: "server.dc1.consul" }),
+      /^200 /,
+    );
     assert.match(await getLeader(server, { authorities: [], skipVerify: true }), /^200 /);
   });
 
@@ -76,8 +114,19 @@ describe("the HTTPS listener", () => {
     ] as const) {
       await using server = await start({ minVersion });
       const { host, port } = parseAddress(server.secureAddresses[0] ?? "");
-      const socket = connect({ host, port, minVersion: "TLSv1", maxVersion: "TLSv1", ciphers: "DEFAULT:@SECLEVEL=0", rejectUnauthorized: false });
-      const version = await new Promise((resolve) => socket.once("secureConnect", () => resolve(socket.getProtocol())).once("error", () => resolve(undefined)));
+      const socket = connect({
+        host,
+        port,
+        minVersion: "TLSv1",
+        maxVersion: "TLSv1",
+        ciphers: "DEFAULT:@SECLEVEL=0",
+        rejectUnauthorized: false,
+      });
+      const version = await new Promise((resolve) =>
+        socket
+          .once("secureConnect", () => resolve(socket.getProtocol()))
+          .once("error", () => resolve(undefined)),
+      );
       socket.destroy();
       assert.equal(version, negotiated);
     }
@@ -98,16 +147,29 @@ describe("the HTTPS listener", () => {
 
   it("reloads credentials and keeps the old ones if the new ones are invalid", async () => {
     await using server = await start();
-    assert.throws(() => server.changeCredentials({ ...CREDENTIALS, key: Buffer.from(CLIENT_KEY) }), {
-      code: "config",
-      message: /^Failed to load cert\/key pair: /,
-    });
+    assert.throws(
+      () => server.changeCredentials({ ...CREDENTIALS, key: Buffer.from(CLIENT_KEY) }),
+      {
+        code: "config",
+        message: /^Failed to load cert\/key pair: /,
+      },
+    );
     assert.match(await getLeader(server, TRUSTING), /^200 /);
-    server.changeCredentials({ ...CREDENTIALS, cert: Buffer.from(CLIENT_CERT), key: Buffer.from(CLIENT_KEY) });
-    assert.match(await getLeader(server, { ...TRUSTING, serverName: "client.dc1.consul" }), /^200 /);
+    server.changeCredentials({
+      ...CREDENTIALS,
+      cert: Buffer.from(CLIENT_CERT),
+      key: Buffer.from(CLIENT_KEY),
+    });
+    assert.match(
+      await getLeader(server, { ...TRUSTING, serverName: "client.dc1.consul" }),
+      /^200 /,
+    );
   });
 
   it("fails to start if the key does not match the certificate", async () => {
-    await assert.rejects(start({ key: Buffer.from(CLIENT_KEY) }), { code: "config", message: /^Failed to load cert\/key pair: / });
+    await assert.rejects(start({ key: Buffer.from(CLIENT_KEY) }), {
+      code: "config",
+      message: /^Failed to load cert\/key pair: /,
+    });
   });
 });

@@ -6,11 +6,22 @@ import { META, type ScriptedBackend } from "./scripted-backend.ts";
 import { get, start } from "./started.ts";
 import { getResponseBody, getResponseStatus } from "./wire-client.ts";
 
-const NODE = { id: "", node: "n1", address: "10.0.0.1", datacenter: "dc1", taggedAddresses: undefined, meta: undefined };
+const NODE = {
+  id: "",
+  node: "n1",
+  address: "10.0.0.1",
+  datacenter: "dc1",
+  taggedAddresses: undefined,
+  meta: undefined,
+};
 
 function instance(service: string, status: string, output = ""): CheckedInstance {
   const check = { node: "n1", checkId: "c", name: "HTTP", status, output } as Check;
-  return { node: NODE, service: { id: service, service, tags: ["eu"], address: "" }, checks: [check] } as unknown as CheckedInstance;
+  return {
+    node: NODE,
+    service: { id: service, service, tags: ["eu"], address: "" },
+    checks: [check],
+  } as unknown as CheckedInstance;
 }
 
 interface Page {
@@ -25,18 +36,39 @@ async function page(port: number, target: string): Promise<Page> {
 }
 
 describe("web UI lists", () => {
-  const services = [instance("a", "passing"), instance("b", "critical", "refused\nmore"), instance("b", "passing"), instance("c", "warning")];
+  const services = [
+    instance("a", "passing"),
+    instance("b", "critical", "refused\nmore"),
+    instance("b", "passing"),
+    instance("c", "warning"),
+  ];
   const script: ConstructorParameters<typeof ScriptedBackend>[0] = {
     "Internal.Services": () => ({ value: services, meta: META }),
-    "KV.Keys": ({ separator }) => ({ value: (separator === "" ? ["a/b", "a/c/d"] : ["a/", "a/b", "a/c/"]).map(utf8ToByteString), meta: META }),
+    "KV.Keys": ({ separator }) => ({
+      value: (separator === "" ? ["a/b", "a/c/d"] : ["a/", "a/b", "a/c/"]).map(utf8ToByteString),
+      meta: META,
+    }),
   };
 
   it("sort by worst status first and support pagination, filters and search", async () => {
     const { port } = await start(script);
     const first = await page(port, "services?limit=1");
-    assert.deepEqual([first.Total, first.Found, first.Counts], [3, 3, { critical: 1, warning: 1, passing: 1, none: 0 }]);
-    assert.deepEqual(first.Rows, [{ Name: "b", Status: "critical", Reason: "HTTP: refused", Tags: ["eu"], Instances: 2, Sick: 1 }]);
-    const names = async (query: string): Promise<unknown[]> => (await page(port, `services?${query}`)).Rows.map(({ Name }) => Name);
+    assert.deepEqual(
+      [first.Total, first.Found, first.Counts],
+      [3, 3, { critical: 1, warning: 1, passing: 1, none: 0 }],
+    );
+    assert.deepEqual(first.Rows, [
+      {
+        Name: "b",
+        Status: "critical",
+        Reason: "HTTP: refused",
+        Tags: ["eu"],
+        Instances: 2,
+        Sick: 1,
+      },
+    ]);
+    const names = async (query: string): Promise<unknown[]> =>
+      (await page(port, `services?${query}`)).Rows.map(({ Name }) => Name);
     assert.deepEqual(await names("offset=1"), ["c", "a"]);
     assert.deepEqual(await names("sort=name"), ["a", "b", "c"]);
     assert.deepEqual(await names("status=warning"), ["c"]);
@@ -49,13 +81,15 @@ describe("web UI lists", () => {
       (await page(port, "keys?under=a/")).Rows.map(({ Name }) => Name),
       ["c/", "b"],
     );
-    assert.deepEqual((await page(port, "keys?under=a/&search=d")).Rows, [{ Key: "a/c/d", Name: "c/d" }]);
+    assert.deepEqual((await page(port, "keys?under=a/&search=d")).Rows, [
+      { Key: "a/c/d", Name: "c/d" },
+    ]);
   });
 
   it("reject an unknown list, sort order or invalid number", async () => {
     const { port } = await start(script);
-    const statuses = ["nothing", "constructor", "services?sort=size", "services?limit=x"].map(async (target) =>
-      getResponseStatus(await get(port, `/v1/internal/ui/list/${target}`)),
+    const statuses = ["nothing", "constructor", "services?sort=size", "services?limit=x"].map(
+      async (target) => getResponseStatus(await get(port, `/v1/internal/ui/list/${target}`)),
     );
     assert.deepEqual(await Promise.all(statuses), [404, 404, 400, 400]);
   });
@@ -68,17 +102,30 @@ describe("the journal", () => {
       "Journal.Read": ({ journal, after }) => {
         asked.push([journal, after]);
         if (asked.length === 3) throw new Error("over");
-        const events = [{ id: after + 1, at: 0, what: { kind: "leader", term: 2, leader: "n1" } }] as const;
+        const events = [
+          { id: after + 1, at: 0, what: { kind: "leader", term: 2, leader: "n1" } },
+        ] as const;
         return { journal: "j", server: "n1", last: after + 1, hasGap: asked.length === 1, events };
       },
     });
-    const answer = await fetch(`http://127.0.0.1:${port}/v1/agent/journal?follow`, { headers: { "Last-Event-ID": "old.7" } });
+    const answer = await fetch(`http://127.0.0.1:${port}/v1/agent/journal?follow`, {
+      headers: { "Last-Event-ID": "old.7" },
+    });
     assert.equal(answer.headers.get("content-type"), "text/event-stream; charset=utf-8");
     const event = (id: number): string => {
-      const data = { ID: `j.${id}`, Time: "1970-01-01T00:00:00Z", Kind: "leader", Term: 2, Leader: "n1" };
+      const data = {
+        ID: `j.${id}`,
+        Time: "1970-01-01T00:00:00Z",
+        Kind: "leader",
+        Term: 2,
+        Leader: "n1",
+      };
       return `id: j.${id}\nevent: leader\ndata: ${JSON.stringify(data)}\n\n: j.${id}\n\n`;
     };
-    assert.equal(await answer.text(), `event: gap\ndata: {"Server":"n1"}\n\n${event(8)}${event(9)}event: end\ndata: "over"\n\n`);
+    assert.equal(
+      await answer.text(),
+      `event: gap\ndata: {"Server":"n1"}\n\n${event(8)}${event(9)}event: end\ndata: "over"\n\n`,
+    );
     assert.deepEqual(asked, [
       ["old", 7],
       ["j", 8],

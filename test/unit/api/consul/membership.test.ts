@@ -1,6 +1,11 @@
 import assert from "node:assert/strict";
 import { after, describe, it } from "node:test";
-import { type AgentEvent, type AgentApi, type HttpServer, startHttp } from "../../../../src/api/consul/index.ts";
+import {
+  type AgentApi,
+  type AgentEvent,
+  type HttpServer,
+  startHttp,
+} from "../../../../src/api/consul/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { until } from "../../../support/until.ts";
 import { EVENT, type Script, ScriptedBackend, TestLog, testOptions } from "./scripted-backend.ts";
@@ -10,13 +15,29 @@ after(async () => {
   for (const server of open) await server[Symbol.asyncDispose]();
 });
 
-async function start({ script = {}, agent = {} }: { readonly script?: Script; readonly agent?: Partial<AgentApi> }) {
+async function start({
+  script = {},
+  agent = {},
+}: {
+  readonly script?: Script;
+  readonly agent?: Partial<AgentApi>;
+}) {
   const backend = new ScriptedBackend(script);
-  const server = await startHttp({ ...testOptions(backend, {}, new TestLog(), agent), listenAddresses: ["127.0.0.1:0"] });
+  const server = await startHttp({
+    ...testOptions(backend, {}, new TestLog(), agent),
+    listenAddresses: ["127.0.0.1:0"],
+  });
   open.push(server);
   const ask = async (method: string, path: string, body?: string) => {
-    const answer = await fetch(`http://${server.addresses[0]}${path}`, { method, ...(body === undefined ? {} : { body }) });
-    return { status: answer.status, index: answer.headers.get("x-consul-index"), text: await answer.text() };
+    const answer = await fetch(`http://${server.addresses[0]}${path}`, {
+      method,
+      ...(body === undefined ? {} : { body }),
+    });
+    return {
+      status: answer.status,
+      index: answer.headers.get("x-consul-index"),
+      text: await answer.text(),
+    };
   };
   return { ask, backend };
 }
@@ -30,14 +51,27 @@ describe("agent/join and agent/force-leave", () => {
           calls.push([addresses, options]);
           const [address = ""] = addresses;
           if (address === "10.0.0.1:8301") return { joined: 1, errors: [] };
-          return { joined: 0, errors: [{ address, message: "nobody there", resolved: address !== "x" }] };
+          return {
+            joined: 0,
+            errors: [{ address, message: "nobody there", resolved: address !== "x" }],
+          };
         },
       },
     });
-    assert.deepEqual(await ask("PUT", "/v1/agent/join/10.0.0.1:8301"), { status: 200, index: null, text: "" });
+    assert.deepEqual(await ask("PUT", "/v1/agent/join/10.0.0.1:8301"), {
+      status: 200,
+      index: null,
+      text: "",
+    });
     const refused = await ask("PUT", "/v1/agent/join/x?wan=1");
-    assert.deepEqual([refused.status, refused.text], [500, "1 error occurred:\n\t* Failed to resolve x: nobody there\n\n"]);
-    assert.equal((await ask("PUT", "/v1/agent/join/10.0.0.2")).text, "1 error occurred:\n\t* Failed to join 10.0.0.2: nobody there\n\n");
+    assert.deepEqual(
+      [refused.status, refused.text],
+      [500, "1 error occurred:\n\t* Failed to resolve x: nobody there\n\n"],
+    );
+    assert.equal(
+      (await ask("PUT", "/v1/agent/join/10.0.0.2")).text,
+      "1 error occurred:\n\t* Failed to join 10.0.0.2: nobody there\n\n",
+    );
     assert.deepEqual(calls, [
       [["10.0.0.1:8301"], { wan: false }],
       [["x"], { wan: true }],
@@ -46,8 +80,15 @@ describe("agent/join and agent/force-leave", () => {
   });
 
   it("lists suspected members and their accusers", async () => {
-    const { ask } = await start({ agent: { suspicions: ({ wan }) => (wan ? [] : [{ name: "n2", forMs: 1234.4, accusers: ["n1", "n3"] }]) } });
-    assert.deepEqual(JSON.parse((await ask("GET", "/v1/agent/suspicions")).text), [{ Node: "n2", ForMs: 1234, Accusers: ["n1", "n3"] }]);
+    const { ask } = await start({
+      agent: {
+        suspicions: ({ wan }) =>
+          wan ? [] : [{ name: "n2", forMs: 1234.4, accusers: ["n1", "n3"] }],
+      },
+    });
+    assert.deepEqual(JSON.parse((await ask("GET", "/v1/agent/suspicions")).text), [
+      { Node: "n2", ForMs: 1234, Accusers: ["n1", "n3"] },
+    ]);
     assert.equal((await ask("GET", "/v1/agent/suspicions?wan")).text, "[]");
   });
 
@@ -63,7 +104,11 @@ describe("agent/join and agent/force-leave", () => {
     });
     assert.equal((await ask("PUT", "/v1/agent/force-leave/n1")).status, 200);
     assert.equal((await ask("PUT", "/v1/agent/force-leave/n1?prune")).status, 200);
-    assert.deepEqual(await ask("PUT", "/v1/agent/force-leave/nobody"), { status: 500, index: null, text: "agent: No node found with name 'nobody'" });
+    assert.deepEqual(await ask("PUT", "/v1/agent/force-leave/nobody"), {
+      status: 500,
+      index: null,
+      text: "agent: No node found with name 'nobody'",
+    });
     assert.deepEqual(calls.slice(0, 2), [
       ["n1", { prune: false }],
       ["n1", { prune: true }],
@@ -74,19 +119,45 @@ describe("agent/join and agent/force-leave", () => {
 describe("event/fire and event/list", () => {
   it("passes the name, payload and filters to the agent", async () => {
     const { ask } = await start({});
-    const { text } = await ask("PUT", "/v1/event/fire/deploy?node=n.*&service=web&tag=v1&dc=dc1", "v2");
-    assert.equal(text, `{"ID":"${EVENT.id}","Name":"deploy","Payload":"djI=","NodeFilter":"n.*","ServiceFilter":"web","TagFilter":"v1","Version":1,"LTime":0}`);
-    assert.deepEqual(await ask("PUT", "/v1/event/fire/"), { status: 400, index: null, text: "Missing name" });
+    const { text } = await ask(
+      "PUT",
+      "/v1/event/fire/deploy?node=n.*&service=web&tag=v1&dc=dc1",
+      "v2",
+    );
+    assert.equal(
+      text,
+      `{"ID":"${EVENT.id}","Name":"deploy","Payload":"djI=","NodeFilter":"n.*","ServiceFilter":"web","TagFilter":"v1","Version":1,"LTime":0}`,
+    );
+    assert.deepEqual(await ask("PUT", "/v1/event/fire/"), {
+      status: 400,
+      index: null,
+      text: "Missing name",
+    });
   });
 
   it("derives the index from the latest event ID, like Consul 1.8.7", async () => {
-    const second: AgentEvent = { ...EVENT, id: "5a4fadba-4135-e26d-3ff8-6105cc487036", name: "x", payload: new Uint8Array(), ltime: 2n ** 63n };
-    const { ask } = await start({ agent: { events: createFakeEvents(() => [EVENT, second]).events } });
+    const second: AgentEvent = {
+      ...EVENT,
+      id: "5a4fadba-4135-e26d-3ff8-6105cc487036",
+      name: "x",
+      payload: new Uint8Array(),
+      ltime: 2n ** 63n,
+    };
+    const { ask } = await start({
+      agent: { events: createFakeEvents(() => [EVENT, second]).events },
+    });
     const { text, index } = await ask("GET", "/v1/event/list");
     assert.equal(index, "7329552041653408347");
-    assert.match(text, /^\[\{"ID":"15d.*"LTime":7\},\{"ID":"5a4.*"Payload":null,.*"LTime":9223372036854775808\}\]$/);
+    assert.match(
+      text,
+      /^\[\{"ID":"15d.*"LTime":7\},\{"ID":"5a4.*"Payload":null,.*"LTime":9223372036854775808\}\]$/,
+    );
     assert.match((await ask("GET", "/v1/event/list?name=x")).text, /^\[\{"ID":"5a4[^{]*\}\]$/);
-    assert.deepEqual(await ask("GET", "/v1/event/list?name=none"), { status: 200, index: "1", text: "[]" });
+    assert.deepEqual(await ask("GET", "/v1/event/list?name=none"), {
+      status: 200,
+      index: "1",
+      text: "[]",
+    });
     assert.equal((await ask("GET", "/v1/event/list?index=x")).text, "Invalid index");
   });
 
@@ -114,50 +185,107 @@ describe("event/fire and event/list", () => {
 describe("coordinate", () => {
   it("filters by segment and responds with 404 and no index if nothing matches", async () => {
     const { ask } = await start({});
-    const one = '[{"Node":"n1","Segment":"","Coord":{"Vec":[0,0,0,0,0,0,0,0.5],"Error":1.5,"Adjustment":0,"Height":0.00001}}]';
-    assert.deepEqual(await ask("GET", "/v1/coordinate/nodes"), { status: 200, index: "42", text: one });
+    const one =
+      '[{"Node":"n1","Segment":"","Coord":{"Vec":[0,0,0,0,0,0,0,0.5],"Error":1.5,"Adjustment":0,"Height":0.00001}}]';
+    assert.deepEqual(await ask("GET", "/v1/coordinate/nodes"), {
+      status: 200,
+      index: "42",
+      text: one,
+    });
     assert.equal((await ask("GET", "/v1/coordinate/nodes?segment=x")).text, "[]");
     assert.equal((await ask("GET", "/v1/coordinate/node/n1?segment=")).text, one);
-    assert.deepEqual(await ask("GET", "/v1/coordinate/node/n1?segment=x"), { status: 404, index: null, text: "" });
-    assert.equal((await ask("GET", "/v1/coordinate/datacenters")).text, `[{"Datacenter":"dc1","AreaID":"wan","Coordinates":${one}}]`);
+    assert.deepEqual(await ask("GET", "/v1/coordinate/node/n1?segment=x"), {
+      status: 404,
+      index: null,
+      text: "",
+    });
+    assert.equal(
+      (await ask("GET", "/v1/coordinate/datacenters")).text,
+      `[{"Datacenter":"dc1","AreaID":"wan","Coordinates":${one}}]`,
+    );
   });
 
   it("accepts an update and rejects an invalid body", async () => {
     const { ask, backend } = await start({});
     const coord = { Vec: [1, 0, 0, 0, 0, 0, 0, 0], Error: 1, Adjustment: 0, Height: 1e-3 };
-    assert.equal((await ask("PUT", "/v1/coordinate/update", JSON.stringify({ node: "n1", Coord: coord }))).status, 200);
+    assert.equal(
+      (await ask("PUT", "/v1/coordinate/update", JSON.stringify({ node: "n1", Coord: coord })))
+        .status,
+      200,
+    );
     assert.deepEqual(backend.asked, [
       {
         method: "Coordinate.Update",
         request: {
-          update: { node: "n1", segment: "", coord: { vec: coord.Vec, error: 1, adjustment: 0, height: 1e-3 } },
+          update: {
+            node: "n1",
+            segment: "",
+            coord: { vec: coord.Vec, error: 1, adjustment: 0, height: 1e-3 },
+          },
           options: { datacenter: "", token: "" },
         },
       },
     ]);
     for (const [body, complaint] of [
       ['{"Node":"n1"}', "Coord is missing"],
-      ['{"Coord":{"Vec":["x"]}}', "json: cannot unmarshal string into Go struct field Coordinate.Coord.Vec of type float64"],
+      [
+        '{"Coord":{"Vec":["x"]}}',
+        "json: cannot unmarshal string into Go struct field Coordinate.Coord.Vec of type float64",
+      ],
       ['{"Foo":1}', 'json: unknown field "Foo"'],
     ])
-      assert.deepEqual(await ask("PUT", "/v1/coordinate/update", body), { status: 400, index: null, text: `Request decode failed: ${complaint}` });
+      assert.deepEqual(await ask("PUT", "/v1/coordinate/update", body), {
+        status: 400,
+        index: null,
+        text: `Request decode failed: ${complaint}`,
+      });
   });
 });
 
 describe("operator/keyring", () => {
-  const answer = { wan: false, datacenter: "dc1", segment: "", messages: {}, keys: {}, primaryKeys: {}, nodes: 2, error: "" };
+  const answer = {
+    wan: false,
+    datacenter: "dc1",
+    segment: "",
+    messages: {},
+    keys: {},
+    primaryKeys: {},
+    nodes: 2,
+    error: "",
+  };
 
   it("lists keys per pool and returns an empty body for key changes", async () => {
     const { ask, backend } = await start({
-      script: { "Operator.Keyring": () => [{ ...answer, wan: true, keys: { B: 1, A: 2 }, primaryKeys: { A: 2 }, messages: { n1: "cut" } }] },
+      script: {
+        "Operator.Keyring": () => [
+          {
+            ...answer,
+            wan: true,
+            keys: { B: 1, A: 2 },
+            primaryKeys: { A: 2 },
+            messages: { n1: "cut" },
+          },
+        ],
+      },
     });
     assert.equal(
       (await ask("GET", "/v1/operator/keyring?local-only=true&relay-factor=3")).text,
       '[{"WAN":true,"Datacenter":"dc1","Segment":"","Messages":{"n1":"cut"},"Keys":{"A":2,"B":1},"PrimaryKeys":{"A":2},"NumNodes":2}]',
     );
     for (const method of ["POST", "PUT", "DELETE"])
-      assert.deepEqual(await ask(method, "/v1/operator/keyring", '{"Key":"AAAA"}'), { status: 200, index: null, text: "" });
-    const calls = backend.asked.map(({ request }) => request as { readonly operation: string; readonly relayFactor: number; readonly localOnly: boolean });
+      assert.deepEqual(await ask(method, "/v1/operator/keyring", '{"Key":"AAAA"}'), {
+        status: 200,
+        index: null,
+        text: "",
+      });
+    const calls = backend.asked.map(
+      ({ request }) =>
+        request as {
+          readonly operation: string;
+          readonly relayFactor: number;
+          readonly localOnly: boolean;
+        },
+    );
     assert.deepEqual(
       calls.map(({ operation, relayFactor, localOnly }) => [operation, relayFactor, localOnly]),
       [
@@ -171,7 +299,9 @@ describe("operator/keyring", () => {
 
   it("reports every failure", async () => {
     const failed = { ...answer, error: "1/2 nodes reported failure", messages: { n2: "no" } };
-    const { ask } = await start({ script: { "Operator.Keyring": () => [{ ...failed, wan: true }, failed] } });
+    const { ask } = await start({
+      script: { "Operator.Keyring": () => [{ ...failed, wan: true }, failed] },
+    });
     assert.deepEqual(await ask("GET", "/v1/operator/keyring"), {
       status: 500,
       index: null,
@@ -197,13 +327,19 @@ describe("operator/keyring", () => {
       const { ask, backend } = await start({});
       const { text } = await ask("POST", "/v1/operator/keyring", JSON.stringify({ Key: key }));
       const fault = `illegal base64 data at input byte ${byte}`;
-      assert.equal(text, `2 errors occurred:\n\t* WAN error: ${fault}\n\t* dc1 (LAN) error: ${fault}\n\n`);
+      assert.equal(
+        text,
+        `2 errors occurred:\n\t* WAN error: ${fault}\n\t* dc1 (LAN) error: ${fault}\n\n`,
+      );
       assert.deepEqual(backend.asked, []);
     });
 });
 
 /** Creates a fake event service backed by a list, and exposes its waiters. */
-function createFakeEvents(recent: () => readonly AgentEvent[]): { readonly events: AgentApi["events"]; readonly wake: Set<() => void> } {
+function createFakeEvents(recent: () => readonly AgentEvent[]): {
+  readonly events: AgentApi["events"];
+  readonly wake: Set<() => void>;
+} {
   const wake = new Set<() => void>();
   const onNext = (run: () => void): Disposable => {
     wake.add(run);

@@ -13,7 +13,13 @@ import { liveBytes, MIB } from "../../../support/memory.ts";
 import { until } from "../../../support/until.ts";
 import { ENTRY, META, ScriptedBackend, testOptions } from "./scripted-backend.ts";
 import { start } from "./started.ts";
-import { splitResponses, openIdleConnection, getResponseStatus, sendRaw, turns } from "./wire-client.ts";
+import {
+  getResponseStatus,
+  openIdleConnection,
+  sendRaw,
+  splitResponses,
+  turns,
+} from "./wire-client.ts";
 
 const ENCODINGS = ["identity", "gzip"] as const;
 /** Far more than the kernel's socket buffers and the backlog hold together. */
@@ -33,16 +39,27 @@ function createGate(): { readonly promise: Promise<void>; readonly resolve: () =
 
 /** Opens a stream, and reads nothing of its body. */
 async function open(port: number, path: string, encoding: string): Promise<IncomingMessage> {
-  const sent = request({ host: "127.0.0.1", port, path, agent: false, headers: { "Accept-Encoding": encoding } }).end();
+  const sent = request({
+    host: "127.0.0.1",
+    port,
+    path,
+    agent: false,
+    headers: { "Accept-Encoding": encoding },
+  }).end();
   const [response] = (await once(sent, "response")) as [IncomingMessage];
   assert.equal(response.headers["content-encoding"] ?? "identity", encoding);
   return response;
 }
 
 /** Reads until the stream ends or `isEnough` holds, then disconnects. */
-async function read(response: IncomingMessage, isEnough: (text: string) => boolean = () => false): Promise<string> {
+async function read(
+  response: IncomingMessage,
+  isEnough: (text: string) => boolean = () => false,
+): Promise<string> {
   let text = "";
-  for await (const chunk of response.headers["content-encoding"] === "gzip" ? response.pipe(createGunzip()) : response) {
+  for await (const chunk of response.headers["content-encoding"] === "gzip"
+    ? response.pipe(createGunzip())
+    : response) {
     text += String(chunk);
     if (isEnough(text)) break;
   }
@@ -54,11 +71,27 @@ async function read(response: IncomingMessage, isEnough: (text: string) => boole
 async function startBusy(): Promise<{ port: number; reads: () => number }> {
   let index = 0;
   const { port } = await start({
-    "KV.Get": () => ({ value: { ...ENTRY, value: randomValue() }, meta: { ...META, index: ++index } }),
+    "KV.Get": () => ({
+      value: { ...ENTRY, value: randomValue() },
+      meta: { ...META, index: ++index },
+    }),
     "Journal.Read": async (): Promise<JournalPage> => {
       await turns(1);
-      const what = { kind: "key", key: ENTRY.key, change: "set", index: ++index, value: randomValue(), before: undefined } as const;
-      return { journal: "j", server: "s", last: index, hasGap: false, events: [{ id: index, at: 1, what }] };
+      const what = {
+        kind: "key",
+        key: ENTRY.key,
+        change: "set",
+        index: ++index,
+        value: randomValue(),
+        before: undefined,
+      } as const;
+      return {
+        journal: "j",
+        server: "s",
+        last: index,
+        hasGap: false,
+        events: [{ id: index, at: 1, what }],
+      };
     },
   });
   return { port, reads: () => index };
@@ -72,7 +105,8 @@ for (const encoding of ENCODINGS) {
         const response = await open(port, path, encoding);
         await untilSteady(reads);
         assert.ok(reads() < MAX_EVENTS, "the server keeps producing for a stalled client");
-        // On a busy machine the server may only have paused, so keep reading more slowly than it writes.
+        // On a busy machine the server may only have paused, so keep reading more slowly than it
+        // writes.
         let tail = "";
         for await (const chunk of encoding === "gzip" ? response.pipe(createGunzip()) : response) {
           tail = (tail + String(chunk)).slice(-200);
@@ -92,8 +126,13 @@ for (const encoding of ENCODINGS) {
       }
       assert.ok(liveBytes() - before < 8 * MIB);
       const countLines = (text: string): number =>
-        text.split('"line ').length - 1 + [...text.matchAll(/"dropped":(\d+)\D/g)].reduce((sum, [, count]) => sum + Number(count), 0);
-      const text = await read(response, (soFar) => soFar.slice(-300).includes("dropped") && countLines(soFar) >= MAX_EVENTS);
+        text.split('"line ').length -
+        1 +
+        [...text.matchAll(/"dropped":(\d+)\D/g)].reduce((sum, [, count]) => sum + Number(count), 0);
+      const text = await read(
+        response,
+        (soFar) => soFar.slice(-300).includes("dropped") && countLines(soFar) >= MAX_EVENTS,
+      );
       assert.equal(countLines(text), MAX_EVENTS);
       await until("the listener is removed", () => log.listening === 0);
     });
@@ -102,9 +141,13 @@ for (const encoding of ENCODINGS) {
       const value = randomValue(2 * MIB);
       const { port } = await start({
         "KV.Get": ({ key, options: { minIndex } }) =>
-          minIndex >= 2 ? new Promise(() => undefined) : { value: { ...ENTRY, key, value }, meta: { ...META, index: minIndex + 1 } },
+          minIndex >= 2
+            ? new Promise(() => undefined)
+            : { value: { ...ENTRY, key, value }, meta: { ...META, index: minIndex + 1 } },
       });
-      const text = await read(await open(port, "/v1/watch?on=kv/big", encoding), (soFar) => soFar.includes("id: 2\n"));
+      const text = await read(await open(port, "/v1/watch?on=kv/big", encoding), (soFar) =>
+        soFar.includes("id: 2\n"),
+      );
       assert.ok(text.includes("id: 2\n"));
     });
 
@@ -116,7 +159,9 @@ for (const encoding of ENCODINGS) {
         await firstWasRead.promise;
         for (; produced < MAX_EVENTS; produced++) yield randomBytes(256 * 1024);
       }
-      const backend = Object.assign(new ScriptedBackend(), { saveSnapshot: async () => ({ chunks: chunks(), meta: META }) });
+      const backend = Object.assign(new ScriptedBackend(), {
+        saveSnapshot: async () => ({ chunks: chunks(), meta: META }),
+      });
       const { port } = await start({}, {}, {}, { backend: testOptions(backend).backend });
       const response = await open(port, "/v1/snapshot", encoding);
       const body = encoding === "gzip" ? response.pipe(createGunzip()) : response;
@@ -133,7 +178,13 @@ for (const encoding of ENCODINGS) {
 /** Waits until a counter has begun to grow and then stopped, or has reached `MAX_EVENTS`. */
 async function untilSteady(count: () => number): Promise<void> {
   const samples: number[] = [];
-  await until("the counter is steady", () => samples.push(count()) > 5 && count() > 0 && (count() >= MAX_EVENTS || samples.at(-6) === count()));
+  await until(
+    "the counter is steady",
+    () =>
+      samples.push(count()) > 5 &&
+      count() > 0 &&
+      (count() >= MAX_EVENTS || samples.at(-6) === count()),
+  );
 }
 
 describe("request bodies", { timeout: 120_000 }, () => {
@@ -147,16 +198,27 @@ describe("request bodies", { timeout: 120_000 }, () => {
       const declared = await sendRaw(port, `${head}Content-Length: ${announced + 1}\r\n\r\n`);
       const chunk = `${(collected + 1).toString(16)}\r\n${"x".repeat(collected + 1)}\r\n0\r\n\r\n`;
       const chunked = await sendRaw(port, `${head}Transfer-Encoding: chunked\r\n\r\n${chunk}`);
-      assert.deepEqual([getResponseStatus(declared.text), getResponseStatus(chunked.text)], [413, 413], `${method} ${path}`);
+      assert.deepEqual(
+        [getResponseStatus(declared.text), getResponseStatus(chunked.text)],
+        [413, 413],
+        `${method} ${path}`,
+      );
     }
   });
 
   it("pipelined requests behind a blocking query wait in the socket, and are all served", async () => {
     const blocked = createGate();
-    const { port, backend } = await start({ "KV.Get": () => blocked.promise.then(() => ({ value: ENTRY, meta: META })) });
+    const { port, backend } = await start({
+      "KV.Get": () => blocked.promise.then(() => ({ value: ENTRY, meta: META })),
+    });
     const count = 12_000;
-    const get = (path: string, headers = ""): string => `GET ${path} HTTP/1.1\r\nHost: 127.0.0.1\r\n${headers}\r\n`;
-    const requests = Buffer.from(get("/v1/kv/a?index=1") + get("/v1/status/peers").repeat(count) + get("/v1/status/peers", "Connection: close\r\n"));
+    const get = (path: string, headers = ""): string =>
+      `GET ${path} HTTP/1.1\r\nHost: 127.0.0.1\r\n${headers}\r\n`;
+    const requests = Buffer.from(
+      get("/v1/kv/a?index=1") +
+        get("/v1/status/peers").repeat(count) +
+        get("/v1/status/peers", "Connection: close\r\n"),
+    );
     const socket = await openIdleConnection(port);
     const before = liveBytes();
     socket.write(requests);

@@ -6,14 +6,23 @@ import { ScriptedBackend, testOptions } from "./scripted-backend.ts";
 const OFF = "Connect must be enabled in order to use this endpoint";
 
 /** Responses recorded from Consul 1.8.7 with Connect disabled and no data. */
-const RESPONSES: readonly (readonly [request: string, status: number, text: string, index?: string])[] = [
+const RESPONSES: readonly (readonly [
+  request: string,
+  status: number,
+  text: string,
+  index?: string,
+])[] = [
   ["GET agent/connect/ca/roots", 500, OFF],
   ["GET agent/connect/ca/leaf/x", 500, OFF],
   ["GET connect/ca/roots", 500, OFF, "1"],
   ["PUT connect/ca/configuration", 500, OFF],
   ["GET discovery-chain/x", 500, OFF, "1"],
   ["GET discovery-chain/", 400, "Bad request: Missing chain name"],
-  ["POST agent/connect/authorize", 200, '{"Authorized":true,"Reason":"ACLs disabled, access is allowed by default"}'],
+  [
+    "POST agent/connect/authorize",
+    200,
+    '{"Authorized":true,"Reason":"ACLs disabled, access is allowed by default"}',
+  ],
   ["GET catalog/gateway-services/x", 200, "null", "1"],
   ["GET catalog/gateway-services/", 400, "Missing gateway name"],
   ["GET health/ingress/x", 200, "[]", "1"],
@@ -22,14 +31,23 @@ const RESPONSES: readonly (readonly [request: string, status: number, text: stri
   ["GET internal/federation-state/x", 404, ""],
   ["GET config/service-defaults", 200, "[]", "1"],
   ["GET config/service-defaults?index=1&wait=1ms", 200, "[]", "1"],
-  ["GET config/service-defaults/x/y", 404, 'Config entry not found for "service-defaults" / "x/y"', "1"],
+  [
+    "GET config/service-defaults/x/y",
+    404,
+    'Config entry not found for "service-defaults" / "x/y"',
+    "1",
+  ],
   ["GET config/bogus/x", 500, "invalid config entry kind: bogus"],
   ["DELETE config/bogus/x", 400, "invalid config entry kind: bogus"],
   ["DELETE config/service-defaults", 404, "Must provide both a kind and name to delete"],
   ["DELETE config/service-defaults/x", 200, "{}"],
   ["GET connect/intentions", 200, "[]", "1"],
   ["GET connect/intentions/match", 500, "required query parameter 'by' not set"],
-  ["GET connect/intentions/match?by=x&name=y", 500, "'by' parameter must be one of 'source' or 'destination'"],
+  [
+    "GET connect/intentions/match?by=x&name=y",
+    500,
+    "'by' parameter must be one of 'source' or 'destination'",
+  ],
   ["GET connect/intentions/match?by=source&name=a&name=b", 200, '{"a":null,"b":null}'],
   ["GET connect/intentions/check?source=a&destination=b", 200, '{"Allowed":true}'],
   ["GET connect/intentions/00000000-0000-0000-0000-0000000000aa", 404, "Intention not found"],
@@ -39,7 +57,10 @@ const RESPONSES: readonly (readonly [request: string, status: number, text: stri
 describe("service mesh stubs", () => {
   let server: HttpServer;
   before(async () => {
-    server = await startHttp({ ...testOptions(new ScriptedBackend()), listenAddresses: ["127.0.0.1:0"] });
+    server = await startHttp({
+      ...testOptions(new ScriptedBackend()),
+      listenAddresses: ["127.0.0.1:0"],
+    });
   });
   after(() => server[Symbol.asyncDispose]());
 
@@ -47,15 +68,24 @@ describe("service mesh stubs", () => {
     it(`responds to ${request} like Consul with Connect disabled`, async () => {
       const [method = "", path = ""] = request.split(" ");
       const response = await fetch(`http://${server.addresses[0]}/v1/${path}`, { method });
-      assert.deepEqual([response.status, await response.text(), response.headers.get("x-consul-index")], [status, text, index]);
+      assert.deepEqual(
+        [response.status, await response.text(), response.headers.get("x-consul-index")],
+        [status, text, index],
+      );
     });
   }
 
   for (const request of ["PUT config", "POST connect/intentions", "PUT connect/intentions/x"]) {
     it(`rejects ${request}`, async () => {
       const [method = "", path = ""] = request.split(" ");
-      const response = await fetch(`http://${server.addresses[0]}/v1/${path}`, { method, body: "{}" });
-      assert.deepEqual([response.status, await response.text()], [500, "Kvorum has no service mesh: config entries and intentions are not kept"]);
+      const response = await fetch(`http://${server.addresses[0]}/v1/${path}`, {
+        method,
+        body: "{}",
+      });
+      assert.deepEqual(
+        [response.status, await response.text()],
+        [500, "Kvorum has no service mesh: config entries and intentions are not kept"],
+      );
     });
   }
 });

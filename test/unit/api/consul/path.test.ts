@@ -8,9 +8,24 @@ import { bytesToByteString, utf8ToByteString } from "../../../../src/lib/util/by
 
 describe("parseTarget (Go url.ParseRequestURI)", () => {
   it("splits the path from the query and decodes only the path", () => {
-    assert.deepEqual(parseTarget("/v1/kv/a%20b%2F%C3%BC?x=%20"), { origin: "", path: utf8ToByteString("/v1/kv/a b/ü"), cleaned: undefined, query: "x=%20" });
-    assert.deepEqual(parseTarget("http://kit:1/v1/kv/a?raw"), { origin: "http://kit:1", path: "/v1/kv/a", cleaned: undefined, query: "raw" });
-    assert.deepEqual(parseTarget("/v1/kv/a+b"), { origin: "", path: "/v1/kv/a+b", cleaned: undefined, query: "" });
+    assert.deepEqual(parseTarget("/v1/kv/a%20b%2F%C3%BC?x=%20"), {
+      origin: "",
+      path: utf8ToByteString("/v1/kv/a b/ü"),
+      cleaned: undefined,
+      query: "x=%20",
+    });
+    assert.deepEqual(parseTarget("http://kit:1/v1/kv/a?raw"), {
+      origin: "http://kit:1",
+      path: "/v1/kv/a",
+      cleaned: undefined,
+      query: "raw",
+    });
+    assert.deepEqual(parseTarget("/v1/kv/a+b"), {
+      origin: "",
+      path: "/v1/kv/a+b",
+      cleaned: undefined,
+      query: "",
+    });
   });
 
   for (const raw of ["foo", "", "/v1/kv/%ZZ", "/v1/kv/%4", "/v1/kv/%"]) {
@@ -34,12 +49,17 @@ describe("cleanPath (Go net/http cleanPath)", () => {
     ["/v1/kv/...", "/v1/kv/..."],
     ["", "/"],
   ];
-  for (const [path, clean] of cases) it(`normalizes ${path} to ${clean}`, () => assert.equal(cleanPath(utf8ToByteString(path)), clean));
+  for (const [path, clean] of cases)
+    it(`normalizes ${path} to ${clean}`, () =>
+      assert.equal(cleanPath(utf8ToByteString(path)), clean));
 });
 
 describe("escapePath (Go URL.EscapedPath)", () => {
   it("escapes bytes that are not valid in a path", () => {
-    assert.equal(escapePath(bytesToByteString(Uint8Array.of(0x2f, 0x20, 0xff, 0x3f, 0x25))), "/%20%FF%3F%25");
+    assert.equal(
+      escapePath(bytesToByteString(Uint8Array.of(0x2f, 0x20, 0xff, 0x3f, 0x25))),
+      "/%20%FF%3F%25",
+    );
     assert.equal(escapePath(utf8ToByteString("/a-b_c.d~$&+,/:;=@")), "/a-b_c.d~$&+,/:;=@");
   });
 });
@@ -49,7 +69,14 @@ describe("Query (Go url.ParseQuery)", () => {
     const query = Query.parse("a=1&b;c=x+y%21&a=2&&=&tag=p&tag=q");
     assert.ok(query !== undefined);
     assert.deepEqual(
-      [query.get("a"), query.has("b"), query.get("b"), query.get("c"), query.get("none"), query.has("none")],
+      [
+        query.get("a"),
+        query.has("b"),
+        query.get("b"),
+        query.get("c"),
+        query.get("none"),
+        query.has("none"),
+      ],
       ["1", true, "", "x y!", "", false],
     );
     assert.deepEqual(query.all("tag"), ["p", "q"]);
@@ -60,7 +87,8 @@ describe("Query (Go url.ParseQuery)", () => {
     assert.equal(Query.parse("a=%"), undefined);
   });
 
-  it("preserves bytes that are not valid UTF-8", () => assert.equal(Query.parse("separator=%ff")?.bytes("separator"), "\u00ff"));
+  it("preserves bytes that are not valid UTF-8", () =>
+    assert.equal(Query.parse("separator=%ff")?.bytes("separator"), "\u00ff"));
 });
 
 describe("acceptsGzip (Consul's gzip handler)", () => {
@@ -81,18 +109,30 @@ describe("acceptsGzip (Consul's gzip handler)", () => {
     ["*", false],
     ["identity", false],
   ];
-  for (const [header, accepted] of cases) it(`returns ${accepted} for ${JSON.stringify(header)}`, () => assert.equal(acceptsGzip(header), accepted));
+  for (const [header, accepted] of cases)
+    it(`returns ${accepted} for ${JSON.stringify(header)}`, () =>
+      assert.equal(acceptsGzip(header), accepted));
 });
 
 describe("numbers (Go strconv)", () => {
   it("parses the full uint64 range and returns Go's error messages", () => {
     assert.equal(parseUint("18446744073709551615"), 18446744073709551615n);
-    assert.equal(parseUint("18446744073709551616"), 'strconv.ParseUint: parsing "18446744073709551616": value out of range');
-    for (const text of ["", "-1", "+5", "1.0", "0x10", "abc"]) assert.equal(parseUint(text), `strconv.ParseUint: parsing "${text}": invalid syntax`);
+    assert.equal(
+      parseUint("18446744073709551616"),
+      'strconv.ParseUint: parsing "18446744073709551616": value out of range',
+    );
+    for (const text of ["", "-1", "+5", "1.0", "0x10", "abc"])
+      assert.equal(parseUint(text), `strconv.ParseUint: parsing "${text}": invalid syntax`);
   });
 
   it("parses integers and booleans", () => {
-    assert.deepEqual([parseInteger("-7"), parseInteger("x")], [-7, 'strconv.Atoi: parsing "x": invalid syntax']);
-    assert.deepEqual([parseBool("t"), parseBool("0"), parseBool("maybe")], [true, false, 'strconv.ParseBool: parsing "maybe": invalid syntax']);
+    assert.deepEqual(
+      [parseInteger("-7"), parseInteger("x")],
+      [-7, 'strconv.Atoi: parsing "x": invalid syntax'],
+    );
+    assert.deepEqual(
+      [parseBool("t"), parseBool("0"), parseBool("maybe")],
+      [true, false, 'strconv.ParseBool: parsing "maybe": invalid syntax'],
+    );
   });
 });

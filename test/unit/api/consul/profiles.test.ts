@@ -12,20 +12,35 @@ describe("profiles", () => {
     server = undefined;
   });
 
-  async function getProfile(path: string, profiler: RealProfiler | undefined): Promise<{ readonly status: number; readonly text: string }> {
-    server ??= await startHttp({ ...testOptions(new ScriptedBackend({}), {}, new TestLog(), { profiler }), listenAddresses: ["127.0.0.1:0"] });
+  async function getProfile(
+    path: string,
+    profiler: RealProfiler | undefined,
+  ): Promise<{ readonly status: number; readonly text: string }> {
+    server ??= await startHttp({
+      ...testOptions(new ScriptedBackend({}), {}, new TestLog(), { profiler }),
+      listenAddresses: ["127.0.0.1:0"],
+    });
     const response = await fetch(`http://${server.addresses[0]}/debug/pprof/${path}`);
     return { status: response.status, text: await response.text() };
   }
 
   it("responds with 401 when enable_debug is off, as Consul does", async () => {
-    assert.deepEqual(await getProfile("heap", undefined), { status: 401, text: "ACL support disabled" });
+    assert.deepEqual(await getProfile("heap", undefined), {
+      status: 401,
+      text: "ACL support disabled",
+    });
   });
 
   it("reports memory use and pending operations", async () => {
     const profiler = new RealProfiler();
-    const heap = JSON.parse((await getProfile("heap", profiler)).text) as { Process: { rss: number }; Spaces: { Name: string }[] };
-    const waits = JSON.parse((await getProfile("goroutine", profiler)).text) as Record<string, number>;
+    const heap = JSON.parse((await getProfile("heap", profiler)).text) as {
+      Process: { rss: number };
+      Spaces: { Name: string }[];
+    };
+    const waits = JSON.parse((await getProfile("goroutine", profiler)).text) as Record<
+      string,
+      number
+    >;
 
     assert.ok(heap.Process.rss > 0);
     assert.ok(heap.Spaces.some(({ Name }) => Name === "old_space"));
@@ -45,13 +60,19 @@ describe("profiles", () => {
     const third = await getProfile("profile?seconds=1", profiler);
 
     assert.ok(profile.nodes.length > 0);
-    assert.deepEqual(second, { status: 500, text: "Could not enable CPU profiling: cpu profiling already in use" });
+    assert.deepEqual(second, {
+      status: 500,
+      text: "Could not enable CPU profiling: cpu profiling already in use",
+    });
     assert.equal(third.status, 200);
     assert.ok((JSON.parse(third.text) as { nodes: unknown[] }).nodes.length > 0);
   });
 
   it("rejects an unknown profile or an invalid duration", async () => {
-    assert.deepEqual(await getProfile("nosuch", new RealProfiler()), { status: 404, text: "Unknown profile\n" });
+    assert.deepEqual(await getProfile("nosuch", new RealProfiler()), {
+      status: 404,
+      text: "Unknown profile\n",
+    });
     assert.equal((await getProfile("profile?seconds=x", new RealProfiler())).status, 400);
   });
 });

@@ -1,6 +1,17 @@
-import type { AgentEvent, AgentApi, HttpConfig, HttpOptions } from "../../../../src/api/consul/index.ts";
+import type {
+  AgentApi,
+  AgentEvent,
+  HttpConfig,
+  HttpOptions,
+} from "../../../../src/api/consul/index.ts";
 import { realClock } from "../../../../src/lib/platform/clock.ts";
-import type { Clock, Logger, LogHub, LogLine, Metrics } from "../../../../src/lib/platform/index.ts";
+import type {
+  Clock,
+  Logger,
+  LogHub,
+  LogLine,
+  Metrics,
+} from "../../../../src/lib/platform/index.ts";
 import { EMPTY_BYTES } from "../../../../src/lib/util/byte-string.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import type {
@@ -9,23 +20,39 @@ import type {
   KvEntry,
   LocalCheck,
   MethodName,
+  MethodRequest,
+  MethodResponse,
   NodeCoordinate,
   PreparedQueryResult,
   ReadMeta,
-  MethodRequest,
-  MethodResponse,
   ServiceInstance,
   Session,
 } from "../../../../src/model/index.ts";
-import { SAMPLE_AUTOPILOT, sampleCheck, sampleQuery, sampleService } from "../../../support/samples.ts";
+import {
+  SAMPLE_AUTOPILOT,
+  sampleCheck,
+  sampleQuery,
+  sampleService,
+} from "../../../support/samples.ts";
 
 /** Handlers by RPC method. The second argument registers a callback for client disconnects. */
 export type Script = {
-  [M in MethodName]?: (request: MethodRequest<M>, onCancel: ((cancel: () => void) => void) | undefined) => MethodResponse<M> | Promise<MethodResponse<M>>;
+  [M in MethodName]?: (
+    request: MethodRequest<M>,
+    onCancel: ((cancel: () => void) => void) | undefined,
+  ) => MethodResponse<M> | Promise<MethodResponse<M>>;
 };
 
 export const META: ReadMeta = { index: 42, lastContactMs: 0, knownLeader: true };
-export const ENTRY: KvEntry = { key: EMPTY_BYTES, value: EMPTY_BYTES, flags: 0n, lockIndex: 0, session: "", createIndex: 41, modifyIndex: 42 };
+export const ENTRY: KvEntry = {
+  key: EMPTY_BYTES,
+  value: EMPTY_BYTES,
+  flags: 0n,
+  lockIndex: 0,
+  session: "",
+  createIndex: 41,
+  modifyIndex: 42,
+};
 export const NODE: CatalogNode = {
   id: "",
   node: "n1",
@@ -36,7 +63,11 @@ export const NODE: CatalogNode = {
   createIndex: 1,
   modifyIndex: 2,
 };
-export const SERVICE: ServiceInstance = { ...sampleService("web", { tags: ["a"] }), createIndex: 1, modifyIndex: 2 };
+export const SERVICE: ServiceInstance = {
+  ...sampleService("web", { tags: ["a"] }),
+  createIndex: 1,
+  modifyIndex: 2,
+};
 const CHECK: LocalCheck = sampleCheck("service:web", {
   name: "Service 'web' check",
   serviceId: "web",
@@ -59,8 +90,17 @@ export const SESSION: Session = {
 const QUERY = sampleQuery({ id: SESSION.id, createIndex: 1, modifyIndex: 1 });
 const AUTOPILOT = { ...SAMPLE_AUTOPILOT, createIndex: 4, modifyIndex: 4 };
 
-const FOUND: PreparedQueryResult = { service: "web", instances: [{ node: NODE, service: SERVICE, checks: [] }], ttl: "", datacenter: "dc1" };
-const COORDINATE: NodeCoordinate = { node: "n1", segment: "", coord: { vec: [0, 0, 0, 0, 0, 0, 0, 0.5], error: 1.5, adjustment: 0, height: 0.00001 } };
+const FOUND: PreparedQueryResult = {
+  service: "web",
+  instances: [{ node: NODE, service: SERVICE, checks: [] }],
+  ttl: "",
+  datacenter: "dc1",
+};
+const COORDINATE: NodeCoordinate = {
+  node: "n1",
+  segment: "",
+  coord: { vec: [0, 0, 0, 0, 0, 0, 0, 0.5], error: 1.5, adjustment: 0, height: 0.00001 },
+};
 
 const NO_ACL = { rows: {}, names: {} };
 
@@ -88,17 +128,40 @@ const DEFAULTS: Required<Script> = {
   "Health.Node": () => ({ value: [], meta: META }),
   "Health.Checks": () => ({ value: [], meta: META }),
   "Health.State": () => ({ value: [], meta: META }),
-  "Health.ServiceNodes": () => ({ value: [{ node: NODE, service: SERVICE, checks: [] }], meta: META }),
-  "Health.Instances": () => ({ value: { instances: [{ node: NODE, service: SERVICE, checks: [] }], total: 2, next: "d2Vi" }, meta: META }),
-  "Internal.Nodes": () => ({ value: [{ node: NODE, services: [SERVICE], checks: [] }], meta: META }),
+  "Health.ServiceNodes": () => ({
+    value: [{ node: NODE, service: SERVICE, checks: [] }],
+    meta: META,
+  }),
+  "Health.Instances": () => ({
+    value: { instances: [{ node: NODE, service: SERVICE, checks: [] }], total: 2, next: "d2Vi" },
+    meta: META,
+  }),
+  "Internal.Nodes": () => ({
+    value: [{ node: NODE, services: [SERVICE], checks: [] }],
+    meta: META,
+  }),
   "Internal.Node": () => ({ value: { node: NODE, services: [SERVICE], checks: [] }, meta: META }),
-  "Internal.Services": () => ({ value: [{ node: NODE, service: SERVICE, checks: [] }], meta: META }),
+  "Internal.Services": () => ({
+    value: [{ node: NODE, service: SERVICE, checks: [] }],
+    meta: META,
+  }),
   "Coordinate.Update": () => undefined,
   "Coordinate.ListNodes": () => ({ value: [COORDINATE], meta: META }),
   "Coordinate.Node": () => ({ value: [COORDINATE], meta: META }),
   "Coordinate.Datacenters": () => [{ datacenter: "dc1", areaId: "wan", coordinates: [COORDINATE] }],
   "Event.Fire": () => undefined,
-  "Operator.Keyring": () => [{ wan: false, datacenter: "dc1", segment: "", messages: {}, keys: { AAAA: 1 }, primaryKeys: { AAAA: 1 }, nodes: 1, error: "" }],
+  "Operator.Keyring": () => [
+    {
+      wan: false,
+      datacenter: "dc1",
+      segment: "",
+      messages: {},
+      keys: { AAAA: 1 },
+      primaryKeys: { AAAA: 1 },
+      nodes: 1,
+      error: "",
+    },
+  ],
   "Query.Create": () => QUERY.id,
   "Query.Update": () => undefined,
   "Query.Delete": () => undefined,
@@ -120,20 +183,50 @@ const DEFAULTS: Required<Script> = {
   "Swarm.NameAttached": () => undefined,
   "Swarm.Detach": () => undefined,
   "Swarm.JoinVersion": () => ({ value: "", meta: META }),
-  "Swarm.Restricted": () => ({ value: false, meta: { index: 1, lastContactMs: 0, knownLeader: true } }),
+  "Swarm.Restricted": () => ({
+    value: false,
+    meta: { index: 1, lastContactMs: 0, knownLeader: true },
+  }),
   "Swarm.Authorities": () => ({ value: [], meta: META }),
-  "Swarm.RenewToken": () => ({ secretId: "", joinVersion: "", defaultPolicy: "deny", needsKeyList: false }),
-  "Swarm.Networks": () => ({ value: { dataPathPort: 4789, nodes: {}, networks: [], attachable: [] }, meta: META }),
-  "Swarm.Assignments": () => ({ value: { node: undefined, tasks: [], secrets: [], configs: [], networks: [] }, meta: META }),
+  "Swarm.RenewToken": () => ({
+    secretId: "",
+    joinVersion: "",
+    defaultPolicy: "deny",
+    needsKeyList: false,
+  }),
+  "Swarm.Networks": () => ({
+    value: { dataPathPort: 4789, nodes: {}, networks: [], attachable: [] },
+    meta: META,
+  }),
+  "Swarm.Assignments": () => ({
+    value: { node: undefined, tasks: [], secrets: [], configs: [], networks: [] },
+    meta: META,
+  }),
   "Swarm.Services": () => ({ value: [], meta: META }),
   "Swarm.Tasks": () => ({ value: [], meta: META }),
   "Swarm.Nodes": () => ({ value: [], meta: META }),
   "Acl.Read": () => ({ value: NO_ACL, meta: META }),
   "Acl.Self": () => ({ value: NO_ACL, meta: META }),
-  "Acl.Resolve": () => ({ value: { accessorId: "", isManagement: false, rules: [], services: [], nodes: [], expiresAt: undefined }, meta: META }),
+  "Acl.Resolve": () => ({
+    value: {
+      accessorId: "",
+      isManagement: false,
+      rules: [],
+      services: [],
+      nodes: [],
+      expiresAt: undefined,
+    },
+    meta: META,
+  }),
   "Acl.Write": () => NO_ACL,
   "Acl.Delete": () => undefined,
-  "Acl.Replication": () => ({ source: "", running: false, indexes: { policies: 0, roles: 0, tokens: 0 }, lastSuccess: 0, lastError: 0 }),
+  "Acl.Replication": () => ({
+    source: "",
+    running: false,
+    indexes: { policies: 0, roles: 0, tokens: 0 },
+    lastSuccess: 0,
+    lastError: 0,
+  }),
   "Acl.Bootstrap": () => NO_ACL,
   "Acl.Introduce": () => ({ secretId: "" }),
   "Acl.Login": () => NO_ACL,
@@ -144,8 +237,16 @@ const DEFAULTS: Required<Script> = {
   "Status.Server": () => {
     throw new KvorumError("internal", "no route asks this");
   },
-  "Journal.Read": () => ({ journal: "j", server: "n1", last: 1, hasGap: false, events: [{ id: 1, at: 0, what: { kind: "restore" } }] }),
-  "Operator.RaftServers": () => [{ id: SESSION.id, name: "n1", address: "10.0.0.1:8300", voter: true, stats: undefined }],
+  "Journal.Read": () => ({
+    journal: "j",
+    server: "n1",
+    last: 1,
+    hasGap: false,
+    events: [{ id: 1, at: 0, what: { kind: "restore" } }],
+  }),
+  "Operator.RaftServers": () => [
+    { id: SESSION.id, name: "n1", address: "10.0.0.1:8300", voter: true, stats: undefined },
+  ],
   "Operator.RaftTrace": () => undefined,
   "Operator.RaftConfiguration": () => ({ servers: [], index: 0 }),
   "Operator.RaftRemovePeer": () => undefined,
@@ -166,7 +267,11 @@ export class ScriptedBackend implements Backend {
     this.#script = { ...DEFAULTS, ...script };
   }
 
-  async call<M extends MethodName>(method: M, request: MethodRequest<M>, onCancel?: (cancel: () => void) => void): Promise<MethodResponse<M>> {
+  async call<M extends MethodName>(
+    method: M,
+    request: MethodRequest<M>,
+    onCancel?: (cancel: () => void) => void,
+  ): Promise<MethodResponse<M>> {
     this.asked.push({ method, request });
     const handler = this.#script[method] as (
       request: MethodRequest<M>,
@@ -204,7 +309,8 @@ export class TestLog implements LogHub {
 
   #named(name: string): Logger {
     const at = (level: LogLine["level"]) => (message: string) => {
-      for (const listener of this.#listeners) listener({ at: realClock.wall(), level, name, message, fields: undefined });
+      for (const listener of this.#listeners)
+        listener({ at: realClock.wall(), level, name, message, fields: undefined });
     };
     const wants = (): boolean => this.listening > 0;
     return {
@@ -257,7 +363,15 @@ const AGENT: AgentApi = {
   join: async () => ({ joined: 1, errors: [] }),
   forceLeave: async () => undefined,
   events: {
-    fire: async ({ name, payload, nodeFilter, serviceFilter, tagFilter }) => ({ ...EVENT, name, payload, nodeFilter, serviceFilter, tagFilter, ltime: 0n }),
+    fire: async ({ name, payload, nodeFilter, serviceFilter, tagFilter }) => ({
+      ...EVENT,
+      name,
+      payload,
+      nodeFilter,
+      serviceFilter,
+      tagFilter,
+      ltime: 0n,
+    }),
     recent: () => [EVENT],
     onNext: () => ({ [Symbol.dispose]: () => undefined }),
   },
@@ -265,7 +379,8 @@ const AGENT: AgentApi = {
     services: () => [SERVICE],
     checks: () => [CHECK],
     checksOf: () => [CHECK],
-    service: (id) => (id === SERVICE.id ? { service: SERVICE, hash: "0123456789abcdef" } : undefined),
+    service: (id) =>
+      id === SERVICE.id ? { service: SERVICE, hash: "0123456789abcdef" } : undefined,
     onService: () => ({ [Symbol.dispose]: () => undefined }),
     registerService: async () => undefined,
     deregisterService: async () => undefined,
@@ -280,8 +395,17 @@ const AGENT: AgentApi = {
   reload: async () => undefined,
   leave: async () => undefined,
   metrics: {
-    report: () => ({ Timestamp: "2026-11-20 10:48:30 +0000 UTC", Gauges: [{ Name: "consul.x", Value: 1, Labels: {} }], Points: [], Counters: [], Samples: [] }),
-    prometheus: async () => ({ contentType: "text/plain; version=0.0.4; charset=utf-8", text: "# HELP consul_x x\n" }),
+    report: () => ({
+      Timestamp: "2026-11-20 10:48:30 +0000 UTC",
+      Gauges: [{ Name: "consul.x", Value: 1, Labels: {} }],
+      Points: [],
+      Counters: [],
+      Samples: [],
+    }),
+    prometheus: async () => ({
+      contentType: "text/plain; version=0.0.4; charset=utf-8",
+      text: "# HELP consul_x x\n",
+    }),
   },
 };
 
@@ -317,7 +441,12 @@ export function testOptions(
     backend,
     agent: { ...AGENT, ...agent },
     config: { ...HTTP_DEFAULTS, datacenter: "dc1", nodeName: "n1", version: "1.8.7", ...config },
-    platform: { clock, random: { int: () => 0, bytes: (count) => new Uint8Array(count) }, log, metrics: NO_METRICS },
+    platform: {
+      clock,
+      random: { int: () => 0, bytes: (count) => new Uint8Array(count) },
+      log,
+      metrics: NO_METRICS,
+    },
     log,
   };
 }

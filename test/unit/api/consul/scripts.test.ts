@@ -8,7 +8,7 @@ import { CancelledError } from "../../../../src/lib/util/errors.ts";
 import { until } from "../../../support/until.ts";
 import { ENTRY, META, ScriptedBackend, testOptions } from "./scripted-backend.ts";
 import { start } from "./started.ts";
-import { getResponseBody, openIdleConnection, getResponseStatus, turns } from "./wire-client.ts";
+import { getResponseBody, getResponseStatus, openIdleConnection, turns } from "./wire-client.ts";
 
 const HELD_INDEX = 7;
 
@@ -19,7 +19,10 @@ describe("a half-closed client", () => {
   ]) {
     it(`receives a response from ${handler}, even to a blocking query (RFC 9293 §3.6)`, async () => {
       const { port, held } = await startBlockingServer();
-      const put = sendAndHalfClose(port, `PUT /v1/kv/a HTTP/1.1\r\nHost: x\r\n${extraHeader}Content-Length: 1\r\n\r\n1`);
+      const put = sendAndHalfClose(
+        port,
+        `PUT /v1/kv/a HTTP/1.1\r\nHost: x\r\n${extraHeader}Content-Length: 1\r\n\r\n1`,
+      );
       assert.equal(getResponseBody(await put), "true");
 
       const socket = connect({ port, host: "127.0.0.1", allowHalfOpen: true });
@@ -74,7 +77,10 @@ describe("a half-closed client", () => {
  * Starts a server whose blocking queries wait until the test releases them or the client
  * disconnects.
  */
-async function startBlockingServer(): Promise<{ readonly port: number; readonly held: { waiting: number; answer(): void } }> {
+async function startBlockingServer(): Promise<{
+  readonly port: number;
+  readonly held: { waiting: number; answer(): void };
+}> {
   const held = { waiting: 0, answer: (): void => {} };
   const { port } = await start({
     "KV.Get": (_request, onCancel) =>
@@ -93,14 +99,22 @@ async function startBlockingServer(): Promise<{ readonly port: number; readonly 
 describe("nonstandard request heads", () => {
   const heads: readonly (readonly [what: string, head: string])[] = [
     ["bare line feeds", "GET /v1/kv/a?raw HTTP/1.0\n\n"],
-    ["bare line feeds with headers", "GET /v1/kv/a?raw HTTP/1.1\nHost: x\nConnection: keep-alive\n\n"],
+    [
+      "bare line feeds with headers",
+      "GET /v1/kv/a?raw HTTP/1.1\nHost: x\nConnection: keep-alive\n\n",
+    ],
     ["a folded header", "GET /v1/kv/a?raw HTTP/1.0\r\nX-Name: a\r\n b\r\n\tc\r\n\r\n"],
-    ["a repeated Content-Length", "PUT /v1/kv/a HTTP/1.0\r\nContent-Length: 1\r\ncontent-length:1\r\n\r\n1"],
+    [
+      "a repeated Content-Length",
+      "PUT /v1/kv/a HTTP/1.0\r\nContent-Length: 1\r\ncontent-length:1\r\n\r\n1",
+    ],
   ];
   for (const [what, head] of heads) {
     it(`are accepted in one or several packets: ${what} (RFC 9112 §2.2, §5.2)`, async () => {
       await using server = await startHttp({
-        ...testOptions(new ScriptedBackend({ "KV.Get": async () => ({ value: ENTRY, meta: META }) })),
+        ...testOptions(
+          new ScriptedBackend({ "KV.Get": async () => ({ value: ENTRY, meta: META }) }),
+        ),
         listenAddresses: ["127.0.0.1:0"],
       });
       const { port } = parseAddress(server.addresses[0] ?? "");
@@ -117,12 +131,25 @@ describe("nonstandard request heads", () => {
   }
 
   it("are rejected with a reason if they are ambiguous or incomplete", async () => {
-    await using server = await startHttp({ ...testOptions(new ScriptedBackend()), listenAddresses: ["127.0.0.1:0"] });
+    await using server = await startHttp({
+      ...testOptions(new ScriptedBackend()),
+      listenAddresses: ["127.0.0.1:0"],
+    });
     const { port } = parseAddress(server.addresses[0] ?? "");
-    const put = (headers: string): Promise<string> => sendAndHalfClose(port, `PUT /v1/kv/a HTTP/1.1\r\nHost: x\r\n${headers}\r\n1`);
-    assert.match(await put("Content-Length: 1\r\nContent-Length: 2\r\n"), /^HTTP\/1\.1 400 Bad Request: .*Content-Length/);
-    assert.match(await put("Content-Length: 1\r\nTransfer-Encoding: chunked\r\n"), /^HTTP\/1\.1 400 Bad Request: .*Transfer-Encoding/);
-    assert.match(await sendAndHalfClose(port, "GET /v1/kv/a HTTP/1.1\r\nHo"), /^HTTP\/1\.1 400 Bad Request/);
+    const put = (headers: string): Promise<string> =>
+      sendAndHalfClose(port, `PUT /v1/kv/a HTTP/1.1\r\nHost: x\r\n${headers}\r\n1`);
+    assert.match(
+      await put("Content-Length: 1\r\nContent-Length: 2\r\n"),
+      /^HTTP\/1\.1 400 Bad Request: .*Content-Length/,
+    );
+    assert.match(
+      await put("Content-Length: 1\r\nTransfer-Encoding: chunked\r\n"),
+      /^HTTP\/1\.1 400 Bad Request: .*Transfer-Encoding/,
+    );
+    assert.match(
+      await sendAndHalfClose(port, "GET /v1/kv/a HTTP/1.1\r\nHo"),
+      /^HTTP\/1\.1 400 Bad Request/,
+    );
   });
 });
 

@@ -28,7 +28,11 @@ describe("readShared", () => {
           resolve(bytes.toString());
           return true;
         };
-        assert.equal(readShared(here, onRead, log), true, "this Node version supports shared reads");
+        assert.equal(
+          readShared(here, onRead, log),
+          true,
+          "this Node version supports shared reads",
+        );
       });
       there.write("hello");
       assert.equal(await received, "hello");
@@ -62,12 +66,14 @@ describe("readShared", () => {
   it("warns once if Node's private fields are missing", (t) => {
     const warn = t.mock.method(log, "warn");
     const socket = Object.assign(new Socket(), { _handle: {} });
-    for (let attempt = 0; attempt < 2; attempt++) assert.equal(readShared(socket, Boolean, log), false);
+    for (let attempt = 0; attempt < 2; attempt++)
+      assert.equal(readShared(socket, Boolean, log), false);
     assert.equal(warn.mock.callCount(), 1);
   });
 
   it("returns false for unsupported sockets", () => {
     const onRead = (): boolean => true;
-    for (const other of [new Socket(), new Duplex() as Socket]) assert.equal(readShared(other, onRead, log), false);
+    for (const other of [new Socket(), new Duplex() as Socket])
+      assert.equal(readShared(other, onRead, log), false);
   });
 });

@@ -1,5 +1,11 @@
 import { after } from "node:test";
-import { type AgentApi, type HttpConfig, type HttpOptions, type HttpServer, startHttp } from "../../../../src/api/consul/index.ts";
+import {
+  type AgentApi,
+  type HttpConfig,
+  type HttpOptions,
+  type HttpServer,
+  startHttp,
+} from "../../../../src/api/consul/index.ts";
 import { type Script, ScriptedBackend, TestLog, testOptions } from "./scripted-backend.ts";
 import { sendRaw } from "./wire-client.ts";
 
@@ -23,7 +29,12 @@ export async function start(
 ): Promise<Started> {
   const backend = new ScriptedBackend(script);
   const options = testOptions(backend, config, new TestLog(), agent);
-  const server = await startHttp({ ...options, ...more, platform: { ...options.platform, ...more.platform }, listenAddresses: ["127.0.0.1:0"] });
+  const server = await startHttp({
+    ...options,
+    ...more,
+    platform: { ...options.platform, ...more.platform },
+    listenAddresses: ["127.0.0.1:0"],
+  });
   open.push(server);
   return { port: Number(server.addresses[0]?.split(":").at(-1)), backend, log: options.log };
 }
@@ -34,5 +45,10 @@ export async function get(port: number, target: string, headers = ""): Promise<s
 }
 
 export async function put(port: number, target: string, body = ""): Promise<string> {
-  return (await sendRaw(port, `PUT ${target} HTTP/1.1\r\nHost: x\r\nContent-Length: ${Buffer.byteLength(body)}\r\n\r\n${body}`)).text;
+  return (
+    await sendRaw(
+      port,
+      `PUT ${target} HTTP/1.1\r\nHost: x\r\nContent-Length: ${Buffer.byteLength(body)}\r\n\r\n${body}`,
+    )
+  ).text;
 }

@@ -33,16 +33,27 @@ describe("RouteTable (Go ServeMux)", () => {
     ["/v1", undefined],
     ["/", undefined],
   ];
-  for (const [path, pattern] of cases) it(`resolves ${path} to ${pattern ?? "nothing"}`, () => assert.equal(patternFor(path), pattern));
+  for (const [path, pattern] of cases)
+    it(`resolves ${path} to ${pattern ?? "nothing"}`, () =>
+      assert.equal(patternFor(path), pattern));
 
   it("lists allowed methods in table order", () => {
-    const allowed = (pattern: string) => table.endpoints.find((endpoint) => endpoint.pattern === pattern)?.allow;
+    const allowed = (pattern: string) =>
+      table.endpoints.find((endpoint) => endpoint.pattern === pattern)?.allow;
     assert.equal(allowed("/v1/kv/"), "OPTIONS,GET,PUT,DELETE");
     assert.equal(allowed("/v1/operator/keyring"), "OPTIONS,GET,POST,PUT,DELETE");
   });
 
   it("rejects two routes with the same method and path", () => {
-    const route: Route = { method: "GET", path: "/v1/x", about: "", parameters: [], body: NO_BODY, answers: {}, handle: () => assert.fail() };
+    const route: Route = {
+      method: "GET",
+      path: "/v1/x",
+      about: "",
+      parameters: [],
+      body: NO_BODY,
+      answers: {},
+      handle: () => assert.fail(),
+    };
     assert.throws(() => new RouteTable([route, route]), { name: "BugError" });
   });
 });
@@ -66,7 +77,9 @@ describe("the route table", () => {
       assert.ok(Object.keys(route.answers).length > 0);
       const inPath = /\*(.+)$/.exec(route.path)?.[1];
       assert.deepEqual(
-        route.parameters.filter((parameter) => parameter.in === "path").map((parameter) => parameter.name),
+        route.parameters
+          .filter((parameter) => parameter.in === "path")
+          .map((parameter) => parameter.name),
         inPath === undefined ? [] : [inPath],
       );
     });
@@ -76,10 +89,17 @@ describe("the route table", () => {
     const document = JSON.parse(JSON.stringify(describeRoutes(ROUTES, "1.2.3")));
     assert.equal(document.openapi, "3.1.0");
     assert.equal(document.info.version, "1.2.3");
-    const operations: { operationId: string; responses: object }[] = Object.values(document.paths).flatMap((path) => Object.values(path as object));
+    const operations: { operationId: string; responses: object }[] = Object.values(
+      document.paths,
+    ).flatMap((path) => Object.values(path as object));
     assert.equal(operations.length, ROUTES.filter((route) => route.method !== "*").length);
-    assert.equal(new Set(operations.map((operation) => operation.operationId)).size, operations.length);
-    assert.deepEqual(document.paths["/v1/kv/{key}"].put.requestBody.content, { "application/octet-stream": {} });
+    assert.equal(
+      new Set(operations.map((operation) => operation.operationId)).size,
+      operations.length,
+    );
+    assert.deepEqual(document.paths["/v1/kv/{key}"].put.requestBody.content, {
+      "application/octet-stream": {},
+    });
     assert.equal(document.paths["/v1/kv/{key}"].get.parameters[0].required, true);
   });
 });

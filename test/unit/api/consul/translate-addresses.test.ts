@@ -11,7 +11,11 @@ after(async () => {
 
 const INSTANCE: CheckedInstance = {
   node: { ...NODE, datacenter: "far", taggedAddresses: { wan: "198.18.0.1" } },
-  service: { ...SERVICE, address: "10.0.0.9", taggedAddresses: { wan: { address: "198.18.0.9", port: 8080 } } },
+  service: {
+    ...SERVICE,
+    address: "10.0.0.9",
+    taggedAddresses: { wan: { address: "198.18.0.9", port: 8080 } },
+  },
   checks: [],
 };
 
@@ -23,19 +27,34 @@ async function start(translateWanAddrs: boolean): Promise<(path: string) => Prom
     "Catalog.ServiceNodes": () => ({ value: [INSTANCE], meta: META }),
     "Catalog.NodeServices": () => ({ value: { node, services: [service] }, meta: META }),
     "Health.ServiceNodes": () => ({ value: [INSTANCE], meta: META }),
-    "Health.Instances": () => ({ value: { instances: [INSTANCE], total: 1, next: "" }, meta: META }),
-    "Query.Execute": () => ({ found: { service: "web", instances: [INSTANCE], ttl: "", datacenter: "far" }, failovers: 1, meta: META }),
+    "Health.Instances": () => ({
+      value: { instances: [INSTANCE], total: 1, next: "" },
+      meta: META,
+    }),
+    "Query.Execute": () => ({
+      found: { service: "web", instances: [INSTANCE], ttl: "", datacenter: "far" },
+      failovers: 1,
+      meta: META,
+    }),
     "Internal.Nodes": () => ({ value: [{ node, services: [service], checks: [] }], meta: META }),
   });
-  const server = await startHttp({ ...testOptions(backend, { translateWanAddrs }), listenAddresses: ["127.0.0.1:0"] });
+  const server = await startHttp({
+    ...testOptions(backend, { translateWanAddrs }),
+    listenAddresses: ["127.0.0.1:0"],
+  });
   open.push(server);
   return (path) => fetch(`http://${server.addresses[0]}${path}`);
 }
 
 /** Extracts the addresses and ports from a response in order, excluding tagged addresses. */
 function extractAddresses(text: string): string {
-  const outer = text.replace(/"(Service)?TaggedAddresses":(\{("wan":\{[^}]*\}|[^{}]*)\}|null),/g, "");
-  return [...outer.matchAll(/"(?:Service)?(?:Address|Port)":"?([^",]+)/g)].map(([, value]) => value).join(" ");
+  const outer = text.replace(
+    /"(Service)?TaggedAddresses":(\{("wan":\{[^}]*\}|[^{}]*)\}|null),/g,
+    "",
+  );
+  return [...outer.matchAll(/"(?:Service)?(?:Address|Port)":"?([^",]+)/g)]
+    .map(([, value]) => value)
+    .join(" ");
 }
 
 describe("translate_wan_addrs (matches Consul 1.8.7)", () => {
@@ -55,7 +74,8 @@ describe("translate_wan_addrs (matches Consul 1.8.7)", () => {
     it(`${near === far ? "never translates" : "translates"} ${path}${near === far ? "" : " only for a remote datacenter and only if enabled"}`, async () => {
       const [on, off] = [await start(true), await start(false)];
       const dc = path.includes("?") ? "&dc=" : "?dc=";
-      for (const asked of [path, `${path}${dc}dc1`]) assert.equal(extractAddresses(await (await on(asked)).text()), near);
+      for (const asked of [path, `${path}${dc}dc1`])
+        assert.equal(extractAddresses(await (await on(asked)).text()), near);
       assert.equal(extractAddresses(await (await on(`${path}${dc}far`)).text()), far);
       assert.equal(extractAddresses(await (await off(`${path}${dc}far`)).text()), near);
     });
@@ -63,13 +83,23 @@ describe("translate_wan_addrs (matches Consul 1.8.7)", () => {
 
   it("translates prepared query results based on the datacenter that returned them", async () => {
     const send = await start(true);
-    assert.equal(extractAddresses(await (await send("/v1/query/q/execute")).text()), "198.18.0.1 198.18.0.9 8080");
+    assert.equal(
+      extractAddresses(await (await send("/v1/query/q/execute")).text()),
+      "198.18.0.1 198.18.0.9 8080",
+    );
   });
 
   it("sets X-Consul-Translate-Addresses on all API responses, including errors", async () => {
     const [on, off] = [await start(true), await start(false)];
-    const header = async (send: typeof on, path: string): Promise<string | null> => (await send(path)).headers.get("x-consul-translate-addresses");
-    for (const path of ["/v1/catalog/nodes", "/v1/status/leader", "/v1/kv/", "/v1/catalog/register", "/v1/catalog/service/"])
+    const header = async (send: typeof on, path: string): Promise<string | null> =>
+      (await send(path)).headers.get("x-consul-translate-addresses");
+    for (const path of [
+      "/v1/catalog/nodes",
+      "/v1/status/leader",
+      "/v1/kv/",
+      "/v1/catalog/register",
+      "/v1/catalog/service/",
+    ])
       assert.equal(await header(on, path), "true", path);
     assert.equal(await header(on, "/v1/nowhere"), null);
     assert.equal(await header(off, "/v1/catalog/nodes"), null);

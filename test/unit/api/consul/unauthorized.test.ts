@@ -1,14 +1,26 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
-import { type AgentAclService, type HttpServer, startHttp } from "../../../../src/api/consul/index.ts";
+import {
+  type AgentAclService,
+  type HttpServer,
+  startHttp,
+} from "../../../../src/api/consul/index.ts";
 import { ROUTES } from "../../../../src/api/consul/routes/index.ts";
 import { DENY_ALL } from "../../../../src/model/acl/index.ts";
 import { ScriptedBackend, TestLog, testOptions } from "./scripted-backend.ts";
 
 /** Denies everything locally. Requests forwarded to the servers are authorized there. */
-const access: AgentAclService = { authorizer: async () => DENY_ALL, setToken: async () => assert.fail("an unauthorized client set a token") };
+const access: AgentAclService = {
+  authorizer: async () => DENY_ALL,
+  setToken: async () => assert.fail("an unauthorized client set a token"),
+};
 /** Routes that reveal nothing about the agent, or that the servers authorize. */
-const OPEN = new Set(["GET /v1/agent/journal", "GET /v1/agent/connect/ca/roots", "POST /v1/agent/connect/authorize", "PUT /v1/event/fire/*name"]);
+const OPEN = new Set([
+  "GET /v1/agent/journal",
+  "GET /v1/agent/connect/ca/roots",
+  "POST /v1/agent/connect/authorize",
+  "PUT /v1/event/fire/*name",
+]);
 const BODIES: Readonly<Record<string, string>> = { "PUT /v1/agent/token/*name": '{"Token":"x"}' };
 
 describe("an agent with ACLs enabled", () => {
@@ -33,7 +45,10 @@ describe("an agent with ACLs enabled", () => {
     });
   }
 
-  const agentRoutes = ROUTES.filter(({ path, method }) => /^\/v1\/(agent|event)\/|^\/debug\//.test(path) && method !== "*" && method !== "OPTIONS");
+  const agentRoutes = ROUTES.filter(
+    ({ path, method }) =>
+      /^\/v1\/(agent|event)\/|^\/debug\//.test(path) && method !== "*" && method !== "OPTIONS",
+  );
   for (const { method, path } of agentRoutes) {
     const name = `${method} ${path}`;
     if (OPEN.has(name)) continue;
@@ -41,9 +56,15 @@ describe("an agent with ACLs enabled", () => {
       const sample = path.includes("/check/") ? "service:web" : "web";
       const register = path.endsWith("/register") ? '{"Name":"web","TTL":"10s"}' : "";
       const target = `http://${server.addresses[0]}${path.replace(/\*.*/, sample)}${path.includes("maintenance") ? "?enable=true" : ""}`;
-      const response = await fetch(target, { method, ...(method === "GET" ? {} : { body: BODIES[name] ?? register }) });
+      const response = await fetch(target, {
+        method,
+        ...(method === "GET" ? {} : { body: BODIES[name] ?? register }),
+      });
       const text = (await response.text()).trim();
-      assert.ok(response.status >= 400 || text === "[]" || text === "{}", `${response.status} ${text.slice(0, 200)}`);
+      assert.ok(
+        response.status >= 400 || text === "[]" || text === "{}",
+        `${response.status} ${text.slice(0, 200)}`,
+      );
     });
   }
 });

@@ -11,9 +11,16 @@ after(async () => {
 });
 
 async function start(script: Script = {}) {
-  const server = await startHttp({ ...testOptions(new ScriptedBackend(script)), listenAddresses: ["127.0.0.1:0"] });
+  const server = await startHttp({
+    ...testOptions(new ScriptedBackend(script)),
+    listenAddresses: ["127.0.0.1:0"],
+  });
   open.push(server);
-  return async (method: string, path: string, init: RequestInit = {}): Promise<readonly [number, string]> => {
+  return async (
+    method: string,
+    path: string,
+    init: RequestInit = {},
+  ): Promise<readonly [number, string]> => {
     const response = await fetch(`http://${server.addresses[0]}/v1/${path}`, { method, ...init });
     return [response.status, (await response.text()).trim()];
   };
@@ -34,7 +41,10 @@ describe("request validation (matches Consul 1.8.7)", () => {
 
       assert.deepEqual(await send(method, `${path}?index=abc`), [400, "Invalid index"]);
       assert.deepEqual(await send(method, `${path}?wait=abc`), [400, "Invalid wait time"]);
-      assert.deepEqual(await send(method, `${path}?stale&consistent`), [400, "Cannot specify ?stale with ?consistent, conflicting semantics."]);
+      assert.deepEqual(await send(method, `${path}?stale&consistent`), [
+        400,
+        "Cannot specify ?stale with ?consistent, conflicting semantics.",
+      ]);
     });
   }
 
@@ -52,15 +62,25 @@ describe("request validation (matches Consul 1.8.7)", () => {
     const [status, text] = await send("GET", "catalog/datacenters?stale&consistent");
     assert.equal(status, 400);
     assert.ok(text.startsWith(`${message}[`), text);
-    assert.match((await send("GET", "catalog/datacenters?max_stale=x&pretty"))[1], /^Invalid max_stale value "x"\[\n {4}"/);
+    assert.match(
+      (await send("GET", "catalog/datacenters?max_stale=x&pretty"))[1],
+      /^Invalid max_stale value "x"\[\n {4}"/,
+    );
   });
 
   it("catalog writes reject a Namespace field with the Enterprise hint", async () => {
     const send = await start();
-    const message = 'Request decode failed: json: unknown field "Namespace" - Namespaces are a Consul Enterprise feature';
+    const message =
+      'Request decode failed: json: unknown field "Namespace" - Namespaces are a Consul Enterprise feature';
 
-    assert.deepEqual(await send("PUT", "catalog/register", { body: '{"Node":"a","Namespace":"x"}' }), [400, message]);
-    assert.deepEqual(await send("PUT", "catalog/deregister", { body: '{"Node":"a","Namespace":"x"}' }), [400, message]);
+    assert.deepEqual(
+      await send("PUT", "catalog/register", { body: '{"Node":"a","Namespace":"x"}' }),
+      [400, message],
+    );
+    assert.deepEqual(
+      await send("PUT", "catalog/deregister", { body: '{"Node":"a","Namespace":"x"}' }),
+      [400, message],
+    );
   });
 });
 
@@ -96,15 +116,21 @@ describe("compatibility quirks (matches Consul 1.8.7)", () => {
   it("local service health responds with plain text if the client accepts text/plain", async () => {
     const send = await start();
 
-    assert.deepEqual(await send("GET", "agent/health/service/name/none", { headers: { Accept: "text/plain" } }), [404, "ServiceName none Not Found"]);
+    assert.deepEqual(
+      await send("GET", "agent/health/service/name/none", { headers: { Accept: "text/plain" } }),
+      [404, "ServiceName none Not Found"],
+    );
     assert.deepEqual(await send("GET", "agent/health/service/name/none?format=json"), [404, "[]"]);
     // The ID is echoed in a header, which allows fewer characters than a path.
-    for (const id of ["%ff%fe", "%c3%a9", "%e2%82%ac"]) assert.equal((await send("GET", `agent/health/service/id/${id}`))[0], 404, id);
+    for (const id of ["%ff%fe", "%c3%a9", "%e2%82%ac"])
+      assert.equal((await send("GET", `agent/health/service/id/${id}`))[0], 404, id);
   });
 
   it("metrics use the Prometheus format if the Accept header requests it", async () => {
     const send = await start();
-    const [status, text] = await send("GET", "agent/metrics", { headers: { Accept: "application/openmetrics-text; version=0.0.1,text/plain;version=0.4.0" } });
+    const [status, text] = await send("GET", "agent/metrics", {
+      headers: { Accept: "application/openmetrics-text; version=0.0.1,text/plain;version=0.4.0" },
+    });
 
     assert.equal(status, 200);
     assert.doesNotMatch(text, /^\{/);

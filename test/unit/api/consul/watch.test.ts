@@ -2,7 +2,12 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { STATUS } from "../../../../src/api/consul/errors.ts";
 import { STREAM_HEARTBEAT_MS } from "../../../../src/api/consul/limits.ts";
-import { type Clock, type MonotonicMs, realClock, type UnixMs } from "../../../../src/lib/platform/index.ts";
+import {
+  type Clock,
+  type MonotonicMs,
+  realClock,
+  type UnixMs,
+} from "../../../../src/lib/platform/index.ts";
 import { type ByteString, utf8ToByteString } from "../../../../src/lib/util/byte-string.ts";
 import { type ErrorCode, KvorumError } from "../../../../src/lib/util/errors.ts";
 import type { MethodResponse } from "../../../../src/model/index.ts";
@@ -19,7 +24,10 @@ class Keys {
     "KV.Get": ({ key, options: { minIndex, token } }, onCancel) => {
       this.asked.push(`${key} ${minIndex} ${token}`);
       if (token === "bad") throw new KvorumError("permission-denied", "Permission denied");
-      const answer = (): MethodResponse<"KV.Get"> => ({ value: { ...ENTRY, key }, meta: { ...META, index: this.#index(key) } });
+      const answer = (): MethodResponse<"KV.Get"> => ({
+        value: { ...ENTRY, key },
+        meta: { ...META, index: this.#index(key) },
+      });
       if (this.#index(key) > minIndex) return answer();
       onCancel?.(() => this.waiting.delete(key));
       return new Promise((resolve) => this.waiting.set(key, () => resolve(answer())));
@@ -68,28 +76,43 @@ class StreamClock implements Clock {
 interface WatchEvent {
   readonly id: string | undefined;
   readonly event: string;
-  readonly data: { readonly Watch: string; readonly Status: number; readonly Index: number; readonly Body: unknown };
+  readonly data: {
+    readonly Watch: string;
+    readonly Status: number;
+    readonly Index: number;
+    readonly Body: unknown;
+  };
 }
 
 function parseEvents(text: string): readonly WatchEvent[] {
-  return [...text.matchAll(/(?:id: (.*)\n)?event: (.*)\ndata: (.*)\n\n/g)].map(([, id, event = "", data = ""]) => ({
-    id,
-    event,
-    data: JSON.parse(data) as WatchEvent["data"],
-  }));
+  return [...text.matchAll(/(?:id: (.*)\n)?event: (.*)\ndata: (.*)\n\n/g)].map(
+    ([, id, event = "", data = ""]) => ({
+      id,
+      event,
+      data: JSON.parse(data) as WatchEvent["data"],
+    }),
+  );
 }
 
 /** Reads a stream until it has `count` events. `onEvents` receives the running count. */
 async function follow(
   port: number,
   target: string,
-  { count, headers = "", onEvents: onTold }: { count: number; headers?: string; onEvents?: (events: number) => void },
+  {
+    count,
+    headers = "",
+    onEvents: onTold,
+  }: { count: number; headers?: string; onEvents?: (events: number) => void },
 ): Promise<readonly WatchEvent[]> {
-  const { text } = await sendRaw(port, `GET ${target} HTTP/1.1\r\nHost: x\r\n${headers}\r\n`, (soFar) => {
-    const events = parseEvents(soFar).length;
-    onTold?.(events);
-    return events >= count;
-  });
+  const { text } = await sendRaw(
+    port,
+    `GET ${target} HTTP/1.1\r\nHost: x\r\n${headers}\r\n`,
+    (soFar) => {
+      const events = parseEvents(soFar).length;
+      onTold?.(events);
+      return events >= count;
+    },
+  );
   assert.equal(getResponseStatus(text), 200, text);
   return parseEvents(text);
 }
@@ -108,7 +131,10 @@ describe("watch streams", () => {
     const value = utf8ToByteString("x".repeat(512 * 1024));
     const { port } = await start({ "KV.Get": () => ({ value: { ...ENTRY, value }, meta: META }) });
     const [first] = await follow(port, `/v1/watch?${"on=kv/a&".repeat(1_000)}`, { count: 1 });
-    assert.deepEqual([first?.event, first?.data.Status, first?.data.Body], ["refused", 413, "Pending results on this stream exceed 256 MiB in total"]);
+    assert.deepEqual(
+      [first?.event, first?.data.Status, first?.data.Body],
+      ["refused", 413, "Pending results on this stream exceed 256 MiB in total"],
+    );
   });
 
   it("send the initial results, then changes, and resume from Last-Event-ID", async () => {
@@ -123,7 +149,13 @@ describe("watch streams", () => {
       },
     });
 
-    const seen = events.map(({ id, event, data }) => [id, event, data.Watch, data.Status, data.Index]);
+    const seen = events.map(({ id, event, data }) => [
+      id,
+      event,
+      data.Watch,
+      data.Status,
+      data.Index,
+    ]);
     assert.deepEqual(
       seen.slice(0, 2).map((one) => one.slice(1)),
       [
@@ -146,7 +178,12 @@ describe("watch streams", () => {
   it("release all queries and timers if the client disconnects just before a send", async () => {
     const keys = new Keys();
     const clock = new StreamClock();
-    const { port } = await start(keys.script, {}, {}, { platform: { ...testOptions(new ScriptedBackend({})).platform, clock } });
+    const { port } = await start(
+      keys.script,
+      {},
+      {},
+      { platform: { ...testOptions(new ScriptedBackend({})).platform, clock } },
+    );
     const onTold = (count: number): void => {
       // The response head may arrive by itself.
       if (count !== 1 || clock.held !== undefined) return;
@@ -164,9 +201,19 @@ describe("watch streams", () => {
   it("send one refused event for a denied read or a blocked endpoint", async () => {
     const keys = new Keys();
     const { port } = await start(keys.script, { blockEndpoints: ["/v1/kv/secret"] });
-    const events = await follow(port, `/v1/watch?on=kv/secret&on=${encodeURIComponent("kv/a?token=bad")}&on=kv/b`, { count: 3 });
-    const outcomes = events.map(({ event, data }) => `${event} ${data.Watch} ${data.Status}`).sort();
-    assert.deepEqual(outcomes, ["change kv/b 200", "refused kv/a?token=bad 403", "refused kv/secret 403"]);
+    const events = await follow(
+      port,
+      `/v1/watch?on=kv/secret&on=${encodeURIComponent("kv/a?token=bad")}&on=kv/b`,
+      { count: 3 },
+    );
+    const outcomes = events
+      .map(({ event, data }) => `${event} ${data.Watch} ${data.Status}`)
+      .sort();
+    assert.deepEqual(outcomes, [
+      "change kv/b 200",
+      "refused kv/a?token=bad 403",
+      "refused kv/secret 403",
+    ]);
   });
 
   it("reject reads that do not support blocking", async () => {
@@ -189,7 +236,14 @@ describe("watch streams", () => {
 });
 
 describe("failures on a watch stream", () => {
-  const transient = ["no-leader", "not-leader", "leadership-lost", "timeout", "unavailable", "unknown-server"];
+  const transient = [
+    "no-leader",
+    "not-leader",
+    "leadership-lost",
+    "timeout",
+    "unavailable",
+    "unknown-server",
+  ];
   for (const code of Object.keys(STATUS) as ErrorCode[]) {
     it(`reports ${code} with the status and text of the plain read`, async () => {
       const fail = (): never => {
@@ -199,7 +253,11 @@ describe("failures on a watch stream", () => {
       for (const read of ["kv/a", "health/service/web"]) {
         const plain = await get(port, `/v1/${read}`);
         const [first] = await follow(port, `/v1/watch?on=${read}`, { count: 1 });
-        const expected = [transient.includes(code) ? "retrying" : "refused", getResponseStatus(plain), getResponseBody(plain)];
+        const expected = [
+          transient.includes(code) ? "retrying" : "refused",
+          getResponseStatus(plain),
+          getResponseBody(plain),
+        ];
         assert.deepEqual([first?.event, first?.data.Status, first?.data.Body ?? ""], expected);
       }
     });
@@ -223,10 +281,21 @@ describe("failures on a watch stream", () => {
 
   it("encodes a raw value as base64 only if it is not valid UTF-8", async () => {
     const values: Record<string, string> = { binary: "\xff\xfeA", text: "plain" };
-    const { port } = await start({ "KV.Get": ({ key }) => ({ value: { ...ENTRY, value: values[key] as ByteString }, meta: META }) });
+    const { port } = await start({
+      "KV.Get": ({ key }) => ({
+        value: { ...ENTRY, value: values[key] as ByteString },
+        meta: META,
+      }),
+    });
     const [binary] = await follow(port, "/v1/watch?on=kv/binary%3Fraw", { count: 1 });
     const [text] = await follow(port, "/v1/watch?on=kv/text%3Fraw", { count: 1 });
-    assert.deepEqual(binary?.data, { Watch: "kv/binary?raw", Status: 200, Index: 42, Body: "//5B", Encoding: "base64" });
+    assert.deepEqual(binary?.data, {
+      Watch: "kv/binary?raw",
+      Status: 200,
+      Index: 42,
+      Body: "//5B",
+      Encoding: "base64",
+    });
     assert.deepEqual(text?.data, { Watch: "kv/text?raw", Status: 200, Index: 42, Body: "plain" });
   });
 });

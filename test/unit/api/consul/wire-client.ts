@@ -10,10 +10,17 @@ export interface RawResponse {
  * Sends `bytes` and then `later` on a new connection. Reads until `enough` returns true or the
  * server closes the connection.
  */
-export function sendRaw(port: number, bytes: string, enough: (text: string) => boolean = hasCompleteResponse, later = ""): Promise<RawResponse> {
+export function sendRaw(
+  port: number,
+  bytes: string,
+  enough: (text: string) => boolean = hasCompleteResponse,
+  later = "",
+): Promise<RawResponse> {
   return new Promise((resolve, reject) => {
     let text = "";
-    const socket = connect(port, "127.0.0.1", () => socket.write(bytes, "latin1", () => socket.write(later, "latin1")));
+    const socket = connect(port, "127.0.0.1", () =>
+      socket.write(bytes, "latin1", () => socket.write(later, "latin1")),
+    );
     const done = (closed: boolean): void => {
       socket.destroy();
       resolve({ text, closed });
@@ -78,7 +85,9 @@ export function getResponseStatus(response: string): number {
 }
 
 export function getResponseHeader(response: string, name: string): string | undefined {
-  return new RegExp(`\r\n${name}: ([^\r]*)`, "i").exec(response.slice(0, response.indexOf("\r\n\r\n")))?.[1];
+  return new RegExp(`\r\n${name}: ([^\r]*)`, "i").exec(
+    response.slice(0, response.indexOf("\r\n\r\n")),
+  )?.[1];
 }
 
 /** Opens a connection without sending anything. */

@@ -3,7 +3,14 @@ import { after, describe, it } from "node:test";
 import { type HttpServer, startHttp } from "../../../../src/api/consul/index.ts";
 import { MAX_HEAD_BYTES } from "../../../../src/api/consul/limits.ts";
 import { ENTRY, META, ScriptedBackend, testOptions } from "./scripted-backend.ts";
-import { splitResponses, getResponseBody, openIdleConnection, getResponseStatus, sendRaw, turns } from "./wire-client.ts";
+import {
+  getResponseBody,
+  getResponseStatus,
+  openIdleConnection,
+  sendRaw,
+  splitResponses,
+  turns,
+} from "./wire-client.ts";
 
 /**
  * Event-loop ticks that a write takes: long enough for the pipelined requests behind it to be read
@@ -25,7 +32,10 @@ async function start(connections = 0): Promise<number> {
     },
     "KV.Get": () => ({ value: written > 0 ? ENTRY : undefined, meta: META }),
   });
-  const server = await startHttp({ ...testOptions(backend, { clientLimits: { connections, requests: 0, bytes: 0 } }), listenAddresses: ["127.0.0.1:0"] });
+  const server = await startHttp({
+    ...testOptions(backend, { clientLimits: { connections, requests: 0, bytes: 0 } }),
+    listenAddresses: ["127.0.0.1:0"],
+  });
   open.push(server);
   return Number(server.addresses[0]?.split(":").at(-1));
 }
@@ -34,21 +44,52 @@ describe("bad requests on the wire (Go net/http)", () => {
   const cases: readonly (readonly [string, string, string])[] = [
     ["data that is not HTTP", "rubbish\r\n\r\n", "400 Bad Request"],
     ["a space in the path", "GET /v1/kv/a b HTTP/1.1\r\nHost: x\r\n\r\n", "400 Bad Request"],
-    ["a non-numeric Content-Length", "PUT /v1/kv/n HTTP/1.1\r\nHost: x\r\nContent-Length: abc\r\n\r\n", "400 Bad Request"],
+    [
+      "a non-numeric Content-Length",
+      "PUT /v1/kv/n HTTP/1.1\r\nHost: x\r\nContent-Length: abc\r\n\r\n",
+      "400 Bad Request",
+    ],
     ["no Host", "GET /v1/kv/a HTTP/1.1\r\n\r\n", "400 Bad Request: missing required Host header"],
-    ["two Host headers", "GET /v1/kv/a HTTP/1.1\r\nHost: x\r\nhost: x\r\n\r\n", "400 Bad Request: too many Host headers"],
-    ["an invalid Host", "GET /v1/kv/a HTTP/1.1\r\nHost: x/y\r\n\r\n", "400 Bad Request: malformed Host header"],
-    ["an invalid Host outside the API", "GET /ui/ HTTP/1.0\r\nHost: x y\r\n\r\n", "400 Bad Request: malformed Host header"],
-    ["HTTP/2.0 in the first line", "GET /v1/kv/a HTTP/2.0\r\nHost: x\r\n\r\n", "400 Bad Request: unsupported protocol version"],
-    ["HTTP/3.1 in the first line", "GET /v1/kv/a HTTP/3.1\r\nHost: x\r\n\r\n", "400 Bad Request: unsupported protocol version"],
+    [
+      "two Host headers",
+      "GET /v1/kv/a HTTP/1.1\r\nHost: x\r\nhost: x\r\n\r\n",
+      "400 Bad Request: too many Host headers",
+    ],
+    [
+      "an invalid Host",
+      "GET /v1/kv/a HTTP/1.1\r\nHost: x/y\r\n\r\n",
+      "400 Bad Request: malformed Host header",
+    ],
+    [
+      "an invalid Host outside the API",
+      "GET /ui/ HTTP/1.0\r\nHost: x y\r\n\r\n",
+      "400 Bad Request: malformed Host header",
+    ],
+    [
+      "HTTP/2.0 in the first line",
+      "GET /v1/kv/a HTTP/2.0\r\nHost: x\r\n\r\n",
+      "400 Bad Request: unsupported protocol version",
+    ],
+    [
+      "HTTP/3.1 in the first line",
+      "GET /v1/kv/a HTTP/3.1\r\nHost: x\r\n\r\n",
+      "400 Bad Request: unsupported protocol version",
+    ],
     ["an invalid escape", "GET /v1/kv/%ZZ HTTP/1.1\r\nHost: x\r\n\r\n", "400 Bad Request"],
     ["a target that is not a path", "GET foo HTTP/1.1\r\nHost: x\r\n\r\n", "400 Bad Request"],
-    ["an oversized head", `GET /v1/kv/${"a".repeat(MAX_HEAD_BYTES)} HTTP/1.1\r\nHost: x\r\n\r\n`, "431 Request Header Fields Too Large"],
+    [
+      "an oversized head",
+      `GET /v1/kv/${"a".repeat(MAX_HEAD_BYTES)} HTTP/1.1\r\nHost: x\r\n\r\n`,
+      "431 Request Header Fields Too Large",
+    ],
   ];
   for (const [what, bytes, body] of cases) {
     it(`are rejected with Go's response: ${what}`, async () => {
       const { text, closed } = await sendRaw(await start(), bytes, () => false);
-      assert.equal(text, `HTTP/1.1 ${body}\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n${body}`);
+      assert.equal(
+        text,
+        `HTTP/1.1 ${body}\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n${body}`,
+      );
       assert.equal(closed, true);
     });
   }
@@ -57,8 +98,16 @@ describe("bad requests on the wire (Go net/http)", () => {
     ["a Host with a port", "GET /v1/kv/a HTTP/1.1\r\nHost: [::1]:8500\r\n\r\n", 404],
     ["HTTP/1.9", "GET /v1/kv/a HTTP/1.9\r\nHost: x\r\n\r\n", 404],
     ["HTTP/1.10, outside the API", "GET /nowhere HTTP/1.10\r\nHost: x\r\n\r\n", 404],
-    ["an empty Expect", "PUT /v1/kv/a HTTP/1.1\r\nHost: x\r\nExpect:\r\nContent-Length: 1\r\n\r\nx", 200],
-    ["an unknown Expect value", "PUT /v1/kv/a HTTP/1.1\r\nHost: x\r\nExpect: more\r\nContent-Length: 1\r\n\r\nx", 417],
+    [
+      "an empty Expect",
+      "PUT /v1/kv/a HTTP/1.1\r\nHost: x\r\nExpect:\r\nContent-Length: 1\r\n\r\nx",
+      200,
+    ],
+    [
+      "an unknown Expect value",
+      "PUT /v1/kv/a HTTP/1.1\r\nHost: x\r\nExpect: more\r\nContent-Length: 1\r\n\r\nx",
+      417,
+    ],
   ] as const;
   for (const [what, bytes, status] of served) {
     it(`get the same status as from Go's server: ${what}`, async () => {
@@ -68,7 +117,10 @@ describe("bad requests on the wire (Go net/http)", () => {
 
   for (const method of ["get", "FOO", "CONNECT"]) {
     it(`get a 405 with an Allow header: ${method}`, async () => {
-      const { text } = await sendRaw(await start(), `${method} /v1/status/leader HTTP/1.1\r\nHost: x\r\n\r\n`);
+      const { text } = await sendRaw(
+        await start(),
+        `${method} /v1/status/leader HTTP/1.1\r\nHost: x\r\n\r\n`,
+      );
       assert.equal(getResponseStatus(text), 405);
       assert.match(text, /\r\nAllow: OPTIONS,GET\r\n/);
       assert.equal(getResponseBody(text), `method ${method} not allowed`);
@@ -81,8 +133,15 @@ describe("connections", () => {
     const port = await start();
     const bytes =
       "PUT /v1/kv/a HTTP/1.1\r\nHost: x\r\nContent-Length: 1\r\n\r\nxGET /v1/kv/a HTTP/1.1\r\nHost: x\r\n\r\nGET /v1/nope HTTP/1.1\r\nHost: x\r\n\r\n";
-    const { text, closed } = await sendRaw(port, bytes, (heard) => splitResponses(heard).length === 3);
-    assert.deepEqual([splitResponses(text).map(getResponseStatus), closed], [[200, 200, 404], false]);
+    const { text, closed } = await sendRaw(
+      port,
+      bytes,
+      (heard) => splitResponses(heard).length === 3,
+    );
+    assert.deepEqual(
+      [splitResponses(text).map(getResponseStatus), closed],
+      [[200, 200, 404], false],
+    );
   });
 
   it("are closed silently above limits.http_max_conns_per_client", async () => {

@@ -6,24 +6,47 @@ import type { DnsIdentity } from "../../../../src/api/dns/settings.ts";
 import type { CatalogNode, ServiceInstance } from "../../../../src/model/index.ts";
 import { buildInstances } from "./support.ts";
 
-const HERE: DnsIdentity = { domain: "consul", altDomain: "", datacenter: "dc1", nodeName: "self", translateWanAddrs: false };
+const HERE: DnsIdentity = {
+  domain: "consul",
+  altDomain: "",
+  datacenter: "dc1",
+  nodeName: "self",
+  translateWanAddrs: false,
+};
 const TRANSLATING: DnsIdentity = { ...HERE, translateWanAddrs: true };
 const [plain] = buildInstances("web", 1);
 assert(plain !== undefined);
 const NODE: CatalogNode = {
   ...plain.node,
   address: "10.0.0.1",
-  taggedAddresses: { lan: "10.0.0.1", lan_ipv4: "10.0.0.1", lan_ipv6: "2001:db8::1", wan: "198.18.0.1", wan_ipv4: "198.18.0.4", wan_ipv6: "2001:db8:1::1" },
+  taggedAddresses: {
+    lan: "10.0.0.1",
+    lan_ipv4: "10.0.0.1",
+    lan_ipv6: "2001:db8::1",
+    wan: "198.18.0.1",
+    wan_ipv4: "198.18.0.4",
+    wan_ipv6: "2001:db8:1::1",
+  },
 };
 const SERVICE: ServiceInstance = {
   ...plain.service,
   address: "10.0.0.2",
   port: 80,
-  taggedAddresses: { wan: { address: "198.18.0.2", port: 8080 }, lan_ipv6: { address: "2001:db8::2", port: 81 } },
+  taggedAddresses: {
+    wan: { address: "198.18.0.2", port: 8080 },
+    lan_ipv6: { address: "2001:db8::2", port: 81 },
+  },
 };
 
 describe("addresses in DNS responses", () => {
-  const rows: readonly (readonly [type: number, datacenter: string, place: DnsIdentity, node: string, service: string, port: number])[] = [
+  const rows: readonly (readonly [
+    type: number,
+    datacenter: string,
+    place: DnsIdentity,
+    node: string,
+    service: string,
+    port: number,
+  ])[] = [
     [TYPE.A, "dc1", HERE, "10.0.0.1", "10.0.0.2", 80],
     [TYPE.AAAA, "dc1", HERE, "2001:db8::1", "2001:db8::2", 80],
     [TYPE.ANY, "dc1", HERE, "2001:db8::1", "2001:db8::2", 80],
@@ -42,7 +65,13 @@ describe("addresses in DNS responses", () => {
   }
 
   it("fall back to the default address when untagged, and are empty for a service without one", () => {
-    assert.equal(nodeAddress({ ...NODE, taggedAddresses: undefined }, TYPE.AAAA, "dc2", TRANSLATING), "10.0.0.1");
-    assert.equal(serviceAddress({ ...SERVICE, address: "", taggedAddresses: undefined }, TYPE.A, "dc1", HERE), "");
+    assert.equal(
+      nodeAddress({ ...NODE, taggedAddresses: undefined }, TYPE.AAAA, "dc2", TRANSLATING),
+      "10.0.0.1",
+    );
+    assert.equal(
+      serviceAddress({ ...SERVICE, address: "", taggedAddresses: undefined }, TYPE.A, "dc1", HERE),
+      "",
+    );
   });
 });

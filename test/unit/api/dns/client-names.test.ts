@@ -6,7 +6,12 @@ import { TestDns } from "./support.ts";
 describe("client-specific names", () => {
   it("take precedence, return all addresses of the queried type, and leave unknown names refused", async () => {
     const many = Array.from({ length: 20 }, (_, at) => `10.0.0.${at + 1}`);
-    const names: Readonly<Record<string, readonly string[]>> = { web: ["10.0.0.3", "fd00::3"], many, "own.service.consul": ["10.0.0.9"], idle: [] };
+    const names: Readonly<Record<string, readonly string[]>> = {
+      web: ["10.0.0.3", "fd00::3"],
+      many,
+      "own.service.consul": ["10.0.0.9"],
+      idle: [],
+    };
     const clientIps: string[] = [];
     const find = (name: string, ip: string): readonly string[] | undefined => {
       clientIps.push(ip);

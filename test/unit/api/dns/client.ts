@@ -27,9 +27,14 @@ export interface TestDnsResponse {
 const TIMEOUT_MS = 30_000;
 
 /** Sends a query and returns the response, or `undefined` after `timeoutMs`. */
-export async function queryDns({ server, port, text }: TestDnsQuery, timeoutMs = TIMEOUT_MS): Promise<TestDnsResponse | undefined> {
+export async function queryDns(
+  { server, port, text }: TestDnsQuery,
+  timeoutMs = TIMEOUT_MS,
+): Promise<TestDnsResponse | undefined> {
   const packet = encodeTestQuery(text);
-  const bytes = text.split(" ").includes("tcp") ? await exchangeTcp(server, port, packet, timeoutMs) : await exchangeUdp(server, port, packet, timeoutMs);
+  const bytes = text.split(" ").includes("tcp")
+    ? await exchangeTcp(server, port, packet, timeoutMs)
+    : await exchangeUdp(server, port, packet, timeoutMs);
   return bytes === undefined ? undefined : parseTestResponse(bytes);
 }
 
@@ -37,15 +42,25 @@ export async function queryDns({ server, port, text }: TestDnsQuery, timeoutMs =
 export function encodeTestQuery(text: string): Buffer {
   const [type = "", name = "", ...options] = text.split(" ");
   if (type === "raw") return Buffer.from(name, "hex");
-  const option = (key: string): string | undefined => options.find((one) => one.startsWith(`${key}=`))?.slice(key.length + 1);
+  const option = (key: string): string | undefined =>
+    options.find((one) => one.startsWith(`${key}=`))?.slice(key.length + 1);
   const edns = option("edns");
   const subnet = option("subnet");
   const packet = dnsPacket.encode({
     type: "query",
     id: 4711,
     flags: options.includes("nord") ? 0 : dnsPacket.RECURSION_DESIRED,
-    questions: [{ type: type as "A", name: name === "." ? "" : name, class: (option("class") ?? "IN") as "IN" }],
-    additionals: edns === undefined && subnet === undefined ? [] : [optRecord(Number(edns ?? 1232), subnet, options.includes("do"))],
+    questions: [
+      {
+        type: type as "A",
+        name: name === "." ? "" : name,
+        class: (option("class") ?? "IN") as "IN",
+      },
+    ],
+    additionals:
+      edns === undefined && subnet === undefined
+        ? []
+        : [optRecord(Number(edns ?? 1232), subnet, options.includes("do"))],
   });
   return Buffer.from(packet);
 }
@@ -53,7 +68,17 @@ export function encodeTestQuery(text: string): Buffer {
 function optRecord(size: number, subnet: string | undefined, wantsDnssec: boolean): OptAnswer {
   const [ip, prefix] = subnet?.split("/") ?? [];
   const option =
-    ip === undefined ? [] : [{ code: "CLIENT_SUBNET", family: ip.includes(":") ? 2 : 1, sourcePrefixLength: Number(prefix), scopePrefixLength: 0, ip }];
+    ip === undefined
+      ? []
+      : [
+          {
+            code: "CLIENT_SUBNET",
+            family: ip.includes(":") ? 2 : 1,
+            sourcePrefixLength: Number(prefix),
+            scopePrefixLength: 0,
+            ip,
+          },
+        ];
   const record = {
     type: "OPT",
     name: ".",
@@ -67,7 +92,12 @@ function optRecord(size: number, subnet: string | undefined, wantsDnssec: boolea
   return { ...record, options: option } as unknown as OptAnswer;
 }
 
-export function exchangeUdp(server: string, port: number, packet: Uint8Array, timeoutMs = TIMEOUT_MS): Promise<Buffer | undefined> {
+export function exchangeUdp(
+  server: string,
+  port: number,
+  packet: Uint8Array,
+  timeoutMs = TIMEOUT_MS,
+): Promise<Buffer | undefined> {
   return new Promise((resolve, reject) => {
     const socket = dgram.createSocket(server.includes(":") ? "udp6" : "udp4");
     const end = (bytes: Buffer | undefined): void => {
@@ -86,7 +116,12 @@ export function exchangeUdp(server: string, port: number, packet: Uint8Array, ti
  * Sends one message on a new connection. Returns `undefined` on timeout or if the server closes
  * without responding.
  */
-export function exchangeTcp(server: string, port: number, packet: Uint8Array, timeoutMs = TIMEOUT_MS): Promise<Buffer | undefined> {
+export function exchangeTcp(
+  server: string,
+  port: number,
+  packet: Uint8Array,
+  timeoutMs = TIMEOUT_MS,
+): Promise<Buffer | undefined> {
   return new Promise((resolve) => {
     const socket = net.connect({ host: server, port });
     let got = Buffer.alloc(0);
@@ -98,7 +133,8 @@ export function exchangeTcp(server: string, port: number, packet: Uint8Array, ti
     const timer = setTimeout(() => end(undefined), timeoutMs);
     socket.on("data", (chunk: Buffer) => {
       got = Buffer.concat([got, chunk]);
-      if (got.length >= 2 && got.length >= 2 + got.readUInt16BE(0)) end(got.subarray(2, 2 + got.readUInt16BE(0)));
+      if (got.length >= 2 && got.length >= 2 + got.readUInt16BE(0))
+        end(got.subarray(2, 2 + got.readUInt16BE(0)));
     });
     socket.on("error", () => end(undefined));
     socket.on("close", () => end(undefined));
@@ -113,7 +149,9 @@ export function parseTestResponse(bytes: Buffer): TestDnsResponse {
   const packet = dnsPacket.decode(bytes);
   return {
     head: formatHeader(packet, bytes),
-    question: (packet.questions ?? []).map(({ name, type, class: kind }) => `${name} ${kind} ${type}`),
+    question: (packet.questions ?? []).map(
+      ({ name, type, class: kind }) => `${name} ${kind} ${type}`,
+    ),
     answer: sorted(packet.answers ?? []),
     authority: sorted(packet.authorities ?? []),
     additional: sorted(packet.additionals ?? []),
@@ -150,12 +188,26 @@ function formatRecord(record: Answer): string {
       extendedRcode: number;
       ednsVersion: number;
       flags: number;
-      options: readonly { code: number; family?: number; ip?: string; sourcePrefixLength?: number; scopePrefixLength?: number }[];
+      options: readonly {
+        code: number;
+        family?: number;
+        ip?: string;
+        sourcePrefixLength?: number;
+        scopePrefixLength?: number;
+      }[];
     };
-    const formatted = options.map((option) => `${option.code}:${option.family}:${option.ip}/${option.sourcePrefixLength}/${option.scopePrefixLength}`);
+    const formatted = options.map(
+      (option) =>
+        `${option.code}:${option.family}:${option.ip}/${option.sourcePrefixLength}/${option.scopePrefixLength}`,
+    );
     return ["OPT", udpPayloadSize, extendedRcode, ednsVersion, flags, ...formatted].join(" ");
   }
-  const { name, type, ttl, data } = record as { name: string; type: string; ttl?: number; data: unknown };
+  const { name, type, ttl, data } = record as {
+    name: string;
+    type: string;
+    ttl?: number;
+    data: unknown;
+  };
   const { class: kind } = record as { class?: string };
   return `${name} ${ttl} ${kind} ${type} ${formatData(data)}`;
 }

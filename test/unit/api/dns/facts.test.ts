@@ -19,7 +19,9 @@ const SILENT_ON_LONG_META = /longmeta/;
 describe("DNS compatibility with recorded Consul 1.8.7 responses", () => {
   for (const group of GROUPS) {
     it(`matches Consul with the "${group.name}" configuration`, async () => {
-      const recorded = JSON.parse(readFileSync(join(FACTS, `${group.name}.json`), "utf8")) as Answers;
+      const recorded = JSON.parse(
+        readFileSync(join(FACTS, `${group.name}.json`), "utf8"),
+      ) as Answers;
       const answers = await recordGroup(PROGRAM, group, (question) => recorded[question] === null);
       const differences: string[] = [];
       for (const [question, expected] of Object.entries(recorded)) {
@@ -32,7 +34,11 @@ describe("DNS compatibility with recorded Consul 1.8.7 responses", () => {
           if (difference !== undefined) differences.push(`${question}\n  - ${difference}`);
         }
       }
-      assert.equal(differences.length, 0, `${differences.length} of ${Object.keys(recorded).length} answers differ:\n${differences.slice(0, 25).join("\n")}`);
+      assert.equal(
+        differences.length,
+        0,
+        `${differences.length} of ${Object.keys(recorded).length} answers differ:\n${differences.slice(0, 25).join("\n")}`,
+      );
     });
   }
 });
@@ -42,15 +48,20 @@ describe("DNS compatibility with recorded Consul 1.8.7 responses", () => {
  */
 function comparable(question: string, response: TestDnsResponse | null): string {
   if (response === null) return "silence";
-  const plain = (records: readonly string[]): string => records.map((record) => record.replace(/(SOA \S+ \S+) \d+/, "$1 <time>")).join(" | ");
-  if (isSampled(question, response)) return `${response.head}; ${response.question}; ${response.authority.length}`;
+  const plain = (records: readonly string[]): string =>
+    records.map((record) => record.replace(/(SOA \S+ \S+) \d+/, "$1 <time>")).join(" | ");
+  if (isSampled(question, response))
+    return `${response.head}; ${response.question}; ${response.authority.length}`;
   return `${response.head}; ${response.question}; ${plain(response.answer)}; ${plain(response.authority)}; ${plain(response.additional)}; ${response.bytes} bytes`;
 }
 
 /** Returns whether the response contains only a random subset of the records. */
 function isSampled(question: string, { answer }: TestDnsResponse): boolean {
   return (
-    answer.length > 0 && ((LONG.test(question) && answer.length < 40) || (SHORTENED.test(question) && answer.length === 2) || ALIAS_OF_MANY.test(question))
+    answer.length > 0 &&
+    ((LONG.test(question) && answer.length < 40) ||
+      (SHORTENED.test(question) && answer.length === 2) ||
+      ALIAS_OF_MANY.test(question))
   );
 }
 
@@ -60,8 +71,11 @@ function isSampled(question: string, { answer }: TestDnsResponse): boolean {
  */
 function diffSampled(expected: TestDnsResponse, got: TestDnsResponse): string | undefined {
   for (const section of ["answer", "additional"] as const) {
-    if (Math.abs(expected[section].length - got[section].length) > 1) return `${expected[section].length} in ${section}, not ${got[section].length}`;
+    if (Math.abs(expected[section].length - got[section].length) > 1)
+      return `${expected[section].length} in ${section}, not ${got[section].length}`;
   }
   const form = (record: string | undefined): string => (record ?? "").replace(/\d+/g, "0");
-  return form(expected.answer[0]) === form(got.answer[0]) ? undefined : `${expected.answer[0]}, not ${got.answer[0]}`;
+  return form(expected.answer[0]) === form(got.answer[0])
+    ? undefined
+    : `${expected.answer[0]}, not ${got.answer[0]}`;
 }

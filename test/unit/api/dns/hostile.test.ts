@@ -16,7 +16,10 @@ import { buildInstances, TestDns } from "./support.ts";
 const WEB = { web: buildInstances("web", 3) };
 
 async function isServing(dns: TestDns, how = ""): Promise<boolean> {
-  return (await queryDns({ server: "127.0.0.1", port: dns.port, text: `A web.service.consul${how}` }))?.answer.length === 3;
+  return (
+    (await queryDns({ server: "127.0.0.1", port: dns.port, text: `A web.service.consul${how}` }))
+      ?.answer.length === 3
+  );
 }
 
 describe("DNS under hostile input", () => {
@@ -26,9 +29,15 @@ describe("DNS under hostile input", () => {
     const socket = dgram.createSocket("udp4");
     const good = encodeTestQuery("SRV web.service.consul edns=1232 subnet=10.0.0.0/8");
     for (let round = 0; round < 3_000; round++) {
-      const bytes = round % 3 === 0 ? Buffer.from(Array.from({ length: next(80) }, () => next(256))) : Buffer.from(good.subarray(0, 1 + next(good.length)));
-      for (let flips = next(4); flips > 0 && bytes.length > 0; flips--) bytes[next(bytes.length)] = next(256);
-      await new Promise<void>((resolve) => socket.send(bytes, dns.port, "127.0.0.1", () => resolve()));
+      const bytes =
+        round % 3 === 0
+          ? Buffer.from(Array.from({ length: next(80) }, () => next(256)))
+          : Buffer.from(good.subarray(0, 1 + next(good.length)));
+      for (let flips = next(4); flips > 0 && bytes.length > 0; flips--)
+        bytes[next(bytes.length)] = next(256);
+      await new Promise<void>((resolve) =>
+        socket.send(bytes, dns.port, "127.0.0.1", () => resolve()),
+      );
       if (round % 50 === 0) assert.equal(await isServing(dns), true);
     }
     socket.close();
@@ -41,15 +50,29 @@ describe("DNS under hostile input", () => {
     const bad = { ...instance, service: undefined } as never;
     await using dns = await TestDns.start({ ...WEB, bad: [bad] });
     for (const how of ["", " tcp"]) {
-      assert.match((await queryDns({ server: "127.0.0.1", port: dns.port, text: `SRV bad.service.consul${how}` }))?.head ?? "", /^SERVFAIL/);
+      assert.match(
+        (
+          await queryDns({
+            server: "127.0.0.1",
+            port: dns.port,
+            text: `SRV bad.service.consul${how}`,
+          })
+        )?.head ?? "",
+        /^SERVFAIL/,
+      );
       assert.equal(await isServing(dns, how), true);
     }
   });
 
   it("serves other clients while connections stall on incomplete messages", async () => {
     await using dns = await TestDns.start(WEB);
-    const slow = Array.from({ length: 20 }, () => net.connect({ host: "127.0.0.1", port: dns.port }));
-    for (const [at, socket] of slow.entries()) socket.on("error", () => {}).write(at % 2 === 0 ? Buffer.from([0xff, 0xff, 1, 2, 3]) : Buffer.from([0]));
+    const slow = Array.from({ length: 20 }, () =>
+      net.connect({ host: "127.0.0.1", port: dns.port }),
+    );
+    for (const [at, socket] of slow.entries())
+      socket
+        .on("error", () => {})
+        .write(at % 2 === 0 ? Buffer.from([0xff, 0xff, 1, 2, 3]) : Buffer.from([0]));
     assert.equal(await isServing(dns, " tcp"), true);
     for (const socket of slow) socket.destroy();
   });
@@ -99,24 +122,45 @@ describe("DNS under hostile input", () => {
     await using dns = await TestDns.start({ many: buildInstances("many", 5_000) });
     const first = new Set<string>();
     for (let round = 0; round < 3; round++) {
-      const bytes = await exchangeTcp("127.0.0.1", dns.port, encodeTestQuery("SRV many.service.consul edns=1232 subnet=2001:db8::/128"));
-      assert.ok(bytes !== undefined && bytes.length > 64_000 && bytes.length <= 65_535, `${bytes?.length} bytes`);
-      const response = await queryDns({ server: "127.0.0.1", port: dns.port, text: "SRV many.service.consul tcp" });
+      const bytes = await exchangeTcp(
+        "127.0.0.1",
+        dns.port,
+        encodeTestQuery("SRV many.service.consul edns=1232 subnet=2001:db8::/128"),
+      );
+      assert.ok(
+        bytes !== undefined && bytes.length > 64_000 && bytes.length <= 65_535,
+        `${bytes?.length} bytes`,
+      );
+      const response = await queryDns({
+        server: "127.0.0.1",
+        port: dns.port,
+        text: "SRV many.service.consul tcp",
+      });
       assert.equal(response?.head, "NOERROR qr aa tc rd");
       assert.equal(response?.answer.length, response?.additional.length);
       first.add(response?.answer.join() ?? "");
     }
     assert.ok(first.size > 1, "the sample should vary");
     for (const size of [700, 1232, 4096, 65_535]) {
-      const bytes = await exchangeUdp("127.0.0.1", dns.port, encodeTestQuery(`SRV many.service.consul subnet=2001:db8::/128 edns=${size}`));
-      assert.ok(bytes !== undefined && bytes.length <= size && bytes.length > size / 2, `${bytes?.length} bytes for ${size}`);
+      const bytes = await exchangeUdp(
+        "127.0.0.1",
+        dns.port,
+        encodeTestQuery(`SRV many.service.consul subnet=2001:db8::/128 edns=${size}`),
+      );
+      assert.ok(
+        bytes !== undefined && bytes.length <= size && bytes.length > size / 2,
+        `${bytes?.length} bytes for ${size}`,
+      );
     }
   });
 
   it("keeps the low bits of an overflowing TTL like Consul 1.8.7, and omits an oversized TXT record", () => {
     const question = buildInternalQuestion("x.consul", TYPE.ANY);
     const reply = emptyReply(question);
-    reply.answers = [textRecord("x.consul", "e".repeat(80_000), 1), textRecord("x.consul", "short", 2_000_000 * 3_600)];
+    reply.answers = [
+      textRecord("x.consul", "e".repeat(80_000), 1),
+      textRecord("x.consul", "short", 2_000_000 * 3_600),
+    ];
     const written = encodeReply(reply, true);
     assert.ok(written !== undefined);
     const { answers: kept = [] } = dnsPacket.decode(written);
@@ -130,7 +174,11 @@ describe("DNS under hostile input", () => {
     await using dns = await TestDns.start(WEB);
     const times = new Map<number, number>();
     for (let round = 0; round < 300; round++) {
-      const bytes = await exchangeUdp("127.0.0.1", dns.port, encodeTestQuery("A web.service.consul"));
+      const bytes = await exchangeUdp(
+        "127.0.0.1",
+        dns.port,
+        encodeTestQuery("A web.service.consul"),
+      );
       const first = bytes?.[12 + 24 + 15] ?? -1; // last byte of the first address
       times.set(first, (times.get(first) ?? 0) + 1);
     }

@@ -14,6 +14,8 @@ it("releases expired DNS lookups before the cache is full", () => {
     ["new", SHORT_CACHE_TTL_MS],
     ["new", SHORT_CACHE_TTL_MS],
   ] as const)
-    lookups.put(key, { kind: "reverse", target: undefined }, now as MonotonicMs, () => ({ [Symbol.dispose]: () => void released.push(key) }));
+    lookups.put(key, { kind: "reverse", target: undefined }, now as MonotonicMs, () => ({
+      [Symbol.dispose]: () => void released.push(key),
+    }));
   assert.deepEqual(released, ["old"]);
 });

@@ -3,7 +3,11 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { freeLoopback } from "../../../support/addresses.ts";
 import { Api } from "../../../support/api.ts";
-import { RunningProgram, removeDirectory, createTempDirectory } from "../../../support/processes.ts";
+import {
+  createTempDirectory,
+  RunningProgram,
+  removeDirectory,
+} from "../../../support/processes.ts";
 import { until } from "../../../support/until.ts";
 import { queryDns, type TestDnsResponse } from "./client.ts";
 import { QUERIES, REGISTRATIONS } from "./fixture.ts";
@@ -34,22 +38,38 @@ export class DnsAgent implements AsyncDisposable {
   }
 
   /** Starts an agent and waits until it is ready. */
-  static async start(program: string, config: Readonly<Record<string, unknown>>): Promise<DnsAgent> {
+  static async start(
+    program: string,
+    config: Readonly<Record<string, unknown>>,
+  ): Promise<DnsAgent> {
     const directory = createTempDirectory("dns");
     const address = `${await freeLoopback()}.1`;
     const file = writeConfig(directory, config);
-    const args = ["agent", "-dev", `-bind=${address}`, `-client=${address}`, `-config-file=${file}`];
-    const agent = new DnsAgent(address, directory, new RunningProgram({ command: program, args, logFile: join(directory, "log") }));
+    const args = [
+      "agent",
+      "-dev",
+      `-bind=${address}`,
+      `-client=${address}`,
+      `-config-file=${file}`,
+    ];
+    const agent = new DnsAgent(
+      address,
+      directory,
+      new RunningProgram({ command: program, args, logFile: join(directory, "log") }),
+    );
     await until(
       "the agent and its leader are in the catalog",
-      async () => JSON.stringify(await agent.api.json("GET", "/v1/health/service/consul?passing")) !== "[]",
+      async () =>
+        JSON.stringify(await agent.api.json("GET", "/v1/health/service/consul?passing")) !== "[]",
     );
     return agent;
   }
 
   async fill(): Promise<void> {
-    for (const registration of REGISTRATIONS) await this.api.json("PUT", "/v1/catalog/register", { body: JSON.stringify(registration) });
-    for (const query of QUERIES) await this.api.json("POST", "/v1/query", { body: JSON.stringify(query) });
+    for (const registration of REGISTRATIONS)
+      await this.api.json("PUT", "/v1/catalog/register", { body: JSON.stringify(registration) });
+    for (const query of QUERIES)
+      await this.api.json("POST", "/v1/query", { body: JSON.stringify(query) });
   }
 
   /** Replaces the configuration and reloads the agent. */
@@ -62,8 +82,14 @@ export class DnsAgent implements AsyncDisposable {
   async answer(text: string, timeoutMs = TIMEOUT_MS): Promise<TestDnsResponse | null> {
     const response = await queryDns({ server: this.address, port: PORT, text }, timeoutMs);
     if (response === undefined) return null;
-    const own = (records: readonly string[]): readonly string[] => records.map((record) => record.replaceAll(this.address, "<self>"));
-    return { ...response, answer: own(response.answer), authority: own(response.authority), additional: own(response.additional) };
+    const own = (records: readonly string[]): readonly string[] =>
+      records.map((record) => record.replaceAll(this.address, "<self>"));
+    return {
+      ...response,
+      answer: own(response.answer),
+      authority: own(response.authority),
+      additional: own(response.additional),
+    };
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -75,7 +101,10 @@ export class DnsAgent implements AsyncDisposable {
 
 function writeConfig(directory: string, config: Readonly<Record<string, unknown>>): string {
   const file = join(directory, "config.json");
-  writeFileSync(file, JSON.stringify({ node_name: "self", disable_update_check: true, log_level: "warn", ...config }));
+  writeFileSync(
+    file,
+    JSON.stringify({ node_name: "self", disable_update_check: true, log_level: "warn", ...config }),
+  );
   return file;
 }
 
@@ -83,7 +112,11 @@ function writeConfig(directory: string, config: Readonly<Record<string, unknown>
  * Runs all of a group's queries against the program, several at a time. `silent` selects queries
  * that are expected to be dropped.
  */
-export async function recordGroup(program: string, { config, questions }: Group, silent: (question: string) => boolean): Promise<Answers> {
+export async function recordGroup(
+  program: string,
+  { config, questions }: Group,
+  silent: (question: string) => boolean,
+): Promise<Answers> {
   await using agent = await DnsAgent.start(program, config);
   await agent.fill();
   const unique = [...new Set(questions)];
@@ -91,7 +124,10 @@ export async function recordGroup(program: string, { config, questions }: Group,
   const left = [...unique];
   const worker = async (): Promise<void> => {
     for (let question = left.shift(); question !== undefined; question = left.shift())
-      answers.set(question, await agent.answer(question, silent(question) ? SILENCE_MS : TIMEOUT_MS));
+      answers.set(
+        question,
+        await agent.answer(question, silent(question) ? SILENCE_MS : TIMEOUT_MS),
+      );
   };
   await Promise.all(Array.from({ length: CONCURRENCY }, worker));
   return Object.fromEntries(unique.map((question) => [question, answers.get(question) ?? null]));

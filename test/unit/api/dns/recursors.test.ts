@@ -10,15 +10,25 @@ const FAILING: RecursorHandler = (question) => reply(question, [], { code: 2 });
 
 /** Returns a service with one instance whose address is a host name. */
 function external(name: string): readonly CheckedInstance[] {
-  return buildInstances("ext", 1).map((instance) => ({ ...instance, service: { ...instance.service, address: name } }));
+  return buildInstances("ext", 1).map((instance) => ({
+    ...instance,
+    service: { ...instance.service, address: name },
+  }));
 }
 
 async function queryWithRecursors(
   handlers: readonly RecursorHandler[],
   text: string,
-): Promise<{ readonly heard: TestDnsResponse | undefined; readonly recursors: readonly TestRecursor[]; readonly failed: number }> {
+): Promise<{
+  readonly heard: TestDnsResponse | undefined;
+  readonly recursors: readonly TestRecursor[];
+  readonly failed: number;
+}> {
   const recursors = await Promise.all(handlers.map((one) => TestRecursor.start(one)));
-  await using dns = await TestDns.start({ ext: external("www.example.test") }, { recursors: recursors.map(({ address }) => address) });
+  await using dns = await TestDns.start(
+    { ext: external("www.example.test") },
+    { recursors: recursors.map(({ address }) => address) },
+  );
   try {
     const heard = await queryDns({ server: "127.0.0.1", port: dns.port, text });
     return { heard, recursors, failed: await dns.getCounter("recursor_failed") };
@@ -30,7 +40,10 @@ async function queryWithRecursors(
 describe("Recursors", () => {
   it("forwards external names over the client's transport and relays the response", async () => {
     for (const transport of ["udp", "tcp"]) {
-      const { heard, recursors } = await queryWithRecursors([GOOD], `A www.example.test${transport === "tcp" ? " tcp" : ""}`);
+      const { heard, recursors } = await queryWithRecursors(
+        [GOOD],
+        `A www.example.test${transport === "tcp" ? " tcp" : ""}`,
+      );
       assert.equal(heard?.head, "NOERROR qr ra");
       assert.deepEqual(heard?.answer, ["www.example.test 77 IN A 192.0.2.1"]);
       assert.deepEqual(recursors[0]?.queries, [`${transport} www.example.test`]);
@@ -38,13 +51,19 @@ describe("Recursors", () => {
   });
 
   it("tries the next recursor after a timeout or error, and counts each failure", async () => {
-    const { heard, failed } = await queryWithRecursors([SILENT, FAILING, GOOD], "A www.example.test");
+    const { heard, failed } = await queryWithRecursors(
+      [SILENT, FAILING, GOOD],
+      "A www.example.test",
+    );
     assert.deepEqual(heard?.answer, ["www.example.test 77 IN A 192.0.2.1"]);
     assert.equal(failed, 2);
   });
 
   it("accepts NXDOMAIN without trying the next recursor", async () => {
-    const { heard, recursors } = await queryWithRecursors([(question) => reply(question, [], { code: 3 }), GOOD], "A www.example.test");
+    const { heard, recursors } = await queryWithRecursors(
+      [(question) => reply(question, [], { code: 3 }), GOOD],
+      "A www.example.test",
+    );
     assert.equal(heard?.head, "NXDOMAIN qr ra");
     assert.deepEqual(recursors[1]?.queries, []);
   });
@@ -56,11 +75,16 @@ describe("Recursors", () => {
   });
 
   it("ignores a response with a mismatched ID or question (RFC 5452)", async () => {
-    const other: RecursorHandler = (question) => reply(question, ["192.0.2.66"], { id: ((question.id ?? 0) + 1) & 0xffff });
+    const other: RecursorHandler = (question) =>
+      reply(question, ["192.0.2.66"], { id: ((question.id ?? 0) + 1) & 0xffff });
     const { heard } = await queryWithRecursors([other, GOOD], "A www.example.test");
     assert.deepEqual(heard?.answer, ["www.example.test 77 IN A 192.0.2.1"]);
-    const wrongQuestion: RecursorHandler = (question) => reply({ ...question, questions: [{ type: "A", name: "elsewhere.test" }] }, ["192.0.2.66"]);
-    assert.deepEqual((await queryWithRecursors([wrongQuestion, GOOD], "A www.example.test")).heard?.answer, ["www.example.test 77 IN A 192.0.2.1"]);
+    const wrongQuestion: RecursorHandler = (question) =>
+      reply({ ...question, questions: [{ type: "A", name: "elsewhere.test" }] }, ["192.0.2.66"]);
+    assert.deepEqual(
+      (await queryWithRecursors([wrongQuestion, GOOD], "A www.example.test")).heard?.answer,
+      ["www.example.test 77 IN A 192.0.2.1"],
+    );
   });
 
   it("sets the TC bit when a response exceeds the client's UDP buffer", async () => {
@@ -72,13 +96,21 @@ describe("Recursors", () => {
     const { heard } = await queryWithRecursors([long], "A www.example.test");
     assert.equal(heard?.head, "NOERROR qr tc ra");
     assert.deepEqual(heard?.question, ["www.example.test IN A"]);
-    assert.equal((await queryWithRecursors([long], "A www.example.test tcp")).heard?.answer.length, 60);
-    assert.equal((await queryWithRecursors([long], "A www.example.test edns=4096")).heard?.answer.length, 60);
+    assert.equal(
+      (await queryWithRecursors([long], "A www.example.test tcp")).heard?.answer.length,
+      60,
+    );
+    assert.equal(
+      (await queryWithRecursors([long], "A www.example.test edns=4096")).heard?.answer.length,
+      60,
+    );
   });
 
   it("resolves a service's external host name, retrying over TCP after truncation", async () => {
     const short: RecursorHandler = (question, transport) =>
-      reply(question, transport === "udp" ? [] : ["192.0.2.7", "192.0.2.8"], { truncated: transport === "udp" });
+      reply(question, transport === "udp" ? [] : ["192.0.2.7", "192.0.2.8"], {
+        truncated: transport === "udp",
+      });
     const { heard, recursors } = await queryWithRecursors([short], "A ext.service.consul");
     assert.deepEqual(heard?.answer, [
       "ext.service.consul 0 IN CNAME www.example.test",
@@ -92,10 +124,19 @@ describe("Recursors", () => {
     await using recursor = await TestRecursor.start(GOOD);
     await using dns = await TestDns.start({});
     const text = "A www.example.test";
-    assert.equal((await queryDns({ server: "127.0.0.1", port: dns.port, text }))?.head, "REFUSED qr rd");
+    assert.equal(
+      (await queryDns({ server: "127.0.0.1", port: dns.port, text }))?.head,
+      "REFUSED qr rd",
+    );
     dns.configure({ recursors: [recursor.address] });
-    assert.equal((await queryDns({ server: "127.0.0.1", port: dns.port, text }))?.head, "NOERROR qr ra");
+    assert.equal(
+      (await queryDns({ server: "127.0.0.1", port: dns.port, text }))?.head,
+      "NOERROR qr ra",
+    );
     dns.configure({});
-    assert.equal((await queryDns({ server: "127.0.0.1", port: dns.port, text }))?.head, "REFUSED qr rd");
+    assert.equal(
+      (await queryDns({ server: "127.0.0.1", port: dns.port, text }))?.head,
+      "REFUSED qr rd",
+    );
   });
 });

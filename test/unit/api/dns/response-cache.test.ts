@@ -16,7 +16,14 @@ describe("ResponseCache", () => {
   it("caches a response on the second request, until it expires", () => {
     for (const lastsMs of [SHORT_CACHE_TTL_MS, LONG_CACHE_TTL_MS]) {
       const cache = new ResponseCache();
-      const put = (now: number): void => cache.put("q", answer, { sources: new AnswerSources(), varies: false, now: at(now), chance: 0, lastsMs });
+      const put = (now: number): void =>
+        cache.put("q", answer, {
+          sources: new AnswerSources(),
+          varies: false,
+          now: at(now),
+          chance: 0,
+          lastsMs,
+        });
       put(10_000);
       assert.equal(cache.get("q", at(10_001), 0), undefined);
       const createdAt = 10_000 + lastsMs - 1;
@@ -29,8 +36,18 @@ describe("ResponseCache", () => {
   it("records the offsets of SOA serial numbers so that they can be updated", () => {
     const reply = emptyReply(buildInternalQuestion("none.service.consul", TYPE.A));
     const numbers = [1_700_000_000, 3_600, 600, 86_400, 0] as const;
-    reply.authorities = [{ name: "consul", type: TYPE.SOA, ttl: 0, data: { kind: "soa", server: "ns.consul", mailbox: "hostmaster.consul", numbers } }];
-    const { message, serials } = encodeCacheableReply(reply, true) ?? { message: Buffer.alloc(0), serials: [] };
+    reply.authorities = [
+      {
+        name: "consul",
+        type: TYPE.SOA,
+        ttl: 0,
+        data: { kind: "soa", server: "ns.consul", mailbox: "hostmaster.consul", numbers },
+      },
+    ];
+    const { message, serials } = encodeCacheableReply(reply, true) ?? {
+      message: Buffer.alloc(0),
+      serials: [],
+    };
     assert.deepEqual(
       serials.map((place) => message.readUInt32BE(place)),
       [1_700_000_000],
@@ -46,7 +63,13 @@ describe("ResponseCache", () => {
         change = changed;
         return { [Symbol.dispose]: () => {} };
       });
-      cache.put("q", answer, { sources, varies: false, now: at(now), chance: 0, lastsMs: LONG_CACHE_TTL_MS });
+      cache.put("q", answer, {
+        sources,
+        varies: false,
+        now: at(now),
+        chance: 0,
+        lastsMs: LONG_CACHE_TTL_MS,
+      });
     }
     assert.equal(cache.get("q", at(3), 0)?.message, answer.message);
     change();

@@ -4,7 +4,11 @@ import { serviceTtl } from "../../../../src/api/dns/settings.ts";
 
 const TTLS = { web: 31, "*": 5, "d*": 7, "db*": 8, native: 0 };
 
-const ROWS: readonly (readonly [ttls: Readonly<Record<string, number>>, service: string, seconds: number])[] = [
+const ROWS: readonly (readonly [
+  ttls: Readonly<Record<string, number>>,
+  service: string,
+  seconds: number,
+])[] = [
   [{}, "web", 0],
   [{}, "constructor", 0],
   [TTLS, "web", 31],

@@ -18,7 +18,11 @@ function state(lastContactMs: number): LocalReads & { reads: number } {
     read(_method, _request) {
       this.reads += 1;
       // These tests call only one method.
-      return { value: LOCAL as never, meta: { index: 1, lastContactMs, knownLeader: true }, watch: () => ({ [Symbol.dispose]: () => {} }) };
+      return {
+        value: LOCAL as never,
+        meta: { index: 1, lastContactMs, knownLeader: true },
+        watch: () => ({ [Symbol.dispose]: () => {} }),
+      };
     },
     contact: () => ({ lastContactMs, knownLeader: true }),
     execute: () => undefined,
@@ -26,7 +30,8 @@ function state(lastContactMs: number): LocalReads & { reads: number } {
 }
 
 async function countAnswers(dns: TestDns): Promise<number | undefined> {
-  return (await queryDns({ server: "127.0.0.1", port: dns.port, text: "A web.service.consul" }))?.answer.length;
+  return (await queryDns({ server: "127.0.0.1", port: dns.port, text: "A web.service.consul" }))
+    ?.answer.length;
 }
 
 describe("DNS on a server", () => {
@@ -59,12 +64,25 @@ describe("DNS with use_cache", () => {
   it("reads from the agent cache with cache_max_age as the maximum age", async () => {
     const maxAges: (number | undefined)[] = [];
     const cache: DnsOptions["cache"] = {
-      get: async (_method, _request: MethodRequest<"Health.ServiceNodes"> | MethodRequest<"Query.Execute">, { maxAgeMs }) => {
+      get: async (
+        _method,
+        _request: MethodRequest<"Health.ServiceNodes"> | MethodRequest<"Query.Execute">,
+        { maxAgeMs },
+      ) => {
         maxAges.push(maxAgeMs);
-        return { answer: { value: CACHED, meta: { index: 1, lastContactMs: 0, knownLeader: true } } as never };
+        return {
+          answer: {
+            value: CACHED,
+            meta: { index: 1, lastContactMs: 0, knownLeader: true },
+          } as never,
+        };
       },
     };
-    await using dns = await TestDns.start({ web: REMOTE }, { useCache: true, cacheMaxAgeMs: 7_000 }, { local: state(0), cache });
+    await using dns = await TestDns.start(
+      { web: REMOTE },
+      { useCache: true, cacheMaxAgeMs: 7_000 },
+      { local: state(0), cache },
+    );
     assert.equal(await countAnswers(dns), 3);
     dns.configure({ useCache: true });
     assert.equal(await countAnswers(dns), 3);

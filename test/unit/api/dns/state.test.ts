@@ -12,7 +12,12 @@ async function query(node: RunningNode, text: string): Promise<TestDnsResponse |
 }
 
 /** Registers an instance of `web` on its own node. */
-async function registerWeb(node: RunningNode, name: string, address: string, status = "passing"): Promise<void> {
+async function registerWeb(
+  node: RunningNode,
+  name: string,
+  address: string,
+  status = "passing",
+): Promise<void> {
   const service = {
     node: name,
     id: "web",
@@ -40,7 +45,14 @@ async function registerWeb(node: RunningNode, name: string, address: string, sta
   };
   await node.backend.call("Catalog.Register", {
     registration: {
-      node: { id: "", node: name, address, datacenter: "dc1", taggedAddresses: undefined, meta: undefined },
+      node: {
+        id: "",
+        node: name,
+        address,
+        datacenter: "dc1",
+        taggedAddresses: undefined,
+        meta: undefined,
+      },
       skipNodeUpdate: false,
       service: { ...service, enableTagOverride: false, proxy: undefined, connect: undefined },
       checks: [check],
@@ -55,7 +67,10 @@ describe("DNS backed by server state", () => {
     const [node] = cluster.nodes;
     assert(node !== undefined);
     for (let n = 1; n <= 20; n++) {
-      assert.equal((await query(node, "A web.service.consul"))?.answer.length, n - 1 > 3 ? 3 : n - 1);
+      assert.equal(
+        (await query(node, "A web.service.consul"))?.answer.length,
+        n - 1 > 3 ? 3 : n - 1,
+      );
       assert.equal((await query(node, "A web.service.consul edns=4096"))?.answer.length, n - 1);
       await registerWeb(node, `n${n}`, `10.0.0.${n}`);
     }
@@ -63,12 +78,23 @@ describe("DNS backed by server state", () => {
     const { answer = [] } = (await query(node, "A web.service.consul edns=4096")) ?? {};
     assert.equal(answer.length, 19);
     assert.ok(!answer.some((record) => record.endsWith(" 10.0.0.7")));
-    await node.backend.call("Catalog.Deregister", { node: "n1", serviceId: "", checkId: "", options: WRITE });
+    await node.backend.call("Catalog.Deregister", {
+      node: "n1",
+      serviceId: "",
+      checkId: "",
+      options: WRITE,
+    });
     assert.equal((await query(node, "A n1.node.consul"))?.head, "NXDOMAIN qr aa rd");
     assert.equal((await query(node, "A web.service.consul edns=4096"))?.answer.length, 18);
-    assert.equal((await query(node, "PTR 2.0.0.10.in-addr.arpa"))?.answer[0], "2.0.0.10.in-addr.arpa 0 IN PTR n2.node.dc1.consul");
+    assert.equal(
+      (await query(node, "PTR 2.0.0.10.in-addr.arpa"))?.answer[0],
+      "2.0.0.10.in-addr.arpa 0 IN PTR n2.node.dc1.consul",
+    );
     await registerWeb(node, "n2", "10.0.9.2");
-    assert.equal((await query(node, "PTR 2.9.0.10.in-addr.arpa"))?.answer[0], "2.9.0.10.in-addr.arpa 0 IN PTR n2.node.dc1.consul");
+    assert.equal(
+      (await query(node, "PTR 2.9.0.10.in-addr.arpa"))?.answer[0],
+      "2.9.0.10.in-addr.arpa 0 IN PTR n2.node.dc1.consul",
+    );
   });
 
   it("serves stale local state when there is no leader", async () => {
@@ -76,15 +102,22 @@ describe("DNS backed by server state", () => {
     const [first, second, third] = cluster.nodes;
     assert(first !== undefined && second !== undefined && third !== undefined);
     await registerWeb(first, "n1", "10.0.0.1");
-    await until("the third server has the service", async () => (await query(third, "A web.service.consul"))?.answer.length === 1);
+    await until(
+      "the third server has the service",
+      async () => (await query(third, "A web.service.consul"))?.answer.length === 1,
+    );
     await first[Symbol.asyncDispose]();
     await second[Symbol.asyncDispose]();
     await until("there is no leader", () => third.raft.status().leader === undefined);
-    for (const name of ["web.service.consul", "n1.node.consul"]) assert.equal((await query(third, `A ${name}`))?.answer.length, 1);
+    for (const name of ["web.service.consul", "n1.node.consul"])
+      assert.equal((await query(third, `A ${name}`))?.answer.length, 1);
   });
 
   it("queries the leader when allow_stale is off, and returns SERVFAIL without SOA if there is none", async () => {
-    await using cluster = await TestCluster.start(2, { dns: { ...DNS, allowStale: false }, rpcHoldTimeoutMs: 300 });
+    await using cluster = await TestCluster.start(2, {
+      dns: { ...DNS, allowStale: false },
+      rpcHoldTimeoutMs: 300,
+    });
     const [first, second] = cluster.nodes;
     assert(first !== undefined && second !== undefined);
     await registerWeb(first, "n1", "10.0.0.1");

@@ -1,8 +1,13 @@
 import dgram from "node:dgram";
 import net from "node:net";
 import dnsPacket, { type DecodedPacket, type StringAnswer } from "dns-packet";
-import { type DnsOptions, type DnsServer, type DnsSettings, startDns } from "../../../../src/api/dns/index.ts";
-import { type RealPlatform, createRealPlatform } from "../../../../src/lib/platform/index.ts";
+import {
+  type DnsOptions,
+  type DnsServer,
+  type DnsSettings,
+  startDns,
+} from "../../../../src/api/dns/index.ts";
+import { createRealPlatform, type RealPlatform } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import type { CheckedInstance } from "../../../../src/model/index.ts";
@@ -39,7 +44,11 @@ export function buildInstances(service: string, count: number): readonly Checked
       createIndex: 1,
       modifyIndex: 1,
     },
-    service: { ...sampleService(`${service}-${n}`, { node: `node-${n}`, service, port: 8000 }), createIndex: 1, modifyIndex: 1 },
+    service: {
+      ...sampleService(`${service}-${n}`, { node: `node-${n}`, service, port: 8000 }),
+      createIndex: 1,
+      modifyIndex: 1,
+    },
     checks: [],
   }));
 }
@@ -62,13 +71,20 @@ export class TestDns implements AsyncDisposable {
     const test = new TestDns();
     const meta = { index: 1, lastContactMs: 0, knownLeader: true };
     test.#server = await startDns({
-      identity: { domain: "consul", altDomain: "", datacenter: "dc1", nodeName: "self", translateWanAddrs: false },
+      identity: {
+        domain: "consul",
+        altDomain: "",
+        datacenter: "dc1",
+        nodeName: "self",
+        translateWanAddrs: false,
+      },
       settings: { ...SETTINGS, ...settings },
       listenAddresses: ["127.0.0.1:0"],
       local: deps.local,
       backend: {
         call: async (method, request) => {
-          if (method !== "Health.ServiceNodes") throw new KvorumError("no-leader", "No cluster leader");
+          if (method !== "Health.ServiceNodes")
+            throw new KvorumError("no-leader", "No cluster leader");
           const { service } = request as { readonly service: string };
           // Only this method is implemented.
           return { value: services[service] ?? [], meta } as never;
@@ -92,7 +108,9 @@ export class TestDns implements AsyncDisposable {
   /** Returns the value of a DNS counter. */
   async getCounter(name: string): Promise<number> {
     const { text } = await this.platform.metricsView.prometheus();
-    return Number(new RegExp(`^consul_dns_${name}\\{[^}]*\\} (\\d+)`, "m").exec(text)?.[1] ?? Number.NaN);
+    return Number(
+      new RegExp(`^consul_dns_${name}\\{[^}]*\\} (\\d+)`, "m").exec(text)?.[1] ?? Number.NaN,
+    );
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -102,7 +120,10 @@ export class TestDns implements AsyncDisposable {
 }
 
 /** Returns a fake recursor's response to a query, or `undefined` to drop it. */
-export type RecursorHandler = (question: DecodedPacket, transport: "udp" | "tcp") => Buffer | undefined;
+export type RecursorHandler = (
+  question: DecodedPacket,
+  transport: "udp" | "tcp",
+) => Buffer | undefined;
 
 /** A fake recursor that listens on UDP and TCP on one free port. */
 export class TestRecursor implements AsyncDisposable {
@@ -163,9 +184,16 @@ function tryDecode(bytes: Buffer): DecodedPacket | undefined {
 }
 
 /** Encodes a response with the specified A records, code and flags. */
-export function reply(question: DecodedPacket, ips: readonly string[], { code = 0, truncated = false, id = question.id ?? 0 } = {}): Buffer {
+export function reply(
+  question: DecodedPacket,
+  ips: readonly string[],
+  { code = 0, truncated = false, id = question.id ?? 0 } = {},
+): Buffer {
   const name = question.questions?.[0]?.name ?? "";
   const answers = ips.map((data): StringAnswer => ({ type: "A", name, ttl: 77, data }));
-  const flags = dnsPacket.RECURSION_AVAILABLE | code | (truncated ? dnsPacket.TRUNCATED_RESPONSE : 0);
-  return Buffer.from(dnsPacket.encode({ type: "response", id, flags, questions: question.questions ?? [], answers }));
+  const flags =
+    dnsPacket.RECURSION_AVAILABLE | code | (truncated ? dnsPacket.TRUNCATED_RESPONSE : 0);
+  return Buffer.from(
+    dnsPacket.encode({ type: "response", id, flags, questions: question.questions ?? [], answers }),
+  );
 }

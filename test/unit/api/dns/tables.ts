@@ -22,10 +22,25 @@ const NODES = [
     "foo.node.dc1.more.consul",
     "nosuch.node.consul",
   ),
-  ...each(["A"], "node.consul", "consul", "nothing.consul", "a.b.c.consul", "foo.node.consul.", "foo.node.consulx", "foo.nodes.consul", "1foo.node.consul"),
+  ...each(
+    ["A"],
+    "node.consul",
+    "consul",
+    "nothing.consul",
+    "a.b.c.consul",
+    "foo.node.consul.",
+    "foo.node.consulx",
+    "foo.nodes.consul",
+    "1foo.node.consul",
+  ),
   ...each(["SOA", "NS", "ANY", "AXFR", "TXT", "SRV", "PTR"], "consul", "nothing.consul"),
   ...each(["A", "ANY"], "bar.baz.node.consul", "Bar.Baz.node.dc1.consul"),
-  ...each(["A", "AAAA", "ANY", "TXT", "SRV"], "six.node.consul", "dual.node.consul", "inner.node.consul"),
+  ...each(
+    ["A", "AAAA", "ANY", "TXT", "SRV"],
+    "six.node.consul",
+    "dual.node.consul",
+    "inner.node.consul",
+  ),
   ...each(["A", "AAAA", "ANY", "CNAME", "TXT", "SRV"], "alias.node.consul"),
   ...each(["A", "ANY"], "loop.node.consul"),
   ...each(["TXT", "A", "ANY"], "longmeta.node.consul", "marks.node.consul"),
@@ -34,9 +49,30 @@ const NODES = [
 
 const SERVICES = [
   ...each(TYPES, "web.service.consul"),
-  ...each(["A", "SRV"], "v1.web.service.consul", "MASTER.web.service.consul", "a.b.web.service.consul", "nosuch.web.service.consul", "WEB.SERVICE.CONSUL"),
-  ...each(["A", "SRV"], "web.service.dc1.consul", "web.service.dc2.consul", "web.service.dc1.dc1.consul", "service.consul", "nosuch.service.consul"),
-  ...each(["A", "SRV", "ANY"], "_web._tcp.service.consul", "_web._master.service.consul", "_web._nosuch.service.consul", "_web._tcp.consul", "_web._v1.consul"),
+  ...each(
+    ["A", "SRV"],
+    "v1.web.service.consul",
+    "MASTER.web.service.consul",
+    "a.b.web.service.consul",
+    "nosuch.web.service.consul",
+    "WEB.SERVICE.CONSUL",
+  ),
+  ...each(
+    ["A", "SRV"],
+    "web.service.dc1.consul",
+    "web.service.dc2.consul",
+    "web.service.dc1.dc1.consul",
+    "service.consul",
+    "nosuch.service.consul",
+  ),
+  ...each(
+    ["A", "SRV", "ANY"],
+    "_web._tcp.service.consul",
+    "_web._master.service.consul",
+    "_web._nosuch.service.consul",
+    "_web._tcp.consul",
+    "_web._v1.consul",
+  ),
   ...each(
     ["A", "SRV"],
     "_web._tcp.dc1.consul",
@@ -46,9 +82,26 @@ const SERVICES = [
     "x._web._tcp.service.consul",
     "_WEB._TCP.service.consul",
   ),
-  ...each(["SRV"], "_web._udp.service.consul", "_nosuch._tcp.service.consul", "_web._tcp.service.dc1.consul", "_tcp.service.consul", "_web.consul"),
-  ...each(["A", "AAAA", "ANY", "SRV", "TXT"], "db.service.consul", "cn.service.consul", "mixed.service.consul"),
-  ...each(["A", "AAAA", "ANY", "SRV", "CNAME"], "cn2.service.consul", "cn3.service.consul", "ext.service.consul"),
+  ...each(
+    ["SRV"],
+    "_web._udp.service.consul",
+    "_nosuch._tcp.service.consul",
+    "_web._tcp.service.dc1.consul",
+    "_tcp.service.consul",
+    "_web.consul",
+  ),
+  ...each(
+    ["A", "AAAA", "ANY", "SRV", "TXT"],
+    "db.service.consul",
+    "cn.service.consul",
+    "mixed.service.consul",
+  ),
+  ...each(
+    ["A", "AAAA", "ANY", "SRV", "CNAME"],
+    "cn2.service.consul",
+    "cn3.service.consul",
+    "ext.service.consul",
+  ),
   ...each(["A", "AAAA", "SRV"], "s6.service.consul", "same.service.consul", "duo.service.consul"),
   ...each(
     ["A", "SRV"],
@@ -58,7 +111,13 @@ const SERVICES = [
     "under_score.service.consul",
     "_under_score._tcp.service.consul",
   ),
-  ...each(["A", "AAAA", "SRV", "ANY"], "hl.service.consul", "down.service.consul", "nodedown.service.consul", "warned.service.consul"),
+  ...each(
+    ["A", "AAAA", "SRV", "ANY"],
+    "hl.service.consul",
+    "down.service.consul",
+    "nodedown.service.consul",
+    "warned.service.consul",
+  ),
   ...each(
     ["A", "SRV"],
     "web.connect.consul",
@@ -134,12 +193,29 @@ const REVERSE = [
     "6.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.8.b.d.0.1.0.0.2.ip6.arpa",
     "2.d.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.8.b.d.0.1.0.0.2.ip6.arpa",
   ),
-  ...each(["PTR"], "arpa", "in-addr.arpa", "x.in-addr.arpa", "1.0.0.in-addr.arpa", "300.0.0.10.in-addr.arpa", "1.0.0.10.in-addr.consul"),
+  ...each(
+    ["PTR"],
+    "arpa",
+    "in-addr.arpa",
+    "x.in-addr.arpa",
+    "1.0.0.in-addr.arpa",
+    "300.0.0.10.in-addr.arpa",
+    "1.0.0.10.in-addr.consul",
+  ),
 ];
 
 const SIZES = ["many.service.consul", "wide.service.consul"].flatMap((name) =>
   ["A", "AAAA", "SRV", "ANY"].flatMap((type) =>
-    ["", " tcp", " edns=512", " edns=1232", " edns=4096", " edns=100", " edns=65535", " edns=700 tcp"].map((how) => `${type} ${name}${how}`),
+    [
+      "",
+      " tcp",
+      " edns=512",
+      " edns=1232",
+      " edns=4096",
+      " edns=100",
+      " edns=65535",
+      " edns=700 tcp",
+    ].map((how) => `${type} ${name}${how}`),
   ),
 );
 
@@ -233,7 +309,20 @@ const RAW = [
 ].map((hex) => `raw ${hex.replaceAll(" ", "")}`);
 
 export const GROUPS: readonly Group[] = [
-  { name: "default", config: {}, questions: [...NODES, ...SERVICES, ...QUERIES, ...ADDRESSES, ...REVERSE, ...SIZES, ...EDNS, ...RAW] },
+  {
+    name: "default",
+    config: {},
+    questions: [
+      ...NODES,
+      ...SERVICES,
+      ...QUERIES,
+      ...ADDRESSES,
+      ...REVERSE,
+      ...SIZES,
+      ...EDNS,
+      ...RAW,
+    ],
+  },
   {
     name: "ttls",
     config: {
@@ -289,14 +378,34 @@ export const GROUPS: readonly Group[] = [
         "SRV many.service.alt.test edns=1232",
         "AAAA wide.service.example.org edns=4096",
       ],
-      ...each(["A"], "uppercase.service.example.org", "dot.ted.service.example.org", "six.node.alt.test"),
+      ...each(
+        ["A"],
+        "uppercase.service.example.org",
+        "dot.ted.service.example.org",
+        "six.node.alt.test",
+      ),
     ],
   },
   {
     name: "limits",
-    config: { dns_config: { udp_answer_limit: 5, disable_compression: true, enable_truncate: false, node_ttl: "1h", soa: { min_ttl: 7 } } },
+    config: {
+      dns_config: {
+        udp_answer_limit: 5,
+        disable_compression: true,
+        enable_truncate: false,
+        node_ttl: "1h",
+        soa: { min_ttl: 7 },
+      },
+    },
     questions: SIZES.concat(
-      each(["A", "SRV", "ANY", "TXT", "NS", "SOA"], "web.service.consul", "foo.node.consul", "consul", "nosuch.node.consul", "db.service.consul"),
+      each(
+        ["A", "SRV", "ANY", "TXT", "NS", "SOA"],
+        "web.service.consul",
+        "foo.node.consul",
+        "consul",
+        "nosuch.node.consul",
+        "db.service.consul",
+      ),
     ),
   },
   {

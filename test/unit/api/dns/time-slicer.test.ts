@@ -8,7 +8,10 @@ describe("DnsTimeSlicer", () => {
   it("shares one time slice and resumes deferred connections in FIFO order", () => {
     let now = 0;
     const soon: (() => void)[] = [];
-    const clock = { now: () => now as MonotonicMs, soon: (run: () => void) => soon.push(run) } as unknown as Clock;
+    const clock = {
+      now: () => now as MonotonicMs,
+      soon: (run: () => void) => soon.push(run),
+    } as unknown as Clock;
     const slicer = new DnsTimeSlicer(clock);
     const done: string[] = [];
     /** Simulates a connection whose messages each take half a time slice. */

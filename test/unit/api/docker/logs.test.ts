@@ -16,7 +16,11 @@ async function withLogs(TTY: boolean): Promise<Door> {
     status: path === "/services/nosuch" ? 404 : 200,
     body: path.startsWith("/tasks/")
       ? { NodeID: "n", ServiceID: "s" }
-      : { ID: "s", Spec: { TaskTemplate: { ContainerSpec: { TTY } } }, message: "service nosuch not found" },
+      : {
+          ID: "s",
+          Spec: { TaskTemplate: { ContainerSpec: { TTY } } },
+          message: "service nosuch not found",
+        },
   });
   api.swarm.written = [lines("t1", "stdout", "one"), lines("t2", "stderr", "two")];
   return api;
@@ -25,8 +29,12 @@ async function withLogs(TTY: boolean): Promise<Door> {
 describe("service logs", () => {
   it("are framed, with timestamps and task details in the Docker CLI's format", async () => {
     await using api = await withLogs(false);
-    const { text } = await api.send("GET", "/services/web/logs?stdout=1&stderr=1&details=1&timestamps=1");
-    const details = (task: string): string => `com.docker.swarm.node.id=n,com.docker.swarm.service.id=s,com.docker.swarm.task.id=${task}`;
+    const { text } = await api.send(
+      "GET",
+      "/services/web/logs?stdout=1&stderr=1&details=1&timestamps=1",
+    );
+    const details = (task: string): string =>
+      `com.docker.swarm.node.id=n,com.docker.swarm.service.id=s,com.docker.swarm.task.id=${task}`;
     const wanted = [
       encodeDockerFrame(1, Buffer.from(`2023-11-14T22:13:20.500000000Z ${details("t1")} one\n`)),
       encodeDockerFrame(2, Buffer.from(`2023-11-14T22:13:20.500000000Z ${details("t2")} two\n`)),
@@ -36,13 +44,19 @@ describe("service logs", () => {
 
   it("are not framed if the service has a TTY", async () => {
     await using api = await withLogs(true);
-    assert.equal((await api.send("GET", "/services/web/logs?stdout=1&stderr=1")).text, "one\ntwo\n");
+    assert.equal(
+      (await api.send("GET", "/services/web/logs?stdout=1&stderr=1")).text,
+      "one\ntwo\n",
+    );
   });
 
   it("end with an error that names unresponsive nodes", async () => {
     await using api = await withLogs(false);
     api.swarm.written = [{ kind: "missing", nodes: [{ id: "n2", name: "h2" }] }];
-    assert.match((await api.send("GET", "/services/web/logs?stdout=1")).text, /incomplete log stream.*node h2 is not available/s);
+    assert.match(
+      (await api.send("GET", "/services/web/logs?stdout=1")).text,
+      /incomplete log stream.*node h2 is not available/s,
+    );
   });
 
   for (const hasTerminal of [false, true]) {
@@ -54,23 +68,39 @@ describe("service logs", () => {
         { kind: "missing", nodes: [{ id: "n2", name: "h2" }] },
       ];
       const { text } = await api.send("GET", "/services/web/logs?stdout=1&stderr=1");
-      assert.match(text, /logs of this task are incomplete: disk error\n.*two\n.*node h2 is not available/s);
+      assert.match(
+        text,
+        /logs of this task are incomplete: disk error\n.*two\n.*node h2 is not available/s,
+      );
     });
   }
 
   it("are rejected without a stream, with an invalid tail, or for an unknown service", async () => {
     await using api = await withLogs(false);
-    const getErrorMessage = async (target: string): Promise<unknown> => ((await api.send("GET", target)).json as { message: string }).message;
-    assert.equal(await getErrorMessage("/services/web/logs"), "Bad parameters: you must choose at least one stream");
-    assert.equal(await getErrorMessage("/services/web/logs?stdout=1&tail=x"), 'tail value must be a positive integer or "all"');
-    assert.equal(await getErrorMessage("/services/nosuch/logs?stdout=1"), "service nosuch not found");
+    const getErrorMessage = async (target: string): Promise<unknown> =>
+      ((await api.send("GET", target)).json as { message: string }).message;
+    assert.equal(
+      await getErrorMessage("/services/web/logs"),
+      "Bad parameters: you must choose at least one stream",
+    );
+    assert.equal(
+      await getErrorMessage("/services/web/logs?stdout=1&tail=x"),
+      'tail value must be a positive integer or "all"',
+    );
+    assert.equal(
+      await getErrorMessage("/services/nosuch/logs?stdout=1"),
+      "service nosuch not found",
+    );
   });
 });
 
 describe("blocking queries", () => {
   it("return the next index in X-Consul-Index", async () => {
     await using api = await Door.open();
-    assert.equal((await api.send("GET", "/services?index=7&wait=1s")).headers["x-consul-index"], "8");
+    assert.equal(
+      (await api.send("GET", "/services?index=7&wait=1s")).headers["x-consul-index"],
+      "8",
+    );
     assert.equal((await api.send("GET", "/services")).headers["x-consul-index"], undefined);
     assert.equal((await api.send("GET", "/tasks?index=x")).status, 400);
   });

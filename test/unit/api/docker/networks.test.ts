@@ -22,7 +22,12 @@ const OVERLAY = {
 };
 const BRIDGE = { Name: "bridge", Id: "bridge0", Labels: { "com.docker.swarm.predefined": "true" } };
 const ON_ENGINE: Readonly<Record<string, object>> = {
-  app: { Name: "app", Id: "f00", Labels: { "io.kvorum.network.id": "app0" }, Containers: { c1: { Name: "web.1.a", EndpointID: "e1" } } },
+  app: {
+    Name: "app",
+    Id: "f00",
+    Labels: { "io.kvorum.network.id": "app0" },
+    Containers: { c1: { Name: "web.1.a", EndpointID: "e1" } },
+  },
   bridge: { Name: "bridge", Id: "f01", Labels: {} },
 };
 
@@ -37,8 +42,12 @@ async function startWithNetworks(local: readonly string[]): Promise<Door> {
     response.end(JSON.stringify(found ?? { message: `network ${name} not found` }));
   });
   api.swarm.answers = ({ path }: EngineRequest): EngineResponse => {
-    const found = [OVERLAY, BRIDGE].find(({ Name, Id }) => [Name, Id].includes(path.slice("/networks/".length)));
-    return found === undefined ? { status: 404, body: { message: "not found" } } : { status: 200, body: found };
+    const found = [OVERLAY, BRIDGE].find(({ Name, Id }) =>
+      [Name, Id].includes(path.slice("/networks/".length)),
+    );
+    return found === undefined
+      ? { status: 404, body: { message: "not found" } }
+      : { status: 200, body: found };
   };
   return api;
 }
@@ -48,10 +57,18 @@ describe("a swarm network", () => {
     await using api = await startWithNetworks(["app"]);
     const { Peers, Services } = OVERLAY;
     const [first, second] = Services.web.Tasks;
-    const here = { ...OVERLAY, Labels: {}, Containers: { c1: { Name: "web.1.a", EndpointID: "e1" } }, Peers };
+    const here = {
+      ...OVERLAY,
+      Labels: {},
+      Containers: { c1: { Name: "web.1.a", EndpointID: "e1" } },
+      Peers,
+    };
     for (const name of ["app", "app0"]) {
       const { json } = await api.send("GET", `/v1.41/networks/${name}?verbose=true`);
-      assert.deepEqual(json, { ...here, Services: { web: { ...Services.web, Tasks: [{ ...first, EndpointID: "e1" }, second] } } });
+      assert.deepEqual(json, {
+        ...here,
+        Services: { web: { ...Services.web, Tasks: [{ ...first, EndpointID: "e1" }, second] } },
+      });
     }
   });
 
@@ -61,27 +78,50 @@ describe("a swarm network", () => {
       const chunks: Buffer[] = [];
       for await (const chunk of request) chunks.push(chunk as Buffer);
       if (request.method === "POST") created.push(JSON.parse(Buffer.concat(chunks).toString()));
-      response.writeHead(request.method === "POST" ? 201 : 200, { "Content-Type": "application/json" });
-      response.end(JSON.stringify({ Labels: request.url?.endsWith("/app") === true ? { "io.kvorum.network.resolvers": "10.0.1.1 9.9.9.9" } : {} }));
+      response.writeHead(request.method === "POST" ? 201 : 200, {
+        "Content-Type": "application/json",
+      });
+      response.end(
+        JSON.stringify({
+          Labels:
+            request.url?.endsWith("/app") === true
+              ? { "io.kvorum.network.resolvers": "10.0.1.1 9.9.9.9" }
+              : {},
+        }),
+      );
     });
     const create = async (HostConfig: object): Promise<unknown> => {
-      const { status } = await api.send("POST", "/v1.41/containers/create?name=x", { body: JSON.stringify({ Image: "a", HostConfig }) });
+      const { status } = await api.send("POST", "/v1.41/containers/create?name=x", {
+        body: JSON.stringify({ Image: "a", HostConfig }),
+      });
       assert.equal(status, 201);
       return created.pop();
     };
     const host = { NetworkMode: "app", Memory: 1 };
-    assert.deepEqual(await create(host), { Image: "a", HostConfig: { ...host, Dns: ["10.0.1.1", "9.9.9.9"] } });
-    for (const other of [{ ...host, Dns: ["1.1.1.1"] }, { NetworkMode: "mine" }, {}]) assert.deepEqual(await create(other), { Image: "a", HostConfig: other });
+    assert.deepEqual(await create(host), {
+      Image: "a",
+      HostConfig: { ...host, Dns: ["10.0.1.1", "9.9.9.9"] },
+    });
+    for (const other of [{ ...host, Dns: ["1.1.1.1"] }, { NetworkMode: "mine" }, {}])
+      assert.deepEqual(await create(other), { Image: "a", HostConfig: other });
   });
 
   it("that is not attachable causes a descriptive error on container start", async () => {
     await using api = await Door.open((request, response) => {
       const name = (request.url ?? "").split("/")[3];
-      const message = name === "used" ? "remote: network used not manually attachable" : `network ${name} not found`;
-      response.writeHead(name === "good" ? 204 : name === "used" ? 500 : 404, { "Content-Type": "application/json" });
+      const message =
+        name === "used"
+          ? "remote: network used not manually attachable"
+          : `network ${name} not found`;
+      response.writeHead(name === "good" ? 204 : name === "used" ? 500 : 404, {
+        "Content-Type": "application/json",
+      });
       response.end(name === "good" ? undefined : JSON.stringify({ message }));
     });
-    api.swarm.answers = ({ path }) => (path === "/networks/quiet" ? { status: 200, body: { Name: "quiet", Attachable: false } } : { status: 404, body: {} });
+    api.swarm.answers = ({ path }) =>
+      path === "/networks/quiet"
+        ? { status: 200, body: { Name: "quiet", Attachable: false } }
+        : { status: 404, body: {} };
     const start = async (id: string): Promise<unknown> => {
       const { status, json } = await api.send("POST", `/v1.41/containers/${id}/start`);
       return [status, (json as { readonly message?: string } | undefined)?.message];
@@ -111,13 +151,22 @@ describe("a swarm network", () => {
   it("reports the node's data plane state", async () => {
     await using api = await startWithNetworks(["app"]);
     api.swarm.programmed = async (id) =>
-      id === "app0" ? { addresses: { "10.0.1.4": "10.0.0.9" }, virtualIps: { "10.0.1.2": ["10.0.1.3", "10.0.1.4"] } } : undefined;
-    const { Peers, Addresses, VirtualIPs } = (await api.send("GET", "/v1.41/networks/app")).json as Readonly<Record<string, unknown>>;
+      id === "app0"
+        ? {
+            addresses: { "10.0.1.4": "10.0.0.9" },
+            virtualIps: { "10.0.1.2": ["10.0.1.3", "10.0.1.4"] },
+          }
+        : undefined;
+    const { Peers, Addresses, VirtualIPs } = (await api.send("GET", "/v1.41/networks/app"))
+      .json as Readonly<Record<string, unknown>>;
     assert.deepEqual(Peers, [
       { Name: "0123456789ab", IP: api.swarm.state().nodeAddress },
       { Name: "", IP: "10.0.0.9" },
     ]);
-    assert.deepEqual([Addresses, VirtualIPs], [{ "10.0.1.4": "10.0.0.9" }, { "10.0.1.2": ["10.0.1.3", "10.0.1.4"] }]);
+    assert.deepEqual(
+      [Addresses, VirtualIPs],
+      [{ "10.0.1.4": "10.0.0.9" }, { "10.0.1.2": ["10.0.1.3", "10.0.1.4"] }],
+    );
   });
 
   it("omits peers and services if no local container uses it", async () => {
@@ -128,9 +177,14 @@ describe("a swarm network", () => {
 
   it("that is predefined is selected only by ID or swarm scope", async () => {
     await using api = await startWithNetworks(["bridge"]);
-    const getId = async (path: string): Promise<unknown> => ((await api.send("GET", path)).json as { readonly Id?: string }).Id;
+    const getId = async (path: string): Promise<unknown> =>
+      ((await api.send("GET", path)).json as { readonly Id?: string }).Id;
     assert.deepEqual(
-      [await getId("/v1.41/networks/bridge?scope=swarm"), await getId("/v1.41/networks/bridge0"), await getId("/v1.41/networks/bridge")],
+      [
+        await getId("/v1.41/networks/bridge?scope=swarm"),
+        await getId("/v1.41/networks/bridge0"),
+        await getId("/v1.41/networks/bridge"),
+      ],
       ["bridge0", "bridge0", "f01"],
     );
   });

@@ -22,7 +22,17 @@ describe("engine API", () => {
     assert.equal(headers["api-version"], "1.41");
     assert.deepEqual(
       api.swarm.asked.map((asked) => ({ ...asked, body: { ...(asked.body as object) } })),
-      [{ method: "POST", path: "/services/create", query: "x=1", version: "1.40", body: { Name: "web" }, node: "node1", registryAuth: "abc" }],
+      [
+        {
+          method: "POST",
+          path: "/services/create",
+          query: "x=1",
+          version: "1.40",
+          body: { Name: "web" },
+          node: "node1",
+          registryAuth: "abc",
+        },
+      ],
     );
   });
 
@@ -32,29 +42,54 @@ describe("engine API", () => {
     const worker = await api.send("GET", "/nodes");
     assert.equal(worker.status, 503);
     assert.match(worker.text, /Worker nodes can't be used/);
-    api.swarm.local = { ...api.swarm.local, manager: true, state: "pending", error: "This node was removed from the swarm" };
+    api.swarm.local = {
+      ...api.swarm.local,
+      manager: true,
+      state: "pending",
+      error: "This node was removed from the swarm",
+    };
     assert.match((await api.send("GET", "/nodes")).text, /was removed from the swarm/);
     api.swarm.local = { ...api.swarm.local, state: "inactive" };
-    assert.match((await api.send("GET", "/nodes")).text, /This node is not a swarm manager. Use \\"docker swarm init\\"/);
+    assert.match(
+      (await api.send("GET", "/nodes")).text,
+      /This node is not a swarm manager. Use \\"docker swarm init\\"/,
+    );
   });
 
   it("rejects unsupported versions and invalid or oversized bodies", async () => {
     await using api = await Door.open();
-    assert.deepEqual((await api.send("GET", "/v1.99/services")).json, { message: "client version 1.99 is too new. Maximum supported API version is 1.41" });
+    assert.deepEqual((await api.send("GET", "/v1.99/services")).json, {
+      message: "client version 1.99 is too new. Maximum supported API version is 1.41",
+    });
     const old = await api.send("GET", "/v1.11/services");
     assert.match(old.text, /^client version 1.11 is too old/);
     assert.match(old.headers["content-type"] ?? "", /^text\/plain/);
-    assert.deepEqual((await api.send("POST", "/services/create", { body: '{"Name":' })).json, { message: "unexpected EOF" });
-    assert.equal((await api.send("POST", "/services/create", { body: `"${"x".repeat(3_000_000)}"` })).status, 413);
+    assert.deepEqual((await api.send("POST", "/services/create", { body: '{"Name":' })).json, {
+      message: "unexpected EOF",
+    });
+    assert.equal(
+      (await api.send("POST", "/services/create", { body: `"${"x".repeat(3_000_000)}"` })).status,
+      413,
+    );
     assert.equal(api.swarm.asked.length, 0);
   });
 
   it("proxies other requests to the engine with headers and body unchanged", async () => {
     await using api = await Door.open((request, response) => {
-      response.writeHead(201, { "X-Docker-Container-Path-Stat": "e30=", "X-Asked": `${request.method} ${request.url} ${request.headers["x-mine"]}` });
+      response.writeHead(201, {
+        "X-Docker-Container-Path-Stat": "e30=",
+        "X-Asked": `${request.method} ${request.url} ${request.headers["x-mine"]}`,
+      });
       request.pipe(response);
     });
-    const { status, headers, text: back } = await api.send("PUT", "/v1.41/containers/a/archive?path=/x", { body: "tar", headers: { "X-Mine": "1" } });
+    const {
+      status,
+      headers,
+      text: back,
+    } = await api.send("PUT", "/v1.41/containers/a/archive?path=/x", {
+      body: "tar",
+      headers: { "X-Mine": "1" },
+    });
     assert.deepEqual([status, back], [201, "tar"]);
     assert.equal(headers["x-asked"], "PUT /v1.41/containers/a/archive?path=/x 1");
     assert.equal(headers["x-docker-container-path-stat"], "e30=");
@@ -62,11 +97,17 @@ describe("engine API", () => {
 
   it("filters containers by is-task", async () => {
     await using api = await Door.open((request, response) => {
-      assert.match(decodeURIComponent(request.url ?? ""), /^\/v1.41\/containers\/json\?filters={"status":\["running"\]}$/);
+      assert.match(
+        decodeURIComponent(request.url ?? ""),
+        /^\/v1.41\/containers\/json\?filters={"status":\["running"\]}$/,
+      );
       response.end('[{"Id":"a","Labels":{"com.docker.swarm.task.id":"1"}},{"Id":"b","Labels":{}}]');
     });
     const ids = async (isTask: string): Promise<unknown> => {
-      const { json } = await api.send("GET", `/containers/json?filters={"is-task":["${isTask}"],"status":["running"]}`);
+      const { json } = await api.send(
+        "GET",
+        `/containers/json?filters={"is-task":["${isTask}"],"status":["running"]}`,
+      );
       return (json as { Id: string }[]).map(({ Id }) => Id);
     };
     assert.deepEqual([await ids("true"), await ids("false")], [["a"], ["b"]]);
@@ -101,7 +142,9 @@ describe("engine API", () => {
       },
     );
     const socket = api.raw();
-    socket.write("POST /exec/1/start HTTP/1.1\r\nHost: docker\r\nConnection: Upgrade\r\nUpgrade: tcp\r\nContent-Length: 2\r\n\r\n{}");
+    socket.write(
+      "POST /exec/1/start HTTP/1.1\r\nHost: docker\r\nConnection: Upgrade\r\nUpgrade: tcp\r\nContent-Length: 2\r\n\r\n{}",
+    );
     assert.match(String((await once(socket, "data"))[0]), /^HTTP\/1.1 101 UPGRADED/);
     socket.end("typed");
     assert.equal(await text(socket), "{}TYPED");
@@ -109,7 +152,11 @@ describe("engine API", () => {
 
   it("ignores an h2c upgrade offer on a regular request", async () => {
     await using api = await Door.open(() => undefined);
-    const headers = { Connection: "Upgrade, HTTP2-Settings", Upgrade: "h2c", "HTTP2-Settings": "AAMAAABkAAQAAP__" };
+    const headers = {
+      Connection: "Upgrade, HTTP2-Settings",
+      Upgrade: "h2c",
+      "HTTP2-Settings": "AAMAAABkAAQAAP__",
+    };
     assert.deepEqual((await api.send("GET", "/services", { headers })).json, { path: "/services" });
   });
 

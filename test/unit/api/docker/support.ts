@@ -3,11 +3,20 @@ import { createServer, type IncomingMessage, type RequestListener, request } fro
 import { type AddressInfo, connect, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type LocalSwarm, openEngineApi, type SwarmNodeApi } from "../../../../src/api/docker/index.ts";
+import {
+  type LocalSwarm,
+  openEngineApi,
+  type SwarmNodeApi,
+} from "../../../../src/api/docker/index.ts";
 import { type AuditRecord, createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
-import type { ClusterEvent, EngineRequest, EngineResponse, TaskLogs } from "../../../../src/model/index.ts";
+import type {
+  ClusterEvent,
+  EngineRequest,
+  EngineResponse,
+  TaskLogs,
+} from "../../../../src/model/index.ts";
 
 export interface TestResponse {
   readonly status: number;
@@ -19,7 +28,14 @@ export interface TestResponse {
 
 /** A fake swarm that records requests and, by default, echoes their path. */
 export class FakeSwarm implements SwarmNodeApi {
-  local: LocalSwarm = { state: "active", nodeId: "node1", nodeAddress: "10.0.0.1", manager: true, error: "", managers: [] };
+  local: LocalSwarm = {
+    state: "active",
+    nodeId: "node1",
+    nodeAddress: "10.0.0.1",
+    manager: true,
+    error: "",
+    managers: [],
+  };
   readonly asked: EngineRequest[] = [];
   /**
    * Host access by token, or absent if ACLs are disabled. The empty string is the agent's token.
@@ -28,7 +44,10 @@ export class FakeSwarm implements SwarmNodeApi {
   /** The token that this instance uses. */
   token = "";
   programmed?: NonNullable<SwarmNodeApi["programmed"]>;
-  answers: (request: EngineRequest) => EngineResponse | Promise<EngineResponse> = ({ path }) => ({ status: 200, body: { path } });
+  answers: (request: EngineRequest) => EngineResponse | Promise<EngineResponse> = ({ path }) => ({
+    status: 200,
+    body: { path },
+  });
 
   withToken(token: string): SwarmNodeApi {
     return Object.assign(Object.create(this) as FakeSwarm, { token });
@@ -39,7 +58,9 @@ export class FakeSwarm implements SwarmNodeApi {
   async checkHost(access: "read" | "write"): Promise<void> {
     const granted = this.tokens?.[this.token] ?? (this.tokens === undefined ? "write" : "deny");
     if (granted !== "write" && granted !== access)
-      throw new KvorumError("permission-denied", "Permission denied", { detail: `host: ${access}, token ${this.token}` });
+      throw new KvorumError("permission-denied", "Permission denied", {
+        detail: `host: ${access}, token ${this.token}`,
+      });
   }
   state(): LocalSwarm {
     return this.local;
@@ -66,7 +87,10 @@ export class FakeSwarm implements SwarmNodeApi {
   onEvent(listener: (event: ClusterEvent) => void): void {
     this.#listeners.add(listener);
   }
-  readonly leave = async ({ force }: { readonly force: boolean }): Promise<EngineResponse> => ({ status: force ? 200 : 503, body: undefined });
+  readonly leave = async ({ force }: { readonly force: boolean }): Promise<EngineResponse> => ({
+    status: force ? 200 : 503,
+    body: undefined,
+  });
 }
 
 /** An Engine API server with a fake swarm, listening on a socket in a temporary directory. */
@@ -90,18 +114,31 @@ export class Door implements AsyncDisposable {
    * Starts the server. `engine` handles requests to the fake engine; omit it for a node without
    * one.
    */
-  static async open(engine?: RequestListener, onUpgrade?: (request: IncomingMessage, socket: Socket, first: Buffer) => void): Promise<Door> {
+  static async open(
+    engine?: RequestListener,
+    onUpgrade?: (request: IncomingMessage, socket: Socket, first: Buffer) => void,
+  ): Promise<Door> {
     const fixture = new Door(await mkdtemp(join(tmpdir(), "kvorum-engine-")));
     const host = engine === undefined ? "" : await fixture.#engine(engine, onUpgrade);
     const platform = {
       ...createRealPlatform(fixture.#scope, { log: { level: "error", write: () => undefined } }),
       audit: (record: AuditRecord): void => void fixture.audited.push(record),
     };
-    fixture.#scope.use(await openEngineApi({ api: `unix://${fixture.socketPath}`, engine: host, port: fixture.swarm, platform }));
+    fixture.#scope.use(
+      await openEngineApi({
+        api: `unix://${fixture.socketPath}`,
+        engine: host,
+        port: fixture.swarm,
+        platform,
+      }),
+    );
     return fixture;
   }
 
-  async #engine(handler: RequestListener, onUpgrade?: (request: IncomingMessage, socket: Socket, first: Buffer) => void): Promise<string> {
+  async #engine(
+    handler: RequestListener,
+    onUpgrade?: (request: IncomingMessage, socket: Socket, first: Buffer) => void,
+  ): Promise<string> {
     const server = createServer((asked, response) => {
       if (asked.url?.endsWith("/_ping") === true || asked.url?.endsWith("/version") === true)
         response
@@ -110,7 +147,8 @@ export class Door implements AsyncDisposable {
           .end('{"ApiVersion":"1.41","MinAPIVersion":"1.12","Version":"20.10.5"}');
       else handler(asked, response);
     });
-    if (onUpgrade !== undefined) server.on("upgrade", (asked, socket, first) => onUpgrade(asked, socket as Socket, first));
+    if (onUpgrade !== undefined)
+      server.on("upgrade", (asked, socket, first) => onUpgrade(asked, socket as Socket, first));
     await new Promise<void>((listening) => server.listen(0, "127.0.0.1", listening));
     this.#scope.defer(() => {
       server.closeAllConnections();
@@ -122,15 +160,25 @@ export class Door implements AsyncDisposable {
   async send(
     method: string,
     path: string,
-    { body, headers = {} }: { readonly body?: string; readonly headers?: Record<string, string> } = {},
+    {
+      body,
+      headers = {},
+    }: { readonly body?: string; readonly headers?: Record<string, string> } = {},
   ): Promise<TestResponse> {
     const message = await new Promise<IncomingMessage>((resolve, reject) => {
-      request({ socketPath: this.socketPath, method, path, headers, agent: false }, resolve).on("error", reject).end(body);
+      request({ socketPath: this.socketPath, method, path, headers, agent: false }, resolve)
+        .on("error", reject)
+        .end(body);
     });
     const chunks: Buffer[] = [];
     for await (const chunk of message) chunks.push(chunk as Buffer);
     const text = Buffer.concat(chunks).toString("utf8");
-    return { status: message.statusCode ?? 0, headers: message.headers, text, json: tryParseJson(text) };
+    return {
+      status: message.statusCode ?? 0,
+      headers: message.headers,
+      text,
+      json: tryParseJson(text),
+    };
   }
 
   /** Opens a raw connection to the server. */

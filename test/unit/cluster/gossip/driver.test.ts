@@ -7,15 +7,25 @@ import { splitJoinAddress } from "../../../../src/cluster/gossip/join.ts";
 import { Keyring } from "../../../../src/cluster/gossip/keyring.ts";
 import { readSnapshot } from "../../../../src/cluster/gossip/snapshot.ts";
 import { freeLoopback } from "../../../support/addresses.ts";
-import { removeDirectory, createTempDirectory } from "../../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 import { until } from "../../../support/until.ts";
 import { getMemberStatus, startTestMember } from "./support/pools.ts";
 
 describe("gossip addresses", () => {
   it("round-trip between bytes and text", () => {
-    for (const text of ["10.0.0.1", "255.255.255.255", "::1", "::", "2001:db8::5", "fe80:0:1::2:3:4", "1:2:3:4:5:6:7:8", "1::"])
+    for (const text of [
+      "10.0.0.1",
+      "255.255.255.255",
+      "::1",
+      "::",
+      "2001:db8::5",
+      "fe80:0:1::2:3:4",
+      "1:2:3:4:5:6:7:8",
+      "1::",
+    ])
       assert.equal(ipText(ipBytes(text) ?? new Uint8Array()), text);
-    for (const text of ["", "1.2.3", "1.2.3.256", "::1::", "1:2:3:4:5:6:7:8:9", "g::", "host"]) assert.equal(ipBytes(text), undefined);
+    for (const text of ["", "1.2.3", "1.2.3.256", "::1::", "1:2:3:4:5:6:7:8:9", "g::", "host"])
+      assert.equal(ipBytes(text), undefined);
     assert.equal(ipText(ipBytes("::ffff:10.1.2.3") ?? new Uint8Array()), "10.1.2.3");
     assert.equal(ipText(new Uint8Array(5)), undefined);
     assert.equal(addressText({ ip: new Uint8Array(16), port: 1 }), "[::]:1");
@@ -31,8 +41,10 @@ describe("gossip addresses", () => {
       ["::1", "::1", 8301],
       ["[::1]:7", "::1", 7],
     ] as const;
-    for (const [text, host, port] of cases) assert.deepEqual(splitJoinAddress(text, 8301), { host, port });
-    for (const text of ["", "host:", "host:99999", "a:b:c"]) assert.throws(() => splitJoinAddress(text, 8301), { code: "bad-request" });
+    for (const [text, host, port] of cases)
+      assert.deepEqual(splitJoinAddress(text, 8301), { host, port });
+    for (const text of ["", "host:", "host:99999", "a:b:c"])
+      assert.throws(() => splitJoinAddress(text, 8301), { code: "bad-request" });
   });
 });
 
@@ -47,7 +59,14 @@ describe("the Serf snapshot file", () => {
   });
 
   it("stores failed members in lines that Serf treats as comments", () => {
-    const lines = ["alive: a 10.0.0.1:1", "alive: b 10.0.0.2:1", "not-alive: b", "# failed: b 10.0.0.2:1", "# failed: c 10.0.0.3:1", "alive: c 10.0.0.3:1"];
+    const lines = [
+      "alive: a 10.0.0.1:1",
+      "alive: b 10.0.0.2:1",
+      "not-alive: b",
+      "# failed: b 10.0.0.2:1",
+      "# failed: c 10.0.0.3:1",
+      "alive: c 10.0.0.3:1",
+    ];
     const { alive, failed } = readSnapshot(lines.join("\n"), false);
     assert.deepEqual([[...alive.keys()], [...failed]], [["a", "c"], [["b", "10.0.0.2:1"]]]);
     assert.equal(readSnapshot([...lines, "not-alive: b"].join("\n"), false).failed.size, 0);
@@ -85,20 +104,29 @@ describe("the gossip keyring", () => {
     const { files } = own.platform;
     const file = join(directory, "serf", "local.keyring");
     const [a, b] = [Buffer.alloc(16, 1), Buffer.alloc(32, 2)];
-    const keys = (await loadInitialGossipKeys(files, { path: file, encrypt: a.toString("base64") })) ?? [];
+    const keys =
+      (await loadInitialGossipKeys(files, { path: file, encrypt: a.toString("base64") })) ?? [];
     const keyring = new Keyring({ keys, file }, { files, nonce: () => new Uint8Array(12) });
     assert.match((await keyring.change("use", b)) ?? "", /not in the keyring/);
     assert.equal(await keyring.change("install", b), undefined);
     assert.equal(await keyring.change("use", b), undefined);
     assert.match((await keyring.change("remove", b)) ?? "", /primary/);
     assert.match((await keyring.change("install", Buffer.alloc(5))) ?? "", /16, 24 or 32/);
-    const stored = await loadInitialGossipKeys(files, { path: file, encrypt: "ignored once there is a file" });
+    const stored = await loadInitialGossipKeys(files, {
+      path: file,
+      encrypt: "ignored once there is a file",
+    });
     assert.deepEqual(
       stored?.map((key) => Buffer.from(key).toString("base64")),
       [b, a].map((key) => key.toString("base64")),
     );
-    await assert.rejects(loadInitialGossipKeys(files, { encrypt: "c2hvcnQ=" }), { code: "bad-request" });
-    assert.match((await new Keyring(undefined, { files, nonce: () => a }).change("install", a)) ?? "", /not enabled/);
+    await assert.rejects(loadInitialGossipKeys(files, { encrypt: "c2hvcnQ=" }), {
+      code: "bad-request",
+    });
+    assert.match(
+      (await new Keyring(undefined, { files, nonce: () => a }).change("install", a)) ?? "",
+      /not enabled/,
+    );
   });
 });
 
@@ -108,11 +136,20 @@ describe("a pool of Kvorum members", () => {
     const { gossip } = own;
     assert.throws(() => gossip.fireEvent("e", Buffer.alloc(512)), { code: "bad-request" });
     assert.throws(() => gossip.setTags(new Map([["k", "v".repeat(600)]])), { code: "bad-request" });
-    assert.throws(() => gossip.query({ name: "q", payload: Buffer.alloc(1100) }), { code: "bad-request" });
+    assert.throws(() => gossip.query({ name: "q", payload: Buffer.alloc(1100) }), {
+      code: "bad-request",
+    });
     assert.throws(() => gossip.query({ name: "q", relayFactor: 6 }), { code: "bad-request" });
-    await assert.rejects(startTestMember({ name: "own", bind: gossip.address }), { code: "unavailable" });
-    await assert.rejects(startTestMember({ name: "x", bind: "0.0.0.0:0" }), { code: "bad-request" });
-    await assert.rejects(startTestMember({ name: "x", bind: "127.0.0.1:0", encryption: { keys: [Buffer.alloc(3)] } }), { code: "bad-request" });
+    await assert.rejects(startTestMember({ name: "own", bind: gossip.address }), {
+      code: "unavailable",
+    });
+    await assert.rejects(startTestMember({ name: "x", bind: "0.0.0.0:0" }), {
+      code: "bad-request",
+    });
+    await assert.rejects(
+      startTestMember({ name: "x", bind: "127.0.0.1:0", encryption: { keys: [Buffer.alloc(3)] } }),
+      { code: "bad-request" },
+    );
     const result = await gossip.join(["127.0.0.1:1", "no such host.invalid"]);
     assert.deepEqual([result.joined, result.errors.length], [0, 2]);
     assert.equal(gossip.stats()["members"], "1");
@@ -124,11 +161,19 @@ describe("a pool of Kvorum members", () => {
     await using two = await startTestMember({ name: "two", bind: `${loop}.2:8301` });
     await two.gossip.join([`${loop}.1`]);
     const conflicts: string[] = [];
-    one.gossip.onConflict(({ name, holder, claimant }) => void conflicts.push(`${name} ${holder} ${claimant}`));
+    one.gossip.onConflict(
+      ({ name, holder, claimant }) => void conflicts.push(`${name} ${holder} ${claimant}`),
+    );
 
-    await using twin = await startTestMember({ name: "two", bind: `${loop}.3:8301`, resolveNameConflicts: true });
+    await using twin = await startTestMember({
+      name: "two",
+      bind: `${loop}.3:8301`,
+      resolveNameConflicts: true,
+    });
     await twin.gossip.join([`${loop}.1`]);
-    await until("the conflict is reported", () => conflicts.includes(`two ${loop}.2:8301 ${loop}.3:8301`));
+    await until("the conflict is reported", () =>
+      conflicts.includes(`two ${loop}.2:8301 ${loop}.3:8301`),
+    );
     assert.ok(one.log.some((line) => line.includes("kvorum force-leave two")));
     await until("the duplicate node stops", () => twin.gossip.stopped);
 
@@ -137,7 +182,10 @@ describe("a pool of Kvorum members", () => {
     assert.equal(one.gossip.accusations().length, 0);
     await using replacement = await startTestMember({ name: "two", bind: `${loop}.4:8301` });
     await replacement.gossip.join([`${loop}.1`]);
-    await until("the replacement has the name", () => one.gossip.member("two")?.ip === `${loop}.4` && getMemberStatus(one, "two") === "alive");
+    await until(
+      "the replacement has the name",
+      () => one.gossip.member("two")?.ip === `${loop}.4` && getMemberStatus(one, "two") === "alive",
+    );
   });
 
   it("supports mixed plaintext and encrypted members during migration", async () => {
@@ -149,7 +197,11 @@ describe("a pool of Kvorum members", () => {
       bind: `${loop}.2:8301`,
       encryption: { keys: [key], verifyIncoming: false, verifyOutgoing: false },
     });
-    await using full = await startTestMember({ name: "full", bind: `${loop}.3:8301`, encryption: { keys: [key], verifyIncoming: false } });
+    await using full = await startTestMember({
+      name: "full",
+      bind: `${loop}.3:8301`,
+      encryption: { keys: [key], verifyIncoming: false },
+    });
     assert.equal((await half.gossip.join([plain.gossip.address])).joined, 1);
     assert.equal((await full.gossip.join([half.gossip.address])).joined, 1);
     full.gossip.fireEvent("sealed", Buffer.from("x"));
@@ -157,7 +209,9 @@ describe("a pool of Kvorum members", () => {
     half.gossip.fireEvent("plain", Buffer.from("x"));
     await until(
       "both receive the plaintext event",
-      () => plain.events.some(({ name }) => name === "plain") && full.events.some(({ name }) => name === "plain"),
+      () =>
+        plain.events.some(({ name }) => name === "plain") &&
+        full.events.some(({ name }) => name === "plain"),
     );
   });
 });

@@ -1,19 +1,38 @@
 import assert from "node:assert/strict";
 import { randomBytes, randomUUID } from "node:crypto";
 import { describe, it } from "node:test";
-import { CLUSTER_TAG, clientTags, type Gossip, lanGuard, lanServerTags } from "../../../../src/cluster/gossip/index.ts";
+import {
+  CLUSTER_TAG,
+  clientTags,
+  type Gossip,
+  lanGuard,
+  lanServerTags,
+} from "../../../../src/cluster/gossip/index.ts";
 import { freeLoopback } from "../../../support/addresses.ts";
 import { startTestMember, type TestGossipMember } from "./support/pools.ts";
 
 const KEY = randomBytes(32);
 
 /** Starts a gossip member with client tags, or with server tags if `cluster` is set. */
-async function agent(name: string, bind: string, { cluster, key }: { readonly cluster?: string; readonly key?: Uint8Array } = {}): Promise<TestGossipMember> {
+async function agent(
+  name: string,
+  bind: string,
+  { cluster, key }: { readonly cluster?: string; readonly key?: Uint8Array } = {},
+): Promise<TestGossipMember> {
   const about = { datacenter: "dc1", id: randomUUID() };
   let pool: Gossip | undefined;
-  const tags = cluster === undefined ? clientTags(about) : new Map([...lanServerTags({ ...about, port: 8300 }), [CLUSTER_TAG, cluster]]);
+  const tags =
+    cluster === undefined
+      ? clientTags(about)
+      : new Map([...lanServerTags({ ...about, port: 8300 }), [CLUSTER_TAG, cluster]]);
   const encryption = key === undefined ? undefined : { keys: [key] };
-  const own = await startTestMember({ name, bind: `${bind}:8301`, tags, guard: lanGuard({ ...about, name, pool: () => pool }), encryption });
+  const own = await startTestMember({
+    name,
+    bind: `${bind}:8301`,
+    tags,
+    guard: lanGuard({ ...about, name, pool: () => pool }),
+    encryption,
+  });
   pool = own.gossip;
   return own;
 }
@@ -26,8 +45,14 @@ describe("two clusters of one datacenter", () => {
   ] as const)
     it(`stay separate with ${keys}, regardless of join direction`, async () => {
       const net = await freeLoopback();
-      await using a = await agent("server-a", `${net}.1`, { cluster: "a", ...(first && { key: first }) });
-      await using b = await agent("server-b", `${net}.2`, { cluster: "b", ...(second && { key: second }) });
+      await using a = await agent("server-a", `${net}.1`, {
+        cluster: "a",
+        ...(first && { key: first }),
+      });
+      await using b = await agent("server-b", `${net}.2`, {
+        cluster: "b",
+        ...(second && { key: second }),
+      });
       await using client = await agent("client-b", `${net}.3`, { ...(second && { key: second }) });
       assert.equal((await client.gossip.join([`${net}.2`])).joined, 1);
 

@@ -9,12 +9,27 @@ import { ManualClock } from "../../../support/hand-clock.ts";
 const B = asNodeId("b");
 const term = asTerm(1);
 const commit = (index: number): RaftMessage => ({ kind: "commit", term, commit: asIndex(index) });
-const append = (index: number): RaftMessage => ({ kind: "append", term, prevIndex: asIndex(index), prevTerm: term, commit: asIndex(index), entries: [] });
+const append = (index: number): RaftMessage => ({
+  kind: "append",
+  term,
+  prevIndex: asIndex(index),
+  prevTerm: term,
+  commit: asIndex(index),
+  entries: [],
+});
 
-function setUp(): { readonly clock: ManualClock; readonly news: CommitNoticeCoalescer; readonly sent: [NodeId, RaftMessage][] } {
+function setUp(): {
+  readonly clock: ManualClock;
+  readonly news: CommitNoticeCoalescer;
+  readonly sent: [NodeId, RaftMessage][];
+} {
   const clock = new ManualClock();
   const sent: [NodeId, RaftMessage][] = [];
-  return { clock, sent, news: new CommitNoticeCoalescer(clock, (to, message) => sent.push([to, message])) };
+  return {
+    clock,
+    sent,
+    news: new CommitNoticeCoalescer(clock, (to, message) => sent.push([to, message])),
+  };
 }
 
 describe("CommitNoticeCoalescer", () => {

@@ -8,10 +8,13 @@ import { hasErrorCode, startSingleServer, startThreeServers } from "./groups.ts"
 describe("startRaft, proposals", () => {
   it("applies proposals in the same order on all three servers", async () => {
     const { world, leader } = await startThreeServers();
-    const results = await world.finish(Promise.all(["x", "y", "z"].map((text) => world.propose(leader, text))));
+    const results = await world.finish(
+      Promise.all(["x", "y", "z"].map((text) => world.propose(leader, text))),
+    );
     await world.clock.run(20);
     assert.deepEqual(results, [1, 2, 3]);
-    for (const name of ["a", "b", "c"]) assert.deepEqual(world.at(name).machine.list, ["x", "y", "z"]);
+    for (const name of ["a", "b", "c"])
+      assert.deepEqual(world.at(name).machine.list, ["x", "y", "z"]);
   });
 
   it("batches one tick's proposals into one write and one message per peer", async () => {
@@ -19,9 +22,13 @@ describe("startRaft, proposals", () => {
     await world.clock.run(20);
     const writes = world.at(leader).disk.writes.length;
     world.sent.length = 0;
-    await world.finish(Promise.all(Array.from({ length: 50 }, (_, at) => world.propose(leader, `${at}`))));
+    await world.finish(
+      Promise.all(Array.from({ length: 50 }, (_, at) => world.propose(leader, `${at}`))),
+    );
     assert.equal(world.at(leader).disk.writes.length, writes + 1);
-    const appends = world.sent.filter(({ message }) => (message as { kind: string }).kind === "append");
+    const appends = world.sent.filter(
+      ({ message }) => (message as { kind: string }).kind === "append",
+    );
     assert.deepEqual(appends.map(({ to }) => to).sort(), others);
   });
 
@@ -62,7 +69,10 @@ describe("startRaft, proposals", () => {
     disk.gate = () => Promise.resolve();
     open();
     await world.finish(closing);
-    assert.equal(disk.writes.flatMap(({ entries }) => entries).at(-1)?.index, world.node(leader).status().lastLogIndex);
+    assert.equal(
+      disk.writes.flatMap(({ entries }) => entries).at(-1)?.index,
+      world.node(leader).status().lastLogIndex,
+    );
   });
 
   it("does not resolve a proposal before a quorum has persisted it", async () => {
@@ -112,7 +122,10 @@ describe("startRaft, proposals", () => {
   it("rejects an oversized entry with too-large and accepts the next one", async () => {
     const world = await startSingleServer();
     const raft = world.node("a");
-    await assert.rejects(raft.propose(new Uint8Array(MAX_ENTRY_BYTES + 1)), hasErrorCode("too-large"));
+    await assert.rejects(
+      raft.propose(new Uint8Array(MAX_ENTRY_BYTES + 1)),
+      hasErrorCode("too-large"),
+    );
     assert.equal(await world.finish(world.propose("a", "next")), 1);
   });
 
@@ -121,7 +134,9 @@ describe("startRaft, proposals", () => {
     const { machine } = world.at("a");
     machine.onApply = () => world.clock.freeze(0.5);
     const turns = machine.turns.length;
-    await world.finish(Promise.all(Array.from({ length: 200 }, (_, at) => world.propose("a", `${at}`))));
+    await world.finish(
+      Promise.all(Array.from({ length: 200 }, (_, at) => world.propose("a", `${at}`))),
+    );
     assert.ok(machine.turns.length - turns >= 6, `${machine.turns.length - turns} slices`);
   });
 });
@@ -170,13 +185,18 @@ describe("startRaft, reads and waits", () => {
     await world.finish(world.propose(leader, "x"));
     await world.clock.run(60);
     const status = world.node(leader).status();
-    assert.deepEqual([status.role, status.leader, status.lastContactMs], ["leader", { id: leader, address: `${leader}:8300` }, 0]);
+    assert.deepEqual(
+      [status.role, status.leader, status.lastContactMs],
+      ["leader", { id: leader, address: `${leader}:8300` }, 0],
+    );
     assert.equal(status.appliedIndex, status.commitIndex);
     assert.deepEqual(
       status.peers.map((peer) => [peer.id, peer.state, peer.matchIndex]),
       others.map((name) => [name, "replicate", status.lastLogIndex]),
     );
-    assert.ok(status.peers.every((peer) => peer.lastContactMs !== undefined && peer.lastContactMs <= 60));
+    assert.ok(
+      status.peers.every((peer) => peer.lastContactMs !== undefined && peer.lastContactMs <= 60),
+    );
     const other = world.node(others[0] ?? "").status();
     assert.ok(other.lastContactMs !== undefined && other.lastContactMs <= 60);
     assert.deepEqual([other.role, other.peers], ["follower", []]);
@@ -207,7 +227,8 @@ describe("startRaft, failures", () => {
 
   it("a leader steps down after a failed write, rejects calls with disk and reports it once", async () => {
     const { world, leader, others } = await startThreeServers();
-    world.at(leader).disk.gate = () => Promise.reject(new KvorumError("disk", "no space left on device"));
+    world.at(leader).disk.gate = () =>
+      Promise.reject(new KvorumError("disk", "no space left on device"));
     const doomed = world.propose(leader, "x");
     doomed.catch(() => {});
     await world.until(() => world.at(leader).failures.length > 0);
@@ -215,7 +236,10 @@ describe("startRaft, failures", () => {
     await assert.rejects(world.propose(leader, "y"), hasErrorCode("disk"));
     await assert.rejects(world.node(leader).readBarrier(), hasErrorCode("disk"));
     assert.equal(world.node(leader).holdsLease(), false);
-    await world.until(() => others.some((name) => world.node(name).status().role === "leader"), 200);
+    await world.until(
+      () => others.some((name) => world.node(name).status().role === "leader"),
+      200,
+    );
     await world.clock.run(500);
     assert.equal(world.at(leader).failures.length, 1);
   });
@@ -224,8 +248,15 @@ describe("startRaft, failures", () => {
     const { world, leader, others } = await startThreeServers();
     await world.clock.run(60);
     world.at(leader).disk.hold();
-    assert.equal(await world.finish(world.propose(leader, "x")), 1, "two other disks are a majority");
-    await world.until(() => others.some((name) => world.node(name).status().role === "leader"), 1500);
+    assert.equal(
+      await world.finish(world.propose(leader, "x")),
+      1,
+      "two other disks are a majority",
+    );
+    await world.until(
+      () => others.some((name) => world.node(name).status().role === "leader"),
+      1500,
+    );
     assert.equal(world.at(leader).metrics.values.get("raft.stalls"), 1);
   });
 
@@ -237,7 +268,9 @@ describe("startRaft, failures", () => {
     await world.clock.run(300);
     // All three stalled, as on a suspended laptop. Leadership is either unchanged or was
     // transferred once.
-    const candidates = others.map((name) => world.at(name).metrics.values.get("raft.state.precandidate") ?? 0);
+    const candidates = others.map(
+      (name) => world.at(name).metrics.values.get("raft.state.precandidate") ?? 0,
+    );
     assert.ok(
       candidates.every((count) => count <= 1),
       `${candidates}`,
@@ -260,6 +293,9 @@ describe("startRaft, failures", () => {
     await world.node(leader)[Symbol.asyncDispose]();
     await assert.rejects(wait, hasErrorCode("unavailable"));
     await assert.rejects(world.propose(leader, "x"), hasErrorCode("unavailable"));
-    await world.until(() => others.some((name) => world.node(name).status().role === "leader"), 100);
+    await world.until(
+      () => others.some((name) => world.node(name).status().role === "leader"),
+      100,
+    );
   });
 });

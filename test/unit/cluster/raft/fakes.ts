@@ -1,5 +1,17 @@
-import type { Entry, LogWrite, RaftStorage, SnapshotMeta, StateMachine } from "../../../../src/cluster/raft/index.ts";
-import type { Clock, Logger, Metrics, MonotonicMs, UnixMs } from "../../../../src/lib/platform/index.ts";
+import type {
+  Entry,
+  LogWrite,
+  RaftStorage,
+  SnapshotMeta,
+  StateMachine,
+} from "../../../../src/cluster/raft/index.ts";
+import type {
+  Clock,
+  Logger,
+  Metrics,
+  MonotonicMs,
+  UnixMs,
+} from "../../../../src/lib/platform/index.ts";
 import { asTerm, type Index, type NodeId } from "../../../../src/lib/util/ids.ts";
 
 /** Lets all pending promise callbacks run. */
@@ -57,7 +69,14 @@ export class FakeClock implements Clock {
   }
 }
 
-export const SILENT: Logger = { named: () => SILENT, trace: () => {}, debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
+export const SILENT: Logger = {
+  named: () => SILENT,
+  trace: () => {},
+  debug: () => {},
+  info: () => {},
+  warn: () => {},
+  error: () => {},
+};
 
 /** In-memory metrics for assertions. */
 export class RecordingMetrics implements Metrics {
@@ -107,7 +126,11 @@ export class FakeDisk {
   open(): RaftStorage {
     return {
       log: {
-        load: async () => ({ hardState: this.hardState, snapshot: this.snapshots.at(-1)?.meta, entries: [...this.entries] }),
+        load: async () => ({
+          hardState: this.hardState,
+          snapshot: this.snapshots.at(-1)?.meta,
+          entries: [...this.entries],
+        }),
         write: async (batch) => {
           await this.gate();
           this.writes.push(batch);
@@ -133,7 +156,12 @@ export class FakeDisk {
           const newest = this.snapshots.at(-1);
           if (newest === undefined) return undefined;
           const { meta, content } = newest;
-          return { meta, sizeBytes: content.length, readAt: async (offset, length) => content.subarray(offset, offset + length), close: async () => {} };
+          return {
+            meta,
+            sizeBytes: content.length,
+            readAt: async (offset, length) => content.subarray(offset, offset + length),
+            close: async () => {},
+          };
         },
       },
       [Symbol.asyncDispose]: async () => {},
@@ -141,11 +169,14 @@ export class FakeDisk {
   }
 
   #write({ hardState, truncateFrom, entries }: LogWrite): void {
-    if (hardState !== undefined) this.hardState = { term: hardState.term, votedFor: hardState.votedFor };
-    if (truncateFrom !== undefined) this.entries = this.entries.filter((entry) => entry.index < truncateFrom);
+    if (hardState !== undefined)
+      this.hardState = { term: hardState.term, votedFor: hardState.votedFor };
+    if (truncateFrom !== undefined)
+      this.entries = this.entries.filter((entry) => entry.index < truncateFrom);
     const last = this.entries.at(-1);
     const first = entries[0];
-    if (last !== undefined && first !== undefined && first.index !== last.index + 1) throw new Error(`gap on disk: ${first.index} after ${last.index}`);
+    if (last !== undefined && first !== undefined && first.index !== last.index + 1)
+      throw new Error(`gap on disk: ${first.index} after ${last.index}`);
     this.entries.push(...entries);
   }
 }

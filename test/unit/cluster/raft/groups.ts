@@ -5,13 +5,23 @@ import { asNodeId } from "../../../../src/lib/util/ids.ts";
 import type { FakeDisk } from "./fakes.ts";
 import { World } from "./world.ts";
 
-export const voter = (name: string): ServerEntry => ({ id: asNodeId(name), address: `${name}:8300`, suffrage: "voter", name });
-export const hasErrorCode = (expected: string) => (error: unknown) => error instanceof KvorumError && error.code === expected;
+export const voter = (name: string): ServerEntry => ({
+  id: asNodeId(name),
+  address: `${name}:8300`,
+  suffrage: "voter",
+  name,
+});
+export const hasErrorCode = (expected: string) => (error: unknown) =>
+  error instanceof KvorumError && error.code === expected;
 /** Closed after each test. */
 export const worlds: World[] = [];
 
 /** Starts three voters and waits for a leader. */
-export async function startThreeServers(): Promise<{ readonly world: World; readonly leader: string; readonly others: readonly string[] }> {
+export async function startThreeServers(): Promise<{
+  readonly world: World;
+  readonly leader: string;
+  readonly others: readonly string[];
+}> {
   const world = await World.of("a", "b", "c");
   worlds.push(world);
   const leader = await world.leader();
@@ -19,12 +29,16 @@ export async function startThreeServers(): Promise<{ readonly world: World; read
 }
 
 /** Starts a single-server cluster. */
-export async function startSingleServer(overrides: Parameters<World["start"]>[1] = {}, disk?: FakeDisk): Promise<World> {
+export async function startSingleServer(
+  overrides: Parameters<World["start"]>[1] = {},
+  disk?: FakeDisk,
+): Promise<World> {
   const world = new World();
   worlds.push(world);
   if (disk !== undefined) world.setDisk("a", disk);
   const node = await world.start("a", overrides);
-  if (node.status().lastLogIndex === 0 && node.status().snapshotIndex === 0) await world.finish(node.bootstrap([voter("a")]));
+  if (node.status().lastLogIndex === 0 && node.status().snapshotIndex === 0)
+    await world.finish(node.bootstrap([voter("a")]));
   await world.clock.settle();
   return world;
 }

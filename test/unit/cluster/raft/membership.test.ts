@@ -10,20 +10,40 @@ describe("startRaft, membership and leadership transfer", () => {
     await world.finish(world.propose(leader, "x"));
     await world.start("d");
     const node = world.node(leader);
-    await world.finish(node.changeMembership({ kind: "add-learner", id: asNodeId("d"), address: "d:8300", name: "d" }));
+    await world.finish(
+      node.changeMembership({
+        kind: "add-learner",
+        id: asNodeId("d"),
+        address: "d:8300",
+        name: "d",
+      }),
+    );
     await world.until(() => world.at("d").machine.list.length === 1);
     await world.clock.run(700);
     await world.finish(node.changeMembership({ kind: "promote", id: asNodeId("d") }));
     await world.finish(node.changeMembership({ kind: "remove", id: asNodeId(others[0] ?? "") }));
-    assert.deepEqual(node.status().configuration.servers.map((server) => [server.id, server.suffrage]).length, 3);
-    await assert.rejects(world.finish(node.changeMembership({ kind: "remove", id: asNodeId("zz") })), hasErrorCode("not-found"));
+    assert.deepEqual(
+      node.status().configuration.servers.map((server) => [server.id, server.suffrage]).length,
+      3,
+    );
+    await assert.rejects(
+      world.finish(node.changeMembership({ kind: "remove", id: asNodeId("zz") })),
+      hasErrorCode("not-found"),
+    );
   });
 
   it("completes a no-op change without appending an entry", async () => {
     const { world, leader, others } = await startThreeServers();
     const index = world.node(leader).status().lastLogIndex;
     const [name = ""] = others;
-    await world.finish(world.node(leader).changeMembership({ kind: "add-learner", id: asNodeId(name), address: `${name}:8300`, name }));
+    await world.finish(
+      world.node(leader).changeMembership({
+        kind: "add-learner",
+        id: asNodeId(name),
+        address: `${name}:8300`,
+        name,
+      }),
+    );
     assert.equal(world.node(leader).status().lastLogIndex, index);
   });
 
@@ -35,14 +55,20 @@ describe("startRaft, membership and leadership transfer", () => {
     assert.equal(world.node(leader).status().leader?.id, to);
     assert.equal(world.node(to).status().role, "leader");
     await world.finish(world.node(to).transferLeadership(asNodeId(to)));
-    await assert.rejects(world.finish(world.node(leader).transferLeadership()), hasErrorCode("not-leader"));
+    await assert.rejects(
+      world.finish(world.node(leader).transferLeadership()),
+      hasErrorCode("not-leader"),
+    );
   });
 
   it("rejects with timeout when a transfer fails", async () => {
     const { world, leader, others } = await startThreeServers();
     const [to = ""] = others;
     world.cut.add(`${leader}>${to}`);
-    await assert.rejects(world.finish(world.node(leader).transferLeadership(asNodeId(to))), hasErrorCode("timeout"));
+    await assert.rejects(
+      world.finish(world.node(leader).transferLeadership(asNodeId(to))),
+      hasErrorCode("timeout"),
+    );
     world.cut.clear();
     assert.equal(await world.finish(world.propose(await world.leader(), "x")), 1);
   });
@@ -53,7 +79,9 @@ describe("startRaft, membership and leadership transfer", () => {
     const views: LeadershipView[] = [];
     const sizes: number[] = [];
     using leadership = world.node(to).onLeadership((view) => views.push(view));
-    using configuration = world.node(to).onConfiguration(({ servers }) => sizes.push(servers.length));
+    using configuration = world
+      .node(to)
+      .onConfiguration(({ servers }) => sizes.push(servers.length));
     await world.clock.run(60);
     await world.finish(world.node(leader).transferLeadership(asNodeId(to)));
     await world.clock.run(60);
@@ -70,6 +98,9 @@ describe("startRaft, membership and leadership transfer", () => {
 
   it("bootstraps only when the log is empty", async () => {
     const world = await startSingleServer();
-    await assert.rejects(world.finish(world.node("a").bootstrap([voter("a")])), hasErrorCode("conflict"));
+    await assert.rejects(
+      world.finish(world.node("a").bootstrap([voter("a")])),
+      hasErrorCode("conflict"),
+    );
   });
 });

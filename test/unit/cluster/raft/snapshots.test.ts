@@ -12,7 +12,8 @@ async function createLaggingCluster() {
   worlds.push(world);
   const settings = { snapshotEntries: 20, tailEntries: 5 };
   for (const name of ["a", "b", "c"]) await world.start(name, settings);
-  for (const name of ["a", "b", "c"]) await world.finish(world.node(name).bootstrap(["a", "b", "c"].map(voter)));
+  for (const name of ["a", "b", "c"])
+    await world.finish(world.node(name).bootstrap(["a", "b", "c"].map(voter)));
   const leader = await world.leader();
   const lagging = leader === "a" ? "b" : "a";
   world.kill(lagging);
@@ -47,7 +48,9 @@ describe("startRaft, snapshots", () => {
   it("shares one on-demand snapshot between callers and skips it if nothing changed", async () => {
     const world = await startSingleServer();
     await world.finish(world.propose("a", "x"));
-    const [first, second] = await world.finish(Promise.all([world.node("a").snapshotNow(), world.node("a").snapshotNow()]));
+    const [first, second] = await world.finish(
+      Promise.all([world.node("a").snapshotNow(), world.node("a").snapshotNow()]),
+    );
     assert.equal(first, second);
     assert.equal((await world.finish(world.node("a").snapshotNow())).index, first.index);
     assert.equal(world.at("a").disk.snapshots.length, 1);
@@ -98,7 +101,10 @@ describe("startRaft, snapshots", () => {
   it("a server that fails to install a snapshot keeps its state, and the leader retries", async () => {
     const { world, away: lagging, settings } = await createLaggingCluster();
     let broken = true;
-    world.at(lagging).disk.snapshotGate = () => (broken ? Promise.reject(new KvorumError("disk", "no space left on device")) : Promise.resolve());
+    world.at(lagging).disk.snapshotGate = () =>
+      broken
+        ? Promise.reject(new KvorumError("disk", "no space left on device"))
+        : Promise.resolve();
     await world.start(lagging, settings);
     await world.clock.run(1500);
     assert.deepEqual(world.at(lagging).machine.list, []);
@@ -135,15 +141,33 @@ describe("recoverRaft", () => {
     const world = new World();
     for (let n = 0; n < 2; n++) {
       const machine = new ListMachine();
-      const { stored } = await recoverRaft({ storage: disk.open(), machine, clock: world.clock, configuration: { servers: [voter("a")] } });
-      assert.deepEqual([machine.list, stored.entries, stored.snapshot?.configuration], [["x", "never acknowledged"], [], { servers: [voter("a")] }]);
+      const { stored } = await recoverRaft({
+        storage: disk.open(),
+        machine,
+        clock: world.clock,
+        configuration: { servers: [voter("a")] },
+      });
+      assert.deepEqual(
+        [machine.list, stored.entries, stored.snapshot?.configuration],
+        [["x", "never acknowledged"], [], { servers: [voter("a")] }],
+      );
     }
   });
 
   it("rejects an empty disk and a configuration without voters", async () => {
     const world = new World();
-    const from = (disk: FakeDisk) => ({ storage: disk.open(), machine: new ListMachine(), clock: world.clock });
-    await assert.rejects(recoverRaft({ ...from(new FakeDisk()), configuration: { servers: [voter("a")] } }), hasErrorCode("conflict"));
-    await assert.rejects(recoverRaft({ ...from(await createDiskAfterQuorumLoss()), configuration: { servers: [] } }), hasErrorCode("bad-request"));
+    const from = (disk: FakeDisk) => ({
+      storage: disk.open(),
+      machine: new ListMachine(),
+      clock: world.clock,
+    });
+    await assert.rejects(
+      recoverRaft({ ...from(new FakeDisk()), configuration: { servers: [voter("a")] } }),
+      hasErrorCode("conflict"),
+    );
+    await assert.rejects(
+      recoverRaft({ ...from(await createDiskAfterQuorumLoss()), configuration: { servers: [] } }),
+      hasErrorCode("bad-request"),
+    );
   });
 });

@@ -1,4 +1,10 @@
-import { type RaftNode, type RaftOptions, type RaftTransport, type ServerEntry, startRaft } from "../../../../src/cluster/raft/index.ts";
+import {
+  type RaftNode,
+  type RaftOptions,
+  type RaftTransport,
+  type ServerEntry,
+  startRaft,
+} from "../../../../src/cluster/raft/index.ts";
 import { asNodeId, type NodeId } from "../../../../src/lib/util/ids.ts";
 import { FakeClock, FakeDisk, ListMachine, RecordingMetrics, SILENT } from "./fakes.ts";
 
@@ -20,7 +26,13 @@ export class World {
   readonly servers = new Map<string, TestServer>();
   readonly cut = new Set<string>();
   readonly sent: { readonly from: string; readonly to: string; readonly message: unknown }[] = [];
-  readonly #handlers = new Map<string, { readonly handler: (from: NodeId, message: unknown) => void; readonly unreachable: (id: NodeId) => void }>();
+  readonly #handlers = new Map<
+    string,
+    {
+      readonly handler: (from: NodeId, message: unknown) => void;
+      readonly unreachable: (id: NodeId) => void;
+    }
+  >();
   latencyMs = 1;
   #random = 12345;
 
@@ -31,7 +43,14 @@ export class World {
 
   /** Assigns the disk that the named server will start with. */
   setDisk(name: string, disk: FakeDisk): void {
-    this.servers.set(name, { name, disk, machine: new ListMachine(), metrics: new RecordingMetrics(), node: undefined, failures: [] });
+    this.servers.set(name, {
+      name,
+      disk,
+      machine: new ListMachine(),
+      metrics: new RecordingMetrics(),
+      node: undefined,
+      failures: [],
+    });
   }
 
   /** Delivers a raw message to a server. */
@@ -51,7 +70,10 @@ export class World {
       transport: this.#transport(name),
       machine,
       clock: this.clock,
-      random: { int: (below) => this.#nextRandom() % below, bytes: (count) => new Uint8Array(count) },
+      random: {
+        int: (below) => this.#nextRandom() % below,
+        bytes: (count) => new Uint8Array(count),
+      },
       log: SILENT,
       metrics,
       raftMultiplier: 1,
@@ -66,7 +88,11 @@ export class World {
   kill(name: string): void {
     this.#handlers.delete(name);
     const server = this.at(name);
-    const disk = Object.assign(new FakeDisk(), { hardState: server.disk.hardState, entries: [...server.disk.entries], snapshots: [...server.disk.snapshots] });
+    const disk = Object.assign(new FakeDisk(), {
+      hardState: server.disk.hardState,
+      entries: [...server.disk.entries],
+      snapshots: [...server.disk.snapshots],
+    });
     server.disk.hold();
     void server.node?.[Symbol.asyncDispose]();
     server.disk.free();
@@ -79,8 +105,16 @@ export class World {
   static async of(...names: string[]): Promise<World> {
     const world = new World();
     for (const name of names) await world.start(name);
-    const servers = names.map((name): ServerEntry => ({ id: asNodeId(name), address: `${name}:8300`, suffrage: "voter", name }));
-    for (const name of names) await Promise.all([world.node(name).bootstrap(servers), world.clock.settle()]);
+    const servers = names.map(
+      (name): ServerEntry => ({
+        id: asNodeId(name),
+        address: `${name}:8300`,
+        suffrage: "voter",
+        name,
+      }),
+    );
+    for (const name of names)
+      await Promise.all([world.node(name).bootstrap(servers), world.clock.settle()]);
     await world.leader();
     return world;
   }
@@ -104,7 +138,12 @@ export class World {
       const running = [...this.servers.values()].filter((server) => server.node !== undefined);
       const views = new Set(running.map((server) => server.node?.status().leader?.id));
       const [leader] = views;
-      if (views.size === 1 && leader !== undefined && this.at(leader).node?.status().role === "leader") return leader;
+      if (
+        views.size === 1 &&
+        leader !== undefined &&
+        this.at(leader).node?.status().role === "leader"
+      )
+        return leader;
     }
     throw new Error("no leader");
   }

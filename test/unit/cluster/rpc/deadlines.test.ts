@@ -62,8 +62,12 @@ describe("Heap", () => {
         heap.add(item);
         held.add(item);
       }
-      assert.equal(heap.peek()?.value, held.size === 0 ? undefined : Math.min(...[...held].map((item) => item.value)));
-      if (held.size > 60) for (const item of [...held].slice(0, 40)) held.delete(item) && heap.remove(item);
+      assert.equal(
+        heap.peek()?.value,
+        held.size === 0 ? undefined : Math.min(...[...held].map((item) => item.value)),
+      );
+      if (held.size > 60)
+        for (const item of [...held].slice(0, 40)) held.delete(item) && heap.remove(item);
     }
     const left = [...held].map((item) => item.value).sort((a, b) => a - b);
     assert.deepEqual(

@@ -7,12 +7,18 @@ import { createSeededRandom } from "../../../support/numbers.ts";
 
 describe("FrameReader", () => {
   it("yields the same frames for any chunking of the input", () => {
-    const frames = [encodeFrame(FRAME.ping, Buffer.alloc(0)), encodeFrame(FRAME.call, Buffer.from("abc")), encodeFrame(FRAME.reply, Buffer.alloc(60_000, 7))];
+    const frames = [
+      encodeFrame(FRAME.ping, Buffer.alloc(0)),
+      encodeFrame(FRAME.call, Buffer.from("abc")),
+      encodeFrame(FRAME.reply, Buffer.alloc(60_000, 7)),
+    ];
     const stream = Buffer.concat(frames);
     for (let seed = 1; seed <= 50; seed++) {
       const next = createSeededRandom(seed);
       const seen: [number, number][] = [];
-      const reader = new FrameReader(MAX_FRAME_BYTES, (kind, body) => seen.push([kind, body.byteLength]));
+      const reader = new FrameReader(MAX_FRAME_BYTES, (kind, body) =>
+        seen.push([kind, body.byteLength]),
+      );
       for (let at = 0; at < stream.byteLength; ) {
         const length = 1 + next(seed % 2 === 0 ? 10 : 30_000);
         reader.push(stream.subarray(at, at + length));
@@ -28,8 +34,11 @@ describe("FrameReader", () => {
 
   it("reassembles interleaved multi-part messages", () => {
     const seen: string[] = [];
-    const reader = new FrameReader(MAX_FRAME_BYTES, (kind, body) => seen.push(`${kind} ${body.toString()}`));
-    const part = (id: number, text: string, last: boolean): void => reader.push(encodePart({ id, last, bytes: Buffer.from(text) }));
+    const reader = new FrameReader(MAX_FRAME_BYTES, (kind, body) =>
+      seen.push(`${kind} ${body.toString()}`),
+    );
+    const part = (id: number, text: string, last: boolean): void =>
+      reader.push(encodePart({ id, last, bytes: Buffer.from(text) }));
 
     part(1, "\u0004one", false);
     part(2, "\u0004t", false);
@@ -42,7 +51,9 @@ describe("FrameReader", () => {
   it("rejects nested parts and empty messages", () => {
     for (const bytes of [Buffer.from([FRAME.part, 1]), Buffer.alloc(0)]) {
       const reader = new FrameReader(MAX_FRAME_BYTES, () => undefined);
-      assert.throws(() => reader.push(encodePart({ id: 1, last: true, bytes })), { code: "corrupt" });
+      assert.throws(() => reader.push(encodePart({ id: 1, last: true, bytes })), {
+        code: "corrupt",
+      });
     }
   });
 
@@ -52,7 +63,9 @@ describe("FrameReader", () => {
       const reader = new FrameReader(MAX_FRAME_BYTES, () => undefined);
       try {
         for (let round = 0; round < 5; round++) {
-          const bytes = Buffer.from(Array.from({ length: next(64) }, () => (next(3) === 0 ? next(256) : next(10))));
+          const bytes = Buffer.from(
+            Array.from({ length: next(64) }, () => (next(3) === 0 ? next(256) : next(10))),
+          );
           if (next(2) === 0 && bytes.byteLength > 4) bytes.writeUInt32BE(next(40), 0);
           reader.push(bytes);
         }

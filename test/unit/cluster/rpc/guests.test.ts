@@ -13,13 +13,25 @@ describe("connections from outside the cluster", () => {
   beforeEach(async () => {
     scope = new Scope();
     server = await startRpc(scope, 1);
-    server.serve(createFakeBackend({ "Status.Leader": async () => "to a server" }), createFakeBackend({ "Status.Leader": async () => "to a guest" }));
+    server.serve(
+      createFakeBackend({ "Status.Leader": async () => "to a server" }),
+      createFakeBackend({ "Status.Leader": async () => "to a guest" }),
+    );
   });
   afterEach(() => scope[Symbol.asyncDispose]());
 
   const startExternalPeer = async (datacenter: string, bind = ""): Promise<Rpc> => {
     const platform = createRealPlatform(scope, { log: { level: "error", write: () => undefined } });
-    return scope.use(await Rpc.start({ platform, id: testNodeId(9), name: "guest", datacenter, bind, advertise: bind }));
+    return scope.use(
+      await Rpc.start({
+        platform,
+        id: testNodeId(9),
+        name: "guest",
+        datacenter,
+        bind,
+        advertise: bind,
+      }),
+    );
   };
   const callLeader = (from: Rpc, datacenter = "dc1"): Promise<string> =>
     from.call({ address: server.address, datacenter }, "Status.Leader", { datacenter: "" });
@@ -39,14 +51,22 @@ describe("connections from outside the cluster", () => {
     const client = await startExternalPeer("dc1");
     await callLeader(client);
     client.send(testNodeId(1), server.address, { kind: "hello" });
-    await until("the client has reconnected", async () => (await callLeader(client)) === "to a guest");
+    await until(
+      "the client has reconnected",
+      async () => (await callLeader(client)) === "to a guest",
+    );
     assert.deepEqual(received, []);
     assert.deepEqual(server.book.listAnnounced(), []);
     assert.equal(server.connectedTo(testNodeId(9)), false);
   });
 
   it("rejects a connection with a datacenter mismatch", async () => {
-    await assert.rejects(callLeader(await startExternalPeer("far"), "far"), { code: "unavailable" });
-    await assert.rejects(callLeader(await startRpc(scope, 3), "far"), { code: "unavailable", message: /is in datacenter "dc1", not "far"/ });
+    await assert.rejects(callLeader(await startExternalPeer("far"), "far"), {
+      code: "unavailable",
+    });
+    await assert.rejects(callLeader(await startRpc(scope, 3), "far"), {
+      code: "unavailable",
+      message: /is in datacenter "dc1", not "far"/,
+    });
   });
 });

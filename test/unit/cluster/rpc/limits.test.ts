@@ -11,11 +11,21 @@ interface Limits {
   readonly helloTimeoutMs?: number;
 }
 
-function start(scope: Scope, limits: Limits, write: (line: string) => void = () => undefined): Promise<Rpc> {
+function start(
+  scope: Scope,
+  limits: Limits,
+  write: (line: string) => void = () => undefined,
+): Promise<Rpc> {
   const platform = createRealPlatform(scope, { log: { level: "warn", write } });
-  return Rpc.start({ platform, id: testNodeId(1), name: "s1", datacenter: "dc1", bind: "127.0.0.1:0", advertise: "127.0.0.1:0", ...limits }).then((rpc) =>
-    scope.use(rpc),
-  );
+  return Rpc.start({
+    platform,
+    id: testNodeId(1),
+    name: "s1",
+    datacenter: "dc1",
+    bind: "127.0.0.1:0",
+    advertise: "127.0.0.1:0",
+    ...limits,
+  }).then((rpc) => scope.use(rpc));
 }
 
 /** Opens a connection that sends nothing. `closed` resolves when the server closes it. */
@@ -36,7 +46,9 @@ describe("RPC listener limits", () => {
     const rpc = await start(scope, { maxConnectionsPerHost: 2 });
     const first = connectSilently(rpc);
     const second = connectSilently(rpc);
-    await Promise.all([first, second].map(({ socket }) => new Promise((done) => socket.once("connect", done))));
+    await Promise.all(
+      [first, second].map(({ socket }) => new Promise((done) => socket.once("connect", done))),
+    );
 
     await connectSilently(rpc).closed;
     assert.equal(first.socket.destroyed || second.socket.destroyed, false);
@@ -62,6 +74,9 @@ describe("RPC listener limits", () => {
     // the first bytes that Consul 1.8.7 sends
     agent.socket.write(Uint8Array.of(4, 0, 1, 0, 1, 0, 0, 0, 1, 0, 0, 0, 0));
     await agent.closed;
-    assert.match(lines.join(""), /Connection closed: remote=127\.0\.0\.1:\d+ error="Cannot serve a Consul agent: .* \(type 4\)"/);
+    assert.match(
+      lines.join(""),
+      /Connection closed: remote=127\.0\.0\.1:\d+ error="Cannot serve a Consul agent: .* \(type 4\)"/,
+    );
   });
 });

@@ -4,7 +4,10 @@ import { MAX_FRAME_BYTES } from "../../../../src/cluster/rpc/limits.ts";
 import { ReplyReader, ReplyWriter } from "../../../../src/cluster/rpc/replies.ts";
 import { encodeMsgpack } from "../../../../src/lib/util/msgpack.ts";
 
-const read = (text: string, index = 7): object => ({ value: [text], meta: { index, lastContactMs: 0, knownLeader: true } });
+const read = (text: string, index = 7): object => ({
+  value: [text],
+  meta: { index, lastContactMs: 0, knownLeader: true },
+});
 
 describe("response cache", () => {
   it("encodes cached responses identically for any call ID", () => {
@@ -14,13 +17,17 @@ describe("response cache", () => {
     const ids = [1, 127, 128, 255, 256, 65_535, 65_536, 4_294_967_295, 4_294_967_296];
     for (const [at, value] of values.entries()) {
       const id = ids[at] ?? 0;
-      assert.deepEqual(Buffer.from(writer.write(id, value)), Buffer.from(encodeMsgpack([id, value])));
+      assert.deepEqual(
+        Buffer.from(writer.write(id, value)),
+        Buffer.from(encodeMsgpack([id, value])),
+      );
     }
   });
 
   it("decodes identical responses only once", () => {
     const reader = new ReplyReader();
-    const decode = (id: number, value: unknown): readonly unknown[] => reader.read(Buffer.from(encodeMsgpack([id, value]))) as readonly unknown[];
+    const decode = (id: number, value: unknown): readonly unknown[] =>
+      reader.read(Buffer.from(encodeMsgpack([id, value]))) as readonly unknown[];
     const first = decode(1, read("a"));
     for (const id of [2, 200, 300, 70_000]) {
       const again = decode(id, read("a"));
@@ -38,6 +45,9 @@ describe("response cache", () => {
     const mutable = { peers: ["a"] };
     writer.write(1, mutable);
     mutable.peers.push("b");
-    assert.deepEqual(Buffer.from(writer.write(2, mutable)), Buffer.from(encodeMsgpack([2, mutable])));
+    assert.deepEqual(
+      Buffer.from(writer.write(2, mutable)),
+      Buffer.from(encodeMsgpack([2, mutable])),
+    );
   });
 });

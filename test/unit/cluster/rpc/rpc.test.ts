@@ -33,23 +33,47 @@ describe("Rpc", () => {
       createIndex: 4,
       modifyIndex: 2 ** 53 - 1,
     };
-    two.serve(createFakeBackend({ "KV.Get": async () => ({ value: entry, meta: { index: 7, lastContactMs: 0, knownLeader: true } }) }));
+    two.serve(
+      createFakeBackend({
+        "KV.Get": async () => ({
+          value: entry,
+          meta: { index: 7, lastContactMs: 0, knownLeader: true },
+        }),
+      }),
+    );
 
     const answer = await one.call(toTwo(), "KV.Get", { key: entry.key, options: READ });
 
-    assert.deepEqual(answer, { value: entry, meta: { index: 7, lastContactMs: 0, knownLeader: true } });
+    assert.deepEqual(answer, {
+      value: entry,
+      meta: { index: 7, lastContactMs: 0, knownLeader: true },
+    });
   });
 
   it("propagates an error's code and message", async () => {
-    two.serve(createFakeBackend({ "Session.Destroy": () => Promise.reject(new KvorumError("conflict", "not today")) }));
+    two.serve(
+      createFakeBackend({
+        "Session.Destroy": () => Promise.reject(new KvorumError("conflict", "not today")),
+      }),
+    );
 
-    await assert.rejects(one.call(toTwo(), "Session.Destroy", { id: "x", options: WRITE }), { code: "conflict", message: "not today" });
+    await assert.rejects(one.call(toTwo(), "Session.Destroy", { id: "x", options: WRITE }), {
+      code: "conflict",
+      message: "not today",
+    });
   });
 
   it("reports an unexpected error as `internal` and keeps serving", async () => {
-    two.serve(createFakeBackend({ "Session.Destroy": () => Promise.reject(new TypeError("oops")), "Status.Leader": async () => "here" }));
+    two.serve(
+      createFakeBackend({
+        "Session.Destroy": () => Promise.reject(new TypeError("oops")),
+        "Status.Leader": async () => "here",
+      }),
+    );
 
-    await assert.rejects(one.call(toTwo(), "Session.Destroy", { id: "x", options: WRITE }), { code: "internal" });
+    await assert.rejects(one.call(toTwo(), "Session.Destroy", { id: "x", options: WRITE }), {
+      code: "internal",
+    });
     assert.equal(await one.call(toTwo(), "Status.Leader", { datacenter: "" }), "here");
   });
 
@@ -59,20 +83,33 @@ describe("Rpc", () => {
     const broken = { write: { verb: "set", key: 5 }, options: WRITE } as never;
 
     await assert.rejects(one.call(toTwo(), "KV.Apply", broken), { code: "bad-request" });
-    await assert.rejects(one.call(toTwo(), "No.Such" as never, {} as never, { timeoutMs: 5_000 }), { code: "not-found" });
+    await assert.rejects(one.call(toTwo(), "No.Such" as never, {} as never, { timeoutMs: 5_000 }), {
+      code: "not-found",
+    });
     assert.equal(asked, 0);
   });
 
   it("rejects calls with `no-leader` while the server is starting", async () => {
-    await assert.rejects(one.call(toTwo(), "Status.Leader", { datacenter: "" }), { code: "no-leader" });
+    await assert.rejects(one.call(toTwo(), "Status.Leader", { datacenter: "" }), {
+      code: "no-leader",
+    });
   });
 
   it("cancels a blocking call on the server when the client cancels", async () => {
     let gone = false;
-    two.serve(createFakeBackend({ "KV.Get": (_request, onCancel) => new Promise(() => onCancel?.(() => (gone = true))) }));
+    two.serve(
+      createFakeBackend({
+        "KV.Get": (_request, onCancel) => new Promise(() => onCancel?.(() => (gone = true))),
+      }),
+    );
     let cancel = (): void => undefined;
 
-    const call = one.call(toTwo(), "KV.Get", { key: utf8ToByteString("k"), options: READ }, { onCancel: (run) => (cancel = run) });
+    const call = one.call(
+      toTwo(),
+      "KV.Get",
+      { key: utf8ToByteString("k"), options: READ },
+      { onCancel: (run) => (cancel = run) },
+    );
     const refused = assert.rejects(call, { code: "unavailable" });
     await until("the call has been sent", () => one.connectedTo(testNodeId(2)));
     cancel();
@@ -105,12 +142,20 @@ describe("Rpc", () => {
   it("rejects with `timeout` when a call times out", async () => {
     two.serve(createFakeBackend({ "Status.Leader": () => new Promise(() => undefined) }));
 
-    await assert.rejects(one.call(toTwo(), "Status.Leader", { datacenter: "" }, { timeoutMs: 30 }), { code: "timeout" });
+    await assert.rejects(
+      one.call(toTwo(), "Status.Leader", { datacenter: "" }, { timeoutMs: 30 }),
+      { code: "timeout" },
+    );
   });
 
   it("delivers a small response while a large one is still in transit", async () => {
     const value = "x".repeat(20_000_000);
-    two.serve(createFakeBackend({ "Status.Peers": async () => [value], "Status.Leader": async () => "small" }));
+    two.serve(
+      createFakeBackend({
+        "Status.Peers": async () => [value],
+        "Status.Leader": async () => "small",
+      }),
+    );
     const order: string[] = [];
 
     const large = one.call(toTwo(), "Status.Peers", { datacenter: "" }).then((peers) => {
@@ -125,7 +170,14 @@ describe("Rpc", () => {
 
   it("returns a catalog with more than 65,535 names", async () => {
     const value = Object.fromEntries(Array.from({ length: 65_536 }, (_, at) => [`s${at}`, []]));
-    two.serve(createFakeBackend({ "Catalog.Services": async () => ({ value, meta: { index: 7, lastContactMs: 0, knownLeader: true } }) }));
+    two.serve(
+      createFakeBackend({
+        "Catalog.Services": async () => ({
+          value,
+          meta: { index: 7, lastContactMs: 0, knownLeader: true },
+        }),
+      }),
+    );
 
     const answer = await one.call(toTwo(), "Catalog.Services", { nodeMeta: {}, options: READ });
 
@@ -134,12 +186,21 @@ describe("Rpc", () => {
 
   it("fails only the affected call with `too-large` when a message cannot be encoded", async () => {
     const beyond = 2n ** 64n;
-    two.serve(createFakeBackend({ "Status.Peers": async () => [beyond] as never, "Status.Leader": () => new Promise((resolve) => (answer = resolve)) }));
+    two.serve(
+      createFakeBackend({
+        "Status.Peers": async () => [beyond] as never,
+        "Status.Leader": () => new Promise((resolve) => (answer = resolve)),
+      }),
+    );
     let answer: ((leader: string) => void) | undefined;
     const other = one.call(toTwo(), "Status.Leader", { datacenter: "" });
 
-    await assert.rejects(one.call(toTwo(), "Status.Peers", { datacenter: "" }), { code: "too-large" });
-    await assert.rejects(one.call(toTwo(), "Status.Peers", { datacenter: beyond } as never), { code: "too-large" });
+    await assert.rejects(one.call(toTwo(), "Status.Peers", { datacenter: "" }), {
+      code: "too-large",
+    });
+    await assert.rejects(one.call(toTwo(), "Status.Peers", { datacenter: beyond } as never), {
+      code: "too-large",
+    });
 
     answer?.("here");
     assert.equal(await other, "here");
@@ -197,7 +258,9 @@ describe("Rpc", () => {
 
     let answer = "";
     await until("the server responds again", async () => {
-      answer = await one.call({ id: testNodeId(2), address }, "Status.Leader", { datacenter: "" }).catch(() => "");
+      answer = await one
+        .call({ id: testNodeId(2), address }, "Status.Leader", { datacenter: "" })
+        .catch(() => "");
       return answer !== "";
     });
 
@@ -212,7 +275,9 @@ describe("Rpc", () => {
 
     let answer = "";
     await until("server one has learned the address of server three", async () => {
-      answer = await one.call({ id: testNodeId(3), address: "127.0.0.1:1" }, "Status.Leader", { datacenter: "" }).catch(() => "");
+      answer = await one
+        .call({ id: testNodeId(3), address: "127.0.0.1:1" }, "Status.Leader", { datacenter: "" })
+        .catch(() => "");
       return answer !== "";
     });
 
@@ -225,11 +290,17 @@ describe("Rpc", () => {
       for (; produced < 100; produced++) yield new Uint8Array(200_000).fill(produced);
     };
     const meta = { index: 5, lastContactMs: 0, knownLeader: true };
-    two.serve(createFakeBackend({ "Status.Leader": async () => "" }, { saveSnapshot: async () => ({ meta, chunks: chunks() }) }));
+    two.serve(
+      createFakeBackend(
+        { "Status.Leader": async () => "" },
+        { saveSnapshot: async () => ({ meta, chunks: chunks() }) },
+      ),
+    );
 
     const answer = await one.saveSnapshot(toTwo(), { options: READ });
     // These round trips on the same connection give the sender time to run ahead.
-    for (let calls = 0; calls < 100; calls++) await one.call(toTwo(), "Status.Leader", { datacenter: "" });
+    for (let calls = 0; calls < 100; calls++)
+      await one.call(toTwo(), "Status.Leader", { datacenter: "" });
     const ahead = produced;
     let bytes = 0;
     for await (const chunk of answer.chunks) bytes += chunk.byteLength;
@@ -244,7 +315,17 @@ describe("Rpc", () => {
       yield new Uint8Array(10);
       throw new KvorumError("disk", "no more");
     };
-    two.serve(createFakeBackend({}, { saveSnapshot: async () => ({ meta: { index: 5, lastContactMs: 0, knownLeader: true }, chunks: chunks() }) }));
+    two.serve(
+      createFakeBackend(
+        {},
+        {
+          saveSnapshot: async () => ({
+            meta: { index: 5, lastContactMs: 0, knownLeader: true },
+            chunks: chunks(),
+          }),
+        },
+      ),
+    );
 
     const answer = await one.saveSnapshot(toTwo(), { options: READ });
 
@@ -275,7 +356,10 @@ describe("Rpc", () => {
 
     await one.restoreSnapshot(toTwo(), { options: WRITE, body: chunks(30) });
     assert.equal(bytes, 3_000_000);
-    await assert.rejects(one.restoreSnapshot(toTwo(), { options: WRITE, body: chunks(50) }), { code: "corrupt", message: "too much of it" });
+    await assert.rejects(one.restoreSnapshot(toTwo(), { options: WRITE, body: chunks(50) }), {
+      code: "corrupt",
+      message: "too much of it",
+    });
   });
 
   for (const [what, bytes] of [
@@ -292,7 +376,9 @@ describe("Rpc", () => {
         const socket = connect(Number(port), host ?? "");
         socket.on("connect", () => socket.write(bytes));
         socket.on("close", () => resolve());
-        socket.on("error", (error: NodeJS.ErrnoException) => (error.code === "ECONNRESET" ? undefined : reject(error)));
+        socket.on("error", (error: NodeJS.ErrnoException) =>
+          error.code === "ECONNRESET" ? undefined : reject(error),
+        );
       });
 
       assert.equal(await one.call(toTwo(), "Status.Leader", { datacenter: "" }), "alive");

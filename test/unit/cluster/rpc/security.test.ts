@@ -3,7 +3,11 @@ import { connect } from "node:net";
 import { after, describe, it } from "node:test";
 import { Rpc, type RpcSecurity } from "../../../../src/cluster/rpc/index.ts";
 import { createAgentAuthority, issueAgentCertificate } from "../../../../src/lib/pki/index.ts";
-import { parseAddress, createRealPlatform, TlsContext } from "../../../../src/lib/platform/index.ts";
+import {
+  createRealPlatform,
+  parseAddress,
+  TlsContext,
+} from "../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { until } from "../../../support/until.ts";
 import { createFakeBackend, READ, testNodeId } from "./helpers.ts";
@@ -19,9 +23,18 @@ interface CertificateSpec {
   readonly daysAgo?: number;
 }
 
-const CONTEXT = { authorities: [Buffer.from(authority.certificate)], minVersion: "TLSv1.2", ciphers: "", preferOurCiphers: false } as const;
+const CONTEXT = {
+  authorities: [Buffer.from(authority.certificate)],
+  minVersion: "TLSv1.2",
+  ciphers: "",
+  preferOurCiphers: false,
+} as const;
 
-async function createSecurity(rules: Partial<RpcSecurity>, spec: CertificateSpec | undefined = {}, graceMs = 0): Promise<RpcSecurity> {
+async function createSecurity(
+  rules: Partial<RpcSecurity>,
+  spec: CertificateSpec | undefined = {},
+  graceMs = 0,
+): Promise<RpcSecurity> {
   const { name = "server.dc1.consul", signedBy = authority, daysAgo = 0 } = spec;
   const own = await issueAgentCertificate(signedBy, {
     commonName: name,
@@ -31,17 +44,49 @@ async function createSecurity(rules: Partial<RpcSecurity>, spec: CertificateSpec
     days: 1,
     now: now - daysAgo * DAY_MS,
   });
-  const context = new TlsContext({ ...CONTEXT, graceMs: () => graceMs, own: { cert: Buffer.from(own.certificate), key: Buffer.from(own.key) } });
-  return { context, verifyIncoming: false, verifyOutgoing: false, verifyServerHostname: false, domain: "consul.", givesCertificates: false, ...rules };
+  const context = new TlsContext({
+    ...CONTEXT,
+    graceMs: () => graceMs,
+    own: { cert: Buffer.from(own.certificate), key: Buffer.from(own.key) },
+  });
+  return {
+    context,
+    verifyIncoming: false,
+    verifyOutgoing: false,
+    verifyServerHostname: false,
+    domain: "consul.",
+    givesCertificates: false,
+    ...rules,
+  };
 }
 
 const ALL = { verifyIncoming: true, verifyOutgoing: true, verifyServerHostname: true };
 
-const pairs: readonly (readonly [what: string, from: RpcSecurity | undefined, to: RpcSecurity | undefined, fault: RegExp | undefined])[] = [
+const pairs: readonly (readonly [
+  what: string,
+  from: RpcSecurity | undefined,
+  to: RpcSecurity | undefined,
+  fault: RegExp | undefined,
+])[] = [
   ["accepts plaintext when verify_incoming is off", undefined, await createSecurity({}), undefined],
-  ["connects when both ends verify everything", await createSecurity(ALL), await createSecurity(ALL), undefined],
-  ["rejects plaintext when verify_incoming is on", undefined, await createSecurity(ALL), /TLS is required here \(verify_incoming\)/],
-  ["fails the handshake with a server that has no certificate", await createSecurity(ALL), undefined, /TLS handshake failed/],
+  [
+    "connects when both ends verify everything",
+    await createSecurity(ALL),
+    await createSecurity(ALL),
+    undefined,
+  ],
+  [
+    "rejects plaintext when verify_incoming is on",
+    undefined,
+    await createSecurity(ALL),
+    /TLS is required here \(verify_incoming\)/,
+  ],
+  [
+    "fails the handshake with a server that has no certificate",
+    await createSecurity(ALL),
+    undefined,
+    /TLS handshake failed/,
+  ],
   [
     "rejects a caller whose certificate is from another CA",
     await createSecurity({ verifyOutgoing: true }, { signedBy: otherCa }),
@@ -78,7 +123,9 @@ describe("Rpc over TLS", () => {
   const scope = new Scope();
   after(() => scope[Symbol.asyncDispose]());
   const lines: string[] = [];
-  const platform = createRealPlatform(scope, { log: { level: "warn", write: (line) => lines.push(line) } });
+  const platform = createRealPlatform(scope, {
+    log: { level: "warn", write: (line) => lines.push(line) },
+  });
   let count = 0;
 
   async function start(security: RpcSecurity | undefined, bind = "127.0.0.1:0"): Promise<Rpc> {
@@ -123,15 +170,25 @@ describe("Rpc over TLS", () => {
 
   it("lets a client without a certificate only request one (auto_encrypt)", async () => {
     const server = await start(await createSecurity({ ...ALL, givesCertificates: true }));
-    server.serve(createFakeBackend({ "Status.Leader": () => Promise.resolve("somebody" as never) }));
-    server.signCertificates(({ request, agentId }) => Promise.resolve({ certificate: `${request} for ${agentId}`, authorities: [] }));
-    const bare = { ...(await createSecurity({ verifyOutgoing: true })), context: new TlsContext({ ...CONTEXT, own: undefined }) };
+    server.serve(
+      createFakeBackend({ "Status.Leader": () => Promise.resolve("somebody" as never) }),
+    );
+    server.signCertificates(({ request, agentId }) =>
+      Promise.resolve({ certificate: `${request} for ${agentId}`, authorities: [] }),
+    );
+    const bare = {
+      ...(await createSecurity({ verifyOutgoing: true })),
+      context: new TlsContext({ ...CONTEXT, own: undefined }),
+    };
     const client = await start(bare, "");
 
     const { certificate } = await client.requestCertificate(server.address, "request");
 
     assert.equal(certificate, `request for ${client.self.id}`);
-    await assert.rejects(client.call({ address: server.address }, "KV.Get", { key: "x", options: READ } as never), { message: /No certificate was shown/ });
+    await assert.rejects(
+      client.call({ address: server.address }, "KV.Get", { key: "x", options: READ } as never),
+      { message: /No certificate was shown/ },
+    );
     client.secure(await createSecurity({ verifyOutgoing: true }, { name: "client.dc1.consul" }));
     await until("the new certificate is in use", () =>
       client.call({ address: server.address }, "KV.Get", { key: "x", options: READ } as never).then(
@@ -142,7 +199,10 @@ describe("Rpc over TLS", () => {
   });
 
   it("replaces open connections after a TLS change without losing pending calls", async () => {
-    const [caller, called] = [await start(await createSecurity({})), await start(await createSecurity({}))];
+    const [caller, called] = [
+      await start(await createSecurity({})),
+      await start(await createSecurity({})),
+    ];
     let answer: ((value: never) => void) | undefined;
     called.serve(
       createFakeBackend({
@@ -152,7 +212,10 @@ describe("Rpc over TLS", () => {
           }),
       }),
     );
-    const waiting = caller.call({ address: called.address }, "KV.Get", { key: "x", options: READ } as never);
+    const waiting = caller.call({ address: called.address }, "KV.Get", {
+      key: "x",
+      options: READ,
+    } as never);
     await until("the call has arrived", () => answer !== undefined);
 
     caller.secure(await createSecurity(ALL));

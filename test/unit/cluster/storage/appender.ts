@@ -4,15 +4,24 @@
  * encryption.
  */
 import { writeSync } from "node:fs";
-import { DataEncryption, openDataDirectory, openLevel } from "../../../../src/cluster/storage/index.ts";
+import {
+  DataEncryption,
+  openDataDirectory,
+  openLevel,
+} from "../../../../src/cluster/storage/index.ts";
 import { createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { batch, commands, hardState } from "./fixture.ts";
 
 const [folder = "", term = "1", ...keyFiles] = process.argv.slice(2);
-const real = createRealPlatform(new Scope(), { log: { level: "warn", write: (text) => void writeSync(2, text) } });
+const real = createRealPlatform(new Scope(), {
+  log: { level: "warn", write: (text) => void writeSync(2, text) },
+});
 const [keyFile] = keyFiles;
-const encryption = keyFile === undefined ? undefined : await DataEncryption.open({ platform: real, folder, keyFile });
+const encryption =
+  keyFile === undefined
+    ? undefined
+    : await DataEncryption.open({ platform: real, folder, keyFile });
 const platform = { ...real, files: encryption?.files ?? real.files };
 if (encryption !== undefined) await openDataDirectory({ platform, folder, encryption });
 const storage = await openLevel({ platform, folder, encryption });
@@ -20,8 +29,16 @@ const stored = await storage.log.load();
 let last: number = stored.entries.at(-1)?.index ?? 0;
 await storage.log.write(batch([], { hardState: hardState(Number(term)) }));
 for (let round = 0; ; round++) {
-  if (encryption !== undefined && round % 10 === 0) await (await encryption.prepare([...keyFiles, ""][(round / 10) % (keyFiles.length + 1)] ?? ""))();
-  const entries = commands(last + 1, last + 1 + (round % 7), Number(term), round % 50 === 0 ? 60_000 : 200);
+  if (encryption !== undefined && round % 10 === 0)
+    await (
+      await encryption.prepare([...keyFiles, ""][(round / 10) % (keyFiles.length + 1)] ?? "")
+    )();
+  const entries = commands(
+    last + 1,
+    last + 1 + (round % 7),
+    Number(term),
+    round % 50 === 0 ? 60_000 : 200,
+  );
   await storage.log.write(batch(entries));
   last += entries.length;
   writeSync(1, `${last}\n`);

@@ -3,7 +3,15 @@ import { cp, open, readdir, readFile, rm, stat, truncate, writeFile } from "node
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import type { Entry } from "../../../../src/cluster/raft/index.ts";
-import { assertEntries, batch, command, commands, createSeededRandom, hardState, StorageFixture } from "./fixture.ts";
+import {
+  assertEntries,
+  batch,
+  command,
+  commands,
+  createSeededRandom,
+  hardState,
+  StorageFixture,
+} from "./fixture.ts";
 
 /**
  * The entries acknowledged before each corruption. Some fill LevelDB tables, and some are only in
@@ -14,11 +22,14 @@ const ENTRIES = [...commands(1, 3000, 1, 2000), ...commands(3001, 3100, 2, 300)]
 type Damage = (path: string, sizeBytes: number, random: (below: number) => number) => Promise<void>;
 
 const DAMAGES: Readonly<Record<string, Damage>> = {
-  "one byte flipped": (path, sizeBytes, random) => overwrite(path, random(sizeBytes), (old) => old ^ (1 + random(255)), 1),
-  "512 bytes of rubbish": (path, sizeBytes, random) => overwrite(path, random(sizeBytes), () => random(256), 512),
+  "one byte flipped": (path, sizeBytes, random) =>
+    overwrite(path, random(sizeBytes), (old) => old ^ (1 + random(255)), 1),
+  "512 bytes of rubbish": (path, sizeBytes, random) =>
+    overwrite(path, random(sizeBytes), () => random(256), 512),
   "4096 zeros": (path, sizeBytes, random) => overwrite(path, random(sizeBytes), () => 0, 4096),
   "cut short": (path, sizeBytes, random) => truncate(path, random(sizeBytes)),
-  "cut short by a few bytes": (path, sizeBytes, random) => truncate(path, Math.max(0, sizeBytes - 1 - random(40))),
+  "cut short by a few bytes": (path, sizeBytes, random) =>
+    truncate(path, Math.max(0, sizeBytes - 1 - random(40))),
   emptied: (path) => truncate(path, 0),
   lost: (path) => rm(path),
 };
@@ -30,7 +41,8 @@ describe("storage with corrupted files either fails to open or keeps every ackno
     await using storage = await bench.open(join(bench.folder, "whole"));
     await storage.log.load();
     await storage.log.write(batch([], { hardState: hardState(2, "voted") }));
-    for (let at = 0; at < 3000; at += 20) await storage.log.write(batch(ENTRIES.slice(at, at + 20)));
+    for (let at = 0; at < 3000; at += 20)
+      await storage.log.write(batch(ENTRIES.slice(at, at + 20)));
     for (const entry of ENTRIES.slice(3000)) await storage.log.write(batch([entry]));
     await cp(join(bench.folder, "whole"), join(bench.folder, "killed"), { recursive: true });
   });
@@ -58,9 +70,12 @@ describe("storage after a torn write", () => {
   const cases: Readonly<Record<string, (log: Buffer, recordAt: number) => Buffer>> = {
     "half of the record is there": (log, at) => log.subarray(0, at + (log.length - at) / 2),
     "only its header is there": (log, at) => log.subarray(0, at + 7),
-    "the file is as long as it was to be, and zeros from its middle on": (log, at) => zeroed(log, at + Math.floor((log.length - at) / 2)),
-    "its first block never came": (log, at) => Buffer.concat([zeroed(log.subarray(0, at + 4096), at), log.subarray(at + 4096)]),
-    "some rubbish follows": (log, at) => Buffer.concat([log.subarray(0, at), Buffer.alloc(9999, 0x81)]),
+    "the file is as long as it was to be, and zeros from its middle on": (log, at) =>
+      zeroed(log, at + Math.floor((log.length - at) / 2)),
+    "its first block never came": (log, at) =>
+      Buffer.concat([zeroed(log.subarray(0, at + 4096), at), log.subarray(at + 4096)]),
+    "some rubbish follows": (log, at) =>
+      Buffer.concat([log.subarray(0, at), Buffer.alloc(9999, 0x81)]),
   };
   for (const [name, tear] of Object.entries(cases)) {
     it(`drops the torn record and keeps earlier entries: ${name}`, async () => {
@@ -94,11 +109,15 @@ describe("storage after a torn write", () => {
     const path = await newestLog(bench);
     const { size } = await stat(path);
     await truncate(path, size - 10);
-    const message = /Cannot use ".*\.log": the last 1 acknowledged batches are missing .*kept in ".*torn-.*\.log".*Keep a copy/;
+    const message =
+      /Cannot use ".*\.log": the last 1 acknowledged batches are missing .*kept in ".*torn-.*\.log".*Keep a copy/;
 
     await assert.rejects(bench.loadStored(), { code: "corrupt", message });
     // also on a second attempt
-    await assert.rejects(bench.loadStored(), { code: "corrupt", message: /acknowledged batches are missing/ });
+    await assert.rejects(bench.loadStored(), {
+      code: "corrupt",
+      message: /acknowledged batches are missing/,
+    });
   });
 
   it("rejects corruption in the middle of the write-ahead log without modifying it", async () => {
@@ -109,7 +128,10 @@ describe("storage after a torn write", () => {
     await overwrite(path, Math.floor(size / 2), (old) => old ^ 1, 1);
     const before = await readFile(path);
 
-    await assert.rejects(bench.loadStored(), { code: "corrupt", message: /\.log": the record at byte \d+ is damaged, and later ones follow it/ });
+    await assert.rejects(bench.loadStored(), {
+      code: "corrupt",
+      message: /\.log": the record at byte \d+ is damaged, and later ones follow it/,
+    });
 
     assert.ok((await readFile(path)).equals(before));
   });
@@ -119,11 +141,18 @@ describe("storage after a torn write", () => {
     await fill(bench, []);
     await rm(bench.logFolder, { recursive: true });
 
-    await assert.rejects(bench.loadStored(), { code: "corrupt", message: /it is empty, but there was a log in it/ });
+    await assert.rejects(bench.loadStored(), {
+      code: "corrupt",
+      message: /it is empty, but there was a log in it/,
+    });
   });
 });
 
-async function assertRejectedOrIntact(bench: StorageFixture, folder: string, file: string): Promise<void> {
+async function assertRejectedOrIntact(
+  bench: StorageFixture,
+  folder: string,
+  file: string,
+): Promise<void> {
   const outcome = await bench.loadStored(folder).catch((error: unknown) => error);
   if (outcome instanceof Error) {
     assert.equal("code" in outcome && outcome.code, "corrupt", `${file}: ${outcome.message}`);
@@ -156,11 +185,18 @@ async function newestLog(bench: StorageFixture): Promise<string> {
 /** Lists the data files under a directory, excluding LevelDB's info log and lock file. */
 async function listDataFiles(folder: string): Promise<string[]> {
   const names = await readdir(folder, { recursive: true, withFileTypes: true });
-  const paths = names.filter((entry) => entry.isFile()).map((entry) => join(entry.parentPath, entry.name).slice(folder.length + 1));
+  const paths = names
+    .filter((entry) => entry.isFile())
+    .map((entry) => join(entry.parentPath, entry.name).slice(folder.length + 1));
   return paths.filter((path) => !/(LOG|LOG\.old|LOCK)$/.test(path)).sort();
 }
 
-async function overwrite(path: string, at: number, change: (old: number) => number, count: number): Promise<void> {
+async function overwrite(
+  path: string,
+  at: number,
+  change: (old: number) => number,
+  count: number,
+): Promise<void> {
   const file = await open(path, "r+");
   try {
     const bytes = Buffer.alloc(count);

@@ -2,7 +2,13 @@ import assert from "node:assert/strict";
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import { deletePeersFile, openDataDirectory, readPeersFile, toRaftConfiguration, writePeersInfo } from "../../../../src/cluster/storage/index.ts";
+import {
+  deletePeersFile,
+  openDataDirectory,
+  readPeersFile,
+  toRaftConfiguration,
+  writePeersInfo,
+} from "../../../../src/cluster/storage/index.ts";
 import { asNodeId } from "../../../../src/lib/util/ids.ts";
 import { batch, hardState, StorageFixture } from "./fixture.ts";
 
@@ -31,7 +37,10 @@ describe("openDataDirectory", () => {
       ids.push(await data.nodeId(undefined));
     }
 
-    assert.match(ids[0] ?? "", /^[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$/);
+    assert.match(
+      ids[0] ?? "",
+      /^[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$/,
+    );
     assert.equal(ids[1], ids[0]);
     assert.equal(await readFile(join(options.folder, "format.json"), "utf8"), '{"version":1}\n');
   });
@@ -41,7 +50,10 @@ describe("openDataDirectory", () => {
     {
       await using data = await openDataDirectory(bench);
       assert.equal(await data.nodeId(UUID.toUpperCase()), UUID);
-      await assert.rejects(data.nodeId("n1"), { code: "config", message: 'Cannot use node id "n1": it is not a UUID' });
+      await assert.rejects(data.nodeId("n1"), {
+        code: "config",
+        message: 'Cannot use node id "n1": it is not a UUID',
+      });
     }
     await using data = await openDataDirectory(bench);
     assert.equal(await data.nodeId(undefined), UUID);
@@ -51,7 +63,10 @@ describe("openDataDirectory", () => {
     await using bench = await StorageFixture.create();
     {
       await using _data = await openDataDirectory(bench);
-      await assert.rejects(openDataDirectory(bench), { code: "disk", message: /^Cannot lock data directory ".*": process \d+ uses it$/ });
+      await assert.rejects(openDataDirectory(bench), {
+        code: "disk",
+        message: /^Cannot lock data directory ".*": process \d+ uses it$/,
+      });
     }
     await using _again = await openDataDirectory(bench);
   });
@@ -60,7 +75,10 @@ describe("openDataDirectory", () => {
     await using bench = await StorageFixture.create();
     await writeFile(join(bench.folder, "format.json"), '{"version":9}');
 
-    await assert.rejects(openDataDirectory(bench), { code: "disk", message: /: format 9 is newer than 3\. Run the newer version/ });
+    await assert.rejects(openDataDirectory(bench), {
+      code: "disk",
+      message: /: format 9 is newer than 3\. Run the newer version/,
+    });
     await writeFile(join(bench.folder, "format.json"), '{"version":1}');
     await using _data = await openDataDirectory(bench); // the failed open released the lock
   });
@@ -75,7 +93,10 @@ describe("openDataDirectory", () => {
       await storage.log.load();
       await storage.log.write(batch([], { hardState: hardState(1) }));
     }
-    await assert.rejects(openDataDirectory(other), { code: "corrupt", message: /format\.json": it is missing/ });
+    await assert.rejects(openDataDirectory(other), {
+      code: "corrupt",
+      message: /format\.json": it is missing/,
+    });
   });
 
   it("rejects a Consul server's directory with migration instructions", async () => {
@@ -83,7 +104,10 @@ describe("openDataDirectory", () => {
     await mkdir(join(bench.folder, "raft"));
     await writeFile(join(bench.folder, "raft", "raft.db"), "");
 
-    await assert.rejects(openDataDirectory(bench), { code: "disk", message: /belongs to a Consul server.*kv export.*kv import/ });
+    await assert.rejects(openDataDirectory(bench), {
+      code: "disk",
+      message: /belongs to a Consul server.*kv export.*kv import/,
+    });
   });
 
   it("rejects an invalid node-id file", async () => {
@@ -91,15 +115,22 @@ describe("openDataDirectory", () => {
     await writeFile(join(bench.folder, "node-id"), "nobody");
     await using data = await openDataDirectory(bench);
 
-    await assert.rejects(data.nodeId(undefined), { code: "corrupt", message: /node-id": "nobody" is not a node id/ });
+    await assert.rejects(data.nodeId(undefined), {
+      code: "corrupt",
+      message: /node-id": "nobody" is not a node id/,
+    });
   });
 });
 
 describe("peers.json", () => {
-  const known = { servers: [{ id: asNodeId("a"), address: "10.0.0.1:8300", suffrage: "learner", name: "n1" }] } as const;
+  const known = {
+    servers: [{ id: asNodeId("a"), address: "10.0.0.1:8300", suffrage: "learner", name: "n1" }],
+  } as const;
 
   it("accepts a list of servers (Raft protocol 3 format)", async () => {
-    await using bench = await withPeers('[{"id":"b","address":"10.0.0.2:8300"},{"id":"a","address":"10.0.0.9:8300","non_voter":true}]');
+    await using bench = await withPeers(
+      '[{"id":"b","address":"10.0.0.2:8300"},{"id":"a","address":"10.0.0.9:8300","non_voter":true}]',
+    );
     const file = await readPeersFile(bench.platform.files, bench.folder);
     assert.ok(file !== undefined);
 
@@ -118,8 +149,13 @@ describe("peers.json", () => {
     const file = await readPeersFile(bench.platform.files, bench.folder);
     assert.ok(file !== undefined);
 
-    assert.deepEqual(toRaftConfiguration(file, known), { servers: [{ id: "a", address: "10.0.0.1:8300", suffrage: "voter", name: "n1" }] });
-    assert.throws(() => toRaftConfiguration(file, { servers: [] }), { code: "config", message: /has no server at "10.0.0.1:8300"/ });
+    assert.deepEqual(toRaftConfiguration(file, known), {
+      servers: [{ id: "a", address: "10.0.0.1:8300", suffrage: "voter", name: "n1" }],
+    });
+    assert.throws(() => toRaftConfiguration(file, { servers: [] }), {
+      code: "config",
+      message: /has no server at "10.0.0.1:8300"/,
+    });
   });
 
   const invalidFiles: readonly (readonly [string, RegExp])[] = [
@@ -137,7 +173,10 @@ describe("peers.json", () => {
   for (const [text, message] of invalidFiles) {
     it(`rejects invalid content: ${text}`, async () => {
       await using bench = await withPeers(text);
-      await assert.rejects(readPeersFile(bench.platform.files, bench.folder), { code: "config", message });
+      await assert.rejects(readPeersFile(bench.platform.files, bench.folder), {
+        code: "config",
+        message,
+      });
     });
   }
 

@@ -3,12 +3,24 @@ import { randomBytes } from "node:crypto";
 import { copyFile, mkdir, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import { DataEncryption, openDataDirectory, openLevel } from "../../../../src/cluster/storage/index.ts";
+import {
+  DataEncryption,
+  openDataDirectory,
+  openLevel,
+} from "../../../../src/cluster/storage/index.ts";
 import { RealFiles } from "../../../../src/lib/platform/files.ts";
 import type { Files } from "../../../../src/lib/platform/index.ts";
 import { asIndex } from "../../../../src/lib/util/ids.ts";
 import { until } from "../../../support/until.ts";
-import { assertEntries, batch, commands, hardState, metaAt, StorageFixture, saveSnapshot } from "./fixture.ts";
+import {
+  assertEntries,
+  batch,
+  commands,
+  hardState,
+  metaAt,
+  StorageFixture,
+  saveSnapshot,
+} from "./fixture.ts";
 
 const MARKER = "plain-text-marker";
 const TOKENS = "acl-tokens.json";
@@ -17,8 +29,14 @@ describe("encryption of the data directory", () => {
   it("enables encryption, rotates the key and disables it online without losing data", async () => {
     await using server = await TestDataDir.create();
     await server.use("", async ({ log, snapshots, files }) => {
-      await log.write(batch([...commands(1, 40, 1, 20_000), markerEntry(41)], { hardState: hardState(3, "a") }));
-      await saveSnapshot({ log, snapshots, [Symbol.asyncDispose]: async () => undefined }, metaAt(5), Buffer.alloc(300_000, MARKER));
+      await log.write(
+        batch([...commands(1, 40, 1, 20_000), markerEntry(41)], { hardState: hardState(3, "a") }),
+      );
+      await saveSnapshot(
+        { log, snapshots, [Symbol.asyncDispose]: async () => undefined },
+        metaAt(5),
+        Buffer.alloc(300_000, MARKER),
+      );
       await files.replace(join(server.folder, TOKENS), Buffer.from(MARKER));
     });
     assert.notEqual(await server.countFilesContaining(MARKER), 0);
@@ -43,23 +61,36 @@ describe("encryption of the data directory", () => {
       server.use("", async () => undefined),
       { code: "config", message: /it is encrypted\. Set data_key_file/ },
     );
-    await assert.rejects(openDataDirectory(server), { code: "config", message: /it is encrypted, and no key was given$/ });
+    await assert.rejects(openDataDirectory(server), {
+      code: "config",
+      message: /it is encrypted, and no key was given$/,
+    });
     assert.equal(await server.countFilesContaining(MARKER), 0);
 
-    await server.use(join(server.folder, "..", "second"), async ({ encryption, stored, snapshots, files }) => {
-      assert.equal(stored.entries.length, 43);
-      assert.deepEqual(stored.hardState, hardState(3, "a"));
-      const snapshot = await snapshots.latest();
-      assert.equal(snapshot?.sizeBytes, 300_000);
-      assert.deepEqual(Buffer.from((await snapshot?.readAt(100_000, 150_000)) ?? []), Buffer.alloc(300_000, MARKER).subarray(100_000, 250_000));
-      await snapshot?.close();
+    await server.use(
+      join(server.folder, "..", "second"),
+      async ({ encryption, stored, snapshots, files }) => {
+        assert.equal(stored.entries.length, 43);
+        assert.deepEqual(stored.hardState, hardState(3, "a"));
+        const snapshot = await snapshots.latest();
+        assert.equal(snapshot?.sizeBytes, 300_000);
+        assert.deepEqual(
+          Buffer.from((await snapshot?.readAt(100_000, 150_000)) ?? []),
+          Buffer.alloc(300_000, MARKER).subarray(100_000, 250_000),
+        );
+        await snapshot?.close();
 
-      await (await encryption.prepare(""))();
-      await until("the directory is decrypted", async () => (await readFile(join(server.folder, "format.json"), "utf8")) === '{"version":1}\n');
-      assert.equal(String(await readFile(join(server.folder, TOKENS))), MARKER);
-      assert.ok(!(await readdir(server.folder)).includes("encryption.json"));
-      await files.replace(join(server.folder, TOKENS), Buffer.from("later"));
-    });
+        await (await encryption.prepare(""))();
+        await until(
+          "the directory is decrypted",
+          async () =>
+            (await readFile(join(server.folder, "format.json"), "utf8")) === '{"version":1}\n',
+        );
+        assert.equal(String(await readFile(join(server.folder, TOKENS))), MARKER);
+        assert.ok(!(await readdir(server.folder)).includes("encryption.json"));
+        await files.replace(join(server.folder, TOKENS), Buffer.from("later"));
+      },
+    );
     const plain = await openLevel(server);
     assertEntries((await plain.log.load()).entries.slice(0, 40), commands(1, 40, 1, 20_000));
     await plain[Symbol.asyncDispose]();
@@ -69,7 +100,9 @@ describe("encryption of the data directory", () => {
     await using server = await TestDataDir.create();
     const key = await server.key("key");
     await server.use("", async ({ encryption, log }) => {
-      await log.write(batch([markerEntry(1), markerEntry(2), markerEntry(3)], { hardState: hardState(1, "a") }));
+      await log.write(
+        batch([markerEntry(1), markerEntry(2), markerEntry(3)], { hardState: hardState(1, "a") }),
+      );
       await log.write(batch([], { truncateFrom: asIndex(3) }));
       await (await encryption.prepare(key))();
       await server.waitUntilEncrypted();
@@ -92,7 +125,10 @@ describe("encryption of the data directory", () => {
         [tokens, whole.subarray(0, 24 + 70_000)],
       ] as const) {
         await writeFile(path, content);
-        await assert.rejects(files.read(path), { code: "corrupt", message: /it was changed after it was encrypted, or belongs to another place/ });
+        await assert.rejects(files.read(path), {
+          code: "corrupt",
+          message: /it was changed after it was encrypted, or belongs to another place/,
+        });
       }
       await writeFile(tokens, whole);
       assert.deepEqual(await files.read(tokens), Buffer.alloc(200_000, "a"));
@@ -119,7 +155,14 @@ describe("encryption of the data directory", () => {
     await server.use(key, async () => void (await server.waitUntilEncrypted()));
     await writeFile(join(server.folder, "auto-config.json"), MARKER);
     await writeFile(join(server.folder, "agent.hcl"), "server = true");
-    await server.use(key, async () => void (await until("no plain text is left", async () => (await server.countFilesContaining(MARKER)) === 0)));
+    await server.use(
+      key,
+      async () =>
+        void (await until(
+          "no plain text is left",
+          async () => (await server.countFilesContaining(MARKER)) === 0,
+        )),
+    );
     assert.equal(await readFile(join(server.folder, "agent.hcl"), "utf8"), "server = true");
   });
 
@@ -136,7 +179,11 @@ describe("encryption of the data directory", () => {
       return bytes;
     };
     const platform = { ...server.platform, files: Object.assign(new RealFiles(), { readAt }) };
-    const encryption = await DataEncryption.open({ platform, folder: server.folder, keyFile: await server.key("first") });
+    const encryption = await DataEncryption.open({
+      platform,
+      folder: server.folder,
+      keyFile: await server.key("first"),
+    });
     await using _folder = await openDataDirectory({ platform, folder: server.folder, encryption });
     await encryption.files.replace(path, Buffer.alloc(200_000, "a"));
     await server.waitUntilEncrypted();
@@ -156,7 +203,11 @@ describe("encryption of the data directory", () => {
       await server.use(first, async ({ log, snapshots, files }) => {
         await log.write(batch([markerEntry(1), markerEntry(2)], { hardState: hardState(1, "a") }));
         for (const index of [1, 2])
-          await saveSnapshot({ log, snapshots, [Symbol.asyncDispose]: async () => undefined }, metaAt(index), Buffer.alloc(5000, MARKER));
+          await saveSnapshot(
+            { log, snapshots, [Symbol.asyncDispose]: async () => undefined },
+            metaAt(index),
+            Buffer.alloc(5000, MARKER),
+          );
         await files.replace(join(server.folder, TOKENS), Buffer.from("tokens"));
       });
       await copyFile(join(server.folder, TOKENS), join(server.folder, `${TOKENS}.bak`));
@@ -174,14 +225,21 @@ describe("encryption of the data directory", () => {
   it("refuses a directory whose encryption.json is missing, even if only the log is encrypted", async () => {
     await using server = await TestDataDir.create();
     const key = await server.key("key");
-    await server.use(key, ({ log }) => log.write(batch([markerEntry(1)], { hardState: hardState(1, "a") })));
+    await server.use(key, ({ log }) =>
+      log.write(batch([markerEntry(1)], { hardState: hardState(1, "a") })),
+    );
     await rm(join(server.folder, "encryption.json"));
-    await assert.rejects(DataEncryption.open({ ...server, keyFile: key }), { code: "corrupt", message: /"encryption\.json" is missing/ });
+    await assert.rejects(DataEncryption.open({ ...server, keyFile: key }), {
+      code: "corrupt",
+      message: /"encryption\.json" is missing/,
+    });
   });
 
   it("opens a plaintext directory that a crash left marked as encrypted", async () => {
     await using server = await TestDataDir.create();
-    await server.use("", ({ log }) => log.write(batch([markerEntry(1)], { hardState: hardState(1, "a") })));
+    await server.use("", ({ log }) =>
+      log.write(batch([markerEntry(1)], { hardState: hardState(1, "a") })),
+    );
     await writeFile(join(server.folder, "format.json"), '{"version":2}\n');
     await server.use("", async ({ stored }) => assert.equal(stored.entries.length, 1));
   });
@@ -192,7 +250,10 @@ describe("encryption of the data directory", () => {
     await server.use("", async () => undefined);
     // Unlike a permission error, this fails for root too.
     await mkdir(join(snapshot, "meta.json"), { recursive: true });
-    await assert.rejects(openLevel(server), { code: "disk", message: /Cannot read ".*meta\.json"/ });
+    await assert.rejects(openLevel(server), {
+      code: "disk",
+      message: /Cannot read ".*meta\.json"/,
+    });
     assert.deepEqual(await readdir(snapshot), ["meta.json"]);
   });
 
@@ -215,11 +276,14 @@ describe("encryption of the data directory", () => {
         await assert.rejects(
           opened,
           (error: Error) =>
-            /data_key_file ".*key": (?:line 1 is no key|it holds no key); `kvorum keygen` prints one$/.test(error.message) &&
-            !error.message.includes(secret.slice(0, 10)),
+            /data_key_file ".*key": (?:line 1 is no key|it holds no key); `kvorum keygen` prints one$/.test(
+              error.message,
+            ) && !error.message.includes(secret.slice(0, 10)),
         );
     }
-    await assert.rejects(DataEncryption.open({ ...server, keyFile: "/nowhere" }), { code: "config" });
+    await assert.rejects(DataEncryption.open({ ...server, keyFile: "/nowhere" }), {
+      code: "config",
+    });
   });
 });
 
@@ -258,7 +322,12 @@ class TestDataDir implements AsyncDisposable {
     const platform = { ...this.platform, files: encryption.files };
     await using _folder = await openDataDirectory({ platform, folder, encryption });
     await using storage = await openLevel({ platform, folder, encryption });
-    await run({ ...storage, encryption, files: encryption.files, stored: await storage.log.load() });
+    await run({
+      ...storage,
+      encryption,
+      files: encryption.files,
+      stored: await storage.log.load(),
+    });
   }
 
   waitUntilEncrypted(): Promise<boolean> {

@@ -2,9 +2,15 @@ import assert from "node:assert/strict";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Entry, LogWrite, RaftStorage, SnapshotMeta, StoredRaft } from "../../../../src/cluster/raft/index.ts";
+import type {
+  Entry,
+  LogWrite,
+  RaftStorage,
+  SnapshotMeta,
+  StoredRaft,
+} from "../../../../src/cluster/raft/index.ts";
 import { openLevel } from "../../../../src/cluster/storage/index.ts";
-import { type RealPlatform, createRealPlatform } from "../../../../src/lib/platform/index.ts";
+import { createRealPlatform, type RealPlatform } from "../../../../src/lib/platform/index.ts";
 import { asIndex, asNodeId, asTerm } from "../../../../src/lib/util/ids.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 
@@ -17,7 +23,9 @@ export class StorageFixture implements AsyncDisposable {
 
   private constructor(folder: string) {
     this.folder = folder;
-    this.platform = createRealPlatform(this.#scope, { log: { level: "debug", write: (text) => void this.lines.push(text) } });
+    this.platform = createRealPlatform(this.#scope, {
+      log: { level: "debug", write: (text) => void this.lines.push(text) },
+    });
   }
 
   static async create(): Promise<StorageFixture> {
@@ -62,17 +70,35 @@ export function batch(entries: readonly Entry[], rest: Partial<LogWrite> = {}): 
 }
 
 export function metaAt(index: number, term = 1): SnapshotMeta {
-  const server = { id: asNodeId("a"), address: "127.0.0.1:8300", suffrage: "voter", name: "n1" } as const;
-  return { index: asIndex(index), term: asTerm(term), configuration: { servers: [server] }, configurationIndex: asIndex(1) };
+  const server = {
+    id: asNodeId("a"),
+    address: "127.0.0.1:8300",
+    suffrage: "voter",
+    name: "n1",
+  } as const;
+  return {
+    index: asIndex(index),
+    term: asTerm(term),
+    configuration: { servers: [server] },
+    configurationIndex: asIndex(1),
+  };
 }
 
-export async function saveSnapshot(storage: RaftStorage, meta: SnapshotMeta, content: Uint8Array = Buffer.from("state")): Promise<void> {
+export async function saveSnapshot(
+  storage: RaftStorage,
+  meta: SnapshotMeta,
+  content: Uint8Array = Buffer.from("state"),
+): Promise<void> {
   const sink = await storage.snapshots.create(meta);
   await sink.write(content);
   await sink.commit();
 }
 
-export function assertEntries(actual: readonly Entry[], expected: readonly Entry[], note = ""): void {
+export function assertEntries(
+  actual: readonly Entry[],
+  expected: readonly Entry[],
+  note = "",
+): void {
   assert.deepEqual(actual.map(describeEntry), expected.map(describeEntry), note);
 }
 
@@ -88,6 +114,11 @@ export function createSeededRandom(seed: number): (below: number) => number {
 }
 
 function describeEntry(entry: Entry): string {
-  const body = entry.kind === "command" ? Buffer.from(entry.data).toString("base64") : entry.kind === "config" ? JSON.stringify(entry.configuration) : "";
+  const body =
+    entry.kind === "command"
+      ? Buffer.from(entry.data).toString("base64")
+      : entry.kind === "config"
+        ? JSON.stringify(entry.configuration)
+        : "";
   return `${entry.kind} ${entry.term} ${entry.index} ${body}`;
 }

@@ -5,11 +5,16 @@ import { describe, it } from "node:test";
 import type { LogWrite, SnapshotStore } from "../../../../src/cluster/raft/index.ts";
 import { FormatFile } from "../../../../src/cluster/storage/format.ts";
 import { FormatGuard } from "../../../../src/cluster/storage/format-guard.ts";
-import { encodeCommand, entryVersion, snapshotVersion } from "../../../../src/server/state/index.ts";
+import {
+  encodeCommand,
+  entryVersion,
+  snapshotVersion,
+} from "../../../../src/server/state/index.ts";
 import { assertDone, StoreHarness as StateBench } from "../../server/state/harness.ts";
 import { StorageFixture } from "./fixture.ts";
 
-const readFormat = async (bench: StorageFixture): Promise<unknown> => JSON.parse(await readFile(join(bench.folder, "format.json"), "utf8"));
+const readFormat = async (bench: StorageFixture): Promise<unknown> =>
+  JSON.parse(await readFile(join(bench.folder, "format.json"), "utf8"));
 
 async function createFile(bench: StorageFixture): Promise<FormatFile> {
   const file = new FormatFile(bench.platform.files, bench.folder);
@@ -23,7 +28,11 @@ describe("the data format number", () => {
     const file = await createFile(bench);
     await file.update({ encrypted: true });
     assert.deepEqual(await readFormat(bench), { version: 2 });
-    await Promise.all([file.update({ logVersion: 2 }), file.update({ encrypted: false }), file.update({ logVersion: 1 })]);
+    await Promise.all([
+      file.update({ logVersion: 2 }),
+      file.update({ encrypted: false }),
+      file.update({ logVersion: 1 }),
+    ]);
     assert.deepEqual(await readFormat(bench), { version: 3, encrypted: false });
     await file.update({ encrypted: true });
     assert.deepEqual(await file.read(), { logVersion: 2, encrypted: true });
@@ -32,8 +41,14 @@ describe("the data format number", () => {
   it("increases before a newer log entry is written", async () => {
     await using bench = await StorageFixture.create();
     const atWrite: unknown[] = [];
-    const write = new FormatGuard(await createFile(bench), { entryVersion, snapshotVersion }).wrapWrite(async () => void atWrite.push(await readFormat(bench)));
-    for (const data of [encodeCommand({ type: "kv.reap", body: { upTo: 1 } }), encodeCommand({ type: "version.raise", body: { version: 2 } })]) {
+    const write = new FormatGuard(await createFile(bench), {
+      entryVersion,
+      snapshotVersion,
+    }).wrapWrite(async () => void atWrite.push(await readFormat(bench)));
+    for (const data of [
+      encodeCommand({ type: "kv.reap", body: { upTo: 1 } }),
+      encodeCommand({ type: "version.raise", body: { version: 2 } }),
+    ]) {
       await write({ entries: [{ kind: "command", data }] } as unknown as LogWrite);
     }
     assert.deepEqual(atWrite, [{ version: 1 }, { version: 3, encrypted: false }]);
@@ -43,7 +58,10 @@ describe("the data format number", () => {
     await using bench = await StorageFixture.create();
     const atWrite: unknown[] = [];
     const sink = { write: async () => void atWrite.push(await readFormat(bench)) };
-    const snapshots = new FormatGuard(await createFile(bench), { entryVersion, snapshotVersion }).wrapSnapshots({
+    const snapshots = new FormatGuard(await createFile(bench), {
+      entryVersion,
+      snapshotVersion,
+    }).wrapSnapshots({
       create: async () => sink,
     } as unknown as SnapshotStore);
     const state = new StateBench();

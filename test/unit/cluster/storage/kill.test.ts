@@ -5,7 +5,11 @@ import { once } from "node:events";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import { DataEncryption, openDataDirectory, openLevel } from "../../../../src/cluster/storage/index.ts";
+import {
+  DataEncryption,
+  openDataDirectory,
+  openLevel,
+} from "../../../../src/cluster/storage/index.ts";
 import { until } from "../../../support/until.ts";
 import { assertEntries, commands, createSeededRandom, StorageFixture } from "./fixture.ts";
 
@@ -26,7 +30,10 @@ describe("storage after kill -9", () => {
       assert.ok(entries.every((entry, at) => entry.index === at + 1));
       const newest = entries.at(-1);
       const sample = entries.filter(({ term: at }) => at === term).slice(0, 1);
-      assertEntries(sample, commands(sample[0]?.index ?? 0, sample[0]?.index ?? 0, term, sizeOf(sample[0])));
+      assertEntries(
+        sample,
+        commands(sample[0]?.index ?? 0, sample[0]?.index ?? 0, term, sizeOf(sample[0])),
+      );
       assert.ok(newest !== undefined);
     }
   });
@@ -40,13 +47,24 @@ describe("storage after kill -9", () => {
     const folder = join(bench.folder, "data");
     const random = createSeededRandom(11);
     for (let term = 1; term <= ROUNDS; term++) {
-      const least = await appendUntilKilled(folder, { term, afterAcks: 20 + random(300), keyFiles });
-      const encryption = await DataEncryption.open({ platform: bench.platform, folder, keyFile: keyFiles[0] ?? "" });
+      const least = await appendUntilKilled(folder, {
+        term,
+        afterAcks: 20 + random(300),
+        keyFiles,
+      });
+      const encryption = await DataEncryption.open({
+        platform: bench.platform,
+        folder,
+        keyFile: keyFiles[0] ?? "",
+      });
       const platform = { ...bench.platform, files: encryption.files };
       await using _data = await openDataDirectory({ platform, folder, encryption });
       await using storage = await openLevel({ platform, folder, encryption });
       const { entries } = await storage.log.load();
-      assert.ok((entries.at(-1)?.index ?? 0) >= least, `acknowledged up to ${least}, found up to ${entries.at(-1)?.index}`);
+      assert.ok(
+        (entries.at(-1)?.index ?? 0) >= least,
+        `acknowledged up to ${least}, found up to ${entries.at(-1)?.index}`,
+      );
       assert.ok(entries.every((entry, at) => entry.index === at + 1));
     }
   });
@@ -62,7 +80,10 @@ describe("toggling encryption during re-encryption", () => {
     const use = async (file: string): Promise<void> => (await encryption.prepare(file))();
     let record = encryption.keys.seal("log", Buffer.from("entry"));
     const reseal = (): void => {
-      record = encryption.keys.seal("log", encryption.keys.open("log", record) ?? Buffer.from("lost"));
+      record = encryption.keys.seal(
+        "log",
+        encryption.keys.open("log", record) ?? Buffer.from("lost"),
+      );
     };
     let isInterrupted = false;
     using _log = encryption.attach({
@@ -85,12 +106,20 @@ describe("toggling encryption during re-encryption", () => {
 /** Runs the appender, kills it, and returns the last index that it acknowledged. */
 async function appendUntilKilled(
   folder: string,
-  plan: { readonly term: number; readonly afterAcks: number; readonly keyFiles?: readonly string[] },
+  plan: {
+    readonly term: number;
+    readonly afterAcks: number;
+    readonly keyFiles?: readonly string[];
+  },
 ): Promise<number> {
   const script = join(import.meta.dirname, "appender.ts");
-  const child = spawn(process.execPath, ["--import", "tsx", script, folder, String(plan.term), ...(plan.keyFiles ?? [])], {
-    stdio: ["ignore", "pipe", "inherit"],
-  });
+  const child = spawn(
+    process.execPath,
+    ["--import", "tsx", script, folder, String(plan.term), ...(plan.keyFiles ?? [])],
+    {
+      stdio: ["ignore", "pipe", "inherit"],
+    },
+  );
   let acknowledged = 0;
   let seen = 0;
   let rest = "";

@@ -3,19 +3,38 @@ import { describe, it } from "node:test";
 import type { Entry } from "../../../../src/cluster/raft/index.ts";
 import { asIndex, asTerm } from "../../../../src/lib/util/ids.ts";
 import { until } from "../../../support/until.ts";
-import { assertEntries, batch, command, commands, createSeededRandom, hardState, metaAt, StorageFixture, saveSnapshot } from "./fixture.ts";
+import {
+  assertEntries,
+  batch,
+  command,
+  commands,
+  createSeededRandom,
+  hardState,
+  metaAt,
+  StorageFixture,
+  saveSnapshot,
+} from "./fixture.ts";
 
 describe("LevelLog", () => {
   it("starts empty (Raft paper, figure 2)", async () => {
     await using bench = await StorageFixture.create();
 
-    assert.deepEqual(await bench.loadStored(), { hardState: hardState(0), snapshot: undefined, entries: [] });
+    assert.deepEqual(await bench.loadStored(), {
+      hardState: hardState(0),
+      snapshot: undefined,
+      entries: [],
+    });
   });
 
   it("persists the vote, the term and every kind of entry", async () => {
     await using bench = await StorageFixture.create();
     const entries: Entry[] = [
-      { kind: "config", index: asIndex(1), term: asTerm(1), configuration: metaAt(1).configuration },
+      {
+        kind: "config",
+        index: asIndex(1),
+        term: asTerm(1),
+        configuration: metaAt(1).configuration,
+      },
       { kind: "noop", index: asIndex(2), term: asTerm(2) },
       command(3, 2, 0),
       command(4, 2, 600_000),
@@ -39,12 +58,21 @@ describe("LevelLog", () => {
       await using storage = await bench.open();
       await storage.log.load();
       await storage.log.write(batch(commands(1, 10), { hardState: hardState(1) }));
-      await storage.log.write(batch([command(5, 2), command(6, 2)], { hardState: hardState(2), truncateFrom: asIndex(5) }));
+      await storage.log.write(
+        batch([command(5, 2), command(6, 2)], {
+          hardState: hardState(2),
+          truncateFrom: asIndex(5),
+        }),
+      );
       await storage.log.write(batch([], { hardState: hardState(3), truncateFrom: asIndex(6) }));
       await storage.log.write(batch([command(6, 3)]));
     }
 
-    assertEntries((await bench.loadStored()).entries, [...commands(1, 4), command(5, 2), command(6, 3)]);
+    assertEntries((await bench.loadStored()).entries, [
+      ...commands(1, 4),
+      command(5, 2),
+      command(6, 3),
+    ]);
   });
 
   it("compacts entries covered by a snapshot and keeps the tail", async () => {
@@ -52,7 +80,8 @@ describe("LevelLog", () => {
     {
       await using storage = await bench.open();
       await storage.log.load();
-      for (let index = 1; index <= 50; index++) await storage.log.write(batch([command(index)], { hardState: hardState(1) }));
+      for (let index = 1; index <= 50; index++)
+        await storage.log.write(batch([command(index)], { hardState: hardState(1) }));
       await saveSnapshot(storage, metaAt(40));
       await storage.log.compact(asIndex(30));
     }
@@ -67,13 +96,22 @@ describe("LevelLog", () => {
     await using bench = await StorageFixture.create();
     await using storage = await bench.open();
     await storage.log.load();
-    for (let at = 0; at < 30; at++) await storage.log.write(batch(commands(at * 100 + 1, at * 100 + 100, 1, 10_000), { hardState: hardState(1) }));
-    const diskBytes = () => bench.platform.metricsView.report().Gauges.find(({ Name }) => Name === "consul.raft.storage.disk_bytes")?.Value ?? 0;
+    for (let at = 0; at < 30; at++)
+      await storage.log.write(
+        batch(commands(at * 100 + 1, at * 100 + 100, 1, 10_000), { hardState: hardState(1) }),
+      );
+    const diskBytes = () =>
+      bench.platform.metricsView
+        .report()
+        .Gauges.find(({ Name }) => Name === "consul.raft.storage.disk_bytes")?.Value ?? 0;
     await saveSnapshot(storage, metaAt(2900));
 
     await storage.log.compact(asIndex(2900));
 
-    await until("disk usage drops from 30 MB to below 10 MB", () => diskBytes() > 0 && diskBytes() < 10_000_000);
+    await until(
+      "disk usage drops from 30 MB to below 10 MB",
+      () => diskBytes() > 0 && diskBytes() < 10_000_000,
+    );
   });
 
   it("continues the log after an installed snapshot", async () => {
@@ -99,7 +137,11 @@ describe("LevelLog", () => {
       await saveSnapshot(storage, metaAt(10, 2));
     }
 
-    assert.deepEqual(await bench.loadStored(), { hardState: hardState(3), snapshot: metaAt(10, 2), entries: [] });
+    assert.deepEqual(await bench.loadStored(), {
+      hardState: hardState(3),
+      snapshot: metaAt(10, 2),
+      entries: [],
+    });
     {
       await using storage = await bench.open();
       await storage.log.load();
@@ -117,7 +159,10 @@ describe("LevelLog", () => {
       await storage.log.compact(asIndex(10));
     }
 
-    await assert.rejects(bench.loadStored(), { code: "corrupt", message: /cut up to index 10, but of the snapshots none is there/ });
+    await assert.rejects(bench.loadStored(), {
+      code: "corrupt",
+      message: /cut up to index 10, but of the snapshots none is there/,
+    });
   });
 
   it("rejects writes after it is closed", async () => {
@@ -149,19 +194,33 @@ describe("LevelLog", () => {
       for (let step = 0; step < 60; step++) {
         const roll = random(10);
         if (roll < 7) {
-          const truncateFrom = random(3) === 0 && last >= first ? first + random(last - first + 1) : undefined;
+          const truncateFrom =
+            random(3) === 0 && last >= first ? first + random(last - first + 1) : undefined;
           if (truncateFrom !== undefined) {
             last = truncateFrom - 1;
             term++;
             entries = entries.filter(({ index }) => index < truncateFrom);
           }
-          const added = commands(last + 1, last + random(40), term, random(20) === 0 ? 70_000 : random(200));
-          await storage.log.write(batch(added, { hardState: hardState(term), truncateFrom: truncateFrom === undefined ? undefined : asIndex(truncateFrom) }));
+          const added = commands(
+            last + 1,
+            last + random(40),
+            term,
+            random(20) === 0 ? 70_000 : random(200),
+          );
+          await storage.log.write(
+            batch(added, {
+              hardState: hardState(term),
+              truncateFrom: truncateFrom === undefined ? undefined : asIndex(truncateFrom),
+            }),
+          );
           entries.push(...added);
           last += added.length;
         } else if (roll === 7 && last > first) {
           const upTo = first + random(last - first);
-          await saveSnapshot(storage, metaAt(upTo, entries.find(({ index }) => index === upTo)?.term ?? 1));
+          await saveSnapshot(
+            storage,
+            metaAt(upTo, entries.find(({ index }) => index === upTo)?.term ?? 1),
+          );
           await storage.log.compact(asIndex(upTo));
           first = upTo + 1;
           entries = entries.filter(({ index }) => index > upTo);

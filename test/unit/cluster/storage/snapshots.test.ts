@@ -30,7 +30,12 @@ describe("snapshot store", () => {
       [700_000, 99],
       [700_001, 5],
     ] as const) {
-      assert.ok(Buffer.from(await source.readAt(offset, length)).equals(STATE.subarray(offset, offset + length)), `${length} bytes from ${offset}`);
+      assert.ok(
+        Buffer.from(await source.readAt(offset, length)).equals(
+          STATE.subarray(offset, offset + length),
+        ),
+        `${length} bytes from ${offset}`,
+      );
     }
   });
 
@@ -85,7 +90,10 @@ describe("snapshot store", () => {
     await flipBit(join(snapshotsDir(bench), "1-9-1", "state.bin"), 300_000);
 
     assert.equal((await source.readAt(0, 1000)).length, 1000);
-    await assert.rejects(source.readAt(299_999, 1), { code: "corrupt", message: /state\.bin": the block at byte 262144 fails its checksum/ });
+    await assert.rejects(source.readAt(299_999, 1), {
+      code: "corrupt",
+      message: /state\.bin": the block at byte 262144 fails its checksum/,
+    });
   });
 });
 
@@ -115,7 +123,10 @@ describe("a damaged snapshot", () => {
       await withTwoSnapshots(bench, 15);
       await damage(join(snapshotsDir(bench), "1-20-2"));
 
-      await assert.rejects(bench.loadStored(), { code: "corrupt", message: /cut up to index 15, but of the snapshots the newest whole one ends at 10/ });
+      await assert.rejects(bench.loadStored(), {
+        code: "corrupt",
+        message: /cut up to index 15, but of the snapshots the newest whole one ends at 10/,
+      });
       assert.deepEqual(await listSnapshotDirs(bench), ["1-10-1", "1-20-2"]);
     });
   }
@@ -124,7 +135,11 @@ describe("a damaged snapshot", () => {
 describe("in-memory storage", () => {
   it("starts empty, accepts all writes and keeps the newest snapshot", async () => {
     await using storage = openMemory();
-    assert.deepEqual(await storage.log.load(), { hardState: hardState(0), snapshot: undefined, entries: [] });
+    assert.deepEqual(await storage.log.load(), {
+      hardState: hardState(0),
+      snapshot: undefined,
+      entries: [],
+    });
     await storage.log.write(batch(commands(1, 3), { hardState: hardState(1) }));
     await storage.log.compact(asIndex(2));
     assert.equal(await storage.snapshots.latest(), undefined);
@@ -140,13 +155,16 @@ describe("in-memory storage", () => {
 async function withTwoSnapshots(bench: StorageFixture, cutAt: number): Promise<void> {
   await using storage = await bench.open();
   await storage.log.load();
-  for (const entry of commands(1, 30)) await storage.log.write(batch([entry], { hardState: hardState(1) }));
+  for (const entry of commands(1, 30))
+    await storage.log.write(batch([entry], { hardState: hardState(1) }));
   await saveSnapshot(storage, metaAt(10));
   await saveSnapshot(storage, metaAt(20));
   await storage.log.compact(asIndex(cutAt));
 }
 
-async function newest(storage: { readonly snapshots: { latest(): Promise<SnapshotSource | undefined> } }): Promise<SnapshotSource> {
+async function newest(storage: {
+  readonly snapshots: { latest(): Promise<SnapshotSource | undefined> };
+}): Promise<SnapshotSource> {
   const source = await storage.snapshots.latest();
   assert.ok(source !== undefined);
   return source;

@@ -8,15 +8,28 @@ function device(name: string, address: string): NetInterface {
 }
 
 async function detect(interfaces: readonly NetInterface[], last?: string): Promise<string> {
-  const host = { hostName: () => "host1", interfaces: () => interfaces, lastAddress: (dataDir: string) => (dataDir === "/d" ? last : undefined) };
-  return (await loadConfig({ flags: new Map([["data-dir", "/d"]]), files: createMemoryFiles({}), host })).advertiseAddr;
+  const host = {
+    hostName: () => "host1",
+    interfaces: () => interfaces,
+    lastAddress: (dataDir: string) => (dataDir === "/d" ? last : undefined),
+  };
+  return (
+    await loadConfig({ flags: new Map([["data-dir", "/d"]]), files: createMemoryFiles({}), host })
+  ).advertiseAddr;
 }
 
 describe("detection of the advertise address", () => {
   const withVpn = [...ONE_INTERFACE, device("wg0", "10.9.0.1")];
 
   it("ignores the bridges of container engines", async () => {
-    for (const name of ["docker0", "docker_gwbridge", "br-0123456789ab", "podman0", "cni-podman1", "cni0"]) {
+    for (const name of [
+      "docker0",
+      "docker_gwbridge",
+      "br-0123456789ab",
+      "podman0",
+      "cni-podman1",
+      "cni0",
+    ]) {
       assert.equal(await detect([device(name, "172.17.0.1"), ...ONE_INTERFACE]), "10.1.2.3", name);
     }
   });
@@ -26,7 +39,10 @@ describe("detection of the advertise address", () => {
   });
 
   it("does not ignore a bridge that the administrator has named", async () => {
-    await assert.rejects(detect([...ONE_INTERFACE, device("br-lan", "192.168.1.1")]), /Multiple private IPv4 addresses/);
+    await assert.rejects(
+      detect([...ONE_INTERFACE, device("br-lan", "192.168.1.1")]),
+      /Multiple private IPv4 addresses/,
+    );
   });
 
   it("keeps the address of the previous run while the host still has it", async () => {

@@ -4,7 +4,8 @@ import { debugConfig } from "../../../../src/daemon/config/index.ts";
 import { load, loadServerConfig } from "./support.ts";
 
 /** The fields of `DebugConfig` in Consul 1.8.7's `agent/self` response. */
-const NAMES = `ACLAgentMasterToken ACLAgentToken ACLDatacenter ACLDefaultPolicy ACLDisabledTTL ACLDownPolicy ACLEnableKeyListPolicy ACLEnableTokenPersistence
+const NAMES =
+  `ACLAgentMasterToken ACLAgentToken ACLDatacenter ACLDefaultPolicy ACLDisabledTTL ACLDownPolicy ACLEnableKeyListPolicy ACLEnableTokenPersistence
   ACLMasterToken ACLPolicyTTL ACLReplicationToken ACLRoleTTL ACLToken ACLTokenReplication ACLTokenTTL ACLsEnabled AEInterval AdvertiseAddrLAN
   AdvertiseAddrWAN AllowWriteHTTPFrom AutoConfig AutoEncryptAllowTLS AutoEncryptDNSSAN AutoEncryptIPSAN AutoEncryptTLS AutopilotCleanupDeadServers
   AutopilotDisableUpgradeMigration AutopilotLastContactThreshold AutopilotMaxTrailingLogs AutopilotMinQuorum AutopilotRedundancyZoneTag
@@ -29,12 +30,17 @@ const NAMES = `ACLAgentMasterToken ACLAgentToken ACLDatacenter ACLDefaultPolicy 
   SerfAllowedCIDRsWAN SerfBindAddrLAN SerfBindAddrWAN SerfPortLAN SerfPortWAN ServerMode ServerName ServerPort Services SessionTTLMin
   SkipLeaveOnInt StartJoinAddrsLAN StartJoinAddrsWAN SyncCoordinateIntervalMin SyncCoordinateRateTarget TLSCipherSuites TLSMinVersion
   TLSPreferServerCipherSuites TaggedAddresses Telemetry TranslateWANAddrs TxnMaxReqLen UIContentPath UIDir UnixSocketGroup UnixSocketMode
-  UnixSocketUser VerifyIncoming VerifyIncomingHTTPS VerifyIncomingRPC VerifyOutgoing VerifyServerHostname Version VersionPrerelease Watches`.split(/\s+/);
+  UnixSocketUser VerifyIncoming VerifyIncomingHTTPS VerifyIncomingRPC VerifyOutgoing VerifyServerHostname Version VersionPrerelease Watches`.split(
+    /\s+/,
+  );
 const KNOWN = { nodeId: "805c7a9f-871e-9d66-b11f-03ac37f392b3", version: "1.8.7" };
 
 describe("debugConfig", () => {
   it("has exactly the fields that Consul 1.8.7 reports", async () => {
-    assert.deepEqual(Object.keys(debugConfig(await load({ flags: { dev: true } }), KNOWN)).sort(), NAMES);
+    assert.deepEqual(
+      Object.keys(debugConfig(await load({ flags: { dev: true } }), KNOWN)).sort(),
+      NAMES,
+    );
   });
 
   it("reports resolved values in Consul's formats", async () => {
@@ -48,12 +54,28 @@ describe("debugConfig", () => {
       }),
       KNOWN,
     );
-    const { HTTPAddrs, DNSAddrs, DNSNodeTTL, RPCRateLimit, RaftSnapshotInterval, SerfAdvertiseAddrLAN, NodeID, Telemetry } = shown;
+    const {
+      HTTPAddrs,
+      DNSAddrs,
+      DNSNodeTTL,
+      RPCRateLimit,
+      RaftSnapshotInterval,
+      SerfAdvertiseAddrLAN,
+      NodeID,
+      Telemetry,
+    } = shown;
     assert.deepEqual(HTTPAddrs, ["tcp://127.0.0.1:8500", "tcp://[::1]:8500"]);
-    assert.deepEqual(DNSAddrs, ["tcp://127.0.0.1:8600", "udp://127.0.0.1:8600", "tcp://[::1]:8600", "udp://[::1]:8600"]);
+    assert.deepEqual(DNSAddrs, [
+      "tcp://127.0.0.1:8600",
+      "udp://127.0.0.1:8600",
+      "tcp://[::1]:8600",
+      "udp://[::1]:8600",
+    ]);
     assert.deepEqual([DNSNodeTTL, RPCRateLimit, RaftSnapshotInterval], ["1m30s", 2.5, "1m0s"]);
     assert.deepEqual([SerfAdvertiseAddrLAN, NodeID], ["tcp://10.1.2.3:8301", KNOWN.nodeId]);
-    const { AllowedPrefixes, BlockedPrefixes, CirconusCheckID } = Telemetry as Readonly<Record<string, unknown>>;
+    const { AllowedPrefixes, BlockedPrefixes, CirconusCheckID } = Telemetry as Readonly<
+      Record<string, unknown>
+    >;
     assert.deepEqual([AllowedPrefixes, BlockedPrefixes, CirconusCheckID], [["a"], ["b"], "7"]);
   });
 
@@ -66,13 +88,23 @@ describe("debugConfig", () => {
         acl: { tokens: { agent: secret, master: secret } },
         acl_token: secret,
         telemetry: { circonus_api_token: secret },
-        service: { name: "a", token: secret, check: { http: "http://x", interval: "9s", header: { Authorization: [secret] } } },
+        service: {
+          name: "a",
+          token: secret,
+          check: { http: "http://x", interval: "9s", header: { Authorization: [secret] } },
+        },
         watches: [{ type: "key", key: "a", token: secret, args: ["x"] }],
       }),
       KNOWN,
     );
     assert.ok(!JSON.stringify(shown).includes(secret));
     assert.equal(shown["EncryptKey"], "hidden");
-    assert.deepEqual(shown["Services"], [{ name: "a", token: "hidden", check: { http: "http://x", interval: "9s", header: { Authorization: "hidden" } } }]);
+    assert.deepEqual(shown["Services"], [
+      {
+        name: "a",
+        token: "hidden",
+        check: { http: "http://x", interval: "9s", header: { Authorization: "hidden" } },
+      },
+    ]);
   });
 });

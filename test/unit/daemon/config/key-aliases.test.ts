@@ -10,9 +10,15 @@ describe("key aliases from other Consul versions", () => {
       use_streaming_backend = true
       ports { grpc_tls = -1 http = 1 }
       TLS { https { cert_file = "/a.crt" } defaults { cert_file = "/b.crt" key_file = "/b.key" tls_min_version = "TLSv1_3" } }`;
-    const { ui, tls, ports } = await load({ flags: { "config-file": ["c.hcl"] }, files: { "c.hcl": hcl } });
+    const { ui, tls, ports } = await load({
+      flags: { "config-file": ["c.hcl"] },
+      files: { "c.hcl": hcl },
+    });
     assert.deepEqual([ui.enabled, ui.contentPath, ports.http], [true, "/look/", 1]);
-    assert.deepEqual([tls.https.certFile, tls.https.keyFile, tls.https.minVersion], ["/a.crt", "/b.key", "TLSv1.3"]);
+    assert.deepEqual(
+      [tls.https.certFile, tls.https.keyFile, tls.https.minVersion],
+      ["/a.crt", "/b.key", "TLSv1.3"],
+    );
   });
 
   it("accepts script, recursor and statsd_addr from Consul before 1.0", async () => {
@@ -23,16 +29,27 @@ describe("key aliases from other Consul versions", () => {
       services: [{ name: "web", checks: [{ Script: "true", interval: "1s" }] }],
     });
     assert.deepEqual([dns.recursors, telemetry.statsdAddress], [["10.0.0.1:53"], "10.0.0.2:8125"]);
-    assert.deepEqual(checks, [{ name: "disk", args: ["sh", "-c", "df | grep -q data"], interval: "30s" }]);
-    assert.deepEqual(services, [{ name: "web", checks: [{ args: ["sh", "-c", "true"], interval: "1s" }] }]);
+    assert.deepEqual(checks, [
+      { name: "disk", args: ["sh", "-c", "df | grep -q data"], interval: "30s" },
+    ]);
+    assert.deepEqual(services, [
+      { name: "web", checks: [{ args: ["sh", "-c", "true"], interval: "1s" }] },
+    ]);
   });
 
   it("prefers the canonical key to an alias", async () => {
-    assert.equal((await loadServerConfig({ ui: false, ui_config: { enabled: true } })).ui.enabled, false);
+    assert.equal(
+      (await loadServerConfig({ ui: false, ui_config: { enabled: true } })).ui.enabled,
+      false,
+    );
   });
 
   it("rejects a key without an equivalent and reports its full path", async () => {
-    const settings = { tls: { defaults: { cert: "/a" } }, ui_config: { metrics_provider: "prometheus" }, ports: { grpc_tls: 8503 } };
+    const settings = {
+      tls: { defaults: { cert: "/a" } },
+      ui_config: { metrics_provider: "prometheus" },
+      ports: { grpc_tls: 8503 },
+    };
     await assert.rejects(loadServerConfig(settings), (error: Error) => {
       const keys = [...error.message.matchAll(/invalid config key (\S+)/g)].map(([, key]) => key);
       assert.deepEqual(keys, ["tls.defaults.cert", "ui_config.metrics_provider", "ports.grpc_tls"]);
@@ -41,7 +58,10 @@ describe("key aliases from other Consul versions", () => {
   });
 
   it("applies tls.defaults to connections between agents", async () => {
-    assert.equal((await loadServerConfig({ tls: { defaults: { verify_incoming: true } } })).tls.verifyIncoming, true);
+    assert.equal(
+      (await loadServerConfig({ tls: { defaults: { verify_incoming: true } } })).tls.verifyIncoming,
+      true,
+    );
   });
 });
 

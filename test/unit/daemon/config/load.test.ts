@@ -14,7 +14,12 @@ describe("loadConfig", () => {
     assert.deepEqual(config.http.listen, ["127.0.0.1:8500"]);
     assert.equal(config.rpcBind, "0.0.0.0:8300");
     assert.equal(config.rpcAdvertise, "10.1.2.3:8300");
-    assert.deepEqual(config.raft, { multiplier: 5, snapshotThreshold: 16384, snapshotIntervalMs: 30000, trailingLogs: 10240 });
+    assert.deepEqual(config.raft, {
+      multiplier: 5,
+      snapshotThreshold: 16384,
+      snapshotIntervalMs: 30000,
+      trailingLogs: 10240,
+    });
     assert.equal(config.defaultQueryTimeMs, 300_000);
     assert.equal(config.maxQueryTimeMs, 600_000);
     assert.equal(config.limits.httpMaxConnsPerClient, 200);
@@ -37,8 +42,15 @@ describe("loadConfig", () => {
   });
 
   it("gives later files precedence over earlier ones, and flags over files", async () => {
-    const files = { ...BASE, "b.json": '{"datacenter": "two", "node_name": "b"}', "c.hcl": 'node_name = "c"\nports { http = 9000 }' };
-    const config = await load({ flags: { "config-file": ["a.json", "b.json", "c.hcl"], datacenter: "three" }, files });
+    const files = {
+      ...BASE,
+      "b.json": '{"datacenter": "two", "node_name": "b"}',
+      "c.hcl": 'node_name = "c"\nports { http = 9000 }',
+    };
+    const config = await load({
+      flags: { "config-file": ["a.json", "b.json", "c.hcl"], datacenter: "three" },
+      files,
+    });
     assert.equal(config.datacenter, "three");
     assert.equal(config.nodeName, "c");
     assert.equal(config.ports.http, 9000);
@@ -47,14 +59,21 @@ describe("loadConfig", () => {
 
   it("lets files and flags override -dev defaults", async () => {
     const files = { "a.json": '{"log_level": "warn", "performance": {"raft_multiplier": 3}}' };
-    const config = await load({ flags: { dev: true, "config-file": ["a.json"], bind: "127.0.0.9" }, files });
+    const config = await load({
+      flags: { dev: true, "config-file": ["a.json"], bind: "127.0.0.9" },
+      files,
+    });
     assert.equal(config.log.level, "warn");
     assert.equal(config.raft.multiplier, 3);
     assert.equal(config.rpcBind, "127.0.0.9:8300");
   });
 
   it("loads a directory's .json and .hcl files in name order and skips other files", async () => {
-    const files = { "conf/b.json": '{"node_name": "b"}', "conf/a.hcl": 'node_name = "a"\ndata_dir = "/d"\nserver = true', "conf/z.txt": "nonsense" };
+    const files = {
+      "conf/b.json": '{"node_name": "b"}',
+      "conf/a.hcl": 'node_name = "a"\ndata_dir = "/d"\nserver = true',
+      "conf/z.txt": "nonsense",
+    };
     assert.equal((await load({ flags: { "config-file": ["conf"] }, files })).nodeName, "b");
   });
 
@@ -64,23 +83,38 @@ describe("loadConfig", () => {
       "b.json": '{"retry_join": ["f1"], "node_meta": {"a": "1", "b": "1"}}',
       "c.json": '{"retry_join": ["f2"], "node_meta": {"b": "2"}}',
     };
-    const flags = { "config-file": ["a.json", "b.json", "c.json"], "retry-join": ["flag"], "node-meta": ["b:3"], hcl: ['retry_join = ["hcl"]'] };
+    const flags = {
+      "config-file": ["a.json", "b.json", "c.json"],
+      "retry-join": ["flag"],
+      "node-meta": ["b:3"],
+      hcl: ['retry_join = ["hcl"]'],
+    };
     const config = await load({ flags, files });
     assert.deepEqual(config.join.retryJoin, ["flag", "f1", "f2", "hcl"]);
     assert.deepEqual(config.nodeMeta, { a: "1", b: "3" });
   });
 
   it("merges user-defined keys such as __proto__ and constructor", async () => {
-    const files = { ...BASE, "b.json": '{"node_meta": {"__proto__": "1", "constructor": "1"}}', "c.hcl": 'node_meta { "__proto__" = "2" }' };
+    const files = {
+      ...BASE,
+      "b.json": '{"node_meta": {"__proto__": "1", "constructor": "1"}}',
+      "c.hcl": 'node_meta { "__proto__" = "2" }',
+    };
     const config = await load({ flags: { "config-file": ["a.json", "b.json", "c.hcl"] }, files });
     assert.deepEqual(config.nodeMeta, { ["__proto__"]: "2", constructor: "1" });
   });
 
   it("loads a file with any extension if the format is set, and otherwise warns and skips it", async () => {
     const files = { ...BASE, conf: 'node_name = "x"' };
-    assert.equal((await load({ flags: { "config-file": ["conf"], "config-format": "hcl", dev: true }, files })).nodeName, "x");
+    assert.equal(
+      (await load({ flags: { "config-file": ["conf"], "config-format": "hcl", dev: true }, files }))
+        .nodeName,
+      "x",
+    );
     const config = await load({ flags: { "config-file": ["a.json", "conf"] }, files });
-    assert.deepEqual(config.warnings, ["skipping file conf, extension must be .hcl or .json, or config format must be set"]);
+    assert.deepEqual(config.warnings, [
+      "skipping file conf, extension must be .hcl or .json, or config format must be set",
+    ]);
   });
 
   it("returns a deeply frozen configuration", async () => {
@@ -91,7 +125,11 @@ describe("loadConfig", () => {
 
   it("rejects response headers that would make every response invalid", async () => {
     for (const name of ["X Site", "X-Łódź", "X-Site:", "content-length", "Transfer-Encoding"]) {
-      await assert.rejects(loadServerConfig({ http_config: { response_headers: { [name]: "1" } } }), /http_config\.response_headers: /, name);
+      await assert.rejects(
+        loadServerConfig({ http_config: { response_headers: { [name]: "1" } } }),
+        /http_config\.response_headers: /,
+        name,
+      );
     }
   });
 
@@ -101,12 +139,22 @@ describe("loadConfig", () => {
   });
 
   it("listens on every client address and on unix sockets", async () => {
-    assert.deepEqual((await loadServerConfig({ client_addr: "127.0.0.1 ::1" })).http.listen, ["127.0.0.1:8500", "[::1]:8500"]);
-    assert.deepEqual((await loadServerConfig({ addresses: { http: "unix:///run/k.sock 127.0.0.5" } })).http.listen, ["unix:///run/k.sock", "127.0.0.5:8500"]);
+    assert.deepEqual((await loadServerConfig({ client_addr: "127.0.0.1 ::1" })).http.listen, [
+      "127.0.0.1:8500",
+      "[::1]:8500",
+    ]);
+    assert.deepEqual(
+      (await loadServerConfig({ addresses: { http: "unix:///run/k.sock 127.0.0.5" } })).http.listen,
+      ["unix:///run/k.sock", "127.0.0.5:8500"],
+    );
   });
 
   it("keeps service and check definitions for the catalog", async () => {
-    const config = await loadServerConfig({ service: { name: "a" }, services: [{ name: "b" }], check: { name: "c", ttl: "1s" } });
+    const config = await loadServerConfig({
+      service: { name: "a" },
+      services: [{ name: "b" }],
+      check: { name: "c", ttl: "1s" },
+    });
     assert.deepEqual(
       config.services.map((one) => one["name"]),
       ["b", "a"],
@@ -147,7 +195,9 @@ describe("loadConfig", () => {
     assert.equal(config.gossip.lan?.bind, "10.1.2.3:8301");
     assert.deepEqual(config.join.retryJoin, ["10.1.2.9", "provider=x key=y"]);
     assert.deepEqual(config.merged["recursors"], ["10.1.2.3"]);
-    await assert.rejects(loadServerConfig({ retry_join: ["{{ nope }}"] }), { message: /^retry_join: .*function "nope" not defined$/ });
+    await assert.rejects(loadServerConfig({ retry_join: ["{{ nope }}"] }), {
+      message: /^retry_join: .*function "nope" not defined$/,
+    });
   });
 
   it("resolves the HTTPS settings", async () => {
@@ -159,7 +209,8 @@ describe("loadConfig", () => {
       ca_file: "a",
       verify_incoming_https: true,
       tls_min_version: "tls13",
-      tls_cipher_suites: "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256, TLS_ECDHE_ECDSA_WITH_AES_256_CBC_SHA",
+      tls_cipher_suites:
+        "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256, TLS_ECDHE_ECDSA_WITH_AES_256_CBC_SHA",
     });
     assert.deepEqual(config.http.secureListen, ["127.0.0.2:8501"]);
     assert.deepEqual(config.tls, {
@@ -167,7 +218,15 @@ describe("loadConfig", () => {
       keyFile: "k",
       caFile: "a",
       caPath: "",
-      https: { certFile: "c", keyFile: "k", caFile: "a", caPath: "", verifyIncoming: true, minVersion: "TLSv1.3", ciphers: config.tls.ciphers },
+      https: {
+        certFile: "c",
+        keyFile: "k",
+        caFile: "a",
+        caPath: "",
+        verifyIncoming: true,
+        minVersion: "TLSv1.3",
+        ciphers: config.tls.ciphers,
+      },
       defaultMinVersion: "TLSv1.3",
       verifyIncoming: false,
       verifyOutgoing: false,
@@ -182,7 +241,8 @@ describe("loadConfig", () => {
     });
     assert.deepEqual(config.warnings, []);
     await assert.rejects(loadServerConfig({ tls_min_version: "tls9" }), {
-      message: /TLSMinVersion: value tls9 not supported, please specify one of \[tls10, tls11, tls12, tls13\]/,
+      message:
+        /TLSMinVersion: value tls9 not supported, please specify one of \[tls10, tls11, tls12, tls13\]/,
     });
   });
 });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { findNoCarrierAddresses } from "../../../../src/daemon/config/no-carrier-interfaces.ts";
-import { load, ONE_INTERFACE, loadServerConfig } from "./support.ts";
+import { load, loadServerConfig, ONE_INTERFACE } from "./support.ts";
 
 /**
  * Tables of a machine with an empty bridge, `docker0`, that has 172.17.0.1/16, fd00::1/64 and the
@@ -38,12 +38,26 @@ describe("interfaces without a carrier", () => {
   ];
 
   it("reads their addresses from the kernel's tables", () => {
-    assert.deepEqual(findNoCarrierAddresses(TABLES, ["docker0"], ["127.0.0.1", "10.1.3.7"]), noCarrier);
+    assert.deepEqual(
+      findNoCarrierAddresses(TABLES, ["docker0"], ["127.0.0.1", "10.1.3.7"]),
+      noCarrier,
+    );
   });
 
   it("exposes them to templates but prefers to advertise another interface", async () => {
-    const interfaces = [...ONE_INTERFACE, ...noCarrier.map((one) => ({ ...one, loopback: false, defaultRoute: false, noCarrier: true }))];
-    const config = await loadServerConfig({ client_addr: '127.0.0.1 {{ GetInterfaceIP "docker0" }}' }, interfaces);
+    const interfaces = [
+      ...ONE_INTERFACE,
+      ...noCarrier.map((one) => ({
+        ...one,
+        loopback: false,
+        defaultRoute: false,
+        noCarrier: true,
+      })),
+    ];
+    const config = await loadServerConfig(
+      { client_addr: '127.0.0.1 {{ GetInterfaceIP "docker0" }}' },
+      interfaces,
+    );
 
     assert.deepEqual(config.clientAddrs, ["127.0.0.1", "172.17.0.1"]);
     assert.equal(config.advertiseAddr, "10.1.2.3");
@@ -52,18 +66,31 @@ describe("interfaces without a carrier", () => {
 
 describe("a template that yields no address", () => {
   it("logs a warning even if other templates yield an address", async () => {
-    const config = await loadServerConfig({ client_addr: '127.0.0.1 {{ GetInterfaceIP "docker0" }}', retry_join: ['{{ GetInterfaceIP "eth9" }}'] });
+    const config = await loadServerConfig({
+      client_addr: '127.0.0.1 {{ GetInterfaceIP "docker0" }}',
+      retry_join: ['{{ GetInterfaceIP "eth9" }}'],
+    });
 
     assert.deepEqual(config.clientAddrs, ["127.0.0.1"]);
-    for (const warning of ['client_addr: {{ GetInterfaceIP "docker0" }} gives no address', 'retry_join: {{ GetInterfaceIP "eth9" }} gives no address']) {
-      assert.equal(config.warnings.filter((each) => each === warning).length, 1, config.warnings.join("\n"));
+    for (const warning of [
+      'client_addr: {{ GetInterfaceIP "docker0" }} gives no address',
+      'retry_join: {{ GetInterfaceIP "eth9" }} gives no address',
+    ]) {
+      assert.equal(
+        config.warnings.filter((each) => each === warning).length,
+        1,
+        config.warnings.join("\n"),
+      );
     }
   });
 });
 
 describe("a machine without a network", () => {
   it("advertises its loopback address, with a warning", async () => {
-    const config = await load({ flags: { server: true, "data-dir": "/d" }, interfaces: ONE_INTERFACE.filter(({ loopback }) => loopback) });
+    const config = await load({
+      flags: { server: true, "data-dir": "/d" },
+      interfaces: ONE_INTERFACE.filter(({ loopback }) => loopback),
+    });
 
     assert.equal(config.advertiseAddr, "127.0.0.1");
     assert.match(config.warnings.join("\n"), /Only the loopback interface has an address/);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { ConfigReader } from "../../../../src/daemon/config/reader.ts";
-import { duration, int, text, readSettings } from "../../../../src/daemon/config/table/entry.ts";
+import { duration, int, readSettings, text } from "../../../../src/daemon/config/table/entry.ts";
 import { SETTINGS } from "../../../../src/daemon/config/table/index.ts";
 
 const GROUP = {
@@ -12,17 +12,30 @@ const GROUP = {
 
 describe("settings table", () => {
   it("has no duplicate keys or agent/self names", () => {
-    for (const names of [SETTINGS.map(({ key }) => key), SETTINGS.flatMap(({ shown = [] }) => shown)])
+    for (const names of [
+      SETTINGS.map(({ key }) => key),
+      SETTINGS.flatMap(({ shown = [] }) => shown),
+    ])
       assert.deepEqual(names.sort(), [...new Set(names)].sort());
   });
 
   it("returns configured values and falls back to defaults", () => {
-    assert.deepEqual(readSettings(new ConfigReader({}), GROUP), { waitMs: 5_000, entries: 10, policy: "allow" });
-    assert.deepEqual(readSettings(new ConfigReader({ a: { wait: "1m", policy: "deny" }, a_policy: "x", entries: 3 }), GROUP), {
-      waitMs: 60_000,
-      entries: 3,
-      policy: "deny",
+    assert.deepEqual(readSettings(new ConfigReader({}), GROUP), {
+      waitMs: 5_000,
+      entries: 10,
+      policy: "allow",
     });
+    assert.deepEqual(
+      readSettings(
+        new ConfigReader({ a: { wait: "1m", policy: "deny" }, a_policy: "x", entries: 3 }),
+        GROUP,
+      ),
+      {
+        waitMs: 60_000,
+        entries: 3,
+        policy: "deny",
+      },
+    );
   });
 
   it("falls back to the legacy key, and replaces 0 with the zero default", () => {

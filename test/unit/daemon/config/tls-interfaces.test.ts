@@ -21,7 +21,10 @@ const OVERRIDES: Record<string, readonly [string | boolean, Partial<RuntimeConfi
   cert_file: ["own-cert", { certFile: "own-cert" }],
   key_file: ["own-key", { keyFile: "own-key" }],
   tls_min_version: ["TLSv1_3", { minVersion: "TLSv1.3" }],
-  tls_cipher_suites: ["TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384", { ciphers: "ECDHE-RSA-AES256-GCM-SHA384" }],
+  tls_cipher_suites: [
+    "TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384",
+    { ciphers: "ECDHE-RSA-AES256-GCM-SHA384" },
+  ],
   verify_incoming: [false, { verifyIncoming: false }],
   verify_outgoing: [false, { verifyOutgoing: false }],
   verify_server_hostname: [true, { verifyServerHostname: true }],
@@ -34,8 +37,13 @@ describe("tls.<interface>", () => {
       const [, section = "", name = ""] = key.split(".");
       const [value, fields] = OVERRIDES[name] ?? assert.fail(`add ${name} to OVERRIDES`);
       const { tls: base } = await loadServerConfig({ tls: { defaults: DEFAULTS } });
-      const { tls } = await loadServerConfig({ tls: { defaults: DEFAULTS, [section]: { [name]: value } } });
-      const changed = section === "https" ? { ...base, https: { ...base.https, ...fields } } : { ...base, ...fields };
+      const { tls } = await loadServerConfig({
+        tls: { defaults: DEFAULTS, [section]: { [name]: value } },
+      });
+      const changed =
+        section === "https"
+          ? { ...base, https: { ...base.https, ...fields } }
+          : { ...base, ...fields };
       assert.deepEqual(tls, effect === "none" ? base : changed);
     });
   }
@@ -63,13 +71,34 @@ describe("tls.<interface>", () => {
   });
 
   it("overrides the top-level verify_incoming, which verify_incoming_https cannot", async () => {
-    assert.equal((await loadServerConfig({ verify_incoming: true, verify_incoming_https: false })).tls.https.verifyIncoming, true);
-    assert.equal((await loadServerConfig({ verify_incoming: true, tls: { https: { verify_incoming: false } } })).tls.https.verifyIncoming, false);
+    assert.equal(
+      (await loadServerConfig({ verify_incoming: true, verify_incoming_https: false })).tls.https
+        .verifyIncoming,
+      true,
+    );
+    assert.equal(
+      (
+        await loadServerConfig({
+          verify_incoming: true,
+          tls: { https: { verify_incoming: false } },
+        })
+      ).tls.https.verifyIncoming,
+      false,
+    );
   });
 
   it("names the full key of an invalid setting", async () => {
-    await assert.rejects(loadServerConfig({ tls: { https: { tls_min_version: "ssl3" } } }), /tls\.https\.tls_min_version: value ssl3/);
-    await assert.rejects(loadServerConfig({ tls: { internal_rpc: { tls_cipher_suites: "x" } } }), /tls\.internal_rpc\.tls_cipher_suites: invalid/);
-    await assert.rejects(loadServerConfig({ tls: { https: { verify_server_hostname: true } } }), /invalid config key tls\.https\.verify_server_hostname/);
+    await assert.rejects(
+      loadServerConfig({ tls: { https: { tls_min_version: "ssl3" } } }),
+      /tls\.https\.tls_min_version: value ssl3/,
+    );
+    await assert.rejects(
+      loadServerConfig({ tls: { internal_rpc: { tls_cipher_suites: "x" } } }),
+      /tls\.internal_rpc\.tls_cipher_suites: invalid/,
+    );
+    await assert.rejects(
+      loadServerConfig({ tls: { https: { verify_server_hostname: true } } }),
+      /invalid config key tls\.https\.verify_server_hostname/,
+    );
   });
 });

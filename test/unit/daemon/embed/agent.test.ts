@@ -25,31 +25,58 @@ describe("embedded agent", () => {
 
   it("passes each log line to the callback instead of printing it", async () => {
     const lines: string[] = [];
-    const config = await loadConfig({ dev: true, settings: { log_level: "info", node_name: "teller" } });
+    const config = await loadConfig({
+      dev: true,
+      settings: { log_level: "info", node_name: "teller" },
+    });
     await using agent = await startAgent({ config, log: (line) => lines.push(line) });
     assert.equal(agent.name, "teller");
-    assert(lines.length > 0 && lines.every((line) => /^\S+ \[\w+\] +\S/.test(line) && !line.endsWith("\n")), lines.join("|"));
+    assert(
+      lines.length > 0 &&
+        lines.every((line) => /^\S+ \[\w+\] +\S/.test(line) && !line.endsWith("\n")),
+      lines.join("|"),
+    );
   });
 
   it("joins another agent by its gossip address", async () => {
     await using server = await startAgent();
-    const config = await loadConfig({ dev: true, settings: { server: false, node_name: "joiner", start_join: [server.gossipAddress] } });
+    const config = await loadConfig({
+      dev: true,
+      settings: { server: false, node_name: "joiner", start_join: [server.gossipAddress] },
+    });
     await using agent = await startAgent({ config });
     await agent.client().kv.put("from", "the client agent");
-    assert.equal((await server.client().kv.get("from")).value?.value.toString(), "the client agent");
+    assert.equal(
+      (await server.client().kv.get("from")).value?.value.toString(),
+      "the client agent",
+    );
   });
 
   it("runs orchestrated services like a standalone agent", async () => {
     await using agent = await startAgent();
-    const body = JSON.stringify({ Name: "idle", TaskTemplate: { ContainerSpec: { Image: "process", Args: ["sleep", "1000"] } } });
+    const body = JSON.stringify({
+      Name: "idle",
+      TaskTemplate: { ContainerSpec: { Image: "process", Args: ["sleep", "1000"] } },
+    });
     await until("the service is created", () =>
-      fetch(`http://${agent.httpAddress}/v1/engine/services/create`, { method: "POST", body }).then(({ status }) => status === 201),
+      fetch(`http://${agent.httpAddress}/v1/engine/services/create`, { method: "POST", body }).then(
+        ({ status }) => status === 201,
+      ),
     );
-    await until("its task runs", async () => /"State": ?"running"/.test(await (await fetch(`http://${agent.httpAddress}/v1/engine/tasks`)).text()));
+    await until("its task runs", async () =>
+      /"State": ?"running"/.test(
+        await (await fetch(`http://${agent.httpAddress}/v1/engine/tasks`)).text(),
+      ),
+    );
   });
 
   it("resolves the stopped promise after leaving", async () => {
-    const agent = await startAgent({ config: await loadConfig({ dev: true, settings: { performance: { leave_drain_time: "10ms" } } }) });
+    const agent = await startAgent({
+      config: await loadConfig({
+        dev: true,
+        settings: { performance: { leave_drain_time: "10ms" } },
+      }),
+    });
     await agent.client().ask("PUT", "/v1/agent/leave");
     await agent.stopped;
     await agent[Symbol.asyncDispose]();
@@ -59,7 +86,10 @@ describe("embedded agent", () => {
     await using agent = await startAgent();
     const port = Number(agent.httpAddress.split(":").at(-1));
     const config = await loadConfig({ dev: true, settings: { ports: { http: port } } });
-    await assert.rejects(startAgent({ config }), (error) => error instanceof KvorumError && error.code === "unavailable");
+    await assert.rejects(
+      startAgent({ config }),
+      (error) => error instanceof KvorumError && error.code === "unavailable",
+    );
   });
 });
 
@@ -70,8 +100,14 @@ describe("loadConfig", () => {
   });
 
   it("returns the loaded settings", async () => {
-    const { nodeName, datacenter, server, dataDir } = await loadConfig({ dev: true, settings: { node_name: "one", datacenter: "north" } });
-    assert.deepEqual({ nodeName, datacenter, server, dataDir }, { nodeName: "one", datacenter: "north", server: true, dataDir: "" });
+    const { nodeName, datacenter, server, dataDir } = await loadConfig({
+      dev: true,
+      settings: { node_name: "one", datacenter: "north" },
+    });
+    assert.deepEqual(
+      { nodeName, datacenter, server, dataDir },
+      { nodeName: "one", datacenter: "north", server: true, dataDir: "" },
+    );
   });
 
   it("is required to create a configuration for startAgent", async () => {
@@ -111,7 +147,9 @@ describe("Client", () => {
     const first = await client.lock("leader", { value: "first" });
     const second = client.lock("leader", { value: "second" });
     assert.equal((await client.kv.get("leader")).value?.value.toString(), "first");
-    await assert.rejects(client.lock("leader", { signal: AbortSignal.timeout(100) }), { name: "TimeoutError" });
+    await assert.rejects(client.lock("leader", { signal: AbortSignal.timeout(100) }), {
+      name: "TimeoutError",
+    });
     await first[Symbol.asyncDispose]();
     assert.equal(first.lost.aborted, false);
     await using held = await second;
@@ -134,6 +172,8 @@ describe("Client", () => {
     await using one = await client.lock("seats", { limit: 2 });
     await using two = await client.lock("seats", { limit: 2 });
     assert(!one.lost.aborted && !two.lost.aborted);
-    await assert.rejects(client.lock("seats", { limit: 2, signal: AbortSignal.timeout(100) }), { name: "TimeoutError" });
+    await assert.rejects(client.lock("seats", { limit: 2, signal: AbortSignal.timeout(100) }), {
+      name: "TimeoutError",
+    });
   });
 });

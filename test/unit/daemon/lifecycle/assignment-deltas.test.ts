@@ -1,29 +1,61 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { AssignmentWatcher } from "../../../../src/daemon/lifecycle/assignment-watcher.ts";
-import type { Assignments, Backend, MethodRequest, SwarmChange } from "../../../../src/model/index.ts";
+import type {
+  Assignments,
+  Backend,
+  MethodRequest,
+  SwarmChange,
+} from "../../../../src/model/index.ts";
 import { MAX_ASSIGNMENT_HISTORY } from "../../../../src/server/state/limits.ts";
 import { ManualClock } from "../../../support/hand-clock.ts";
 import { createSeededRandom } from "../../../support/numbers.ts";
 import { Fixture, PLACED, secret, task } from "../../server/state/swarm-fixture.ts";
 
-const node = (id: string): SwarmChange => ({ table: "nodes", seen: undefined, put: { id, spec: { Role: "worker" }, status: {} } as never });
-const using = (id: string) => ({ ForceUpdate: 0, ContainerSpec: { Secrets: [{ SecretID: id, SecretName: id }] } });
-const many = (count: number, nodeId: string): readonly SwarmChange[] => Array.from({ length: count }, (_, at) => task(`many${at}`, { nodeId }));
+const node = (id: string): SwarmChange => ({
+  table: "nodes",
+  seen: undefined,
+  put: { id, spec: { Role: "worker" }, status: {} } as never,
+});
+const using = (id: string) => ({
+  ForceUpdate: 0,
+  ContainerSpec: { Secrets: [{ SecretID: id, SecretName: id }] },
+});
+const many = (count: number, nodeId: string): readonly SwarmChange[] =>
+  Array.from({ length: count }, (_, at) => task(`many${at}`, { nodeId }));
 
 /** Creates a watcher for node n1 whose server responds without blocking. */
 function createFixture({ takesDeltas = true } = {}) {
   const fixture = new Fixture();
-  fixture.write([node("n1"), node("n2"), secret("s0", "s0"), secret("s1", "s1"), secret("s2", "s2")]);
+  fixture.write([
+    node("n1"),
+    node("n2"),
+    secret("s0", "s0"),
+    secret("s1", "s1"),
+    secret("s2", "s2"),
+  ]);
   const sent: Assignments[] = [];
-  const call = (_method: string, { changesOnly, held, options }: MethodRequest<"Swarm.Assignments">) => {
-    const { value, index } = fixture.store.swarm.assignments("n1", undefined, changesOnly ? options.minIndex : 0, takesDeltas ? held : undefined);
+  const call = (
+    _method: string,
+    { changesOnly, held, options }: MethodRequest<"Swarm.Assignments">,
+  ) => {
+    const { value, index } = fixture.store.swarm.assignments(
+      "n1",
+      undefined,
+      changesOnly ? options.minIndex : 0,
+      takesDeltas ? held : undefined,
+    );
     sent.push(value);
     return { value, meta: { index } };
   };
   const { signal } = new AbortController();
   const clock = new ManualClock();
-  const work = new AssignmentWatcher({ backend: { call } as unknown as Backend, clock, nodeId: "n1", signal });
+  const work = new AssignmentWatcher({
+    backend: { call } as unknown as Backend,
+    clock,
+    nodeId: "n1",
+    signal,
+  });
   let index = 0;
   const read = async (): Promise<Assignments> => {
     const { value, meta } = await work.read(index, signal);
@@ -34,7 +66,10 @@ function createFixture({ takesDeltas = true } = {}) {
 }
 
 function summary({ tasks, secrets }: Assignments): readonly string[] {
-  return [...tasks.map(({ id, desiredState }) => `${id} ${desiredState}`), ...secrets.map(({ id }) => id)].sort();
+  return [
+    ...tasks.map(({ id, desiredState }) => `${id} ${desiredState}`),
+    ...secrets.map(({ id }) => id),
+  ].sort();
 }
 
 describe("assignment deltas", () => {
@@ -48,9 +83,22 @@ describe("assignment deltas", () => {
         const seen = fixture.store.swarm.view().tasks.get(id)?.modifyIndex ?? 0;
         const kind = next(5);
         if (kind === 0) fixture.write([{ table: "tasks", seen: undefined, delete: id }]);
-        else if (kind === 1) fixture.report({ taskId: id, seen, status: { ...PLACED.status, state: "running" } });
-        else if (kind === 2) assert.deepEqual(summary(await read()), summary(fixture.store.swarm.assignments("n1").value), `step ${step}`);
-        else fixture.write([task(id, { nodeId: `n${1 + next(2)}`, spec: using(`s${number % 3}`), desiredState: kind === 3 ? "running" : "shutdown" })]);
+        else if (kind === 1)
+          fixture.report({ taskId: id, seen, status: { ...PLACED.status, state: "running" } });
+        else if (kind === 2)
+          assert.deepEqual(
+            summary(await read()),
+            summary(fixture.store.swarm.assignments("n1").value),
+            `step ${step}`,
+          );
+        else
+          fixture.write([
+            task(id, {
+              nodeId: `n${1 + next(2)}`,
+              spec: using(`s${number % 3}`),
+              desiredState: kind === 3 ? "running" : "shutdown",
+            }),
+          ]);
       }
       assert.equal(sent.filter(({ delta }) => delta !== undefined).length > 100, takesDeltas);
     });
@@ -63,7 +111,10 @@ describe("assignment deltas", () => {
     fixture.report({ taskId: "a", seen: index, status: { ...PLACED.status, state: "running" } });
     fixture.write([task("b", { nodeId: "n1", spec: using("s0") })]);
     assert.deepEqual(summary(await read()), ["a running", "b running", "s0"]);
-    assert.deepEqual([sent[1]?.tasks, sent[1]?.secrets, sent[1]?.delta?.tasks.map(({ id }) => id)], [[], [], ["b"]]);
+    assert.deepEqual(
+      [sent[1]?.tasks, sent[1]?.secrets, sent[1]?.delta?.tasks.map(({ id }) => id)],
+      [[], [], ["b"]],
+    );
   });
 
   it("sends the full list when the node has fallen behind the server's history", async () => {

@@ -3,7 +3,14 @@ import { describe, it } from "node:test";
 import { AssignmentWatcher } from "../../../../src/daemon/lifecycle/assignment-watcher.ts";
 import { realClock } from "../../../../src/lib/platform/index.ts";
 import { Later } from "../../../../src/lib/util/later.ts";
-import type { AssignedNode, Assignments, Backend, ReadResponse, ReadOptions, TaskRow } from "../../../../src/model/index.ts";
+import type {
+  AssignedNode,
+  Assignments,
+  Backend,
+  ReadOptions,
+  ReadResponse,
+  TaskRow,
+} from "../../../../src/model/index.ts";
 
 interface RecordedCall {
   readonly options: ReadOptions;
@@ -11,9 +18,21 @@ interface RecordedCall {
   readonly answer: Later<ReadResponse<Assignments>>;
 }
 
-const NODE: AssignedNode = { id: "n1", role: "worker", observedRole: "worker", availability: "active" };
-const EMPTY_ASSIGNMENTS = { node: NODE, tasks: [], secrets: [], configs: [], networks: [] } as const;
-const createTask = (id: string, modifyIndex: number): TaskRow => ({ id, modifyIndex }) as unknown as TaskRow;
+const NODE: AssignedNode = {
+  id: "n1",
+  role: "worker",
+  observedRole: "worker",
+  availability: "active",
+};
+const EMPTY_ASSIGNMENTS = {
+  node: NODE,
+  tasks: [],
+  secrets: [],
+  configs: [],
+  networks: [],
+} as const;
+const createTask = (id: string, modifyIndex: number): TaskRow =>
+  ({ id, modifyIndex }) as unknown as TaskRow;
 const response = (index: number, value: Partial<Assignments>): ReadResponse<Assignments> => ({
   value: { ...EMPTY_ASSIGNMENTS, ...value },
   meta: { index, lastContactMs: 0, knownLeader: true },
@@ -23,7 +42,11 @@ const response = (index: number, value: Partial<Assignments>): ReadResponse<Assi
 function createFixture() {
   const asked: RecordedCall[] = [];
   const backend = {
-    call: (_method: string, request: { readonly options: ReadOptions; readonly changesOnly: boolean }, onCancel: (cancel: () => void) => void) => {
+    call: (
+      _method: string,
+      request: { readonly options: ReadOptions; readonly changesOnly: boolean },
+      onCancel: (cancel: () => void) => void,
+    ) => {
       const answer = new Later<ReadResponse<Assignments>>();
       asked.push({ ...request, answer });
       onCancel(() => answer.fail(new Error("cancelled")));
@@ -31,9 +54,14 @@ function createFixture() {
     },
   } as unknown as Backend;
   const end = new AbortController();
-  return { asked, end, work: new AssignmentWatcher({ backend, clock: realClock, nodeId: "n1", signal: end.signal }) };
+  return {
+    asked,
+    end,
+    work: new AssignmentWatcher({ backend, clock: realClock, nodeId: "n1", signal: end.signal }),
+  };
 }
-const ids = ({ value }: ReadResponse<Assignments>): readonly string[] => value.tasks.map(({ id }) => id);
+const ids = ({ value }: ReadResponse<Assignments>): readonly string[] =>
+  value.tasks.map(({ id }) => id);
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 describe("AssignmentWatcher", () => {

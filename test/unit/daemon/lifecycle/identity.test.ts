@@ -12,7 +12,14 @@ import { createServerConfig } from "../../server/cluster.ts";
 const DAY_MS = 86_400_000;
 const now = Date.now();
 const authority = await createCa("swarm-ca", now - 300 * DAY_MS);
-const about = { agentId: "a", role: "manager", clusterId: "c", datacenter: "dc1", now, lifeMs: 90 * DAY_MS } as const;
+const about = {
+  agentId: "a",
+  role: "manager",
+  clusterId: "c",
+  datacenter: "dc1",
+  now,
+  lifeMs: 90 * DAY_MS,
+} as const;
 
 describe("swarm certificates", () => {
   const scope = new Scope();
@@ -22,9 +29,21 @@ describe("swarm certificates", () => {
 
   async function start(identity: AgentIdentity, bind = "127.0.0.1:0"): Promise<Rpc> {
     count++;
-    const { current: security } = await AgentSecurity.open(createServerConfig(1), platform.files, identity);
+    const { current: security } = await AgentSecurity.open(
+      createServerConfig(1),
+      platform.files,
+      identity,
+    );
     const addresses = { bind, advertise: bind, datacenter: "dc1" };
-    return scope.use(await Rpc.start({ platform, id: testNodeId(count), name: `s${count}`, ...addresses, security }));
+    return scope.use(
+      await Rpc.start({
+        platform,
+        id: testNodeId(count),
+        name: `s${count}`,
+        ...addresses,
+        security,
+      }),
+    );
   }
 
   it("connects in both directions during a CA rotation, including with agents unaware of it", async () => {
@@ -33,7 +52,11 @@ describe("swarm certificates", () => {
     const certificate = issued.certificate + (await crossSign(authority, next, now));
     const [before, renewed] = [
       await start(await issueIdentity(authority, about)),
-      await start({ ...issued, certificate, authorities: [next.certificate, authority.certificate] }),
+      await start({
+        ...issued,
+        certificate,
+        authorities: [next.certificate, authority.certificate],
+      }),
     ];
     assert.equal((await before.greet(renewed.address)).id, renewed.self.id);
     assert.equal((await renewed.greet(before.address)).id, before.self.id);
@@ -57,8 +80,16 @@ describe("swarm certificates", () => {
     ["worker", 150, 100, false],
   ] as const)
     it(`${isAccepted ? "accepts" : "rejects"} a ${role} whose ${lifeDays}-day certificate expired ${daysAfterEnd} days ago`, async () => {
-      const old = await issueIdentity(authority, { ...about, role, lifeMs: lifeDays * DAY_MS, now: now - (lifeDays + daysAfterEnd) * DAY_MS });
-      const [slept, awake] = [await start(old, role === "worker" ? "" : undefined), await start(await issueIdentity(authority, about))];
+      const old = await issueIdentity(authority, {
+        ...about,
+        role,
+        lifeMs: lifeDays * DAY_MS,
+        now: now - (lifeDays + daysAfterEnd) * DAY_MS,
+      });
+      const [slept, awake] = [
+        await start(old, role === "worker" ? "" : undefined),
+        await start(await issueIdentity(authority, about)),
+      ];
       const greeting = slept.greet(awake.address);
       if (isAccepted) assert.equal((await greeting).id, awake.self.id);
       else await assert.rejects(greeting, /certificate has expired/);

@@ -5,7 +5,12 @@ import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { describe, it } from "node:test";
 import { type JoinRequest, requestJoin } from "../../../../src/daemon/lifecycle/join-call.ts";
-import { createCa, getCertificateDigest, issueCertificate, type JoinToken } from "../../../../src/lib/pki/index.ts";
+import {
+  createCa,
+  getCertificateDigest,
+  issueCertificate,
+  type JoinToken,
+} from "../../../../src/lib/pki/index.ts";
 
 const REQUEST = { certificateRequest: "csr" } as JoinRequest;
 
@@ -14,19 +19,33 @@ describe("a join request", () => {
     const now = Date.now();
     const authority = await createCa("test", now);
     const subject = { organization: "cluster", unit: "manager", commonName: "m1" };
-    const { certificate, key } = await issueCertificate(authority, { subject, addresses: ["127.0.0.1"], now, lifeMs: 3_600_000 });
-    let requests = 0;
-    const server = createServer({ cert: certificate + authority.certificate, key }, (request, response) => {
-      requests++;
-      request.pipe(response);
+    const { certificate, key } = await issueCertificate(authority, {
+      subject,
+      addresses: ["127.0.0.1"],
+      now,
+      lifeMs: 3_600_000,
     });
+    let requests = 0;
+    const server = createServer(
+      { cert: certificate + authority.certificate, key },
+      (request, response) => {
+        requests++;
+        request.pipe(response);
+      },
+    );
     t.after(() => server.close());
     await once(server.listen(0, "127.0.0.1"), "listening");
     const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
-    const token: JoinToken = { digest: getCertificateDigest(new X509Certificate(authority.certificate).raw), secret: "s" };
+    const token: JoinToken = {
+      digest: getCertificateDigest(new X509Certificate(authority.certificate).raw),
+      secret: "s",
+    };
 
     assert.deepEqual(await requestJoin(address, token, REQUEST), { ...REQUEST, secret: "s" });
-    await assert.rejects(requestJoin(address, { ...token, digest: "other" }, REQUEST), /remote CA does not match fingerprint/);
+    await assert.rejects(
+      requestJoin(address, { ...token, digest: "other" }, REQUEST),
+      /remote CA does not match fingerprint/,
+    );
     assert.equal(requests, 1);
 
     await once(server.close(), "close");

@@ -5,7 +5,14 @@ import { gatherLogs } from "../../../../src/daemon/lifecycle/gather-logs.ts";
 import { LogSender } from "../../../../src/daemon/lifecycle/log-sender.ts";
 import { type Clock, type MonotonicMs, realClock } from "../../../../src/lib/platform/index.ts";
 import { SystemRandom } from "../../../../src/lib/platform/random.ts";
-import type { Backend, LogLine, NodeRow, TaskLogOptions, TaskLogs, TaskRow } from "../../../../src/model/index.ts";
+import type {
+  Backend,
+  LogLine,
+  NodeRow,
+  TaskLogOptions,
+  TaskLogs,
+  TaskRow,
+} from "../../../../src/model/index.ts";
 import { LogExchange } from "../../../../src/orchestrator/log-exchange.ts";
 import { until } from "../../../support/until.ts";
 
@@ -15,7 +22,14 @@ const clock: Clock = {
   now: () => (realClock.now() * 50) as MonotonicMs,
   after: (ms, run) => realClock.after(ms / 50, run),
 };
-const ALL: TaskLogOptions = { stdout: true, stderr: true, tail: -1, sinceMs: 0, untilMs: 0, follow: false };
+const ALL: TaskLogOptions = {
+  stdout: true,
+  stderr: true,
+  tail: -1,
+  sinceMs: 0,
+  untilMs: 0,
+  follow: false,
+};
 const line = (text: string): LogLine => ({ stream: "stdout", at: 1, text: Buffer.from(text) });
 
 /** A fake cluster that implements the RPC methods used for logs. */
@@ -31,26 +45,60 @@ class Cluster {
   } as unknown as Backend;
 
   /** Adds a node. If `output` is `undefined`, the node does not respond. */
-  node(id: string, output: Readonly<Record<string, () => AsyncIterable<readonly LogLine[]>>> | undefined, state = "ready"): void {
+  node(
+    id: string,
+    output: Readonly<Record<string, () => AsyncIterable<readonly LogLine[]>>> | undefined,
+    state = "ready",
+  ): void {
     this.nodes.push({ id, agentName: `agent-${id}`, status: { state } } as unknown as NodeRow);
     if (output === undefined) return;
-    this.add(id, { logs: () => Object.entries(output).map(([taskId, lines]) => ({ taskId, lines: lines() })) });
+    this.add(id, {
+      logs: () => Object.entries(output).map(([taskId, lines]) => ({ taskId, lines: lines() })),
+    });
   }
 
   add(id: string, runner: Pick<Runner, "logs">): void {
     const logger = { debug: () => undefined } as never;
-    this.#senders.push(new LogSender({ nodeId: id, backend: this.backend, runner, logger, clock, signal: this.end.signal }));
+    this.#senders.push(
+      new LogSender({
+        nodeId: id,
+        backend: this.backend,
+        runner,
+        logger,
+        clock,
+        signal: this.end.signal,
+      }),
+    );
   }
 
   task(id: string, nodeId: string): void {
-    this.tasks.push({ id, nodeId, serviceId: "web", status: { state: "running" } } as unknown as TaskRow);
+    this.tasks.push({
+      id,
+      nodeId,
+      serviceId: "web",
+      status: { state: "running" },
+    } as unknown as TaskRow);
   }
 
   gather(wish: Partial<TaskLogOptions> = {}, signal = this.end.signal): AsyncIterable<TaskLogs> {
-    return gatherLogs({ serviceId: "web" }, { wish: { ...ALL, ...wish }, signal }, { backend: this.backend, clock, random: new SystemRandom() });
+    return gatherLogs(
+      { serviceId: "web" },
+      { wish: { ...ALL, ...wish }, signal },
+      { backend: this.backend, clock, random: new SystemRandom() },
+    );
   }
 
-  async #handle(method: string, request: { session: string; begin: boolean; waitMs: number; pieces: []; name: string; payload: Buffer }): Promise<unknown> {
+  async #handle(
+    method: string,
+    request: {
+      session: string;
+      begin: boolean;
+      waitMs: number;
+      pieces: [];
+      name: string;
+      payload: Buffer;
+    },
+  ): Promise<unknown> {
     switch (method) {
       case "Swarm.Tasks":
         return { value: this.tasks };
@@ -74,8 +122,13 @@ async function* emitLines(...texts: readonly string[]): AsyncGenerator<readonly 
 }
 
 /** Simulates a task that produces no output. */
-async function* silence(signal: AbortSignal, ended: () => void): AsyncGenerator<readonly LogLine[]> {
-  await new Promise<void>((resolve) => signal.addEventListener("abort", () => resolve(), { once: true }));
+async function* silence(
+  signal: AbortSignal,
+  ended: () => void,
+): AsyncGenerator<readonly LogLine[]> {
+  await new Promise<void>((resolve) =>
+    signal.addEventListener("abort", () => resolve(), { once: true }),
+  );
   ended();
 }
 
@@ -84,7 +137,8 @@ async function collectTexts(logs: AsyncIterable<TaskLogs>): Promise<readonly str
   for await (const part of logs) {
     if (part.kind === "missing") texts.push(`missing ${part.nodes.map(({ name }) => name).join()}`);
     else if (part.kind === "fault") texts.push(`${part.taskId} fault ${part.fault}`);
-    else texts.push(...part.lines.map(({ text }) => `${part.taskId} ${Buffer.from(text).toString()}`));
+    else
+      texts.push(...part.lines.map(({ text }) => `${part.taskId} ${Buffer.from(text).toString()}`));
   }
   return texts;
 }
@@ -92,7 +146,10 @@ async function collectTexts(logs: AsyncIterable<TaskLogs>): Promise<readonly str
 describe("service logs", { timeout: 60_000 }, () => {
   it("collects logs from all nodes, reports unresponsive ones and ends", async () => {
     const cluster = new Cluster();
-    cluster.node("a", { one: () => emitLines("1", "2"), two: () => emitLines("x".repeat(200_000)) });
+    cluster.node("a", {
+      one: () => emitLines("1", "2"),
+      two: () => emitLines("x".repeat(200_000)),
+    });
     cluster.node("b", {
       three: async function* () {
         yield [line("3")];
@@ -138,7 +195,11 @@ describe("service logs", { timeout: 60_000 }, () => {
     cluster.task("one", "dead");
     for await (const part of cluster.gather({ follow: true })) {
       if (part.kind === "missing") continue;
-      assert.deepEqual(part, { kind: "fault", taskId: "one", fault: "node agent-dead is not available" });
+      assert.deepEqual(part, {
+        kind: "fault",
+        taskId: "one",
+        fault: "node agent-dead is not available",
+      });
       break;
     }
   });
@@ -206,7 +267,10 @@ describe("LogExchange", () => {
     await exchange.take({ session: "s", begin: true, waitMs: 0 });
     const lines = Array.from({ length: 20_000 }, () => line(""));
     const sending = exchange.push("s", [{ taskId: "t", lines, isLast: false, fault: "" }]);
-    const outcome = await Promise.race([sending, new Promise((resolve) => setImmediate(resolve, "waiting"))]);
+    const outcome = await Promise.race([
+      sending,
+      new Promise((resolve) => setImmediate(resolve, "waiting")),
+    ]);
     exchange.close();
     assert.equal(outcome, "waiting");
   });

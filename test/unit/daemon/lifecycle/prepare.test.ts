@@ -7,7 +7,7 @@ import { getCertificateDigest, parseJoinToken } from "../../../../src/lib/pki/in
 import { realClock } from "../../../../src/lib/platform/clock.ts";
 import { RealFiles } from "../../../../src/lib/platform/files.ts";
 import { SystemRandom } from "../../../../src/lib/platform/random.ts";
-import { removeDirectory, createTempDirectory } from "../../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 import { createServerConfig } from "../../server/cluster.ts";
 
 describe("prepareCluster", () => {
@@ -34,7 +34,13 @@ describe("prepareCluster", () => {
     assert.deepEqual(parseJoinToken(joinTokens.worker), { digest, secret: joinSecrets?.worker });
     assert.deepEqual(parseJoinToken(joinTokens.manager), { digest, secret: joinSecrets?.manager });
     assert.equal(address, "10.0.0.1:0");
-    await assert.rejects(prepareCluster(request), { code: "config", message: /belongs to a cluster already/ });
-    await assert.rejects(prepareCluster({ ...request, advertise: "no-such-interface" }), { code: "config", message: /advertise/ });
+    await assert.rejects(prepareCluster(request), {
+      code: "config",
+      message: /belongs to a cluster already/,
+    });
+    await assert.rejects(prepareCluster({ ...request, advertise: "no-such-interface" }), {
+      code: "config",
+      message: /advertise/,
+    });
   });
 });

@@ -8,16 +8,52 @@ import { FakeSwarm } from "../../orchestrator/support/fake-swarm.ts";
 describe("a manager without a leader", () => {
   it("lists networks from local state and rejects other requests", async () => {
     await using swarm = new FakeSwarm();
-    const spec = { Name: "app", Labels: {}, Driver: "overlay", Internal: false, Ingress: false, Attachable: false, EnableIPv6: false, Options: {} };
-    swarm.write([{ table: "networks", seen: 0, put: { id: "app0", spec, ipam: { Driver: "default", Config: [] }, driverOptions: {} } }]);
-    const ownBackend = { call: () => Promise.reject(new KvorumError("no-leader", "No cluster leader")) };
-    const agent = { raft: {}, ownBackend, tokens: { forRequests: "" }, state: { swarm: { view: () => swarm.view } } };
+    const spec = {
+      Name: "app",
+      Labels: {},
+      Driver: "overlay",
+      Internal: false,
+      Ingress: false,
+      Attachable: false,
+      EnableIPv6: false,
+      Options: {},
+    };
+    swarm.write([
+      {
+        table: "networks",
+        seen: 0,
+        put: { id: "app0", spec, ipam: { Driver: "default", Config: [] }, driverOptions: {} },
+      },
+    ]);
+    const ownBackend = {
+      call: () => Promise.reject(new KvorumError("no-leader", "No cluster leader")),
+    };
+    const agent = {
+      raft: {},
+      ownBackend,
+      tokens: { forRequests: "" },
+      state: { swarm: { view: () => swarm.view } },
+    };
     const port = createSwarmService({ agent } as unknown as SwarmNode);
-    const ask = (path: string, query = "") => port.request({ method: "GET", path, query, version: "1.41", body: undefined, node: "", registryAuth: "" });
+    const ask = (path: string, query = "") =>
+      port.request({
+        method: "GET",
+        path,
+        query,
+        version: "1.41",
+        body: undefined,
+        node: "",
+        registryAuth: "",
+      });
     const names = async (query?: string): Promise<unknown> =>
-      ((await ask("/networks", query)).body as readonly { readonly Name: string }[]).map(({ Name }) => Name);
+      ((await ask("/networks", query)).body as readonly { readonly Name: string }[]).map(
+        ({ Name }) => Name,
+      );
     assert.deepEqual(await names(), ["app"]);
-    assert.deepEqual(await names(new URLSearchParams({ filters: '{"driver":["bridge"]}' }).toString()), []);
+    assert.deepEqual(
+      await names(new URLSearchParams({ filters: '{"driver":["bridge"]}' }).toString()),
+      [],
+    );
     await assert.rejects(ask("/services"), { code: "no-leader" });
   });
 });

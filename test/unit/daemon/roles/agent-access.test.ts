@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { AgentAccess, type AgentAccessOptions } from "../../../../src/daemon/roles/access/agent-access.ts";
+import {
+  AgentAccess,
+  type AgentAccessOptions,
+} from "../../../../src/daemon/roles/access/agent-access.ts";
 import { AgentTokenStore } from "../../../../src/daemon/roles/access/tokens.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import type { Backend } from "../../../../src/model/index.ts";
@@ -8,19 +11,48 @@ import { ManualClock } from "../../../support/hand-clock.ts";
 import { createServerConfig } from "../../server/cluster.ts";
 
 /** Creates a client agent's ACL resolver whose servers respond with the rules from `servers`. */
-function createAccess(servers: (token: string) => string | Promise<string>, enableHostPolicy = false) {
+function createAccess(
+  servers: (token: string) => string | Promise<string>,
+  enableHostPolicy = false,
+) {
   const clock = new ManualClock();
   const call = async (_: string, { options }: { readonly options: { readonly token: string } }) => {
     const rules = await servers(options.token);
-    return { value: { accessorId: `of ${options.token}`, isManagement: false, rules: [rules], services: [], nodes: [], expiresAt: undefined } };
+    return {
+      value: {
+        accessorId: `of ${options.token}`,
+        isManagement: false,
+        rules: [rules],
+        services: [],
+        nodes: [],
+        expiresAt: undefined,
+      },
+    };
   };
-  const config = { ...createServerConfig(1).access, enabled: true, defaultPolicy: "deny", tokenTtlMs: 30_000, enableHostPolicy } as const;
+  const config = {
+    ...createServerConfig(1).access,
+    enabled: true,
+    defaultPolicy: "deny",
+    tokenTtlMs: 30_000,
+    enableHostPolicy,
+  } as const;
   const tokens = new AgentTokenStore({ ...config.tokens, agent: "own" });
-  const parts = { config, tokens, clock, backend: { call } as unknown as Backend, datacenter: "dc1", nodeName: "n1", isServer: false };
+  const parts = {
+    config,
+    tokens,
+    clock,
+    backend: { call } as unknown as Backend,
+    datacenter: "dc1",
+    nodeName: "n1",
+    isServer: false,
+  };
   return { clock, access: new AgentAccess(parts as unknown as AgentAccessOptions) };
 }
 
-const denied = (token: string) => ({ code: "permission-denied", detail: `host: write, token ${token}` });
+const denied = (token: string) => ({
+  code: "permission-denied",
+  detail: `host: write, token ${token}`,
+});
 
 describe("AgentAccess.checkHost", () => {
   it("enforces the agent token's policies, even while no server responds", async () => {
@@ -40,8 +72,14 @@ describe("AgentAccess.checkHost", () => {
       throw new KvorumError("unavailable", "No known Consul servers");
     };
     await createAccess(silent).access.checkHost("", "write");
-    await assert.rejects(createAccess(silent, true).access.checkHost("", "write"), denied("anonymous"));
-    await assert.rejects(createAccess(silent).access.checkHost("shown", "write"), denied("anonymous"));
+    await assert.rejects(
+      createAccess(silent, true).access.checkHost("", "write"),
+      denied("anonymous"),
+    );
+    await assert.rejects(
+      createAccess(silent).access.checkHost("shown", "write"),
+      denied("anonymous"),
+    );
   });
 
   it("allows the agent token after the cluster has deleted it", async () => {
@@ -49,6 +87,8 @@ describe("AgentAccess.checkHost", () => {
       throw new KvorumError("permission-denied", "ACL not found");
     };
     await createAccess(forgotten).access.checkHost("", "write");
-    await assert.rejects(createAccess(forgotten).access.checkHost("shown", "write"), { message: "ACL not found" });
+    await assert.rejects(createAccess(forgotten).access.checkHost("shown", "write"), {
+      message: "ACL not found",
+    });
   });
 });

@@ -5,8 +5,8 @@ import { after, describe, it } from "node:test";
 import type { RuntimeConfig } from "../../../../src/daemon/config/index.ts";
 import { AgentSecurity } from "../../../../src/daemon/roles/agent-security.ts";
 import { RealFiles } from "../../../../src/lib/platform/files.ts";
-import { removeDirectory, createTempDirectory } from "../../../support/processes.ts";
-import { TEST_CA_CERT, CLIENT_KEY, SERVER_CERT, SERVER_KEY } from "../../../support/tls.ts";
+import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
+import { CLIENT_KEY, SERVER_CERT, SERVER_KEY, TEST_CA_CERT } from "../../../support/tls.ts";
 import { createServerConfig } from "../../server/cluster.ts";
 
 const folder = createTempDirectory("agent-security");
@@ -15,7 +15,11 @@ const writeTempFile = (name: string, content: string): string => {
   writeFileSync(join(folder, name), content);
   return join(folder, name);
 };
-const [certFile, keyFile, caFile] = [writeTempFile("cert.pem", SERVER_CERT), writeTempFile("key.pem", SERVER_KEY), writeTempFile("ca.pem", TEST_CA_CERT)];
+const [certFile, keyFile, caFile] = [
+  writeTempFile("cert.pem", SERVER_CERT),
+  writeTempFile("key.pem", SERVER_KEY),
+  writeTempFile("ca.pem", TEST_CA_CERT),
+];
 
 function open(tls: Partial<RuntimeConfig["tls"]>, server = true): Promise<AgentSecurity> {
   const config = createServerConfig(1);
@@ -24,23 +28,52 @@ function open(tls: Partial<RuntimeConfig["tls"]>, server = true): Promise<AgentS
 
 describe("AgentSecurity", () => {
   // These messages were recorded from Consul 1.8.7 with the same settings.
-  const invalidConfigs: readonly (readonly [tls: Partial<RuntimeConfig["tls"]>, message: string])[] = [
+  const invalidConfigs: readonly (readonly [
+    tls: Partial<RuntimeConfig["tls"]>,
+    message: string,
+  ])[] = [
     [{ verifyIncoming: true }, "VerifyIncoming set but no CA certificates were provided"],
-    [{ verifyIncoming: true, caFile }, "VerifyIncoming requires either a Cert and Key pair in the configuration file, or auto_encrypt/auto_config be enabled"],
+    [
+      { verifyIncoming: true, caFile },
+      "VerifyIncoming requires either a Cert and Key pair in the configuration file, or auto_encrypt/auto_config be enabled",
+    ],
     [{ verifyOutgoing: true }, "VerifyOutgoing set, and no CA certificate provided!"],
     [{ autoEncrypt: true, caFile }, "auto_encrypt.tls can only be used on a client."],
-    [{ caFile, certFile, keyFile: writeTempFile("other.pem", CLIENT_KEY) }, "Failed to load cert/key pair: tls: private key does not match public key"],
+    [
+      { caFile, certFile, keyFile: writeTempFile("other.pem", CLIENT_KEY) },
+      "Failed to load cert/key pair: tls: private key does not match public key",
+    ],
   ];
-  for (const [tls, message] of invalidConfigs) it(`rejects with: ${message}`, async () => assert.rejects(open(tls), { code: "config", message }));
+  for (const [tls, message] of invalidConfigs)
+    it(`rejects with: ${message}`, async () =>
+      assert.rejects(open(tls), { code: "config", message }));
 
   it("uses plaintext without TLS settings and keeps its context when a reload changes nothing", async () => {
     const plain = await open({});
     assert.equal(plain.current.context, undefined);
-    const security = await open({ caFile, certFile, keyFile, verifyIncoming: true, verifyOutgoing: true });
+    const security = await open({
+      caFile,
+      certFile,
+      keyFile,
+      verifyIncoming: true,
+      verifyOutgoing: true,
+    });
     const before = security.current;
     const config = createServerConfig(1);
 
-    (await security.prepare({ ...config, tls: { ...config.tls, caFile, certFile, keyFile, verifyIncoming: true, verifyOutgoing: true } }))();
+    (
+      await security.prepare({
+        ...config,
+        tls: {
+          ...config.tls,
+          caFile,
+          certFile,
+          keyFile,
+          verifyIncoming: true,
+          verifyOutgoing: true,
+        },
+      })
+    )();
 
     assert.equal(security.current, before);
     assert.ok(before.context?.canAnswer);

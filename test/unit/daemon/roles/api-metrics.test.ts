@@ -10,7 +10,11 @@ import { createFakeBackend, READ } from "../../cluster/rpc/helpers.ts";
 
 describe("ApiMetricsBackend", () => {
   it("counts catalog requests and their outcomes under Consul's metric names", async () => {
-    const metrics = new RealMetrics({ clock: new ManualClock(), prefix: "consul", hostName: undefined });
+    const metrics = new RealMetrics({
+      clock: new ManualClock(),
+      prefix: "consul",
+      hostName: undefined,
+    });
     const inner = createFakeBackend({
       "Catalog.Datacenters": () => Promise.resolve(["dc1"]),
       "Catalog.Services": () => Promise.reject(new KvorumError("no-leader", "No cluster leader")),
@@ -18,10 +22,17 @@ describe("ApiMetricsBackend", () => {
     const calls = new ApiMetricsBackend(inner, metrics);
 
     assert.deepEqual(await calls.call("Catalog.Datacenters", {}), ["dc1"]);
-    await assert.rejects(async () => calls.call("Catalog.Services", { nodeMeta: {}, options: READ }), { code: "no-leader" });
-    await assert.rejects(async () => calls.call("Session.List", { options: READ }), { code: "not-found" });
+    await assert.rejects(
+      async () => calls.call("Catalog.Services", { nodeMeta: {}, options: READ }),
+      { code: "no-leader" },
+    );
+    await assert.rejects(async () => calls.call("Session.List", { options: READ }), {
+      code: "not-found",
+    });
 
-    const counted = metrics.report().Counters.flatMap(({ Name, Sum }) => (Sum > 0 ? [[Name, Sum]] : []));
+    const counted = metrics
+      .report()
+      .Counters.flatMap(({ Name, Sum }) => (Sum > 0 ? [[Name, Sum]] : []));
     assert.deepEqual(counted, [
       ["consul.client.api.catalog_datacenters", 1],
       ["consul.client.api.catalog_services", 1],
@@ -31,8 +42,15 @@ describe("ApiMetricsBackend", () => {
   });
 
   it("passes synchronous and deferred results through and counts only catalog reads", () => {
-    const metrics = new RealMetrics({ clock: new ManualClock(), prefix: "consul", hostName: undefined });
-    const now: MethodResponse<"Catalog.Services"> = { value: {}, meta: { index: 7, lastContactMs: 0, knownLeader: true } };
+    const metrics = new RealMetrics({
+      clock: new ManualClock(),
+      prefix: "consul",
+      hostName: undefined,
+    });
+    const now: MethodResponse<"Catalog.Services"> = {
+      value: {},
+      meta: { index: 7, lastContactMs: 0, knownLeader: true },
+    };
     const soon = new Later<typeof now>();
     const never = new Later<typeof now>();
     const outcomes: Record<string, () => unknown> = {
@@ -43,9 +61,11 @@ describe("ApiMetricsBackend", () => {
         throw new KvorumError("internal", "No");
       },
     };
-    const call = ((_method: string, { options }: { options: { filter: string } }) => outcomes[options.filter]?.()) as Backend["call"];
+    const call = ((_method: string, { options }: { options: { filter: string } }) =>
+      outcomes[options.filter]?.()) as Backend["call"];
     const calls = new ApiMetricsBackend({ ...createFakeBackend({}), call }, metrics);
-    const ask = (filter: string) => calls.call("Catalog.Services", { nodeMeta: {}, options: { ...READ, filter } });
+    const ask = (filter: string) =>
+      calls.call("Catalog.Services", { nodeMeta: {}, options: { ...READ, filter } });
     const results: unknown[] = [];
     const collect = (answer: ReturnType<typeof ask>): void => {
       assert.ok(answer instanceof Later);
@@ -62,9 +82,18 @@ describe("ApiMetricsBackend", () => {
     soon.settle(now);
     never.fail("gone");
     assert.deepEqual(results, [now, "gone"]);
-    assert.equal(calls.call("KV.Keys", { prefix: "" as never, separator: "" as never, options: { ...READ, filter: "now" } }), now);
+    assert.equal(
+      calls.call("KV.Keys", {
+        prefix: "" as never,
+        separator: "" as never,
+        options: { ...READ, filter: "now" },
+      }),
+      now,
+    );
 
-    const counted = metrics.report().Counters.flatMap(({ Name, Sum }) => (Sum > 0 ? [[Name, Sum]] : []));
+    const counted = metrics
+      .report()
+      .Counters.flatMap(({ Name, Sum }) => (Sum > 0 ? [[Name, Sum]] : []));
     assert.deepEqual(counted, [
       ["consul.client.api.catalog_services", 4],
       ["consul.client.api.success.catalog_services", 2],

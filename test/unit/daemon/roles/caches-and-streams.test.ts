@@ -7,14 +7,29 @@ import { createServerConfig, TestCluster } from "../../server/cluster.ts";
 
 const ROOT = "00000000-0000-4000-8000-0000000000aa";
 const READ_ALL = 'node_prefix "" { policy = "read" } service_prefix "" { policy = "read" }';
-const CACHED_PATHS = ["catalog/services", "catalog/service/web", "health/service/web", "query/q/execute"];
+const CACHED_PATHS = [
+  "catalog/services",
+  "catalog/service/web",
+  "health/service/web",
+  "query/q/execute",
+];
 
 /** Starts a server with ACLs, one service instance and a token that may read it. */
 async function startServer({ tokenTtlMs = 3_600_000, dnsUsesCache = false } = {}) {
   const base = createServerConfig(1);
-  const access = { ...base.access, enabled: true, defaultPolicy: "deny", tokenTtlMs, tokens: { ...base.access.tokens, master: ROOT, agent: ROOT } } as const;
+  const access = {
+    ...base.access,
+    enabled: true,
+    defaultPolicy: "deny",
+    tokenTtlMs,
+    tokens: { ...base.access.tokens, master: ROOT, agent: ROOT },
+  } as const;
   const http = { ...base.http, listen: ["127.0.0.1:0"], useCache: true };
-  const cluster = await TestCluster.start(1, { access, http, dns: { ...base.dns, listen: ["127.0.0.1:0"], useCache: dnsUsesCache } });
+  const cluster = await TestCluster.start(1, {
+    access,
+    http,
+    dns: { ...base.dns, listen: ["127.0.0.1:0"], useCache: dnsUsesCache },
+  });
   const node = cluster.leader;
   const send = (method: string, path: string, token: string, body?: unknown): Promise<Response> =>
     fetch(`http://${node.httpAddresses[0]}/v1/${path}`, {
@@ -22,23 +37,44 @@ async function startServer({ tokenTtlMs = 3_600_000, dnsUsesCache = false } = {}
       headers: { "X-Consul-Token": token },
       body: body === undefined ? null : JSON.stringify(body),
     });
-  const manage = async (method: string, path: string, body?: unknown): Promise<Record<string, string>> => {
+  const manage = async (
+    method: string,
+    path: string,
+    body?: unknown,
+  ): Promise<Record<string, string>> => {
     const response = await send(method, path, ROOT, body);
     const text = await response.text();
     assert.equal(response.status, 200, text);
     return JSON.parse(text || "{}") as Record<string, string>;
   };
-  const register = (Address: string) => manage("PUT", "catalog/register", { Node: "n", Address, Service: { Service: "web", Tags: [Address] } });
+  const register = (Address: string) =>
+    manage("PUT", "catalog/register", {
+      Node: "n",
+      Address,
+      Service: { Service: "web", Tags: [Address] },
+    });
   await until("the root token works", () => register("10.0.0.1").then(() => true));
   await manage("POST", "query", { Name: "q", Service: { Service: "web" } });
   const { ID: policyId } = await manage("PUT", "acl/policy", { Name: "read", Rules: READ_ALL });
-  const { SecretID: token = "", AccessorID: accessorId } = await manage("PUT", "acl/token", { Policies: [{ Name: "read" }] });
+  const { SecretID: token = "", AccessorID: accessorId } = await manage("PUT", "acl/token", {
+    Policies: [{ Name: "read" }],
+  });
   /** Returns the status, and the address that the response reveals. */
   const readCached = async (path: string, secret: string): Promise<string> => {
     const response = await send("GET", `${path}?cached`, secret);
     return `${response.status} ${/10\.0\.0\.\d/.exec(await response.text())?.[0] ?? "nothing"}`;
   };
-  return { node, send, manage, register, readCached, token, accessorId, policyId, [Symbol.asyncDispose]: () => cluster[Symbol.asyncDispose]() };
+  return {
+    node,
+    send,
+    manage,
+    register,
+    readCached,
+    token,
+    accessorId,
+    policyId,
+    [Symbol.asyncDispose]: () => cluster[Symbol.asyncDispose](),
+  };
 }
 
 describe("caches with ACLs", { timeout: 120_000 }, () => {
@@ -52,8 +88,17 @@ describe("caches with ACLs", { timeout: 120_000 }, () => {
         // Several times, because DNS caches only repeated questions.
         for (let round = 0; round < 3; round++) {
           for (const name of ["web.service.consul", "q.query.consul", "n.node.consul"])
-            assert.deepEqual(await resolver.resolve4(name).catch(() => []), Token === "" ? [] : ["10.0.0.1"], name);
-          for (const path of CACHED_PATHS) assert.equal(await server.readCached(path, ""), Token === "" ? "200 nothing" : "200 10.0.0.1", path);
+            assert.deepEqual(
+              await resolver.resolve4(name).catch(() => []),
+              Token === "" ? [] : ["10.0.0.1"],
+              name,
+            );
+          for (const path of CACHED_PATHS)
+            assert.equal(
+              await server.readCached(path, ""),
+              Token === "" ? "200 nothing" : "200 10.0.0.1",
+              path,
+            );
         }
       }
     });
@@ -62,7 +107,8 @@ describe("caches with ACLs", { timeout: 120_000 }, () => {
   it("never deliver a change made after the token was deleted", async () => {
     await using server = await startServer();
     const refreshed = CACHED_PATHS.filter((path) => !path.startsWith("query"));
-    for (const path of refreshed) assert.equal(await server.readCached(path, server.token), "200 10.0.0.1");
+    for (const path of refreshed)
+      assert.equal(await server.readCached(path, server.token), "200 10.0.0.1");
     await server.manage("DELETE", `acl/token/${server.accessorId}`);
     await server.register("10.0.0.2");
     for (const path of refreshed) {
@@ -77,7 +123,11 @@ describe("caches with ACLs", { timeout: 120_000 }, () => {
   it("apply a changed policy and a deleted token after acl.token_ttl, even if the data is unchanged", async () => {
     await using server = await startServer({ tokenTtlMs: 0 });
     const expectEverywhere = async (expected: string): Promise<void> => {
-      for (const path of CACHED_PATHS) await until(`${path} is ${expected}`, async () => (await server.readCached(path, server.token)) === expected);
+      for (const path of CACHED_PATHS)
+        await until(
+          `${path} is ${expected}`,
+          async () => (await server.readCached(path, server.token)) === expected,
+        );
     };
     await expectEverywhere("200 10.0.0.1");
     await server.manage("PUT", `acl/policy/${server.policyId}`, { Name: "read", Rules: "" });
@@ -101,18 +151,31 @@ describe("large results on a server", { timeout: 120_000 }, () => {
       return ids();
     };
     const follower = await server.send("GET", "agent/journal?follow&kind=key", ROOT);
-    const batch = (number: number) => Array.from({ length: 64 }, (_, index) => ({ KV: { Verb: "set", Key: `${number}/${index}`, Value: "" } }));
+    const batch = (number: number) =>
+      Array.from({ length: 64 }, (_, index) => ({
+        KV: { Verb: "set", Key: `${number}/${index}`, Value: "" },
+      }));
     for (let number = 0; number < 8; number++) await server.manage("PUT", "txn", batch(number));
     const [first] = await collectIds(follower, 512);
-    await collectIds(await server.send("GET", `agent/journal?follow&kind=key&after=${first}`, ROOT), 511);
+    await collectIds(
+      await server.send("GET", `agent/journal?follow&kind=key&after=${first}`, ROOT),
+      511,
+    );
   });
 
   it("a transaction returns a tree with more keys than fit on the call stack", async () => {
     await using server = await startServer();
     const options = { datacenter: "", token: ROOT };
-    const set = (name: string) => ({ kind: "kv", op: { verb: "set", key: utf8ToByteString(name), value: Buffer.alloc(0), flags: 0n } }) as const;
+    const set = (name: string) =>
+      ({
+        kind: "kv",
+        op: { verb: "set", key: utf8ToByteString(name), value: Buffer.alloc(0), flags: 0n },
+      }) as const;
     for (let batch = 0; batch < 30; batch++)
-      await server.node.backend.call("Txn.Apply", { ops: Array.from({ length: 5_000 }, (_, index) => set(`t/${batch}/${index}`)), options });
+      await server.node.backend.call("Txn.Apply", {
+        ops: Array.from({ length: 5_000 }, (_, index) => set(`t/${batch}/${index}`)),
+        options,
+      });
     const { results } = await server.node.backend.call("Txn.Apply", {
       ops: [set("a"), { kind: "kv", op: { verb: "get-tree", prefix: utf8ToByteString("t/") } }],
       options,
@@ -122,10 +185,14 @@ describe("large results on a server", { timeout: 120_000 }, () => {
 
   it("a transaction that would read more than 64 MiB is rejected and writes nothing", async () => {
     await using server = await startServer();
-    for (let index = 0; index < 4; index++) await server.manage("PUT", `kv/tree/${index}`, "x".repeat(400_000));
+    for (let index = 0; index < 4; index++)
+      await server.manage("PUT", `kv/tree/${index}`, "x".repeat(400_000));
     const getTree = { KV: { Verb: "get-tree", Key: "tree/" } };
     for (const first of [getTree, { KV: { Verb: "set", Key: "written", Value: "" } }]) {
-      const response = await server.send("PUT", "txn", ROOT, [first, ...Array.from({ length: 63 }, () => getTree)]);
+      const response = await server.send("PUT", "txn", ROOT, [
+        first,
+        ...Array.from({ length: 63 }, () => getTree),
+      ]);
       assert.equal(response.status, 413);
       assert.match(await response.text(), /reads more than 64 MiB/);
     }

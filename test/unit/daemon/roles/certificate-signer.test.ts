@@ -1,20 +1,28 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { AutoConfigServer } from "../../../../src/daemon/roles/auto-config-server.ts";
-import { createCertificateSigner, type SignerOptions } from "../../../../src/daemon/roles/certificate-signer.ts";
+import {
+  createCertificateSigner,
+  type SignerOptions,
+} from "../../../../src/daemon/roles/certificate-signer.ts";
 import { createCa, createCsr } from "../../../../src/lib/pki/index.ts";
 import type { TlsPeer } from "../../../../src/lib/platform/index.ts";
 import type { SwarmView } from "../../../../src/server/state/index.ts";
 
 const NOW = Date.now();
-const peer = (name: string, fault?: string): TlsPeer => ({ name, fault, isFor: () => false }) as unknown as TlsPeer;
+const peer = (name: string, fault?: string): TlsPeer =>
+  ({ name, fault, isFor: () => false }) as unknown as TlsPeer;
 const UNAUTHENTICATED_PEER = peer("", "no certificate");
 
 /** Creates the signer of a server whose cluster has one other server, the agent `s2`. */
 async function createSigner({ givesToClients = false, introduces = true }) {
   const cluster = { id: "c1", spec: { CAConfig: {} }, authority: await createCa("test", NOW) };
-  const nodes = new Map([["n2", { agentId: "s2", agentName: "server-2", spec: { Role: "manager" } }]]);
-  const introductions = { getSettings: async ({ node }: { readonly node: string }) => ({ node_name: node }) } as unknown as AutoConfigServer;
+  const nodes = new Map([
+    ["n2", { agentId: "s2", agentName: "server-2", spec: { Role: "manager" } }],
+  ]);
+  const introductions = {
+    getSettings: async ({ node }: { readonly node: string }) => ({ node_name: node }),
+  } as unknown as AutoConfigServer;
   const options: SignerOptions = {
     view: () => ({ cluster, nodes }) as unknown as SwarmView,
     clock: { wall: () => NOW as never },
@@ -33,21 +41,37 @@ describe("certificate signer", () => {
   it("issues a certificate and settings for an intro token, and renews only that agent's certificate", async () => {
     const sign = await createSigner({});
     const { request } = await createCsr();
-    const { certificate, settings } = await sign({ request, agentId: "a1", introduction }, UNAUTHENTICATED_PEER);
+    const { certificate, settings } = await sign(
+      { request, agentId: "a1", introduction },
+      UNAUTHENTICATED_PEER,
+    );
     assert.match(certificate, /^-----BEGIN CERTIFICATE-----/);
     assert.deepEqual(settings, { node_name: "web-1" });
 
     await sign({ request, agentId: "a1" }, peer("a1"));
-    await assert.rejects(sign({ request, agentId: "a1" }, UNAUTHENTICATED_PEER), { code: "permission-denied" });
-    await assert.rejects(sign({ request, agentId: "a2" }, peer("a1")), { code: "permission-denied" });
+    await assert.rejects(sign({ request, agentId: "a1" }, UNAUTHENTICATED_PEER), {
+      code: "permission-denied",
+    });
+    await assert.rejects(sign({ request, agentId: "a2" }, peer("a1")), {
+      code: "permission-denied",
+    });
   });
 
   it("rejects auto_config requests over plaintext or when auto_config is disabled", async () => {
     const { request } = await createCsr();
-    await assert.rejects((await createSigner({}))({ request, agentId: "a1", introduction }, undefined), { message: /by TLS alone$/ });
-    await assert.rejects((await createSigner({ introduces: false }))({ request, agentId: "a1", introduction }, UNAUTHENTICATED_PEER), {
-      message: /Auto Config is disabled$/,
-    });
+    await assert.rejects(
+      (await createSigner({}))({ request, agentId: "a1", introduction }, undefined),
+      { message: /by TLS alone$/ },
+    );
+    await assert.rejects(
+      (await createSigner({ introduces: false }))(
+        { request, agentId: "a1", introduction },
+        UNAUTHENTICATED_PEER,
+      ),
+      {
+        message: /Auto Config is disabled$/,
+      },
+    );
   });
 
   it("rejects a request that claims a server's agent ID", async () => {

@@ -4,10 +4,20 @@ import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import type { RuntimeConfig } from "../../../../src/daemon/config/index.ts";
 import { AgentSecurity } from "../../../../src/daemon/roles/agent-security.ts";
-import { loadCheckTlsIdentity, loadHttpsCredentials, loadHttpsOptions } from "../../../../src/daemon/roles/https.ts";
+import {
+  loadCheckTlsIdentity,
+  loadHttpsCredentials,
+  loadHttpsOptions,
+} from "../../../../src/daemon/roles/https.ts";
 import { RealFiles } from "../../../../src/lib/platform/files.ts";
-import { removeDirectory, createTempDirectory } from "../../../support/processes.ts";
-import { TEST_CA_CERT, CLIENT_CERT, CLIENT_KEY, SERVER_CERT, SERVER_KEY } from "../../../support/tls.ts";
+import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
+import {
+  CLIENT_CERT,
+  CLIENT_KEY,
+  SERVER_CERT,
+  SERVER_KEY,
+  TEST_CA_CERT,
+} from "../../../support/tls.ts";
 import { createServerConfig } from "../../server/cluster.ts";
 import { loadServerConfig } from "../config/support.ts";
 
@@ -32,54 +42,121 @@ function withTls(tls: Partial<RuntimeConfig["tls"]>): RuntimeConfig {
 describe("loadHttpsOptions", () => {
   it("returns undefined for a port without a certificate or key, as Consul tolerates", async () => {
     const config = withTls({});
-    assert.equal(await loadHttpsOptions({ ...config, http: { ...config.http, secureListen: ["127.0.0.1:0"] } }, new RealFiles()), undefined);
+    assert.equal(
+      await loadHttpsOptions(
+        { ...config, http: { ...config.http, secureListen: ["127.0.0.1:0"] } },
+        new RealFiles(),
+      ),
+      undefined,
+    );
   });
 
   it("rejects a certificate without a key", async () => {
     const config = withTls({ certFile });
-    await assert.rejects(loadHttpsOptions({ ...config, http: { ...config.http, secureListen: ["127.0.0.1:0"] } }, new RealFiles()), { code: "config" });
+    await assert.rejects(
+      loadHttpsOptions(
+        { ...config, http: { ...config.http, secureListen: ["127.0.0.1:0"] } },
+        new RealFiles(),
+      ),
+      { code: "config" },
+    );
   });
 });
 
 describe("loadHttpsCredentials", () => {
   it("loads the configured certificate and CAs", async () => {
-    const credentials = await loadHttpsCredentials(withTls({ certFile, keyFile, caPath: authorities, verifyIncoming: true }), new RealFiles());
+    const credentials = await loadHttpsCredentials(
+      withTls({ certFile, keyFile, caPath: authorities, verifyIncoming: true }),
+      new RealFiles(),
+    );
     assert.equal(Buffer.from(credentials.cert).toString(), SERVER_CERT);
     assert.equal(credentials.authorities.length, 1);
     assert.equal(credentials.clientsMustShow, true);
   });
 
-  const invalidConfigs: readonly (readonly [tls: Partial<RuntimeConfig["tls"]>, message: RegExp])[] = [
+  const invalidConfigs: readonly (readonly [
+    tls: Partial<RuntimeConfig["tls"]>,
+    message: RegExp,
+  ])[] = [
     [{}, /^ports\.https needs cert_file and key_file$/],
-    [{ certFile, keyFile: join(folder, "none") }, /^key_file: open .*none: no such file or directory$/],
-    [{ certFile, keyFile: writeTempFile("text", "hello") }, /^key_file: .*text contains no PEM data$/],
-    [{ certFile, keyFile, verifyIncoming: true }, /^VerifyIncoming set, and no CA certificate provided!$/],
+    [
+      { certFile, keyFile: join(folder, "none") },
+      /^key_file: open .*none: no such file or directory$/,
+    ],
+    [
+      { certFile, keyFile: writeTempFile("text", "hello") },
+      /^key_file: .*text contains no PEM data$/,
+    ],
+    [
+      { certFile, keyFile, verifyIncoming: true },
+      /^VerifyIncoming set, and no CA certificate provided!$/,
+    ],
   ];
   for (const [tls, message] of invalidConfigs)
-    it(`rejects with ${message.source}`, async () => assert.rejects(loadHttpsCredentials(withTls(tls), new RealFiles()), { code: "config", message }));
+    it(`rejects with ${message.source}`, async () =>
+      assert.rejects(loadHttpsCredentials(withTls(tls), new RealFiles()), {
+        code: "config",
+        message,
+      }));
 });
 
 describe("loadCheckTlsIdentity", () => {
   it("returns an identity only if enable_agent_tls_for_checks is set", async () => {
-    assert.equal(await loadCheckTlsIdentity(withTls({ certFile, keyFile, caFile }), new RealFiles()), undefined);
-    const identity = await loadCheckTlsIdentity(withTls({ caFile, forChecks: true, serverName: "x" }), new RealFiles());
-    assert.deepEqual([identity?.authorities.length, identity?.own, identity?.serverName], [1, undefined, "x"]);
+    assert.equal(
+      await loadCheckTlsIdentity(withTls({ certFile, keyFile, caFile }), new RealFiles()),
+      undefined,
+    );
+    const identity = await loadCheckTlsIdentity(
+      withTls({ caFile, forChecks: true, serverName: "x" }),
+      new RealFiles(),
+    );
+    assert.deepEqual(
+      [identity?.authorities.length, identity?.own, identity?.serverName],
+      [1, undefined, "x"],
+    );
   });
 });
 
 describe("separate TLS settings for HTTPS and RPC", () => {
   const ownCa = writeTempFile("users-ca.pem", CLIENT_CERT);
-  const https = { cert_file: ownCa, key_file: writeTempFile("https-key.pem", CLIENT_KEY), ca_file: ownCa, verify_incoming: false };
-  const defaults = { cert_file: certFile, key_file: keyFile, ca_file: caFile, verify_incoming: true, verify_outgoing: true };
+  const https = {
+    cert_file: ownCa,
+    key_file: writeTempFile("https-key.pem", CLIENT_KEY),
+    ca_file: ownCa,
+    verify_incoming: false,
+  };
+  const defaults = {
+    cert_file: certFile,
+    key_file: keyFile,
+    ca_file: caFile,
+    verify_incoming: true,
+    verify_outgoing: true,
+  };
 
   it("loads separate files per interface and uses the RPC files for checks", async () => {
-    const config = await loadServerConfig({ enable_agent_tls_for_checks: true, tls: { defaults, https } });
+    const config = await loadServerConfig({
+      enable_agent_tls_for_checks: true,
+      tls: { defaults, https },
+    });
     const files = new RealFiles();
-    const { cert, authorities: trusted, clientsMustShow } = await loadHttpsCredentials(config, files);
-    assert.deepEqual([String(cert), trusted.map(String), clientsMustShow], [CLIENT_CERT, [CLIENT_CERT], false]);
+    const {
+      cert,
+      authorities: trusted,
+      clientsMustShow,
+    } = await loadHttpsCredentials(config, files);
+    assert.deepEqual(
+      [String(cert), trusted.map(String), clientsMustShow],
+      [CLIENT_CERT, [CLIENT_CERT], false],
+    );
     const rpc = await AgentSecurity.open(config, files);
-    assert.deepEqual([rpc.configuredCas, rpc.current.verifyIncoming, rpc.current.verifyOutgoing], [[TEST_CA_CERT], true, true]);
+    assert.deepEqual(
+      [rpc.configuredCas, rpc.current.verifyIncoming, rpc.current.verifyOutgoing],
+      [[TEST_CA_CERT], true, true],
+    );
     const checks = await loadCheckTlsIdentity(config, files);
-    assert.deepEqual([String(checks?.own?.cert), checks?.authorities?.map(String)], [SERVER_CERT, [TEST_CA_CERT]]);
+    assert.deepEqual(
+      [String(checks?.own?.cert), checks?.authorities?.map(String)],
+      [SERVER_CERT, [TEST_CA_CERT]],
+    );
   });
 });

@@ -9,7 +9,12 @@ import type { Backend } from "../../../../src/model/index.ts";
 import { ManualClock } from "../../../support/hand-clock.ts";
 
 const servers = (...names: readonly string[]): Configuration => ({
-  servers: names.map((name) => ({ id: asNodeId(name), name, address: `${name}:8300`, suffrage: "voter" })),
+  servers: names.map((name) => ({
+    id: asNodeId(name),
+    name,
+    address: `${name}:8300`,
+    suffrage: "voter",
+  })),
 });
 
 /** Starts a graceful leave of server `b` (one of two), whose token may not remove Raft peers. */
@@ -17,7 +22,14 @@ function startLeave() {
   let configuration = servers("a", "b");
   const clock = new ManualClock();
   const warnings: string[] = [];
-  const logger: Logger = { trace() {}, debug() {}, info() {}, warn: (text) => warnings.push(text), error() {}, named: () => logger };
+  const logger: Logger = {
+    trace() {},
+    debug() {},
+    info() {},
+    warn: (text) => warnings.push(text),
+    error() {},
+    named: () => logger,
+  };
   const listeners = new Set<(configuration: Configuration) => void>();
   const raft = {
     status: () => ({ id: asNodeId("b"), configuration }),
@@ -26,10 +38,19 @@ function startLeave() {
       return { [Symbol.dispose]: () => void listeners.delete(listener) };
     },
   };
-  const denied = (): Promise<never> => Promise.reject(new KvorumError("permission-denied", "Permission denied"));
+  const denied = (): Promise<never> =>
+    Promise.reject(new KvorumError("permission-denied", "Permission denied"));
   const backend: Backend = { call: denied, saveSnapshot: denied, restoreSnapshot: denied };
   let hasLeft = false;
-  const left = leaveAsServer({ raft, backend, pools: undefined, clock, logger, handOver: async () => undefined, drainMs: 0 }).then(() => (hasLeft = true));
+  const left = leaveAsServer({
+    raft,
+    backend,
+    pools: undefined,
+    clock,
+    logger,
+    handOver: async () => undefined,
+    drainMs: 0,
+  }).then(() => (hasLeft = true));
   const put = (next: Configuration): void => {
     configuration = next;
     for (const listener of [...listeners]) listener(next);

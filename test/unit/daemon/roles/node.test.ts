@@ -4,8 +4,17 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import type { RuntimeConfig } from "../../../../src/daemon/config/index.ts";
-import { planRecovery, type RunningNode, recoverCluster, startNode } from "../../../../src/daemon/roles/index.ts";
-import { createRealPlatform, type Signals, type StopSignal } from "../../../../src/lib/platform/index.ts";
+import {
+  planRecovery,
+  type RunningNode,
+  recoverCluster,
+  startNode,
+} from "../../../../src/daemon/roles/index.ts";
+import {
+  createRealPlatform,
+  type Signals,
+  type StopSignal,
+} from "../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { until } from "../../../support/until.ts";
 import { createServerConfig, READ, TestCluster, WRITE } from "../../server/cluster.ts";
@@ -14,12 +23,24 @@ const HTTP = { ...createServerConfig(1).http, listen: ["127.0.0.1:0"] };
 
 /** Starts a node on the real platform, with signals supplied by the test. */
 async function start(scope: Scope, config: RuntimeConfig, signals?: Signals): Promise<RunningNode> {
-  const { signals: _own, ...platform } = createRealPlatform(scope, { log: { level: "error", write: (text) => process.stderr.write(text) } });
-  return scope.use(await startNode({ config, platform: signals === undefined ? platform : { ...platform, signals } }));
+  const { signals: _own, ...platform } = createRealPlatform(scope, {
+    log: { level: "error", write: (text) => process.stderr.write(text) },
+  });
+  return scope.use(
+    await startNode({
+      config,
+      platform: signals === undefined ? platform : { ...platform, signals },
+    }),
+  );
 }
 
 async function waitForLeadership(node: RunningNode): Promise<void> {
-  await until("the node is the leader", () => node.raft.status().role === "leader" && node.raft.holdsLease(), 60_000, 5);
+  await until(
+    "the node is the leader",
+    () => node.raft.status().role === "leader" && node.raft.holdsLease(),
+    60_000,
+    5,
+  );
 }
 
 async function withTempDir(run: (folder: string) => Promise<void>): Promise<void> {
@@ -41,7 +62,9 @@ describe("startNode", () => {
 
     assert.equal((await put.text()).trim(), "true");
     assert.equal(await (await fetch(`${url}?raw`)).text(), "hello");
-    const self = (await (await fetch(url.replace("kv/greeting", "agent/self"))).json()) as { readonly Config: { readonly NodeName: string } };
+    const self = (await (await fetch(url.replace("kv/greeting", "agent/self"))).json()) as {
+      readonly Config: { readonly NodeName: string };
+    };
     assert.equal(self.Config.NodeName, "s1");
   });
 
@@ -56,7 +79,10 @@ describe("startNode", () => {
         ids.push(node.id);
         const { value } = await node.backend.call("KV.Get", { key: "k" as never, options: READ });
         assert.equal(value?.value, round === 1 ? undefined : "1");
-        await node.backend.call("KV.Apply", { write: { verb: "set", key: "k" as never, value: Buffer.from("1"), flags: 0n }, options: WRITE });
+        await node.backend.call("KV.Apply", {
+          write: { verb: "set", key: "k" as never, value: Buffer.from("1"), flags: 0n },
+          options: WRITE,
+        });
       }
       assert.equal(ids[0], ids[1]);
     }));
@@ -66,7 +92,13 @@ describe("startNode", () => {
       await using scope = new Scope();
       await start(scope, createServerConfig(1, { dataDir: folder, bootstrap: true }));
 
-      await assert.rejects(start(scope, createServerConfig(2, { nodeId: "", dataDir: folder, rpcBind: "127.0.0.1:0" })), { code: "disk" });
+      await assert.rejects(
+        start(
+          scope,
+          createServerConfig(2, { nodeId: "", dataDir: folder, rpcBind: "127.0.0.1:0" }),
+        ),
+        { code: "disk" },
+      );
     }));
 
   it("stops on SIGTERM and leaves first only if leave_on_terminate is set", async () => {
@@ -81,7 +113,10 @@ describe("startNode", () => {
         },
       };
       const node = await start(scope, createServerConfig(3, { leaveOnTerminate }), signals);
-      await cluster.leader.backend.call("Operator.RaftAddPeer", { address: node.rpcAddress, options: WRITE });
+      await cluster.leader.backend.call("Operator.RaftAddPeer", {
+        address: node.rpcAddress,
+        options: WRITE,
+      });
       await cluster.waitForVoters(3);
 
       send("SIGTERM");
@@ -89,7 +124,8 @@ describe("startNode", () => {
       assert.equal(await node.stopped, "terminate");
       await until(
         "the Raft configuration has the expected size",
-        () => cluster.leader.raft.status().configuration.servers.length === (leaveOnTerminate ? 2 : 3),
+        () =>
+          cluster.leader.raft.status().configuration.servers.length === (leaveOnTerminate ? 2 : 3),
       );
     }
   });
@@ -99,13 +135,24 @@ describe("startNode", () => {
       await using cluster = await TestCluster.start(2);
       const config = createServerConfig(3, { dataDir: folder });
       const node = await cluster.add(3, config);
-      await cluster.leader.backend.call("Operator.RaftAddPeer", { address: node.rpcAddress, options: WRITE });
+      await cluster.leader.backend.call("Operator.RaftAddPeer", {
+        address: node.rpcAddress,
+        options: WRITE,
+      });
       await cluster.waitForVoters(3);
-      await cluster.leader.backend.call("KV.Apply", { write: { verb: "set", key: "k" as never, value: Buffer.from("1"), flags: 0n }, options: WRITE });
-      await until("the write is replicated", () => node.state.kv.get("k" as never).value !== undefined);
+      await cluster.leader.backend.call("KV.Apply", {
+        write: { verb: "set", key: "k" as never, value: Buffer.from("1"), flags: 0n },
+        options: WRITE,
+      });
+      await until(
+        "the write is replicated",
+        () => node.state.kv.get("k" as never).value !== undefined,
+      );
       await cluster.stop(node);
       await using scope = new Scope();
-      const platform = createRealPlatform(scope, { log: { level: "error", write: () => undefined } });
+      const platform = createRealPlatform(scope, {
+        log: { level: "error", write: () => undefined },
+      });
 
       const plan = await planRecovery({ platform, folder, address: "" });
       assert.equal(plan.before.length, 3);
@@ -118,7 +165,10 @@ describe("startNode", () => {
 
       const alone = await start(scope, config);
       await waitForLeadership(alone);
-      assert.equal((await alone.backend.call("KV.Get", { key: "k" as never, options: READ })).value?.value, "1");
+      assert.equal(
+        (await alone.backend.call("KV.Get", { key: "k" as never, options: READ })).value?.value,
+        "1",
+      );
     }));
 
   it("applies peers.json at startup and deletes it", () =>
@@ -157,25 +207,48 @@ describe("servers whose addresses have all changed", () => {
   it("reconnect through announced addresses and update the Raft configuration", async () => {
     const folders = await Promise.all([1, 2, 3].map(() => mkdtemp(join(tmpdir(), "kvorum-move-"))));
     try {
-      const configs = [1, 2, 3].map((number, at) => createServerConfig(number, { dataDir: folders[at] ?? "", bootstrap: number === 1 }));
+      const configs = [1, 2, 3].map((number, at) =>
+        createServerConfig(number, { dataDir: folders[at] ?? "", bootstrap: number === 1 }),
+      );
       {
         await using cluster = new TestCluster();
         for (const [at, config] of configs.entries()) await cluster.add(at + 1, config);
         const [first, second, third] = cluster.nodes;
         assert.ok(first !== undefined && second !== undefined && third !== undefined);
         await waitForLeadership(first);
-        for (const node of [second, third]) await first.backend.call("Operator.RaftAddPeer", { address: node.rpcAddress, options: WRITE });
+        for (const node of [second, third])
+          await first.backend.call("Operator.RaftAddPeer", {
+            address: node.rpcAddress,
+            options: WRITE,
+          });
         await cluster.waitForVoters(3);
-        await first.backend.call("KV.Apply", { write: { verb: "set", key: "k" as never, value: Buffer.from("1"), flags: 0n }, options: WRITE });
+        await first.backend.call("KV.Apply", {
+          write: { verb: "set", key: "k" as never, value: Buffer.from("1"), flags: 0n },
+          options: WRITE,
+        });
       }
       await using moved = new TestCluster();
-      const seed = await moved.add(1, { ...configs[0], rpcBind: "127.0.0.2:0", rpcAdvertise: "127.0.0.2:0" });
+      const seed = await moved.add(1, {
+        ...configs[0],
+        rpcBind: "127.0.0.2:0",
+        rpcAdvertise: "127.0.0.2:0",
+      });
       const join_ = { ...createServerConfig(1).join, retryJoin: [seed.rpcAddress] };
       for (const number of [2, 3])
-        await moved.add(number, { ...configs[number - 1], rpcBind: `127.0.0.${number + 1}:0`, rpcAdvertise: `127.0.0.${number + 1}:0`, join: join_ });
+        await moved.add(number, {
+          ...configs[number - 1],
+          rpcBind: `127.0.0.${number + 1}:0`,
+          rpcAdvertise: `127.0.0.${number + 1}:0`,
+          join: join_,
+        });
 
-      await until("a leader is elected", () => moved.nodes.some((node) => node.raft.status().role === "leader"));
-      assert.equal((await seed.backend.call("KV.Get", { key: "k" as never, options: READ })).value?.value, "1");
+      await until("a leader is elected", () =>
+        moved.nodes.some((node) => node.raft.status().role === "leader"),
+      );
+      assert.equal(
+        (await seed.backend.call("KV.Get", { key: "k" as never, options: READ })).value?.value,
+        "1",
+      );
       const wanted = moved.nodes.map((node) => node.rpcAddress).sort();
       await until("the Raft configuration has the new addresses", () => {
         const noted = seed.raft

@@ -26,7 +26,10 @@ describe("TokenBucket", () => {
 
   it("allows everything at an infinite rate and nothing with a burst of 0", () => {
     const clock = new ManualClock();
-    assert.equal(countTaken(new TokenBucket({ perSecond: Number.POSITIVE_INFINITY, burst: 0 }, clock), 1_000), 1_000);
+    assert.equal(
+      countTaken(new TokenBucket({ perSecond: Number.POSITIVE_INFINITY, burst: 0 }, clock), 1_000),
+      1_000,
+    );
     assert.equal(countTaken(new TokenBucket({ perSecond: 5, burst: 0 }, clock), 10), 0);
   });
 
@@ -47,12 +50,20 @@ describe("RateLimitedBackend", () => {
     const metrics = new RealMetrics({ clock, prefix: "consul", hostName: undefined });
     const inner = createFakeBackend({
       "Status.Leader": () => Promise.resolve("127.0.0.1:8300"),
-      "Session.List": () => Promise.resolve({ value: [], meta: { index: 1, knownLeader: true, lastContactMs: 0 } }),
+      "Session.List": () =>
+        Promise.resolve({ value: [], meta: { index: 1, knownLeader: true, lastContactMs: 0 } }),
     });
-    const backend = new RateLimitedBackend(inner, new TokenBucket({ perSecond: 1, burst: 1 }, clock), metrics);
+    const backend = new RateLimitedBackend(
+      inner,
+      new TokenBucket({ perSecond: 1, burst: 1 }, clock),
+      metrics,
+    );
 
     assert.equal(await backend.call("Status.Leader", { datacenter: "" }), "127.0.0.1:8300");
-    await assert.rejects(async () => backend.call("Session.List", { options: READ }), { code: "rate-limited", message: "RPC rate limit exceeded" });
+    await assert.rejects(async () => backend.call("Session.List", { options: READ }), {
+      code: "rate-limited",
+      message: "RPC rate limit exceeded",
+    });
     await assert.rejects(backend.saveSnapshot({ options: READ }), { code: "rate-limited" });
 
     const sums = metrics.report().Counters.map(({ Name, Sum }) => [Name, Sum]);
@@ -67,10 +78,16 @@ describe("RateLimitedBackend", () => {
     const metrics = new RealMetrics({ clock, prefix: "consul", hostName: undefined });
     const list = { value: [], meta: { index: 1, knownLeader: true, lastContactMs: 0 } };
     const inner = { ...createFakeBackend({}), call: (() => list) as unknown as Backend["call"] };
-    const backend = new RateLimitedBackend(inner, new TokenBucket({ perSecond: 1, burst: 1 }, clock), metrics);
+    const backend = new RateLimitedBackend(
+      inner,
+      new TokenBucket({ perSecond: 1, burst: 1 }, clock),
+      metrics,
+    );
 
     assert.equal(backend.call("Session.List", { options: READ }), list);
-    await assert.rejects(async () => backend.call("Session.List", { options: READ }), { code: "rate-limited" });
+    await assert.rejects(async () => backend.call("Session.List", { options: READ }), {
+      code: "rate-limited",
+    });
 
     assert.deepEqual(
       metrics.report().Counters.map(({ Sum }) => Sum),

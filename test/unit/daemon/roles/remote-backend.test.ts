@@ -41,15 +41,36 @@ describe("RemoteBackend", () => {
     scope = new Scope();
     servers = [await startRpc(scope, 1), await startRpc(scope, 2)];
     list = new ServerList(random);
-    const platform = { ...createRealPlatform(scope, { log: { level: "error", write: () => undefined } }), random };
-    const rpc = scope.use(await Rpc.start({ platform, id: testNodeId(9), name: "c", datacenter: "dc1", bind: "", advertise: "" }));
+    const platform = {
+      ...createRealPlatform(scope, { log: { level: "error", write: () => undefined } }),
+      random,
+    };
+    const rpc = scope.use(
+      await Rpc.start({
+        platform,
+        id: testNodeId(9),
+        name: "c",
+        datacenter: "dc1",
+        bind: "",
+        advertise: "",
+      }),
+    );
     const nobody = (): KvorumError => new KvorumError("internal", "No known Consul servers");
-    remote = new RemoteBackend({ rpc, servers: list, platform, datacenter: "dc1", holdMs: 1_000, defaultWaitMs: 5_000, noServersError: nobody });
+    remote = new RemoteBackend({
+      rpc,
+      servers: list,
+      platform,
+      datacenter: "dc1",
+      holdMs: 1_000,
+      defaultWaitMs: 5_000,
+      noServersError: nobody,
+    });
   });
   afterEach(() => scope[Symbol.asyncDispose]());
 
   /** Adds both servers to the list, with the second one first. */
-  const addServers = (): void => list.update(servers.map(({ address }, at) => ({ name: `s${at + 1}`, address })));
+  const addServers = (): void =>
+    list.update(servers.map(({ address }, at) => ({ name: `s${at + 1}`, address })));
   const destroy = (): Promise<void> => remote.call("Session.Destroy", { id: "x", options: WRITE });
 
   it("rejects with the configured error when no server is known", async () => {
@@ -68,23 +89,33 @@ describe("RemoteBackend", () => {
   });
 
   it("retries reads but not writes after a lost connection", async () => {
-    const break_ = (): Promise<never> => new Promise(() => void servers[1]?.[Symbol.asyncDispose]());
+    const break_ = (): Promise<never> =>
+      new Promise(() => void servers[1]?.[Symbol.asyncDispose]());
     servers[1]?.serve(createFakeBackend({ "Status.Leader": break_, "Session.Destroy": break_ }));
     servers[0]?.serve(
-      createFakeBackend({ "Status.Leader": async () => "here", "Session.Destroy": () => Promise.reject(new KvorumError("internal", "asked twice")) }),
+      createFakeBackend({
+        "Status.Leader": async () => "here",
+        "Session.Destroy": () => Promise.reject(new KvorumError("internal", "asked twice")),
+      }),
     );
     addServers();
     assert.equal(await remote.call("Status.Leader", { datacenter: "" }), "here");
     servers[1] = await startRpc(scope, 3);
     servers[1].serve(createFakeBackend({ "Session.Destroy": break_ }));
     list.update([{ name: "s3", address: servers[1].address }]);
-    await assert.rejects(destroy(), { code: "leadership-lost", message: "rpc error making call: EOF" });
+    await assert.rejects(destroy(), {
+      code: "leadership-lost",
+      message: "rpc error making call: EOF",
+    });
   });
 
   it("gives up after the hold time when no server is reachable", async () => {
     addServers();
     for (const server of servers) await server[Symbol.asyncDispose]();
-    await assert.rejects(destroy(), { code: "unavailable", message: /^rpc error getting client: / });
+    await assert.rejects(destroy(), {
+      code: "unavailable",
+      message: /^rpc error getting client: /,
+    });
   });
 
   it("cancels a blocking query on the server when the client cancels", async () => {
@@ -104,9 +135,13 @@ describe("RemoteBackend", () => {
     );
     addServers();
     let cancel = (): void => undefined;
-    const waiting = remote.call("Session.List", { options: { ...READ, minIndex: 5, maxWaitMs: 60_000 } }, (run) => {
-      cancel = run;
-    });
+    const waiting = remote.call(
+      "Session.List",
+      { options: { ...READ, minIndex: 5, maxWaitMs: 60_000 } },
+      (run) => {
+        cancel = run;
+      },
+    );
     const gone = assert.rejects(waiting);
     await until("the query is blocking on the server", () => held);
     cancel();

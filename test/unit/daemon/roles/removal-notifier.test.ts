@@ -16,21 +16,33 @@ function createFixture(script: ConstructorParameters<typeof ScriptedBackend>[0] 
   const local = { verifyRemoval: (what: unknown) => removed.push(what) } as unknown as LocalAgent;
   const backend = new RemovalNotifier(inner, { nodeName: "n1", local }, new TestLog().logger);
   const fired = (): readonly MethodRequest<"Event.Fire">[] =>
-    inner.asked.filter(({ method }) => method === "Event.Fire").map(({ request }) => request as MethodRequest<"Event.Fire">);
+    inner.asked
+      .filter(({ method }) => method === "Event.Fire")
+      .map(({ request }) => request as MethodRequest<"Event.Fire">);
   return { backend, local, removed, fired };
 }
 
 describe("RemovalNotifier", () => {
   it("notifies the local agent directly of a removal from its own node", async () => {
     const { backend, removed, fired } = createFixture();
-    await backend.call("Catalog.Deregister", { node: "N1", serviceId: "web", checkId: "", options: OPTIONS });
+    await backend.call("Catalog.Deregister", {
+      node: "N1",
+      serviceId: "web",
+      checkId: "",
+      options: OPTIONS,
+    });
     assert.deepEqual(removed, [{ serviceId: "web", checkId: "" }]);
     assert.deepEqual(fired(), []);
   });
 
   it("notifies only the owning agent of a removal from another node", async () => {
     const { backend, fired } = createFixture();
-    await backend.call("Catalog.Deregister", { node: "n2", serviceId: "", checkId: "disk", options: OPTIONS });
+    await backend.call("Catalog.Deregister", {
+      node: "n2",
+      serviceId: "",
+      checkId: "disk",
+      options: OPTIONS,
+    });
     const [event] = fired();
     assert(event !== undefined);
     const remote = createFixture();
@@ -55,7 +67,12 @@ describe("RemovalNotifier", () => {
 
   it("sends no notification when a whole node is removed", async () => {
     const { backend, removed, fired } = createFixture();
-    await backend.call("Catalog.Deregister", { node: "n2", serviceId: "", checkId: "", options: OPTIONS });
+    await backend.call("Catalog.Deregister", {
+      node: "n2",
+      serviceId: "",
+      checkId: "",
+      options: OPTIONS,
+    });
     assert.deepEqual([...removed, ...fired()], []);
   });
 
@@ -65,14 +82,27 @@ describe("RemovalNotifier", () => {
         throw new KvorumError("internal", "the pool is gone");
       },
     });
-    await backend.call("Catalog.Deregister", { node: "n2", serviceId: "web", checkId: "", options: OPTIONS });
+    await backend.call("Catalog.Deregister", {
+      node: "n2",
+      serviceId: "web",
+      checkId: "",
+      options: OPTIONS,
+    });
   });
 
   it("ignores malformed and unrelated events", () => {
     const { local, removed } = createFixture();
     for (const payload of ["", "{", "[]", '{"Node":1}', '{"Node":"n1","ServiceID":"web"}'])
-      RemovalNotifier.receive({ name: "kvorum:removed", payload: Buffer.from(payload) }, "n1", local);
-    RemovalNotifier.receive({ name: "other", payload: Buffer.from('{"Node":"n1","ServiceID":"web","CheckID":""}') }, "n1", local);
+      RemovalNotifier.receive(
+        { name: "kvorum:removed", payload: Buffer.from(payload) },
+        "n1",
+        local,
+      );
+    RemovalNotifier.receive(
+      { name: "other", payload: Buffer.from('{"Node":"n1","ServiceID":"web","CheckID":""}') },
+      "n1",
+      local,
+    );
     assert.deepEqual(removed, []);
   });
 });

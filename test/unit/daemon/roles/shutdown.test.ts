@@ -4,7 +4,14 @@ import { ShutdownController, StartupAbortedError } from "../../../../src/daemon/
 import type { Logger, StopSignal } from "../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 
-const SILENT: Logger = { trace() {}, debug() {}, info() {}, warn() {}, error() {}, named: () => SILENT };
+const SILENT: Logger = {
+  trace() {},
+  debug() {},
+  info() {},
+  warn() {},
+  error() {},
+  named: () => SILENT,
+};
 
 /** Creates a `ShutdownController` with fake signals, and records its actions. */
 function createFixture(leaves: boolean) {
@@ -46,7 +53,11 @@ describe("agent signal handling", () => {
       assert.throws(() => stopping.checkpoint(), StartupAbortedError);
       assert.equal(await stopping.stopped, reason);
       assert(scope.closed);
-      assert.equal(((await stopping.cleanUpFailedStart(new Error("a closed part"))) as StartupAbortedError).reason, reason);
+      assert.equal(
+        ((await stopping.cleanUpFailedStart(new Error("a closed part"))) as StartupAbortedError)
+          .reason,
+        reason,
+      );
       send(signal);
       assert.deepEqual(done, [`${signal} has the system's own effect`]);
     });

@@ -21,11 +21,23 @@ describe("join token", () => {
     const token = formatJoinToken(certificate, SECRET);
 
     assert.match(token, /^SWMTKN-1-[0-9a-z]{50}-[0-9a-z]{25}$/);
-    assert.deepEqual(parseJoinToken(` ${token}\n`), { digest: getCertificateDigest(certificate), secret: SECRET });
-    assert.equal(getCertificateDigest(new X509Certificate(certificate).raw), getCertificateDigest(certificate));
+    assert.deepEqual(parseJoinToken(` ${token}\n`), {
+      digest: getCertificateDigest(certificate),
+      secret: SECRET,
+    });
+    assert.equal(
+      getCertificateDigest(new X509Certificate(certificate).raw),
+      getCertificateDigest(certificate),
+    );
   });
 
-  for (const text of ["", "nonsense", "SWMTKN-1-short-token", `SWMTKN-2-${"0".repeat(50)}-${SECRET}`, `SWMTKN-1-${"0".repeat(50)}-${SECRET}x`])
+  for (const text of [
+    "",
+    "nonsense",
+    "SWMTKN-1-short-token",
+    `SWMTKN-2-${"0".repeat(50)}-${SECRET}`,
+    `SWMTKN-1-${"0".repeat(50)}-${SECRET}x`,
+  ])
     it(`rejects ${JSON.stringify(text)}`, () => assert.equal(parseJoinToken(text), undefined));
 });
 
@@ -41,7 +53,10 @@ describe("certificate authority", () => {
       lifeMs: 86_400_000,
     });
 
-    const [ca, leaf] = [new X509Certificate(authority.certificate), new X509Certificate(certificate)];
+    const [ca, leaf] = [
+      new X509Certificate(authority.certificate),
+      new X509Certificate(certificate),
+    ];
     assert.ok(ca.ca && ca.verify(ca.publicKey));
     assert.ok(!leaf.ca && leaf.checkIssued(ca) && leaf.verify(ca.publicKey));
     assert.equal(leaf.checkIP("10.0.0.1"), "10.0.0.1");
@@ -52,7 +67,12 @@ describe("certificate authority", () => {
   it("signs a CSR with the subject and names that the CA chooses", async () => {
     const now = Date.now();
     const authority = await createCa("swarm-ca", now);
-    const about = { subject: { commonName: "n2", unit: "swarm-worker", organization: "c1" }, addresses: ["client.dc1.swarm"], now, lifeMs: 1_000_000 };
+    const about = {
+      subject: { commonName: "n2", unit: "swarm-worker", organization: "c1" },
+      addresses: ["client.dc1.swarm"],
+      now,
+      lifeMs: 1_000_000,
+    };
     const { request, key } = await createCsr();
 
     const certificate = await signCsr(authority, request, about);

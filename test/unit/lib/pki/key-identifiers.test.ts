@@ -1,9 +1,22 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { createCa, createCsr, crossSign, issueCertificate, signCsr } from "../../../../src/lib/pki/index.ts";
-import { AuthorityKeyIdentifierExtension, SubjectKeyIdentifierExtension, X509Certificate } from "../../../../src/lib/pki/x509-package.ts";
+import {
+  createCa,
+  createCsr,
+  crossSign,
+  issueCertificate,
+  signCsr,
+} from "../../../../src/lib/pki/index.ts";
+import {
+  AuthorityKeyIdentifierExtension,
+  SubjectKeyIdentifierExtension,
+  X509Certificate,
+} from "../../../../src/lib/pki/x509-package.ts";
 
-function keyIds(pem: string): { readonly subject: string | undefined; readonly authority: string | undefined } {
+function keyIds(pem: string): {
+  readonly subject: string | undefined;
+  readonly authority: string | undefined;
+} {
   const certificate = new X509Certificate(pem);
   return {
     subject: certificate.getExtension(SubjectKeyIdentifierExtension)?.keyId,
@@ -14,10 +27,19 @@ function keyIds(pem: string): { readonly subject: string | undefined; readonly a
 it("links every issued certificate to its issuer by key identifiers", async () => {
   const now = Date.now();
   const [ca, next] = [await createCa("ca", now), await createCa("next", now)];
-  const request = { subject: { commonName: "n", unit: "u", organization: "o" }, addresses: ["localhost"], now, lifeMs: 60_000 };
+  const request = {
+    subject: { commonName: "n", unit: "u", organization: "o" },
+    addresses: ["localhost"],
+    now,
+    lifeMs: 60_000,
+  };
   const crossSigned = await crossSign(ca, next, now);
 
-  for (const pem of [(await issueCertificate(ca, request)).certificate, await signCsr(ca, (await createCsr()).request, request), crossSigned]) {
+  for (const pem of [
+    (await issueCertificate(ca, request)).certificate,
+    await signCsr(ca, (await createCsr()).request, request),
+    crossSigned,
+  ]) {
     assert.match(keyIds(pem).subject ?? "", /^[0-9a-f]{40}$/);
     assert.match(keyIds(pem).authority ?? "", /^[0-9a-f]{40}$/);
     assert.equal(keyIds(pem).authority, keyIds(ca.certificate).subject);

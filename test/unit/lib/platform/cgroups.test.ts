@@ -3,7 +3,7 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { RealCgroups } from "../../../../src/lib/platform/cgroups.ts";
-import { removeDirectory, createTempDirectory } from "../../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 
 describe("control groups", () => {
   const limits = { memoryBytes: 64 * 2 ** 20, processors: 0.5, processes: 20 };
@@ -14,8 +14,13 @@ describe("control groups", () => {
     const groups = new RealCgroups({ root });
     await groups.put("task1", 4321, limits);
     const read = (...path: readonly string[]): string => readFileSync(join(root, ...path), "utf8");
-    assert.deepEqual([read("cgroup.subtree_control"), read("kvorum", "cgroup.subtree_control")], Array(2).fill("+memory +cpu +pids"));
-    const files = ["memory.max", "cpu.max", "pids.max", "cgroup.procs"].map((file) => read("kvorum", "task1", file));
+    assert.deepEqual(
+      [read("cgroup.subtree_control"), read("kvorum", "cgroup.subtree_control")],
+      Array(2).fill("+memory +cpu +pids"),
+    );
+    const files = ["memory.max", "cpu.max", "pids.max", "cgroup.procs"].map((file) =>
+      read("kvorum", "task1", file),
+    );
     assert.deepEqual(files, ["67108864", "50000 100000", "20", "4321"]);
     assert.equal(await groups.ranOutOfMemory("task1"), false);
     writeFileSync(join(root, "kvorum", "task1", "memory.events"), "low 0\noom 1\noom_kill 1\n");
@@ -32,7 +37,11 @@ describe("control groups", () => {
     const groups = new RealCgroups({ root, delegated: "/tasks.service" });
     await groups.put("task1", 4321, limits);
     assert.equal(readFileSync(join(task, "memory.swap.max"), "utf8"), "67108864");
-    await groups.put("unlimited", 4322, { memoryBytes: undefined, processors: undefined, processes: undefined });
+    await groups.put("unlimited", 4322, {
+      memoryBytes: undefined,
+      processors: undefined,
+      processes: undefined,
+    });
     assert.equal(readFileSync(join(root, "tasks.service/unlimited/cgroup.procs"), "utf8"), "4322");
     assert.deepEqual(readdirSync(root).sort(), ["cgroup.controllers", "tasks.service"]);
     removeDirectory(root);
@@ -42,7 +51,10 @@ describe("control groups", () => {
     const root = createTempDirectory("groups");
     mkdirSync(join(root, "pids/kvorum"), { recursive: true });
     writeFileSync(join(root, "pids/kvorum/cgroup.procs"), "");
-    assert.deepEqual(await new RealCgroups({ root }).checkLimits(), { cause: "ENOENT", working: ["pids"] });
+    assert.deepEqual(await new RealCgroups({ root }).checkLimits(), {
+      cause: "ENOENT",
+      working: ["pids"],
+    });
     removeDirectory(root);
   });
 

@@ -2,14 +2,22 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { describe, it } from "node:test";
-import { connectionOwner, findSocketOwner, markAsHealthCheck, REPORTS_CONNECTION_OWNERS } from "../../../../src/lib/platform/connection-owner.ts";
+import {
+  connectionOwner,
+  findSocketOwner,
+  markAsHealthCheck,
+  REPORTS_CONNECTION_OWNERS,
+} from "../../../../src/lib/platform/connection-owner.ts";
 
 describe("the owner of a TCP connection", () => {
   async function identify(prepare: (client: Socket) => unknown): Promise<string> {
     const server = createServer({ allowHalfOpen: true }).listen(0, "127.0.0.1");
     await once(server, "listening");
     const client = connect((server.address() as AddressInfo).port, "127.0.0.1");
-    const [[accepted]] = (await Promise.all([once(server, "connection"), once(client, "connect")])) as [[Socket], unknown];
+    const [[accepted]] = (await Promise.all([
+      once(server, "connection"),
+      once(client, "connect"),
+    ])) as [[Socket], unknown];
     try {
       await prepare(client);
       return (await connectionOwner(accepted)).kind;
@@ -20,11 +28,17 @@ describe("the owner of a TCP connection", () => {
   }
 
   it("is privileged when it is the agent's own user", async () => {
-    assert.equal(await identify(() => undefined), REPORTS_CONNECTION_OWNERS ? "privileged" : "unsupported");
+    assert.equal(
+      await identify(() => undefined),
+      REPORTS_CONNECTION_OWNERS ? "privileged" : "unsupported",
+    );
   });
 
   it("is unknown once the client has closed its socket", async () => {
-    assert.equal(await identify((client) => once(client.destroy(), "close")), REPORTS_CONNECTION_OWNERS ? "unknown" : "unsupported");
+    assert.equal(
+      await identify((client) => once(client.destroy(), "close")),
+      REPORTS_CONNECTION_OWNERS ? "unknown" : "unsupported",
+    );
   });
 
   it("is not privileged when a health check opened the connection", async () => {
@@ -49,5 +63,6 @@ describe("the owner of a TCP connection", () => {
     ["an IPv6 connection", "::1:40002", "::1:8500", 1002],
     ["an IPv4 connection from an IPv6 socket", "127.0.0.1:40003", "127.0.0.1:8500", 1003],
   ] as const)
-    it(`is read from the kernel's table: ${what}`, () => assert.equal(findSocketOwner(tables, client, server), uid));
+    it(`is read from the kernel's table: ${what}`, () =>
+      assert.equal(findSocketOwner(tables, client, server), uid));
 });

@@ -23,7 +23,10 @@ describe("a cron schedule", () => {
   for (const [expression, expected] of Object.entries(NEXT_TIMES)) {
     it(`"${expression}" is next due ${expected ?? "never"}`, () => {
       const next = nextCronTime({ expression, timeZone: "" }, AFTER);
-      assert.equal(next === undefined ? undefined : new Date(next).toISOString().slice(0, 16), expected);
+      assert.equal(
+        next === undefined ? undefined : new Date(next).toISOString().slice(0, 16),
+        expected,
+      );
     });
   }
 });

@@ -23,10 +23,17 @@ describe("directory lock", () => {
       await new RealFiles().lock(${JSON.stringify(directory)});
       process.stdout.write("held");
       setInterval(() => {}, 1000);`;
-    const child = spawn(process.execPath, ["--import", "tsx", "--input-type=module", "-e", script], { stdio: ["ignore", "pipe", "inherit"] });
+    const child = spawn(
+      process.execPath,
+      ["--import", "tsx", "--input-type=module", "-e", script],
+      { stdio: ["ignore", "pipe", "inherit"] },
+    );
     t.after(() => child.kill("SIGKILL"));
     await once(child.stdout, "data");
-    await assert.rejects(files.lock(directory), { code: "disk", message: `Cannot lock data directory "${directory}": process ${child.pid} uses it` });
+    await assert.rejects(files.lock(directory), {
+      code: "disk",
+      message: `Cannot lock data directory "${directory}": process ${child.pid} uses it`,
+    });
     child.kill("SIGKILL");
     await once(child, "exit");
 
@@ -41,14 +48,18 @@ describe("directory lock", () => {
   it("is taken over when the holder's PID has been reused", async () => {
     await writeFile(join(directory, "lock"), `${process.pid} 1 another-boot\n`);
     await using _lock = await files.lock(directory);
-    assert.match(await readFile(join(directory, "lock"), "utf8"), new RegExp(`^${process.pid} \\d+ [0-9a-f-]+\\n$`));
+    assert.match(
+      await readFile(join(directory, "lock"), "utf8"),
+      new RegExp(`^${process.pid} \\d+ [0-9a-f-]+\\n$`),
+    );
   });
 
   it("is ignored in a copy of the locked directory", async () => {
     const copy = join(directory, "copy");
     await using _lock = await files.lock(directory);
     await mkdir(copy);
-    for (const name of ["lock", "lock.folder"]) await copyFile(join(directory, name), join(copy, name));
+    for (const name of ["lock", "lock.folder"])
+      await copyFile(join(directory, name), join(copy, name));
 
     await using _other = await files.lock(copy);
     await assert.rejects(files.lock(copy), { code: "disk" });
@@ -61,7 +72,9 @@ describe("directory lock", () => {
     const lock = await files.lock(longPath);
     // Simulates the view from another PID namespace.
     await writeFile(join(longPath, "lock"), "999999999 1 x\n");
-    await assert.rejects(files.lock(longPath), { message: /process 999999999 of another container uses it/ });
+    await assert.rejects(files.lock(longPath), {
+      message: /process 999999999 of another container uses it/,
+    });
 
     await lock[Symbol.asyncDispose]();
   });
@@ -70,23 +83,33 @@ describe("directory lock", () => {
     const library = join(directory, "nolink.so");
     const source = `#include <errno.h>
       int link(const char *from, const char *to) { (void)from; (void)to; errno = EPERM; return -1; }`;
-    if (spawnSync("cc", ["-shared", "-fPIC", "-o", library, "-xc", "-"], { input: source }).status !== 0) return cannotRun(t, "a C compiler");
+    if (
+      spawnSync("cc", ["-shared", "-fPIC", "-o", library, "-xc", "-"], { input: source }).status !==
+      0
+    )
+      return cannotRun(t, "a C compiler");
     const script = `
       import { RealFiles } from ${JSON.stringify(join(import.meta.dirname, "../../../../src/lib/platform/files.ts"))};
       const take = () => new RealFiles().lock(${JSON.stringify(directory)});
       const lock = await take();
       await take().catch(() => process.stdout.write("held"));
       await lock[Symbol.asyncDispose]();`;
-    const run = spawnSync(process.execPath, ["--import", "tsx", "--input-type=module", "-e", script], {
-      env: { ...process.env, LD_PRELOAD: library },
-      encoding: "utf8",
-    });
+    const run = spawnSync(
+      process.execPath,
+      ["--import", "tsx", "--input-type=module", "-e", script],
+      {
+        env: { ...process.env, LD_PRELOAD: library },
+        encoding: "utf8",
+      },
+    );
     assert.equal(run.stdout, "held", run.stderr);
   });
 
   it("is acquired by exactly one of several callers that find a stale lock", async () => {
     await writeFile(join(directory, "lock"), "999999999 1 x\n");
-    const outcomes = await Promise.allSettled(Array.from({ length: 8 }, () => files.lock(directory)));
+    const outcomes = await Promise.allSettled(
+      Array.from({ length: 8 }, () => files.lock(directory)),
+    );
     const won = outcomes.filter((outcome) => outcome.status === "fulfilled");
     assert.equal(won.length, 1);
     for (const outcome of won) await outcome.value[Symbol.asyncDispose]();

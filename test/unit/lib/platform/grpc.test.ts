@@ -9,12 +9,26 @@ import { SERVER_CERT, SERVER_KEY } from "../../../support/tls.ts";
 
 const grpc = new RealGrpcClient();
 const call = (target: string, changes: object = {}) =>
-  grpc.call({ target, tls: false, skipVerify: false, method: "/grpc.health.v1.Health/Check", message: Buffer.from([1, 2]), timeoutMs: 60_000, ...changes });
+  grpc.call({
+    target,
+    tls: false,
+    skipVerify: false,
+    method: "/grpc.health.v1.Health/Check",
+    message: Buffer.from([1, 2]),
+    timeoutMs: 60_000,
+    ...changes,
+  });
 
 /** Returns a stream handler that sends a body followed by trailers. */
-function respondWith(body: Buffer | readonly number[], trailers: Readonly<Record<string, string>>): (stream: ServerHttp2Stream) => void {
+function respondWith(
+  body: Buffer | readonly number[],
+  trailers: Readonly<Record<string, string>>,
+): (stream: ServerHttp2Stream) => void {
   return (stream) => {
-    stream.respond({ ":status": 200, "content-type": "application/grpc+proto" }, { waitForTrailers: true });
+    stream.respond(
+      { ":status": 200, "content-type": "application/grpc+proto" },
+      { waitForTrailers: true },
+    );
     stream.on("wantTrailers", () => stream.sendTrailers(trailers));
     stream.end(Buffer.from(body));
   };
@@ -27,15 +41,34 @@ describe("gRPC client", () => {
   /**
    * Server behaviors, with the grpc-go status code and message that a Consul 1.8.7 check reports.
    */
-  const rows: readonly (readonly [does: string, serve: (stream: ServerHttp2Stream) => void, code: number, words: string])[] = [
+  const rows: readonly (readonly [
+    does: string,
+    serve: (stream: ServerHttp2Stream) => void,
+    code: number,
+    words: string,
+  ])[] = [
     [
       "returns an error in its headers",
-      (s) => s.respond({ "content-type": "application/grpc", "grpc-status": "7", "grpc-message": "no%20entry" }, { endStream: true }),
+      (s) =>
+        s.respond(
+          { "content-type": "application/grpc", "grpc-status": "7", "grpc-message": "no%20entry" },
+          { endStream: true },
+        ),
       7,
       "no entry",
     ],
-    ["returns an error after a message", respondWith(SERVING, { "grpc-status": "99", "grpc-message": "odd" }), 99, "odd"],
-    ["returns an error with an invalid percent escape", respondWith([], { "grpc-status": "16", "grpc-message": "who%3F %zz n%C3%A4h" }), 16, "who? %zz näh"],
+    [
+      "returns an error after a message",
+      respondWith(SERVING, { "grpc-status": "99", "grpc-message": "odd" }),
+      99,
+      "odd",
+    ],
+    [
+      "returns an error with an invalid percent escape",
+      respondWith([], { "grpc-status": "16", "grpc-message": "who%3F %zz n%C3%A4h" }),
+      16,
+      "who? %zz näh",
+    ],
     [
       "returns HTTP 404",
       (s) => s.respond({ ":status": 404, "content-type": "text/plain" }, { endStream: true }),
@@ -48,7 +81,12 @@ describe("gRPC client", () => {
       14,
       'Service Unavailable: HTTP status code 503; transport: received the unexpected content-type "text/html"',
     ],
-    ["returns HTTP 401", (s) => s.respond({ ":status": 401 }, { endStream: true }), 16, "Unauthorized: HTTP status code 401; transport: missing content-type field"],
+    [
+      "returns HTTP 401",
+      (s) => s.respond({ ":status": 401 }, { endStream: true }),
+      16,
+      "Unauthorized: HTTP status code 401; transport: missing content-type field",
+    ],
     [
       "returns HTML",
       (s) => s.respond({ ":status": 200, "content-type": "text/html" }, { endStream: true }),
@@ -70,18 +108,48 @@ describe("gRPC client", () => {
       13,
       "grpc: compressed flag set with identity or empty encoding",
     ],
-    ["sends a truncated message", respondWith([0, 0, 0, 0, 9, 8, 1], { "grpc-status": "0" }), 13, "unexpected EOF"],
-    ["sends a truncated message header", respondWith([0, 0, 0], { "grpc-status": "0" }), 13, "unexpected EOF"],
-    ["sends two messages", respondWith([...SERVING, ...SERVING], { "grpc-status": "0" }), 2, "grpc: client streaming protocol violation: get <nil>, want <EOF>"],
-    ["sends an oversized message", respondWith(OVER_LONG, { "grpc-status": "0" }), 8, "grpc: received message larger than max (5242880 vs. 4194304)"],
+    [
+      "sends a truncated message",
+      respondWith([0, 0, 0, 0, 9, 8, 1], { "grpc-status": "0" }),
+      13,
+      "unexpected EOF",
+    ],
+    [
+      "sends a truncated message header",
+      respondWith([0, 0, 0], { "grpc-status": "0" }),
+      13,
+      "unexpected EOF",
+    ],
+    [
+      "sends two messages",
+      respondWith([...SERVING, ...SERVING], { "grpc-status": "0" }),
+      2,
+      "grpc: client streaming protocol violation: get <nil>, want <EOF>",
+    ],
+    [
+      "sends an oversized message",
+      respondWith(OVER_LONG, { "grpc-status": "0" }),
+      8,
+      "grpc: received message larger than max (5242880 vs. 4194304)",
+    ],
     [
       "sends a malformed status",
       respondWith(SERVING, { "grpc-status": "x" }),
       13,
       'transport: malformed grpc-status: strconv.Atoi: parsing "x": invalid syntax',
     ],
-    ["refuses the stream", (s) => s.close(http2.constants.NGHTTP2_REFUSED_STREAM), 14, "stream terminated by RST_STREAM with error code: REFUSED_STREAM"],
-    ["resets the stream", (s) => s.close(http2.constants.NGHTTP2_INTERNAL_ERROR), 13, "stream terminated by RST_STREAM with error code: INTERNAL_ERROR"],
+    [
+      "refuses the stream",
+      (s) => s.close(http2.constants.NGHTTP2_REFUSED_STREAM),
+      14,
+      "stream terminated by RST_STREAM with error code: REFUSED_STREAM",
+    ],
+    [
+      "resets the stream",
+      (s) => s.close(http2.constants.NGHTTP2_INTERNAL_ERROR),
+      13,
+      "stream terminated by RST_STREAM with error code: INTERNAL_ERROR",
+    ],
     ["closes the connection", (s) => s.session?.destroy(), 14, "transport is closing"],
   ];
   for (const [does, serve, code, words] of rows) {
@@ -100,7 +168,13 @@ describe("gRPC client", () => {
     const seen: unknown[] = [];
     const server = http2.createServer();
     server.on("stream", (stream, headers) => {
-      seen.push(headers[":path"], headers[":authority"], headers["content-type"], headers["te"], headers["grpc-timeout"]);
+      seen.push(
+        headers[":path"],
+        headers[":authority"],
+        headers["content-type"],
+        headers["te"],
+        headers["grpc-timeout"],
+      );
       stream.on("data", (chunk: Buffer) => {
         seen.push([...chunk]);
         respondWith(chunk.length === 7 ? SERVING : [], { "grpc-status": "0" })(stream);
@@ -109,8 +183,19 @@ describe("gRPC client", () => {
     const target = await listenOnFreePort(server);
     const { code, reply } = await call(target);
     assert.deepEqual([code, [...(reply ?? [])]], [0, [8, 1]]);
-    assert.deepEqual(seen, ["/grpc.health.v1.Health/Check", target, "application/grpc", "trailers", "60000m", [0, 0, 0, 0, 2, 1, 2]]);
-    assert.deepEqual(await call(target, { message: new Uint8Array() }), { code: 0, message: "", reply: undefined });
+    assert.deepEqual(seen, [
+      "/grpc.health.v1.Health/Check",
+      target,
+      "application/grpc",
+      "trailers",
+      "60000m",
+      [0, 0, 0, 0, 2, 1, 2],
+    ]);
+    assert.deepEqual(await call(target, { message: new Uint8Array() }), {
+      code: 0,
+      message: "",
+      reply: undefined,
+    });
   });
 
   it("times out at every stage of a call", async () => {
@@ -128,7 +213,15 @@ describe("gRPC client", () => {
       const late = await call(await held(server), { timeoutMs: 300 });
       assert.deepEqual([late.code, late.message], [4, "context deadline exceeded"]);
     }
-    assert.equal((await call(await held(net.createServer((socket) => socket.on("error", () => undefined))), { tls: true, timeoutMs: 300 })).code, 4);
+    assert.equal(
+      (
+        await call(await held(net.createServer((socket) => socket.on("error", () => undefined))), {
+          tls: true,
+          timeoutMs: 300,
+        })
+      ).code,
+      4,
+    );
   });
 
   it("reports protocol and TLS mismatches", async () => {
@@ -139,10 +232,15 @@ describe("gRPC client", () => {
           socket.once("data", () => socket.end(text));
         }),
       );
-    const words = async (target: string, changes: object = {}): Promise<string> => (await call(target, changes)).message;
-    assert.equal(await words(await startRawServer("HTTP/1.1 400 Bad Request\r\n\r\n")), "connection closed");
+    const words = async (target: string, changes: object = {}): Promise<string> =>
+      (await call(target, changes)).message;
+    assert.equal(
+      await words(await startRawServer("HTTP/1.1 400 Bad Request\r\n\r\n")),
+      "connection closed",
+    );
     assert.equal(await words(await startRawServer("garbage")), "connection closed");
-    const handshake = (why: string): string => `connection error: desc = "transport: authentication handshake failed: ${why}"`;
+    const handshake = (why: string): string =>
+      `connection error: desc = "transport: authentication handshake failed: ${why}"`;
     assert.equal(
       await words(await startRawServer("HTTP/1.1 400 Bad Request\r\n\r\n"), { tls: true }),
       handshake("tls: first record does not look like a TLS handshake"),
@@ -151,7 +249,10 @@ describe("gRPC client", () => {
     secure.on("sessionError", () => undefined);
     const target = await listenOnFreePort(secure);
     assert.equal(await words(target), "connection closed");
-    assert.equal(await words(target, { tls: true }), handshake("x509: certificate signed by unknown authority"));
+    assert.equal(
+      await words(target, { tls: true }),
+      handshake("x509: certificate signed by unknown authority"),
+    );
   });
 
   it("reports unreachable or invalid targets like Go's net.Dial", async () => {
@@ -165,13 +266,19 @@ describe("gRPC client", () => {
     ];
     for (const [target, why] of rows) {
       const { code, message } = await call(target);
-      assert.deepEqual([code, message], [14, `connection error: desc = "transport: Error while dialing ${why}"`]);
+      assert.deepEqual(
+        [code, message],
+        [14, `connection error: desc = "transport: Error while dialing ${why}"`],
+      );
     }
   });
 });
 
 describe("parseGoAddress (Go net.SplitHostPort)", () => {
-  const rows: readonly (readonly [text: string, found: { readonly host: string; readonly port: number } | string])[] = [
+  const rows: readonly (readonly [
+    text: string,
+    found: { readonly host: string; readonly port: number } | string,
+  ])[] = [
     ["a:1", { host: "a", port: 1 }],
     [":1", { host: "", port: 1 }],
     ["a:", { host: "a", port: 0 }],
@@ -184,5 +291,7 @@ describe("parseGoAddress (Go net.SplitHostPort)", () => {
     ["::1", "dial tcp: address ::1: too many colons in address"],
     ["a]:1", "dial tcp: address a]:1: unexpected ']' in address"],
   ];
-  for (const [text, found] of rows) it(`parses ${text} as ${JSON.stringify(found)}`, () => assert.deepEqual(parseGoAddress(text), found));
+  for (const [text, found] of rows)
+    it(`parses ${text} as ${JSON.stringify(found)}`, () =>
+      assert.deepEqual(parseGoAddress(text), found));
 });

@@ -12,13 +12,16 @@ const MONTH_MS = 720 * 3_600_000;
 
 /** Starts a server that responds, after a delay, with the Authorization header of the request. */
 async function startEchoServer(t: TestContext) {
-  const server = createServer((request, response) => setTimeout(() => response.end(request.headers.authorization), 20)).listen(0, "127.0.0.1");
+  const server = createServer((request, response) =>
+    setTimeout(() => response.end(request.headers.authorization), 20),
+  ).listen(0, "127.0.0.1");
   await once(server, "listening");
   t.after(() => server.close());
   return `127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-const get = (url: string) => new RealWebClient().ask({ method: "GET", url, headers: [], timeoutMs: MONTH_MS, keepBytes: 99 });
+const get = (url: string) =>
+  new RealWebClient().ask({ method: "GET", url, headers: [], timeoutMs: MONTH_MS, keepBytes: 99 });
 
 describe("a timeout of a month", () => {
   it("fires after a month", (t) => {
@@ -35,7 +38,11 @@ describe("a timeout of a month", () => {
 
   it("does not interrupt an HTTP request or a program", async (t) => {
     assert.equal((await get(`http://${await startEchoServer(t)}/`)).status, 200);
-    const { exitCode } = await new RealProcesses().run({ command: ["sleep", "0.05"], timeoutMs: MONTH_MS, keepBytes: 0 });
+    const { exitCode } = await new RealProcesses().run({
+      command: ["sleep", "0.05"],
+      timeoutMs: MONTH_MS,
+      keepBytes: 0,
+    });
     assert.equal(exitCode, 0);
   });
 
@@ -43,7 +50,13 @@ describe("a timeout of a month", () => {
     const allowed = /^src\/(ui\/|lib\/platform\/(dial\/timer|loop-lag|runtime-metrics)\.ts)/;
     const calls = listProjectFiles()
       .filter((path) => /^src\/.*\.ts$/.test(path) && !allowed.test(path))
-      .flatMap((path) => [...readProjectFile(path).matchAll(/(?<![.\w])(?:setTimeout|setInterval|AbortSignal\.timeout)\(.*/g)].map(([call]) => `${path}: ${call}`));
+      .flatMap((path) =>
+        [
+          ...readProjectFile(path).matchAll(
+            /(?<![.\w])(?:setTimeout|setInterval|AbortSignal\.timeout)\(.*/g,
+          ),
+        ].map(([call]) => `${path}: ${call}`),
+      );
     assert.deepEqual(
       calls.filter((call) => !/\b([A-Z_]+_MS|\d+)\)/.test(call)),
       [],
@@ -58,8 +71,15 @@ describe("a URL with credentials", () => {
   });
 
   it("has its password masked in errors", async () => {
-    for (const url of ["http://bob:secret@127.0.0.1:0/", "http://bob:secret@[/", "ftp://bob:secret@127.0.0.1/"]) {
-      await assert.rejects(get(url), ({ message }: Error) => message.includes("bob:***@") && !message.includes("secret"));
+    for (const url of [
+      "http://bob:secret@127.0.0.1:0/",
+      "http://bob:secret@[/",
+      "ftp://bob:secret@127.0.0.1/",
+    ]) {
+      await assert.rejects(
+        get(url),
+        ({ message }: Error) => message.includes("bob:***@") && !message.includes("secret"),
+      );
     }
   });
 });

@@ -3,7 +3,11 @@ import { mkdtemp, rm, stat, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { parseAddress, type RealPlatform, createRealPlatform } from "../../../../src/lib/platform/index.ts";
+import {
+  createRealPlatform,
+  parseAddress,
+  type RealPlatform,
+} from "../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { until } from "../../../support/until.ts";
 
@@ -17,7 +21,9 @@ const lines: string[] = [];
 
 before(async () => {
   directory = await mkdtemp(join(tmpdir(), "kvorum-platform-"));
-  platform = createRealPlatform(scope, { log: { level: "info", write: (text) => void lines.push(text) } });
+  platform = createRealPlatform(scope, {
+    log: { level: "info", write: (text) => void lines.push(text) },
+  });
 });
 after(async () => {
   await scope[Symbol.asyncDispose]();
@@ -48,10 +54,12 @@ describe("random", () => {
     }
     assert.deepEqual([...counts.keys()], [0, 1, 2]);
     // Eight standard deviations from 3000.
-    for (const count of counts.values()) assert.ok(count > 2600 && count < 3400, `${count} of 9000`);
+    for (const count of counts.values())
+      assert.ok(count > 2600 && count < 3400, `${count} of 9000`);
     for (let at = 0; at < 1000; at++) assert.ok(platform.random.int(2 ** 48) < 2 ** 48);
     assert.equal(platform.random.int(1), 0);
-    for (const count of [0, 1, 16, 1023, 5000]) assert.equal(platform.random.bytes(count).length, count);
+    for (const count of [0, 1, 16, 1023, 5000])
+      assert.equal(platform.random.bytes(count).length, count);
     assert.notDeepEqual(platform.random.bytes(16), platform.random.bytes(16));
     assert.throws(() => platform.random.int(0));
   });
@@ -109,9 +117,14 @@ describe("network", () => {
       return { onData: count, onClose: () => {} };
     });
     const none = { onData: () => {}, onClose: () => {} };
-    const connection = await platform.network.connect(listener.address, () => ({ ...none, onDrain }), CONNECT_MS);
+    const connection = await platform.network.connect(
+      listener.address,
+      () => ({ ...none, onDrain }),
+      CONNECT_MS,
+    );
     let sent = 0;
-    for (let goesOn = true; goesOn; sent += 1_000_000) goesOn = connection.write(Buffer.alloc(1_000_000));
+    for (let goesOn = true; goesOn; sent += 1_000_000)
+      goesOn = connection.write(Buffer.alloc(1_000_000));
     assert.ok(connection.buffered > 0);
     await until("all data has been received", () => drained && received === sent);
     assert.equal(connection.buffered, 0);
@@ -127,15 +140,23 @@ describe("network", () => {
       code: "unavailable",
       message: /^Cannot connect to 127\.0\.0\.1:1: /,
     });
-    await assert.rejects(platform.network.listen(listener.address, handlers), { code: "unavailable", message: /EADDRINUSE/ });
-    await assert.rejects(platform.network.listen("203.0.113.1:0", handlers), { code: "unavailable" });
-    await assert.rejects(platform.network.connect("nonsense", handlers, CONNECT_MS), { code: "bad-request" });
+    await assert.rejects(platform.network.listen(listener.address, handlers), {
+      code: "unavailable",
+      message: /EADDRINUSE/,
+    });
+    await assert.rejects(platform.network.listen("203.0.113.1:0", handlers), {
+      code: "unavailable",
+    });
+    await assert.rejects(platform.network.connect("nonsense", handlers, CONNECT_MS), {
+      code: "bad-request",
+    });
   });
 
   it("parses IPv4 and IPv6 addresses", () => {
     assert.deepEqual(parseAddress("10.0.0.1:8300"), { host: "10.0.0.1", port: 8300 });
     assert.deepEqual(parseAddress("[::1]:8300"), { host: "::1", port: 8300 });
-    for (const address of ["10.0.0.1", "a:b", "::1:8300", "x:70000", ""]) assert.throws(() => parseAddress(address), { code: "bad-request" });
+    for (const address of ["10.0.0.1", "a:b", "::1:8300", "x:70000", ""])
+      assert.throws(() => parseAddress(address), { code: "bad-request" });
   });
 });
 
@@ -148,7 +169,9 @@ describe("files", () => {
     await files.makeFolder(closed, { private: true });
     await files.replace(join(open, "key"), Buffer.from("secret"));
     await files.replace(join(open, "key"), Buffer.from("another"));
-    const modes = await Promise.all([closed, join(open, "key")].map(async (path) => (await stat(path)).mode & 0o077));
+    const modes = await Promise.all(
+      [closed, join(open, "key")].map(async (path) => (await stat(path)).mode & 0o077),
+    );
     assert.deepEqual(modes, [0, 0]);
   });
 
@@ -178,9 +201,18 @@ describe("files", () => {
   it("fails with code disk and the path", async () => {
     const { files } = platform;
     await writeFile(join(directory, "plain"), "");
-    await assert.rejects(files.create(join(directory, "none", "x")), { code: "disk", message: /^Cannot create ".*none\/x": ENOENT/ });
-    await assert.rejects(files.readAt(join(directory, "none"), 0, 1), { code: "disk", message: /^Cannot read ".*none": ENOENT/ });
-    await assert.rejects(files.list(join(directory, "plain")), { code: "disk", message: /ENOTDIR/ });
+    await assert.rejects(files.create(join(directory, "none", "x")), {
+      code: "disk",
+      message: /^Cannot create ".*none\/x": ENOENT/,
+    });
+    await assert.rejects(files.readAt(join(directory, "none"), 0, 1), {
+      code: "disk",
+      message: /^Cannot read ".*none": ENOENT/,
+    });
+    await assert.rejects(files.list(join(directory, "plain")), {
+      code: "disk",
+      message: /ENOTDIR/,
+    });
   });
 });
 
@@ -189,7 +221,13 @@ describe("log", () => {
     lines.length = 0;
     const logger = platform.log.logger.named("server").named("raft");
     logger.debug("not seen");
-    logger.info("entering follower state", { follower: "Node at 1", leader: "", n: 3, none: undefined, ok: true });
+    logger.info("entering follower state", {
+      follower: "Node at 1",
+      leader: "",
+      n: 3,
+      none: undefined,
+      ok: true,
+    });
     platform.setLogLevel("error");
     logger.warn("not seen");
     platform.setLogLevel("trace");
@@ -206,16 +244,30 @@ describe("log", () => {
   it("prints JSON with Consul's field names", async () => {
     await using own = new Scope();
     const printed: string[] = [];
-    const json = createRealPlatform(own, { log: { level: "info", json: true, write: (text) => void printed.push(text) } });
+    const json = createRealPlatform(own, {
+      log: { level: "info", json: true, write: (text) => void printed.push(text) },
+    });
     json.log.logger.warn("careful", { service: "a b" });
     const line = JSON.parse(printed[0] ?? "");
-    assert.deepEqual({ ...line, "@timestamp": 0 }, { "@level": "warn", "@message": "careful", "@module": "agent", "@timestamp": 0, service: "a b" });
+    assert.deepEqual(
+      { ...line, "@timestamp": 0 },
+      {
+        "@level": "warn",
+        "@message": "careful",
+        "@module": "agent",
+        "@timestamp": 0,
+        service: "a b",
+      },
+    );
     assert.match(line["@timestamp"], /^\d{4}-.*\.\d{6}Z$/);
   });
 
   it("delivers lines at a listener's level until it is disposed", () => {
     const events: string[] = [];
-    const listening = platform.log.listen("debug", (line) => void events.push(`${line.level} ${line.message}`));
+    const listening = platform.log.listen(
+      "debug",
+      (line) => void events.push(`${line.level} ${line.message}`),
+    );
     platform.log.logger.debug("one");
     platform.log.logger.trace("two");
     listening[Symbol.dispose]();

@@ -18,7 +18,10 @@ describe("the output of a program", () => {
       setImmediate(() => stall(PROCESS_LINGER_MS + 50));
     };
     const first = processes.run({ ...common, command: ["/bin/echo", "first"], onOutput });
-    const second = processes.run({ ...common, command: ["/bin/sh", "-c", "sleep 0.3; echo second"] });
+    const second = processes.run({
+      ...common,
+      command: ["/bin/sh", "-c", "sleep 0.3; echo second"],
+    });
     await new Promise((resolve) => process.nextTick(resolve)); // Both have been spawned.
     stall(100);
     await first;

@@ -10,7 +10,14 @@ function createTask() {
   const failures: unknown[] = [];
   const recurring = new RecurringTask({
     clock,
-    run: () => new Promise((resolve, reject) => void runs.push({ at: clock.now(), end: (error) => (error === undefined ? resolve() : reject(error)) })),
+    run: () =>
+      new Promise(
+        (resolve, reject) =>
+          void runs.push({
+            at: clock.now(),
+            end: (error) => (error === undefined ? resolve() : reject(error)),
+          }),
+      ),
     pauseMs: () => 100,
     failed: (error) => failures.push(error),
   });

@@ -2,8 +2,12 @@ import assert from "node:assert/strict";
 import { createServer, request } from "node:http";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import { startStandbyServer, listenAtPath, stopStandbyServer } from "../../../../src/lib/platform/index.ts";
-import { removeDirectory, createTempDirectory } from "../../../support/processes.ts";
+import {
+  listenAtPath,
+  startStandbyServer,
+  stopStandbyServer,
+} from "../../../../src/lib/platform/index.ts";
+import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 import { until } from "../../../support/until.ts";
 
 function post(socketPath: string, path: string): Promise<string> {

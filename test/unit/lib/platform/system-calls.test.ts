@@ -5,7 +5,7 @@ import { connect, createServer, type Socket } from "node:net";
 import { after, before, describe, it } from "node:test";
 import { keepAlive } from "../../../../src/lib/platform/keep-alive.ts";
 import { RealNetwork } from "../../../../src/lib/platform/network.ts";
-import { type SystemCalls, loadSystemCalls } from "../../../../src/lib/platform/system-calls.ts";
+import { loadSystemCalls, type SystemCalls } from "../../../../src/lib/platform/system-calls.ts";
 import { cannotRun } from "../../../support/missing.ts";
 
 describe("system calls", () => {
@@ -44,7 +44,10 @@ describe("system calls", () => {
       client.connect(Number(socket.address.split(":").at(-1)), destination);
       await once(client, "connect");
       client.send("a");
-      assert.deepEqual([String((await once(client, "message"))[0]), String((await once(client, "message"))[0])], ["now a", "later a"]);
+      assert.deepEqual(
+        [String((await once(client, "message"))[0]), String((await once(client, "message"))[0])],
+        ["now a", "later a"],
+      );
       assert.equal(senders.length, 1);
     });
   }
@@ -55,10 +58,15 @@ describe("system calls", () => {
     after(() => other.close());
     await once(other, "listening");
     const handlers = { onMessage: () => undefined, onSendFailed: () => undefined };
-    await assert.rejects(new RealNetwork().bindDatagrams(`0.0.0.0:${other.address().port}`, handlers, { answers: true }), {
-      code: "unavailable",
-      message: /EADDRINUSE/,
-    });
+    await assert.rejects(
+      new RealNetwork().bindDatagrams(`0.0.0.0:${other.address().port}`, handlers, {
+        answers: true,
+      }),
+      {
+        code: "unavailable",
+        message: /EADDRINUSE/,
+      },
+    );
   });
 
   it("keepalive drops an idle connection after five minutes without a response", async (t) => {
@@ -70,7 +78,9 @@ describe("system calls", () => {
     const address = server.address();
     assert(typeof address === "object" && address !== null);
     const client = connect(address.port, "127.0.0.1");
-    const [socket] = (await once(server, "connection")) as [Socket & { readonly _handle: { readonly fd: number } }];
+    const [socket] = (await once(server, "connection")) as [
+      Socket & { readonly _handle: { readonly fd: number } },
+    ];
     keepAlive(socket); // The first call may only start loading the bindings.
     await new Promise((resolve) => setImmediate(resolve));
 

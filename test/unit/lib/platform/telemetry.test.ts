@@ -1,25 +1,52 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { type Connection, type Network, createRealPlatform } from "../../../../src/lib/platform/index.ts";
+import {
+  type Connection,
+  createRealPlatform,
+  type Network,
+} from "../../../../src/lib/platform/index.ts";
 import { TELEMETRY_SAMPLES_MAX } from "../../../../src/lib/platform/limits.ts";
 import { MetricFilter } from "../../../../src/lib/platform/metric-filter.ts";
 import { RealMetrics } from "../../../../src/lib/platform/metrics.ts";
-import { TelemetryExporter, type TelemetryTargets } from "../../../../src/lib/platform/telemetry/exporter.ts";
+import {
+  TelemetryExporter,
+  type TelemetryTargets,
+} from "../../../../src/lib/platform/telemetry/exporter.ts";
 import { packDatagrams } from "../../../../src/lib/platform/telemetry/statsd.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { ManualClock } from "../../../support/hand-clock.ts";
 import { until } from "../../../support/until.ts";
 
-const NONE: TelemetryTargets = { statsdAddress: "", dogstatsdAddress: "", dogstatsdTags: [], statsiteAddress: "" };
+const NONE: TelemetryTargets = {
+  statsdAddress: "",
+  dogstatsdAddress: "",
+  dogstatsdTags: [],
+  statsiteAddress: "",
+};
 
 /** Creates metrics that are exported over real sockets, flushed every 100 ms of a manual clock. */
-function createExportedMetrics(scope: Scope, targets: Partial<TelemetryTargets>, network?: Network): { readonly metrics: RealMetrics; readonly turn: () => void } {
+function createExportedMetrics(
+  scope: Scope,
+  targets: Partial<TelemetryTargets>,
+  network?: Network,
+): { readonly metrics: RealMetrics; readonly turn: () => void } {
   const clock = new ManualClock();
   const platform = createRealPlatform(scope, { log: { level: "error", write: () => undefined } });
   const metrics = new RealMetrics({ clock, prefix: "consul", hostName: "vm" });
   const style = { prefix: "consul", hostName: "vm" };
   const logger = platform.log.logger;
-  metrics.setSink(scope.use(new TelemetryExporter({ targets: { ...NONE, ...targets }, style, network: network ?? platform.network, clock, logger, metrics })));
+  metrics.setSink(
+    scope.use(
+      new TelemetryExporter({
+        targets: { ...NONE, ...targets },
+        style,
+        network: network ?? platform.network,
+        clock,
+        logger,
+        metrics,
+      }),
+    ),
+  );
   let now = 0;
   return {
     metrics,
@@ -31,10 +58,17 @@ function createExportedMetrics(scope: Scope, targets: Partial<TelemetryTargets>,
 }
 
 /** Starts a UDP receiver on a free port. */
-async function startUdpReceiver(scope: Scope): Promise<{ readonly address: string; readonly heard: string[] }> {
-  const { network } = createRealPlatform(scope, { log: { level: "error", write: () => undefined } });
+async function startUdpReceiver(
+  scope: Scope,
+): Promise<{ readonly address: string; readonly heard: string[] }> {
+  const { network } = createRealPlatform(scope, {
+    log: { level: "error", write: () => undefined },
+  });
   const heard: string[] = [];
-  const socket = await network.bindDatagrams("127.0.0.1:0", { onMessage: (bytes) => heard.push(bytes.toString()), onSendFailed: () => undefined });
+  const socket = await network.bindDatagrams("127.0.0.1:0", {
+    onMessage: (bytes) => heard.push(bytes.toString()),
+    onSendFailed: () => undefined,
+  });
   scope.use(socket);
   return { address: socket.address, heard };
 }
@@ -77,7 +111,10 @@ describe("StatsD exporter", () => {
   it("sends tags and no host name to DogStatsD", async () => {
     await using scope = new Scope();
     const { address, heard } = await startUdpReceiver(scope);
-    const { metrics, turn } = createExportedMetrics(scope, { dogstatsdAddress: address, dogstatsdTags: ["env:test"] });
+    const { metrics, turn } = createExportedMetrics(scope, {
+      dogstatsdAddress: address,
+      dogstatsdTags: ["env:test"],
+    });
     metrics.counter("fsm.session", "h", { op: "create" }).add(1);
     metrics.gauge("session_ttl.active", "h").set(3);
 
@@ -86,15 +123,25 @@ describe("StatsD exporter", () => {
       return heard.length > 0;
     });
 
-    assert.deepEqual(heard[0]?.split("\n"), ["consul.fsm.session:1|c|#env:test,op:create", "consul.session_ttl.active:3.000000|g|#env:test", ""]);
+    assert.deepEqual(heard[0]?.split("\n"), [
+      "consul.fsm.session:1|c|#env:test,op:create",
+      "consul.session_ttl.active:3.000000|g|#env:test",
+      "",
+    ]);
   });
 
   it("fills datagrams up to 1,400 bytes", () => {
-    const lines = Array.from({ length: 100 }, (_, at) => `consul.some.name.number.${at}:1.000000|c`);
+    const lines = Array.from(
+      { length: 100 },
+      (_, at) => `consul.some.name.number.${at}:1.000000|c`,
+    );
     const datagrams = packDatagrams([...lines, "x".repeat(2_000)]);
     assert.ok(datagrams.every(({ length }) => length <= 1_400));
     assert.equal(datagrams.map(String).join(""), `${lines.join("\n")}\n`);
-    assert.equal(datagrams.length, Math.ceil(datagrams.reduce((sum, { length }) => sum + length, 0) / 1_400));
+    assert.equal(
+      datagrams.length,
+      Math.ceil(datagrams.reduce((sum, { length }) => sum + length, 0) / 1_400),
+    );
   });
 
   it("drops and counts samples beyond the buffer limit without blocking", async () => {
@@ -114,7 +161,9 @@ describe("StatsD exporter", () => {
 describe("statsite exporter", () => {
   it("sends over TCP and reconnects after a disconnect", async () => {
     await using scope = new Scope();
-    const { network } = createRealPlatform(scope, { log: { level: "error", write: () => undefined } });
+    const { network } = createRealPlatform(scope, {
+      log: { level: "error", write: () => undefined },
+    });
     const heard: string[] = [];
     let open: Connection | undefined;
     let connections = 0;
@@ -145,7 +194,12 @@ describe("statsite exporter", () => {
 });
 
 describe("MetricFilter", () => {
-  const cases: readonly (readonly [passByDefault: boolean, rules: readonly string[], name: string, passes: boolean])[] = [
+  const cases: readonly (readonly [
+    passByDefault: boolean,
+    rules: readonly string[],
+    name: string,
+    passes: boolean,
+  ])[] = [
     [true, [], "consul.raft.apply", true],
     [false, [], "consul.raft.apply", false],
     [true, ["-consul.raft"], "consul.raft.apply", false],
@@ -166,10 +220,17 @@ describe("MetricFilter", () => {
     const shown = async (): Promise<readonly unknown[]> => {
       const { Counters, Gauges } = metrics.report();
       const { text } = await metrics.prometheus();
-      return [...Counters.map(({ Name }) => Name), ...Gauges.map(({ Name }) => Name), /consul_raft_apply/.test(text), /consul_raft_last_index/.test(text)];
+      return [
+        ...Counters.map(({ Name }) => Name),
+        ...Gauges.map(({ Name }) => Name),
+        /consul_raft_apply/.test(text),
+        /consul_raft_last_index/.test(text),
+      ];
     };
 
-    metrics.filter(new MetricFilter({ passByDefault: true, rules: ["-consul.raft.apply", "-consul.vm.raft"] }));
+    metrics.filter(
+      new MetricFilter({ passByDefault: true, rules: ["-consul.raft.apply", "-consul.vm.raft"] }),
+    );
     metrics.counter("raft.apply", "h").add(1);
     metrics.counter("raft.barrier", "h");
     assert.deepEqual(await shown(), ["consul.raft.barrier", false, false]);

@@ -8,7 +8,7 @@ import type { Logger } from "../../../../src/lib/platform/index.ts";
 import { loadSystemCalls } from "../../../../src/lib/platform/system-calls.ts";
 import { UnixSender } from "../../../../src/lib/platform/telemetry/unix-sender.ts";
 import { cannotRun } from "../../../support/missing.ts";
-import { removeDirectory, createTempDirectory } from "../../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 import { until } from "../../../support/until.ts";
 
 const RECEIVER = `
@@ -23,7 +23,8 @@ describe("UnixSender", () => {
   after(() => removeDirectory(folder));
 
   it("warns once while the receiver is absent, and delivers as soon as it starts", async (t) => {
-    if ((await loadSystemCalls()) === undefined) return cannotRun(t, "Linux with the package koffi");
+    if ((await loadSystemCalls()) === undefined)
+      return cannotRun(t, "Linux with the package koffi");
     const warnings: string[] = [];
     const logger = { warn: (message: string) => void warnings.push(message) } as unknown as Logger;
     const path = join(folder, "dsd.socket");
@@ -32,9 +33,12 @@ describe("UnixSender", () => {
     assert.deepEqual([sender.send(["a:1|c"]), sender.send(["a:1|c"])], [false, false]);
     assert.equal(warnings.length, 1);
 
-    const receiver = spawn("python3", ["-c", RECEIVER, path], { stdio: ["ignore", "pipe", "inherit"] });
+    const receiver = spawn("python3", ["-c", RECEIVER, path], {
+      stdio: ["ignore", "pipe", "inherit"],
+    });
     after(() => receiver.kill("SIGKILL"));
-    if ((await Promise.race([once(receiver, "spawn"), once(receiver, "error")])).length > 0) return cannotRun(t, "Python 3, as a receiver of datagrams");
+    if ((await Promise.race([once(receiver, "spawn"), once(receiver, "error")])).length > 0)
+      return cannotRun(t, "Python 3, as a receiver of datagrams");
     const lines = createInterface({ input: receiver.stdout })[Symbol.asyncIterator]();
     assert.equal((await lines.next()).value, "ready");
     assert.equal(sender.send(["a:1|c", "b:2|g"]), true);

@@ -5,7 +5,11 @@ import { connect, createServer } from "node:net";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { listenAtPath } from "../../../../src/lib/platform/index.ts";
-import { RunningProgram, removeDirectory, createTempDirectory } from "../../../support/processes.ts";
+import {
+  createTempDirectory,
+  RunningProgram,
+  removeDirectory,
+} from "../../../support/processes.ts";
 import { until } from "../../../support/until.ts";
 
 describe("listenAtPath", () => {
@@ -19,7 +23,11 @@ describe("listenAtPath", () => {
 
   it("replaces the socket of a killed process, but not one that is in use", async () => {
     const path = join(directory, "socket");
-    const killed = new RunningProgram({ command: process.execPath, args: ["-e", LISTENER, path], logFile: join(directory, "log") });
+    const killed = new RunningProgram({
+      command: process.execPath,
+      args: ["-e", LISTENER, path],
+      logFile: join(directory, "log"),
+    });
     const isOpen = () =>
       new Promise<boolean>((resolve) => {
         const probe = connect({ path }, () => resolve(true)).on("error", () => resolve(false));
@@ -48,6 +56,9 @@ describe("listenAtPath", () => {
       listenAtPath(createServer(), path, { user: "", group: "", mode: "rw" }),
       /invalid unix_sockets.mode "rw": expected an octal number such as 0660/,
     );
-    await assert.rejects(listenAtPath(createServer(), path, { user: "", group: "no such group", mode: "" }), /invalid unix_sockets.group: .*no such group/);
+    await assert.rejects(
+      listenAtPath(createServer(), path, { user: "", group: "no such group", mode: "" }),
+      /invalid unix_sockets.group: .*no such group/,
+    );
   });
 });

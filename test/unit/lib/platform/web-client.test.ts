@@ -5,30 +5,47 @@ import { connect, createServer } from "node:net";
 import { after, describe, it } from "node:test";
 import { RealWebClient } from "../../../../src/lib/platform/web-client.ts";
 import { listenOnFreePort } from "../../../support/listening.ts";
-import { TEST_CA_CERT, SERVER_CERT, SERVER_KEY } from "../../../support/tls.ts";
+import { SERVER_CERT, SERVER_KEY, TEST_CA_CERT } from "../../../support/tls.ts";
 
 const web = new RealWebClient();
-const send = (url: string, changes: object = {}) => web.ask({ method: "GET", url, headers: [], timeoutMs: 20_000, keepBytes: 100, ...changes });
+const send = (url: string, changes: object = {}) =>
+  web.ask({ method: "GET", url, headers: [], timeoutMs: 20_000, keepBytes: 100, ...changes });
 
 describe("lenient response parsing, as in Go's client", () => {
   const responses: readonly (readonly [what: string, answer: string, body: string])[] = [
-    ["20 KB of headers", `HTTP/1.1 200 OK\r\n${`X-Policy: ${"a".repeat(1000)}\r\n`.repeat(20)}Content-Length: 2\r\n\r\nok`, "ok"],
+    [
+      "20 KB of headers",
+      `HTTP/1.1 200 OK\r\n${`X-Policy: ${"a".repeat(1000)}\r\n`.repeat(20)}Content-Length: 2\r\n\r\nok`,
+      "ok",
+    ],
     ["LF line endings", "HTTP/1.1 200 OK\nContent-Length: 2\n\nok", "ok"],
     ["a body shorter than Content-Length", "HTTP/1.1 200 OK\r\nContent-Length: 20\r\n\r\nok", "ok"],
-    ["a control character in a value", "HTTP/1.1 200 OK\r\nX-Name: a\x01b\r\nContent-Length: 2\r\n\r\nok", "ok"],
+    [
+      "a control character in a value",
+      "HTTP/1.1 200 OK\r\nX-Name: a\x01b\r\nContent-Length: 2\r\n\r\nok",
+      "ok",
+    ],
     ["no reason phrase", "HTTP/1.0 200\r\n\r\nok", "ok"],
-    ["both Content-Length and chunked encoding", "HTTP/1.1 200 OK\r\nContent-Length: 9\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nok\r\n0\r\n\r\n", "ok"],
+    [
+      "both Content-Length and chunked encoding",
+      "HTTP/1.1 200 OK\r\nContent-Length: 9\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nok\r\n0\r\n\r\n",
+      "ok",
+    ],
   ];
   for (const [what, text, body] of responses) {
     it(`accepts a response with ${what}`, async () => {
-      const server = createServer((socket) => void socket.once("data", () => socket.end(text, "latin1")));
+      const server = createServer(
+        (socket) => void socket.once("data", () => socket.end(text, "latin1")),
+      );
       const result = await send(`http://${await listenOnFreePort(server)}/`);
       assert.deepEqual([result.status, result.body.kept.toString()], [200, body]);
     });
   }
 
   it("returns the status when the body times out", async () => {
-    const server = createServer((socket) => void socket.once("data", () => socket.write("HTTP/1.1 200 OK\r\n\r\ndata: 1\n")));
+    const server = createServer(
+      (socket) => void socket.once("data", () => socket.write("HTTP/1.1 200 OK\r\n\r\ndata: 1\n")),
+    );
     const result = await send(`http://${await listenOnFreePort(server)}/`, { timeoutMs: 300 });
     assert.deepEqual([result.status, result.body.kept.toString()], [200, "data: 1\n"]);
   });
@@ -71,7 +88,11 @@ describe("a proxy configured in the environment", () => {
 
   it("receives the absolute URL for http and a CONNECT request for https", async () => {
     const requests: string[] = [];
-    const behind = await listenOnFreePort(https.createServer({ cert: SERVER_CERT, key: SERVER_KEY }, (_request, response) => response.end("secret")));
+    const behind = await listenOnFreePort(
+      https.createServer({ cert: SERVER_CERT, key: SERVER_KEY }, (_request, response) =>
+        response.end("secret"),
+      ),
+    );
     const proxy = http.createServer(({ url, headers }, response) => {
       requests.push(`${url} ${headers.host} ${headers["proxy-authorization"]}`);
       response.end("plain");
@@ -79,21 +100,34 @@ describe("a proxy configured in the environment", () => {
     proxy.on("connect", ({ url, headers }, socket) => {
       requests.push(`${url} ${headers["proxy-authorization"]}`);
       const port = Number(behind.split(":").at(-1));
-      const upstream = connect(port, "127.0.0.1", () => socket.write("HTTP/1.1 200 Connection established\r\n\r\n"));
+      const upstream = connect(port, "127.0.0.1", () =>
+        socket.write("HTTP/1.1 200 Connection established\r\n\r\n"),
+      );
       upstream.pipe(socket).pipe(upstream);
       for (const end of [upstream, socket]) end.on("error", () => undefined);
     });
     for (const name of NAMES) delete process.env[name];
-    process.env["HTTP_PROXY"] = process.env["https_proxy"] = `http://user:pass@${await listenOnFreePort(proxy)}`;
+    process.env["HTTP_PROXY"] = process.env["https_proxy"] =
+      `http://user:pass@${await listenOnFreePort(proxy)}`;
 
-    const identity = { authorities: [Buffer.from(TEST_CA_CERT)], own: undefined, serverName: "localhost" };
-    const [plain, secret] = [await send("http://outer.example/health?a"), await send("https://outer.example/", { identity })];
+    const identity = {
+      authorities: [Buffer.from(TEST_CA_CERT)],
+      own: undefined,
+      serverName: "localhost",
+    };
+    const [plain, secret] = [
+      await send("http://outer.example/health?a"),
+      await send("https://outer.example/", { identity }),
+    ];
 
     assert.deepEqual(
       [plain, secret].map(({ body }) => body.kept.toString()),
       ["plain", "secret"],
     );
     const credentials = `Basic ${Buffer.from("user:pass").toString("base64")}`;
-    assert.deepEqual(requests, [`http://outer.example/health?a outer.example ${credentials}`, `outer.example:443 ${credentials}`]);
+    assert.deepEqual(requests, [
+      `http://outer.example/health?a outer.example ${credentials}`,
+      `outer.example:443 ${credentials}`,
+    ]);
   });
 });

@@ -20,15 +20,23 @@ const triggerBug = async (): Promise<never> => {
 const CONTEXTS: Readonly<Record<string, () => unknown>> = {
   "a task of a scope": () => new Scope(ignore).spawn("task", triggerBug),
   "a task in the background": () => runInBackground(triggerBug(), ignore),
-  "a recurring task": () => new RecurringTask({ clock: realClock, run: triggerBug, pauseMs: () => 1, failed: ignore }).next(0),
+  "a recurring task": () =>
+    new RecurringTask({ clock: realClock, run: triggerBug, pauseMs: () => 1, failed: ignore }).next(
+      0,
+    ),
   "a call of another server": async () => {
     const scope = new Scope();
     const [one, two] = [await startRpc(scope, 1), await startRpc(scope, 2)];
     two.serve(createFakeBackend({ "Status.Leader": triggerBug }));
-    one.call({ id: testNodeId(2), address: two.address }, "Status.Leader", { datacenter: "" }).catch(ignore);
+    one
+      .call({ id: testNodeId(2), address: two.address }, "Status.Leader", { datacenter: "" })
+      .catch(ignore);
   },
   "a request of HTTP": async () => {
-    const server = await startHttp({ ...testOptions(new ScriptedBackend({ "KV.Get": triggerBug })), listenAddresses: ["127.0.0.1:0"] });
+    const server = await startHttp({
+      ...testOptions(new ScriptedBackend({ "KV.Get": triggerBug })),
+      listenAddresses: ["127.0.0.1:0"],
+    });
     fetch(`http://${server.addresses[0]}/v1/kv/a`).catch(ignore);
   },
 };

@@ -5,14 +5,24 @@ import { fileURLToPath } from "node:url";
 
 const PROGRAM = fileURLToPath(new URL("bug.ts", import.meta.url));
 
-function run(context: string): Promise<{ readonly code: unknown; readonly out: string; readonly errors: string }> {
+function run(
+  context: string,
+): Promise<{ readonly code: unknown; readonly out: string; readonly errors: string }> {
   return new Promise((resolve) =>
-    execFile(process.execPath, ["--import", "tsx", PROGRAM, context], (error, out, errors) => resolve({ code: error?.code, out, errors })),
+    execFile(process.execPath, ["--import", "tsx", PROGRAM, context], (error, out, errors) =>
+      resolve({ code: error?.code, out, errors }),
+    ),
   );
 }
 
 describe("BugError", () => {
-  for (const context of ["a task of a scope", "a task in the background", "a recurring task", "a call of another server", "a request of HTTP"]) {
+  for (const context of [
+    "a task of a scope",
+    "a task in the background",
+    "a recurring task",
+    "a call of another server",
+    "a request of HTTP",
+  ]) {
     it(`stops the process and prints the error when thrown in ${context}`, async () => {
       const { code, out, errors } = await run(context);
       assert.equal(out, "");

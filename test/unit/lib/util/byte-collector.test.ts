@@ -7,17 +7,21 @@ import { listProjectFiles, readProjectFile } from "../../../architecture/files.t
 import { liveBytes, MIB } from "../../../support/memory.ts";
 
 describe("ByteCollector", () => {
-  const chunkings: Record<string, readonly [count: number, create: (byte: number) => Uint8Array]> = {
-    "one-byte chunks": [200_000, (byte) => Buffer.of(byte)],
-    "small views of large buffers": [1_000, (byte) => Buffer.alloc(65_536, byte).subarray(0, 1)],
-  };
+  const chunkings: Record<string, readonly [count: number, create: (byte: number) => Uint8Array]> =
+    {
+      "one-byte chunks": [200_000, (byte) => Buffer.of(byte)],
+      "small views of large buffers": [1_000, (byte) => Buffer.alloc(65_536, byte).subarray(0, 1)],
+    };
   for (const [name, [count, create]] of Object.entries(chunkings)) {
     it(`uses memory in proportion to the bytes of ${name}`, () => {
       const before = liveBytes();
       const collector = new ByteCollector();
       for (let index = 0; index < count; index++) collector.add(create(index % 251));
       assert.ok(liveBytes() - before < 2 * MIB);
-      assert.deepEqual(collector.take(), Buffer.from(Array.from({ length: count }, (_, index) => index % 251)));
+      assert.deepEqual(
+        collector.take(),
+        Buffer.from(Array.from({ length: count }, (_, index) => index % 251)),
+      );
       assert.equal(collector.take().length, 0);
     });
   }
@@ -33,18 +37,25 @@ describe("ByteCollector", () => {
 
   it("is backed by a limit on the number of incomplete RPC messages", () => {
     const reader = new FrameReader(1024, () => assert.fail("no message is complete"));
-    const begin = (id: number): void => reader.push(encodePart({ id, last: false, bytes: Buffer.alloc(0) }));
+    const begin = (id: number): void =>
+      reader.push(encodePart({ id, last: false, bytes: Buffer.alloc(0) }));
     for (let id = 0; id < MAX_PARTIAL_MESSAGES; id++) begin(id);
     assert.throws(() => begin(MAX_PARTIAL_MESSAGES), { code: "too-large" });
   });
 
   it("is used by every module of the agent that collects a body from the network", () => {
-    const agentFiles = listProjectFiles().filter((path) => /^src\/(?!cli\/|ui\/).*\.ts$/.test(path));
-    const readsNetwork = (source: string): boolean => /from "node:(https?|http2|net|tls)"/.test(source);
-    const collectsByHand = (source: string): boolean => /\.push\(chunk\b/.test(source) && source.includes("Buffer.concat(");
+    const agentFiles = listProjectFiles().filter((path) =>
+      /^src\/(?!cli\/|ui\/).*\.ts$/.test(path),
+    );
+    const readsNetwork = (source: string): boolean =>
+      /from "node:(https?|http2|net|tls)"/.test(source);
+    const collectsByHand = (source: string): boolean =>
+      /\.push\(chunk\b/.test(source) && source.includes("Buffer.concat(");
     assert.ok(agentFiles.some((path) => readsNetwork(readProjectFile(path))));
     assert.deepEqual(
-      agentFiles.filter((path) => readsNetwork(readProjectFile(path)) && collectsByHand(readProjectFile(path))),
+      agentFiles.filter(
+        (path) => readsNetwork(readProjectFile(path)) && collectsByHand(readProjectFile(path)),
+      ),
       [],
     );
   });

@@ -40,7 +40,9 @@ describe("diffTrees", () => {
         if (int(3) === 0) tree.deletePrefix(`k${int(9) + 1}`);
         const after = tree.freeze();
         const now = new Map(after.entries());
-        const wanted = [...new Set([...old.keys(), ...now.keys()])].sort().filter((key) => old.get(key) !== now.get(key));
+        const wanted = [...new Set([...old.keys(), ...now.keys()])]
+          .sort()
+          .filter((key) => old.get(key) !== now.get(key));
         assert.deepEqual(
           [...diffTrees(before, after)],
           wanted.map((key) => ({ key, before: old.get(key), after: now.get(key) })),

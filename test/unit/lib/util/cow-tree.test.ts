@@ -6,7 +6,9 @@ import { createSeededRandom } from "../../../support/numbers.ts";
 class Model {
   readonly map = new Map<string, number>();
   keys(prefix = ""): string[] {
-    return [...this.map.keys()].filter((key) => key.startsWith(prefix)).sort((a, b) => (a < b ? -1 : 1));
+    return [...this.map.keys()]
+      .filter((key) => key.startsWith(prefix))
+      .sort((a, b) => (a < b ? -1 : 1));
   }
   max(prefix: string): number {
     return Math.max(0, ...this.keys(prefix).map((key) => this.map.get(key) ?? 0));
@@ -28,7 +30,8 @@ describe("CowTree", () => {
       const random = createSeededRandom(seed);
       const tree = new CowTree<number>((weight) => weight);
       const model = new Model();
-      const key = (): string => `${random(6)}/${random(seed % 2 === 0 ? 30 : 400)}/${String.fromCharCode(random(256))}`;
+      const key = (): string =>
+        `${random(6)}/${random(seed % 2 === 0 ? 30 : 400)}/${String.fromCharCode(random(256))}`;
 
       for (let step = 1; step <= 6_000; step++) {
         const k = key();

@@ -1,6 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { formatDuration, formatDurationMs, parseDuration, parseDurationMs } from "../../../../src/lib/util/duration.ts";
+import {
+  formatDuration,
+  formatDurationMs,
+  parseDuration,
+  parseDurationMs,
+} from "../../../../src/lib/util/duration.ts";
 
 describe("parseDuration (Go time.ParseDuration)", () => {
   const good: readonly (readonly [string, bigint])[] = [
@@ -22,7 +27,8 @@ describe("parseDuration (Go time.ParseDuration)", () => {
     [`${"0".repeat(30)}7ns`, 7n],
     ["9223372036854775807ns", 9223372036854775807n],
   ];
-  for (const [text, nanoseconds] of good) it(`parses ${text}`, () => assert.equal(parseDuration(text), nanoseconds));
+  for (const [text, nanoseconds] of good)
+    it(`parses ${text}`, () => assert.equal(parseDuration(text), nanoseconds));
 
   const bad: readonly (readonly [string, string])[] = [
     ["", 'time: invalid duration ""'],
@@ -41,7 +47,8 @@ describe("parseDuration (Go time.ParseDuration)", () => {
     ['ä"\\\n', 'time: invalid duration "ä"\\\n"'],
   ];
   for (const [text, message] of bad)
-    it(`rejects ${JSON.stringify(text.slice(0, 40))} with Go's error message`, () => assert.throws(() => parseDuration(text), { name: "DurationError", message }));
+    it(`rejects ${JSON.stringify(text.slice(0, 40))} with Go's error message`, () =>
+      assert.throws(() => parseDuration(text), { name: "DurationError", message }));
 
   it("parseDurationMs returns milliseconds", () => assert.equal(parseDurationMs("1m0.5s"), 60_500));
 });
@@ -58,7 +65,9 @@ describe("formatDuration (Go Duration.String)", () => {
     [86_400_000_000_000n, "24h0m0s"],
     [-2_000_000_000n, "-2s"],
   ];
-  for (const [nanoseconds, text] of cases) it(`formats ${text}`, () => assert.equal(formatDuration(nanoseconds), text));
+  for (const [nanoseconds, text] of cases)
+    it(`formats ${text}`, () => assert.equal(formatDuration(nanoseconds), text));
 
-  it("formatDurationMs accepts fractional milliseconds", () => assert.equal(formatDurationMs(0.25), "250µs"));
+  it("formatDurationMs accepts fractional milliseconds", () =>
+    assert.equal(formatDurationMs(0.25), "250µs"));
 });

@@ -1,7 +1,13 @@
 import assert from "node:assert/strict";
 import { isIP } from "node:net";
 import { describe, it } from "node:test";
-import { parseIpBytes, ipToBigInt, formatIpNumber, formatIpBytes, unmapIpv4 } from "../../../../src/lib/util/ip.ts";
+import {
+  formatIpBytes,
+  formatIpNumber,
+  ipToBigInt,
+  parseIpBytes,
+  unmapIpv4,
+} from "../../../../src/lib/util/ip.ts";
 
 describe("IP addresses", () => {
   for (const [input, expected] of [
@@ -21,13 +27,18 @@ describe("IP addresses", () => {
   it("accepts the same strings as Node's isIP", () => {
     const parts = ["1", "::", ":", "abcd", "1.2.3.4", "g", "12345", "."];
     for (let seed = 1; seed < 8 ** 5; seed += 7) {
-      const text = Array.from({ length: 5 }, (_, at) => parts[Math.floor(seed / 8 ** at) % 8]).join("");
+      const text = Array.from({ length: 5 }, (_, at) => parts[Math.floor(seed / 8 ** at) % 8]).join(
+        "",
+      );
       assert.equal(parseIpBytes(text) !== undefined, isIP(text) !== 0, text);
     }
   });
 
   it("converts IPv4-mapped addresses to IPv4", () => {
-    assert.equal(formatIpBytes(unmapIpv4(parseIpBytes("::ffff:1.2.3.4") ?? Buffer.alloc(0))), "1.2.3.4");
+    assert.equal(
+      formatIpBytes(unmapIpv4(parseIpBytes("::ffff:1.2.3.4") ?? Buffer.alloc(0))),
+      "1.2.3.4",
+    );
     assert.equal(formatIpBytes(unmapIpv4(parseIpBytes("::1") ?? Buffer.alloc(0))), "::1");
   });
 });

@@ -1,7 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { bytesToByteString } from "../../../../src/lib/util/byte-string.ts";
-import { indentJson, type JsonValue, quoteJson, quoteJsonBytes, writeJson } from "../../../../src/lib/util/json.ts";
+import {
+  indentJson,
+  type JsonValue,
+  quoteJson,
+  quoteJsonBytes,
+  writeJson,
+} from "../../../../src/lib/util/json.ts";
 import { parseJson, parseWholeJson } from "../../../../src/lib/util/json-parse.ts";
 
 describe("writeJson (Go encoding/json)", () => {
@@ -20,14 +26,19 @@ describe("writeJson (Go encoding/json)", () => {
     [{ b: 1, a: undefined, c: [] }, '{"b":1,"c":[]}'],
     [[1, "x", null, {}], '[1,"x",null,{}]'],
   ];
-  for (const [value, text] of cases) it(`writes ${text}`, () => assert.equal(writeJson(value), text));
+  for (const [value, text] of cases)
+    it(`writes ${text}`, () => assert.equal(writeJson(value), text));
 
   it("escapes each invalid UTF-8 byte", () => {
-    assert.equal(quoteJsonBytes(bytesToByteString(Uint8Array.of(0x61, 0xff, 0xfe, 0xe2, 0x98, 0x62))), String.raw`"a\ufffd\ufffd\ufffd\ufffdb"`);
+    assert.equal(
+      quoteJsonBytes(bytesToByteString(Uint8Array.of(0x61, 0xff, 0xfe, 0xe2, 0x98, 0x62))),
+      String.raw`"a\ufffd\ufffd\ufffd\ufffdb"`,
+    );
     assert.equal(quoteJsonBytes(bytesToByteString(Buffer.from("☃\ufffd<"))), '"☃\ufffd\\u003c"');
   });
 
-  it("does not escape DEL, unlike other control characters", () => assert.equal(quoteJson("\u007f\u0001"), '"\u007f\\u0001"'));
+  it("does not escape DEL, unlike other control characters", () =>
+    assert.equal(quoteJson("\u007f\u0001"), '"\u007f\\u0001"'));
 });
 
 describe("indentJson (Go json.Indent)", () => {
@@ -43,13 +54,10 @@ describe("indentJson (Go json.Indent)", () => {
 
 describe("parseJson (Go json.Decoder)", () => {
   it("preserves integers beyond 2^53", () => {
-    assert.deepEqual(parseJson("[18446744073709551615,-9007199254740993,9007199254740991,1.5,1e3]"), [
-      18446744073709551615n,
-      -9007199254740993n,
-      9007199254740991,
-      1.5,
-      1000,
-    ]);
+    assert.deepEqual(
+      parseJson("[18446744073709551615,-9007199254740993,9007199254740991,1.5,1e3]"),
+      [18446744073709551615n, -9007199254740993n, 9007199254740991, 1.5, 1000],
+    );
   });
 
   it("uses the last duplicate key and allows __proto__ as a key", () => {
@@ -86,17 +94,24 @@ describe("parseJson (Go json.Decoder)", () => {
     ["\ufeff{}", "invalid character 'ï' looking for beginning of value"],
   ];
   for (const [text, message] of errorCases)
-    it(`rejects ${JSON.stringify(text)} with: ${message}`, () => assert.throws(() => parseJson(text), { name: "JsonSyntaxError", message }));
+    it(`rejects ${JSON.stringify(text)} with: ${message}`, () =>
+      assert.throws(() => parseJson(text), { name: "JsonSyntaxError", message }));
 
   it("rejects an integer with too many digits", () =>
-    assert.throws(() => parseJson(`[${"9".repeat(2_000_000)}]`), /cannot unmarshal a number of 2000000 digits/));
-  it("rejects input that is nested too deeply", () => assert.throws(() => parseJson("[".repeat(5_000)), /exceeded max depth/));
+    assert.throws(
+      () => parseJson(`[${"9".repeat(2_000_000)}]`),
+      /cannot unmarshal a number of 2000000 digits/,
+    ));
+  it("rejects input that is nested too deeply", () =>
+    assert.throws(() => parseJson("[".repeat(5_000)), /exceeded max depth/));
 });
 
 describe("parseWholeJson (Go json.Unmarshal)", () => {
   it("rejects trailing text and empty input", () => {
     assert.deepEqual(parseWholeJson(" {} "), Object.create(null));
-    assert.throws(() => parseWholeJson("{} x"), { message: "invalid character 'x' after top-level value" });
+    assert.throws(() => parseWholeJson("{} x"), {
+      message: "invalid character 'x' after top-level value",
+    });
     assert.throws(() => parseWholeJson(""), { message: "unexpected end of JSON input" });
   });
 });

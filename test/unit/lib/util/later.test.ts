@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { mapWhenReady, Later, toAwaitable } from "../../../../src/lib/util/later.ts";
+import { Later, mapWhenReady, toAwaitable } from "../../../../src/lib/util/later.ts";
 
 describe("Later", () => {
   it("delivers its value synchronously and only once, whether settled before or after subscribing", () => {

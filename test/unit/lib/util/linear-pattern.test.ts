@@ -83,13 +83,22 @@ describe("LinearPattern (Go's regexp syntax)", () => {
     it(`captures the same groups as RegExp for ${pattern} in ${text}`, () => {
       const expected = new RegExp(pattern.replace("?P<", "?<"), "u").exec(text);
 
-      assert.deepEqual(LinearPattern.parse(pattern)?.exec(text), expected === null ? undefined : [...expected]);
+      assert.deepEqual(
+        LinearPattern.parse(pattern)?.exec(text),
+        expected === null ? undefined : [...expected],
+      );
     });
   }
 
   it("quickly rejects patterns that would be slow to compile", () => {
     const began = performance.now();
-    for (const pattern of ["(?:(?:a{0,31}){0,31}){5}{2}", "(a{0,100}b{0,100}){0,9}".repeat(50), "x|".repeat(100_000), "[".repeat(100_000), "(".repeat(100_000)])
+    for (const pattern of [
+      "(?:(?:a{0,31}){0,31}){5}{2}",
+      "(a{0,100}b{0,100}){0,9}".repeat(50),
+      "x|".repeat(100_000),
+      "[".repeat(100_000),
+      "(".repeat(100_000),
+    ])
       assert.match(LinearPattern.validate(pattern) ?? "", /^error parsing regexp: /);
     assert.ok(performance.now() - began < 10_000);
     assert.equal(LinearPattern.validate("^[a-z]{1,63}(\\.[a-z]{1,63}){1,4}$"), undefined);

@@ -38,7 +38,9 @@ describe("MessagePack", () => {
   });
 
   it("round-trips nested binary values", () => {
-    const decoded = decodeMsgpack(encodeMsgpack({ value: Uint8Array.of(1, 2, 255), list: [Buffer.alloc(70_000, 7)] })) as {
+    const decoded = decodeMsgpack(
+      encodeMsgpack({ value: Uint8Array.of(1, 2, 255), list: [Buffer.alloc(70_000, 7)] }),
+    ) as {
       value: Uint8Array;
       list: Uint8Array[];
     };
@@ -47,15 +49,21 @@ describe("MessagePack", () => {
   });
 
   it("does not let input change an object's prototype", () => {
-    const decoded = decodeMsgpack(Buffer.from([0x81, 0xa9, ...Buffer.from("__proto__"), 0x81, 0xa1, 0x61, 1])) as Record<string, unknown>;
+    const decoded = decodeMsgpack(
+      Buffer.from([0x81, 0xa9, ...Buffer.from("__proto__"), 0x81, 0xa1, 0x61, 1]),
+    ) as Record<string, unknown>;
     assert.equal(Object.getPrototypeOf(decoded), Object.prototype);
     assert.equal((decoded as { a?: number }).a, undefined);
   });
 
-  it("rejects a bigint beyond 64 bits", () => assert.throws(() => encodeMsgpack([2n ** 64n]), { code: "too-large" }));
+  it("rejects a bigint beyond 64 bits", () =>
+    assert.throws(() => encodeMsgpack([2n ** 64n]), { code: "too-large" }));
 
   it("round-trips a nested object with more than 65,535 keys", () => {
-    const value = { small: { a: 1 }, large: Object.fromEntries(Array.from({ length: 65_600 }, (_, at) => [`s${at}`, [at]])) };
+    const value = {
+      small: { a: 1 },
+      large: Object.fromEntries(Array.from({ length: 65_600 }, (_, at) => [`s${at}`, [at]])),
+    };
     assert.deepEqual(decodeMsgpack(encodeMsgpack(value)), value);
   });
 
@@ -82,7 +90,8 @@ describe("MessagePack", () => {
     ["the reserved format 0xc1", [0xc1]],
     ["excessive nesting", [...Array.from({ length: 5_000 }, () => 0x91), 1]],
   ] as const) {
-    it(`rejects ${description}`, () => assert.throws(() => decodeMsgpack(Uint8Array.from(bytes)), { code: "corrupt" }));
+    it(`rejects ${description}`, () =>
+      assert.throws(() => decodeMsgpack(Uint8Array.from(bytes)), { code: "corrupt" }));
   }
 
   it("decodes random bytes or rejects them as corrupt", () => {

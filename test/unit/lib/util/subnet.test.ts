@@ -1,10 +1,35 @@
 import assert from "node:assert/strict";
 import { BlockList, isIP } from "node:net";
 import { describe, it } from "node:test";
-import { containsAddress, matchesAnySubnet, parseCidr, parseCidrs } from "../../../../src/lib/util/subnet.ts";
+import {
+  containsAddress,
+  matchesAnySubnet,
+  parseCidr,
+  parseCidrs,
+} from "../../../../src/lib/util/subnet.ts";
 
-const CIDRS = ["0.0.0.0/0", "10.1.2.3/8", "10.0.0.1/32", "::/0", "::1/128", "fe80::/10", "::ffff:0:0/96", "::ffff:10.0.0.0/104"];
-const ADDRESSES = ["10.0.0.1", "10.255.255.255", "11.0.0.0", "::1", "::2", "FE80::1", "fe80::1%eth0", "::ffff:10.0.0.1", "::ffff:b00:1", "::10.0.0.1"];
+const CIDRS = [
+  "0.0.0.0/0",
+  "10.1.2.3/8",
+  "10.0.0.1/32",
+  "::/0",
+  "::1/128",
+  "fe80::/10",
+  "::ffff:0:0/96",
+  "::ffff:10.0.0.0/104",
+];
+const ADDRESSES = [
+  "10.0.0.1",
+  "10.255.255.255",
+  "11.0.0.0",
+  "::1",
+  "::2",
+  "FE80::1",
+  "fe80::1%eth0",
+  "::ffff:10.0.0.1",
+  "::ffff:b00:1",
+  "::10.0.0.1",
+];
 
 function getFamily(address: string): "ipv4" | "ipv6" {
   return isIP(address) === 4 ? "ipv4" : "ipv6";
@@ -19,14 +44,33 @@ describe("subnets", () => {
       for (const address of ADDRESSES) {
         const expected = list.check(address, getFamily(address));
         const isSameFamily = getFamily(address) === getFamily(network);
-        assert.equal(matchesAnySubnet(parseCidrs([cidr]), address), expected, `${address} in ${cidr}`);
-        assert.equal(containsAddress(parseCidr(cidr), address), expected && isSameFamily, `${address} in ${cidr}`);
+        assert.equal(
+          matchesAnySubnet(parseCidrs([cidr]), address),
+          expected,
+          `${address} in ${cidr}`,
+        );
+        assert.equal(
+          containsAddress(parseCidr(cidr), address),
+          expected && isSameFamily,
+          `${address} in ${cidr}`,
+        );
       }
     }
   });
 
   it("rejects malformed CIDRs", () => {
-    for (const text of ["", "10.0.0.0", "10.0.0.0/", "10.0.0.0/33", "::/129", " 10.0.0.0/8", "010.0.0.0/8", "10.0.0.01/8", "10.0.0.0/8/8", "[::]/0"])
+    for (const text of [
+      "",
+      "10.0.0.0",
+      "10.0.0.0/",
+      "10.0.0.0/33",
+      "::/129",
+      " 10.0.0.0/8",
+      "010.0.0.0/8",
+      "10.0.0.01/8",
+      "10.0.0.0/8/8",
+      "[::]/0",
+    ])
       assert.equal(parseCidr(text), undefined, text);
   });
 

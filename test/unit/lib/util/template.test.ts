@@ -29,24 +29,42 @@ describe("templates (Go text/template)", () => {
     ["{{with .Service}}{{.Name}} {{$.On}}{{end}}", "web true"],
     ["a {{- /* comment */ -}} b", "ab"],
     ["a {{- 3 -}} b", "a3b"],
-    ['{{printf "%s has %d, %q %5s|%-4s|%%" .Service.Name (len .Ports) "x" "ab" "c"}}', 'web has 2, "x"    ab|c   |%'],
+    [
+      '{{printf "%s has %d, %q %5s|%-4s|%%" .Service.Name (len .Ports) "x" "ab" "c"}}',
+      'web has 2, "x"    ab|c   |%',
+    ],
     ["{{$x := 1}}{{if .On}}{{$x = 2}}{{end}}{{$x}}", "2"],
     ["{{.Service.Labels}} {{.Ports}}", "map[a:1 b:2] [80 443]"],
-    ["{{(index .Ports 0)}} {{(.Service).Name}} {{.Service.Name | len | printf `%03d`}}", "80 web 003"],
+    [
+      "{{(index .Ports 0)}} {{(.Service).Name}} {{.Service.Name | len | printf `%03d`}}",
+      "80 web 003",
+    ],
     ["{{println 1 2}}", "1 2\n"],
     ["{{and .On .None}} {{or .None .Ports}}", "[] [80 443]"],
   ];
-  for (const [template, text] of cases) it(`renders ${template}`, () => assert.equal(render(template), text));
+  for (const [template, text] of cases)
+    it(`renders ${template}`, () => assert.equal(render(template), text));
 
   const errorCases: readonly (readonly [template: string, message: string])[] = [
-    ["{{.Service.Labels.c}}", 'template: t:1:10: executing "t" at <.Service.Labels.c>: map has no entry for key "c"'],
-    ["\n{{.Nope}}", `template: t:2:2: executing "t" at <.Nope>: can't evaluate field Nope in type struct`],
+    [
+      "{{.Service.Labels.c}}",
+      'template: t:1:10: executing "t" at <.Service.Labels.c>: map has no entry for key "c"',
+    ],
+    [
+      "\n{{.Nope}}",
+      `template: t:2:2: executing "t" at <.Nope>: can't evaluate field Nope in type struct`,
+    ],
     ["{{.On", "template: t:1: unclosed action"],
     ["{{if .On}}", "template: t:1: unexpected EOF"],
     ["{{end}}", "template: t:1: unexpected {{end}}"],
     ["{{}}", "template: t:1: missing value for command"],
-    ["{{index .Ports 2}}", 'template: t:1:2: executing "t" at <index>: error calling index: index out of range: 2'],
+    [
+      "{{index .Ports 2}}",
+      'template: t:1:2: executing "t" at <index>: error calling index: index out of range: 2',
+    ],
     ["{{(1}}", "template: t:1: unclosed left paren"],
   ];
-  for (const [template, message] of errorCases) it(`reports Go's error for ${JSON.stringify(template)}`, () => assert.throws(() => render(template), { message }));
+  for (const [template, message] of errorCases)
+    it(`reports Go's error for ${JSON.stringify(template)}`, () =>
+      assert.throws(() => render(template), { message }));
 });

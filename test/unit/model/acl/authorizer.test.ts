@@ -11,7 +11,8 @@ import {
 } from "../../../../src/model/acl/index.ts";
 import { SimRandom } from "../../../sim/engine/random.ts";
 
-const of = (...texts: readonly string[]): ReturnType<typeof createAuthorizer> => createAuthorizer(texts.map(parseRules), "deny");
+const of = (...texts: readonly string[]): ReturnType<typeof createAuthorizer> =>
+  createAuthorizer(texts.map(parseRules), "deny");
 
 describe("Authorizer", () => {
   it("prefers an exact rule, then the longest prefix, then the default policy", () => {
@@ -26,19 +27,25 @@ describe("Authorizer", () => {
       ["a/b/c", "write", true],
       ["a/b/cd", "read", false],
     ];
-    for (const [key, access, expected] of table) assert.equal(authorizer.allows("key", key, access), expected, `${access} ${key}`);
+    for (const [key, access, expected] of table)
+      assert.equal(authorizer.allows("key", key, access), expected, `${access} ${key}`);
     assert.equal(authorizer.allows("node", "n", "read"), false);
     assert.equal(createAuthorizer([], "allow").allows("node", "n", "write"), true);
   });
 
   it("merges policies with the precedence deny, write, list, read", () => {
-    const authorizer = of('key "a" { policy = "read" } key "b" { policy = "write" }', 'key "a" { policy = "list" } key "b" { policy = "deny" }');
+    const authorizer = of(
+      'key "a" { policy = "read" } key "b" { policy = "write" }',
+      'key "a" { policy = "list" } key "b" { policy = "deny" }',
+    );
     assert.equal(authorizer.allows("key", "a", "list"), true);
     assert.equal(authorizer.allows("key", "b", "read"), false);
   });
 
   it("allows writing a prefix only if every rule under it allows writes", () => {
-    const authorizer = of('key_prefix "a/" { policy = "write" } key "a/x/secret" { policy = "read" }');
+    const authorizer = of(
+      'key_prefix "a/" { policy = "write" } key "a/x/secret" { policy = "read" }',
+    );
     assert.equal(authorizer.allowsWriteUnder("a/y"), true);
     assert.equal(authorizer.allowsWriteUnder("a/x"), false);
     assert.equal(authorizer.allowsWriteUnder(""), false);
@@ -79,32 +86,44 @@ describe("Authorizer", () => {
     const one = <T>(of: readonly T[]): T => of[random.int(of.length)] as T;
     const names = ["", "a", "a/", "a/b", "b"];
     const policy = (accesses: readonly string[]): string => {
-      const named = () => `${one(["key", "service", "node", "event"])}${one(["", "_prefix"])} "${one(names)}" { policy = "${one(accesses)}" }`;
+      const named = () =>
+        `${one(["key", "service", "node", "event"])}${one(["", "_prefix"])} "${one(names)}" { policy = "${one(accesses)}" }`;
       const whole = () => `${one(["host", "operator", "keyring", "acl"])} = "${one(accesses)}"`;
       return one([named, whole])();
     };
     const decisions = (authorizer: Authorizer): readonly boolean[] => [
       ...(["key", "service", "node", "event"] as const).flatMap((resource) =>
-        names.flatMap((name) => (["read", "write"] as const).map((access) => authorizer.allows(resource, name, access))),
+        names.flatMap((name) =>
+          (["read", "write"] as const).map((access) => authorizer.allows(resource, name, access)),
+        ),
       ),
       ...(["host", "operator", "keyring", "acl"] as const).flatMap((resource) =>
         (["read", "write"] as const).map((access) => authorizer.allowsGlobal(resource, access)),
       ),
-      ...names.flatMap((name) => [authorizer.allowsWriteUnder(name), authorizer.allowsIntentions(name, "read"), authorizer.allowsIntentions(name, "write")]),
+      ...names.flatMap((name) => [
+        authorizer.allowsWriteUnder(name),
+        authorizer.allowsIntentions(name, "read"),
+        authorizer.allowsIntentions(name, "write"),
+      ]),
     ];
     for (let run = 0; run < 2_000; run++) {
       const rules = Array.from({ length: random.int(5) }, () => policy(["read", "write", "deny"]));
       const denial = policy(["deny"]);
       const [byDefault, needsHost] = [one(["allow", "deny"] as const), one([true, false])];
-      const decided = (texts: readonly string[]) => decisions(createAuthorizer(texts.map(parseRules), byDefault, { needsHost }));
+      const decided = (texts: readonly string[]) =>
+        decisions(createAuthorizer(texts.map(parseRules), byDefault, { needsHost }));
       const before = decided(rules);
-      const more = decided([...rules, denial]).findIndex((allowed, at) => allowed && before[at] !== true);
+      const more = decided([...rules, denial]).findIndex(
+        (allowed, at) => allowed && before[at] !== true,
+      );
       assert.equal(more, -1, `${denial} allows more beside ${rules.join(" ")}`);
     }
   });
 
   it("records the last denial and the token's accessor ID", () => {
-    const authorizer = createAuthorizer([parseRules('key "a" { policy = "read" }')], "deny", { accessorId: "7c5a" });
+    const authorizer = createAuthorizer([parseRules('key "a" { policy = "read" }')], "deny", {
+      accessorId: "7c5a",
+    });
     authorizer.allows("key", "a", "read");
     assert.equal(authorizer.lastDenial, "");
     authorizer.allows("key", "a", "write");
@@ -114,7 +133,10 @@ describe("Authorizer", () => {
   });
 
   it("grants the permissions of service and node identities", () => {
-    const authorizer = createAuthorizer([serviceIdentityRules("web"), nodeIdentityRules("n1")], "deny");
+    const authorizer = createAuthorizer(
+      [serviceIdentityRules("web"), nodeIdentityRules("n1")],
+      "deny",
+    );
     assert.deepEqual(
       [
         authorizer.allows("service", "web", "write"),
@@ -130,21 +152,31 @@ describe("Authorizer", () => {
 
 describe("parseRules", () => {
   it("parses JSON and ignores unknown resource types", () => {
-    const { named, whole } = parseRules('{"key_prefix":{"a/":{"policy":"read"}},"keys":{"x":{"policy":"odd"}},"keyring":"deny"}');
+    const { named, whole } = parseRules(
+      '{"key_prefix":{"a/":{"policy":"read"}},"keys":{"x":{"policy":"odd"}},"keyring":"deny"}',
+    );
     assert.deepEqual(named, [{ resource: "key", name: "a/", isPrefix: true, access: "read" }]);
     assert.deepEqual(whole, { keyring: "deny" });
   });
 
   const invalidRules: readonly (readonly [rules: string, message: string | RegExp])[] = [
-    ['key "a" { policy = "maybe" }', 'Invalid key policy: &acl.KeyRule{Prefix:"a", Policy:"maybe", EnterpriseRule:acl.EnterpriseRule{}}'],
+    [
+      'key "a" { policy = "maybe" }',
+      'Invalid key policy: &acl.KeyRule{Prefix:"a", Policy:"maybe", EnterpriseRule:acl.EnterpriseRule{}}',
+    ],
     [
       'service "a" { policy = "list" }',
       'Invalid service policy: &acl.ServiceRule{Name:"a", Policy:"list", Intentions:"", EnterpriseRule:acl.EnterpriseRule{}}',
     ],
-    ['agent "a" { policy = "list" }', 'Invalid agent policy: &acl.AgentRule{Node:"a", Policy:"list"}'],
+    [
+      'agent "a" { policy = "list" }',
+      'Invalid agent policy: &acl.AgentRule{Node:"a", Policy:"list"}',
+    ],
     ['host = "Deny"', 'Invalid host policy: "Deny"'],
     ['operator = "list"', 'Invalid operator policy: "list"'],
     ['key "a" {', /^Failed to parse ACL rules: At /],
   ];
-  for (const [rules, message] of invalidRules) it(`rejects ${rules}`, () => assert.throws(() => parseRules(rules), { code: "internal", message }));
+  for (const [rules, message] of invalidRules)
+    it(`rejects ${rules}`, () =>
+      assert.throws(() => parseRules(rules), { code: "internal", message }));
 });

@@ -4,7 +4,8 @@ import { translateRules } from "../../../../src/model/acl/index.ts";
 
 describe("translateRules", () => {
   it("translates legacy rules to the current syntax with Consul's formatting", () => {
-    const old = 'key "a" { policy = "read" } # a comment\nservice "x" { policy="write" }\noperator = "read"\nagent "" { policy = "read" }';
+    const old =
+      'key "a" { policy = "read" } # a comment\nservice "x" { policy="write" }\noperator = "read"\nagent "" { policy = "read" }';
     const expected = `key_prefix "a" {
   policy = "read"
 }

@@ -1,7 +1,19 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { checkedInstanceRow, compileFilter, FilterCache, FilterError, type FilterType, nodeRow, serviceNodeRow } from "../../../../src/model/filter/index.ts";
-import { MAX_CACHED_FILTERS, MAX_EXPRESSION_LENGTH, MAX_FILTER_DEPTH } from "../../../../src/model/filter/limits.ts";
+import {
+  checkedInstanceRow,
+  compileFilter,
+  FilterCache,
+  FilterError,
+  type FilterType,
+  nodeRow,
+  serviceNodeRow,
+} from "../../../../src/model/filter/index.ts";
+import {
+  MAX_CACHED_FILTERS,
+  MAX_EXPRESSION_LENGTH,
+  MAX_FILTER_DEPTH,
+} from "../../../../src/model/filter/limits.ts";
 import { CHECKED, NODES, SERVICES } from "./rows.ts";
 
 /** Results recorded from Consul 1.8.7 with the same rows. */
@@ -90,10 +102,16 @@ const ERRORS: readonly (readonly [expression: string, reason: string])[] = [
   ["Node == n1 and", "1:15 (14): no match found, expected: [ \\t\\r\\n]"],
   ['Node == "a\\"b"', '1:9 (8): rule "string": invalid syntax'],
   ['Node == "a\\q"', '1:9 (8): rule "string": invalid syntax'],
-  ["Node == 'n1'", '1:9 (8): no match found, expected: "-", "0", "\\"", "`", [ \\t\\r\\n], [1-9] or [a-zA-Z]'],
+  [
+    "Node == 'n1'",
+    '1:9 (8): no match found, expected: "-", "0", "\\"", "`", [ \\t\\r\\n], [1-9] or [a-zA-Z]',
+  ],
   ["Node is  empty", 'Invalid match operator "Is Empty" for selector "Node"'],
   ["Node is not empty", 'Invalid match operator "Is Not Empty" for selector "Node"'],
-  ["not(Node == n1)", '1:4 (3): no match found, expected: "!=", ".", "==", "[", [ \\t\\r\\n] or [a-zA-Z0-9_]'],
+  [
+    "not(Node == n1)",
+    '1:4 (3): no match found, expected: "!=", ".", "==", "[", [ \\t\\r\\n] or [a-zA-Z0-9_]',
+  ],
   ["Meta.a.b == dots", 'Selector "Meta.a.b" is not valid'],
   ['Meta["zone"].x == 1', 'Selector "Meta.zone.x" is not valid'],
   ["TaggedAddresses.lan.Address == 1", 'Selector "TaggedAddresses.lan.Address" is not valid'],
@@ -101,14 +119,23 @@ const ERRORS: readonly (readonly [expression: string, reason: string])[] = [
   ["node == n1", 'Selector "node" is not valid'],
   ["toString == n1", 'Selector "toString" is not valid'],
   ["1 == Node", '1:3 (2): no match found, expected: "in", "not" or [ \\t\\r\\n]'],
-  ["Node AND Node", '1:6 (5): no match found, expected: "!=", "==", "contains", "in", "is", "matches", "not" or [ \\t\\r\\n]'],
+  [
+    "Node AND Node",
+    '1:6 (5): no match found, expected: "!=", "==", "contains", "in", "is", "matches", "not" or [ \\t\\r\\n]',
+  ],
   ["Node", '1:5 (4): no match found, expected: "!=", ".", "==", "[", [ \\t\\r\\n] or [a-zA-Z0-9_]'],
   ['"Node" == n1', '1:8 (7): no match found, expected: "in", "not" or [ \\t\\r\\n]'],
   ["Node==n1or Node==n2", '1:12 (11): no match found, expected: "and", "or", [ \\t\\r\\n] or EOF'],
   ["Node == n1 or(Node == n2)", "1:14 (13): no match found, expected: [ \\t\\r\\n]"],
   ["(Node == n1)or(Node == n2)", "1:13 (12): no match found, expected: [ \\t\\r\\n] or EOF"],
-  ["Node == n1)", '1:11 (10): no match found, expected: ".", "[", [ \\t\\r\\n], [a-zA-Z0-9_] or EOF'],
-  ["Node == n-1", '1:10 (9): no match found, expected: ".", "[", [ \\t\\r\\n], [a-zA-Z0-9_] or EOF'],
+  [
+    "Node == n1)",
+    '1:11 (10): no match found, expected: ".", "[", [ \\t\\r\\n], [a-zA-Z0-9_] or EOF',
+  ],
+  [
+    "Node == n-1",
+    '1:10 (9): no match found, expected: ".", "[", [ \\t\\r\\n], [a-zA-Z0-9_] or EOF',
+  ],
   ['Node == "unterminated', '1:22 (21): rule "string": Unterminated string literal'],
   ['Node == "a" "b"', '1:13 (12): no match found, expected: "and", "or", [ \\t\\r\\n] or EOF'],
   ['Node == "é" x', '1:13 (13): no match found, expected: "and", "or", [ \\t\\r\\n] or EOF'],
@@ -117,7 +144,10 @@ const ERRORS: readonly (readonly [expression: string, reason: string])[] = [
   ["Meta[zone] == x", '1:6 (5): rule "index": Invalid index'],
   ['Meta["x" == 1', '1:10 (9): rule "index": Unclosed index expression'],
   ["Meta.1 == x", "1:6 (5): no match found, expected: [a-zA-Z]"],
-  ["Meta.zone-a == x", '1:10 (9): no match found, expected: "!=", ".", "==", "[", [ \\t\\r\\n] or [a-zA-Z0-9_]'],
+  [
+    "Meta.zone-a == x",
+    '1:10 (9): no match found, expected: "!=", ".", "==", "[", [ \\t\\r\\n] or [a-zA-Z0-9_]',
+  ],
   ["(Node == n1", '1:12 (11): rule "grouping": Unmatched parentheses'],
   ["((Node == n1)", '1:14 (13): rule "grouping": Unmatched parentheses'],
   ["Node == 1a", '1:10 (9): rule "number": Invalid number literal'],
@@ -126,20 +156,32 @@ const ERRORS: readonly (readonly [expression: string, reason: string])[] = [
   ["a in 1", '1:6 (5): rule "match": Invalid selector'],
   ["Node not x", '1:10 (9): no match found, expected: "contains", "in", "matches" or [ \\t\\r\\n]'],
   ["Node is full", '1:9 (8): no match found, expected: "empty", "not" or [ \\t\\r\\n]'],
-  ['Meta.zone matches "("', 'Failed to compile regular expression "(": error parsing regexp: missing closing ): `(`'],
+  [
+    'Meta.zone matches "("',
+    'Failed to compile regular expression "(": error parsing regexp: missing closing ): `(`',
+  ],
 ];
 
 const SERVICE_ERRORS: readonly (readonly [expression: string, reason: string])[] = [
   ["ServiceMeta == prod", 'Invalid match operator "Equal" for selector "ServiceMeta"'],
   ["ServicePort matches 8", 'Invalid match operator "Matches" for selector "ServicePort"'],
   ["ServiceWeights == 1", 'Invalid match operator "Equal" for selector "ServiceWeights"'],
-  ["ServicePort == 80.5", 'Failed to coerce value "80.5" for selector "ServicePort": strconv.ParseInt: parsing "80.5": invalid syntax'],
-  ['ServicePort == ""', 'Failed to coerce value "" for selector "ServicePort": strconv.ParseInt: parsing "": invalid syntax'],
+  [
+    "ServicePort == 80.5",
+    'Failed to coerce value "80.5" for selector "ServicePort": strconv.ParseInt: parsing "80.5": invalid syntax',
+  ],
+  [
+    'ServicePort == ""',
+    'Failed to coerce value "" for selector "ServicePort": strconv.ParseInt: parsing "": invalid syntax',
+  ],
   [
     "ServicePort == 99999999999999999999",
     'Failed to coerce value "99999999999999999999" for selector "ServicePort": strconv.ParseInt: parsing "99999999999999999999": value out of range',
   ],
-  ["ServiceEnableTagOverride == yes", 'Failed to coerce value "yes" for selector "ServiceEnableTagOverride": strconv.ParseBool: parsing "yes": invalid syntax'],
+  [
+    "ServiceEnableTagOverride == yes",
+    'Failed to coerce value "yes" for selector "ServiceEnableTagOverride": strconv.ParseBool: parsing "yes": invalid syntax',
+  ],
   ["ServiceProxy.Config.x == 1", 'Selector "ServiceProxy.Config" is not valid'],
 ];
 
@@ -166,19 +208,37 @@ describe("compileFilter", () => {
       ));
   }
   for (const [expression, reason] of ERRORS) {
-    it(`reports Consul's error message: ${expression}`, () => assertRejected(expression, nodeRow, reason));
+    it(`reports Consul's error message: ${expression}`, () =>
+      assertRejected(expression, nodeRow, reason));
   }
   for (const [expression, reason] of SERVICE_ERRORS) {
-    it(`reports Consul's type error message: ${expression}`, () => assertRejected(expression, serviceNodeRow, reason));
+    it(`reports Consul's type error message: ${expression}`, () =>
+      assertRejected(expression, serviceNodeRow, reason));
   }
 
   it("rejects expressions that are too deeply nested or too long", () => {
     const deep = `${"(".repeat(MAX_FILTER_DEPTH + 1)}Node == a${")".repeat(MAX_FILTER_DEPTH + 1)}`;
 
-    assertRejected(deep, nodeRow, `the expression is nested more than ${MAX_FILTER_DEPTH} levels deep`);
-    assertRejected(`${"not ".repeat(MAX_FILTER_DEPTH + 2)}Node == a`, nodeRow, `the expression is nested more than ${MAX_FILTER_DEPTH} levels deep`);
-    assertRejected("(".repeat(50_000), nodeRow, `the expression is nested more than ${MAX_FILTER_DEPTH} levels deep`);
-    assertRejected(`Node == "${"a".repeat(MAX_EXPRESSION_LENGTH)}"`, nodeRow, `the expression is longer than ${MAX_EXPRESSION_LENGTH} characters`);
+    assertRejected(
+      deep,
+      nodeRow,
+      `the expression is nested more than ${MAX_FILTER_DEPTH} levels deep`,
+    );
+    assertRejected(
+      `${"not ".repeat(MAX_FILTER_DEPTH + 2)}Node == a`,
+      nodeRow,
+      `the expression is nested more than ${MAX_FILTER_DEPTH} levels deep`,
+    );
+    assertRejected(
+      "(".repeat(50_000),
+      nodeRow,
+      `the expression is nested more than ${MAX_FILTER_DEPTH} levels deep`,
+    );
+    assertRejected(
+      `Node == "${"a".repeat(MAX_EXPRESSION_LENGTH)}"`,
+      nodeRow,
+      `the expression is longer than ${MAX_EXPRESSION_LENGTH} characters`,
+    );
   });
 
   it("parses a chain close to the length limit", () => {
@@ -205,7 +265,12 @@ describe("FilterCache", () => {
   });
 });
 
-function applyFilter<T>(expression: string, kind: FilterType<T>, rows: readonly T[], name: (row: T) => string): string {
+function applyFilter<T>(
+  expression: string,
+  kind: FilterType<T>,
+  rows: readonly T[],
+  name: (row: T) => string,
+): string {
   return rows.filter(compileFilter(expression, kind)).map(name).join(" ");
 }
 

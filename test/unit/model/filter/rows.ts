@@ -1,12 +1,33 @@
-import type { CatalogNode, Check, CheckedInstance, ServiceInstance, ServiceWithNode } from "../../../../src/model/index.ts";
+import type {
+  CatalogNode,
+  Check,
+  CheckedInstance,
+  ServiceInstance,
+  ServiceWithNode,
+} from "../../../../src/model/index.ts";
 
 const INDEXES = { createIndex: 1, modifyIndex: 1 };
 
-function node(name: string, meta: CatalogNode["meta"], taggedAddresses?: CatalogNode["taggedAddresses"]): CatalogNode {
-  return { id: "", node: name, address: `10.2.2.${name.slice(1)}`, datacenter: "dc1", taggedAddresses, meta, ...INDEXES };
+function node(
+  name: string,
+  meta: CatalogNode["meta"],
+  taggedAddresses?: CatalogNode["taggedAddresses"],
+): CatalogNode {
+  return {
+    id: "",
+    node: name,
+    address: `10.2.2.${name.slice(1)}`,
+    datacenter: "dc1",
+    taggedAddresses,
+    meta,
+    ...INDEXES,
+  };
 }
 
-function service(on: string, overrides: Partial<ServiceInstance> & Pick<ServiceInstance, "id" | "port">): ServiceInstance {
+function service(
+  on: string,
+  overrides: Partial<ServiceInstance> & Pick<ServiceInstance, "id" | "port">,
+): ServiceInstance {
   return {
     node: on,
     kind: "",
@@ -24,10 +45,28 @@ function service(on: string, overrides: Partial<ServiceInstance> & Pick<ServiceI
   };
 }
 
-function check(on: string, serviceId: string, status: string, serviceTags: readonly string[]): Check {
+function check(
+  on: string,
+  serviceId: string,
+  status: string,
+  serviceTags: readonly string[],
+): Check {
   const serviceName = serviceId === "" ? "" : "web";
   const checkId = serviceId === "" ? "n" : `c${serviceId.slice(1)}`;
-  return { node: on, checkId, name: checkId, status, notes: "", output: "", serviceId, serviceName, serviceTags, type: "", definition: undefined, ...INDEXES };
+  return {
+    node: on,
+    checkId,
+    name: checkId,
+    status,
+    notes: "",
+    output: "",
+    serviceId,
+    serviceName,
+    serviceTags,
+    type: "",
+    definition: undefined,
+    ...INDEXES,
+  };
 }
 
 /** The catalog contents when Consul's responses were recorded. */
@@ -57,4 +96,7 @@ const CHECKS: readonly (readonly Check[])[] = [
 export const SERVICES: readonly ServiceWithNode[] = NODES.flatMap((row, at) =>
   INSTANCES.slice(at, at + 1).map((instance) => ({ node: row, service: instance })),
 );
-export const CHECKED: readonly CheckedInstance[] = SERVICES.map((row, at) => ({ ...row, checks: CHECKS[at] ?? [] }));
+export const CHECKED: readonly CheckedInstance[] = SERVICES.map((row, at) => ({
+  ...row,
+  checks: CHECKS[at] ?? [],
+}));

@@ -8,11 +8,19 @@ const FIRST = Number(process.env["FIRST"] ?? 1);
 const SEEDS = Number(process.env["SEEDS"] ?? 6);
 
 /** Corrupts every task change that matches the predicate. */
-function corrupt(when: (task: TaskRow) => boolean, how: (task: TaskRow) => readonly TaskRow[]): (changes: readonly SwarmChange[]) => readonly SwarmChange[] {
+function corrupt(
+  when: (task: TaskRow) => boolean,
+  how: (task: TaskRow) => readonly TaskRow[],
+): (changes: readonly SwarmChange[]) => readonly SwarmChange[] {
   return (changes) =>
     changes.flatMap((change) => {
-      if (change.table !== "tasks" || !("put" in change) || !when(change.put as TaskRow)) return [change];
-      return how(change.put as TaskRow).map((put, at) => ({ ...change, put, ...(at === 0 ? {} : { seen: 0 }) }));
+      if (change.table !== "tasks" || !("put" in change) || !when(change.put as TaskRow))
+        return [change];
+      return how(change.put as TaskRow).map((put, at) => ({
+        ...change,
+        put,
+        ...(at === 0 ? {} : { seen: 0 }),
+      }));
     });
 }
 
@@ -20,7 +28,9 @@ const justPlaced = ({ status }: TaskRow): boolean => status.state === "assigned"
 
 const INJECTED_BUGS = {
   "a task on a node that its constraints leave out": {
-    tamper: corrupt(justPlaced, (task) => [{ ...task, nodeId: task.serviceId === "picky" ? "n5" : task.nodeId }]),
+    tamper: corrupt(justPlaced, (task) => [
+      { ...task, nodeId: task.serviceId === "picky" ? "n5" : task.nodeId },
+    ]),
     finds: /disk==ssd does not hold|takes no tasks/,
   },
   "a second task in a slot": {
@@ -42,23 +52,31 @@ const INJECTED_BUGS = {
       ({ desiredState }) => desiredState === "remove",
       () => [],
     ),
-    finds: /is to run 2 times|runs twice|tasks that run, not|tasks too many|is written though nothing happens/,
+    finds:
+      /is to run 2 times|runs twice|tasks that run, not|tasks too many|is written though nothing happens/,
   },
 } as const;
 
 describe("planners under random operations and faults", () => {
-  it("respects constraints, capacity and replica counts, keeps healthy tasks and converges", { timeout: 300_000 }, async () => {
-    for (let seed = FIRST; seed <= SEEDS; seed++) assert.equal(await runChaosScenario(seed), undefined);
+  it("respects constraints, capacity and replica counts, keeps healthy tasks and converges", {
+    timeout: 300_000,
+  }, async () => {
+    for (let seed = FIRST; seed <= SEEDS; seed++)
+      assert.equal(await runChaosScenario(seed), undefined);
   });
 
-  it("preserves the invariants when the leader changes at every step", { timeout: 300_000 }, async () => {
-    for (let seed = FIRST; seed < FIRST + SEEDS / 2; seed++) assert.equal(await runChaosScenario(seed, { restless: true }), undefined);
+  it("preserves the invariants when the leader changes at every step", {
+    timeout: 300_000,
+  }, async () => {
+    for (let seed = FIRST; seed < FIRST + SEEDS / 2; seed++)
+      assert.equal(await runChaosScenario(seed, { restless: true }), undefined);
   });
 
   for (const [name, { tamper, finds }] of Object.entries(INJECTED_BUGS)) {
     it(`detects an injected bug: ${name}`, { timeout: 300_000 }, async () => {
       let violation: string | undefined;
-      for (let seed = 1; seed <= 5 && violation === undefined; seed++) violation = await runChaosScenario(seed, { tamper });
+      for (let seed = 1; seed <= 5 && violation === undefined; seed++)
+        violation = await runChaosScenario(seed, { tamper });
       assert.match(violation ?? "none", finds);
     });
   }

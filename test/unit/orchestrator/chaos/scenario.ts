@@ -10,10 +10,30 @@ const STABLE = new Set(["n1", "n2"]);
 const SECOND = 1e9;
 const SSD = "node.labels.disk==ssd";
 
-function spec(order: "start-first" | "stop-first", more: Partial<ServiceSpec["TaskTemplate"]> = {}, rest: Partial<ServiceSpec> = {}): Partial<ServiceSpec> {
-  const update = { Parallelism: 2, MaxFailureRatio: 1, FailureAction: "continue", Order: order, Monitor: SECOND } as const;
-  const template = { ForceUpdate: 0, ContainerSpec: { Image: "app:1" }, RestartPolicy: { Delay: SECOND }, ...more };
-  return { TaskTemplate: template, UpdateConfig: update, Mode: { Replicated: { Replicas: 3 } }, ...rest };
+function spec(
+  order: "start-first" | "stop-first",
+  more: Partial<ServiceSpec["TaskTemplate"]> = {},
+  rest: Partial<ServiceSpec> = {},
+): Partial<ServiceSpec> {
+  const update = {
+    Parallelism: 2,
+    MaxFailureRatio: 1,
+    FailureAction: "continue",
+    Order: order,
+    Monitor: SECOND,
+  } as const;
+  const template = {
+    ForceUpdate: 0,
+    ContainerSpec: { Image: "app:1" },
+    RestartPolicy: { Delay: SECOND },
+    ...more,
+  };
+  return {
+    TaskTemplate: template,
+    UpdateConfig: update,
+    Mode: { Replicated: { Replicas: 3 } },
+    ...rest,
+  };
 }
 
 const SERVICES: Readonly<Record<string, Partial<ServiceSpec>>> = {
@@ -21,8 +41,17 @@ const SERVICES: Readonly<Record<string, Partial<ServiceSpec>>> = {
   smooth: spec("start-first", {}, { Labels: { [REBALANCE_LABEL]: "auto" } }),
   picky: spec("stop-first", { Placement: { Constraints: [SSD] } }),
   large: spec("stop-first", { Resources: { Reservations: { MemoryBytes: 3 * 2 ** 30 } } }),
-  port: spec("stop-first", {}, { EndpointSpec: { Ports: [{ TargetPort: 80, PublishedPort: 8_080, PublishMode: "host" }] } }),
-  db: spec("stop-first", { ContainerSpec: { Image: "app:1", Mounts: [{ Type: "volume", Source: "data-{{.Task.Slot}}", Target: "/data" }] } }),
+  port: spec(
+    "stop-first",
+    {},
+    { EndpointSpec: { Ports: [{ TargetPort: 80, PublishedPort: 8_080, PublishMode: "host" }] } },
+  ),
+  db: spec("stop-first", {
+    ContainerSpec: {
+      Image: "app:1",
+      Mounts: [{ Type: "volume", Source: "data-{{.Task.Slot}}", Target: "/data" }],
+    },
+  }),
   all: spec("stop-first", { Placement: { Constraints: [SSD] } }, { Mode: { Global: {} } }),
 };
 
@@ -35,7 +64,10 @@ interface ScenarioOptions extends Omit<FakeSwarmOptions, "seed"> {
  * Applies random operations and faults to a swarm, then lets it converge. Returns the first
  * invariant violation, or `undefined`.
  */
-export async function runChaosScenario(seed: number, { restless = false, ...options }: ScenarioOptions = {}): Promise<string | undefined> {
+export async function runChaosScenario(
+  seed: number,
+  { restless = false, ...options }: ScenarioOptions = {},
+): Promise<string | undefined> {
   const random = seeded(seed);
   let calm = true;
   const ends = () => (!calm && random.int(2_000) === 0 ? "failed" : undefined);
@@ -51,7 +83,9 @@ export async function runChaosScenario(seed: number, { restless = false, ...opti
   const touched = new Set<string>();
   let violation: string | undefined;
   const check = (): void => {
-    violation ??= invariants.findViolation(swarm.view, touched) ?? slots.check(swarm.view, swarm.nodes.values());
+    violation ??=
+      invariants.findViolation(swarm.view, touched) ??
+      slots.check(swarm.view, swarm.nodes.values());
     if (restless && !calm) swarm.electLeader();
   };
   const run = (ms: number): Promise<void> => swarm.run(ms, check);
@@ -80,13 +114,33 @@ function applyRandomEvent(swarm: FakeSwarm, random: Random, touched: Set<string>
   const node = NODES[random.int(NODES.length)] ?? "n1";
   const service = Object.keys(SERVICES)[random.int(6)] ?? "plain";
   const acts: readonly (readonly [string, () => void])[] = [
-    [service, () => swarm.setService(service, { Mode: { Replicated: { Replicas: random.int(5) } } })],
+    [
+      service,
+      () => swarm.setService(service, { Mode: { Replicated: { Replicas: random.int(5) } } }),
+    ],
     [service, () => swarm.setImage(service, `app:${random.int(100)}`)],
     [service, () => swarm.service(service).previousSpec === undefined || swarm.rollBack(service)],
-    ["", () => swarm.setService(service, { Labels: { ...swarm.service(service).spec.Labels, edit: String(random.int(100)) } })],
+    [
+      "",
+      () =>
+        swarm.setService(service, {
+          Labels: { ...swarm.service(service).spec.Labels, edit: String(random.int(100)) },
+        }),
+    ],
     ["all", () => swarm.setImage("all", `app:${random.int(100)}`)],
-    [node, () => swarm.setNode(node, { Availability: (["drain", "pause", "active"] as const)[random.int(3)] ?? "active" })],
-    [node, () => STABLE.has(node) || swarm.setNode(node, { Labels: { disk: random.int(2) === 0 ? "ssd" : "hdd" } })],
+    [
+      node,
+      () =>
+        swarm.setNode(node, {
+          Availability: (["drain", "pause", "active"] as const)[random.int(3)] ?? "active",
+        }),
+    ],
+    [
+      node,
+      () =>
+        STABLE.has(node) ||
+        swarm.setNode(node, { Labels: { disk: random.int(2) === 0 ? "ssd" : "hdd" } }),
+    ],
     [node, () => failNode(swarm, node, true)],
     [node, () => failNode(swarm, node, false)],
     [node, () => stopAgent(swarm, node)],
@@ -120,13 +174,17 @@ function heal(swarm: FakeSwarm, node: string): void {
 
 /** Describes the first service that has not converged to its desired state, if any. */
 function findUnconverged(swarm: FakeSwarm): string | undefined {
-  const ssds = NODES.filter((name) => swarm.view.nodes.get(name)?.spec.Labels["disk"] === "ssd").length;
+  const ssds = NODES.filter(
+    (name) => swarm.view.nodes.get(name)?.spec.Labels["disk"] === "ssd",
+  ).length;
   for (const name of Object.keys(SERVICES)) {
     const { spec: wanted, updateStatus } = swarm.service(name);
     const replicas = wanted.Mode.Replicated?.Replicas ?? ssds;
     const images = swarm.images(name);
-    if (images.length !== replicas) return `${name} has ${images.length} tasks that run, not ${replicas}`;
-    if (images.some((image) => image !== wanted.TaskTemplate.ContainerSpec?.Image)) return `${name} still runs an earlier version (${updateStatus?.message})`;
+    if (images.length !== replicas)
+      return `${name} has ${images.length} tasks that run, not ${replicas}`;
+    if (images.some((image) => image !== wanted.TaskTemplate.ContainerSpec?.Image))
+      return `${name} still runs an earlier version (${updateStatus?.message})`;
     const extra = swarm.tasks(name).filter(isWanted).length - replicas;
     if (extra !== 0) return `${name} has ${extra} tasks too many`;
   }

@@ -12,7 +12,8 @@ export class SlotInvariants {
   /** Returns the first violated invariant, or `undefined`. */
   check(view: SwarmView, nodes: Iterable<FakeNode>): string | undefined {
     const occupants = new Map<string, string>();
-    for (const [id, task] of view.tasks.entries()) if (view.nodes.get(task.nodeId)?.status.state === "down") this.#failedOver.add(id);
+    for (const [id, task] of view.tasks.entries())
+      if (view.nodes.get(task.nodeId)?.status.state === "down") this.#failedOver.add(id);
     for (const taskId of [...nodes].flatMap((node) => node.running)) {
       const task = view.tasks.get(taskId);
       const service = view.services.get(task?.serviceId ?? "");
@@ -21,10 +22,12 @@ export class SlotInvariants {
       const name = `${service.spec.Name}.${task.slot || task.nodeId}`;
       if (hasVolume(task)) {
         const dataNode = this.#dataNodes.get(slot) ?? task.nodeId;
-        if (dataNode !== task.nodeId) return `${name} runs on ${task.nodeId}, but its data is on ${dataNode}`;
+        if (dataNode !== task.nodeId)
+          return `${name} runs on ${task.nodeId}, but its data is on ${dataNode}`;
         this.#dataNodes.set(slot, dataNode);
       } else if (task.slot !== 0 && this.#failedOver.has(taskId)) continue;
-      if (isStopFirst(service) && occupants.has(slot)) return `${name} runs twice: tasks ${occupants.get(slot)} and ${taskId}`;
+      if (isStopFirst(service) && occupants.has(slot))
+        return `${name} runs twice: tasks ${occupants.get(slot)} and ${taskId}`;
       occupants.set(slot, taskId);
     }
     return undefined;

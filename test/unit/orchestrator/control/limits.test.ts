@@ -3,17 +3,28 @@ import { describe, it } from "node:test";
 import { SCHEDULE_LABEL } from "../../../../src/orchestrator/plan/index.ts";
 import { ApiSwarm, minimalService } from "./support.ts";
 
-const Labels = Object.fromEntries(Array.from({ length: 3_000 }, (_, number) => [`label${number}`, "x".repeat(100)]));
+const Labels = Object.fromEntries(
+  Array.from({ length: 3_000 }, (_, number) => [`label${number}`, "x".repeat(100)]),
+);
 
 describe("the API", () => {
   for (const field of ["PublishedPort", "TargetPort"]) {
     it(`rejects a ${field} above 65535 on create and update`, async () => {
       await using swarm = new ApiSwarm();
-      const withPort = (port: number) => minimalService("web", { EndpointSpec: { Ports: [{ TargetPort: 80, PublishMode: "host", [field]: port }] } });
-      assert.match(await swarm.requestError("POST /services/create", withPort(65_536)), /^400 .*port 65536 is out of range/);
+      const withPort = (port: number) =>
+        minimalService("web", {
+          EndpointSpec: { Ports: [{ TargetPort: 80, PublishMode: "host", [field]: port }] },
+        });
+      assert.match(
+        await swarm.requestError("POST /services/create", withPort(65_536)),
+        /^400 .*port 65536 is out of range/,
+      );
       const { ID } = await swarm.requestOk("POST /services/create", withPort(65_535));
       const path = `POST /services/web/update?version=${swarm.service(String(ID)).modifyIndex}`;
-      assert.match(await swarm.requestError(path, withPort(70_000)), /^400 .*port 70000 is out of range/);
+      assert.match(
+        await swarm.requestError(path, withPort(70_000)),
+        /^400 .*port 70000 is out of range/,
+      );
     });
   }
 
@@ -24,22 +35,42 @@ describe("the API", () => {
     await swarm.run(100);
     const file = { Name: "file", Data: "YQ==" };
     for (const kind of ["secrets", "configs"] as const) {
-      assert.match(await swarm.requestError(`POST /${kind}/create`, { ...file, Labels }), /^400 labels and options take/);
-      const { ID } = await swarm.requestOk(`POST /${kind}/create`, { ...file, Data: "YWFh".repeat(100_000) });
+      assert.match(
+        await swarm.requestError(`POST /${kind}/create`, { ...file, Labels }),
+        /^400 labels and options take/,
+      );
+      const { ID } = await swarm.requestOk(`POST /${kind}/create`, {
+        ...file,
+        Data: "YWFh".repeat(100_000),
+      });
       const path = `POST /${kind}/file/update?version=${swarm.view[kind].get(String(ID))?.modifyIndex}`;
-      assert.match(await swarm.requestError(path, { Name: "file", Labels }), /^400 labels and options take/);
+      assert.match(
+        await swarm.requestError(path, { Name: "file", Labels }),
+        /^400 labels and options take/,
+      );
     }
     const requests = {
       "POST /networks/create": { Name: "net", Driver: "overlay", Labels },
-      [`POST /nodes/n1/update?version=${swarm.view.nodes.get("n1")?.modifyIndex}`]: { Role: "worker", Availability: "active", Labels },
+      [`POST /nodes/n1/update?version=${swarm.view.nodes.get("n1")?.modifyIndex}`]: {
+        Role: "worker",
+        Availability: "active",
+        Labels,
+      },
       [`POST /swarm/update?version=${swarm.view.cluster?.modifyIndex}`]: { Labels },
     };
-    for (const [line, body] of Object.entries(requests)) assert.match(await swarm.requestError(line, body), /^400 labels and options take/, line);
+    for (const [line, body] of Object.entries(requests))
+      assert.match(await swarm.requestError(line, body), /^400 labels and options take/, line);
   });
 
   it("warns of a schedule that is never due", async () => {
     await using swarm = new ApiSwarm();
-    const job = minimalService("job", { Mode: { ReplicatedJob: {} }, Labels: { [SCHEDULE_LABEL]: "0 3 31 2 *" } });
-    assert.match(String((await swarm.requestOk("POST /services/create", job))["Warnings"]), /is never due/);
+    const job = minimalService("job", {
+      Mode: { ReplicatedJob: {} },
+      Labels: { [SCHEDULE_LABEL]: "0 3 31 2 *" },
+    });
+    assert.match(
+      String((await swarm.requestOk("POST /services/create", job))["Warnings"]),
+      /is never due/,
+    );
   });
 });

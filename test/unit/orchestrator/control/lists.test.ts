@@ -25,15 +25,26 @@ describe("large list responses", () => {
   });
 
   it("preserves Go's escaping and large numbers", () => {
-    const texts = [...Array.from({ length: 256 }, (_, code) => String.fromCharCode(code)), "\u2028", "\ud800", "😀", "\\u"];
-    for (const value of [...texts, 2n ** 63n, 1e21, undefined]) assert.equal(writeLargeJson([{ value }]), writeJson([{ value }]));
+    const texts = [
+      ...Array.from({ length: 256 }, (_, code) => String.fromCharCode(code)),
+      "\u2028",
+      "\ud800",
+      "😀",
+      "\\u",
+    ];
+    for (const value of [...texts, 2n ** 63n, 1e21, undefined])
+      assert.equal(writeLargeJson([{ value }]), writeJson([{ value }]));
   });
 
   it("yields to the event loop while serializing", async () => {
     let shown = 0;
     const clock = { now: () => shown, soon: setImmediate };
     const meanwhile = new Promise<number>((resolve) => setImmediate(() => resolve(shown)));
-    await respondWithList({ context: { platform: { clock } }, request: {} } as unknown as Call, Array(5_000).fill(0), () => ({ at: shown++ }));
+    await respondWithList(
+      { context: { platform: { clock } }, request: {} } as unknown as Call,
+      Array(5_000).fill(0),
+      () => ({ at: shown++ }),
+    );
     assert.ok((await meanwhile) < 500);
     assert.equal(shown, 5_000);
   });

@@ -4,7 +4,12 @@ import type { ContainerSpec } from "../../../../src/model/index.ts";
 import { ApiSwarm } from "./support.ts";
 
 /** For every field of a container: a value, and the option that the rejection names, if any. */
-const FIELDS: { readonly [Field in keyof Required<ContainerSpec>]: readonly [value: ContainerSpec[Field], rejectedAs?: string] } = {
+const FIELDS: {
+  readonly [Field in keyof Required<ContainerSpec>]: readonly [
+    value: ContainerSpec[Field],
+    rejectedAs?: string,
+  ];
+} = {
   Image: ["process"],
   Labels: [{ a: "b" }],
   Command: [["true"]],
@@ -36,41 +41,76 @@ const FIELDS: { readonly [Field in keyof Required<ContainerSpec>]: readonly [val
 };
 
 function service(name: string, container: object, task: object = {}) {
-  return { Name: name, TaskTemplate: { ContainerSpec: { Image: "process", Args: ["true"], ...container }, ...task } };
+  return {
+    Name: name,
+    TaskTemplate: { ContainerSpec: { Image: "process", Args: ["true"], ...container }, ...task },
+  };
 }
 
 describe("container options of a process service", () => {
   it("accepts each option or names it in the error", async () => {
     await using swarm = new ApiSwarm();
     for (const [field, [value, rejectedAs]] of Object.entries(FIELDS)) {
-      const { status, body } = await swarm.request("POST /services/create", service(field, { [field]: value }));
+      const { status, body } = await swarm.request(
+        "POST /services/create",
+        service(field, { [field]: value }),
+      );
       assert.equal(status, rejectedAs === undefined ? 201 : 400, field);
-      if (rejectedAs !== undefined) assert.match(JSON.stringify(body), new RegExp(`does not support .*${rejectedAs}`));
+      if (rejectedAs !== undefined)
+        assert.match(JSON.stringify(body), new RegExp(`does not support .*${rejectedAs}`));
     }
-    const logged = await swarm.request("POST /services/create", service("logged", {}, { LogDriver: { Name: "syslog" } }));
+    const logged = await swarm.request(
+      "POST /services/create",
+      service("logged", {}, { LogDriver: { Name: "syslog" } }),
+    );
     assert.match(JSON.stringify(logged.body), /does not support --log-driver/);
   });
 
   it("accepts unsupported options that are empty", async () => {
     await using swarm = new ApiSwarm();
-    const empty = { DNSConfig: {}, Privileges: { CredentialSpec: null, SELinuxContext: null }, Mounts: [], ReadOnly: false, Isolation: "default" };
+    const empty = {
+      DNSConfig: {},
+      Privileges: { CredentialSpec: null, SELinuxContext: null },
+      Mounts: [],
+      ReadOnly: false,
+      Isolation: "default",
+    };
     const { Warnings } = await swarm.requestOk("POST /services/create", service("web", empty));
     assert.equal(Warnings, undefined);
   });
 
   it("rejects an update from container to process that keeps an unsupported option", async () => {
     await using swarm = new ApiSwarm();
-    const { ID = "" } = await swarm.requestOk("POST /services/create", service("web", { Image: "idle:1", ReadOnly: true }));
+    const { ID = "" } = await swarm.requestOk(
+      "POST /services/create",
+      service("web", { Image: "idle:1", ReadOnly: true }),
+    );
     const version = swarm.view.services.get(ID)?.modifyIndex;
-    assert.equal((await swarm.request(`POST /services/web/update?version=${version}`, service("web", { ReadOnly: true }))).status, 400);
+    assert.equal(
+      (
+        await swarm.request(
+          `POST /services/web/update?version=${version}`,
+          service("web", { ReadOnly: true }),
+        )
+      ).status,
+      400,
+    );
   });
 
   it("rejects internal networks and warns about other networks", async () => {
     await using swarm = new ApiSwarm();
     await swarm.requestOk("POST /networks/create", { Name: "plain", Driver: "overlay" });
-    await swarm.requestOk("POST /networks/create", { Name: "closed", Driver: "overlay", Internal: true });
-    const attached = (name: string) => swarm.request("POST /services/create", service(name, {}, { Networks: [{ Target: name }] }));
-    assert.match(JSON.stringify((await attached("plain")).body), /"Warnings":\["Processes use the network of their node/);
+    await swarm.requestOk("POST /networks/create", {
+      Name: "closed",
+      Driver: "overlay",
+      Internal: true,
+    });
+    const attached = (name: string) =>
+      swarm.request("POST /services/create", service(name, {}, { Networks: [{ Target: name }] }));
+    assert.match(
+      JSON.stringify((await attached("plain")).body),
+      /"Warnings":\["Processes use the network of their node/,
+    );
     assert.equal((await attached("closed")).status, 400);
   });
 });

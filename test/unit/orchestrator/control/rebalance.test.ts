@@ -24,9 +24,20 @@ function countPerNode(swarm: ApiSwarm, service = "web"): readonly number[] {
 
 describe("rebalancing", () => {
   it("previews the moves, then applies them one at a time without downtime under start-first", async () => {
-    await using swarm = await createUnbalancedSwarm({ UpdateConfig: { Parallelism: 1, MaxFailureRatio: 0, Order: "start-first" } });
+    await using swarm = await createUnbalancedSwarm({
+      UpdateConfig: { Parallelism: 1, MaxFailureRatio: 0, Order: "start-first" },
+    });
     const plan = (await swarm.requestOk("GET /swarm/rebalance")) as unknown as RebalancePlan;
-    assert.deepEqual(plan.moves.flatMap(({ from, to }) => [from, to]).sort(), ["n1", "n1", "n2", "n2", "n3", "n3", "n4", "n4"]);
+    assert.deepEqual(plan.moves.flatMap(({ from, to }) => [from, to]).sort(), [
+      "n1",
+      "n1",
+      "n2",
+      "n2",
+      "n3",
+      "n3",
+      "n4",
+      "n4",
+    ]);
     assert.deepEqual(countPerNode(swarm), [4, 4, 0, 0]);
     await swarm.requestOk("POST /swarm/rebalance");
     const seen = new Set<number>();
@@ -34,12 +45,18 @@ describe("rebalancing", () => {
     assert.equal(Math.min(...seen), 8);
     assert.deepEqual(countPerNode(swarm), [2, 2, 2, 2]);
     assert.equal(swarm.service("web").rebalanceAt, undefined);
-    assert.deepEqual(((await swarm.requestOk("GET /swarm/rebalance")) as unknown as RebalancePlan).moves, []);
+    assert.deepEqual(
+      ((await swarm.requestOk("GET /swarm/rebalance")) as unknown as RebalancePlan).moves,
+      [],
+    );
   });
 
   it("rebalances automatically only the services that opt in", async () => {
     await using swarm = await createUnbalancedSwarm();
-    swarm.addService("auto", { Labels: { [REBALANCE_LABEL]: "auto" }, Mode: { Replicated: { Replicas: 4 } } });
+    swarm.addService("auto", {
+      Labels: { [REBALANCE_LABEL]: "auto" },
+      Mode: { Replicated: { Replicas: 4 } },
+    });
     await swarm.run(1_000);
     swarm.setNode("n3", { Availability: "drain" });
     await swarm.run(2_000);
@@ -52,10 +69,14 @@ describe("rebalancing", () => {
 
   it("does not move stateful tasks or stop-first singletons", async () => {
     const mount = { Type: "volume", Source: "data", Target: "/data" } as const;
-    await using swarm = await createUnbalancedSwarm({ TaskTemplate: { ForceUpdate: 0, ContainerSpec: { Image: "db:1", Mounts: [mount] } } });
+    await using swarm = await createUnbalancedSwarm({
+      TaskTemplate: { ForceUpdate: 0, ContainerSpec: { Image: "db:1", Mounts: [mount] } },
+    });
     swarm.addService("one");
     await swarm.run(1_000);
-    const { moves, fixed } = (await swarm.requestOk("POST /swarm/rebalance")) as unknown as RebalancePlan;
+    const { moves, fixed } = (await swarm.requestOk(
+      "POST /swarm/rebalance",
+    )) as unknown as RebalancePlan;
     assert.deepEqual(moves, []);
     assert.deepEqual(fixed, [
       { service: "one", because: "it has one task, and is not updated start-first" },
@@ -70,7 +91,10 @@ describe("rebalancing", () => {
       swarm.setNode(name, { Labels: { zone } });
     }
     const Preferences = [{ Spread: { SpreadDescriptor: "node.labels.zone" } }];
-    swarm.addService("web", { TaskTemplate: { ForceUpdate: 0, Placement: { Preferences } }, Mode: { Replicated: { Replicas: 6 } } });
+    swarm.addService("web", {
+      TaskTemplate: { ForceUpdate: 0, Placement: { Preferences } },
+      Mode: { Replicated: { Replicas: 6 } },
+    });
     await swarm.run(1_000);
     await swarm.requestOk("POST /swarm/rebalance");
     await swarm.run(20_000);
@@ -82,10 +106,22 @@ describe("POST /services/*/promote", () => {
   it("resumes an update paused after its canaries, and fails if no update is paused", async () => {
     await using swarm = new ApiSwarm();
     swarm.addNode("n1");
-    const UpdateConfig = { Parallelism: 0, MaxFailureRatio: 0, Order: "start-first", Monitor: SECOND } as const;
-    swarm.addService("web", { Labels: { [CANARY_LABEL]: "1" }, UpdateConfig, Mode: { Replicated: { Replicas: 3 } } });
+    const UpdateConfig = {
+      Parallelism: 0,
+      MaxFailureRatio: 0,
+      Order: "start-first",
+      Monitor: SECOND,
+    } as const;
+    swarm.addService("web", {
+      Labels: { [CANARY_LABEL]: "1" },
+      UpdateConfig,
+      Mode: { Replicated: { Replicas: 3 } },
+    });
     await swarm.run(1_000);
-    assert.match(await swarm.requestError("POST /services/web/promote"), /^400 .*has no update that waits to be promoted$/);
+    assert.match(
+      await swarm.requestError("POST /services/web/promote"),
+      /^400 .*has no update that waits to be promoted$/,
+    );
     swarm.setImage("web", "web:2");
     await swarm.run(5_000);
     assert.equal(swarm.images("web").filter((image) => image === "web:2").length, 1);

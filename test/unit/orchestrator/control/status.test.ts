@@ -5,10 +5,20 @@ import { SCHEDULE_LABEL, withoutTimes } from "../../../../src/orchestrator/plan/
 import { ApiSwarm } from "./support.ts";
 
 /** Each mode runs one task on each of two nodes, and at most one per node. */
-const MODES: readonly (readonly [name: string, mode: ServiceMode, replicas: string, summary: RegExp])[] = [
+const MODES: readonly (readonly [
+  name: string,
+  mode: ServiceMode,
+  replicas: string,
+  summary: RegExp,
+])[] = [
   ["replicated", { Replicated: { Replicas: 2 } }, "1/2", /^1 of 2 replicas run/],
   ["global", { Global: {} }, "1/1", /^1 of 1 tasks run/],
-  ["replicated job", { ReplicatedJob: { TotalCompletions: 2, MaxConcurrent: 2 } }, "1/2", /^1 tasks run, 0 of 2/],
+  [
+    "replicated job",
+    { ReplicatedJob: { TotalCompletions: 2, MaxConcurrent: 2 } },
+    "1/2",
+    /^1 tasks run, 0 of 2/,
+  ],
   ["global job", { GlobalJob: {} }, "1/1", /^1 tasks run, 0 have/],
 ];
 
@@ -17,7 +27,11 @@ const LOSSES: Readonly<Record<string, (swarm: ApiSwarm) => unknown>> = {
   "was removed": (swarm) => swarm.requestOk("DELETE /nodes/n2?force=1"),
   "has lost its engine": (swarm) => {
     const node = swarm.view.nodes.get("n2") ?? assert.fail();
-    const description = { ...(node.description ?? assert.fail()), EngineOutage: "lost", MissingCapabilities: { containers: { reason: "stopped" } } } as const;
+    const description = {
+      ...(node.description ?? assert.fail()),
+      EngineOutage: "lost",
+      MissingCapabilities: { containers: { reason: "stopped" } },
+    } as const;
     swarm.write([{ table: "nodes", seen: undefined, put: { ...withoutTimes(node), description } }]);
   },
 };
@@ -25,7 +39,10 @@ const LOSSES: Readonly<Record<string, (swarm: ApiSwarm) => unknown>> = {
 async function start(Mode: ServiceMode): Promise<ApiSwarm> {
   const swarm = new ApiSwarm();
   for (const name of ["n1", "n2"]) swarm.addNode(name);
-  swarm.addService("app", { Mode, TaskTemplate: { ForceUpdate: 0, Placement: { MaxReplicas: 1 } } });
+  swarm.addService("app", {
+    Mode,
+    TaskTemplate: { ForceUpdate: 0, Placement: { MaxReplicas: 1 } },
+  });
   await swarm.run(500);
   return swarm;
 }
@@ -45,7 +62,10 @@ describe("replica counts and the why summary", () => {
         await lose(swarm);
         await swarm.run(500);
         assert.equal(await getReplicaCounts(swarm), replicas);
-        assert.match(String((await swarm.requestOk("GET /swarm/why?name=app"))["summary"]), summary);
+        assert.match(
+          String((await swarm.requestOk("GET /swarm/why?name=app"))["summary"]),
+          summary,
+        );
       });
     }
 
@@ -75,9 +95,14 @@ describe("a node that is down", () => {
   });
 
   it("does not block later runs of a scheduled global job", async () => {
-    await using swarm = new ApiSwarm({ behaviour: { ends: ({ nodeId }) => (nodeId === "n1" ? "complete" : undefined) } });
+    await using swarm = new ApiSwarm({
+      behaviour: { ends: ({ nodeId }) => (nodeId === "n1" ? "complete" : undefined) },
+    });
     for (const name of ["n1", "n2"]) swarm.addNode(name);
-    swarm.addService("app", { Mode: { GlobalJob: {} }, Labels: { [SCHEDULE_LABEL]: "*/2 * * * * *" } });
+    swarm.addService("app", {
+      Mode: { GlobalJob: {} },
+      Labels: { [SCHEDULE_LABEL]: "*/2 * * * * *" },
+    });
     await swarm.run(3_000);
     swarm.setMemberStatus("n2", "failed");
     await swarm.run(2_000);

@@ -18,11 +18,24 @@ export class ApiSwarm extends FakeSwarm {
   readonly #handle = createSwarmRequestHandler(this.context, { portFault: () => this.#portFault });
 
   /** Sends a request such as `GET /services/web?insertDefaults=true`. */
-  async request(line: string, body?: unknown, { fault = "", ...more }: ApiRequestOptions = {}): Promise<EngineResponse> {
+  async request(
+    line: string,
+    body?: unknown,
+    { fault = "", ...more }: ApiRequestOptions = {},
+  ): Promise<EngineResponse> {
     const [method = "", target = ""] = line.split(/ (.*)/);
     const [path = "", query = ""] = target.split(/\?(.*)/);
     this.#portFault = fault;
-    return await this.#handle({ method, path, query, version: "1.41", body, node: "leader", registryAuth: "", ...more });
+    return await this.#handle({
+      method,
+      path,
+      query,
+      version: "1.41",
+      body,
+      node: "leader",
+      registryAuth: "",
+      ...more,
+    });
   }
 
   /** Sends a request and returns the response body. Throws unless it succeeds. */
@@ -45,7 +58,10 @@ export interface JsonResponse {
 }
 
 /** Builds a minimal service spec. */
-export const minimalService = (name: string, more: object = {}): Readonly<Record<string, unknown>> => ({
+export const minimalService = (
+  name: string,
+  more: object = {},
+): Readonly<Record<string, unknown>> => ({
   Name: name,
   TaskTemplate: { ContainerSpec: { Image: "idle:1" } },
   Mode: { Replicated: { Replicas: 0 } },

@@ -10,7 +10,13 @@ async function createSwarm(): Promise<ApiSwarm> {
   swarm.addCluster();
   const { cluster } = swarm.view;
   assert.ok(cluster !== undefined);
-  swarm.write([{ table: "clusters", seen: cluster.modifyIndex, put: { ...withoutTimes(cluster), authority: await createCa("swarm-ca", Date.now()) } }]);
+  swarm.write([
+    {
+      table: "clusters",
+      seen: cluster.modifyIndex,
+      put: { ...withoutTimes(cluster), authority: await createCa("swarm-ca", Date.now()) },
+    },
+  ]);
   return swarm;
 }
 
@@ -20,7 +26,8 @@ describe("swarm API", () => {
   it("returns the settings, CA and join tokens", async () => {
     await using swarm = await createSwarm();
     const shown = await swarm.requestOk("GET /swarm");
-    assert.equal(shown["TLSInfo"]?.["CertIssuerSubject"], "MBMxETAPBgNVBAMTCHN3YXJtLWNh"); // CN=swarm-ca
+    // CN=swarm-ca
+    assert.equal(shown["TLSInfo"]?.["CertIssuerSubject"], "MBMxETAPBgNVBAMTCHN3YXJtLWNh");
     assert.match(shown["JoinTokens"]?.["Worker"] ?? "", /^SWMTKN-1-[0-9a-z]{50}-/);
     const info = await swarm.requestOk("GET /info");
     assert.equal(info["Cluster"]?.["ID"], shown["ID"]);
@@ -29,15 +36,20 @@ describe("swarm API", () => {
 
   it("resets omitted fields to their defaults on update", async () => {
     await using swarm = await createSwarm();
-    await swarm.requestOk(`POST /swarm/update?version=${index(await swarm.requestOk("GET /swarm"))}`, {
-      Orchestration: { TaskHistoryRetentionLimit: 0 },
-      Labels: { a: "b" },
-    });
+    await swarm.requestOk(
+      `POST /swarm/update?version=${index(await swarm.requestOk("GET /swarm"))}`,
+      {
+        Orchestration: { TaskHistoryRetentionLimit: 0 },
+        Labels: { a: "b" },
+      },
+    );
     const changed = await swarm.requestOk("GET /swarm");
     assert.deepEqual(changed["Spec"]?.["Orchestration"], { TaskHistoryRetentionLimit: 0 });
     assert.deepEqual(changed["Spec"]?.["Labels"], { a: "b" });
     await swarm.requestOk(`POST /swarm/update?version=${index(changed)}`, { Name: "default" });
-    assert.deepEqual((await swarm.requestOk("GET /swarm"))["Spec"]?.["Orchestration"], { TaskHistoryRetentionLimit: 5 });
+    assert.deepEqual((await swarm.requestOk("GET /swarm"))["Spec"]?.["Orchestration"], {
+      TaskHistoryRetentionLimit: 5,
+    });
   });
 
   it("rotates only the requested join token", async () => {
@@ -52,11 +64,15 @@ describe("swarm API", () => {
   it("rotates the root CA and updates the join tokens when ForceRotate increases", async () => {
     await using swarm = await createSwarm();
     const rotated = async (ForceRotate: number): Promise<JsonResponse> => {
-      await swarm.requestOk(`POST /swarm/update?version=${index(await swarm.requestOk("GET /swarm"))}`, { CAConfig: { ForceRotate } });
+      await swarm.requestOk(
+        `POST /swarm/update?version=${index(await swarm.requestOk("GET /swarm"))}`,
+        { CAConfig: { ForceRotate } },
+      );
       return swarm.requestOk("GET /swarm");
     };
     const root = (answer: JsonResponse): string => String(answer["TLSInfo"]?.["TrustRoot"]);
-    const token = (answer: JsonResponse): readonly string[] => String(answer["JoinTokens"]?.["Worker"]).split("-");
+    const token = (answer: JsonResponse): readonly string[] =>
+      String(answer["JoinTokens"]?.["Worker"]).split("-");
     const [before, after] = [await swarm.requestOk("GET /swarm"), await rotated(1)];
     assert.notEqual(root(after), root(before));
     assert.notEqual(token(after)[2], token(before)[2]);
@@ -73,28 +89,48 @@ describe("swarm API", () => {
     await swarm.run(100);
     swarm.setMemberStatus("left", "left");
     await swarm.run(100);
-    assert.equal(await swarm.requestError("DELETE /nodes/gone"), "400 rpc error: code = FailedPrecondition desc = node gone is not down and can't be removed");
+    assert.equal(
+      await swarm.requestError("DELETE /nodes/gone"),
+      "400 rpc error: code = FailedPrecondition desc = node gone is not down and can't be removed",
+    );
     for (const name of ["gone", "left"]) await swarm.requestOk(`DELETE /nodes/${name}?force=1`);
     for (const name of ["gone", "left"]) swarm.setMemberStatus(name, "alive");
     const join = (agentId: string, secret = ""): Promise<unknown> =>
-      admit(swarm.context, { secret, agentName: agentId, agentId, address: "10.0.0.1", managerAddress: "", availability: "active" });
+      admit(swarm.context, {
+        secret,
+        agentName: agentId,
+        agentId,
+        address: "10.0.0.1",
+        managerAddress: "",
+        availability: "active",
+      });
     await assert.rejects(join("gone"), /^KvorumError: This node was removed from the swarm/);
     await join("left");
     const worker = "the secret of workers";
     const { cluster } = swarm.view;
     assert.ok(cluster !== undefined);
-    swarm.write([{ table: "clusters", seen: undefined, put: { ...withoutTimes(cluster), joinSecrets: { worker, manager: "" } } }]);
+    swarm.write([
+      {
+        table: "clusters",
+        seen: undefined,
+        put: { ...withoutTimes(cluster), joinSecrets: { worker, manager: "" } },
+      },
+    ]);
     await join("gone", worker);
     await join("gone");
   });
 
   it("has an unlock key only while autolock is enabled", async () => {
     await using swarm = await createSwarm();
-    const key = async (): Promise<string> => String((await swarm.requestOk("GET /swarm/unlockkey"))["UnlockKey"]);
+    const key = async (): Promise<string> =>
+      String((await swarm.requestOk("GET /swarm/unlockkey"))["UnlockKey"]);
     const update = async (locks: boolean, more = ""): Promise<void> =>
-      void (await swarm.requestOk(`POST /swarm/update?version=${index(await swarm.requestOk("GET /swarm"))}${more}`, {
-        EncryptionConfig: { AutoLockManagers: locks },
-      }));
+      void (await swarm.requestOk(
+        `POST /swarm/update?version=${index(await swarm.requestOk("GET /swarm"))}${more}`,
+        {
+          EncryptionConfig: { AutoLockManagers: locks },
+        },
+      ));
     assert.equal(await key(), "");
     await update(true);
     const first = await key();
@@ -111,7 +147,10 @@ describe("swarm API", () => {
     await using swarm = await createSwarm();
     const path = `POST /swarm/update?version=${index(await swarm.requestOk("GET /swarm"))}`;
     const EncryptionConfig = { AutoLockManagers: true };
-    assert.equal((await swarm.request(path, { EncryptionConfig, NewUnlockKey: "SWMKEY-1-short" })).status, 400);
+    assert.equal(
+      (await swarm.request(path, { EncryptionConfig, NewUnlockKey: "SWMKEY-1-short" })).status,
+      400,
+    );
     const NewUnlockKey = `SWMKEY-1-${"A".repeat(43)}`;
     await swarm.requestOk(path, { EncryptionConfig, NewUnlockKey });
     assert.equal((await swarm.requestOk("GET /swarm/unlockkey"))["UnlockKey"], NewUnlockKey);
@@ -122,7 +161,10 @@ describe("swarm API", () => {
     const version = index(await swarm.requestOk("GET /swarm"));
     for (const [body, why] of [
       [{ Name: "other" }, '400 swarm spec must be named "default"'],
-      [{ CAConfig: { NodeCertExpiry: 600_000_000_000 } }, "400 rpc error: code = InvalidArgument desc = minimum certificate expiry time is: 1h0m0s"],
+      [
+        { CAConfig: { NodeCertExpiry: 600_000_000_000 } },
+        "400 rpc error: code = InvalidArgument desc = minimum certificate expiry time is: 1h0m0s",
+      ],
       [
         { CAConfig: { SigningCACert: "x" } },
         "501 rpc error: code = Unimplemented desc = the swarm makes its root CA itself: rotate it without a certificate of your own",
@@ -130,7 +172,10 @@ describe("swarm API", () => {
     ] as const) {
       assert.equal(await swarm.requestError(`POST /swarm/update?version=${version}`, body), why);
     }
-    assert.equal(await swarm.requestError(`POST /swarm/update?version=${version - 1}`, {}), "500 rpc error: code = Unknown desc = update out of sequence");
+    assert.equal(
+      await swarm.requestError(`POST /swarm/update?version=${version - 1}`, {}),
+      "500 rpc error: code = Unknown desc = update out of sequence",
+    );
     assert.equal(
       await swarm.requestError(`POST /swarm/update?version=${version}&rotateWorkerToken=maybe`, {}),
       "400 invalid value for rotateWorkerToken: maybe",
@@ -147,9 +192,15 @@ describe("node API", () => {
 
   it("does not report a demoted node as an unreachable manager while it restarts", async () => {
     await using swarm = await createSwarm();
-    swarm.addNode("n1", { spec: { Labels: {}, Role: "manager", Availability: "active" }, observedRole: "manager" });
+    swarm.addNode("n1", {
+      spec: { Labels: {}, Role: "manager", Availability: "active" },
+      observedRole: "manager",
+    });
     swarm.setMemberStatus("n1", "failed", { server: true, voter: true });
-    assert.equal((await swarm.requestOk("GET /nodes/n1"))["ManagerStatus"]?.["Reachability"], "unreachable");
+    assert.equal(
+      (await swarm.requestOk("GET /nodes/n1"))["ManagerStatus"]?.["Reachability"],
+      "unreachable",
+    );
     swarm.setNode("n1", { Role: "worker" });
     assert.equal((await swarm.requestOk("GET /nodes/n1"))["ManagerStatus"], undefined);
   });

@@ -16,5 +16,6 @@ describe("parseConstraint", () => {
     // Operators are tried in list order, not by their position in the text.
     ["node.a!=b==c", { fault: "key 'node.a!=b' is invalid" }],
   ];
-  for (const [text, expected] of cases) it(`parses ${JSON.stringify(text)}`, () => assert.deepEqual(parseConstraint(text), expected));
+  for (const [text, expected] of cases)
+    it(`parses ${JSON.stringify(text)}`, () => assert.deepEqual(parseConstraint(text), expected));
 });

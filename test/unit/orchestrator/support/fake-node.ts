@@ -43,13 +43,16 @@ export class FakeNode {
 
   /** IDs of the tasks whose containers are actually running, regardless of the store. */
   get running(): readonly string[] {
-    return this.alive ? [...this.#containers].filter(([, { state }]) => state === "running").map(([id]) => id) : [];
+    return this.alive
+      ? [...this.#containers].filter(([, { state }]) => state === "running").map(([id]) => id)
+      : [];
   }
 
   /** Stops all containers, simulating a power failure. */
   die(): void {
     this.alive = false;
-    for (const container of this.#containers.values()) if (container.state === "running") container.state = "failed";
+    for (const container of this.#containers.values())
+      if (container.state === "running") container.state = "failed";
   }
 
   /** Advances all tasks and returns a report, or `undefined` if nothing changed. */
@@ -67,14 +70,30 @@ export class FakeNode {
     const container = this.#containers.get(task.id) ?? { state: task.status.state, since: now };
     this.#containers.set(task.id, container);
     const next = this.#next(task, container, now);
-    if (next !== undefined && next !== container.state) Object.assign(container, { state: next, since: now });
+    if (next !== undefined && next !== container.state)
+      Object.assign(container, { state: next, since: now });
     container.hasRun ||= container.state === "running";
     if (rank(container.state) <= rank(task.status.state)) return undefined;
-    const exitCode = hasEnded({ status: { ...task.status, state: container.state } }) ? (container.state === "failed" ? 1 : 0) : undefined;
+    const exitCode = hasEnded({ status: { ...task.status, state: container.state } })
+      ? container.state === "failed"
+        ? 1
+        : 0
+      : undefined;
     const error = container.state === "failed" ? "task: non-zero exit (1)" : "";
-    const ports = task.ports.map((port) => (port.PublishMode === "host" ? port : { ...port, PublishedPort: ENGINE_PORT }));
+    const ports = task.ports.map((port) =>
+      port.PublishMode === "host" ? port : { ...port, PublishedPort: ENGINE_PORT },
+    );
     const containerId = container.hasRun === true ? task.id : "";
-    return { ...task.status, state: container.state, at: now, message: container.state, error, exitCode, ports, containerId };
+    return {
+      ...task.status,
+      state: container.state,
+      at: now,
+      message: container.state,
+      error,
+      exitCode,
+      ports,
+      containerId,
+    };
   }
 
   #next(task: TaskRow, container: Container, now: number): TaskState | undefined {

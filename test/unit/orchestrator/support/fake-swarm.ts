@@ -1,19 +1,42 @@
 import type { Platform } from "../../../../src/lib/platform/index.ts";
 import { asNodeId } from "../../../../src/lib/util/ids.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
-import type { NodeRow, ServiceRow, ServiceSpec, SwarmChange, SwarmWriteResult, TaskRow } from "../../../../src/model/index.ts";
+import type {
+  NodeRow,
+  ServiceRow,
+  ServiceSpec,
+  SwarmChange,
+  SwarmWriteResult,
+  TaskRow,
+} from "../../../../src/model/index.ts";
 import { Controllers } from "../../../../src/orchestrator/controllers.ts";
-import { type RevisionContext, reviseService, rollBackService, withoutTimes } from "../../../../src/orchestrator/plan/index.ts";
+import {
+  type RevisionContext,
+  reviseService,
+  rollBackService,
+  withoutTimes,
+} from "../../../../src/orchestrator/plan/index.ts";
 import { Reports } from "../../../../src/orchestrator/reports.ts";
 import type { OrchestratorContext } from "../../../../src/server/index.ts";
-import { encodeCommand, StateStore, type SwarmView, WatchSet } from "../../../../src/server/state/index.ts";
+import {
+  encodeCommand,
+  StateStore,
+  type SwarmView,
+  WatchSet,
+} from "../../../../src/server/state/index.ts";
 import { ManualClock } from "../../../support/hand-clock.ts";
 import { type Behaviour, FakeNode } from "./fake-node.ts";
 
 type Member = ReturnType<OrchestratorContext["members"]>[number];
 
 const STEP_MS = 50;
-const DEFAULT_BEHAVIOUR: Behaviour = { startMs: 200, stopMs: 100, prepares: () => true, starts: () => true, ends: () => undefined };
+const DEFAULT_BEHAVIOUR: Behaviour = {
+  startMs: 200,
+  stopMs: 100,
+  prepares: () => true,
+  starts: () => true,
+  ends: () => undefined,
+};
 
 export interface FakeSwarmOptions {
   readonly seed?: number;
@@ -66,20 +89,35 @@ export class FakeSwarm implements AsyncDisposable {
   }
 
   /** Writes the cluster row, which provides the address pools for networks. */
-  addCluster(orchestration: { readonly TaskHistoryRetentionLimit?: number } = {}, defaultAddressPools: readonly string[] = ["10.0.0.0/8"]): void {
+  addCluster(
+    orchestration: { readonly TaskHistoryRetentionLimit?: number } = {},
+    defaultAddressPools: readonly string[] = ["10.0.0.0/8"],
+  ): void {
     const spec = {
       Name: "default",
       Labels: {},
       Orchestration: { TaskHistoryRetentionLimit: 5, ...orchestration },
-      Raft: { SnapshotInterval: 10_000, KeepOldSnapshots: 0, LogEntriesForSlowFollowers: 500, ElectionTick: 10, HeartbeatTick: 1 },
+      Raft: {
+        SnapshotInterval: 10_000,
+        KeepOldSnapshots: 0,
+        LogEntriesForSlowFollowers: 500,
+        ElectionTick: 10,
+        HeartbeatTick: 1,
+      },
       Dispatcher: { HeartbeatPeriod: 5_000_000_000 },
       CAConfig: { NodeCertExpiry: 7_776_000_000_000_000 },
       TaskDefaults: {},
       EncryptionConfig: { AutoLockManagers: false },
     };
-    const secrets = { joinSecrets: { worker: "worker-secret", manager: "manager-secret" }, authority: { certificate: "", key: "" }, unlockKey: "" };
+    const secrets = {
+      joinSecrets: { worker: "worker-secret", manager: "manager-secret" },
+      authority: { certificate: "", key: "" },
+      unlockKey: "",
+    };
     const pools = { defaultAddressPools, subnetSize: 24, dataPathPort: 4789 };
-    this.write([{ table: "clusters", seen: 0, put: { id: "cluster", spec, ...secrets, ...pools } }]);
+    this.write([
+      { table: "clusters", seen: 0, put: { id: "cluster", spec, ...secrets, ...pools } },
+    ]);
   }
 
   addNode(name: string, more: Partial<Omit<NodeRow, "id">> = {}): FakeNode {
@@ -94,13 +132,27 @@ export class FakeSwarm implements AsyncDisposable {
     };
     const spec = { Labels: {}, Role: "worker", Availability: "active" } as const;
     const status = { state: "unknown", message: "", address: "" } as const;
-    this.write([{ table: "nodes", seen: 0, put: { id: name, spec, agentName: name, agentId: name, description, status, ...more } }]);
+    this.write([
+      {
+        table: "nodes",
+        seen: 0,
+        put: { id: name, spec, agentName: name, agentId: name, description, status, ...more },
+      },
+    ]);
     return node;
   }
 
   /** Sets the gossip status of a node's agent. */
   setMemberStatus(name: string, status: Member["status"], more: Partial<Member> = {}): void {
-    const about = { address: "10.0.0.1:8301", server: false, voter: false, failedForMs: 0, version: "", expect: 0, bootstrap: false };
+    const about = {
+      address: "10.0.0.1:8301",
+      server: false,
+      voter: false,
+      failedForMs: 0,
+      version: "",
+      expect: 0,
+      bootstrap: false,
+    };
     this.#members.set(name, { id: asNodeId(name), name, status, ...about, ...more });
     for (const listener of this.#listeners) listener();
   }
@@ -108,11 +160,23 @@ export class FakeSwarm implements AsyncDisposable {
   setNode(name: string, spec: Partial<NodeRow["spec"]>): void {
     const node = this.view.nodes.get(name);
     if (node === undefined) throw new Error(`no node ${name}`);
-    this.write([{ table: "nodes", seen: undefined, put: { ...withoutTimes(node), spec: { ...node.spec, ...spec } } }]);
+    this.write([
+      {
+        table: "nodes",
+        seen: undefined,
+        put: { ...withoutTimes(node), spec: { ...node.spec, ...spec } },
+      },
+    ]);
   }
 
   addService(name: string, spec: Partial<ServiceSpec> = {}): void {
-    const whole: ServiceSpec = { Name: name, Labels: {}, TaskTemplate: { ForceUpdate: 0 }, Mode: { Replicated: { Replicas: 1 } }, ...spec };
+    const whole: ServiceSpec = {
+      Name: name,
+      Labels: {},
+      TaskTemplate: { ForceUpdate: 0 },
+      Mode: { Replicated: { Replicas: 1 } },
+      ...spec,
+    };
     const isJob = whole.Mode.ReplicatedJob !== undefined || whole.Mode.GlobalJob !== undefined;
     const allocated = {
       endpoint: { spec: {}, ports: [], virtualIps: [] },
@@ -121,7 +185,18 @@ export class FakeSwarm implements AsyncDisposable {
       versions: [],
     };
     this.write([
-      { table: "services", seen: 0, put: { id: name, spec: whole, specIndex: 1, previousSpec: undefined, previousSpecIndex: undefined, ...allocated } },
+      {
+        table: "services",
+        seen: 0,
+        put: {
+          id: name,
+          spec: whole,
+          specIndex: 1,
+          previousSpec: undefined,
+          previousSpecIndex: undefined,
+          ...allocated,
+        },
+      },
     ]);
   }
 
@@ -145,7 +220,12 @@ export class FakeSwarm implements AsyncDisposable {
   /** Changes a service's image, for example to `web:2`. */
   setImage(name: string, image: string): void {
     const { TaskTemplate } = this.service(name).spec;
-    this.setService(name, { TaskTemplate: { ...TaskTemplate, ContainerSpec: { ...TaskTemplate.ContainerSpec, Image: image } } });
+    this.setService(name, {
+      TaskTemplate: {
+        ...TaskTemplate,
+        ContainerSpec: { ...TaskTemplate.ContainerSpec, Image: image },
+      },
+    });
   }
 
   putService(row: ServiceRow): void {
@@ -181,11 +261,16 @@ export class FakeSwarm implements AsyncDisposable {
   }
 
   #running(service: string): readonly TaskRow[] {
-    return this.tasks(service).filter(({ id, nodeId, desiredState }) => desiredState === "running" && this.nodes.get(nodeId)?.running.includes(id) === true);
+    return this.tasks(service).filter(
+      ({ id, nodeId, desiredState }) =>
+        desiredState === "running" && this.nodes.get(nodeId)?.running.includes(id) === true,
+    );
   }
 
   write(changes: readonly SwarmChange[], whole = false): SwarmWriteResult {
-    return this.#apply(encodeCommand({ type: "swarm.write", body: { changes, whole, at: this.clock.wall() } }));
+    return this.#apply(
+      encodeCommand({ type: "swarm.write", body: { changes, whole, at: this.clock.wall() } }),
+    );
   }
 
   #apply(command: Uint8Array): SwarmWriteResult {
@@ -218,7 +303,14 @@ export class FakeSwarm implements AsyncDisposable {
 
   #createContext(): OrchestratorContext {
     const quiet = (): void => undefined;
-    const logger = { named: () => logger, trace: quiet, debug: quiet, info: quiet, warn: quiet, error: quiet };
+    const logger = {
+      named: () => logger,
+      trace: quiet,
+      debug: quiet,
+      info: quiet,
+      warn: quiet,
+      error: quiet,
+    };
     const random = {
       int: (below: number) => this.#random.int(below),
       bytes: (count: number) => Uint8Array.from({ length: count }, () => this.#random.int(256)),
@@ -232,11 +324,23 @@ export class FakeSwarm implements AsyncDisposable {
       view: () => this.view,
       onceChanged: (changed) => {
         const watch = new WatchSet();
-        this.store.swarm.watch(watch, "clusters", "nodes", "services", "tasks", "networks", "secrets", "configs");
+        this.store.swarm.watch(
+          watch,
+          "clusters",
+          "nodes",
+          "services",
+          "tasks",
+          "networks",
+          "secrets",
+          "configs",
+        );
         return watch.wait(changed);
       },
       write: async (changes, { whole }) => this.write(this.#tamper(changes), whole),
-      report: async (reports) => this.#apply(encodeCommand({ type: "swarm.report", body: { reports, at: this.clock.wall() } })),
+      report: async (reports) =>
+        this.#apply(
+          encodeCommand({ type: "swarm.report", body: { reports, at: this.clock.wall() } }),
+        ),
       members: () => [...this.#members.values()],
       onMembersChanged: (listener) => {
         this.#listeners.add(listener);

@@ -1,21 +1,57 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { utf8ToByteString } from "../../../../src/lib/util/byte-string.ts";
-import { type AclRows, type ChangeOf, MANAGEMENT_POLICY_ID, type MethodRequest } from "../../../../src/model/index.ts";
+import {
+  type AclRows,
+  type ChangeOf,
+  MANAGEMENT_POLICY_ID,
+  type MethodRequest,
+} from "../../../../src/model/index.ts";
 import { Access } from "../../../../src/server/access/access.ts";
 import type { AccessSettings } from "../../../../src/server/access/tokens.ts";
 import { findOrphanedNodeTokens } from "../../../../src/server/endpoints/node-tokens.ts";
-import { type CommandBodies, type CommandType, encodeCommand, StateStore } from "../../../../src/server/state/index.ts";
+import {
+  type CommandBodies,
+  type CommandType,
+  encodeCommand,
+  StateStore,
+} from "../../../../src/server/state/index.ts";
 import { READ, WRITE } from "../cluster.ts";
 
 const key = utf8ToByteString;
 const GRANTS = { policies: [], serviceIdentities: [], nodeIdentities: [] };
-const TOKEN = { ...GRANTS, description: "", roles: [], local: false, authMethod: "", expiresAt: undefined, legacyType: "", legacyRules: "" } as const;
+const TOKEN = {
+  ...GRANTS,
+  description: "",
+  roles: [],
+  local: false,
+  authMethod: "",
+  expiresAt: undefined,
+  legacyType: "",
+  legacyRules: "",
+} as const;
 const REGISTRATION = {
-  node: { id: "", node: "n1", address: "10.0.0.1", datacenter: "dc1", taggedAddresses: undefined, meta: undefined },
+  node: {
+    id: "",
+    node: "n1",
+    address: "10.0.0.1",
+    datacenter: "dc1",
+    taggedAddresses: undefined,
+    meta: undefined,
+  },
   skipNodeUpdate: false,
 };
-const SERVICE = { node: "n1", id: "web", kind: "", service: "web", tags: [], address: "", taggedAddresses: undefined, meta: undefined, port: 80 };
+const SERVICE = {
+  node: "n1",
+  id: "web",
+  kind: "",
+  service: "web",
+  tags: [],
+  address: "",
+  taggedAddresses: undefined,
+  meta: undefined,
+  port: 80,
+};
 
 class Fixture {
   readonly state = new StateStore({ pause: async () => undefined });
@@ -25,7 +61,13 @@ class Fixture {
   constructor(settings: Partial<AccessSettings> = {}) {
     this.access = new Access({
       state: this.state,
-      settings: { enabled: true, defaultPolicy: "deny", needsKeyList: false, datacenter: "dc1", ...settings },
+      settings: {
+        enabled: true,
+        defaultPolicy: "deny",
+        needsKeyList: false,
+        datacenter: "dc1",
+        ...settings,
+      },
       wall: () => this.now,
     });
   }
@@ -39,16 +81,25 @@ class Fixture {
   }
 
   policy(id: string, rules: string, datacenters: readonly string[] = []): void {
-    this.acl({ table: "aclPolicies", seen: undefined, put: { id, name: id, description: "", rules, datacenters } });
+    this.acl({
+      table: "aclPolicies",
+      seen: undefined,
+      put: { id, name: id, description: "", rules, datacenters },
+    });
   }
 
   token(secretId: string, more: Partial<AclRows["aclTokens"]>): void {
-    this.acl({ table: "aclTokens", seen: undefined, put: { ...TOKEN, ...more, id: `accessor of ${secretId}`, secretId } });
+    this.acl({
+      table: "aclTokens",
+      seen: undefined,
+      put: { ...TOKEN, ...more, id: `accessor of ${secretId}`, secretId },
+    });
   }
 
   get(name: string, token: string): string | undefined {
     const request: MethodRequest<"KV.Get"> = { key: key(name), options: { ...READ, token } };
-    return this.access.guard("KV.Get", request, (watch) => this.state.kv.get(request.key, watch))().value?.value;
+    return this.access.guard("KV.Get", request, (watch) => this.state.kv.get(request.key, watch))()
+      .value?.value;
   }
 
   put(name: string, token: string): Promise<boolean> {
@@ -69,18 +120,36 @@ describe("server ACL enforcement", () => {
     }
     const body = { ID: "s", JoinTokens: { Worker: "SWMTKN-w", Manager: "SWMTKN-m" } };
     const sendRequest = (path: string, token: string) => {
-      const request = { method: "GET", path, query: "", version: "1.41", body: undefined, node: "", registryAuth: "" };
-      return fixture.access.call("Swarm.Request", { request, options: { ...WRITE, token } }, () => ({ status: 200, body }));
+      const request = {
+        method: "GET",
+        path,
+        query: "",
+        version: "1.41",
+        body: undefined,
+        node: "",
+        registryAuth: "",
+      };
+      return fixture.access.call(
+        "Swarm.Request",
+        { request, options: { ...WRITE, token } },
+        () => ({ status: 200, body }),
+      );
     };
     assert.deepEqual(await sendRequest("/swarm", "write"), { status: 200, body });
-    assert.deepEqual(await sendRequest("/swarm", "read"), { status: 200, body: { ID: "s", JoinTokens: { Worker: "<hidden>", Manager: "<hidden>" } } });
+    assert.deepEqual(await sendRequest("/swarm", "read"), {
+      status: 200,
+      body: { ID: "s", JoinTokens: { Worker: "<hidden>", Manager: "<hidden>" } },
+    });
     await sendRequest("/swarm/unlockkey", "write");
     await assert.rejects(sendRequest("/swarm/unlockkey", "read"), denied);
   });
 
   describe("host rule", () => {
     const fixture = new Fixture();
-    fixture.policy("no-host", 'operator = "write" event_prefix "" { policy = "write" } host = "deny"');
+    fixture.policy(
+      "no-host",
+      'operator = "write" event_prefix "" { policy = "write" } host = "deny"',
+    );
     fixture.policy("older", 'operator = "write" event_prefix "" { policy = "write" }');
     for (const name of ["no-host", "older"]) fixture.token(name, { policies: [{ id: name }] });
     const hostDenied = { ...denied, detail: "host: write, token accessor of no-host" };
@@ -91,15 +160,31 @@ describe("server ACL enforcement", () => {
     });
 
     it("hides the manager join token from a token that is denied the host rule", async () => {
-      const request = { method: "GET", path: "/swarm", query: "", version: "1.41", body: undefined, node: "", registryAuth: "" };
+      const request = {
+        method: "GET",
+        path: "/swarm",
+        query: "",
+        version: "1.41",
+        body: undefined,
+        node: "",
+        registryAuth: "",
+      };
       const body = { JoinTokens: { Worker: "w", Manager: "m" } };
-      const response = await fixture.access.call("Swarm.Request", { request, options: { ...WRITE, token: "no-host" } }, () => ({ status: 200, body }));
+      const response = await fixture.access.call(
+        "Swarm.Request",
+        { request, options: { ...WRITE, token: "no-host" } },
+        () => ({ status: 200, body }),
+      );
       assert.deepEqual(response.body, { JoinTokens: { Worker: "w", Manager: "<hidden>" } });
     });
 
     it("requires the host rule for remote exec but not for other events", async () => {
       const fire = (name: string, token: string) =>
-        fixture.access.call("Event.Fire", { name: `consul:event:${name}`, payload: Buffer.from(""), options: { ...WRITE, token } }, () => undefined);
+        fixture.access.call(
+          "Event.Fire",
+          { name: `consul:event:${name}`, payload: Buffer.from(""), options: { ...WRITE, token } },
+          () => undefined,
+        );
       await fire("deploy", "no-host");
       await fire("_rexec", "older");
       await assert.rejects(fire("_rexec", "no-host"), hostDenied);
@@ -129,7 +214,10 @@ describe("server ACL enforcement", () => {
       const closed = new Fixture();
       closed.token("legacy", { legacyType: "client", legacyRules: rules("write") });
       assert.equal(await closed.put("r/1", "legacy"), true);
-      assert.equal(closed.access.tokens.authorizer("legacy").allowsGlobal("operator", "write"), true);
+      assert.equal(
+        closed.access.tokens.authorizer("legacy").allowsGlobal("operator", "write"),
+        true,
+      );
       await assert.rejects(closed.put("s/1", "legacy"), denied);
     });
 
@@ -142,10 +230,19 @@ describe("server ACL enforcement", () => {
 
   it("grants a token the permissions of its policies and roles", async () => {
     const fixture = new Fixture();
-    fixture.apply("kv.write", { verb: "set", key: key("a/1"), value: Buffer.from("one"), flags: 0n });
+    fixture.apply("kv.write", {
+      verb: "set",
+      key: key("a/1"),
+      value: Buffer.from("one"),
+      flags: 0n,
+    });
     fixture.policy("reads-a", 'key_prefix "a/" { policy = "read" }');
     fixture.policy("writes-b", 'key_prefix "b/" { policy = "write" }');
-    fixture.acl({ table: "aclRoles", seen: 0, put: { ...GRANTS, id: "r", name: "r", description: "", policies: [{ id: "writes-b" }] } });
+    fixture.acl({
+      table: "aclRoles",
+      seen: 0,
+      put: { ...GRANTS, id: "r", name: "r", description: "", policies: [{ id: "writes-b" }] },
+    });
     fixture.token("secret", { policies: [{ id: "reads-a" }], roles: [{ id: "r" }] });
     assert.equal(fixture.get("a/1", "secret"), "one");
     assert.equal(await fixture.put("b/x", "secret"), true);
@@ -175,22 +272,48 @@ describe("server ACL enforcement", () => {
 
   it("filters lists by read access", () => {
     const fixture = new Fixture();
-    for (const name of ["a", "b"]) fixture.apply("kv.write", { verb: "set", key: key(name), value: Buffer.from(name), flags: 0n });
+    for (const name of ["a", "b"])
+      fixture.apply("kv.write", {
+        verb: "set",
+        key: key(name),
+        value: Buffer.from(name),
+        flags: 0n,
+      });
     fixture.policy("p", 'key "a" { policy = "read" }');
     fixture.token("secret", { policies: [{ id: "p" }] });
     const request = { prefix: key(""), separator: key(""), options: { ...READ, token: "secret" } };
-    assert.deepEqual(fixture.access.guard("KV.Keys", request, (watch) => fixture.state.kv.keys(key(""), key(""), watch))().value, ["a"]);
+    assert.deepEqual(
+      fixture.access.guard("KV.Keys", request, (watch) =>
+        fixture.state.kv.keys(key(""), key(""), watch),
+      )().value,
+      ["a"],
+    );
   });
 
   it("lets a service owner re-register an unchanged node but not modify it", async () => {
     const fixture = new Fixture();
-    const service = { ...SERVICE, weights: { passing: 1, warning: 1 }, enableTagOverride: false, proxy: undefined, connect: undefined };
+    const service = {
+      ...SERVICE,
+      weights: { passing: 1, warning: 1 },
+      enableTagOverride: false,
+      proxy: undefined,
+      connect: undefined,
+    };
     fixture.apply("catalog.register", { ...REGISTRATION, service: undefined, checks: [] });
     fixture.policy("p", 'service "web" { policy = "write" }');
     fixture.token("secret", { policies: [{ id: "p" }] });
     const register = (address: string): Promise<unknown> => {
-      const registration = { ...REGISTRATION, node: { ...REGISTRATION.node, address }, service, checks: [] };
-      return fixture.access.call("Catalog.Register", { registration, options: { ...WRITE, token: "secret" } }, () => undefined);
+      const registration = {
+        ...REGISTRATION,
+        node: { ...REGISTRATION.node, address },
+        service,
+        checks: [],
+      };
+      return fixture.access.call(
+        "Catalog.Register",
+        { registration, options: { ...WRITE, token: "secret" } },
+        () => undefined,
+      );
     };
     await register("10.0.0.1");
     await assert.rejects(register("10.0.0.2"), denied);
@@ -210,16 +333,43 @@ describe("server ACL enforcement", () => {
       status: { state: "running" },
       networks: [],
     };
-    const node = { id: "id1", agentName: "n1", agentId: "a1", spec: { Role: "worker", Availability: "active" }, status: { state: "ready", address: "" } };
-    const puts = [{ table: "nodes", seen: 0, put: node } as const, { table: "tasks", seen: 0, put: task } as const];
-    fixture.apply("swarm.write", { changes: puts as unknown as CommandBodies["swarm.write"]["changes"], whole: true, at: 0 });
+    const node = {
+      id: "id1",
+      agentName: "n1",
+      agentId: "a1",
+      spec: { Role: "worker", Availability: "active" },
+      status: { state: "ready", address: "" },
+    };
+    const puts = [
+      { table: "nodes", seen: 0, put: node } as const,
+      { table: "tasks", seen: 0, put: task } as const,
+    ];
+    fixture.apply("swarm.write", {
+      changes: puts as unknown as CommandBodies["swarm.write"]["changes"],
+      whole: true,
+      at: 0,
+    });
     fixture.apply("catalog.register", { ...REGISTRATION, service: undefined, checks: [] });
-    fixture.token("secret", { nodeIdentities: [{ nodeName: "n1", datacenter: "dc1" }], swarmNode: "id1" });
+    fixture.token("secret", {
+      nodeIdentities: [{ nodeName: "n1", datacenter: "dc1" }],
+      swarmNode: "id1",
+    });
     const register = (id: string, name: string): Promise<unknown> => {
-      const service = { ...SERVICE, id, service: name, weights: { passing: 1, warning: 1 }, enableTagOverride: false, proxy: undefined, connect: undefined };
+      const service = {
+        ...SERVICE,
+        id,
+        service: name,
+        weights: { passing: 1, warning: 1 },
+        enableTagOverride: false,
+        proxy: undefined,
+        connect: undefined,
+      };
       return fixture.access.call(
         "Catalog.Register",
-        { registration: { ...REGISTRATION, service, checks: [] }, options: { ...WRITE, token: "secret" } },
+        {
+          registration: { ...REGISTRATION, service, checks: [] },
+          options: { ...WRITE, token: "secret" },
+        },
         () => undefined,
       );
     };
@@ -228,7 +378,11 @@ describe("server ACL enforcement", () => {
     await assert.rejects(register("web", "web"), denied);
 
     assert.deepEqual(findOrphanedNodeTokens(fixture.state), []);
-    fixture.apply("swarm.write", { changes: [{ table: "nodes", seen: undefined, delete: "id1" }], whole: true, at: 0 });
+    fixture.apply("swarm.write", {
+      changes: [{ table: "nodes", seen: undefined, delete: "id1" }],
+      whole: true,
+      at: 0,
+    });
     assert.equal(findOrphanedNodeTokens(fixture.state).length, 1);
   });
 
@@ -236,11 +390,21 @@ describe("server ACL enforcement", () => {
     const fixture = new Fixture();
     fixture.policy("p", 'key "a" { policy = "write" }');
     fixture.token("secret", { policies: [{ id: "p" }] });
-    const write = (name: string) => ({ kind: "kv", op: { verb: "set", key: key(name), value: Buffer.from(""), flags: 0n } }) as const;
+    const write = (name: string) =>
+      ({
+        kind: "kv",
+        op: { verb: "set", key: key(name), value: Buffer.from(""), flags: 0n },
+      }) as const;
     const read = { kind: "kv", op: { verb: "get", key: key("b") } } as const;
     const apply = (...ops: MethodRequest<"Txn.Apply">["ops"]) =>
-      fixture.access.call("Txn.Apply", { ops, options: { ...WRITE, token: "secret" } }, () => ({ results: [], errors: [] }));
-    assert.deepEqual(await apply(write("a"), read, write("b")), { results: [], errors: [{ opIndex: 2, what: "Permission denied" }] });
+      fixture.access.call("Txn.Apply", { ops, options: { ...WRITE, token: "secret" } }, () => ({
+        results: [],
+        errors: [],
+      }));
+    assert.deepEqual(await apply(write("a"), read, write("b")), {
+      results: [],
+      errors: [{ opIndex: 2, what: "Permission denied" }],
+    });
     assert.deepEqual((await apply(write("a"), read)).errors, []);
   });
 });

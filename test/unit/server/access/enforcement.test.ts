@@ -13,8 +13,17 @@ describe("a server with ACLs", { timeout: 120_000 }, () => {
   const scope = new Scope();
   let node: RunningNode;
 
-  async function call(method: string, path: string, token: string, body?: unknown): Promise<{ status: number; text: string }> {
-    const options = { method, headers: { "X-Consul-Token": token }, body: body === undefined ? null : JSON.stringify(body) };
+  async function call(
+    method: string,
+    path: string,
+    token: string,
+    body?: unknown,
+  ): Promise<{ status: number; text: string }> {
+    const options = {
+      method,
+      headers: { "X-Consul-Token": token },
+      body: body === undefined ? null : JSON.stringify(body),
+    };
     const response = await fetch(`http://${node.httpAddresses[0]}/v1/${path}`, options);
     return { status: response.status, text: await response.text() };
   }
@@ -27,24 +36,41 @@ describe("a server with ACLs", { timeout: 120_000 }, () => {
 
   async function createToken(Name: string, Rules: string): Promise<string> {
     await manage("PUT", "acl/policy", { Name, Rules });
-    return (await manage<{ SecretID: string }>("PUT", "acl/token", { Policies: [{ Name }] })).SecretID;
+    return (await manage<{ SecretID: string }>("PUT", "acl/token", { Policies: [{ Name }] }))
+      .SecretID;
   }
 
   before(async () => {
     const base = createServerConfig(1);
-    const acl = { enabled: true, defaultPolicy: "deny", enableKeyListPolicy: true, journalValues: false } as const;
+    const acl = {
+      enabled: true,
+      defaultPolicy: "deny",
+      enableKeyListPolicy: true,
+      journalValues: false,
+    } as const;
     const access = { ...base.access, ...acl, tokens: { ...base.access.tokens, master: ROOT } };
-    const config = { ...base, bootstrap: true, access, http: { ...base.http, listen: ["127.0.0.1:0"] } };
+    const config = {
+      ...base,
+      bootstrap: true,
+      access,
+      http: { ...base.http, listen: ["127.0.0.1:0"] },
+    };
     const platform = createRealPlatform(scope, { log: { level: "error", write: () => undefined } });
     node = scope.use(await startNode({ config, platform, orchestrator: createOrchestrator }));
-    await until("the swarm exists", async () => (await call("GET", "engine/swarm", ROOT)).status === 200);
+    await until(
+      "the swarm exists",
+      async () => (await call("GET", "engine/swarm", ROOT)).status === 200,
+    );
   });
   after(() => scope[Symbol.asyncDispose]());
 
   it("authorizes every KV verb as Consul does, in read-only and in writing transactions", async () => {
     const tokens = {
       none: await createToken("kv-none", 'key "other" { policy = "write" }'),
-      read: await createToken("kv-read", 'key "other" { policy = "write" } key_prefix "k" { policy = "read" }'),
+      read: await createToken(
+        "kv-read",
+        'key "other" { policy = "write" } key_prefix "k" { policy = "read" }',
+      ),
       write: await createToken("kv-write", 'key_prefix "" { policy = "write" }'),
     };
     const groups = [
@@ -57,7 +83,10 @@ describe("a server with ACLs", { timeout: 120_000 }, () => {
         for (const others of [[], [{ KV: { Verb: "set", Key: "other" } }]]) {
           const denied: string[] = [];
           for (const [name, token] of Object.entries(tokens)) {
-            const { status, text } = await call("PUT", "txn", token, [{ KV: { Verb, Key: "k", Index: 1, Session: ROOT } }, ...others]);
+            const { status, text } = await call("PUT", "txn", token, [
+              { KV: { Verb, Key: "k", Index: 1, Session: ROOT } },
+              ...others,
+            ]);
             if (status === 409 && text.includes("Permission denied")) denied.push(name);
           }
           assert.deepEqual(denied, expected, `${Verb} with ${others.length} other operations`);
@@ -66,16 +95,31 @@ describe("a server with ACLs", { timeout: 120_000 }, () => {
 
   it("denies every catalog verb on a service, check or node that the token does not own", async () => {
     const token = await createToken("mine", 'service "mine" { policy = "write" }');
-    await manage("PUT", "catalog/register", { Node: "n", Address: "10.0.0.1", Service: { Service: "mine" } });
-    await manage("PUT", "catalog/register", { Node: "n", Address: "10.0.0.1", Service: { Service: "db" }, Check: { CheckID: "c", Name: "c" } });
+    await manage("PUT", "catalog/register", {
+      Node: "n",
+      Address: "10.0.0.1",
+      Service: { Service: "mine" },
+    });
+    await manage("PUT", "catalog/register", {
+      Node: "n",
+      Address: "10.0.0.1",
+      Service: { Service: "db" },
+      Check: { CheckID: "c", Name: "c" },
+    });
     for (const Verb of ["set", "cas", "delete", "delete-cas"])
       for (const op of [
         { Node: { Verb, Node: { Node: "n", Address: "10.0.0.2" } } },
         { Service: { Verb, Node: "n", Service: { ID: "db", Service: "mine" } } },
         { Check: { Verb, Check: { Node: "n", CheckID: "c", Name: "c", ServiceID: "mine" } } },
       ])
-        assert.match((await call("PUT", "txn", token, [op])).text, /Permission denied/, JSON.stringify(op));
-    const own = { Service: { Verb: "set", Node: "n", Service: { ID: "mine", Service: "mine", Port: 1 } } };
+        assert.match(
+          (await call("PUT", "txn", token, [op])).text,
+          /Permission denied/,
+          JSON.stringify(op),
+        );
+    const own = {
+      Service: { Verb: "set", Node: "n", Service: { ID: "mine", Service: "mine", Port: 1 } },
+    };
     assert.equal((await call("PUT", "txn", token, [own])).status, 200);
   });
 
@@ -102,16 +146,26 @@ describe("a server with ACLs", { timeout: 120_000 }, () => {
       Name,
       TaskTemplate: { ContainerSpec: { Image: "nginx", ...container }, ...task },
     });
-    const volume = (Options: object) => ({ Mounts: [{ Type: "volume", Source: "v", Target: "/x", VolumeOptions: { DriverConfig: { Options } } }] });
+    const volume = (Options: object) => ({
+      Mounts: [
+        { Type: "volume", Source: "v", Target: "/x", VolumeOptions: { DriverConfig: { Options } } },
+      ],
+    });
     const specs: Readonly<Record<string, (name: string) => object>> = {
-      "a bind mount": (name) => service(name, { Mounts: [{ Type: "BIND", Source: "/etc", Target: "/x" }] }),
-      "a mount without a type": (name) => service(name, { Mounts: [{ Source: "/etc", Target: "/x" }] }),
+      "a bind mount": (name) =>
+        service(name, { Mounts: [{ Type: "BIND", Source: "/etc", Target: "/x" }] }),
+      "a mount without a type": (name) =>
+        service(name, { Mounts: [{ Source: "/etc", Target: "/x" }] }),
       "a device volume": (name) => service(name, volume({ o: "bind", device: "/etc" })),
       "an added capability": (name) => service(name, { CapabilityAdd: ["CAP_SYS_ADMIN"] }),
-      "a process": (name) => ({ name, tasktemplate: { CONTAINERSPEC: { image: "process:latest", command: ["true"] } } }),
+      "a process": (name) => ({
+        name,
+        tasktemplate: { CONTAINERSPEC: { image: "process:latest", command: ["true"] } },
+      }),
       "the host network": (name) => service(name, {}, { Networks: [{ Target: "host" }] }),
     };
-    const inspect = (path: string) => manage<{ ID: string; Version: { Index: number } }>("GET", `engine/${path}`);
+    const inspect = (path: string) =>
+      manage<{ ID: string; Version: { Index: number } }>("GET", `engine/${path}`);
     let token = "";
     before(async () => {
       token = await createToken("no-host", 'operator = "write" host = "deny"');
@@ -122,12 +176,27 @@ describe("a server with ACLs", { timeout: 120_000 }, () => {
         const name = `web${index}`;
         const update = async (target: string, spec: object, query = ""): Promise<number> => {
           const { Version } = await inspect(`services/${name}`);
-          return (await call("POST", `engine/services/${target}/update?version=${Version.Index}${query}`, token, spec)).status;
+          return (
+            await call(
+              "POST",
+              `engine/services/${target}/update?version=${Version.Index}${query}`,
+              token,
+              spec,
+            )
+          ).status;
         };
-        assert.equal((await call("POST", "engine/services/create", token, buildSpec(name))).status, 403);
-        const { ID } = await manage<{ ID: string }>("POST", "engine/services/create", buildSpec(name));
+        assert.equal(
+          (await call("POST", "engine/services/create", token, buildSpec(name))).status,
+          403,
+        );
+        const { ID } = await manage<{ ID: string }>(
+          "POST",
+          "engine/services/create",
+          buildSpec(name),
+        );
         assert.equal(await update(name, service(name, {})), 200);
-        const escaped = (text: string): string => `%${text.charCodeAt(0).toString(16)}${text.slice(1)}`;
+        const escaped = (text: string): string =>
+          `%${text.charCodeAt(0).toString(16)}${text.slice(1)}`;
         for (const target of [name, ID, ID.slice(0, 12)].flatMap((each) => [each, escaped(each)])) {
           assert.equal(await update(target, buildSpec(name)), 403, target);
           assert.equal(await update(target, service(name, {}), "&rollback=previous"), 403, target);
@@ -135,7 +204,15 @@ describe("a server with ACLs", { timeout: 120_000 }, () => {
       });
 
     it("denies the host network in the deprecated Networks field", async () => {
-      assert.equal((await call("POST", "engine/services/create", token, { ...service("old", {}), Networks: [{ Target: "host" }] })).status, 403);
+      assert.equal(
+        (
+          await call("POST", "engine/services/create", token, {
+            ...service("old", {}),
+            Networks: [{ Target: "host" }],
+          })
+        ).status,
+        403,
+      );
     });
 
     it("allows ordinary containers", async () => {
@@ -146,13 +223,23 @@ describe("a server with ACLs", { timeout: 120_000 }, () => {
     it("denies promoting a node", async () => {
       const { nodeId } = await admit("10.0.0.2");
       const path = `engine/nodes/${nodeId}/update?version=${(await inspect(`nodes/${nodeId}`)).Version.Index}`;
-      assert.equal((await call("POST", path, token, { Role: "manager", Availability: "active" })).status, 403);
+      assert.equal(
+        (await call("POST", path, token, { Role: "manager", Availability: "active" })).status,
+        403,
+      );
     });
   });
 
   async function admit(address: string): Promise<{ readonly nodeId: string }> {
     const secret = node.state.swarm.view().cluster?.joinSecrets.worker ?? "";
-    const admission = { secret, agentName: address, agentId: address, address, managerAddress: "", availability: "active" } as const;
+    const admission = {
+      secret,
+      agentName: address,
+      agentId: address,
+      address,
+      managerAddress: "",
+      availability: "active",
+    } as const;
     return node.backend.call("Swarm.Admit", { admission, options: WRITE });
   }
 
@@ -160,9 +247,17 @@ describe("a server with ACLs", { timeout: 120_000 }, () => {
     await assert.rejects(admit("10.0.0.3\nAllowedIPs=0.0.0.0/0"), { code: "bad-request" });
     const { nodeId } = await admit("10.0.0.3");
     const report = async (tunnelKey: string) =>
-      node.backend.call("Swarm.Report", { report: { nodeId, statuses: [], tunnelKey }, options: { ...WRITE, token: ROOT } });
+      node.backend.call("Swarm.Report", {
+        report: { nodeId, statuses: [], tunnelKey },
+        options: { ...WRITE, token: ROOT },
+      });
     const valid = Buffer.alloc(32, 7).toString("base64");
-    for (const key of ["short", `${valid}\n`, `${valid}\nAllowedIPs=0.0.0.0/0`, Buffer.alloc(33).toString("base64")])
+    for (const key of [
+      "short",
+      `${valid}\n`,
+      `${valid}\nAllowedIPs=0.0.0.0/0`,
+      Buffer.alloc(33).toString("base64"),
+    ])
       await assert.rejects(report(key), { code: "bad-request" }, key);
     await report(valid);
     assert.equal(node.state.swarm.view().nodes.get(nodeId)?.tunnelKey, valid);

@@ -12,7 +12,15 @@ import { encodeCommand, StateStore } from "../../../../src/server/state/index.ts
 import { until } from "../../../support/until.ts";
 import { WRITE } from "../cluster.ts";
 
-const TOKEN = { policies: [], serviceIdentities: [], nodeIdentities: [], description: "", roles: [], authMethod: "", expiresAt: undefined } as const;
+const TOKEN = {
+  policies: [],
+  serviceIdentities: [],
+  nodeIdentities: [],
+  description: "",
+  roles: [],
+  authMethod: "",
+  expiresAt: undefined,
+} as const;
 const token = (id: string, local = false): ChangeOf<AclRows> => ({
   table: "aclTokens",
   seen: undefined,
@@ -34,26 +42,49 @@ describe("AclReplicator", () => {
   it("replicates policies and global tokens from the primary datacenter and preserves local tokens", async () => {
     const primary = storeWith([policy("p"), token("global"), token("theirs", true)]);
     const state = storeWith([token("old"), token("ours", true)]);
-    const call = async (_method: string, request: MethodRequest<"Acl.Read">, onCancel: (cancel: () => void) => void): Promise<unknown> => {
+    const call = async (
+      _method: string,
+      request: MethodRequest<"Acl.Read">,
+      onCancel: (cancel: () => void) => void,
+    ): Promise<unknown> => {
       assert.equal(request.options.token, "replication");
-      if (request.options.minIndex > 0) return new Promise((_, reject) => onCancel(() => reject(new KvorumError("unavailable", "Cancelled"))));
+      if (request.options.minIndex > 0)
+        return new Promise((_, reject) =>
+          onCancel(() => reject(new KvorumError("unavailable", "Cancelled"))),
+        );
       const { index, value } = readAcl(primary, request);
       return { value, meta: { index, lastContactMs: 0, knownLeader: true } };
     };
     const settings = { enabled: true, primary: "dc1", replicationToken: () => "replication" };
-    const raft = { propose: async (command: Uint8Array) => state.apply(state.lastIndex + 1, command) };
+    const raft = {
+      propose: async (command: Uint8Array) => state.apply(state.lastIndex + 1, command),
+    };
     const logger = { warn: () => undefined };
-    const context = { access: { settings }, logger, platform: { clock: realClock }, state, raft, logVersions: { common: 2 } } as unknown as ServerContext;
+    const context = {
+      access: { settings },
+      logger,
+      platform: { clock: realClock },
+      state,
+      raft,
+      logVersions: { common: 2 },
+    } as unknown as ServerContext;
     const replicator = new AclReplicator(context, { of: () => ({ call }) as unknown as Backend });
     await using term = new Scope((name, error) => assert.fail(`${name}: ${String(error)}`));
 
     replicator.start(term);
 
     const tokens = (): readonly string[] => state.acl.list("aclTokens").value.map(({ id }) => id);
-    await until("the policy and the global token are replicated", () => tokens().includes("global") && state.acl.get("aclPolicies", "p").value !== undefined);
+    await until(
+      "the policy and the global token are replicated",
+      () => tokens().includes("global") && state.acl.get("aclPolicies", "p").value !== undefined,
+    );
     assert.deepEqual(tokens(), ["global", "ours"]);
-    assert.deepEqual([replicator.status.source, replicator.status.running, replicator.status.lastError], ["dc1", true, 0]);
-    const deletes = (id: string): boolean => deletesInPrimary(context, { table: "aclTokens", id, options: WRITE });
+    assert.deepEqual(
+      [replicator.status.source, replicator.status.running, replicator.status.lastError],
+      ["dc1", true, 0],
+    );
+    const deletes = (id: string): boolean =>
+      deletesInPrimary(context, { table: "aclTokens", id, options: WRITE });
     assert.deepEqual([deletes("global"), deletes("ours")], [true, false]);
   });
 });

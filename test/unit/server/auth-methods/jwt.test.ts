@@ -21,17 +21,23 @@ const STATIC = { JWTValidationPubKeys: [RSA, EC, ED].map(({ publicKey }) => toPe
 
 function sign(
   claims: object = {},
-  { key = EC.privateKey as KeyObject | Uint8Array, ...header } = {} as Record<string, never> | { key: KeyObject | Uint8Array; alg?: string; kid?: string },
+  { key = EC.privateKey as KeyObject | Uint8Array, ...header } = {} as
+    | Record<string, never>
+    | { key: KeyObject | Uint8Array; alg?: string; kid?: string },
 ) {
   const payload = JSON.stringify({ sub: "bob", iat: NOW, exp: NOW + 3_600, ...claims });
-  return new CompactSign(Buffer.from(payload)).setProtectedHeader({ alg: "ES256", ...header }).sign(key);
+  return new CompactSign(Buffer.from(payload))
+    .setProtectedHeader({ alg: "ES256", ...header })
+    .sign(key);
 }
 
 function setUp() {
   const clock = { seconds: NOW, wall: () => (clock.seconds * 1_000) as never };
   const methods = createAuthMethods(clock, new RealWebClient());
-  const login = async (config: Record<string, unknown>, token: string | Promise<string>) => methods.authenticate({ type: "jwt", config }, await token);
-  const check = async (config: Record<string, unknown>, offline = false) => methods.check({ type: "jwt", config }, { offline });
+  const login = async (config: Record<string, unknown>, token: string | Promise<string>) =>
+    methods.authenticate({ type: "jwt", config }, await token);
+  const check = async (config: Record<string, unknown>, offline = false) =>
+    methods.check({ type: "jwt", config }, { offline });
   return { clock, login, check };
 }
 
@@ -54,11 +60,26 @@ describe("JWT claims", () => {
     ["another issuer, with the setting in lower case", { boundissuer: "a" }, { iss: "b" }, false],
     ["no time claims", {}, noTimes, false],
     ["an expiration within the clock skew", {}, { iat: NOW - 99, exp: NOW - 59 }, true],
-    ["an expiration beyond the clock skew", { ExpirationLeeway: "1h" }, { iat: NOW - 99, exp: NOW - 61 }, false],
-    ["a recent expiration, with no clock skew allowed", { ClockSkewLeeway: -1 }, { iat: NOW - 99, exp: NOW - 1 }, false],
+    [
+      "an expiration beyond the clock skew",
+      { ExpirationLeeway: "1h" },
+      { iat: NOW - 99, exp: NOW - 61 },
+      false,
+    ],
+    [
+      "a recent expiration, with no clock skew allowed",
+      { ClockSkewLeeway: -1 },
+      { iat: NOW - 99, exp: NOW - 1 },
+      false,
+    ],
     ["only a recent issue time", {}, { ...noTimes, iat: NOW - 200 }, true],
     ["only an old issue time", {}, { ...noTimes, iat: NOW - 220 }, false],
-    ["only an old issue time, within ExpirationLeeway", { ExpirationLeeway: "1h" }, { ...noTimes, iat: NOW - 220 }, true],
+    [
+      "only an old issue time, within ExpirationLeeway",
+      { ExpirationLeeway: "1h" },
+      { ...noTimes, iat: NOW - 220 },
+      true,
+    ],
     ["only a near expiration", {}, { ...noTimes, exp: NOW + 200 }, true],
     ["only a distant expiration", {}, { ...noTimes, exp: NOW + 220 }, false],
     ["an issue time in the future", {}, { iat: NOW + 61 }, false],
@@ -75,10 +96,19 @@ describe("JWT claims", () => {
   }
 
   it("maps claims to variables, and leaves out absent ones", async () => {
-    const config = { ...STATIC, ClaimMappings: { sub: "user", "/org/size": "size", x: "x" }, ListClaimMappings: { groups: "groups" } };
+    const config = {
+      ...STATIC,
+      ClaimMappings: { sub: "user", "/org/size": "size", x: "x" },
+      ListClaimMappings: { groups: "groups" },
+    };
     const identity = await login(config, sign({ org: { size: 7.5 }, groups: ["dev", "ops"] }));
     assert.deepEqual(identity.variables, { "value.user": "bob", "value.size": "7" });
-    const selectors = ["value.user==bob", "ops in list.groups", '"x" not in value', "value.user==eve"];
+    const selectors = [
+      "value.user==bob",
+      "ops in list.groups",
+      '"x" not in value',
+      "value.user==eve",
+    ];
     assert.deepEqual(selectors.map(identity.matches), [true, true, true, false]);
   });
 });
@@ -93,13 +123,15 @@ describe("JWT signatures", () => {
       ["ES256", EC],
       ["EdDSA", ED],
     ] as const;
-    for (const [alg, { privateKey: key }] of signers) await assert.doesNotReject(login(STATIC, sign({}, { key, alg })), alg);
+    for (const [alg, { privateKey: key }] of signers)
+      await assert.doesNotReject(login(STATIC, sign({}, { key, alg })), alg);
   });
 
   it("rejects unknown keys, HMAC, excluded algorithms and malformed tokens", async () => {
     const unsigned = `${Buffer.from('{"alg":"none"}').toString("base64url")}.${(await sign()).split(".")[1]}.`;
     const hmac = sign({}, { key: Buffer.from(toPem(RSA.publicKey)), alg: "HS256" });
-    for (const token of [sign({}, { key: OTHER_EC.privateKey }), hmac, unsigned, "x", "a.b.c", ""]) await assert.rejects(login(STATIC, token), DENIED);
+    for (const token of [sign({}, { key: OTHER_EC.privateKey }), hmac, unsigned, "x", "a.b.c", ""])
+      await assert.rejects(login(STATIC, token), DENIED);
     await assert.rejects(login({ ...STATIC, JWTSupportedAlgs: ["RS256"] }, sign()), DENIED);
   });
 });
@@ -110,7 +142,10 @@ describe("JWT settings", () => {
     [{ JWTValidationPubKeys: [] }, /exactly one of/],
     [{ JWKSURL: "http://127.0.0.1/" }, /exactly one of/],
     [{ JWTValidationPubKeys: ["x"] }, /JWTValidationPubKeys\[0\] is not a public key/],
-    [{ JWTValidationPubKeys: [EC.privateKey.export({ type: "pkcs8", format: "pem" })] }, /is a private key/],
+    [
+      { JWTValidationPubKeys: [EC.privateKey.export({ type: "pkcs8", format: "pem" })] },
+      /is a private key/,
+    ],
     [{ BoundAudience: ["a"], bound_issuer: "a" }, /invalid keys: BoundAudience, bound_issuer/],
     [{ BoundIssuer: "a", boundIssuer: "b" }, /set twice/],
     [{ BoundIssuer: ["a"] }, /BoundIssuer must be a string/],
@@ -127,7 +162,15 @@ describe("JWT settings", () => {
   }
 
   it("treats empty and null settings as absent", async () => {
-    await assert.doesNotReject(check({ ...STATIC, JWKSURL: "", BoundAudiences: null, ClaimMappings: null, ClockSkewLeeway: 0 }));
+    await assert.doesNotReject(
+      check({
+        ...STATIC,
+        JWKSURL: "",
+        BoundAudiences: null,
+        ClaimMappings: null,
+        ClockSkewLeeway: 0,
+      }),
+    );
   });
 });
 
@@ -135,7 +178,9 @@ describe("keys from a key server", () => {
   it("follows a redirect, and tries every key for a token without a key ID", async (t) => {
     const keys = [{ kty: "unknown" }, toJwk(OTHER_EC.publicKey, "a"), toJwk(EC.publicKey, "b")];
     const url = await serve(t, (request, response) =>
-      request.url === "/" ? response.writeHead(302, { location: "/keys" }).end() : response.end(JSON.stringify({ keys })),
+      request.url === "/"
+        ? response.writeHead(302, { location: "/keys" }).end()
+        : response.end(JSON.stringify({ keys })),
     );
     await assert.doesNotReject(setUp().login({ JWKSURL: url }, sign()));
   });
@@ -167,7 +212,9 @@ describe("keys from a key server", () => {
   });
 
   it("reports a truncated response, except in an offline check", async (t) => {
-    const JWKSURL = await serve(t, (_request, response) => response.writeHead(200, { "content-length": 99 }).write('{"keys":', () => response.destroy()));
+    const JWKSURL = await serve(t, (_request, response) =>
+      response.writeHead(200, { "content-length": 99 }).write('{"keys":', () => response.destroy()),
+    );
     const { check, login } = setUp();
     await assert.rejects(login({ JWKSURL }, sign()), { code: "unavailable" });
     await assert.rejects(check({ JWKSURL }), /error validating auth method/);
@@ -175,11 +222,16 @@ describe("keys from a key server", () => {
   });
 
   it("requires the issuer of the OpenID Connect provider", async (t) => {
-    const issuer: string = await serve(t, (_request, response) => response.end(JSON.stringify({ issuer, jwks_uri: issuer, keys: [toJwk(EC.publicKey)] })));
+    const issuer: string = await serve(t, (_request, response) =>
+      response.end(JSON.stringify({ issuer, jwks_uri: issuer, keys: [toJwk(EC.publicKey)] })),
+    );
     const { check, login } = setUp();
     await login({ OIDCDiscoveryURL: issuer }, sign({ iss: issuer, aud: "client" }));
     await assert.rejects(login({ OIDCDiscoveryURL: issuer }, sign({ iss: "other" })), DENIED);
-    await assert.rejects(login({ OIDCDiscoveryURL: issuer }, sign({ iss: issuer, exp: undefined })), DENIED);
+    await assert.rejects(
+      login({ OIDCDiscoveryURL: issuer }, sign({ iss: issuer, exp: undefined })),
+      DENIED,
+    );
     await assert.rejects(check({ OIDCDiscoveryURL: `${issuer}/other` }), /different issuer/);
   });
 });

@@ -6,7 +6,7 @@ import { text } from "node:stream/consumers";
 import { after, before, describe, it } from "node:test";
 import { RealWebClient } from "../../../../src/lib/platform/web-client.ts";
 import { createKubernetesMethod } from "../../../../src/server/auth-methods/kubernetes.ts";
-import { TEST_CA_CERT, EXPIRED_CERT, SERVER_CERT, SERVER_KEY } from "../../../support/tls.ts";
+import { EXPIRED_CERT, SERVER_CERT, SERVER_KEY, TEST_CA_CERT } from "../../../support/tls.ts";
 
 const REVIEWS: Readonly<Record<string, object>> = {
   pod: { authenticated: true, user: { username: "system:serviceaccount:shop:web", uid: "u1" } },
@@ -17,15 +17,23 @@ describe("Kubernetes auth method", () => {
   const server = createServer({ cert: SERVER_CERT, key: SERVER_KEY }, (request, response) => {
     void text(request).then((body) => {
       const { spec } = JSON.parse(body) as { readonly spec: { readonly token: string } };
-      const isReview = request.url === "/apis/authentication.k8s.io/v1/tokenreviews" && request.headers.authorization === "Bearer reviewer";
-      response.writeHead(isReview ? 201 : 401, { Connection: "close" }).end(JSON.stringify({ status: REVIEWS[spec.token] ?? {} }));
+      const isReview =
+        request.url === "/apis/authentication.k8s.io/v1/tokenreviews" &&
+        request.headers.authorization === "Bearer reviewer";
+      response
+        .writeHead(isReview ? 201 : 401, { Connection: "close" })
+        .end(JSON.stringify({ status: REVIEWS[spec.token] ?? {} }));
     });
   });
   before(() => once(server.listen(0, "127.0.0.1"), "listening"));
   after(() => server.close());
   const login = (token: string, CACert = TEST_CA_CERT): Promise<unknown> =>
     createKubernetesMethod(new RealWebClient()).authenticate(
-      { Host: `https://127.0.0.1:${(server.address() as AddressInfo).port}`, CACert, ServiceAccountJWT: "reviewer" },
+      {
+        Host: `https://127.0.0.1:${(server.address() as AddressInfo).port}`,
+        CACert,
+        ServiceAccountJWT: "reviewer",
+      },
       token,
     );
 
@@ -34,7 +42,8 @@ describe("Kubernetes auth method", () => {
   });
 
   it("rejects an unknown token, a regular user and a cluster with an untrusted CA", async () => {
-    for (const token of ["unknown", "person"]) await assert.rejects(login(token), /does not know this service account/);
+    for (const token of ["unknown", "person"])
+      await assert.rejects(login(token), /does not know this service account/);
     await assert.rejects(login("pod", EXPIRED_CERT), /certificate/);
   });
 });

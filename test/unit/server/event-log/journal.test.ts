@@ -4,11 +4,26 @@ import { utf8ToByteString } from "../../../../src/lib/util/byte-string.ts";
 import type { JournalPayload, JournalRequest } from "../../../../src/model/index.ts";
 import { Journal } from "../../../../src/server/event-log/index.ts";
 
-const ALL: JournalRequest = { journal: "", after: 0, limit: 100, kinds: [], key: undefined, values: false, waitMs: 0 };
+const ALL: JournalRequest = {
+  journal: "",
+  after: 0,
+  limit: 100,
+  kinds: [],
+  key: undefined,
+  values: false,
+  waitMs: 0,
+};
 const everything = (): boolean => true;
 
 function keyWriteEvent(key: string, index: number, value = "v"): JournalPayload {
-  return { kind: "key", key: utf8ToByteString(key), change: "set", index, value: utf8ToByteString(value), before: undefined };
+  return {
+    kind: "key",
+    key: utf8ToByteString(key),
+    change: "set",
+    index,
+    value: utf8ToByteString(value),
+    before: undefined,
+  };
 }
 function createJournal(...events: readonly JournalPayload[]): Journal {
   const journal = new Journal({ id: "j", server: "n", wall: () => 7 });
@@ -21,14 +36,21 @@ describe("Journal", () => {
     const journal = createJournal({ kind: "leader", term: 2, leader: "a" });
     for (let index = 1; index <= 5_000; index++) journal.record(keyWriteEvent("k", index));
 
-    assert.deepEqual(journal.read({ ...ALL, kinds: ["leader"] }, everything).events, [{ id: 1, at: 7, what: { kind: "leader", term: 2, leader: "a" } }]);
+    assert.deepEqual(journal.read({ ...ALL, kinds: ["leader"] }, everything).events, [
+      { id: 1, at: 7, what: { kind: "leader", term: 2, leader: "a" } },
+    ]);
     const late = journal.read({ ...ALL, after: 3, limit: 2 }, everything);
-    assert.deepEqual([late.hasGap, late.last, late.events.map(({ id }) => id)], [true, 5_001, [5_000, 5_001]]);
+    assert.deepEqual(
+      [late.hasGap, late.last, late.events.map(({ id }) => id)],
+      [true, 5_001, [5_000, 5_001]],
+    );
     assert.equal(journal.read({ ...ALL, after: 4_000 }, everything).hasGap, false);
   });
 
   it("evicts events when values exceed the byte limit", () => {
-    const journal = createJournal(...[1, 2, 3].map((index) => keyWriteEvent("k", index, "x".repeat(7 * 1024 * 1024))));
+    const journal = createJournal(
+      ...[1, 2, 3].map((index) => keyWriteEvent("k", index, "x".repeat(7 * 1024 * 1024))),
+    );
     assert.deepEqual(
       journal.read(ALL, everything).events.map(({ id }) => id),
       [2, 3],
@@ -37,9 +59,23 @@ describe("Journal", () => {
 
   it("returns the history of a key with values, including tree deletions", () => {
     const prefix = utf8ToByteString("a/");
-    const treeDeletion: JournalPayload = { kind: "key", key: prefix, change: "delete-tree", index: 3, value: undefined, before: undefined };
-    const journal = createJournal(keyWriteEvent("a/b", 1, "one"), keyWriteEvent("a/bc", 2), treeDeletion);
-    const events = journal.read({ ...ALL, key: utf8ToByteString("a/b"), values: true }, everything).events;
+    const treeDeletion: JournalPayload = {
+      kind: "key",
+      key: prefix,
+      change: "delete-tree",
+      index: 3,
+      value: undefined,
+      before: undefined,
+    };
+    const journal = createJournal(
+      keyWriteEvent("a/b", 1, "one"),
+      keyWriteEvent("a/bc", 2),
+      treeDeletion,
+    );
+    const events = journal.read(
+      { ...ALL, key: utf8ToByteString("a/b"), values: true },
+      everything,
+    ).events;
     assert.deepEqual(
       events.map(({ what }) => what.kind === "key" && [what.index, what.value]),
       [
@@ -47,12 +83,19 @@ describe("Journal", () => {
         [3, undefined],
       ],
     );
-    assert.ok(journal.read({ ...ALL, key: prefix }, everything).events.every(({ what }) => what.kind === "key" && what.value === undefined));
+    assert.ok(
+      journal
+        .read({ ...ALL, key: prefix }, everything)
+        .events.every(({ what }) => what.kind === "key" && what.value === undefined),
+    );
   });
 
   it("hides events that the reader may not see and ignores event IDs from a previous run", () => {
     const journal = createJournal(keyWriteEvent("secret", 1), keyWriteEvent("open", 2));
-    const page = journal.read({ ...ALL, journal: "old", after: 9 }, (what) => what.kind === "key" && what.key !== "secret");
+    const page = journal.read(
+      { ...ALL, journal: "old", after: 9 },
+      (what) => what.kind === "key" && what.key !== "secret",
+    );
     assert.deepEqual([page.hasGap, page.events.map(({ id }) => id)], [true, [2]]);
   });
 
@@ -71,14 +114,22 @@ describe("Journal", () => {
 
 describe("Journal limits", () => {
   it("reports a gap to a follower that began while the journal was empty", () => {
-    const journal = createJournal(...Array.from({ length: 4_001 }, (_, index) => keyWriteEvent("k", index)));
+    const journal = createJournal(
+      ...Array.from({ length: 4_001 }, (_, index) => keyWriteEvent("k", index)),
+    );
     assert.equal(journal.read({ ...ALL, journal: "j" }, everything).hasGap, true);
     assert.equal(journal.read(ALL, everything).hasGap, false);
   });
 
   it("counts keys and messages towards the byte limit", () => {
     const large = "x".repeat(7 * 1024 * 1024);
-    const deployment: JournalPayload = { kind: "deployment", service: "web", change: "created", message: large };
-    for (const what of [keyWriteEvent(large, 1), deployment]) assert.equal(createJournal(what, what, what).read(ALL, everything).events.length, 2);
+    const deployment: JournalPayload = {
+      kind: "deployment",
+      service: "web",
+      change: "created",
+      message: large,
+    };
+    for (const what of [keyWriteEvent(large, 1), deployment])
+      assert.equal(createJournal(what, what, what).read(ALL, everything).events.length, 2);
   });
 });

@@ -7,7 +7,12 @@ import { gzipSync } from "node:zlib";
 import { pack } from "tar-stream";
 import { RealFiles } from "../../../../src/lib/platform/files.ts";
 import { asIndex, asNodeId, asTerm } from "../../../../src/lib/util/ids.ts";
-import { checkStateFormat, inspectArchive, readArchive, writeArchive } from "../../../../src/server/snapshot-archive/index.ts";
+import {
+  checkStateFormat,
+  inspectArchive,
+  readArchive,
+  writeArchive,
+} from "../../../../src/server/snapshot-archive/index.ts";
 
 const META = {
   index: asIndex(42),
@@ -37,7 +42,10 @@ describe("snapshot archive", () => {
     const { id, sizeBytes, version, stateFormat, ...meta } = archive.header;
 
     assert.deepEqual(meta, META);
-    assert.deepEqual({ id, sizeBytes, version, stateFormat }, { id: "3-42-99", sizeBytes: STATE.length, version: 1, stateFormat: 1 });
+    assert.deepEqual(
+      { id, sizeBytes, version, stateFormat },
+      { id: "3-42-99", sizeBytes: STATE.length, version: 1, stateFormat: 1 },
+    );
     assert.ok((await collect(archive.chunks())).equals(STATE));
     assert.ok((await collect(archive.chunks())).equals(STATE));
     await archive[Symbol.asyncDispose]();
@@ -54,8 +62,14 @@ describe("snapshot archive", () => {
       yield Buffer.alloc(10);
       throw new Error("the disk is gone");
     }
-    await assert.rejects(collect(writeArchive({ ...content(STATE), chunks: failing() })), /the disk is gone/);
-    await assert.rejects(collect(writeArchive({ ...content(STATE), sizeBytes: 10 })), /does not have 10 bytes/);
+    await assert.rejects(
+      collect(writeArchive({ ...content(STATE), chunks: failing() })),
+      /the disk is gone/,
+    );
+    await assert.rejects(
+      collect(writeArchive({ ...content(STATE), sizeBytes: 10 })),
+      /does not have 10 bytes/,
+    );
   });
 
   it("closes the state source when the consumer stops reading", async () => {
@@ -67,7 +81,8 @@ describe("snapshot archive", () => {
         ended = true;
       }
     }
-    for await (const _ of writeArchive({ ...content(STATE), sizeBytes: 1e9, chunks: endless() })) break;
+    for await (const _ of writeArchive({ ...content(STATE), sizeBytes: 1e9, chunks: endless() }))
+      break;
     assert.equal(ended, true);
   });
 });
@@ -75,15 +90,44 @@ describe("snapshot archive", () => {
 describe("rejects an invalid snapshot archive before its state can be used", () => {
   const cases: readonly (readonly [string, () => Promise<Buffer>, RegExp])[] = [
     ["nothing", async () => Buffer.alloc(0), /^failed to decompress snapshot: EOF$/],
-    ["a truncated gzip header", async () => Buffer.from("rubbish"), /^failed to decompress snapshot: unexpected EOF$/],
-    ["rubbish", async () => Buffer.from("some rubbish that is longer"), /^failed to decompress snapshot: gzip: invalid header$/],
-    ["a gzip of rubbish", async () => gzipSync(Buffer.alloc(2000, 65)), /^failed to read snapshot file: failed reading snapshot: /],
-    ["a truncated file", async () => (await collect(writeArchive(content(STATE)))).subarray(0, 400), /^failed to read snapshot file: .*unexpected EOF$/],
-    ["no checksums", () => buildArchive({ "meta.json": "{}", "state.bin": "x" }), /integrity of snapshot: file missing for "meta.json"$/],
-    ["an unexpected file", () => buildArchive({ extra: "x" }), /unexpected file "extra" in snapshot$/],
+    [
+      "a truncated gzip header",
+      async () => Buffer.from("rubbish"),
+      /^failed to decompress snapshot: unexpected EOF$/,
+    ],
+    [
+      "rubbish",
+      async () => Buffer.from("some rubbish that is longer"),
+      /^failed to decompress snapshot: gzip: invalid header$/,
+    ],
+    [
+      "a gzip of rubbish",
+      async () => gzipSync(Buffer.alloc(2000, 65)),
+      /^failed to read snapshot file: failed reading snapshot: /,
+    ],
+    [
+      "a truncated file",
+      async () => (await collect(writeArchive(content(STATE)))).subarray(0, 400),
+      /^failed to read snapshot file: .*unexpected EOF$/,
+    ],
+    [
+      "no checksums",
+      () => buildArchive({ "meta.json": "{}", "state.bin": "x" }),
+      /integrity of snapshot: file missing for "meta.json"$/,
+    ],
+    [
+      "an unexpected file",
+      () => buildArchive({ extra: "x" }),
+      /unexpected file "extra" in snapshot$/,
+    ],
     [
       "a wrong checksum",
-      () => buildArchive({ "meta.json": "{}", "state.bin": "x", SHA256SUMS: `${"0".repeat(64)}  meta.json\n` }),
+      () =>
+        buildArchive({
+          "meta.json": "{}",
+          "state.bin": "x",
+          SHA256SUMS: `${"0".repeat(64)}  meta.json\n`,
+        }),
       /hash check failed for "meta.json"$/,
     ],
   ];
@@ -104,15 +148,21 @@ describe("rejects an invalid snapshot archive before its state can be used", () 
       broken[at] = (broken[at] ?? 0) ^ 0x10;
       const header = await inspectArchive(toChunks(broken)).catch(() => undefined);
       // the bit was insignificant, e.g. in a file timestamp
-      if (header !== undefined) assert.deepEqual(header.configuration, META.configuration, `byte ${at}`);
+      if (header !== undefined)
+        assert.deepEqual(header.configuration, META.configuration, `byte ${at}`);
     }
   });
 
   it("a state that Consul wrote", async () => {
     const header = await inspectArchive(toChunks(await collect(writeArchive(content(STATE)))));
     checkStateFormat(header);
-    assert.throws(() => checkStateFormat({ ...header, stateFormat: undefined }), { code: "internal", message: /written by Consul/ });
-    assert.throws(() => checkStateFormat({ ...header, stateFormat: 9 }), { message: /format 9 is newer than 1/ });
+    assert.throws(() => checkStateFormat({ ...header, stateFormat: undefined }), {
+      code: "internal",
+      message: /written by Consul/,
+    });
+    assert.throws(() => checkStateFormat({ ...header, stateFormat: 9 }), {
+      message: /format 9 is newer than 1/,
+    });
   });
 });
 

@@ -41,37 +41,104 @@ const READS: readonly (readonly [name: string, read: Read])[] = [
   ["kv", ({ store }, watch) => store.kv.list("" as never, watch)],
 ];
 
-const deregister = (bench: StoreHarness, node: string, target: { readonly serviceId?: string; readonly checkId?: string } = {}): unknown =>
-  bench.run("catalog.deregister", { node, serviceId: "", checkId: "", ...target });
+const deregister = (
+  bench: StoreHarness,
+  node: string,
+  target: { readonly serviceId?: string; readonly checkId?: string } = {},
+): unknown => bench.run("catalog.deregister", { node, serviceId: "", checkId: "", ...target });
 
 /** For each change to the same initial state, marks with `x` the reads that return. */
-const TABLE: readonly (readonly [change: string, does: (bench: StoreHarness) => unknown, answered: string])[] = [
+const TABLE: readonly (readonly [
+  change: string,
+  does: (bench: StoreHarness) => unknown,
+  answered: string,
+])[] = [
   ["a node is re-registered unchanged", (b) => b.node("n1"), "............."],
-  ["a service is re-registered unchanged", (b) => b.service("web", { tags: ["a"] }), "............."],
-  ["a check is re-registered unchanged", (b) => b.check("web-up", { serviceId: "web" }), "............."],
+  [
+    "a service is re-registered unchanged",
+    (b) => b.service("web", { tags: ["a"] }),
+    ".............",
+  ],
+  [
+    "a check is re-registered unchanged",
+    (b) => b.check("web-up", { serviceId: "web" }),
+    ".............",
+  ],
   ["a key is written", (b) => b.set("k", "v"), "............x"],
   ["a session is created", (b) => b.session(), "............."],
   ["a node is added", (b) => b.node("n3"), "x............"],
   ["a service is added on n2", (b) => b.service("fresh", { node: "n2" }), ".x.........x."],
   ["a service is added on n1", (b) => b.service("fresh"), ".x.x......xx."],
-  ["a web instance is added on n2", (b) => b.service("web2", { node: "n2", service: "web", tags: ["a"] }), ".xx.x......x."],
-  ["service other changes its port", (b) => b.service("other", { node: "n2", tags: ["a"], port: 81 }), "...........x."],
-  ["service other changes its tags", (b) => b.service("other", { node: "n2", tags: ["b"] }), ".x.........x."],
+  [
+    "a web instance is added on n2",
+    (b) => b.service("web2", { node: "n2", service: "web", tags: ["a"] }),
+    ".xx.x......x.",
+  ],
+  [
+    "service other changes its port",
+    (b) => b.service("other", { node: "n2", tags: ["a"], port: 81 }),
+    "...........x.",
+  ],
+  [
+    "service other changes its tags",
+    (b) => b.service("other", { node: "n2", tags: ["b"] }),
+    ".x.........x.",
+  ],
   ["service side changes its port", (b) => b.service("side", { port: 81 }), "...x......xx."],
-  ["service web changes its port", (b) => b.service("web", { tags: ["a"], port: 81 }), "..xxx.....xx."],
+  [
+    "service web changes its port",
+    (b) => b.service("web", { tags: ["a"], port: 81 }),
+    "..xxx.....xx.",
+  ],
   ["service web changes its tags", (b) => b.service("web", { tags: ["b"] }), ".xxxx.....xx."],
   ["n1 changes its address", (b) => b.node("n1", { address: "10.9.9.9" }), "x.xxx.....xx."],
   ["n2 changes its address", (b) => b.node("n2", { address: "10.9.9.9" }), "x..........x."],
-  ["a check of service other becomes critical", (b) => b.check("other-up", { node: "n2", serviceId: "other", status: "critical" }), ".......xxx.x."],
-  ["a check of service other changes its output", (b) => b.check("other-up", { node: "n2", serviceId: "other", output: "o" }), ".......x.x.x."],
-  ["a check of service side becomes critical", (b) => b.check("side-up", { serviceId: "side", status: "critical" }), "......xxxxxx."],
-  ["a check of service web becomes critical", (b) => b.check("web-up", { serviceId: "web", status: "critical" }), "....xxxxxxxx."],
-  ["a check of service web becomes a warning", (b) => b.check("web-up", { serviceId: "web", status: "warning" }), "....xxxx.xxx."],
-  ["a check of n1 becomes critical", (b) => b.check("n1-up", { status: "critical" }), "....x.xxxxxx."],
-  ["a check of n2 becomes critical", (b) => b.check("n2-up", { node: "n2", status: "critical" }), ".......xxx.x."],
-  ["a warning check of n2 changes its output", (b) => b.check("n2-warm", { node: "n2", status: "warning", output: "o" }), ".........x.x."],
+  [
+    "a check of service other becomes critical",
+    (b) => b.check("other-up", { node: "n2", serviceId: "other", status: "critical" }),
+    ".......xxx.x.",
+  ],
+  [
+    "a check of service other changes its output",
+    (b) => b.check("other-up", { node: "n2", serviceId: "other", output: "o" }),
+    ".......x.x.x.",
+  ],
+  [
+    "a check of service side becomes critical",
+    (b) => b.check("side-up", { serviceId: "side", status: "critical" }),
+    "......xxxxxx.",
+  ],
+  [
+    "a check of service web becomes critical",
+    (b) => b.check("web-up", { serviceId: "web", status: "critical" }),
+    "....xxxxxxxx.",
+  ],
+  [
+    "a check of service web becomes a warning",
+    (b) => b.check("web-up", { serviceId: "web", status: "warning" }),
+    "....xxxx.xxx.",
+  ],
+  [
+    "a check of n1 becomes critical",
+    (b) => b.check("n1-up", { status: "critical" }),
+    "....x.xxxxxx.",
+  ],
+  [
+    "a check of n2 becomes critical",
+    (b) => b.check("n2-up", { node: "n2", status: "critical" }),
+    ".......xxx.x.",
+  ],
+  [
+    "a warning check of n2 changes its output",
+    (b) => b.check("n2-warm", { node: "n2", status: "warning", output: "o" }),
+    ".........x.x.",
+  ],
   ["a check of n1 is removed", (b) => deregister(b, "n1", { checkId: "n1-up" }), "....x.xx.xxx."],
-  ["a check of service web is removed", (b) => deregister(b, "n1", { checkId: "web-up" }), "....xxxx.xxx."],
+  [
+    "a check of service web is removed",
+    (b) => deregister(b, "n1", { checkId: "web-up" }),
+    "....xxxx.xxx.",
+  ],
   ["service other is removed", (b) => deregister(b, "n2", { serviceId: "other" }), ".x.....x.x.x."],
   ["service side is removed", (b) => deregister(b, "n1", { serviceId: "side" }), ".x.x..xx.xxx."],
   ["service web is removed", (b) => deregister(b, "n1", { serviceId: "web" }), ".xxxxxxx.xxx."],
@@ -101,13 +168,15 @@ describe("a blocking query", () => {
         return returns ? "x" : ".";
       });
 
-      const named = (marks: string): readonly string[] => READS.flatMap(([name], at) => (marks[at] === "x" ? [name] : []));
+      const named = (marks: string): readonly string[] =>
+        READS.flatMap(([name], at) => (marks[at] === "x" ? [name] : []));
       assert.deepEqual(named(seen.join("")), named(answered));
     });
   }
 
   it("on an unknown service returns when that service is registered, but not for others", () => {
-    const read: Read = ({ store }, watch) => store.health.serviceNodes({ ...WEB, service: "nobody" }, watch);
+    const read: Read = ({ store }, watch) =>
+      store.health.serviceNodes({ ...WEB, service: "nobody" }, watch);
     for (const [service, woken] of [
       ["somebody", false],
       ["nobody", true],

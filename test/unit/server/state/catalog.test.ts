@@ -9,7 +9,12 @@ const of = (name: string, connect = false) => ({ service: name, connect, tags: [
 describe("catalog registration", () => {
   it("advances no index when the node and service are unchanged", () => {
     const bench = new StoreHarness();
-    const registration = { node: node("n1", { meta: { a: "b" } }), skipNodeUpdate: false, service: service("web", { tags: ["x"] }), checks: [] };
+    const registration = {
+      node: node("n1", { meta: { a: "b" } }),
+      skipNodeUpdate: false,
+      service: service("web", { tags: ["x"] }),
+      checks: [],
+    };
     assertDone(bench.run("catalog.register", registration));
     const hash = bench.store.stateHash();
     assertDone(bench.run("catalog.register", registration));
@@ -22,7 +27,12 @@ describe("catalog registration", () => {
     bench.service("web");
     bench.check("c", { serviceId: "web" });
     const { health } = bench.store;
-    const own = () => [health.node("n1").index, health.checks("web", {}).index, health.serviceNodes(of("web")).index, health.node("n1").value[0]?.modifyIndex];
+    const own = () => [
+      health.node("n1").index,
+      health.checks("web", {}).index,
+      health.serviceNodes(of("web")).index,
+      health.node("n1").value[0]?.modifyIndex,
+    ];
     const before = own();
     bench.events.length = 0;
     bench.check("c", { serviceId: "web" });
@@ -35,10 +45,27 @@ describe("catalog registration", () => {
   it("updates the node unless skipNodeUpdate is set", () => {
     const bench = new StoreHarness();
     bench.node("n1", { id: A, address: "1.1.1.1" });
-    assertDone(bench.run("catalog.register", { node: node("n1", { address: "2.2.2.2" }), skipNodeUpdate: true, service: undefined, checks: [] }));
+    assertDone(
+      bench.run("catalog.register", {
+        node: node("n1", { address: "2.2.2.2" }),
+        skipNodeUpdate: true,
+        service: undefined,
+        checks: [],
+      }),
+    );
     assert.equal(bench.store.catalog.node("N1").value?.address, "1.1.1.1");
-    assertDone(bench.run("catalog.register", { node: node("n1", { address: "2.2.2.2" }), skipNodeUpdate: false, service: undefined, checks: [] }));
-    assert.deepEqual([bench.store.catalog.node("n1").value?.address, bench.store.catalog.node("n1").value?.id], ["2.2.2.2", ""]);
+    assertDone(
+      bench.run("catalog.register", {
+        node: node("n1", { address: "2.2.2.2" }),
+        skipNodeUpdate: false,
+        service: undefined,
+        checks: [],
+      }),
+    );
+    assert.deepEqual(
+      [bench.store.catalog.node("n1").value?.address, bench.store.catalog.node("n1").value?.id],
+      ["2.2.2.2", ""],
+    );
     assert.equal(bench.store.catalog.nodeServices(A).value, undefined);
   });
 
@@ -51,7 +78,11 @@ describe("catalog registration", () => {
       bench.store.catalog.nodes({}).value.map(({ node: name, createIndex }) => [name, createIndex]),
       [["new", 1]],
     );
-    assert.deepEqual(bench.store.catalog.serviceNodes(of("web")), { index: 3, shown: 3, value: [] });
+    assert.deepEqual(bench.store.catalog.serviceNodes(of("web")), {
+      index: 3,
+      shown: 3,
+      value: [],
+    });
     assert.equal(bench.store.catalog.nodeServices(A).value?.node.node, "new");
   });
 
@@ -66,7 +97,12 @@ describe("catalog registration", () => {
       bench.node("n1", { id });
       if (health !== undefined) bench.check("serfHealth", { status: health });
       const before = bench.store.stateHash();
-      const outcome = bench.run("catalog.register", { node: node("N1", { id: B }), skipNodeUpdate: false, service: undefined, checks: [] });
+      const outcome = bench.run("catalog.register", {
+        node: node("N1", { id: B }),
+        skipNodeUpdate: false,
+        service: undefined,
+        checks: [],
+      });
       if (!refused) assertDone(outcome);
       else {
         const message = `failed inserting node: Error while renaming Node ID: "${B}": Node name N1 is reserved by node ${A} with name n1 (10.0.0.1)`;
@@ -91,14 +127,25 @@ describe("catalog registration", () => {
     {
       say: "a check without an ID",
       registration: { checks: [check("")] },
-      message: 'failed inserting check: failed inserting check: object missing primary index on node "n1"',
+      message:
+        'failed inserting check: failed inserting check: object missing primary index on node "n1"',
     },
-    { say: "a check of another node", registration: { checks: [check("c", { node: "n2" })] }, message: 'check node "n2" does not match node "n1"' },
+    {
+      say: "a check of another node",
+      registration: { checks: [check("c", { node: "n2" })] },
+      message: 'check node "n2" does not match node "n1"',
+    },
   ]) {
     it(`rejects ${say} with Consul's message and rolls back`, () => {
       const bench = new StoreHarness();
       const before = bench.store.stateHash();
-      const input = { node: node("n1"), skipNodeUpdate: false, service: service("web"), checks: [], ...registration };
+      const input = {
+        node: node("n1"),
+        skipNodeUpdate: false,
+        service: service("web"),
+        checks: [],
+        ...registration,
+      };
       assert.deepEqual(bench.run("catalog.register", input), { kind: "refused", ...refusal });
       assert.equal(bench.store.stateHash(), before);
     });
@@ -111,7 +158,10 @@ describe("catalog registration", () => {
     bench.check("c", { serviceId: "s", status: "" });
     bench.service("s", { service: "db", tags: ["y"] });
     const [stored] = bench.store.health.checks("DB", {}).value;
-    assert.deepEqual([stored?.serviceName, stored?.serviceTags, stored?.status], ["db", ["x"], "critical"]);
+    assert.deepEqual(
+      [stored?.serviceName, stored?.serviceTags, stored?.status],
+      ["db", ["x"], "critical"],
+    );
   });
 });
 
@@ -125,7 +175,10 @@ describe("service indexes (compared with Consul 1.8.7)", () => {
     return bench;
   }
   const index = (bench: StoreHarness, name: string): number => {
-    const [asked, checked] = [bench.store.catalog.serviceNodes(of(name)), bench.store.health.serviceNodes(of(name)).index];
+    const [asked, checked] = [
+      bench.store.catalog.serviceNodes(of(name)),
+      bench.store.health.serviceNodes(of(name)).index,
+    ];
     assert.equal(asked.shown, checked);
     return checked;
   };
@@ -138,7 +191,8 @@ describe("service indexes (compared with Consul 1.8.7)", () => {
 
   it("advances when an instance is removed, and follows the last service removal once none is left", () => {
     const bench = createThreeNodes();
-    const deregister = (nodeName: string, serviceId: string) => assertDone(bench.run("catalog.deregister", { node: nodeName, serviceId, checkId: "" }));
+    const deregister = (nodeName: string, serviceId: string) =>
+      assertDone(bench.run("catalog.deregister", { node: nodeName, serviceId, checkId: "" }));
     deregister("n1", "w1"); // 7
     assert.deepEqual([index(bench, "web"), index(bench, "db")], [7, 6]);
     deregister("n2", "w1"); // 8
@@ -158,7 +212,9 @@ describe("service indexes (compared with Consul 1.8.7)", () => {
     assert.deepEqual([index(bench, "web"), index(bench, "x")], [8, 9]);
     assert.equal(bench.store.catalog.services({}).index, 7);
     assert.equal(bench.store.health.state("any", {}).index, 9);
-    assertDone(bench.run("catalog.deregister", { node: "n2", serviceId: "", checkId: "node-check" })); // 10
+    assertDone(
+      bench.run("catalog.deregister", { node: "n2", serviceId: "", checkId: "node-check" }),
+    ); // 10
     assert.deepEqual([index(bench, "web"), index(bench, "x")], [10, 10]);
   });
 
@@ -167,7 +223,10 @@ describe("service indexes (compared with Consul 1.8.7)", () => {
     bench.service("w1", { service: "web2" }); // 7
     assert.deepEqual([index(bench, "web"), index(bench, "web2")], [7, 7]);
     bench.service("w1", { service: "web3", node: "n2" }); // 8
-    assert.deepEqual([index(bench, "web"), bench.store.catalog.serviceNodes(of("web")).value], [8, []]);
+    assert.deepEqual(
+      [index(bench, "web"), bench.store.catalog.serviceNodes(of("web")).value],
+      [8, []],
+    );
   });
 
   it("reports 1 for a missing node and the catalog's index for an existing one", () => {
@@ -179,7 +238,11 @@ describe("service indexes (compared with Consul 1.8.7)", () => {
   it("does not advance a node's index when other nodes change", () => {
     const bench = createThreeNodes();
     const { catalog, health, dump } = bench.store;
-    const own = () => [catalog.nodeServices("n1").index, health.node("n1").index, dump.node("n1").index];
+    const own = () => [
+      catalog.nodeServices("n1").index,
+      health.node("n1").index,
+      dump.node("n1").index,
+    ];
     const before = own();
     bench.node("n2", { address: "9.9.9.9" });
     bench.service("other", { node: "n2" });
@@ -207,8 +270,17 @@ describe("service indexes (compared with Consul 1.8.7)", () => {
     const ofWeb = bench.store.health.checks("web", {});
     bench.node("n9");
     bench.check("good", { node: "n9", status: "warning" });
-    assert.deepEqual([bench.store.health.state("critical", {}).index, bench.store.health.state("critical", {}).shown], [critical.index, bench.index]);
-    assert.deepEqual([bench.store.health.checks("web", {}).index, bench.store.health.checks("web", {}).shown], [ofWeb.index, bench.index]);
+    assert.deepEqual(
+      [
+        bench.store.health.state("critical", {}).index,
+        bench.store.health.state("critical", {}).shown,
+      ],
+      [critical.index, bench.index],
+    );
+    assert.deepEqual(
+      [bench.store.health.checks("web", {}).index, bench.store.health.checks("web", {}).shown],
+      [ofWeb.index, bench.index],
+    );
     bench.check("bad", { status: "passing" });
     assert.equal(bench.store.health.state("critical", {}).index, bench.index);
   });
@@ -222,13 +294,23 @@ describe("lookups", () => {
     bench.service("2", { node: "b", service: "Web", tags: ["X", "y"] });
     bench.service("1", { node: "b", service: "web", tags: ["x"] });
     bench.service("9", { node: "A", service: "web" });
-    const ids = (query: Partial<ReturnType<typeof of>> & { tags?: string[]; nodeMeta?: Record<string, string> }) =>
-      bench.store.catalog.serviceNodes({ ...of("WEB"), ...query }).value.map(({ service: { id } }) => id);
+    const ids = (
+      query: Partial<ReturnType<typeof of>> & {
+        tags?: string[];
+        nodeMeta?: Record<string, string>;
+      },
+    ) =>
+      bench.store.catalog
+        .serviceNodes({ ...of("WEB"), ...query })
+        .value.map(({ service: { id } }) => id);
     assert.deepEqual(ids({}), ["9", "1", "2"]);
     assert.deepEqual(ids({ tags: ["x"] as never[] }), ["1", "2"]);
     assert.deepEqual(ids({ tags: ["X", "Y"] as never[] }), ["2"]);
     assert.deepEqual(ids({ nodeMeta: { rack: "1" } }), ["1", "2"]);
-    assert.deepEqual(bench.store.catalog.services({ rack: "1" }).value, { web: ["x"], Web: ["X", "y"] });
+    assert.deepEqual(bench.store.catalog.services({ rack: "1" }).value, {
+      web: ["x"],
+      Web: ["X", "y"],
+    });
     assert.deepEqual(
       bench.store.catalog.nodes({ rack: "1" }).value.map(({ node: name }) => name),
       ["b"],
@@ -241,14 +323,21 @@ describe("lookups", () => {
     bench.service("db");
     bench.service("db-proxy", { kind: "connect-proxy", proxy: { DestinationServiceName: "db" } });
     bench.service("native", { connect: { Native: true } });
-    const found = (name: string) => bench.store.catalog.serviceNodes(of(name, true)).value.map(({ service: { id } }) => id);
-    assert.deepEqual([found("db"), found("native"), found("db-proxy")], [["db-proxy"], ["native"], []]);
+    const found = (name: string) =>
+      bench.store.catalog.serviceNodes(of(name, true)).value.map(({ service: { id } }) => id);
+    assert.deepEqual(
+      [found("db"), found("native"), found("db-proxy")],
+      [["db-proxy"], ["native"], []],
+    );
     assert.equal(bench.store.catalog.serviceNodes(of("db", true)).index, 2);
     assert.equal(bench.store.health.serviceNodes(of("db", true)).index, 3);
     assert.equal(
       bench.wakes(
         (watch) => bench.store.catalog.serviceNodes(of("db", true), watch),
-        () => assertDone(bench.run("catalog.deregister", { node: "n1", serviceId: "db-proxy", checkId: "" })),
+        () =>
+          assertDone(
+            bench.run("catalog.deregister", { node: "n1", serviceId: "db-proxy", checkId: "" }),
+          ),
       ),
       true,
     );
@@ -282,7 +371,10 @@ describe("lookups", () => {
         ],
       }),
     );
-    assert.deepEqual(bench.store.coordinates.list(), { index: 2, value: [{ node: "n1", segment: "", coord }] });
+    assert.deepEqual(bench.store.coordinates.list(), {
+      index: 2,
+      value: [{ node: "n1", segment: "", coord }],
+    });
     assertDone(bench.run("catalog.deregister", { node: "N1", serviceId: "", checkId: "" }));
     assert.deepEqual(bench.store.coordinates.node("n1"), { index: 3, value: [] });
   });

@@ -1,6 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { encodeCommand, entryVersion, inspectSnapshot, snapshotVersion } from "../../../../src/server/state/index.ts";
+import {
+  encodeCommand,
+  entryVersion,
+  inspectSnapshot,
+  snapshotVersion,
+} from "../../../../src/server/state/index.ts";
 import { assertDone, StoreHarness } from "./harness.ts";
 import { createHarnessAtVersion, snapshotChunks } from "./versioned-states.ts";
 
@@ -9,7 +14,10 @@ describe("the cluster version", () => {
     it(`is carried by snapshots at version ${version}`, async () => {
       const chunks = snapshotChunks(createHarnessAtVersion(version));
       const { format, logVersion } = await inspectSnapshot(chunks);
-      assert.deepEqual({ format, logVersion }, { format: Math.max(1, version), logVersion: version });
+      assert.deepEqual(
+        { format, logVersion },
+        { format: Math.max(1, version), logVersion: version },
+      );
       assert.equal(snapshotVersion(chunks[0] ?? assert.fail()), version === 2 ? 2 : 0);
       const { store } = new StoreHarness();
       await store.restore(async () => chunks.shift() ?? new Uint8Array(0), { index: 10 });
@@ -21,7 +29,8 @@ describe("the cluster version", () => {
     const bench = createHarnessAtVersion(2);
     const chunks = snapshotChunks(createHarnessAtVersion(0));
     assertDone(bench.run("restore", { step: "begin", id: "r" }));
-    for (const [number, bytes] of chunks.entries()) assertDone(bench.run("restore", { step: "chunk", id: "r", number, bytes }));
+    for (const [number, bytes] of chunks.entries())
+      assertDone(bench.run("restore", { step: "chunk", id: "r", number, bytes }));
     assertDone(bench.run("restore", { step: "commit", id: "r", chunks: chunks.length }));
     assert.equal(bench.store.clusterVersion, 2);
   });

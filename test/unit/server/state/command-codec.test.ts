@@ -18,20 +18,45 @@ const COMMANDS: readonly Command[] = [
   { type: "kv.write", body: { verb: "delete-cas", key: key("k"), index: 3 } },
   { type: "kv.write", body: { verb: "delete-tree", prefix: key("") } },
   { type: "kv.reap", body: { upTo: 5 } },
-  { type: "session.create", body: { session: session({ serviceChecks: [{ id: "a", namespace: "" }] }) } },
+  {
+    type: "session.create",
+    body: { session: session({ serviceChecks: [{ id: "a", namespace: "" }] }) },
+  },
   { type: "session.destroy", body: { id: "x" } },
-  { type: "catalog.register", body: { node: node("n"), skipNodeUpdate: true, service: service("s", { proxy: { Deep: [1, null] } }), checks: [check("c")] } },
+  {
+    type: "catalog.register",
+    body: {
+      node: node("n"),
+      skipNodeUpdate: true,
+      service: service("s", { proxy: { Deep: [1, null] } }),
+      checks: [check("c")],
+    },
+  },
   { type: "catalog.deregister", body: { node: "n", serviceId: "", checkId: "" } },
-  { type: "catalog.remove", body: { node: "n", serviceId: "s", checkId: "", at: 1_700_000_000_000 } },
+  {
+    type: "catalog.remove",
+    body: { node: "n", serviceId: "s", checkId: "", at: 1_700_000_000_000 },
+  },
   {
     type: "catalog.sync",
     body: {
-      registration: { node: node("n"), skipNodeUpdate: true, service: undefined, checks: [check("c")] },
+      registration: {
+        node: node("n"),
+        skipNodeUpdate: true,
+        service: undefined,
+        checks: [check("c")],
+      },
       heeds: { service: Number.MAX_SAFE_INTEGER, checks: [0] },
     },
   },
   { type: "catalog.reap", body: { before: 1_700_000_000_000 } },
-  { type: "txn.remove", body: { ops: [{ kind: "check", verb: "delete", check: check("c"), index: 0 }], at: 1_700_000_000_000 } },
+  {
+    type: "txn.remove",
+    body: {
+      ops: [{ kind: "check", verb: "delete", check: check("c"), index: 0 }],
+      at: 1_700_000_000_000,
+    },
+  },
   { type: "query.delete", body: { id: "q" } },
   { type: "coordinates.update", body: { updates: [] } },
   {
@@ -57,21 +82,58 @@ describe("command codec", () => {
   }
 
   it("encodes for the oldest server's version and rejects commands that it cannot read", () => {
-    const task = { id: "t", serviceId: "s", nodeId: "", desiredState: "running", spec: {}, serviceLabels: {}, ports: [], status: {} };
+    const task = {
+      id: "t",
+      serviceId: "s",
+      nodeId: "",
+      desiredState: "running",
+      spec: {},
+      serviceLabels: {},
+      ports: [],
+      status: {},
+    };
     const changes = [{ table: "tasks", seen: 0, put: task }];
-    const write = { type: "swarm.write", body: { changes, whole: true, at: 1 } } as unknown as Command<"swarm.write">;
+    const write = {
+      type: "swarm.write",
+      body: { changes, whole: true, at: 1 },
+    } as unknown as Command<"swarm.write">;
     const decodeBody = (entry: Uint8Array): unknown => decodeMsgpack(entry.subarray(1));
-    assert.throws(() => encodeCommand(write, 0), { code: "unavailable", message: /Cannot use the orchestrator/ });
-    assert.deepEqual(Object.keys(decodeBody(encodeCommand(write, 1)) as object), ["changes", "whole", "at", "shared"]);
-    for (const version of [1, 2]) assert.deepEqual(decodeCommand(encodeCommand(write, version)), write);
-    assert.throws(() => encodeCommand({ type: "swarm.report", body: { reports: [], at: 1 } }, 0), { code: "unavailable", message: /runs an older version/ });
+    assert.throws(() => encodeCommand(write, 0), {
+      code: "unavailable",
+      message: /Cannot use the orchestrator/,
+    });
+    assert.deepEqual(Object.keys(decodeBody(encodeCommand(write, 1)) as object), [
+      "changes",
+      "whole",
+      "at",
+      "shared",
+    ]);
+    for (const version of [1, 2])
+      assert.deepEqual(decodeCommand(encodeCommand(write, version)), write);
+    assert.throws(() => encodeCommand({ type: "swarm.report", body: { reports: [], at: 1 } }, 0), {
+      code: "unavailable",
+      message: /runs an older version/,
+    });
   });
 
   it("rejects a command that cannot be decoded again", () => {
     for (const port of [1e300, 1.5, 2 ** 53])
       assert.throws(
-        () => encodeCommand({ type: "catalog.register", body: { node: node("n"), skipNodeUpdate: false, service: service("s", { port }), checks: [] } }),
-        { code: "internal", message: /^Cannot write data that could not be read back: .*service\.port is not a whole number$/ },
+        () =>
+          encodeCommand({
+            type: "catalog.register",
+            body: {
+              node: node("n"),
+              skipNodeUpdate: false,
+              service: service("s", { port }),
+              checks: [],
+            },
+          }),
+        {
+          code: "internal",
+          message:
+            /^Cannot write data that could not be read back: .*service\.port is not a whole number$/,
+        },
       );
   });
 
@@ -109,10 +171,13 @@ describe("command codec", () => {
     ["an unknown operation", Buffer.from([7, ...encodeMsgpack({ ops: [{ kind: "toString" }] })])],
     ["a missing field", Buffer.from([2, ...encodeMsgpack({})])],
   ] as const) {
-    it(`rejects ${title} as corrupt`, () => assert.throws(() => decodeCommand(data), { code: "corrupt" }));
+    it(`rejects ${title} as corrupt`, () =>
+      assert.throws(() => decodeCommand(data), { code: "corrupt" }));
   }
 });
 
 function plain(command: unknown): string {
-  return JSON.stringify(command, (_, each: unknown) => (typeof each === "bigint" ? String(each) : each instanceof Uint8Array ? [...each] : each));
+  return JSON.stringify(command, (_, each: unknown) =>
+    typeof each === "bigint" ? String(each) : each instanceof Uint8Array ? [...each] : each,
+  );
 }

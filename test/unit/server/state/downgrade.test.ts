@@ -3,7 +3,11 @@ import { describe, it } from "node:test";
 import { downgradeBody } from "../../../../src/server/state/downgrade.ts";
 
 describe("downgradeBody", () => {
-  const task = { id: "t", status: { state: "running", extra: 1 }, networks: [{ networkId: "n", extra: 2 }] };
+  const task = {
+    id: "t",
+    status: { state: "running", extra: 1 },
+    networks: [{ networkId: "n", extra: 2 }],
+  };
   const batch = {
     changes: [
       { table: "tasks", put: task },
@@ -21,21 +25,35 @@ describe("downgradeBody", () => {
   });
 
   it("applies the policy of a task status field to reports", () => {
-    const result = downgradeBody("swarm.report", { reports: [{ status: task.status }] }, 1, { "tasks/status.extra": [2, "omit"] });
+    const result = downgradeBody("swarm.report", { reports: [{ status: task.status }] }, 1, {
+      "tasks/status.extra": [2, "omit"],
+    });
     assert.deepEqual(result, { reports: [{ status: { state: "running" } }] });
   });
 
   it("leaves a field alone when its policy is keep or every server knows it", () => {
-    assert.deepEqual(downgradeBody("swarm.write", batch, 1, { "tasks/status.extra": [2, "keep"] }), batch);
-    assert.deepEqual(downgradeBody("swarm.write", batch, 2, { "tasks/status.extra": [2, "reject"] }), batch);
+    assert.deepEqual(
+      downgradeBody("swarm.write", batch, 1, { "tasks/status.extra": [2, "keep"] }),
+      batch,
+    );
+    assert.deepEqual(
+      downgradeBody("swarm.write", batch, 2, { "tasks/status.extra": [2, "reject"] }),
+      batch,
+    );
   });
 
   it("rejects a write only when it sets the newer field or value", () => {
-    const fields = { "txn/ops.verb=move": [2, "reject"], "txn/ops.labels.*.extra": [2, "reject"] } as const;
+    const fields = {
+      "txn/ops.verb=move": [2, "reject"],
+      "txn/ops.labels.*.extra": [2, "reject"],
+    } as const;
     const compatible = { ops: [{ verb: "set", labels: { a: {} } }] };
     assert.deepEqual(downgradeBody("txn", compatible, 1, fields), compatible);
     for (const op of [{ verb: "move" }, { verb: "set", labels: { a: { extra: false } } }]) {
-      assert.throws(() => downgradeBody("txn", { ops: [op] }, 1, fields), { code: "unavailable", message: /older version/ });
+      assert.throws(() => downgradeBody("txn", { ops: [op] }, 1, fields), {
+        code: "unavailable",
+        message: /older version/,
+      });
     }
   });
 });

@@ -1,6 +1,12 @@
 import assert from "node:assert/strict";
 import { type ByteString, utf8ToByteString } from "../../../../src/lib/util/byte-string.ts";
-import type { CatalogNode, Check, KvWrite, ServiceInstance, Session } from "../../../../src/model/index.ts";
+import type {
+  CatalogNode,
+  Check,
+  KvWrite,
+  ServiceInstance,
+  Session,
+} from "../../../../src/model/index.ts";
 import {
   type CommandBodies,
   type CommandResults,
@@ -20,7 +26,10 @@ export const OTHER = "66666666-7777-8888-9999-000000000000";
 /** A test wrapper that applies commands to a store as Raft would and records the emitted events. */
 export class StoreHarness {
   readonly events: StateEvent[] = [];
-  readonly store = new StateStore({ onEvents: (events) => this.events.push(...events.filter(({ kind }) => kind !== "happened")), pause: async () => {} });
+  readonly store = new StateStore({
+    onEvents: (events) => this.events.push(...events.filter(({ kind }) => kind !== "happened")),
+    pause: async () => {},
+  });
   index = 0;
 
   /** Applies one command at the next index and wakes watchers. */
@@ -55,17 +64,38 @@ export class StoreHarness {
   }
 
   node(name = "n1", overrides: Partial<CatalogNode> = {}): void {
-    assertDone(this.run("catalog.register", { node: node(name, overrides), skipNodeUpdate: false, service: undefined, checks: [] }));
+    assertDone(
+      this.run("catalog.register", {
+        node: node(name, overrides),
+        skipNodeUpdate: false,
+        service: undefined,
+        checks: [],
+      }),
+    );
   }
 
   service(id: string, overrides: Partial<ServiceInstance> = {}): void {
     const instance = service(id, overrides);
-    assertDone(this.run("catalog.register", { node: node(instance.node), skipNodeUpdate: true, service: instance, checks: [] }));
+    assertDone(
+      this.run("catalog.register", {
+        node: node(instance.node),
+        skipNodeUpdate: true,
+        service: instance,
+        checks: [],
+      }),
+    );
   }
 
   check(checkId: string, overrides: Partial<Check> = {}): void {
     const input = check(checkId, overrides);
-    assertDone(this.run("catalog.register", { node: node(input.node), skipNodeUpdate: true, service: undefined, checks: [input] }));
+    assertDone(
+      this.run("catalog.register", {
+        node: node(input.node),
+        skipNodeUpdate: true,
+        service: undefined,
+        checks: [input],
+      }),
+    );
   }
 
   session(overrides: Partial<Session> = {}): CommandResults["session.create"] {
@@ -96,9 +126,32 @@ export function assertDone(outcome: { readonly kind: string }): void {
   assert.equal(outcome.kind, "done", JSON.stringify(outcome));
 }
 
-export function node(name: string, overrides: Partial<CatalogNode> = {}): Omit<CatalogNode, "createIndex" | "modifyIndex"> {
-  return { id: "", node: name, address: "10.0.0.1", datacenter: "dc1", taggedAddresses: undefined, meta: undefined, ...overrides };
+export function node(
+  name: string,
+  overrides: Partial<CatalogNode> = {},
+): Omit<CatalogNode, "createIndex" | "modifyIndex"> {
+  return {
+    id: "",
+    node: name,
+    address: "10.0.0.1",
+    datacenter: "dc1",
+    taggedAddresses: undefined,
+    meta: undefined,
+    ...overrides,
+  };
 }
-export function session(overrides: Partial<Session> = {}): Omit<Session, "createIndex" | "modifyIndex"> {
-  return { id: SESSION, name: "", node: "n1", lockDelayNs: 15e9, behavior: "release", ttl: "", nodeChecks: [], serviceChecks: undefined, ...overrides };
+export function session(
+  overrides: Partial<Session> = {},
+): Omit<Session, "createIndex" | "modifyIndex"> {
+  return {
+    id: SESSION,
+    name: "",
+    node: "n1",
+    lockDelayNs: 15e9,
+    behavior: "release",
+    ttl: "",
+    nodeChecks: [],
+    serviceChecks: undefined,
+    ...overrides,
+  };
 }

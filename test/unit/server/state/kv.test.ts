@@ -21,14 +21,26 @@ describe("KV writes", () => {
     bench.set("a", "1", 18446744073709551615n);
     bench.set("a", "2", 18446744073709551615n);
 
-    assert.deepEqual(entry(bench, "a"), { key: "a", value: "2", flags: 18446744073709551615n, lockIndex: 0, session: "", createIndex: 1, modifyIndex: 2 });
+    assert.deepEqual(entry(bench, "a"), {
+      key: "a",
+      value: "2",
+      flags: 18446744073709551615n,
+      lockIndex: 0,
+      session: "",
+      createIndex: 1,
+      modifyIndex: 2,
+    });
   });
 
   it("advances no index and wakes no watcher for an identical write", () => {
     const bench = new StoreHarness();
     bench.set("a", "1", 7n);
     const woken = bench.wakes(
-      (watch) => [bench.store.kv.get(key("a"), watch), bench.store.kv.list(key(""), watch), bench.store.kv.list(key("zz"), watch)],
+      (watch) => [
+        bench.store.kv.get(key("a"), watch),
+        bench.store.kv.list(key(""), watch),
+        bench.store.kv.list(key("zz"), watch),
+      ],
       () => bench.set("a", "1", 7n),
     );
 
@@ -53,7 +65,10 @@ describe("KV writes", () => {
     it(`cas: ${title} → ${applied}`, () => {
       const bench = new StoreHarness();
       for (const value of setup) bench.set("k", value);
-      assert.equal(bench.write({ verb: "cas", key: key("k"), value: bytes("new"), flags: 0n, index }), applied);
+      assert.equal(
+        bench.write({ verb: "cas", key: key("k"), value: bytes("new"), flags: 0n, index }),
+        applied,
+      );
       assert.equal(bench.store.kv.get(key("k")).value?.value, applied ? "new" : setup.at(-1));
     });
   }
@@ -83,8 +98,13 @@ describe("KV writes", () => {
       bench.set("t/3", "again");
       const { modifyIndex } = entry(bench, "t/3");
       bench.run("session.destroy", { id: SESSION });
-      assert.equal(entry(bench, "t/3").modifyIndex, modifyIndex, "the lock was deleted with the key");
-      for (const name of others) assert.equal(entry(bench, name).session, "", "the other locks were still tracked");
+      assert.equal(
+        entry(bench, "t/3").modifyIndex,
+        modifyIndex,
+        "the lock was deleted with the key",
+      );
+      for (const name of others)
+        assert.equal(entry(bench, name).session, "", "the other locks were still tracked");
     });
   }
 });
@@ -100,7 +120,10 @@ describe("KV locks", () => {
     const unlock = { verb: "unlock", key: key("l"), value: bytes("free"), flags: 0n } as const;
     assert.equal(bench.write({ ...unlock, session: OTHER }), false);
     assert.equal(bench.write({ ...unlock, session: SESSION }), true);
-    assert.deepEqual([entry(bench, "l").session, entry(bench, "l").lockIndex, entry(bench, "l").value], ["", 1, "free"]);
+    assert.deepEqual(
+      [entry(bench, "l").session, entry(bench, "l").lockIndex, entry(bench, "l").value],
+      ["", 1, "free"],
+    );
     assert.equal(bench.lock("l", OTHER), true);
     assert.equal(entry(bench, "l").lockIndex, 2);
   });
@@ -122,7 +145,13 @@ describe("KV locks", () => {
     it(`rejects session "${session}"`, () => {
       const bench = withSessions(SESSION);
       const before = bench.store.stateHash();
-      const outcome = bench.run("kv.write", { verb: "lock", key: key("l"), value: bytes(""), flags: 0n, session });
+      const outcome = bench.run("kv.write", {
+        verb: "lock",
+        key: key("l"),
+        value: bytes(""),
+        flags: 0n,
+        session,
+      });
       assert.deepEqual(outcome, { kind: "refused", message });
       assert.equal(bench.store.stateHash(), before);
     });
@@ -194,7 +223,8 @@ describe("key and prefix indexes (used by Docker's cluster store)", () => {
 
 describe("lists", () => {
   const bench = new StoreHarness();
-  for (const name of ["a", "b/c", "b/d/e", "b/d/f", "bb", "z/", "z/1", "\u00e9", "\ufb01"]) bench.set(name);
+  for (const name of ["a", "b/c", "b/d/e", "b/d/f", "bb", "z/", "z/1", "\u00e9", "\ufb01"])
+    bench.set(name);
 
   for (const { prefix, separator, keys } of [
     { prefix: "", separator: "/", keys: ["a", "b/", "bb", "z/", key("\u00e9"), key("\ufb01")] },
@@ -206,13 +236,19 @@ describe("lists", () => {
     { prefix: "b/", separator: "", keys: ["b/c", "b/d/e", "b/d/f"] },
     { prefix: "none", separator: "/", keys: [] },
   ]) {
-    it(`lists keys under "${prefix}" with separator "${separator}"`, () => assert.deepEqual(bench.store.kv.keys(key(prefix), key(separator)).value, keys));
+    it(`lists keys under "${prefix}" with separator "${separator}"`, () =>
+      assert.deepEqual(bench.store.kv.keys(key(prefix), key(separator)).value, keys));
   }
 
   it("orders keys by their UTF-8 bytes", () => {
     const odd = new StoreHarness();
     // In UTF-16 order, the first two would be swapped.
     for (const name of ["\ud83d\ude00", "\uff5e", "z", "A"]) odd.set(name);
-    assert.deepEqual(odd.store.kv.keys(key(""), key("")).value, ["A", "z", key("\uff5e"), key("\ud83d\ude00")]);
+    assert.deepEqual(odd.store.kv.keys(key(""), key("")).value, [
+      "A",
+      "z",
+      key("\uff5e"),
+      key("\ud83d\ude00"),
+    ]);
   });
 });

@@ -7,11 +7,22 @@ import { assertDone, SESSION, StoreHarness } from "./harness.ts";
 
 const TEMPLATE = { type: "name_prefix_match", regexp: "", removeEmptyTags: false };
 
-function query(id: string, overrides: Partial<PreparedQuery> = {}): Omit<PreparedQuery, "createIndex" | "modifyIndex"> {
-  const { createIndex: _created, modifyIndex: _modified, ...definition } = sampleQuery({ id, name: "" });
+function query(
+  id: string,
+  overrides: Partial<PreparedQuery> = {},
+): Omit<PreparedQuery, "createIndex" | "modifyIndex"> {
+  const {
+    createIndex: _created,
+    modifyIndex: _modified,
+    ...definition
+  } = sampleQuery({ id, name: "" });
   return { ...definition, ...overrides };
 }
-function put(bench: StoreHarness, id: string, overrides: Partial<PreparedQuery> = {}): CommandResults["query.set"] {
+function put(
+  bench: StoreHarness,
+  id: string,
+  overrides: Partial<PreparedQuery> = {},
+): CommandResults["query.set"] {
   return bench.run("query.set", { query: query(id, overrides) });
 }
 
@@ -21,7 +32,9 @@ describe("prepared queries", () => {
     assertDone(put(bench, "q1", { name: "Geo" }));
     assertDone(put(bench, "q1", { name: "near" }));
     assert.deepEqual(
-      bench.store.queries.list().value.map(({ name, createIndex, modifyIndex }) => [name, createIndex, modifyIndex]),
+      bench.store.queries
+        .list()
+        .value.map(({ name, createIndex, modifyIndex }) => [name, createIndex, modifyIndex]),
       [["near", 1, 2]],
     );
     assert.equal(bench.store.queries.find("NEAR").value?.id, "q1");
@@ -34,7 +47,16 @@ describe("prepared queries", () => {
     for (const isUpgraded of [false, true]) {
       const bench = new StoreHarness();
       const id = "abcdef00-0000-4000-8000-000000000001";
-      const session = { id, name: "", node: "n1", lockDelayNs: 0, behavior: "release", ttl: "", nodeChecks: [], serviceChecks: undefined } as const;
+      const session = {
+        id,
+        name: "",
+        node: "n1",
+        lockDelayNs: 0,
+        behavior: "release",
+        ttl: "",
+        nodeChecks: [],
+        serviceChecks: undefined,
+      } as const;
       bench.node("n1");
       assertDone(bench.run("session.create", { session }));
       assertDone(put(bench, "q1", { session: id.toUpperCase() }));
@@ -45,11 +67,31 @@ describe("prepared queries", () => {
   });
 
   for (const { say: title, given, message } of [
-    { say: "a duplicate name that differs in case", given: { name: "GEO" }, message: "name 'GEO' aliases an existing query name" },
-    { say: "a template with a duplicate name", given: { name: "geo", template: TEMPLATE }, message: "name 'geo' aliases an existing query name" },
-    { say: "a second catch-all template", given: { template: TEMPLATE }, message: "a query template with an empty name already exists" },
-    { say: "a name that equals another query's ID", given: { name: "q1" }, message: "name 'q1' aliases an existing query ID" },
-    { say: "an unknown session", given: { session: SESSION }, message: `invalid session "${SESSION}"` },
+    {
+      say: "a duplicate name that differs in case",
+      given: { name: "GEO" },
+      message: "name 'GEO' aliases an existing query name",
+    },
+    {
+      say: "a template with a duplicate name",
+      given: { name: "geo", template: TEMPLATE },
+      message: "name 'geo' aliases an existing query name",
+    },
+    {
+      say: "a second catch-all template",
+      given: { template: TEMPLATE },
+      message: "a query template with an empty name already exists",
+    },
+    {
+      say: "a name that equals another query's ID",
+      given: { name: "q1" },
+      message: "name 'q1' aliases an existing query ID",
+    },
+    {
+      say: "an unknown session",
+      given: { session: SESSION },
+      message: `invalid session "${SESSION}"`,
+    },
   ]) {
     it(`are rejected for ${title}`, () => {
       const bench = new StoreHarness();
@@ -66,7 +108,9 @@ describe("prepared queries", () => {
     assertDone(put(bench, "all", { template: TEMPLATE }));
     assertDone(put(bench, "geo", { name: "geo-", template: TEMPLATE }));
     assertDone(put(bench, "exact", { name: "geo-db" }));
-    const found = ["geo-db", "GEO-web", "other", ""].map((name) => bench.store.queries.find(name).value?.id);
+    const found = ["geo-db", "GEO-web", "other", ""].map(
+      (name) => bench.store.queries.find(name).value?.id,
+    );
     assert.deepEqual(found, ["exact", "geo", "all", undefined]);
   });
 
@@ -89,10 +133,25 @@ describe("autopilot configuration", () => {
   const config = SAMPLE_AUTOPILOT;
   it("can be set unconditionally or with check-and-set", () => {
     const bench = new StoreHarness();
-    assert.deepEqual(bench.run("autopilot.set", { config, cas: undefined }), { kind: "done", value: true });
-    assert.deepEqual(bench.run("autopilot.set", { config, cas: 0 }), { kind: "done", value: false });
-    assert.deepEqual(bench.run("autopilot.set", { config: { ...config, minQuorum: 3 }, cas: 2 }), { kind: "done", value: false });
-    assert.deepEqual(bench.run("autopilot.set", { config: { ...config, minQuorum: 3 }, cas: 1 }), { kind: "done", value: true });
-    assert.deepEqual(bench.store.autopilot(), { index: 4, value: { ...config, minQuorum: 3, createIndex: 1, modifyIndex: 4 } });
+    assert.deepEqual(bench.run("autopilot.set", { config, cas: undefined }), {
+      kind: "done",
+      value: true,
+    });
+    assert.deepEqual(bench.run("autopilot.set", { config, cas: 0 }), {
+      kind: "done",
+      value: false,
+    });
+    assert.deepEqual(bench.run("autopilot.set", { config: { ...config, minQuorum: 3 }, cas: 2 }), {
+      kind: "done",
+      value: false,
+    });
+    assert.deepEqual(bench.run("autopilot.set", { config: { ...config, minQuorum: 3 }, cas: 1 }), {
+      kind: "done",
+      value: true,
+    });
+    assert.deepEqual(bench.store.autopilot(), {
+      index: 4,
+      value: { ...config, minQuorum: 3, createIndex: 1, modifyIndex: 4 },
+    });
   });
 });

@@ -1,10 +1,19 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { IGNORE_REMOVALS_CUTOFF, type Registration, type RemovalCutoffs } from "../../../../src/model/index.ts";
+import {
+  IGNORE_REMOVALS_CUTOFF,
+  type Registration,
+  type RemovalCutoffs,
+} from "../../../../src/model/index.ts";
 import { MAX_REMOVALS, REMOVALS_AFTER_EVICTION } from "../../../../src/server/state/limits.ts";
 import { assertDone, check, node, StoreHarness, service } from "./harness.ts";
 
-const WEB: Registration = { node: node("n1"), skipNodeUpdate: true, service: service("web"), checks: [check("up", { serviceId: "web" }), check("hot")] };
+const WEB: Registration = {
+  node: node("n1"),
+  skipNodeUpdate: true,
+  service: service("web"),
+  checks: [check("up", { serviceId: "web" }), check("hot")],
+};
 
 function setUp(): StoreHarness {
   const harness = new StoreHarness();
@@ -12,8 +21,14 @@ function setUp(): StoreHarness {
   return harness;
 }
 
-function remove(harness: StoreHarness, target: { readonly serviceId?: string; readonly checkId?: string }, at = 100): void {
-  assertDone(harness.run("catalog.remove", { node: "n1", serviceId: "", checkId: "", ...target, at }));
+function remove(
+  harness: StoreHarness,
+  target: { readonly serviceId?: string; readonly checkId?: string },
+  at = 100,
+): void {
+  assertDone(
+    harness.run("catalog.remove", { node: "n1", serviceId: "", checkId: "", ...target, at }),
+  );
 }
 
 function sync(harness: StoreHarness, registration: Registration, heeds: RemovalCutoffs): unknown {
@@ -27,15 +42,44 @@ function listRegistered({ store }: StoreHarness): string {
 }
 
 const NOTHING = { services: [], checks: [] };
-const CHECK_OF_WEB: Registration = { ...WEB, service: undefined, checks: [check("up", { serviceId: "web", status: "warning" })] };
+const CHECK_OF_WEB: Registration = {
+  ...WEB,
+  service: undefined,
+  checks: [check("up", { serviceId: "web", status: "warning" })],
+};
 
 describe("catalog removal records", () => {
   for (const [title, heeds, left, expected] of [
-    ["the cutoff is zero", { service: 0, checks: [0, 0] }, "hot", { services: ["web"], checks: [] }],
-    ["it was registered before the removal", { service: 99, checks: [99, 99] }, "hot", { services: ["web"], checks: [] }],
-    ["it was registered at the time of the removal", { service: 100, checks: [100, 100] }, "web,hot,up", NOTHING],
-    ["it was registered after the removal", { service: 101, checks: [101, 101] }, "web,hot,up", NOTHING],
-    ["it is explicitly re-registered", { service: IGNORE_REMOVALS_CUTOFF, checks: [IGNORE_REMOVALS_CUTOFF, 0] }, "web,hot,up", NOTHING],
+    [
+      "the cutoff is zero",
+      { service: 0, checks: [0, 0] },
+      "hot",
+      { services: ["web"], checks: [] },
+    ],
+    [
+      "it was registered before the removal",
+      { service: 99, checks: [99, 99] },
+      "hot",
+      { services: ["web"], checks: [] },
+    ],
+    [
+      "it was registered at the time of the removal",
+      { service: 100, checks: [100, 100] },
+      "web,hot,up",
+      NOTHING,
+    ],
+    [
+      "it was registered after the removal",
+      { service: 101, checks: [101, 101] },
+      "web,hot,up",
+      NOTHING,
+    ],
+    [
+      "it is explicitly re-registered",
+      { service: IGNORE_REMOVALS_CUTOFF, checks: [IGNORE_REMOVALS_CUTOFF, 0] },
+      "web,hot,up",
+      NOTHING,
+    ],
   ] as const) {
     it(`decide whether an agent may restore a service when ${title}`, () => {
       const harness = setUp();
@@ -49,7 +93,10 @@ describe("catalog removal records", () => {
   it("let an agent restore a check only if it was registered after the removal", () => {
     const harness = setUp();
     remove(harness, { checkId: "up" });
-    assert.deepEqual(sync(harness, WEB, { service: 0, checks: [0, 0] }), { services: [], checks: ["up"] });
+    assert.deepEqual(sync(harness, WEB, { service: 0, checks: [0, 0] }), {
+      services: [],
+      checks: ["up"],
+    });
     assert.equal(listRegistered(harness), "web,hot");
     assert.deepEqual(sync(harness, WEB, { service: 0, checks: [101, 0] }), NOTHING);
     assert.equal(listRegistered(harness), "web,hot,up");
@@ -58,13 +105,25 @@ describe("catalog removal records", () => {
   it("block the checks of a removed service and report the service", () => {
     const harness = setUp();
     remove(harness, { serviceId: "web" });
-    assert.deepEqual(sync(harness, CHECK_OF_WEB, { service: IGNORE_REMOVALS_CUTOFF, checks: [IGNORE_REMOVALS_CUTOFF] }), { services: ["web"], checks: [] });
+    assert.deepEqual(
+      sync(harness, CHECK_OF_WEB, {
+        service: IGNORE_REMOVALS_CUTOFF,
+        checks: [IGNORE_REMOVALS_CUTOFF],
+      }),
+      { services: ["web"], checks: [] },
+    );
     assert.equal(listRegistered(harness), "hot");
   });
 
   for (const [say, register] of [
     ["a registration", (harness: StoreHarness) => assertDone(harness.run("catalog.register", WEB))],
-    ["a transaction", (harness: StoreHarness) => harness.run("txn", { ops: [{ kind: "service", verb: "set", service: service("web"), index: 0 }] })],
+    [
+      "a transaction",
+      (harness: StoreHarness) =>
+        harness.run("txn", {
+          ops: [{ kind: "service", verb: "set", service: service("web"), index: 0 }],
+        }),
+    ],
   ] as const) {
     it(`are cleared by ${say} from another client`, () => {
       const harness = setUp();
@@ -82,7 +141,10 @@ describe("catalog removal records", () => {
       { kind: "check", verb: "delete", check: check("hot"), index: 0 },
     ] as const;
     assert.deepEqual(harness.run("txn.remove", { ops, at: 100 }), { results: [], errors: [] });
-    assert.deepEqual(sync(harness, WEB, { service: 0, checks: [0, 0] }), { services: ["web"], checks: ["hot"] });
+    assert.deepEqual(sync(harness, WEB, { service: 0, checks: [0, 0] }), {
+      services: ["web"],
+      checks: ["hot"],
+    });
     assert.equal(listRegistered(harness), "");
   });
 
@@ -101,7 +163,10 @@ describe("catalog removal records", () => {
     assertDone(harness.run("catalog.deregister", { node: "n1", serviceId: "", checkId: "" }));
     assertDone(harness.run("catalog.reap", { before: 100 }));
     assert.equal(harness.store.oldestRemoval(), 100);
-    assert.deepEqual(sync(harness, WEB, { service: 0, checks: [0, 0] }), { services: ["web"], checks: [] });
+    assert.deepEqual(sync(harness, WEB, { service: 0, checks: [0, 0] }), {
+      services: ["web"],
+      checks: [],
+    });
     assertDone(harness.run("catalog.reap", { before: 101 }));
     assert.equal(harness.store.oldestRemoval(), undefined);
     assert.deepEqual(sync(harness, WEB, { service: 0, checks: [0, 0] }), NOTHING);
@@ -119,7 +184,9 @@ describe("catalog removal records", () => {
   it("are bounded in number, evicting the oldest first", () => {
     const harness = setUp();
     for (let at = 1; at <= MAX_REMOVALS + 1; at++) {
-      assertDone(harness.run("catalog.register", { ...WEB, service: service(`s${at}`), checks: [] }));
+      assertDone(
+        harness.run("catalog.register", { ...WEB, service: service(`s${at}`), checks: [] }),
+      );
       remove(harness, { serviceId: `s${at}` }, at);
     }
     assert.equal(harness.store.oldestRemoval(), MAX_REMOVALS + 2 - REMOVALS_AFTER_EVICTION);
@@ -129,13 +196,21 @@ describe("catalog removal records", () => {
     for (const keeps of [true, false]) {
       const harness = setUp();
       if (keeps) remove(harness, { serviceId: "web" });
-      else assertDone(harness.run("catalog.deregister", { node: "n1", serviceId: "web", checkId: "" }));
+      else
+        assertDone(
+          harness.run("catalog.deregister", { node: "n1", serviceId: "web", checkId: "" }),
+        );
       const chunks = [...harness.store.snapshot().chunks(), new Uint8Array()];
       const copy = new StoreHarness();
-      await copy.store.restore(async () => chunks.shift() ?? new Uint8Array(), { index: harness.index });
+      await copy.store.restore(async () => chunks.shift() ?? new Uint8Array(), {
+        index: harness.index,
+      });
       copy.index = harness.index;
       assert.equal(copy.store.stateHash(), harness.store.stateHash());
-      assert.deepEqual(sync(copy, WEB, { service: 0, checks: [0, 0] }), keeps ? { services: ["web"], checks: [] } : NOTHING);
+      assert.deepEqual(
+        sync(copy, WEB, { service: 0, checks: [0, 0] }),
+        keeps ? { services: ["web"], checks: [] } : NOTHING,
+      );
     }
   });
 
@@ -143,7 +218,13 @@ describe("catalog removal records", () => {
     const harness = setUp();
     remove(harness, { checkId: "hot" });
     const bad = { ...WEB, checks: [...WEB.checks, check("orphan", { serviceId: "nobody" })] };
-    assert.match(String(sync(harness, bad, { service: 0, checks: [0, IGNORE_REMOVALS_CUTOFF, 0] })), /Missing service registration/);
-    assert.deepEqual(sync(harness, WEB, { service: 0, checks: [0, 0] }), { services: [], checks: ["hot"] });
+    assert.match(
+      String(sync(harness, bad, { service: 0, checks: [0, IGNORE_REMOVALS_CUTOFF, 0] })),
+      /Missing service registration/,
+    );
+    assert.deepEqual(sync(harness, WEB, { service: 0, checks: [0, 0] }), {
+      services: [],
+      checks: ["hot"],
+    });
   });
 });

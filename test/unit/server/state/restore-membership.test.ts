@@ -1,6 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { type AclChange, MANAGEMENT_POLICY_ID, type SwarmChange } from "../../../../src/model/index.ts";
+import {
+  type AclChange,
+  MANAGEMENT_POLICY_ID,
+  type SwarmChange,
+} from "../../../../src/model/index.ts";
 import { DEFAULT_SPEC } from "../../../../src/orchestrator/control/index.ts";
 import { type Command, encodeCommand, StateStore } from "../../../../src/server/state/index.ts";
 import { PLACED, pause, task } from "./swarm-fixture.ts";
@@ -16,10 +20,21 @@ class Replica {
 
   stage(backup: Replica): void {
     this.#apply({ type: "restore", body: { step: "begin", id: "r" } });
-    this.#apply({ type: "restore", body: { step: "chunk", id: "r", number: 0, bytes: Buffer.concat([...backup.state.snapshot().chunks()]) } });
+    this.#apply({
+      type: "restore",
+      body: {
+        step: "chunk",
+        id: "r",
+        number: 0,
+        bytes: Buffer.concat([...backup.state.snapshot().chunks()]),
+      },
+    });
   }
 
-  restore(backup: Replica, options: { readonly keep?: { readonly tokenId: string } } = { keep: { tokenId: "admin" } }): void {
+  restore(
+    backup: Replica,
+    options: { readonly keep?: { readonly tokenId: string } } = { keep: { tokenId: "admin" } },
+  ): void {
     this.stage(backup);
     this.#apply({ type: "restore", body: { step: "commit", id: "r", chunks: 1, ...options } });
   }
@@ -38,21 +53,68 @@ class Replica {
 }
 
 function cluster(id: string, subnetSize = 24): SwarmChange {
-  const keys = { joinSecrets: { worker: `${id}-w`, manager: `${id}-m` }, authority: { certificate: `${id}-ca`, key: `${id}-key` }, unlockKey: `${id}-unlock` };
+  const keys = {
+    joinSecrets: { worker: `${id}-w`, manager: `${id}-m` },
+    authority: { certificate: `${id}-ca`, key: `${id}-key` },
+    unlockKey: `${id}-unlock`,
+  };
   const spec = { ...DEFAULT_SPEC, Labels: { origin: id } };
-  return { table: "clusters", seen: 0, put: { id, spec, ...keys, defaultAddressPools: ["10.0.0.0/8"], subnetSize, dataPathPort: 4789 } };
+  return {
+    table: "clusters",
+    seen: 0,
+    put: { id, spec, ...keys, defaultAddressPools: ["10.0.0.0/8"], subnetSize, dataPathPort: 4789 },
+  };
 }
 
-function node(id: string, name: string, Role: "manager" | "worker" = "worker", Labels = {}): SwarmChange {
+function node(
+  id: string,
+  name: string,
+  Role: "manager" | "worker" = "worker",
+  Labels = {},
+): SwarmChange {
   const status = { state: "ready", message: "", address: "" } as const;
   const spec = { Role, Labels, Availability: "active" } as const;
-  return { table: "nodes", seen: 0, put: { id, spec, agentName: name, agentId: id, issuer: "digest", description: undefined, status } };
+  return {
+    table: "nodes",
+    seen: 0,
+    put: {
+      id,
+      spec,
+      agentName: name,
+      agentId: id,
+      issuer: "digest",
+      description: undefined,
+      status,
+    },
+  };
 }
 
 function token(id: string, swarmNode?: string): AclChange {
-  const links = { policies: swarmNode === undefined ? [{ id: MANAGEMENT_POLICY_ID }] : [], roles: [], serviceIdentities: [], nodeIdentities: [] };
-  const rest = { description: "", local: true, authMethod: "", expiresAt: undefined, legacyType: "", legacyRules: "" } as const;
-  return { table: "aclTokens", seen: 0, put: { id, secretId: `${id}-secret`, ...links, ...rest, ...(swarmNode === undefined ? {} : { swarmNode }) } };
+  const links = {
+    policies: swarmNode === undefined ? [{ id: MANAGEMENT_POLICY_ID }] : [],
+    roles: [],
+    serviceIdentities: [],
+    nodeIdentities: [],
+  };
+  const rest = {
+    description: "",
+    local: true,
+    authMethod: "",
+    expiresAt: undefined,
+    legacyType: "",
+    legacyRules: "",
+  } as const;
+  return {
+    table: "aclTokens",
+    seen: 0,
+    put: {
+      id,
+      secretId: `${id}-secret`,
+      ...links,
+      ...rest,
+      ...(swarmNode === undefined ? {} : { swarmNode }),
+    },
+  };
 }
 
 describe("a restore that keeps the membership", () => {
@@ -61,28 +123,51 @@ describe("a restore that keeps the membership", () => {
     const before = running.state.swarm.view().cluster;
     running.restore(new Replica([cluster("old", 26)]));
     const spec = { ...DEFAULT_SPEC, Labels: { origin: "old" } };
-    assert.deepEqual(running.state.swarm.list("clusters").value, [{ ...before, spec, subnetSize: 26, modifyIndex: running.state.lastIndex }]);
+    assert.deepEqual(running.state.swarm.list("clusters").value, [
+      { ...before, spec, subnetSize: 26, modifyIndex: running.state.lastIndex },
+    ]);
   });
 
   it("keeps the current nodes and roles, merging labels from backup nodes with the same name", () => {
-    const running = new Replica([cluster("new"), node("n1", "h1", "worker", { rack: "b" }), node("n2", "h2")]);
-    running.restore(new Replica([cluster("old"), node("o1", "h1", "manager", { rack: "a", disk: "ssd" }), node("o3", "h3")]));
+    const running = new Replica([
+      cluster("new"),
+      node("n1", "h1", "worker", { rack: "b" }),
+      node("n2", "h2"),
+    ]);
+    running.restore(
+      new Replica([
+        cluster("old"),
+        node("o1", "h1", "manager", { rack: "a", disk: "ssd" }),
+        node("o3", "h3"),
+      ]),
+    );
     assert.deepEqual(running.ids("nodes"), ["n1", "n2"]);
-    assert.deepEqual(running.state.swarm.view().nodes.get("n1")?.spec, { Role: "worker", Availability: "active", Labels: { rack: "b", disk: "ssd" } });
+    assert.deepEqual(running.state.swarm.view().nodes.get("n1")?.spec, {
+      Role: "worker",
+      Availability: "active",
+      Labels: { rack: "b", disk: "ssd" },
+    });
   });
 
   it("drops unfinished tasks of absent nodes, and resends the others to their nodes", () => {
     const running = new Replica([cluster("c"), node("n1", "h1")]);
-    const finished = task("finished", { nodeId: "gone", status: { ...PLACED.status, state: "complete" } });
+    const finished = task("finished", {
+      nodeId: "gone",
+      status: { ...PLACED.status, state: "complete" },
+    });
     const tasks = [task("here", { nodeId: "n1" }), task("lost", { nodeId: "gone" }), finished];
     running.restore(new Replica([cluster("c"), node("n1", "h1"), node("gone", "h2"), ...tasks]));
     assert.deepEqual(running.ids("tasks"), ["finished", "here"]);
-    const changed = running.state.swarm.assignments("n1", undefined, running.state.lastIndex - 1).value.tasks;
+    const changed = running.state.swarm.assignments("n1", undefined, running.state.lastIndex - 1)
+      .value.tasks;
     assert.deepEqual([changed.length, changed[0]?.id], [1, "here"]);
   });
 
   it("keeps the node tokens and the caller's token, and leaves ACL bootstrap closed", () => {
-    const running = new Replica([cluster("new"), node("n1", "h1")], [token("admin"), token("other"), token("n1-token", "n1")]);
+    const running = new Replica(
+      [cluster("new"), node("n1", "h1")],
+      [token("admin"), token("other"), token("n1-token", "n1")],
+    );
     running.restore(new Replica([cluster("old")], [token("old-admin"), token("o1-token", "o1")]));
     assert.deepEqual(running.tokenIds, ["admin", "n1-token", "old-admin"]);
     assert.notEqual(running.state.acl.bootstrapIndex, 0);
@@ -99,7 +184,10 @@ describe("a restore in the format of older servers", () => {
   it("replaces everything", () => {
     const running = new Replica([cluster("new"), node("n1", "h1")]);
     running.restore(new Replica([cluster("old"), node("o1", "h1")]), {});
-    assert.deepEqual([running.state.swarm.view().cluster?.id, running.ids("nodes")], ["old", ["o1"]]);
+    assert.deepEqual(
+      [running.state.swarm.view().cluster?.id, running.ids("nodes")],
+      ["old", ["o1"]],
+    );
   });
 
   it("detects in advance that it would invalidate certificates or node tokens", () => {

@@ -15,11 +15,31 @@ function setUp(): StoreHarness {
 describe("sessions", () => {
   for (const { say: title, given, message } of [
     { say: "an unknown node", given: { node: "n9" }, message: "Missing node registration" },
-    { say: "an unknown check", given: { nodeChecks: ["up", "nope"] }, message: "Missing check 'nope' registration" },
-    { say: "a critical check", given: { nodeChecks: ["down"] }, message: "Check 'down' is in critical state" },
-    { say: "an unknown service check", given: { serviceChecks: [{ id: "nope", namespace: "" }] }, message: "Missing check 'nope' registration" },
-    { say: "an unknown check in the legacy Checks field", given: { checks: ["nope"] }, message: "Missing check 'nope' registration" },
-    { say: "an ID that is not a UUID", given: { id: "x" }, message: "failed session lookup: index error: UUID must be 36 characters" },
+    {
+      say: "an unknown check",
+      given: { nodeChecks: ["up", "nope"] },
+      message: "Missing check 'nope' registration",
+    },
+    {
+      say: "a critical check",
+      given: { nodeChecks: ["down"] },
+      message: "Check 'down' is in critical state",
+    },
+    {
+      say: "an unknown service check",
+      given: { serviceChecks: [{ id: "nope", namespace: "" }] },
+      message: "Missing check 'nope' registration",
+    },
+    {
+      say: "an unknown check in the legacy Checks field",
+      given: { checks: ["nope"] },
+      message: "Missing check 'nope' registration",
+    },
+    {
+      say: "an ID that is not a UUID",
+      given: { id: "x" },
+      message: "failed session lookup: index error: UUID must be 36 characters",
+    },
   ]) {
     it(`rejects a session with ${title}`, () => {
       const store = setUp();
@@ -32,7 +52,10 @@ describe("sessions", () => {
 
   it("creates a session, lists it by case-insensitive node name and emits an event", () => {
     const store = setUp();
-    assert.deepEqual(store.session({ node: "N1", nodeChecks: ["UP"] }), { kind: "done", value: SESSION });
+    assert.deepEqual(store.session({ node: "N1", nodeChecks: ["UP"] }), {
+      kind: "done",
+      value: SESSION,
+    });
     assert.deepEqual(store.store.sessions.node("n1").value, store.store.sessions.list().value);
     assert.equal(store.store.sessions.get(SESSION.toUpperCase()).value?.createIndex, store.index);
     assert.equal(store.store.sessions.list().index, store.index);
@@ -46,13 +69,22 @@ describe("sessions", () => {
     const store = setUp();
     store.session();
     const before = store.store.stateHash();
-    assert.deepEqual(store.session({ name: "again", nodeChecks: ["up"] }), { kind: "done", value: SESSION });
+    assert.deepEqual(store.session({ name: "again", nodeChecks: ["up"] }), {
+      kind: "done",
+      value: SESSION,
+    });
     assert.equal(store.store.stateHash(), before);
   });
 
   it("throws for a malformed ID and returns nothing for an unknown one", () => {
-    assert.throws(() => setUp().store.sessions.get("x"), { code: "internal", message: "failed session lookup: index error: UUID must be 36 characters" });
-    assert.throws(() => setUp().store.sessions.get("11111111-2222-3333-4444-55555555555g"), /Invalid UUID: encoding\/hex: invalid byte: U\+0067 'g'/);
+    assert.throws(() => setUp().store.sessions.get("x"), {
+      code: "internal",
+      message: "failed session lookup: index error: UUID must be 36 characters",
+    });
+    assert.throws(
+      () => setUp().store.sessions.get("11111111-2222-3333-4444-55555555555g"),
+      /Invalid UUID: encoding\/hex: invalid byte: U\+0067 'g'/,
+    );
     assert.deepEqual(setUp().store.sessions.get(OTHER), { index: 1, value: undefined });
     assertDone(setUp().run("session.destroy", { id: OTHER }));
   });
@@ -109,22 +141,42 @@ describe("sessions", () => {
   });
 
   for (const { say, end } of [
-    { say: "its check becomes critical", end: (store: StoreHarness) => store.check("up", { status: "critical" }) },
-    { say: "its check is removed", end: (store: StoreHarness) => assertDone(store.run("catalog.deregister", { node: "n1", serviceId: "", checkId: "up" })) },
+    {
+      say: "its check becomes critical",
+      end: (store: StoreHarness) => store.check("up", { status: "critical" }),
+    },
+    {
+      say: "its check is removed",
+      end: (store: StoreHarness) =>
+        assertDone(store.run("catalog.deregister", { node: "n1", serviceId: "", checkId: "up" })),
+    },
     {
       say: "the service of its check is removed",
-      end: (store: StoreHarness) => assertDone(store.run("catalog.deregister", { node: "n1", serviceId: "web", checkId: "" })),
+      end: (store: StoreHarness) =>
+        assertDone(store.run("catalog.deregister", { node: "n1", serviceId: "web", checkId: "" })),
     },
-    { say: "its node is removed", end: (store: StoreHarness) => assertDone(store.run("catalog.deregister", { node: "n1", serviceId: "", checkId: "" })) },
-    { say: "its node is renamed", end: (store: StoreHarness) => store.node("n1", { id: "aaaaaaaa-0000-0000-0000-000000000001" }) },
-    { say: "it is destroyed", end: (store: StoreHarness) => assertDone(store.run("session.destroy", { id: SESSION })) },
+    {
+      say: "its node is removed",
+      end: (store: StoreHarness) =>
+        assertDone(store.run("catalog.deregister", { node: "n1", serviceId: "", checkId: "" })),
+    },
+    {
+      say: "its node is renamed",
+      end: (store: StoreHarness) =>
+        store.node("n1", { id: "aaaaaaaa-0000-0000-0000-000000000001" }),
+    },
+    {
+      say: "it is destroyed",
+      end: (store: StoreHarness) => assertDone(store.run("session.destroy", { id: SESSION })),
+    },
   ]) {
     it(`invalidates a session when ${say}`, () => {
       const store = setUp();
       store.session({ nodeChecks: ["up"], serviceChecks: [{ id: "web-up", namespace: "" }] });
       store.lock("l");
       end(store);
-      if (say.includes("renamed")) store.node("other", { id: "aaaaaaaa-0000-0000-0000-000000000001" });
+      if (say.includes("renamed"))
+        store.node("other", { id: "aaaaaaaa-0000-0000-0000-000000000001" });
       assert.deepEqual(store.store.sessions.list(), { index: store.index, value: [] });
       assert.equal(store.store.kv.get(key("l")).value?.session, "");
       assert.equal(store.store.kv.get(key("l")).index, store.index);
@@ -133,8 +185,14 @@ describe("sessions", () => {
 
   for (const { say, change } of [
     { say: "a warning", change: (store: StoreHarness) => store.check("up", { status: "warning" }) },
-    { say: "another check that is critical", change: (store: StoreHarness) => store.check("down", { status: "critical", output: "x" }) },
-    { say: "a critical check with the same ID on another node", change: (store: StoreHarness) => store.check("up", { node: "n2", status: "critical" }) },
+    {
+      say: "another check that is critical",
+      change: (store: StoreHarness) => store.check("down", { status: "critical", output: "x" }),
+    },
+    {
+      say: "a critical check with the same ID on another node",
+      change: (store: StoreHarness) => store.check("up", { node: "n2", status: "critical" }),
+    },
   ]) {
     it(`keeps a session despite ${say}`, () => {
       const store = setUp();

@@ -12,7 +12,10 @@ const LEAVES = [undefined, null, 0, 1.5, 2n ** 60n, "", "text", Buffer.of(1), Bu
 /** Generates rows that are often equal or differ only in field order. */
 function* rows(seed: number): Generator<object> {
   const next = createSeededRandom(seed);
-  const fields = (depth: number): object => Object.fromEntries(Array.from({ length: next(4) }, () => [NAMES[next(NAMES.length)], value(depth)]));
+  const fields = (depth: number): object =>
+    Object.fromEntries(
+      Array.from({ length: next(4) }, () => [NAMES[next(NAMES.length)], value(depth)]),
+    );
   const value = (depth: number): unknown => {
     const kind = depth === 0 ? 0 : next(3);
     if (kind === 0) return LEAVES[next(LEAVES.length)];
@@ -34,7 +37,8 @@ describe("similar rows", () => {
 
   it("encode to the same bytes with RowEncoder as individually", () => {
     const encoder = new RowEncoder("tasks");
-    for (const row of rows(2)) assert.deepEqual(Buffer.concat(encoder.encode(row)), encodeMsgpack(["tasks", row]));
+    for (const row of rows(2))
+      assert.deepEqual(Buffer.concat(encoder.encode(row)), encodeMsgpack(["tasks", row]));
   });
 
   it("share equal objects within a batch", () => {

@@ -2,7 +2,11 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { KvWrite, TxnOp } from "../../../../src/model/index.ts";
 import { inspectSnapshot, StateStore, WatchSet } from "../../../../src/server/state/index.ts";
-import { END_RECORD, HEADER_RECORD, STAGED_RECORD } from "../../../../src/server/state/snapshot-format.ts";
+import {
+  END_RECORD,
+  HEADER_RECORD,
+  STAGED_RECORD,
+} from "../../../../src/server/state/snapshot-format.ts";
 import { ChunkWriter } from "../../../../src/server/state/snapshot-writer.ts";
 import { Tables } from "../../../../src/server/state/tables/tables.ts";
 import { createSeededRandom } from "../../../support/numbers.ts";
@@ -13,7 +17,8 @@ import { assertDone, bytes, check, key, node, StoreHarness, service, session } f
 function scramble(bench: StoreHarness, randomInt: (below: number) => number, steps: number): void {
   const name = (kind: string): string => `${kind}${randomInt(8)}`;
   const id = (): string => `00000000-0000-0000-0000-0000000000${10 + randomInt(10)}`;
-  const text = (): string => Array.from({ length: randomInt(40) }, () => String.fromCharCode(randomInt(256))).join("");
+  const text = (): string =>
+    Array.from({ length: randomInt(40) }, () => String.fromCharCode(randomInt(256))).join("");
   const kv = (): KvWrite => {
     const at = {
       key: key(`${randomInt(4)}/${randomInt(60)}`),
@@ -45,7 +50,12 @@ function scramble(bench: StoreHarness, randomInt: (below: number) => number, ste
         bench.run("catalog.register", {
           node: node(name("n")),
           skipNodeUpdate: true,
-          service: service(name("s"), { tags: ["x"], proxy: { Deep: [1, { ok: true }] }, connect: { Native: true }, socketPath: "/run/s" }),
+          service: service(name("s"), {
+            tags: ["x"],
+            proxy: { Deep: [1, { ok: true }] },
+            connect: { Native: true },
+            socketPath: "/run/s",
+          }),
           checks: [],
         });
         break;
@@ -55,16 +65,34 @@ function scramble(bench: StoreHarness, randomInt: (below: number) => number, ste
           node: node(on),
           skipNodeUpdate: true,
           service: undefined,
-          checks: [check(name("c"), { node: on, status: randomInt(3) === 0 ? "critical" : "passing" })],
+          checks: [
+            check(name("c"), { node: on, status: randomInt(3) === 0 ? "critical" : "passing" }),
+          ],
         });
         break;
       }
       case 3:
-        bench.run("session.create", { session: session({ id: id(), node: name("n"), behavior: randomInt(2) === 0 ? "delete" : "release", checks: [] }) });
+        bench.run("session.create", {
+          session: session({
+            id: id(),
+            node: name("n"),
+            behavior: randomInt(2) === 0 ? "delete" : "release",
+            checks: [],
+          }),
+        });
         break;
       case 4:
-        bench.run("catalog.deregister", { node: name("n"), serviceId: randomInt(2) === 0 ? name("s") : "", checkId: randomInt(2) === 0 ? name("c") : "" });
-        bench.run("catalog.remove", { node: name("n"), serviceId: randomInt(2) === 0 ? name("s") : "", checkId: name("c"), at: step });
+        bench.run("catalog.deregister", {
+          node: name("n"),
+          serviceId: randomInt(2) === 0 ? name("s") : "",
+          checkId: randomInt(2) === 0 ? name("c") : "",
+        });
+        bench.run("catalog.remove", {
+          node: name("n"),
+          serviceId: randomInt(2) === 0 ? name("s") : "",
+          checkId: name("c"),
+          at: step,
+        });
         break;
       case 5: {
         const ops: TxnOp[] = Array.from({ length: 3 }, () => ({ kind: "kv", op: kv() }));
@@ -73,7 +101,13 @@ function scramble(bench: StoreHarness, randomInt: (below: number) => number, ste
       }
       case 6:
         bench.run("coordinates.update", {
-          updates: [{ node: name("n"), segment: "", coord: { vec: [randomInt(9) / 7, 0.1], error: 1.5, adjustment: 0, height: 1e-5 } }],
+          updates: [
+            {
+              node: name("n"),
+              segment: "",
+              coord: { vec: [randomInt(9) / 7, 0.1], error: 1.5, adjustment: 0, height: 1e-5 },
+            },
+          ],
         });
         break;
       default:
@@ -84,7 +118,10 @@ function scramble(bench: StoreHarness, randomInt: (below: number) => number, ste
 }
 
 /** Returns a reader that yields randomly sized chunks, followed by an empty one. */
-function reader(chunks: readonly Uint8Array[], randomInt: (below: number) => number): () => Promise<Uint8Array> {
+function reader(
+  chunks: readonly Uint8Array[],
+  randomInt: (below: number) => number,
+): () => Promise<Uint8Array> {
   const all = Buffer.concat(chunks);
   let at = 0;
   return () => {
@@ -122,7 +159,11 @@ describe("state snapshots", () => {
       twin.index = index;
       scramble(copy, createSeededRandom(seed + 100), 300);
       scramble(twin, createSeededRandom(seed + 100), 300);
-      assert.equal(copy.store.stateHash(), twin.store.stateHash(), "both restored stores stay identical after further writes");
+      assert.equal(
+        copy.store.stateHash(),
+        twin.store.stateHash(),
+        "both restored stores stay identical after further writes",
+      );
     });
   }
 
@@ -130,7 +171,10 @@ describe("state snapshots", () => {
     const original = new StoreHarness();
     scramble(original, createSeededRandom(7), 500);
     const restored = new StoreHarness();
-    await restored.store.restore(reader([...original.store.snapshot().chunks()], createSeededRandom(1)), { index: original.index });
+    await restored.store.restore(
+      reader([...original.store.snapshot().chunks()], createSeededRandom(1)),
+      { index: original.index },
+    );
     restored.index = original.index;
     for (const bench of [original, restored]) scramble(bench, createSeededRandom(8), 500);
     assert.equal(restored.store.stateHash(), original.store.stateHash());
@@ -138,7 +182,13 @@ describe("state snapshots", () => {
 
   it("are produced in 64 KiB chunks and stop when released", () => {
     const bench = new StoreHarness();
-    for (let i = 0; i < 2_000; i++) bench.apply("kv.write", { verb: "set", key: key(`k${i}`), value: Buffer.alloc(200, i), flags: 0n });
+    for (let i = 0; i < 2_000; i++)
+      bench.apply("kv.write", {
+        verb: "set",
+        key: key(`k${i}`),
+        value: Buffer.alloc(200, i),
+        flags: 0n,
+      });
     const sizes = [...bench.store.snapshot().chunks()].map(({ length }) => length);
     assert.ok(sizes.length > 5 && sizes.every((size) => size < 66_000), sizes.join(" "));
 
@@ -164,7 +214,9 @@ describe("state snapshots", () => {
         woken += 1;
       });
     }
-    await old.store.restore(reader([...other.store.snapshot().chunks()], createSeededRandom(1)), { index: 9 });
+    await old.store.restore(reader([...other.store.snapshot().chunks()], createSeededRandom(1)), {
+      index: 9,
+    });
     assert.equal(woken, 2);
     assert.equal(old.store.kv.get(key("a")).value?.value, "new");
     assert.equal(old.store.lastIndex, 9);
@@ -172,8 +224,12 @@ describe("state snapshots", () => {
 
   it("keep record type numbers stable", () => {
     const tables = new Tables().stored.map(([name, { record }]) => `${record} ${name}`);
-    const inOrder = "2 indexes,3 nodes,4 services,5 checks,6 sessions,7 queries,8 coordinates,9 autopilot,10 tombstones,13 removals,14 objects,11 kv";
-    assert.deepEqual([tables.join(), HEADER_RECORD, STAGED_RECORD, END_RECORD], [inOrder, 1, 12, 255]);
+    const inOrder =
+      "2 indexes,3 nodes,4 services,5 checks,6 sessions,7 queries,8 coordinates,9 autopilot,10 tombstones,13 removals,14 objects,11 kv";
+    assert.deepEqual(
+      [tables.join(), HEADER_RECORD, STAGED_RECORD, END_RECORD],
+      [inOrder, 1, 12, 255],
+    );
   });
 
   it("are rejected when corrupt or truncated, leaving the old state intact", async () => {
@@ -184,7 +240,11 @@ describe("state snapshots", () => {
     const newer = encodeRecord(HEADER_RECORD, { format: 99, index: 1 });
     const corruptions: readonly (readonly [string, Buffer, RegExp])[] = [
       ["truncated inside a record", whole.subarray(0, whole.length - 3), /cut short/],
-      ["missing the end record", whole.subarray(0, whole.length - encodeRecord(END_RECORD, { records: 999 }).length), /cut short/],
+      [
+        "missing the end record",
+        whole.subarray(0, whole.length - encodeRecord(END_RECORD, { records: 999 }).length),
+        /cut short/,
+      ],
       ["empty", Buffer.alloc(0), /cut short/],
       ["with trailing data", Buffer.concat([whole, whole]), /after the end record/],
       ["without a header", encodeRecord(END_RECORD, { records: 0 }), /header/],
@@ -192,27 +252,41 @@ describe("state snapshots", () => {
       ["with an unknown record type", Buffer.from([77, 0, 0, 0, 1, 0xc0]), /unknown record 77/],
       [
         "with an invalid row",
-        Buffer.concat([encodeRecord(HEADER_RECORD, { format: 1, index: 1, ahead: 0 }), encodeRecord(3, { id: 5 })]),
+        Buffer.concat([
+          encodeRecord(HEADER_RECORD, { format: 1, index: 1, ahead: 0 }),
+          encodeRecord(3, { id: 5 }),
+        ]),
         /nodes\.id is not text/,
       ],
-      ["with an absurd length", Buffer.from([11, 255, 255, 255, 255]), /record of 4294967295 bytes/],
+      [
+        "with an absurd length",
+        Buffer.from([11, 255, 255, 255, 255]),
+        /record of 4294967295 bytes/,
+      ],
     ];
     for (const [title, garbled, message] of corruptions) {
-      await assert.rejects(bench.store.restore(reader([garbled], createSeededRandom(2)), { index: 1_000_000 }), { code: "corrupt", message }, title);
+      await assert.rejects(
+        bench.store.restore(reader([garbled], createSeededRandom(2)), { index: 1_000_000 }),
+        { code: "corrupt", message },
+        title,
+      );
       assert.equal(bench.store.stateHash(), hash, title);
     }
   });
 
   it("yield to the event loop during a restore", async () => {
     const bench = new StoreHarness();
-    for (let i = 0; i < 3_000; i++) bench.apply("kv.write", { verb: "set", key: key(`k${i}`), value: bytes("v"), flags: 0n });
+    for (let i = 0; i < 3_000; i++)
+      bench.apply("kv.write", { verb: "set", key: key(`k${i}`), value: bytes("v"), flags: 0n });
     let pauses = 0;
     const copy = new StateStore({
       pause: async () => {
         pauses += 1;
       },
     });
-    await copy.restore(reader([...bench.store.snapshot().chunks()], createSeededRandom(1)), { index: 3_000 });
+    await copy.restore(reader([...bench.store.snapshot().chunks()], createSeededRandom(1)), {
+      index: 3_000,
+    });
     assert.equal(pauses, 6);
   });
 
@@ -226,10 +300,22 @@ describe("state snapshots", () => {
     assertDone(bench.run("query.delete", { id: "none" }));
     const chunks = [...bench.store.snapshot().chunks()];
     const summary = await inspectSnapshot(chunks);
-    assert.deepEqual([summary.index, summary.format, summary.sizeBytes], [bench.index, 1, Buffer.concat(chunks).length]);
+    assert.deepEqual(
+      [summary.index, summary.format, summary.sizeBytes],
+      [bench.index, 1, Buffer.concat(chunks).length],
+    );
     assert.deepEqual(
       summary.kinds.map(({ kind, count }) => `${kind} ${count}`),
-      ["header 1", "indexes 10", "nodes 1", "services 1", "sessions 1", "tombstones 1", "kv 2", "end 1"],
+      [
+        "header 1",
+        "indexes 10",
+        "nodes 1",
+        "services 1",
+        "sessions 1",
+        "tombstones 1",
+        "kv 2",
+        "end 1",
+      ],
     );
   });
 });

@@ -1,24 +1,39 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { utf8ToByteString } from "../../../../src/lib/util/byte-string.ts";
-import { encodeCommand, type StateEvent, StateStore, WatchSet } from "../../../../src/server/state/index.ts";
+import {
+  encodeCommand,
+  type StateEvent,
+  StateStore,
+  WatchSet,
+} from "../../../../src/server/state/index.ts";
 
 const key = utf8ToByteString("k");
 
 /** A store that applies commands one at a time and records the emitted events. */
 class Replica {
   readonly events: StateEvent[] = [];
-  readonly state = new StateStore({ onEvents: (events) => this.events.push(...events), pause: async () => undefined });
+  readonly state = new StateStore({
+    onEvents: (events) => this.events.push(...events),
+    pause: async () => undefined,
+  });
   #index = 0;
 
   set(value: string, index = this.#index + 1): number {
-    this.#apply(encodeCommand({ type: "kv.write", body: { verb: "set", key, value: Buffer.from(value), flags: 0n } }), index);
+    this.#apply(
+      encodeCommand({
+        type: "kv.write",
+        body: { verb: "set", key, value: Buffer.from(value), flags: 0n },
+      }),
+      index,
+    );
     return this.state.kv.get(key).value?.modifyIndex ?? 0;
   }
 
   restore(...steps: Parameters<typeof encodeCommand<"restore">>[0]["body"][]): unknown {
     let result: unknown;
-    for (const body of steps) result = this.#apply(encodeCommand({ type: "restore", body }), this.#index + 1);
+    for (const body of steps)
+      result = this.#apply(encodeCommand({ type: "restore", body }), this.#index + 1);
     return result;
   }
 
@@ -26,7 +41,9 @@ class Replica {
   async installSnapshotFrom(other: Replica): Promise<void> {
     const chunks = [...other.state.snapshot().chunks()];
     this.#index = other.#index;
-    await this.state.restore(async () => chunks.shift() ?? new Uint8Array(0), { index: this.#index });
+    await this.state.restore(async () => chunks.shift() ?? new Uint8Array(0), {
+      index: this.#index,
+    });
   }
 
   #apply(data: Uint8Array, index: number): unknown {
@@ -73,7 +90,11 @@ describe("a restore through the log", () => {
     const young = new Replica();
     young.set("young");
 
-    young.restore({ step: "begin", id: "r" }, { step: "chunk", id: "r", number: 0, bytes: snapshotOf(old) }, { step: "commit", id: "r", chunks: 1 });
+    young.restore(
+      { step: "begin", id: "r" },
+      { step: "chunk", id: "r", number: 0, bytes: snapshotOf(old) },
+      { step: "commit", id: "r", chunks: 1 },
+    );
 
     assert.equal(young.state.kv.get(key).value?.modifyIndex, written);
     const next = young.set("next");
@@ -93,16 +114,23 @@ describe("a restore through the log", () => {
       const two = new Replica();
       one.set("before");
       one.restore({ step: "begin", id: "r" });
-      if (cut === 1) one.restore({ step: "chunk", id: "r", number: 0, bytes: bytes.subarray(0, 10) });
+      if (cut === 1)
+        one.restore({ step: "chunk", id: "r", number: 0, bytes: bytes.subarray(0, 10) });
       await two.installSnapshotFrom(one);
       assert.equal(two.state.restoring, "r");
 
       const rest = cut === 1 ? bytes.subarray(10) : bytes;
       for (const replica of [one, two]) {
-        assert.deepEqual(replica.restore({ step: "chunk", id: "r", number: cut, bytes: rest }, { step: "commit", id: "r", chunks: cut + 1 }), {
-          kind: "done",
-          value: undefined,
-        });
+        assert.deepEqual(
+          replica.restore(
+            { step: "chunk", id: "r", number: cut, bytes: rest },
+            { step: "commit", id: "r", chunks: cut + 1 },
+          ),
+          {
+            kind: "done",
+            value: undefined,
+          },
+        );
         assert.equal(replica.state.kv.get(key).value?.value, "kept");
       }
       assert.equal(one.state.stateHash(), two.state.stateHash());
@@ -120,9 +148,20 @@ describe("a restore through the log", () => {
     };
 
     assertRejected({ step: "begin", id: "a" }, { step: "chunk", id: "a", number: 1, bytes });
-    assertRejected({ step: "begin", id: "b" }, { step: "chunk", id: "b", number: 0, bytes: Buffer.from([99, 0, 0, 0, 1, 1]) });
-    assertRejected({ step: "begin", id: "c" }, { step: "chunk", id: "c", number: 0, bytes: bytes.subarray(0, 20) }, { step: "commit", id: "c", chunks: 1 });
-    assertRejected({ step: "begin", id: "d" }, { step: "begin", id: "e" }, { step: "chunk", id: "d", number: 0, bytes });
+    assertRejected(
+      { step: "begin", id: "b" },
+      { step: "chunk", id: "b", number: 0, bytes: Buffer.from([99, 0, 0, 0, 1, 1]) },
+    );
+    assertRejected(
+      { step: "begin", id: "c" },
+      { step: "chunk", id: "c", number: 0, bytes: bytes.subarray(0, 20) },
+      { step: "commit", id: "c", chunks: 1 },
+    );
+    assertRejected(
+      { step: "begin", id: "d" },
+      { step: "begin", id: "e" },
+      { step: "chunk", id: "d", number: 0, bytes },
+    );
     assert.equal(replica.state.restoring, "e");
     replica.restore({ step: "abort", id: "e" });
     assert.equal(replica.state.restoring, undefined);

@@ -1,4 +1,9 @@
-import type { SwarmChange, SwarmWriteResult, TaskReport, TaskRow } from "../../../../src/model/index.ts";
+import type {
+  SwarmChange,
+  SwarmWriteResult,
+  TaskReport,
+  TaskRow,
+} from "../../../../src/model/index.ts";
 import { encodeCommand, StateStore } from "../../../../src/server/state/index.ts";
 
 export const pause = async (): Promise<void> => undefined;
@@ -10,11 +15,15 @@ export class Fixture {
   #index = 0;
 
   write(changes: readonly SwarmChange[], whole = false): SwarmWriteResult {
-    return this.#apply(encodeCommand({ type: "swarm.write", body: { changes, whole, at: this.now + this.#index } }));
+    return this.#apply(
+      encodeCommand({ type: "swarm.write", body: { changes, whole, at: this.now + this.#index } }),
+    );
   }
 
   report(...reports: readonly TaskReport[]): SwarmWriteResult {
-    return this.#apply(encodeCommand({ type: "swarm.report", body: { reports, at: this.now + this.#index } }));
+    return this.#apply(
+      encodeCommand({ type: "swarm.report", body: { reports, at: this.now + this.#index } }),
+    );
   }
 
   #apply(command: Uint8Array): SwarmWriteResult {
@@ -25,7 +34,11 @@ export class Fixture {
   }
 }
 
-export const secret = (id: string, name: string, seen?: number): SwarmChange => ({ table: "secrets", seen, put: { id, spec: { Name: name, Labels: {} } } });
+export const secret = (id: string, name: string, seen?: number): SwarmChange => ({
+  table: "secrets",
+  seen,
+  put: { id, spec: { Name: name, Labels: {} } },
+});
 
 export type TaskPut = Omit<TaskRow, "createIndex" | "modifyIndex" | "createdAt" | "updatedAt">;
 export const PLACED: TaskPut = {
@@ -38,7 +51,16 @@ export const PLACED: TaskPut = {
   serviceLabels: {},
   specIndex: 1,
   desiredState: "running",
-  status: { state: "assigned", at: 0, message: "", error: "", containerId: "", pid: 0, exitCode: undefined, ports: [] },
+  status: {
+    state: "assigned",
+    at: 0,
+    message: "",
+    error: "",
+    containerId: "",
+    pid: 0,
+    exitCode: undefined,
+    ports: [],
+  },
   networks: [],
   ports: [],
   genericResources: [],
@@ -46,4 +68,8 @@ export const PLACED: TaskPut = {
   notBefore: undefined,
   reason: undefined,
 };
-export const task = (id: string, more: Partial<TaskPut> = {}): SwarmChange => ({ table: "tasks", seen: undefined, put: { ...PLACED, ...more, id } });
+export const task = (id: string, more: Partial<TaskPut> = {}): SwarmChange => ({
+  table: "tasks",
+  seen: undefined,
+  put: { ...PLACED, ...more, id },
+});

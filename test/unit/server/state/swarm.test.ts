@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { type SwarmChange, applyAssignmentChanges } from "../../../../src/model/index.ts";
+import { applyAssignmentChanges, type SwarmChange } from "../../../../src/model/index.ts";
 import { StateStore, WatchSet } from "../../../../src/server/state/index.ts";
 import { Fixture, PLACED, pause, secret, type TaskPut, task } from "./swarm-fixture.ts";
 
@@ -10,19 +10,35 @@ describe("the orchestrator's tables", () => {
     write([secret("a", "db")]);
     write([secret("a", "db", 1)]);
     const view = store.swarm.view();
-    assert.deepEqual(view.secrets.get("a"), { id: "a", spec: { Name: "db", Labels: {} }, createIndex: 1, modifyIndex: 2, createdAt: 1001, updatedAt: 1002 });
+    assert.deepEqual(view.secrets.get("a"), {
+      id: "a",
+      spec: { Name: "db", Labels: {} },
+      createIndex: 1,
+      modifyIndex: 2,
+      createdAt: 1001,
+      updatedAt: 1002,
+    });
     assert.equal(view.idOf("secrets", "db"), "a");
   });
 
   it("skip conflicting changes and report the reasons", () => {
     const { store, write } = bound(new Fixture());
     write([secret("a", "db")]);
-    assert.deepEqual(write([secret("a", "x", 7), secret("b", "y", 3), secret("a", "z", 0), secret("c", "db", 0), secret("d", "new", 0)]).conflicts, [
-      { at: 0, why: "stale" },
-      { at: 1, why: "missing" },
-      { at: 2, why: "exists" },
-      { at: 3, why: "name" },
-    ]);
+    assert.deepEqual(
+      write([
+        secret("a", "x", 7),
+        secret("b", "y", 3),
+        secret("a", "z", 0),
+        secret("c", "db", 0),
+        secret("d", "new", 0),
+      ]).conflicts,
+      [
+        { at: 0, why: "stale" },
+        { at: 1, why: "missing" },
+        { at: 2, why: "exists" },
+        { at: 3, why: "name" },
+      ],
+    );
     assert.deepEqual(
       store.swarm.list("secrets").value.map(({ spec }) => spec.Name),
       ["db", "new"],
@@ -34,7 +50,10 @@ describe("the orchestrator's tables", () => {
     write([secret("a", "db")]);
     assert.equal(write([secret("b", "other", 0), secret("a", "db", 9)], true).conflicts.length, 1);
     assert.equal(store.swarm.list("secrets").value.length, 1);
-    assert.deepEqual(write([secret("b", "db", 0), { table: "secrets", seen: 1, delete: "a" }], true).conflicts, []);
+    assert.deepEqual(
+      write([secret("b", "db", 0), { table: "secrets", seen: 1, delete: "a" }], true).conflicts,
+      [],
+    );
     assert.equal(store.swarm.view().idOf("secrets", "db"), "b");
   });
 
@@ -49,7 +68,19 @@ describe("the orchestrator's tables", () => {
     };
     wait();
     write([
-      task("t1", { nodeId: "n1", status: { state: "running", at: 5, message: "", error: "", containerId: "c", pid: 1, exitCode: undefined, ports: [] } }),
+      task("t1", {
+        nodeId: "n1",
+        status: {
+          state: "running",
+          at: 5,
+          message: "",
+          error: "",
+          containerId: "c",
+          pid: 1,
+          exitCode: undefined,
+          ports: [],
+        },
+      }),
     ]);
     write([task("t2", { nodeId: "n2" })]);
     assert.equal(woken, 0);
@@ -79,15 +110,25 @@ describe("the orchestrator's tables", () => {
       { at: 2, why: "missing" },
     ]);
     const { spec, status: after, modifyIndex } = fixture.store.swarm.view().tasks.get("a") ?? {};
-    assert.deepEqual({ spec, after, modifyIndex }, { spec: PLACED.spec, after: status, modifyIndex: 2 });
+    assert.deepEqual(
+      { spec, after, modifyIndex },
+      { spec: PLACED.spec, after: status, modifyIndex: 2 },
+    );
   });
 
   it("send a node incremental changes from which it can rebuild its assignments", () => {
     const fixture = new Fixture();
     const { swarm } = fixture.store;
-    fixture.write([task("a", { nodeId: "n1" }), task("b", { nodeId: "n1" }), task("c", { nodeId: "n1" })]);
+    fixture.write([
+      task("a", { nodeId: "n1" }),
+      task("b", { nodeId: "n1" }),
+      task("c", { nodeId: "n1" }),
+    ]);
     const known = swarm.assignments("n1");
-    assert.deepEqual(applyAssignmentChanges(known.value, swarm.assignments("n1", undefined, known.index).value), known.value);
+    assert.deepEqual(
+      applyAssignmentChanges(known.value, swarm.assignments("n1", undefined, known.index).value),
+      known.value,
+    );
 
     fixture.report({ taskId: "b", seen: 1, status: { ...PLACED.status, state: "running" } });
     fixture.write([{ table: "tasks", seen: undefined, delete: "c" }, task("d", { nodeId: "n1" })]);
@@ -108,17 +149,36 @@ describe("the orchestrator's tables", () => {
       seen: undefined,
       put: {
         id,
-        spec: { Name: id, Labels: {}, Driver: "overlay", Options: {}, Internal: false, Attachable: false, Ingress: false, EnableIPv6: false },
+        spec: {
+          Name: id,
+          Labels: {},
+          Driver: "overlay",
+          Options: {},
+          Internal: false,
+          Attachable: false,
+          Ingress: false,
+          EnableIPv6: false,
+        },
         ipam: { Driver: "default", Config: [] },
         driverOptions: {},
       },
     });
-    const on = (networkId: string, nodeId: string, ...addresses: readonly string[]): Partial<TaskPut> => ({
+    const on = (
+      networkId: string,
+      nodeId: string,
+      ...addresses: readonly string[]
+    ): Partial<TaskPut> => ({
       nodeId,
       networks: [{ networkId, aliases: [], addresses }],
     });
-    write([network("x"), network("y"), task("t1", on("x", "n1", "10.0.0.2/24")), task("t2", on("x", "n2", "10.0.0.3/24", "fd00::3/64"))]);
-    const members = (): unknown => store.swarm.nodeNetworks("n1").value.networks.map((one) => [one.network.id, one.members]);
+    write([
+      network("x"),
+      network("y"),
+      task("t1", on("x", "n1", "10.0.0.2/24")),
+      task("t2", on("x", "n2", "10.0.0.3/24", "fd00::3/64")),
+    ]);
+    const members = (): unknown =>
+      store.swarm.nodeNetworks("n1").value.networks.map((one) => [one.network.id, one.members]);
     assert.deepEqual(members(), [["x", { n1: ["10.0.0.2"], n2: ["10.0.0.3 fd00::3"] }]]);
     const watch = new WatchSet();
     store.swarm.nodeNetworks("n1", watch);
@@ -126,10 +186,18 @@ describe("the orchestrator's tables", () => {
     watch.wait(() => woken++);
     write([
       task("t3", on("y", "n2", "10.0.1.2/24")),
-      task("t2", { ...on("x", "n2", "10.0.0.3/24", "fd00::3/64"), status: { ...PLACED.status, state: "running" } }),
+      task("t2", {
+        ...on("x", "n2", "10.0.0.3/24", "fd00::3/64"),
+        status: { ...PLACED.status, state: "running" },
+      }),
     ]);
     assert.equal(woken, 0);
-    write([task("t2", { ...on("x", "n2", "10.0.0.3/24", "fd00::3/64"), status: { ...PLACED.status, state: "failed" } })]);
+    write([
+      task("t2", {
+        ...on("x", "n2", "10.0.0.3/24", "fd00::3/64"),
+        status: { ...PLACED.status, state: "failed" },
+      }),
+    ]);
     assert.equal(woken, 1);
     assert.deepEqual(members(), [["x", { n1: ["10.0.0.2"] }]]);
   });

@@ -4,7 +4,8 @@ import type { KvRead, KvWrite, TxnOp } from "../../../../src/model/index.ts";
 import { bytes, check, key, node, OTHER, SESSION, StoreHarness, service } from "./harness.ts";
 
 const kv = (op: KvWrite | KvRead): TxnOp => ({ kind: "kv", op });
-const set = (name: string, value: string): TxnOp => kv({ verb: "set", key: key(name), value: bytes(value), flags: 0n });
+const set = (name: string, value: string): TxnOp =>
+  kv({ verb: "set", key: key(name), value: bytes(value), flags: 0n });
 const get = (name: string): TxnOp => kv({ verb: "get", key: key(name) });
 
 function setUp(): StoreHarness {
@@ -26,12 +27,26 @@ describe("transactions", () => {
   it("applies operations in order at one index and omits values from write results", () => {
     const bench = setUp();
     const { results, errors } = bench.run("txn", {
-      ops: [set("t/1", "x"), get("t/1"), set("t/2", "y"), kv({ verb: "get-tree", prefix: key("t/") }), kv({ verb: "delete", key: key("a") })],
+      ops: [
+        set("t/1", "x"),
+        get("t/1"),
+        set("t/2", "y"),
+        kv({ verb: "get-tree", prefix: key("t/") }),
+        kv({ verb: "delete", key: key("a") }),
+      ],
     });
 
     assert.deepEqual(errors, []);
     assert.deepEqual(
-      results.map((result) => result.kind === "kv" && [result.entry.key, result.entry.value, result.withValue, result.entry.modifyIndex]),
+      results.map(
+        (result) =>
+          result.kind === "kv" && [
+            result.entry.key,
+            result.entry.value,
+            result.withValue,
+            result.entry.modifyIndex,
+          ],
+      ),
       [
         ["t/1", "x", false, bench.index],
         ["t/1", "x", true, bench.index],
@@ -49,7 +64,11 @@ describe("transactions", () => {
     const before = bench.store.stateHash();
     let result: unknown;
     const woken = bench.wakes(
-      (watch) => [bench.store.kv.list(key(""), watch), bench.store.catalog.nodes({}, watch), bench.store.sessions.list(watch)],
+      (watch) => [
+        bench.store.kv.list(key(""), watch),
+        bench.store.catalog.nodes({}, watch),
+        bench.store.sessions.list(watch),
+      ],
       () => {
         result = bench.run("txn", {
           ops: [
@@ -80,34 +99,118 @@ describe("transactions", () => {
 
   const value = { value: bytes("x"), flags: 0n };
   const failures: readonly (readonly [string, TxnOp, string])[] = [
-    ["cas", kv({ verb: "cas", key: key("a"), ...value, index: 0 }), 'failed to set key "a", index is stale'],
-    ["delete-cas", kv({ verb: "delete-cas", key: key("a"), index: 1 }), 'failed to delete key "a", index is stale'],
-    ["lock", kv({ verb: "lock", key: key("l"), ...value, session: OTHER }), 'failed to lock key "l", lock is already held'],
-    ["lock without a session", kv({ verb: "lock", key: key("x"), ...value, session: "" }), "missing session"],
-    ["unlock", kv({ verb: "unlock", key: key("a"), ...value, session: SESSION }), `failed to unlock key "a", lock isn't held, or is held by another session`],
+    [
+      "cas",
+      kv({ verb: "cas", key: key("a"), ...value, index: 0 }),
+      'failed to set key "a", index is stale',
+    ],
+    [
+      "delete-cas",
+      kv({ verb: "delete-cas", key: key("a"), index: 1 }),
+      'failed to delete key "a", index is stale',
+    ],
+    [
+      "lock",
+      kv({ verb: "lock", key: key("l"), ...value, session: OTHER }),
+      'failed to lock key "l", lock is already held',
+    ],
+    [
+      "lock without a session",
+      kv({ verb: "lock", key: key("x"), ...value, session: "" }),
+      "missing session",
+    ],
+    [
+      "unlock",
+      kv({ verb: "unlock", key: key("a"), ...value, session: SESSION }),
+      `failed to unlock key "a", lock isn't held, or is held by another session`,
+    ],
     ["get", get("caf\u00e9\n"), `key "caf\u00e9\\n" doesn't exist`],
     ["check-not-exists", kv({ verb: "check-not-exists", key: key("a") }), 'key "a" exists'],
-    ["check-index", kv({ verb: "check-index", key: key("a"), index: 3 }), 'failed index check for key "a", current modify index 6 != 3'],
-    ["check-index, missing", kv({ verb: "check-index", key: key("no"), index: 3 }), `failed to check index, key "no" doesn't exist`],
-    ["check-session", kv({ verb: "check-session", key: key("a"), session: OTHER }), `failed session check for key "a", current session "" != "${OTHER}"`],
-    ["check-session, missing", kv({ verb: "check-session", key: key("no"), session: OTHER }), `failed to check session, key "no" doesn't exist`],
-    ["node get", { kind: "node", verb: "get", node: node("no"), index: 0 }, `node "no" doesn't exist`],
-    ["node cas 0", { kind: "node", verb: "cas", node: node("n1"), index: 0 }, 'failed to set node "n1", index is stale'],
-    ["node cas, missing", { kind: "node", verb: "cas", node: node("no"), index: 4 }, 'failed to set node "no", index is stale'],
-    ["node delete-cas", { kind: "node", verb: "delete-cas", node: node("n1"), index: 9 }, 'failed to delete node "n1", index is stale'],
-    ["node delete-cas, missing", { kind: "node", verb: "delete-cas", node: node("no"), index: 0 }, 'failed to delete node "no", index is stale'],
-    ["service get", { kind: "service", verb: "get", service: service("no"), index: 0 }, `service "no" on node "n1" doesn't exist`],
-    ["service set", { kind: "service", verb: "set", service: service("x", { node: "no" }), index: 0 }, "Missing node registration"],
-    ["service cas", { kind: "service", verb: "cas", service: service("web"), index: 9 }, 'failed to set service "web" on node "n1", index is stale'],
+    [
+      "check-index",
+      kv({ verb: "check-index", key: key("a"), index: 3 }),
+      'failed index check for key "a", current modify index 6 != 3',
+    ],
+    [
+      "check-index, missing",
+      kv({ verb: "check-index", key: key("no"), index: 3 }),
+      `failed to check index, key "no" doesn't exist`,
+    ],
+    [
+      "check-session",
+      kv({ verb: "check-session", key: key("a"), session: OTHER }),
+      `failed session check for key "a", current session "" != "${OTHER}"`,
+    ],
+    [
+      "check-session, missing",
+      kv({ verb: "check-session", key: key("no"), session: OTHER }),
+      `failed to check session, key "no" doesn't exist`,
+    ],
+    [
+      "node get",
+      { kind: "node", verb: "get", node: node("no"), index: 0 },
+      `node "no" doesn't exist`,
+    ],
+    [
+      "node cas 0",
+      { kind: "node", verb: "cas", node: node("n1"), index: 0 },
+      'failed to set node "n1", index is stale',
+    ],
+    [
+      "node cas, missing",
+      { kind: "node", verb: "cas", node: node("no"), index: 4 },
+      'failed to set node "no", index is stale',
+    ],
+    [
+      "node delete-cas",
+      { kind: "node", verb: "delete-cas", node: node("n1"), index: 9 },
+      'failed to delete node "n1", index is stale',
+    ],
+    [
+      "node delete-cas, missing",
+      { kind: "node", verb: "delete-cas", node: node("no"), index: 0 },
+      'failed to delete node "no", index is stale',
+    ],
+    [
+      "service get",
+      { kind: "service", verb: "get", service: service("no"), index: 0 },
+      `service "no" on node "n1" doesn't exist`,
+    ],
+    [
+      "service set",
+      { kind: "service", verb: "set", service: service("x", { node: "no" }), index: 0 },
+      "Missing node registration",
+    ],
+    [
+      "service cas",
+      { kind: "service", verb: "cas", service: service("web"), index: 9 },
+      'failed to set service "web" on node "n1", index is stale',
+    ],
     [
       "service delete-cas",
       { kind: "service", verb: "delete-cas", service: service("web"), index: 9 },
       'failed to delete service "web" on node "n1", index is stale',
     ],
-    ["check get", { kind: "check", verb: "get", check: check("no"), index: 0 }, `check "no" on node "n1" doesn't exist`],
-    ["check set", { kind: "check", verb: "set", check: check("x", { serviceId: "no" }), index: 0 }, "Missing service registration"],
-    ["check cas", { kind: "check", verb: "cas", check: check("c"), index: 9 }, 'failed to set check "c" on node "n1", index is stale'],
-    ["check delete-cas", { kind: "check", verb: "delete-cas", check: check("c"), index: 9 }, 'failed to delete check "c" on node "n1", index is stale'],
+    [
+      "check get",
+      { kind: "check", verb: "get", check: check("no"), index: 0 },
+      `check "no" on node "n1" doesn't exist`,
+    ],
+    [
+      "check set",
+      { kind: "check", verb: "set", check: check("x", { serviceId: "no" }), index: 0 },
+      "Missing service registration",
+    ],
+    [
+      "check cas",
+      { kind: "check", verb: "cas", check: check("c"), index: 9 },
+      'failed to set check "c" on node "n1", index is stale',
+    ],
+    [
+      "check delete-cas",
+      { kind: "check", verb: "delete-cas", check: check("c"), index: 9 },
+      'failed to delete check "c" on node "n1", index is stale',
+    ],
   ];
   for (const [title, op, what] of failures) {
     it(`reports Consul's error for ${title}`, () => {
@@ -122,10 +225,30 @@ describe("transactions", () => {
     const bench = setUp();
     const { results, errors } = bench.run("txn", {
       ops: [
-        { kind: "node", verb: "set", node: node("m", { id: "aaaa1111-bbbb-2222-cccc-333344445555" }), index: 0 },
-        { kind: "service", verb: "cas", service: service("api", { node: "m", tags: ["t"] }), index: 0 },
-        { kind: "check", verb: "set", check: check("k", { node: "m", serviceId: "api", status: "" }), index: 0 },
-        { kind: "node", verb: "get", node: node("", { id: "aaaa1111-bbbb-2222-cccc-333344445555" }), index: 0 },
+        {
+          kind: "node",
+          verb: "set",
+          node: node("m", { id: "aaaa1111-bbbb-2222-cccc-333344445555" }),
+          index: 0,
+        },
+        {
+          kind: "service",
+          verb: "cas",
+          service: service("api", { node: "m", tags: ["t"] }),
+          index: 0,
+        },
+        {
+          kind: "check",
+          verb: "set",
+          check: check("k", { node: "m", serviceId: "api", status: "" }),
+          index: 0,
+        },
+        {
+          kind: "node",
+          verb: "get",
+          node: node("", { id: "aaaa1111-bbbb-2222-cccc-333344445555" }),
+          index: 0,
+        },
         { kind: "check", verb: "delete", check: check("c"), index: 0 },
         { kind: "service", verb: "delete", service: service("none"), index: 0 },
         kv({ verb: "delete-cas", key: key("none"), index: 5 }),
@@ -140,7 +263,12 @@ describe("transactions", () => {
     const checkResult = results[2];
     assert.ok(checkResult?.kind === "check");
     assert.deepEqual(
-      [checkResult.check.status, checkResult.check.serviceName, checkResult.check.serviceTags, checkResult.check.createIndex],
+      [
+        checkResult.check.status,
+        checkResult.check.serviceName,
+        checkResult.check.serviceTags,
+        checkResult.check.createIndex,
+      ],
       ["critical", "api", ["t"], bench.index],
     );
   });
@@ -148,8 +276,16 @@ describe("transactions", () => {
   it("runs read-only transactions without changing the state", () => {
     const bench = setUp();
     const before = bench.store.stateHash();
-    assert.deepEqual(bench.store.readTxn([get("a"), kv({ verb: "check-session", key: key("l"), session: SESSION })]).value.errors, []);
-    assert.deepEqual(bench.store.readTxn([get("no")]).value.errors, [{ opIndex: 0, what: `key "no" doesn't exist` }]);
+    assert.deepEqual(
+      bench.store.readTxn([
+        get("a"),
+        kv({ verb: "check-session", key: key("l"), session: SESSION }),
+      ]).value.errors,
+      [],
+    );
+    assert.deepEqual(bench.store.readTxn([get("no")]).value.errors, [
+      { opIndex: 0, what: `key "no" doesn't exist` },
+    ]);
     assert.equal(bench.store.stateHash(), before);
     assert.throws(() => bench.store.readTxn([set("a", "b")]), /read-only transaction/);
   });
@@ -158,8 +294,13 @@ describe("transactions", () => {
     const bench = setUp();
     const orphan = { ...check("orphan"), node: "nowhere" };
 
-    assert.deepEqual(bench.run("txn", { ops: [{ kind: "check", verb: "cas", index: 0, check: orphan }] }), { results: [], errors: [] });
-    assert.deepEqual(runForErrors(bench, { kind: "check", verb: "set", index: 0, check: orphan }), ["0: Missing node registration"]);
+    assert.deepEqual(
+      bench.run("txn", { ops: [{ kind: "check", verb: "cas", index: 0, check: orphan }] }),
+      { results: [], errors: [] },
+    );
+    assert.deepEqual(runForErrors(bench, { kind: "check", verb: "set", index: 0, check: orphan }), [
+      "0: Missing node registration",
+    ]);
   });
 
   it("reports an invalid node ID in a get", () => {
@@ -175,8 +316,11 @@ describe("transactions", () => {
     const bench = setUp();
     const invalid = { ...service("web"), meta: { "a b": "1" } };
 
-    assert.deepEqual(runForErrors(bench, { kind: "service", verb: "set", index: 0, service: invalid }), [
-      `0: Invalid Service Meta for node ${invalid.node} and serviceID ${invalid.id}: Couldn't load metadata pair ('a b', '1'): Key contains invalid characters`,
-    ]);
+    assert.deepEqual(
+      runForErrors(bench, { kind: "service", verb: "set", index: 0, service: invalid }),
+      [
+        `0: Invalid Service Meta for node ${invalid.node} and serviceID ${invalid.id}: Couldn't load metadata pair ('a b', '1'): Key contains invalid characters`,
+      ],
+    );
   });
 });

@@ -1,6 +1,10 @@
 import { assertDone, StoreHarness } from "./harness.ts";
 
-const POLICY = { table: "aclPolicies", seen: 0, put: { id: "p", name: "p", description: "", rules: "", datacenters: [] } } as const;
+const POLICY = {
+  table: "aclPolicies",
+  seen: 0,
+  put: { id: "p", name: "p", description: "", rules: "", datacenters: [] },
+} as const;
 
 /** Returns a state whose cluster version is `version`. */
 export function createHarnessAtVersion(version: number): StoreHarness {
@@ -10,4 +14,6 @@ export function createHarnessAtVersion(version: number): StoreHarness {
   return bench;
 }
 
-export const snapshotChunks = (bench: StoreHarness): Uint8Array[] => [...bench.store.snapshot().chunks()];
+export const snapshotChunks = (bench: StoreHarness): Uint8Array[] => [
+  ...bench.store.snapshot().chunks(),
+];

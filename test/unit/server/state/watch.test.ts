@@ -49,15 +49,32 @@ const catalog: Read = (bench) => (watch) => bench.store.catalog.serviceNodes(web
 const CASES: readonly (readonly [say: string, read: Read, change: Change, wakes: boolean])[] = [
   ["a watched key is written", get("d/1"), set("d/1"), true],
   ["a watched key is deleted", get("d/1"), (bench) => bench.remove("d/1"), true],
-  ["a watched key is deleted with its tree", get("d/1"), (bench) => bench.write({ verb: "delete-tree", prefix: key("d/") }), true],
+  [
+    "a watched key is deleted with its tree",
+    get("d/1"),
+    (bench) => bench.write({ verb: "delete-tree", prefix: key("d/") }),
+    true,
+  ],
   ["a watched key is set to the same value", get("d/1"), (bench) => bench.set("d/1"), false],
   ["a different key is written", get("d/1"), set("d/2"), false],
   ["a key that extends the watched key is written", get("d/1"), set("d/11"), false],
-  ["an unrelated tree is deleted", get("d/1"), (bench) => bench.write({ verb: "delete-tree", prefix: key("e") }), false],
+  [
+    "an unrelated tree is deleted",
+    get("d/1"),
+    (bench) => bench.write({ verb: "delete-tree", prefix: key("e") }),
+    false,
+  ],
   [
     "a lock on a watched key is rejected",
     get("d/1"),
-    (bench) => bench.run("kv.write", { verb: "lock", key: key("d/1"), value: Buffer.of(), flags: 0n, session: OTHER }),
+    (bench) =>
+      bench.run("kv.write", {
+        verb: "lock",
+        key: key("d/1"),
+        value: Buffer.of(),
+        flags: 0n,
+        session: OTHER,
+      }),
     false,
   ],
   ["a missing watched key is created", get("d/3"), set("d/3"), true],
@@ -65,8 +82,18 @@ const CASES: readonly (readonly [say: string, read: Read, change: Change, wakes:
   ["a key under a watched prefix changes", list("d/"), set("d/2"), true],
   ["a key is created under a watched prefix", list("d/"), set("d/3"), true],
   ["a key under a watched prefix is deleted", list("d/"), (bench) => bench.remove("d/1"), true],
-  ["a tree inside a watched prefix is deleted", list("d"), (bench) => bench.write({ verb: "delete-tree", prefix: key("d/") }), true],
-  ["a tree that contains a watched prefix is deleted", list("d/1"), (bench) => bench.write({ verb: "delete-tree", prefix: key("d") }), true],
+  [
+    "a tree inside a watched prefix is deleted",
+    list("d"),
+    (bench) => bench.write({ verb: "delete-tree", prefix: key("d/") }),
+    true,
+  ],
+  [
+    "a tree that contains a watched prefix is deleted",
+    list("d/1"),
+    (bench) => bench.write({ verb: "delete-tree", prefix: key("d") }),
+    true,
+  ],
   ["a key outside a watched prefix is written", list("d/"), set("e/1"), false],
   ["a key shorter than a watched prefix is written", list("d/"), set("d"), false],
   ["a value changes under a watched key listing", keys("d/"), set("d/2"), true],
@@ -76,36 +103,146 @@ const CASES: readonly (readonly [say: string, read: Read, change: Change, wakes:
   ["an emptied prefix gets a key again", list("gone/"), set("gone/1"), true],
   ["a node is registered while a key is watched", get("d/1"), (bench) => bench.node("n3"), false],
 
-  ["a watched session is destroyed", (b) => (w) => b.store.sessions.get(SESSION, w), (bench) => bench.run("session.destroy", { id: SESSION }), true],
-  ["a session other than the watched one is created", (b) => (w) => b.store.sessions.get(SESSION, w), (bench) => bench.session({ id: OTHER }), false],
-  ["a session is added to the watched list", (b) => (w) => b.store.sessions.list(w), (bench) => bench.session({ id: OTHER }), true],
-  ["a session is created on the watched node", (b) => (w) => b.store.sessions.node("N1", w), (bench) => bench.session({ id: OTHER }), true],
-  ["a session is created on another node", (b) => (w) => b.store.sessions.node("n1", w), (bench) => bench.session({ id: OTHER, node: "n2" }), false],
+  [
+    "a watched session is destroyed",
+    (b) => (w) => b.store.sessions.get(SESSION, w),
+    (bench) => bench.run("session.destroy", { id: SESSION }),
+    true,
+  ],
+  [
+    "a session other than the watched one is created",
+    (b) => (w) => b.store.sessions.get(SESSION, w),
+    (bench) => bench.session({ id: OTHER }),
+    false,
+  ],
+  [
+    "a session is added to the watched list",
+    (b) => (w) => b.store.sessions.list(w),
+    (bench) => bench.session({ id: OTHER }),
+    true,
+  ],
+  [
+    "a session is created on the watched node",
+    (b) => (w) => b.store.sessions.node("N1", w),
+    (bench) => bench.session({ id: OTHER }),
+    true,
+  ],
+  [
+    "a session is created on another node",
+    (b) => (w) => b.store.sessions.node("n1", w),
+    (bench) => bench.session({ id: OTHER, node: "n2" }),
+    false,
+  ],
 
-  ["a watched service gets another instance", catalog, (bench) => bench.service("web", { node: "n2" }), true],
+  [
+    "a watched service gets another instance",
+    catalog,
+    (bench) => bench.service("web", { node: "n2" }),
+    true,
+  ],
   ["a different service is registered", catalog, (bench) => bench.service("cache"), false],
-  ["a node check of a watched service changes", health, (bench) => bench.check("c1", { status: "warning" }), true],
-  ["a check of a watched service changes", health, (bench) => bench.check("cw", { serviceId: "web", status: "warning" }), true],
-  ["a check of a watched service is rewritten unchanged", health, (bench) => bench.check("cw", { serviceId: "web" }), false],
-  ["a check changes on a node without the watched service", health, (bench) => bench.check("c9", { node: "n2" }), false],
-  ["the node of a watched service changes its address", health, (bench) => bench.node("n1", { address: "10.9.9.9" }), true],
-  ["the node of a watched service is deregistered", health, (bench) => bench.run("catalog.deregister", { node: "n1", serviceId: "", checkId: "" }), true],
-  ["a service is registered on the watched node", nodeServices, (bench) => bench.service("cache"), true],
-  ["a service is registered on another node", nodeServices, (bench) => bench.service("cache", { node: "n2" }), false],
-  ["a node is added to the watched list", (b) => (w) => b.store.catalog.nodes({}, w), (bench) => bench.node("n3"), true],
-  ["a service is registered while nodes are watched", (b) => (w) => b.store.catalog.nodes({}, w), (bench) => bench.service("cache"), false],
-  ["a service is added to the watched list", (b) => (w) => b.store.catalog.services({}, w), (bench) => bench.service("cache"), true],
-  ["a check of the watched node changes", (b) => (w) => b.store.health.node("n1", w), (bench) => bench.check("c1", { output: "x" }), true],
-  ["a check of another node changes", (b) => (w) => b.store.health.node("n1", w), (bench) => bench.check("c1", { node: "n2" }), false],
+  [
+    "a node check of a watched service changes",
+    health,
+    (bench) => bench.check("c1", { status: "warning" }),
+    true,
+  ],
+  [
+    "a check of a watched service changes",
+    health,
+    (bench) => bench.check("cw", { serviceId: "web", status: "warning" }),
+    true,
+  ],
+  [
+    "a check of a watched service is rewritten unchanged",
+    health,
+    (bench) => bench.check("cw", { serviceId: "web" }),
+    false,
+  ],
+  [
+    "a check changes on a node without the watched service",
+    health,
+    (bench) => bench.check("c9", { node: "n2" }),
+    false,
+  ],
+  [
+    "the node of a watched service changes its address",
+    health,
+    (bench) => bench.node("n1", { address: "10.9.9.9" }),
+    true,
+  ],
+  [
+    "the node of a watched service is deregistered",
+    health,
+    (bench) => bench.run("catalog.deregister", { node: "n1", serviceId: "", checkId: "" }),
+    true,
+  ],
+  [
+    "a service is registered on the watched node",
+    nodeServices,
+    (bench) => bench.service("cache"),
+    true,
+  ],
+  [
+    "a service is registered on another node",
+    nodeServices,
+    (bench) => bench.service("cache", { node: "n2" }),
+    false,
+  ],
+  [
+    "a node is added to the watched list",
+    (b) => (w) => b.store.catalog.nodes({}, w),
+    (bench) => bench.node("n3"),
+    true,
+  ],
+  [
+    "a service is registered while nodes are watched",
+    (b) => (w) => b.store.catalog.nodes({}, w),
+    (bench) => bench.service("cache"),
+    false,
+  ],
+  [
+    "a service is added to the watched list",
+    (b) => (w) => b.store.catalog.services({}, w),
+    (bench) => bench.service("cache"),
+    true,
+  ],
+  [
+    "a check of the watched node changes",
+    (b) => (w) => b.store.health.node("n1", w),
+    (bench) => bench.check("c1", { output: "x" }),
+    true,
+  ],
+  [
+    "a check of another node changes",
+    (b) => (w) => b.store.health.node("n1", w),
+    (bench) => bench.check("c1", { node: "n2" }),
+    false,
+  ],
   [
     "a check of another service changes",
     (b) => (w) => b.store.health.checks("web", {}, w),
     (bench) => bench.check("x", { node: "n2", serviceId: "db" }),
     false,
   ],
-  ["a check enters the watched status", (b) => (w) => b.store.health.state("critical", {}, w), (bench) => bench.check("c1", { status: "critical" }), true],
-  ["a check leaves the watched status", (b) => (w) => b.store.health.state("passing", {}, w), (bench) => bench.check("c1", { status: "critical" }), true],
-  ["a passing check is added while critical checks are watched", (b) => (w) => b.store.health.state("critical", {}, w), (bench) => bench.check("c8"), false],
+  [
+    "a check enters the watched status",
+    (b) => (w) => b.store.health.state("critical", {}, w),
+    (bench) => bench.check("c1", { status: "critical" }),
+    true,
+  ],
+  [
+    "a check leaves the watched status",
+    (b) => (w) => b.store.health.state("passing", {}, w),
+    (bench) => bench.check("c1", { status: "critical" }),
+    true,
+  ],
+  [
+    "a passing check is added while critical checks are watched",
+    (b) => (w) => b.store.health.state("critical", {}, w),
+    (bench) => bench.check("c8"),
+    false,
+  ],
 ];
 
 describe("WatchSet", () => {
@@ -139,7 +276,8 @@ describe("WatchSet", () => {
     watch.wait(() => {
       woken += 1;
     });
-    for (const name of ["a", "b", "a/c"]) bench.apply("kv.write", { verb: "set", key: key(name), value: Buffer.of(), flags: 0n });
+    for (const name of ["a", "b", "a/c"])
+      bench.apply("kv.write", { verb: "set", key: key(name), value: Buffer.of(), flags: 0n });
     assert.equal(woken, 0);
     bench.store.applied(bench.index);
     assert.equal(woken, 1);

@@ -4,7 +4,10 @@ import { getStringField } from "./network-driver.ts";
 import type { PluginHandlers } from "./server.ts";
 
 const GATEWAY = "com.docker.network.gateway";
-const SPACES = { LocalDefaultAddressSpace: "kvorum-local", GlobalDefaultAddressSpace: "kvorum-global" };
+const SPACES = {
+  LocalDefaultAddressSpace: "kvorum-local",
+  GlobalDefaultAddressSpace: "kvorum-global",
+};
 
 /**
  * Allocates addresses for standalone containers. Networks are identified by their cluster-wide IDs.
@@ -25,13 +28,17 @@ export function createIpamDriver(source: AddressSource): PluginHandlers {
   /** Gateway addresses, which all nodes share. */
   const gateways = new Set<string>();
   return {
-    "IpamDriver.GetCapabilities": () => ({ RequiresMACAddress: false, RequiresRequestReplay: false }),
+    "IpamDriver.GetCapabilities": () => ({
+      RequiresMACAddress: false,
+      RequiresRequestReplay: false,
+    }),
     "IpamDriver.GetDefaultAddressSpaces": () => SPACES,
     "IpamDriver.RequestPool": (request) => {
       const options = isJsonObject(request["Options"]) ? request["Options"] : {};
       const pool = getStringField(request, "Pool");
       const id = getStringField(options, "id");
-      if (id === "" || pool === "") throw new BadRequestError("this address driver is for networks of the cluster");
+      if (id === "" || pool === "")
+        throw new BadRequestError("this address driver is for networks of the cluster");
       return { PoolID: `${id} ${pool}`, Pool: pool, Data: {} };
     },
     "IpamDriver.ReleasePool": () => ({}),
@@ -42,7 +49,12 @@ export function createIpamDriver(source: AddressSource): PluginHandlers {
       const isGateway = options["RequestAddressType"] === GATEWAY;
       if (isGateway) gateways.add(address);
       const isPreallocated = isGateway || (address !== "" && source.isTaskAddress(id, address));
-      return { Address: isPreallocated ? `${address}/${pool.slice(pool.indexOf("/") + 1)}` : await source.allocate(id, address), Data: {} };
+      return {
+        Address: isPreallocated
+          ? `${address}/${pool.slice(pool.indexOf("/") + 1)}`
+          : await source.allocate(id, address),
+        Data: {},
+      };
     },
     "IpamDriver.ReleaseAddress": async (request) => {
       const [id = ""] = getStringField(request, "PoolID").split(" ");

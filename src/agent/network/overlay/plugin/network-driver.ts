@@ -14,7 +14,10 @@ export interface NetworkHost {
    * Returns the name of the device to move into the container, and the subnets reachable through
    * it.
    */
-  joins(networkId: string, endpointId: string): Promise<{ readonly device: string; readonly subnets: readonly string[] }>;
+  joins(
+    networkId: string,
+    endpointId: string,
+  ): Promise<{ readonly device: string; readonly subnets: readonly string[] }>;
   leaves(endpointId: string): Promise<void>;
 }
 
@@ -40,23 +43,45 @@ export function createNetworkDriver(host: NetworkHost): PluginHandlers {
     },
     "NetworkDriver.CreateEndpoint": (request) => {
       const requested = isJsonObject(request["Interface"]) ? request["Interface"] : {};
-      const addresses = ["Address", "AddressIPv6"].map((name) => getStringField(requested, name).split("/")[0] ?? "").filter((address) => address !== "");
+      const addresses = ["Address", "AddressIPv6"]
+        .map((name) => getStringField(requested, name).split("/")[0] ?? "")
+        .filter((address) => address !== "");
       endpoints.set(getStringField(request, "EndpointID"), addresses);
       const mac = deriveContainerMac(addresses);
       const wanted = getStringField(requested, "MacAddress").toLowerCase();
       if (wanted === "") return { Interface: { MacAddress: mac } };
       // Other nodes derive the MAC address from the IP address, so it cannot be overridden.
-      if (wanted !== mac) throw new BadRequestError(`on this network ${addresses[0]} has the hardware address ${mac}: leave out --mac-address`);
+      if (wanted !== mac)
+        throw new BadRequestError(
+          `on this network ${addresses[0]} has the hardware address ${mac}: leave out --mac-address`,
+        );
       return {};
     },
     "NetworkDriver.Join": async (request) => {
       const endpointId = getStringField(request, "EndpointID");
-      const { device, subnets } = await host.joins(getStringField(request, "NetworkID"), endpointId);
+      const { device, subnets } = await host.joins(
+        getStringField(request, "NetworkID"),
+        endpointId,
+      );
       // The engine adds routes for the container's own subnets itself, and fails if one already
       // exists.
-      const others = subnets.filter((subnet) => endpoints.get(endpointId)?.some((address) => containsAddress(parseCidr(subnet), address)) === false);
-      const routes = others.map((subnet) => ({ Destination: subnet, RouteType: CONNECTED, NextHop: "" }));
-      return { InterfaceName: { SrcName: device, DstPrefix: "eth" }, Gateway: "", StaticRoutes: routes, DisableGatewayService: false };
+      const others = subnets.filter(
+        (subnet) =>
+          endpoints
+            .get(endpointId)
+            ?.some((address) => containsAddress(parseCidr(subnet), address)) === false,
+      );
+      const routes = others.map((subnet) => ({
+        Destination: subnet,
+        RouteType: CONNECTED,
+        NextHop: "",
+      }));
+      return {
+        InterfaceName: { SrcName: device, DstPrefix: "eth" },
+        Gateway: "",
+        StaticRoutes: routes,
+        DisableGatewayService: false,
+      };
     },
     "NetworkDriver.Leave": async (request) => {
       await host.leaves(getStringField(request, "EndpointID"));

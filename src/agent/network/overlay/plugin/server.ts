@@ -7,26 +7,40 @@ import { parseJson } from "../../../../lib/util/json-parse.ts";
 import { MAX_REQUEST_BYTES } from "../limits.ts";
 
 /** Plugin handlers by method name. If a handler rejects, the user sees the error message. */
-export type PluginHandlers = Readonly<Record<string, (request: JsonObject) => JsonObject | Promise<JsonObject>>>;
+export type PluginHandlers = Readonly<
+  Record<string, (request: JsonObject) => JsonObject | Promise<JsonObject>>
+>;
 
 /**
  * Serves Docker plugin requests on a Unix socket. Rejects with `unavailable` if it cannot listen.
  */
-export async function servePlugin(path: string, calls: PluginHandlers, logger: Logger): Promise<AsyncDisposable> {
-  const server = createServer({ requireHostHeader: false, keepAliveTimeout: 0 }, (request, response) => {
-    void handle(request, response);
-  });
+export async function servePlugin(
+  path: string,
+  calls: PluginHandlers,
+  logger: Logger,
+): Promise<AsyncDisposable> {
+  const server = createServer(
+    { requireHostHeader: false, keepAliveTimeout: 0 },
+    (request, response) => {
+      void handle(request, response);
+    },
+  );
   const handle = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     const name = (request.url ?? "").slice(1);
     const call = Object.hasOwn(calls, name) ? calls[name] : undefined;
     const send = (status: number, body: JsonObject): void => {
-      response.writeHead(status, { "Content-Type": "application/vnd.docker.plugins.v1.2+json" }).end(JSON.stringify(body));
+      response
+        .writeHead(status, { "Content-Type": "application/vnd.docker.plugins.v1.2+json" })
+        .end(JSON.stringify(body));
     };
     if (call === undefined) return send(404, { Err: `${name} is not a call of this plugin` });
     try {
       send(200, await call(await readJsonBody(request)));
     } catch (error) {
-      logger.warn("Failed to handle a Docker plugin request", { call: name, error: getErrorMessage(error) });
+      logger.warn("Failed to handle a Docker plugin request", {
+        call: name,
+        error: getErrorMessage(error),
+      });
       send(200, buildPluginError(getErrorMessage(error)));
     }
   };
@@ -48,7 +62,11 @@ export function buildPluginError(message: string): JsonObject {
 }
 
 async function readJsonBody(request: IncomingMessage): Promise<JsonObject> {
-  const bytes = await collectBytes(request, MAX_REQUEST_BYTES, () => new BadRequestError("The request is too large"));
+  const bytes = await collectBytes(
+    request,
+    MAX_REQUEST_BYTES,
+    () => new BadRequestError("The request is too large"),
+  );
   const body = bytes.length === 0 ? {} : parseJson(bytes.toString("utf8"));
   if (!isJsonObject(body)) throw new BadRequestError("The request is not a JSON object");
   return body;

@@ -4,4 +4,10 @@ import { authMethodRoutes } from "./methods.ts";
 import { policyRoutes, roleRoutes } from "./policies.ts";
 import { tokenRoutes } from "./tokens.ts";
 
-export const aclRoutes: readonly Route[] = [...tokenRoutes, ...policyRoutes, ...roleRoutes, ...authMethodRoutes, ...legacyRoutes];
+export const aclRoutes: readonly Route[] = [
+  ...tokenRoutes,
+  ...policyRoutes,
+  ...roleRoutes,
+  ...authMethodRoutes,
+  ...legacyRoutes,
+];

@@ -3,14 +3,33 @@ import { utf8ToByteString } from "../../../../lib/util/byte-string.ts";
 import { BadRequestError, KvorumError } from "../../../../lib/util/errors.ts";
 import { quoteJson, writeJson } from "../../../../lib/util/json.ts";
 import { type Authorizer, translateRules } from "../../../../model/acl/index.ts";
-import { type AclReplication, type AclWrite, decodeAuthorizations, decodeLegacyToken, writeLegacyToken } from "../../../../model/index.ts";
-import { type RouteResponse, jsonResponse, metaHeaders, textResponse, TRUE_RESPONSE } from "../../route-response.ts";
+import {
+  type AclReplication,
+  type AclWrite,
+  decodeAuthorizations,
+  decodeLegacyToken,
+  writeLegacyToken,
+} from "../../../../model/index.ts";
 import { decodeBody, jsonBody } from "../../body.ts";
 import type { Call } from "../../call.ts";
 import { badRequest } from "../../errors.ts";
 import { requirePermission } from "../../guarded-agent.ts";
-import { readBackend, READ_PARAMETERS, withReadErrorHeaders, readOptions, WRITE_PARAMETERS, writeOptions } from "../../reads.ts";
+import {
+  READ_PARAMETERS,
+  readBackend,
+  readOptions,
+  WRITE_PARAMETERS,
+  withReadErrorHeaders,
+  writeOptions,
+} from "../../reads.ts";
 import { NO_BODY, pathParam, type Route, type RouteContext } from "../../route.ts";
+import {
+  jsonResponse,
+  metaHeaders,
+  type RouteResponse,
+  TRUE_RESPONSE,
+  textResponse,
+} from "../../route-response.ts";
 import { aclRoute, getAclRows } from "./shared.ts";
 
 const ID = pathParam("id", "The token's secret");
@@ -53,8 +72,14 @@ export const legacyRoutes: readonly Route[] = [
     async handle(call, context) {
       if (call.rest === "") throw NO_ID;
       const options = writeOptions(call, context);
-      const { value } = await context.backend.call("Acl.Read", { table: "aclTokens", by: "name", of: call.name, options: readOptions(call, context) });
-      for (const { id } of getAclRows(value, "aclTokens")) await context.backend.call("Acl.Delete", { table: "aclTokens", id, options });
+      const { value } = await context.backend.call("Acl.Read", {
+        table: "aclTokens",
+        by: "name",
+        of: call.name,
+        options: readOptions(call, context),
+      });
+      for (const { id } of getAclRows(value, "aclTokens"))
+        await context.backend.call("Acl.Delete", { table: "aclTokens", id, options });
       return TRUE_RESPONSE;
     },
   }),
@@ -67,7 +92,11 @@ export const legacyRoutes: readonly Route[] = [
     answers: { ...LIST_RESPONSES, 400: "The ID is missing" },
     handle(call, context) {
       if (call.rest === "") throw NO_ID;
-      return listLegacyTokens(() => readBackend(call, context, "Acl.Self", { options: { ...readOptions(call, context), token: call.name } }));
+      return listLegacyTokens(() =>
+        readBackend(call, context, "Acl.Self", {
+          options: { ...readOptions(call, context), token: call.name },
+        }),
+      );
     },
   }),
   aclRoute({
@@ -79,8 +108,11 @@ export const legacyRoutes: readonly Route[] = [
     answers: WRITE_RESPONSES,
     async handle(call, context) {
       if (call.rest === "") throw NO_ID;
-      const { value, meta } = await context.backend.call("Acl.Self", { options: { ...readOptions(call, context), token: call.name } });
-      if (getAclRows(value, "aclTokens").length === 0) return textResponse(403, "Permission denied", metaHeaders(meta));
+      const { value, meta } = await context.backend.call("Acl.Self", {
+        options: { ...readOptions(call, context), token: call.name },
+      });
+      if (getAclRows(value, "aclTokens").length === 0)
+        return textResponse(403, "Permission denied", metaHeaders(meta));
       const { body } = await write(call, context, { kind: "legacy-clone", secretId: call.name });
       return jsonResponse(String(body), metaHeaders(meta));
     },
@@ -92,7 +124,15 @@ export const legacyRoutes: readonly Route[] = [
     parameters: READ_PARAMETERS,
     body: NO_BODY,
     answers: LIST_RESPONSES,
-    handle: (call, context) => listLegacyTokens(() => readBackend(call, context, "Acl.Read", { table: "aclTokens", by: "all", of: "", options: readOptions(call, context) })),
+    handle: (call, context) =>
+      listLegacyTokens(() =>
+        readBackend(call, context, "Acl.Read", {
+          table: "aclTokens",
+          by: "all",
+          of: "",
+          options: readOptions(call, context),
+        }),
+      ),
   }),
   aclRoute({
     method: "GET",
@@ -101,7 +141,12 @@ export const legacyRoutes: readonly Route[] = [
     parameters: WRITE_PARAMETERS,
     body: NO_BODY,
     answers: { 200: "The replication status" },
-    handle: async (call, context) => jsonResponse(replicationJson(await context.backend.call("Acl.Replication", { options: writeOptions(call, context) }))),
+    handle: async (call, context) =>
+      jsonResponse(
+        replicationJson(
+          await context.backend.call("Acl.Replication", { options: writeOptions(call, context) }),
+        ),
+      ),
   }),
   aclRoute({
     method: "POST",
@@ -122,12 +167,20 @@ export const legacyRoutes: readonly Route[] = [
     about: "Translate a legacy token's rules to the current syntax",
     parameters: [pathParam("id", "The token's accessor ID"), ...READ_PARAMETERS],
     body: NO_BODY,
-    answers: { 200: "The translated rules", 400: "The token has no legacy rules, or they are invalid" },
+    answers: {
+      200: "The translated rules",
+      400: "The token has no legacy rules, or they are invalid",
+    },
     handle(call, context) {
       if (call.rest === "") throw badRequest("Missing token ID");
       const options = readOptions(call, context);
       return withReadErrorHeaders(async () => {
-        const { value, meta } = await readBackend(call, context, "Acl.Read", { table: "aclTokens", by: "id", of: call.name, options });
+        const { value, meta } = await readBackend(call, context, "Acl.Read", {
+          table: "aclTokens",
+          by: "id",
+          of: call.name,
+          options,
+        });
         const [token] = getAclRows(value, "aclTokens");
         if (token === undefined) return textResponse(403, "ACL not found", metaHeaders(meta));
         if (token.legacyRules === "") throw badRequest("No rules to translate");
@@ -143,19 +196,32 @@ export const legacyRoutes: readonly Route[] = [
     body: jsonBody("A list of Resource, Segment, Access"),
     answers: { 200: "The same list, each with Allow" },
     async handle(call, context) {
-      const requests = decodeBody(call.body, decodeAuthorizations, "Failed to decode request body: ");
+      const requests = decodeBody(
+        call.body,
+        decodeAuthorizations,
+        "Failed to decode request body: ",
+      );
       const may = await context.access.authorizer(call.token);
-      return jsonResponse(writeJson(requests.map((one) => ({ ...toAuthorizationJson(one), Allow: isAllowed(may, one) }))));
+      return jsonResponse(
+        writeJson(
+          requests.map((one) => ({ ...toAuthorizationJson(one), Allow: isAllowed(may, one) })),
+        ),
+      );
     },
   }),
 ];
 
 type AuthorizationRequest = ReturnType<typeof decodeAuthorizations>[number];
 
-const toAuthorizationJson = ({ resource, segment, access }: AuthorizationRequest) => ({ Resource: resource, ...(segment === "" ? {} : { Segment: segment }), Access: access });
+const toAuthorizationJson = ({ resource, segment, access }: AuthorizationRequest) => ({
+  Resource: resource,
+  ...(segment === "" ? {} : { Segment: segment }),
+  Access: access,
+});
 
 function isAllowed(may: Authorizer, { resource, segment, access }: AuthorizationRequest): boolean {
-  if (access !== "read" && access !== "write" && access !== "list") throw new BadRequestError(`Invalid access level: "${access}"`);
+  if (access !== "read" && access !== "write" && access !== "list")
+    throw new BadRequestError(`Invalid access level: "${access}"`);
   switch (resource) {
     case "acl":
     case "host":
@@ -177,8 +243,15 @@ function isAllowed(may: Authorizer, { resource, segment, access }: Authorization
   }
 }
 
-function replicationJson({ source, running, indexes, lastSuccess, lastError }: AclReplication): string {
-  const time = (ms: number): string => (ms === 0 ? "0001-01-01T00:00:00Z" : goJsonTime(Math.floor(ms / 1_000) * 1_000));
+function replicationJson({
+  source,
+  running,
+  indexes,
+  lastSuccess,
+  lastError,
+}: AclReplication): string {
+  const time = (ms: number): string =>
+    ms === 0 ? "0001-01-01T00:00:00Z" : goJsonTime(Math.floor(ms / 1_000) * 1_000);
   return writeJson({
     Enabled: source !== "",
     Running: running,
@@ -193,14 +266,23 @@ function replicationJson({ source, running, indexes, lastSuccess, lastError }: A
 }
 
 const legacyToken = (call: Call): ReturnType<typeof decodeLegacyToken> =>
-  decodeBody(call.body.length === 0 ? Buffer.from("{}") : call.body, decodeLegacyToken, "Request decode failed: ");
+  decodeBody(
+    call.body.length === 0 ? Buffer.from("{}") : call.body,
+    decodeLegacyToken,
+    "Request decode failed: ",
+  );
 
 async function write(call: Call, context: RouteContext, input: AclWrite): Promise<RouteResponse> {
-  const found = await context.backend.call("Acl.Write", { input, options: writeOptions(call, context) });
+  const found = await context.backend.call("Acl.Write", {
+    input,
+    options: writeOptions(call, context),
+  });
   return jsonResponse(`{"ID":${quoteJson(getAclRows(found, "aclTokens")[0]?.secretId ?? "")}}`);
 }
 
-function listLegacyTokens(read: () => ReturnType<typeof readBackend<"Acl.Read">>): Promise<RouteResponse> {
+function listLegacyTokens(
+  read: () => ReturnType<typeof readBackend<"Acl.Read">>,
+): Promise<RouteResponse> {
   return withReadErrorHeaders(async () => {
     const { value, meta } = await read();
     const old = getAclRows(value, "aclTokens").filter(({ legacyType }) => legacyType !== "");

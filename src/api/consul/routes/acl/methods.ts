@@ -11,17 +11,27 @@ import {
   writeBindingRule,
   writeToken,
 } from "../../../../model/index.ts";
-import { TRUE_RESPONSE } from "../../route-response.ts";
 import { jsonBody } from "../../body.ts";
 import { badRequest } from "../../errors.ts";
 import { READ_PARAMETERS, WRITE_PARAMETERS, writeOptions } from "../../reads.ts";
-import { queryParam, NO_BODY, pathParam, type Route } from "../../route.ts";
-import { aclRoute, decodeAclBody, deleteRoute, listRoute, readOne, type AclTableCodec, writeRoute, firstRowResponse } from "./shared.ts";
+import { NO_BODY, pathParam, queryParam, type Route } from "../../route.ts";
+import { TRUE_RESPONSE } from "../../route-response.ts";
+import {
+  type AclTableCodec,
+  aclRoute,
+  decodeAclBody,
+  deleteRoute,
+  firstRowResponse,
+  listRoute,
+  readOne,
+  writeRoute,
+} from "./shared.ts";
 
 const ID = pathParam("id", "The binding rule's ID");
 const NAME = pathParam("name", "The auth method's name");
 const ttl = (ns: number): string => formatDuration(BigInt(ns));
-const writeMethod = (method: AclAuthMethodRow, _shapes: AclEncodeContext): string => writeAuthMethod(method, ttl);
+const writeMethod = (method: AclAuthMethodRow, _shapes: AclEncodeContext): string =>
+  writeAuthMethod(method, ttl);
 const methods: AclTableCodec<"aclAuthMethods", Unstored<AclAuthMethodRow>> = {
   table: "aclAuthMethods",
   decode: decodeAuthMethod,
@@ -48,7 +58,14 @@ export const authMethodRoutes: readonly Route[] = [
     answers: { 200: "The token", 400: "The request body is invalid" },
     async handle(call, context) {
       const input = decodeAclBody(call, decodeLogin, "Failed to decode request body: ");
-      return firstRowResponse(await context.backend.call("Acl.Login", { ...input, options: { ...writeOptions(call, context), token: "" } }), "aclTokens", writeToken);
+      return firstRowResponse(
+        await context.backend.call("Acl.Login", {
+          ...input,
+          options: { ...writeOptions(call, context), token: "" },
+        }),
+        "aclTokens",
+        writeToken,
+      );
     },
   }),
   aclRoute({
@@ -63,13 +80,22 @@ export const authMethodRoutes: readonly Route[] = [
       return TRUE_RESPONSE;
     },
   }),
-  listRoute("/v1/acl/binding-rules", "List the binding rules", "aclBindingRules", writeBindingRule, [
-    { ...queryParam("authmethod", "text", "Only rules of this auth method"), by: "method" },
-  ]),
-  writeRoute({ method: "PUT", path: "/v1/acl/binding-rule", about: "Create a binding rule" }, rules, (rule) => {
-    if (rule.id !== "") throw badRequest("Cannot specify the ID when creating a new binding rule");
-    return { kind: "rule", rule };
-  }),
+  listRoute(
+    "/v1/acl/binding-rules",
+    "List the binding rules",
+    "aclBindingRules",
+    writeBindingRule,
+    [{ ...queryParam("authmethod", "text", "Only rules of this auth method"), by: "method" }],
+  ),
+  writeRoute(
+    { method: "PUT", path: "/v1/acl/binding-rule", about: "Create a binding rule" },
+    rules,
+    (rule) => {
+      if (rule.id !== "")
+        throw badRequest("Cannot specify the ID when creating a new binding rule");
+      return { kind: "rule", rule };
+    },
+  ),
   aclRoute({
     method: "GET",
     path: "/v1/acl/binding-rule/*id",
@@ -78,15 +104,44 @@ export const authMethodRoutes: readonly Route[] = [
     body: NO_BODY,
     answers: { 200: "The rule", 404: "The binding rule does not exist" },
     handle: (call, context) =>
-      readOne(call, context, { table: "aclBindingRules", by: "id", of: call.name }, { write: writeBindingRule, none: 404, missing: "binding rule ID" }),
+      readOne(
+        call,
+        context,
+        { table: "aclBindingRules", by: "id", of: call.name },
+        { write: writeBindingRule, none: 404, missing: "binding rule ID" },
+      ),
   }),
-  writeRoute({ method: "PUT", path: "/v1/acl/binding-rule/*id", about: "Update a binding rule", parameters: [ID] }, rules, (rule, call) => {
-    if (rule.id !== "" && rule.id !== call.name) throw badRequest("Binding Rule ID in URL and payload do not match");
-    return { kind: "rule", rule: { ...rule, id: call.name } };
-  }),
-  deleteRoute("/v1/acl/binding-rule/*id", "Delete a binding rule", "aclBindingRules", "binding rule ID"),
-  listRoute("/v1/acl/auth-methods", "List the auth methods, without their settings", "aclAuthMethods", (method) => writeAuthMethod(method, ttl, true)),
-  writeRoute({ method: "PUT", path: "/v1/acl/auth-method", about: "Create an auth method" }, methods, (method) => ({ kind: "method", method })),
+  writeRoute(
+    {
+      method: "PUT",
+      path: "/v1/acl/binding-rule/*id",
+      about: "Update a binding rule",
+      parameters: [ID],
+    },
+    rules,
+    (rule, call) => {
+      if (rule.id !== "" && rule.id !== call.name)
+        throw badRequest("Binding Rule ID in URL and payload do not match");
+      return { kind: "rule", rule: { ...rule, id: call.name } };
+    },
+  ),
+  deleteRoute(
+    "/v1/acl/binding-rule/*id",
+    "Delete a binding rule",
+    "aclBindingRules",
+    "binding rule ID",
+  ),
+  listRoute(
+    "/v1/acl/auth-methods",
+    "List the auth methods, without their settings",
+    "aclAuthMethods",
+    (method) => writeAuthMethod(method, ttl, true),
+  ),
+  writeRoute(
+    { method: "PUT", path: "/v1/acl/auth-method", about: "Create an auth method" },
+    methods,
+    (method) => ({ kind: "method", method }),
+  ),
   aclRoute({
     method: "GET",
     path: "/v1/acl/auth-method/*name",
@@ -95,11 +150,31 @@ export const authMethodRoutes: readonly Route[] = [
     body: NO_BODY,
     answers: { 200: "The method", 404: "The auth method does not exist" },
     handle: (call, context) =>
-      readOne(call, context, { table: "aclAuthMethods", by: "id", of: call.name }, { write: writeMethod, none: 404, missing: "auth method name" }),
+      readOne(
+        call,
+        context,
+        { table: "aclAuthMethods", by: "id", of: call.name },
+        { write: writeMethod, none: 404, missing: "auth method name" },
+      ),
   }),
-  writeRoute({ method: "PUT", path: "/v1/acl/auth-method/*name", about: "Update an auth method", parameters: [NAME] }, methods, (method, call) => {
-    if (method.id !== "" && method.id !== call.name) throw badRequest("AuthMethod Name in URL and payload do not match");
-    return { kind: "method", method: { ...method, id: call.name } };
-  }),
-  deleteRoute("/v1/acl/auth-method/*name", "Delete an auth method with its binding rules and tokens", "aclAuthMethods", "auth method name"),
+  writeRoute(
+    {
+      method: "PUT",
+      path: "/v1/acl/auth-method/*name",
+      about: "Update an auth method",
+      parameters: [NAME],
+    },
+    methods,
+    (method, call) => {
+      if (method.id !== "" && method.id !== call.name)
+        throw badRequest("AuthMethod Name in URL and payload do not match");
+      return { kind: "method", method: { ...method, id: call.name } };
+    },
+  ),
+  deleteRoute(
+    "/v1/acl/auth-method/*name",
+    "Delete an auth method with its binding rules and tokens",
+    "aclAuthMethods",
+    "auth method name",
+  ),
 ];

@@ -1,8 +1,23 @@
-import { type AclPolicyRow, type AclRoleInput, decodePolicy, decodeRole, type Unstored, writePolicy, writeRole } from "../../../../model/index.ts";
+import {
+  type AclPolicyRow,
+  type AclRoleInput,
+  decodePolicy,
+  decodeRole,
+  type Unstored,
+  writePolicy,
+  writeRole,
+} from "../../../../model/index.ts";
 import { badRequest } from "../../errors.ts";
 import { READ_PARAMETERS } from "../../reads.ts";
-import { queryParam, NO_BODY, pathParam, type Route } from "../../route.ts";
-import { aclRoute, deleteRoute, listRoute, readOne, type AclTableCodec, writeRoute } from "./shared.ts";
+import { NO_BODY, pathParam, queryParam, type Route } from "../../route.ts";
+import {
+  type AclTableCodec,
+  aclRoute,
+  deleteRoute,
+  listRoute,
+  readOne,
+  writeRoute,
+} from "./shared.ts";
 
 const ID = pathParam("id", "The ID of the policy or role");
 const NAME = pathParam("name", "The name of the policy or role");
@@ -22,32 +37,74 @@ const roles: AclTableCodec<"aclRoles", AclRoleInput> = {
 };
 
 export const policyRoutes: readonly Route[] = [
-  listRoute("/v1/acl/policies", "List the policies, without their rules", "aclPolicies", (policy, shapes) => writePolicy(policy, shapes, true)),
-  writeRoute({ method: "PUT", path: "/v1/acl/policy", about: "Create a policy" }, policies, (policy) => {
-    if (policy.id !== "") throw badRequest("Cannot specify the ID when creating a new policy");
-    return { kind: "policy", policy };
+  listRoute(
+    "/v1/acl/policies",
+    "List the policies, without their rules",
+    "aclPolicies",
+    (policy, shapes) => writePolicy(policy, shapes, true),
+  ),
+  writeRoute(
+    { method: "PUT", path: "/v1/acl/policy", about: "Create a policy" },
+    policies,
+    (policy) => {
+      if (policy.id !== "") throw badRequest("Cannot specify the ID when creating a new policy");
+      return { kind: "policy", policy };
+    },
+  ),
+  createReadRoute("/v1/acl/policy/*id", "Read a policy", ID, "id", {
+    ...policies,
+    none: 403,
+    missing: "policy ID",
   }),
-  createReadRoute("/v1/acl/policy/*id", "Read a policy", ID, "id", { ...policies, none: 403, missing: "policy ID" }),
-  writeRoute({ method: "PUT", path: "/v1/acl/policy/*id", about: "Update a policy", parameters: [ID] }, policies, (policy, call) => {
-    if (policy.id !== "" && policy.id !== call.name) throw badRequest("Policy ID in URL and payload do not match");
-    return { kind: "policy", policy: { ...policy, id: call.name } };
+  writeRoute(
+    { method: "PUT", path: "/v1/acl/policy/*id", about: "Update a policy", parameters: [ID] },
+    policies,
+    (policy, call) => {
+      if (policy.id !== "" && policy.id !== call.name)
+        throw badRequest("Policy ID in URL and payload do not match");
+      return { kind: "policy", policy: { ...policy, id: call.name } };
+    },
+  ),
+  deleteRoute(
+    "/v1/acl/policy/*id",
+    "Delete a policy and all links to it",
+    "aclPolicies",
+    "policy ID",
+  ),
+  createReadRoute("/v1/acl/policy/name/*name", "Read a policy by its name", NAME, "name", {
+    ...policies,
+    none: 403,
+    missing: "policy Name",
   }),
-  deleteRoute("/v1/acl/policy/*id", "Delete a policy and all links to it", "aclPolicies", "policy ID"),
-  createReadRoute("/v1/acl/policy/name/*name", "Read a policy by its name", NAME, "name", { ...policies, none: 403, missing: "policy Name" }),
 ];
 
 export const roleRoutes: readonly Route[] = [
-  listRoute("/v1/acl/roles", "List the roles", "aclRoles", writeRole, [{ ...queryParam("policy", "text", "Only roles linked to this policy ID"), by: "policy" }]),
+  listRoute("/v1/acl/roles", "List the roles", "aclRoles", writeRole, [
+    { ...queryParam("policy", "text", "Only roles linked to this policy ID"), by: "policy" },
+  ]),
   writeRoute({ method: "PUT", path: "/v1/acl/role", about: "Create a role" }, roles, (role) => {
     if (role.id !== "") throw badRequest("Cannot specify the ID when creating a new role");
     return { kind: "role", role };
   }),
-  createReadRoute("/v1/acl/role/name/*name", "Read a role by its name", NAME, "name", { ...roles, none: 404, missing: "role Name" }),
-  createReadRoute("/v1/acl/role/*id", "Read a role", ID, "id", { ...roles, none: 404, missing: "role ID" }),
-  writeRoute({ method: "PUT", path: "/v1/acl/role/*id", about: "Update a role", parameters: [ID] }, roles, (role, call) => {
-    if (role.id !== "" && role.id !== call.name) throw badRequest("Role ID in URL and payload do not match");
-    return { kind: "role", role: { ...role, id: call.name } };
+  createReadRoute("/v1/acl/role/name/*name", "Read a role by its name", NAME, "name", {
+    ...roles,
+    none: 404,
+    missing: "role Name",
   }),
+  createReadRoute("/v1/acl/role/*id", "Read a role", ID, "id", {
+    ...roles,
+    none: 404,
+    missing: "role ID",
+  }),
+  writeRoute(
+    { method: "PUT", path: "/v1/acl/role/*id", about: "Update a role", parameters: [ID] },
+    roles,
+    (role, call) => {
+      if (role.id !== "" && role.id !== call.name)
+        throw badRequest("Role ID in URL and payload do not match");
+      return { kind: "role", role: { ...role, id: call.name } };
+    },
+  ),
   deleteRoute("/v1/acl/role/*id", "Delete a role and all links to it", "aclRoles", "role ID"),
 ];
 
@@ -56,7 +113,10 @@ function createReadRoute<T extends "aclPolicies" | "aclRoles">(
   about: string,
   parameter: Route["parameters"][number],
   by: "id" | "name",
-  options: Pick<AclTableCodec<T, unknown>, "table" | "write"> & { readonly none: 403 | 404; readonly missing: string },
+  options: Pick<AclTableCodec<T, unknown>, "table" | "write"> & {
+    readonly none: 403 | 404;
+    readonly missing: string;
+  },
 ): Route {
   return aclRoute({
     method: "GET",
@@ -65,6 +125,7 @@ function createReadRoute<T extends "aclPolicies" | "aclRoles">(
     parameters: [parameter, ...READ_PARAMETERS],
     body: NO_BODY,
     answers: { 200: "The policy or role", [options.none]: "The policy or role does not exist" },
-    handle: (call, context) => readOne(call, context, { table: options.table, by, of: call.name }, options),
+    handle: (call, context) =>
+      readOne(call, context, { table: options.table, by, of: call.name }, options),
   });
 }

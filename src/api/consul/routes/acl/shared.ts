@@ -1,13 +1,35 @@
 import { createHash } from "node:crypto";
 import { goJsonTime } from "../../../../lib/platform/index.ts";
 import type { JsonValue } from "../../../../lib/util/json.ts";
-import type { AclQueryResult, AclQuery, AclRows, AclEncodeContext, AclTable, AclWrite, ReadMeta } from "../../../../model/index.ts";
-import { type RouteResponse, emptyResponse, jsonResponse, metaHeaders, textResponse, TRUE_RESPONSE } from "../../route-response.ts";
+import type {
+  AclEncodeContext,
+  AclQuery,
+  AclQueryResult,
+  AclRows,
+  AclTable,
+  AclWrite,
+  ReadMeta,
+} from "../../../../model/index.ts";
 import { decodeBody, jsonBody } from "../../body.ts";
 import type { Call } from "../../call.ts";
 import { badRequest } from "../../errors.ts";
-import { readBackend, READ_PARAMETERS, withReadErrorHeaders, readOptions, WRITE_PARAMETERS, writeOptions } from "../../reads.ts";
+import {
+  READ_PARAMETERS,
+  readBackend,
+  readOptions,
+  WRITE_PARAMETERS,
+  withReadErrorHeaders,
+  writeOptions,
+} from "../../reads.ts";
 import { NO_BODY, type Parameter, pathParam, type Route, type RouteContext } from "../../route.ts";
+import {
+  emptyResponse,
+  jsonResponse,
+  metaHeaders,
+  type RouteResponse,
+  TRUE_RESPONSE,
+  textResponse,
+} from "../../route-response.ts";
 
 const ACL_DISABLED = "ACL support disabled";
 
@@ -15,31 +37,54 @@ const ACL_DISABLED = "ACL support disabled";
 export function aclRoute(route: Route): Route {
   return {
     ...route,
-    answers: { ...route.answers, 401: ACL_DISABLED, 403: route.answers[403] ?? "Permission denied, or the token does not exist" },
-    handle: (call, context) => (context.config.accessControl ? route.handle(call, context) : textResponse(401, ACL_DISABLED)),
+    answers: {
+      ...route.answers,
+      401: ACL_DISABLED,
+      403: route.answers[403] ?? "Permission denied, or the token does not exist",
+    },
+    handle: (call, context) =>
+      context.config.accessControl ? route.handle(call, context) : textResponse(401, ACL_DISABLED),
   };
 }
 
 /** Returns the helpers for serializing ACL rows as JSON. */
 export function getAclJsonHelpers({ names }: AclQueryResult): AclEncodeContext {
-  return { names, time: goJsonTime, hash: (input) => createHash("sha256").update(input).digest("base64") };
+  return {
+    names,
+    time: goJsonTime,
+    hash: (input) => createHash("sha256").update(input).digest("base64"),
+  };
 }
 
 /** Returns the result's rows for one table. */
-export function getAclRows<T extends AclTable>(found: AclQueryResult, table: T): readonly AclRows[T][] {
+export function getAclRows<T extends AclTable>(
+  found: AclQueryResult,
+  table: T,
+): readonly AclRows[T][] {
   return (found.rows as { readonly [K in AclTable]?: readonly AclRows[K][] })[table] ?? [];
 }
 
 export type WriteOne<T extends AclTable> = (row: AclRows[T], shapes: AclEncodeContext) => string;
 
 /** Responds with the first row of the result, or with 404 if there is none. */
-export function firstRowResponse<T extends AclTable>(found: AclQueryResult, table: T, write: WriteOne<T>): RouteResponse {
+export function firstRowResponse<T extends AclTable>(
+  found: AclQueryResult,
+  table: T,
+  write: WriteOne<T>,
+): RouteResponse {
   const [row] = getAclRows(found, table);
-  return row === undefined ? emptyResponse(404) : jsonResponse(write(row, getAclJsonHelpers(found)));
+  return row === undefined
+    ? emptyResponse(404)
+    : jsonResponse(write(row, getAclJsonHelpers(found)));
 }
 
 /** Reads one row. As in Consul, the status for a missing row depends on the table. */
-export function readOne<T extends AclTable>(call: Call, context: RouteContext, query: AclQuery & { readonly table: T }, how: OneRow<T>): Promise<RouteResponse> {
+export function readOne<T extends AclTable>(
+  call: Call,
+  context: RouteContext,
+  query: AclQuery & { readonly table: T },
+  how: OneRow<T>,
+): Promise<RouteResponse> {
   if (query.of === "") throw badRequest(`Missing ${how.missing}`);
   const options = readOptions(call, context);
   return withReadErrorHeaders(async () => {
@@ -53,9 +98,16 @@ interface OneRow<T extends AclTable> {
   readonly missing: string;
 }
 
-export function singleRowResponse<T extends AclTable>(found: AclQueryResult, meta: ReadMeta, write: WriteOne<T>, table: T, none: 403 | 404): RouteResponse {
+export function singleRowResponse<T extends AclTable>(
+  found: AclQueryResult,
+  meta: ReadMeta,
+  write: WriteOne<T>,
+  table: T,
+  none: 403 | 404,
+): RouteResponse {
   const [row] = getAclRows(found, table);
-  if (row !== undefined) return jsonResponse(write(row, getAclJsonHelpers(found)), metaHeaders(meta));
+  if (row !== undefined)
+    return jsonResponse(write(row, getAclJsonHelpers(found)), metaHeaders(meta));
   return none === 403 ? textResponse(403, "ACL not found", metaHeaders(meta)) : emptyResponse(404);
 }
 
@@ -79,7 +131,10 @@ export function listRoute<T extends AclTable>(
     handle(call, context) {
       const options = readOptions(call, context);
       const filter = filters.find(({ name }) => call.query.get(name) !== "");
-      const query: AclQuery = filter === undefined ? { table, by: "all", of: "" } : { table, by: filter.by, of: call.query.get(filter.name) };
+      const query: AclQuery =
+        filter === undefined
+          ? { table, by: "all", of: "" }
+          : { table, by: filter.by, of: call.query.get(filter.name) };
       return withReadErrorHeaders(async () => {
         const { value, meta } = await readBackend(call, context, "Acl.Read", { ...query, options });
         const shapes = getAclJsonHelpers(value);
@@ -114,31 +169,57 @@ export function writeRoute<T extends AclTable, Input>(
     ...head,
     parameters: [...(head.parameters ?? []), ...WRITE_PARAMETERS],
     body: jsonBody(codec.fields),
-    answers: { 200: "The created or updated entry", 400: "The request body is invalid", 500: "A field is invalid" },
+    answers: {
+      200: "The created or updated entry",
+      400: "The request body is invalid",
+      500: "A field is invalid",
+    },
     async handle(call, context) {
       const input = decodeAclBody(call, codec.decode, codec.errorPrefix);
-      const found = await context.backend.call("Acl.Write", { input: toAclWrite(input, call), options: writeOptions(call, context) });
+      const found = await context.backend.call("Acl.Write", {
+        input: toAclWrite(input, call),
+        options: writeOptions(call, context),
+      });
       return firstRowResponse(found, codec.table, codec.write);
     },
   });
 }
 
-export function decodeAclBody<Input>(call: Call, decode: (body: JsonValue) => Input, errorPrefix: string): Input {
+export function decodeAclBody<Input>(
+  call: Call,
+  decode: (body: JsonValue) => Input,
+  errorPrefix: string,
+): Input {
   if (call.body.length === 0) throw badRequest(`${errorPrefix}EOF`);
   return decodeBody(call.body, decode, `Bad request: ${errorPrefix}`);
 }
 
-export function deleteRoute(path: Route["path"], about: string, table: AclTable, missing: string): Route {
+export function deleteRoute(
+  path: Route["path"],
+  about: string,
+  table: AclTable,
+  missing: string,
+): Route {
   return aclRoute({
     method: "DELETE",
     path,
     about,
-    parameters: [pathParam(path.slice(path.indexOf("*") + 1), "The ID or name of the entry to delete"), ...WRITE_PARAMETERS],
+    parameters: [
+      pathParam(path.slice(path.indexOf("*") + 1), "The ID or name of the entry to delete"),
+      ...WRITE_PARAMETERS,
+    ],
     body: NO_BODY,
-    answers: { 200: "true, even if the entry did not exist", 500: "Built-in entries cannot be deleted" },
+    answers: {
+      200: "true, even if the entry did not exist",
+      500: "Built-in entries cannot be deleted",
+    },
     async handle(call, context) {
       if (call.rest === "") throw badRequest(`Missing ${missing}`);
-      await context.backend.call("Acl.Delete", { table, id: call.name, options: writeOptions(call, context) });
+      await context.backend.call("Acl.Delete", {
+        table,
+        id: call.name,
+        options: writeOptions(call, context),
+      });
       return TRUE_RESPONSE;
     },
   });

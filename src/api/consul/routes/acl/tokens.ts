@@ -1,18 +1,43 @@
 import { parseTime } from "../../../../lib/platform/index.ts";
-import { type AclTokenInput, decodeToken, writeBootstrapToken, writeToken } from "../../../../model/index.ts";
+import {
+  type AclTokenInput,
+  decodeToken,
+  writeBootstrapToken,
+  writeToken,
+} from "../../../../model/index.ts";
 import type { Call } from "../../call.ts";
 import { badRequest, MethodNotAllowedError } from "../../errors.ts";
-import { readBackend, READ_PARAMETERS, withReadErrorHeaders, readOptions, WRITE_PARAMETERS, writeOptions } from "../../reads.ts";
-import { queryParam, NO_BODY, pathParam, type Route } from "../../route.ts";
-import { aclRoute, deleteRoute, listRoute, singleRowResponse, readOne, type AclTableCodec, writeRoute, firstRowResponse } from "./shared.ts";
+import {
+  READ_PARAMETERS,
+  readBackend,
+  readOptions,
+  WRITE_PARAMETERS,
+  withReadErrorHeaders,
+  writeOptions,
+} from "../../reads.ts";
+import { NO_BODY, pathParam, queryParam, type Route } from "../../route.ts";
+import {
+  type AclTableCodec,
+  aclRoute,
+  deleteRoute,
+  firstRowResponse,
+  listRoute,
+  readOne,
+  singleRowResponse,
+  writeRoute,
+} from "./shared.ts";
 
-const ID = pathParam("id", "The token's accessor ID. Append /clone in a PUT request to clone the token");
+const ID = pathParam(
+  "id",
+  "The token's accessor ID. Append /clone in a PUT request to clone the token",
+);
 const tokenCodec: AclTableCodec<"aclTokens", AclTokenInput> = {
   table: "aclTokens",
   decode: (body) => decodeToken(body, parseTime),
   errorPrefix: "Token decoding failed: ",
   write: writeToken,
-  fields: "AccessorID, SecretID, Description, Policies, Roles, ServiceIdentities, NodeIdentities, Local, ExpirationTime, ExpirationTTL",
+  fields:
+    "AccessorID, SecretID, Description, Policies, Roles, ServiceIdentities, NodeIdentities, Local, ExpirationTime, ExpirationTTL",
 };
 const CLONE = "/clone";
 
@@ -23,17 +48,37 @@ export const tokenRoutes: readonly Route[] = [
     about: "Create the initial management token; allowed only once",
     parameters: WRITE_PARAMETERS,
     body: NO_BODY,
-    answers: { 200: "The token", 403: "ACLs are already bootstrapped; the message contains the reset index" },
+    answers: {
+      200: "The token",
+      403: "ACLs are already bootstrapped; the message contains the reset index",
+    },
     async handle(call, context) {
-      return firstRowResponse(await context.backend.call("Acl.Bootstrap", { options: writeOptions(call, context) }), "aclTokens", writeBootstrapToken);
+      return firstRowResponse(
+        await context.backend.call("Acl.Bootstrap", { options: writeOptions(call, context) }),
+        "aclTokens",
+        writeBootstrapToken,
+      );
     },
   }),
-  listRoute("/v1/acl/tokens", "List the tokens, without their secrets", "aclTokens", (token, shapes) => writeToken(token, shapes, true), [
-    { ...queryParam("policy", "text", "Only tokens linked to this policy ID"), by: "policy" },
-    { ...queryParam("role", "text", "Only tokens linked to this role ID"), by: "role" },
-    { ...queryParam("authmethod", "text", "Only tokens created by this auth method"), by: "method" },
-  ]),
-  writeRoute({ method: "PUT", path: "/v1/acl/token", about: "Create a token" }, tokenCodec, (token) => ({ kind: "token", isNew: true, token })),
+  listRoute(
+    "/v1/acl/tokens",
+    "List the tokens, without their secrets",
+    "aclTokens",
+    (token, shapes) => writeToken(token, shapes, true),
+    [
+      { ...queryParam("policy", "text", "Only tokens linked to this policy ID"), by: "policy" },
+      { ...queryParam("role", "text", "Only tokens linked to this role ID"), by: "role" },
+      {
+        ...queryParam("authmethod", "text", "Only tokens created by this auth method"),
+        by: "method",
+      },
+    ],
+  ),
+  writeRoute(
+    { method: "PUT", path: "/v1/acl/token", about: "Create a token" },
+    tokenCodec,
+    (token) => ({ kind: "token", isNew: true, token }),
+  ),
   aclRoute({
     method: "GET",
     path: "/v1/acl/token/self",
@@ -58,14 +103,34 @@ export const tokenRoutes: readonly Route[] = [
     answers: { 200: "The token", 403: "The token does not exist, or permission is denied" },
     handle(call, context) {
       if (isClone(call)) throw new MethodNotAllowedError(call.method, "PUT");
-      return readOne(call, context, { table: "aclTokens", by: "id", of: call.name }, { write: writeToken, none: 403, missing: "token ID" });
+      return readOne(
+        call,
+        context,
+        { table: "aclTokens", by: "id", of: call.name },
+        { write: writeToken, none: 403, missing: "token ID" },
+      );
     },
   }),
-  writeRoute({ method: "PUT", path: "/v1/acl/token/*id", about: "Update or clone a token", parameters: [ID] }, tokenCodec, (token, call) => {
-    if (isClone(call)) return { kind: "token-clone", accessorId: call.name.slice(0, -CLONE.length), description: token.description };
-    if (token.accessorId !== "" && token.accessorId !== call.name) throw badRequest("Token Accessor ID in URL and payload do not match");
-    return { kind: "token", isNew: false, token: { ...token, accessorId: call.name } };
-  }),
+  writeRoute(
+    {
+      method: "PUT",
+      path: "/v1/acl/token/*id",
+      about: "Update or clone a token",
+      parameters: [ID],
+    },
+    tokenCodec,
+    (token, call) => {
+      if (isClone(call))
+        return {
+          kind: "token-clone",
+          accessorId: call.name.slice(0, -CLONE.length),
+          description: token.description,
+        };
+      if (token.accessorId !== "" && token.accessorId !== call.name)
+        throw badRequest("Token Accessor ID in URL and payload do not match");
+      return { kind: "token", isNew: false, token: { ...token, accessorId: call.name } };
+    },
+  ),
   deleteRoute("/v1/acl/token/*id", "Delete a token", "aclTokens", "token ID"),
 ];
 

@@ -18,10 +18,12 @@ export class CachedFile<T> {
 
   read(): T {
     const now = performance.now();
-    if (this.#value !== undefined && now - this.#checkedAt < NAME_FILES_CHECK_MS) return this.#value.parsed;
+    if (this.#value !== undefined && now - this.#checkedAt < NAME_FILES_CHECK_MS)
+      return this.#value.parsed;
     this.#checkedAt = now;
     const version = this.#version();
-    if (this.#value?.version !== version) this.#value = { parsed: this.#parse(this.#text()), version };
+    if (this.#value?.version !== version)
+      this.#value = { parsed: this.#parse(this.#text()), version };
     return this.#value.parsed;
   }
 

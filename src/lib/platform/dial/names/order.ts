@@ -24,8 +24,15 @@ function classifyAddress(address: string): Kind {
  * Sorts addresses by precedence, preferring the address classes that this host has itself (RFC
  * 6724, section 6, rules 1, 5 and 6).
  */
-export function sortByPreference(addresses: readonly string[], own: () => readonly string[] = listLocalAddresses): readonly string[] {
-  if (!addresses.some((address) => isIPv6(address)) || addresses.every((address) => isIPv6(address))) return addresses;
+export function sortByPreference(
+  addresses: readonly string[],
+  own: () => readonly string[] = listLocalAddresses,
+): readonly string[] {
+  if (
+    !addresses.some((address) => isIPv6(address)) ||
+    addresses.every((address) => isIPv6(address))
+  )
+    return addresses;
   const localKinds = new Set(own().map(classifyAddress));
   const rank = (address: string): number => {
     const kind = classifyAddress(address);
@@ -35,5 +42,7 @@ export function sortByPreference(addresses: readonly string[], own: () => readon
 }
 
 function listLocalAddresses(): readonly string[] {
-  return Object.values(networkInterfaces()).flatMap((found) => (found ?? []).map(({ address }) => address));
+  return Object.values(networkInterfaces()).flatMap((found) =>
+    (found ?? []).map(({ address }) => address),
+  );
 }

@@ -26,17 +26,28 @@ export function parseResolvConf(text: string, hostName: string): ResolvConf {
       .replace(/[#;].*/, "")
       .split(/\s+/)
       .filter(Boolean);
-    if (key === "nameserver" && values[0] !== undefined && isIP(values[0]) !== 0) servers.push(values[0]);
+    if (key === "nameserver" && values[0] !== undefined && isIP(values[0]) !== 0)
+      servers.push(values[0]);
     else if (key === "domain") search = values.slice(0, 1);
     else if (key === "search") search = values;
-    else if (key === "options") for (const [name = "", value] of values.map((each) => each.split(":"))) options.set(name, Number(value));
+    else if (key === "options")
+      for (const [name = "", value] of values.map((each) => each.split(":")))
+        options.set(name, Number(value));
   }
-  const option = (name: string, fallback: number, [min, max]: readonly [number, number]): number => {
+  const option = (
+    name: string,
+    fallback: number,
+    [min, max]: readonly [number, number],
+  ): number => {
     const value = options.get(name);
-    return value === undefined || !Number.isInteger(value) ? fallback : Math.min(max, Math.max(min, value));
+    return value === undefined || !Number.isInteger(value)
+      ? fallback
+      : Math.min(max, Math.max(min, value));
   };
   return {
-    servers: (servers.length === 0 ? ["127.0.0.1", "::1"] : servers.slice(0, NAME_SERVERS_MAX)).map((server) => formatAddress(server, 53)),
+    servers: (servers.length === 0 ? ["127.0.0.1", "::1"] : servers.slice(0, NAME_SERVERS_MAX)).map(
+      (server) => formatAddress(server, 53),
+    ),
     search: search
       .map((domain) => domain.replace(/\.$/, ""))
       .filter(Boolean)
@@ -48,7 +59,10 @@ export function parseResolvConf(text: string, hostName: string): ResolvConf {
 }
 
 /** Returns the names to query, in order, after applying the search domains. */
-export function expandSearchNames(name: string, { search, ndots }: Pick<ResolvConf, "search" | "ndots">): readonly string[] {
+export function expandSearchNames(
+  name: string,
+  { search, ndots }: Pick<ResolvConf, "search" | "ndots">,
+): readonly string[] {
   if (name.endsWith(".")) return [name];
   const within = search.map((domain) => `${name}.${domain}`);
   return name.split(".").length > ndots ? [name, ...within] : [...within, name];

@@ -2,8 +2,8 @@ import { lookup as askSystem, Resolver } from "node:dns/promises";
 import { isIP } from "node:net";
 import { hostname } from "node:os";
 import { domainToASCII } from "node:url";
-import { type HostsFile, parseHosts } from "./hosts-file.ts";
 import { CachedFile } from "./cached-file.ts";
+import { type HostsFile, parseHosts } from "./hosts-file.ts";
 import { LookupError } from "./lookup-error.ts";
 import { sortByPreference } from "./order.ts";
 import { expandSearchNames, parseResolvConf, type ResolvConf } from "./resolv-conf.ts";
@@ -37,19 +37,25 @@ export class HostResolver {
     const bare = name.replace(/\.$/, "");
     const listed = this.#sources.hosts().get(bare);
     if (listed !== undefined) return sortByPreference(listed);
-    if (bare === "localhost" || bare.endsWith(".localhost")) return sortByPreference(["127.0.0.1", "::1"]); // RFC 6761, section 6.3
+    if (bare === "localhost" || bare.endsWith(".localhost"))
+      return sortByPreference(["127.0.0.1", "::1"]); // RFC 6761, section 6.3
     if (domainToASCII(bare) === "") throw new LookupError("unknown", host);
     try {
       return sortByPreference(await this.#queryDns(host, name, signal));
     } catch (error) {
-      if (!(error instanceof LookupError) || error.code !== "ENOTFOUND" || signal?.aborted === true) throw error;
+      if (!(error instanceof LookupError) || error.code !== "ENOTFOUND" || signal?.aborted === true)
+        throw error;
       const found = await this.#sources.elsewhere(host);
       if (found.length === 0) throw error;
       return found;
     }
   }
 
-  async #queryDns(host: string, name: string, signal: AbortSignal | undefined): Promise<readonly string[]> {
+  async #queryDns(
+    host: string,
+    name: string,
+    signal: AbortSignal | undefined,
+  ): Promise<readonly string[]> {
     const conf = this.#sources.resolvConf();
     const resolver = new Resolver({ timeout: conf.timeoutMs, tries: conf.attempts });
     resolver.setServers(conf.servers);
@@ -58,11 +64,23 @@ export class HostResolver {
     let failure: LookupError | undefined;
     try {
       for (const candidate of expandSearchNames(name, conf)) {
-        const answers = await Promise.allSettled([resolver.resolve4(candidate), resolver.resolve6(candidate)]);
-        const found = answers.flatMap((answer) => (answer.status === "fulfilled" ? answer.value : []));
+        const answers = await Promise.allSettled([
+          resolver.resolve4(candidate),
+          resolver.resolve6(candidate),
+        ]);
+        const found = answers.flatMap((answer) =>
+          answer.status === "fulfilled" ? answer.value : [],
+        );
         if (found.length > 0) return found;
-        const reasons = answers.flatMap((answer): unknown[] => (answer.status === "rejected" ? [answer.reason] : []));
-        const lookupError = new LookupError(classifyErrors(reasons), host, conf.servers[0], reasons[0]);
+        const reasons = answers.flatMap((answer): unknown[] =>
+          answer.status === "rejected" ? [answer.reason] : [],
+        );
+        const lookupError = new LookupError(
+          classifyErrors(reasons),
+          host,
+          conf.servers[0],
+          reasons[0],
+        );
         if (failure === undefined || lookupError.code !== "ENOTFOUND") failure = lookupError;
         if (signal?.aborted === true) break;
       }
@@ -75,9 +93,13 @@ export class HostResolver {
 
 /** Classifies the combined c-ares errors of the A and AAAA queries. */
 function classifyErrors(reasons: readonly unknown[]): "unknown" | "refused" | "late" {
-  const codes = reasons.map((reason) => (reason instanceof Error && "code" in reason ? reason.code : ""));
+  const codes = reasons.map((reason) =>
+    reason instanceof Error && "code" in reason ? reason.code : "",
+  );
   if (codes.some((code) => code === "ETIMEOUT" || code === "ECANCELLED")) return "late";
-  return codes.every((code) => code === "ENOTFOUND" || code === "ENODATA" || code === "EBADNAME") ? "unknown" : "refused";
+  return codes.every((code) => code === "ENOTFOUND" || code === "ENODATA" || code === "EBADNAME")
+    ? "unknown"
+    : "refused";
 }
 
 const hosts = new CachedFile("/etc/hosts", parseHosts);
@@ -85,7 +107,9 @@ const resolvConf = new CachedFile("/etc/resolv.conf", (text) => parseResolvConf(
 /** Whether nsswitch.conf(5) lists sources other than files and DNS, such as mDNS. */
 const hasOtherSources = new CachedFile("/etc/nsswitch.conf", (text) => {
   const [, sources = ""] = /^\s*hosts:([^#\n]*)/m.exec(text) ?? [];
-  return sources.split(/\s+/).some((source) => /^\w/.test(source) && !["files", "dns", "resolve"].includes(source));
+  return sources
+    .split(/\s+/)
+    .some((source) => /^\w/.test(source) && !["files", "dns", "resolve"].includes(source));
 });
 
 let lastLookup: Promise<unknown> = Promise.resolve();
@@ -108,4 +132,8 @@ function elsewhere(host: string): Promise<readonly string[]> {
 }
 
 /** The resolver that uses this host's configuration. */
-export const systemResolver: HostResolver = new HostResolver({ hosts: () => hosts.read(), resolvConf: () => resolvConf.read(), elsewhere });
+export const systemResolver: HostResolver = new HostResolver({
+  hosts: () => hosts.read(),
+  resolvConf: () => resolvConf.read(),
+  elsewhere,
+});

@@ -1,20 +1,44 @@
-const detail = [[/(Policy decoding failed: |Role decoding failed: |Request decode failed: ).*/s, "$1<detail>"]];
-const parse = [[/(Failed to parse ACL rules: |Invalid Policy: |failed to parse ACL rules: ).*/s, "$1<detail>"]];
+const detail = [
+  [/(Policy decoding failed: |Role decoding failed: |Request decode failed: ).*/s, "$1<detail>"],
+];
+const parse = [
+  [/(Failed to parse ACL rules: |Invalid Policy: |failed to parse ACL rules: ).*/s, "$1<detail>"],
+];
 const nope = "d9e0f1a2-1111-2222-3333-444455556666";
 export default {
   title: "ACL: policies and roles",
   on: "acl",
-  cleanup: ["DELETE /v1/acl/policy/${u}", "DELETE /v1/acl/policy/${a}", "DELETE /v1/acl/policy/${b}", "DELETE /v1/acl/role/${r}"],
+  cleanup: [
+    "DELETE /v1/acl/policy/${u}",
+    "DELETE /v1/acl/policy/${a}",
+    "DELETE /v1/acl/policy/${b}",
+    "DELETE /v1/acl/role/${r}",
+  ],
   steps: [
     {
       do: "PUT /v1/acl/policy",
-      body: { Name: "${p}-a", Description: "d", Rules: 'node_prefix "" { policy = "read" }', Datacenters: ["dc1"] },
+      body: {
+        Name: "${p}-a",
+        Description: "d",
+        Rules: 'node_prefix "" { policy = "read" }',
+        Datacenters: ["dc1"],
+      },
       capture: { a: "body.ID" },
     },
     { do: "GET /v1/acl/policy/${a}" },
     { do: "GET /v1/acl/policy/name/${p}-a" },
-    { do: "GET /v1/acl/policies", mine: true, unordered: true, idx: "any", note: "no rules in the list" },
-    { do: "PUT /v1/acl/policy/${a}", body: { Name: "${p}-a2", Rules: 'key "x" { policy = "write" }' }, note: "rename and change" },
+    {
+      do: "GET /v1/acl/policies",
+      mine: true,
+      unordered: true,
+      idx: "any",
+      note: "no rules in the list",
+    },
+    {
+      do: "PUT /v1/acl/policy/${a}",
+      body: { Name: "${p}-a2", Rules: 'key "x" { policy = "write" }' },
+      note: "rename and change",
+    },
     { do: "GET /v1/acl/policy/${a}" },
     { do: "GET /v1/acl/policy/name/${p}-a" },
     { do: "PUT /v1/acl/policy", body: { Name: "${p}-a2" }, note: "the name is taken" },
@@ -28,18 +52,37 @@ export default {
     { do: "PUT /v1/acl/policy", body: { Name: "bad name!" } },
     { do: "PUT /v1/acl/policy", body: { Name: "x".repeat(129) } },
     { do: "PUT /v1/acl/policy", body: { Name: "${p}-x", ID: nope } },
-    { do: "PUT /v1/acl/policy", body: { Name: "${p}-x", Rules: 'key "a" {' }, replace: parse, note: "broken HCL" },
-    { do: "PUT /v1/acl/policy", body: { Name: "${p}-x", Rules: 'key "a" { policy = "maybe" }' }, note: "an unknown policy word" },
+    {
+      do: "PUT /v1/acl/policy",
+      body: { Name: "${p}-x", Rules: 'key "a" {' },
+      replace: parse,
+      note: "broken HCL",
+    },
+    {
+      do: "PUT /v1/acl/policy",
+      body: { Name: "${p}-x", Rules: 'key "a" { policy = "maybe" }' },
+      note: "an unknown policy word",
+    },
     {
       do: "PUT /v1/acl/policy",
       body: { Name: "${p}-x0", Rules: 'keys "a" { policy = "read" }' },
       note: "an unknown resource is let pass",
       capture: { u: "body.ID" },
     },
-    { do: "PUT /v1/acl/policy", body: { Name: "${p}-x1", Rules: 'service "a" { policy = "list" }' } },
+    {
+      do: "PUT /v1/acl/policy",
+      body: { Name: "${p}-x1", Rules: 'service "a" { policy = "list" }' },
+    },
     { do: "PUT /v1/acl/policy", body: { Name: "${p}-x2", Rules: 'operator = "list"' } },
     { do: "PUT /v1/acl/policy", body: { Name: "${p}-x3", Rules: 'agent "a" { policy = "list" }' } },
-    { do: "PUT /v1/acl/policy", body: { Name: "${p}-x4", Rules: 'key "a" { policy = "write" sentinel { code = "x" enforcementlevel = "y" } }' }, loose: true },
+    {
+      do: "PUT /v1/acl/policy",
+      body: {
+        Name: "${p}-x4",
+        Rules: 'key "a" { policy = "write" sentinel { code = "x" enforcementlevel = "y" } }',
+      },
+      loose: true,
+    },
     { do: "PUT /v1/acl/policy", body: "nonsense", replace: detail },
     { do: "PUT /v1/acl/policy", note: "no body" },
     { do: `GET /v1/acl/policy/${nope}` },
@@ -53,7 +96,11 @@ export default {
       body: { Name: "global-management", Rules: 'operator = "read"' },
       note: "its rules cannot be changed",
     },
-    { do: "GET /v1/acl/policy/00000000-0000-0000-0000-000000000001", idx: "any", mask: ["CreateIndex", "ModifyIndex"] },
+    {
+      do: "GET /v1/acl/policy/00000000-0000-0000-0000-000000000001",
+      idx: "any",
+      mask: ["CreateIndex", "ModifyIndex"],
+    },
     { do: "POST /v1/acl/policy" },
     { do: "PUT /v1/acl/policies" },
     {

@@ -11,15 +11,25 @@ const is = (id, status, note, more = {}) => ({
   },
   ...more,
 });
-// Node ${p}-ext is left in the catalog: Consul 1.8.7 ends with a nil pointer when a node with an alias check on it is removed.
+// Node ${p}-ext is left in the catalog: Consul 1.8.7 ends with a nil pointer when a node with an
+// alias check on it is removed.
 export default {
   title: "Agent: alias checks",
   cleanup: ["alias", "ttl", "node", "of-node", "late"]
     .map((s) => `PUT /v1/agent/check/deregister/\${p}-${s}`)
-    .concat("PUT /v1/agent/service/deregister/${p}-svc", "PUT /v1/agent/service/deregister/${p}-front", "PUT /v1/agent/service/deregister/${p}-later", {
-      do: "PUT /v1/catalog/register",
-      body: { Node: "${p}-ext", Address: "10.4.9.9", Check: { CheckID: "x", Name: "x", Status: "passing" } },
-    }),
+    .concat(
+      "PUT /v1/agent/service/deregister/${p}-svc",
+      "PUT /v1/agent/service/deregister/${p}-front",
+      "PUT /v1/agent/service/deregister/${p}-later",
+      {
+        do: "PUT /v1/catalog/register",
+        body: {
+          Node: "${p}-ext",
+          Address: "10.4.9.9",
+          Check: { CheckID: "x", Name: "x", Status: "passing" },
+        },
+      },
+    ),
   steps: [
     { do: "PUT /v1/agent/service/register", body: { Name: "${p}-svc", Port: 1 } },
     { do: "PUT /v1/agent/service/register", body: { Name: "${p}-front", Port: 2 } },
@@ -34,10 +44,24 @@ export default {
     is("alias", "passing", "all is well", { out: "All" }),
     { do: "PUT /v1/agent/check/deregister/${p}-ttl" },
     is("alias", "passing", "a service without checks is passing", { out: "No checks" }),
-    { do: "PUT /v1/catalog/register", body: { Node: "${p}-ext", Address: "10.4.9.9", Check: { CheckID: "x", Name: "x", Status: "warning" } } },
+    {
+      do: "PUT /v1/catalog/register",
+      body: {
+        Node: "${p}-ext",
+        Address: "10.4.9.9",
+        Check: { CheckID: "x", Name: "x", Status: "warning" },
+      },
+    },
     reg({ ID: "${p}-of-node", Name: "on", ServiceID: "${p}-front", AliasNode: "${p}-ext" }),
     is("of-node", "warning", "alias of another node"),
-    { do: "PUT /v1/catalog/register", body: { Node: "${p}-ext", Address: "10.4.9.9", Check: { CheckID: "x", Name: "x", Status: "critical", Output: "bad" } } },
+    {
+      do: "PUT /v1/catalog/register",
+      body: {
+        Node: "${p}-ext",
+        Address: "10.4.9.9",
+        Check: { CheckID: "x", Name: "x", Status: "critical", Output: "bad" },
+      },
+    },
     is("of-node", "critical", "it follows", { out: "bad" }),
   ],
 };

@@ -15,9 +15,17 @@ const is = (id, status, note, more = {}) => ({
 const gone = [[/(dial tcp|Get ).*/s, "<network error>"]];
 export default {
   title: "Agent: HTTP and TCP checks",
-  cleanup: ["http", "http404", "refused", "tcp", "tcpbad", "post", "thr"].map((s) => `PUT /v1/agent/check/deregister/\${p}-${s}`),
+  cleanup: ["http", "http404", "refused", "tcp", "tcpbad", "post", "thr"].map(
+    (s) => `PUT /v1/agent/check/deregister/\${p}-${s}`,
+  ),
   steps: [
-    reg({ ID: "${p}-http", Name: "h", HTTP: "http://${http}/v1/status/leader", Interval: "1s", Timeout: "1s" }),
+    reg({
+      ID: "${p}-http",
+      Name: "h",
+      HTTP: "http://${http}/v1/status/leader",
+      Interval: "1s",
+      Timeout: "1s",
+    }),
     is("http", "passing", "HTTP: 2xx is passing; the output holds status and body", { out: "OK" }),
     reg({ ID: "${p}-http404", Name: "h4", HTTP: "http://${http}/v1/kv/${p}/none", Interval: "1s" }),
     is("http404", "critical", "HTTP: 404 is critical", { out: "404" }),
@@ -32,14 +40,27 @@ export default {
     }),
     is("post", "passing", "method and body", { out: "OK" }),
     { do: "GET /v1/kv/${p}/by-check?raw", until: (r) => r.status === 200 },
-    reg({ ID: "${p}-refused", Name: "hr", HTTP: "http://${addr}:9/", Interval: "1s", Timeout: "500ms" }),
+    reg({
+      ID: "${p}-refused",
+      Name: "hr",
+      HTTP: "http://${addr}:9/",
+      Interval: "1s",
+      Timeout: "500ms",
+    }),
     is("refused", "critical", "HTTP: nobody listens", { out: "refused", replace: gone }),
     reg({ ID: "${p}-tcp", Name: "t", TCP: "${http}", Interval: "1s" }),
     is("tcp", "passing", "TCP", { out: "Success" }),
     reg({ ID: "${p}-tcpbad", Name: "tb", TCP: "${addr}:9", Interval: "1s" }),
     is("tcpbad", "critical", "TCP: nobody listens", { out: "refused", replace: gone }),
     reg(
-      { ID: "${p}-thr", Name: "th", TCP: "${addr}:9", Interval: "1s", Status: "passing", FailuresBeforeCritical: 2 },
+      {
+        ID: "${p}-thr",
+        Name: "th",
+        TCP: "${addr}:9",
+        Interval: "1s",
+        Status: "passing",
+        FailuresBeforeCritical: 2,
+      },
       "it takes more than two failures to turn critical",
     ),
     is("thr", "critical", "and then it does", { out: "refused", replace: gone, time: [0, 9000] }),

@@ -1,4 +1,9 @@
-const reg = (body, note, more = {}) => ({ do: "PUT /v1/agent/check/register", body, note, ...more });
+const reg = (body, note, more = {}) => ({
+  do: "PUT /v1/agent/check/register",
+  body,
+  note,
+  ...more,
+});
 const get = (note) => ({ do: "GET /v1/agent/checks", mine: true, note });
 const cat = (status, out) => ({
   do: "GET /v1/health/node/${node}",
@@ -20,7 +25,10 @@ export default {
     "PUT /v1/agent/service/deregister/${p}-svc",
   ],
   steps: [
-    reg({ ID: "${p}-ttl", Name: "a ttl check", TTL: "60s", Notes: "for the test" }, "critical until the first report"),
+    reg(
+      { ID: "${p}-ttl", Name: "a ttl check", TTL: "60s", Notes: "for the test" },
+      "critical until the first report",
+    ),
     get(),
     cat("critical", ""),
     { do: "PUT /v1/agent/check/pass/${p}-ttl" },
@@ -38,7 +46,11 @@ export default {
     { do: "PUT /v1/agent/check/update/${p}-ttl", body: { Status: "" } },
     { do: "PUT /v1/agent/check/update/${p}-ttl", body: {} },
     { do: "PUT /v1/agent/check/update/${p}-ttl", note: "no body" },
-    { do: "PUT /v1/agent/check/update/${p}-ttl", body: { Status: "passing", Output: "x".repeat(5000) }, note: "output longer than the limit of 4096" },
+    {
+      do: "PUT /v1/agent/check/update/${p}-ttl",
+      body: { Status: "passing", Output: "x".repeat(5000) },
+      note: "output longer than the limit of 4096",
+    },
     get("it is cut, with a note"),
     { do: "PUT /v1/agent/check/pass/${p}-nope", note: "an unknown check" },
     { do: "PUT /v1/agent/check/warn/${p}-nope" },
@@ -47,15 +59,28 @@ export default {
     { do: "PUT /v1/agent/check/pass/" },
     { do: "GET /v1/agent/check/pass/${p}-ttl" },
     { do: "POST /v1/agent/check/pass/${p}-ttl" },
-    reg({ Name: "${p}-named", TTL: "60s", Status: "passing" }, "no ID: the name is the ID; an initial status"),
+    reg(
+      { Name: "${p}-named", TTL: "60s", Status: "passing" },
+      "no ID: the name is the ID; an initial status",
+    ),
     get(),
     reg({ ID: "${p}-ttl", Name: "renamed", TTL: "60s" }, "registered anew"),
     get("its status is kept"),
     { do: "PUT /v1/agent/service/register", body: { Name: "${p}-svc", Port: 1, Tags: ["t1"] } },
-    reg({ ID: "${p}-st", Name: "of a service", ServiceID: "${p}-svc", TTL: "60s", Status: "passing" }),
+    reg({
+      ID: "${p}-st",
+      Name: "of a service",
+      ServiceID: "${p}-svc",
+      TTL: "60s",
+      Status: "passing",
+    }),
     get("service fields are filled in"),
     { do: "GET /v1/agent/checks", q: { filter: 'ServiceID == "${p}-svc"' }, mine: true },
-    { do: "GET /v1/agent/checks", q: { filter: "Name == renamed and Status == passing" }, mine: true },
+    {
+      do: "GET /v1/agent/checks",
+      q: { filter: "Name == renamed and Status == passing" },
+      mine: true,
+    },
     { do: "GET /v1/agent/checks", q: { filter: "Bogus == 1" } },
     reg({ ID: "${p}-short", Name: "short", TTL: "1s" }),
     { do: "PUT /v1/agent/check/pass/${p}-short?note=alive" },

@@ -1,8 +1,15 @@
 const detail = [[/(Request decode failed: ).*/s, "$1<detail>"]];
-const reg = (body, note, more = {}) => ({ do: "PUT /v1/agent/service/register", body, note, ...more });
+const reg = (body, note, more = {}) => ({
+  do: "PUT /v1/agent/service/register",
+  body,
+  note,
+  ...more,
+});
 export default {
   title: "Agent: service definitions that are refused, and bad requests",
-  cleanup: ["s", "dot.name", "a b", "under_score", "x"].map((s) => `PUT /v1/agent/service/deregister/\${p}-${encodeURIComponent(s)}`),
+  cleanup: ["s", "dot.name", "a b", "under_score", "x"].map(
+    (s) => `PUT /v1/agent/service/deregister/\${p}-${encodeURIComponent(s)}`,
+  ),
   steps: [
     { do: "GET /v1/agent/service/register", note: "not a service named register" },
     { do: "POST /v1/agent/service/register", body: {} },
@@ -25,27 +32,63 @@ export default {
     reg({ Name: "${p}-s", Meta: { "consul-x": "x" } }, "a reserved meta key"),
     reg({ Name: "${p}-s", Meta: { k: "x".repeat(513) } }, "a meta value of 513 characters"),
     reg({ Name: "${p}-s", Meta: { ["k".repeat(129)]: "x" } }, "a meta key of 129 characters"),
-    reg({ Name: "${p}-s", Meta: Object.fromEntries(Array.from({ length: 65 }, (_, i) => [`k${i}`, "x"])) }, "65 meta keys"),
+    reg(
+      {
+        Name: "${p}-s",
+        Meta: Object.fromEntries(Array.from({ length: 65 }, (_, i) => [`k${i}`, "x"])),
+      },
+      "65 meta keys",
+    ),
     reg({ Name: "${p}-s", Weights: { Passing: 0, Warning: 1 } }, "weight 0"),
     reg({ Name: "${p}-s", Weights: { Passing: 65536, Warning: 1 } }, "a weight too large"),
     reg({ Name: "${p}-s", Weights: { Passing: 1, Warning: -1 } }, "a negative weight"),
     reg({ Name: "${p}-s", Kind: "nonsense" }, "an unknown kind is let pass"),
     reg({ Name: "${p}-s", Kind: "connect-proxy" }, "a proxy without destination"),
-    reg({ Name: "${p}-s", Kind: "connect-proxy", Proxy: { DestinationServiceName: "x" } }, "a proxy without a port"),
     reg(
-      { Name: "${p}-s", Kind: "connect-proxy", Port: 1, Proxy: { DestinationServiceName: "x", Upstreams: [{ LocalBindPort: 1 }] } },
+      { Name: "${p}-s", Kind: "connect-proxy", Proxy: { DestinationServiceName: "x" } },
+      "a proxy without a port",
+    ),
+    reg(
+      {
+        Name: "${p}-s",
+        Kind: "connect-proxy",
+        Port: 1,
+        Proxy: { DestinationServiceName: "x", Upstreams: [{ LocalBindPort: 1 }] },
+      },
       "an upstream without a name",
     ),
     reg(
-      { Name: "${p}-s", Kind: "connect-proxy", Port: 1, Proxy: { DestinationServiceName: "x", Upstreams: [{ DestinationName: "d" }] } },
+      {
+        Name: "${p}-s",
+        Kind: "connect-proxy",
+        Port: 1,
+        Proxy: { DestinationServiceName: "x", Upstreams: [{ DestinationName: "d" }] },
+      },
       "an upstream without a port",
     ),
-    reg({ Name: "${p}-s", Kind: "connect-proxy", Port: 1, Connect: { Native: true }, Proxy: { DestinationServiceName: "x" } }, "a proxy that is native"),
-    reg({ Name: "${p}-s", Kind: "mesh-gateway", Proxy: { DestinationServiceName: "x" } }, "a gateway with a destination"),
+    reg(
+      {
+        Name: "${p}-s",
+        Kind: "connect-proxy",
+        Port: 1,
+        Connect: { Native: true },
+        Proxy: { DestinationServiceName: "x" },
+      },
+      "a proxy that is native",
+    ),
+    reg(
+      { Name: "${p}-s", Kind: "mesh-gateway", Proxy: { DestinationServiceName: "x" } },
+      "a gateway with a destination",
+    ),
     reg({ Name: "${p}-s", Check: {} }, "an empty check is let pass"),
     reg({ Name: "${p}-s", Check: { HTTP: "http://localhost:1" } }, "a check without interval"),
-    reg({ Name: "${p}-s", Check: { TCP: "localhost:1", Interval: "abc" } }, "a bad interval", { replace: detail }),
-    reg({ Name: "${p}-s", Check: { TTL: "60s", HTTP: "http://localhost:1", Interval: "10s" } }, "TTL and interval together"),
+    reg({ Name: "${p}-s", Check: { TCP: "localhost:1", Interval: "abc" } }, "a bad interval", {
+      replace: detail,
+    }),
+    reg(
+      { Name: "${p}-s", Check: { TTL: "60s", HTTP: "http://localhost:1", Interval: "10s" } },
+      "TTL and interval together",
+    ),
     reg({ Name: "${p}-s", Check: { Args: ["true"], Interval: "10s" } }, "scripts are off"),
     reg({ Name: "${p}-s", Check: { TTL: "60s", Status: "fine" } }, "an unknown status"),
     reg({ Name: "${p}-s", Check: { TTL: "60s" }, Checks: [{}] }, "one good, one empty"),
@@ -61,6 +104,12 @@ export default {
     { do: "GET /v1/agent/service/", note: "no ID" },
     { do: "PUT /v1/agent/service/deregister/${p}-nope" },
     { do: "PUT /v1/agent/service/deregister/", note: "no ID" },
-    { do: "GET /v1/agent/services?index=5&wait=1s", mine: true, pick: [], time: [0, 900], note: "no blocking here" },
+    {
+      do: "GET /v1/agent/services?index=5&wait=1s",
+      mine: true,
+      pick: [],
+      time: [0, 900],
+      note: "no blocking here",
+    },
   ],
 };

@@ -1,11 +1,33 @@
-const reg = (body, note, more = {}) => ({ do: "PUT /v1/agent/service/register", body, note, ...more });
+const reg = (body, note, more = {}) => ({
+  do: "PUT /v1/agent/service/register",
+  body,
+  note,
+  ...more,
+});
 const list = (note, more = {}) => ({ do: "GET /v1/agent/services", mine: true, note, ...more });
-const inCatalog = (id, n) => ({ do: `GET /v1/catalog/service/\${p}-${id}`, until: (r) => r.json.length === n, idx: "any", note: "the catalog follows" });
+const inCatalog = (id, n) => ({
+  do: `GET /v1/catalog/service/\${p}-${id}`,
+  until: (r) => r.json.length === n,
+  idx: "any",
+  note: "the catalog follows",
+});
 export default {
   title: "Agent: services",
-  cleanup: ["web", "web2", "full", "snake", "native", "proxy", "mesh", "term", "ing", "side", "side-sidecar-proxy", "hc", "lots"].map(
-    (s) => `PUT /v1/agent/service/deregister/\${p}-${s}`,
-  ),
+  cleanup: [
+    "web",
+    "web2",
+    "full",
+    "snake",
+    "native",
+    "proxy",
+    "mesh",
+    "term",
+    "ing",
+    "side",
+    "side-sidecar-proxy",
+    "hc",
+    "lots",
+  ].map((s) => `PUT /v1/agent/service/deregister/\${p}-${s}`),
   steps: [
     reg({ Name: "${p}-web" }, "only a name"),
     list("the ID is the name"),
@@ -24,16 +46,27 @@ export default {
         Meta: { k: "v", "k-2": "" },
         EnableTagOverride: true,
         Weights: { Passing: 5, Warning: 0 },
-        TaggedAddresses: { lan: { Address: "10.4.0.1", Port: 443 }, wan: { address: "198.18.4.1", port: 444 } },
+        TaggedAddresses: {
+          lan: { Address: "10.4.0.1", Port: 443 },
+          wan: { address: "198.18.4.1", port: 444 },
+        },
       },
       "all fields",
     ),
     { do: "GET /v1/agent/service/${p}-full" },
     inCatalog("full", 1),
-    reg({ ID: "${p}-full", Name: "${p}-full", Port: 80 }, "registered anew: it is replaced as a whole"),
+    reg(
+      { ID: "${p}-full", Name: "${p}-full", Port: 80 },
+      "registered anew: it is replaced as a whole",
+    ),
     { do: "GET /v1/agent/service/${p}-full" },
     reg(
-      { id: "${p}-snake", name: "${p}-snake", enable_tag_override: true, tagged_addresses: { lan: { address: "10.4.0.2", port: 1 } } },
+      {
+        id: "${p}-snake",
+        name: "${p}-snake",
+        enable_tag_override: true,
+        tagged_addresses: { lan: { address: "10.4.0.2", port: 1 } },
+      },
       "snake_case names are taken as well",
     ),
     { do: "GET /v1/agent/service/${p}-snake" },
@@ -43,7 +76,11 @@ export default {
       Name: "${p}-proxy",
       Kind: "connect-proxy",
       Port: 21000,
-      Proxy: { DestinationServiceName: "${p}-web", LocalServicePort: 9999, Upstreams: [{ DestinationName: "db", LocalBindPort: 9191 }] },
+      Proxy: {
+        DestinationServiceName: "${p}-web",
+        LocalServicePort: 9999,
+        Upstreams: [{ DestinationName: "db", LocalBindPort: 9191 }],
+      },
     }),
     { do: "GET /v1/agent/service/${p}-proxy" },
     reg({ Name: "${p}-mesh", Kind: "mesh-gateway", Port: 8443, Address: "10.4.0.3" }),
@@ -52,7 +89,10 @@ export default {
     list("every kind", { q: { filter: 'Kind != ""' }, pick: undefined }),
     list(undefined, { q: { filter: 'Port == 443 or Service == "${p}-web"' } }),
     list("bad filter", { q: { filter: "Nope == 1" }, mine: false }),
-    reg({ Name: "${p}-side", Port: 7000, Connect: { SidecarService: {} } }, "a sidecar is registered along with it"),
+    reg(
+      { Name: "${p}-side", Port: 7000, Connect: { SidecarService: {} } },
+      "a sidecar is registered along with it",
+    ),
     { do: "GET /v1/agent/service/${p}-side-sidecar-proxy", mask: ["Port"] },
     {
       do: "GET /v1/agent/checks",
@@ -76,8 +116,15 @@ export default {
       "checks in the definition",
     ),
     { do: "GET /v1/agent/checks", mine: true, note: "generated IDs: service:<id>:<n>" },
-    { do: "GET /v1/health/service/${p}-hc", until: (r) => r.json.length === 1 && r.json[0].Checks.length === 4, idx: "any" },
-    reg({ Name: "${p}-hc", Port: 1, Check: { TTL: "60s" } }, "again with one check: the others stay"),
+    {
+      do: "GET /v1/health/service/${p}-hc",
+      until: (r) => r.json.length === 1 && r.json[0].Checks.length === 4,
+      idx: "any",
+    },
+    reg(
+      { Name: "${p}-hc", Port: 1, Check: { TTL: "60s" } },
+      "again with one check: the others stay",
+    ),
     { do: "GET /v1/agent/checks", mine: true },
     {
       do: "PUT /v1/agent/service/register?replace-existing-checks",

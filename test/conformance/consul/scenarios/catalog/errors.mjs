@@ -1,9 +1,17 @@
 const detail = [[/(Request decode failed: ).*/s, "$1<detail>"]];
 const reg = (body, note, more = {}) => ({ do: "PUT /v1/catalog/register", body, note, ...more });
-const dereg = (body, note, more = {}) => ({ do: "PUT /v1/catalog/deregister", body, note, ...more });
+const dereg = (body, note, more = {}) => ({
+  do: "PUT /v1/catalog/deregister",
+  body,
+  note,
+  ...more,
+});
 export default {
   title: "Catalog: bad requests",
-  cleanup: ["-a", "-b", "-c", "-d"].map((n) => ({ do: "PUT /v1/catalog/deregister", body: { Node: `\${p}${n}` } })),
+  cleanup: ["-a", "-b", "-c", "-d"].map((n) => ({
+    do: "PUT /v1/catalog/deregister",
+    body: { Node: `\${p}${n}` },
+  })),
   steps: [
     { do: "GET /v1/catalog/register" },
     { do: "POST /v1/catalog/register", body: {} },
@@ -24,22 +32,71 @@ export default {
     reg({ Node: "${p}-a", Address: "10.2.0.1", ID: "short" }, "an ID that is no UUID"),
     reg({ Node: "${p}-a", Address: "10.2.0.1", Datacenter: "nowhere" }),
     reg({ Node: "${p}-a", Address: "10.2.0.1", Service: {} }, "a service without a name"),
-    reg({ Node: "${p}-a", Address: "10.2.0.1", Service: { ID: "only-id" } }, "a service with an ID only"),
-    reg({ Node: "${p}-a", Address: "10.2.0.1", Check: { CheckID: "c", Name: "c", ServiceID: "nope", Status: "passing" } }, "a check of an unknown service"),
-    reg({ Node: "${p}-a", Address: "10.2.0.1", Check: { Status: "passing" } }, "a check with neither name nor ID"),
-    reg({ Node: "${p}-a", Address: "10.2.0.1", Check: { CheckID: "c", Node: "${p}-other", Name: "c", Status: "passing" } }, "a check that names another node"),
-    reg({ Node: "${p}-a", Address: "10.2.0.1", Check: { CheckID: "c", Name: "c", Status: "fine" } }, "a status that does not exist is taken"),
-    reg({ Node: "${p}-a", Address: "10.2.0.1", Service: { Service: "${p}-s", Port: "http" } }, "a port that is no number", { replace: detail }),
-    reg({ Node: "${p}-a", Address: "10.2.0.1", Service: { Service: "${p}-s", Weights: { Passing: -1, Warning: 1 } } }, "a negative weight"),
+    reg(
+      { Node: "${p}-a", Address: "10.2.0.1", Service: { ID: "only-id" } },
+      "a service with an ID only",
+    ),
+    reg(
+      {
+        Node: "${p}-a",
+        Address: "10.2.0.1",
+        Check: { CheckID: "c", Name: "c", ServiceID: "nope", Status: "passing" },
+      },
+      "a check of an unknown service",
+    ),
+    reg(
+      { Node: "${p}-a", Address: "10.2.0.1", Check: { Status: "passing" } },
+      "a check with neither name nor ID",
+    ),
+    reg(
+      {
+        Node: "${p}-a",
+        Address: "10.2.0.1",
+        Check: { CheckID: "c", Node: "${p}-other", Name: "c", Status: "passing" },
+      },
+      "a check that names another node",
+    ),
+    reg(
+      { Node: "${p}-a", Address: "10.2.0.1", Check: { CheckID: "c", Name: "c", Status: "fine" } },
+      "a status that does not exist is taken",
+    ),
+    reg(
+      { Node: "${p}-a", Address: "10.2.0.1", Service: { Service: "${p}-s", Port: "http" } },
+      "a port that is no number",
+      { replace: detail },
+    ),
+    reg(
+      {
+        Node: "${p}-a",
+        Address: "10.2.0.1",
+        Service: { Service: "${p}-s", Weights: { Passing: -1, Warning: 1 } },
+      },
+      "a negative weight",
+    ),
     reg({ Node: "${p}-a", Address: "10.2.0.1", Bogus: true }, "unknown fields are refused"),
     reg({ node: "${p}-b", address: "10.2.0.2" }, "lower-case names"),
-    { do: "GET /v1/catalog/nodes", mine: true, idx: "any", pick: ["Node", "Address"], note: "what of all this was kept" },
+    {
+      do: "GET /v1/catalog/nodes",
+      mine: true,
+      idx: "any",
+      pick: ["Node", "Address"],
+      note: "what of all this was kept",
+    },
     reg({ Node: "${p}-c", Address: "10.2.0.3", ID: "cccc1111-bbbb-2222-cccc-333344445555" }),
-    reg({ Node: "${p}-d", Address: "10.2.0.4", ID: "cccc1111-bbbb-2222-cccc-333344445555" }, "the ID of another node: taken as a new name of it"),
+    reg(
+      { Node: "${p}-d", Address: "10.2.0.4", ID: "cccc1111-bbbb-2222-cccc-333344445555" },
+      "the ID of another node: taken as a new name of it",
+    ),
     { do: "GET /v1/catalog/node/${p}-c", note: "the old name" },
     { do: "GET /v1/catalog/node/${p}-d", note: "the new name" },
-    reg({ Node: "${p}-d", Address: "10.2.0.4", ID: "cccc2222-bbbb-2222-cccc-333344445555" }, "another ID for a name that is taken"),
-    reg({ Node: "${node}", Address: "10.2.0.5", ID: "cccc3333-bbbb-2222-cccc-333344445555" }, "the name of a live agent with another ID"),
+    reg(
+      { Node: "${p}-d", Address: "10.2.0.4", ID: "cccc2222-bbbb-2222-cccc-333344445555" },
+      "another ID for a name that is taken",
+    ),
+    reg(
+      { Node: "${node}", Address: "10.2.0.5", ID: "cccc3333-bbbb-2222-cccc-333344445555" },
+      "the name of a live agent with another ID",
+    ),
     dereg({}, "empty"),
     dereg("nonsense", "not JSON", { replace: detail }),
     { do: "PUT /v1/catalog/deregister", note: "no body" },

@@ -2,7 +2,10 @@ const reg = (body, note, more = {}) => ({ do: "PUT /v1/catalog/register", body, 
 const id = "bbbb1111-bbbb-2222-cccc-333344445555";
 export default {
   title: "Catalog: register and what the lookups then say",
-  cleanup: ["-a", "-b", "-c", "-d", "-e"].map((n) => ({ do: "PUT /v1/catalog/deregister", body: { Node: `\${p}${n}` } })),
+  cleanup: ["-a", "-b", "-c", "-d", "-e"].map((n) => ({
+    do: "PUT /v1/catalog/deregister",
+    body: { Node: `\${p}${n}` },
+  })),
   steps: [
     reg({ Node: "${p}-a", Address: "10.2.0.1" }, "a node alone"),
     { do: "GET /v1/catalog/node/${p}-a" },
@@ -23,9 +26,15 @@ export default {
     { do: "GET /v1/catalog/node/${p}-a" },
     { do: `GET /v1/catalog/node/${id}`, note: "the node by its ID" },
     { do: "GET /v1/catalog/nodes", mine: true, idx: "any" },
-    reg({ Node: "${p}-a", Address: "10.2.0.3", Service: { Service: "${p}-web" } }, "a service, nothing but a name"),
+    reg(
+      { Node: "${p}-a", Address: "10.2.0.3", Service: { Service: "${p}-web" } },
+      "a service, nothing but a name",
+    ),
     { do: "GET /v1/catalog/service/${p}-web" },
-    { do: "GET /v1/catalog/node/${p}-a", note: "the node update came with it: ID, addresses and meta are gone" },
+    {
+      do: "GET /v1/catalog/node/${p}-a",
+      note: "the node update came with it: ID, addresses and meta are gone",
+    },
     reg(
       {
         Node: "${p}-a",
@@ -40,7 +49,10 @@ export default {
           Meta: { v: "1" },
           EnableTagOverride: true,
           Weights: { Passing: 10, Warning: 2 },
-          TaggedAddresses: { lan: { Address: "10.9.9.9", Port: 81 }, wan: { address: "198.18.0.9", port: 82 } },
+          TaggedAddresses: {
+            lan: { Address: "10.9.9.9", Port: 81 },
+            wan: { address: "198.18.0.9", port: 82 },
+          },
         },
       },
       "SkipNodeUpdate; all the fields of a service",
@@ -53,7 +65,14 @@ export default {
     { do: "GET /v1/catalog/node/${p}-a", note: "services as a map by ID" },
     { do: "GET /v1/catalog/node-services/${p}-a", note: "services as a list" },
     { do: "GET /v1/catalog/services", mine: true, unordered: "deep", idx: "any" },
-    reg({ Node: "${p}-b", Address: "10.2.0.4", Check: { CheckID: "c1", Name: "one", Status: "passing", Notes: "n", Output: "o" } }, "a node with a check"),
+    reg(
+      {
+        Node: "${p}-b",
+        Address: "10.2.0.4",
+        Check: { CheckID: "c1", Name: "one", Status: "passing", Notes: "n", Output: "o" },
+      },
+      "a node with a check",
+    ),
     { do: "GET /v1/health/node/${p}-b" },
     reg(
       {
@@ -68,22 +87,50 @@ export default {
       "several checks; one has no ID",
     ),
     { do: "GET /v1/health/node/${p}-b", note: "the check without an ID took its name as ID" },
-    reg({ Node: "${p}-b", Address: "10.2.0.4", Service: { ID: "s", Service: "${p}-db", Tags: ["y"] } }, "changed tags"),
-    { do: "GET /v1/health/node/${p}-b", note: "ServiceTags of the check are not updated with the service" },
-    reg({ Node: "${p}-b", Address: "10.2.0.4", Check: { CheckID: "c1", Name: "one", Status: "" } }, "an empty status becomes critical"),
+    reg(
+      {
+        Node: "${p}-b",
+        Address: "10.2.0.4",
+        Service: { ID: "s", Service: "${p}-db", Tags: ["y"] },
+      },
+      "changed tags",
+    ),
+    {
+      do: "GET /v1/health/node/${p}-b",
+      note: "ServiceTags of the check are not updated with the service",
+    },
+    reg(
+      { Node: "${p}-b", Address: "10.2.0.4", Check: { CheckID: "c1", Name: "one", Status: "" } },
+      "an empty status becomes critical",
+    ),
     { do: "GET /v1/health/node/${p}-b" },
-    reg({ Node: "${p}-c", Address: "10.2.0.5", Service: { Service: "${p}-native", Connect: { Native: true } } }),
+    reg({
+      Node: "${p}-c",
+      Address: "10.2.0.5",
+      Service: { Service: "${p}-native", Connect: { Native: true } },
+    }),
     { do: "GET /v1/catalog/connect/${p}-native" },
     reg({
       Node: "${p}-c",
       Address: "10.2.0.5",
-      Service: { Kind: "connect-proxy", Service: "${p}-proxy", Port: 20000, Proxy: { DestinationServiceName: "${p}-db" } },
+      Service: {
+        Kind: "connect-proxy",
+        Service: "${p}-proxy",
+        Port: 20000,
+        Proxy: { DestinationServiceName: "${p}-db" },
+      },
     }),
-    { do: "GET /v1/catalog/connect/${p}-db", note: "a proxy stands for its destination; the index is that of the destination" },
+    {
+      do: "GET /v1/catalog/connect/${p}-db",
+      note: "a proxy stands for its destination; the index is that of the destination",
+    },
     { do: "GET /v1/catalog/service/${p}-proxy" },
     reg({ Node: "${p}-d", Address: "not an address" }, "an address is not checked"),
     { do: "GET /v1/catalog/node/${p}-d" },
-    reg({ Node: "${p}-e", Address: "10.2.0.7", Service: { Service: "${p}-e", Tags: [] } }, "an empty list of tags"),
+    reg(
+      { Node: "${p}-e", Address: "10.2.0.7", Service: { Service: "${p}-e", Tags: [] } },
+      "an empty list of tags",
+    ),
     { do: "GET /v1/catalog/service/${p}-e" },
   ],
 };

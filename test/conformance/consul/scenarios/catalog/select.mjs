@@ -1,5 +1,14 @@
-const svc = (n, addr, meta, s) => ({ do: "PUT /v1/catalog/register", body: { Node: `\${p}-${n}`, Address: addr, NodeMeta: meta, Service: s } });
-const f = (path, filter, note, more = {}) => ({ do: `GET ${path}`, q: { filter }, note, idx: "any", ...more });
+const svc = (n, addr, meta, s) => ({
+  do: "PUT /v1/catalog/register",
+  body: { Node: `\${p}-${n}`, Address: addr, NodeMeta: meta, Service: s },
+});
+const f = (path, filter, note, more = {}) => ({
+  do: `GET ${path}`,
+  q: { filter },
+  note,
+  idx: "any",
+  ...more,
+});
 const S = "/v1/catalog/service/${p}-web",
   N = "/v1/catalog/nodes";
 export default {
@@ -9,21 +18,54 @@ export default {
       "a",
       "10.2.2.1",
       { zone: "x", rack: "1", mark: "${p}" },
-      { ID: "w1", Service: "${p}-web", Port: 80, Tags: ["v1", "blue"], Meta: { env: "prod", ver: "1.2" } },
+      {
+        ID: "w1",
+        Service: "${p}-web",
+        Port: 80,
+        Tags: ["v1", "blue"],
+        Meta: { env: "prod", ver: "1.2" },
+      },
     ),
-    svc("b", "10.2.2.2", { zone: "y", rack: "1", mark: "${p}" }, { ID: "w2", Service: "${p}-web", Port: 81, Tags: ["v2"], Meta: { env: "qa" } }),
-    svc("c", "10.2.2.3", { zone: "x", mark: "${p}" }, { ID: "w3", Service: "${p}-web", Port: 82, EnableTagOverride: true }),
+    svc(
+      "b",
+      "10.2.2.2",
+      { zone: "y", rack: "1", mark: "${p}" },
+      { ID: "w2", Service: "${p}-web", Port: 81, Tags: ["v2"], Meta: { env: "qa" } },
+    ),
+    svc(
+      "c",
+      "10.2.2.3",
+      { zone: "x", mark: "${p}" },
+      { ID: "w3", Service: "${p}-web", Port: 82, EnableTagOverride: true },
+    ),
   ],
-  cleanup: ["-a", "-b", "-c"].map((n) => ({ do: "PUT /v1/catalog/deregister", body: { Node: `\${p}${n}` } })),
+  cleanup: ["-a", "-b", "-c"].map((n) => ({
+    do: "PUT /v1/catalog/deregister",
+    body: { Node: `\${p}${n}` },
+  })),
   steps: [
     { do: `GET ${N}?node-meta=mark:\${p}`, idx: "any" },
     { do: `GET ${N}?node-meta=mark:\${p}&node-meta=zone:x`, idx: "any", pick: ["Node"] },
     { do: `GET ${N}?node-meta=mark:\${p}&node-meta=zone:z`, idx: "any" },
-    { do: `GET ${N}?node-meta=zone`, note: "no colon: key with an empty value", mine: true, idx: "any" },
-    { do: "GET /v1/catalog/services?node-meta=mark:${p}&node-meta=rack:1", unordered: "deep", idx: "any" },
+    {
+      do: `GET ${N}?node-meta=zone`,
+      note: "no colon: key with an empty value",
+      mine: true,
+      idx: "any",
+    },
+    {
+      do: "GET /v1/catalog/services?node-meta=mark:${p}&node-meta=rack:1",
+      unordered: "deep",
+      idx: "any",
+    },
     { do: "GET /v1/catalog/services?node-meta=mark:${p}&node-meta=rack:9", idx: "any" },
     { do: `GET ${S}?node-meta=zone:x`, idx: "any", pick: ["Node", "ServiceID"] },
-    { do: `GET ${S}?near=_agent`, idx: "any", pick: ["Node", "ServiceID"], note: "no coordinates: the order stays" },
+    {
+      do: `GET ${S}?near=_agent`,
+      idx: "any",
+      pick: ["Node", "ServiceID"],
+      note: "no coordinates: the order stays",
+    },
     { do: `GET ${S}?near=\${p}-b`, idx: "any", pick: ["Node", "ServiceID"] },
     { do: `GET ${N}?near=\${p}-nope&node-meta=mark:\${p}`, idx: "any", pick: ["Node"] },
     { do: "GET /v1/catalog/datacenters" },
@@ -50,19 +92,43 @@ export default {
     f("/v1/catalog/node/${p}-a", "Port == 80", "services of a node, a map"),
     f("/v1/catalog/node/${p}-a", "Port == 81", "none left"),
     f("/v1/catalog/node-services/${p}-a", 'Service == "${p}-web"', "services of a node, a list"),
-    f("/v1/catalog/services", "ServicePort == 80", "the map of services knows no filter", { mine: true, unordered: "deep" }),
+    f("/v1/catalog/services", "ServicePort == 80", "the map of services knows no filter", {
+      mine: true,
+      unordered: "deep",
+    }),
     f(S, "Bogus == 1", "an unknown selector"),
     f(S, "ServiceMeta == prod", "a map has no equality"),
     f(S, "ServiceTags == v1", "a list has no equality"),
     f(S, "ServicePort matches 8", "a number has no match"),
     f(S, "ServicePort == abc", "a value that is no number"),
     f(S, "ServicePort is empty"),
-    f(S, 'Address matches "("', "a bad regular expression", { replace: [[/(error parsing regexp).*/s, "$1<detail>"]] }),
-    f(S, "ServicePort ==", "a syntax error", { replace: [[/(Failed to create boolean expression evaluator: |Failed to parse filter: ).*/s, "$1<detail>"]] }),
-    f(S, "(ServicePort == 80", "a missing bracket", {
-      replace: [[/(Failed to create boolean expression evaluator: |Failed to parse filter: ).*/s, "$1<detail>"]],
+    f(S, 'Address matches "("', "a bad regular expression", {
+      replace: [[/(error parsing regexp).*/s, "$1<detail>"]],
     }),
-    f(S, " ", "blank", { replace: [[/(Failed to create boolean expression evaluator: |Failed to parse filter: ).*/s, "$1<detail>"]] }),
+    f(S, "ServicePort ==", "a syntax error", {
+      replace: [
+        [
+          /(Failed to create boolean expression evaluator: |Failed to parse filter: ).*/s,
+          "$1<detail>",
+        ],
+      ],
+    }),
+    f(S, "(ServicePort == 80", "a missing bracket", {
+      replace: [
+        [
+          /(Failed to create boolean expression evaluator: |Failed to parse filter: ).*/s,
+          "$1<detail>",
+        ],
+      ],
+    }),
+    f(S, " ", "blank", {
+      replace: [
+        [
+          /(Failed to create boolean expression evaluator: |Failed to parse filter: ).*/s,
+          "$1<detail>",
+        ],
+      ],
+    }),
     f(S, "", "empty: no filter", { pick: ["ServiceID"] }),
     f(N, "ServicePort == 80", "a selector of another endpoint"),
   ],

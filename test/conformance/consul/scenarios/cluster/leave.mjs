@@ -21,13 +21,30 @@ export default {
   fresh: true,
   steps: [
     { ...G, do: "PUT /v1/agent/service/register", body: { Name: "${p}-svc" } },
-    { ...L, do: "GET /v1/catalog/service/${p}-svc", until: (r) => r.json.length === 1, idx: "any", pick: ["Node"] },
-    { ...G, do: "PUT /v1/session/create", body: { Name: "${p}", LockDelay: "0s" }, capture: { s: "body.ID" } },
+    {
+      ...L,
+      do: "GET /v1/catalog/service/${p}-svc",
+      until: (r) => r.json.length === 1,
+      idx: "any",
+      pick: ["Node"],
+    },
+    {
+      ...G,
+      do: "PUT /v1/session/create",
+      body: { Name: "${p}", LockDelay: "0s" },
+      capture: { s: "body.ID" },
+    },
     { ...G, do: "PUT /v1/kv/${p}/l?acquire=${s}", body: "x" },
     { ...G, do: "PUT /v1/agent/leave", timeout: 30000 },
     members(L, "1,1,3", "left: status 3"),
     members(F, "1,1,3"),
-    { ...L, do: "GET /v1/status/peers", unordered: true, until: (r) => r.json.length === 2, within: 25000 },
+    {
+      ...L,
+      do: "GET /v1/status/peers",
+      unordered: true,
+      until: (r) => r.json.length === 2,
+      within: 25000,
+    },
     {
       ...L,
       do: "GET /v1/catalog/nodes",
@@ -48,7 +65,13 @@ export default {
     { op: "term", node: "f2" },
     { op: "start", node: "f2" },
     members(L, "1,1,1", "it comes back"),
-    { ...L, do: "GET /v1/status/peers", unordered: true, until: (r) => r.json.length === 3, within: 40000 },
+    {
+      ...L,
+      do: "GET /v1/status/peers",
+      unordered: true,
+      until: (r) => r.json.length === 3,
+      within: 40000,
+    },
     { ...G, do: "GET /v1/kv/${p}/a", until: (r) => r.status === 200, within: 25000 },
   ],
 };

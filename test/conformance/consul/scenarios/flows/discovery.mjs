@@ -1,4 +1,7 @@
-const beat = (s, out) => ({ do: "PUT /v1/agent/check/update/service:${p}-web-1", body: { Status: s, Output: out } });
+const beat = (s, out) => ({
+  do: "PUT /v1/agent/check/update/service:${p}-web-1",
+  body: { Status: s, Output: out },
+});
 const watch = {
   do: "GET /v1/health/service/${p}-web?passing=1&index=${i}&wait=10s",
   pick: ["Service"],
@@ -13,7 +16,13 @@ export default {
     { do: "GET /v1/health/service/${p}-web?passing=1", idx: "any" },
     {
       do: "PUT /v1/agent/service/register",
-      body: { ID: "${p}-web-1", Name: "${p}-web", Port: 8080, Tags: ["v1"], Check: { TTL: "30s", DeregisterCriticalServiceAfter: "1m" } },
+      body: {
+        ID: "${p}-web-1",
+        Name: "${p}-web",
+        Port: 8080,
+        Tags: ["v1"],
+        Check: { TTL: "30s", DeregisterCriticalServiceAfter: "1m" },
+      },
     },
     {
       do: "GET /v1/health/service/${p}-web",
@@ -26,7 +35,11 @@ export default {
     },
     { bg: "w", ...watch, settle: 200 },
     beat("passing", "ok"),
-    { await: "w", note: "the first heartbeat lets it through", capture: { i: "header.x-consul-index" } },
+    {
+      await: "w",
+      note: "the first heartbeat lets it through",
+      capture: { i: "header.x-consul-index" },
+    },
     { bg: "w", ...watch, settle: 200 },
     beat("critical", "out of disk"),
     { await: "w", note: "a bad one takes it out", capture: { i: "header.x-consul-index" } },

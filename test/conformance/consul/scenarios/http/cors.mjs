@@ -1,7 +1,10 @@
 export default {
   title: "HTTP: response_headers from the configuration, UI off, blocked paths",
   config: {
-    http_config: { response_headers: { "Access-Control-Allow-Origin": "*", "X-Kit-Extra": "yes" }, block_endpoints: ["/v1/agent/metrics"] },
+    http_config: {
+      response_headers: { "Access-Control-Allow-Origin": "*", "X-Kit-Extra": "yes" },
+      block_endpoints: ["/v1/agent/metrics"],
+    },
     ui: false,
   },
   setup: [{ do: "PUT /v1/kv/${p}/a", body: "hello" }],

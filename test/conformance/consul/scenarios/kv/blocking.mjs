@@ -6,12 +6,24 @@ export default {
     { bg: "q", do: "GET /v1/kv/${p}/a?index=${i}&wait=10s", time: [150, 2500] },
     { do: "PUT /v1/kv/${p}/a", body: "2" },
     { await: "q", note: "woken by the write", capture: { i: "header.x-consul-index" } },
-    { do: "GET /v1/kv/${p}/a?index=${i-1}&wait=5s", time: [0, 1500], note: "an older index returns at once" },
+    {
+      do: "GET /v1/kv/${p}/a?index=${i-1}&wait=5s",
+      time: [0, 1500],
+      note: "an older index returns at once",
+    },
     { do: "GET /v1/kv/${p}/a?index=0&wait=5s", time: [0, 1500], note: "index=0 does not block" },
-    { do: "GET /v1/kv/${p}/a?index=${i}&wait=1s", time: [990, 2000], note: "timeout: same answer, same index" },
+    {
+      do: "GET /v1/kv/${p}/a?index=${i}&wait=1s",
+      time: [990, 2000],
+      note: "timeout: same answer, same index",
+    },
     { do: "GET /v1/kv/${p}/a?index=${i}&wait=500ms", time: [490, 1500] },
     { do: "GET /v1/kv/${p}/a?index=${i}&wait=0.5s", time: [490, 1500] },
-    { do: "GET /v1/kv/${p}/a?index=${i+1000000}&wait=500ms", time: [490, 1500], note: "an index from the future waits too and comes back with the real one" },
+    {
+      do: "GET /v1/kv/${p}/a?index=${i+1000000}&wait=500ms",
+      time: [490, 1500],
+      note: "an index from the future waits too and comes back with the real one",
+    },
     { bg: "q", do: "GET /v1/kv/${p}/a?index=${i+1000000}&wait=3s", time: [150, 2500] },
     { do: "PUT /v1/kv/${p}/a", body: "3" },
     {

@@ -17,7 +17,13 @@ export default {
     { do: "PUT /v1/kv/${p}/a?cas=-1", body: "x" },
     { do: "PUT /v1/kv/${p}/a?cas=", body: "x" },
     { do: "PUT /v1/kv/${p}/a?cas", body: "x" },
-    { parallel: Array.from({ length: 6 }, (_, i) => ({ do: "PUT /v1/kv/${p}/race?cas=0", body: `r${i}` })), note: "six at once: exactly one wins" },
+    {
+      parallel: Array.from({ length: 6 }, (_, i) => ({
+        do: "PUT /v1/kv/${p}/race?cas=0",
+        body: `r${i}`,
+      })),
+      note: "six at once: exactly one wins",
+    },
     { do: "GET /v1/kv/${p}/race", omit: ["Value"] },
   ],
 };

@@ -22,7 +22,10 @@ export default {
     { do: "PUT /v1/kv/${p}/a?acquire=nope", body: "x" },
     { do: "PUT /v1/kv/${p}/a?acquire=d9e0f1a2-1111-2222-3333-444455556666", body: "x" },
     { do: "PUT /v1/kv/${p}/a?release=d9e0f1a2-1111-2222-3333-444455556666", body: "x" },
-    { do: "PUT /v1/kv/${p}/a?acquire=d9e0f1a2-1111-2222-3333-444455556666&release=d9e0f1a2-1111-2222-3333-444455556666", body: "x" },
+    {
+      do: "PUT /v1/kv/${p}/a?acquire=d9e0f1a2-1111-2222-3333-444455556666&release=d9e0f1a2-1111-2222-3333-444455556666",
+      body: "x",
+    },
     { do: "PUT /v1/kv/${p}/a?acquire=d9e0f1a2-1111-2222-3333-444455556666&cas=0", body: "x" },
     { do: "PUT /v1/kv/${p}/a?cas=0&release=d9e0f1a2-1111-2222-3333-444455556666", body: "x" },
     { do: "PUT /v1/kv/${p}/big", body: { $fill: ["a", 524288] }, note: "512 KiB exactly" },

@@ -1,6 +1,9 @@
 export default {
   title: "KV: recurse, keys, separator",
-  setup: ["a", "b/c", "b/d/e", "b/d/f", "bb", "z/", "z/1"].map((k) => ({ do: `PUT /v1/kv/\${p}/${k}`, body: `v-${k}` })),
+  setup: ["a", "b/c", "b/d/e", "b/d/f", "bb", "z/", "z/1"].map((k) => ({
+    do: `PUT /v1/kv/\${p}/${k}`,
+    body: `v-${k}`,
+  })),
   steps: [
     { do: "GET /v1/kv/${p}/?recurse", note: "sorted by key; the index is the highest ModifyIndex" },
     { do: "GET /v1/kv/${p}?recurse", note: "a prefix, not a folder" },
@@ -24,9 +27,15 @@ export default {
     { do: "GET /v1/kv/${p}/?separator=/", note: "separator without keys means nothing" },
     { do: "GET /v1/kv/${p}/?keys&recurse" },
     { do: "DELETE /v1/kv/${p}/b/d/f" },
-    { do: "GET /v1/kv/${p}/b?recurse", note: "after a delete under the prefix the index is that of the delete" },
+    {
+      do: "GET /v1/kv/${p}/b?recurse",
+      note: "after a delete under the prefix the index is that of the delete",
+    },
     { do: "GET /v1/kv/${p}/a?recurse", note: "a prefix that was not touched keeps its index" },
     { do: "GET /v1/kv/${p}/b/d/?keys" },
-    { do: "GET /v1/kv/${p}/b/d/f?recurse", note: "nothing left under it, but the delete is remembered" },
+    {
+      do: "GET /v1/kv/${p}/b/d/f?recurse",
+      note: "nothing left under it, but the delete is remembered",
+    },
   ],
 };

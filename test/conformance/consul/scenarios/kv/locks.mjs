@@ -1,16 +1,32 @@
 export default {
   title: "KV: acquire and release",
   setup: [
-    { do: "PUT /v1/session/create", body: { Name: "${p}-1", LockDelay: "0s" }, capture: { s1: "body.ID" } },
-    { do: "PUT /v1/session/create", body: { Name: "${p}-2", LockDelay: "0s" }, capture: { s2: "body.ID" } },
+    {
+      do: "PUT /v1/session/create",
+      body: { Name: "${p}-1", LockDelay: "0s" },
+      capture: { s1: "body.ID" },
+    },
+    {
+      do: "PUT /v1/session/create",
+      body: { Name: "${p}-2", LockDelay: "0s" },
+      capture: { s2: "body.ID" },
+    },
   ],
-  cleanup: ["PUT /v1/session/destroy/${s1}", "PUT /v1/session/destroy/${s2}", "PUT /v1/session/destroy/${s3}"],
+  cleanup: [
+    "PUT /v1/session/destroy/${s1}",
+    "PUT /v1/session/destroy/${s2}",
+    "PUT /v1/session/destroy/${s3}",
+  ],
   steps: [
     { do: "PUT /v1/kv/${p}/l?acquire=${s1}", body: "one", note: "creates the key" },
     { do: "GET /v1/kv/${p}/l", note: "LockIndex 1, Session set" },
     { do: "PUT /v1/kv/${p}/l?acquire=${s2}", body: "two", note: "held: false" },
     { do: "GET /v1/kv/${p}/l" },
-    { do: "PUT /v1/kv/${p}/l?acquire=${s1}", body: "again", note: "the holder again: true, value changes, LockIndex stays" },
+    {
+      do: "PUT /v1/kv/${p}/l?acquire=${s1}",
+      body: "again",
+      note: "the holder again: true, value changes, LockIndex stays",
+    },
     { do: "GET /v1/kv/${p}/l" },
     { do: "PUT /v1/kv/${p}/l", body: "plain", note: "a plain put ignores the lock" },
     { do: "GET /v1/kv/${p}/l", note: "it keeps Session, but LockIndex falls to 0" },
@@ -19,7 +35,11 @@ export default {
     { do: "GET /v1/kv/${p}/l", note: "no Session field, LockIndex as it was, value updated" },
     { do: "PUT /v1/kv/${p}/l?release=${s1}", body: "twice", note: "not held" },
     { do: "PUT /v1/kv/${p}/l?acquire=${s2}&flags=5", body: "two" },
-    { do: "GET /v1/kv/${p}/l", note: "LockIndex counts from what it was", capture: { i: "header.x-consul-index" } },
+    {
+      do: "GET /v1/kv/${p}/l",
+      note: "LockIndex counts from what it was",
+      capture: { i: "header.x-consul-index" },
+    },
     { bg: "q", do: "GET /v1/kv/${p}/l?index=${i}&wait=10s", time: [150, 2500] },
     { do: "PUT /v1/session/destroy/${s2}" },
     { await: "q", note: "woken by the end of the session; the lock is released, the value stays" },
@@ -27,7 +47,11 @@ export default {
     { do: "DELETE /v1/kv/${p}/l?release=${s1}", note: "release means nothing on delete" },
     { do: "PUT /v1/kv/${p}/none?release=${s1}", body: "x", note: "release of a missing key" },
     { do: "GET /v1/kv/${p}/none" },
-    { do: "PUT /v1/session/create", body: { Name: "${p}-3", Behavior: "delete", LockDelay: "0s" }, capture: { s3: "body.ID" } },
+    {
+      do: "PUT /v1/session/create",
+      body: { Name: "${p}-3", Behavior: "delete", LockDelay: "0s" },
+      capture: { s3: "body.ID" },
+    },
     { do: "PUT /v1/kv/${p}/gone?acquire=${s3}", body: "x" },
     { do: "PUT /v1/kv/${p}/gone/child", body: "x" },
     { do: "GET /v1/kv/${p}/gone", capture: { i: "header.x-consul-index" } },
@@ -35,7 +59,13 @@ export default {
     { do: "PUT /v1/session/destroy/${s3}" },
     { await: "q", note: "behaviour delete: the key goes with its session" },
     { do: "GET /v1/kv/${p}/gone?keys" },
-    { parallel: Array.from({ length: 4 }, () => ({ do: "PUT /v1/kv/${p}/one?acquire=${s1}", body: "same" })), note: "the same session four times at once" },
+    {
+      parallel: Array.from({ length: 4 }, () => ({
+        do: "PUT /v1/kv/${p}/one?acquire=${s1}",
+        body: "same",
+      })),
+      note: "the same session four times at once",
+    },
     { do: "GET /v1/kv/${p}/one" },
     { do: "DELETE /v1/kv/${p}/one", note: "a held key can be deleted" },
     { do: "GET /v1/kv/${p}/one" },

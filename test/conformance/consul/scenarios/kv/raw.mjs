@@ -7,8 +7,15 @@ export default {
     { do: "PUT /v1/kv/${p}/json", body: { a: 1, b: ["x"] }, note: "a JSON body is only bytes" },
     { do: "GET /v1/kv/${p}/json?raw", note: "the stored content type is not kept" },
     { do: "GET /v1/kv/${p}/json?raw=", note: "raw with an empty value counts" },
-    { do: "GET /v1/kv/${p}/json?raw=false", note: "raw is a matter of presence, its value is not read" },
-    { do: "PUT /v1/kv/${p}/html", body: '<b>hi</b> & "q"', headers: { "Content-Type": "text/html" } },
+    {
+      do: "GET /v1/kv/${p}/json?raw=false",
+      note: "raw is a matter of presence, its value is not read",
+    },
+    {
+      do: "PUT /v1/kv/${p}/html",
+      body: '<b>hi</b> & "q"',
+      headers: { "Content-Type": "text/html" },
+    },
     { do: "GET /v1/kv/${p}/html" },
     { do: "GET /v1/kv/${p}/html?raw" },
     { do: "PUT /v1/kv/${p}/utf8", body: "grüße ☃ 日本" },
@@ -16,7 +23,11 @@ export default {
     { do: "GET /v1/kv/${p}/utf8?raw" },
     { do: "GET /v1/kv/${p}/utf8?raw&recurse", note: "raw together with recurse" },
     { do: "GET /v1/kv/${p}/utf8?raw&keys", note: "keys wins over raw" },
-    { do: "PUT /v1/kv/${p}/form?flags=3", body: "a=1&b=2", headers: { "Content-Type": "application/x-www-form-urlencoded" } },
+    {
+      do: "PUT /v1/kv/${p}/form?flags=3",
+      body: "a=1&b=2",
+      headers: { "Content-Type": "application/x-www-form-urlencoded" },
+    },
     { do: "GET /v1/kv/${p}/form", note: "a form body is not parsed away" },
   ],
 };

@@ -1,5 +1,9 @@
 // how long a read with an index that is up to date waits; a wait is spread by up to a sixteenth
-const w = (wait, lo, hi, note) => ({ do: `GET /v1/kv/\${p}/a?index=\${i}&wait=${wait}`, time: [lo, hi], note });
+const w = (wait, lo, hi, note) => ({
+  do: `GET /v1/kv/\${p}/a?index=\${i}&wait=${wait}`,
+  time: [lo, hi],
+  note,
+});
 const bad = (wait) => ({ do: `GET /v1/kv/\${p}/a?index=\${i}&wait=${wait}`, time: [0, 1000] });
 export default {
   title: "KV: formats of wait and index",
@@ -24,13 +28,21 @@ export default {
     bad("1d"),
     bad("1s2"),
     bad("--1s"),
-    { do: "GET /v1/kv/${p}/a?index=18446744073709551615&wait=300ms", time: [295, 1300], note: "the largest index" },
+    {
+      do: "GET /v1/kv/${p}/a?index=18446744073709551615&wait=300ms",
+      time: [295, 1300],
+      note: "the largest index",
+    },
     { do: "GET /v1/kv/${p}/a?index=18446744073709551616&wait=300ms", time: [0, 1000] },
     { do: "GET /v1/kv/${p}/a?index=+5&wait=300ms", time: [0, 1000] },
     { do: "GET /v1/kv/${p}/a?index=1.0&wait=300ms", time: [0, 1000] },
     { do: "GET /v1/kv/${p}/a?index=0x10&wait=300ms", time: [0, 1000] },
     { do: "GET /v1/kv/${p}/a?index=0&wait=300ms", time: [0, 280], note: "0 never waits" },
     { do: "GET /v1/kv/${p}/a?index=1&wait=300ms", time: [0, 280] },
-    { do: "GET /v1/kv/${p}/missing?index=${i}&wait=300ms", time: [295, 1300], note: "a missing key waits on the index of the store" },
+    {
+      do: "GET /v1/kv/${p}/missing?index=${i}&wait=300ms",
+      time: [295, 1300],
+      note: "a missing key waits on the index of the store",
+    },
   ],
 };

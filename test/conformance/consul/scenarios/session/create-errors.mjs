@@ -1,9 +1,21 @@
 const detail = [[/(Request decode failed: ).*/s, "$1<detail>"]];
-const c = (body, more = {}) => ({ do: "PUT /v1/session/create", body, capture: { s: "body.ID" }, ...more });
-const ok = (body, note) => [c(body, { note }), { do: "GET /v1/session/info/${s}" }, { do: "PUT /v1/session/destroy/${s}" }];
+const c = (body, more = {}) => ({
+  do: "PUT /v1/session/create",
+  body,
+  capture: { s: "body.ID" },
+  ...more,
+});
+const ok = (body, note) => [
+  c(body, { note }),
+  { do: "GET /v1/session/info/${s}" },
+  { do: "PUT /v1/session/destroy/${s}" },
+];
 export default {
   title: "Sessions: fields of create, good and bad",
-  cleanup: ["PUT /v1/session/destroy/${s}", { do: "PUT /v1/catalog/deregister", body: { Node: "${p}-ext" } }],
+  cleanup: [
+    "PUT /v1/session/destroy/${s}",
+    { do: "PUT /v1/catalog/deregister", body: { Node: "${p}-ext" } },
+  ],
   steps: [
     { do: "GET /v1/session/create" },
     { do: "POST /v1/session/create", body: {} },
@@ -46,9 +58,19 @@ export default {
     { do: "PUT /v1/session/destroy/${s}" },
     c({ ID: "d9e0f1a2-9999-2222-3333-444455556666" }, { note: "a wanted ID is not taken" }),
     { do: "PUT /v1/session/destroy/${s}" },
-    { do: "PUT /v1/catalog/register", body: { Node: "${p}-ext", Address: "10.1.1.1", Check: { CheckID: "up", Name: "up", Status: "passing" } } },
+    {
+      do: "PUT /v1/catalog/register",
+      body: {
+        Node: "${p}-ext",
+        Address: "10.1.1.1",
+        Check: { CheckID: "up", Name: "up", Status: "passing" },
+      },
+    },
     c({ Node: "${p}-ext" }, { note: "a node without serfHealth: the default check is missing" }),
-    c({ Node: "${p}-ext", Checks: ["up"] }, { note: "Checks adds to the default; only NodeChecks replaces it" }),
+    c(
+      { Node: "${p}-ext", Checks: ["up"] },
+      { note: "Checks adds to the default; only NodeChecks replaces it" },
+    ),
     ok({ Node: "${p}-ext", NodeChecks: ["up"] }, "on another node, with its check"),
     {
       do: "PUT /v1/catalog/register",
@@ -59,9 +81,15 @@ export default {
         Check: { CheckID: "svc", Name: "svc", ServiceID: "sv", Status: "passing" },
       },
     },
-    ok({ Node: "${p}-ext", NodeChecks: [], ServiceChecks: [{ ID: "svc" }] }, "a check of a service"),
+    ok(
+      { Node: "${p}-ext", NodeChecks: [], ServiceChecks: [{ ID: "svc" }] },
+      "a check of a service",
+    ),
     c({ Node: "${p}-ext", NodeChecks: [], ServiceChecks: [{ ID: "nope" }] }),
-    ok({ Node: "${p}-ext", NodeChecks: ["up"], ServiceChecks: [{ ID: "svc" }], Behavior: "delete" }, "both kinds"),
+    ok(
+      { Node: "${p}-ext", NodeChecks: ["up"], ServiceChecks: [{ ID: "svc" }], Behavior: "delete" },
+      "both kinds",
+    ),
     ok({ Node: "${p}-ext", Checks: [] }, "on another node, no checks"),
   ],
 };

@@ -3,9 +3,21 @@ export default {
   config: { session_ttl_min: "1s" },
   cleanup: ["PUT /v1/session/destroy/${s}", "PUT /v1/session/destroy/${s2}"],
   steps: [
-    { do: "PUT /v1/session/create", body: { Name: "${p}", TTL: "500ms" }, note: "the error names the configured lower limit" },
-    { do: "PUT /v1/session/create", body: { Name: "${p}", TTL: "1s", LockDelay: "0s" }, capture: { s: "body.ID" } },
-    { do: "PUT /v1/session/create", body: { Name: "${p}-2", TTL: "1s", LockDelay: "0s", Behavior: "delete" }, capture: { s2: "body.ID" } },
+    {
+      do: "PUT /v1/session/create",
+      body: { Name: "${p}", TTL: "500ms" },
+      note: "the error names the configured lower limit",
+    },
+    {
+      do: "PUT /v1/session/create",
+      body: { Name: "${p}", TTL: "1s", LockDelay: "0s" },
+      capture: { s: "body.ID" },
+    },
+    {
+      do: "PUT /v1/session/create",
+      body: { Name: "${p}-2", TTL: "1s", LockDelay: "0s", Behavior: "delete" },
+      capture: { s2: "body.ID" },
+    },
     { do: "PUT /v1/kv/${p}/l?acquire=${s}", body: "x" },
     { do: "PUT /v1/kv/${p}/d?acquire=${s2}", body: "x" },
     { do: "GET /v1/kv/${p}/l", capture: { i: "header.x-consul-index" } },
@@ -16,9 +28,15 @@ export default {
     { do: "PUT /v1/session/renew/${s}" },
     { sleep: 800 },
     { do: "GET /v1/session/info/${s}", note: "alive although 2.4 s old, thanks to the renewals" },
-    { do: "GET /v1/session/info/${s2}", note: "the other one was not renewed: gone after twice its TTL" },
+    {
+      do: "GET /v1/session/info/${s2}",
+      note: "the other one was not renewed: gone after twice its TTL",
+    },
     { do: "GET /v1/kv/${p}/d", note: "and its key with it" },
-    { await: "q", note: "without renewal the lock is freed after 1 to 2 TTLs and the waiter is woken" },
+    {
+      await: "q",
+      note: "without renewal the lock is freed after 1 to 2 TTLs and the waiter is woken",
+    },
     { do: "GET /v1/session/info/${s}" },
     { do: "PUT /v1/session/renew/${s}", note: "too late" },
     { do: "PUT /v1/kv/${p}/l?acquire=${s}", body: "x" },

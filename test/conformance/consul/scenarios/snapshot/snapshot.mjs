@@ -4,14 +4,36 @@ export default {
   fresh: true,
   setup: [
     { do: "PUT /v1/kv/${p}/a?flags=7", body: "before" },
-    { do: "PUT /v1/catalog/register", body: { Node: "${p}-n", Address: "10.7.0.1", Service: { Service: "${p}-s" }, Check: { Name: "c", Status: "passing" } } },
-    { do: "PUT /v1/session/create", body: { Name: "${p}", LockDelay: "0s" }, capture: { s: "body.ID" } },
+    {
+      do: "PUT /v1/catalog/register",
+      body: {
+        Node: "${p}-n",
+        Address: "10.7.0.1",
+        Service: { Service: "${p}-s" },
+        Check: { Name: "c", Status: "passing" },
+      },
+    },
+    {
+      do: "PUT /v1/session/create",
+      body: { Name: "${p}", LockDelay: "0s" },
+      capture: { s: "body.ID" },
+    },
     { do: "PUT /v1/kv/${p}/l?acquire=${s}", body: "locked" },
-    { do: "POST /v1/query", body: { Name: "${p}-q", Service: { Service: "${p}-s" } }, capture: { q: "body.ID" } },
+    {
+      do: "POST /v1/query",
+      body: { Name: "${p}-q", Service: { Service: "${p}-s" } },
+      capture: { q: "body.ID" },
+    },
   ],
   steps: [
     { do: "GET /v1/kv/${p}/?recurse" },
-    { do: "GET /v1/snapshot", bodyAs: "gzip", capture: { snap: "raw" }, idx: "any", note: "a gzip archive" },
+    {
+      do: "GET /v1/snapshot",
+      bodyAs: "gzip",
+      capture: { snap: "raw" },
+      idx: "any",
+      note: "a gzip archive",
+    },
     { do: "GET /v1/snapshot?stale", bodyAs: "gzip", idx: "any", contact: "any" },
     { do: "PUT /v1/kv/${p}/a", body: "after" },
     { do: "PUT /v1/kv/${p}/b", body: "new" },
@@ -20,7 +42,12 @@ export default {
     { do: "PUT /v1/session/destroy/${s}" },
     { do: "DELETE /v1/query/${q}" },
     { do: "PUT /v1/snapshot", body: { $var: "snap" }, timeout: 30000 },
-    { do: "GET /v1/kv/${p}/?recurse", until: (r) => r.status === 200, idx: "any", note: "as it was, with its indexes" },
+    {
+      do: "GET /v1/kv/${p}/?recurse",
+      until: (r) => r.status === 200,
+      idx: "any",
+      note: "as it was, with its indexes",
+    },
     { do: "GET /v1/session/info/${s}", idx: "any" },
     { do: "GET /v1/health/node/${p}-n", idx: "any", pick: ["CheckID", "Status"] },
     { do: "GET /v1/query/${q}", idx: "any", pick: ["Name", "ID"] },
@@ -31,6 +58,11 @@ export default {
     { do: "PUT /v1/snapshot", loose: true, note: "no body" },
     { do: "POST /v1/snapshot" },
     { do: "GET /v1/snapshot?dc=nowhere" },
-    { do: "GET /v1/snapshot?stale&consistent", bodyAs: "gzip", idx: "any", note: "the conflict that other reads refuse is let pass here" },
+    {
+      do: "GET /v1/snapshot?stale&consistent",
+      bodyAs: "gzip",
+      idx: "any",
+      note: "the conflict that other reads refuse is let pass here",
+    },
   ],
 };

@@ -7,28 +7,81 @@ export default {
     { do: "PUT /v1/catalog/deregister", body: { Node: "${p}-m" } },
   ],
   steps: [
-    txn("node set", { Node: { Verb: "set", Node: { Node: "${p}-n", Address: "10.0.0.1", ID: id, Meta: { k: "v" } } } }),
+    txn("node set", {
+      Node: {
+        Verb: "set",
+        Node: { Node: "${p}-n", Address: "10.0.0.1", ID: id, Meta: { k: "v" } },
+      },
+    }),
     { do: "GET /v1/catalog/node/${p}-n" },
     txn("node get by name", { Node: { Verb: "get", Node: { Node: "${p}-n" } } }),
     txn("node get by ID", { Node: { Verb: "get", Node: { ID: id } } }),
     txn("node get, unknown", { Node: { Verb: "get", Node: { Node: "${p}-nope" } } }),
-    txn("node cas with index 0 on an existing node", { Node: { Verb: "cas", Node: { Node: "${p}-n", Address: "10.0.0.2", ID: id, ModifyIndex: 0 } } }),
-    { do: "PUT /v1/txn", body: [{ Node: { Verb: "get", Node: { Node: "${p}-n" } } }], capture: { m: "body.Results[0].Node.ModifyIndex" } },
-    txn("node cas with the right index", { Node: { Verb: "cas", Node: { Node: "${p}-n", Address: "10.0.0.2", ID: id, ModifyIndex: "${m}" } } }),
-    txn("node cas with a stale index", { Node: { Verb: "cas", Node: { Node: "${p}-n", Address: "10.0.0.3", ID: id, ModifyIndex: "${m}" } } }),
-    txn("service set", { Service: { Verb: "set", Node: "${p}-n", Service: { ID: "${p}-s1", Service: "${p}-s", Port: 80, Tags: ["a"] } } }),
+    txn("node cas with index 0 on an existing node", {
+      Node: { Verb: "cas", Node: { Node: "${p}-n", Address: "10.0.0.2", ID: id, ModifyIndex: 0 } },
+    }),
+    {
+      do: "PUT /v1/txn",
+      body: [{ Node: { Verb: "get", Node: { Node: "${p}-n" } } }],
+      capture: { m: "body.Results[0].Node.ModifyIndex" },
+    },
+    txn("node cas with the right index", {
+      Node: {
+        Verb: "cas",
+        Node: { Node: "${p}-n", Address: "10.0.0.2", ID: id, ModifyIndex: "${m}" },
+      },
+    }),
+    txn("node cas with a stale index", {
+      Node: {
+        Verb: "cas",
+        Node: { Node: "${p}-n", Address: "10.0.0.3", ID: id, ModifyIndex: "${m}" },
+      },
+    }),
+    txn("service set", {
+      Service: {
+        Verb: "set",
+        Node: "${p}-n",
+        Service: { ID: "${p}-s1", Service: "${p}-s", Port: 80, Tags: ["a"] },
+      },
+    }),
     txn("service get", { Service: { Verb: "get", Node: "${p}-n", Service: { ID: "${p}-s1" } } }),
-    txn("service get, unknown", { Service: { Verb: "get", Node: "${p}-n", Service: { ID: "nope" } } }),
-    txn("service set without an ID", { Service: { Verb: "set", Node: "${p}-n", Service: { Service: "${p}-noid" } } }),
+    txn("service get, unknown", {
+      Service: { Verb: "get", Node: "${p}-n", Service: { ID: "nope" } },
+    }),
+    txn("service set without an ID", {
+      Service: { Verb: "set", Node: "${p}-n", Service: { Service: "${p}-noid" } },
+    }),
     {
       do: "PUT /v1/txn",
       body: [{ Service: { Verb: "get", Node: "${p}-n", Service: { ID: "${p}-s1" } } }],
       capture: { m: "body.Results[0].Service.ModifyIndex" },
     },
-    txn("service cas", { Service: { Verb: "cas", Node: "${p}-n", Service: { ID: "${p}-s1", Service: "${p}-s", Port: 81, ModifyIndex: "${m}" } } }),
-    txn("service cas, stale", { Service: { Verb: "cas", Node: "${p}-n", Service: { ID: "${p}-s1", Service: "${p}-s", Port: 82, ModifyIndex: "${m}" } } }),
+    txn("service cas", {
+      Service: {
+        Verb: "cas",
+        Node: "${p}-n",
+        Service: { ID: "${p}-s1", Service: "${p}-s", Port: 81, ModifyIndex: "${m}" },
+      },
+    }),
+    txn("service cas, stale", {
+      Service: {
+        Verb: "cas",
+        Node: "${p}-n",
+        Service: { ID: "${p}-s1", Service: "${p}-s", Port: 82, ModifyIndex: "${m}" },
+      },
+    }),
     txn("check set for the node", {
-      Check: { Verb: "set", Check: { Node: "${p}-n", CheckID: "c1", Name: "one", Status: "passing", Notes: "n", Output: "o" } },
+      Check: {
+        Verb: "set",
+        Check: {
+          Node: "${p}-n",
+          CheckID: "c1",
+          Name: "one",
+          Status: "passing",
+          Notes: "n",
+          Output: "o",
+        },
+      },
     }),
     txn("check set for the service", {
       Check: {
@@ -44,27 +97,85 @@ export default {
       },
     }),
     txn("check get", { Check: { Verb: "get", Check: { Node: "${p}-n", CheckID: "c2" } } }),
-    txn("check get, unknown", { Check: { Verb: "get", Check: { Node: "${p}-n", CheckID: "nope" } } }),
-    txn("check set for an unknown service", {
-      Check: { Verb: "set", Check: { Node: "${p}-n", CheckID: "c3", Name: "three", Status: "passing", ServiceID: "nope" } },
+    txn("check get, unknown", {
+      Check: { Verb: "get", Check: { Node: "${p}-n", CheckID: "nope" } },
     }),
-    txn("check set without a status", { Check: { Verb: "set", Check: { Node: "${p}-n", CheckID: "c4", Name: "four" } } }),
+    txn("check set for an unknown service", {
+      Check: {
+        Verb: "set",
+        Check: {
+          Node: "${p}-n",
+          CheckID: "c3",
+          Name: "three",
+          Status: "passing",
+          ServiceID: "nope",
+        },
+      },
+    }),
+    txn("check set without a status", {
+      Check: { Verb: "set", Check: { Node: "${p}-n", CheckID: "c4", Name: "four" } },
+    }),
     { do: "GET /v1/health/node/${p}-n" },
-    { do: "PUT /v1/txn", body: [{ Check: { Verb: "get", Check: { Node: "${p}-n", CheckID: "c1" } } }], capture: { m: "body.Results[0].Check.ModifyIndex" } },
-    txn("check cas", { Check: { Verb: "cas", Check: { Node: "${p}-n", CheckID: "c1", Name: "one", Status: "critical", ModifyIndex: "${m}" } } }),
-    txn("check cas, stale", { Check: { Verb: "cas", Check: { Node: "${p}-n", CheckID: "c1", Name: "one", Status: "passing", ModifyIndex: "${m}" } } }),
-    txn("check delete-cas, stale", { Check: { Verb: "delete-cas", Check: { Node: "${p}-n", CheckID: "c1", ModifyIndex: 1 } } }),
+    {
+      do: "PUT /v1/txn",
+      body: [{ Check: { Verb: "get", Check: { Node: "${p}-n", CheckID: "c1" } } }],
+      capture: { m: "body.Results[0].Check.ModifyIndex" },
+    },
+    txn("check cas", {
+      Check: {
+        Verb: "cas",
+        Check: {
+          Node: "${p}-n",
+          CheckID: "c1",
+          Name: "one",
+          Status: "critical",
+          ModifyIndex: "${m}",
+        },
+      },
+    }),
+    txn("check cas, stale", {
+      Check: {
+        Verb: "cas",
+        Check: {
+          Node: "${p}-n",
+          CheckID: "c1",
+          Name: "one",
+          Status: "passing",
+          ModifyIndex: "${m}",
+        },
+      },
+    }),
+    txn("check delete-cas, stale", {
+      Check: { Verb: "delete-cas", Check: { Node: "${p}-n", CheckID: "c1", ModifyIndex: 1 } },
+    }),
     txn("check delete", { Check: { Verb: "delete", Check: { Node: "${p}-n", CheckID: "c1" } } }),
-    txn("service delete with an ID only", { Service: { Verb: "delete", Node: "${p}-n", Service: { ID: "${p}-s1" } } }),
-    txn("service delete-cas, stale", { Service: { Verb: "delete-cas", Node: "${p}-n", Service: { ID: "${p}-s1", Service: "${p}-s", ModifyIndex: 1 } } }),
-    txn("service delete", { Service: { Verb: "delete", Node: "${p}-n", Service: { ID: "${p}-s1", Service: "${p}-s" } } }),
-    txn("service delete once more", { Service: { Verb: "delete", Node: "${p}-n", Service: { ID: "${p}-s1", Service: "${p}-s" } } }),
+    txn("service delete with an ID only", {
+      Service: { Verb: "delete", Node: "${p}-n", Service: { ID: "${p}-s1" } },
+    }),
+    txn("service delete-cas, stale", {
+      Service: {
+        Verb: "delete-cas",
+        Node: "${p}-n",
+        Service: { ID: "${p}-s1", Service: "${p}-s", ModifyIndex: 1 },
+      },
+    }),
+    txn("service delete", {
+      Service: { Verb: "delete", Node: "${p}-n", Service: { ID: "${p}-s1", Service: "${p}-s" } },
+    }),
+    txn("service delete once more", {
+      Service: { Verb: "delete", Node: "${p}-n", Service: { ID: "${p}-s1", Service: "${p}-s" } },
+    }),
     { do: "GET /v1/health/node/${p}-n", note: "the checks of the service went with it" },
     txn(
       "node, service, check and key in one transaction",
       { Node: { Verb: "set", Node: { Node: "${p}-m", Address: "10.0.0.9" } } },
       { Service: { Verb: "set", Node: "${p}-m", Service: { ID: "web", Service: "${p}-web" } } },
-      { Check: { Verb: "set", Check: { Node: "${p}-m", CheckID: "c", Name: "c", Status: "passing", ServiceID: "web" } } },
+      {
+        Check: {
+          Verb: "set",
+          Check: { Node: "${p}-m", CheckID: "c", Name: "c", Status: "passing", ServiceID: "web" },
+        },
+      },
       { KV: { Verb: "set", Key: "${p}/k", Value: "eA==" } },
     ),
     { do: "GET /v1/health/service/${p}-web" },
@@ -74,7 +185,9 @@ export default {
       { KV: { Verb: "get", Key: "${p}/nope" } },
     ),
     { do: "GET /v1/catalog/node/${p}-never" },
-    txn("node delete-cas, stale", { Node: { Verb: "delete-cas", Node: { Node: "${p}-n", ModifyIndex: 1 } } }),
+    txn("node delete-cas, stale", {
+      Node: { Verb: "delete-cas", Node: { Node: "${p}-n", ModifyIndex: 1 } },
+    }),
     txn("node delete takes all with it", { Node: { Verb: "delete", Node: { Node: "${p}-m" } } }),
     { do: "GET /v1/catalog/service/${p}-web" },
     txn("node delete, unknown", { Node: { Verb: "delete", Node: { Node: "${p}-m" } } }),

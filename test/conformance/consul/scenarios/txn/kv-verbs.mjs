@@ -2,7 +2,13 @@ const kv = (Verb, Key, more = {}) => ({ KV: { Verb, Key: `\${p}/${Key}`, ...more
 const txn = (note, ...ops) => ({ do: "PUT /v1/txn", body: ops, note });
 export default {
   title: "Txn: every KV verb",
-  setup: [{ do: "PUT /v1/session/create", body: { Name: "${p}", LockDelay: "0s" }, capture: { s: "body.ID" } }],
+  setup: [
+    {
+      do: "PUT /v1/session/create",
+      body: { Name: "${p}", LockDelay: "0s" },
+      capture: { s: "body.ID" },
+    },
+  ],
   cleanup: ["PUT /v1/session/destroy/${s}"],
   steps: [
     txn("set: the result has no Value", kv("set", "a", { Value: "aGVsbG8=" })),
@@ -16,19 +22,28 @@ export default {
     txn("cas with a stale index", kv("cas", "a", { Value: "YTM=", Index: "${m}" })),
     { do: "GET /v1/kv/${p}/a", capture: { m: "body[0].ModifyIndex" } },
     txn("check-index holds", kv("check-index", "a", { Index: "${m}" })),
-    { ...txn("check-index fails", kv("check-index", "a", { Index: "${m-1}" })), replace: [[/!= \d+/, "!= <asked>"]] },
+    {
+      ...txn("check-index fails", kv("check-index", "a", { Index: "${m-1}" })),
+      replace: [[/!= \d+/, "!= <asked>"]],
+    },
     txn("check-index of a missing key", kv("check-index", "nope", { Index: 1 })),
     txn("check-not-exists holds: no result", kv("check-not-exists", "nope")),
     txn("check-not-exists fails", kv("check-not-exists", "a")),
     txn("lock", kv("lock", "l", { Value: "bA==", Session: "${s}" })),
     txn("check-session holds", kv("check-session", "l", { Session: "${s}" })),
-    txn("check-session fails: other session", kv("check-session", "l", { Session: "d9e0f1a2-1111-2222-3333-444455556666" })),
+    txn(
+      "check-session fails: other session",
+      kv("check-session", "l", { Session: "d9e0f1a2-1111-2222-3333-444455556666" }),
+    ),
     txn("check-session of a missing key", kv("check-session", "nope", { Session: "${s}" })),
     txn("check-session of an unlocked key", kv("check-session", "a", { Session: "${s}" })),
     txn("lock again by the holder", kv("lock", "l", { Value: "bDI=", Session: "${s}" })),
     txn("unlock", kv("unlock", "l", { Value: "dQ==", Session: "${s}" })),
     txn("unlock when not held", kv("unlock", "l", { Value: "dQ==", Session: "${s}" })),
-    txn("lock with an unknown session", kv("lock", "l", { Value: "bA==", Session: "d9e0f1a2-1111-2222-3333-444455556666" })),
+    txn(
+      "lock with an unknown session",
+      kv("lock", "l", { Value: "bA==", Session: "d9e0f1a2-1111-2222-3333-444455556666" }),
+    ),
     txn("lock without a session", kv("lock", "l", { Value: "bA==" })),
     txn("get of a missing key", kv("get", "nope")),
     txn("get-tree", kv("get-tree", "")),

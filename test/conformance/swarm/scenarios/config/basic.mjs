@@ -1,7 +1,11 @@
 const make = (args, stdin, note) => ({ do: `docker config create ${args}`, stdin, note });
 export default {
   title: "configs: made from files and from standard input, shown, listed, removed, limits",
-  files: { "app.ini": "[app]\r\nport = 80\r\n", "max.txt": "x".repeat(1023999), "over.txt": "x".repeat(1024000) },
+  files: {
+    "app.ini": "[app]\r\nport = 80\r\n",
+    "max.txt": "x".repeat(1023999),
+    "over.txt": "x".repeat(1024000),
+  },
   steps: [
     "docker config ls",
     "docker config create app app.ini",
@@ -22,7 +26,10 @@ export default {
     { do: "docker config create over over.txt", note: "one more" },
     "docker config create x nowhere.txt",
     "docker config create x",
-    make("--template-driver golang tmpl -", 'I am {{.Service.Name}} on {{.Node.Hostname}}, task {{.Task.Slot}}, {{env "A"}}, {{config "two"}}'),
+    make(
+      "--template-driver golang tmpl -",
+      'I am {{.Service.Name}} on {{.Node.Hostname}}, task {{.Task.Slot}}, {{env "A"}}, {{config "two"}}',
+    ),
     { do: "docker config inspect tmpl", pick: "0.Spec" },
     make("--template-driver nosuch tmpl2 -", "x"),
     make("--template-driver golang broken -", "{{.Nosuch}}"),
@@ -30,9 +37,15 @@ export default {
     "docker service create -d --no-resolve-image --name web -e A=1 --config two --config source=tmpl,target=/etc/tmpl idle:1",
     "docker exec ${ct:web.1} cat /etc/tmpl",
     "docker service create -d --no-resolve-image --name bad --restart-condition none --config source=broken,target=/a idle:1",
-    { do: 'docker service ps bad --no-trunc --format "{{.DesiredState}} {{.Error}}"', until: /Shutdown.*\w/ },
+    {
+      do: 'docker service ps bad --no-trunc --format "{{.DesiredState}} {{.Error}}"',
+      until: /Shutdown.*\w/,
+    },
     "docker service create -d --no-resolve-image --name bad2 --restart-condition none --config source=open,target=/a idle:1",
-    { do: 'docker service ps bad2 --no-trunc --format "{{.DesiredState}} {{.Error}}"', until: /Shutdown.*\w/ },
+    {
+      do: 'docker service ps bad2 --no-trunc --format "{{.DesiredState}} {{.Error}}"',
+      until: /Shutdown.*\w/,
+    },
     "docker config inspect nosuch",
     "docker config rm nosuch",
     "docker config rm two",

@@ -28,11 +28,17 @@ export default {
       until: /destroy/,
       note: "the container on its host",
     },
-    { do: "docker events --since ${from} --until 0s --filter type=container", note: "the manager has none" },
+    {
+      do: "docker events --since ${from} --until 0s --filter type=container",
+      note: "the manager has none",
+    },
     { do: 'docker info --format "{{.SystemTime}}"', save: "then" },
     "h2: docker swarm leave",
     { do: 'docker node ls --format "{{.Hostname}} {{.Status}}"', until: /h2 Down/, within: 60 },
     "docker node rm h2",
-    { do: 'docker events --since ${then} --until 0s --filter scope=swarm --filter type=node --format "{{json .}}"', until: /remove/ },
+    {
+      do: 'docker events --since ${then} --until 0s --filter scope=swarm --filter type=node --format "{{json .}}"',
+      until: /remove/,
+    },
   ],
 };

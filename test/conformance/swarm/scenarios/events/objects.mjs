@@ -19,10 +19,18 @@ export default {
     "up web",
     events("service", /replicas/, "--filter event=update"),
     "docker service update -d --no-resolve-image --image idle:2 web",
-    { do: 'docker service inspect web --format "{{.UpdateStatus.State}}"', until: /completed/, within: 60 },
+    {
+      do: 'docker service inspect web --format "{{.UpdateStatus.State}}"',
+      until: /completed/,
+      within: 60,
+    },
     events("service", /completed/, "--filter event=update"),
     "docker service rollback -d web",
-    { do: 'docker service inspect web --format "{{.UpdateStatus.State}}"', until: /rollback_completed/, within: 60 },
+    {
+      do: 'docker service inspect web --format "{{.UpdateStatus.State}}"',
+      until: /rollback_completed/,
+      within: 60,
+    },
     events("service", /rollback_completed/, "--filter event=update"),
     "docker service update -d --label-add b=2 web",
     "docker service rm web",
@@ -38,15 +46,26 @@ export default {
     events("secret", /remove/),
     events("config", /remove/),
     events("network", /remove/),
-    { do: "docker events --since ${from} --until 0s --filter scope=swarm --filter type=secret", note: "as a person reads them" },
+    {
+      do: "docker events --since ${from} --until 0s --filter scope=swarm --filter type=secret",
+      note: "as a person reads them",
+    },
     {
       do: 'docker events --since ${from} --until 0s --filter type=secret --filter type=config --format "{{.Type}} {{.Action}} {{.Actor.Attributes.name}} {{.Scope}}"',
       note: "two kinds",
     },
-    { do: 'docker events --since ${from} --until 0s --filter scope=local --filter type=service --format "{{.Action}}"' },
-    { do: 'docker events --since ${from} --until 0s --filter scope=swarm --filter event=create --format "{{.Type}} {{.Actor.Attributes.name}}"' },
-    { do: 'docker events --since ${from} --until 0s --filter type=secret --filter secret=s --format "{{.Action}}"' },
-    { do: 'docker events --since ${from} --until 0s --filter type=service --filter label=a=1 --format "{{.Action}}"' },
+    {
+      do: 'docker events --since ${from} --until 0s --filter scope=local --filter type=service --format "{{.Action}}"',
+    },
+    {
+      do: 'docker events --since ${from} --until 0s --filter scope=swarm --filter event=create --format "{{.Type}} {{.Actor.Attributes.name}}"',
+    },
+    {
+      do: 'docker events --since ${from} --until 0s --filter type=secret --filter secret=s --format "{{.Action}}"',
+    },
+    {
+      do: 'docker events --since ${from} --until 0s --filter type=service --filter label=a=1 --format "{{.Action}}"',
+    },
     "docker events --since 1h --until 59m --filter scope=swarm",
     "docker events --since yesterday --until 0s",
     "docker events --since ${from} --until 0s --filter type=secret --filter nosuch=1",

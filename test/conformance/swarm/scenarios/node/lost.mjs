@@ -1,5 +1,6 @@
 const state = 'docker node ls --format "{{.Hostname}} {{.Status}} {{.Availability}}"';
-const where = 'docker service ps web --format "{{.Name}} {{.Node}} {{.DesiredState}}" --filter desired-state=running';
+const where =
+  'docker service ps web --format "{{.Name}} {{.Node}} {{.DesiredState}}" --filter desired-state=running';
 export default {
   title: "a node is cut off, comes back, loses its power",
   hosts: 3,
@@ -18,7 +19,10 @@ export default {
     "heal h2",
     { do: state, until: /h2 Ready/, within: 60 },
     { do: "h2: docker ps -q", until: (r) => r.exit === 0 && r.out === "" },
-    { do: 'docker service ps web --format "{{.Node}} {{.DesiredState}} {{.CurrentState}}"', until: /h2 Shutdown Shutdown/ },
+    {
+      do: 'docker service ps web --format "{{.Node}} {{.DesiredState}} {{.CurrentState}}"',
+      until: /h2 Shutdown Shutdown/,
+    },
     "kill h3",
     { do: state, until: /h3 Down/, within: 60 },
     "up web",

@@ -24,9 +24,16 @@ export default {
     "docker node update --role worker h1",
     "docker node inspect h1 --pretty",
     { do: "GET /nodes/h1", save: { v: /"Version":\{"Index":(\d+)/ } },
-    { do: "POST /nodes/h1/update?version=${v}", body: { Name: "front", Labels: { via: "api" }, Role: "manager", Availability: "active" } },
+    {
+      do: "POST /nodes/h1/update?version=${v}",
+      body: { Name: "front", Labels: { via: "api" }, Role: "manager", Availability: "active" },
+    },
     spec,
-    { do: "POST /nodes/h1/update?version=${v}", body: { Role: "manager", Availability: "active" }, note: "the same version again" },
+    {
+      do: "POST /nodes/h1/update?version=${v}",
+      body: { Role: "manager", Availability: "active" },
+      note: "the same version again",
+    },
     'docker node inspect front --format "{{.Description.Hostname}}"',
     { do: "GET /nodes/h1", pick: "Spec", save: { v: /"Version":\{"Index":(\d+)/ } },
     { do: "POST /nodes/h1/update?version=${v}", body: { Role: "boss", Availability: "active" } },

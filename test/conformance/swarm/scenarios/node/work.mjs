@@ -1,5 +1,8 @@
-const where = { do: `docker service ps web --filter desired-state=running --format '{{.Name}} {{.Node}} {{.DesiredState}}'` };
-const service = (name, options = "") => `docker service create -d --no-resolve-image --name ${name} ${options} idle:1`;
+const where = {
+  do: `docker service ps web --filter desired-state=running --format '{{.Name}} {{.Node}} {{.DesiredState}}'`,
+};
+const service = (name, options = "") =>
+  `docker service create -d --no-resolve-image --name ${name} ${options} idle:1`;
 export default {
   title: "node ps; what pause and drain do to running tasks",
   hosts: 3,
@@ -19,7 +22,10 @@ export default {
     "docker node update --availability pause h2",
     where,
     "docker service scale -d web=2",
-    { do: `docker service ps web --no-trunc --format '{{.Name}} {{.CurrentState}} {{.Error}}'`, until: /Pending.*no suitable node/ },
+    {
+      do: `docker service ps web --no-trunc --format '{{.Name}} {{.CurrentState}} {{.Error}}'`,
+      until: /Pending.*no suitable node/,
+    },
     "docker node update --availability active h2",
     "up web",
     "docker node update --availability drain h2",

@@ -1,14 +1,30 @@
 const b64 = (s) => Buffer.from(s).toString("base64");
 const both = (kind) => [
-  { do: `POST /${kind}/create`, body: { Name: "a", Labels: { env: "x" }, Data: b64("first") }, save: { id: "ID" } },
+  {
+    do: `POST /${kind}/create`,
+    body: { Name: "a", Labels: { env: "x" }, Data: b64("first") },
+    save: { id: "ID" },
+  },
   { do: `GET /${kind}/a`, save: { v: "Version.Index" } },
   `GET /${kind}/\${id}`,
   { do: `GET /${kind}`, sort: true },
-  { do: `POST /${kind}/\${id}/update?version=\${v}`, body: { Name: "a", Labels: { env: "y" } }, note: "labels only" },
+  {
+    do: `POST /${kind}/\${id}/update?version=\${v}`,
+    body: { Name: "a", Labels: { env: "y" } },
+    note: "labels only",
+  },
   { do: `GET /${kind}/a`, pick: "Spec", save: {} },
-  { do: `POST /${kind}/\${id}/update?version=\${v}`, body: { Name: "a", Labels: { env: "z" } }, note: "the old version" },
+  {
+    do: `POST /${kind}/\${id}/update?version=\${v}`,
+    body: { Name: "a", Labels: { env: "z" } },
+    note: "the old version",
+  },
   { do: `GET /${kind}/a`, save: { v: "Version.Index" } },
-  { do: `POST /${kind}/\${id}/update?version=\${v}`, body: { Name: "a", Labels: { env: "y" }, Data: b64("second") }, note: "other data" },
+  {
+    do: `POST /${kind}/\${id}/update?version=\${v}`,
+    body: { Name: "a", Labels: { env: "y" }, Data: b64("second") },
+    note: "other data",
+  },
   { do: `POST /${kind}/\${id}/update?version=\${v}`, body: { Name: "b" }, note: "another name" },
   { do: `POST /${kind}/a/update?version=\${v}`, body: { Name: "a" }, note: "by name" },
   { do: `POST /${kind}/\${id}/update`, body: { Name: "a" } },

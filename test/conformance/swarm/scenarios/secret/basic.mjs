@@ -2,7 +2,12 @@ const big = (n) => "x".repeat(n);
 const make = (args, stdin, note) => ({ do: `docker secret create ${args}`, stdin, note });
 export default {
   title: "secrets: made from files and from standard input, lists, labels, removal, limits",
-  files: { "pass.txt": "swordfish\n", "empty.txt": "", "max.txt": big(511999), "over.txt": big(512000) },
+  files: {
+    "pass.txt": "swordfish\n",
+    "empty.txt": "",
+    "max.txt": big(511999),
+    "over.txt": big(512000),
+  },
   steps: [
     "docker secret ls",
     "docker secret create pass pass.txt",
@@ -17,7 +22,10 @@ export default {
     'docker secret ls --filter name=pa --format "{{.Name}}"',
     'docker secret ls --filter label=env=prod --format "{{.Name}} {{.Label \\"tier\\"}}"',
     { do: 'docker secret ls --filter label=env --format "{{.Name}}"', sort: true },
-    { do: 'docker secret ls --format "{{.Name}}" --filter name=key --filter name=other', sort: true },
+    {
+      do: 'docker secret ls --format "{{.Name}}" --filter name=key --filter name=other',
+      sort: true,
+    },
     "docker secret ls --filter nosuch=1",
     { do: "docker secret ls -q", sort: true },
     { do: 'docker secret inspect key --format "{{.ID}}"', save: "id" },

@@ -1,12 +1,16 @@
 const show = (ct, ...f) => [`docker exec \${ct:${ct}.1} stat -c "%n %a %u %g %s" ${f.join(" ")}`];
-const run = (name, options) => `docker service create -d --no-resolve-image --name ${name} ${options} idle:1`;
+const run = (name, options) =>
+  `docker service create -d --no-resolve-image --name ${name} ${options} idle:1`;
 export default {
   title: "secrets and configs as a container sees them: targets, owners, modes",
   steps: [
     { do: "docker secret create s -", stdin: "one" },
     { do: "docker secret create tpl --template-driver golang -", stdin: "" },
     { do: "docker config create c -", stdin: "two" },
-    { do: "docker secret create --template-driver golang t -", stdin: '{{.Service.Name}}:{{secret "s"}}' },
+    {
+      do: "docker secret create --template-driver golang t -",
+      stdin: '{{.Service.Name}}:{{secret "s"}}',
+    },
     run("plain", "--secret s --config c"),
     show("plain", "/run/secrets/s", "/c", "/run/secrets"),
     "docker exec ${ct:plain.1} ls /run/secrets",
@@ -16,7 +20,10 @@ export default {
     { do: "docker exec ${ct:plain.1} grep -c secrets /proc/mounts" },
     run("deep", "--secret source=s,target=a/b/c --config source=c,target=/etc/deep/er/conf"),
     show("deep", "/run/secrets/a/b/c", "/etc/deep/er/conf"),
-    run("owner", "--secret source=s,uid=1000,gid=1001,mode=0400 --config source=c,uid=1000,gid=1001,mode=0600"),
+    run(
+      "owner",
+      "--secret source=s,uid=1000,gid=1001,mode=0400 --config source=c,uid=1000,gid=1001,mode=0600",
+    ),
     show("owner", "/run/secrets/s", "/c"),
     run("user", "--user 1000 --secret source=s,mode=0400"),
     "docker exec ${ct:user.1} cat /run/secrets/s",

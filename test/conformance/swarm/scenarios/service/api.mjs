@@ -1,4 +1,9 @@
-const spec = (Name, more = {}) => ({ Name, TaskTemplate: { ContainerSpec: { Image: "idle:1" } }, Mode: { Replicated: { Replicas: 0 } }, ...more });
+const spec = (Name, more = {}) => ({
+  Name,
+  TaskTemplate: { ContainerSpec: { Image: "idle:1" } },
+  Mode: { Replicated: { Replicas: 0 } },
+  ...more,
+});
 const post = (body, note) => ({ do: "POST /services/create", body, note });
 export default {
   title: "services over HTTP: smallest bodies, bad ones, versions",
@@ -14,7 +19,10 @@ export default {
     post({ Name: "b" }),
     post({ Name: "b", TaskTemplate: {} }),
     post({ Name: "b", TaskTemplate: { ContainerSpec: {} } }),
-    post({ Name: "b", TaskTemplate: { ContainerSpec: { Image: "idle:1" } } }, "one replica when nothing is said"),
+    post(
+      { Name: "b", TaskTemplate: { ContainerSpec: { Image: "idle:1" } } },
+      "one replica when nothing is said",
+    ),
     { do: "GET /services/b", pick: "Spec" },
     post(spec("c", { Mode: { Replicated: {}, Global: {} } })),
     post(spec("c", { TaskTemplate: { ContainerSpec: { Image: "idle:1" }, Runtime: "nosuch" } })),
@@ -22,13 +30,21 @@ export default {
     post(spec("c", { Networks: [{ Target: "nosuch" }] })),
     post(spec("c", { Unknown: 1 }), "unknown fields do not matter"),
     { do: "POST /services/a/update?version=${v}", body: spec("a", { Labels: { n: "1" } }) },
-    { do: "POST /services/a/update?version=${v}", body: spec("a", { Labels: { n: "2" } }), note: "the same version again" },
+    {
+      do: "POST /services/a/update?version=${v}",
+      body: spec("a", { Labels: { n: "2" } }),
+      note: "the same version again",
+    },
     { do: "POST /services/a/update", body: spec("a") },
     { do: "POST /services/a/update?version=x", body: spec("a") },
     { do: "POST /services/nosuch/update?version=1", body: spec("a") },
     { do: "GET /services/a", save: { v: "Version.Index" } },
     { do: "POST /services/a/update?version=${v}", body: spec("other"), note: "a name is for good" },
-    { do: "POST /services/a/update?version=${v}", body: spec("a", { Mode: { Global: {} } }), note: "a mode is for good" },
+    {
+      do: "POST /services/a/update?version=${v}",
+      body: spec("a", { Mode: { Global: {} } }),
+      note: "a mode is for good",
+    },
     { do: "POST /services/a/update?version=${v}&rollback=previous", body: spec("a") },
     { do: "GET /services/a", pick: ["Spec.Labels", "PreviousSpec.Labels"] },
     { do: "POST /services/a/update?version=${v}&rollback=nosuch", body: spec("a") },

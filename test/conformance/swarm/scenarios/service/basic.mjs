@@ -15,7 +15,11 @@ export default {
     {
       do: "docker inspect ${ct:web.1}",
       pick: "0.HostConfig",
-      mask: { CgroupParent: "given by whoever starts the engine", Cgroup: "", CgroupnsMode: "depends on the kernel" },
+      mask: {
+        CgroupParent: "given by whoever starts the engine",
+        Cgroup: "",
+        CgroupnsMode: "depends on the kernel",
+      },
     },
     'docker inspect ${ct:web.1} --format "{{.Name}} {{.State.Status}} {{.Path}} {{json .Args}}"',
     "GET /services",
@@ -36,10 +40,20 @@ export default {
     "GET /services/web",
     { do: "GET /tasks", until: (s) => s.text.trim() === "[]" },
     { do: "docker ps -aq", until: (s) => s.out === "" },
-    { do: "docker service create --no-resolve-image --name attached idle:1", note: "waits until the task runs and stays" },
+    {
+      do: "docker service create --no-resolve-image --name attached idle:1",
+      note: "waits until the task runs and stays",
+    },
     { do: "docker service create -q --no-resolve-image --name quiet idle:1" },
-    { do: "docker service create -d --no-resolve-image idle:1", save: "id", note: "a name is made up" },
-    { wait: 'docker service inspect ${id} --format "{{.Spec.Name}}"', until: /^[a-z]+_[a-z]+\d*\n$/ },
+    {
+      do: "docker service create -d --no-resolve-image idle:1",
+      save: "id",
+      note: "a name is made up",
+    },
+    {
+      wait: 'docker service inspect ${id} --format "{{.Spec.Name}}"',
+      until: /^[a-z]+_[a-z]+\d*\n$/,
+    },
     "docker service rm ${id} attached nosuch quiet",
     "docker service ls",
   ],

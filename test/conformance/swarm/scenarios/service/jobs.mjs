@@ -1,4 +1,5 @@
-const create = (name, options, image) => `docker service create -d --no-resolve-image --name ${name} ${options} ${image}`;
+const create = (name, options, image) =>
+  `docker service create -d --no-resolve-image --name ${name} ${options} ${image}`;
 export default {
   title: "jobs: tasks that end, once each",
   steps: [
@@ -14,9 +15,15 @@ export default {
     { do: "docker service ls", until: /every .*1\/1 completed/ },
     `docker service inspect every --format '{{json .Spec.Mode}}'`,
     "docker service update -d --force job",
-    { wait: `docker service inspect job --format '{{.JobStatus.JobIteration.Index}}'`, until: /^1$/m },
+    {
+      wait: `docker service inspect job --format '{{.JobStatus.JobIteration.Index}}'`,
+      until: /^1$/m,
+    },
     create("bad", "--mode replicated-job --restart-condition none", "busybox false"),
-    { do: 'docker service ps bad --no-trunc --format "{{.DesiredState}} {{.Error}}"', until: /non-zero/ },
+    {
+      do: 'docker service ps bad --no-trunc --format "{{.DesiredState}} {{.Error}}"',
+      until: /non-zero/,
+    },
     create("x", "--mode replicated-job --update-parallelism 2", "busybox true"),
     create("x", "--mode global-job --replicas 2", "busybox true"),
     create("x", "--mode replicated --max-concurrent 2", "busybox true"),

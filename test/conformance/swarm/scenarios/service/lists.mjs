@@ -1,4 +1,5 @@
-const create = (name, options) => `docker service create -d --no-resolve-image --name ${name} ${options}`;
+const create = (name, options) =>
+  `docker service create -d --no-resolve-image --name ${name} ${options}`;
 export default {
   title: "service ls and ps: filters, formats, quiet; logs",
   steps: [
@@ -51,7 +52,11 @@ export default {
     { do: 'GET /services?filters={"mode":["global"]}', pick: "Spec.Name" },
     { do: 'GET /services?filters={"label":["tier=back"]}', pick: "Spec.Name" },
     { do: 'GET /services?filters={"nosuch":["x"]}' },
-    { do: 'GET /tasks?filters={"service":["many"],"desired-state":["running"]}', pick: "Slot", sort: true },
+    {
+      do: 'GET /tasks?filters={"service":["many"],"desired-state":["running"]}',
+      pick: "Slot",
+      sort: true,
+    },
     { do: 'GET /tasks?filters={"node":["h1"],"service":["db"]}', pick: "DesiredState" },
     { do: 'GET /tasks?filters={"nosuch":["x"]}' },
     { do: 'GET /tasks?filters={"desired-state":["x"]}' },

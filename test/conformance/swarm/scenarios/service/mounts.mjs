@@ -1,7 +1,12 @@
 let n = 0;
-const create = (name, options) => `docker service create -d --no-resolve-image --name ${name === "x" ? name + ++n : name} ${options} idle:1`;
-const spec = (name) => `docker service inspect ${name} --format '{{json .Spec.TaskTemplate.ContainerSpec.Mounts}}'`;
-const box = (name) => ({ do: `docker inspect \${ct:${name}.1} --format '{{json .Mounts}}'`, sort: true });
+const create = (name, options) =>
+  `docker service create -d --no-resolve-image --name ${name === "x" ? name + ++n : name} ${options} idle:1`;
+const spec = (name) =>
+  `docker service inspect ${name} --format '{{json .Spec.TaskTemplate.ContainerSpec.Mounts}}'`;
+const box = (name) => ({
+  do: `docker inspect \${ct:${name}.1} --format '{{json .Mounts}}'`,
+  sort: true,
+});
 export default {
   title: "service create --mount: kinds, options, refusals",
   steps: [
@@ -15,7 +20,10 @@ export default {
     spec("ro"),
     box("ro"),
     "docker exec ${ct:ro.1} touch /data/x",
-    create("nocopy", "--mount type=volume,src=fresh,dst=/etc,volume-nocopy=true,volume-driver=local,volume-label=a=b"),
+    create(
+      "nocopy",
+      "--mount type=volume,src=fresh,dst=/etc,volume-nocopy=true,volume-driver=local,volume-label=a=b",
+    ),
     spec("nocopy"),
     { do: "docker volume inspect fresh", until: /local/, pick: "0.Labels" },
     create("bind", "--mount type=bind,source=/srv,target=/host,bind-propagation=rprivate"),
@@ -27,7 +35,10 @@ export default {
     'docker exec ${ct:tmp.1} sh -c "df /scratch | tail -1"',
     create("two", "--mount type=tmpfs,target=/a --mount type=tmpfs,target=/b"),
     spec("two"),
-    create("tmpl", '--mount "type=volume,source=vol-{{.Task.Slot}}-{{.Service.Name}},target=/data"'),
+    create(
+      "tmpl",
+      '--mount "type=volume,source=vol-{{.Task.Slot}}-{{.Service.Name}},target=/data"',
+    ),
     spec("tmpl"),
     box("tmpl"),
     create("x", "--mount type=volume"),

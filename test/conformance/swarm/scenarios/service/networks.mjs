@@ -1,5 +1,6 @@
 let n = 0;
-const create = (name, options) => `docker service create -d --no-resolve-image --name ${name === "x" ? name + ++n : name} ${options} idle:1`;
+const create = (name, options) =>
+  `docker service create -d --no-resolve-image --name ${name === "x" ? name + ++n : name} ${options} idle:1`;
 const spec = (name, what) => `docker service inspect ${name} --format '{{json .Spec.${what}}}'`;
 export default {
   title: "service create: networks, names, published ports",
@@ -15,13 +16,22 @@ export default {
     create("alias", "--network name=front,alias=www,alias=web --network back"),
     { do: spec("alias", "TaskTemplate.Networks"), sort: true },
     "up alias",
-    { do: 'docker inspect ${ct:alias.1} --format "{{json .NetworkSettings.Networks.front.Aliases}}"' },
-    { do: "docker exec ${ct:net.1} nslookup tasks.www", note: "an alias is no service name", sort: true },
+    {
+      do: 'docker inspect ${ct:alias.1} --format "{{json .NetworkSettings.Networks.front.Aliases}}"',
+    },
+    {
+      do: "docker exec ${ct:net.1} nslookup tasks.www",
+      note: "an alias is no service name",
+      sort: true,
+    },
     create("rr", "--network front --endpoint-mode dnsrr"),
     spec("rr", "EndpointSpec"),
     "up rr",
     'docker service inspect rr --format "{{json .Endpoint}}"',
-    create("names", "--network front --dns 10.9.9.9 --dns-search example.com --dns-option ndots:2 --host one:10.9.9.1 --host two:10.9.9.2"),
+    create(
+      "names",
+      "--network front --dns 10.9.9.9 --dns-search example.com --dns-option ndots:2 --host one:10.9.9.1 --host two:10.9.9.2",
+    ),
     "up names",
     spec("names", "TaskTemplate.ContainerSpec.DNSConfig"),
     spec("names", "TaskTemplate.ContainerSpec.Hosts"),
@@ -36,7 +46,10 @@ export default {
     spec("long", "EndpointSpec"),
     create("auto", "-p 80"),
     spec("auto", "EndpointSpec"),
-    { do: 'docker service inspect auto --format "{{json .Endpoint.Ports}}"', until: /PublishedPort":30000/ },
+    {
+      do: 'docker service inspect auto --format "{{json .Endpoint.Ports}}"',
+      until: /PublishedPort":30000/,
+    },
     create("range", "-p 9000-9002:9000-9002"),
     spec("range", "EndpointSpec"),
     { do: "docker service ls", until: /port .*1\/1/, mask: { REPLICAS: "some may still start" } },

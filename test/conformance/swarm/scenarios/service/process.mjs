@@ -1,5 +1,6 @@
 // each option alone: how the service keeps it, and what the container gets
-const spec = (name, what = "ContainerSpec") => `docker service inspect ${name} --format '{{json .Spec.TaskTemplate.${what}}}'`;
+const spec = (name, what = "ContainerSpec") =>
+  `docker service inspect ${name} --format '{{json .Spec.TaskTemplate.${what}}}'`;
 const box = (name, what) => `docker inspect \${ct:${name}.1} --format '{{json ${what}}}'`;
 const one = (name, options, seen, args = "") => [
   `docker service create -d --no-resolve-image --name ${name} ${options} idle:1 ${args}`,
@@ -17,8 +18,16 @@ export default {
     one("dir", "--workdir /tmp", ".Config.WorkingDir"),
     one("user", "--user 1000:100 --group 10 --group 20", ".HostConfig.GroupAdd"),
     "docker exec ${ct:user.1} id -u",
-    one("host", '--hostname "{{.Service.Name}}-{{.Task.Slot}}-{{.Node.Hostname}}"', ".Config.Hostname"),
-    one("tmplenv", '-e "WHO={{.Service.Name}}.{{.Task.Slot}} on {{.Node.Hostname}}" -e "L={{index .Service.Labels \\"a\\"}}" --label a=b', ".Config.Env"),
+    one(
+      "host",
+      '--hostname "{{.Service.Name}}-{{.Task.Slot}}-{{.Node.Hostname}}"',
+      ".Config.Hostname",
+    ),
+    one(
+      "tmplenv",
+      '-e "WHO={{.Service.Name}}.{{.Task.Slot}} on {{.Node.Hostname}}" -e "L={{index .Service.Labels \\"a\\"}}" --label a=b',
+      ".Config.Env",
+    ),
     'docker service create -d --no-resolve-image --name tmplbad -e "L={{.Service.Labels.a}}" --label a=b idle:1',
     one("tty", "--tty", ".Config.Tty"),
     one("signal", "--stop-signal SIGUSR1 --stop-grace-period 3s", ".Config.StopSignal"),
@@ -31,10 +40,18 @@ export default {
     box("caps", ".HostConfig.CapDrop"),
     one("sysctl", "--sysctl net.ipv4.ip_unprivileged_port_start=0", ".HostConfig.Sysctls"),
     one("ulimit", "--ulimit nofile=100:200 --ulimit nproc=50", ".HostConfig.Ulimits"),
-    one("health", '--health-cmd "test -e /bin/sh" --health-interval 1s --health-timeout 2s --health-retries 4 --health-start-period 3s', ".Config.Healthcheck"),
+    one(
+      "health",
+      '--health-cmd "test -e /bin/sh" --health-interval 1s --health-timeout 2s --health-retries 4 --health-start-period 3s',
+      ".Config.Healthcheck",
+    ),
     one("nohealth", "--no-healthcheck", ".Config.Healthcheck"),
     one("isolation", "--isolation default"),
-    one("log", "--log-driver json-file --log-opt max-size=1m --log-opt max-file=2", ".HostConfig.LogConfig"),
+    one(
+      "log",
+      "--log-driver json-file --log-opt max-size=1m --log-opt max-file=2",
+      ".HostConfig.LogConfig",
+    ),
     spec("log", "LogDriver"),
     { do: "docker service ls", until: (s) => !/0\/1/.test(s.out) },
   ],

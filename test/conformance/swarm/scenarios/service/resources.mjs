@@ -1,5 +1,6 @@
 const spec = (name, what) => `docker service inspect ${name} --format '{{json .Spec.${what}}}'`;
-const create = (name, options, image = "idle:1") => `docker service create -d --no-resolve-image --name ${name} ${options} ${image}`;
+const create = (name, options, image = "idle:1") =>
+  `docker service create -d --no-resolve-image --name ${name} ${options} ${image}`;
 const limits = (name) =>
   `docker inspect \${ct:${name}.1} --format '{{.HostConfig.NanoCpus}} {{.HostConfig.Memory}} {{.HostConfig.MemoryReservation}} {{.HostConfig.PidsLimit}}'`;
 export default {
@@ -14,7 +15,10 @@ export default {
     create("pids", "--limit-pids 50"),
     spec("pids", "TaskTemplate.Resources"),
     limits("pids"),
-    create("restart", "--restart-condition on-failure --restart-delay 2s --restart-max-attempts 3 --restart-window 1m"),
+    create(
+      "restart",
+      "--restart-condition on-failure --restart-delay 2s --restart-max-attempts 3 --restart-window 1m",
+    ),
     spec("restart", "TaskTemplate.RestartPolicy"),
     create("never", "--restart-condition none"),
     spec("never", "TaskTemplate.RestartPolicy"),
@@ -51,7 +55,11 @@ export default {
     create("huge", "--reserve-memory 900g"),
     { do: "docker service ps huge --no-trunc", until: /no suitable node/ },
     create("limited", "--replicas 3 --replicas-max-per-node 1"),
-    { do: 'docker service ps limited --no-trunc --format "{{.DesiredState}} {{.Error}}"', until: /no suitable node[\s\S]*no suitable node/, sort: true },
+    {
+      do: 'docker service ps limited --no-trunc --format "{{.DesiredState}} {{.Error}}"',
+      until: /no suitable node[\s\S]*no suitable node/,
+      sort: true,
+    },
     create("engine", "--constraint engine.labels.rack==r1"),
     "up engine",
     {

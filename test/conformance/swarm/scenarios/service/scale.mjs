@@ -1,5 +1,8 @@
-const tasks = { do: `docker service ps web --filter desired-state=running --format '{{.Name}} {{.Image}}'` };
-const quick = "--update-monitor 200ms --rollback-monitor 200ms --restart-delay 0s --stop-grace-period 1s";
+const tasks = {
+  do: `docker service ps web --filter desired-state=running --format '{{.Name}} {{.Image}}'`,
+};
+const quick =
+  "--update-monitor 200ms --rollback-monitor 200ms --restart-delay 0s --stop-grace-period 1s";
 export default {
   title: "scale, rolling update, rollback",
   steps: [
@@ -16,16 +19,28 @@ export default {
     "docker service scale -d web=3",
     "up web",
     "docker service update -d --no-resolve-image --image idle:2 web",
-    { do: `docker service inspect web --format '{{json .UpdateStatus}}'`, until: /"completed"/, within: 60 },
+    {
+      do: `docker service inspect web --format '{{json .UpdateStatus}}'`,
+      until: /"completed"/,
+      within: 60,
+    },
     tasks,
     { do: 'docker service ps web --format "{{.Name}} {{.Image}} {{.DesiredState}}"' },
     `docker service inspect web --format '{{json .PreviousSpec}}'`,
     "docker service rollback -d web",
-    { do: `docker service inspect web --format '{{json .UpdateStatus}}'`, until: /"rollback_completed"/, within: 60 },
+    {
+      do: `docker service inspect web --format '{{json .UpdateStatus}}'`,
+      until: /"rollback_completed"/,
+      within: 60,
+    },
     tasks,
     "docker service inspect web --pretty",
     "docker service update -d --rollback web",
-    { do: `docker service inspect web --format '{{json .UpdateStatus}}'`, until: /"rollback_completed"/, within: 60 },
+    {
+      do: `docker service inspect web --format '{{json .UpdateStatus}}'`,
+      until: /"rollback_completed"/,
+      within: 60,
+    },
     tasks,
     "docker service create -d --no-resolve-image --name new --replicas 0 idle:1",
     "docker service rollback -d new",

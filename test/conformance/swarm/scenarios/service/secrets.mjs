@@ -1,19 +1,29 @@
-const create = (name, options) => `docker service create -d --no-resolve-image --name ${name} ${options} idle:1`;
-const spec = (name, what) => ({ do: `docker service inspect ${name} --format '{{json .Spec.TaskTemplate.ContainerSpec.${what}}}'`, sort: true });
+const create = (name, options) =>
+  `docker service create -d --no-resolve-image --name ${name} ${options} idle:1`;
+const spec = (name, what) => ({
+  do: `docker service inspect ${name} --format '{{json .Spec.TaskTemplate.ContainerSpec.${what}}}'`,
+  sort: true,
+});
 export default {
   title: "services with secrets and configs, as files in their containers",
   steps: [
     { do: "docker secret create pass -", stdin: "swordfish" },
     { do: "docker secret create key -", stdin: "line 1\nline 2\n" },
     { do: "docker config create conf -", stdin: "port = 80\n" },
-    { do: "docker config create --template-driver golang tmpl -", stdin: 'I am {{.Service.Name}} with {{secret "pass"}}{{env "A"}}\n' },
+    {
+      do: "docker config create --template-driver golang tmpl -",
+      stdin: 'I am {{.Service.Name}} with {{secret "pass"}}{{env "A"}}\n',
+    },
     create("short", "--secret pass --config conf"),
     spec("short", "Secrets"),
     spec("short", "Configs"),
     "docker exec ${ct:short.1} cat /run/secrets/pass",
     "docker exec ${ct:short.1} cat /conf",
     'docker exec ${ct:short.1} stat -c "%a %u %g %s" /run/secrets/pass /conf',
-    create("long", "--secret source=pass,target=db.txt,uid=5,gid=6,mode=0400 --config source=conf,target=/etc/app/app.conf,mode=0440,uid=7 --secret key"),
+    create(
+      "long",
+      "--secret source=pass,target=db.txt,uid=5,gid=6,mode=0400 --config source=conf,target=/etc/app/app.conf,mode=0440,uid=7 --secret key",
+    ),
     spec("long", "Secrets"),
     spec("long", "Configs"),
     "docker exec ${ct:long.1} cat /run/secrets/db.txt /run/secrets/key /etc/app/app.conf",

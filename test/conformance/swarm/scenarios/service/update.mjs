@@ -1,8 +1,11 @@
-// every option that adds or takes away, seen in the service's specification; no task is needed for that
+// every option that adds or takes away, seen in the service's specification; no task is needed for
+// that
 const box = "ContainerSpec";
 const up = (options, what = box) => [
   `docker service update -d --no-resolve-image ${options} web`,
-  { do: `docker service inspect web --format '{{json .Spec.${what.startsWith("/") ? what.slice(1) : `TaskTemplate.${what}`}}}'` },
+  {
+    do: `docker service inspect web --format '{{json .Spec.${what.startsWith("/") ? what.slice(1) : `TaskTemplate.${what}`}}}'`,
+  },
 ];
 export default {
   title: "service update: each option",
@@ -21,7 +24,9 @@ export default {
     up("--container-label-rm a"),
     up("--user 5 --group-add 10 --group-add 20"),
     up("--group-rm 10"),
-    up("--workdir /tmp --hostname h --tty --read-only --init --stop-signal INT --stop-grace-period 4s"),
+    up(
+      "--workdir /tmp --hostname h --tty --read-only --init --stop-signal INT --stop-grace-period 4s",
+    ),
     up("--tty=false --read-only=false --init=false"),
     up("--mount-add type=volume,source=v,target=/v --mount-add type=tmpfs,target=/t"),
     up("--mount-rm /v --mount-rm /nosuch"),
@@ -39,7 +44,10 @@ export default {
     up("--no-healthcheck"),
     up("--limit-cpu 1 --limit-memory 50m --reserve-cpu .5 --limit-pids 9", "Resources"),
     up("--limit-cpu 0 --reserve-memory 20m", "Resources"),
-    up("--restart-condition on-failure --restart-delay 1s --restart-max-attempts 2 --restart-window 5s", "RestartPolicy"),
+    up(
+      "--restart-condition on-failure --restart-delay 1s --restart-max-attempts 2 --restart-window 5s",
+      "RestartPolicy",
+    ),
     up("--restart-max-attempts 0", "RestartPolicy"),
     up(
       "--constraint-add node.role==manager --constraint-add node.labels.a==1 --placement-pref-add spread=node.labels.z --replicas-max-per-node 3",

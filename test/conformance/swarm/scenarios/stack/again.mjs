@@ -3,7 +3,11 @@ const deploy = (more = {}, file = "site.yml", options = "") => ({
   sort: true,
   ...more,
 });
-const tasks = (note) => ({ do: 'docker stack ps site --format "{{.Name}} {{.Image}} {{.DesiredState}}" --filter desired-state=running', sort: true, note });
+const tasks = (note) => ({
+  do: 'docker stack ps site --format "{{.Name}} {{.Image}} {{.DesiredState}}" --filter desired-state=running',
+  sort: true,
+  note,
+});
 export default {
   title: "a stack with things from outside, changed again and again",
   steps: [
@@ -29,18 +33,29 @@ export default {
     "up site_proxy",
     tasks(),
     deploy({ env: { N: "2", TAG: "2" }, note: "another image: tasks are replaced" }),
-    { do: 'docker service inspect site_proxy --format "{{.UpdateStatus.State}}"', until: /completed/, within: 60 },
+    {
+      do: 'docker service inspect site_proxy --format "{{.UpdateStatus.State}}"',
+      until: /completed/,
+      within: 60,
+    },
     tasks(),
     "docker service scale -d site_proxy=3",
     deploy({ env: { N: "2", TAG: "2" }, note: "the file wins over what was scaled by hand" }),
     { do: 'docker service ls --filter name=site_proxy --format "{{.Replicas}}"', until: /2\/2/ },
     deploy({ env: { CONF: "-2" }, note: "a config with another text under the same name" }),
     { do: 'docker config inspect site_proxy --format "{{json .Spec.Data}}"' },
-    { ...deploy({}, "site-2.yml", " --prune"), note: "a new name; what is no longer in the file goes" },
+    {
+      ...deploy({}, "site-2.yml", " --prune"),
+      note: "a new name; what is no longer in the file goes",
+    },
     'docker stack services site --format "{{.Name}}"',
     'docker secret ls --format "{{.Name}}"',
     { do: 'docker config ls --format "{{.Name}}"', sort: true },
-    { do: 'docker service inspect site_proxy --format "{{.UpdateStatus.State}}"', until: /completed/, within: 60 },
+    {
+      do: 'docker service inspect site_proxy --format "{{.UpdateStatus.State}}"',
+      until: /completed/,
+      within: 60,
+    },
     "docker exec ${ct:site_proxy.1} cat /etc/proxy.conf",
     {
       do: "docker service create -d --no-resolve-image --name guest --network site_default idle:1",

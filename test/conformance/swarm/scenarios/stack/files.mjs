@@ -1,4 +1,5 @@
-const app = (more = "", version = "3.8") => `version: "${version}"\nservices:\n  app:\n    image: idle:1\n${more}`;
+const app = (more = "", version = "3.8") =>
+  `version: "${version}"\nservices:\n  app:\n    image: idle:1\n${more}`;
 const none = "    deploy: { replicas: 0 }\n";
 // name of the file, its text, what to say about it, environment
 const cases = [
@@ -6,22 +7,46 @@ const cases = [
   ["blank", "\n\n# nothing here\n", "a remark only"],
   ["text", "just some words\n", "no mapping"],
   ["list", "- services\n- app\n", "a list"],
-  ["bad-yaml", 'version: "3.8"\nservices:\n  app:\n    image: idle:1\n   command: x\n', "wrong indentation"],
+  [
+    "bad-yaml",
+    'version: "3.8"\nservices:\n  app:\n    image: idle:1\n   command: x\n',
+    "wrong indentation",
+  ],
   ["tab", 'version: "3.8"\nservices:\n\tapp:\n\t\timage: idle:1\n', "tabs"],
-  ["open-quote", 'version: "3.8"\nservices:\n  app:\n    image: "idle:1\n', "a quote that stays open"],
-  ["twice", 'version: "3.8"\nservices:\n  app:\n    image: idle:1\n    image: idle:2\n', "a key twice"],
+  [
+    "open-quote",
+    'version: "3.8"\nservices:\n  app:\n    image: "idle:1\n',
+    "a quote that stays open",
+  ],
+  [
+    "twice",
+    'version: "3.8"\nservices:\n  app:\n    image: idle:1\n    image: idle:2\n',
+    "a key twice",
+  ],
   ["crlf", (app() + none).replaceAll("\n", "\r\n"), "CRLF"],
   ["bom", `\uFEFF${app()}${none}`, "a byte order mark"],
   ["no-version", `services:\n  app:\n    image: idle:1\n${none}`, "no version"],
   ["version-1", "app:\n  image: idle:1\n", "the oldest form"],
   ["version-2", app(none, "2.4")],
   ["version-4", app(none, "4")],
-  ["version-number", `version: 3\nservices:\n  app:\n    image: idle:1\n${none}`, "the version as a number"],
+  [
+    "version-number",
+    `version: 3\nservices:\n  app:\n    image: idle:1\n${none}`,
+    "the version as a number",
+  ],
   ["version-word", app(none, "v1")],
   ["no-services", 'version: "3.8"\nnetworks:\n  a:\n', "no services"],
   ["unknown-top", `${app(none)}volume:\n  a:\n`, "an unknown key on top"],
-  ["unknown-old", app(none.replace("replicas: 0", "replicas: 0, max_replicas: 2")), "an unknown key in deploy"],
-  ["newer-key", app("    deploy:\n      replicas: 0\n      placement: { max_replicas_per_node: 1 }\n", "3.3"), "a key that this version does not know yet"],
+  [
+    "unknown-old",
+    app(none.replace("replicas: 0", "replicas: 0, max_replicas: 2")),
+    "an unknown key in deploy",
+  ],
+  [
+    "newer-key",
+    app("    deploy:\n      replicas: 0\n      placement: { max_replicas_per_node: 1 }\n", "3.3"),
+    "a key that this version does not know yet",
+  ],
   ["no-image", 'version: "3.8"\nservices:\n  app:\n    command: x\n', "no image"],
   ["null-service", 'version: "3.8"\nservices:\n  app:\n', "a service without anything"],
   ["ports-text", app('    ports: "80:80"\n'), "a text where a list belongs"],
@@ -50,7 +75,11 @@ export default {
   title: "files that are no compose files, or nearly",
   files: Object.fromEntries(cases.map(([name, text]) => [`${name}.yml`, text])),
   steps: [
-    ...cases.map(([name, , note]) => ({ do: `docker stack deploy --resolve-image never -c ${name}.yml s`, note, sort: true })),
+    ...cases.map(([name, , note]) => ({
+      do: `docker stack deploy --resolve-image never -c ${name}.yml s`,
+      note,
+      sort: true,
+    })),
     { do: 'docker stack services s --format "{{.Name}} {{.Ports}}"' },
     { do: "docker service inspect s_app", pick: "0.Spec.TaskTemplate.ContainerSpec.Env" },
     { do: "docker stack deploy --resolve-image never -c missing.yml s", note: "no such file" },
@@ -61,7 +90,10 @@ export default {
     'docker stack deploy --resolve-image never -c crlf.yml ""',
     "docker stack ls",
     { do: "docker stack rm s", sort: true },
-    { wait: "docker network ls -q --filter label=com.docker.stack.namespace=s", until: (r) => r.exit === 0 && r.out === "" },
+    {
+      wait: "docker network ls -q --filter label=com.docker.stack.namespace=s",
+      until: (r) => r.exit === 0 && r.out === "",
+    },
     "docker stack config -c crlf.yml",
   ],
 };

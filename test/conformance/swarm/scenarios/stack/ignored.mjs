@@ -1,4 +1,5 @@
-const yml = (more, version = "3.8") => `version: "${version}"\nservices:\n  app:\n    image: idle:1\n${more}`;
+const yml = (more, version = "3.8") =>
+  `version: "${version}"\nservices:\n  app:\n    image: idle:1\n${more}`;
 const refused = [
   "extends: { service: other }",
   "volume_driver: local",
@@ -19,21 +20,38 @@ const refused = [
   "images: idle:1",
   "environmet: [A=1]",
 ];
-const deploy = (file, more = {}) => ({ do: `docker stack deploy --resolve-image never -c ${file} i`, sort: true, ...more });
+const deploy = (file, more = {}) => ({
+  do: `docker stack deploy --resolve-image never -c ${file} i`,
+  sort: true,
+  ...more,
+});
 export default {
   title: "compose files with keys that a swarm ignores, and with keys that it refuses",
   files: Object.fromEntries([
     ...refused.map((r, i) => [`refused-${i}.yml`, yml(`    ${r}\n`)]),
     ["two.yml", yml("    mem_limit: 1g\n    cpu_shares: 73\n")],
-    ["depends.yml", yml("    depends_on:\n      db:\n        condition: service_healthy\n  db:\n    image: idle:1\n")],
-    ["slow.yml", yml("    restart: always\n    deploy:\n      replicas: 0\n      resources:\n        limits: { cpus: 1.5 }\n")],
+    [
+      "depends.yml",
+      yml(
+        "    depends_on:\n      db:\n        condition: service_healthy\n  db:\n    image: idle:1\n",
+      ),
+    ],
+    [
+      "slow.yml",
+      yml(
+        "    restart: always\n    deploy:\n      replicas: 0\n      resources:\n        limits: { cpus: 1.5 }\n",
+      ),
+    ],
   ]),
   steps: [
     deploy("ignored.yml"),
     { do: "docker service inspect i_app i_db", pick: "Spec" },
     'docker stack services i --format "{{.Name}} {{.Replicas}}"',
     { do: "docker stack rm i", sort: true },
-    { wait: "docker network ls -q --filter label=com.docker.stack.namespace=i", until: (r) => r.exit === 0 && r.out === "" },
+    {
+      wait: "docker network ls -q --filter label=com.docker.stack.namespace=i",
+      until: (r) => r.exit === 0 && r.out === "",
+    },
     ...refused.map((r, i) => deploy(`refused-${i}.yml`, { note: r })),
     deploy("two.yml"),
     deploy("depends.yml"),

@@ -1,4 +1,15 @@
-const names = ["process", "words", "net", "limits", "health", "nohealth", "mounts", "placed", "everywhere", "parts"];
+const names = [
+  "process",
+  "words",
+  "net",
+  "limits",
+  "health",
+  "nohealth",
+  "mounts",
+  "placed",
+  "everywhere",
+  "parts",
+];
 export default {
   title: "every key of a compose file that has an effect, as the service keeps it",
   steps: [
@@ -26,6 +37,9 @@ export default {
     { do: "docker stack rm keys", sort: true },
     "docker config ls -q",
     "docker secret ls -q",
-    { wait: "docker network ls -q --filter label=com.docker.stack.namespace=keys", until: (r) => r.exit === 0 && r.out === "" },
+    {
+      wait: "docker network ls -q --filter label=com.docker.stack.namespace=keys",
+      until: (r) => r.exit === 0 && r.out === "",
+    },
   ],
 };

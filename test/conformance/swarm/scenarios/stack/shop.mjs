@@ -27,7 +27,10 @@ export default {
     { do: "docker service inspect shop_web", pick: "0.Spec", sort: ["Networks"] },
     { do: "docker service inspect shop_db", pick: "0.Spec" },
     { do: "docker service inspect shop_agent", pick: "0.Spec" },
-    { do: 'docker network ls --filter label=com.docker.stack.namespace=shop --format "{{.Name}} {{.Driver}} {{.Scope}}"', sort: true },
+    {
+      do: 'docker network ls --filter label=com.docker.stack.namespace=shop --format "{{.Name}} {{.Driver}} {{.Scope}}"',
+      sort: true,
+    },
     {
       do: "docker network inspect shop_back",
       pick: ["0.Name", "0.Driver", "0.Internal", "0.Attachable", "0.Labels", "0.Options"],
@@ -44,7 +47,10 @@ export default {
     "docker stack rm nosuch",
     { do: "docker stack rm shop", sort: true },
     "docker stack ls",
-    { do: "docker network ls -q --filter label=com.docker.stack.namespace=shop", until: (r) => r.exit === 0 && r.out === "" },
+    {
+      do: "docker network ls -q --filter label=com.docker.stack.namespace=shop",
+      until: (r) => r.exit === 0 && r.out === "",
+    },
     { do: 'docker volume ls --filter name=shop --format "{{.Name}}"', note: "volumes stay" },
     { do: "docker stack ps shop", until: /nothing found/ },
     "docker stack rm shop",

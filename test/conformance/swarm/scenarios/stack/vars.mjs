@@ -1,6 +1,17 @@
 const body = (lines) =>
   `version: "3.8"\nservices:\n  app:\n    image: idle:1\n    deploy: { replicas: 0 }\n    environment:\n${lines.map((l) => `      ${l}\n`).join("")}`;
-const bad = ["${", "${}", "${A", "$", "${A:+x}", "${1A}", "${A B}", "${A:?say A}", "${A?say A}", "${A:?}"];
+const bad = [
+  "${",
+  "${}",
+  "${A",
+  "$",
+  "${A:+x}",
+  "${1A}",
+  "${A B}",
+  "${A:?say A}",
+  "${A?say A}",
+  "${A:?}",
+];
 const env = { do: "docker service inspect v_app", pick: "0.Spec.TaskTemplate.ContainerSpec.Env" };
 const deploy = (files, more = {}) => ({
   do: `docker stack deploy --resolve-image never ${files
@@ -12,7 +23,10 @@ const deploy = (files, more = {}) => ({
 });
 const rm = [
   { do: "docker stack rm v", sort: true },
-  { wait: "docker network ls -q --filter label=com.docker.stack.namespace=v", until: (r) => r.exit === 0 && r.out === "" },
+  {
+    wait: "docker network ls -q --filter label=com.docker.stack.namespace=v",
+    until: (r) => r.exit === 0 && r.out === "",
+  },
 ];
 export default {
   title: "variables in compose files, and several files that are laid over each other",
@@ -62,7 +76,11 @@ export default {
     deploy("part.yml"),
     deploy("base.yml older.yml"),
     rm,
-    { do: "docker stack deploy --resolve-image never -c - v", stdin: body(["A: ${TAG:-from stdin}"]), sort: true },
+    {
+      do: "docker stack deploy --resolve-image never -c - v",
+      stdin: body(["A: ${TAG:-from stdin}"]),
+      sort: true,
+    },
     env,
     deploy("anchors.yml"),
     { do: "docker service inspect v_one v_two", pick: "Spec.TaskTemplate" },

@@ -1,4 +1,7 @@
-const init = (options) => [`docker swarm init --advertise-addr \${ip:h1} ${options}`, "docker swarm leave --force"]; // some refusals leave a swarm behind
+const init = (options) => [
+  `docker swarm init --advertise-addr \${ip:h1} ${options}`,
+  "docker swarm leave --force",
+]; // some refusals leave a swarm behind
 export default {
   title: "swarm init and join: what is refused, and in which words",
   swarm: false,
@@ -35,8 +38,14 @@ export default {
     { do: "POST /swarm/init", body: {} },
     { do: "POST /swarm/init", body: "no json" },
     { do: "POST /swarm/init" },
-    { do: "POST /swarm/init", body: { ListenAddr: "0.0.0.0:2377", AdvertiseAddr: "${ip:h1}", Spec: { Name: "other" } } },
-    { do: "POST /swarm/init", body: { ListenAddr: "0.0.0.0:2377", AdvertiseAddr: "${ip:h1}", Availability: "asleep" } },
+    {
+      do: "POST /swarm/init",
+      body: { ListenAddr: "0.0.0.0:2377", AdvertiseAddr: "${ip:h1}", Spec: { Name: "other" } },
+    },
+    {
+      do: "POST /swarm/init",
+      body: { ListenAddr: "0.0.0.0:2377", AdvertiseAddr: "${ip:h1}", Availability: "asleep" },
+    },
     { do: "POST /swarm/join", body: {} },
     { do: "POST /swarm/join", body: { RemoteAddrs: [], JoinToken: "x" } },
     { do: "POST /swarm/unlock", body: { UnlockKey: "x" } },

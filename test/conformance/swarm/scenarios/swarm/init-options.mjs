@@ -1,5 +1,8 @@
 const leave = "docker swarm leave --force";
-const info = { do: "GET /swarm", pick: ["Spec", "DefaultAddrPool", "SubnetSize", "DataPathPort", "RootRotationInProgress"] };
+const info = {
+  do: "GET /swarm",
+  pick: ["Spec", "DefaultAddrPool", "SubnetSize", "DataPathPort", "RootRotationInProgress"],
+};
 const init = (options) => `docker swarm init --advertise-addr \${ip:h1} ${options}`;
 export default {
   title: "swarm init: each option, seen through GET /swarm",

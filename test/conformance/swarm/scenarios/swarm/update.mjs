@@ -18,14 +18,23 @@ export default {
     "docker swarm update --dispatcher-heartbeat -5s",
     "docker swarm update --nosuch 1",
     "docker swarm update extra",
-    { do: "GET /swarm", save: { v: /"Version":\{"Index":(\d+)/ }, note: "the version that an update must name" },
+    {
+      do: "GET /swarm",
+      save: { v: /"Version":\{"Index":(\d+)/ },
+      note: "the version that an update must name",
+    },
     {
       do: "POST /swarm/update?version=${v}",
       body: {
         Name: "default",
         Labels: { team: "blue" },
         Orchestration: { TaskHistoryRetentionLimit: 4 },
-        Raft: { SnapshotInterval: 10000, LogEntriesForSlowFollowers: 500, ElectionTick: 10, HeartbeatTick: 1 },
+        Raft: {
+          SnapshotInterval: 10000,
+          LogEntriesForSlowFollowers: 500,
+          ElectionTick: 10,
+          HeartbeatTick: 1,
+        },
         Dispatcher: { HeartbeatPeriod: 5000000000 },
         CAConfig: { NodeCertExpiry: 7776000000000000 },
         TaskDefaults: {},
@@ -33,7 +42,11 @@ export default {
       },
     },
     spec,
-    { do: "POST /swarm/update?version=${v}", body: { Name: "default" }, note: "the same version again" },
+    {
+      do: "POST /swarm/update?version=${v}",
+      body: { Name: "default" },
+      note: "the same version again",
+    },
     { do: "POST /swarm/update", body: { Name: "default" } },
     { do: "POST /swarm/update?version=x", body: { Name: "default" } },
     { do: "GET /swarm", save: { v: /"Version":\{"Index":(\d+)/ } },

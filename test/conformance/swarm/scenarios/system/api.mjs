@@ -1,7 +1,15 @@
-const body = { Name: "web", TaskTemplate: { ContainerSpec: { Image: "idle:1" }, RestartPolicy: { Condition: "none" } }, Mode: { Replicated: { Replicas: 1 } } };
+const body = {
+  Name: "web",
+  TaskTemplate: { ContainerSpec: { Image: "idle:1" }, RestartPolicy: { Condition: "none" } },
+  Mode: { Replicated: { Replicas: 1 } },
+};
 const tasks = (filters, note) => ({
   do: `GET /tasks?filters=${typeof filters === "string" ? filters : JSON.stringify(filters)}`,
-  pick: /nosuch|^x$|"web"}/.test(JSON.stringify(filters).replaceAll("\\", "")) && !/"id"/.test(JSON.stringify(filters)) ? undefined : "Status.State",
+  pick:
+    /nosuch|^x$|"web"}/.test(JSON.stringify(filters).replaceAll("\\", "")) &&
+    !/"id"/.test(JSON.stringify(filters))
+      ? undefined
+      : "Status.State",
   note,
 });
 const objects = ["nodes", "services", "tasks", "networks", "secrets", "configs"];
@@ -13,7 +21,10 @@ export default {
     "GET /v1.41/_ping",
     ...objects.map((o) => `GET /${o}/nosuch`),
     ...["services", "nodes", "secrets", "configs"].map((o) => `DELETE /${o}/nosuch`),
-    ...["/v1.24", "/v1.30", "/v1.40", "/v1.41"].map((v) => ({ do: `GET ${v}/nodes`, pick: "Spec" })),
+    ...["/v1.24", "/v1.30", "/v1.40", "/v1.41"].map((v) => ({
+      do: `GET ${v}/nodes`,
+      pick: "Spec",
+    })),
     "GET /v1.42/services",
     "GET /v2.0/services",
     "GET /v1/services",
@@ -30,9 +41,23 @@ export default {
     "PATCH /nodes",
     "GET /services/",
     "GET //services",
-    { do: "POST /services/create", body, headers: { "X-Registry-Auth": "eyJ1c2VybmFtZSI6ImEifQ==" }, note: "credentials are taken along", save: { id: "ID" } },
-    { do: "POST /services/create", body: { ...body, Name: "two" }, headers: { "X-Registry-Auth": "no base64!" } },
-    { do: "POST /services/create", body: { ...body, Name: "three" }, headers: { "Content-Type": "text/plain" } },
+    {
+      do: "POST /services/create",
+      body,
+      headers: { "X-Registry-Auth": "eyJ1c2VybmFtZSI6ImEifQ==" },
+      note: "credentials are taken along",
+      save: { id: "ID" },
+    },
+    {
+      do: "POST /services/create",
+      body: { ...body, Name: "two" },
+      headers: { "X-Registry-Auth": "no base64!" },
+    },
+    {
+      do: "POST /services/create",
+      body: { ...body, Name: "three" },
+      headers: { "Content-Type": "text/plain" },
+    },
     { do: "POST /services/create", body: `${JSON.stringify({ ...body, Name: "four" })} and more` },
     { do: "POST /services/create", body: "[]" },
     { do: "POST /services/create", body: { Name: 5 } },

@@ -20,7 +20,11 @@ export default {
     "docker service logs --since soon far",
     "docker service logs --tail x far",
     "docker service logs --tail 0 far",
-    { do: "docker service logs --no-task-ids both", until: (r) => (r.out.match(/three/g) || []).length === 2, sort: true },
+    {
+      do: "docker service logs --no-task-ids both",
+      until: (r) => (r.out.match(/three/g) || []).length === 2,
+      sort: true,
+    },
     { do: "docker service logs -f --raw --tail 1 far", ends: 3 },
     { do: "docker service ps far -q --no-trunc", save: "task" },
     { do: "docker service logs --raw ${task}", sort: true },

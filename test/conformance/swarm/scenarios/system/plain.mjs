@@ -1,6 +1,7 @@
 const on = (host, what) => `${host}: docker ${what}`;
 export default {
-  title: "plain docker commands on hosts of a swarm: info, df, ps, inspect, prune, and containers of tasks that somebody touches",
+  title:
+    "plain docker commands on hosts of a swarm: info, df, ps, inspect, prune, and containers of tasks that somebody touches",
   hosts: 2,
   steps: [
     'docker info --format "{{json .Swarm}}"',
@@ -38,9 +39,15 @@ export default {
     { do: 'docker inspect ${ct:web.1} --format "{{.Name}}"', note: "a slash before the name" },
     { do: "docker service ps web -q --no-trunc", save: "task" },
     { do: "docker rm -f ${ct:web.1}", note: "somebody removes the container of a task" },
-    { do: 'docker service ps web --format "{{.Name}} {{.DesiredState}} {{.CurrentState}} {{.Error}}"', until: /Running Running[\s\S]*Shutdown/ },
+    {
+      do: 'docker service ps web --format "{{.Name}} {{.DesiredState}} {{.CurrentState}} {{.Error}}"',
+      until: /Running Running[\s\S]*Shutdown/,
+    },
     { do: "h2: docker stop ${ct:far.1}", note: "stopped by hand: it comes again" },
-    { do: 'docker service ps far --format "{{.Name}} {{.DesiredState}} {{.CurrentState}} {{.Error}}"', until: /Running Running[\s\S]*Shutdown/ },
+    {
+      do: 'docker service ps far --format "{{.Name}} {{.DesiredState}} {{.CurrentState}} {{.Error}}"',
+      until: /Running Running[\s\S]*Shutdown/,
+    },
     "docker pause ${ct:web.1}",
     'docker service ps web --format "{{.Name}} {{.CurrentState}}" --filter desired-state=running',
     "docker unpause ${ct:web.1}",

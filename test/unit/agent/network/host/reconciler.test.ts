@@ -1,7 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { setImmediate as tick } from "node:timers/promises";
-import { canonicalCidr, parseTables, planRules, Reconciler, runTool } from "../../../../../src/agent/network/host/index.ts";
+import {
+  canonicalCidr,
+  parseTables,
+  planRules,
+  Reconciler,
+  runTool,
+} from "../../../../../src/agent/network/host/index.ts";
 import { createRealPlatform } from "../../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../../src/lib/util/scope.ts";
@@ -11,7 +17,9 @@ describe("Reconciler", () => {
   it("coalesces requests, verifies periodically, logs a failure once and stops when disposed", async () => {
     await using scope = new Scope();
     const log: string[] = [];
-    const { logger } = createRealPlatform(scope, { log: { level: "warn", write: (line) => log.push(line) } }).log;
+    const { logger } = createRealPlatform(scope, {
+      log: { level: "warn", write: (line) => log.push(line) },
+    }).log;
     const clock = new ManualClock();
     const verified: boolean[] = [];
     let broken = false;
@@ -51,9 +59,17 @@ describe("Reconciler", () => {
 describe("runTool", () => {
   it("returns only standard output, and reports standard error when the tool fails", async () => {
     await using scope = new Scope();
-    const { processes } = createRealPlatform(scope, { log: { level: "error", write: () => undefined } });
-    assert.equal(await runTool(processes, ["sh", "-c", "echo Error: stale >&2; cat"], ["[]"]), "[]\n");
-    await assert.rejects(runTool(processes, ["sh", "-c", 'echo out; echo "$0" >&2; exit 1', "denied"]), { code: "unavailable", message: /: denied$/ });
+    const { processes } = createRealPlatform(scope, {
+      log: { level: "error", write: () => undefined },
+    });
+    assert.equal(
+      await runTool(processes, ["sh", "-c", "echo Error: stale >&2; cat"], ["[]"]),
+      "[]\n",
+    );
+    await assert.rejects(
+      runTool(processes, ["sh", "-c", 'echo out; echo "$0" >&2; exit 1', "denied"]),
+      { code: "unavailable", message: /: denied$/ },
+    );
   });
 });
 
@@ -64,7 +80,15 @@ describe("planRules", () => {
     hooks: [{ table: "filter", chain: "FORWARD", rule: "-j OWN", after: "-j USER" }],
   };
   const plan = (...lines: readonly string[]): readonly string[] => {
-    const saved = ["*filter", ":FORWARD DROP [3:4]", ":USER - [0:0]", ":OWN - [0:0]", "-A OWN -j ACCEPT", ...lines, "COMMIT"];
+    const saved = [
+      "*filter",
+      ":FORWARD DROP [3:4]",
+      ":USER - [0:0]",
+      ":OWN - [0:0]",
+      "-A OWN -j ACCEPT",
+      ...lines,
+      "COMMIT",
+    ];
     return planRules(parseTables(saved.join("\n")), desired, owns).slice(1, -1);
   };
 
@@ -73,15 +97,28 @@ describe("planRules", () => {
   });
 
   it("moves a hook behind the rule that must come first", () => {
-    assert.deepEqual(plan("-A FORWARD -j OWN", "-A FORWARD -j USER"), ["-D FORWARD -j OWN", "-I FORWARD 2 -j OWN"]);
+    assert.deepEqual(plan("-A FORWARD -j OWN", "-A FORWARD -j USER"), [
+      "-D FORWARD -j OWN",
+      "-I FORWARD 2 -j OWN",
+    ]);
   });
 
   it("deletes an obsolete chain after the jump to it", () => {
-    assert.deepEqual(plan(":OWN-OLD - [0:0]", "-A FORWARD -j OWN", "-A USER -j OWN-OLD"), [":OWN-OLD - [0:0]", "-D USER -j OWN-OLD", "-X OWN-OLD"]);
+    assert.deepEqual(plan(":OWN-OLD - [0:0]", "-A FORWARD -j OWN", "-A USER -j OWN-OLD"), [
+      ":OWN-OLD - [0:0]",
+      "-D USER -j OWN-OLD",
+      "-X OWN-OLD",
+    ]);
   });
 
   it("formats addresses as iptables-save does", () => {
     const inputs = ["10.0.0.9/24", "10.0.0.9", "FD00:0::1/64", "10.0.0.0/33", "node-1"];
-    assert.deepEqual(inputs.map(canonicalCidr), ["10.0.0.0/24", "10.0.0.9/32", "fd00::/64", undefined, undefined]);
+    assert.deepEqual(inputs.map(canonicalCidr), [
+      "10.0.0.0/24",
+      "10.0.0.9/32",
+      "fd00::/64",
+      undefined,
+      undefined,
+    ]);
   });
 });

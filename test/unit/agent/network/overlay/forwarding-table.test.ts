@@ -1,21 +1,41 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import {
+  buildForwardingTables,
+  type ForwardingTable,
+  planForwardingChanges,
+} from "../../../../../src/agent/network/overlay/forwarding-table.ts";
 import { deriveMacAddress } from "../../../../../src/agent/network/overlay/names.ts";
-import { planForwardingChanges, type ForwardingTable, buildForwardingTables } from "../../../../../src/agent/network/overlay/forwarding-table.ts";
 import type { NetworkRow, NodeNetworks } from "../../../../../src/model/index.ts";
 
-const NODES = { a: { address: "192.0.2.1", tunnelKey: "" }, b: { address: "192.0.2.2", tunnelKey: "" } };
+const NODES = {
+  a: { address: "192.0.2.1", tunnelKey: "" },
+  b: { address: "192.0.2.2", tunnelKey: "" },
+};
 
 /** Builds a cluster update for one network from the task addresses of each node. */
 function buildNodeNetworks(members: Readonly<Record<string, readonly string[]>>): NodeNetworks {
-  return { attachable: [], dataPathPort: 4789, nodes: NODES, networks: [{ network: { id: "net" } as NetworkRow, members }] };
+  return {
+    attachable: [],
+    dataPathPort: 4789,
+    nodes: NODES,
+    networks: [{ network: { id: "net" } as NetworkRow, members }],
+  };
 }
 
-const on = (node: string, ...addresses: readonly string[]): ForwardingTable => new Map(addresses.map((address) => [address, { mac: deriveMacAddress(address), node }]));
+const on = (node: string, ...addresses: readonly string[]): ForwardingTable =>
+  new Map(addresses.map((address) => [address, { mac: deriveMacAddress(address), node }]));
 
 describe("overlay forwarding table", () => {
   it("maps every remote task to the address of its node", () => {
-    const reach = buildForwardingTables(buildNodeNetworks({ a: ["10.0.0.2"], b: ["10.0.0.3", "10.0.0.4 fd00::4"], gone: ["10.0.0.9"] }), "a").get("net");
+    const reach = buildForwardingTables(
+      buildNodeNetworks({
+        a: ["10.0.0.2"],
+        b: ["10.0.0.3", "10.0.0.4 fd00::4"],
+        gone: ["10.0.0.9"],
+      }),
+      "a",
+    ).get("net");
     assert.deepEqual(
       reach,
       new Map([
@@ -33,15 +53,28 @@ describe("overlay forwarding table", () => {
       "fd00::12:3456": "02:42:00:12:34:56",
       "1:2:3:4:5:6:7:8": "02:42:00:07:00:08",
     };
-    assert.deepEqual(Object.fromEntries(Object.keys(table).map((address) => [address, deriveMacAddress(address)])), table);
+    assert.deepEqual(
+      Object.fromEntries(Object.keys(table).map((address) => [address, deriveMacAddress(address)])),
+      table,
+    );
   });
 
   it("plans the minimal changes between two tables", () => {
-    const before = new Map([...on("192.0.2.2", "10.0.0.3", "10.0.0.4"), ...on("192.0.2.3", "10.0.0.5")]);
-    const after = new Map([...on("192.0.2.2", "10.0.0.3"), ...on("192.0.2.2", "10.0.0.5"), ...on("192.0.2.3", "10.0.0.6")]);
+    const before = new Map([
+      ...on("192.0.2.2", "10.0.0.3", "10.0.0.4"),
+      ...on("192.0.2.3", "10.0.0.5"),
+    ]);
+    const after = new Map([
+      ...on("192.0.2.2", "10.0.0.3"),
+      ...on("192.0.2.2", "10.0.0.5"),
+      ...on("192.0.2.3", "10.0.0.6"),
+    ]);
     assert.deepEqual(planForwardingChanges(7, before, before), { ip: [], bridge: [] });
     assert.deepEqual(planForwardingChanges(7, before, after), {
-      ip: ["neigh replace 10.0.0.6 lladdr 02:42:0a:00:00:06 dev kvx7 nud permanent", "neigh del 10.0.0.4 dev kvx7"],
+      ip: [
+        "neigh replace 10.0.0.6 lladdr 02:42:0a:00:00:06 dev kvx7 nud permanent",
+        "neigh del 10.0.0.4 dev kvx7",
+      ],
       bridge: [
         "fdb replace 02:42:0a:00:00:05 dev kvx7 dst 192.0.2.2 self permanent",
         "fdb replace 02:42:0a:00:00:06 dev kvx7 dst 192.0.2.3 self permanent",

@@ -11,7 +11,10 @@ describe("LocalAddresses", () => {
     { nodeId: "n2", address: "10.0.1.7/24" },
   ];
   const network = { id: "app", containers };
-  const said = { attachable: [network], networks: [{ network, members: { n1: ["10.0.1.2"] } }] } as unknown as NodeNetworks;
+  const said = {
+    attachable: [network],
+    networks: [{ network, members: { n1: ["10.0.1.2"] } }],
+  } as unknown as NodeNetworks;
 
   it("releases non-task addresses as soon as a server is reachable", async () => {
     const released: string[] = [];
@@ -20,7 +23,11 @@ describe("LocalAddresses", () => {
       if (unreachable) throw new Error("nobody there");
       released.push(address);
     };
-    const own = new LocalAddresses({ clock: new ManualClock(), cluster: () => ({ nodeId: "n1", attach: async () => "10.0.1.8/24", detach }), getLatestNetworks: () => said });
+    const own = new LocalAddresses({
+      clock: new ManualClock(),
+      cluster: () => ({ nodeId: "n1", attach: async () => "10.0.1.8/24", detach }),
+      getLatestNetworks: () => said,
+    });
     own.expect("app", "10.0.1.3");
     assert.deepEqual(
       ["10.0.1.2", "10.0.1.3", "10.0.1.5"].map((address) => own.isTaskAddress("app", address)),
@@ -37,12 +44,20 @@ describe("LocalAddresses", () => {
 
   it("reserves a task's address for a minute after its container stops, to allow a restart", async () => {
     const clock = new ManualClock();
-    const own = new LocalAddresses({ clock, cluster: () => ({ nodeId: "n1", attach: async () => "", detach: async () => undefined }), getLatestNetworks: () => said });
+    const own = new LocalAddresses({
+      clock,
+      cluster: () => ({ nodeId: "n1", attach: async () => "", detach: async () => undefined }),
+      getLatestNetworks: () => said,
+    });
     own.expect("app", "10.0.1.3");
     await own.release("app", "10.0.1.3");
     await own.release("closed", "10.0.2.3"); // started by a previous run of the agent
     await own.release("app", "10.0.1.5"); // not a task
-    const granted = () => [own.isTaskAddress("app", "10.0.1.3"), own.isTaskAddress("closed", "10.0.2.3"), own.isTaskAddress("app", "10.0.1.5")];
+    const granted = () => [
+      own.isTaskAddress("app", "10.0.1.3"),
+      own.isTaskAddress("closed", "10.0.2.3"),
+      own.isTaskAddress("app", "10.0.1.5"),
+    ];
     assert.deepEqual(granted(), [true, true, false]);
     clock.advanceTo(61_000);
     assert.deepEqual(granted(), [false, false, false]);
@@ -50,8 +65,13 @@ describe("LocalAddresses", () => {
 
   it("releases the addresses of containers that exited while the agent was down", async () => {
     const released: string[] = [];
-    const detach = async (_network: string, address: string): Promise<void> => void released.push(address);
-    const own = new LocalAddresses({ clock: new ManualClock(), cluster: () => ({ nodeId: "n1", attach: async () => "10.0.1.5/24", detach }), getLatestNetworks: () => said });
+    const detach = async (_network: string, address: string): Promise<void> =>
+      void released.push(address);
+    const own = new LocalAddresses({
+      clock: new ManualClock(),
+      cluster: () => ({ nodeId: "n1", attach: async () => "10.0.1.5/24", detach }),
+      getLatestNetworks: () => said,
+    });
     await own.allocate("app", ""); // a newly started container that the engine does not list yet
     await own.keepOnly("app", new Set());
     assert.deepEqual(released, ["10.0.1.6"]);

@@ -1,20 +1,46 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { parseTables, planRules, type Tables } from "../../../../../src/agent/network/host/index.ts";
-import { isPublishChain, type KernelRoute, buildKernelRules, type PortChains, buildPortChains } from "../../../../../src/agent/network/proxy/kernel-rules.ts";
+import {
+  parseTables,
+  planRules,
+  type Tables,
+} from "../../../../../src/agent/network/host/index.ts";
+import {
+  buildKernelRules,
+  buildPortChains,
+  isPublishChain,
+  type KernelRoute,
+  type PortChains,
+} from "../../../../../src/agent/network/proxy/kernel-rules.ts";
 
-const plan = (before: Tables, after: PortChains, version: 4 | 6) => planRules(before, { ...buildKernelRules(after, version), hooks: [] }, isPublishChain);
+const plan = (before: Tables, after: PortChains, version: 4 | 6) =>
+  planRules(before, { ...buildKernelRules(after, version), hooks: [] }, isPublishChain);
 
 describe("buildKernelRules", () => {
-  const at = (host: string, port: number) => ({ taskId: `${host}:${port}`, host, port, isHere: false });
+  const at = (host: string, port: number) => ({
+    taskId: `${host}:${port}`,
+    host,
+    port,
+    isHere: false,
+  });
   const defaults = { isLocal: false, drainMs: 0 };
   const web: KernelRoute = {
     ...defaults,
     protocol: "tcp",
     port: 8080,
-    backends: [at("10.0.0.1", 49153), at("10.0.0.2", 49153), at("fd00::3", 49153), at("10.0.0.3", 49160)],
+    backends: [
+      at("10.0.0.1", 49153),
+      at("10.0.0.2", 49153),
+      at("fd00::3", 49153),
+      at("10.0.0.3", 49160),
+    ],
   };
-  const dns: KernelRoute = { ...defaults, protocol: "udp", port: 53, backends: [at("10.0.0.1", 20053)] };
+  const dns: KernelRoute = {
+    ...defaults,
+    protocol: "udp",
+    port: 53,
+    backends: [at("10.0.0.1", 20053)],
+  };
   const waiting: KernelRoute = { ...defaults, protocol: "tcp", port: 9000, backends: [] };
   const chains = buildPortChains([web, dns, waiting], 4);
 
@@ -32,19 +58,35 @@ describe("buildKernelRules", () => {
     assert(lines.includes("-A KVORUM-PUBLISH -p udp -m udp --dport 53 -j KVORUM-PORT-udp-53"));
     assert(!lines.some((line) => line.includes("9000")));
     assert.equal(lines.filter((line) => line === "COMMIT").length, 3);
-    assert(plan({}, buildPortChains([web], 6), 6).includes("-A KVORUM-PORT-tcp-8080 -p tcp -j DNAT --to-destination [fd00::3]:49153"));
+    assert(
+      plan({}, buildPortChains([web], 6), 6).includes(
+        "-A KVORUM-PORT-tcp-8080 -p tcp -j DNAT --to-destination [fd00::3]:49153",
+      ),
+    );
   });
 
   it("rewrites only the port whose tasks changed and removes stale chains", () => {
-    assert.deepEqual(plan(buildKernelRules(chains, 4).chains, buildPortChains([{ ...web }, dns], 4), 4), []);
-    assert.deepEqual(plan(buildKernelRules(chains, 4).chains, buildPortChains([web, { ...dns, backends: [at("10.0.0.9", 53)] }], 4), 4), [
-      "*nat",
-      ":KVORUM-PORT-udp-53 - [0:0]",
-      "-A KVORUM-PORT-udp-53 -j CONNMARK --set-xmark 0x4b560000/0xffff0000",
-      "-A KVORUM-PORT-udp-53 -p udp -j DNAT --to-destination 10.0.0.9:53",
-      "COMMIT",
-    ]);
-    const left = parseTables("*nat\n:DOCKER - [0:0]\n:KVORUM-PORT-tcp-7 - [0:0]\n:KVORUM-PORT-udp-53 - [0:0]\n-A DOCKER -j RETURN\n");
+    assert.deepEqual(
+      plan(buildKernelRules(chains, 4).chains, buildPortChains([{ ...web }, dns], 4), 4),
+      [],
+    );
+    assert.deepEqual(
+      plan(
+        buildKernelRules(chains, 4).chains,
+        buildPortChains([web, { ...dns, backends: [at("10.0.0.9", 53)] }], 4),
+        4,
+      ),
+      [
+        "*nat",
+        ":KVORUM-PORT-udp-53 - [0:0]",
+        "-A KVORUM-PORT-udp-53 -j CONNMARK --set-xmark 0x4b560000/0xffff0000",
+        "-A KVORUM-PORT-udp-53 -p udp -j DNAT --to-destination 10.0.0.9:53",
+        "COMMIT",
+      ],
+    );
+    const left = parseTables(
+      "*nat\n:DOCKER - [0:0]\n:KVORUM-PORT-tcp-7 - [0:0]\n:KVORUM-PORT-udp-53 - [0:0]\n-A DOCKER -j RETURN\n",
+    );
     const lines = plan(left, chains, 4);
     assert.deepEqual(
       lines.filter((line) => /^-[FX]/.test(line)),

@@ -1,14 +1,16 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { ForwardingPathSelector } from "../../../../../src/agent/network/proxy/path-choice.ts";
-import { type Processes, createRealPlatform } from "../../../../../src/lib/platform/index.ts";
+import { createRealPlatform, type Processes } from "../../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../../src/lib/util/scope.ts";
 
 describe("ForwardingPathSelector", () => {
   it("falls back to the agent and logs what to install when conntrack is missing", async () => {
     await using scope = new Scope();
     const log: string[] = [];
-    const platform = createRealPlatform(scope, { log: { level: "warn", write: (line) => log.push(line) } });
+    const platform = createRealPlatform(scope, {
+      log: { level: "warn", write: (line) => log.push(line) },
+    });
     const processes: Processes = {
       shell: (line) => platform.processes.shell(line),
       scriptFile: (script) => platform.processes.scriptFile(script),
@@ -17,7 +19,9 @@ describe("ForwardingPathSelector", () => {
     const options = { ...platform, processes, logger: platform.log.logger, keepRules: false };
     await using choice = new ForwardingPathSelector({ ...options, path: "auto" });
 
-    await choice.update(() => [{ protocol: "tcp", port: 8080, backends: [], isLocal: true, drainMs: 0 }]);
+    await choice.update(() => [
+      { protocol: "tcp", port: 8080, backends: [], isLocal: true, drainMs: 0 },
+    ]);
 
     assert.match(log.join(), /install conntrack/);
   });

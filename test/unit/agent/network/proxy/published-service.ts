@@ -1,10 +1,15 @@
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import { Traffic } from "../../../../../src/agent/network/proxy/index.ts";
-import { type MetricsView, createRealPlatform } from "../../../../../src/lib/platform/index.ts";
+import { createRealPlatform, type MetricsView } from "../../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../../src/lib/util/scope.ts";
-import type { PortConfig, TrafficChanges, TrafficService, TrafficTask } from "../../../../../src/model/index.ts";
+import type {
+  PortConfig,
+  TrafficChanges,
+  TrafficService,
+  TrafficTask,
+} from "../../../../../src/model/index.ts";
 import { freeLoopback } from "../../../../support/addresses.ts";
 import { until } from "../../../../support/until.ts";
 
@@ -34,17 +39,42 @@ export class PublishedService implements AsyncDisposable {
   #service: TrafficService;
   #notifyChange: () => void = () => undefined;
 
-  private constructor(host: string, { published = WEB, file = "", away = false }: PublishedServiceOptions) {
+  private constructor(
+    host: string,
+    { published = WEB, file = "", away = false }: PublishedServiceOptions,
+  ) {
     this.host = host;
     this.away = away;
-    this.#service = { id: "s1", name: "web", labels: {}, ports: [published], virtualIps: [], tasks: [] };
-    const platform = createRealPlatform(this.scope, { log: { level: "debug", write: (line) => this.log.push(line) } });
+    this.#service = {
+      id: "s1",
+      name: "web",
+      labels: {},
+      ports: [published],
+      virtualIps: [],
+      tasks: [],
+    };
+    const platform = createRealPlatform(this.scope, {
+      log: { level: "debug", write: (line) => this.log.push(line) },
+    });
     this.#metrics = platform.metricsView;
-    this.traffic = this.scope.use(new Traffic({ ...platform, logger: platform.log.logger, file, hosts: [host], firewall: undefined }));
-    this.scope.use(this.traffic.follow({ nodeId: "n1", changes: (request) => this.#changes(request) }));
+    this.traffic = this.scope.use(
+      new Traffic({
+        ...platform,
+        logger: platform.log.logger,
+        file,
+        hosts: [host],
+        firewall: undefined,
+      }),
+    );
+    this.scope.use(
+      this.traffic.follow({ nodeId: "n1", changes: (request) => this.#changes(request) }),
+    );
   }
 
-  static async create({ host, ...options }: PublishedServiceOptions & { readonly host?: string } = {}): Promise<PublishedService> {
+  static async create({
+    host,
+    ...options
+  }: PublishedServiceOptions & { readonly host?: string } = {}): Promise<PublishedService> {
     return new PublishedService(host ?? `${await freeLoopback()}.1`, options);
   }
 
@@ -58,19 +88,26 @@ export class PublishedService implements AsyncDisposable {
   /** Sets the healthy tasks and waits until the node has applied them. */
   async setTasksAndWait(tasks: readonly Task[]): Promise<void> {
     this.setTasks(tasks);
-    await until("the node has applied the update", () => this.lastRequest.seen === String(this.#version));
+    await until(
+      "the node has applied the update",
+      () => this.lastRequest.seen === String(this.#version),
+    );
   }
 
   /** Returns the value of one of the service's metrics, such as `connections`. */
   async readMetric(metric: string): Promise<number> {
     const { text } = await this.#metrics.prometheus();
-    return Number(new RegExp(`^consul_traffic_${metric}\\{service="web"\\} (\\d+)$`, "m").exec(text)?.[1]);
+    return Number(
+      new RegExp(`^consul_traffic_${metric}\\{service="web"\\} (\\d+)$`, "m").exec(text)?.[1],
+    );
   }
 
   /** Waits until the published port is open and returns its number. */
   async open(): Promise<number> {
     const [{ PublishedPort: port = 0 } = {}] = this.#service.ports;
-    await until("the port is open", () => this.log.some((line) => line.includes(`Opened a published port: port=${port}/`)));
+    await until("the port is open", () =>
+      this.log.some((line) => line.includes(`Opened a published port: port=${port}/`)),
+    );
     return port;
   }
 
@@ -93,7 +130,11 @@ export class PublishedService implements AsyncDisposable {
     return response;
   }
 
-  async #changes(request: { readonly seen: string; readonly busy: readonly string[]; readonly waitMs: number }): Promise<TrafficChanges> {
+  async #changes(request: {
+    readonly seen: string;
+    readonly busy: readonly string[];
+    readonly waitMs: number;
+  }): Promise<TrafficChanges> {
     this.lastRequest = request;
     if (this.away) throw new KvorumError("no-leader", "No server answers");
     if (request.seen === String(this.#version)) {
@@ -103,7 +144,12 @@ export class PublishedService implements AsyncDisposable {
       });
     }
     const isNew = this.#version > 0 && request.seen !== String(this.#version);
-    return { seen: String(this.#version), whole: request.seen === "", services: isNew ? [this.#service] : [], removed: [] };
+    return {
+      seen: String(this.#version),
+      whole: request.seen === "",
+      services: isNew ? [this.#service] : [],
+      removed: [],
+    };
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -121,7 +167,15 @@ export class Task implements AsyncDisposable {
 
   private constructor(id: string, host: string, serve: (socket: Socket) => void) {
     this.id = id;
-    this.info = { id, name: `web.1.${id}`, hostname: "", nodeId: "n1", host, networks: [], ports: [] };
+    this.info = {
+      id,
+      name: `web.1.${id}`,
+      hostname: "",
+      nodeId: "n1",
+      host,
+      networks: [],
+      ports: [],
+    };
     this.#server = createServer({ allowHalfOpen: true }, (socket) => {
       this.sockets.add(socket);
       socket.on("error", () => undefined);

@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { freeLoopback } from "../../../../support/addresses.ts";
-import { removeDirectory, createTempDirectory } from "../../../../support/processes.ts";
+import { createTempDirectory, removeDirectory } from "../../../../support/processes.ts";
 import { until } from "../../../../support/until.ts";
 import { PublishedService, Task } from "./published-service.ts";
 
@@ -23,7 +23,11 @@ describe("SavedTable", { timeout: 60_000 }, () => {
       await using alone = await PublishedService.create({ host, file, away: true });
       await alone.open();
       assert.equal(await alone.roundTrip("x"), "a");
-      assert(alone.log.some((line) => line.includes("No server has responded yet; using the saved routing table: services=1")));
+      assert(
+        alone.log.some((line) =>
+          line.includes("No server has responded yet; using the saved routing table: services=1"),
+        ),
+      );
     }
     for (const [damaged, reason] of [
       [intact.replace("web", "wen"), "its checksum is wrong"],
@@ -32,7 +36,12 @@ describe("SavedTable", { timeout: 60_000 }, () => {
     ] as const) {
       writeFileSync(file, damaged);
       await using alone = await PublishedService.create({ host, file, away: true });
-      await until("the error is logged", () => alone.log.some((line) => line.includes("Failed to read the saved routing table") && line.includes(reason)));
+      await until("the error is logged", () =>
+        alone.log.some(
+          (line) =>
+            line.includes("Failed to read the saved routing table") && line.includes(reason),
+        ),
+      );
       alone.away = false;
       alone.setTasks([task]);
       await alone.open();

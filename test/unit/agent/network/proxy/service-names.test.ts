@@ -6,21 +6,56 @@ import type { TrafficService, TrafficTask } from "../../../../../src/model/index
 type Attachment = readonly [networkId: string, address: string, ...aliases: string[]];
 
 function task(id: string, ...attachments: readonly Attachment[]): TrafficTask {
-  const networks = attachments.map(([networkId, address, ...aliases]) => ({ networkId, aliases, addresses: [`${address}/24`] }));
-  return { id, name: `web.1.${id}`, hostname: `host-${id}`, nodeId: "n1", host: "10.0.0.1", ports: [], networks };
+  const networks = attachments.map(([networkId, address, ...aliases]) => ({
+    networkId,
+    aliases,
+    addresses: [`${address}/24`],
+  }));
+  return {
+    id,
+    name: `web.1.${id}`,
+    hostname: `host-${id}`,
+    nodeId: "n1",
+    host: "10.0.0.1",
+    ports: [],
+    networks,
+  };
 }
 
 function service(id: string, name: string, ...tasks: readonly TrafficTask[]): TrafficService {
-  return { id, name, labels: {}, ports: [], virtualIps: [{ networkId: "front", address: "10.1.0.2/24" }], tasks };
+  return {
+    id,
+    name,
+    labels: {},
+    ports: [],
+    virtualIps: [{ networkId: "front", address: "10.1.0.2/24" }],
+    tasks,
+  };
 }
 
 describe("ServiceNames", () => {
   it("resolves service names, aliases and task names on networks shared with the client", () => {
     const names = new ServiceNames();
-    names.update("s1", service("s1", "Web", task("a", ["front", "10.1.0.3", "www"], ["back", "10.2.0.3"]), task("b", ["front", "10.1.0.4", "www"])));
-    names.clients = [task("x", ["front", "10.1.0.9"]), task("y", ["back", "10.2.0.9"]), task("z", ["other", "10.3.0.9"])];
+    names.update(
+      "s1",
+      service(
+        "s1",
+        "Web",
+        task("a", ["front", "10.1.0.3", "www"], ["back", "10.2.0.3"]),
+        task("b", ["front", "10.1.0.4", "www"]),
+      ),
+    );
+    names.clients = [
+      task("x", ["front", "10.1.0.9"]),
+      task("y", ["back", "10.2.0.9"]),
+      task("z", ["other", "10.3.0.9"]),
+    ];
 
-    const table: readonly (readonly [name: string, client: string, found: readonly string[] | undefined])[] = [
+    const table: readonly (readonly [
+      name: string,
+      client: string,
+      found: readonly string[] | undefined,
+    ])[] = [
       ["web", "10.1.0.9", ["10.1.0.3", "10.1.0.4"]],
       ["TASKS.web", "10.1.0.9", ["10.1.0.3", "10.1.0.4"]],
       ["www", "10.1.0.9", ["10.1.0.3", "10.1.0.4"]],
@@ -34,29 +69,66 @@ describe("ServiceNames", () => {
       ["web", "10.1.0.77", ["10.1.0.3", "10.1.0.4"]],
       ["web", "10.4.0.1", undefined],
     ];
-    for (const [name, client, found] of table) assert.deepEqual(names.find(name, client), found, `${name} for ${client}`);
+    for (const [name, client, found] of table)
+      assert.deepEqual(names.find(name, client), found, `${name} for ${client}`);
   });
 
   it("resolves the same after incremental updates as after a single full update", () => {
-    const [a, b, c] = [task("a", ["front", "10.1.0.3", "www"]), task("b", ["front", "10.1.0.4", "www"]), task("c", ["front", "10.1.0.5", "api"])];
-    const lists = [[], [a], [b], [a, b], [b, a], [a, c], [a, b, c], [c, b], [task("a", ["front", "10.1.0.6", "api"]), b]];
+    const [a, b, c] = [
+      task("a", ["front", "10.1.0.3", "www"]),
+      task("b", ["front", "10.1.0.4", "www"]),
+      task("c", ["front", "10.1.0.5", "api"]),
+    ];
+    const lists = [
+      [],
+      [a],
+      [b],
+      [a, b],
+      [b, a],
+      [a, c],
+      [a, b, c],
+      [c, b],
+      [task("a", ["front", "10.1.0.6", "api"]), b],
+    ];
     const resolveAfter = (...steps: readonly (readonly TrafficTask[])[]): unknown => {
       const names = new ServiceNames();
       for (const tasks of steps) names.update("s1", service("s1", "web", ...tasks));
-      return ["web", "www", "api", "host-a", "web.1.b", "host-c"].map((name) => names.find(name, "10.1.0.9"));
+      return ["web", "www", "api", "host-a", "web.1.b", "host-c"].map((name) =>
+        names.find(name, "10.1.0.9"),
+      );
     };
-    for (const first of lists) for (const second of lists) for (const last of lists) assert.deepEqual(resolveAfter(first, second, last), resolveAfter(last));
+    for (const first of lists)
+      for (const second of lists)
+        for (const last of lists)
+          assert.deepEqual(resolveAfter(first, second, last), resolveAfter(last));
   });
 
   it("resolves service names and aliases to the virtual IP when available, and task names to tasks", () => {
     const balance = { work: true };
     const names = new ServiceNames(balance);
-    names.update("s1", service("s1", "web", task("a", ["front", "10.1.0.3", "www"], ["back", "10.2.0.3"]), task("b", ["front", "10.1.0.4", "www"])));
-    names.update("s2", { ...service("s2", "turns", task("c", ["front", "10.1.0.5", "www"])), virtualIps: [] });
+    names.update(
+      "s1",
+      service(
+        "s1",
+        "web",
+        task("a", ["front", "10.1.0.3", "www"], ["back", "10.2.0.3"]),
+        task("b", ["front", "10.1.0.4", "www"]),
+      ),
+    );
+    names.update("s2", {
+      ...service("s2", "turns", task("c", ["front", "10.1.0.5", "www"])),
+      virtualIps: [],
+    });
     names.clients = [task("x", ["front", "10.1.0.9"])];
     const found = (name: string): readonly string[] | undefined => names.find(name, "10.1.0.9");
-    assert.deepEqual([found("web"), found("tasks.web"), found("web.1.a")], [["10.1.0.2"], ["10.1.0.3", "10.1.0.4"], ["10.1.0.3"]]);
-    assert.deepEqual([found("www"), found("tasks.www"), found("turns")], [["10.1.0.2", "10.1.0.5"], ["10.1.0.3", "10.1.0.4", "10.1.0.5"], ["10.1.0.5"]]);
+    assert.deepEqual(
+      [found("web"), found("tasks.web"), found("web.1.a")],
+      [["10.1.0.2"], ["10.1.0.3", "10.1.0.4"], ["10.1.0.3"]],
+    );
+    assert.deepEqual(
+      [found("www"), found("tasks.www"), found("turns")],
+      [["10.1.0.2", "10.1.0.5"], ["10.1.0.3", "10.1.0.4", "10.1.0.5"], ["10.1.0.5"]],
+    );
     balance.work = false;
     assert.deepEqual(found("web"), ["10.1.0.3", "10.1.0.4"]);
   });
@@ -66,14 +138,20 @@ describe("ServiceNames", () => {
     names.clients = [task("x", ["front", "10.1.0.9"])];
     names.update("s1", service("s1", "web", task("a", ["front", "10.1.0.3", "www"])));
     names.update("s1", service("s1", "web"));
-    assert.deepEqual([names.find("web", "10.1.0.9"), names.find("www", "10.1.0.9")], [[], undefined]);
+    assert.deepEqual(
+      [names.find("web", "10.1.0.9"), names.find("www", "10.1.0.9")],
+      [[], undefined],
+    );
     names.update("s1", undefined);
     assert.equal(names.find("web", "10.1.0.9"), undefined);
   });
 
   it("resolves standalone containers on any node for clients on the same network", () => {
     const names = new ServiceNames();
-    names.clients = [task("x", ["front", "10.1.0.9"], ["back", "10.2.0.9"]), task("y", ["other", "10.3.0.9"])];
+    names.clients = [
+      task("x", ["front", "10.1.0.9"], ["back", "10.2.0.9"]),
+      task("y", ["other", "10.3.0.9"]),
+    ];
     names.networks = [
       {
         id: "front",
@@ -87,7 +165,11 @@ describe("ServiceNames", () => {
     ];
     names.clear(); // as when the leader sends a full update
     names.update("s1", service("s1", "web", task("a", ["front", "10.1.0.3", "visitor"])));
-    const table: readonly (readonly [name: string, client: string, found: readonly string[] | undefined])[] = [
+    const table: readonly (readonly [
+      name: string,
+      client: string,
+      found: readonly string[] | undefined,
+    ])[] = [
       ["guest", "10.1.0.9", ["10.1.0.5", "10.2.0.5"]],
       ["VISITOR", "10.1.0.9", ["10.1.0.5", "10.1.0.3"]],
       ["guest", "10.2.0.77", ["10.2.0.5"]], // the client is a standalone container too
@@ -95,7 +177,8 @@ describe("ServiceNames", () => {
       ["guest", "10.3.0.9", undefined],
       ["tasks.guest", "10.1.0.9", undefined],
     ];
-    for (const [name, client, found] of table) assert.deepEqual(names.find(name, client), found, `${name} for ${client}`);
+    for (const [name, client, found] of table)
+      assert.deepEqual(names.find(name, client), found, `${name} for ${client}`);
     names.networks = [];
     assert.equal(names.find("guest", "10.1.0.9"), undefined);
   });

@@ -24,16 +24,27 @@ function hex(port: number): string {
 describe("a published TCP port", { timeout: 120_000 }, () => {
   it("balances connections in round-robin order, including half-closed ones", async () => {
     await using web = await PublishedService.create();
-    web.setTasks([await web.task("a", echoWithId("a")), await web.task("b", echoWithId("b")), await web.task("c", echoWithId("c"))]);
+    web.setTasks([
+      await web.task("a", echoWithId("a")),
+      await web.task("b", echoWithId("b")),
+      await web.task("c", echoWithId("c")),
+    ]);
     await until("the port is open", () => web.roundTrip("x"));
-    const responses = [await web.roundTrip("1"), await web.roundTrip("2"), await web.roundTrip("3")];
+    const responses = [
+      await web.roundTrip("1"),
+      await web.roundTrip("2"),
+      await web.roundTrip("3"),
+    ];
     assert.deepEqual(responses.map((response) => response.slice(1)).join(), ":1,:2,:3");
     assert.deepEqual(responses.map((response) => response.slice(0, 1)).sort(), ["a", "b", "c"]);
   });
 
   it("retries another task when one refuses the connection, and waits when there is none", async () => {
     await using web = await PublishedService.create();
-    const [dead, alive] = [await web.task("dead", echoWithId("dead")), await web.task("alive", echoWithId("alive"))];
+    const [dead, alive] = [
+      await web.task("dead", echoWithId("dead")),
+      await web.task("alive", echoWithId("alive")),
+    ];
     await dead[Symbol.asyncDispose]();
     web.setTasks([dead, alive]);
     await until("the port is open", () => web.roundTrip("x"));
@@ -52,7 +63,8 @@ describe("a published TCP port", { timeout: 120_000 }, () => {
     const big = await web.task("big", (socket) => {
       const chunk = Buffer.alloc(65_536, "x");
       const send = (): void => {
-        for (let more = true; more && sent < total; sent += chunk.length) more = socket.write(chunk);
+        for (let more = true; more && sent < total; sent += chunk.length)
+          more = socket.write(chunk);
         if (sent >= total) socket.end();
       };
       socket.on("drain", send);
@@ -84,7 +96,9 @@ describe("a published TCP port", { timeout: 120_000 }, () => {
 
   it("resets the client's connection when the task resets", async () => {
     await using web = await PublishedService.create();
-    const task = await web.task("a", (socket) => socket.once("data", () => socket.resetAndDestroy()));
+    const task = await web.task("a", (socket) =>
+      socket.once("data", () => socket.resetAndDestroy()),
+    );
     web.setTasks([task]);
     const client = connect(await web.open(), web.host);
     client.write("?");
@@ -101,8 +115,13 @@ describe("a published TCP port", { timeout: 120_000 }, () => {
     const [{ PublishedPort: taskPort = 0 } = {}] = task.info.ports;
     await until("the keepalive timers are running", async () => {
       const connections = (await readFile("/proc/net/tcp", "utf8")).split("\n");
-      const [toClient, toTask] = [`:${hex(8080)} \\w+:${hex(client.localPort ?? 0)}`, `\\w+:\\w+ \\w+:${hex(taskPort)}`];
-      return [toClient, toTask].every((pair) => connections.some((line) => new RegExp(`${pair} 01 \\S+ 02:`).test(line)));
+      const [toClient, toTask] = [
+        `:${hex(8080)} \\w+:${hex(client.localPort ?? 0)}`,
+        `\\w+:\\w+ \\w+:${hex(taskPort)}`,
+      ];
+      return [toClient, toTask].every((pair) =>
+        connections.some((line) => new RegExp(`${pair} 01 \\S+ 02:`).test(line)),
+      );
     });
     client.write("?");
     await once(client, "data");
@@ -115,7 +134,9 @@ describe("a published TCP port", { timeout: 120_000 }, () => {
     web.setTasks([task]);
     const client = connect({ host: web.host, port: await web.open(), allowHalfOpen: true });
     client.end("?");
-    await until("the task has received the end of the request", () => [...task.sockets].some((socket) => socket.readableEnded));
+    await until("the task has received the end of the request", () =>
+      [...task.sockets].some((socket) => socket.readableEnded),
+    );
     client.resetAndDestroy();
     await until("a write by the task detects the closed connection", () => {
       for (const socket of task.sockets) socket.write("!");
@@ -143,7 +164,10 @@ describe("a published TCP port", { timeout: 120_000 }, () => {
     web.setTasks([await web.task("a", echoWithId("a"))]);
     await web.open();
     for (let count = 0; count < 3; count++) assert.equal(await web.roundTrip("1234"), "a:1234");
-    await until("the bytes are counted", async () => (await web.readMetric("bytes_received")) === 12);
+    await until(
+      "the bytes are counted",
+      async () => (await web.readMetric("bytes_received")) === 12,
+    );
     const names = ["connections", "failures", "bytes_sent", "connect_time_count"];
     assert.deepEqual(await Promise.all(names.map((name) => web.readMetric(name))), [3, 0, 18, 3]);
   });
@@ -153,7 +177,11 @@ describe("a published TCP port", { timeout: 120_000 }, () => {
     const other = createServer().listen(8080, web.host);
     await once(other, "listening");
     web.setTasks([await web.task("a", echoWithId("a"))]);
-    await until("the error is logged", () => web.log.some((line) => /Cannot open a published port.* port=8080\/tcp .*EADDRINUSE/.test(line)));
+    await until("the error is logged", () =>
+      web.log.some((line) =>
+        /Cannot open a published port.* port=8080\/tcp .*EADDRINUSE/.test(line),
+      ),
+    );
     other.close();
     await until("the port is open", async () => (await web.roundTrip("x")) === "a:x");
   });
@@ -163,12 +191,18 @@ describe("a published TCP port", { timeout: 120_000 }, () => {
     const task = await web.task("a", echoWithId("a"));
     web.setTasks([task], { labels: { "kvorum.publish.proxy-protocol": "v1" } });
     await web.open();
-    assert.match(await web.roundTrip("x"), new RegExp(`^a:PROXY TCP4 127\\.0\\.0\\.1 ${web.host} \\d+ 8080\r\nx$`));
+    assert.match(
+      await web.roundTrip("x"),
+      new RegExp(`^a:PROXY TCP4 127\\.0\\.0\\.1 ${web.host} \\d+ 8080\r\nx$`),
+    );
   });
 
   it("opens only on nodes with a task when the service is published locally", async () => {
     await using web = await PublishedService.create();
-    const [here, there] = [await web.task("here", echoWithId("here")), await web.task("there", echoWithId("there"))];
+    const [here, there] = [
+      await web.task("here", echoWithId("here")),
+      await web.task("there", echoWithId("there")),
+    ];
     there.info = { ...there.info, nodeId: "n2" };
     const labels = { "kvorum.publish.local": "true" };
     web.setTasks([here, there], { labels });

@@ -6,15 +6,22 @@ import { PublishedService, type Task } from "./published-service.ts";
 
 describe("a published UDP port", { timeout: 60_000 }, () => {
   it("pins each client to one task, balances clients across tasks and returns large responses intact", async () => {
-    await using dns = await PublishedService.create({ published: { PublishedPort: 5300, TargetPort: 53, Protocol: "udp" } });
+    await using dns = await PublishedService.create({
+      published: { PublishedPort: 5300, TargetPort: 53, Protocol: "udp" },
+    });
     const tasks: Task[] = [];
     for (const id of ["a", "b"]) {
       const task = await dns.task(id, () => undefined);
-      const socket = createSocket("udp4", (bytes, from) => socket.send(Buffer.concat([Buffer.from(id), bytes]), from.port, from.address));
+      const socket = createSocket("udp4", (bytes, from) =>
+        socket.send(Buffer.concat([Buffer.from(id), bytes]), from.port, from.address),
+      );
       dns.scope.defer(() => void socket.close());
       socket.bind(0, dns.host);
       await once(socket, "listening");
-      task.info = { ...task.info, ports: [{ PublishedPort: socket.address().port, TargetPort: 53, Protocol: "udp" }] };
+      task.info = {
+        ...task.info,
+        ports: [{ PublishedPort: socket.address().port, TargetPort: 53, Protocol: "udp" }],
+      };
       tasks.push(task);
     }
     dns.setTasks(tasks);

@@ -19,15 +19,33 @@ import { decodeSerf } from "../../../../../src/cluster/gossip/wire/serf.ts";
 import messages from "../vectors/messages.json" with { type: "json" };
 
 const SERVER = { datacenter: "dc1", id: "id-1", port: 8300 };
-const node = (name: string, tags: ReadonlyMap<string, string>, gone = false): Candidate => ({ name, ip: "10.0.0.1", port: 8301, tags, gone });
-const withTag = (tags: ReadonlyMap<string, string>, tag: string, value: string): ReadonlyMap<string, string> => new Map([...tags, [tag, value]]);
+const node = (name: string, tags: ReadonlyMap<string, string>, gone = false): Candidate => ({
+  name,
+  ip: "10.0.0.1",
+  port: 8301,
+  tags,
+  gone,
+});
+const withTag = (
+  tags: ReadonlyMap<string, string>,
+  tag: string,
+  value: string,
+): ReadonlyMap<string, string> => new Map([...tags, [tag, value]]);
 
 describe("Consul agent tags", () => {
   it("parse as server info only if all tags are valid", () => {
     const tags = lanServerTags({ ...SERVER, wanJoinPort: 8302, expect: 3 });
     const info = parseServerTags({ name: "a", ip: "10.0.0.1", tags, status: "alive" });
-    assert.deepEqual([info?.port, info?.wanJoinPort, info?.expect, info?.bootstrap, info?.featureFlags.get("fs")], [8300, 8302, 3, false, 1]);
-    const wan = parseServerTags({ name: wanName("a", "dc1"), ip: "10.0.0.1", tags: wanServerTags(SERVER), status: "alive" });
+    assert.deepEqual(
+      [info?.port, info?.wanJoinPort, info?.expect, info?.bootstrap, info?.featureFlags.get("fs")],
+      [8300, 8302, 3, false, 1],
+    );
+    const wan = parseServerTags({
+      name: wanName("a", "dc1"),
+      ip: "10.0.0.1",
+      tags: wanServerTags(SERVER),
+      status: "alive",
+    });
     assert.deepEqual([wan?.shortName, wan?.wanJoinPort], ["a", undefined]);
     for (const [tag, value] of [
       ["role", "node"],
@@ -39,7 +57,16 @@ describe("Consul agent tags", () => {
       ["ft_new", "yes"],
       ["sl_x", "nowhere"],
     ] as const)
-      assert.equal(parseServerTags({ name: "a", ip: "10.0.0.1", tags: withTag(tags, tag, value), status: "alive" }), undefined, tag);
+      assert.equal(
+        parseServerTags({
+          name: "a",
+          ip: "10.0.0.1",
+          tags: withTag(tags, tag, value),
+          status: "alive",
+        }),
+        undefined,
+        tag,
+      );
   });
 
   it("determine which nodes may join each pool", () => {
@@ -47,21 +74,41 @@ describe("Consul agent tags", () => {
     const client = clientTags({ datacenter: "dc1", id: "theirs" });
     assert.equal(guard.refuse(node("a", client)), undefined);
     assert.equal(guard.refuse(node("bare", new Map())), undefined);
-    assert.match(guard.refuse(node("a", clientTags({ datacenter: "dc2", id: "x" }))) ?? "", /datacenter is "dc2"/);
+    assert.match(
+      guard.refuse(node("a", clientTags({ datacenter: "dc2", id: "x" }))) ?? "",
+      /datacenter is "dc2"/,
+    );
     assert.match(guard.refuse(node("a", withTag(client, "segment", "s"))) ?? "", /segment/);
-    assert.match(guard.refuse(node("a", withTag(client, "id", "ours"))) ?? "", /that of this node, "us"/);
+    assert.match(
+      guard.refuse(node("a", withTag(client, "id", "ours"))) ?? "",
+      /that of this node, "us"/,
+    );
     assert.equal(guard.refuse(node("us", withTag(client, "id", "ours"))), undefined);
-    assert.match(guard.refuseList?.([node("a", client), node("b", client)]) ?? "", /held by "a" and by "b"/);
+    assert.match(
+      guard.refuseList?.([node("a", client), node("b", client)]) ?? "",
+      /held by "a" and by "b"/,
+    );
     assert.equal(guard.refuseList?.([node("a", client, true), node("b", client)]), undefined);
-    assert.equal(wanGuard().refuse(node("a.dc2", wanServerTags({ ...SERVER, datacenter: "dc2" }))), undefined);
+    assert.equal(
+      wanGuard().refuse(node("a.dc2", wanServerTags({ ...SERVER, datacenter: "dc2" }))),
+      undefined,
+    );
     assert.match(wanGuard().refuse(node("a", client)) ?? "", /not a server/);
   });
 
   it("reject a clone of a running member, but not a renamed or replaced one", () => {
     const tags = clientTags({ datacenter: "dc1", id: "shared" });
     const original = { ...node("original", tags), status: "alive" };
-    const pool = { member: (name: string) => (name === "original" ? original : undefined), members: () => [original] };
-    const guard = lanGuard({ datacenter: "dc1", name: "us", id: "ours", pool: () => pool as never });
+    const pool = {
+      member: (name: string) => (name === "original" ? original : undefined),
+      members: () => [original],
+    };
+    const guard = lanGuard({
+      datacenter: "dc1",
+      name: "us",
+      id: "ours",
+      pool: () => pool as never,
+    });
     const clone = { ...node("clone", tags), ip: "10.9.9.9" };
     assert.equal(guard.refuse(original), undefined);
     assert.match(guard.refuse(clone) ?? "", /in use by the running member "original"/);
@@ -73,26 +120,48 @@ describe("Consul agent tags", () => {
   });
 
   it("use Consul's file names for pool state", () => {
-    assert.deepEqual(poolFiles("/d", "wan"), { snapshot: "/d/serf/remote.snapshot", keyring: "/d/serf/remote.keyring" });
+    assert.deepEqual(poolFiles("/d", "wan"), {
+      snapshot: "/d/serf/remote.snapshot",
+      keyring: "/d/serf/remote.keyring",
+    });
   });
 });
 
 describe("Consul user events", () => {
   it("decode from a real agent's messages and round-trip", () => {
-    const captured = messages.messages.map((each) => Buffer.from(each.hex, "hex")).filter((bytes) => bytes.includes("consul:event:"));
+    const captured = messages.messages
+      .map((each) => Buffer.from(each.hex, "hex"))
+      .filter((bytes) => bytes.includes("consul:event:"));
     assert.ok(captured.length > 0);
     for (const bytes of captured) {
       const message = decodeMessage(bytes);
       const event = message.kind === "user" ? decodeSerf(message.payload) : assert.fail();
       assert.ok(event.kind === "event");
-      const body = decodeUserEvent({ name: event.name, payload: event.payload ?? new Uint8Array() });
+      const body = decodeUserEvent({
+        name: event.name,
+        payload: event.payload ?? new Uint8Array(),
+      });
       assert.equal(`consul:event:${body?.name}`, event.name);
       assert.match(body?.id ?? "", /^[0-9a-f-]{36}$/);
     }
-    const own = { id: "i", name: "n", payload: Uint8Array.from([0, 255]), nodeFilter: "a", serviceFilter: "b".repeat(60), tagFilter: "c" };
+    const own = {
+      id: "i",
+      name: "n",
+      payload: Uint8Array.from([0, 255]),
+      nodeFilter: "a",
+      serviceFilter: "b".repeat(60),
+      tagFilter: "c",
+    };
     assert.deepEqual(decodeUserEvent(encodeUserEvent(own)), { ...own, version: 1 });
-    assert.equal(decodeUserEvent({ name: "consul:new-leader", payload: Buffer.from("x") }), undefined);
-    for (const payload of [Uint8Array.of(), Uint8Array.of(0xc1), Uint8Array.of(0xdf, 0xff, 0xff, 0xff, 0xff)])
+    assert.equal(
+      decodeUserEvent({ name: "consul:new-leader", payload: Buffer.from("x") }),
+      undefined,
+    );
+    for (const payload of [
+      Uint8Array.of(),
+      Uint8Array.of(0xc1),
+      Uint8Array.of(0xdf, 0xff, 0xff, 0xff, 0xff),
+    ])
       assert.equal(decodeUserEvent({ name: "consul:event:x", payload }), undefined);
   });
 
@@ -104,8 +173,16 @@ describe("Consul user events", () => {
         { name: "db", tags: ["green"] },
       ],
     };
-    const matches = (nodeFilter: string, serviceFilter = "", tagFilter = ""): boolean => userEventMatches({ nodeFilter, serviceFilter, tagFilter }, agent);
+    const matches = (nodeFilter: string, serviceFilter = "", tagFilter = ""): boolean =>
+      userEventMatches({ nodeFilter, serviceFilter, tagFilter }, agent);
     assert.ok(matches("") && matches("^web") && matches("", "db") && matches("", "web", "bl.e"));
-    assert.ok(!matches("^db") && !matches("", "nothing") && !matches("", "web", "green") && !matches("(") && !matches("", "(") && !matches("", "web", "("));
+    assert.ok(
+      !matches("^db") &&
+        !matches("", "nothing") &&
+        !matches("", "web", "green") &&
+        !matches("(") &&
+        !matches("", "(") &&
+        !matches("", "web", "("),
+    );
   });
 });

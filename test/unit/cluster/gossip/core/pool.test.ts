@@ -56,7 +56,14 @@ describe("a simulated gossip pool", () => {
     pool.leave(4);
     assert.ok(pool.run(10_000, () => pool.allSee("m4", ["left"])));
     assert.ok(pool.nowMs - from < 3_000);
-    assert.deepEqual(new Set(pool.events.filter(({ atMs, member }) => atMs > from && member === "m4").map(({ change }) => change)), new Set(["leave:left"]));
+    assert.deepEqual(
+      new Set(
+        pool.events
+          .filter(({ atMs, member }) => atMs > from && member === "m4")
+          .map(({ change }) => change),
+      ),
+      new Set(["leave:left"]),
+    );
   });
 
   it("readmits a restarted member after it refutes its earlier death", () => {
@@ -73,7 +80,11 @@ describe("a simulated gossip pool", () => {
       const pool = createConvergedPool(8, seed);
       pool.stall(1, 3_000);
       pool.run(20_000);
-      assert.equal(pool.events.filter(({ change }) => change === "leave:dead").length, 0, `seed=${seed}`);
+      assert.equal(
+        pool.events.filter(({ change }) => change === "leave:dead").length,
+        0,
+        `seed=${seed}`,
+      );
       assert.ok(pool.converged(), `seed=${seed}`);
     }
   });
@@ -82,14 +93,22 @@ describe("a simulated gossip pool", () => {
     for (let seed = 1; seed <= 4; seed++) {
       const pool = createConvergedPool(10, seed, 0.25);
       pool.run(120_000);
-      assert.equal(pool.events.filter(({ change }) => change === "leave:dead").length, 0, `seed=${seed}`);
+      assert.equal(
+        pool.events.filter(({ change }) => change === "leave:dead").length,
+        0,
+        `seed=${seed}`,
+      );
     }
   });
 
   it("declares members across a partition dead", () => {
     const pool = createConvergedPool(8, 3);
     pool.cut((from, to) => from < 4 !== to < 4);
-    assert.ok(pool.run(120_000, () => [4, 5, 6, 7].every((at) => pool.node(0).core.member(`m${at}`)?.state === "dead")));
+    assert.ok(
+      pool.run(120_000, () =>
+        [4, 5, 6, 7].every((at) => pool.node(0).core.member(`m${at}`)?.state === "dead"),
+      ),
+    );
     assert.ok([1, 2, 3].every((at) => pool.node(0).core.member(`m${at}`)?.state === "alive"));
   });
 

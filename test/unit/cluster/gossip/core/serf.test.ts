@@ -1,7 +1,18 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { type Member, SerfCore, type SerfEffect, type SerfMessage, type SerfOptions } from "../../../../../src/cluster/gossip/core/index.ts";
-import { decodeSerf, decodeTags, encodeSerf, encodeTags } from "../../../../../src/cluster/gossip/wire/serf.ts";
+import {
+  type Member,
+  SerfCore,
+  type SerfEffect,
+  type SerfMessage,
+  type SerfOptions,
+} from "../../../../../src/cluster/gossip/core/index.ts";
+import {
+  decodeSerf,
+  decodeTags,
+  encodeSerf,
+  encodeTags,
+} from "../../../../../src/cluster/gossip/wire/serf.ts";
 
 const META = encodeTags(new Map([["role", "node"]]));
 const bytes = (text: string): Uint8Array => Buffer.from(text);
@@ -72,9 +83,10 @@ describe("SerfCore: members", () => {
     harness.member("join", member("b"));
     harness.receive({ kind: "leave", ltime: 5n, node: "b", prune: false });
     assert.equal(harness.status("b"), "leaving");
-    const changes = [...harness.member("leave", member("a", "dead")), ...harness.member("leave", member("b", "left"))].map(
-      (effect) => effect.kind === "member" && effect.change,
-    );
+    const changes = [
+      ...harness.member("leave", member("a", "dead")),
+      ...harness.member("leave", member("b", "left")),
+    ].map((effect) => effect.kind === "member" && effect.change);
     assert.deepEqual(changes, ["failed", "leave"]);
     assert.deepEqual([harness.status("a"), harness.status("b")], ["failed", "left"]);
   });
@@ -151,7 +163,11 @@ describe("SerfCore: members", () => {
       ["reconnect"],
     );
     harness.nowMs = 115_000;
-    assert.ok(harness.core.step({ kind: "tick" }, harness.nowMs).some((effect) => effect.kind === "member" && effect.change === "reap"));
+    assert.ok(
+      harness.core
+        .step({ kind: "tick" }, harness.nowMs)
+        .some((effect) => effect.kind === "member" && effect.change === "reap"),
+    );
   });
 
   it("reconnects every 3 s after a recent failure and every 30 s after five minutes", () => {
@@ -160,10 +176,20 @@ describe("SerfCore: members", () => {
     harness.nowMs = 10_000;
     harness.member("leave", member("a", "dead"));
     const tries: number[] = [];
-    for (const last = harness.nowMs + 420_000; harness.nowMs < last; harness.nowMs = harness.core.dueMs)
-      if (harness.core.step({ kind: "tick" }, harness.nowMs).some(({ kind }) => kind === "reconnect")) tries.push(harness.nowMs);
+    for (
+      const last = harness.nowMs + 420_000;
+      harness.nowMs < last;
+      harness.nowMs = harness.core.dueMs
+    )
+      if (
+        harness.core.step({ kind: "tick" }, harness.nowMs).some(({ kind }) => kind === "reconnect")
+      )
+        tries.push(harness.nowMs);
     const pauses = tries.slice(1).map((at, index) => at - (tries[index] ?? 0));
-    assert.deepEqual([tries[0], new Set(pauses.slice(0, 90)), new Set(pauses.slice(-3))], [13_000, new Set([3_000]), new Set([30_000])]);
+    assert.deepEqual(
+      [tries[0], new Set(pauses.slice(0, 90)), new Set(pauses.slice(-3))],
+      [13_000, new Set([3_000]), new Set([30_000])],
+    );
   });
 
   it("merges a peer's departed members and Lamport clocks", () => {
@@ -187,7 +213,13 @@ describe("SerfCore: members", () => {
 describe("SerfCore: events and queries", () => {
   it("delivers and rebroadcasts an event once, and drops events that are too old", () => {
     const harness = new Harness();
-    const event = { kind: "event", ltime: 1000n, name: "deploy", payload: bytes("v7"), coalesce: false } as const;
+    const event = {
+      kind: "event",
+      ltime: 1000n,
+      name: "deploy",
+      payload: bytes("v7"),
+      coalesce: false,
+    } as const;
     assert.deepEqual(harness.receive(event), [{ kind: "event", event }]);
     assert.deepEqual(harness.receive(event), []);
     assert.equal(harness.told().length, 1);
@@ -197,8 +229,19 @@ describe("SerfCore: events and queries", () => {
 
   it("delivers merged events oldest first when the ring buffer has wrapped", () => {
     const harness = new Harness();
-    const slots = [512n, 513n, 510n, 511n].map((ltime) => ({ ltime, events: [{ name: String(ltime), payload: bytes("") }] }));
-    const state = { kind: "state", ltime: 1n, statusLTimes: new Map(), leftMembers: [], eventLTime: 514n, events: slots, queryLTime: 1n } as const;
+    const slots = [512n, 513n, 510n, 511n].map((ltime) => ({
+      ltime,
+      events: [{ name: String(ltime), payload: bytes("") }],
+    }));
+    const state = {
+      kind: "state",
+      ltime: 1n,
+      statusLTimes: new Map(),
+      leftMembers: [],
+      eventLTime: 514n,
+      events: slots,
+      queryLTime: 1n,
+    } as const;
     const takeBroadcasts = harness.core.step({ kind: "merge", state, ignoreOld: false }, 0);
     assert.deepEqual(
       takeBroadcasts.map((effect) => effect.kind === "event" && effect.event.name),
@@ -208,7 +251,8 @@ describe("SerfCore: events and queries", () => {
 
   it("stamps fired events with increasing Lamport times", () => {
     const harness = new Harness();
-    for (const name of ["one", "two"]) harness.core.step({ kind: "fire", name, payload: bytes(""), coalesce: false }, 0);
+    for (const name of ["one", "two"])
+      harness.core.step({ kind: "fire", name, payload: bytes(""), coalesce: false }, 0);
     assert.deepEqual(
       harness
         .told()
@@ -220,13 +264,28 @@ describe("SerfCore: events and queries", () => {
 
   it("deduplicates query responses and ends the query at its deadline", () => {
     const harness = new Harness();
-    const request = { id: 7, name: "load", payload: undefined, filters: undefined, wantAcks: true, relayFactor: 0, timeoutMs: 3_200 };
+    const request = {
+      id: 7,
+      name: "load",
+      payload: undefined,
+      filters: undefined,
+      wantAcks: true,
+      relayFactor: 0,
+      timeoutMs: 3_200,
+    };
     const own = harness.core.step({ kind: "ask", query: request }, 0);
     assert.deepEqual(
       own.map(({ kind }) => kind),
       ["send", "asked"],
     );
-    const answer = { kind: "response", ltime: 1n, id: 7, from: "a", flags: 0, payload: bytes("0.5") } as const;
+    const answer = {
+      kind: "response",
+      ltime: 1n,
+      id: 7,
+      from: "a",
+      flags: 0,
+      payload: bytes("0.5"),
+    } as const;
     assert.equal(harness.receive(answer).length, 1);
     assert.equal(harness.receive(answer).length, 0);
     assert.equal(harness.receive({ ...answer, flags: 1 }).length, 1);

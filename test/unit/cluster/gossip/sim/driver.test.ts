@@ -1,6 +1,12 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { type Gossip, LAN, startGossip, type Timing, WAN } from "../../../../../src/cluster/gossip/index.ts";
+import {
+  type Gossip,
+  LAN,
+  startGossip,
+  type Timing,
+  WAN,
+} from "../../../../../src/cluster/gossip/index.ts";
 import { SimProcess } from "../../../../sim/engine/process.ts";
 import { SimRandom } from "../../../../sim/engine/random.ts";
 import { Scheduler } from "../../../../sim/engine/scheduler.ts";
@@ -27,7 +33,12 @@ class World {
   constructor(seed: number, timing: Timing) {
     this.#timing = timing;
     this.random = new SimRandom(seed, "gossip");
-    this.links = new Links(this.random.fork("links"), { ...CALM, lossRate: 0.05, duplicateRate: 0.02, reorderRate: 0.1 });
+    this.links = new Links(this.random.fork("links"), {
+      ...CALM,
+      lossRate: 0.05,
+      duplicateRate: 0.02,
+      reorderRate: 0.1,
+    });
     this.internet = new SimInternet(this.scheduler, this.links);
   }
 
@@ -45,7 +56,14 @@ class World {
       log: simLog(this.scheduler, process),
       metrics: NO_METRICS,
     };
-    const settings = { name: `n${at}`, bind: `${host}:8301`, tags: new Map(), timing: this.#timing, label: "lan", snapshotFile: "/data/serf/local.snapshot" };
+    const settings = {
+      name: `n${at}`,
+      bind: `${host}:8301`,
+      tags: new Map(),
+      timing: this.#timing,
+      label: "lan",
+      snapshotFile: "/data/serf/local.snapshot",
+    };
     void startGossip(settings, platform).then((pool) => this.pools.set(at, pool));
   }
 
@@ -56,7 +74,9 @@ class World {
 
   /** Returns whether all other running nodes see member `at` with this status. */
   allSee(at: number, status: string): boolean {
-    return [...this.pools].every(([other, pool]) => other === at || pool.member(`n${at}`)?.status === status);
+    return [...this.pools].every(
+      ([other, pool]) => other === at || pool.member(`n${at}`)?.status === status,
+    );
   }
 
   /** Deletes a node's files. */
@@ -75,7 +95,9 @@ async function createConvergedWorld(seed: number, timing = LAN): Promise<World> 
   for (let at = 0; at < SIZE; at++) world.start(at);
   await world.until("all have started", 5_000, () => world.pools.size === SIZE);
   for (const pool of world.pools.values()) void pool.join(["10.0.0.1"]);
-  await world.until("all members see each other", 30_000, () => [...world.pools.keys()].every((at) => world.allSee(at, "alive")));
+  await world.until("all members see each other", 30_000, () =>
+    [...world.pools.keys()].every((at) => world.allSee(at, "alive")),
+  );
   return world;
 }
 
@@ -84,7 +106,10 @@ describe("gossip pools on a simulated platform", () => {
     it(`converge, tolerate a stall and readmit a killed member from its snapshot, seed=${seed}`, async () => {
       const world = await createConvergedWorld(seed);
       const failed: string[] = [];
-      for (const pool of world.pools.values()) pool.onMember(({ change, member }) => void (change === "failed" && failed.push(member.name)));
+      for (const pool of world.pools.values())
+        pool.onMember(
+          ({ change, member }) => void (change === "failed" && failed.push(member.name)),
+        );
       await world.scheduler.run(5_000);
 
       world.processes[1]?.stall(2_000);
@@ -106,27 +131,40 @@ describe("gossip pools on a simulated platform", () => {
       );
 
       const cuts = [0, 1, 2].flatMap((a) =>
-        [3, 4].flatMap((b) => [world.links.cut(`10.0.0.${a + 1}`, `10.0.0.${b + 1}`), world.links.cut(`10.0.0.${b + 1}`, `10.0.0.${a + 1}`)]),
+        [3, 4].flatMap((b) => [
+          world.links.cut(`10.0.0.${a + 1}`, `10.0.0.${b + 1}`),
+          world.links.cut(`10.0.0.${b + 1}`, `10.0.0.${a + 1}`),
+        ]),
       );
       await world.until("members across the partition are marked failed", 180_000, () =>
         [3, 4].every((at) => world.pools.get(0)?.member(`n${at}`)?.status === "failed"),
       );
       for (const cut of cuts) cut[Symbol.dispose]();
-      await world.until("the pool converges after the partition heals", 300_000, () => [0, 1, 2, 3, 4].every((at) => world.allSee(at, "alive")));
+      await world.until("the pool converges after the partition heals", 300_000, () =>
+        [0, 1, 2, 3, 4].every((at) => world.allSee(at, "alive")),
+      );
 
       void world.pools.get(3)?.leave();
-      await world.until("the departing member is marked left", 20_000, () => world.allSee(3, "left"));
+      await world.until("the departing member is marked left", 20_000, () =>
+        world.allSee(3, "left"),
+      );
     });
   }
 
   it("rejoin through previously failed members when no others remain", async () => {
     const world = await createConvergedWorld(9);
     for (const at of [2, 3, 4]) world.kill(at);
-    await world.until("the others see it", 60_000, () => [2, 3, 4].every((at) => world.allSee(at, "failed")));
+    await world.until("the others see it", 60_000, () =>
+      [2, 3, 4].every((at) => world.allSee(at, "failed")),
+    );
     for (const at of [0, 1]) world.kill(at);
     world.wipe(3);
     for (const at of [0, 3]) world.start(at);
-    await world.until("they meet", 60_000, () => world.pools.size === 2 && world.allSee(0, "alive") && world.allSee(3, "alive"));
+    await world.until(
+      "they meet",
+      60_000,
+      () => world.pools.size === 2 && world.allSee(0, "alive") && world.allSee(3, "alive"),
+    );
   });
 
   for (const [name, timing, withinMs] of [
@@ -147,7 +185,9 @@ describe("gossip pools on a simulated platform", () => {
           });
         await world.until("it is gone", 20_000, () => goneMs <= withinMs);
         if (world.allSee(3, "left")) known++;
-        await world.until("all members eventually see it as left", 100_000, () => world.allSee(3, "left"));
+        await world.until("all members eventually see it as left", 100_000, () =>
+          world.allSee(3, "left"),
+        );
       }
       assert.ok(known >= 19, `the leave propagated before exit in only ${known} of 20 pools`);
     });

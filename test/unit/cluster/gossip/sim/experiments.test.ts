@@ -10,7 +10,13 @@ describe("gossip measurements (see npm run gossip-sim for more)", () => {
     [100, 0.25],
   ] as const) {
     it(`spreads within 1.5 times the published model, ${n} members, ${loss * 100}% loss`, () => {
-      for (const { share, measuredMs, modelMs } of measureSpread({ n, loss, seed: 7, changes: 9, shares: [0.5, 0.9] }))
+      for (const { share, measuredMs, modelMs } of measureSpread({
+        n,
+        loss,
+        seed: 7,
+        changes: 9,
+        shares: [0.5, 0.9],
+      }))
         assert.ok(measuredMs <= 1.5 * modelMs, `${share}: ${measuredMs} ms, model ${modelMs} ms`);
     });
   }
@@ -21,11 +27,22 @@ describe("gossip measurements (see npm run gossip-sim for more)", () => {
   });
 
   it("has far fewer false positives than plain SWIM when members stall repeatedly (Lifeguard §V)", () => {
-    const base = { n: 64, stalled: 24, stallMs: 8_000, betweenMs: 5, loss: 0.01, seed: 1, runMs: 120_000 };
+    const base = {
+      n: 64,
+      stalled: 24,
+      stallMs: 8_000,
+      betweenMs: 5,
+      loss: 0.01,
+      seed: 1,
+      runMs: 120_000,
+    };
     const plain = measureFalsePositives({ ...base, timing: { ...LAN, plainSwim: true } });
     const full = measureFalsePositives({ ...base, timing: LAN });
     assert.ok(plain.aboutHealthy > 0);
-    assert.ok(full.aboutHealthy <= 0.02 * plain.aboutHealthy, `${full.aboutHealthy} of ${plain.aboutHealthy}`);
+    assert.ok(
+      full.aboutHealthy <= 0.02 * plain.aboutHealthy,
+      `${full.aboutHealthy} of ${plain.aboutHealthy}`,
+    );
   });
 
   it("extends suspicions for a bounded time when an unhealthy node sees most of the pool fail", () => {

@@ -12,13 +12,23 @@ export interface Spread {
  * Returns the share of `n` members reached after the specified rounds, per Serf's convergence
  * simulator.
  */
-export function modelShare(options: { readonly n: number; readonly fanout: number; readonly loss: number; readonly rounds: number }): number {
+export function modelShare(options: {
+  readonly n: number;
+  readonly fanout: number;
+  readonly loss: number;
+  readonly rounds: number;
+}): number {
   const { n, fanout, loss, rounds } = options;
   return 1 / (1 + (n + 1) * Math.exp(-fanout * (1 - loss) * rounds));
 }
 
 /** Returns the time at which the model reaches `share`. */
-export function modelMs(options: { readonly n: number; readonly share: number; readonly loss: number; readonly timing: Timing }): number {
+export function modelMs(options: {
+  readonly n: number;
+  readonly share: number;
+  readonly loss: number;
+  readonly timing: Timing;
+}): number {
   const { n, share, loss, timing } = options;
   const rounds = Math.log(((n + 1) * share) / (1 - share)) / (timing.gossipNodes * (1 - loss));
   return rounds * timing.gossipIntervalMs;
@@ -44,10 +54,20 @@ export function measureSpread(options: {
     pool.run(5_000);
     const updates = pool.events
       .slice(from)
-      .filter(({ member, observer, change: what }) => member === `m${origin}` && observer !== member && what === "update:alive");
-    for (const [at, share] of shares.entries()) times[at]?.push((updates[Math.ceil(share * (n - 1)) - 1]?.atMs ?? Number.POSITIVE_INFINITY) - began);
+      .filter(
+        ({ member, observer, change: what }) =>
+          member === `m${origin}` && observer !== member && what === "update:alive",
+      );
+    for (const [at, share] of shares.entries())
+      times[at]?.push(
+        (updates[Math.ceil(share * (n - 1)) - 1]?.atMs ?? Number.POSITIVE_INFINITY) - began,
+      );
   }
-  return shares.map((share, at) => ({ share, measuredMs: median(times[at] ?? []), modelMs: modelMs({ n, share, loss, timing: LAN }) }));
+  return shares.map((share, at) => ({
+    share,
+    measuredMs: median(times[at] ?? []),
+    modelMs: modelMs({ n, share, loss, timing: LAN }),
+  }));
 }
 
 export interface Detection {
@@ -57,7 +77,12 @@ export interface Detection {
   readonly bytesPerNodeSecond: number;
 }
 
-export function measureDetection(options: { readonly n: number; readonly loss: number; readonly seed: number; readonly timing?: Timing }): Detection {
+export function measureDetection(options: {
+  readonly n: number;
+  readonly loss: number;
+  readonly seed: number;
+  readonly timing?: Timing;
+}): Detection {
   const { n, loss, seed, timing = LAN } = options;
   const pool = new Pool({ seed, size: n, timing, loss, formed: true });
   pool.run(3_000);
@@ -68,12 +93,17 @@ export function measureDetection(options: { readonly n: number; readonly loss: n
   let at = pool.events.length;
   let firstMs = Number.NaN;
   const all = pool.run(300_000, () => {
-    for (; at < pool.events.length; at++) if (pool.events[at]?.change === "leave:dead" && pool.events[at]?.member === "m1") dead++;
+    for (; at < pool.events.length; at++)
+      if (pool.events[at]?.change === "leave:dead" && pool.events[at]?.member === "m1") dead++;
     if (dead > 0 && Number.isNaN(firstMs)) firstMs = pool.nowMs - began;
     return dead >= n - 1;
   });
   const allMs = all ? pool.nowMs - began : Number.POSITIVE_INFINITY;
-  return { firstMs, allMs, bytesPerNodeSecond: ((pool.bytes - bytes) * 1000) / n / (pool.nowMs - began) };
+  return {
+    firstMs,
+    allMs,
+    bytesPerNodeSecond: ((pool.bytes - bytes) * 1000) / n / (pool.nowMs - began),
+  };
 }
 
 /**
@@ -105,8 +135,13 @@ export function measureFalsePositives(options: {
     pool.run(stallMs + betweenMs);
   }
   const isStalled = (name: string): boolean => Number(name.slice(1)) < stalled;
-  const failures = pool.events.filter(({ change, observer }) => change === "leave:dead" && !isStalled(observer));
-  return { aboutHealthy: failures.filter(({ member }) => !isStalled(member)).length, aboutStalled: failures.filter(({ member }) => isStalled(member)).length };
+  const failures = pool.events.filter(
+    ({ change, observer }) => change === "leave:dead" && !isStalled(observer),
+  );
+  return {
+    aboutHealthy: failures.filter(({ member }) => !isStalled(member)).length,
+    aboutStalled: failures.filter(({ member }) => isStalled(member)).length,
+  };
 }
 
 function median(values: readonly number[]): number {

@@ -65,7 +65,9 @@ export class Pool {
   bytes = 0;
   nowMs = 0;
   readonly #options: PoolOptions;
-  readonly #tasks = new Heap<Task>((a, b) => a.atMs < b.atMs || (a.atMs === b.atMs && a.order < b.order));
+  readonly #tasks = new Heap<Task>(
+    (a, b) => a.atMs < b.atMs || (a.atMs === b.atMs && a.order < b.order),
+  );
   /** Messages are passed by reference; the encoded bytes are used only for their size. */
   readonly #decoded = new WeakMap<Uint8Array, DatagramMessage>();
   #state: number;
@@ -76,7 +78,10 @@ export class Pool {
   constructor(options: PoolOptions) {
     this.#options = options;
     this.#state = options.seed * 2_654_435_761 + 1;
-    this.#known = options.formed === true ? Array.from({ length: options.size }, (_, at) => buildPushPullNode(at)) : [];
+    this.#known =
+      options.formed === true
+        ? Array.from({ length: options.size }, (_, at) => buildPushPullNode(at))
+        : [];
     for (let at = 0; at < options.size; at++) this.#start(at);
   }
 
@@ -120,7 +125,13 @@ export class Pool {
 
   /** Changes a member's tags. */
   update(at: number): void {
-    this.#perform(this.node(at), this.node(at).core.step({ kind: "update-meta", meta: Uint8Array.of(...META, this.random(256)) }, this.nowMs));
+    this.#perform(
+      this.node(at),
+      this.node(at).core.step(
+        { kind: "update-meta", meta: Uint8Array.of(...META, this.random(256)) },
+        this.nowMs,
+      ),
+    );
   }
 
   leave(at: number): void {
@@ -134,7 +145,11 @@ export class Pool {
 
   run(ms: number, until: () => boolean = () => false): boolean {
     const end = this.nowMs + ms;
-    for (let task = this.#tasks.peek(); task !== undefined && task.atMs <= end; task = this.#tasks.peek()) {
+    for (
+      let task = this.#tasks.peek();
+      task !== undefined && task.atMs <= end;
+      task = this.#tasks.peek()
+    ) {
       this.#tasks.pop();
       this.nowMs = task.atMs;
       task.run();
@@ -146,7 +161,10 @@ export class Pool {
 
   /** Whether every member that is up sees `name` in one of `states`. */
   allSee(name: string, states: readonly Member["state"][]): boolean {
-    return this.nodes.every((node) => !node.up || node.name === name || states.includes(node.core.member(name)?.state ?? "dead"));
+    return this.nodes.every(
+      (node) =>
+        !node.up || node.name === name || states.includes(node.core.member(name)?.state ?? "dead"),
+    );
   }
 
   /** Returns whether all running nodes see each other as alive. */
@@ -156,7 +174,15 @@ export class Pool {
   }
 
   #start(at: number): void {
-    const node: Node = { name: getNodeName(at), at, core: this.#core(at), up: true, stalledUntilMs: 0, slow: false, wakeAtMs: Number.POSITIVE_INFINITY };
+    const node: Node = {
+      name: getNodeName(at),
+      at,
+      core: this.#core(at),
+      up: true,
+      stalledUntilMs: 0,
+      slow: false,
+      wakeAtMs: Number.POSITIVE_INFINITY,
+    };
     this.nodes.push(node);
     this.#arm(node);
   }
@@ -191,7 +217,8 @@ export class Pool {
     this.#at(due, () => {
       if (node.wakeAtMs !== due) return;
       node.wakeAtMs = Number.POSITIVE_INFINITY;
-      if (node.up && this.nowMs >= node.stalledUntilMs) this.#perform(node, node.core.step({ kind: "tick" }, this.nowMs));
+      if (node.up && this.nowMs >= node.stalledUntilMs)
+        this.#perform(node, node.core.step({ kind: "tick" }, this.nowMs));
     });
   }
 
@@ -199,9 +226,12 @@ export class Pool {
   #wake(node: Node, ms: number): void {
     if (!node.up) return;
     // Without stall detection, timers fire first.
-    if (this.#options.timing.plainSwim === true) return this.#perform(node, node.core.step({ kind: "tick" }, this.nowMs));
+    if (this.#options.timing.plainSwim === true)
+      return this.#perform(node, node.core.step({ kind: "tick" }, this.nowMs));
     this.#perform(node, node.core.step({ kind: "stalled", ms }, this.nowMs));
-    this.#at(this.nowMs + 1, () => this.#perform(node, node.core.step({ kind: "tick" }, this.nowMs)));
+    this.#at(this.nowMs + 1, () =>
+      this.#perform(node, node.core.step({ kind: "tick" }, this.nowMs)),
+    );
   }
 
   #perform(node: Node, effects: readonly GossipEffect[]): void {
@@ -218,11 +248,21 @@ export class Pool {
       case "stream-ping": {
         const other = this.node(getNodeIndex(effect.to));
         return this.#deliver(node, other, () =>
-          this.#deliver(other, node, () => this.#perform(node, node.core.step({ kind: "stream-ack", seqNo: effect.ping.seqNo }, this.nowMs))),
+          this.#deliver(other, node, () =>
+            this.#perform(
+              node,
+              node.core.step({ kind: "stream-ack", seqNo: effect.ping.seqNo }, this.nowMs),
+            ),
+          ),
         );
       }
       case "member":
-        this.events.push({ atMs: this.nowMs, observer: node.name, change: `${effect.change}:${effect.member.state}`, member: effect.member.name });
+        this.events.push({
+          atMs: this.nowMs,
+          observer: node.name,
+          change: `${effect.change}:${effect.member.state}`,
+          member: effect.member.name,
+        });
         return;
       case "note":
         this.notes.set(effect.note, (this.notes.get(effect.note) ?? 0) + 1);
@@ -244,9 +284,16 @@ export class Pool {
     this.datagrams++;
     for (const part of parts) this.bytes += part.length;
     if (this.random(1_000_000) < (this.#options.loss ?? 0) * 1_000_000) return;
-    const messages = parts.map((part) => this.#decoded.get(part)).filter((message) => message !== undefined);
+    const messages = parts
+      .map((part) => this.#decoded.get(part))
+      .filter((message) => message !== undefined);
     const other = this.node(getNodeIndex(to));
-    this.#deliver(node, other, () => this.#perform(other, other.core.step({ kind: "datagram", from: getNodeAddress(node.at), messages }, this.nowMs)));
+    this.#deliver(node, other, () =>
+      this.#perform(
+        other,
+        other.core.step({ kind: "datagram", from: getNodeAddress(node.at), messages }, this.nowMs),
+      ),
+    );
   }
 
   #exchange(node: Node, other: Node, join: boolean): void {
@@ -254,7 +301,9 @@ export class Pool {
     this.#deliver(node, other, () => {
       const theirs = other.core.localState();
       this.#perform(other, other.core.step({ kind: "merge", join, nodes: mine }, this.nowMs));
-      this.#deliver(other, node, () => this.#perform(node, node.core.step({ kind: "merge", join, nodes: theirs }, this.nowMs)));
+      this.#deliver(other, node, () =>
+        this.#perform(node, node.core.step({ kind: "merge", join, nodes: theirs }, this.nowMs)),
+      );
     });
   }
 
@@ -263,7 +312,8 @@ export class Pool {
     if (!from.up || this.#cut?.(from.at, to.at) === true) return;
     if (from.slow && !sent) {
       const leave = (): void => {
-        if (this.nowMs < from.stalledUntilMs) this.#at(from.stalledUntilMs, () => this.#deliver(from, to, run, true));
+        if (this.nowMs < from.stalledUntilMs)
+          this.#at(from.stalledUntilMs, () => this.#deliver(from, to, run, true));
         else this.#deliver(from, to, run, true);
       };
       return this.#at(this.nowMs + this.random(SLOW_SEND_MS), leave);
@@ -284,7 +334,15 @@ export class Pool {
 
 function buildPushPullNode(at: number): PushPullNode {
   const { ip: addr, port } = getNodeAddress(at);
-  return { name: getNodeName(at), addr, port, meta: META, incarnation: 1, state: "alive", versions: VERSIONS };
+  return {
+    name: getNodeName(at),
+    addr,
+    port,
+    meta: META,
+    incarnation: 1,
+    state: "alive",
+    versions: VERSIONS,
+  };
 }
 
 function getNodeName(at: number): string {

@@ -29,8 +29,23 @@ export class ConsulAgent implements AsyncDisposable {
     readonly args: readonly string[];
   }): Promise<ConsulAgent> {
     const { name, host, folder, args } = options;
-    const common = ["agent", `-node=${name}`, `-bind=${host}`, `-client=${host}`, `-data-dir=${join(folder, name)}`, "-log-level=debug"];
-    const agent = new ConsulAgent(name, host, new RunningProgram({ command: CONSUL ?? "", args: [...common, ...args], logFile: join(folder, `${name}.log`) }));
+    const common = [
+      "agent",
+      `-node=${name}`,
+      `-bind=${host}`,
+      `-client=${host}`,
+      `-data-dir=${join(folder, name)}`,
+      "-log-level=debug",
+    ];
+    const agent = new ConsulAgent(
+      name,
+      host,
+      new RunningProgram({
+        command: CONSUL ?? "",
+        args: [...common, ...args],
+        logFile: join(folder, `${name}.log`),
+      }),
+    );
     await until(`consul ${name} responds`, () => agent.get("/v1/agent/self"));
     return agent;
   }
@@ -50,7 +65,10 @@ export class ConsulAgent implements AsyncDisposable {
 
   /** Status by name: 1 alive, 2 leaving, 3 left, 4 failed. */
   async statuses(pool: "lan" | "wan" = "lan"): Promise<ReadonlyMap<string, number>> {
-    const members = (await this.get(`/v1/agent/members${pool === "wan" ? "?wan=1" : ""}`)) as { Name: string; Status: number }[];
+    const members = (await this.get(`/v1/agent/members${pool === "wan" ? "?wan=1" : ""}`)) as {
+      Name: string;
+      Status: number;
+    }[];
     return new Map(members.map(({ Name, Status }) => [Name, Status]));
   }
 

@@ -1,5 +1,12 @@
-import { type Gossip, type GossipSettings, LAN, type MemberEvent, type PoolEvent, startGossip } from "../../../../../src/cluster/gossip/index.ts";
-import { type RealPlatform, createRealPlatform } from "../../../../../src/lib/platform/index.ts";
+import {
+  type Gossip,
+  type GossipSettings,
+  LAN,
+  type MemberEvent,
+  type PoolEvent,
+  startGossip,
+} from "../../../../../src/cluster/gossip/index.ts";
+import { createRealPlatform, type RealPlatform } from "../../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../../src/lib/util/scope.ts";
 
 /** An in-process Kvorum gossip member that records its events and log. */
@@ -14,14 +21,31 @@ export interface TestGossipMember extends AsyncDisposable {
   getCounter(name: string): Promise<number>;
 }
 
-export async function startTestMember(settings: Partial<GossipSettings> & Pick<GossipSettings, "name" | "bind">): Promise<TestGossipMember> {
+export async function startTestMember(
+  settings: Partial<GossipSettings> & Pick<GossipSettings, "name" | "bind">,
+): Promise<TestGossipMember> {
   const scope = new Scope();
   const log: string[] = [];
-  const platform = createRealPlatform(scope, { log: { level: "debug", write: (text) => void log.push(text) } });
-  const gossip = scope.use(await startGossip({ tags: new Map([["role", "node"]]), timing: LAN, label: "lan", leavePropagateMs: 100, ...settings }, platform));
+  const platform = createRealPlatform(scope, {
+    log: { level: "debug", write: (text) => void log.push(text) },
+  });
+  const gossip = scope.use(
+    await startGossip(
+      {
+        tags: new Map([["role", "node"]]),
+        timing: LAN,
+        label: "lan",
+        leavePropagateMs: 100,
+        ...settings,
+      },
+      platform,
+    ),
+  );
   const changes: string[] = [];
   const events: PoolEvent[] = [];
-  gossip.onMember(({ change, member }: MemberEvent) => void changes.push(`${change} ${member.name}`));
+  gossip.onMember(
+    ({ change, member }: MemberEvent) => void changes.push(`${change} ${member.name}`),
+  );
   gossip.onEvent((event) => void events.push(event));
   return {
     gossip,
@@ -31,7 +55,9 @@ export async function startTestMember(settings: Partial<GossipSettings> & Pick<G
     log,
     async getCounter(name) {
       const { text } = await platform.metricsView.prometheus();
-      const line = text.split("\n").find((each) => each.startsWith(`consul_${name.replaceAll(".", "_")} `));
+      const line = text
+        .split("\n")
+        .find((each) => each.startsWith(`consul_${name.replaceAll(".", "_")} `));
       return Number(line?.split(" ")[1] ?? Number.NaN);
     },
     [Symbol.asyncDispose]: () => scope[Symbol.asyncDispose](),

@@ -9,7 +9,8 @@ import { until } from "../../../../support/until.ts";
 const run = promisify(execFile);
 
 /** Path of the real `serf`; `undefined` when it is not installed. */
-export const SERF = findPeerProgram("usr/bin/serf") ?? (existsSync("/usr/bin/serf") ? "/usr/bin/serf" : undefined);
+export const SERF =
+  findPeerProgram("usr/bin/serf") ?? (existsSync("/usr/bin/serf") ? "/usr/bin/serf" : undefined);
 
 export interface SerfOptions {
   readonly name: string;
@@ -62,12 +63,16 @@ export class SerfAgent implements AsyncDisposable {
 
   /** Returns each member's status by name. */
   async statuses(): Promise<ReadonlyMap<string, string>> {
-    const { members } = JSON.parse(await this.command("members", "-format=json")) as { members: { name: string; status: string }[] };
+    const { members } = JSON.parse(await this.command("members", "-format=json")) as {
+      members: { name: string; status: string }[];
+    };
     return new Map(members.map(({ name, status }) => [name, status]));
   }
 
   async getTags(member: string): Promise<Readonly<Record<string, string>>> {
-    const { members } = JSON.parse(await this.command("members", "-format=json")) as { members: { name: string; tags: Record<string, string> }[] };
+    const { members } = JSON.parse(await this.command("members", "-format=json")) as {
+      members: { name: string; tags: Record<string, string> }[];
+    };
     return members.find(({ name }) => name === member)?.tags ?? {};
   }
 
@@ -99,7 +104,20 @@ export class SerfAgent implements AsyncDisposable {
   }
 
   #spawn(more: readonly string[]): RunningProgram {
-    const args = ["agent", `-node=${this.name}`, `-bind=${this.address}`, `-rpc-addr=${this.host}:7373`, "-log-level=debug", ...this.#args, ...more];
-    return new RunningProgram({ command: SERF ?? "", args, logFile: join(this.#directory, `${this.name}.log`), namespace: this.#namespace });
+    const args = [
+      "agent",
+      `-node=${this.name}`,
+      `-bind=${this.address}`,
+      `-rpc-addr=${this.host}:7373`,
+      "-log-level=debug",
+      ...this.#args,
+      ...more,
+    ];
+    return new RunningProgram({
+      command: SERF ?? "",
+      args,
+      logFile: join(this.#directory, `${this.name}.log`),
+      namespace: this.#namespace,
+    });
   }
 }

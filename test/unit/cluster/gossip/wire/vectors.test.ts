@@ -1,8 +1,17 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { describe, it } from "node:test";
-import type { DatagramMessage, StreamMessage } from "../../../../../src/cluster/gossip/core/index.ts";
-import { decodeDatagram, encodeDatagram, encodeStream, StreamReader, StreamRejectedError } from "../../../../../src/cluster/gossip/wire/envelope.ts";
+import type {
+  DatagramMessage,
+  StreamMessage,
+} from "../../../../../src/cluster/gossip/core/index.ts";
+import {
+  decodeDatagram,
+  encodeDatagram,
+  encodeStream,
+  StreamReader,
+  StreamRejectedError,
+} from "../../../../../src/cluster/gossip/wire/envelope.ts";
 import { lzwCompress, lzwDecompress } from "../../../../../src/cluster/gossip/wire/lzw.ts";
 import { decodeMessage, encodeMessage } from "../../../../../src/cluster/gossip/wire/memberlist.ts";
 import {
@@ -21,7 +30,8 @@ interface Decoded {
   readonly type: string;
   readonly [field: string]: unknown;
 }
-const vectors = <T>(name: string): T => JSON.parse(readFileSync(new URL(`../vectors/${name}.json`, import.meta.url), "utf8")) as T;
+const vectors = <T>(name: string): T =>
+  JSON.parse(readFileSync(new URL(`../vectors/${name}.json`, import.meta.url), "utf8")) as T;
 const hex = (text: string): Buffer => Buffer.from(text, "hex");
 const fail = (error: Error): never => {
   throw error;
@@ -31,7 +41,10 @@ const plain = { keys: [], verify: true };
 const encrypted = vectors<{
   keys: string[];
   datagrams: { hex: string; decoded: Decoded }[];
-  exchanges: { request: { hex: string; decoded: Decoded }; answer: { hex: string; decoded: Decoded } }[];
+  exchanges: {
+    request: { hex: string; decoded: Decoded };
+    answer: { hex: string; decoded: Decoded };
+  }[];
   provoked: { what: string; request: string; decoded: Decoded }[];
   keyMessagesOpened: { hex: string; rewriteGivesSameBytes: boolean }[];
 }>("encrypted");
@@ -57,24 +70,35 @@ function compareFields(message: DatagramMessage | StreamMessage, decoded: Decode
 }
 
 describe("wire: single messages of real agents", () => {
-  const { messages } = vectors<{ messages: { kind: string; hex: string; decoded: Decoded; rewriteGivesSameBytes: boolean }[] }>("messages");
+  const { messages } = vectors<{
+    messages: { kind: string; hex: string; decoded: Decoded; rewriteGivesSameBytes: boolean }[];
+  }>("messages");
   it(`round-trips ${messages.length} messages byte for byte`, () => {
     for (const vector of messages) {
       const message = decodeMessage(hex(vector.hex));
       compareFields(message, vector.decoded);
       if (message.kind === "user") {
         const serf = decodeSerf(message.payload);
-        if (vector.rewriteGivesSameBytes) assert.equal(Buffer.from(encodeSerf(serf)).toString("hex"), vector.hex.slice(2), vector.kind);
+        if (vector.rewriteGivesSameBytes)
+          assert.equal(
+            Buffer.from(encodeSerf(serf)).toString("hex"),
+            vector.hex.slice(2),
+            vector.kind,
+          );
         if (serf.kind === "query")
           for (const filter of serf.filters ?? [])
-            assert.deepEqual(encodeFilter(decodeFilter(filter) ?? fail(new Error("no filter"))), Buffer.from(filter ?? []));
+            assert.deepEqual(
+              encodeFilter(decodeFilter(filter) ?? fail(new Error("no filter"))),
+              Buffer.from(filter ?? []),
+            );
         if (serf.kind === "relay") assert.notEqual(decodeSerf(serf.inner).kind, "relay");
       }
       if (message.kind === "ack" && message.payload !== undefined) {
         const coordinate = decodeCoordinate(message.payload) ?? fail(new Error("no coordinate"));
         assert.deepEqual(encodeCoordinate(coordinate), Buffer.from(message.payload));
       }
-      if (vector.rewriteGivesSameBytes) assert.equal(encodeMessage(message).toString("hex"), vector.hex, vector.kind);
+      if (vector.rewriteGivesSameBytes)
+        assert.equal(encodeMessage(message).toString("hex"), vector.hex, vector.kind);
     }
   });
 
@@ -86,19 +110,40 @@ describe("wire: single messages of real agents", () => {
       const serf = decodeSerf(message.payload);
       const inner = serf.kind === "query" || serf.kind === "response" ? serf.payload : undefined;
       if (inner !== undefined) assert.match(decodeSerf(inner).kind, /^key-/u);
-      if (vector.rewriteGivesSameBytes) assert.equal(encodeMessage({ kind: "user", payload: encodeSerf(serf) }).toString("hex"), vector.hex);
+      if (vector.rewriteGivesSameBytes)
+        assert.equal(
+          encodeMessage({ kind: "user", payload: encodeSerf(serf) }).toString("hex"),
+          vector.hex,
+        );
     }
   });
 });
 
 describe("wire: whole datagrams of real agents", () => {
-  const { datagrams } = vectors<{ datagrams: { holds: string[]; hex: string; decoded: Decoded }[] }>("datagrams");
+  const { datagrams } = vectors<{
+    datagrams: { holds: string[]; hex: string; decoded: Decoded }[];
+  }>("datagrams");
   it(`decodes all layers of ${datagrams.length} plaintext datagrams`, () => {
     for (const vector of datagrams) {
       const messages = decodeDatagram(hex(vector.hex), plain, fail);
-      const kinds = new Set(messages.map((message) => message.kind.replace("indirect-ping", "indirectPing")));
-      assert.deepEqual(kinds, new Set(vector.holds.map((kind) => kind.replace(/:.*/u, "")).filter((kind) => KINDS.has(kind))));
-      const again = decodeDatagram(encodeDatagram(messages.map(encodeMessage), { compress: true, crc: true, sealing: undefined }), plain, fail);
+      const kinds = new Set(
+        messages.map((message) => message.kind.replace("indirect-ping", "indirectPing")),
+      );
+      assert.deepEqual(
+        kinds,
+        new Set(
+          vector.holds.map((kind) => kind.replace(/:.*/u, "")).filter((kind) => KINDS.has(kind)),
+        ),
+      );
+      const again = decodeDatagram(
+        encodeDatagram(messages.map(encodeMessage), {
+          compress: true,
+          crc: true,
+          sealing: undefined,
+        }),
+        plain,
+        fail,
+      );
       assert.deepEqual(again, messages);
     }
   });
@@ -107,29 +152,47 @@ describe("wire: whole datagrams of real agents", () => {
     for (const vector of encrypted.datagrams) {
       assert.ok(decodeDatagram(hex(vector.hex), { keys, verify: true }, fail).length > 0);
       const refused: string[] = [];
-      decodeDatagram(hex(vector.hex), { keys: [Buffer.alloc(16, 9)], verify: true }, (error) => refused.push(error.message));
+      decodeDatagram(hex(vector.hex), { keys: [Buffer.alloc(16, 9)], verify: true }, (error) =>
+        refused.push(error.message),
+      );
       assert.deepEqual(refused, ["Cannot read datagram: no installed key can decrypt it"]);
     }
   });
 });
 
 describe("wire: streams of real agents", () => {
-  const streams = vectors<{ exchanges: { request: { hex: string; decoded: Decoded }; answer: { hex: string; decoded: Decoded } }[] }>("streams");
-  const read = (text: string, opening: { keys: Buffer[]; verify: boolean }): StreamMessage | undefined => new StreamReader(opening).push(hex(text), true);
+  const streams = vectors<{
+    exchanges: {
+      request: { hex: string; decoded: Decoded };
+      answer: { hex: string; decoded: Decoded };
+    }[];
+  }>("streams");
+  const read = (
+    text: string,
+    opening: { keys: Buffer[]; verify: boolean },
+  ): StreamMessage | undefined => new StreamReader(opening).push(hex(text), true);
 
   it("decodes both directions of every plain exchange, whole and byte by byte", () => {
     for (const { request, answer } of streams.exchanges) {
       for (const side of [request, answer]) {
         const message = read(side.hex, plain) ?? fail(new Error("not whole"));
         compareFields(message, side.decoded);
-        if (message.kind === "push-pull" && message.userState.length > 0) assert.equal(decodeSerf(message.userState).kind, "state");
-        assert.deepEqual(read(encodeStream(message, { compress: true, sealing: undefined }).toString("hex"), plain), message);
+        if (message.kind === "push-pull" && message.userState.length > 0)
+          assert.equal(decodeSerf(message.userState).kind, "state");
+        assert.deepEqual(
+          read(
+            encodeStream(message, { compress: true, sealing: undefined }).toString("hex"),
+            plain,
+          ),
+          message,
+        );
       }
     }
     const { hex: whole } = streams.exchanges[0]?.request ?? fail(new Error("no exchange"));
     const reader = new StreamReader(plain);
     const bytes = hex(whole);
-    for (let at = 0; at < bytes.length - 1; at++) assert.equal(reader.push(bytes.subarray(at, at + 1), false), undefined);
+    for (let at = 0; at < bytes.length - 1; at++)
+      assert.equal(reader.push(bytes.subarray(at, at + 1), false), undefined);
     assert.equal(reader.push(bytes.subarray(-1), false)?.kind, "ping");
   });
 
@@ -137,11 +200,15 @@ describe("wire: streams of real agents", () => {
     let opened = 0;
     for (const { request, answer } of encrypted.exchanges) {
       for (const side of [request, answer]) {
-        if (side.decoded["opened"] === false) assert.throws(() => read(side.hex, { keys, verify: true }), StreamRejectedError);
+        if (side.decoded["opened"] === false)
+          assert.throws(() => read(side.hex, { keys, verify: true }), StreamRejectedError);
         else {
           const message = read(side.hex, { keys, verify: true }) ?? fail(new Error("not whole"));
           const nonce = (): Uint8Array => Buffer.alloc(12, opened);
-          const again = encodeStream(message, { compress: true, sealing: { key: keys[0] ?? Buffer.alloc(0), nonce } });
+          const again = encodeStream(message, {
+            compress: true,
+            sealing: { key: keys[0] ?? Buffer.alloc(0), nonce },
+          });
           assert.deepEqual(read(again.toString("hex"), { keys, verify: true }), message);
           opened++;
         }
@@ -157,15 +224,25 @@ describe("wire: streams of real agents", () => {
         opening: { keys, verify: true },
         text: "Encryption is configured but remote state is not encrypted",
       },
-      { bytes: hex("0a0000003a01"), opening: plain, text: "Remote state is encrypted and encryption is not configured" },
+      {
+        bytes: hex("0a0000003a01"),
+        opening: plain,
+        text: "Remote state is encrypted and encryption is not configured",
+      },
     ];
-    for (const { bytes, opening, text } of cases) assert.throws(() => new StreamReader(opening).push(bytes, false), new StreamRejectedError(text));
+    for (const { bytes, opening, text } of cases)
+      assert.throws(
+        () => new StreamReader(opening).push(bytes, false),
+        new StreamRejectedError(text),
+      );
   });
 });
 
 describe("wire: compression and tags", () => {
   it("decompresses Go 1.15 and 1.19 output, and compresses identically to Go 1.19", () => {
-    for (const vector of vectors<{ vectors: { plain: string; go119: string; go115: string }[] }>("lzw").vectors) {
+    for (const vector of vectors<{ vectors: { plain: string; go119: string; go115: string }[] }>(
+      "lzw",
+    ).vectors) {
       assert.equal(lzwDecompress(hex(vector.go119), 1e6).toString("hex"), vector.plain);
       assert.equal(lzwDecompress(hex(vector.go115), 1e6).toString("hex"), vector.plain);
       assert.equal(lzwCompress(hex(vector.plain)).toString("hex"), vector.go119);
@@ -179,9 +256,13 @@ describe("wire: compression and tags", () => {
   });
 
   it("decodes metadata as tags, or as a bare role without the magic byte", () => {
-    for (const vector of vectors<{ meta: { tags: Record<string, string>; meta: string }[] }>("tags").meta) {
+    for (const vector of vectors<{ meta: { tags: Record<string, string>; meta: string }[] }>("tags")
+      .meta) {
       assert.deepEqual(Object.fromEntries(decodeTags(hex(vector.meta))), vector.tags);
-      assert.deepEqual(decodeTags(encodeTags(new Map(Object.entries(vector.tags)))), new Map(Object.entries(vector.tags)));
+      assert.deepEqual(
+        decodeTags(encodeTags(new Map(Object.entries(vector.tags)))),
+        new Map(Object.entries(vector.tags)),
+      );
     }
   });
 });

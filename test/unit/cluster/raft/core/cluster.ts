@@ -55,7 +55,11 @@ export class Cluster {
 
   deliver(envelope: Envelope): void {
     if (this.servers.has(envelope.to) && !this.cut.has(`${envelope.from}>${envelope.to}`)) {
-      this.step(envelope.to, { kind: "receive", from: id(envelope.from), message: envelope.message });
+      this.step(envelope.to, {
+        kind: "receive",
+        from: id(envelope.from),
+        message: envelope.message,
+      });
     }
   }
 
@@ -72,7 +76,9 @@ export class Cluster {
       this.deliver(envelope);
       return true;
     }
-    const busy = [...this.servers.values()].find((each) => each.writes.length > 0 && !this.stuck.has(each.name));
+    const busy = [...this.servers.values()].find(
+      (each) => each.writes.length > 0 && !this.stuck.has(each.name),
+    );
     if (busy === undefined) return false;
     this.post(busy.name, busy.sync());
     return true;
@@ -95,10 +101,13 @@ export class Cluster {
   elect(name: string): this {
     this.tick(name, 2 * DEFAULT_TIMING.electionTicks);
     for (const [other, each] of this.servers)
-      if (other !== name) for (let n = 0; n < DEFAULT_TIMING.withholdTicks; n++) this.post(other, each.step({ kind: "tick", elapsed: 1 }));
+      if (other !== name)
+        for (let n = 0; n < DEFAULT_TIMING.withholdTicks; n++)
+          this.post(other, each.step({ kind: "tick", elapsed: 1 }));
     this.tick(name, 2 * DEFAULT_TIMING.electionTicks);
     this.settle();
-    if (this.at(name).core.role !== "leader") throw new Error(`${name} is ${this.at(name).core.role}`);
+    if (this.at(name).core.role !== "leader")
+      throw new Error(`${name} is ${this.at(name).core.role}`);
     return this;
   }
 
@@ -119,6 +128,8 @@ export class Cluster {
   }
 
   get leaders(): string[] {
-    return [...this.servers.values()].filter((each) => each.core.role === "leader").map((each) => each.name);
+    return [...this.servers.values()]
+      .filter((each) => each.core.role === "leader")
+      .map((each) => each.name);
   }
 }

@@ -1,8 +1,15 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Packr, Unpackr } from "msgpackr";
-import { decodeConfiguration, decodeRaftMessage } from "../../../../../src/cluster/raft/core/decode.ts";
-import { MAX_DECODED_CHUNK_BYTES, MAX_DECODED_ENTRIES, MAX_SERVERS } from "../../../../../src/cluster/raft/core/limits.ts";
+import {
+  decodeConfiguration,
+  decodeRaftMessage,
+} from "../../../../../src/cluster/raft/core/decode.ts";
+import {
+  MAX_DECODED_CHUNK_BYTES,
+  MAX_DECODED_ENTRIES,
+  MAX_SERVERS,
+} from "../../../../../src/cluster/raft/core/limits.ts";
 import { BadRequestError } from "../../../../../src/lib/util/errors.ts";
 import { server } from "./cluster.ts";
 
@@ -62,8 +69,21 @@ describe("decodeRaftMessage", () => {
     ["a command without data", { ...append, entries: [{ kind: "command", term: 3, index: 5 }] }],
     ["an entry of unknown kind", { ...append, entries: [{ kind: "surprise", term: 3, index: 5 }] }],
     ["too many entries", { ...append, entries: Array.from({ length: MAX_DECODED_ENTRIES + 1 }) }],
-    ["a chunk beyond the end", { kind: "snapshot", term: 1, meta, sizeBytes: 10, offset: 9, data: Buffer.from("abc") }],
-    ["a chunk that is too large", { kind: "snapshot", term: 1, meta, sizeBytes: 1e9, offset: 0, data: Buffer.alloc(MAX_DECODED_CHUNK_BYTES + 1) }],
+    [
+      "a chunk beyond the end",
+      { kind: "snapshot", term: 1, meta, sizeBytes: 10, offset: 9, data: Buffer.from("abc") },
+    ],
+    [
+      "a chunk that is too large",
+      {
+        kind: "snapshot",
+        term: 1,
+        meta,
+        sizeBytes: 1e9,
+        offset: 0,
+        data: Buffer.alloc(MAX_DECODED_CHUNK_BYTES + 1),
+      },
+    ],
   ] as const) {
     it(`rejects ${what}`, () => {
       assert.throws(() => decodeRaftMessage(raw), BadRequestError);

@@ -1,6 +1,10 @@
 import type { Effect, Persist } from "../../../../../src/cluster/raft/core/effects.ts";
 import type { RaftMessage } from "../../../../../src/cluster/raft/core/messages.ts";
-import type { Configuration, Entry, SnapshotMeta } from "../../../../../src/cluster/raft/core/types.ts";
+import type {
+  Configuration,
+  Entry,
+  SnapshotMeta,
+} from "../../../../../src/cluster/raft/core/types.ts";
 
 /** Formats an effect as one transcript line. */
 export function describeEffect(name: string, effect: Effect): string {
@@ -34,7 +38,8 @@ export function describeEffect(name: string, effect: Effect): string {
 
 function describeWrite({ hardState, truncateFrom, entries }: Persist): string {
   const parts: string[] = [];
-  if (hardState !== undefined) parts.push(`term ${hardState.term}, vote ${hardState.votedFor ?? "none"}`);
+  if (hardState !== undefined)
+    parts.push(`term ${hardState.term}, vote ${hardState.votedFor ?? "none"}`);
   if (truncateFrom !== undefined) parts.push(`cut from ${truncateFrom}`);
   if (entries.length > 0) parts.push(entries.map(describeEntry).join(" "));
   return parts.join("; ");
@@ -53,7 +58,11 @@ export function describeEntry(entry: Entry): string {
 }
 
 export function describeConfiguration({ servers }: Configuration): string {
-  return servers.map((server) => (server.suffrage === "voter" ? server.id : `${server.id}(learner)`)).join(" ") || "nobody";
+  return (
+    servers
+      .map((server) => (server.suffrage === "voter" ? server.id : `${server.id}(learner)`))
+      .join(" ") || "nobody"
+  );
 }
 
 function describeMeta({ index, term }: SnapshotMeta): string {

@@ -3,7 +3,15 @@ import { describe, it } from "node:test";
 import { DEFAULT_TIMING } from "../../../../../src/cluster/raft/core/index.ts";
 import { asIndex, asTerm } from "../../../../../src/lib/util/ids.ts";
 import { bootstrapped, Cluster, id, Server, voters } from "./cluster.ts";
-import { append, buildDisk, expireVoteWithholding, getLogTerms, isVoteGranted, receive, voteRequest } from "./messages.ts";
+import {
+  append,
+  buildDisk,
+  expireVoteWithholding,
+  getLogTerms,
+  isVoteGranted,
+  receive,
+  voteRequest,
+} from "./messages.ts";
 
 const { electionTicks, heartbeatTicks, withholdTicks } = DEFAULT_TIMING;
 
@@ -15,7 +23,8 @@ describe("RaftCore, terms (Raft paper §5.1)", () => {
       if (role === "candidate") {
         cluster.tick("b", withholdTicks);
         cluster.tick("a", electionTicks);
-        for (const letter of cluster.inFlight.splice(0).filter(({ to }) => to === "b")) cluster.deliver(letter);
+        for (const letter of cluster.inFlight.splice(0).filter(({ to }) => to === "b"))
+          cluster.deliver(letter);
         for (const letter of cluster.inFlight.splice(0)) cluster.deliver(letter);
       }
       const a = cluster.at("a");
@@ -30,7 +39,10 @@ describe("RaftCore, terms (Raft paper §5.1)", () => {
 
   it("rejects messages from an older term and responds with the current term (§5.1)", () => {
     const a = new Server("a", buildDisk([1, 5], ["a", "b", "c"]), {});
-    for (const stale of [append(4, [2, 5], [4]), { kind: "heartbeat", term: asTerm(4), commit: asIndex(2), sent: 1, read: 0 } as const]) {
+    for (const stale of [
+      append(4, [2, 5], [4]),
+      { kind: "heartbeat", term: asTerm(4), commit: asIndex(2), sent: 1, read: 0 } as const,
+    ]) {
       const [response, ...more] = receive(a, "b", stale);
       assert.equal(more.length, 0);
       assert.equal(response?.message.term, 5);
@@ -127,7 +139,10 @@ describe("RaftCore, leader election (Raft paper §5.2)", () => {
 
   it("responds to a vote request only after persisting the vote (figure 2)", () => {
     const a = expireVoteWithholding(new Server("a", bootstrapped(voters("a", "b", "c")), {}));
-    assert.deepEqual(a.step({ kind: "receive", from: id("b"), message: voteRequest(2, [1, 1]) }), []);
+    assert.deepEqual(
+      a.step({ kind: "receive", from: id("b"), message: voteRequest(2, [1, 1]) }),
+      [],
+    );
     assert.equal(a.sync().length, 1);
   });
 
@@ -150,7 +165,12 @@ describe("RaftCore, leader election (Raft paper §5.2)", () => {
     const cluster = Cluster.of(3);
     cluster.tick("b", withholdTicks);
     cluster.tick("a", electionTicks);
-    const countVoteRequests = (): number => cluster.at("a").effects.filter((effect) => effect.kind === "send" && effect.message.kind === "vote-request").length;
+    const countVoteRequests = (): number =>
+      cluster
+        .at("a")
+        .effects.filter(
+          (effect) => effect.kind === "send" && effect.message.kind === "vote-request",
+        ).length;
     cluster.inFlight = [];
     assert.equal(countVoteRequests(), 2);
     cluster.tick("a", withholdTicks);

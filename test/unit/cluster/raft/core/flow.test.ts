@@ -1,14 +1,21 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { DEFAULT_TIMING } from "../../../../../src/cluster/raft/core/index.ts";
-import { MAX_APPEND_BYTES, MAX_APPEND_ENTRIES, MAX_INFLIGHT_BYTES, MAX_INFLIGHT_MESSAGES } from "../../../../../src/cluster/raft/core/limits.ts";
+import {
+  MAX_APPEND_BYTES,
+  MAX_APPEND_ENTRIES,
+  MAX_INFLIGHT_BYTES,
+  MAX_INFLIGHT_MESSAGES,
+} from "../../../../../src/cluster/raft/core/limits.ts";
 import type { Append } from "../../../../../src/cluster/raft/core/messages.ts";
 import { Cluster, id, text } from "./cluster.ts";
 
 const { heartbeatTicks } = DEFAULT_TIMING;
 
 function appends(cluster: Cluster, to = "b"): Append[] {
-  return cluster.inFlight.flatMap((letter) => (letter.to === to && letter.message.kind === "append" ? [letter.message] : []));
+  return cluster.inFlight.flatMap((letter) =>
+    letter.to === to && letter.message.kind === "append" ? [letter.message] : [],
+  );
 }
 
 describe("RaftCore, batching and pipelining (thesis §10.2)", () => {
@@ -40,7 +47,10 @@ describe("RaftCore, batching and pipelining (thesis §10.2)", () => {
 
   it("splits appends by entry count and size, and sends an oversized entry alone", () => {
     const cluster = Cluster.of(3).elect("a");
-    cluster.step("a", { kind: "propose", commands: Array.from({ length: MAX_APPEND_ENTRIES + 1 }, () => text("x")) });
+    cluster.step("a", {
+      kind: "propose",
+      commands: Array.from({ length: MAX_APPEND_ENTRIES + 1 }, () => text("x")),
+    });
     assert.deepEqual(
       appends(cluster).map((message) => message.entries.length),
       [MAX_APPEND_ENTRIES, 1],

@@ -7,7 +7,9 @@ import { Cluster, id } from "./cluster.ts";
 const { electionTicks, heartbeatTicks, withholdTicks, leaseTicks } = DEFAULT_TIMING;
 
 function readyBatches(cluster: Cluster, name: string): number[] {
-  return cluster.at(name).effects.flatMap((effect) => (effect.kind === "read-ready" ? [effect.batch] : []));
+  return cluster
+    .at(name)
+    .effects.flatMap((effect) => (effect.kind === "read-ready" ? [effect.batch] : []));
 }
 
 describe("RaftCore, CheckQuorum (thesis §6.2)", () => {
@@ -17,7 +19,10 @@ describe("RaftCore, CheckQuorum (thesis §6.2)", () => {
     cluster.tick("a", electionTicks - heartbeatTicks);
     assert.equal(cluster.at("a").core.role, "leader");
     cluster.tick("a", 2 * heartbeatTicks);
-    assert.deepEqual([cluster.at("a").core.role, cluster.at("a").core.leader], ["follower", undefined]);
+    assert.deepEqual(
+      [cluster.at("a").core.role, cluster.at("a").core.leader],
+      ["follower", undefined],
+    );
   });
 
   it("remains leader when one of two followers is unreachable", () => {
@@ -43,14 +48,24 @@ describe("RaftCore, pre-vote and withheld votes (thesis §9.6, §4.2.3)", () => 
     assert.equal(cluster.at("c").core.term, term);
     cluster.heal();
     cluster.run(electionTicks);
-    assert.deepEqual([cluster.leaders, cluster.at("a").core.term, cluster.at("c").core.leader], [["a"], term, "a"]);
+    assert.deepEqual(
+      [cluster.leaders, cluster.at("a").core.term, cluster.at("c").core.leader],
+      [["a"], term, "a"],
+    );
   });
 
   it("ignores a vote request and its term shortly after leader contact (§4.2.3)", () => {
     const cluster = Cluster.of(3).elect("a").run(heartbeatTicks);
     const b = cluster.at("b");
     const { term, lastIndex, lastTerm } = b.core;
-    const request = { kind: "vote-request", term: asTerm(term + 5), pre: false, force: false, lastIndex, lastTerm } as const;
+    const request = {
+      kind: "vote-request",
+      term: asTerm(term + 5),
+      pre: false,
+      force: false,
+      lastIndex,
+      lastTerm,
+    } as const;
     cluster.step("b", { kind: "receive", from: id("c"), message: request });
     assert.equal(b.core.term, term);
     cluster.tick("b", withholdTicks);
@@ -63,7 +78,14 @@ describe("RaftCore, pre-vote and withheld votes (thesis §9.6, §4.2.3)", () => 
     const b = cluster.at("b");
     b.crash();
     const { term, lastIndex, lastTerm } = b.core;
-    const request = { kind: "vote-request", term: asTerm(term + 1), pre: false, force: false, lastIndex, lastTerm } as const;
+    const request = {
+      kind: "vote-request",
+      term: asTerm(term + 1),
+      pre: false,
+      force: false,
+      lastIndex,
+      lastTerm,
+    } as const;
     cluster.step("b", { kind: "receive", from: id("c"), message: request });
     assert.equal(b.core.term, term);
   });
@@ -74,7 +96,9 @@ describe("RaftCore, pre-vote and withheld votes (thesis §9.6, §4.2.3)", () => 
     cluster.at("c").crash();
     cluster.run(4 * electionTicks);
     assert.equal(cluster.leaders.length, 1);
-    assert.ok(cluster.at("c").core.term > 20 && cluster.at("a").core.term === cluster.at("c").core.term);
+    assert.ok(
+      cluster.at("c").core.term > 20 && cluster.at("a").core.term === cluster.at("c").core.term,
+    );
   });
 
   it("campaigns as soon as vote withholding ends when the leader connection breaks", () => {
@@ -156,7 +180,11 @@ describe("RaftCore, lease (thesis §6.4.1)", () => {
     assert.equal(cluster.at("a").core.holdsLease(0), false);
     cluster.run(electionTicks);
     assert.equal(cluster.at("a").core.role, "leader");
-    assert.equal(cluster.at("a").core.holdsLease(0), false, "the timeout-now may still be in flight");
+    assert.equal(
+      cluster.at("a").core.holdsLease(0),
+      false,
+      "the timeout-now may still be in flight",
+    );
     cluster.heal();
     cluster.run(2 * heartbeatTicks);
     assert.equal(cluster.at("a").core.holdsLease(0), true);
@@ -165,7 +193,11 @@ describe("RaftCore, lease (thesis §6.4.1)", () => {
   it("ignores a timeout-now that arrives after a later heartbeat", () => {
     const cluster = Cluster.of(3).elect("a").run(heartbeatTicks);
     const { term } = cluster.at("a").core;
-    cluster.step("b", { kind: "receive", from: id("a"), message: { kind: "timeout-now", term, sent: 0 } });
+    cluster.step("b", {
+      kind: "receive",
+      from: id("a"),
+      message: { kind: "timeout-now", term, sent: 0 },
+    });
     assert.equal(cluster.at("b").core.role, "follower");
   });
 
@@ -191,7 +223,8 @@ describe("RaftCore, read index (thesis §6.4, Raft paper §8)", () => {
     cluster.step("a", { kind: "read", batch: 1 });
     cluster.inFlight = older;
     for (const name of ["b", "c"]) cluster.cut.add(`a>${name}`);
-    for (const { to, message } of older) cluster.step(to, { kind: "receive", from: id("a"), message });
+    for (const { to, message } of older)
+      cluster.step(to, { kind: "receive", from: id("a"), message });
     cluster.settle();
     assert.deepEqual(readyBatches(cluster, "a"), []);
   });

@@ -9,24 +9,42 @@ import { voters } from "./cluster.ts";
 
 /** Builds ten-byte entries with these terms, starting at index `first`. */
 function entries(terms: readonly number[], first = 1): Entry[] {
-  return terms.map((term, at) => ({ kind: "command", term: asTerm(term), index: asIndex(first + at), data: Buffer.alloc(10) }));
+  return terms.map((term, at) => ({
+    kind: "command",
+    term: asTerm(term),
+    index: asIndex(first + at),
+    data: Buffer.alloc(10),
+  }));
 }
 const EACH = 10 + ENTRY_OVERHEAD_BYTES;
-const at = (index: number, term: number): { readonly index: ReturnType<typeof asIndex>; readonly term: ReturnType<typeof asTerm> } => ({
+const at = (
+  index: number,
+  term: number,
+): { readonly index: ReturnType<typeof asIndex>; readonly term: ReturnType<typeof asTerm> } => ({
   index: asIndex(index),
   term: asTerm(term),
 });
-const meta = (index: number, term: number): SnapshotMeta => ({ ...at(index, term), configuration: voters("a"), configurationIndex: asIndex(1) });
+const meta = (index: number, term: number): SnapshotMeta => ({
+  ...at(index, term),
+  configuration: voters("a"),
+  configurationIndex: asIndex(1),
+});
 
 describe("EntryLog", () => {
   it("begins empty, at index 0 of term 0", () => {
     const log = new EntryLog([], undefined);
-    assert.deepEqual([log.firstIndex, log.lastIndex, log.lastTerm, log.termAt(0), log.termAt(1), log.bytes], [1, 0, 0, 0, undefined, 0]);
+    assert.deepEqual(
+      [log.firstIndex, log.lastIndex, log.lastTerm, log.termAt(0), log.termAt(1), log.bytes],
+      [1, 0, 0, 0, undefined, 0],
+    );
   });
 
   it("continues after a snapshot", () => {
     const log = new EntryLog([], at(7, 3));
-    assert.deepEqual([log.firstIndex, log.lastIndex, log.lastTerm, log.termAt(6)], [8, 7, 3, undefined]);
+    assert.deepEqual(
+      [log.firstIndex, log.lastIndex, log.lastTerm, log.termAt(6)],
+      [8, 7, 3, undefined],
+    );
   });
 
   it("has no term for the index before entries that precede the snapshot", () => {
@@ -42,7 +60,13 @@ describe("EntryLog", () => {
     [9, 1, false],
   ] as const) {
     it(`a log that ends at ${lastIndex} of term ${lastTerm} is ${upToDate ? "" : "not "}up to date against 3 of term 2 (Raft paper §5.4.1)`, () => {
-      assert.equal(new EntryLog(entries([1, 1, 2]), undefined).isUpToDate(asIndex(lastIndex), asTerm(lastTerm)), upToDate);
+      assert.equal(
+        new EntryLog(entries([1, 1, 2]), undefined).isUpToDate(
+          asIndex(lastIndex),
+          asTerm(lastTerm),
+        ),
+        upToDate,
+      );
     });
   }
 
@@ -54,7 +78,10 @@ describe("EntryLog", () => {
     [10, 1, 1],
   ] as const) {
     it(`slices at most ${maxEntries} entries of ${maxBytes} bytes: ${count} of 4`, () => {
-      assert.equal(new EntryLog(entries([1, 1, 1, 1, 1]), undefined).slice(2, maxEntries, maxBytes).length, count);
+      assert.equal(
+        new EntryLog(entries([1, 1, 1, 1, 1]), undefined).slice(2, maxEntries, maxBytes).length,
+        count,
+      );
     });
   }
 
@@ -79,7 +106,14 @@ describe("EntryLog", () => {
   it("finds the first index of a term and the last index at or below a term (Raft paper §5.3)", () => {
     const log = new EntryLog(entries([1, 1, 2, 2, 2, 5]), undefined);
     assert.deepEqual([log.firstOfTermAt(5), log.firstOfTermAt(2), log.firstOfTermAt(6)], [3, 1, 6]);
-    assert.deepEqual([log.lastWithTermAtMost(asTerm(2), 6), log.lastWithTermAtMost(asTerm(4), 5), log.lastWithTermAtMost(asTerm(0), 6)], [5, 5, 0]);
+    assert.deepEqual(
+      [
+        log.lastWithTermAtMost(asTerm(2), 6),
+        log.lastWithTermAtMost(asTerm(4), 5),
+        log.lastWithTermAtMost(asTerm(0), 6),
+      ],
+      [5, 5, 0],
+    );
   });
 
   for (const [tail, limit, cut] of [
@@ -90,7 +124,13 @@ describe("EntryLog", () => {
     [{ entries: 0, bytes: 1e6 }, 6, 6],
   ] as const) {
     it(`compacts up to ${cut} with a tail of ${tail.entries} entries and ${tail.bytes} bytes and a limit of ${limit}`, () => {
-      assert.equal(new EntryLog(entries([1, 1, 1, 1, 1, 1]), undefined).getCompactionIndex(tail, asIndex(limit)), cut);
+      assert.equal(
+        new EntryLog(entries([1, 1, 1, 1, 1, 1]), undefined).getCompactionIndex(
+          tail,
+          asIndex(limit),
+        ),
+        cut,
+      );
     });
   }
 

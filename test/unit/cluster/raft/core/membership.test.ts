@@ -1,21 +1,38 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { DEFAULT_TIMING } from "../../../../../src/cluster/raft/core/index.ts";
-import { buildRaftConfiguration, ConfigurationHistory, planChange, validateRaftConfiguration } from "../../../../../src/cluster/raft/core/membership.ts";
+import {
+  buildRaftConfiguration,
+  ConfigurationHistory,
+  planChange,
+  validateRaftConfiguration,
+} from "../../../../../src/cluster/raft/core/membership.ts";
 import type { Entry, MembershipChange } from "../../../../../src/cluster/raft/core/types.ts";
 import { asIndex, asTerm } from "../../../../../src/lib/util/ids.ts";
 import { bootstrapped, Cluster, emptyDisk, id, server, text, voters } from "./cluster.ts";
 
 const { electionTicks, withholdTicks } = DEFAULT_TIMING;
-const add = (name: string): MembershipChange & { readonly kind: "add-learner" } => ({ kind: "add-learner", id: id(name), address: `${name}:8300`, name });
+const add = (name: string): MembershipChange & { readonly kind: "add-learner" } => ({
+  kind: "add-learner",
+  id: id(name),
+  address: `${name}:8300`,
+  name,
+});
 
 function rejectionCodes(cluster: Cluster, name: string): string[] {
-  return cluster.at(name).effects.flatMap((effect) => (effect.kind === "refused" ? [effect.code] : []));
+  return cluster
+    .at(name)
+    .effects.flatMap((effect) => (effect.kind === "refused" ? [effect.code] : []));
 }
 
 function withNew(name = "d"): Cluster {
   const three = voters("a", "b", "c");
-  return new Cluster({ a: bootstrapped(three), b: bootstrapped(three), c: bootstrapped(three), [name]: emptyDisk() }).elect("a");
+  return new Cluster({
+    a: bootstrapped(three),
+    b: bootstrapped(three),
+    c: bootstrapped(three),
+    [name]: emptyDisk(),
+  }).elect("a");
 }
 
 function change(cluster: Cluster, name: string, what: MembershipChange): Cluster {
@@ -46,22 +63,37 @@ describe("planChange (thesis §4.1)", () => {
 
   it("preserves suffrage and ID order when a server's address changes", () => {
     const plan = planChange(now, { ...add("a"), address: "elsewhere:1" });
-    assert.deepEqual(plan.kind === "change" && plan.configuration.servers, [{ ...server("a"), address: "elsewhere:1" }, server("b", "learner")]);
+    assert.deepEqual(plan.kind === "change" && plan.configuration.servers, [
+      { ...server("a"), address: "elsewhere:1" },
+      server("b", "learner"),
+    ]);
   });
 
   it("reports why a bootstrap configuration is invalid", () => {
     assert.equal(validateRaftConfiguration([server("a")]), undefined);
     assert.equal(validateRaftConfiguration([server("a", "learner")]), "no voter");
     assert.equal(validateRaftConfiguration([server("a"), server("a")]), 'server "a" twice');
-    assert.equal(validateRaftConfiguration([{ ...server("a"), address: "" }]), "a server without id or address");
+    assert.equal(
+      validateRaftConfiguration([{ ...server("a"), address: "" }]),
+      "a server without id or address",
+    );
   });
 });
 
 describe("ConfigurationHistory (thesis §4.1)", () => {
-  const config = (index: number, ...names: string[]): Entry => ({ kind: "config", term: asTerm(1), index: asIndex(index), configuration: voters(...names) });
+  const config = (index: number, ...names: string[]): Entry => ({
+    kind: "config",
+    term: asTerm(1),
+    index: asIndex(index),
+    configuration: voters(...names),
+  });
 
   it("reverts on truncation and discards older configurations on compaction", () => {
-    const history = new ConfigurationHistory(undefined, [config(1, "a"), config(5, "a", "b"), config(9, "a", "b", "c")]);
+    const history = new ConfigurationHistory(undefined, [
+      config(1, "a"),
+      config(5, "a", "b"),
+      config(9, "a", "b", "c"),
+    ]);
     assert.deepEqual([history.currentIndex, history.current], [9, voters("a", "b", "c")]);
     assert.deepEqual(history.at(asIndex(8)).index, 5);
 
@@ -74,8 +106,16 @@ describe("ConfigurationHistory (thesis §4.1)", () => {
   });
 
   it("prefers the snapshot's configuration to older log entries", () => {
-    const meta = { index: asIndex(6), term: asTerm(1), configuration: voters("z"), configurationIndex: asIndex(6) };
-    assert.deepEqual(new ConfigurationHistory(meta, [config(5, "a", "b"), config(7, "y")]).current, voters("y"));
+    const meta = {
+      index: asIndex(6),
+      term: asTerm(1),
+      configuration: voters("z"),
+      configurationIndex: asIndex(6),
+    };
+    assert.deepEqual(
+      new ConfigurationHistory(meta, [config(5, "a", "b"), config(7, "y")]).current,
+      voters("y"),
+    );
     assert.deepEqual(new ConfigurationHistory(meta, [config(5, "a", "b")]).current, voters("z"));
   });
 });
@@ -175,7 +215,11 @@ describe("RaftCore, membership (Raft paper §6, thesis §4)", () => {
     const cluster = Cluster.of(3).elect("a");
     cluster.stuck.add("b");
     change(cluster, "a", { kind: "remove", id: id("a") });
-    assert.equal(cluster.at("a").core.role, "leader", "one of the two remaining voters has not persisted it");
+    assert.equal(
+      cluster.at("a").core.role,
+      "leader",
+      "one of the two remaining voters has not persisted it",
+    );
     cluster.stuck.clear();
     cluster.settle();
     assert.equal(cluster.at("a").core.role, "follower");
@@ -185,7 +229,10 @@ describe("RaftCore, membership (Raft paper §6, thesis §4)", () => {
   });
 
   it("recovers when a leader crashes with its own removal only in its log (§4.2.2)", () => {
-    const cluster = new Cluster({ a: bootstrapped(voters("a", "b")), b: bootstrapped(voters("a", "b")) }).elect("a");
+    const cluster = new Cluster({
+      a: bootstrapped(voters("a", "b")),
+      b: bootstrapped(voters("a", "b")),
+    }).elect("a");
     cluster.isolate("a");
     cluster.step("a", { kind: "change", change: { kind: "remove", id: id("a") } });
     cluster.settle();
@@ -213,9 +260,20 @@ describe("RaftCore, membership (Raft paper §6, thesis §4)", () => {
   it("ignores responses and terms from non-members", () => {
     const cluster = Cluster.of(3).elect("a");
     const { term, commitIndex } = cluster.at("a").core;
-    cluster.step("a", { kind: "receive", from: id("stranger"), message: { kind: "append-ok", term: asTerm(99), match: asIndex(1000) } });
-    cluster.step("a", { kind: "receive", from: id("stranger"), message: { kind: "vote-response", term: asTerm(99), pre: false, granted: false } });
-    assert.deepEqual([cluster.at("a").core.term, cluster.at("a").core.commitIndex, cluster.leaders], [term, commitIndex, ["a"]]);
+    cluster.step("a", {
+      kind: "receive",
+      from: id("stranger"),
+      message: { kind: "append-ok", term: asTerm(99), match: asIndex(1000) },
+    });
+    cluster.step("a", {
+      kind: "receive",
+      from: id("stranger"),
+      message: { kind: "vote-response", term: asTerm(99), pre: false, granted: false },
+    });
+    assert.deepEqual(
+      [cluster.at("a").core.term, cluster.at("a").core.commitIndex, cluster.leaders],
+      [term, commitIndex, ["a"]],
+    );
   });
 
   it("follows a leader that is not in its configuration yet", () => {

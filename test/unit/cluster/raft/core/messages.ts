@@ -7,27 +7,43 @@ import { type Disk, id, type Server, text, voters } from "./server.ts";
 const { withholdTicks } = DEFAULT_TIMING;
 
 /** Builds a disk whose log has these terms, starting at index 1 with the configuration entry. */
-export function buildDisk(terms: readonly number[], names: readonly string[], term = terms.at(-1) ?? 0): Disk {
+export function buildDisk(
+  terms: readonly number[],
+  names: readonly string[],
+  term = terms.at(-1) ?? 0,
+): Disk {
   const entries = terms.map((each, at): Entry => {
     const position = { term: asTerm(each), index: asIndex(at + 1) };
-    return at === 0 ? { kind: "config", ...position, configuration: voters(...names) } : { kind: "command", ...position, data: text(`${each}.${at + 1}`) };
+    return at === 0
+      ? { kind: "config", ...position, configuration: voters(...names) }
+      : { kind: "command", ...position, data: text(`${each}.${at + 1}`) };
   });
   return { hardState: { term: asTerm(term), votedFor: undefined }, snapshot: undefined, entries };
 }
 
 export function getLogTerms(server: Server): number[] {
   const terms: number[] = [];
-  for (let index = server.core.firstIndex as number; index <= server.core.lastIndex; index++) terms.push(server.core.entryAt(index)?.term ?? 0);
+  for (let index = server.core.firstIndex as number; index <= server.core.lastIndex; index++)
+    terms.push(server.core.entryAt(index)?.term ?? 0);
   return terms;
 }
 
-export function receive(server: Server, from: string, message: RaftMessage): readonly { readonly to: string; readonly message: RaftMessage }[] {
+export function receive(
+  server: Server,
+  from: string,
+  message: RaftMessage,
+): readonly { readonly to: string; readonly message: RaftMessage }[] {
   const out = [...server.step({ kind: "receive", from: id(from), message })];
   while (server.writes.length > 0) out.push(...server.sync());
   return out;
 }
 
-export function append(term: number, prev: readonly [index: number, term: number], entries: readonly number[], commit = 0): RaftMessage {
+export function append(
+  term: number,
+  prev: readonly [index: number, term: number],
+  entries: readonly number[],
+  commit = 0,
+): RaftMessage {
   const [prevIndex, prevTerm] = prev;
   return {
     kind: "append",
@@ -35,11 +51,20 @@ export function append(term: number, prev: readonly [index: number, term: number
     prevIndex: asIndex(prevIndex),
     prevTerm: asTerm(prevTerm),
     commit: asIndex(commit),
-    entries: entries.map((each, at) => ({ kind: "command", term: asTerm(each), index: asIndex(prevIndex + 1 + at), data: text("x") })),
+    entries: entries.map((each, at) => ({
+      kind: "command",
+      term: asTerm(each),
+      index: asIndex(prevIndex + 1 + at),
+      data: text("x"),
+    })),
   };
 }
 
-export const voteRequest = (term: number, last: readonly [index: number, term: number], extra: { pre?: boolean; force?: boolean } = {}): RaftMessage => ({
+export const voteRequest = (
+  term: number,
+  last: readonly [index: number, term: number],
+  extra: { pre?: boolean; force?: boolean } = {},
+): RaftMessage => ({
   kind: "vote-request",
   term: asTerm(term),
   pre: false,
@@ -49,7 +74,9 @@ export const voteRequest = (term: number, last: readonly [index: number, term: n
   ...extra,
 });
 
-export function isVoteGranted(responses: readonly ({ readonly message: RaftMessage } | undefined)[]): boolean {
+export function isVoteGranted(
+  responses: readonly ({ readonly message: RaftMessage } | undefined)[],
+): boolean {
   const message = responses[0]?.message;
   return message?.kind === "vote-response" && message.granted;
 }

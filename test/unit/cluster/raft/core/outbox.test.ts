@@ -4,7 +4,11 @@ import { Outbox } from "../../../../../src/cluster/raft/core/outbox.ts";
 import type { Entry } from "../../../../../src/cluster/raft/core/types.ts";
 import { asIndex, asTerm } from "../../../../../src/lib/util/ids.ts";
 
-const entry = (index: number, term = 1): Entry => ({ kind: "noop", term: asTerm(term), index: asIndex(index) });
+const entry = (index: number, term = 1): Entry => ({
+  kind: "noop",
+  term: asTerm(term),
+  index: asIndex(index),
+});
 
 describe("Outbox", () => {
   it("emits one persist per step, before other effects", () => {
@@ -13,7 +17,13 @@ describe("Outbox", () => {
     out.writeHardState({ term: asTerm(2), votedFor: undefined });
     out.writeEntries([entry(1)]);
     const [first, second, ...more] = out.take(asIndex(1));
-    assert.deepEqual(first, { kind: "persist", sequence: 1, hardState: { term: 2, votedFor: undefined }, truncateFrom: undefined, entries: [entry(1)] });
+    assert.deepEqual(first, {
+      kind: "persist",
+      sequence: 1,
+      hardState: { term: 2, votedFor: undefined },
+      truncateFrom: undefined,
+      entries: [entry(1)],
+    });
     assert.deepEqual([second?.kind, more.length], ["apply", 0]);
     assert.deepEqual(out.take(asIndex(1)), []);
   });

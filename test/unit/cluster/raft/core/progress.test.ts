@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { MAX_INFLIGHT_BYTES, MAX_INFLIGHT_MESSAGES } from "../../../../../src/cluster/raft/core/limits.ts";
+import {
+  MAX_INFLIGHT_BYTES,
+  MAX_INFLIGHT_MESSAGES,
+} from "../../../../../src/cluster/raft/core/limits.ts";
 import { Progress } from "../../../../../src/cluster/raft/core/progress.ts";
 import { asIndex, asTerm } from "../../../../../src/lib/util/ids.ts";
 import { id, voters } from "./cluster.ts";
@@ -53,7 +56,12 @@ describe("Progress", () => {
 
   it("sends no appends during a snapshot transfer", () => {
     const peer = fresh();
-    const meta = { index: asIndex(3), term: asTerm(1), configuration: voters("a"), configurationIndex: asIndex(1) };
+    const meta = {
+      index: asIndex(3),
+      term: asTerm(1),
+      configuration: voters("a"),
+      configurationIndex: asIndex(1),
+    };
     peer.toSnapshot({ meta, sizeBytes: 10, acked: 0, sent: 0, progressAt: 0 });
     assert.deepEqual([peer.state, peer.ready], ["snapshot", false]);
     peer.toReplicate();

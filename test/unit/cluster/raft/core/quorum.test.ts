@@ -28,14 +28,18 @@ describe("quorumValue", () => {
     [[5, 1, 4, 2, 3], 3],
     [[-1, -1, 5], -1],
   ] as const) {
-    it(`of ${JSON.stringify(values)} is ${reached}`, () => assert.equal(quorumValue([...values], values.length), reached));
+    it(`of ${JSON.stringify(values)} is ${reached}`, () =>
+      assert.equal(quorumValue([...values], values.length), reached));
   }
 
-  it("considers only the first `count` values", () => assert.equal(quorumValue([1, 2, 3, 99, 99, 99], 3), 2));
+  it("considers only the first `count` values", () =>
+    assert.equal(quorumValue([1, 2, 3, 99, 99, 99], 3), 2));
 
   it("returns the median for every permutation of five values", () => {
     const orders = (rest: readonly number[]): number[][] =>
-      rest.length === 0 ? [[]] : rest.flatMap((each, at) => orders(rest.toSpliced(at, 1)).map((tail) => [each, ...tail]));
+      rest.length === 0
+        ? [[]]
+        : rest.flatMap((each, at) => orders(rest.toSpliced(at, 1)).map((tail) => [each, ...tail]));
     for (const order of orders([1, 2, 2, 4, 5])) assert.equal(quorumValue(order, 5), 2);
   });
 });
@@ -52,6 +56,7 @@ describe("tally (Raft paper §5.2)", () => {
     [5, 3, 2, "won"],
     [5, 2, 3, "lost"],
   ] as const) {
-    it(`${granted} for and ${refused} against of ${voters}: ${outcome}`, () => assert.equal(tally(voters, granted, refused), outcome));
+    it(`${granted} for and ${refused} against of ${voters}: ${outcome}`, () =>
+      assert.equal(tally(voters, granted, refused), outcome));
   }
 });

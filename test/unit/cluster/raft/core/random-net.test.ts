@@ -40,12 +40,21 @@ class Checker {
 
   /** State machine safety: the entry committed at an index never changes. */
   committed(server: Server, from: number): void {
-    for (let index = Math.max(from, server.core.firstIndex); index <= server.core.commitIndex; index++) {
+    for (
+      let index = Math.max(from, server.core.firstIndex);
+      index <= server.core.commitIndex;
+      index++
+    ) {
       const entry = server.core.entryAt(index);
       if (entry === undefined) continue;
       const known = this.#committed.get(index);
       if (known === undefined) this.#committed.set(index, entry);
-      else assert.deepEqual(plain(entry), plain(known), `state machine safety: index ${index} on ${server.name}`);
+      else
+        assert.deepEqual(
+          plain(entry),
+          plain(known),
+          `state machine safety: index ${index} on ${server.name}`,
+        );
     }
   }
 
@@ -53,16 +62,29 @@ class Checker {
   complete(server: Server): void {
     for (const [index, entry] of this.#committed) {
       if (entry.term >= server.core.term || index < server.core.firstIndex) continue;
-      assert.equal(server.core.entryAt(index)?.term, entry.term, `leader completeness: ${server.name} lacks index ${index}`);
+      assert.equal(
+        server.core.entryAt(index)?.term,
+        entry.term,
+        `leader completeness: ${server.name} lacks index ${index}`,
+      );
     }
   }
 
   matching(a: Server, b: Server): void {
     let agreed = false;
-    for (let index = Math.min(a.core.lastIndex, b.core.lastIndex); index >= Math.max(a.core.firstIndex, b.core.firstIndex); index--) {
+    for (
+      let index = Math.min(a.core.lastIndex, b.core.lastIndex);
+      index >= Math.max(a.core.firstIndex, b.core.firstIndex);
+      index--
+    ) {
       const [left, right] = [a.core.entryAt(index), b.core.entryAt(index)];
       if (left?.term === right?.term) agreed = true;
-      if (agreed) assert.deepEqual(left && plain(left), right && plain(right), `log matching: index ${index} of ${a.name} and ${b.name}`);
+      if (agreed)
+        assert.deepEqual(
+          left && plain(left),
+          right && plain(right),
+          `log matching: index ${index} of ${a.name} and ${b.name}`,
+        );
     }
   }
 }
@@ -145,7 +167,10 @@ class Fuzzer {
     const which = this.#name();
     const kinds = ["add-learner", "promote", "demote", "remove"] as const;
     const kind = kinds[this.#pick(4)] ?? "promote";
-    const change = kind === "add-learner" ? { kind, id: id(which), address: `${which}:8300`, name: which } : { kind, id: id(which) };
+    const change =
+      kind === "add-learner"
+        ? { kind, id: id(which), address: `${which}:8300`, name: which }
+        : { kind, id: id(which) };
     this.cluster.step(name, { kind: "change", change });
   }
 
@@ -186,7 +211,11 @@ class Fuzzer {
 describe("RaftCore in a random network (Raft paper, figure 3)", () => {
   const { RAFT_SEED, RAFT_SEEDS } = process.env;
   const first = Number(RAFT_SEED ?? 1);
-  for (let seed = first; seed < first + Number(RAFT_SEEDS ?? (RAFT_SEED === undefined ? 60 : 1)); seed++) {
+  for (
+    let seed = first;
+    seed < first + Number(RAFT_SEEDS ?? (RAFT_SEED === undefined ? 60 : 1));
+    seed++
+  ) {
     it(`preserves the safety properties and the lease invariant, seed=${seed}`, () => {
       const fuzzer = new Fuzzer(seed);
       for (let n = 0; n < 6000; n++) {

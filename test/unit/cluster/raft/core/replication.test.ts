@@ -3,7 +3,15 @@ import { describe, it } from "node:test";
 import { DEFAULT_TIMING } from "../../../../../src/cluster/raft/core/index.ts";
 import { asIndex, asTerm } from "../../../../../src/lib/util/ids.ts";
 import { Cluster, emptyDisk, Server } from "./cluster.ts";
-import { append, buildDisk, expireVoteWithholding, getLogTerms, isVoteGranted, receive, voteRequest } from "./messages.ts";
+import {
+  append,
+  buildDisk,
+  expireVoteWithholding,
+  getLogTerms,
+  isVoteGranted,
+  receive,
+  voteRequest,
+} from "./messages.ts";
 
 const { electionTicks, heartbeatTicks, withholdTicks } = DEFAULT_TIMING;
 
@@ -53,9 +61,21 @@ describe("RaftCore, log replication (Raft paper §5.3)", () => {
   it("rejects an append with a missing predecessor and returns a conflict hint (§5.3)", () => {
     const b = new Server("b", buildDisk([1, 1, 2, 2, 2], ["a", "b", "c"]), {});
     const [short] = receive(b, "a", append(4, [9, 3], [4]));
-    assert.deepEqual(short?.message, { kind: "append-reject", term: 4, prevIndex: 9, conflictIndex: 6, conflictTerm: 0 });
+    assert.deepEqual(short?.message, {
+      kind: "append-reject",
+      term: 4,
+      prevIndex: 9,
+      conflictIndex: 6,
+      conflictTerm: 0,
+    });
     const [other] = receive(b, "a", append(4, [5, 3], [4]));
-    assert.deepEqual(other?.message, { kind: "append-reject", term: 4, prevIndex: 5, conflictIndex: 3, conflictTerm: 2 });
+    assert.deepEqual(other?.message, {
+      kind: "append-reject",
+      term: 4,
+      prevIndex: 5,
+      conflictIndex: 3,
+      conflictTerm: 2,
+    });
   });
 
   it("handles duplicate and stale appends idempotently (§5.3)", () => {
@@ -80,7 +100,11 @@ describe("RaftCore, log replication (Raft paper §5.3)", () => {
     it(`repairs follower (${which}) of figure 7 in a few round trips (§5.3)`, () => {
       const names = ["L", "x", "y"];
       const leader = buildDisk([1, 1, 1, 4, 4, 5, 5, 6, 6, 6], names, 7);
-      const cluster = new Cluster({ L: leader, x: buildDisk(terms, names, 7), y: buildDisk([1, 1, 1, 4, 4, 5, 5, 6, 6, 6], names, 7) });
+      const cluster = new Cluster({
+        L: leader,
+        x: buildDisk(terms, names, 7),
+        y: buildDisk([1, 1, 1, 4, 4, 5, 5, 6, 6, 6], names, 7),
+      });
       let rejects = 0;
       cluster.watch = ({ message }) => {
         if (message.kind === "append-reject") rejects++;
@@ -117,7 +141,8 @@ describe("RaftCore, safety (Raft paper §5.4)", () => {
 
   it("never commits an older term's entry by counting replicas (§5.4.2, figure 8)", () => {
     const names = ["a", "b", "c", "d", "e"];
-    // S1 has been leader of term 2, and is elected again for term 4; S5 has an entry of term 3 at index 3.
+    // S1 has been leader of term 2, and is elected again for term 4; S5 has an entry of term 3 at
+    // index 3.
     const cluster = new Cluster({
       a: buildDisk([1, 1, 2], names, 3),
       b: buildDisk([1, 1, 2], names, 3),
@@ -131,8 +156,12 @@ describe("RaftCore, safety (Raft paper §5.4)", () => {
     // Deliver entry 3 to c, but drop all entries of term 4.
     cluster.watch = (envelope) => {
       const { message } = envelope;
-      if (message.kind !== "append" || message.entries.every((entry) => entry.term < 4)) return true;
-      cluster.inFlight.push({ ...envelope, message: { ...message, entries: message.entries.filter((entry) => entry.term < 4) } });
+      if (message.kind !== "append" || message.entries.every((entry) => entry.term < 4))
+        return true;
+      cluster.inFlight.push({
+        ...envelope,
+        message: { ...message, entries: message.entries.filter((entry) => entry.term < 4) },
+      });
       return false;
     };
     cluster.settle();
@@ -142,7 +171,11 @@ describe("RaftCore, safety (Raft paper §5.4)", () => {
     }
     assert.equal(cluster.at("a").core.role, "leader");
     assert.deepEqual(getLogTerms(cluster.at("c")), [1, 1, 2]);
-    assert.equal(cluster.at("a").core.commitIndex, 0, "entry 3 is on a, b and c, and still not committed");
+    assert.equal(
+      cluster.at("a").core.commitIndex,
+      0,
+      "entry 3 is on a, b and c, and still not committed",
+    );
 
     cluster.watch = () => true;
     cluster.heal();
@@ -153,7 +186,11 @@ describe("RaftCore, safety (Raft paper §5.4)", () => {
 
   it("appends a no-op in a new term, which commits earlier entries (§8)", () => {
     const names = ["a", "b", "c"];
-    const cluster = new Cluster({ a: buildDisk([1, 1, 2], names), b: buildDisk([1, 1, 2], names), c: buildDisk([1], names) });
+    const cluster = new Cluster({
+      a: buildDisk([1, 1, 2], names),
+      b: buildDisk([1, 1, 2], names),
+      c: buildDisk([1], names),
+    });
     cluster.elect("a");
     assert.equal(cluster.at("a").core.entryAt(4)?.kind, "noop");
     assert.equal(cluster.at("a").core.commitIndex, 4);
@@ -176,6 +213,13 @@ describe("RaftCore, safety (Raft paper §5.4)", () => {
   it("a server with an empty disk neither campaigns nor sends messages (§6)", () => {
     const lonely = new Server("z", emptyDisk(), {});
     for (let n = 0; n < 10 * electionTicks; n++) lonely.step({ kind: "tick", elapsed: 1 });
-    assert.deepEqual([lonely.core.role, lonely.core.term, lonely.effects.filter((effect) => effect.kind === "send")], ["follower", 0, []]);
+    assert.deepEqual(
+      [
+        lonely.core.role,
+        lonely.core.term,
+        lonely.effects.filter((effect) => effect.kind === "send"),
+      ],
+      ["follower", 0, []],
+    );
   });
 });

@@ -1,10 +1,20 @@
 import type { Effect, Persist } from "../../../../../src/cluster/raft/core/effects.ts";
 import type { RaftEvent } from "../../../../../src/cluster/raft/core/events.ts";
-import { DEFAULT_TIMING, RaftCore, type RaftTiming } from "../../../../../src/cluster/raft/core/index.ts";
+import {
+  DEFAULT_TIMING,
+  RaftCore,
+  type RaftTiming,
+} from "../../../../../src/cluster/raft/core/index.ts";
 import { buildRaftConfiguration } from "../../../../../src/cluster/raft/core/membership.ts";
 import type { RaftMessage } from "../../../../../src/cluster/raft/core/messages.ts";
 import { entriesConsistentWithSnapshot } from "../../../../../src/cluster/raft/core/state.ts";
-import type { Configuration, Entry, HardState, ServerEntry, SnapshotMeta } from "../../../../../src/cluster/raft/core/types.ts";
+import type {
+  Configuration,
+  Entry,
+  HardState,
+  ServerEntry,
+  SnapshotMeta,
+} from "../../../../../src/cluster/raft/core/types.ts";
 import { asIndex, asNodeId, asTerm, type NodeId } from "../../../../../src/lib/util/ids.ts";
 
 export const id = (name: string): NodeId => asNodeId(name);
@@ -32,7 +42,11 @@ export function emptyDisk(): Disk {
 /** Builds a disk that was bootstrapped with this configuration. */
 export function bootstrapped(configuration: Configuration): Disk {
   const entry: Entry = { kind: "config", term: asTerm(1), index: asIndex(1), configuration };
-  return { hardState: { term: asTerm(1), votedFor: undefined }, snapshot: undefined, entries: [entry] };
+  return {
+    hardState: { term: asTerm(1), votedFor: undefined },
+    snapshot: undefined,
+    entries: [entry],
+  };
 }
 
 export interface Settings {
@@ -86,8 +100,14 @@ export class Server {
   }
 
   #open(): RaftCore {
-    const { timing = DEFAULT_TIMING, tail = { entries: 10, bytes: 1e6 }, random = () => 0 } = this.settings;
-    this.disk.entries = [...entriesConsistentWithSnapshot(this.disk.entries, this.disk.snapshot?.meta)];
+    const {
+      timing = DEFAULT_TIMING,
+      tail = { entries: 10, bytes: 1e6 },
+      random = () => 0,
+    } = this.settings;
+    this.disk.entries = [
+      ...entriesConsistentWithSnapshot(this.disk.entries, this.disk.snapshot?.meta),
+    ];
     const { hardState, snapshot, entries } = this.disk;
     return new RaftCore({
       id: id(this.name),
@@ -118,7 +138,8 @@ export class Server {
         this.writes.push(effect);
         break;
       case "send":
-        if (effect.when === "now" || !this.writes.some((write) => write.kind === "persist")) out.push(effect);
+        if (effect.when === "now" || !this.writes.some((write) => write.kind === "persist"))
+          out.push(effect);
         else this.held.push({ after: this.lastSequence, to: effect.to, message: effect.message });
         break;
       case "apply":
@@ -131,9 +152,13 @@ export class Server {
         const { to, term, meta, sizeBytes, offset, length } = effect;
         if (this.disk.snapshot?.meta.index === meta.index) this.#reading = this.disk.snapshot;
         const snapshot = this.#reading;
-        if (snapshot?.meta.index !== meta.index) later.push({ kind: "snapshot-missing", to, index: meta.index });
+        if (snapshot?.meta.index !== meta.index)
+          later.push({ kind: "snapshot-missing", to, index: meta.index });
         else {
-          const data = Buffer.from(JSON.stringify(snapshot.content)).subarray(offset, offset + length);
+          const data = Buffer.from(JSON.stringify(snapshot.content)).subarray(
+            offset,
+            offset + length,
+          );
           out.push({ to, message: { kind: "snapshot", term, meta, sizeBytes, offset, data } });
         }
         break;
@@ -141,7 +166,11 @@ export class Server {
       case "receive-chunk":
         if (effect.offset === 0) this.incoming = { meta: effect.meta, bytes: [] };
         this.incoming?.bytes.push(Buffer.from(effect.data));
-        later.push({ kind: "chunk-written", index: effect.meta.index, offset: effect.offset + effect.data.length });
+        later.push({
+          kind: "chunk-written",
+          index: effect.meta.index,
+          offset: effect.offset + effect.data.length,
+        });
         if (effect.last) later.push(this.#install(effect.meta, effect.sizeBytes));
         break;
       case "role":
@@ -168,7 +197,8 @@ export class Server {
   apply(upTo: number): void {
     while (this.applied < upTo) {
       const entry = this.core.entryAt(this.applied + 1);
-      if (entry === undefined) throw new Error(`${this.name}: entry ${this.applied + 1} is committed but not there`);
+      if (entry === undefined)
+        throw new Error(`${this.name}: entry ${this.applied + 1} is committed but not there`);
       this.applied++;
       if (entry.kind === "command") this.content.push(Buffer.from(entry.data).toString());
     }
@@ -185,7 +215,8 @@ export class Server {
     }
     if (write.hardState !== undefined) disk.hardState = write.hardState;
     const { truncateFrom } = write;
-    if (truncateFrom !== undefined) disk.entries = disk.entries.filter((entry) => entry.index < truncateFrom);
+    if (truncateFrom !== undefined)
+      disk.entries = disk.entries.filter((entry) => entry.index < truncateFrom);
     disk.entries.push(...write.entries);
     const free = this.held.filter((held) => held.after <= write.sequence);
     this.held = this.held.filter((held) => held.after > write.sequence);
@@ -194,7 +225,10 @@ export class Server {
 
   /** Takes a snapshot if all applied entries are synced. */
   snapshot(): RaftEvent | undefined {
-    const meta = this.applied <= this.core.stableIndex ? this.core.snapshotMetaAt(asIndex(this.applied)) : undefined;
+    const meta =
+      this.applied <= this.core.stableIndex
+        ? this.core.snapshotMetaAt(asIndex(this.applied))
+        : undefined;
     if (meta === undefined) return undefined;
     const content = [...this.content];
     const sizeBytes = Buffer.byteLength(JSON.stringify(content));

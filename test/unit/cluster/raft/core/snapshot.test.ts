@@ -1,7 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { DEFAULT_TIMING } from "../../../../../src/cluster/raft/core/index.ts";
-import { SNAPSHOT_CHUNK_BYTES, SNAPSHOT_WINDOW_BYTES } from "../../../../../src/cluster/raft/core/limits.ts";
+import {
+  SNAPSHOT_CHUNK_BYTES,
+  SNAPSHOT_WINDOW_BYTES,
+} from "../../../../../src/cluster/raft/core/limits.ts";
 import type { SnapshotChunk } from "../../../../../src/cluster/raft/core/messages.ts";
 import { asIndex, asTerm } from "../../../../../src/lib/util/ids.ts";
 import { bootstrapped, Cluster, emptyDisk, id, voters } from "./cluster.ts";
@@ -35,7 +38,8 @@ function chunksTo(cluster: Cluster, name: string): SnapshotChunk[] {
 
 /** Delivers messages one at a time, sending heartbeats when idle, until `done` returns true. */
 function sendUntil(cluster: Cluster, done: () => boolean): void {
-  for (let n = 0; n < 2000 && !done(); n++) if (!cluster.advanceOnce()) cluster.tick("a", heartbeatTicks);
+  for (let n = 0; n < 2000 && !done(); n++)
+    if (!cluster.advanceOnce()) cluster.tick("a", heartbeatTicks);
   assert.ok(done());
 }
 
@@ -64,7 +68,12 @@ describe("RaftCore, log compaction (Raft paper §7)", () => {
     const first = core.firstIndex;
     cluster.step("a", {
       kind: "snapshot-saved",
-      meta: { index: asIndex(3), term: asTerm(2), configuration: voters("z"), configurationIndex: asIndex(1) },
+      meta: {
+        index: asIndex(3),
+        term: asTerm(2),
+        configuration: voters("z"),
+        configurationIndex: asIndex(1),
+      },
       sizeBytes: 1,
     });
     assert.deepEqual([core.firstIndex, core.configuration], [first, voters("a", "b", "c")]);
@@ -76,8 +85,15 @@ describe("RaftCore, log compaction (Raft paper §7)", () => {
     cluster.isolate("b");
     cluster.isolate("c");
     cluster.step("a", { kind: "change", change: { kind: "remove", id: id("c") } });
-    assert.deepEqual(cluster.at("a").core.snapshotMetaAt(index)?.configuration, voters("a", "b", "c"));
-    assert.equal(cluster.at("a").core.snapshotMetaAt(asIndex(index + 1)), undefined, "not committed");
+    assert.deepEqual(
+      cluster.at("a").core.snapshotMetaAt(index)?.configuration,
+      voters("a", "b", "c"),
+    );
+    assert.equal(
+      cluster.at("a").core.snapshotMetaAt(asIndex(index + 1)),
+      undefined,
+      "not committed",
+    );
   });
 });
 
@@ -124,9 +140,18 @@ describe("RaftCore, snapshot install (Raft paper §7, figure 13)", () => {
     const cluster = createLaggingCluster();
     const b = cluster.at("b");
     const last = b.core.lastIndex;
-    const meta = { index: asIndex(4), term: asTerm(2), configuration: voters("a", "b", "c"), configurationIndex: asIndex(1) };
+    const meta = {
+      index: asIndex(4),
+      term: asTerm(2),
+      configuration: voters("a", "b", "c"),
+      configurationIndex: asIndex(1),
+    };
     const { term } = b.core;
-    const out = b.step({ kind: "receive", from: id("a"), message: { kind: "snapshot", term, meta, sizeBytes: 10, offset: 0, data: new Uint8Array(10) } });
+    const out = b.step({
+      kind: "receive",
+      from: id("a"),
+      message: { kind: "snapshot", term, meta, sizeBytes: 10, offset: 0, data: new Uint8Array(10) },
+    });
     assert.deepEqual(
       out.map(({ message }) => message),
       [{ kind: "append-ok", term, match: 4 }],
@@ -140,7 +165,10 @@ describe("RaftCore, snapshot install (Raft paper §7, figure 13)", () => {
     cluster.heal();
     let maxInFlight = 0;
     sendUntil(cluster, () => {
-      const inFlightBytes = cluster.inFlight.reduce((bytes, { message }) => bytes + (message.kind === "snapshot" ? message.data.length : 0), 0);
+      const inFlightBytes = cluster.inFlight.reduce(
+        (bytes, { message }) => bytes + (message.kind === "snapshot" ? message.data.length : 0),
+        0,
+      );
       maxInFlight = Math.max(maxInFlight, inFlightBytes);
       return cluster.at("c").content.length === 12;
     });
@@ -161,7 +189,10 @@ describe("RaftCore, snapshot install (Raft paper §7, figure 13)", () => {
     cluster.run(3 * withholdTicks);
     assert.deepEqual(cluster.at("c").content, cluster.at("a").content);
     const again = chunks.slice(8).map((chunk) => chunk.offset);
-    assert.ok(had?.kind === "receive-chunk" && Math.min(...again) >= had.offset, "written chunks are not resent");
+    assert.ok(
+      had?.kind === "receive-chunk" && Math.min(...again) >= had.offset,
+      "written chunks are not resent",
+    );
   });
 
   it("restarts a transfer after the receiver crashes", () => {
@@ -179,7 +210,8 @@ describe("RaftCore, snapshot install (Raft paper §7, figure 13)", () => {
     const cluster = createLaggingCluster(12, 400_000);
     let count = 0;
     cluster.watch = (envelope) => {
-      if (envelope.message.kind === "snapshot") cluster.inFlight.splice(count++ % 2 === 0 ? 0 : cluster.inFlight.length, 0, envelope);
+      if (envelope.message.kind === "snapshot")
+        cluster.inFlight.splice(count++ % 2 === 0 ? 0 : cluster.inFlight.length, 0, envelope);
       return true;
     };
     cluster.heal();
@@ -208,7 +240,11 @@ describe("RaftCore, snapshot install (Raft paper §7, figure 13)", () => {
     assert.deepEqual(new Set(chunks.map((chunk) => chunk.meta.index)), new Set([first]));
     assert.deepEqual(cluster.at("c").content, cluster.at("a").content);
     save(cluster.propose("a", "then").settle());
-    assert.equal(cluster.at("a").core.firstIndex, cluster.at("a").core.lastIndex - 1, "the log is compacted after the transfer");
+    assert.equal(
+      cluster.at("a").core.firstIndex,
+      cluster.at("a").core.lastIndex - 1,
+      "the log is compacted after the transfer",
+    );
   });
 
   it("retains the log for an unresponsive peer for only one election timeout", () => {
@@ -224,7 +260,11 @@ describe("RaftCore, snapshot install (Raft paper §7, figure 13)", () => {
     assert.equal(cluster.at("a").core.firstIndex, cluster.at("a").core.lastIndex - 1);
     cluster.heal();
     cluster.run(12 * withholdTicks);
-    assert.deepEqual(cluster.at("c").content, cluster.at("a").content, "the peer receives the newer snapshot");
+    assert.deepEqual(
+      cluster.at("c").content,
+      cluster.at("a").content,
+      "the peer receives the newer snapshot",
+    );
   });
 
   it("remains leader when a receiver fails to write a snapshot", () => {
@@ -238,7 +278,13 @@ describe("RaftCore, snapshot install (Raft paper §7, figure 13)", () => {
     cluster.step("a", {
       kind: "receive",
       from: id("c"),
-      message: { kind: "snapshot-ack", term, index: cluster.at("a").core.snapshotIndex, offset: 0, failed: true },
+      message: {
+        kind: "snapshot-ack",
+        term,
+        index: cluster.at("a").core.snapshotIndex,
+        offset: 0,
+        failed: true,
+      },
     });
     cluster.run(heartbeatTicks);
     assert.equal(cluster.leaders.length, 1);
@@ -246,10 +292,16 @@ describe("RaftCore, snapshot install (Raft paper §7, figure 13)", () => {
 
   it("sends a snapshot to a learner that joins after compaction", () => {
     const three = voters("a", "b", "c");
-    const cluster = new Cluster({ a: bootstrapped(three), b: bootstrapped(three), c: bootstrapped(three), d: emptyDisk() }, TAIL).elect("a");
+    const cluster = new Cluster(
+      { a: bootstrapped(three), b: bootstrapped(three), c: bootstrapped(three), d: emptyDisk() },
+      TAIL,
+    ).elect("a");
     for (let n = 0; n < 12; n++) cluster.propose("a", `${n}`).settle();
     save(cluster);
-    cluster.step("a", { kind: "change", change: { kind: "add-learner", id: id("d"), address: "d:8300", name: "d" } });
+    cluster.step("a", {
+      kind: "change",
+      change: { kind: "add-learner", id: id("d"), address: "d:8300", name: "d" },
+    });
     cluster.settle().run(2 * heartbeatTicks);
     assert.deepEqual(cluster.at("d").content, cluster.at("a").content);
     assert.deepEqual(cluster.at("d").core.configuration, cluster.at("a").core.configuration);

@@ -6,7 +6,9 @@ import type { MembershipChange } from "../../../../../src/cluster/raft/core/type
 import { bootstrapped, Cluster, emptyDisk, id, voters } from "./cluster.ts";
 import { describeConfiguration, describeEffect, describeEntry } from "./describe-effect.ts";
 
-const TRANSCRIPT_DIR = fileURLToPath(new URL("../../../../fixtures/transcripts/raft/", import.meta.url));
+const TRANSCRIPT_DIR = fileURLToPath(
+  new URL("../../../../fixtures/transcripts/raft/", import.meta.url),
+);
 
 /** Runs a transcript's commands (lines starting with `> `) and returns the servers' effects. */
 class TranscriptRunner {
@@ -34,7 +36,9 @@ class TranscriptRunner {
       case "lead":
         cluster.elect(first);
         this.#takeLines();
-        return this.#addLine(`${first} is leader in term ${cluster.at(first).core.term}, and everybody has heard it`);
+        return this.#addLine(
+          `${first} is leader in term ${cluster.at(first).core.term}, and everybody has heard it`,
+        );
       case "vote":
         while (cluster.at(first).core.role !== "leader") cluster.advanceOnce();
         return undefined;
@@ -55,7 +59,10 @@ class TranscriptRunner {
       case "change":
         return cluster.step(first, { kind: "change", change: parseChange(second, rest[0] ?? "") });
       case "transfer":
-        return cluster.step(first, { kind: "transfer", to: second === "" ? undefined : id(second) });
+        return cluster.step(first, {
+          kind: "transfer",
+          to: second === "" ? undefined : id(second),
+        });
       case "read":
         return cluster.step(first, { kind: "read", batch: Number(second) });
       case "unreachable":
@@ -82,7 +89,8 @@ class TranscriptRunner {
       ...(plus < 0 ? [] : words.slice(plus + 1).map((name) => [name, emptyDisk()])),
     ];
     this.#cluster = new Cluster(Object.fromEntries(disks), { tail: this.#tails });
-    for (const [name, server] of this.#cluster.servers) server.onEffect = (effect) => this.#lines.push(describeEffect(name, effect));
+    for (const [name, server] of this.#cluster.servers)
+      server.onEffect = (effect) => this.#lines.push(describeEffect(name, effect));
   }
 
   readonly #lines: string[] = [];
@@ -117,7 +125,8 @@ function play(text: string): string {
   const runner = new TranscriptRunner();
   const out: string[] = [];
   for (const line of text.split("\n")) {
-    if (line.startsWith("> ")) out.push(line, ...runner.run(line.slice(2)).map((output) => `  ${output}`));
+    if (line.startsWith("> "))
+      out.push(line, ...runner.run(line.slice(2)).map((output) => `  ${output}`));
     else if (line.startsWith("#") || line === "") out.push(line);
   }
   return out.join("\n");

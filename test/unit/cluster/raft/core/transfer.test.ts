@@ -4,7 +4,8 @@ import { DEFAULT_TIMING } from "../../../../../src/cluster/raft/core/index.ts";
 import { Cluster, id } from "./cluster.ts";
 
 const { electionTicks, heartbeatTicks } = DEFAULT_TIMING;
-const last = (cluster: Cluster, name: string, kind: string): unknown => cluster.at(name).effects.findLast((effect) => effect.kind === kind);
+const last = (cluster: Cluster, name: string, kind: string): unknown =>
+  cluster.at(name).effects.findLast((effect) => effect.kind === kind);
 
 describe("RaftCore, leadership transfer (thesis §3.10)", () => {
   it("transfers leadership in one round trip despite vote withholding", () => {
@@ -43,7 +44,11 @@ describe("RaftCore, leadership transfer (thesis §3.10)", () => {
     cluster.isolate("c");
     cluster.step("a", { kind: "transfer", to: id("c") });
     cluster.run(electionTicks);
-    assert.deepEqual(last(cluster, "a", "transfer-failed"), { kind: "transfer-failed", to: "c", reason: "it did not take over in time" });
+    assert.deepEqual(last(cluster, "a", "transfer-failed"), {
+      kind: "transfer-failed",
+      to: "c",
+      reason: "it did not take over in time",
+    });
     cluster.propose("a", "x").settle();
     assert.deepEqual(cluster.at("a").content, ["x"]);
   });

@@ -8,7 +8,11 @@ import { connectTo, connectToAny } from "../../../../../src/lib/platform/dial/co
 import { listenOnFreePort } from "../../../../support/listening.ts";
 import { until } from "../../../../support/until.ts";
 
-const attempt = (timeoutMs: number) => ({ deadline: performance.now() + timeoutMs, signal: new AbortController().signal, socket: undefined });
+const attempt = (timeoutMs: number) => ({
+  deadline: performance.now() + timeoutMs,
+  signal: new AbortController().signal,
+  socket: undefined,
+});
 
 /** Returns the number of connections that the kernel dropped because a listen queue was full. */
 function countListenOverflows(): number {
@@ -21,17 +25,23 @@ function countListenOverflows(): number {
 
 describe("connecting", () => {
   it("connects to any reachable address of either family, and reports the first error if all fail", async () => {
-    const port = Number((await listenOnFreePort(net.createServer((socket) => socket.end()))).split(":")[1]);
+    const port = Number(
+      (await listenOnFreePort(net.createServer((socket) => socket.end()))).split(":")[1],
+    );
     for (const refusing of ["127.0.0.77", "::1"]) {
       const socket = await connectToAny([refusing, "127.0.0.1"], port, attempt(60_000));
       assert.equal(socket.remoteAddress, "127.0.0.1");
       socket.destroy();
     }
-    await assert.rejects(connectToAny(["127.0.0.77", "127.0.0.78"], port, attempt(60_000)), { address: "127.0.0.77", code: "ECONNREFUSED" });
+    await assert.rejects(connectToAny(["127.0.0.77", "127.0.0.78"], port, attempt(60_000)), {
+      address: "127.0.0.77",
+      code: "ECONNREFUSED",
+    });
   });
 
   it("waits for a slow address even though the next one refuses immediately", async () => {
-    const script = "const s=require('net').createServer(c=>c.end()).listen({port:0,host:'127.0.0.1',backlog:1},()=>console.log(s.address().port))";
+    const script =
+      "const s=require('net').createServer(c=>c.end()).listen({port:0,host:'127.0.0.1',backlog:1},()=>console.log(s.address().port))";
     const busy = spawn(process.execPath, ["-e", script], { stdio: ["ignore", "pipe", "inherit"] });
     const fillers: net.Socket[] = [];
     try {

@@ -3,15 +3,21 @@ import dgram from "node:dgram";
 import { after, describe, it } from "node:test";
 import { type Answer, decode, encode, type Question } from "dns-packet";
 import { parseHosts } from "../../../../../src/lib/platform/dial/names/hosts-file.ts";
-import { HostResolver } from "../../../../../src/lib/platform/dial/names/resolver.ts";
 import { sortByPreference } from "../../../../../src/lib/platform/dial/names/order.ts";
-import { expandSearchNames, parseResolvConf } from "../../../../../src/lib/platform/dial/names/resolv-conf.ts";
+import {
+  expandSearchNames,
+  parseResolvConf,
+} from "../../../../../src/lib/platform/dial/names/resolv-conf.ts";
+import { HostResolver } from "../../../../../src/lib/platform/dial/names/resolver.ts";
 
 const open: dgram.Socket[] = [];
 after(() => open.map((socket) => socket.close()));
 
 /** Starts a DNS server for `names` and returns its address. Without `names`, it never responds. */
-async function startNameServer(names?: Readonly<Record<string, string>>, queries: string[] = []): Promise<string> {
+async function startNameServer(
+  names?: Readonly<Record<string, string>>,
+  queries: string[] = [],
+): Promise<string> {
   const socket = dgram.createSocket("udp4");
   open.push(socket);
   socket.on("message", (bytes, from) => {
@@ -20,30 +26,57 @@ async function startNameServer(names?: Readonly<Record<string, string>>, queries
     if (question === undefined || names === undefined) return;
     queries.push(`${question.name} ${question.type}`);
     const data = names[question.name];
-    const answers: Answer[] = data !== undefined && question.type === "A" ? [{ type: "A", name: question.name, data, ttl: 0 }] : [];
-    socket.send(encode({ type: "response", id: id ?? 0, flags: data === undefined ? 3 : 0, questions: [question], answers }), from.port, from.address);
+    const answers: Answer[] =
+      data !== undefined && question.type === "A"
+        ? [{ type: "A", name: question.name, data, ttl: 0 }]
+        : [];
+    socket.send(
+      encode({
+        type: "response",
+        id: id ?? 0,
+        flags: data === undefined ? 3 : 0,
+        questions: [question],
+        answers,
+      }),
+      from.port,
+      from.address,
+    );
   });
   await new Promise<void>((done) => socket.bind(0, "127.0.0.1", done));
   return `127.0.0.1:${socket.address().port}`;
 }
 
-const createResolver = (server: string, conf = "search one.test two.test", hosts = ""): HostResolver =>
+const createResolver = (
+  server: string,
+  conf = "search one.test two.test",
+  hosts = "",
+): HostResolver =>
   new HostResolver({
     hosts: () => parseHosts(hosts),
-    resolvConf: () => ({ ...parseResolvConf(`${conf}\noptions timeout:1 attempts:1`, "box"), servers: [server] }),
+    resolvConf: () => ({
+      ...parseResolvConf(`${conf}\noptions timeout:1 attempts:1`, "box"),
+      servers: [server],
+    }),
     elsewhere: async () => [],
   });
 
 describe("host name resolution", () => {
   it("resolves IP addresses, hosts file entries and localhost while the name server is unresponsive", async () => {
-    const names = createResolver(await startNameServer(), "", "10.0.0.1 Shop shop.test # the shop\n10.0.0.2 shop\nnonsense shop");
+    const names = createResolver(
+      await startNameServer(),
+      "",
+      "10.0.0.1 Shop shop.test # the shop\n10.0.0.2 shop\nnonsense shop",
+    );
     const began = performance.now();
     const hangs = names.lookUp("gone.test");
     assert.deepEqual(await names.lookUp("10.1.2.3"), ["10.1.2.3"]);
     assert.deepEqual(await names.lookUp("SHOP."), ["10.0.0.1", "10.0.0.2"]);
     assert.deepEqual(new Set(await names.lookUp("localhost")), new Set(["127.0.0.1", "::1"]));
     assert(performance.now() - began < 900, "the pending lookup must not block the others");
-    await assert.rejects(hangs, { code: "EAI_AGAIN", message: /^lookup gone\.test on 127\.0\.0\.1:\d+: i\/o timeout$/ });
+    await assert.rejects(hangs, {
+      code: "EAI_AGAIN",
+      message: /^lookup gone\.test on 127\.0\.0\.1:\d+: i\/o timeout$/,
+    });
   });
 
   it("cancels a lookup when aborted", async () => {
@@ -62,7 +95,10 @@ describe("host name resolution", () => {
       queries.filter((each) => each.endsWith(" A")),
       ["shop.one.test A", "shop.two.test A"],
     );
-    await assert.rejects(names.lookUp("none"), { code: "ENOTFOUND", message: /^lookup none on 127\.0\.0\.1:\d+: no such host$/ });
+    await assert.rejects(names.lookUp("none"), {
+      code: "ENOTFOUND",
+      message: /^lookup none on 127\.0\.0\.1:\d+: no such host$/,
+    });
   });
 
   it("parses resolv.conf like the system resolver", () => {
@@ -70,7 +106,13 @@ describe("host name resolution", () => {
       "# ours\nnameserver 10.0.0.1\nnameserver fe80::1\nnameserver x\nsearch a.test. b.test\noptions ndots:2 timeout:99 rotate\n",
       "box",
     );
-    assert.deepEqual(conf, { servers: ["10.0.0.1:53", "[fe80::1]:53"], search: ["a.test", "b.test"], ndots: 2, timeoutMs: 30_000, attempts: 2 });
+    assert.deepEqual(conf, {
+      servers: ["10.0.0.1:53", "[fe80::1]:53"],
+      search: ["a.test", "b.test"],
+      ndots: 2,
+      timeoutMs: 30_000,
+      attempts: 2,
+    });
     assert.deepEqual(expandSearchNames("x.y", conf), ["x.y.a.test", "x.y.b.test", "x.y"]);
     assert.deepEqual(expandSearchNames("x.y.z", conf), ["x.y.z", "x.y.z.a.test", "x.y.z.b.test"]);
     assert.deepEqual(expandSearchNames("x.", conf), ["x."]);

@@ -5,7 +5,11 @@ import { proxyFor } from "../../../../../src/lib/platform/dial/index.ts";
 const BOTH = { HTTP_PROXY: "proxy:3128", HTTPS_PROXY: "https://secure:1" };
 
 describe("proxyFor", () => {
-  const cases: readonly (readonly [url: string, env: Readonly<Record<string, string>>, proxy: string | undefined])[] = [
+  const cases: readonly (readonly [
+    url: string,
+    env: Readonly<Record<string, string>>,
+    proxy: string | undefined,
+  ])[] = [
     ["http://outer.example/", BOTH, "http://proxy:3128/"],
     ["https://outer.example/", BOTH, "https://secure:1/"],
     ["http://outer.example/", { http_proxy: "http://small:1" }, "http://small:1/"],
@@ -24,10 +28,14 @@ describe("proxyFor", () => {
     ["http://11.1.2.3/", { ...BOTH, NO_PROXY: "10.0.0.0/8,11.1.2.4" }, "http://proxy:3128/"],
   ];
   for (const [url, env, proxy] of cases) {
-    it(`returns ${proxy ?? "none"} for ${url} with ${JSON.stringify(env)}`, () => assert.equal(proxyFor(new URL(url), env)?.href, proxy));
+    it(`returns ${proxy ?? "none"} for ${url} with ${JSON.stringify(env)}`, () =>
+      assert.equal(proxyFor(new URL(url), env)?.href, proxy));
   }
 
   it("names an unsupported proxy in the error", () => {
-    assert.throws(() => proxyFor(new URL("http://a/"), { HTTP_PROXY: "socks5://b" }), /HTTP_PROXY is socks5:\/\/b: only proxies by http and https/);
+    assert.throws(
+      () => proxyFor(new URL("http://a/"), { HTTP_PROXY: "socks5://b" }),
+      /HTTP_PROXY is socks5:\/\/b: only proxies by http and https/,
+    );
   });
 });

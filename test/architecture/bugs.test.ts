@@ -20,7 +20,7 @@ describe("rejection handlers that log and continue", () => {
   it("are detected when they swallow bugs", () => {
     const [first, second] = [
       "task.catch((error: unknown) => logger.warn(messageOf(error)));",
-      "task.catch((error: unknown) => { passBugs(error); log.warn(); });",
+      "task.catch((error: unknown) => { crashOnBug(error); log.warn(); });",
     ];
     assert.deepEqual(
       [findSwallowingHandlers(first).length, findSwallowingHandlers(second).length],
@@ -36,7 +36,7 @@ function findSwallowingHandlers(source: string): readonly string[] {
     .filter(
       (handler) =>
         /\blog(?:ger)?\.(debug|info|warn|error)\(/.test(handler) &&
-        !/\bpassBugs\(|\bthrow error\b/.test(handler),
+        !/\bcrashOnBug\(|\bthrow error\b/.test(handler),
     )
     .map((handler) => handler.slice(0, 100));
 }

@@ -1,27 +1,26 @@
-// The benchmark: npm run bench [-- --peer PATH] [--etcd PATH] [--only SECTION,…] [--rounds N]
-// [--seconds S] [--keys N] [--nodes N] [--program PATH] [--json FILE]
+// Usage: npm run bench [-- --peer PATH] [--etcd PATH] [--only SECTION,…] [--rounds N] [--seconds S]
+// [--keys N] [--nodes N] [--program PATH] [--json FILE]
 //
-// Prints a table of what was measured on this machine after each section and all of it at the end,
-// each line the median of its rounds. With the path of another executable that has Consul's command
-// line and API, both are measured in one run, their rounds alternating, and the ratio is printed:
-// ours by theirs. With the path of etcd the section `keys` has a column for it. Without these
-// options Consul and etcd take part where they are installed; `none` leaves one out. Sections:
-// rates, costs, keys, waiting, locks, failover, start, gossip, million, growth-keys,
-// growth-services, growth-sessions, growth-values, discovery, flips, agents, dns, planning,
-// scheduling, traffic, lost-requests, encryption, policies. What is measured is told at the head of
-// each section's file in scripts/bench/.
+// Prints the median results after each section and again at the end. With --peer (a
+// Consul-compatible executable), both programs run in alternating rounds and the ratio Kvorum/peer
+// is printed. With --etcd, the `keys` section also measures etcd. Both default to the installed
+// program; `none` excludes it.
+//
+// Sections (documented in scripts/bench/): rates, costs, keys, waiting, locks, failover, start,
+// gossip, million, growth-keys, growth-services, growth-sessions, growth-values, discovery, flips,
+// agents, dns, planning, scheduling, traffic, lost-requests, encryption, policies.
 import { existsSync, writeFileSync } from "node:fs";
 import { cpus, totalmem } from "node:os";
 import { parseArgs } from "node:util";
 import { findPeerProgram, PROGRAM } from "../test/support/programs.ts";
 import { benchAgents } from "./bench/agents.ts";
-import type { Bench } from "./bench/contestants.ts";
+import type { BenchContext } from "./bench/contestants.ts";
 import { benchCosts } from "./bench/costs.ts";
 import { benchDiscovery } from "./bench/discovery.ts";
 import { benchDns } from "./bench/dns.ts";
 import { benchEncryption } from "./bench/encryption.ts";
 import { benchFailover } from "./bench/failover.ts";
-import { Figures, printTable } from "./bench/figures.ts";
+import { BenchResults, printTable } from "./bench/figures.ts";
 import { benchFlips } from "./bench/flips.ts";
 import { benchGossip } from "./bench/gossip.ts";
 import { GROWTH_SECTIONS } from "./bench/growth.ts";
@@ -38,7 +37,7 @@ import { benchStart } from "./bench/start.ts";
 import { benchTraffic } from "./bench/traffic.ts";
 import { benchWaiting } from "./bench/waiting.ts";
 
-const SECTIONS: Readonly<Record<string, (bench: Bench) => Promise<void>>> = {
+const SECTIONS: Readonly<Record<string, (bench: BenchContext) => Promise<void>>> = {
   rates: benchRates,
   costs: benchCosts,
   keys: benchKeys,
@@ -75,7 +74,7 @@ const { values: options } = parseArgs({
   },
 });
 
-const peerProgram = programOf(options.peer, findPeerProgram("usr/bin/consul"));
+const peerProgram = resolveProgram(options.peer, findPeerProgram("usr/bin/consul"));
 const programs = [options.program, ...(peerProgram === undefined ? [] : [peerProgram])];
 const contestants = programs.map((program, at) => ({
   at,
@@ -83,13 +82,13 @@ const contestants = programs.map((program, at) => ({
   program,
 }));
 const chosen = options.only?.split(",") ?? Object.keys(SECTIONS);
-const figures = new Figures();
+const figures = new BenchResults();
 const names = contestants.map(({ name }) => name);
 {
   using loader = new Loader();
-  const bench: Bench = {
+  const bench: BenchContext = {
     contestants,
-    etcd: programOf(options.etcd, "/usr/bin/etcd"),
+    etcd: resolveProgram(options.etcd, "/usr/bin/etcd"),
     figures,
     loader,
     rounds: Number(options.rounds),
@@ -104,7 +103,7 @@ const names = contestants.map(({ name }) => name);
     console.error(`measuring: ${name}`);
     const before = figures.all().length;
     await section(bench);
-    // as soon as they are known: who stops a long run early has what was measured until then
+    // Print after each section so that an interrupted run still has partial results.
     printTable(figures.all().slice(before), names);
   }
 }
@@ -124,7 +123,10 @@ if (options.json !== undefined)
   );
 process.exit(0);
 
-function programOf(given: string | undefined, installed: string | undefined): string | undefined {
+function resolveProgram(
+  given: string | undefined,
+  installed: string | undefined,
+): string | undefined {
   if (given !== undefined) return given === "none" ? undefined : given;
   return installed !== undefined && existsSync(installed) ? installed : undefined;
 }

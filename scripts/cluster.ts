@@ -21,8 +21,8 @@ const MAX_SERVERS = 9;
 const READY_MS = 30_000;
 const STOP_MS = 15_000;
 const SERVER_PORT = 8300;
-/** Clusters for which there are configurations to show; others get the same, made up here. */
-const FOLDERS: Readonly<Record<number, string>> = { 3: "three", 5: "five" };
+/** Cluster sizes that have example configurations. Other sizes get a generated equivalent. */
+const CONFIG_DIRECTORIES: Readonly<Record<number, string>> = { 3: "three", 5: "five" };
 
 interface Member {
   readonly name: string;
@@ -41,7 +41,7 @@ async function main(argv: readonly string[]): Promise<number> {
   if (command === "up") return up(Number(count), options);
   if (command === "down") return down(options, wipe);
   if (command === "status") return status(options);
-  say(
+  print(
     "Usage: npm run cluster -- up N | down [--wipe] | status   [--net 127.0.0] [--state data/cluster]",
   );
   return 1;
@@ -68,19 +68,19 @@ function parse(argv: readonly string[]): {
 
 async function up(count: number, options: Options): Promise<number> {
   if (!Number.isInteger(count) || count < 1 || count > MAX_SERVERS) {
-    say(`up takes a number of servers from 1 to ${MAX_SERVERS}`);
+    print(`up takes a number of servers from 1 to ${MAX_SERVERS}`);
     return 1;
   }
   const running = read(options).filter((member) => isOurs(member));
   if (running.length > 0) {
-    say(
+    print(
       `A cluster runs already: ${running.map(({ name }) => name).join(", ")}. Stop it first: npm run cluster -- down`,
     );
     return 1;
   }
   const taken = await takenAddress(count, options);
   if (taken !== undefined) {
-    say(
+    print(
       `An agent runs already at http://${taken}:8500. Stop it first, or use other addresses: npm run cluster -- up ${count} --net 127.0.7`,
     );
     return 1;
@@ -93,25 +93,25 @@ async function up(count: number, options: Options): Promise<number> {
   try {
     await form(members);
   } catch (error) {
-    say(error instanceof Error ? error.message : String(error));
+    print(error instanceof Error ? error.message : String(error));
     await down(options, false);
     return 1;
   }
   await status(options);
-  say(
+  print(
     `\nTry: bin/kvorum kv put -http-addr=${members.at(-1)?.address}:8500 greeting hello\nLogs: ${options.state}/n*.log. Stop: npm run cluster -- down`,
   );
   return 0;
 }
 
 /**
- * An address at which another agent answers: the new servers would join its cluster and stay
- * members of it.
+ * Returns an address already used by another agent, whose cluster the new servers would otherwise
+ * join.
  */
 async function takenAddress(count: number, { net }: Options): Promise<string | undefined> {
   for (let number = 1; number <= count; number++) {
     const address = `${net}.${number}`;
-    if ((await ask({ name: `n${number}`, address, pid: -1 }, "/v1/status/leader")) !== undefined)
+    if ((await tryGet({ name: `n${number}`, address, pid: -1 }, "/v1/status/leader")) !== undefined)
       return address;
   }
   return undefined;
@@ -130,7 +130,7 @@ function startServer(number: number, count: number, { net, state }: Options): Me
     `-client=${address}`,
   ];
   for (let other = 1; other <= count; other++)
-    if (other !== number && (net !== "127.0.0" || FOLDERS[count] === undefined))
+    if (other !== number && (net !== "127.0.0" || CONFIG_DIRECTORIES[count] === undefined))
       args.push(`-retry-join=${net}.${other}`);
   const child = spawn(join(ROOT, "bin", "kvorum"), args, {
     cwd: ROOT,
@@ -142,7 +142,7 @@ function startServer(number: number, count: number, { net, state }: Options): Me
 }
 
 function configFile(number: number, count: number, state: string): string {
-  const folder = FOLDERS[count];
+  const folder = CONFIG_DIRECTORIES[count];
   if (count === 1) return join(ROOT, "cluster-configs", "one.json");
   if (folder !== undefined) return join(ROOT, "cluster-configs", folder, `n${number}.json`);
   const path = join(state, `n${number}.json`);
@@ -165,12 +165,12 @@ async function form(members: readonly Member[]): Promise<void> {
   for (const member of members) {
     await until(
       `${member.name} answers`,
-      async () => (await ask(member, "/v1/status/leader")) !== undefined,
+      async () => (await tryGet(member, "/v1/status/leader")) !== undefined,
       member,
     );
   }
-  await until("a leader", async () => leaderOf(members));
-  const leader = (await leaderOf(members)) ?? members[0];
+  await until("a leader", async () => findLeader(members));
+  const leader = (await findLeader(members)) ?? members[0];
   if (leader === undefined) return;
   await until(
     "all servers vote",
@@ -188,7 +188,7 @@ async function down(options: Options, wipe: boolean): Promise<number> {
   }
   rmSync(stateFile(options), { force: true });
   if (wipe) rmSync(options.state, { recursive: true, force: true });
-  say(
+  print(
     members.length === 0
       ? "No server runs"
       : `Stopped ${members.map(({ name }) => name).join(", ")}${wipe ? " and removed their data" : ""}`,
@@ -199,24 +199,24 @@ async function down(options: Options, wipe: boolean): Promise<number> {
 async function status(options: Options): Promise<number> {
   const members = read(options);
   if (members.length === 0) {
-    say("No cluster was started here");
+    print("No cluster was started here");
     return 1;
   }
-  const leader = await leaderOf(members);
+  const leader = await findLeader(members);
   for (const member of members) {
     const state = !isOurs(member)
       ? "stopped"
       : member.address === leader?.address
         ? "leader"
         : "running";
-    say(`${member.name}  http://${member.address}:8500  pid ${member.pid}  ${state}`);
+    print(`${member.name}  http://${member.address}:8500  pid ${member.pid}  ${state}`);
   }
   return 0;
 }
 
-async function leaderOf(members: readonly Member[]): Promise<Member | undefined> {
+async function findLeader(members: readonly Member[]): Promise<Member | undefined> {
   for (const member of members) {
-    const address = await ask(member, "/v1/status/leader");
+    const address = await tryGet(member, "/v1/status/leader");
     const found = members.find((one) => `${one.address}:${SERVER_PORT}` === address);
     if (found !== undefined) return found;
   }
@@ -226,7 +226,7 @@ async function leaderOf(members: readonly Member[]): Promise<Member | undefined>
 async function servers(
   by: Member,
 ): Promise<readonly { readonly address: string; readonly voter: boolean }[]> {
-  const answer = await ask(by, "/v1/operator/raft/configuration");
+  const answer = await tryGet(by, "/v1/operator/raft/configuration");
   const list = isJsonObject(answer) ? answer["Servers"] : undefined;
   return isJsonArray(list)
     ? list
@@ -235,17 +235,17 @@ async function servers(
     : [];
 }
 
-/** The JSON of an answer; `undefined` when there is none. */
-async function ask(member: Member, path: string): Promise<JsonValue | undefined> {
-  using client = clientOf(member);
+/** Returns the JSON response, or `undefined` if the request fails. */
+async function tryGet(member: Member, path: string): Promise<JsonValue | undefined> {
+  using client = createClient(member);
   try {
     return await client.json("GET", path, { timeoutMs: 2_000 });
   } catch {
-    return undefined; // not up yet, or without a leader: whoever asks asks again
+    return undefined; // Not up yet, or no leader. The caller retries.
   }
 }
 
-function clientOf({ address }: Member): Client {
+function createClient({ address }: Member): Client {
   return new Client({ address: `${address}:8500` });
 }
 
@@ -253,13 +253,13 @@ async function until(what: string, holds: () => Promise<unknown>, member?: Membe
   const deadline = performance.now() + READY_MS;
   while (!(await holds())) {
     if (member !== undefined && !isOurs(member))
-      throw new Error(`${member.name} ended at its start; its log says why`);
+      throw new Error(`${member.name} exited during startup; see its log`);
     if (performance.now() > deadline) throw new Error(`Gave up waiting: ${what}`);
     await sleep(50);
   }
 }
 
-/** Whether the process is there and still the server we started: process ids are given again. */
+/** Checks that the process is alive and is still our server, because PIDs are reused. */
 function isOurs({ pid, address }: Member): boolean {
   try {
     process.kill(pid, 0);
@@ -268,7 +268,7 @@ function isOurs({ pid, address }: Member): boolean {
       !existsSync("/proc/self/cmdline") || readFileSync(path, "utf8").includes(`-bind=${address}`)
     );
   } catch {
-    return false; // gone
+    return false; // The process has exited.
   }
 }
 
@@ -287,7 +287,7 @@ function write(members: readonly Member[], options: Options): void {
   writeFileSync(stateFile(options), `${JSON.stringify(members, null, 2)}\n`);
 }
 
-function say(line: string): void {
+function print(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 

@@ -1,15 +1,18 @@
-// Asks the questions of test/unit/api/dns of a server that has Consul's command line, and writes
-// down what it answered:
-//   node --import tsx scripts/dns-truth.ts PATH [GROUP …]
-// Only the real Consul 1.8.7 may be recorded; without PATH ending in `consul` the answers are
-// printed and nothing is written.
+// Records a server's responses to the queries in test/unit/api/dns.
+//
+// Usage: node --import tsx scripts/dns-truth.ts PATH [GROUP …]
+//
+// Only Consul 1.8.7 may be recorded. Unless PATH ends in `consul`, the responses are only printed.
 import { writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { recordGroup } from "../test/unit/api/dns/recording.ts";
 import { GROUPS } from "../test/unit/api/dns/tables.ts";
 
-/** What may stay without an answer: too short, answers themselves, and what Consul cannot write. */
+/**
+ * Queries that may get no response: truncated packets, responses, and records that Consul cannot
+ * encode.
+ */
 const SILENT = /^raw (00|00010100|00018100.*)$|longmeta/;
 const ROOT = dirname(dirname(fileURLToPath(import.meta.url)));
 const [program = "", ...names] = process.argv.slice(2);

@@ -3,16 +3,16 @@ import dnsPacket from "dns-packet";
 import { findPeerProgram, PROGRAM } from "../test/support/programs.ts";
 import { DnsAgent } from "../test/unit/api/dns/recording.ts";
 import { reply, TestRecursor } from "../test/unit/api/dns/support.ts";
-import { catalogOf } from "./dns-walk/catalog.ts";
-import { configOf } from "./dns-walk/config.ts";
-import { questionOf } from "./dns-walk/questions.ts";
-import { type Difference, Sides } from "./dns-walk/sides.ts";
+import { generateCatalog } from "./dns-walk/catalog.ts";
+import { generateDnsConfig } from "./dns-walk/config.ts";
+import { generateQuestion } from "./dns-walk/questions.ts";
+import { type Difference, DnsComparison } from "./dns-walk/sides.ts";
 import { Rng } from "./walk/rng.ts";
 
 const USAGE = `npm run dns-walk -- [--walks 5] [--questions 300] [--seed 1]
 Starts this Kvorum and the real Consul 1.8.7 (scripts/peers installs it) with the same configuration of DNS, made by chance, puts the same catalog at
 random into both, and asks both the same questions: names, types, EDNS, subnets, broken messages, over UDP and TCP. Prints the answers that differ.`;
-const AT_A_TIME = 8;
+const CONCURRENCY = 8;
 const BIG = 40;
 
 const { values } = parseArgs({
@@ -30,13 +30,13 @@ else process.exitCode = await main();
 async function main(): Promise<number> {
   const consul = findPeerProgram("usr/bin/consul");
   if (consul === undefined) {
-    console.error("There is no Consul 1.8.7 here; scripts/peers installs it");
+    console.error("Consul 1.8.7 is not installed; run scripts/peers to install it");
     return 2;
   }
   let different = 0;
   for (let walk = 0; walk < Number(values.walks); walk++) {
     const seed = Number(values.seed) + walk;
-    const differences = await walked(seed, consul);
+    const differences = await runWalk(seed, consul);
     different += differences.length;
     for (const { question, ours, theirs } of differences)
       console.log(`seed ${seed}: ${question}\n  - ${theirs}\n  + ${ours}`);
@@ -47,7 +47,7 @@ async function main(): Promise<number> {
   return different === 0 ? 0 : 1;
 }
 
-async function walked(seed: number, consul: string): Promise<readonly Difference[]> {
+async function runWalk(seed: number, consul: string): Promise<readonly Difference[]> {
   const rng = new Rng(seed);
   await using recursor = await TestRecursor.start((question, transport) => {
     const name = question.questions?.[0]?.name?.toLowerCase() ?? "";
@@ -62,24 +62,24 @@ async function walked(seed: number, consul: string): Promise<readonly Difference
     if (name.startsWith("alias.")) return alias(question);
     return reply(question, ["198.51.100.1", "198.51.100.2"]);
   });
-  const { config, domain, altDomain } = configOf(rng, recursor.address);
-  const catalog = catalogOf(rng, domain);
+  const { config, domain, altDomain } = generateDnsConfig(rng, recursor.address);
+  const catalog = generateCatalog(rng, domain);
   await using theirs = await DnsAgent.start(consul, config);
   await using ours = await DnsAgent.start(PROGRAM, config);
-  const sides = new Sides(ours, theirs);
+  const sides = new DnsComparison(ours, theirs);
   for (const registration of catalog.registrations)
     await sides.put("PUT", "/v1/catalog/register", registration);
   for (const query of catalog.queries) await sides.put("POST", "/v1/query", query);
   const ingress = !JSON.stringify(config).includes("use_cache");
   const domains = [domain, domain, domain, ...(altDomain === "" ? [] : [altDomain]), "consul"];
   const questions = Array.from({ length: Number(values.questions) }, () =>
-    questionOf(rng, catalog, { domains, ingress }),
+    generateQuestion(rng, catalog, { domains, ingress }),
   );
-  const asker = async (): Promise<void> => {
+  const worker = async (): Promise<void> => {
     for (let question = questions.shift(); question !== undefined; question = questions.shift())
       await sides.compare(question);
   };
-  await Promise.all(Array.from({ length: AT_A_TIME }, asker));
+  await Promise.all(Array.from({ length: CONCURRENCY }, worker));
   if (sides.differences.length > 0) console.log(`seed ${seed}: ${JSON.stringify(config)}`);
   return sides.differences;
 }

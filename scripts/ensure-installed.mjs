@@ -1,7 +1,6 @@
-// Makes a checkout ready to run: installs the packages when they are missing or other than the lock
-// file says, and builds dist when it is missing or older than the sources. Quiet when all is well.
-// Plain Node, since nothing is installed yet when it runs. Of two that run at once, one waits for
-// the other.
+// Prepares a checkout to run: installs packages that are missing or differ from the lock file, and
+// rebuilds dist if it is stale. Uses only Node built-ins, since nothing may be installed yet.
+// Concurrent runs are serialized by a lock.
 import { spawnSync } from "node:child_process";
 import {
   existsSync,
@@ -17,13 +16,10 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
-/** Written by each build; younger than every source as long as nothing changed. */
+/** Written by each build. The build is current if this file is newer than every source. */
 const stamp = join(root, "dist", ".built");
 
-/**
- * Holds the process id of whoever installs or builds. In dist, since an install empties
- * node_modules.
- */
+/** Lock file containing the holder's PID. Stored in dist because an install clears node_modules. */
 const lock = join(root, "dist", ".preparing");
 const LOOK_AGAIN_MS = 200;
 
@@ -34,7 +30,7 @@ if (!packagesMatch() || !buildIsFresh()) {
   prepare();
 }
 
-/** Looks again: another one may have done it meanwhile. */
+/** Installs and builds, checking again in case another process has already done so. */
 function prepare() {
   if (!packagesMatch()) {
     say("installing packages (npm ci), once");
@@ -61,7 +57,7 @@ function takeLock() {
   }
 }
 
-/** By a link, so that the lock is never there without its holder's id in it. */
+/** Tries to create a hard link, so that the lock file appears atomically with the PID in it. */
 function linked(from, to) {
   try {
     linkSync(from, to);
@@ -72,7 +68,7 @@ function linked(from, to) {
   }
 }
 
-/** False for the lock of a process that was killed, and for one that has just gone. */
+/** Returns false if the lock holder has died or the lock was just released. */
 function holderLives() {
   try {
     return process.kill(Number(readFileSync(lock, "utf8")), 0);
@@ -88,10 +84,7 @@ function checkNode() {
   process.exit(1);
 }
 
-/**
- * Whether what npm noted down in node_modules is what the lock file asks for. Packages for other
- * systems may be absent.
- */
+/** Checks that the installed packages match the lock file. Optional packages may be absent. */
 function packagesMatch() {
   const noted = readJson(join(root, "node_modules", ".package-lock.json"));
   const asked = readJson(join(root, "package-lock.json"));
@@ -123,7 +116,7 @@ function buildIsFresh() {
 function sourcesBelow(folder) {
   return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
     const path = join(folder, entry.name);
-    // The folder's own time counts as well: it tells of files that went away.
+    // Include the directory itself, because its mtime reveals deleted files.
     if (entry.isDirectory()) return [path, ...sourcesBelow(path)];
     return entry.name.endsWith(".ts") ? [path] : [];
   });
@@ -134,7 +127,7 @@ function readJson(path) {
   try {
     return JSON.parse(readFileSync(path, "utf8"));
   } catch {
-    return undefined; // a half-written note counts as none: the packages are installed anew
+    return undefined; // Treat a partially written file as missing, which triggers a reinstall.
   }
 }
 

@@ -1,9 +1,7 @@
-// Tries our own parsers with spoilt inputs: npm run fuzz [-- --seconds N] [--only NAME,…] [--seed
-// N]
+// Fuzzes the parsers. Usage: npm run fuzz [-- --seconds N] [--only NAME,…] [--seed N]
 //
-// Each parser gets so many seconds (60). A failure is printed with its seed and the shortest input
-// that fails too; with `--only` and that seed it comes first. What has to hold for each parser is
-// in test/fuzz/.
+// Each parser runs for --seconds (default 60). A failure prints its seed and a minimized input;
+// pass `--only` and that seed to reproduce it. The properties are defined in test/fuzz/.
 import { parseArgs } from "node:util";
 import { checkSamples, formatInput, fuzz } from "../test/fuzz/fuzz.ts";
 import { TARGETS } from "../test/fuzz/targets.ts";

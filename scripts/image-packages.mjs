@@ -1,6 +1,5 @@
-// Copies to the folder given the packages that the build left outside, with all they need: the rest
-// is in dist. For the image and the archives of a release. Leaves out sources of native parts,
-// tests, and what was built for other systems.
+// Copies the unbundled packages and their dependencies to the given directory, for the image and
+// release archives. Omits native sources, tests and binaries for other platforms.
 import { cpSync, existsSync, readFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -32,8 +31,8 @@ for (const path of [...needed].sort())
   cpSync(join(root, path), join(target, path), { recursive: true, filter: isUsed });
 
 /**
- * Takes in the package of this name that the one at `from` finds, and what that needs. Those for
- * other systems are not installed.
+ * Adds the package, as resolved from `from`, and its dependencies. Skips packages that are not
+ * installed.
  */
 function need(name, from) {
   const path = found(name, from);

@@ -1,5 +1,5 @@
-// What the state costs at a million keys: memory a key, time a write, a snapshot and a restore. Run
-// with `node --expose-gc --import tsx scripts/measure-state.ts`.
+// Measures the state store with a million keys: memory per key, and write, snapshot and restore
+// times. Run with `node --expose-gc --import tsx scripts/measure-state.ts`.
 import { readFileSync } from "node:fs";
 import { performance } from "node:perf_hooks";
 import type { ByteString } from "../src/lib/util/byte-string.ts";
@@ -12,8 +12,7 @@ const pause = (): Promise<void> => new Promise((resolve) => setImmediate(resolve
 const collect = globalThis.gc ?? (() => {});
 
 /**
- * Milliseconds that this thread had a processor, so that a busy machine does not spoil the figures;
- * elsewhere than on Linux, by the clock.
+ * Returns this thread's CPU time in milliseconds, or wall-clock time on systems other than Linux.
  */
 function now(): number {
   try {
@@ -27,12 +26,13 @@ function heapBytes(): number {
   const { heapUsed, external, arrayBuffers } = process.memoryUsage();
   return heapUsed + external + arrayBuffers;
 }
-/** Spread over the key space, so that writes do not come in order. */
-function keyOf(n: number): ByteString {
+/** Returns the nth key, scattered so that writes are not sequential. */
+function getKey(n: number): ByteString {
   return `bench/${String((n * 7_919) % KEYS).padStart(7, "0")}` as ByteString;
 }
 /**
- * Ten services on each of 2,000 nodes, each with a check; the second time all checks are critical.
+ * Encodes a registration: 2,000 nodes with ten services and checks each. The second pass makes all
+ * checks critical.
  */
 function registration(n: number): Uint8Array {
   const node = `n${n % 2_000}`;
@@ -58,7 +58,7 @@ function command(n: number): Uint8Array {
     type: "kv.write",
     body: {
       verb: "set",
-      key: keyOf(n),
+      key: getKey(n),
       value: Buffer.alloc(VALUE_BYTES, 97 + (n % 26)),
       flags: 0n,
     },
@@ -69,7 +69,7 @@ function perCall(count: number, run: (n: number) => void): string {
   for (let n = 0; n < count; n++) run(n);
   return `${(((now() - start) * 1000) / count).toFixed(2)} us`;
 }
-function say(what: string, figure: string): void {
+function printResult(what: string, figure: string): void {
   process.stdout.write(`${what.padEnd(44)}${figure}\n`);
 }
 
@@ -81,39 +81,39 @@ const write = (n: number): void => {
   store.apply(index, command(n));
   store.applied(index);
 };
-say(`first write of ${KEYS} keys, encoding included`, perCall(KEYS, write));
-say("heap a key", `${Math.round((heapBytes() - empty) / KEYS)} bytes`);
+printResult(`first write of ${KEYS} keys, encoding included`, perCall(KEYS, write));
+printResult("heap a key", `${Math.round((heapBytes() - empty) / KEYS)} bytes`);
 const more = Array.from({ length: 200_000 }, (_, n) => command(n * 31 + 1));
 const overwrite = (n: number): void => {
   index += 1;
   store.apply(index, more[n % more.length] ?? new Uint8Array());
   store.applied(index);
 };
-say("encoding of a write", perCall(200_000, command));
-say(
+printResult("encoding of a write", perCall(200_000, command));
+printResult(
   "apply of a write",
   perCall(200_000, (n) => overwrite(n)),
 );
-say(
+printResult(
   "read of a key",
-  perCall(500_000, (n) => void store.kv.get(keyOf(n))),
+  perCall(500_000, (n) => void store.kv.get(getKey(n))),
 );
 const register = (n: number): void => {
   index += 1;
   store.apply(index, registration(n));
   store.applied(index);
 };
-say("registration of a service with a check", perCall(20_000, register));
+printResult("registration of a service with a check", perCall(20_000, register));
 register(20_000);
-say(
+printResult(
   "the one critical check of 20,000",
   perCall(2_000, () => void store.health.state("critical", {})),
 );
-say(
+printResult(
   "the same again, critical",
   perCall(20_000, (n) => register(n + 20_000)),
 );
-say(
+printResult(
   "health of a service of 2,000 instances",
   perCall(
     100,
@@ -122,8 +122,8 @@ say(
 );
 const started = now();
 const snapshot = store.snapshot();
-say("snapshot()", `${(now() - started).toFixed(3)} ms`);
-say(
+printResult("snapshot()", `${(now() - started).toFixed(3)} ms`);
+printResult(
   "apply of a write after it",
   perCall(200_000, (n) => overwrite(n * 3 + 1)),
 );
@@ -141,7 +141,7 @@ for (;;) {
   if (next.done === true) break;
   chunks.push(next.value);
 }
-say(
+printResult(
   "all chunks",
   `${total.toFixed(0)} ms, ${chunks.length} pieces, longest step ${longest.toFixed(2)} ms`,
 );
@@ -152,6 +152,6 @@ const before = heapBytes();
 let at = 0;
 const from = now();
 await copy.restore(() => Promise.resolve(chunks[at++] ?? new Uint8Array()), { index });
-say("restore", `${(now() - from).toFixed(0)} ms`);
-say("heap a key after it", `${Math.round((heapBytes() - before) / KEYS)} bytes`);
-say("the same state", String(copy.stateHash() === store.stateHash()));
+printResult("restore", `${(now() - from).toFixed(0)} ms`);
+printResult("heap a key after it", `${Math.round((heapBytes() - before) / KEYS)} bytes`);
+printResult("the same state", String(copy.stateHash() === store.stateHash()));

@@ -2,8 +2,8 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 
 /**
- * The licences of the packages that a bundle contains, as they ask for. `inputs`: paths below
- * `root`, as esbuild lists them. Throws when a package has none.
+ * Returns the license notices of the bundled packages. `inputs` are esbuild's input paths, relative
+ * to `root`.
  */
 export function noticesOf(root, inputs) {
   const folders = new Set(

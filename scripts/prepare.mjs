@@ -10,8 +10,8 @@ import { fileURLToPath } from "node:url";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const { devDependencies } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
-// npm 7 to 11 prepares a git clone with the outer command's -g, and leaves a link to a folder that
-// it then removes. Better to say so.
+// With a global install from git, npm 7 to 11 leaves a link to a directory that it then deletes.
+// Fail with instructions instead.
 const gitUrl = process.env._PACOTE_NO_PREPARE_?.split("\n").at(-1);
 if (gitUrl && process.env.npm_config_global === "true") {
   process.stderr.write(
@@ -32,7 +32,7 @@ if (!complete && process.env.npm_config_omit?.includes("dev"))
   run("npm", "prune", "--ignore-scripts", "--omit=dev");
 
 function run(program, ...args) {
-  const { npm_config_omit: _, ...env } = process.env; // what the outer npm was told
+  const { npm_config_omit: _, ...env } = process.env; // Do not inherit the outer npm's --omit.
   const { status, error } = spawnSync(program, args, { cwd: root, env, stdio: ["ignore", 2, 2] });
   if (status === 0) return;
   process.stderr.write(

@@ -1,9 +1,8 @@
-// Makes a release for this system and processor:  npm run release [-- [--fast] [FOLDER]]
+// Builds a release for this OS and architecture. Usage: npm run release [-- [--fast] [FOLDER]]
 //
-// With --fast it packs less tightly. In FOLDER, `release` if none is given: an archive that holds
-// everything, Node included; on Debian a package of the same; their checksums in SHA256SUMS. Two
-// runs of one commit on one Node give the same bytes. Nothing is downloaded: the packages are those
-// in node_modules, Node is the one that runs this.
+// Writes a self-contained archive including Node, a Debian package (on Debian) and SHA256SUMS to
+// FOLDER (default `release`). --fast lowers the compression level. The output is reproducible for a
+// given commit and Node version. Nothing is downloaded: it uses node_modules and the running Node.
 import { execFileSync, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
@@ -14,13 +13,13 @@ import { version } from "../src/model/version.ts";
 import { writeArchive } from "./release/archive.ts";
 import { debianArchitecture, writeDebianPackage } from "./release/debian.ts";
 import {
-  filesBelow,
+  listFilesRecursively,
+  normalizeMetadata,
   put,
   putProgram,
   putShare,
   ROOT,
   releaseTime,
-  settle,
   UNITS,
 } from "./release/tree.ts";
 
@@ -57,9 +56,9 @@ async function archive(): Promise<string> {
   putShare(join(folder, "share"), { zsh: "zsh/site-functions" });
   for (const unit of UNITS) put(join(folder, "share/kvorum", unit), join(ROOT, "packaging", unit));
   put(join(folder, "share/kvorum/kvorum.hcl"), join(ROOT, "packaging/kvorum.hcl"));
-  for (const page of filesBelow(join(ROOT, "docs")))
+  for (const page of listFilesRecursively(join(ROOT, "docs")))
     put(join(folder, "docs", page), join(ROOT, "docs", page));
-  settle(folder, time);
+  normalizeMetadata(folder, time);
   const file = join(target, `${name}.tar.gz`);
   await writeArchive(file, { folder, name, time, level });
   return file;

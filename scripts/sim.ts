@@ -28,7 +28,7 @@ const { values } = parseArgs({
 if (values.help) console.log(USAGE);
 else process.exitCode = (await runAll()) === 0 ? 0 : 1;
 
-/** How many seeds failed. */
+/** Runs all seeds and returns the number of failures. */
 async function runAll(): Promise<number> {
   const first = wholeNumber("first", values.first);
   const count = wholeNumber("seeds", values.seeds);

@@ -1,7 +1,6 @@
-// Makes the declarations of what the package exports: src/index.ts and whatever it names, a file
-// each, in dist/types. Each is made from its source alone, which takes a tenth of the time of a
-// whole type check; `npm run types` does that. So the exports of these files must state their
-// types.
+// Generates declarations in dist/types for src/index.ts and the files it references. Each file is
+// transpiled in isolation, which is ten times faster than a full type check but requires explicit
+// types on exports.
 import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";

@@ -1,15 +1,12 @@
-// Builds the web pages into dist/ui: one script and one style, with names that change with their
-// content. Refuses to when the script grows past its budget.
+// Builds the web UI into dist/ui as one script and one stylesheet with content-hashed names. Fails
+// if they exceed the size budget.
 import { existsSync, readdirSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { build } from "esbuild";
 import { putFile } from "./put-file.mjs";
 
-/**
- * What the first page may weigh on its way, in bytes: people open it on telephones, and on bad
- * days.
- */
+/** Maximum compressed size in bytes, so that the UI loads quickly on slow connections. */
 const BUDGET = 60_000;
 
 export async function buildUi(root) {
@@ -30,7 +27,7 @@ export async function buildUi(root) {
   });
   const size = outputFiles.reduce((sum, { contents }) => sum + gzipSync(contents).length, 0);
   if (size > BUDGET)
-    throw new Error(`The web pages weigh ${size} bytes compressed, ${BUDGET} are allowed`);
+    throw new Error(`The web UI is ${size} bytes compressed, which exceeds the limit of ${BUDGET}`);
   const folder = join(root, "dist", "ui");
   const made = new Set(outputFiles.map(({ path }) => basename(path)));
   for (const { path, contents } of outputFiles) putFile(join(folder, basename(path)), contents);

@@ -7,15 +7,15 @@ import { findPeerProgram, PROGRAM } from "../test/support/programs.ts";
 import { ServerProcess } from "../test/support/server-process.ts";
 import { until } from "../test/support/until.ts";
 import { neighbourSteps } from "./walk/neighbours.ts";
-import { type IndexPair, orderFault, seenOf } from "./walk/seen.ts";
-import { type Step, stepsOf } from "./walk/steps.ts";
+import { findOrderMismatch, type IndexPair, normalizeResponse } from "./walk/seen.ts";
+import { generateSteps, type Step } from "./walk/steps.ts";
 
 const USAGE = `npm run walk -- [--walks 20] [--writes 40] [--seed 1] [--neighbours]
 Starts this Kvorum and the real Consul 1.8.7 (scripts/peers installs it) and sends both the same requests at random: keys, sessions, transactions,
 catalog, queries, and reads of all of it. Compares every answer, and over a whole walk the order of all indexes. Prints what led to a difference.
 With --neighbours it sends, instead, bodies that are one field away from good ones: each field of what is registered, in every type of JSON.`;
 const STEPS_SHOWN = 15;
-/** An index that was there before the walk began. */
+/** Placeholder for any index from before the walk. */
 const OLD = 2;
 
 const { values } = parseArgs({
@@ -30,9 +30,9 @@ const { values } = parseArgs({
 
 class Side {
   readonly server: ServerProcess;
-  /** The id of the session that was begun last; before there was one, of none. */
+  /** ID of the most recently created session, initially a nonexistent ID. */
   session = "00000000-0000-0000-0000-000000000000";
-  /** Indexes up to this are from before the walk. */
+  /** Highest index from before the walk. */
   mark = 0;
 
   constructor(server: ServerProcess) {
@@ -67,17 +67,17 @@ else process.exitCode = await main();
 async function main(): Promise<number> {
   const consul = findPeerProgram("usr/bin/consul");
   if (consul === undefined) {
-    console.error("There is no Consul 1.8.7 here; scripts/peers installs it");
+    console.error("Consul 1.8.7 is not installed; run scripts/peers to install it");
     return 2;
   }
-  const ours = await started(PROGRAM);
-  const theirs = await started(consul);
+  const ours = await startServer(PROGRAM);
+  const theirs = await startServer(consul);
   try {
     if (values.neighbours) return await neighbours(ours, theirs);
     let different = 0;
     for (let walk = 0; walk < Number(values.walks); walk++) {
       const seed = Number(values.seed) + walk;
-      const fault = await walked(seed, ours, theirs);
+      const fault = await runWalk(seed, ours, theirs);
       if (fault === undefined) continue;
       different++;
       console.log(`seed ${seed}\n${fault}\n`);
@@ -90,8 +90,8 @@ async function main(): Promise<number> {
 }
 
 /**
- * Sends what is near to good requests, one after the other, and prints each answer that differs.
- * What Consul does not answer is passed over.
+ * Sends mutated requests and prints each response that differs. Skips requests that Consul does not
+ * answer.
  */
 async function neighbours(ours: Side, theirs: Side): Promise<number> {
   let different = 0;
@@ -100,13 +100,15 @@ async function neighbours(ours: Side, theirs: Side): Promise<number> {
     count++;
     const [a, b] = await Promise.all(
       [ours, theirs].map(async (side) => {
-        // Consul's handlers crash at some of these
+        // Some of these crash Consul's handlers.
         const answer = await side.ask(step).catch(() => undefined);
         return (
           answer &&
-          plainDetails(
-            seenOf(answer, { address: side.server.address, unordered: step.unordered === true })
-              .text,
+          maskDetails(
+            normalizeResponse(answer, {
+              address: side.server.address,
+              unordered: step.unordered === true,
+            }).text,
           )
         );
       }),
@@ -119,17 +121,14 @@ async function neighbours(ours: Side, theirs: Side): Promise<number> {
   return different === 0 ? 0 : 1;
 }
 
-/**
- * Without the names of Go's types, which are not promised to anybody, and what an agent's checks
- * found out by themselves.
- */
-function plainDetails(text: string): string {
+/** Masks Go type names and check output, which are not part of the compatibility contract. */
+function maskDetails(text: string): string {
   return text
     .replace(/(json: cannot unmarshal ).*/g, "$1…")
     .replace(/("Output": ")[^"]*(refused|timeout|failing|associated)[^"]*"/g, '$1…"');
 }
 
-async function started(program: string): Promise<Side> {
+async function startServer(program: string): Promise<Side> {
   const address = `${await freeLoopback()}.1`;
   const folder = join(createTempDirectory("walk"), "n");
   const config = { bootstrap: true, performance: { raft_multiplier: 1 } };
@@ -142,22 +141,25 @@ async function started(program: string): Promise<Side> {
   return new Side(server);
 }
 
-/** What differed, with the steps before it; `undefined` when nothing did. */
-async function walked(seed: number, ours: Side, theirs: Side): Promise<string | undefined> {
+/**
+ * Runs one walk. Returns the first difference with the preceding steps, or `undefined` if there is
+ * none.
+ */
+async function runWalk(seed: number, ours: Side, theirs: Side): Promise<string | undefined> {
   await Promise.all([ours.begin(String(seed)), theirs.begin(String(seed))]);
   const taken: string[] = [];
   const pairs: IndexPair[] = [];
-  for (const step of stepsOf(seed, Number(values.writes), `w${seed}x`)) {
+  for (const step of generateSteps(seed, Number(values.writes), `w${seed}x`)) {
     taken.push(`${step.method} ${step.path} ${step.body ?? ""}`);
     const unordered = step.unordered === true;
     const [a, b] = await Promise.all(
       [ours, theirs].map(async (side) =>
-        seenOf(await side.ask(step), { address: side.server.address, unordered }),
+        normalizeResponse(await side.ask(step), { address: side.server.address, unordered }),
       ),
     );
     if (a === undefined || b === undefined) continue;
     if (a.text !== b.text || a.indexes.length !== b.indexes.length)
-      return `${shown(taken)}\n- ${b.text}\n+ ${a.text}`;
+      return `${formatSteps(taken)}\n- ${b.text}\n+ ${a.text}`;
     a.indexes.forEach((index, at) => {
       pairs.push({
         step: taken.length - 1,
@@ -166,14 +168,14 @@ async function walked(seed: number, ours: Side, theirs: Side): Promise<string | 
       });
     });
   }
-  const fault = orderFault(pairs);
+  const fault = findOrderMismatch(pairs);
   if (fault === undefined) return undefined;
   const [earlier, later] = fault;
   const places = `at step ${earlier.step} and step ${later.step}`;
-  return `${shown(taken.slice(0, later.step + 1))}\nIndexes ${places}: Consul ${earlier.theirs} and ${later.theirs}, Kvorum ${earlier.ours} and ${later.ours}`;
+  return `${formatSteps(taken.slice(0, later.step + 1))}\nIndexes ${places}: Consul ${earlier.theirs} and ${later.theirs}, Kvorum ${earlier.ours} and ${later.ours}`;
 }
 
-function shown(taken: readonly string[]): string {
+function formatSteps(taken: readonly string[]): string {
   const from = Math.max(0, taken.length - STEPS_SHOWN);
   return taken
     .slice(from)

@@ -2,28 +2,38 @@ import { freeLoopback } from "../../test/support/addresses.ts";
 import { createTempDirectory, removeDirectory } from "../../test/support/processes.ts";
 import { ServerProcess } from "../../test/support/server-process.ts";
 import { sleep, until } from "../../test/support/until.ts";
-import { alternate, type Bench, type Standing, withClusters } from "./contestants.ts";
+import {
+  alternate,
+  type BenchContext,
+  type RunningContestant,
+  withClusters,
+} from "./contestants.ts";
 
 const SERVICES = 1_000;
 const CHECKS = 5;
-/** Registrations under way at a time: containers that start together. */
+/** Number of concurrent registrations, simulating containers that start together. */
 const REGISTRARS = 16;
-/** Reports of checks that change their status, one after the other for each check. */
+/** Total number of check status updates. */
 const REPORTS = 5_000;
 const NAME = "many";
 
 /**
- * An agent with a thousand services and five thousand checks, beside one server: registering,
- * churn, restart, syncing, its end.
+ * Benchmarks an agent with 1,000 services and 5,000 checks: registration, churn, restart, sync and
+ * shutdown.
  */
-export async function benchAgents(bench: Bench): Promise<void> {
+export async function benchAgents(bench: BenchContext): Promise<void> {
   await withClusters(bench, { servers: 1 }, async (standings) => {
-    await alternate(Math.ceil(bench.rounds / 2), standings, (standing) => life(bench, standing));
+    await alternate(Math.ceil(bench.rounds / 2), standings, (standing) =>
+      measureLifecycle(bench, standing),
+    );
   });
 }
 
-/** One agent from its start to its end. */
-async function life(bench: Bench, { at, program, leader }: Standing): Promise<void> {
+/** Measures one agent from startup to shutdown. */
+async function measureLifecycle(
+  bench: BenchContext,
+  { at, program, leader }: RunningContestant,
+): Promise<void> {
   const server = await leader();
   const note = (name: string, unit: string, value: number): void => {
     bench.figures.add(at, name, unit, unit === "a second" ? "more" : "less", value);
@@ -44,30 +54,38 @@ async function life(bench: Bench, { at, program, leader }: Standing): Promise<vo
   try {
     agent.start();
     await agent.waitForHttp();
-    await until("the catalog knows it", async () => (await inCatalog(server)) >= 0, 30_000);
-    // its first sync, which waits by chance up to three seconds for its turn, is over
+    await until(
+      "the agent is in the catalog",
+      async () => (await countCatalogServices(server)) >= 0,
+      30_000,
+    );
+    // Wait for the initial sync (random delay of up to 3 s).
     await sleep(4_000);
     const empty = agent.process.memory();
     note(
       `agent/service/register with ${CHECKS} checks, to the catalog`,
       "a second",
-      await registered(agent, server),
+      await measureRegistration(agent, server),
     );
     note(
       `memory of a service with ${CHECKS} checks at its agent`,
       "KB",
       (agent.process.memory() - empty) / SERVICES / 1024,
     );
-    const churn = await reported(agent, server);
+    const churn = await measureCheckUpdates(agent, server);
     note("reports of checks, to the catalog", "a second", churn.perSecond);
     note("processor of the agent for a thousand of them", "ms", churn.processorMs);
     await agent.kill();
-    note(`agent killed, started, knows its ${SERVICES} services`, "ms", await restarted(agent));
+    note(
+      `agent killed, started, knows its ${SERVICES} services`,
+      "ms",
+      await measureRestart(agent),
+    );
     await sleep(4_000); // as above
     note(
       `node removed from the catalog, agent started: ${SERVICES} services there, to the last`,
       "ms",
-      await synced(agent, server),
+      await measureResync(agent, server),
     );
     const begun = performance.now();
     await agent.stop();
@@ -90,8 +108,8 @@ async function remove(server: ServerProcess): Promise<void> {
   });
 }
 
-/** Services of the agent that the catalog has; below 0 when it does not have the node. */
-async function inCatalog(server: ServerProcess): Promise<number> {
+/** Returns the number of the agent's services in the catalog, or -1 if the node is missing. */
+async function countCatalogServices(server: ServerProcess): Promise<number> {
   const found = (await server.api.json("GET", `/v1/catalog/node/${NAME}`)) as {
     readonly Services: Readonly<Record<string, unknown>>;
   } | null;
@@ -100,14 +118,14 @@ async function inCatalog(server: ServerProcess): Promise<number> {
 
 async function all(
   count: number,
-  atOnce: number,
+  concurrency: number,
   work: (at: number) => Promise<void>,
 ): Promise<void> {
   let next = 0;
   const worker = async (): Promise<void> => {
     while (next < count) await work(next++);
   };
-  await Promise.all(Array.from({ length: atOnce }, worker));
+  await Promise.all(Array.from({ length: concurrency }, worker));
 }
 
 async function put(agent: ServerProcess, path: string, body?: string): Promise<void> {
@@ -118,8 +136,8 @@ async function put(agent: ServerProcess, path: string, body?: string): Promise<v
   if (answer.status !== 200) throw new Error(`${path}: ${answer.status} ${answer.body.toString()}`);
 }
 
-/** Services a second, until the catalog has the last one. */
-async function registered(agent: ServerProcess, server: ServerProcess): Promise<number> {
+/** Registers all services and returns the rate per second, including the catalog sync. */
+async function measureRegistration(agent: ServerProcess, server: ServerProcess): Promise<number> {
   const begun = performance.now();
   await all(SERVICES, REGISTRARS, async (at) => {
     const checks = Array.from({ length: CHECKS }, (_, which) => ({
@@ -141,16 +159,16 @@ async function registered(agent: ServerProcess, server: ServerProcess): Promise<
     );
   });
   await until(
-    "the catalog has all",
-    async () => (await inCatalog(server)) === SERVICES,
+    "all services are in the catalog",
+    async () => (await countCatalogServices(server)) === SERVICES,
     120_000,
     20,
   );
   return SERVICES / ((performance.now() - begun) / 1000);
 }
 
-/** Each check turns to a warning; a second, until the catalog has the last one. */
-async function reported(
+/** Sets every check to warning and returns the update rate, including the catalog sync. */
+async function measureCheckUpdates(
   agent: ServerProcess,
   server: ServerProcess,
 ): Promise<{ readonly perSecond: number; readonly processorMs: number }> {
@@ -162,18 +180,18 @@ async function reported(
   const warned = async (): Promise<boolean> =>
     ((await server.api.json("GET", "/v1/health/state/warning")) as readonly unknown[]).length ===
     REPORTS;
-  await until("the catalog has all", warned, 120_000, 100);
+  await until("all check updates are in the catalog", warned, 120_000, 100);
   return {
     perSecond: REPORTS / ((performance.now() - begun) / 1000),
     processorMs: ((agent.process.cpuTimeMs() - used) / REPORTS) * 1000,
   };
 }
 
-async function restarted(agent: ServerProcess): Promise<number> {
+async function measureRestart(agent: ServerProcess): Promise<number> {
   const begun = performance.now();
   agent.start();
   await until(
-    "it knows its services",
+    "the agent has restored its services",
     async () =>
       Object.keys((await agent.api.json("GET", "/v1/agent/services")) as object).length ===
       SERVICES,
@@ -184,17 +202,16 @@ async function restarted(agent: ServerProcess): Promise<number> {
 }
 
 /**
- * The agent is away while somebody removes its node; how long after its start until the catalog has
- * everything again.
+ * Deregisters the node while the agent is down. Returns the milliseconds from restart to full sync.
  */
-async function synced(agent: ServerProcess, server: ServerProcess): Promise<number> {
+async function measureResync(agent: ServerProcess, server: ServerProcess): Promise<number> {
   await agent.kill();
   await remove(server);
   const begun = performance.now();
   agent.start();
   await until(
-    "the catalog has all",
-    async () => (await inCatalog(server)) === SERVICES,
+    "all services are in the catalog",
+    async () => (await countCatalogServices(server)) === SERVICES,
     120_000,
     20,
   );

@@ -1,54 +1,51 @@
 import { Cluster, type ClusterOptions } from "../../test/support/cluster.ts";
 import type { ServerProcess } from "../../test/support/server-process.ts";
-import type { Figures } from "./figures.ts";
+import type { BenchResults } from "./figures.ts";
 import type { Loader } from "./loader.ts";
 
-/** Its column in the table, behind ours and the peer's. */
-export const ETCD = 2;
+/** Index of etcd's column in the results table. */
+export const ETCD_COLUMN = 2;
 
 export interface Contestant {
-  /** 0: ours, 1: the peer. */
+  /** Column index: 0 for Kvorum, 1 for the peer. */
   readonly at: number;
   readonly name: string;
   readonly program: string;
 }
 
-/** What a section of the benchmark is given. */
-export interface Bench {
+/** Context passed to each benchmark section. */
+export interface BenchContext {
   readonly contestants: readonly Contestant[];
-  /** The program, for what it does as well. */
+  /** Path of the etcd executable, if etcd is included. */
   readonly etcd: string | undefined;
-  readonly figures: Figures;
+  readonly figures: BenchResults;
   readonly loader: Loader;
   readonly rounds: number;
   /** Length of one round of load. */
   readonly seconds: number;
-  /** How many keys "a million" is; fewer for a quick look. */
+  /** Key count for the million-key benchmarks. Lower it for a quick run. */
   readonly manyKeys: number;
-  /** Nodes on which tasks are scheduled; fewer for a quick look. */
+  /** Node count for the scheduling benchmarks. Lower it for a quick run. */
   readonly nodes: number;
 }
 
-export interface Standing extends Contestant {
+export interface RunningContestant extends Contestant {
   readonly cluster: Cluster;
   leader(): Promise<ServerProcess>;
 }
 
-/**
- * Settings of every server measured: without them Consul lets 200 connections in from one address,
- * and nobody can take a profile.
- */
+/** Server settings that lift Consul's limit of 200 connections per address and enable profiling. */
 const CONFIG = {
   limits: { http_max_conns_per_client: 12_000 },
   log_level: "err",
   enable_debug: true,
 };
 
-/** Forms a cluster for each contestant, side by side, and ends them all when `use` is done. */
+/** Starts one cluster per contestant, calls `use`, then stops the clusters. */
 export async function withClusters(
-  bench: Bench,
+  bench: BenchContext,
   options: Pick<ClusterOptions, "servers" | "config">,
-  use: (standings: readonly Standing[]) => Promise<void>,
+  use: (standings: readonly RunningContestant[]) => Promise<void>,
 ): Promise<void> {
   const clusters: Cluster[] = [];
   try {
@@ -69,9 +66,7 @@ export async function withClusters(
   }
 }
 
-/**
- * Runs `turn` for each contestant in each round, the first of them changing from round to round.
- */
+/** Runs the callback for each contestant in each round, reversing the order every other round. */
 export async function alternate<T>(
   rounds: number,
   contestants: readonly T[],

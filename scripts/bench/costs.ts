@@ -1,5 +1,10 @@
 import type { ServerProcess } from "../../test/support/server-process.ts";
-import { alternate, type Bench, type Standing, withClusters } from "./contestants.ts";
+import {
+  alternate,
+  type BenchContext,
+  type RunningContestant,
+  withClusters,
+} from "./contestants.ts";
 import { fill } from "./fill.ts";
 import type { LoadJob } from "./load.ts";
 
@@ -7,14 +12,14 @@ const VALUE_BYTES = 100;
 const LISTED = 1_000;
 const INSTANCES = 10;
 
-interface Work {
+interface Workload {
   readonly name: string;
   readonly at: "leader" | "follower";
   readonly connections: number;
   readonly operation: LoadJob["operation"];
 }
 
-const WORKS: readonly Work[] = [
+const WORKLOADS: readonly Workload[] = [
   {
     name: `list of ${LISTED} keys with values`,
     at: "leader",
@@ -32,17 +37,17 @@ const WORKS: readonly Work[] = [
 ];
 
 /**
- * Processor time of all three servers together for one request, which a busy machine changes less
- * than rates.
+ * Measures CPU time per request across three servers, which is less sensitive to machine load than
+ * throughput.
  */
-export async function benchCosts(bench: Bench): Promise<void> {
+export async function benchCosts(bench: BenchContext): Promise<void> {
   await withClusters(bench, { servers: 3 }, async (standings) => {
     for (const standing of standings) {
       const leader = await standing.leader();
       await fill(leader, "list", { keys: LISTED, valueBytes: VALUE_BYTES });
       for (let at = 0; at < INSTANCES; at++) await register(leader, at);
     }
-    for (const work of WORKS) {
+    for (const work of WORKLOADS) {
       await alternate(bench.rounds + 1, standings, async (standing, round) => {
         const { perSecond, cost, errors } = await measure(bench, standing, work);
         if (errors > 0)
@@ -57,9 +62,9 @@ export async function benchCosts(bench: Bench): Promise<void> {
 }
 
 async function measure(
-  { loader, seconds }: Bench,
-  { cluster }: Standing,
-  work: Work,
+  { loader, seconds }: BenchContext,
+  { cluster }: RunningContestant,
+  work: Workload,
 ): Promise<{ readonly perSecond: number; readonly cost: number; readonly errors: number }> {
   const server = work.at === "leader" ? await cluster.leader() : (await cluster.followers())[0];
   if (server === undefined) throw new Error("There is no follower");
@@ -77,7 +82,7 @@ async function measure(
   return { perSecond, errors, cost: ((processorMs(cluster.servers) - before) * 1000) / count };
 }
 
-/** What the servers have used together. */
+/** Returns the total CPU time of the servers, in milliseconds. */
 export function processorMs(servers: readonly ServerProcess[]): number {
   return servers.reduce((sum, server) => sum + server.process.cpuTimeMs(), 0);
 }

@@ -1,30 +1,39 @@
 import type { ServerProcess } from "../../test/support/server-process.ts";
 import { sleep, until } from "../../test/support/until.ts";
-import { alternate, type Bench, type Standing, withClusters } from "./contestants.ts";
+import {
+  alternate,
+  type BenchContext,
+  type RunningContestant,
+  withClusters,
+} from "./contestants.ts";
 import { processorMs } from "./costs.ts";
 import { RawConnection, requestBytes } from "./raw-connection.ts";
-import { spread, waiters } from "./watchers.ts";
+import { measureFanOut, openBlockingQueries } from "./watchers.ts";
 
 const CONNECTIONS = [1, 64] as const;
 const WATCHERS = 1_000;
-/** Instances of the service that is watched: an answer has as many. */
+/** Number of instances of the watched service. */
 const WATCHED = 10;
-/** Instances whose memory is looked at; so many lie on a node, and have so many different names. */
+/** Size of the memory benchmark: total instances, instances per node and distinct service names. */
 const INSTANCES = 20_000;
-const ON_A_NODE = 100;
+const INSTANCES_PER_NODE = 100;
 const NAMES = 500;
 
 /**
- * The catalog at the leader of three servers: writes a second, a check that flips under a thousand
- * watchers, memory of instances.
+ * Benchmarks the catalog: write throughput, notification of 1,000 watchers, and memory per
+ * instance.
  */
-export async function benchDiscovery(bench: Bench): Promise<void> {
+export async function benchDiscovery(bench: BenchContext): Promise<void> {
   await withClusters(bench, { servers: 3 }, async (standings) => {
     for (const standing of standings)
-      await registrations(await standing.leader(), { connections: 64, seconds: 1, round: -1 });
+      await measureRegistrations(await standing.leader(), {
+        connections: 64,
+        seconds: 1,
+        round: -1,
+      });
     for (const connections of CONNECTIONS) {
       await alternate(bench.rounds, standings, async (standing, round) => {
-        const rate = await registrations(await standing.leader(), {
+        const rate = await measureRegistrations(await standing.leader(), {
           connections,
           seconds: bench.seconds,
           round,
@@ -52,7 +61,7 @@ export async function benchDiscovery(bench: Bench): Promise<void> {
   });
   await withClusters(bench, { servers: 1 }, async (standings) => {
     for (const standing of standings) {
-      const bytes = await memoryOfInstance(standing);
+      const bytes = await measureInstanceMemory(standing);
       bench.figures.add(
         standing.at,
         `memory of an instance with its check (of ${INSTANCES})`,
@@ -64,7 +73,7 @@ export async function benchDiscovery(bench: Bench): Promise<void> {
   });
 }
 
-/** An instance with a check, as the catalog is told of it; another `port` is another content. */
+/** Builds the registration body for an instance with one check. Vary `port` to force a change. */
 function registration(node: number, service: string, port: number, status = "passing"): string {
   return JSON.stringify({
     Node: `node-${node}`,
@@ -86,11 +95,8 @@ function registration(node: number, service: string, port: number, status = "pas
   });
 }
 
-/**
- * How many registrations a second one server takes on so many connections, each of which has a node
- * of its own.
- */
-async function registrations(
+/** Returns registrations per second on one server. Each connection registers its own node. */
+async function measureRegistrations(
   server: ServerProcess,
   {
     connections,
@@ -147,14 +153,15 @@ async function put(server: ServerProcess, body: string): Promise<void> {
     throw new Error(`catalog/register: ${answer.status} ${answer.body.toString()}`);
 }
 
-/** Milliseconds from sending the news of a check to the last watcher's answer. */
-async function flip({ leader, cluster }: Standing, round: number): Promise<number> {
+/** Returns the milliseconds from a check update until the last watcher is notified. */
+async function flip({ leader, cluster }: RunningContestant, round: number): Promise<number> {
   const server = await leader();
   const path = "/v1/health/service/watched";
   const index = (await server.api.request("GET", path)).headers["x-consul-index"];
-  const { lastMs } = await spread({
+  const { lastMs } = await measureFanOut({
     watchers: WATCHERS,
-    watch: (onAnswer) => waiters(server, WATCHERS, `${path}?index=${index}&wait=10m`, onAnswer),
+    watch: (onAnswer) =>
+      openBlockingQueries(server, WATCHERS, `${path}?index=${index}&wait=10m`, onAnswer),
     change: () =>
       put(server, registration(1_000, "watched", 80, round % 2 === 0 ? "critical" : "passing")),
     used: () => processorMs(cluster.servers),
@@ -162,8 +169,8 @@ async function flip({ leader, cluster }: Standing, round: number): Promise<numbe
   return lastMs;
 }
 
-/** Bytes by which the server grows for each instance. */
-async function memoryOfInstance({ leader }: Standing): Promise<number> {
+/** Returns the server's memory growth per instance, in bytes. */
+async function measureInstanceMemory({ leader }: RunningContestant): Promise<number> {
   const server = await leader();
   const before = server.process.memory();
   let next = 0;
@@ -172,11 +179,11 @@ async function memoryOfInstance({ leader }: Standing): Promise<number> {
       const at = next++;
       await put(
         server,
-        registration(2_000 + Math.floor(at / ON_A_NODE), `name-${at % NAMES}`, 1_024 + at),
+        registration(2_000 + Math.floor(at / INSTANCES_PER_NODE), `name-${at % NAMES}`, 1_024 + at),
       );
     }
   };
   await Promise.all(Array.from({ length: 32 }, writer));
-  await sleep(2_000); // what was garbage is gone, as far as it goes by itself
+  await sleep(2_000); // Allow time for garbage collection.
   return (server.process.memory() - before) / INSTANCES;
 }

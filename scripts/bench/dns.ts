@@ -2,22 +2,19 @@ import dgram from "node:dgram";
 import net from "node:net";
 import type { ServerProcess } from "../../test/support/server-process.ts";
 import { encodeTestQuery } from "../../test/unit/api/dns/client.ts";
-import { alternate, type Bench, withClusters } from "./contestants.ts";
+import { alternate, type BenchContext, withClusters } from "./contestants.ts";
 
 const PORT = 8600;
 const SOCKETS = 4;
-/** Questions on the way at a time on each socket. */
-const AT_A_TIME = 16;
-/** When nothing has come back for so long all were lost, and others take their place. */
+/** Number of in-flight queries per socket. */
+const IN_FLIGHT = 16;
+/** After this long without a response, in-flight queries are considered lost and replaced. */
 const LOST_MS = 500;
-/** Ways to write a name, for the line that says so. */
-const DIFFERENT = 4_000;
-/**
- * Services of one instance each, and names of nothing, for the lines that ask another name each
- * time.
- */
+/** Number of name variants in the randomized-case benchmark. */
+const CASE_VARIANTS = 4_000;
+/** Number of distinct names in the benchmarks that query a different name each time. */
 const MANY_NAMES = 10_000;
-const SERVICES_A_TRANSACTION = 60;
+const SERVICES_PER_TRANSACTION = 60;
 const WRITERS = 8;
 const TCP_CONNECTIONS = 16;
 
@@ -37,26 +34,26 @@ const KINDS: readonly Kind[] = [
   { name: "PTR", questions: [encodeTestQuery("PTR 1.3.0.10.in-addr.arpa")] },
   {
     name: "A, service of 3, written in another case each time",
-    questions: differing(DIFFERENT, (n) => `A ${cased("web.service.consul", n)}`),
+    questions: buildQueries(CASE_VARIANTS, (n) => `A ${randomizeCase("web.service.consul", n)}`),
   },
   {
     name: "A, another of 10,000 services each time",
-    questions: differing(MANY_NAMES, (n) => `A s${n}.service.consul`),
+    questions: buildQueries(MANY_NAMES, (n) => `A s${n}.service.consul`),
   },
   {
     name: "SRV, another of 10,000 services each time",
-    questions: differing(MANY_NAMES, (n) => `SRV s${n}.service.consul edns=1232`),
+    questions: buildQueries(MANY_NAMES, (n) => `SRV s${n}.service.consul edns=1232`),
   },
   {
     name: "A, for another subnet each time",
-    questions: differing(
+    questions: buildQueries(
       MANY_NAMES,
       (n) => `A web.service.consul subnet=10.${n >> 8}.${n & 255}.0/24`,
     ),
   },
   {
     name: "A, not there, another name each time",
-    questions: differing(MANY_NAMES, (n) => `A none${n}.service.consul`),
+    questions: buildQueries(MANY_NAMES, (n) => `A none${n}.service.consul`),
   },
 ];
 
@@ -67,11 +64,8 @@ const TCP_KINDS: readonly (readonly [name: string, question: string])[] = [
   ["PTR", "PTR 1.3.0.10.in-addr.arpa"],
 ];
 
-/**
- * DNS of one server: answers a second, processor time of an answer, each for questions of one kind;
- * every answer is waited for.
- */
-export async function benchDns(bench: Bench): Promise<void> {
+/** Benchmarks DNS throughput and CPU time per response on one server, for each query type. */
+export async function benchDns(bench: BenchContext): Promise<void> {
   await withClusters(bench, { servers: 1 }, async (standings) => {
     for (const standing of standings) await fill(await standing.leader());
     for (const { name, questions } of KINDS) {
@@ -133,9 +127,9 @@ async function fill({ api }: ServerProcess): Promise<void> {
   const writer = async (): Promise<void> => {
     while (next < MANY_NAMES) {
       const first = next;
-      next += SERVICES_A_TRANSACTION;
+      next += SERVICES_PER_TRANSACTION;
       const operations = Array.from(
-        { length: Math.min(SERVICES_A_TRANSACTION, MANY_NAMES - first) },
+        { length: Math.min(SERVICES_PER_TRANSACTION, MANY_NAMES - first) },
         (_, at) => {
           const name = `s${first + at}`;
           return {
@@ -177,11 +171,10 @@ async function overUdp(
   const next = (): Buffer => questions[asked++ % questions.length] ?? Buffer.alloc(0);
   let before = 0;
   const lost = setInterval(() => {
-    // With several on the way on each socket, all of them lost is the only case that stops the
-    // round.
+    // A round stalls only if all in-flight queries are lost.
     if (answered === before)
       for (const socket of sockets)
-        for (let n = 0; n < AT_A_TIME; n++) socket.send(next(), PORT, server.address);
+        for (let n = 0; n < IN_FLIGHT; n++) socket.send(next(), PORT, server.address);
     before = answered;
   }, LOST_MS);
   const processor = server.process.cpuTimeMs();
@@ -191,10 +184,10 @@ async function overUdp(
       answered += 1;
       socket.send(next(), PORT, server.address);
     });
-    for (let n = 0; n < AT_A_TIME; n++) socket.send(next(), PORT, server.address);
+    for (let n = 0; n < IN_FLIGHT; n++) socket.send(next(), PORT, server.address);
   }
   await new Promise((resolve) => setTimeout(resolve, seconds * 1000));
-  const result = rateOf(
+  const result = computeRate(
     answered,
     performance.now() - began,
     server.process.cpuTimeMs() - processor,
@@ -228,7 +221,7 @@ async function overTcp(server: ServerProcess, question: Buffer, seconds: number)
     return socket;
   });
   await new Promise((resolve) => setTimeout(resolve, seconds * 1000));
-  const result = rateOf(
+  const result = computeRate(
     answered,
     performance.now() - began,
     server.process.cpuTimeMs() - processor,
@@ -237,22 +230,19 @@ async function overTcp(server: ServerProcess, question: Buffer, seconds: number)
   return result;
 }
 
-function rateOf(answered: number, ms: number, processorMs: number): Rate {
+function computeRate(answered: number, ms: number, processorMs: number): Rate {
   return {
     perSecond: (answered * 1000) / ms,
     processorUs: (processorMs * 1000) / Math.max(1, answered),
   };
 }
 
-function differing(count: number, text: (n: number) => string): readonly Buffer[] {
+function buildQueries(count: number, text: (n: number) => string): readonly Buffer[] {
   return Array.from({ length: count }, (_, n) => encodeTestQuery(text(n)));
 }
 
-/**
- * The name with some letters large, by the bits of a number: resolvers ask so to know an answer as
- * theirs.
- */
-function cased(name: string, bits: number): string {
+/** Randomizes the case of a name from the given bits, as resolvers do (0x20 encoding). */
+function randomizeCase(name: string, bits: number): string {
   return [...name]
     .map((letter, at) => ((bits >> (at % 12)) & 1 ? letter.toUpperCase() : letter))
     .join("");

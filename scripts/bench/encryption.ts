@@ -4,16 +4,16 @@ import { join } from "node:path";
 import { Cluster } from "../../test/support/cluster.ts";
 import { createTempDirectory, removeDirectory } from "../../test/support/processes.ts";
 import { PROGRAM } from "../../test/support/programs.ts";
-import type { Bench } from "./contestants.ts";
+import type { BenchContext } from "./contestants.ts";
 import { measureOverhead } from "./overhead.ts";
 
 const CONFIG = { log_level: "err", limits: { http_max_conns_per_client: 1000 } };
 
 /**
- * What an encrypted data directory costs a write: two lone servers of ours in turn, one with
- * `data_key_file` and one without.
+ * Measures the write overhead of encryption at rest by comparing single servers with and without
+ * `data_key_file`.
  */
-export async function benchEncryption(bench: Bench): Promise<void> {
+export async function benchEncryption(bench: BenchContext): Promise<void> {
   const program = bench.contestants[0]?.program ?? PROGRAM;
   const folder = createTempDirectory("encryption");
   const keyFile = join(folder, "key");

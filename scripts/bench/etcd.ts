@@ -21,16 +21,16 @@ interface EtcdServer {
 }
 
 /**
- * Three servers of etcd, asked by the JSON of its own gateway (etcd docs, gRPC gateway), on the
- * port where the load generator asks all others.
+ * A three-server etcd cluster, accessed through its JSON gRPC gateway on the load generator's usual
+ * port.
  */
 export class Etcd implements AsyncDisposable {
   readonly #servers: readonly EtcdServer[];
-  readonly #folder: string;
+  readonly #directory: string;
 
   private constructor(servers: readonly EtcdServer[], folder: string) {
     this.#servers = servers;
-    this.#folder = folder;
+    this.#directory = folder;
   }
 
   static async form(program: string): Promise<Etcd> {
@@ -71,7 +71,7 @@ export class Etcd implements AsyncDisposable {
       };
     });
     const etcd = new Etcd(servers, folder);
-    await until("etcd takes writes", () => etcd.leader());
+    await until("etcd accepts writes", () => etcd.leader());
     return etcd;
   }
 
@@ -83,7 +83,7 @@ export class Etcd implements AsyncDisposable {
     return this.#servers.reduce((sum, { process }) => sum + process.memory(), 0);
   }
 
-  /** Where the leader is. */
+  /** Returns the leader's address. */
   leader(): Promise<string> {
     return until("etcd has a leader", async () => {
       for (const { host } of this.#servers) {
@@ -103,18 +103,18 @@ export class Etcd implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.#servers.map(({ process }) => process.kill()));
-    removeDirectory(this.#folder);
+    removeDirectory(this.#directory);
   }
 }
 
 /** Requests for the load generator. */
 export const etcdRequests = {
   put: (key: string, value: Uint8Array): string =>
-    prepared("/v3/kv/put", { key: base64(key), value: base64(value) }),
-  get: (key: string): string => prepared("/v3/kv/range", { key: base64(key) }),
-  /** All keys that begin so: up to the prefix with its last letter one higher. */
+    encodeRequest("/v3/kv/put", { key: base64(key), value: base64(value) }),
+  get: (key: string): string => encodeRequest("/v3/kv/range", { key: base64(key) }),
+  /** Builds a range request for all keys with the prefix. */
   list: (prefix: string): string =>
-    prepared("/v3/kv/range", { key: base64(prefix), range_end: base64(after(prefix)) }),
+    encodeRequest("/v3/kv/range", { key: base64(prefix), range_end: base64(getRangeEnd(prefix)) }),
 };
 
 export async function etcdPut(api: Api, key: string, value: string): Promise<void> {
@@ -123,13 +123,16 @@ export async function etcdPut(api: Api, key: string, value: string): Promise<voi
   });
 }
 
-/** One watcher on a connection of its own. Resolves when it watches, with what ends it. */
+/**
+ * Opens a watch on its own connection. Resolves with a cancel function once the watch is
+ * established.
+ */
 export function etcdWatch(host: string, key: string, onChange: () => void): Promise<() => void> {
   return new Promise((resolve, reject) => {
     const asked = request(
       { host, port: 8500, method: "POST", path: "/v3/watch", agent: false },
       (answer) => {
-        answer.on("error", () => {}); // its end
+        answer.on("error", () => {}); // Expected on cancellation.
         answer.on("data", (line: Buffer) => {
           if (line.includes('"events"')) onChange();
           else resolve(() => asked.destroy());
@@ -141,8 +144,8 @@ export function etcdWatch(host: string, key: string, onChange: () => void): Prom
 }
 
 /**
- * So many watchers of a short key on one stream of gRPC, as etcd's own client has them. Gives what
- * ends them.
+ * Opens `count` watches of a short key on one gRPC stream, as etcd's client does. Returns a cancel
+ * function.
  */
 export function etcdStreamed(
   host: string,
@@ -161,7 +164,7 @@ export function etcdStreamed(
     "content-type": "application/grpc",
     te: "trailers",
   });
-  // The head of a message, then WatchRequest { create_request { key } }: each is field 1.
+  // gRPC message header, then WatchRequest { create_request { key } }. Both are field 1.
   const create = Buffer.from([
     0,
     0,
@@ -175,11 +178,11 @@ export function etcdStreamed(
     ...Buffer.from(key),
   ]);
   stream.write(Buffer.concat(Array<Buffer>(count).fill(create)));
-  onEach(stream, key, onChange); // only events name the key
+  onEach(stream, key, onChange); // Only events contain the key.
   return () => session.destroy();
 }
 
-/** A worker of etcd's own locks: takes the lock, and gives what gives it back. */
+/** Returns a function that acquires an etcd lock and resolves with a release function. */
 export async function etcdLocker(api: Api): Promise<() => Promise<() => Promise<void>>> {
   const { ID: lease } = (await api.json("POST", "/v3/lease/grant", { body: '{"TTL": 60}' })) as {
     readonly ID: string;
@@ -197,7 +200,7 @@ export async function etcdLocker(api: Api): Promise<() => Promise<() => Promise<
   };
 }
 
-function prepared(path: string, body: object): string {
+function encodeRequest(path: string, body: object): string {
   return requestBytes("POST", path, Buffer.from(JSON.stringify(body))).toString("base64");
 }
 
@@ -205,6 +208,6 @@ function base64(bytes: string | Uint8Array): string {
   return Buffer.from(bytes).toString("base64");
 }
 
-function after(prefix: string): string {
+function getRangeEnd(prefix: string): string {
   return prefix.slice(0, -1) + String.fromCharCode(prefix.charCodeAt(prefix.length - 1) + 1);
 }

@@ -1,11 +1,14 @@
 import type { ServerProcess } from "../../test/support/server-process.ts";
 import { sleep } from "../../test/support/until.ts";
-import { alternate, type Bench, type Standing, withClusters } from "./contestants.ts";
+import {
+  alternate,
+  type BenchContext,
+  type RunningContestant,
+  withClusters,
+} from "./contestants.ts";
 
-/**
- * The leader of three servers is killed with SIGKILL: how long until a write is acknowledged again.
- */
-export async function benchFailover(bench: Bench): Promise<void> {
+/** Measures the time from killing the leader of three servers until the next acknowledged write. */
+export async function benchFailover(bench: BenchContext): Promise<void> {
   await withClusters(bench, { servers: 3 }, async (standings) => {
     await alternate(Math.max(5, bench.rounds), standings, async (standing) => {
       bench.figures.add(
@@ -19,22 +22,22 @@ export async function benchFailover(bench: Bench): Promise<void> {
   });
 }
 
-async function failover({ cluster }: Standing): Promise<number> {
+async function failover({ cluster }: RunningContestant): Promise<number> {
   await cluster.waitForVoters();
-  await sleep(1_500); // everybody has heard from the leader for a while, as in ordinary life
+  await sleep(1_500); // Let the cluster reach a steady state.
   const leader = await cluster.leader();
   const others = cluster.servers.filter((server) => server !== leader);
   const killedAt = performance.now();
   leader.process.signal("SIGKILL");
-  const doneAt = await Promise.any(others.map(firstWrite));
+  const doneAt = await Promise.any(others.map(waitForFirstWrite));
   await leader.kill();
   leader.start();
   await leader.waitForHttp(30_000);
   return doneAt - killedAt;
 }
 
-/** Writes at this server again and again until one is acknowledged; gives the time of that. */
-export async function firstWrite(server: ServerProcess): Promise<number> {
+/** Retries a write until it is acknowledged, and returns the time of the acknowledgment. */
+export async function waitForFirstWrite(server: ServerProcess): Promise<number> {
   for (let tries = 0; tries < 10_000; tries++) {
     const answer = await server.api
       .request("PUT", "/v1/kv/failover", {

@@ -1,11 +1,8 @@
-/**
- * What is measured: a line of the table. Several rounds give several values; what is printed is
- * their median.
- */
-export interface Figure {
+/** One row of the results table. Holds one value per round; the median is printed. */
+export interface BenchResult {
   readonly name: string;
   readonly unit: string;
-  /** Whether more is better, which says how the ratio is to be read. */
+  /** Whether higher or lower values are better. */
   readonly better: "more" | "less";
   readonly ours: readonly number[];
   readonly theirs: readonly number[];
@@ -13,7 +10,7 @@ export interface Figure {
 }
 
 /** Collects values by name while rounds of the contestants alternate. */
-export class Figures {
+export class BenchResults {
   readonly #figures = new Map<
     string,
     {
@@ -39,7 +36,7 @@ export class Figures {
     figure.values[contestant]?.push(value);
   }
 
-  all(): readonly Figure[] {
+  all(): readonly BenchResult[] {
     return [...this.#figures].map(([name, { unit, better, values }]) => ({
       name,
       unit,
@@ -59,11 +56,8 @@ export function median(values: readonly number[]): number {
     : ((sorted[middle - 1] ?? Number.NaN) + (sorted[middle] ?? Number.NaN)) / 2;
 }
 
-/**
- * The table as Markdown, which is readable on a terminal as well. Where etcd was measured it has a
- * column, with the ratio to it.
- */
-export function printTable(figures: readonly Figure[], names: readonly string[]): void {
+/** Prints the results as a Markdown table, with an etcd column and ratio if etcd was measured. */
+export function printTable(figures: readonly BenchResult[], names: readonly string[]): void {
   const withEtcd = figures.some(({ etcd }) => etcd.length > 0);
   const others = [...names.slice(1), ...(withEtcd ? ["etcd"] : [])];
   const rows = figures.map(({ name, unit, better, ours, theirs, etcd }) => {

@@ -1,19 +1,19 @@
 import type { ServerProcess } from "../../test/support/server-process.ts";
 
-/** Most operations that one transaction may have. */
+/** Maximum number of operations per transaction. */
 const BATCH = 64;
-/** Transactions under way at a time. */
+/** Number of concurrent transactions. */
 const WRITERS = 8;
 const POOL_BYTES = 8192;
 
-/** The name of a key, the same for who writes and who reads. */
+/** Returns the name of the nth benchmark key. */
 export function keyName(folder: string, n: number): string {
   return `bench/${folder}/${String(n).padStart(8, "0")}`;
 }
 
 /**
- * Writes the keys from `from` up to `keys` in transactions, with values that do not compress away.
- * Resolves with the seconds it took.
+ * Writes keys `from` up to `keys` in transactions, with incompressible values. Returns the elapsed
+ * seconds.
  */
 export async function fill(
   server: ServerProcess,

@@ -2,24 +2,29 @@ import { freeLoopback } from "../../test/support/addresses.ts";
 import { createTempDirectory, removeDirectory } from "../../test/support/processes.ts";
 import { ServerProcess } from "../../test/support/server-process.ts";
 import { sleep, until } from "../../test/support/until.ts";
-import { alternate, type Bench, type Standing, withClusters } from "./contestants.ts";
+import {
+  alternate,
+  type BenchContext,
+  type RunningContestant,
+  withClusters,
+} from "./contestants.ts";
 import { processorMs } from "./costs.ts";
-import { spread, waiters } from "./watchers.ts";
+import { measureFanOut, openBlockingQueries } from "./watchers.ts";
 
 const WATCHERS = 500;
 const PATH = "/v1/health/service/flipping";
 
 /**
- * A check that flips at its agent, whose service five hundred watch there: what agent and server
- * use for each of them, and how soon the last one knows.
+ * Measures notification latency and CPU time per watcher when a check changes on an agent with 500
+ * watchers.
  */
-export async function benchFlips(bench: Bench): Promise<void> {
+export async function benchFlips(bench: BenchContext): Promise<void> {
   const folder = createTempDirectory("flips");
   const agents: ServerProcess[] = [];
   try {
     await withClusters(bench, { servers: 1 }, async (standings) => {
       for (const standing of standings)
-        agents.push(await agentOf(standing, `${folder}/${standing.at}`));
+        agents.push(await startAgent(standing, `${folder}/${standing.at}`));
       await alternate(Math.max(3, bench.rounds) + 1, standings, async (standing, round) => {
         const agent = agents[standing.at];
         if (agent === undefined) throw new Error("There is no agent");
@@ -47,7 +52,10 @@ export async function benchFlips(bench: Bench): Promise<void> {
   }
 }
 
-async function agentOf({ program, leader }: Standing, folder: string): Promise<ServerProcess> {
+async function startAgent(
+  { program, leader }: RunningContestant,
+  folder: string,
+): Promise<ServerProcess> {
   const server = await leader();
   const config = {
     server: false,
@@ -65,7 +73,7 @@ async function agentOf({ program, leader }: Standing, folder: string): Promise<S
   agent.start();
   await agent.waitForHttp();
   await until(
-    "the catalog knows it",
+    "the agent is in the catalog",
     async () =>
       ((await server.api.json("GET", "/v1/catalog/nodes")) as readonly unknown[]).length === 2,
     30_000,
@@ -78,7 +86,7 @@ async function agentOf({ program, leader }: Standing, folder: string): Promise<S
     }),
   });
   if (status !== 200) throw new Error(`Registration: ${status}`);
-  // its first sync, which waits by chance up to three seconds for its turn, is over
+  // Wait for the initial sync (random delay of up to 3 s).
   await sleep(4_000);
   return agent;
 }
@@ -89,9 +97,10 @@ async function flip(
   round: number,
 ): Promise<{ readonly lastMs: number; readonly cost: number }> {
   const index = (await server.api.request("GET", PATH)).headers["x-consul-index"];
-  return spread({
+  return measureFanOut({
     watchers: WATCHERS,
-    watch: (onAnswer) => waiters(agent, WATCHERS, `${PATH}?index=${index}&wait=10m`, onAnswer),
+    watch: (onAnswer) =>
+      openBlockingQueries(agent, WATCHERS, `${PATH}?index=${index}&wait=10m`, onAnswer),
     change: () =>
       agent.api.request("PUT", `/v1/agent/check/${round % 2 === 0 ? "fail" : "pass"}/flipping`),
     used: () => processorMs([agent, server]),

@@ -5,30 +5,29 @@ import { Cluster } from "../../test/support/cluster.ts";
 import { createTempDirectory, removeDirectory } from "../../test/support/processes.ts";
 import { ServerProcess } from "../../test/support/server-process.ts";
 import { sleep, until } from "../../test/support/until.ts";
-import { alternate, type Bench, type Contestant } from "./contestants.ts";
+import { alternate, type BenchContext, type Contestant } from "./contestants.ts";
 
 const CLIENTS = 4;
 const CONFIG = { log_level: "err" };
 const ALIVE = 1;
 const FAILED = 4;
-/** Both print what they counted in the last whole interval of ten seconds. */
+/** Both programs report metrics for the last complete 10-second interval. */
 const METRICS_SECONDS = 10;
 
 /** A contestant's pool: three servers and some clients, with the timing of a LAN. */
-interface Standing extends Contestant {
+interface GossipPool extends Contestant {
   readonly agents: readonly ServerProcess[];
   readonly clients: readonly ServerProcess[];
 }
 
 /**
- * One pool of three servers and four clients with everybody's own defaults: how long until all have
- * heard an event, until all see a killed member fail, and until all see one alive again that stood
- * still for so long that it had failed; and what a client costs that has nothing to do.
+ * Benchmarks a pool of three servers and four clients with default settings: event propagation,
+ * failure detection, recovery of a paused member, and the resource usage of an idle client.
  */
-export async function benchGossip(bench: Bench): Promise<void> {
+export async function benchGossip(bench: BenchContext): Promise<void> {
   const folder = createTempDirectory("gossip");
   const clusters: Cluster[] = [];
-  const standings: Standing[] = [];
+  const standings: GossipPool[] = [];
   try {
     for (const contestant of bench.contestants) {
       const cluster = await Cluster.form({
@@ -44,7 +43,7 @@ export async function benchGossip(bench: Bench): Promise<void> {
       );
       standings.push({ ...contestant, clients, agents: [...cluster.servers, ...clients] });
     }
-    for (const { agents } of standings) await allSee(agents, agents, ALIVE);
+    for (const { agents } of standings) await waitForStatus(agents, agents, ALIVE);
     await alternate(Math.max(5, bench.rounds), standings, async (standing, round) => {
       bench.figures.add(
         standing.at,
@@ -102,15 +101,15 @@ async function startClients(
   return clients;
 }
 
-/** Waits until each of `agents` sees each of `whom` so; gives the time of that. */
-async function allSee(
+/** Waits until every agent reports the status for all given members, and returns the time. */
+async function waitForStatus(
   agents: readonly ServerProcess[],
-  whom: readonly ServerProcess[],
+  members: readonly ServerProcess[],
   status: number,
 ): Promise<number> {
   const sees = async (agent: ServerProcess): Promise<boolean> => {
     const seen = await getMemberStatuses(agent);
-    return whom.every(({ name }) => seen.get(name) === status);
+    return members.every(({ name }) => seen.get(name) === status);
   };
   await Promise.all(
     agents.map((agent) =>
@@ -120,7 +119,7 @@ async function allSee(
   return performance.now();
 }
 
-async function spread({ agents, clients }: Standing, name: string): Promise<number> {
+async function spread({ agents, clients }: GossipPool, name: string): Promise<number> {
   const begun = performance.now();
   await clients[0]?.api.json("PUT", `/v1/event/fire/${name}`);
   const has = async (agent: ServerProcess): Promise<boolean> =>
@@ -131,32 +130,32 @@ async function spread({ agents, clients }: Standing, name: string): Promise<numb
   return performance.now() - begun;
 }
 
-async function detection({ agents, clients }: Standing): Promise<number> {
+async function detection({ agents, clients }: GossipPool): Promise<number> {
   const [, victim] = clients;
   if (victim === undefined) return Number.NaN;
   const others = agents.filter((agent) => agent !== victim);
   const begun = performance.now();
   await victim.kill();
-  const seen = await allSee(others, [victim], FAILED);
+  const seen = await waitForStatus(others, [victim], FAILED);
   victim.start();
   await victim.waitForHttp(30_000);
-  await allSee(agents, agents, ALIVE);
+  await waitForStatus(agents, agents, ALIVE);
   return (seen - begun) / 1000;
 }
 
-async function refutation({ agents, clients }: Standing): Promise<number> {
+async function refutation({ agents, clients }: GossipPool): Promise<number> {
   const [, , victim] = clients;
   if (victim === undefined) return Number.NaN;
   const others = agents.filter((agent) => agent !== victim);
   victim.freeze();
-  await allSee(others, [victim], FAILED);
+  await waitForStatus(others, [victim], FAILED);
   const begun = performance.now();
   victim.thaw();
-  return ((await allSee(others, [victim], ALIVE)) - begun) / 1000;
+  return ((await waitForStatus(others, [victim], ALIVE)) - begun) / 1000;
 }
 
-async function cost(bench: Bench, standings: readonly Standing[]): Promise<void> {
-  await sleep(METRICS_SECONDS * 1000); // whatever came with the events is over
+async function cost(bench: BenchContext, standings: readonly GossipPool[]): Promise<void> {
+  await sleep(METRICS_SECONDS * 1000); // Let the event traffic subside.
   const before = standings.map(({ clients }) =>
     clients.map((client) => client.process.cpuTimeMs()),
   );
@@ -189,7 +188,7 @@ async function cost(bench: Bench, standings: readonly Standing[]): Promise<void>
   }
 }
 
-/** Bytes of datagrams and streams in the last interval. */
+/** Returns the UDP and TCP bytes sent in the last metrics interval. */
 async function bytesSent(agent: ServerProcess): Promise<number> {
   const { Counters } = (await agent.api.json("GET", "/v1/agent/metrics")) as {
     readonly Counters: readonly { readonly Name: string; readonly Sum: number }[];

@@ -11,18 +11,18 @@ interface Range {
   readonly to: number;
 }
 
-/** Something of which a cluster may have very many. */
-export interface Kind {
+/** A type of data that a cluster can hold in large quantities. */
+export interface GrowthDataKind {
   readonly name: string;
   readonly usual: number;
   readonly add: (leader: ServerProcess, range: Range) => Promise<unknown>;
-  /** The path that reads one of them. */
+  /** Returns the path that reads one item. */
   readonly one: (leader: ServerProcess) => string | Promise<string>;
-  /** The path that lists them in pages, up to where the next parameter goes. */
+  /** Path of the paginated list, ready for another query parameter to be appended. */
   readonly pages?: string;
 }
 
-export const KINDS: readonly Kind[] = [
+export const KINDS: readonly GrowthDataKind[] = [
   {
     name: "keys",
     usual: 1_000_000,
@@ -35,7 +35,7 @@ export const KINDS: readonly Kind[] = [
     usual: 5_000,
     add: ({ api }, range) =>
       each(range, (n) =>
-        api.json("PUT", "/v1/catalog/register", { body: JSON.stringify(registrationOf(n)) }),
+        api.json("PUT", "/v1/catalog/register", { body: JSON.stringify(buildRegistration(n)) }),
       ),
     one: () => "/v1/health/service/service-0?passing",
     pages: "/v1/health/services?",
@@ -63,7 +63,7 @@ async function each({ from, to }: Range, add: (n: number) => Promise<unknown>): 
   await Promise.all(Array.from({ length: WRITERS }, writer));
 }
 
-function registrationOf(n: number): object {
+function buildRegistration(n: number): object {
   const name = `service-${n}`;
   return {
     Node: `node-${Math.floor(n / SERVICES_PER_NODE)}`,
@@ -73,7 +73,7 @@ function registrationOf(n: number): object {
   };
 }
 
-/** It is tied to no check, so that it outlives the leader that is killed. */
+/** Creates a session without checks, so that it survives when the leader is killed. */
 async function createSession({ api }: ServerProcess): Promise<string> {
   return (
     (await api.json("PUT", "/v1/session/create", {

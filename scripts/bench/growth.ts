@@ -1,30 +1,30 @@
 import type { Cluster } from "../../test/support/cluster.ts";
 import type { ServerProcess } from "../../test/support/server-process.ts";
 import { until } from "../../test/support/until.ts";
-import { type Bench, withClusters } from "./contestants.ts";
+import { type BenchContext, withClusters } from "./contestants.ts";
 import { processorMs } from "./costs.ts";
-import { firstWrite } from "./failover.ts";
-import { KINDS, type Kind } from "./growth-kinds.ts";
+import { waitForFirstWrite } from "./failover.ts";
+import { type GrowthDataKind, KINDS } from "./growth-kinds.ts";
 import type { LoadJob } from "./load.ts";
-import { longestGap } from "./million.ts";
-import { quiet } from "./watchers.ts";
+import { measureMaxReadLatency } from "./million.ts";
+import { waitForIdleCpu } from "./watchers.ts";
 
-const PATIENCE_MS = 600_000;
+const TIMEOUT_MS = 600_000;
 const PAGE = 1_000;
-/** Pages that are read at most. */
+/** Maximum number of pages to read. */
 const PAGES = 1_000;
 
 type Note = (name: string, unit: string, value: number) => void;
 
 /**
- * A section for each kind of data: three servers of ours with the usual amount, then with ten times
- * as much.
+ * One section per data type, measuring three Kvorum servers at a typical size and at ten times that
+ * size.
  */
 export const GROWTH_SECTIONS = Object.fromEntries(
-  KINDS.map((kind) => [`growth-${kind.name}`, (bench: Bench) => benchGrowth(bench, kind)]),
+  KINDS.map((kind) => [`growth-${kind.name}`, (bench: BenchContext) => benchGrowth(bench, kind)]),
 );
 
-async function benchGrowth(bench: Bench, kind: Kind): Promise<void> {
+async function benchGrowth(bench: BenchContext, kind: GrowthDataKind): Promise<void> {
   const options = { servers: 3, config: { performance: { raft_multiplier: 5 } } };
   await withClusters(
     { ...bench, contestants: bench.contestants.slice(0, 1) },
@@ -42,7 +42,7 @@ async function benchGrowth(bench: Bench, kind: Kind): Promise<void> {
         };
         const before = processorMs(cluster.servers);
         await kind.add(await cluster.leader(), { from, to: count });
-        await quiet(() => processorMs(cluster.servers));
+        await waitForIdleCpu(() => processorMs(cluster.servers));
         note(
           "processor time to add one",
           "µs",
@@ -53,9 +53,13 @@ async function benchGrowth(bench: Bench, kind: Kind): Promise<void> {
         note(
           "processor time to read one",
           "µs",
-          await costOf(bench, cluster, { path: await kind.one(leader) }),
+          await measureCpuCost(bench, cluster, { path: await kind.one(leader) }),
         );
-        note("processor time for a put beside them", "µs", await costOf(bench, cluster, "put"));
+        note(
+          "processor time for a put beside them",
+          "µs",
+          await measureCpuCost(bench, cluster, "put"),
+        );
         if (kind.pages !== undefined)
           note(`a page of ${PAGE}`, "ms", await pageMs(leader, kind.pages));
         await snapshot(leader, note);
@@ -66,9 +70,9 @@ async function benchGrowth(bench: Bench, kind: Kind): Promise<void> {
   );
 }
 
-/** Processor time of all servers for a request, in microseconds, after a round to warm up. */
-async function costOf(
-  { loader, seconds }: Bench,
+/** Returns the total server CPU time per request in microseconds, after a warm-up round. */
+async function measureCpuCost(
+  { loader, seconds }: BenchContext,
   cluster: Cluster,
   operation: LoadJob["operation"],
 ): Promise<number> {
@@ -101,14 +105,19 @@ async function pageMs({ api }: ServerProcess, path: string): Promise<number> {
 
 async function snapshot(server: ServerProcess, note: Note): Promise<void> {
   const begun = performance.now();
-  // It is not kept: joining a gigabyte would hold up this process, and count as the server's stall.
+  // Discard the body: buffering a gigabyte would block this process and be counted as a server
+  // stall.
   const saved = fetch(`http://${server.address}:8500/v1/snapshot`, {
     headers: { "accept-encoding": "identity" },
   }).then(({ ok, status, body }) => {
     if (!ok) throw new Error(`Snapshot: ${status}`);
     return body?.pipeTo(new WritableStream());
   });
-  note("longest wait for a stale read during a snapshot", "ms", await longestGap(server, saved));
+  note(
+    "longest wait for a stale read during a snapshot",
+    "ms",
+    await measureMaxReadLatency(server, saved),
+  );
   await saved;
   note("snapshot saved", "s", (performance.now() - begun) / 1000);
 }
@@ -120,7 +129,9 @@ async function killLeader(cluster: Cluster, note: Note): Promise<void> {
   note(
     "leader killed to first write",
     "s",
-    ((await Promise.any(cluster.servers.filter((server) => server !== leader).map(firstWrite))) -
+    ((await Promise.any(
+      cluster.servers.filter((server) => server !== leader).map(waitForFirstWrite),
+    )) -
       killedAt) /
       1000,
   );
@@ -129,11 +140,11 @@ async function killLeader(cluster: Cluster, note: Note): Promise<void> {
   const startedAt = performance.now();
   leader.start();
   await until(
-    "it has caught up",
+    "the restarted server has caught up",
     async () => (await leader.api.get("newest", "stale")) === String(killedAt),
-    PATIENCE_MS,
+    TIMEOUT_MS,
     50,
   );
   note("started again until it has caught up", "s", (performance.now() - startedAt) / 1000);
-  await cluster.waitForVoters(PATIENCE_MS);
+  await cluster.waitForVoters(TIMEOUT_MS);
 }

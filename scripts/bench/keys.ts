@@ -1,60 +1,71 @@
 import { Api } from "../../test/support/api.ts";
 import { getProgramFamily } from "../../test/support/programs.ts";
 import { sleep } from "../../test/support/until.ts";
-import { alternate, type Bench, ETCD, type Standing, withClusters } from "./contestants.ts";
+import {
+  alternate,
+  type BenchContext,
+  ETCD_COLUMN,
+  type RunningContestant,
+  withClusters,
+} from "./contestants.ts";
 import { processorMs } from "./costs.ts";
 import { Etcd, etcdLocker, etcdPut, etcdRequests, etcdStreamed, etcdWatch } from "./etcd.ts";
 import { fill, keyName } from "./fill.ts";
 import type { LoadJob } from "./load.ts";
-import { locker, takeTurns } from "./locks.ts";
-import { type News, spread, streamed, waiters } from "./watchers.ts";
+import { locker, measureLockWaits } from "./locks.ts";
+import {
+  measureFanOut,
+  openBlockingQueries,
+  openWatchStream,
+  type WatchScenario,
+} from "./watchers.ts";
 
 const LISTED = 1_000;
 const KEYS = 4_096;
 const VALUE_BYTES = 100;
 const WATCHERS = 1_000;
 const WORKERS = 8;
-/** Garbage collectors tidy up for a while after a start. */
-const TIDY_MS = 30_000;
+/** Time allowed for garbage collection to settle after startup. */
+const SETTLE_MS = 30_000;
 const IDLE_MS = 10_000;
 
 type Operations = Readonly<Record<"put" | "get" | "list", LoadJob["operation"]>>;
 
-const WORKS = [
+const WORKLOADS = [
   { name: "put", connections: 1 },
   { name: "put", connections: 64 },
   { name: "get", connections: 64 },
   { name: "list", connections: 16 },
 ] as const;
 
-/** Servers that keep keys, whatever one asks them by. */
+/** A key-value cluster under test, independent of its API. */
 interface Store {
   readonly at: number;
   readonly used: () => number;
-  /** Where the leader is. */
+  /** Returns the leader's address. */
   readonly leader: () => Promise<string>;
   readonly operations: Operations;
-  /** `undefined` where watchers cannot share a stream. */
-  readonly news: (onOneStream: boolean) => Promise<News | undefined>;
-  /** A worker's way to take the lock, which gives what gives it back. */
+  /** Returns the watch scenario, or `undefined` if watchers cannot share a stream. */
+  readonly news: (onOneStream: boolean) => Promise<WatchScenario | undefined>;
+  /** Returns a function that acquires the lock and resolves with a release function. */
   readonly locker: () => Promise<() => Promise<() => Promise<void>>>;
 }
 
 /**
- * What etcd does as well, at the leaders of three servers each: puts, reads, lists, watchers of a
- * key and a lock.
+ * Benchmarks the operations that etcd also supports, on three servers: put, get, list, watch and
+ * lock.
  */
-export async function benchKeys(bench: Bench): Promise<void> {
+export async function benchKeys(bench: BenchContext): Promise<void> {
   await withClusters(bench, { servers: 3 }, async (standings) => {
     await using etcd = bench.etcd === undefined ? undefined : await Etcd.form(bench.etcd);
-    await noteIdle(bench, standings, etcd);
+    await measureIdle(bench, standings, etcd);
     const stores = await Promise.all([
-      ...standings.map(storeOf),
+      ...standings.map(createStore),
       ...(etcd === undefined ? [] : [etcdStore(etcd)]),
     ]);
     const note = (store: Store, name: string, unit: string, value: number): void =>
       bench.figures.add(store.at, name, unit, unit === "a second" ? "more" : "less", value);
-    for (const { name, connections } of WORKS) {
+    for (const { name, connections } of WORKLOADS) {
       await alternate(bench.rounds + 1, stores, async (store, round) => {
         const host = await store.leader();
         const before = store.used();
@@ -84,7 +95,7 @@ export async function benchKeys(bench: Bench): Promise<void> {
       await alternate(2 * bench.rounds + 1, stores, async (store, round) => {
         const news = await store.news(onOneStream);
         if (news === undefined) return;
-        const { lastMs, cost } = await spread(news);
+        const { lastMs, cost } = await measureFanOut(news);
         if (round === 0) return;
         const label = `${WATCHERS} watchers of a key${onOneStream ? " on one stream" : ""}`;
         note(store, `${label}, to the last`, "ms", lastMs);
@@ -93,7 +104,7 @@ export async function benchKeys(bench: Bench): Promise<void> {
     }
     await alternate(bench.rounds + 1, stores, async (store, round) => {
       const before = store.used();
-      const waits = await takeTurns(WORKERS, store.locker, bench.seconds);
+      const waits = await measureLockWaits(WORKERS, store.locker, bench.seconds);
       if (round === 0) return;
       note(
         store,
@@ -117,9 +128,9 @@ export async function benchKeys(bench: Bench): Promise<void> {
   });
 }
 
-async function noteIdle(
-  { figures }: Bench,
-  standings: readonly Standing[],
+async function measureIdle(
+  { figures }: BenchContext,
+  standings: readonly RunningContestant[],
   etcd: Etcd | undefined,
 ): Promise<void> {
   const clusters = standings.map(({ at, cluster: { servers } }) => ({
@@ -128,8 +139,8 @@ async function noteIdle(
     memory: () => servers.reduce((sum, { process }) => sum + process.memory(), 0),
   }));
   if (etcd !== undefined)
-    clusters.push({ at: ETCD, used: () => etcd.used(), memory: () => etcd.memory() });
-  await sleep(TIDY_MS);
+    clusters.push({ at: ETCD_COLUMN, used: () => etcd.used(), memory: () => etcd.memory() });
+  await sleep(SETTLE_MS);
   const before = clusters.map((cluster) => ({ ...cluster, usedMs: cluster.used() }));
   await sleep(IDLE_MS);
   for (const { at, used, usedMs, memory } of before) {
@@ -144,7 +155,7 @@ async function noteIdle(
   }
 }
 
-async function storeOf({ at, cluster, program }: Standing): Promise<Store> {
+async function createStore({ at, cluster, program }: RunningContestant): Promise<Store> {
   const server = await cluster.leader();
   await fill(server, "list", { keys: LISTED, valueBytes: VALUE_BYTES });
   await fill(server, "load", { keys: KEYS, valueBytes: VALUE_BYTES });
@@ -163,8 +174,13 @@ async function storeOf({ at, cluster, program }: Standing): Promise<Store> {
         watchers: WATCHERS,
         watch: (onAnswer) =>
           onOneStream
-            ? streamed(server, WATCHERS, `kv/watched?index=${index}`, onAnswer)
-            : waiters(server, WATCHERS, `/v1/kv/watched?index=${index}&wait=10m`, onAnswer),
+            ? openWatchStream(server, WATCHERS, `kv/watched?index=${index}`, onAnswer)
+            : openBlockingQueries(
+                server,
+                WATCHERS,
+                `/v1/kv/watched?index=${index}&wait=10m`,
+                onAnswer,
+              ),
         change: () => api.put("watched", String(performance.now())),
         used,
       };
@@ -187,7 +203,7 @@ async function etcdStore(etcd: Etcd): Promise<Store> {
   for (const name of names) await etcdPut(api, name, "0");
   const used = (): number => etcd.used();
   return {
-    at: ETCD,
+    at: ETCD_COLUMN,
     used,
     leader: () => etcd.leader(),
     operations: {

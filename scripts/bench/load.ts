@@ -1,26 +1,25 @@
-// The load generator, in a process of its own: gets jobs from its parent, one at a time, and sends
-// back what was measured.
+// Load generator process. Runs jobs from its parent one at a time and returns the results.
 import { keyName } from "./fill.ts";
 import { RawConnection, requestBytes } from "./raw-connection.ts";
 
-/** Asks one server in a loop on each of some connections. */
+/** Sends requests to one server in a loop over several connections. */
 export interface LoadJob {
   readonly host: string;
   /**
-   * `path`: the same read every time; `requests`: whatever they are, as base64, shared out among
-   * the connections.
+   * `path` repeats one read. `requests` holds raw base64 requests that are distributed across the
+   * connections.
    */
   readonly operation:
     | "put"
     | "get"
     | { readonly path: string }
     | { readonly requests: readonly string[] };
-  /** What goes behind the key: `stale`, `consistent` or nothing. */
+  /** Query string: `stale`, `consistent` or empty. */
   readonly query: string;
   readonly connections: number;
   readonly seconds: number;
   readonly valueBytes: number;
-  /** Keys go from 0 to this, in turn. */
+  /** Number of distinct keys to cycle through. */
   readonly keys: number;
 }
 
@@ -32,7 +31,7 @@ export interface LoadResult {
   readonly errors: number;
 }
 
-/** Requests that are made beforehand for each connection and then sent in turn. */
+/** Number of prebuilt requests that each connection cycles through. */
 const PREPARED = 64;
 
 async function run(job: LoadJob): Promise<LoadResult> {
@@ -109,7 +108,7 @@ function requestFor(job: LoadJob, key: number): Buffer {
     return Buffer.from(job.operation.requests[key % job.operation.requests.length] ?? "", "base64");
   }
   const path = `/v1/kv/${keyName("load", key)}${job.query === "" ? "" : `?${job.query}`}`;
-  // A different value each time: a write that changes nothing is not a write.
+  // Vary the value, because a write that changes nothing is a no-op.
   return job.operation === "get"
     ? requestBytes("GET", path)
     : requestBytes("PUT", path, randomValue(job.valueBytes));

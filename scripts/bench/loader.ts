@@ -2,7 +2,7 @@ import { type ChildProcess, fork } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import type { LoadJob, LoadResult } from "./load.ts";
 
-/** The parent's end of the load generator. */
+/** Controls the load generator process. */
 export class Loader implements Disposable {
   readonly #child: ChildProcess = fork(fileURLToPath(new URL("./load.ts", import.meta.url)), [], {
     execArgv: ["--import", "tsx"],

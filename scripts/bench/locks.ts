@@ -1,20 +1,20 @@
 import type { Api } from "../../test/support/api.ts";
-import { alternate, type Bench, withClusters } from "./contestants.ts";
+import { alternate, type BenchContext, withClusters } from "./contestants.ts";
 import { processorMs } from "./costs.ts";
 
 const WORKERS = 8;
 const KEY = "/v1/kv/bench/lock";
 
 /**
- * Workers that take turns at one lock, as Consul's own client does it: try, and when somebody has
- * it, wait for a change of the key and try again.
+ * Benchmarks lock contention. Like Consul's client, each worker tries to acquire, waits for the key
+ * to change, and retries.
  */
-export async function benchLocks(bench: Bench): Promise<void> {
+export async function benchLocks(bench: BenchContext): Promise<void> {
   await withClusters(bench, { servers: 3 }, async (standings) => {
     await alternate(bench.rounds + 1, standings, async (standing, round) => {
       const { api } = await standing.leader();
       const before = processorMs(standing.cluster.servers);
-      const waits = await takeTurns(WORKERS, () => locker(api), bench.seconds);
+      const waits = await measureLockWaits(WORKERS, () => locker(api), bench.seconds);
       const used = processorMs(standing.cluster.servers) - before;
       if (round === 0) return; // to warm up
       const label = `one lock, ${WORKERS} workers`;
@@ -50,14 +50,14 @@ export async function benchLocks(bench: Bench): Promise<void> {
   });
 }
 
-/** Takes a lock, and gives what gives it back. */
+/** Acquires a lock and resolves with a release function. */
 type Lock = () => Promise<() => Promise<void>>;
 
 /**
- * So many workers take the lock and give it back until the time is over. Gives how long each lock
- * was waited for, the shortest first.
+ * Runs workers that repeatedly acquire and release the lock. Returns the wait times in ascending
+ * order.
  */
-export async function takeTurns(
+export async function measureLockWaits(
   workers: number,
   worker: () => Promise<Lock>,
   seconds: number,
@@ -76,22 +76,22 @@ export async function takeTurns(
   return (await Promise.all(Array.from({ length: workers }, work))).flat().sort((a, b) => a - b);
 }
 
-/** A worker with a session of its own. */
+/** Creates a lock function backed by a new session. */
 export async function locker(api: Api): Promise<Lock> {
   const { ID: session } = (await api.json("PUT", "/v1/session/create", {
     body: '{"LockDelay": "0s", "TTL": "60s"}',
   })) as { readonly ID: string };
   return async () => {
     while ((await api.json("PUT", `${KEY}?acquire=${session}`, { body: session })) !== true)
-      await released(api);
+      await waitForRelease(api);
     return async () => {
       await api.json("PUT", `${KEY}?release=${session}`, { body: session });
     };
   };
 }
 
-/** Resolves when nobody has the lock. */
-async function released(api: Api): Promise<void> {
+/** Waits until the lock is free. */
+async function waitForRelease(api: Api): Promise<void> {
   for (let index = ""; ; ) {
     const { headers, body } = await api.request("GET", `${KEY}?wait=10s&index=${index}`, {
       timeoutMs: 20_000,

@@ -6,15 +6,15 @@ import { Cluster } from "../../test/support/cluster.ts";
 import { PROGRAM } from "../../test/support/programs.ts";
 import type { ServerProcess } from "../../test/support/server-process.ts";
 import { until } from "../../test/support/until.ts";
-import type { Bench } from "./contestants.ts";
+import type { BenchContext } from "./contestants.ts";
 
 const PORT = 8080;
 const CLIENTS = 8;
 const REPLICAS = 3;
-/** Each answer takes as long, so that some are always on their way. */
+/** Test server that delays each response, so that some requests are always in flight. */
 const SERVER = `require("node:http").createServer((q, a) => setTimeout(() => a.end("x"), 20)).listen(process.env.PORT)`;
 
-/** What is measured is not how fast the cluster is on a busy machine. */
+/** Uses relaxed Raft timing so that a busy machine does not affect the result. */
 const CONFIG = {
   enable_process_tasks: true,
   engine: "none",
@@ -29,15 +29,15 @@ interface Task {
 }
 
 /**
- * Clients ask a service through its published port, a connection for each request, at nodes that
- * stay. Counts the requests that fail while the service is changed, and while tasks and a node die.
- * Nobody else has the same on a kernel without IPVS, so ours is measured alone.
+ * Counts failed requests to a published port during service changes and task and node failures.
+ * Clients open one connection per request to the surviving nodes. Only Kvorum is measured, because
+ * no peer supports this without IPVS.
  */
-export async function benchLostRequests({ figures }: Bench): Promise<void> {
+export async function benchLostRequests({ figures }: BenchContext): Promise<void> {
   await using cluster = await Cluster.form({ servers: 3, config: CONFIG });
   const leader = await cluster.leader();
   const [other, dying] = cluster.servers.filter((server) => server !== leader);
-  if (other === undefined || dying === undefined) throw new Error("Three servers were asked for");
+  if (other === undefined || dying === undefined) throw new Error("Expected three servers");
   const run = (...argv: readonly string[]): Promise<void> => kvorum(leader.address, argv);
   const settled = (): Promise<unknown> =>
     until(`${REPLICAS} tasks run`, async () => (await running(leader.api)).length === REPLICAS);
@@ -69,19 +69,19 @@ export async function benchLostRequests({ figures }: Bench): Promise<void> {
     SERVER,
   );
   await until("the port is open", async () =>
-    (await Promise.all([leader, other].map(({ address }) => asks(address)))).every(Boolean),
+    (await Promise.all([leader, other].map(({ address }) => tryRequest(address)))).every(Boolean),
   );
   const drain = async (): Promise<void> => {
     await run("node", "update", "--availability", "drain", dying.name);
     await settled();
     await run("node", "update", "--availability", "active", dying.name);
-    await run("service", "update", "--force", "web"); // some run there again
+    await run("service", "update", "--force", "web"); // Move some tasks back to the node.
   };
   const killTask = async (): Promise<void> => {
     const [first] = await running(leader.api);
     kill(first === undefined ? [] : [first]);
     await until(
-      "it is missed",
+      "the killed task is no longer reported as running",
       async () => !(await running(leader.api)).some(({ ID }) => ID === first?.ID),
     );
   };
@@ -104,12 +104,12 @@ export async function benchLostRequests({ figures }: Bench): Promise<void> {
     figures.add(0, `requests during ${name}`, "in all", "more", done);
     figures.add(0, `requests lost by ${name}`, "in all", "less", failed);
   }
-  // processes would outlive their agents
+  // Remove the service, or its processes would outlive the agents.
   await run("service", "rm", "web");
   await until("no task runs", async () => (await running(leader.api)).length === 0);
 }
 
-/** With all that runs there, as when the power fails. */
+/** Kills a node and all its tasks, simulating a power failure. */
 async function killNode(api: Api, node: ServerProcess): Promise<void> {
   const nodes = (await api.json("GET", "/v1/engine/nodes")) as readonly {
     readonly ID: string;
@@ -144,43 +144,45 @@ async function kvorum(address: string, argv: readonly string[]): Promise<void> {
     env: { ...process.env, KVORUM_HTTP_ADDR: `${address}:8500` },
     stdio: ["ignore", "ignore", "pipe"],
   });
-  let said = "";
+  let stderr = "";
   child.stderr.on("data", (text: Buffer) => {
-    said += text.toString();
+    stderr += text.toString();
   });
   const [code] = (await once(child, "close")) as [number | null];
-  if (code !== 0) throw new Error(`kvorum ${argv.join(" ")}: ${said}`);
+  if (code !== 0) throw new Error(`kvorum ${argv.join(" ")}: ${stderr}`);
 }
 
-/** Clients that ask one request after the other, at each node in turn. */
+/** Clients that send sequential requests, distributed across the nodes. */
 class Load {
-  #ends = false;
+  #stopped = false;
   #done = 0;
   #failed = 0;
   readonly #clients: Promise<unknown>;
 
   constructor(addresses: readonly string[]) {
     this.#clients = Promise.all(
-      Array.from({ length: CLIENTS }, (_, at) => this.#ask(addresses[at % addresses.length] ?? "")),
+      Array.from({ length: CLIENTS }, (_, at) =>
+        this.#runClient(addresses[at % addresses.length] ?? ""),
+      ),
     );
   }
 
   async end(): Promise<{ readonly done: number; readonly failed: number }> {
-    this.#ends = true;
+    this.#stopped = true;
     await this.#clients;
     return { done: this.#done, failed: this.#failed };
   }
 
-  async #ask(address: string): Promise<void> {
-    while (!this.#ends) {
+  async #runClient(address: string): Promise<void> {
+    while (!this.#stopped) {
       this.#done += 1;
-      if (!(await asks(address))) this.#failed += 1;
+      if (!(await tryRequest(address))) this.#failed += 1;
     }
   }
 }
 
-/** Whether it is answered, over a connection of its own. */
-function asks(host: string): Promise<boolean> {
+/** Sends a request on a new connection and returns whether it completed. */
+function tryRequest(host: string): Promise<boolean> {
   return new Promise((resolve) => {
     get({ host, port: PORT, agent: false, timeout: 30_000 }, (answer) =>
       answer.resume().on("close", () => resolve(answer.complete)),

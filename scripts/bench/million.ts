@@ -1,21 +1,21 @@
 import type { ServerProcess } from "../../test/support/server-process.ts";
 import { sleep, until } from "../../test/support/until.ts";
-import { type Bench, type Standing, withClusters } from "./contestants.ts";
+import { type BenchContext, type RunningContestant, withClusters } from "./contestants.ts";
 import { fill, keyName } from "./fill.ts";
 
 const VALUE_BYTES = 100;
 
 /**
- * One server with a million keys of 100 bytes: memory, snapshot, the longest time it did not answer
- * meanwhile, restart.
+ * Benchmarks one server with a million 100-byte keys: memory, snapshot time, longest stall and
+ * restart time.
  */
-export async function benchMillion(bench: Bench): Promise<void> {
+export async function benchMillion(bench: BenchContext): Promise<void> {
   await withClusters(bench, { servers: 1 }, async (standings) => {
     for (const standing of standings) await million(bench, standing);
   });
 }
 
-async function million(bench: Bench, standing: Standing): Promise<void> {
+async function million(bench: BenchContext, standing: RunningContestant): Promise<void> {
   const add = (name: string, unit: string, value: number): void =>
     bench.figures.add(
       standing.at,
@@ -32,12 +32,12 @@ async function million(bench: Bench, standing: Standing): Promise<void> {
   );
   await sleep(3_000);
   add("memory", "MB", server.process.memory() / 1e6);
-  const calm = await longestGap(server, sleep(3_000));
-  const before = await intervalBegins(server);
+  const calm = await measureMaxReadLatency(server, sleep(3_000));
+  const before = await waitForNextInterval(server);
   const begun = performance.now();
   const lag = longestLag(server, before);
   const saved = server.api.request("GET", "/v1/snapshot", { timeoutMs: 300_000 });
-  const stalled = await longestGap(server, saved);
+  const stalled = await measureMaxReadLatency(server, saved);
   const answer = await saved;
   if (answer.status !== 200)
     throw new Error(`Snapshot: ${answer.status} ${answer.body.toString()}`);
@@ -66,11 +66,11 @@ async function million(bench: Bench, standing: Standing): Promise<void> {
   add("killed, started, last key read", "s", (performance.now() - startedAt) / 1000);
 }
 
-/**
- * Reads one key every millisecond or so until `done`, and gives the longest time that one of these
- * reads took.
- */
-export async function longestGap(server: ServerProcess, done: Promise<unknown>): Promise<number> {
+/** Reads a key about every millisecond until `done` settles, and returns the highest latency. */
+export async function measureMaxReadLatency(
+  server: ServerProcess,
+  done: Promise<unknown>,
+): Promise<number> {
   let finished = false;
   const settle = (): void => {
     finished = true;
@@ -87,27 +87,27 @@ export async function longestGap(server: ServerProcess, done: Promise<unknown>):
 }
 
 interface Report {
-  /** When the interval began that is shown: the last one that is over. */
+  /** Start time of the last complete metrics interval. */
   readonly Timestamp: string;
   readonly Samples: readonly { readonly Name: string; readonly Max?: number }[];
 }
 
-async function reportOf(server: ServerProcess): Promise<Report> {
+async function fetchMetrics(server: ServerProcess): Promise<Report> {
   return JSON.parse(
     (await server.api.request("GET", "/v1/agent/metrics", { timeoutMs: 60_000 })).body.toString(),
   ) as Report;
 }
 
 /**
- * Resolves when one of the intervals of ten seconds by which a server counts has just begun, with
- * the timestamp of the one before it.
+ * Waits for the next 10-second metrics interval to start, and returns the previous interval's
+ * timestamp.
  */
-async function intervalBegins(server: ServerProcess): Promise<string> {
-  const { Timestamp: first } = await reportOf(server);
+async function waitForNextInterval(server: ServerProcess): Promise<string> {
+  const { Timestamp: first } = await fetchMetrics(server);
   return until(
     "the next interval of the metrics",
     async () => {
-      const { Timestamp: shown } = await reportOf(server);
+      const { Timestamp: shown } = await fetchMetrics(server);
       return shown === first ? undefined : shown;
     },
     30_000,
@@ -116,15 +116,14 @@ async function intervalBegins(server: ServerProcess): Promise<string> {
 }
 
 /**
- * What the server itself says of its event loop in the two intervals that follow the one that began
- * at `before`; `undefined` where it says nothing of it. What happened earlier, such as the writing
- * of the keys, does not count.
+ * Returns the maximum event-loop lag that the server reports for the two intervals after `before`,
+ * or `undefined` if it has no such metric. Earlier activity, such as writing the keys, is excluded.
  */
 async function longestLag(server: ServerProcess, before: string): Promise<number | undefined> {
   let longest: number | undefined;
   for (let second = 0; second < 21; second++) {
     await sleep(1_000);
-    const { Timestamp: shown, Samples: samples } = await reportOf(server);
+    const { Timestamp: shown, Samples: samples } = await fetchMetrics(server);
     const max =
       shown === before
         ? undefined

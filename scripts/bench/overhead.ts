@@ -1,11 +1,11 @@
 import type { ServerProcess } from "../../test/support/server-process.ts";
-import { alternate, type Bench } from "./contestants.ts";
+import { alternate, type BenchContext } from "./contestants.ts";
 import { median } from "./figures.ts";
 import type { LoadJob } from "./load.ts";
 
-/** Short enough that neighbouring turns meet the same load from the rest of the machine. */
+/** Short enough that adjacent runs see the same background load. */
 const TURN_SECONDS = 0.2;
-/** Counted in processor time, so that the compiler is done however busy the machine is. */
+/** Warm-up in CPU time, so that JIT compilation finishes even on a busy machine. */
 const WARM_UP_MS = 2_500;
 
 export interface Variant {
@@ -15,12 +15,12 @@ export interface Variant {
 }
 
 /**
- * Measures one round of what a feature costs: the variants take many short turns, and each turn is
- * compared with the first variant's turn beside it. Two processes with equal settings differ by a
- * few percent for as long as they live, so each round should have new servers.
+ * Measures the overhead of a feature for one round. The variants alternate in short runs, each
+ * compared with the adjacent run of the first variant. Use new servers for each round: identical
+ * processes differ by a few percent throughout their lifetime.
  */
 export async function measureOverhead(
-  { seconds, loader, figures }: Bench,
+  { seconds, loader, figures }: BenchContext,
   label: string,
   variants: readonly Variant[],
 ): Promise<void> {

@@ -1,17 +1,17 @@
 import { FakeSwarm } from "../../test/unit/orchestrator/support/fake-swarm.ts";
-import type { Bench } from "./contestants.ts";
-import { REPLICAS, serviceOf, TASKS_PER_NODE } from "./crowd/services.ts";
+import type { BenchContext } from "./contestants.ts";
+import { buildBenchService, REPLICAS, TASKS_PER_NODE } from "./crowd/services.ts";
 
-/** By the clock of the planners. */
+/** Simulated time per step. */
 const STEP_MS = 50;
-/** Turns of the event loop that a step of the planners takes at most. */
-const TURNS = 20;
+/** Maximum event-loop ticks that one planner step needs. */
+const MAX_TICKS = 20;
 
 /**
- * The planners with one store in memory, no agents and no servers: how many tasks get a node in a
- * second of processor time, at full size.
+ * Measures tasks placed per CPU second at full scale, using only the planners and an in-memory
+ * store.
  */
-export async function benchPlanning({ figures, nodes }: Bench): Promise<void> {
+export async function benchPlanning({ figures, nodes }: BenchContext): Promise<void> {
   await using swarm = new FakeSwarm();
   swarm.addCluster();
   for (let at = 0; at < nodes; at++) swarm.addNode(`n${at}`);
@@ -21,8 +21,11 @@ export async function benchPlanning({ figures, nodes }: Bench): Promise<void> {
   const tasks = Math.round(nodes * TASKS_PER_NODE);
   const placedMs = await processorMs(async () => {
     for (let at = 0; at * REPLICAS < tasks; at++)
-      swarm.addService(`service${at}`, serviceOf(at, Math.min(REPLICAS, tasks - at * REPLICAS)));
-    await settled(swarm, () => placedOn(swarm, () => true) === tasks);
+      swarm.addService(
+        `service${at}`,
+        buildBenchService(at, Math.min(REPLICAS, tasks - at * REPLICAS)),
+      );
+    await settled(swarm, () => countPlacedTasks(swarm, () => true) === tasks);
   });
   figures.add(
     0,
@@ -34,7 +37,7 @@ export async function benchPlanning({ figures, nodes }: Bench): Promise<void> {
   const lost = new Set(Array.from({ length: Math.round(nodes / 10) }, (_, at) => `n${at * 10}`));
   const replacedMs = await processorMs(async () => {
     for (const node of lost) swarm.setMemberStatus(node, "failed");
-    await settled(swarm, () => placedOn(swarm, (node) => !lost.has(node)) === tasks);
+    await settled(swarm, () => countPlacedTasks(swarm, (node) => !lost.has(node)) === tasks);
   });
   figures.add(
     0,
@@ -45,8 +48,8 @@ export async function benchPlanning({ figures, nodes }: Bench): Promise<void> {
   );
 }
 
-/** Tasks that are to run on some of the nodes. */
-function placedOn(swarm: FakeSwarm, counts: (node: string) => boolean): number {
+/** Counts the tasks with desired state `running` on the matching nodes. */
+function countPlacedTasks(swarm: FakeSwarm, counts: (node: string) => boolean): number {
   let placed = 0;
   for (const [, { desiredState, nodeId }] of swarm.view.tasks.entries())
     if (desiredState === "running" && nodeId !== "" && counts(nodeId)) placed += 1;
@@ -56,7 +59,8 @@ function placedOn(swarm: FakeSwarm, counts: (node: string) => boolean): number {
 async function settled(swarm: FakeSwarm, condition: () => boolean): Promise<void> {
   while (!condition()) {
     swarm.clock.advanceTo(swarm.clock.wall() + STEP_MS);
-    for (let turn = 0; turn < TURNS; turn++) await new Promise((resolve) => setImmediate(resolve));
+    for (let turn = 0; turn < MAX_TICKS; turn++)
+      await new Promise((resolve) => setImmediate(resolve));
   }
 }
 

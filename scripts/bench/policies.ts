@@ -3,7 +3,7 @@ import { Cluster } from "../../test/support/cluster.ts";
 import { PROGRAM } from "../../test/support/programs.ts";
 import type { ServerProcess } from "../../test/support/server-process.ts";
 import { until } from "../../test/support/until.ts";
-import type { Bench } from "./contestants.ts";
+import type { BenchContext } from "./contestants.ts";
 import { fill, keyName } from "./fill.ts";
 import { measureOverhead, type Variant } from "./overhead.ts";
 
@@ -12,11 +12,10 @@ const KEYS = { keys: 4_096, valueBytes: 100 };
 const CONFIG = { log_level: "err", limits: { http_max_conns_per_client: 1000 } };
 
 /**
- * What access control costs the read of a key: a lone server without it, and one that is asked with
- * a token of 1,000 policies. Both get the same requests. The second is also asked with a token of
- * one policy, which tells the cost of the number of policies apart.
+ * Measures the ACL overhead of a key read by comparing a server without ACLs to one queried with a
+ * token of 1,000 policies. A single-policy token isolates the effect of the policy count.
  */
-export async function benchPolicies(bench: Bench): Promise<void> {
+export async function benchPolicies(bench: BenchContext): Promise<void> {
   const program = bench.contestants[0]?.program ?? PROGRAM;
   const master = randomUUID();
   const acl = { enabled: true, default_policy: "deny", tokens: { master, default: master } };
@@ -25,13 +24,12 @@ export async function benchPolicies(bench: Bench): Promise<void> {
     await using guarded = await Cluster.form({ servers: 1, program, config: { ...CONFIG, acl } });
     for (const cluster of [open, guarded]) await fill(await cluster.leader(), "load", KEYS);
     const job = readsWith(await createToken(await guarded.leader()));
-    // Both start anew: otherwise one's code is compiled for the requests that wrote the policies
-    // too.
+    // Restart both, so that JIT state from creating the policies does not skew the comparison.
     for (const { servers } of [open, guarded]) {
       for (const server of servers) {
         await server.stop();
         server.start();
-        await until("it has its keys", () => server.api.get(keyName("load", 0)));
+        await until("the server has restored its keys", () => server.api.get(keyName("load", 0)));
       }
     }
     await measureOverhead(bench, "get", [
@@ -46,7 +44,10 @@ export async function benchPolicies(bench: Bench): Promise<void> {
   }
 }
 
-/** Each policy has a prefix of its own; the first one covers the keys that are read. */
+/**
+ * Creates a token whose policies each cover a different prefix. The first covers the benchmark
+ * keys.
+ */
 async function createToken({ api }: ServerProcess): Promise<string> {
   const Policies = Array.from({ length: POLICIES }, (_, at) => ({ Name: `team-${at}` }));
   for (const [at, { Name }] of Policies.entries()) {

@@ -1,4 +1,4 @@
-import { alternate, type Bench, withClusters } from "./contestants.ts";
+import { alternate, type BenchContext, withClusters } from "./contestants.ts";
 import { fill } from "./fill.ts";
 
 const OPERATIONS = [
@@ -11,16 +11,13 @@ const CONNECTIONS = [1, 16, 64, 256] as const;
 const KEYS = 10_000;
 const VALUE_BYTES = 100;
 
-/**
- * KV writes and reads at the leader of three servers: rate, middle and 99th percentile of the time
- * an answer takes.
- */
-export async function benchRates(bench: Bench): Promise<void> {
+/** Measures KV throughput and p50 and p99 latency on the leader of three servers. */
+export async function benchRates(bench: BenchContext): Promise<void> {
   await withClusters(bench, { servers: 3 }, async (standings) => {
     for (const standing of standings) {
       const leader = await standing.leader();
       const { address } = leader;
-      // Every key that will be read is there, and both sides have warmed up.
+      // Create all keys and warm up both programs.
       await fill(leader, "load", { keys: KEYS, valueBytes: VALUE_BYTES });
       await bench.loader.run({
         host: address,

@@ -1,24 +1,24 @@
 import { sleep } from "../../test/support/until.ts";
-import type { Bench } from "./contestants.ts";
-import { REPLICAS, serviceOf, TASKS_PER_NODE } from "./crowd/services.ts";
-import { type ServiceJson, type Spent, SwarmRun } from "./crowd/swarm-run.ts";
+import type { BenchContext } from "./contestants.ts";
+import { buildBenchService, REPLICAS, TASKS_PER_NODE } from "./crowd/services.ts";
+import { type MeasuredCost, type ServiceJson, SwarmRun } from "./crowd/swarm-run.ts";
 import { median } from "./figures.ts";
 
-/** So many services have a published port. */
+/** Number of services with a published port. */
 const PUBLISHED = 10;
 const FIRST_PORT = 20_000;
 const IDLE_MS = 60_000;
-const LOOKS = 9;
+const SAMPLES = 9;
 const PROBE_MS = 20;
 const PARALLELISM = 50;
-/** Requests for services at a time. */
+/** Number of concurrent service creation requests. */
 const CLIENTS = 8;
 
 /**
- * Three servers, thousands of agents that speak the real protocol and only pretend to have
- * containers, forty tasks for each. Nobody else has the same, so ours is measured alone, and once.
+ * Benchmarks scheduling with three servers and thousands of simulated agents, at 40 tasks per
+ * agent. Runs once, for Kvorum only.
  */
-export async function benchScheduling({ figures, nodes }: Bench): Promise<void> {
+export async function benchScheduling({ figures, nodes }: BenchContext): Promise<void> {
   await using run = await SwarmRun.start();
   const tasks = Math.round(nodes * TASKS_PER_NODE);
   const note = (name: string, unit: string, value: number): void => {
@@ -27,7 +27,7 @@ export async function benchScheduling({ figures, nodes }: Bench): Promise<void> 
     run.log(line);
     figures.add(0, name, unit, unit === "a second" ? "more" : "less", value);
   };
-  const noteStep = (name: string, { seconds, processorMs }: Spent, each: number): void => {
+  const noteStep = (name: string, { seconds, processorMs }: MeasuredCost, each: number): void => {
     note(name, "s", seconds);
     note(`processor of the servers for each`, "ms", processorMs / each);
   };
@@ -42,7 +42,7 @@ export async function benchScheduling({ figures, nodes }: Bench): Promise<void> 
       "a second",
       Math.ceil(tasks / REPLICAS) / ((performance.now() - begun) / 1000),
     );
-    await run.allRun();
+    await run.waitForAllTasks();
   });
   note(`${tasks} tasks placed and started`, "a second", tasks / placed.seconds);
   note("processor of the servers for a task, until it runs", "ms", placed.processorMs / tasks);
@@ -51,9 +51,9 @@ export async function benchScheduling({ figures, nodes }: Bench): Promise<void> 
     "ms",
     ((await run.command({ kind: "count" })).processorMs - agentsMs) / tasks,
   );
-  await noteLooks(run, note);
+  await measureListLatency(run, note);
   note("memory of the largest server", "MB", run.memory() / 2 ** 20);
-  await noteWholeList(run, note);
+  await measureFullTaskList(run, note);
   note(
     "three servers while nothing happens",
     "% of a core",
@@ -65,7 +65,7 @@ export async function benchScheduling({ figures, nodes }: Bench): Promise<void> 
   note(
     `${lost} nodes killed until all their tasks run elsewhere`,
     "s",
-    (await run.measure(() => lose(run, lost))).seconds,
+    (await run.measure(() => killNodes(run, lost))).seconds,
   );
   note(
     `${REPLICAS} tasks updated, ${PARALLELISM} at a time`,
@@ -102,15 +102,15 @@ async function create(run: SwarmRun, tasks: number): Promise<void> {
 async function createOne(run: SwarmRun, at: number, replicas: number): Promise<void> {
   const EndpointSpec =
     at < PUBLISHED ? { Ports: [{ TargetPort: 80, PublishedPort: FIRST_PORT + at }] } : {};
-  await run.ask("POST", "services/create", {
+  await run.request("POST", "services/create", {
     Name: `service${at}`,
-    ...serviceOf(at, replicas),
+    ...buildBenchService(at, replicas),
     EndpointSpec,
   });
 }
 
-/** How long the lists take that people look at. */
-async function noteLooks(
+/** Measures the latency of common list commands. */
+async function measureListLatency(
   run: SwarmRun,
   note: (name: string, unit: string, value: number) => void,
 ): Promise<void> {
@@ -121,14 +121,14 @@ async function noteLooks(
     ["node ls", "nodes"],
   ] as const) {
     const times: number[] = [];
-    for (let look = 0; look < LOOKS; look++)
+    for (let look = 0; look < SAMPLES; look++)
       times.push((await run.measure(() => run.get(path))).seconds * 1000);
     note(name, "ms", median(times));
   }
 }
 
-/** How long the list of all tasks takes, and how long another request waits meanwhile. */
-async function noteWholeList(
+/** Measures the time to list all tasks and the latency of concurrent requests. */
+async function measureFullTaskList(
   run: SwarmRun,
   note: (name: string, unit: string, value: number) => void,
 ): Promise<void> {
@@ -145,11 +145,11 @@ async function noteWholeList(
   note("longest wait of another request meanwhile", "ms", longest * 1000);
 }
 
-async function lose(run: SwarmRun, lost: number): Promise<void> {
+async function killNodes(run: SwarmRun, lost: number): Promise<void> {
   const { running } = await run.command({ kind: "count" });
   await run.command({ kind: "kill", agents: lost });
-  // To the servers, tasks of lost nodes still run until others do: so the agents are asked.
-  await run.agentsRun((tasks) => tasks >= running);
+  // Poll the agents: the servers report tasks on lost nodes as running until they are replaced.
+  await run.waitForAgentTasks((tasks) => tasks >= running);
 }
 
 async function updateOne(run: SwarmRun): Promise<void> {
@@ -157,10 +157,10 @@ async function updateOne(run: SwarmRun): Promise<void> {
     (await run.get("services/service1")) as ServiceJson;
   const { Spec, Version } = await read();
   const TaskTemplate = {
-    ...serviceOf(1, REPLICAS).TaskTemplate,
+    ...buildBenchService(1, REPLICAS).TaskTemplate,
     ContainerSpec: { Image: "app:2" },
   };
-  await run.ask("POST", `services/service1/update?version=${Version.Index}`, {
+  await run.request("POST", `services/service1/update?version=${Version.Index}`, {
     ...Spec,
     TaskTemplate,
     UpdateConfig: { Parallelism: PARALLELISM },
@@ -173,12 +173,12 @@ async function updateOne(run: SwarmRun): Promise<void> {
 
 async function addGlobal(run: SwarmRun, nodes: number): Promise<void> {
   const { running } = await run.command({ kind: "count" });
-  await run.ask("POST", "services/create", {
+  await run.request("POST", "services/create", {
     Name: "global",
-    ...serviceOf(1, 0),
+    ...buildBenchService(1, 0),
     Mode: { Global: {} },
   });
-  await run.agentsRun((tasks) => tasks >= running + nodes);
+  await run.waitForAgentTasks((tasks) => tasks >= running + nodes);
 }
 
 async function scaleWithoutLeader(run: SwarmRun, tasks: number): Promise<void> {
@@ -191,12 +191,12 @@ async function scaleWithoutLeader(run: SwarmRun, tasks: number): Promise<void> {
     await run.scale(service, replicas);
     wanted += replicas;
   }
-  // To the servers, tasks of lost nodes still run.
-  await run.agentsRun((running) => running >= wanted);
+  // The servers still report tasks on lost nodes as running.
+  await run.waitForAgentTasks((running) => running >= wanted);
   restart();
 }
 
 async function removeAll(run: SwarmRun): Promise<void> {
-  for (const { ID } of await run.services()) await run.ask("DELETE", `services/${ID}`);
-  await run.agentsRun((running) => running === 0);
+  for (const { ID } of await run.services()) await run.request("DELETE", `services/${ID}`);
+  await run.waitForAgentTasks((running) => running === 0);
 }

@@ -7,13 +7,13 @@ import {
   removeDirectory,
 } from "../../test/support/processes.ts";
 import { sleep } from "../../test/support/until.ts";
-import { alternate, type Bench } from "./contestants.ts";
+import { alternate, type BenchContext } from "./contestants.ts";
 
 /**
- * A dev agent is started: how long until it answers over HTTP at all, what that costs, and how long
- * until it acknowledges a write.
+ * Measures a dev agent's startup: time and CPU until the first HTTP response, and time until the
+ * first write.
  */
-export async function benchStart(bench: Bench): Promise<void> {
+export async function benchStart(bench: BenchContext): Promise<void> {
   await alternate(Math.max(3, bench.rounds), bench.contestants, async ({ at, program }) => {
     const { answerMs, processorMs, writeMs } = await start(program);
     bench.figures.add(at, "dev agent started to first answer", "ms", "less", answerMs);

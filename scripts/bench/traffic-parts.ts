@@ -1,7 +1,7 @@
-// A process of the benchmark of published ports: `serve HOST` answers every request, and sends
-// without end at the next port; `agent HOST SERVER` and `kernel HOST SERVER` are nodes whose
-// published ports lead there by that path; `know HOST` is one that learns of 10,000 tasks, and
-// tells what that costs.
+// Helper process of the published-port benchmark. `serve HOST` responds to every request and
+// streams data on the next port. `agent HOST SERVER` and `kernel HOST SERVER` forward published
+// ports to it over that data path. `measureRoutingTable HOST` loads 10,000 tasks and reports the
+// cost.
 import { createServer } from "node:net";
 import { Traffic, type TrafficPath } from "../../src/agent/network/proxy/index.ts";
 import { createRealPlatform } from "../../src/lib/platform/index.ts";
@@ -14,15 +14,17 @@ const BULK_PORT = 8501;
 const SERVICES = 1_000;
 const TASKS = 10;
 const CHANGES = 500;
-const ANSWER = Buffer.from("HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n".padEnd(40 + 100, "x"));
-const PIECE = Buffer.alloc(256 * 1024, "x");
+const RESPONSE = Buffer.from(
+  "HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n".padEnd(40 + 100, "x"),
+);
+const CHUNK = Buffer.alloc(256 * 1024, "x");
 const [kind, host = "", server = ""] = process.argv.slice(2);
 
-/** What a node of 1,000 services and 10,000 tasks costs. */
-export interface Knowing {
+/** Cost of a routing table with 1,000 services and 10,000 tasks. */
+export interface RoutingTableCost {
   readonly openMs: number;
   readonly megabytes: number;
-  /** Processor time for one task that is elsewhere. */
+  /** CPU time per routing update. */
   readonly changeMs: number;
 }
 
@@ -33,24 +35,24 @@ else if (kind === "agent" || kind === "kernel")
     services: [serviceAt(PORT, [server]), serviceAt(BULK_PORT, [server])],
     removed: [],
   });
-else process.send?.(await know());
+else process.send?.(await measureRoutingTable());
 
 function serve(): void {
   createServer({ noDelay: true }, (socket) => {
     socket.on("error", () => undefined);
-    socket.on("data", () => socket.write(ANSWER));
+    socket.on("data", () => socket.write(RESPONSE));
   }).listen({ host, port: PORT, backlog: 4096 });
   createServer((socket) => {
     socket.on("error", () => undefined);
     const send = (): void => {
-      while (socket.write(PIECE));
+      while (socket.write(CHUNK));
     };
     socket.on("drain", send);
     send();
   }).listen({ host, port: BULK_PORT });
 }
 
-/** A node, and the leader that it follows. */
+/** Creates a node's traffic router and a fake leader that sends it updates. */
 function node(
   address: string,
   path: TrafficPath,
@@ -83,7 +85,7 @@ function node(
   traffic.follow({ nodeId: "n1", changes });
   return {
     opened: () => opened,
-    /** Resolves when the node has taken it in. */
+    /** Sends an update and waits until the node has applied it. */
     async tell(what) {
       await next;
       next = question();
@@ -108,7 +110,7 @@ function serviceAt(port: number, hosts: readonly string[]): TrafficService {
   return { id: `s${port}`, name: `s${port}`, labels: {}, ports, virtualIps: [], tasks };
 }
 
-async function know(): Promise<Knowing> {
+async function measureRoutingTable(): Promise<RoutingTableCost> {
   const { tell, opened } = node(host, "auto");
   const hosts = (first: number): readonly string[] =>
     Array.from({ length: TASKS }, (_, at) => `10.0.${first % 250}.${at + 1}`);

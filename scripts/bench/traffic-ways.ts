@@ -12,11 +12,11 @@ import {
 } from "../../test/support/processes.ts";
 import { until } from "../../test/support/until.ts";
 
-/** Where the load generator asks. */
+/** Port that the load generator connects to. */
 export const PORT = 8500;
 export const BULK_PORT = 8501;
 export const PARTS = fileURLToPath(new URL("./traffic-parts.ts", import.meta.url));
-/** As the agent runs. */
+/** Same Node options as the agent uses. */
 export const NODE_OPTIONS = [
   "--max-semi-space-size=4",
   "--no-parallel-scavenge",
@@ -26,14 +26,14 @@ export const NODE_OPTIONS = [
 const HAPROXY = "/usr/sbin/haproxy";
 const HOSTS = 5;
 
-/** One way from the client to the web server. */
-export interface Way {
+/** A network path from the client to the web server. */
+export interface BenchPath {
   readonly name: string;
   readonly host: string;
-  /** The process that relays, if any. */
+  /** The proxy process, if any. */
   readonly between?: RunningProgram;
-  /** The way that this one should be as quick as. */
-  readonly yardstick?: Way | undefined;
+  /** The baseline path to compare against. */
+  readonly baseline?: BenchPath | undefined;
 }
 
 interface Host {
@@ -42,17 +42,16 @@ interface Host {
 }
 
 /**
- * Starts the web server and the ways to it, the direct one first. Each has a host of its own: a
- * network namespace, or a loopback address where none can be made.
+ * Starts the web server and all paths to it, the direct path first. Each path gets its own network
+ * namespace, or a loopback address if namespaces are unavailable.
  */
-export async function startWays(scope: Scope): Promise<readonly Way[]> {
+export async function startBenchPaths(scope: Scope): Promise<readonly BenchPath[]> {
   const folder = createTempDirectory("traffic");
   scope.defer(() => removeDirectory(folder));
   const missing = findMissingNetworkRequirement();
   const [server, agent, proxy, kernel, bare] =
     missing === undefined ? scope.use(new Network(HOSTS)).hosts : await loopbackHosts();
-  if (!server || !agent || !proxy || !kernel || !bare)
-    throw new Error(`${HOSTS} hosts were asked for`);
+  if (!server || !agent || !proxy || !kernel || !bare) throw new Error(`Expected ${HOSTS} hosts`);
   const start = (
     { address, ...place }: Host,
     command: string,
@@ -66,7 +65,7 @@ export async function startWays(scope: Scope): Promise<readonly Way[]> {
     start(host, process.execPath, [...NODE_OPTIONS, PARTS, kind, host.address, server.address]);
 
   part(server, "serve");
-  const ways: Way[] = [{ name: "directly", host: server.address }];
+  const ways: BenchPath[] = [{ name: "directly", host: server.address }];
   if (existsSync(HAPROXY)) {
     const file = join(folder, "haproxy.cfg");
     writeFileSync(file, haproxyConfig(proxy.address, server));
@@ -80,7 +79,7 @@ export async function startWays(scope: Scope): Promise<readonly Way[]> {
     name: "through the agent",
     host: agent.address,
     between: part(agent, "agent"),
-    yardstick: ways[1],
+    baseline: ways[1],
   });
   if (missing !== undefined) {
     console.error(`The kernel's path is not measured: it needs ${missing}`);
@@ -105,7 +104,7 @@ export async function startWays(scope: Scope): Promise<readonly Way[]> {
   return [
     ...ways,
     yardstick,
-    { name: "through the kernel's path", host: kernel.address, yardstick },
+    { name: "through the kernel's path", host: kernel.address, baseline: yardstick },
   ];
 }
 

@@ -4,17 +4,24 @@ import { connect } from "node:net";
 import { Scope } from "../../src/lib/util/scope.ts";
 import { freeLoopback } from "../../test/support/addresses.ts";
 import { until } from "../../test/support/until.ts";
-import type { Bench } from "./contestants.ts";
-import type { Figures } from "./figures.ts";
+import type { BenchContext } from "./contestants.ts";
+import type { BenchResults } from "./figures.ts";
 import { RawConnection } from "./raw-connection.ts";
-import type { Knowing } from "./traffic-parts.ts";
-import { BULK_PORT, NODE_OPTIONS, PARTS, PORT, startWays, type Way } from "./traffic-ways.ts";
+import type { RoutingTableCost } from "./traffic-parts.ts";
+import {
+  type BenchPath,
+  BULK_PORT,
+  NODE_OPTIONS,
+  PARTS,
+  PORT,
+  startBenchPaths,
+} from "./traffic-ways.ts";
 
 const CONNECTIONS = 16;
 const BULK_CONNECTIONS = 4;
 const WARM_UP_SECONDS = 6;
 
-/** What is measured of each way, as the ratios name it. */
+/** Measurements taken for each path, with their labels in the ratio rows. */
 const KINDS = [
   { kind: "kept", what: "requests", better: "more" },
   { kind: "fresh", what: "requests with a connection each", better: "more" },
@@ -25,35 +32,35 @@ const KINDS = [
 type Measured = Readonly<Record<(typeof KINDS)[number]["kind"], number>>;
 
 /**
- * A web server asked directly, through a published port on each data path, through HAProxy in TCP
- * mode and through bare iptables rules: all on one machine, in turn. Ratios say what a way costs,
- * and so does the processor time of what stands between, which other work on the machine hardly
- * changes. Nobody else has the same, so ours is measured alone. Then a node learns of 10,000 tasks.
+ * Compares direct access to a web server with a published port on each data path, HAProxy in TCP
+ * mode and plain iptables rules, all on one machine. Reports ratios and proxy CPU time, which is
+ * insensitive to background load. Then measures loading 10,000 tasks into a node. Runs for Kvorum
+ * only.
  */
-export async function benchTraffic(bench: Bench): Promise<void> {
+export async function benchTraffic(bench: BenchContext): Promise<void> {
   const { figures, rounds } = bench;
   await using scope = new Scope();
-  const ways = await startWays(scope);
+  const ways = await startBenchPaths(scope);
   for (const { name, host } of ways)
-    await until(`an answer ${name}`, () => connectionsASecond(host, 0.01));
+    await until(`an answer ${name}`, () => measureConnectionRate(host, 0.01));
   for (const way of ways) await measure(way, { ...bench, seconds: 0.5 }, undefined);
-  // Some thousand connections, until the compiler has seen to all that they need.
+  // Warm up the JIT compiler with a few thousand connections.
   for (const { host, between } of ways)
-    if (between !== undefined) await connectionsASecond(host, WARM_UP_SECONDS);
+    if (between !== undefined) await measureConnectionRate(host, WARM_UP_SECONDS);
   for (let round = 0; round < rounds; round++) {
-    const results = new Map<Way, Measured>();
+    const results = new Map<BenchPath, Measured>();
     for (const way of ways) results.set(way, await measure(way, bench, figures));
     addRatios(results, figures);
   }
-  await measureKnowing(`${await freeLoopback()}.1`, figures);
+  await measureRoutingTable(`${await freeLoopback()}.1`, figures);
 }
 
-/** Compares each way with the direct one and with its yardstick, within one round. */
-function addRatios(results: ReadonlyMap<Way, Measured>, figures: Figures): void {
+/** Compares each path with the direct path and with its baseline, within one round. */
+function addRatios(results: ReadonlyMap<BenchPath, Measured>, figures: BenchResults): void {
   const [direct] = results.keys();
   for (const [way, measured] of results) {
     for (const [other, theirs] of results) {
-      if (other === way || (other !== direct && other !== way.yardstick)) continue;
+      if (other === way || (other !== direct && other !== way.baseline)) continue;
       for (const { kind, what, better } of KINDS)
         figures.add(
           0,
@@ -67,9 +74,9 @@ function addRatios(results: ReadonlyMap<Way, Measured>, figures: Figures): void 
 }
 
 async function measure(
-  { name, host, between }: Way,
-  { loader, seconds }: Bench,
-  figures: Figures | undefined,
+  { name, host, between }: BenchPath,
+  { loader, seconds }: BenchContext,
+  figures: BenchResults | undefined,
 ): Promise<Measured> {
   const costs = async (what: string, unit: string, run: () => Promise<number>): Promise<number> => {
     const before = between?.cpuTimeMs() ?? 0;
@@ -112,15 +119,15 @@ async function measure(
       return perSecond;
     }),
     fresh: await costs("requests with a connection each", "", () =>
-      connectionsASecond(host, seconds),
+      measureConnectionRate(host, seconds),
     ),
-    megabytes: await costs("megabytes", "MB", () => megabytesASecond(host, seconds)),
+    megabytes: await costs("megabytes", "MB", () => measureThroughput(host, seconds)),
   };
 }
 
-async function measureKnowing(host: string, figures: Figures): Promise<void> {
+async function measureRoutingTable(host: string, figures: BenchResults): Promise<void> {
   const child = fork(PARTS, ["know", host], { execArgv: ["--expose-gc", ...NODE_OPTIONS] });
-  const [{ openMs, megabytes, changeMs }] = (await once(child, "message")) as [Knowing];
+  const [{ openMs, megabytes, changeMs }] = (await once(child, "message")) as [RoutingTableCost];
   child.kill("SIGKILL");
   figures.add(
     0,
@@ -133,8 +140,8 @@ async function measureKnowing(host: string, figures: Figures): Promise<void> {
   figures.add(0, "processor time for a change among them", "ms", "less", changeMs);
 }
 
-/** Opens a connection for each request, some at a time. */
-async function connectionsASecond(host: string, seconds: number): Promise<number> {
+/** Returns requests per second with a new connection per request. */
+async function measureConnectionRate(host: string, seconds: number): Promise<number> {
   const request = Buffer.from(`GET / HTTP/1.1\r\nHost: ${host}\r\n\r\n`);
   const begun = performance.now();
   const end = begun + seconds * 1000;
@@ -156,8 +163,8 @@ async function connectionsASecond(host: string, seconds: number): Promise<number
   return count / ((performance.now() - begun) / 1000);
 }
 
-/** Reads what is sent without end. */
-async function megabytesASecond(host: string, seconds: number): Promise<number> {
+/** Returns the throughput of a continuous download, in MB/s. */
+async function measureThroughput(host: string, seconds: number): Promise<number> {
   const begun = performance.now();
   let bytes = 0;
   const callback = (count: number): boolean => {

@@ -1,21 +1,21 @@
 import { sleep } from "../../test/support/until.ts";
-import { type Bench, type Standing, withClusters } from "./contestants.ts";
-import { waiters } from "./watchers.ts";
+import { type BenchContext, type RunningContestant, withClusters } from "./contestants.ts";
+import { openBlockingQueries } from "./watchers.ts";
 
 const IDLE = 10_000;
 const IDLE_SECONDS = 10;
-/** Garbage collectors tidy up for a while after so many have come. */
-const TIDY_MS = 15_000;
+/** Time allowed for garbage collection to settle after the connections open. */
+const SETTLE_MS = 15_000;
 
-/** Blocking queries at the leader of three servers: what ten thousand cost that wait. */
-export async function benchWaiting(bench: Bench): Promise<void> {
+/** Measures the cost of 10,000 idle blocking queries on the leader of three servers. */
+export async function benchWaiting(bench: BenchContext): Promise<void> {
   await withClusters(bench, { servers: 3 }, async (standings) => {
     for (const { cluster } of standings) await (await cluster.leader()).api.put("watched", "0");
     for (const standing of standings) await idle(bench, standing);
   });
 }
 
-async function idle(bench: Bench, standing: Standing): Promise<void> {
+async function idle(bench: BenchContext, standing: RunningContestant): Promise<void> {
   const server = await standing.leader();
   const used = async (): Promise<number> => {
     const from = server.process.cpuTimeMs();
@@ -24,8 +24,13 @@ async function idle(bench: Bench, standing: Standing): Promise<void> {
   };
   const quiet = await used();
   const before = server.process.memory();
-  const end = await waiters(server, IDLE, "/v1/kv/watched?index=1000000000&wait=10m", () => {});
-  await sleep(TIDY_MS);
+  const end = await openBlockingQueries(
+    server,
+    IDLE,
+    "/v1/kv/watched?index=1000000000&wait=10m",
+    () => {},
+  );
+  await sleep(SETTLE_MS);
   const after = server.process.memory();
   bench.figures.add(
     standing.at,

@@ -4,56 +4,47 @@ import type { ServerProcess } from "../../test/support/server-process.ts";
 import { sleep, until } from "../../test/support/until.ts";
 import { RawConnection, requestBytes } from "./raw-connection.ts";
 
-/**
- * How long servers are looked at to see whether they have done what they were asked, and what they
- * may use meanwhile.
- */
-const LOOK_MS = 250;
+/** Sampling interval, and the CPU time per interval below which the servers count as idle. */
+const SAMPLE_MS = 250;
 const QUIET_MS = 40;
-const PATIENCE_MS = 30_000;
+const TIMEOUT_MS = 30_000;
 
-/** A change that many wait for. */
-export interface News {
+/** A change and the watchers that wait for it. */
+export interface WatchScenario {
   readonly watchers: number;
-  /**
-   * Has them all wait, with `onAnswer` to be called for each that hears of the change. Gives what
-   * ends them.
-   */
+  /** Starts the watchers, calling the callback for each notification. Returns a cancel function. */
   readonly watch: (onAnswer: () => void) => Promise<() => void>;
   readonly change: () => Promise<unknown>;
-  /** Processor time that the servers have used, in milliseconds. */
+  /** Returns the servers' total CPU time in milliseconds. */
   readonly used: () => number;
 }
 
-/**
- * From sending the change to the last watcher's answer, in milliseconds, and the processor time for
- * each of them, in microseconds.
- */
-export async function spread({
+/** Measures the time until the last watcher is notified (ms) and the CPU time per watcher (µs). */
+export async function measureFanOut({
   watchers,
   watch,
   change,
   used,
-}: News): Promise<{ readonly lastMs: number; readonly cost: number }> {
+}: WatchScenario): Promise<{ readonly lastMs: number; readonly cost: number }> {
   let answered = 0;
   let lastAt = 0;
   const end = await watch(() => {
     answered++;
     lastAt = performance.now();
   });
-  await quiet(used);
+  await waitForIdleCpu(used);
   if (answered > 0) throw new Error(`${answered} watchers were answered before there was a change`);
   const before = used();
   const begun = performance.now();
   await change();
-  await until("all watchers are answered", () => answered >= watchers, PATIENCE_MS, 1);
+  await until("all watchers are notified", () => answered >= watchers, TIMEOUT_MS, 1);
   const cost = ((used() - before) * 1000) / watchers;
   end();
   return { lastMs: lastAt - begun, cost };
 }
 
-/** So many blocking queries, each on a connection of its own. Gives what ends them. */
-export async function waiters(
+/** Opens `count` blocking queries on separate connections. Returns a cancel function. */
+export async function openBlockingQueries(
   server: ServerProcess,
   count: number,
   path: string,
@@ -74,22 +65,22 @@ export async function waiters(
 }
 
 /**
- * Resolves when the servers have taken in what was sent to them, as their processor time shows: on
- * a busy machine that takes longer than one would guess.
+ * Waits until the servers' CPU usage shows that they are idle, which can take long on a busy
+ * machine.
  */
-export async function quiet(used: () => number): Promise<void> {
-  for (const deadline = performance.now() + PATIENCE_MS; performance.now() < deadline; ) {
+export async function waitForIdleCpu(used: () => number): Promise<void> {
+  for (const deadline = performance.now() + TIMEOUT_MS; performance.now() < deadline; ) {
     const before = used();
-    await sleep(LOOK_MS);
+    await sleep(SAMPLE_MS);
     if (used() - before < QUIET_MS) return;
   }
 }
 
 /**
- * So many watchers of a read, as it stands behind `/v1/`, on one connection to `/v1/watch`. Gives
- * what ends them.
+ * Opens `count` watches of a path (relative to `/v1/`) on one `/v1/watch` connection. Returns a
+ * cancel function.
  */
-export function streamed(
+export function openWatchStream(
   server: ServerProcess,
   count: number,
   read: string,
@@ -110,7 +101,7 @@ export function streamed(
   });
 }
 
-/** Calls `found` whenever the text comes in a stream. */
+/** Calls `found` for each occurrence of the text in the stream. */
 export function onEach(stream: Readable, text: string, found: () => void): void {
   let rest = "";
   stream.setEncoding("latin1").on("data", (chunk: string) => {
@@ -118,5 +109,5 @@ export function onEach(stream: Readable, text: string, found: () => void): void 
     for (let part = 1; part < parts.length; part++) found();
     rest = (parts.at(-1) ?? "").slice(1 - text.length);
   });
-  stream.on("error", () => {}); // its end
+  stream.on("error", () => {}); // Expected on cancellation.
 }

@@ -1,6 +1,6 @@
 import type { Rng } from "../walk/rng.ts";
 
-/** What is in the catalog of one walk, in Consul's JSON, and the names to ask for. */
+/** Catalog contents for one walk, in Consul's JSON format, and the names to query. */
 export interface WalkCatalog {
   readonly registrations: readonly object[];
   readonly queries: readonly object[];
@@ -162,8 +162,8 @@ function check(rng: Rng, id: string, serviceId: string | undefined): object {
   };
 }
 
-/** @param domain in which names of ours are that stand for addresses */
-export function catalogOf(rng: Rng, domain: string): WalkCatalog {
+/** Generates a random catalog. `domain` is used for addresses that refer to other catalog names. */
+export function generateCatalog(rng: Rng, domain: string): WalkCatalog {
   const pickSome = <T>(items: readonly T[], count: number): T[] => [
     ...new Set(Array.from({ length: count }, () => rng.pick(items))),
   ];

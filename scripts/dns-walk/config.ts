@@ -1,7 +1,7 @@
 import type { Rng } from "../walk/rng.ts";
 
-/** A configuration of DNS at random. `recursor`: one that may be named. */
-export function configOf(
+/** Generates a random DNS configuration, which may use the given recursor. */
+export function generateDnsConfig(
   rng: Rng,
   recursor: string,
 ): {

@@ -63,37 +63,43 @@ const CODES: Readonly<Record<string, number>> = {
   ANY: 255,
 };
 
-export interface Asking {
+export interface QueryOptions {
   readonly domains: readonly string[];
-  /** Consul keeps answers for `.ingress` under the key of plain ones where it uses its cache. */
+  /**
+   * Whether to query `.ingress` names. With its cache enabled, Consul confuses them with plain
+   * service lookups.
+   */
   readonly ingress: boolean;
 }
 
 /**
- * Questions at random for what is in the catalog and what is not, as `test/unit/api/dns/client.ts`
- * reads them.
+ * Generates a random query for an existing or missing name, in the text format of the DNS tests.
  */
-export function questionOf(rng: Rng, catalog: WalkCatalog, { domains, ingress }: Asking): string {
+export function generateQuestion(
+  rng: Rng,
+  catalog: WalkCatalog,
+  { domains, ingress }: QueryOptions,
+): string {
   const kind = rng.below(20);
   if (kind === 0)
-    return `raw ${broken(rng, wire(rng, rng.pick(TYPES), nameOf(rng, catalog, { domains, ingress })))}${rng.below(4) === 0 ? " tcp" : ""}`;
+    return `raw ${corruptPacket(rng, encodeQuery(rng, rng.pick(TYPES), generateName(rng, catalog, { domains, ingress })))}${rng.below(4) === 0 ? " tcp" : ""}`;
   if (kind === 1)
-    return `raw ${wire(rng, rng.pick(TYPES), nameOf(rng, catalog, { domains, ingress }), rng.pick([0x0100, 0x0000, 0x0120, 0x0110, 0x2100, 0x0900, 0x2800, 0x7900, 0x0300, 0x0180])).toString("hex")}`;
+    return `raw ${encodeQuery(rng, rng.pick(TYPES), generateName(rng, catalog, { domains, ingress }), rng.pick([0x0100, 0x0000, 0x0120, 0x0110, 0x2100, 0x0900, 0x2800, 0x7900, 0x0300, 0x0180])).toString("hex")}`;
   const subnet = rng.below(6) === 0 ? ` subnet=${rng.pick(SUBNETS)}` : "";
   const how = rng.pick(HOW) + subnet;
   if (kind === 2)
-    return `${rng.pick(["PTR", "PTR", "A", "ANY", "SOA"])} ${reverseOf(rng.pick(catalog.addresses)) ?? "1.0.0.10.in-addr.arpa"}${how}`;
-  const name = nameOf(rng, catalog, { domains, ingress });
+    return `${rng.pick(["PTR", "PTR", "A", "ANY", "SOA"])} ${toReverseName(rng.pick(catalog.addresses)) ?? "1.0.0.10.in-addr.arpa"}${how}`;
+  const name = generateName(rng, catalog, { domains, ingress });
   const type = rng.pick(TYPES);
-  // Names that text cannot carry go as bytes.
+  // Send names that the text format cannot represent as raw bytes.
   return /^[\w.-]+$/.test(name) &&
     name.split(".").every((label) => label !== "" && label.length < 64) &&
     name.length < 250
     ? `${type} ${name}${how}`
-    : `raw ${wire(rng, type, name).toString("hex")}${how.includes("tcp") ? " tcp" : ""}`;
+    : `raw ${encodeQuery(rng, type, name).toString("hex")}${how.includes("tcp") ? " tcp" : ""}`;
 }
 
-function nameOf(rng: Rng, catalog: WalkCatalog, { domains, ingress }: Asking): string {
+function generateName(rng: Rng, catalog: WalkCatalog, { domains, ingress }: QueryOptions): string {
   const domain = rng.pick(domains);
   const end = `${rng.pick(ENDS)}.${domain}`;
   const service = rng.below(12) === 0 ? "nosuch" : rng.pick(catalog.services);
@@ -130,8 +136,8 @@ function nameOf(rng: Rng, catalog: WalkCatalog, { domains, ingress }: Asking): s
   return [...name].map((letter) => (rng.below(2) === 0 ? letter.toUpperCase() : letter)).join("");
 }
 
-/** A question in bytes; labels of any length and content, cut at 63. */
-function wire(rng: Rng, type: string, name: string, flags = 0x0100): Buffer {
+/** Encodes a query. Labels may contain any bytes and are truncated to 63. */
+function encodeQuery(rng: Rng, type: string, name: string, flags = 0x0100): Buffer {
   const labels = name
     .split(".")
     .filter((label) => label !== "")
@@ -148,13 +154,13 @@ function wire(rng: Rng, type: string, name: string, flags = 0x0100): Buffer {
   ]);
 }
 
-/** The same with some bytes changed, cut off or added, but never an answer. */
-function broken(rng: Rng, packet: Buffer): string {
+/** Corrupts a packet by changing, removing or appending bytes. Never sets the response flag. */
+function corruptPacket(rng: Rng, packet: Buffer): string {
   const bytes = Buffer.from(
     rng.below(3) === 0 ? packet.subarray(0, 2 + rng.below(packet.length - 1)) : packet,
   );
   for (let flips = rng.below(4); flips > 0; flips--)
-    // the recursor of the walk cannot read other texts
+    // The test recursor can only decode ASCII.
     bytes[2 + rng.below(bytes.length - 2)] = rng.below(128);
   if (bytes.length > 2) bytes[2] = (bytes[2] ?? 0) & 0x7f;
   const more =
@@ -164,7 +170,7 @@ function broken(rng: Rng, packet: Buffer): string {
   return Buffer.concat([bytes, more]).toString("hex");
 }
 
-function reverseOf(address: string): string | undefined {
+function toReverseName(address: string): string | undefined {
   return /^\d+\.\d+\.\d+\.\d+$/.test(address)
     ? `${address.split(".").reverse().join(".")}.in-addr.arpa`
     : undefined;

@@ -8,15 +8,15 @@ export interface Difference {
   readonly theirs: string;
 }
 
-/** How long an answer is waited for; some questions are passed over. */
-const PATIENCE_MS = 1_500;
-/** How often a question is asked again where chance may have had a part in the answer. */
+/** Response timeout. Some queries are never answered. */
+const TIMEOUT_MS = 1_500;
+/** Maximum repetitions of a query whose response may be randomized. */
 const ROUNDS = 40;
-/** Answers are kept for a second; after that chance is asked anew. */
-const KEPT_MS = 1_100;
+/** Responses are cached for one second, and are reshuffled after that. */
+const CACHE_EXPIRY_MS = 1_100;
 
-/** Everything that was heard to one question, however often it was asked. */
-class Union {
+/** The union of all responses to one repeated query. */
+class ResponseSet {
   readonly #parts = new Map<string, Set<string>>();
 
   add(heard: TestDnsResponse | null): void {
@@ -31,7 +31,8 @@ class Union {
       "counts",
       [heard.answer.length, heard.authority.length, heard.additional.length].join("/"),
     );
-    // others' answers are handed on as they came, where Consul writes them anew
+    // Compare sizes only for authoritative responses: Kvorum relays others unchanged, while Consul
+    // re-encodes them.
     if (heard.head.includes(" aa")) this.#note("bytes", String(heard.bytes));
   }
 
@@ -45,8 +46,8 @@ class Union {
   }
 }
 
-/** This Kvorum and Consul, given and asked the same. */
-export class Sides {
+/** Sends the same requests to Kvorum and Consul and collects the differences. */
+export class DnsComparison {
   readonly #ours: DnsAgent;
   readonly #theirs: DnsAgent;
   readonly differences: Difference[] = [];
@@ -74,21 +75,23 @@ export class Sides {
     }
   }
 
-  /** Asks both, again and again while what was heard in all differs and may yet become the same. */
+  /**
+   * Queries both servers, repeating while the sets of responses differ and could still converge.
+   */
   async compare(question: string): Promise<void> {
-    const [ours, theirs] = [new Union(), new Union()];
+    const [ours, theirs] = [new ResponseSet(), new ResponseSet()];
     for (let round = 0; round < ROUNDS; round++) {
       const [a, b] = await Promise.all([
-        this.#heard(this.#ours, question),
-        this.#heard(this.#theirs, question),
+        this.#query(this.#ours, question),
+        this.#query(this.#theirs, question),
       ]);
       ours.add(a);
       theirs.add(b);
       if (isDeepStrictEqual(ours.parts, theirs.parts)) return;
-      // Consul says nothing at all where it cannot write its answer: names and texts that the
-      // catalog takes and DNS does not
+      // Consul does not respond if the catalog contains names or text that DNS cannot encode.
       if (b === null) return;
-      if (round === ROUNDS / 2) await new Promise((resolve) => setTimeout(resolve, KEPT_MS));
+      if (round === ROUNDS / 2)
+        await new Promise((resolve) => setTimeout(resolve, CACHE_EXPIRY_MS));
       if (a === null || (a.answer.length < 2 && b.answer.length < 2 && round > 2)) break;
     }
     this.differences.push({
@@ -98,9 +101,9 @@ export class Sides {
     });
   }
 
-  async #heard(side: DnsAgent, question: string): Promise<TestDnsResponse | null> {
+  async #query(side: DnsAgent, question: string): Promise<TestDnsResponse | null> {
     try {
-      return await side.answer(question, PATIENCE_MS);
+      return await side.answer(question, TIMEOUT_MS);
     } catch (error) {
       return {
         head: `cannot be read: ${error}`,

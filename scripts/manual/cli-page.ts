@@ -2,13 +2,13 @@ import {
   type CommandPage,
   commandPages,
   type Option,
-  optionOf,
   SHARED_OPTIONS,
+  toManualOption,
 } from "./commands.ts";
-import { partsOf } from "./help-text.ts";
+import { parseHelpText } from "./help-text.ts";
 import { cell, table } from "./markdown.ts";
 
-/** The reference of all commands in Markdown, made from their help. */
+/** Generates the Markdown command reference from the help text. */
 export async function cliPage(): Promise<string> {
   const { pages, missing } = await commandPages();
   const top = pages.filter(({ name }) => !name.includes(" "));
@@ -27,7 +27,7 @@ export async function cliPage(): Promise<string> {
       "",
       about,
       "",
-      ...optionTable(options.map((option) => optionOf(option))),
+      ...optionTable(options.map((option) => toManualOption(option))),
     ]),
     ...pages.flatMap((page) => ["", ...section(page)]),
   ];
@@ -35,7 +35,7 @@ export async function cliPage(): Promise<string> {
 }
 
 function section({ name, usage, help, options, shared }: CommandPage): readonly string[] {
-  const text = partsOf(help).flatMap((part) =>
+  const text = parseHelpText(help).flatMap((part) =>
     part.kind === "text"
       ? ["", part.text]
       : ["", "```sh", ...part.lines.map((line) => line.replace(/^\$ /, "")), "```"],
@@ -65,7 +65,7 @@ function optionTable(options: readonly Option[]): readonly string[] {
   );
 }
 
-/** As GitHub names a heading in links. */
+/** Returns GitHub's link anchor for a heading. */
 function anchor(heading: string): string {
   return heading.toLowerCase().replaceAll(" ", "-");
 }

@@ -12,24 +12,24 @@ import type { FlagSpec } from "../../src/cli/flags.ts";
 import { byName, placeholder } from "../../src/cli/usage.ts";
 
 export interface Option {
-  /** With their dashes. */
+  /** Option names, including the dashes. */
   readonly names: readonly string[];
-  /** What stands for its value; empty for one that takes none. */
+  /** Value placeholder, or empty if the option takes no value. */
   readonly value: string;
   readonly help: string;
 }
 
 /** A command as the manual describes it. */
 export interface CommandPage {
-  /** As it is called: `kv get`. */
+  /** Full command name, such as `kv get`. */
   readonly name: string;
   readonly synopsis: string;
-  /** As after `kvorum`. */
+  /** Usage line without the leading `kvorum`. */
   readonly usage: string;
   readonly help: string;
-  /** Its own options, sorted. Those that many commands share are told once, in `SHARED_OPTIONS`. */
+  /** Command-specific options, sorted. Common options are in `SHARED_OPTIONS`. */
   readonly options: readonly Option[];
-  /** Titles of the shared options that it takes. */
+  /** Titles of the shared option groups that the command accepts. */
   readonly shared: readonly string[];
 }
 
@@ -46,11 +46,11 @@ export const SHARED_OPTIONS: readonly SharedOptions[] = [
 
 export interface CommandPages {
   readonly pages: readonly CommandPage[];
-  /** Commands of Consul that Kvorum does not have, with what they are for. */
+  /** Consul commands that Kvorum does not implement, with their synopses. */
   readonly missing: readonly (readonly [name: string, synopsis: string])[];
 }
 
-/** Every command of the command line, those within others included, in the order of the help. */
+/** Returns all commands and subcommands in help order. */
 export async function commandPages(): Promise<CommandPages> {
   const missing: (readonly [string, string])[] = [];
   const pages: CommandPage[] = [];
@@ -62,7 +62,7 @@ export async function commandPages(): Promise<CommandPages> {
       const name = `${before}${word}`;
       if (found.kind === "missing") missing.push([name, found.synopsis]);
       else if (found.kind === "command")
-        pages.push(pageOf(name, found.synopsis, await found.load()));
+        pages.push(buildPage(name, found.synopsis, await found.load()));
       else {
         const { synopsis, usage, help } = found;
         pages.push({ name, synopsis, usage, help, options: [], shared: [] });
@@ -74,29 +74,29 @@ export async function commandPages(): Promise<CommandPages> {
   return { pages, missing };
 }
 
-function pageOf(name: string, synopsis: string, command: Command | DockerCommand): CommandPage {
-  const isDockers = "least" in command;
+function buildPage(name: string, synopsis: string, command: Command | DockerCommand): CommandPage {
+  const isDockerStyle = "least" in command;
   const { usage, help, flags = [] } = command;
-  const api = isDockers ? CLIENT_FLAGS : (command.api ?? []);
+  const api = isDockerStyle ? CLIENT_FLAGS : (command.api ?? []);
   const shared = SHARED_OPTIONS.filter(({ options }) =>
     options.every((option) => api.includes(option)),
   );
-  const told = new Set(shared.flatMap(({ options }) => options));
-  const options = [...api, ...flags].filter((option) => !told.has(option)).sort(byName);
+  const sharedFlags = new Set(shared.flatMap(({ options }) => options));
+  const options = [...api, ...flags].filter((option) => !sharedFlags.has(option)).sort(byName);
   return {
     name,
     synopsis,
     usage,
     help,
-    options: options.map((option) => optionOf(option, isDockers)),
+    options: options.map((option) => toManualOption(option, isDockerStyle)),
     shared: shared.map(({ title }) => title),
   };
 }
 
-/** With `isDockers` as the docker command line writes it. */
-export function optionOf(flag: DockerFlag, isDockers = false): Option {
+/** Converts a flag to a manual entry, using Docker's double-dash style if requested. */
+export function toManualOption(flag: DockerFlag, isDockerStyle = false): Option {
   const value = placeholder(flag);
-  const long = `${isDockers ? "--" : "-"}${flag.name}`;
+  const long = `${isDockerStyle ? "--" : "-"}${flag.name}`;
   return {
     names: flag.short === undefined ? [long] : [`-${flag.short}`, long],
     value,

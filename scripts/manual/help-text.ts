@@ -1,13 +1,10 @@
-/** A part of a help text: running text in one line, or an example whose lines stay as they are. */
+/** A section of help text: a paragraph joined into one line, or a verbatim example. */
 export type HelpPart =
   | { readonly kind: "text"; readonly text: string }
   | { readonly kind: "example"; readonly lines: readonly string[] };
 
-/**
- * Takes a help text apart. Blank lines separate the parts; those whose lines all begin with four
- * spaces are examples.
- */
-export function partsOf(help: string): readonly HelpPart[] {
+/** Splits help text at blank lines. Sections indented by four spaces are examples. */
+export function parseHelpText(help: string): readonly HelpPart[] {
   return help
     .trim()
     .split(/\n\s*\n/)

@@ -2,10 +2,10 @@ import {
   type CommandPage,
   commandPages,
   type Option,
-  optionOf,
   SHARED_OPTIONS,
+  toManualOption,
 } from "./commands.ts";
-import { partsOf } from "./help-text.ts";
+import { parseHelpText } from "./help-text.ts";
 
 const ENVIRONMENT = [
   ["KVORUM_HTTP_ADDR, CONSUL_HTTP_ADDR", "Address of the agent that commands ask."],
@@ -23,7 +23,7 @@ const EXIT_STATUS = [
   ["127", "No such command."],
 ] as const;
 
-/** The manual page kvorum(1) in the language of man(7), made from the help of the commands. */
+/** Generates the kvorum(1) page in man(7) format from the help text. */
 export async function manPage(version: string): Promise<string> {
   const { pages } = await commandPages();
   const lines = [
@@ -43,7 +43,7 @@ export async function manPage(version: string): Promise<string> {
     ...SHARED_OPTIONS.flatMap(({ title, about, options }) => [
       `.SH ${title.toUpperCase()}`,
       roff(about),
-      ...options.flatMap((option) => optionLines(optionOf(option))),
+      ...options.flatMap((option) => optionLines(toManualOption(option))),
     ]),
     ".SH EXIT STATUS",
     ...EXIT_STATUS.flatMap(([code, about]) => [".TP", `.B ${code}`, about]),
@@ -54,7 +54,7 @@ export async function manPage(version: string): Promise<string> {
 }
 
 function commandLines({ usage, help, options, shared }: CommandPage): readonly string[] {
-  const text = partsOf(help).flatMap((part) =>
+  const text = parseHelpText(help).flatMap((part) =>
     part.kind === "text"
       ? [".PP", roff(part.text)]
       : [".PP", ".RS 4", ".nf", ...part.lines.map(roff), ".fi", ".RE"],
@@ -77,7 +77,7 @@ function optionLines({ names, value, help }: Option): readonly string[] {
   return [".TP", `${shown}${value === "" ? "" : `${between}\\fI${roff(value)}\\fR`}`, roff(help)];
 }
 
-/** Text that no letter of is an instruction. */
+/** Escapes text for roff. */
 function roff(text: string): string {
   return text
     .replaceAll("\\", "\\e")

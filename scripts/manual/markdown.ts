@@ -1,9 +1,9 @@
-/** Text that may stand in a table: no line ends, no bars that would end the cell. */
+/** Escapes text for a table cell by removing newlines and escaping pipes. */
 export function cell(text: string): string {
   return text.replace(/\s*\n\s*/g, " ").replaceAll("|", "\\|");
 }
 
-/** Lines of a table. The cells must be fit for one. */
+/** Returns the lines of a Markdown table. Cells must already be escaped. */
 export function table(
   heads: readonly string[],
   rows: readonly (readonly string[])[],

@@ -3,16 +3,16 @@ import type { SettingEntry } from "../../src/daemon/config/table/entry.ts";
 import { SETTINGS } from "../../src/daemon/config/table/index.ts";
 import { cell, table } from "./markdown.ts";
 
-/** The reference of all settings in Markdown. */
+/** Generates the Markdown reference of all settings. */
 export function settingsPage(): string {
   const settings = [...SETTINGS].sort((a, b) => (a.key < b.key ? -1 : 1));
   const used = settings.filter(({ effect }) => effect === undefined);
-  const sections = [...new Set(used.map(({ key }) => sectionOf(key)))].sort();
+  const sections = [...new Set(used.map(({ key }) => getSection(key)))].sort();
   const lines = [
     ...sections.flatMap((section) => [
       section === "" ? "## Settings" : `## ${section}`,
       "",
-      ...rows(used.filter(({ key }) => sectionOf(key) === section)),
+      ...rows(used.filter(({ key }) => getSection(key) === section)),
       "",
     ]),
     "## Settings without effect",
@@ -36,7 +36,7 @@ function rows(settings: readonly SettingEntry[]): readonly string[] {
         `\`${setting.key}\``,
         setting.flag === undefined ? "" : `\`-${setting.flag}\``,
         setting.type,
-        defaultsOf(setting),
+        formatDefaults(setting),
         setting.reloads === true ? "yes" : "",
         cell(setting.about),
       ]),
@@ -44,19 +44,25 @@ function rows(settings: readonly SettingEntry[]): readonly string[] {
   );
 }
 
-function defaultsOf({ zero, default: byDefault = zero, inDev = byDefault }: SettingEntry): string {
-  const always = byDefault === undefined ? [] : [`\`${written(byDefault)}\``];
+function formatDefaults({
+  zero,
+  default: byDefault = zero,
+  inDev = byDefault,
+}: SettingEntry): string {
+  const always = byDefault === undefined ? [] : [`\`${formatValue(byDefault)}\``];
   return [
     ...always,
-    ...(inDev === undefined || inDev === byDefault ? [] : [`with \`-dev\` \`${written(inDev)}\``]),
+    ...(inDev === undefined || inDev === byDefault
+      ? []
+      : [`with \`-dev\` \`${formatValue(inDev)}\``]),
   ].join("; ");
 }
 
-function written(value: Setting): string {
+function formatValue(value: Setting): string {
   return typeof value === "string" ? value : JSON.stringify(value);
 }
 
-function sectionOf(key: string): string {
+function getSection(key: string): string {
   return key.includes(".") ? key.slice(0, key.indexOf(".")) : "";
 }
 

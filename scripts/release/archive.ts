@@ -6,18 +6,15 @@ import { type Pack, pack } from "tar-stream";
 
 export interface ArchiveOptions {
   readonly folder: string;
-  /** What the folder is called in the archive. */
+  /** Name of the top-level directory in the archive. */
   readonly name: string;
-  /** In seconds. */
+  /** Modification time of all entries, in Unix seconds. */
   readonly time: number;
-  /** Of gzip. */
+  /** Gzip compression level. */
   readonly level: number;
 }
 
-/**
- * Writes `folder` as `name` into a compressed tar. Order, owners and times depend on what is in it
- * alone, so the same folder gives the same bytes.
- */
+/** Writes a directory to a reproducible tar.gz archive, with fixed order, owners and times. */
 export async function writeArchive(
   file: string,
   { folder, name, time, level }: ArchiveOptions,

@@ -4,9 +4,18 @@ import { chmodSync, lstatSync, mkdirSync, readFileSync, rmSync, symlinkSync } fr
 import { hostname, userInfo } from "node:os";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
-import { filesBelow, put, putProgram, putShare, putText, ROOT, settle, UNITS } from "./tree.ts";
+import {
+  listFilesRecursively,
+  normalizeMetadata,
+  put,
+  putProgram,
+  putShare,
+  putText,
+  ROOT,
+  UNITS,
+} from "./tree.ts";
 
-/** Debian's names of the processors that Node names otherwise. */
+/** Maps Node architecture names to Debian's, where they differ. */
 const ARCHITECTURES: Readonly<Record<string, string>> = {
   x64: "amd64",
   ia32: "i386",
@@ -20,15 +29,15 @@ export const debianArchitecture = ARCHITECTURES[process.arch] ?? process.arch;
 
 export interface DebianOptions {
   readonly version: string;
-  /** An empty folder to build in. */
+  /** An empty build directory. */
   readonly folder: string;
-  /** In seconds. */
+  /** Modification time of all files, in Unix seconds. */
   readonly time: number;
-  /** Of gzip. */
+  /** Gzip compression level. */
   readonly level: number;
 }
 
-/** Builds the package for Debian with nothing but `dpkg-deb`, which every Debian has. */
+/** Builds the Debian package using only `dpkg-deb`. */
 export function writeDebianPackage(
   file: string,
   { version, folder, time, level }: DebianOptions,
@@ -48,7 +57,7 @@ export function writeDebianPackage(
   putText(`${manual}.gz`, gzipSync(readFileSync(manual), { level: 9 }));
   rmSync(manual);
   put(join(folder, SETTINGS), join(ROOT, "packaging/kvorum.hcl"));
-  for (const name of filesBelow(join(ROOT, "docs")))
+  for (const name of listFilesRecursively(join(ROOT, "docs")))
     put(join(documents, name), join(ROOT, "docs", name));
   putText(join(documents, "copyright"), copyright());
   putText(join(documents, "changelog.gz"), gzipSync(changelog(version, time), { level: 9 }));
@@ -57,7 +66,7 @@ export function writeDebianPackage(
     gzipSync(readFileSync(join(ROOT, "CHANGELOG.md")), { level: 9 }),
   );
 
-  const files = filesBelow(folder);
+  const files = listFilesRecursively(folder);
   const bytes = files.reduce((sum, path) => sum + lstatSync(join(folder, path)).size, 0);
   putText(join(folder, "DEBIAN/control"), control(version, Math.ceil(bytes / 1024)));
   putText(join(folder, "DEBIAN/conffiles"), `/${SETTINGS}\n`);
@@ -69,7 +78,7 @@ export function writeDebianPackage(
     put(join(folder, "DEBIAN", name), join(ROOT, "packaging/debian", name));
     chmodSync(join(folder, "DEBIAN", name), 0o755);
   }
-  settle(folder, time);
+  normalizeMetadata(folder, time);
   execFileSync(
     "dpkg-deb",
     ["--root-owner-group", "-Zgzip", `-z${level}`, "--build", folder, file],
@@ -120,7 +129,7 @@ function maintainer(): string {
   return `${username} <${username}@${hostname()}>`;
 }
 
-/** The newest version of the C library that this Node was linked against. */
+/** Returns the minimum glibc version that this Node binary requires. */
 function neededLibc(): string {
   const found = readFileSync(process.execPath, "latin1").matchAll(/\0GLIBC_2\.(\d+)(?=\0)/g);
   return `2.${Math.max(...[...found].map(([, minor]) => Number(minor)))}`;

@@ -19,8 +19,8 @@ const FILE = 0o644;
 const PROGRAM = 0o755;
 
 /**
- * Puts the installed program below `folder`: what npm's package holds, the packages that it needs,
- * and this Node. `bin/kvorum` in it runs from anywhere.
+ * Installs a relocatable copy of the program: the npm package, its dependencies and the running
+ * Node.
  */
 export function putProgram(folder: string): void {
   const listed = execFileSync("npm", ["pack", "--dry-run", "--json", "--ignore-scripts"], {
@@ -32,18 +32,15 @@ export function putProgram(folder: string): void {
   ];
   for (const { path } of files) put(join(folder, path), join(ROOT, path));
   execFileSync(process.execPath, [join(ROOT, "scripts/image-packages.mjs"), folder]);
-  for (const path of filesBelow(join(folder, "node_modules")))
+  for (const path of listFilesRecursively(join(folder, "node_modules")))
     chmodSync(join(folder, "node_modules", path), FILE);
-  for (const name of filesBelow(join(ROOT, "packaging/libexec")))
+  for (const name of listFilesRecursively(join(ROOT, "packaging/libexec")))
     put(join(folder, "libexec", name), join(ROOT, "packaging/libexec", name));
   put(join(folder, "runtime/node"), process.execPath);
   put(join(folder, "runtime/LICENSE"), nodeLicence());
 }
 
-/**
- * Puts the manual page and the completions of the shells below `folder`, where programs look for
- * them when it is /usr or /usr/local.
- */
+/** Installs the man page and shell completions in the standard layout of a `share` directory. */
 export function putShare(folder: string, { zsh }: { readonly zsh: string }): void {
   put(join(folder, "man/man1/kvorum.1"), join(ROOT, "dist/kvorum.1"));
   putText(join(folder, "bash-completion/completions/kvorum"), bashScript("kvorum"));
@@ -61,21 +58,19 @@ export function putText(to: string, text: string | Uint8Array): void {
   writeFileSync(to, text);
 }
 
-/**
- * Gives `path` and everything below it the same time and one of two modes, so that an archive of it
- * depends on its contents alone.
- */
-export function settle(path: string, time: number): void {
+/** Normalizes times and modes recursively, so that archives are reproducible. */
+export function normalizeMetadata(path: string, time: number): void {
   const stat = lstatSync(path);
-  if (stat.isDirectory()) for (const name of readdirSync(path)) settle(join(path, name), time);
+  if (stat.isDirectory())
+    for (const name of readdirSync(path)) normalizeMetadata(join(path, name), time);
   if (!stat.isSymbolicLink())
     chmodSync(path, stat.isDirectory() || (stat.mode & 0o100) !== 0 ? PROGRAM : FILE);
   lutimesSync(path, time, time);
 }
 
 /**
- * Time of all files in a release, in seconds: `SOURCE_DATE_EPOCH` if it is given, or that of the
- * last commit.
+ * Returns the release timestamp in Unix seconds: `SOURCE_DATE_EPOCH` if set, otherwise the time of
+ * the last commit.
  */
 export function releaseTime(): number {
   const given = process.env["SOURCE_DATE_EPOCH"];
@@ -96,12 +91,14 @@ function nodeLicence(): string {
     .map((name) => join(beside, name))
     .find(existsSync);
   if (found === undefined)
-    throw new Error(`The licence of Node, which must go with it, is not below ${beside}`);
+    throw new Error(
+      `Node's license must be included in the release, but was not found in ${beside}`,
+    );
   return found;
 }
 
-/** Paths of all files below a folder, from there on. */
-export function filesBelow(folder: string): readonly string[] {
+/** Returns the sorted relative paths of all files in a directory tree. */
+export function listFilesRecursively(folder: string): readonly string[] {
   const paths = readdirSync(folder, { recursive: true, encoding: "utf8" });
   return paths.filter((path) => lstatSync(join(folder, path)).isFile()).sort();
 }

@@ -1,6 +1,6 @@
 import type { Step } from "./steps.ts";
 
-/** What a field is set to, as JSON: every type, the empty and the odd ones of each. */
+/** JSON values to try for each field, covering every type and its edge cases. */
 const VALUES: readonly string[] = [
   ..."null true false 0 1 -1 1.5 300000 9223372036854775808 18446744073709551616 1e400".split(" "),
   ...[
@@ -33,10 +33,7 @@ const VALUES: readonly string[] = [
   ],
 ];
 
-/**
- * A body with one field to be set in it, in the place of `FIELD`, and what is asked before, after
- * and to clean up.
- */
+/** A request template with a `FIELD` placeholder, and its setup, verification and cleanup steps. */
 interface Table {
   readonly write: Omit<Step, "body"> & { readonly body: string };
   readonly fields: string;
@@ -156,8 +153,8 @@ const TABLES: readonly Table[] = [
 ];
 
 /**
- * Bodies one field away from good ones, each with what shows its effect. What Consul 1.8.7 does not
- * survive is among them.
+ * Yields valid requests with one field mutated, each followed by reads that show the effect. Some
+ * of them crash Consul 1.8.7's handlers.
  */
 export function* neighbourSteps(): Generator<Step> {
   for (const { write, fields, before = [], after } of TABLES) {

@@ -1,4 +1,4 @@
-/** Chance that can be had again: of one seed always the same. */
+/** A seeded, deterministic random number generator. */
 export class Rng {
   #state: number;
 
@@ -6,7 +6,7 @@ export class Rng {
     this.#state = (seed * 2_654_435_761) >>> 0;
   }
 
-  /** A whole number from 0 up to, not including, `bound`. */
+  /** Returns an integer in [0, bound). */
   below(bound: number): number {
     this.#state = (Math.imul(this.#state, 1_103_515_245) + 12_345) >>> 0;
     return (this.#state >>> 8) % bound;
@@ -16,6 +16,6 @@ export class Rng {
     const item = items[this.below(items.length)];
     if (item === undefined && items.length === 0)
       throw new RangeError("There is nothing to pick from");
-    return item as T; // within the list
+    return item as T; // The index is in range.
   }
 }

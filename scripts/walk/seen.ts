@@ -1,7 +1,7 @@
 import type { ApiResponse } from "../../test/support/api.ts";
 
-/** An answer without what may differ between two servers, and the indexes that stood in it. */
-export interface Seen {
+/** A response with server-specific values masked, and the indexes it contained. */
+export interface NormalizedResponse {
   readonly text: string;
   readonly indexes: readonly number[];
 }
@@ -10,11 +10,11 @@ const HEADERS = ["content-type", "x-consul-knownleader", "x-consul-effective-con
 const INDEX = /("(?:Create|Modify)Index": ?|current modify index |index is )(\d+)/g;
 const UUID = /[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}/g;
 
-/** @param address the server's own, which it names itself by */
-export function seenOf(
+/** Normalizes a response for comparison. `address` is the responding server's address. */
+export function normalizeResponse(
   answer: ApiResponse,
   { address, unordered }: { readonly address: string; readonly unordered: boolean },
-): Seen {
+): NormalizedResponse {
   const shown = answer.headers["x-consul-index"];
   const indexes = typeof shown === "string" ? [Number(shown)] : [];
   const plain = answer.body
@@ -32,35 +32,32 @@ export function seenOf(
 
 function sorted(text: string): string {
   try {
-    return JSON.stringify(inOrder(JSON.parse(text)), undefined, 1);
+    return JSON.stringify(sortDeep(JSON.parse(text)), undefined, 1);
   } catch {
-    return text; // an error's text
+    return text; // Not JSON, such as an error message.
   }
 }
 
-function inOrder(value: unknown): unknown {
+function sortDeep(value: unknown): unknown {
   if (Array.isArray(value))
-    return value.map(inOrder).sort((a, b) => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1));
+    return value.map(sortDeep).sort((a, b) => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1));
   if (typeof value !== "object" || value === null) return value;
   return Object.fromEntries(
     Object.entries(value)
       .sort(([a], [b]) => (a < b ? -1 : 1))
-      .map(([name, member]) => [name, inOrder(member)]),
+      .map(([name, member]) => [name, sortDeep(member)]),
   );
 }
 
-/** Where an index stood, and what both servers gave there. */
+/** The indexes that both servers returned at the same position. */
 export interface IndexPair {
   readonly step: number;
   readonly ours: number;
   readonly theirs: number;
 }
 
-/**
- * The first two places whose indexes stand in another order to one another on one side than on the
- * other.
- */
-export function orderFault(
+/** Returns the first two positions whose indexes are ordered differently on the two servers. */
+export function findOrderMismatch(
   pairs: readonly IndexPair[],
 ): readonly [IndexPair, IndexPair] | undefined {
   for (const [at, later] of pairs.entries()) {

@@ -1,14 +1,14 @@
 import { Rng } from "./rng.ts";
 
 /**
- * One request of a walk. `SESSION` in path or body stands for the session begun last, on each side
- * its own.
+ * One request of a walk. `SESSION` in the path or body is replaced by the server's most recent
+ * session ID.
  */
 export interface Step {
   readonly method: "GET" | "PUT" | "DELETE" | "POST";
   readonly path: string;
   readonly body?: string;
-  /** The answer has an order of its own on each side. */
+  /** Whether the order of the response may differ between servers. */
   readonly unordered?: boolean;
 }
 
@@ -16,12 +16,12 @@ const READS_AFTER_A_WRITE = 4;
 const KEYS = ["a", "a/b", "a/c", "b", "a/b/d", ""];
 const STATUSES = ["passing", "warning", "critical"];
 
-/** Writes at random, each with some reads behind it, all within names that begin with `prefix`. */
-export function* stepsOf(seed: number, writes: number, prefix: string): Generator<Step> {
+/** Yields random writes, each followed by reads. All names start with `prefix`. */
+export function* generateSteps(seed: number, writes: number, prefix: string): Generator<Step> {
   const rng = new Rng(seed);
   for (let count = 0; count < writes; count++) {
-    yield writeAt(rng, prefix);
-    for (let read = 0; read < READS_AFTER_A_WRITE; read++) yield readAt(rng, prefix);
+    yield randomWrite(rng, prefix);
+    for (let read = 0; read < READS_AFTER_A_WRITE; read++) yield randomRead(rng, prefix);
   }
 }
 
@@ -31,7 +31,7 @@ interface Names {
   readonly service: string;
 }
 
-function namesAt(rng: Rng, prefix: string): Names {
+function randomNames(rng: Rng, prefix: string): Names {
   return {
     key: `${prefix}/${rng.pick(KEYS)}`,
     node: `${prefix}${rng.pick(["n1", "n2"])}`,
@@ -39,8 +39,8 @@ function namesAt(rng: Rng, prefix: string): Names {
   };
 }
 
-function writeAt(rng: Rng, prefix: string): Step {
-  const names = namesAt(rng, prefix);
+function randomWrite(rng: Rng, prefix: string): Step {
+  const names = randomNames(rng, prefix);
   const kind = rng.below(10);
   if (kind < 3) return keyWrite(rng, names);
   if (kind < 4) return sessionWrite(rng, names);
@@ -74,7 +74,7 @@ function keyWrite(rng: Rng, { key }: Names): Step {
 
 function sessionWrite(rng: Rng, { node }: Names): Step {
   if (rng.below(3) === 0) return { method: "PUT", path: "/v1/session/destroy/SESSION" };
-  const wish = rng.pick([
+  const options = rng.pick([
     {},
     { Node: node },
     { Behavior: "delete" },
@@ -84,7 +84,7 @@ function sessionWrite(rng: Rng, { node }: Names): Step {
   return {
     method: "PUT",
     path: "/v1/session/create",
-    body: JSON.stringify({ ...wish, LockDelay: "0s" }),
+    body: JSON.stringify({ ...options, LockDelay: "0s" }),
   };
 }
 
@@ -149,7 +149,7 @@ function catalogWrite(rng: Rng, { node, service }: Names): Step {
 }
 
 function operation(rng: Rng, prefix: string): object {
-  const { key, node, service } = namesAt(rng, prefix);
+  const { key, node, service } = randomNames(rng, prefix);
   const check = { Node: node, CheckID: "nc", Name: "nc", Status: rng.pick(STATUSES) };
   const instance = { ID: `${service}0`, Service: service, Port: rng.below(2) };
   return rng.pick<object>([
@@ -162,8 +162,8 @@ function operation(rng: Rng, prefix: string): object {
   ]);
 }
 
-function readAt(rng: Rng, prefix: string): Step {
-  const { key, node, service } = namesAt(rng, prefix);
+function randomRead(rng: Rng, prefix: string): Step {
+  const { key, node, service } = randomNames(rng, prefix);
   const ordered = [
     `kv/${key}`,
     `kv/${prefix}?recurse`,

@@ -18,7 +18,7 @@ const HOUR_MS = 3_600_000;
 const authority = await createCa("swarm-ca", Date.UTC(2029, 0));
 const { request, key } = await createCsr();
 
-/** A worker and the manager that signs for it. */
+/** Simulates a worker and the manager that signs its certificates. */
 class CertificateWorld {
   readonly scheduler = new Scheduler();
   readonly worker = new SimProcess(this.scheduler, "worker", 1);
@@ -119,7 +119,7 @@ describe("certificates in virtual time", () => {
   });
 
   for (let seed = 1; seed <= 4; seed++)
-    it(`never expire while outages are shorter than half their life, seed=${seed}`, async () => {
+    it(`never expire while outages are shorter than half their lifetime, seed=${seed}`, async () => {
       const random = new SimRandom(seed);
       const world = await CertificateWorld.start(HOUR_MS);
       while (world.scheduler.now < 12 * HOUR_MS) {

@@ -3,20 +3,20 @@ import type { NodeId } from "../../src/lib/util/ids.ts";
 
 type Status = ReturnType<RaftNode["status"]>;
 
-/** A place for a server in a world, and its raft while it runs. */
-export interface Standing {
+/** A simulated server and its Raft node, if running. */
+export interface RaftServerHandle {
   readonly id: NodeId;
   readonly name: string;
   readonly raft: RaftNode | undefined;
 }
 
 /**
- * Whether the leader has committed and applied all it has, and every member of its configuration as
- * much in its term.
+ * Returns whether the leader has committed its whole log and all members have applied it in the
+ * leader's term.
  */
 export function isConverged(
   leader: Status | undefined,
-  places: readonly Standing[],
+  servers: readonly RaftServerHandle[],
   committedUpTo: number,
 ): boolean {
   if (
@@ -26,10 +26,10 @@ export function isConverged(
   )
     return false;
   return leader.configuration.servers.every(({ id }) => {
-    const place = places.find((one) => one.id === id);
-    // Taken away while a call was on its way that let it in again.
-    if (place === undefined) return true;
-    const status = place.raft?.status();
+    const server = servers.find((one) => one.id === id);
+    // Replaced while a request to add it again was in flight.
+    if (server === undefined) return true;
+    const status = server.raft?.status();
     return (
       status !== undefined &&
       status.appliedIndex >= leader.commitIndex &&
@@ -38,9 +38,9 @@ export function isConverged(
   });
 }
 
-/** Where each stands, for who reads a failure. */
-export function describeStandings(places: readonly Standing[]): string {
-  return places
+/** Formats each server's Raft status for a failure message. */
+export function describeRaftServers(servers: readonly RaftServerHandle[]): string {
+  return servers
     .map(({ name, raft }) => {
       const status = raft?.status();
       if (status === undefined) return `${name} down`;

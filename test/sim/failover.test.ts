@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
+import { NO_FAULTS } from "./fault-profile.ts";
 import { ServerWorld } from "./server/server-world.ts";
-import { CALM } from "./weather.ts";
 
 /** Seeds in which the servers run an orchestrator. */
 const SEEDS = [8, 12, 13];
 
 for (const seed of SEEDS) {
   it(`services converge when a new leader briefly loses its only follower, seed ${seed}`, async () => {
-    const world = new ServerWorld({ seed, servers: 3, weather: CALM });
+    const world = new ServerWorld({ seed, servers: 3, weather: NO_FAULTS });
     const { scheduler, places } = world;
     const findLeader = () => places.find(({ raft }) => raft?.status().role === "leader");
     await world.run(500);

@@ -9,8 +9,8 @@ interface World {
 const CONVERGE_WITHIN_MS = 30_000;
 
 /**
- * The first rule that breaks in worlds with seeds from 1 on; `undefined` when none does. What is no
- * broken rule is thrown.
+ * Runs seeds from 1 and returns the first invariant violation, or `undefined`. Rethrows other
+ * errors.
  */
 export async function firstFailure(plan: {
   readonly seeds: number;

@@ -3,25 +3,25 @@ import { describe, it } from "node:test";
 import type { StateMachine } from "../../src/cluster/raft/index.ts";
 import type { MaybeAsync } from "../../src/lib/util/later.ts";
 import type { Backend, MethodName, MethodRequest, MethodResponse } from "../../src/model/index.ts";
+import { type FaultProfile, NO_FAULTS } from "./fault-profile.ts";
 import { firstFailure } from "./first-failure.ts";
-import type { ServerPlants } from "./server/server-place.ts";
 import { ServerWorld } from "./server/server-world.ts";
-import { CALM, type Weather } from "./weather.ts";
+import type { ServerBugHooks } from "./server/sim-server.ts";
 
-/** A bug put into whole servers on purpose, and the rule that must find it. */
-interface Planted {
+/** A bug injected into full servers, and the invariant that must detect it. */
+interface InjectedBug {
   readonly bug: string;
   readonly caughtBy: RegExp;
-  readonly weather?: Partial<Weather>;
-  readonly plant: ServerPlants;
+  readonly weather?: Partial<FaultProfile>;
+  readonly plant: ServerBugHooks;
 }
 
 const MAX_SEEDS = 20;
 
-/** A backend that answers some calls in its own way. */
-function lyingBackend(
+/** Wraps a backend to override some calls. */
+function overrideBackend(
   backend: Backend,
-  lie: (method: MethodName, request: unknown) => MaybeAsync<unknown> | undefined,
+  override: (method: MethodName, request: unknown) => MaybeAsync<unknown> | undefined,
 ): Backend {
   return {
     call: async <M extends MethodName>(
@@ -29,36 +29,36 @@ function lyingBackend(
       request: MethodRequest<M>,
       onCancel?: (cancel: () => void) => void,
     ): Promise<MethodResponse<M>> => {
-      const lied = lie(method, request);
-      return lied === undefined
+      const overridden = override(method, request);
+      return overridden === undefined
         ? backend.call(method, request, onCancel)
-        : ((await lied) as MethodResponse<M>);
+        : ((await overridden) as MethodResponse<M>);
     },
     saveSnapshot: (request) => backend.saveSnapshot(request),
     restoreSnapshot: (request) => backend.restoreSnapshot(request),
   };
 }
 
-function lyingMachine(machine: StateMachine, lie: Partial<StateMachine>): StateMachine {
+function overrideMachine(machine: StateMachine, override: Partial<StateMachine>): StateMachine {
   return {
     apply: (index, data) => machine.apply(index, data),
     applied: (upTo) => machine.applied(upTo),
     snapshot: () => machine.snapshot(),
     restore: (read, meta) => machine.restore(read, meta),
-    ...lie,
+    ...override,
   };
 }
 
-const PLANTED: readonly Planted[] = [
+const INJECTED_BUGS: readonly InjectedBug[] = [
   {
-    bug: "after a while, commits wake nobody",
+    bug: "commits stop waking watchers",
     caughtBy: /watches.*slept on/s,
-    // longer than any run: such worlds have no orchestrator, whose services would stand still first
+    // Longer than any run. Disables the orchestrator, whose checks would fail first.
     weather: { wallStepEveryMs: 3_600_000 },
     plant: {
       machine: (machine) => {
         let commits = 0;
-        return lyingMachine(machine, {
+        return overrideMachine(machine, {
           applied: (upTo) => {
             commits++;
             if (commits < 40) machine.applied(upTo);
@@ -68,15 +68,16 @@ const PLANTED: readonly Planted[] = [
     },
   },
   {
-    bug: "a snapshot that comes from the leader is never taken in",
+    bug: "a snapshot from the leader is never restored",
     caughtBy: /^convergence: not within/,
     weather: { crashEveryMs: 800, downMs: [300, 1_500] },
     plant: {
-      machine: (machine) => lyingMachine(machine, { restore: () => new Promise(() => undefined) }),
+      machine: (machine) =>
+        overrideMachine(machine, { restore: () => new Promise(() => undefined) }),
     },
   },
   {
-    bug: "lock-delay is forgotten",
+    bug: "lock-delay is ignored",
     caughtBy: /lock-delay/,
     plant: {
       hub: (hub) => {
@@ -85,11 +86,11 @@ const PLANTED: readonly Planted[] = [
     },
   },
   {
-    bug: "sessions are said to be renewed and are not",
+    bug: "session renewals are acknowledged but not applied",
     caughtBy: /sessions/,
     plant: {
       backend: (backend) =>
-        lyingBackend(backend, (method, request) =>
+        overrideBackend(backend, (method, request) =>
           method === "Session.Renew"
             ? answerAsGet(backend, request as MethodRequest<"Session.Renew">)
             : undefined,
@@ -97,11 +98,11 @@ const PLANTED: readonly Planted[] = [
     },
   },
   {
-    bug: "the state depends on who applies",
+    bug: "applying a command gives different results on different servers",
     caughtBy: /state-machine safety|nobody had written it/,
     plant: {
       machine: (machine, process) =>
-        lyingMachine(machine, {
+        overrideMachine(machine, {
           apply: (index, data) =>
             machine.apply(
               index,
@@ -114,12 +115,12 @@ const PLANTED: readonly Planted[] = [
     },
   },
   {
-    bug: "default reads are answered as stale ones",
+    bug: "default reads are served as stale reads",
     caughtBy: /linearizability/,
     weather: { latencyMs: [5, 40] },
     plant: {
       backend: (backend) =>
-        lyingBackend(backend, (method, request) => {
+        overrideBackend(backend, (method, request) => {
           if (method !== "KV.Get") return undefined;
           const { options, ...rest } = request as MethodRequest<"KV.Get">;
           return options.consistency === "default"
@@ -129,14 +130,14 @@ const PLANTED: readonly Planted[] = [
     },
   },
   {
-    bug: "a transaction is done one by one",
+    bug: "a transaction is not atomic",
     caughtBy: /linearizability: key "pair"/,
     plant: {
       backend: (backend) =>
-        lyingBackend(backend, (method, request) => {
+        overrideBackend(backend, (method, request) => {
           if (method !== "Txn.Apply") return undefined;
           const { ops, options } = request as MethodRequest<"Txn.Apply">;
-          return inTurn(
+          return applySequentially(
             backend,
             ops.map((op) => ({ ops: [op], options })),
           );
@@ -144,15 +145,16 @@ const PLANTED: readonly Planted[] = [
     },
   },
   {
-    bug: "a member that is well is written down as half well",
+    bug: "a healthy member is recorded with status warning",
     caughtBy: /members: s\d is not well in the catalog/,
     plant: {
       machine: (machine) =>
-        lyingMachine(machine, {
+        overrideMachine(machine, {
           apply: (index, data) => {
             const text = Buffer.from(data).toString("latin1");
             if (!text.includes("serfHealth")) return machine.apply(index, data);
-            // the status, and not the weight of that name, which is followed by its number
+            // Replace the status but not the weight of the same name, which is followed by a
+            // number.
             const ill = text.replaceAll(/passing(.)/gs, (weight, next: string) =>
               next === "\u0001" ? weight : `warning${next}`,
             );
@@ -162,23 +164,23 @@ const PLANTED: readonly Planted[] = [
     },
   },
   {
-    bug: "removals from the catalog are not kept in mind",
+    bug: "catalog removals are not remembered",
     caughtBy: /removals: owned-\d+ of s\d is in the catalog/,
     plant: {
-      // what is removed for good (13) as if its owner had taken it out (6)
+      // Turn a permanent removal (command 13) into a deregistration by the owner (command 6).
       machine: (machine) =>
-        lyingMachine(machine, {
+        overrideMachine(machine, {
           apply: (index, data) =>
             machine.apply(index, data[0] === 13 ? Buffer.from([6, ...data.subarray(1)]) : data),
         }),
     },
   },
   {
-    bug: "a service is said to be removed and is not",
+    bug: "a service removal is acknowledged but not applied",
     caughtBy: /services: svc\d is to have/,
     plant: {
       backend: (backend) =>
-        lyingBackend(backend, (method, request) => {
+        overrideBackend(backend, (method, request) => {
           if (method !== "Swarm.Request") return undefined;
           return (request as MethodRequest<"Swarm.Request">).request.method === "DELETE"
             ? Promise.resolve({ status: 200, body: undefined })
@@ -187,12 +189,12 @@ const PLANTED: readonly Planted[] = [
     },
   },
   {
-    bug: "a write is acknowledged and not done, now and then",
+    bug: "some writes are acknowledged but not applied",
     caughtBy: /linearizability/,
     plant: {
       backend: (backend) => {
         let writes = 0;
-        return lyingBackend(backend, (method) => {
+        return overrideBackend(backend, (method) => {
           if (method !== "KV.Apply") return undefined;
           writes++;
           return writes % 40 === 0 ? Promise.resolve(true) : undefined;
@@ -202,12 +204,12 @@ const PLANTED: readonly Planted[] = [
   },
 ];
 
-describe("a bug planted in whole servers", () => {
-  for (const planted of PLANTED) {
+describe("a bug injected into full servers", () => {
+  for (const planted of INJECTED_BUGS) {
     it(`is caught: ${planted.bug}`, async () => {
       const { plant, weather } = planted;
       const world = (seed: number): ServerWorld =>
-        new ServerWorld({ ...plant, seed, servers: 3, weather: { ...CALM, ...weather } });
+        new ServerWorld({ ...plant, seed, servers: 3, weather: { ...NO_FAULTS, ...weather } });
       const failure = await firstFailure({ seeds: MAX_SEEDS, stormMs: 4_000, world });
       assert.match(failure?.message ?? `not caught in ${MAX_SEEDS} seeds`, planted.caughtBy);
     });
@@ -229,7 +231,7 @@ async function answerAsGet(
   return (await backend.call("Session.Get", { id, options: reading })).value;
 }
 
-async function inTurn(
+async function applySequentially(
   backend: Backend,
   requests: readonly MethodRequest<"Txn.Apply">[],
 ): Promise<MethodResponse<"Txn.Apply">> {

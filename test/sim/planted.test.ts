@@ -2,24 +2,21 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { RaftLog, RaftMessage, RaftStorage } from "../../src/cluster/raft/index.ts";
 import { asIndex } from "../../src/lib/util/ids.ts";
+import { type FaultProfile, NO_FAULTS } from "./fault-profile.ts";
 import { firstFailure } from "./first-failure.ts";
 import type { Tamper } from "./ports/raft-transport.ts";
 import { RaftWorld, type RaftWorldOptions } from "./raft/raft-world.ts";
-import { CALM, type Weather } from "./weather.ts";
 
-/**
- * A bug put in on purpose, and the rules that may find it: a checker that never finds anything
- * proves nothing.
- */
-interface Planted {
+/** An injected bug and the invariants that may detect it. Verifies that the checkers can fail. */
+interface InjectedBug {
   readonly bug: string;
   readonly caughtBy: RegExp;
-  readonly weather?: Partial<Weather>;
+  readonly weather?: Partial<FaultProfile>;
   readonly servers?: number;
   readonly plant: Omit<RaftWorldOptions, "seed" | "servers" | "weather">;
 }
 
-const ROUGH: Partial<Weather> = {
+const ROUGH: Partial<FaultProfile> = {
   crashEveryMs: 600,
   downMs: [5, 300],
   partitionEveryMs: 1_200,
@@ -28,8 +25,11 @@ const ROUGH: Partial<Weather> = {
 };
 const MAX_SEEDS = 40;
 
-/** A log that does something else with what it is given. */
-function lyingLog(storage: RaftStorage, lie: (log: RaftLog) => Partial<RaftLog>): RaftStorage {
+/** Wraps Raft storage to override some log methods. */
+function overrideLog(
+  storage: RaftStorage,
+  override: (log: RaftLog) => Partial<RaftLog>,
+): RaftStorage {
   const { log } = storage;
   const honest: RaftLog = {
     load: () => log.load(),
@@ -38,7 +38,7 @@ function lyingLog(storage: RaftStorage, lie: (log: RaftLog) => Partial<RaftLog>)
     [Symbol.asyncDispose]: () => log[Symbol.asyncDispose](),
   };
   return {
-    log: { ...honest, ...lie(log) },
+    log: { ...honest, ...override(log) },
     snapshots: storage.snapshots,
     [Symbol.asyncDispose]: () => storage[Symbol.asyncDispose](),
   };
@@ -48,9 +48,9 @@ function forge(change: (message: RaftMessage) => RaftMessage): Tamper {
   return (message) => [change(message as RaftMessage)];
 }
 
-const PLANTED: readonly Planted[] = [
+const INJECTED_BUGS: readonly InjectedBug[] = [
   {
-    bug: "a server votes for everyone who asks",
+    bug: "a server grants every vote request",
     caughtBy: /election safety/,
     plant: {
       tamper: forge((message) =>
@@ -59,7 +59,7 @@ const PLANTED: readonly Planted[] = [
     },
   },
   {
-    bug: "a vote is forgotten by a restart",
+    bug: "a vote is lost on restart",
     caughtBy: /one vote a term|election safety/,
     weather: {
       crashEveryMs: 150,
@@ -70,7 +70,7 @@ const PLANTED: readonly Planted[] = [
     },
     plant: {
       storage: (storage) =>
-        lyingLog(storage, (log) => ({
+        overrideLog(storage, (log) => ({
           load: async () => ({
             ...(await log.load()),
             hardState: { ...(await log.load()).hardState, votedFor: undefined },
@@ -90,7 +90,7 @@ const PLANTED: readonly Planted[] = [
     },
   },
   {
-    bug: "followers commit what was only sent",
+    bug: "followers commit entries before a quorum has them",
     caughtBy:
       /durability|state-machine safety|committed entries stay|a committed entry is never replaced/,
     servers: 5,
@@ -108,24 +108,24 @@ const PLANTED: readonly Planted[] = [
     plant: {
       storage: (storage, _image, process) => {
         let last = Promise.resolve();
-        return lyingLog(storage, (log) => ({
+        return overrideLog(storage, (log) => ({
           write: (batch) => {
             last = last.then(() => log.write(batch)).catch(() => undefined);
-            return new Promise((resolve) => void process.plan(0.01, "io", resolve));
+            return new Promise((resolve) => void process.schedule(0.01, "io", resolve));
           },
         }));
       },
     },
   },
   {
-    bug: "a follower that lacks entries is never sent them again",
+    bug: "the leader never resends missing entries",
     caughtBy: /^convergence: not within/,
     plant: {
       tamper: (message) => ((message as RaftMessage).kind === "append-reject" ? [] : [message]),
     },
   },
   {
-    bug: "once a term was in use, nobody gives a vote any more",
+    bug: "servers stop granting votes after term 3",
     caughtBy: /^convergence: not within/,
     plant: {
       tamper: forge((message) =>
@@ -136,17 +136,17 @@ const PLANTED: readonly Planted[] = [
     },
   },
   {
-    bug: "the end of the log is not cut off where it differs",
+    bug: "conflicting log entries are not truncated",
     caughtBy: /log matching/,
     plant: {
       storage: (storage) =>
-        lyingLog(storage, (log) => ({
+        overrideLog(storage, (log) => ({
           write: (batch) => log.write({ ...batch, truncateFrom: undefined }),
         })),
     },
   },
   {
-    bug: "the state machine looks at who it is",
+    bug: "the state machine depends on the server's identity",
     caughtBy: /state-machine safety/,
     plant: {
       machine: (machine, process) => ({
@@ -162,7 +162,7 @@ const PLANTED: readonly Planted[] = [
     },
   },
   {
-    bug: "a leader's clock runs slow, so that its lease outlives the withholding of votes",
+    bug: "a leader's slow clock makes its lease outlast the followers' election timeout",
     caughtBy: /linearizability/,
     weather: { lossRate: 0, crashEveryMs: 0, partitionEveryMs: 800, partitionMs: [800, 1_600] },
     plant: {
@@ -174,23 +174,23 @@ const PLANTED: readonly Planted[] = [
     },
   },
   {
-    bug: "default reads are answered by whoever believes to lead",
+    bug: "a leader serves default reads without checking its lease",
     caughtBy: /linearizability/,
     plant: { mayReadHere: (server) => server.node?.status().role === "leader" },
   },
   {
-    bug: "default reads are answered by anyone",
+    bug: "any server serves default reads",
     caughtBy: /linearizability/,
     plant: { mayReadHere: (server) => server.node !== undefined },
   },
 ];
 
-describe("a planted bug", () => {
-  for (const planted of PLANTED) {
+describe("a bug injected into Raft", () => {
+  for (const planted of INJECTED_BUGS) {
     it(`is caught: ${planted.bug}`, async () => {
       const { plant, weather, servers = 3 } = planted;
       const world = (seed: number): RaftWorld =>
-        new RaftWorld({ ...plant, seed, servers, weather: { ...CALM, ...ROUGH, ...weather } });
+        new RaftWorld({ ...plant, seed, servers, weather: { ...NO_FAULTS, ...ROUGH, ...weather } });
       const failure = await firstFailure({ seeds: MAX_SEEDS, stormMs: 6_000, world });
       assert.match(failure?.message ?? `not caught in ${MAX_SEEDS} seeds`, planted.caughtBy);
     });

@@ -1,5 +1,5 @@
 import type { History } from "./checkers/history.ts";
-import type { RaftRules } from "./checkers/raft-rules.ts";
+import type { RaftInvariants } from "./checkers/raft-rules.ts";
 import type { Scheduler } from "./engine/scheduler.ts";
 import { RaftWorld } from "./raft/raft-world.ts";
 
@@ -10,9 +10,9 @@ export interface SeedRun {
   readonly seed: number;
   readonly world: WorldKind;
   readonly servers: number;
-  /** How long the weather rages, in virtual milliseconds. */
+  /** Duration of fault injection, in virtual milliseconds. */
   readonly stormMs: number;
-  /** Gets every line of the trace. */
+  /** Receives each line of the trace. */
   readonly onLine?: ((line: string) => void) | undefined;
 }
 
@@ -28,17 +28,17 @@ export interface SeedResult {
 
 interface World {
   readonly scheduler: Scheduler;
-  readonly rules: RaftRules;
+  readonly rules: RaftInvariants;
   run(forMs: number): Promise<void>;
   calm(): Promise<void>;
   untilConverged(withinMs: number): Promise<void>;
-  /** What is tried once the history has been judged. */
+  /** Runs additional checks after the history has been verified. */
   afterwards(withinMs: number): Promise<void>;
 }
 
 const CONVERGE_WITHIN_MS = 15_000;
 
-/** One seed from start to end. Rejects with a `SimFailure` when a rule is broken. */
+/** Runs the simulation for one seed. Rejects with a `SimFailure` if an invariant is violated. */
 export async function runSeed({
   seed,
   world,
@@ -49,17 +49,17 @@ export async function runSeed({
   switch (world) {
     case "raft": {
       const made = new RaftWorld({ seed, servers, onLine });
-      return through(made, made.clients.history, stormMs);
+      return runWorld(made, made.clients.history, stormMs);
     }
     case "server": {
       const { ServerWorld } = await import("./server/server-world.ts");
       const made = new ServerWorld({ seed, servers, onLine });
-      return through(made, made.client.history, stormMs);
+      return runWorld(made, made.client.history, stormMs);
     }
   }
 }
 
-async function through<Input, Output>(
+async function runWorld<Input, Output>(
   world: World,
   { operations }: History<Input, Output>,
   stormMs: number,
@@ -67,7 +67,7 @@ async function through<Input, Output>(
   await world.run(stormMs);
   await world.calm();
   await world.untilConverged(CONVERGE_WITHIN_MS);
-  // A tar holds the time of the machine it was made on: the trace is taken before archives are.
+  // Take the hash before creating snapshot archives, because tar headers contain the real time.
   const { traceHash } = world.scheduler;
   await world.afterwards(CONVERGE_WITHIN_MS);
   return {
@@ -81,12 +81,12 @@ async function through<Input, Output>(
   };
 }
 
-/** How many servers a seed begins with, when nobody says: mostly 3, also 1, 2, 4 and 5. */
+/** Returns the default cluster size for a seed: usually 3, otherwise 1, 2, 4 or 5. */
 export function serversFor(seed: number): number {
   return [3, 3, 3, 5, 3, 3, 4, 3, 5, 3, 1, 3, 2][seed % 13] ?? 3;
 }
 
-/** How somebody sees this seed again. */
+/** Returns the command that reproduces a run. */
 export function replayCommand({ seed, world, servers, stormMs }: Omit<SeedRun, "onLine">): string {
   return `npm run sim -- --world ${world} --servers ${servers} --storm-ms ${stormMs} --first ${seed} --seeds 1 --trace`;
 }

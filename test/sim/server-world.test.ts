@@ -1,11 +1,10 @@
 import { seedTests } from "./seeds.ts";
 
-// With both it was the simulation's own judgement that was wrong.
+// Both seeds exposed false positives in the simulation itself.
 seedTests("server", [
-  // The same command stood in an entry that was overwritten and in the one that was committed
-  // there, by then in snapshots alone.
+  // An overwritten entry and the committed entry at its index, by then compacted, held the same
+  // command.
   { seed: 50_727, servers: 3, stormMs: 8_000 },
-  // An order given to a server that was stopping passed for one that was carried out, and its
-  // machine was taken away.
+  // A removal sent to a stopping server was counted as successful, and the target was wiped.
   { seed: 51_136, servers: 3, stormMs: 8_000 },
 ]);

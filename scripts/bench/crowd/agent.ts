@@ -14,23 +14,23 @@ import type { Platform } from "../../../src/lib/platform/index.ts";
 import { asNodeId } from "../../../src/lib/util/ids.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import type { NodeDescription } from "../../../src/model/index.ts";
-import { insist } from "./insist.ts";
+import { retryRequest } from "./insist.ts";
 
 export interface AgentOptions {
   readonly name: string;
   /** UUID. */
   readonly id: string;
   readonly host: string;
-  /** A label of its engine, by which constraints tell nodes apart. */
+  /** Engine label used by placement constraints. */
   readonly zone: string;
   readonly servers: readonly KnownServer[];
-  /** Of the join token. */
+  /** Secret part of the join token. */
   readonly secret: string;
   readonly platform: Platform;
 }
 
 const WRITE = { datacenter: "", token: "" } as const;
-const FACTS: TaskRuntimeInfo = {
+const CONTAINER_STATUS: TaskRuntimeInfo = {
   containerId: "",
   pid: 0,
   exitCode: undefined,
@@ -38,24 +38,24 @@ const FACTS: TaskRuntimeInfo = {
   address: "",
   hasHealthCheck: false,
 };
-/** One task in so many takes a second longer to start. */
-const LAGGARDS = 100;
+/** One in this many tasks takes an extra second to start. */
+const SLOW_TASK_RATIO = 100;
 const LAG_MS = 1_000;
 
 /**
- * An agent as it is in earnest, but for its containers: each runs as soon as it is to, and for
- * ever. The catalog hears nothing of them.
+ * A real agent with a fake container driver: tasks start immediately, never exit and are not
+ * registered in the catalog.
  */
-export class CrowdAgent {
+export class SimulatedAgent {
   readonly #scope = new Scope(() => undefined);
   readonly #running = new Set<string>();
 
-  /** How many tasks run here. */
+  /** Number of running tasks. */
   get running(): number {
     return this.#running.size;
   }
 
-  /** Connects to a server, becomes a node and takes up its work. */
+  /** Connects to a server, joins the swarm and starts running assigned tasks. */
   async start({ name, id, host, zone, servers, secret, platform }: AgentOptions): Promise<void> {
     const rpc = this.#scope.use(
       await Rpc.start({
@@ -89,7 +89,7 @@ export class CrowdAgent {
       managerAddress: "",
       availability: "active",
     } as const;
-    const { nodeId } = await insist(() =>
+    const { nodeId } = await retryRequest(() =>
       backend.call("Swarm.Admit", { admission, options: WRITE }),
     );
     const work = new AssignmentWatcher({
@@ -108,14 +108,14 @@ export class CrowdAgent {
     const driver = this.#driver();
     new TaskManager(this.#scope, {
       ...common,
-      registrations: SILENT,
+      registrations: NOOP_REGISTRATIONS,
       reporter,
       drivers: [driver],
       getDriver: () => driver,
     });
   }
 
-  /** It is gone without a word. */
+  /** Simulates a crash: stops without notifying the servers. */
   async kill(): Promise<void> {
     this.#running.clear();
     await this.#scope[Symbol.asyncDispose]();
@@ -125,10 +125,10 @@ export class CrowdAgent {
     return {
       prepare: async () => undefined,
       start: async ({ task }) => {
-        if (Number.parseInt(task.id.slice(0, 6), 36) % LAGGARDS === 0)
+        if (Number.parseInt(task.id.slice(0, 6), 36) % SLOW_TASK_RATIO === 0)
           await new Promise((resolve) => setTimeout(resolve, LAG_MS));
         this.#running.add(task.id);
-        return FACTS;
+        return CONTAINER_STATUS;
       },
       ended: (_work, signal) =>
         new Promise((_resolve, reject) =>
@@ -136,7 +136,7 @@ export class CrowdAgent {
         ),
       stop: async ({ task }) => {
         this.#running.delete(task.id);
-        return FACTS;
+        return CONTAINER_STATUS;
       },
       logs: async function* () {},
       remove: async (taskId) => void this.#running.delete(taskId),
@@ -146,7 +146,7 @@ export class CrowdAgent {
   }
 }
 
-const SILENT: Registrations = {
+const NOOP_REGISTRATIONS: Registrations = {
   register: () => undefined,
   deregister: async () => undefined,
   retire: async () => undefined,

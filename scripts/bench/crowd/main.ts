@@ -1,5 +1,5 @@
-// The agents of a benchmark of scheduling, in a process of their own: gets commands from its
-// parent, one at a time, and answers each.
+// Child process that hosts the simulated agents of the scheduling benchmark. Handles commands from
+// its parent one at a time.
 
 import { clientTags } from "../../../src/cluster/gossip/consul/tags.ts";
 import { LAN } from "../../../src/cluster/gossip/core/timing.ts";
@@ -9,7 +9,7 @@ import { GossipMetrics } from "../../../src/cluster/gossip/metrics.ts";
 import { GossipRateLimitedLog } from "../../../src/cluster/gossip/rate-log.ts";
 import { createRealPlatform } from "../../../src/lib/platform/index.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
-import { CrowdAgent } from "./agent.ts";
+import { SimulatedAgent } from "./agent.ts";
 import { CrowdPool } from "./pool.ts";
 
 export type CrowdCommand =
@@ -17,25 +17,25 @@ export type CrowdCommand =
       readonly kind: "join";
       readonly agents: number;
       readonly servers: readonly { readonly name: string; readonly host: string }[];
-      /** First three numbers of the agents' addresses: `127.43.7`. */
+      /** First three octets of the agents' addresses, such as `127.43.7`. */
       readonly network: string;
       readonly secret: string;
     }
-  /** So many of those that are left are gone at once. */
+  /** Kills this many of the remaining agents simultaneously. */
   | { readonly kind: "kill"; readonly agents: number }
   | { readonly kind: "count" };
-export interface CrowdAnswer {
-  /** Tasks that run on all agents that are left. */
+export interface CrowdResponse {
+  /** Number of tasks running on the remaining agents. */
   readonly running: number;
   readonly processorMs: number;
   readonly failed?: string;
 }
 
-/** Agents that join at a time. */
+/** Number of agents that join concurrently. */
 const JOINERS = 64;
 /**
- * Addresses of agents, beside those of the servers; as many agents as need be share one, each with
- * a port of its own.
+ * First host number for agents, above those of the servers. Agents can share an address by using
+ * different ports.
  */
 const FIRST_HOST = 10;
 const HOSTS = 200;
@@ -45,7 +45,7 @@ const ZONES = ["a", "b", "c"] as const;
 const platform = createRealPlatform(new Scope(() => undefined), {
   log: { level: "warn", write: (text) => void process.stderr.write(text) },
 });
-const agents = new Map<string, CrowdAgent>();
+const agents = new Map<string, SimulatedAgent>();
 let pool: CrowdPool | undefined;
 
 async function join({
@@ -85,7 +85,7 @@ async function join({
         port,
         meta: encodeNodeMeta(clientTags({ datacenter: "dc1", id })),
       });
-      const agent = new CrowdAgent();
+      const agent = new SimulatedAgent();
       const known = servers.map((server) => ({
         name: server.name,
         address: `${server.host}:8300`,
@@ -113,7 +113,7 @@ async function kill(count: number): Promise<void> {
   await Promise.all(gone.flatMap(([name, agent]) => [pool?.kill(name), agent.kill()]));
 }
 
-async function obey(command: CrowdCommand): Promise<void> {
+async function handleCommand(command: CrowdCommand): Promise<void> {
   if (command.kind === "join") await join(command);
   if (command.kind === "kill") await kill(command.agents);
 }
@@ -126,9 +126,9 @@ process.on("message", (command: CrowdCommand) => {
       running,
       processorMs: (user + system) / 1000,
       ...(failed === undefined ? {} : { failed }),
-    } satisfies CrowdAnswer);
+    } satisfies CrowdResponse);
   };
-  obey(command).then(
+  handleCommand(command).then(
     () => answer(),
     (error: unknown) => answer(error instanceof Error ? error.stack : String(error)),
   );

@@ -18,18 +18,18 @@ import { encodeStream } from "../../../src/cluster/gossip/wire/envelope.ts";
 import { encodeMessage } from "../../../src/cluster/gossip/wire/memberlist.ts";
 import { encodeSerf } from "../../../src/cluster/gossip/wire/serf.ts";
 import { parseAddress } from "../../../src/lib/platform/index.ts";
-import { insist } from "./insist.ts";
+import { retryRequest } from "./insist.ts";
 
 const SERVER_PORT = 8301;
-/** memberlist 1 to 5, speaking 2; Serf 2 to 5, speaking 4: what agents say of themselves. */
+/** Advertised protocol versions: memberlist 1 to 5 (current 2) and Serf 2 to 5 (current 4). */
 const VERSIONS = Uint8Array.of(1, 5, 2, 2, 5, 4);
 /**
- * Each server hears what is new so often. A real pool says it more often, in the same number of
- * datagrams.
+ * Transmissions of each broadcast per server. A real pool retransmits more often, in the same
+ * number of datagrams.
  */
-const TELLINGS = 4;
-/** Members are probed in so many parts of each interval. */
-const PROBE_TURNS = 20;
+const RETRANSMITS = 4;
+/** Number of batches into which each probe interval is divided. */
+const PROBE_BATCHES = 20;
 const JOIN_TIMEOUT_MS = 60_000;
 
 interface CrowdMember {
@@ -44,7 +44,7 @@ interface CrowdMember {
 interface PoolServer {
   readonly name: string;
   readonly address: Address;
-  /** What it has not been told often enough yet. */
+  /** Broadcasts still to be sent to this server. */
   readonly news: BroadcastQueue;
   /**
    * Rises when the server refutes a suspicion. Servers ignore suspicions of an older incarnation.
@@ -53,24 +53,24 @@ interface PoolServer {
 }
 
 /**
- * Thousands of members of one pool that live in this process. Each has a socket of its own and
- * speaks the protocol with the servers: joins, answers probes, probes, accuses, refutes, gossips as
- * many datagrams as a real one. Among themselves they share what they know instead of sending it.
+ * Simulates thousands of gossip members in one process. Each has its own socket and exchanges
+ * realistic protocol traffic with the servers: joins, probes, suspicions, refutations and gossip.
+ * The simulated members share state in memory instead of messaging each other.
  */
 export class CrowdPool {
-  readonly #parts: GossipTransportDeps;
+  readonly #deps: GossipTransportDeps;
   readonly #servers: readonly PoolServer[];
   readonly #members: CrowdMember[] = [];
   readonly #byAddress = new Map<string, CrowdMember>();
   readonly #byName = new Map<string, CrowdMember>();
-  /** What has been passed on. */
+  /** Messages that have already been forwarded. */
   readonly #known = new Set<string>();
   /**
-   * How often a member was accused, by its name and incarnation: nobody passes on more accusations
-   * than a suspicion counts.
+   * Suspicion count by member name and incarnation. Suspicions beyond the expected confirmations
+   * are not forwarded.
    */
   readonly #accusations = new Map<string, number>();
-  /** Probes that wait for an answer, by their number. */
+  /** Pending probes by sequence number. */
   readonly #probes = new Map<number, () => void>();
   #seqNo = 0;
   #turn = 0;
@@ -79,15 +79,15 @@ export class CrowdPool {
     parts: GossipTransportDeps,
     servers: readonly { readonly name: string; readonly host: string }[],
   ) {
-    this.#parts = parts;
+    this.#deps = parts;
     this.#servers = servers.map(({ name, host }) => ({
       name,
       address: toGossipAddress(host, SERVER_PORT),
-      news: new BroadcastQueue(TELLINGS, () => 1),
+      news: new BroadcastQueue(RETRANSMITS, () => 1),
       incarnation: 1,
     }));
     this.#every(LAN.gossipIntervalMs, () => this.#gossip());
-    this.#every(LAN.probeIntervalMs / PROBE_TURNS, () => this.#probe());
+    this.#every(LAN.probeIntervalMs / PROBE_BATCHES, () => this.#probe());
   }
 
   /** Opens a member's port and joins the pool at one of the servers. */
@@ -103,12 +103,13 @@ export class CrowdPool {
     readonly meta: Uint8Array;
   }): Promise<void> {
     let member: CrowdMember | undefined;
-    const transport = await Transport.open(`${host}:${port}`, this.#parts, {
+    const transport = await Transport.open(`${host}:${port}`, this.#deps, {
       onDatagram: (from, messages) => {
-        if (member !== undefined) for (const message of messages) this.#hear(member, from, message);
+        if (member !== undefined)
+          for (const message of messages) this.#handleMessage(member, from, message);
       },
       onSendFailed: () => undefined,
-      onStream: (message) => ({ answer: this.#answer(message) }),
+      onStream: (message) => ({ answer: this.#handleStream(message) }),
     });
     member = {
       name,
@@ -123,9 +124,9 @@ export class CrowdPool {
     this.#byAddress.set(addressText(member.address), member);
     const [server, self] = [
       this.#servers[this.#members.length % this.#servers.length],
-      listOf([member], true),
+      buildPushPull([member], true),
     ];
-    if (server !== undefined) await insist(() => this.#introduce(server.address, self));
+    if (server !== undefined) await retryRequest(() => this.#introduce(server.address, self));
   }
 
   /**
@@ -133,7 +134,7 @@ export class CrowdPool {
    * each other already.
    */
   async #introduce(server: Address, state: PushPull): Promise<void> {
-    const { compress, keyring } = this.#parts;
+    const { compress, keyring } = this.#deps;
     const socket = connect({
       ...parseAddress(addressText(server)),
       signal: AbortSignal.timeout(JOIN_TIMEOUT_MS),
@@ -143,7 +144,7 @@ export class CrowdPool {
     if (socket.bytesRead === 0) throw new Error("The server closed the stream without an answer");
   }
 
-  /** It is gone without a word. */
+  /** Simulates a crash of the member, without a leave message. */
   async kill(name: string): Promise<void> {
     const member = this.#byName.get(name);
     if (member === undefined) return;
@@ -155,7 +156,7 @@ export class CrowdPool {
     setInterval(run, ms);
   }
 
-  #hear(member: CrowdMember, from: Address, message: DatagramMessage): void {
+  #handleMessage(member: CrowdMember, from: Address, message: DatagramMessage): void {
     switch (message.kind) {
       case "ping":
         if (message.node === "" || message.node === member.name)
@@ -175,25 +176,25 @@ export class CrowdPool {
       case "suspect":
       case "dead": {
         const accused = this.#byName.get(message.node);
-        if (accused?.alive !== true) return this.#passOn(message, from);
+        if (accused?.alive !== true) return this.#forward(message, from);
         // A server gossips one suspicion to many members, and it is refuted only once.
         if (message.incarnation < accused.incarnation) return;
         accused.incarnation = message.incarnation + 1;
-        return this.#passOn({ kind: "alive", ...nodeOf(accused), node: accused.name });
+        return this.#forward({ kind: "alive", ...toNodeFields(accused), node: accused.name });
       }
       case "alive": {
         const server = this.#servers.find(({ name }) => name === message.node);
         if (server !== undefined)
           server.incarnation = Math.max(server.incarnation, message.incarnation);
-        return this.#passOn(message, from);
+        return this.#forward(message, from);
       }
       case "user":
-        return this.#passOn(message, from);
+        return this.#forward(message, from);
     }
   }
 
-  /** What one has heard, all have, and tell it to the servers. */
-  #passOn(message: DatagramMessage, from?: Address): void {
+  /** Queues a new message for gossip to the servers. */
+  #forward(message: DatagramMessage, from?: Address): void {
     const bytes = encodeMessage(message);
     const key = bytes.toString("latin1");
     if (this.#known.has(key)) return;
@@ -209,15 +210,15 @@ export class CrowdPool {
       if (addressText(address) !== source) news.add({ bytes });
   }
 
-  /** A server cannot reach somebody and asks this member to try. */
+  /** Handles a server's indirect ping request. */
   #probeFor(
     member: CrowdMember,
-    asker: Address,
+    requester: Address,
     { seqNo, target, port, node, nack }: IndirectPing,
   ): void {
     const answer = (kind: "ack" | "nack"): void =>
       member.transport.send(
-        asker,
+        requester,
         [encodeMessage(kind === "ack" ? { kind, seqNo, payload: undefined } : { kind, seqNo })],
         true,
       );
@@ -249,7 +250,7 @@ export class CrowdPool {
     member.transport.send(to.address, [encodeMessage(ping)], true);
   }
 
-  /** A server hears as many datagrams as in a real pool: as many as it sends. */
+  /** Sends each server as many datagrams as it sends itself, as in a real pool. */
   #gossip(): void {
     for (const { address, news } of this.#servers) {
       for (let sent = 0; sent < LAN.gossipNodes; sent++) {
@@ -260,13 +261,13 @@ export class CrowdPool {
   }
 
   /**
-   * A part of the members probes one other each. One that does not answer within the interval is
-   * suspected.
+   * Probes one random target from each member of the next batch. Suspects targets that do not
+   * respond within the interval.
    */
   #probe(): void {
-    this.#turn = (this.#turn + 1) % PROBE_TURNS;
+    this.#turn = (this.#turn + 1) % PROBE_BATCHES;
     const all = this.#members.length + this.#servers.length;
-    for (let at = this.#turn; at < this.#members.length; at += PROBE_TURNS) {
+    for (let at = this.#turn; at < this.#members.length; at += PROBE_BATCHES) {
       const member = this.#members[at];
       if (member?.alive !== true) continue;
       const chosen = Math.floor(Math.random() * all);
@@ -279,7 +280,7 @@ export class CrowdPool {
         });
       const { name: node = "", incarnation = 1 } = this.#members[chosen] ?? server ?? {};
       setTimeout(() => {
-        if (!answered) this.#passOn({ kind: "suspect", incarnation, node, from: member.name });
+        if (!answered) this.#forward({ kind: "suspect", incarnation, node, from: member.name });
       }, LAN.probeIntervalMs);
     }
   }
@@ -292,18 +293,18 @@ export class CrowdPool {
     return undefined;
   }
 
-  #answer(message: StreamMessage): StreamMessage | undefined {
-    if (message.kind === "push-pull") return listOf(this.#members, false);
+  #handleStream(message: StreamMessage): StreamMessage | undefined {
+    if (message.kind === "push-pull") return buildPushPull(this.#members, false);
     return message.kind === "ping"
       ? { kind: "ack", seqNo: message.seqNo, payload: undefined }
       : undefined;
   }
 }
 
-function listOf(members: readonly CrowdMember[], join: boolean): PushPull {
+function buildPushPull(members: readonly CrowdMember[], join: boolean): PushPull {
   const nodes = members.map(
     (member): PushPullNode => ({
-      ...nodeOf(member),
+      ...toNodeFields(member),
       name: member.name,
       state: member.alive ? "alive" : "suspect",
     }),
@@ -321,7 +322,7 @@ function listOf(members: readonly CrowdMember[], join: boolean): PushPull {
   return { kind: "push-pull", join, nodes, userState: encodeSerf(state) };
 }
 
-function nodeOf({
+function toNodeFields({
   address,
   meta,
   incarnation,

@@ -1,16 +1,15 @@
 import type { ServiceSpec } from "../../../src/model/index.ts";
 
-/**
- * 96,287 tasks on 2,384 nodes: what volunteers brought together in 2016 to see how far Docker Swarm
- * goes.
- */
+/** Task density of the 2016 community scale test of Docker Swarm: 96,287 tasks on 2,384 nodes. */
 export const TASKS_PER_NODE = 96_287 / 2_384;
-/** Tasks of a service; the last one has fewer. */
+/** Replicas per service. The last service has fewer. */
 export const REPLICAS = 1_003;
 const MEMORY_BYTES = 16 * 2 ** 20;
 
-/** What a service asks for. A third of them leaves out a third of the nodes. */
-export function serviceOf(
+/**
+ * Builds a service spec. Every third service has a constraint that excludes a third of the nodes.
+ */
+export function buildBenchService(
   at: number,
   replicas: number,
 ): Pick<ServiceSpec, "TaskTemplate" | "Mode"> {

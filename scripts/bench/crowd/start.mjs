@@ -1,5 +1,5 @@
-// Bundles the simulated agents as the build bundles the program, and runs them. Loaded module by
-// module they cost more than real agents do, and the servers share their processors.
+// Bundles and runs the simulated agents. Unbundled, they would use more CPU than real agents and
+// slow down the servers on the same machine.
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { build, stop } from "esbuild";

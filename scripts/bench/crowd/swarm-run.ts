@@ -8,11 +8,11 @@ import { Cluster } from "../../../test/support/cluster.ts";
 import { removeDirectory } from "../../../test/support/processes.ts";
 import type { ServerProcess } from "../../../test/support/server-process.ts";
 import { until } from "../../../test/support/until.ts";
-import type { CrowdAnswer, CrowdCommand } from "./main.ts";
+import type { CrowdCommand, CrowdResponse } from "./main.ts";
 
-/** For steps of which nobody knows how long they take. */
-const PATIENCE_MS = 1_800_000;
-const LOOK_MS = 1_000;
+/** Timeout for steps of unpredictable duration. */
+const TIMEOUT_MS = 1_800_000;
+const POLL_INTERVAL_MS = 1_000;
 const COUNT_MS = 200;
 const SERVERS = 3;
 /** Interval at which a wait logs its progress. */
@@ -35,15 +35,15 @@ interface NodeJson {
   readonly Status: { readonly State: string };
 }
 
-export interface Spent {
+export interface MeasuredCost {
   readonly seconds: number;
-  /** Of all servers. */
+  /** Total CPU time of all servers. */
   readonly processorMs: number;
 }
 
 /**
- * Three servers and a process full of agents, by way of the Engine API. The logs stay in a
- * temporary directory however the run ends: `bench.log`, `agents.log`, and `log` in each server's
+ * Runs three servers and a process of simulated agents, controlled through the Engine API. Logs are
+ * always retained in a temporary directory: `bench.log`, `agents.log`, and `log` in each server's
  * directory.
  */
 export class SwarmRun implements AsyncDisposable {
@@ -86,14 +86,14 @@ export class SwarmRun implements AsyncDisposable {
       await Cluster.form({ servers: SERVERS, folder: directory, config }),
       directory,
     );
-    await until("the swarm has begun", () => run.get("swarm"));
+    await until("the swarm is initialized", () => run.get("swarm"));
     // The servers are nodes too, and run no containers.
-    await until("no server takes tasks", async () => {
+    await until("all servers are drained", async () => {
       const nodes = await run.nodes();
       for (const { ID, Version, Spec } of nodes.filter(
         (node) => node.Spec.Availability !== "drain",
       ))
-        await run.ask("POST", `nodes/${ID}/update?version=${Version.Index}`, {
+        await run.request("POST", `nodes/${ID}/update?version=${Version.Index}`, {
           ...Spec,
           Availability: "drain",
         });
@@ -107,13 +107,13 @@ export class SwarmRun implements AsyncDisposable {
     appendFileSync(join(this.#directory, "bench.log"), `${new Date().toISOString()} ${line}\n`);
   }
 
-  async measure(work: () => Promise<unknown>): Promise<Spent> {
+  async measure(work: () => Promise<unknown>): Promise<MeasuredCost> {
     const [begun, used] = [performance.now(), this.#processorMs()];
     await work();
     return { seconds: (performance.now() - begun) / 1000, processorMs: this.#processorMs() - used };
   }
 
-  /** Resolves when all agents are nodes that are ready. */
+  /** Joins the agents and waits until their nodes are ready. */
   async join(agents: number): Promise<void> {
     const { JoinTokens } = (await this.get("swarm")) as {
       readonly JoinTokens: { readonly Worker: string };
@@ -144,8 +144,8 @@ export class SwarmRun implements AsyncDisposable {
     return (await this.get("services?status=true")) as readonly ServiceJson[];
   }
 
-  /** Until the servers say that everything runs that is to. */
-  async allRun(): Promise<void> {
+  /** Waits until the servers report that all desired tasks are running. */
+  async waitForAllTasks(): Promise<void> {
     await this.eventually("all tasks run", async () =>
       (await this.services()).every(
         ({ ServiceStatus: { RunningTasks, DesiredTasks } }) => RunningTasks === DesiredTasks,
@@ -154,10 +154,10 @@ export class SwarmRun implements AsyncDisposable {
   }
 
   /**
-   * Until the number of tasks that run on the agents is as wanted. Asking them costs the servers
-   * nothing.
+   * Waits until the number of running tasks satisfies the predicate. Polls the agents to avoid
+   * loading the servers.
    */
-  async agentsRun(isWanted: (tasks: number) => boolean): Promise<void> {
+  async waitForAgentTasks(isWanted: (tasks: number) => boolean): Promise<void> {
     let running = 0;
     const check = async (): Promise<boolean> => {
       ({ running } = await this.command({ kind: "count" }));
@@ -171,10 +171,10 @@ export class SwarmRun implements AsyncDisposable {
 
   async scale(service: ServiceJson, replicas: number): Promise<void> {
     await this.eventually(`${service.Spec.Name} is scaled`, async () => {
-      // An answer that was lost with its leader may have been yes.
+      // An earlier attempt may have succeeded even if its response was lost in a failover.
       const { Spec, Version } = (await this.get(`services/${service.ID}`)) as ServiceJson;
       if (Spec.Mode.Replicated.Replicas === replicas) return true;
-      await this.ask("POST", `services/${service.ID}/update?version=${Version.Index}`, {
+      await this.request("POST", `services/${service.ID}/update?version=${Version.Index}`, {
         ...Spec,
         Mode: { Replicated: { Replicas: replicas } },
       });
@@ -182,7 +182,7 @@ export class SwarmRun implements AsyncDisposable {
     });
   }
 
-  /** `kill -9` of the leader. Gives what starts it again. */
+  /** Kills the leader with SIGKILL and returns a function that restarts it. */
   async killLeader(): Promise<() => void> {
     const leader = await this.#cluster.leader();
     this.log(`killing the leader, ${leader.name}`);
@@ -196,9 +196,9 @@ export class SwarmRun implements AsyncDisposable {
     return Math.max(...this.#cluster.running.map(({ process }) => process.memory()));
   }
 
-  command(command: CrowdCommand): Promise<CrowdAnswer> {
+  command(command: CrowdCommand): Promise<CrowdResponse> {
     return new Promise((resolve, reject) => {
-      this.#crowd.once("message", (answer: CrowdAnswer) => {
+      this.#crowd.once("message", (answer: CrowdResponse) => {
         if (answer.failed === undefined) resolve(answer);
         else reject(new Error(`The agents failed: ${answer.failed}`));
       });
@@ -207,7 +207,10 @@ export class SwarmRun implements AsyncDisposable {
   }
 
   async eventually(what: string, condition: () => Promise<boolean>): Promise<void> {
-    await this.#waitFor(what, condition, { intervalMs: LOOK_MS, describe: () => "not yet" });
+    await this.#waitFor(what, condition, {
+      intervalMs: POLL_INTERVAL_MS,
+      describe: () => "not yet",
+    });
   }
 
   /** Polls the condition, and logs its errors and the progress of a long wait. */
@@ -225,25 +228,25 @@ export class SwarmRun implements AsyncDisposable {
         this.log(`waiting until ${what}: ${getErrorMessage(error)}`);
         throw error;
       });
-    await until(what, check, PATIENCE_MS, options.intervalMs).finally(() =>
-      clearInterval(progress),
-    );
+    await until(what, check, TIMEOUT_MS, options.intervalMs).finally(() => clearInterval(progress));
   }
 
   get(path: string): Promise<unknown> {
-    return this.ask("GET", path);
+    return this.request("GET", path);
   }
 
-  /** Asks the leader. Rejects on any other status than success. */
-  async ask(method: string, path: string, body?: unknown): Promise<unknown> {
+  /**
+   * Sends a request to the leader and parses the JSON response. Rejects on a non-success status.
+   */
+  async request(method: string, path: string, body?: unknown): Promise<unknown> {
     const answer = await this.bytes(method, path, body);
     return answer.length === 0 ? true : JSON.parse(answer.toString());
   }
 
-  /** The same without parsing the answer. */
+  /** Sends a request to the leader and returns the raw response body. */
   async bytes(method: string, path: string, body?: unknown): Promise<Buffer> {
     this.#leader ??= await this.#cluster.leader();
-    // A connection that is kept may be closed by the server just when the next request is sent.
+    // Avoid keep-alive: the server may close an idle connection just as a request is sent.
     const options = {
       timeoutMs: 60_000,
       headers: { connection: "close" },

@@ -1,26 +1,23 @@
 /**
- * How an operation ended: `failed` is surely without effect; `unknown` may have had it, now or
- * later.
+ * Result of an operation. `failed` definitely had no effect; `unknown` may take effect at any time.
  */
 export type Outcome = "ok" | "failed" | "unknown";
 
-/**
- * One call of one client. Times are virtual milliseconds; stamps order what happened at one time.
- */
+/** One client call. Times are virtual milliseconds; stamps order simultaneous events. */
 export interface Operation<Input, Output> {
   readonly client: string;
   readonly server: string;
   readonly input: Input;
   readonly invokedMs: number;
   readonly invoked: number;
-  /** `undefined`: never answered. */
+  /** `undefined` if the call never returned. */
   returned: number | undefined;
   returnedMs: number | undefined;
   outcome: Outcome;
   output: Output | undefined;
 }
 
-/** What clients did and saw, in the order in which they began. */
+/** Client operations in invocation order. */
 export class History<Input, Output> {
   readonly operations: Operation<Input, Output>[] = [];
 

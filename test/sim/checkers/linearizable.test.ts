@@ -30,7 +30,7 @@ const TABLE: readonly {
   readonly calls: readonly Interval<RegisterCall>[];
   readonly good: boolean;
 }[] = [
-  { name: "nothing happened", calls: [], good: true },
+  { name: "the history is empty", calls: [], good: true },
   { name: "a read after a write sees it", calls: [set("a", 1, 2), get("a", 3, 4)], good: true },
   {
     name: "a read after a write misses it",
@@ -38,12 +38,12 @@ const TABLE: readonly {
     good: false,
   },
   {
-    name: "a read beside a write sees either",
+    name: "a read concurrent with a write sees the old value",
     calls: [set("a", 1, 4), get(undefined, 2, 3)],
     good: true,
   },
   {
-    name: "two reads beside a write go back",
+    name: "a later read sees an older value during a write",
     calls: [set("a", 1, 10), get("a", 2, 3), get(undefined, 4, 5)],
     good: false,
   },
@@ -63,17 +63,17 @@ const TABLE: readonly {
     good: false,
   },
   {
-    name: "two swaps win over one value",
+    name: "two CAS operations succeed on the same value",
     calls: [set("a", 1, 2), cas("a", "b", true, 3, 6), cas("a", "c", true, 4, 5)],
     good: false,
   },
   {
-    name: "a lost swap needs another winner",
+    name: "a CAS fails without a competing write",
     calls: [set("a", 1, 2), cas("a", "b", false, 3, 4)],
     good: false,
   },
   {
-    name: "a lost swap beside an unanswered one",
+    name: "a CAS fails after an unanswered CAS",
     calls: [
       set("a", 1, 2),
       cas("a", "c", undefined, 3),
@@ -91,7 +91,7 @@ describe("checkLinearizable", () => {
     });
   }
 
-  it("finds the order of many calls at once", () => {
+  it("linearizes many concurrent calls", () => {
     const calls = Array.from({ length: 40 }, (_, at) => set(`v${at}`, at * 2, at * 2 + 9)).concat(
       get("v39", 200, 201),
     );

@@ -1,17 +1,17 @@
 /**
- * What an object does: the state after the operation, or `undefined` when the operation cannot have
- * ended as it did in this state.
+ * Sequential specification of an object. `step` returns the next state, or `undefined` if the
+ * call's result is impossible in this state.
  */
 export interface Model<State, Call> {
   readonly initial: State;
   step(state: State, call: Call): State | undefined;
-  /** Text that is equal exactly when states are. */
+  /** Returns a string that uniquely identifies the state. */
   keyOf(state: State): string;
 }
 
 /**
- * One call to be ordered. `returned` `undefined`: it may take effect at any time after `invoked`,
- * or never.
+ * A call to linearize. If `returned` is `undefined`, it may take effect at any time after
+ * `invoked`, or never.
  */
 export interface Interval<Call> {
   readonly call: Call;
@@ -21,46 +21,45 @@ export interface Interval<Call> {
 
 export type Verdict = "linearizable" | "not linearizable" | "undecided";
 
-interface Place<Call> {
+interface HistoryNode<Call> {
   readonly interval: Interval<Call> | undefined;
   readonly bit: number;
   readonly isReturn: boolean;
   at: number;
-  previous: Place<Call> | undefined;
-  next: Place<Call> | undefined;
-  /** Of a call: its return. */
-  end: Place<Call> | undefined;
+  previous: HistoryNode<Call> | undefined;
+  next: HistoryNode<Call> | undefined;
+  /** For an invocation, the matching return entry. */
+  end: HistoryNode<Call> | undefined;
 }
 
 /**
- * Whether the calls can be put in one order that the model allows and that keeps every call within
- * its interval. The search of Wing and Gong (1993) with Lowe's memory of what was tried (2017).
- * Calls that were never answered need not be placed.
+ * Checks whether the history is linearizable under the model, using the algorithm of Wing and Gong
+ * (1993) with Lowe's memoization (2017). Calls that never returned may be omitted.
  */
 export function checkLinearizable<State, Call>(
   model: Model<State, Call>,
   intervals: readonly Interval<Call>[],
   maxSteps = 500_000,
 ): Verdict {
-  const head = linked(intervals);
+  const head = buildLinkedList(intervals);
   let definite = intervals.filter((interval) => interval.returned !== undefined).length;
   const placed = new Uint32Array((intervals.length >> 5) + 1);
   const tried = new Set<string>();
-  const stack: { readonly place: Place<Call>; readonly state: State }[] = [];
+  const stack: { readonly place: HistoryNode<Call>; readonly state: State }[] = [];
   let state = model.initial;
-  let place = head.next;
+  let node = head.next;
   for (let steps = 0; definite > 0; steps++) {
     if (steps > maxSteps) return "undecided";
-    if (place?.interval !== undefined && !place.isReturn) {
-      const after = model.step(state, place.interval.call);
-      if (after !== undefined && isNew(tried, placed, place.bit, model.keyOf(after))) {
-        stack.push({ place, state });
+    if (node?.interval !== undefined && !node.isReturn) {
+      const after = model.step(state, node.interval.call);
+      if (after !== undefined && isNew(tried, placed, node.bit, model.keyOf(after))) {
+        stack.push({ place: node, state });
         state = after;
-        if (place.end !== undefined) definite--;
-        lift(place);
-        place = head.next;
+        if (node.end !== undefined) definite--;
+        lift(node);
+        node = head.next;
       } else {
-        place = place.next;
+        node = node.next;
       }
       continue;
     }
@@ -70,14 +69,14 @@ export function checkLinearizable<State, Call>(
     if (last.place.end !== undefined) definite++;
     flip(placed, last.place.bit);
     unlift(last.place);
-    place = last.place.next;
+    node = last.place.next;
   }
   return "linearizable";
 }
 
 /**
- * Marks the call as placed; false, and unmarked again, when this set of placed calls was tried with
- * this state.
+ * Marks the call as linearized. Reverts the mark and returns false if this combination of calls and
+ * state was already visited.
  */
 function isNew(tried: Set<string>, placed: Uint32Array, bit: number, stateKey: string): boolean {
   flip(placed, bit);
@@ -94,10 +93,10 @@ function flip(placed: Uint32Array, bit: number): void {
   placed[bit >> 5] = (placed[bit >> 5] ?? 0) ^ (1 << (bit & 31));
 }
 
-function linked<Call>(intervals: readonly Interval<Call>[]): Place<Call> {
-  const places: Place<Call>[] = [];
+function buildLinkedList<Call>(intervals: readonly Interval<Call>[]): HistoryNode<Call> {
+  const nodes: HistoryNode<Call>[] = [];
   for (const [bit, interval] of intervals.entries()) {
-    const call: Place<Call> = {
+    const call: HistoryNode<Call> = {
       interval,
       bit,
       isReturn: false,
@@ -106,7 +105,7 @@ function linked<Call>(intervals: readonly Interval<Call>[]): Place<Call> {
       next: undefined,
       end: undefined,
     };
-    places.push(call);
+    nodes.push(call);
     if (interval.returned === undefined) continue;
     call.end = {
       interval,
@@ -117,10 +116,10 @@ function linked<Call>(intervals: readonly Interval<Call>[]): Place<Call> {
       next: undefined,
       end: undefined,
     };
-    places.push(call.end);
+    nodes.push(call.end);
   }
-  places.sort((a, b) => a.at - b.at);
-  const head: Place<Call> = {
+  nodes.sort((a, b) => a.at - b.at);
+  const head: HistoryNode<Call> = {
     interval: undefined,
     bit: -1,
     isReturn: false,
@@ -130,30 +129,30 @@ function linked<Call>(intervals: readonly Interval<Call>[]): Place<Call> {
     end: undefined,
   };
   let last = head;
-  for (const place of places) {
-    last.next = place;
-    place.previous = last;
-    last = place;
+  for (const node of nodes) {
+    last.next = node;
+    node.previous = last;
+    last = node;
   }
   return head;
 }
 
-function lift<Call>(place: Place<Call>): void {
-  unlink(place);
-  if (place.end !== undefined) unlink(place.end);
+function lift<Call>(node: HistoryNode<Call>): void {
+  unlink(node);
+  if (node.end !== undefined) unlink(node.end);
 }
 
-function unlift<Call>(place: Place<Call>): void {
-  if (place.end !== undefined) relink(place.end);
-  relink(place);
+function unlift<Call>(node: HistoryNode<Call>): void {
+  if (node.end !== undefined) relink(node.end);
+  relink(node);
 }
 
-function unlink<Call>(place: Place<Call>): void {
-  if (place.previous !== undefined) place.previous.next = place.next;
-  if (place.next !== undefined) place.next.previous = place.previous;
+function unlink<Call>(node: HistoryNode<Call>): void {
+  if (node.previous !== undefined) node.previous.next = node.next;
+  if (node.next !== undefined) node.next.previous = node.previous;
 }
 
-function relink<Call>(place: Place<Call>): void {
-  if (place.previous !== undefined) place.previous.next = place;
-  if (place.next !== undefined) place.next.previous = place;
+function relink<Call>(node: HistoryNode<Call>): void {
+  if (node.previous !== undefined) node.previous.next = node;
+  if (node.next !== undefined) node.next.previous = node;
 }

@@ -1,21 +1,21 @@
 import type { Model } from "./linearizable.ts";
 
-/** Calls on one key that is used as a lock. `result` `undefined`: the answer is not known. */
+/** Calls on a key used as a lock. `result` is `undefined` if the outcome is unknown. */
 export type LockCall =
   | { readonly kind: "acquire"; readonly session: string; readonly result: boolean | undefined }
   | { readonly kind: "release"; readonly session: string; readonly result: boolean | undefined }
-  /** The session ended, by order or by its TTL. */
+  /** The session was destroyed or expired. */
   | { readonly kind: "end"; readonly session: string }
   | { readonly kind: "get"; readonly holder: string };
 
 interface LockState {
-  /** Empty: nobody. */
+  /** Empty if the lock is free. */
   readonly holder: string;
 }
 
 /**
- * A lock: one holder at a time. An `acquire` may be refused for reasons of its own (lock-delay),
- * but never granted twice.
+ * Models mutual exclusion. An `acquire` may fail on a free lock (lock-delay), but never succeeds
+ * for a second holder.
  */
 export const LOCK: Model<LockState, LockCall> = {
   initial: { holder: "" },

@@ -9,29 +9,29 @@ import type { StorageWatcher } from "../ports/raft-storage.ts";
 
 interface Mark {
   readonly term: Term;
-  /** At least the term in which it was committed, which may be later than its own. */
+  /** Upper bound on the term in which the entry was committed. */
   readonly committedIn: Term;
 }
 
-/** What a server has written or is writing: its log as its disk will have it. */
+/** A copy of a server's log, including writes in progress. */
 interface Mirror {
   hardState: HardState;
   entries: Entry[];
-  /** What the entry before the first of `entries` had as its term; `undefined` when not known. */
+  /** Term of the entry preceding `entries`, or `undefined` if unknown. */
   baseTerm: Term | undefined;
-  /** Commands applied and not yet looked at: index and digest. */
+  /** Index and digest of applied commands that have not been checked yet. */
   applied: (readonly [index: number, digest: number])[];
 }
 
 /**
- * Raft's own promises, checked on what goes to the disks and to the state machines. Raft paper,
- * figure 3.
+ * Checks the Raft safety properties (Raft paper, figure 3) against storage writes and applied
+ * commands.
  */
-export class RaftRules implements StorageWatcher {
+export class RaftInvariants implements StorageWatcher {
   readonly #scheduler: Scheduler;
   readonly #images: ReadonlyMap<NodeId, RaftImage>;
   readonly #idOf: (process: SimProcess) => NodeId;
-  /** No two commands are equal, so a command tells which entry it stood in. */
+  /** Whether all commands are unique, so that a command identifies its entry. */
   readonly #commandsDiffer: boolean;
   readonly #leaders = new Map<Term, NodeId>();
   readonly #mirrors = new Map<NodeId, Mirror>();
@@ -41,9 +41,9 @@ export class RaftRules implements StorageWatcher {
   >();
   readonly #committed: (Mark | undefined)[] = [];
   readonly #chains = new Map<number, number>();
-  /** The highest that any server has written. */
+  /** Highest term persisted by any server. */
   #highestTerm = 0 as Term;
-  readonly #inForce = new Map<NodeId, Configuration>();
+  readonly #activeConfigurations = new Map<NodeId, Configuration>();
 
   constructor(parts: {
     readonly scheduler: Scheduler;
@@ -62,12 +62,12 @@ export class RaftRules implements StorageWatcher {
     return this.#committed.length - 1;
   }
 
-  /** How many terms had a leader. */
+  /** Number of terms that had a leader. */
   get terms(): number {
     return this.#leaders.size;
   }
 
-  /** Election safety: at most one leader a term. Raft paper §5.2. */
+  /** Checks election safety: at most one leader per term. Raft paper §5.2. */
   leads(id: NodeId, term: Term): void {
     const other = this.#leaders.get(term);
     if (other !== undefined && other !== id)
@@ -75,9 +75,9 @@ export class RaftRules implements StorageWatcher {
     this.#leaders.set(term, id);
   }
 
-  /** A server counts by this configuration from now on. */
+  /** Records the server's active configuration. */
   configured(id: NodeId, configuration: Configuration): void {
-    this.#inForce.set(id, configuration);
+    this.#activeConfigurations.set(id, configuration);
   }
 
   loaded(process: SimProcess, stored: StoredRaft): void {
@@ -97,14 +97,14 @@ export class RaftRules implements StorageWatcher {
   wrote(process: SimProcess, batch: LogWrite): void {
     const id = this.#idOf(process);
     const mirror = this.#mirror(id);
-    if (batch.hardState !== undefined) this.#votes(id, mirror, batch.hardState);
-    if (batch.truncateFrom !== undefined) this.#truncates(id, mirror, batch.truncateFrom);
-    for (const entry of batch.entries) this.#appends(id, mirror, entry);
+    if (batch.hardState !== undefined) this.#checkHardState(id, mirror, batch.hardState);
+    if (batch.truncateFrom !== undefined) this.#checkTruncation(id, mirror, batch.truncateFrom);
+    for (const entry of batch.entries) this.#checkAppend(id, mirror, entry);
   }
 
   /**
-   * State-machine safety: `chain` stands for all commands applied up to `index`, or for what this
-   * one led to; `digest` for the command. Raft paper §5.4.3.
+   * Checks state machine safety. `chain` is a hash of all commands up to `index` or of the
+   * resulting state; `digest` is a hash of the command. Raft paper §5.4.3.
    */
   appliedCommand(
     process: SimProcess,
@@ -115,16 +115,16 @@ export class RaftRules implements StorageWatcher {
     if (other !== undefined && other !== chain)
       this.#scheduler.fail(
         "state-machine safety",
-        `${process.name} differs at index ${index} from who applied it first`,
+        `${process.name} differs at index ${index} from the first server that applied it`,
       );
     this.#chains.set(index, chain);
     this.#mirror(this.#idOf(process)).applied.push([index, digest]);
   }
 
   /**
-   * What is applied is committed. A server may apply what it has not begun to write yet, so its
-   * disk is only believed where it holds the very command; by log matching, all before it is
-   * committed then as well.
+   * Marks applied entries as committed. A server may apply an entry before writing it, so its log
+   * is trusted only where it contains the same command. By log matching, all earlier entries are
+   * then committed too.
    */
   appliedUpTo(process: SimProcess): void {
     const id = this.#idOf(process);
@@ -132,9 +132,9 @@ export class RaftRules implements StorageWatcher {
     const first = mirror.entries[0]?.index ?? 0;
     for (const [index, digest] of mirror.applied) {
       const entry = mirror.entries[index - first];
-      if (entry?.kind !== "command" || digestOf(entry) !== digest) continue;
+      if (entry?.kind !== "command" || hashEntry(entry) !== digest) continue;
       for (let at = Math.max(first, Math.min(index, this.#committed.length)); at <= index; at++)
-        this.#commits(id, mirror, at);
+        this.#recordCommit(id, mirror, at);
     }
     mirror.applied = [];
   }
@@ -145,8 +145,10 @@ export class RaftRules implements StorageWatcher {
     return mirror;
   }
 
-  /** A vote, once given, stands for its term; terms only grow. Raft paper §5.2. */
-  #votes(id: NodeId, mirror: Mirror, next: HardState): void {
+  /**
+   * Checks that terms never decrease and that a vote never changes within a term. Raft paper §5.2.
+   */
+  #checkHardState(id: NodeId, mirror: Mirror, next: HardState): void {
     const { hardState } = mirror;
     if (next.term < hardState.term)
       this.#scheduler.fail("terms grow", `${id} goes from term ${hardState.term} to ${next.term}`);
@@ -160,8 +162,10 @@ export class RaftRules implements StorageWatcher {
     if (next.term > this.#highestTerm) this.#highestTerm = next.term;
   }
 
-  /** A committed entry is never taken back, unless a snapshot holds it. Raft paper §5.4, §7. */
-  #truncates(id: NodeId, mirror: Mirror, from: Index): void {
+  /**
+   * Checks that no committed entry is truncated unless a snapshot covers it. Raft paper §5.4, §7.
+   */
+  #checkTruncation(id: NodeId, mirror: Mirror, from: Index): void {
     const kept = this.#images.get(id)?.snapshots.at(-1)?.meta.index ?? 0;
     for (const entry of mirror.entries) {
       if (
@@ -178,9 +182,10 @@ export class RaftRules implements StorageWatcher {
   }
 
   /**
-   * Log matching: index and term name one entry and, by induction, all before it. Raft paper §5.3.
+   * Checks log matching: an index and term identify an entry and all entries before it. Raft paper
+   * §5.3.
    */
-  #appends(id: NodeId, mirror: Mirror, entry: Entry): void {
+  #checkAppend(id: NodeId, mirror: Mirror, entry: Entry): void {
     const last = mirror.entries.at(-1);
     if (last !== undefined && last.index + 1 !== entry.index) {
       if (last.index >= entry.index)
@@ -190,7 +195,7 @@ export class RaftRules implements StorageWatcher {
     }
     const previous = mirror.entries.at(-1);
     const seen = {
-      digest: digestOf(entry),
+      digest: hashEntry(entry),
       previousTerm: previous?.term ?? (entry.index === 1 ? (0 as Term) : undefined),
     };
     const key = `${entry.term}.${entry.index}`;
@@ -212,14 +217,14 @@ export class RaftRules implements StorageWatcher {
     }
     if (known?.previousTerm === undefined) this.#entries.set(key, seen);
     mirror.entries.push(entry);
-    if (this.#leaders.get(entry.term) === id) this.#leaderHasAll(id, mirror, entry);
+    if (this.#leaders.get(entry.term) === id) this.#checkLeaderCompleteness(id, mirror, entry);
   }
 
   /**
-   * Leader completeness: who leads holds every entry that was committed in an earlier term. Raft
-   * paper §5.4.
+   * Checks leader completeness: a leader has every entry committed in earlier terms. Raft paper
+   * §5.4.
    */
-  #leaderHasAll(id: NodeId, mirror: Mirror, own: Entry): void {
+  #checkLeaderCompleteness(id: NodeId, mirror: Mirror, own: Entry): void {
     const beforeOwn = mirror.entries.at(-2);
     if (beforeOwn === undefined || beforeOwn.term === own.term) return;
     const first = mirror.entries[0]?.index ?? 0;
@@ -235,15 +240,14 @@ export class RaftRules implements StorageWatcher {
     }
   }
 
-  #commits(id: NodeId, mirror: Mirror, index: number): void {
+  #recordCommit(id: NodeId, mirror: Mirror, index: number): void {
     const first = mirror.entries[0]?.index ?? 0;
     const entry = mirror.entries[index - first];
     if (entry === undefined) return;
     const known = this.#committed[index];
     if (known?.term === entry.term) return;
     const synced = this.#isOnQuorum(mirror, entry, { isOther: known !== undefined });
-    // Where commands may be equal, this one may be of another entry that is overwritten just now; a
-    // quorum does not hold that one.
+    // With duplicate commands, this may be an uncommitted entry that is being overwritten.
     if (!synced && !this.#commandsDiffer) return;
     if (known !== undefined)
       this.#scheduler.fail("state-machine safety", `${id} commits another entry at ${index}`);
@@ -256,13 +260,13 @@ export class RaftRules implements StorageWatcher {
   }
 
   /**
-   * By any configuration that may have counted: the one in force at the entry, one that came later,
-   * or one that is not written yet. `isOther`: another entry is known to have been committed there.
-   * A snapshot then holds that one, and a configuration that is not known proves nothing.
+   * Checks whether a quorum has synced the entry under any plausible configuration: the one active
+   * at the entry, a later one, or one not yet written. `isOther` means that a different entry was
+   * committed at this index, so snapshots and unknown configurations do not count as evidence.
    */
   #isOnQuorum(mirror: Mirror, entry: Entry, { isOther }: { readonly isOther: boolean }): boolean {
     const configurations: Configuration[] = [];
-    const unwritten = [...this.#inForce.values()];
+    const unwritten = [...this.#activeConfigurations.values()];
     for (const one of mirror.entries) {
       if (one.kind !== "config") continue;
       if (one.index <= entry.index) configurations.length = 0;
@@ -286,7 +290,7 @@ function hasSynced(image: RaftImage | undefined, entry: Entry, countsSnapshots: 
   return image.entries[entry.index - first]?.term === entry.term;
 }
 
-function digestOf(entry: Entry): number {
+function hashEntry(entry: Entry): number {
   switch (entry.kind) {
     case "command":
       return hashBytes(entry.data);

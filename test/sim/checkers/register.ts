@@ -1,9 +1,9 @@
 import type { Model } from "./linearizable.ts";
 
-/** A register's value; `undefined` in calls and results is "no such key". */
+/** A register's value, or `undefined` if the key does not exist. */
 export type Value = string | undefined;
 
-/** Calls on one key. `result` `undefined`: the answer is not known. */
+/** Calls on one key. For `cas`, `result` is `undefined` if the outcome is unknown. */
 export type RegisterCall =
   | { readonly kind: "set"; readonly value: Value }
   | { readonly kind: "get"; readonly result: Value }

@@ -1,15 +1,12 @@
 import type { HeapItem } from "../../../src/lib/util/heap.ts";
 
-/**
- * What kind of thing happens, as a Node.js turn looks at them: timers, then sockets and disk, then
- * `soon`.
- */
+/** Event types, in Node.js event-loop order: timers, then I/O, then `soon`. */
 export type EventKind = "timer" | "io" | "soon" | "world";
 
-/** Whose events happen only while it lives and its loop turns: a process. */
+/** A process whose events run only while it is alive and not paused. */
 export interface EventOwner {
   readonly number: number;
-  /** Asked by the scheduler: may this event happen now? */
+  /** Returns whether the scheduler may run the event now. */
   admits(event: SimEvent): boolean;
 }
 
@@ -17,9 +14,9 @@ export interface SimEvent extends HeapItem {
   at: number;
   order: number;
   readonly kind: EventKind;
-  /** In whose process it happens; `undefined`: in the world outside. */
+  /** The owning process, or `undefined` for an external event. */
   readonly owner: EventOwner | undefined;
-  /** `undefined`: cancelled. */
+  /** `undefined` once the event is cancelled. */
   run: (() => void) | undefined;
 }
 

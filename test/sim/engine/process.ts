@@ -2,18 +2,18 @@ import type { Clock, MonotonicMs, UnixMs } from "../../../src/lib/platform/index
 import type { EventOwner, SimEvent } from "./event.ts";
 import type { Scheduler } from "./scheduler.ts";
 
-/** Timers come a little late, never early: so what is computed from them in fractions comes out. */
+/** Timers fire slightly late, so that floating-point rounding never makes them appear early. */
 const TIMER_LATE_MS = 0.01;
 const WALL_START = Date.UTC(2030, 0, 1);
 const KIND_ORDER = { world: 0, timer: 1, io: 2, soon: 3 } as const;
 
 /**
- * One life of one server: from its start to its crash or stop. A restart is a new process on the
- * same disk.
+ * One run of a server, from start to crash or stop. A restart creates a new process on the same
+ * disk.
  */
 export class SimProcess implements Clock, EventOwner {
   readonly name: string;
-  /** Of the server, from 1; the same in each of its lives. */
+  /** Server number, starting at 1. Unchanged across restarts. */
   readonly number: number;
   readonly #scheduler: Scheduler;
   #alive = true;
@@ -43,8 +43,8 @@ export class SimProcess implements Clock, EventOwner {
   }
 
   /**
-   * How fast its monotonic clock runs against true time from now on; everything but 1 is a lie that
-   * raft does not have to bear.
+   * Sets the rate of the monotonic clock relative to true time. Raft is not required to tolerate
+   * rates other than 1.
    */
   runClockAt(rate: number): void {
     if (rate !== this.#clock.rate)
@@ -60,7 +60,7 @@ export class SimProcess implements Clock, EventOwner {
   }
 
   after(ms: number, run: () => void): Disposable {
-    const event = this.plan(ms / this.#clock.rate + TIMER_LATE_MS, "timer", run);
+    const event = this.schedule(ms / this.#clock.rate + TIMER_LATE_MS, "timer", run);
     return {
       [Symbol.dispose]: () => {
         event.run = undefined;
@@ -69,21 +69,21 @@ export class SimProcess implements Clock, EventOwner {
   }
 
   soon(run: () => void): void {
-    this.plan(0, "soon", run);
+    this.schedule(0, "soon", run);
   }
 
-  plan(delayMs: number, kind: SimEvent["kind"], run: () => void): SimEvent {
-    return this.#scheduler.plan(delayMs, kind, this, run);
+  schedule(delayMs: number, kind: SimEvent["kind"], run: () => void): SimEvent {
+    return this.#scheduler.schedule(delayMs, kind, this, run);
   }
 
-  /** The event loop stands still: what happens meanwhile is looked at afterwards, in one burst. */
+  /** Pauses the event loop. Events that become due meanwhile run in a burst afterwards. */
   stall(ms: number): void {
     if (this.stalled || !this.#alive) return;
     this.#isStalled = true;
-    this.#scheduler.world(ms, () => this.#wake());
+    this.#scheduler.scheduleGlobal(ms, () => this.#wake());
   }
 
-  /** No event of this life happens any more. */
+  /** Terminates the process and drops all its pending events. */
   kill(): void {
     if (!this.#alive) return;
     this.#alive = false;
@@ -91,8 +91,8 @@ export class SimProcess implements Clock, EventOwner {
     for (const dies of this.#onDeath) dies();
   }
 
-  /** Called in the turn of the crash. */
-  whenDead(run: () => void): void {
+  /** Registers a callback that runs synchronously when the process is killed. */
+  onKill(run: () => void): void {
     this.#onDeath.push(run);
   }
 
@@ -110,6 +110,6 @@ export class SimProcess implements Clock, EventOwner {
     held.sort(
       (a, b) => KIND_ORDER[a.kind] - KIND_ORDER[b.kind] || a.at - b.at || a.order - b.order,
     );
-    for (const event of held) this.#scheduler.replan(event);
+    for (const event of held) this.#scheduler.reschedule(event);
   }
 }

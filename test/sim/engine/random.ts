@@ -1,8 +1,8 @@
 import type { Random } from "../../../src/lib/platform/index.ts";
 
 /**
- * Chance from a seed: sfc32 (Chris Doty-Humphrey's small fast counter), so that one seed gives one
- * run on every machine.
+ * A seeded sfc32 generator (Chris Doty-Humphrey's Small Fast Counter), deterministic on every
+ * machine.
  */
 export class SimRandom implements Random {
   #a: number;
@@ -17,7 +17,7 @@ export class SimRandom implements Random {
     for (let warmUp = 0; warmUp < 12; warmUp++) this.#next();
   }
 
-  /** A stream of its own for one component: what it draws does not shift what others draw. */
+  /** Creates an independent random stream, so that one component's draws do not affect others. */
   fork(label: string): SimRandom {
     return new SimRandom(this.#next(), label);
   }
@@ -26,7 +26,7 @@ export class SimRandom implements Random {
     return Math.floor(this.float() * below);
   }
 
-  /** Evenly from 0 (with) to 1 (without). */
+  /** Returns a uniformly distributed number in [0, 1). */
   float(): number {
     return this.#next() / 0x1_0000_0000;
   }
@@ -39,14 +39,14 @@ export class SimRandom implements Random {
     return low + this.float() * (high - low);
   }
 
-  /** Waiting times of events that come `mean` apart, independent of each other. */
+  /** Returns an exponentially distributed value with the given mean. */
   exponential(mean: number): number {
     return -Math.log(1 - this.float()) * mean;
   }
 
   pick<T>(choices: readonly T[]): T {
     const choice = choices[this.int(choices.length)];
-    if (choice === undefined) throw new Error("Cannot pick from nothing");
+    if (choice === undefined) throw new Error("Cannot pick from an empty list");
     return choice;
   }
 

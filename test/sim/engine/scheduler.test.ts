@@ -5,12 +5,12 @@ import { SimRandom } from "./random.ts";
 import { Scheduler, SimFailure } from "./scheduler.ts";
 
 describe("Scheduler", () => {
-  it("runs events in the order of their times, and of their planning at one time", async () => {
+  it("runs events in time order, breaking ties by scheduling order", async () => {
     const scheduler = new Scheduler();
     const seen: string[] = [];
-    scheduler.world(2, () => seen.push("b"));
-    scheduler.world(1, () => seen.push("a"));
-    scheduler.world(2, () => seen.push("c"));
+    scheduler.scheduleGlobal(2, () => seen.push("b"));
+    scheduler.scheduleGlobal(1, () => seen.push("a"));
+    scheduler.scheduleGlobal(2, () => seen.push("c"));
 
     await scheduler.run(1.5);
     assert.deepEqual(seen, ["a"]);
@@ -20,32 +20,32 @@ describe("Scheduler", () => {
     assert.equal(scheduler.now, 2.5);
   });
 
-  it("lets promises run out before the next event", async () => {
+  it("drains microtasks before the next event", async () => {
     const scheduler = new Scheduler();
     const seen: string[] = [];
-    scheduler.world(1, () => void manySteps().then(() => seen.push("steps")));
-    scheduler.world(1, () => seen.push("next"));
+    scheduler.scheduleGlobal(1, () => void manySteps().then(() => seen.push("steps")));
+    scheduler.scheduleGlobal(1, () => seen.push("next"));
 
     await scheduler.run(2);
 
     assert.deepEqual(seen, ["steps", "next"]);
   });
 
-  it("rejects when a rule is broken", async () => {
+  it("rejects when an invariant is violated", async () => {
     const scheduler = new Scheduler();
-    scheduler.world(1, () => scheduler.fail("a rule", "broken"));
-    scheduler.world(2, () => assert.fail("nothing happens after a failure"));
+    scheduler.scheduleGlobal(1, () => scheduler.fail("a rule", "broken"));
+    scheduler.scheduleGlobal(2, () => assert.fail("nothing happens after a failure"));
 
     await assert.rejects(scheduler.run(5), SimFailure);
   });
 });
 
 describe("SimProcess", () => {
-  it("holds what happens in a stall and does it in one burst, timers first", async () => {
+  it("defers events during a stall and runs them afterwards, timers first", async () => {
     const scheduler = new Scheduler();
     const process = new SimProcess(scheduler, "n1", 1);
     const seen: string[] = [];
-    process.plan(2, "io", () => seen.push(`io ${scheduler.now}`));
+    process.schedule(2, "io", () => seen.push(`io ${scheduler.now}`));
     process.after(3, () => {
       seen.push(`timer ${scheduler.now}`);
       process.soon(() => seen.push("soon"));
@@ -57,7 +57,7 @@ describe("SimProcess", () => {
     assert.deepEqual(seen, ["timer 10", "io 10", "soon"]);
   });
 
-  it("does nothing any more when it is dead, and forgets cancelled timers", async () => {
+  it("runs neither cancelled timers nor timers of a killed process", async () => {
     const scheduler = new Scheduler();
     const process = new SimProcess(scheduler, "n1", 1);
     process.after(1, () => assert.fail("cancelled"))[Symbol.dispose]();
@@ -71,7 +71,7 @@ describe("SimProcess", () => {
 });
 
 describe("SimRandom", () => {
-  it("gives the same numbers for the same seed, others for another, all in range", () => {
+  it("generates in-range numbers determined by the seed", () => {
     const draw = (seed: number): readonly number[] => {
       const random = new SimRandom(seed, "x");
       return Array.from({ length: 100 }, () => random.int(1000));

@@ -3,15 +3,14 @@ import { Heap } from "../../../src/lib/util/heap.ts";
 import { type EventKind, type EventOwner, earlier, type SimEvent } from "./event.ts";
 import { hashText } from "./random.ts";
 
-/** A seed that went wrong: what rule was broken, and when. */
+/** Reports which invariant a simulation violated, and when. */
 export class SimFailure extends Error {
   override readonly name = "SimFailure";
 }
 
 /**
- * Virtual time. One event runs at a time; after it, promises run out (one real `setImmediate`),
- * then comes the next. So whatever the code awaits, as long as every wait comes from the simulated
- * ports, one seed gives one run.
+ * Runs events one at a time in virtual time, draining microtasks between them with a real
+ * `setImmediate`. A run is deterministic as long as the code waits only on the simulated platform.
  */
 export class Scheduler {
   readonly #queue = new Heap<SimEvent>(earlier);
@@ -36,7 +35,7 @@ export class Scheduler {
     return this.#events;
   }
 
-  /** What happened so far in 32 bits: two runs of one seed agree in it at every event. */
+  /** 32-bit hash of the trace so far. Identical at every event for two runs with the same seed. */
   get traceHash(): number {
     return this.#hash >>> 0;
   }
@@ -45,13 +44,18 @@ export class Scheduler {
     return this.#onLine !== undefined;
   }
 
-  /** A number above all that were given before: orders what happens at one virtual time. */
+  /** Returns an increasing sequence number that orders events at the same virtual time. */
   stamp(): number {
     this.#stamp++;
     return this.#stamp;
   }
 
-  plan(delayMs: number, kind: EventKind, owner: EventOwner | undefined, run: () => void): SimEvent {
+  schedule(
+    delayMs: number,
+    kind: EventKind,
+    owner: EventOwner | undefined,
+    run: () => void,
+  ): SimEvent {
     const event: SimEvent = {
       at: this.#now + Math.max(0, delayMs),
       order: this.#order,
@@ -65,41 +69,41 @@ export class Scheduler {
     return event;
   }
 
-  /** In the world outside of all servers. */
-  world(delayMs: number, run: () => void): SimEvent {
-    return this.plan(delayMs, "world", undefined, run);
+  /** Schedules an event that belongs to no process. */
+  scheduleGlobal(delayMs: number, run: () => void): SimEvent {
+    return this.schedule(delayMs, "world", undefined, run);
   }
 
   /** Resolves after `ms` of virtual time. */
   sleep(ms: number): Promise<void> {
-    return new Promise((resolve) => void this.world(ms, resolve));
+    return new Promise((resolve) => void this.scheduleGlobal(ms, resolve));
   }
 
-  /** Puts an event that was held back up again, behind all that is planned for now. */
-  replan(event: SimEvent): void {
+  /** Requeues a deferred event after all events scheduled for the current time. */
+  reschedule(event: SimEvent): void {
     event.at = this.#now;
     event.order = this.#order;
     this.#order++;
     this.#queue.add(event);
   }
 
-  /** Mixes a fact into the trace hash; with tracing on, the line is printed. */
-  note(fact: number, line?: () => string): void {
+  /** Mixes a value into the trace hash, and prints the line if tracing is enabled. */
+  note(value: number, line?: () => string): void {
     this.#hash =
-      (Math.imul(this.#hash ^ fact, 0x85ebca6b) + Math.imul(this.#hash, 5) + 0x7ed55d16) | 0;
+      (Math.imul(this.#hash ^ value, 0x85ebca6b) + Math.imul(this.#hash, 5) + 0x7ed55d16) | 0;
     if (line !== undefined) this.#onLine?.(`${this.#now.toFixed(3).padStart(12)} ${line()}`);
   }
 
-  /** A line for people; also part of the trace hash. */
-  tell(line: string): void {
+  /** Adds a human-readable line to the trace and its hash. */
+  trace(line: string): void {
     this.note(hashText(line), () => line);
   }
 
-  /** Ends the run: a rule was broken. The first failure stays. */
+  /** Fails the run with an invariant violation. Only the first failure is recorded. */
   fail(rule: string, what: string): void {
     if (this.#failure !== undefined) return;
     this.#failure = new SimFailure(`${rule}: ${what} (at ${this.#now.toFixed(3)} ms)`);
-    this.tell(`FAILED ${this.#failure.message}`);
+    this.trace(`FAILED ${this.#failure.message}`);
   }
 
   get failure(): SimFailure | undefined {
@@ -107,8 +111,8 @@ export class Scheduler {
   }
 
   /**
-   * Lets virtual time pass; stops early when `done` says so. Rejects with the failure when a rule
-   * is broken.
+   * Advances virtual time, stopping early if `done` returns true. Rejects if an invariant is
+   * violated.
    */
   run(forMs: number, done?: () => boolean): Promise<void> {
     const until = this.#now + forMs;
@@ -116,7 +120,7 @@ export class Scheduler {
       const turn = (): void => {
         if (this.#failure !== undefined) reject(this.#failure);
         else if (done?.() === true) resolve();
-        else if (this.#one(until)) setImmediate(turn);
+        else if (this.#runNext(until)) setImmediate(turn);
         else {
           this.#now = until;
           resolve();
@@ -126,11 +130,8 @@ export class Scheduler {
     });
   }
 
-  /**
-   * Runs the next event that is not cancelled, dead or held; false when there is none before
-   * `until`.
-   */
-  #one(until: number): boolean {
+  /** Runs the next runnable event. Returns false if none is due by `until`. */
+  #runNext(until: number): boolean {
     for (;;) {
       const event = this.#queue.peek();
       if (event === undefined || event.at > until) return false;
@@ -140,12 +141,12 @@ export class Scheduler {
       this.#now = event.at;
       this.#events++;
       this.note(event.at * 1024 + event.kind.length + (event.owner?.number ?? 0) * 16);
-      this.#guarded(event.run);
+      this.#runGuarded(event.run);
       return true;
     }
   }
 
-  #guarded(run: () => void): void {
+  #runGuarded(run: () => void): void {
     try {
       run();
     } catch (error) {

@@ -3,22 +3,21 @@ import { Transform } from "node:stream";
 import zlib, { gunzipSync, gzipSync } from "node:zlib";
 
 /**
- * Makes gzip work in the turn in which it is asked. Node's own works in other threads, whose pace
- * no seed knows: this is the only wait of the servers that does not come from the platform. For
- * simulations only; changes the whole process.
+ * Makes gzip streams synchronous for the whole process. Node runs zlib on a thread pool, which
+ * would make simulations nondeterministic. For simulations only.
  */
 export function useSyncZlib(): void {
   const createGzip = (options?: zlib.ZlibOptions): Transform =>
-    whole((bytes) => gzipSync(bytes, options));
+    createBufferedTransform((bytes) => gzipSync(bytes, options));
   const createGunzip = (options?: zlib.ZlibOptions): Transform =>
-    whole((bytes) => gunzipSync(bytes, options));
+    createBufferedTransform((bytes) => gunzipSync(bytes, options));
   for (const [name, value] of Object.entries({ createGzip, createGunzip }))
     Object.defineProperty(zlib, name, { value, configurable: true, enumerable: true });
   syncBuiltinESMExports();
 }
 
-/** A stream that turns all it was given at once, when its input ends. */
-function whole(turn: (bytes: Buffer) => Buffer): Transform {
+/** Creates a stream that buffers its input and transforms it in one step at the end. */
+function createBufferedTransform(convert: (bytes: Buffer) => Buffer): Transform {
   const chunks: Buffer[] = [];
   return new Transform({
     transform(chunk: Buffer, _encoding, done) {
@@ -27,7 +26,7 @@ function whole(turn: (bytes: Buffer) => Buffer): Transform {
     },
     flush(done) {
       try {
-        done(null, turn(Buffer.concat(chunks)));
+        done(null, convert(Buffer.concat(chunks)));
       } catch (error) {
         done(error instanceof Error ? error : new Error(String(error)));
       }

@@ -7,12 +7,10 @@ import type { Links } from "./links.ts";
 const HIGH_WATER_BYTES = 64 * 1024;
 /** 1 Gbit/s. */
 const BYTES_PER_MS = 125_000;
-/**
- * How long a sender tries while nothing gets through, before its system gives the connection up.
- */
-const GIVE_UP_MS = 20_000;
+/** Time without progress after which the sender's connection times out. */
+const SEND_TIMEOUT_MS = 20_000;
 
-/** What carries the bytes of all connections. */
+/** The simulated network that carries all connections. */
 interface Carrier {
   readonly scheduler: Scheduler;
   readonly links: Links;
@@ -34,24 +32,24 @@ interface Segment {
 }
 
 /**
- * One end of a stream. Bytes come in order and whole; loss is delay, a cut holds them back, a reset
- * loses what is under way.
+ * One end of a simulated TCP connection. Bytes arrive in order. Packet loss causes delay, a
+ * partition blocks delivery, and a reset discards data in flight.
  */
 export class SimConnection implements Connection {
   readonly #net: Carrier;
   readonly #ends: Ends;
   #peer: SimConnection | undefined;
   #handlers: ConnectionHandlers | undefined;
-  /** Sent and not yet arrived. */
-  #way: Segment[] = [];
+  /** Segments in flight. */
+  #inFlight: Segment[] = [];
   #arrived: Buffer[] = [];
   #flowing = false;
   #buffered = 0;
   #wantsDrain = false;
   #paused = false;
-  /** This end sends no more, once what is under way has arrived. */
+  /** Set when this end is closing and only data in flight remains to be delivered. */
   #ending = false;
-  /** The other end has ended; closes once all has been read. */
+  /** Set when the peer has closed. This end closes after reading all remaining data. */
   #peerEnded = false;
   #closed = false;
   #error: Error | undefined;
@@ -88,7 +86,7 @@ export class SimConnection implements Connection {
 
   attach(handlers: ConnectionHandlers): void {
     this.#handlers = handlers;
-    if (this.#closed) this.#tellClosed();
+    if (this.#closed) this.#notifyClosed();
     else this.#read();
   }
 
@@ -96,8 +94,8 @@ export class SimConnection implements Connection {
     if (this.#closed || this.#ending || !this.#ends.process.alive || bytes.length === 0)
       return this.#buffered < HIGH_WATER_BYTES;
     const now = this.#net.scheduler.now;
-    const last = this.#way.at(-1)?.at ?? 0;
-    this.#way.push({
+    const last = this.#inFlight.at(-1)?.at ?? 0;
+    this.#inFlight.push({
       bytes: Buffer.from(bytes),
       at: Math.max(last, now + this.#net.links.streamLatencyMs()) + bytes.length / BYTES_PER_MS,
     });
@@ -118,7 +116,7 @@ export class SimConnection implements Connection {
     if (this.#closed) return;
     this.#close(undefined);
     const peer = this.#peer;
-    this.#net.scheduler.world(this.#net.links.latencyMs(), () => peer?.lost());
+    this.#net.scheduler.scheduleGlobal(this.#net.links.latencyMs(), () => peer?.lost());
   }
 
   pause(): void {
@@ -128,18 +126,16 @@ export class SimConnection implements Connection {
   resume(): void {
     if (!this.#paused) return;
     this.#paused = false;
-    this.#ends.process.plan(0, "io", () => this.#read());
+    this.#ends.process.schedule(0, "io", () => this.#read());
   }
 
-  /** Both ends hear of it, as far as they live and can. */
+  /** Resets both ends of the connection. */
   reset(): void {
     this.lost();
     this.#peer?.lost();
   }
 
-  /**
-   * The other end is gone. Heard only when it can be heard; else when there is something to send.
-   */
+  /** Reports the loss of the peer. If the link is blocked, tries again later. */
   lost(): void {
     if (this.#closed) return;
     const { host, peerHost, process } = this.#ends;
@@ -148,20 +144,20 @@ export class SimConnection implements Connection {
       return;
     }
     if (this.#net.links.blocked(peerHost, host)) {
-      this.#net.scheduler.world(GIVE_UP_MS, () => this.lost());
+      this.#net.scheduler.scheduleGlobal(SEND_TIMEOUT_MS, () => this.lost());
       return;
     }
-    process.plan(this.#net.links.latencyMs(), "io", () =>
+    process.schedule(this.#net.links.latencyMs(), "io", () =>
       this.#close(new Error("read ECONNRESET")),
     );
   }
 
-  /** Brings what is under way forward; called again when something changed. */
+  /** Schedules delivery of in-flight data. Called after every state change. */
   flow(): void {
     if (this.#flowing || this.#closed) return;
     const { links, scheduler } = this.#net;
     const { host, peerHost } = this.#ends;
-    const next = this.#way[0];
+    const next = this.#inFlight[0];
     if (next === undefined) {
       if (this.#ending) this.#finish();
       return;
@@ -172,7 +168,7 @@ export class SimConnection implements Connection {
     }
     this.#heldSince = undefined;
     this.#flowing = true;
-    scheduler.world(next.at - scheduler.now, () => {
+    scheduler.scheduleGlobal(next.at - scheduler.now, () => {
       this.#flowing = false;
       if (!this.#closed) this.#deliver();
     });
@@ -183,7 +179,7 @@ export class SimConnection implements Connection {
     if (this.#heldSince !== undefined) return;
     const since = scheduler.now;
     this.#heldSince = since;
-    this.#ends.process.plan(GIVE_UP_MS, "io", () => {
+    this.#ends.process.schedule(SEND_TIMEOUT_MS, "io", () => {
       if (this.#heldSince === since) this.#close(new Error("write ETIMEDOUT"));
     });
   }
@@ -196,23 +192,23 @@ export class SimConnection implements Connection {
     }
     const peer = this.#peer;
     if (peer === undefined || peer.#closed || !peer.#ends.process.alive) {
-      this.#way = [];
+      this.#inFlight = [];
       if (!this.#net.links.blocked(this.#ends.peerHost, this.#ends.host)) this.lost();
       return;
     }
     let size = 0;
     for (
-      let next = this.#way[0];
+      let next = this.#inFlight[0];
       next !== undefined && next.at <= scheduler.now;
-      next = this.#way[0]
+      next = this.#inFlight[0]
     ) {
-      this.#way.shift();
+      this.#inFlight.shift();
       size += next.bytes.length;
       scheduler.note(hashBytes(next.bytes.subarray(0, 64)) ^ next.bytes.length);
       peer.#arrived.push(next.bytes);
     }
-    peer.#ends.process.plan(0, "io", () => peer.#read());
-    this.#ends.process.plan(0, "io", () => this.#drained(size));
+    peer.#ends.process.schedule(0, "io", () => peer.#read());
+    this.#ends.process.schedule(0, "io", () => this.#drained(size));
     this.flow();
   }
 
@@ -233,24 +229,24 @@ export class SimConnection implements Connection {
 
   #finish(): void {
     const peer = this.#peer;
-    this.#net.scheduler.world(this.#net.links.latencyMs(), () => {
+    this.#net.scheduler.scheduleGlobal(this.#net.links.latencyMs(), () => {
       if (peer === undefined) return;
       peer.#peerEnded = true;
-      peer.#ends.process.plan(0, "io", () => peer.#read());
+      peer.#ends.process.schedule(0, "io", () => peer.#read());
     });
-    this.#ends.process.plan(0, "io", () => this.#close(undefined));
+    this.#ends.process.schedule(0, "io", () => this.#close(undefined));
   }
 
   #close(error: Error | undefined): void {
     if (this.#closed) return;
     this.#closed = true;
     this.#error = error;
-    this.#way = [];
+    this.#inFlight = [];
     this.#net.forget(this);
-    this.#ends.process.plan(0, "io", () => this.#tellClosed());
+    this.#ends.process.schedule(0, "io", () => this.#notifyClosed());
   }
 
-  #tellClosed(): void {
+  #notifyClosed(): void {
     const handlers = this.#handlers;
     this.#handlers = undefined;
     handlers?.onClose(this.#error);

@@ -4,15 +4,14 @@ import type { SimProcess } from "../engine/process.ts";
 import type { SimDisk } from "./disk.ts";
 
 interface SimFile {
-  /** What readers see. */
+  /** Content visible to readers. */
   content: Buffer;
-  /** What a crash is sure to leave. */
+  /** Content guaranteed to survive a crash. */
   synced: Buffer;
 }
 
 /**
- * The files of one server's disk; outlive its processes. Paths are flat text, a folder is a
- * beginning of paths.
+ * The files on one server's disk, which survive restarts. Directories exist only as path prefixes.
  */
 export class FileImage {
   readonly files = new Map<string, SimFile>();
@@ -20,8 +19,8 @@ export class FileImage {
 }
 
 /**
- * Files in memory. What was not synced is lost at a crash, or there in part. Names (renames,
- * removals) are synced with their folder at once.
+ * An in-memory file system. A crash loses some or all unsynced data. Renames and removals are
+ * durable immediately.
  */
 export class SimFiles implements Files {
   readonly #image: FileImage;
@@ -32,7 +31,7 @@ export class SimFiles implements Files {
     this.#image = image;
     this.#disk = disk;
     this.#process = process;
-    process.whenDead(() => this.#die());
+    process.onKill(() => this.#die());
   }
 
   async read(path: string): Promise<Buffer | undefined> {

@@ -1,23 +1,23 @@
 import type { SimRandom } from "../engine/random.ts";
-import type { Weather } from "../weather.ts";
+import type { FaultProfile } from "../fault-profile.ts";
 
-/** TCP sends again after so long, doubling (RFC 6298's minimum as Linux has it). */
+/** Initial TCP retransmission timeout, doubled on each retry (RFC 6298, with Linux's minimum). */
 const RETRANSMIT_MS = 200;
 
-/** Who can reach whom, and how long it takes. Hosts are known by their IP address. */
+/** Models reachability and latency between hosts, which are identified by IP address. */
 export class Links {
   readonly #random: SimRandom;
   readonly #cuts = new Map<string, number>();
-  readonly #dark = new Set<string>();
-  readonly #onMended: (() => void)[] = [];
-  weather: Weather;
+  readonly #poweredOff = new Set<string>();
+  readonly #onHealed: (() => void)[] = [];
+  weather: FaultProfile;
 
-  constructor(random: SimRandom, weather: Weather) {
+  constructor(random: SimRandom, weather: FaultProfile) {
     this.#random = random;
     this.weather = weather;
   }
 
-  /** Nothing from `from` arrives at `to` until the result is disposed. */
+  /** Blocks traffic from `from` to `to` until the result is disposed. */
   cut(from: string, to: string): Disposable {
     const key = `${from}>${to}`;
     let open = true;
@@ -27,50 +27,54 @@ export class Links {
         if (!open) return;
         open = false;
         this.#cuts.set(key, (this.#cuts.get(key) ?? 1) - 1);
-        for (const mended of this.#onMended) mended();
+        for (const listener of this.#onHealed) listener();
       },
     };
   }
 
   blocked(from: string, to: string): boolean {
-    return (this.#cuts.get(`${from}>${to}`) ?? 0) > 0 || this.#dark.has(from) || this.#dark.has(to);
+    return (
+      (this.#cuts.get(`${from}>${to}`) ?? 0) > 0 ||
+      this.#poweredOff.has(from) ||
+      this.#poweredOff.has(to)
+    );
   }
 
-  /** The machine has no power: it says nothing, not even that it is not there. */
+  /** Powers the host off. It sends nothing, not even connection resets. */
   powerOff(host: string): void {
-    this.#dark.add(host);
+    this.#poweredOff.add(host);
   }
 
   powerOn(host: string): void {
-    if (!this.#dark.delete(host)) return;
-    for (const mended of this.#onMended) mended();
+    if (!this.#poweredOff.delete(host)) return;
+    for (const listener of this.#onHealed) listener();
   }
 
-  whenMended(run: () => void): void {
-    this.#onMended.push(run);
+  onHeal(run: () => void): void {
+    this.#onHealed.push(run);
   }
 
-  /** One message's way when it is not lost. */
+  /** Returns a random one-way latency. */
   latencyMs(): number {
     return this.#random.between(...this.weather.latencyMs);
   }
 
-  lost(): boolean {
+  shouldDrop(): boolean {
     return this.weather.lossRate > 0 && this.#random.chance(this.weather.lossRate);
   }
 
-  doubled(): boolean {
+  shouldDuplicate(): boolean {
     return this.weather.duplicateRate > 0 && this.#random.chance(this.weather.duplicateRate);
   }
 
-  overtaken(): boolean {
+  shouldReorder(): boolean {
     return this.weather.reorderRate > 0 && this.#random.chance(this.weather.reorderRate);
   }
 
-  /** A segment's way on a stream: loss is delay there. */
+  /** Returns the latency of a TCP segment, including retransmissions. */
   streamLatencyMs(): number {
     let ms = this.latencyMs();
-    for (let wait = RETRANSMIT_MS; this.lost(); wait *= 2) ms += wait;
+    for (let wait = RETRANSMIT_MS; this.shouldDrop(); wait *= 2) ms += wait;
     return ms;
   }
 }

@@ -8,7 +8,7 @@ import type {
 import type { SimProcess } from "../engine/process.ts";
 import type { Scheduler } from "../engine/scheduler.ts";
 
-/** What a server logs goes into the trace; nobody else hears it. */
+/** Creates a log hub that writes only to the simulation trace. */
 export function simLog(scheduler: Scheduler, process: SimProcess): LogHub {
   return {
     logger: loggerNamed(scheduler, process, "main"),
@@ -17,7 +17,7 @@ export function simLog(scheduler: Scheduler, process: SimProcess): LogHub {
 }
 
 function loggerNamed(scheduler: Scheduler, process: SimProcess, name: string): Logger {
-  const say = (level: LogLevel) => (message: string, fields?: LogFields) => {
+  const logAt = (level: LogLevel) => (message: string, fields?: LogFields) => {
     if (!process.alive) return;
     scheduler.note(
       message.length,
@@ -27,19 +27,19 @@ function loggerNamed(scheduler: Scheduler, process: SimProcess, name: string): L
   };
   return {
     named: (other) => loggerNamed(scheduler, process, other),
-    trace: say("trace"),
-    debug: say("debug"),
-    info: say("info"),
-    warn: say("warn"),
-    error: say("error"),
+    trace: logAt("trace"),
+    debug: logAt("debug"),
+    info: logAt("info"),
+    warn: logAt("warn"),
+    error: logAt("error"),
   };
 }
 
-const nothing = (): void => undefined;
+const noop = (): void => undefined;
 
-/** Metrics that nobody reads. */
+/** No-op metrics. */
 export const NO_METRICS: Metrics = {
-  counter: () => ({ add: nothing }),
-  gauge: () => ({ set: nothing }),
-  histogram: () => ({ observe: nothing }),
+  counter: () => ({ add: noop }),
+  gauge: () => ({ set: noop }),
+  histogram: () => ({ observe: noop }),
 };

@@ -4,7 +4,7 @@ import type { Connection, Network } from "../../../src/lib/platform/index.ts";
 import { SimProcess } from "../engine/process.ts";
 import { SimRandom } from "../engine/random.ts";
 import { Scheduler } from "../engine/scheduler.ts";
-import { CALM } from "../weather.ts";
+import { NO_FAULTS } from "../fault-profile.ts";
 import { Links } from "./links.ts";
 import { SimInternet } from "./network.ts";
 
@@ -20,7 +20,7 @@ interface Ends {
 
 async function twoHosts(): Promise<Ends> {
   const scheduler = new Scheduler();
-  const links = new Links(new SimRandom(1, "links"), { ...CALM, lossRate: 0.1 });
+  const links = new Links(new SimRandom(1, "links"), { ...NO_FAULTS, lossRate: 0.1 });
   const internet = new SimInternet(scheduler, links);
   const server = new SimProcess(scheduler, "server", 1);
   const ends: Ends = {
@@ -72,7 +72,7 @@ function connect(
 }
 
 describe("SimInternet", () => {
-  it("carries bytes in order, late when segments are lost", async () => {
+  it("delivers bytes in order despite packet loss", async () => {
     const ends = await twoHosts();
     const dial = connect(ends, "10.0.0.1:80");
     await ends.scheduler.run(3_000);
@@ -87,7 +87,7 @@ describe("SimInternet", () => {
     assert.equal(dial.closed, "well");
   });
 
-  it("refuses where nobody listens, and times out where nothing gets through", async () => {
+  it("refuses connections to a closed port and times out on a blocked link", async () => {
     const ends = await twoHosts();
     const refused = connect(ends, "10.0.0.1:81");
     await ends.scheduler.run(2_000);
@@ -99,7 +99,7 @@ describe("SimInternet", () => {
     assert.match(String(timedOut.error), /timed out/);
   });
 
-  it("holds bytes back while a cut lasts, and lets them go on afterwards", async () => {
+  it("delivers bytes sent during a partition after it heals", async () => {
     const ends = await twoHosts();
     const dial = connect(ends, "10.0.0.1:80");
     await ends.scheduler.run(3_000);
@@ -113,7 +113,7 @@ describe("SimInternet", () => {
     assert.deepEqual(ends.heard, ["held"]);
   });
 
-  it("tells the other end when a process dies, and says nothing when its machine lost power", async () => {
+  it("resets a connection to a powered-off host only after power returns", async () => {
     const ends = await twoHosts();
     const dial = connect(ends, "10.0.0.1:80");
     await ends.scheduler.run(3_000);

@@ -15,12 +15,12 @@ import type { Links } from "./links.ts";
 
 type Accept = (connection: Connection) => ConnectionHandlers;
 
-interface Door {
+interface TcpListener {
   readonly process: SimProcess;
   readonly accept: Accept;
 }
 
-interface Letterbox {
+interface UdpBinding {
   readonly process: SimProcess;
   readonly handlers: DatagramHandlers;
 }
@@ -28,28 +28,31 @@ interface Letterbox {
 const FIRST_FREE_PORT = 40_000;
 
 /**
- * All hosts and the connections between them. A host is an IP address; each process has its own
- * `Network` on it.
+ * Simulates all hosts and connections. Each host is an IP address, and each process gets its own
+ * `Network`.
  */
 export class SimInternet {
   readonly scheduler: Scheduler;
   readonly links: Links;
-  readonly #doors = new Map<string, Door>();
-  readonly #letterboxes = new Map<string, Letterbox>();
+  readonly #listeners = new Map<string, TcpListener>();
+  readonly #udpBindings = new Map<string, UdpBinding>();
   readonly #open = new Set<SimConnection>();
   #nextPort = FIRST_FREE_PORT;
 
   constructor(scheduler: Scheduler, links: Links) {
     this.scheduler = scheduler;
     this.links = links;
-    links.whenMended(() => {
+    links.onHeal(() => {
       for (const connection of [...this.#open]) connection.flow();
     });
   }
 
-  /** The network as one process on `host` sees it; its doors and connections end with it. */
+  /**
+   * Returns the network interface of a process on `host`. Its listeners close when the process
+   * dies.
+   */
   network(process: SimProcess, host: string): Network {
-    process.whenDead(() => this.#died(process));
+    process.onKill(() => this.#died(process));
     return {
       connect: (address, handlers, timeoutMs) =>
         this.#connect({ process, host, address, handlers, timeoutMs }),
@@ -59,10 +62,7 @@ export class SimInternet {
     };
   }
 
-  /**
-   * A process on `host` died as a process does, not its machine: the system closes what it had
-   * open.
-   */
+  /** Resets all connections of a host, as the OS does when a process crashes. */
   closeAll(host: string): void {
     for (const connection of [...this.#open]) if (connection.isOn(host)) connection.reset();
   }
@@ -77,58 +77,61 @@ export class SimInternet {
     this.#open.delete(connection);
   }
 
-  async #listen(wish: {
+  async #listen(options: {
     readonly process: SimProcess;
     readonly host: string;
     readonly address: string;
     readonly accept: Accept;
   }): Promise<Listener> {
-    const { process, host, accept } = wish;
-    const [ip = "", port = "0"] = splitAddress(wish.address);
+    const { process, host, accept } = options;
+    const [ip = "", port = "0"] = splitAddress(options.address);
     if (ip !== host && ip !== "0.0.0.0")
       throw new KvorumError(
         "unavailable",
-        `Cannot listen on "${wish.address}": not an address of this machine`,
+        `Cannot listen on "${options.address}": not an address of this machine`,
       );
     const address = `${host}:${port === "0" ? this.#freePort() : port}`;
-    await new Promise<void>((resolve) => void process.plan(0.01, "io", resolve));
-    if (this.#doors.has(address))
+    await new Promise<void>((resolve) => void process.schedule(0.01, "io", resolve));
+    if (this.#listeners.has(address))
       throw new KvorumError("unavailable", `Cannot listen on "${address}": in use`);
-    this.#doors.set(address, { process, accept });
+    this.#listeners.set(address, { process, accept });
     return {
       address,
       [Symbol.asyncDispose]: async () => {
-        if (this.#doors.get(address)?.process === process) this.#doors.delete(address);
+        if (this.#listeners.get(address)?.process === process) this.#listeners.delete(address);
       },
     };
   }
 
-  /** UDP: loss, doubles and detours as the weather has them, and never a word about it. */
-  #bind(wish: {
+  /**
+   * Binds a UDP socket that silently drops, duplicates and reorders datagrams according to the
+   * fault profile.
+   */
+  #bind(options: {
     readonly process: SimProcess;
     readonly host: string;
     readonly address: string;
     readonly handlers: DatagramHandlers;
   }): DatagramSocket {
-    const { process, host, handlers } = wish;
-    const [ip = "", port = "0"] = splitAddress(wish.address);
+    const { process, host, handlers } = options;
+    const [ip = "", port = "0"] = splitAddress(options.address);
     if (ip !== host && ip !== "0.0.0.0")
       throw new KvorumError(
         "unavailable",
-        `Cannot bind to "${wish.address}": not an address of this machine`,
+        `Cannot bind to "${options.address}": not an address of this machine`,
       );
     const own = { host, port: port === "0" ? this.#freePort() : Number(port) };
     const address = `${own.host}:${own.port}`;
-    if (this.#letterboxes.has(address))
-      throw new KvorumError("unavailable", `Cannot bind to "${wish.address}": in use`);
-    this.#letterboxes.set(address, { process, handlers });
+    if (this.#udpBindings.has(address))
+      throw new KvorumError("unavailable", `Cannot bind to "${options.address}": in use`);
+    this.#udpBindings.set(address, { process, handlers });
     const { links, scheduler } = this;
     const carry = (bytes: Buffer, to: { readonly host: string; readonly port: number }): void => {
-      scheduler.world(links.latencyMs() * (links.overtaken() ? 3 : 1), () => {
-        const box = this.#letterboxes.get(`${to.host}:${to.port}`);
-        if (box !== undefined && !links.blocked(host, to.host))
-          scheduler.plan(0, "io", box.process, () =>
-            box.handlers.onMessage(Buffer.from(bytes), own),
+      scheduler.scheduleGlobal(links.latencyMs() * (links.shouldReorder() ? 3 : 1), () => {
+        const binding = this.#udpBindings.get(`${to.host}:${to.port}`);
+        if (binding !== undefined && !links.blocked(host, to.host))
+          scheduler.schedule(0, "io", binding.process, () =>
+            binding.handlers.onMessage(Buffer.from(bytes), own),
           );
       });
     };
@@ -136,23 +139,23 @@ export class SimInternet {
       address,
       send: (bytes, to) => {
         const copy = Buffer.from(bytes);
-        if (!links.lost()) carry(copy, to);
-        if (links.doubled()) carry(copy, to);
+        if (!links.shouldDrop()) carry(copy, to);
+        if (links.shouldDuplicate()) carry(copy, to);
       },
       [Symbol.asyncDispose]: async () => {
-        if (this.#letterboxes.get(address)?.process === process) this.#letterboxes.delete(address);
+        if (this.#udpBindings.get(address)?.process === process) this.#udpBindings.delete(address);
       },
     };
   }
 
-  #connect(wish: {
+  #connect(options: {
     process: SimProcess;
     host: string;
     address: string;
     handlers: Accept;
     timeoutMs: number;
   }): Promise<Connection> {
-    const { process, host, address, handlers } = wish;
+    const { process, host, address, handlers } = options;
     const [ip = ""] = splitAddress(address);
     const { links, scheduler } = this;
     return new Promise((resolve, reject) => {
@@ -161,19 +164,19 @@ export class SimInternet {
         if (!settled) reject(new ConnectError(address, why));
         settled = true;
       };
-      process.plan(wish.timeoutMs, "timer", () => refuse("timed out"));
-      scheduler.world(links.streamLatencyMs(), () => {
+      process.schedule(options.timeoutMs, "timer", () => refuse("timed out"));
+      scheduler.scheduleGlobal(links.streamLatencyMs(), () => {
         if (links.blocked(host, ip)) return;
-        const door = this.#doors.get(address);
-        if (door === undefined) {
+        const listener = this.#listeners.get(address);
+        if (listener === undefined) {
           if (!links.blocked(ip, host))
-            process.plan(links.streamLatencyMs(), "io", () => refuse("refused"));
+            process.schedule(links.streamLatencyMs(), "io", () => refuse("refused"));
           return;
         }
         if (links.blocked(ip, host)) return;
-        const [near, far] = this.#pair({ process, host, door, ip, address });
-        scheduler.plan(0, "io", door.process, () => far.attach(door.accept(far)));
-        process.plan(links.streamLatencyMs(), "io", () => {
+        const [near, far] = this.#pair({ process, host, door: listener, ip, address });
+        scheduler.schedule(0, "io", listener.process, () => far.attach(listener.accept(far)));
+        process.schedule(links.streamLatencyMs(), "io", () => {
           if (settled || !near.usable) return settled ? near.destroy() : refuse("reset");
           settled = true;
           near.attach(handlers(near));
@@ -186,7 +189,7 @@ export class SimInternet {
   #pair(ends: {
     process: SimProcess;
     host: string;
-    door: Door;
+    door: TcpListener;
     ip: string;
     address: string;
   }): readonly [SimConnection, SimConnection] {
@@ -217,10 +220,10 @@ export class SimInternet {
   }
 
   #died(process: SimProcess): void {
-    for (const [address, door] of this.#doors)
-      if (door.process === process) this.#doors.delete(address);
-    for (const [address, box] of this.#letterboxes)
-      if (box.process === process) this.#letterboxes.delete(address);
+    for (const [address, listener] of this.#listeners)
+      if (listener.process === process) this.#listeners.delete(address);
+    for (const [address, binding] of this.#udpBindings)
+      if (binding.process === process) this.#udpBindings.delete(address);
   }
 }
 

@@ -6,12 +6,12 @@ export interface StoredSnapshot {
   readonly content: Buffer;
 }
 
-/** Raft's part of one server's disk: what a crash leaves. */
+/** The durable Raft state of one server, which survives a crash. */
 export class RaftImage {
   hardState: HardState = { term: asTerm(0), votedFor: undefined };
-  /** Without a gap. */
+  /** Contiguous log entries. */
   entries: Entry[] = [];
   snapshots: StoredSnapshot[] = [];
-  /** How far entries were forgotten without a sync since. */
+  /** Highest compacted index that has not been synced yet. */
   unsyncedCompaction: Index = asIndex(0);
 }

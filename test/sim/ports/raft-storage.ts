@@ -12,16 +12,15 @@ import type { SimDisk } from "./disk.ts";
 import type { RaftImage } from "./raft-image.ts";
 import { SimSnapshotStore } from "./snapshot-store.ts";
 
-/** Told of all that goes to the disk, before it is there. */
+/** Observes loads, and writes before they reach the disk. */
 export interface StorageWatcher {
   wrote(process: SimProcess, batch: LogWrite): void;
   loaded(process: SimProcess, stored: StoredRaft): void;
 }
 
 /**
- * Raft's storage in memory. A write that was not resolved when the process died is there or not, as
- * a whole; a compaction that no later write synced may be undone by a crash; a write to a full disk
- * fails, and may be there all the same.
+ * In-memory Raft storage. On a crash, a pending write is either fully applied or lost, and an
+ * unsynced compaction may be undone. A write to a full disk fails but may still be applied.
  */
 export class SimRaftStorage implements RaftStorage, RaftLog {
   readonly log: RaftLog = this;
@@ -43,7 +42,7 @@ export class SimRaftStorage implements RaftStorage, RaftLog {
     this.#process = parts.process;
     this.#watcher = parts.watcher;
     this.snapshots = new SimSnapshotStore(parts.image, parts.disk, parts.process);
-    parts.process.whenDead(() => this.#die());
+    parts.process.onKill(() => this.#die());
   }
 
   async load(): Promise<StoredRaft> {
@@ -87,7 +86,7 @@ export class SimRaftStorage implements RaftStorage, RaftLog {
   }
 }
 
-/** What a synced write does to the disk. */
+/** Applies a synced write to the disk image. */
 export function applyWrite(image: RaftImage, batch: LogWrite): void {
   if (batch.hardState !== undefined) image.hardState = batch.hardState;
   const { truncateFrom } = batch;

@@ -4,7 +4,7 @@ import type { SimProcess } from "../engine/process.ts";
 import type { Scheduler } from "../engine/scheduler.ts";
 import type { Links } from "./links.ts";
 
-interface Station {
+interface Endpoint {
   readonly process: SimProcess;
   readonly id: NodeId;
   readonly address: string;
@@ -12,24 +12,24 @@ interface Station {
   readonly unreachable: (id: NodeId) => void;
 }
 
-interface Letter {
-  readonly from: Station;
+interface Envelope {
+  readonly from: Endpoint;
   readonly to: NodeId;
   readonly toAddress: string;
   readonly message: unknown;
 }
 
-/** Changes, drops (gives nothing) or multiplies a message on its way: how planted bugs forge. */
+/** Modifies, drops (empty result) or duplicates a message in transit. Used to inject bugs. */
 export type Tamper = (message: unknown, from: NodeId, to: NodeId) => readonly unknown[];
 
 /**
- * Raft messages as datagrams: each may be lost, late, doubled or overtaken. Harsher than the
- * streams that carry them in earnest.
+ * Carries Raft messages as datagrams that can be lost, delayed, duplicated or reordered. This is
+ * harsher than the TCP transport used in production.
  */
 export class DatagramNet {
   readonly #scheduler: Scheduler;
   readonly #links: Links;
-  readonly #stations = new Map<string, Station>();
+  readonly #endpoints = new Map<string, Endpoint>();
   readonly #lastArrival = new Map<string, number>();
   tamper: Tamper | undefined;
 
@@ -39,63 +39,66 @@ export class DatagramNet {
   }
 
   transport(process: SimProcess, id: NodeId, address: string): RaftTransport {
-    process.whenDead(() => {
-      if (this.#stations.get(address)?.process === process) this.#stations.delete(address);
+    process.onKill(() => {
+      if (this.#endpoints.get(address)?.process === process) this.#endpoints.delete(address);
     });
     return {
       send: (to, toAddress, message) => {
-        const from = this.#stations.get(address);
+        const from = this.#endpoints.get(address);
         if (from?.process !== process) return;
         for (const one of this.tamper?.(message, id, to) ?? [message])
-          this.#send({ from, to, toAddress: toAddress || this.#whereIs(to), message: one });
+          this.#send({ from, to, toAddress: toAddress || this.#findAddress(to), message: one });
       },
       receive: (handler, unreachable) =>
-        void this.#stations.set(address, { process, id, address, handler, unreachable }),
+        void this.#endpoints.set(address, { process, id, address, handler, unreachable }),
     };
   }
 
   /**
-   * As when a process dies or a connection breaks: everyone who can hear it learns that `id` is not
-   * reachable.
+   * Notifies all reachable peers that `id` is unreachable, as after a crash or connection reset.
    */
-  broke(id: NodeId, address: string): void {
-    for (const station of this.#stations.values()) {
-      if (station.id !== id && !this.#links.blocked(address, station.address))
-        station.process.plan(this.#links.latencyMs(), "io", () => station.unreachable(id));
+  notifyUnreachable(id: NodeId, address: string): void {
+    for (const endpoint of this.#endpoints.values()) {
+      if (endpoint.id !== id && !this.#links.blocked(address, endpoint.address))
+        endpoint.process.schedule(this.#links.latencyMs(), "io", () => endpoint.unreachable(id));
     }
   }
 
-  #whereIs(id: NodeId): string {
-    for (const station of this.#stations.values()) if (station.id === id) return station.address;
+  #findAddress(id: NodeId): string {
+    for (const endpoint of this.#endpoints.values())
+      if (endpoint.id === id) return endpoint.address;
     return "";
   }
 
-  #send(letter: Letter): void {
+  #send(envelope: Envelope): void {
     const links = this.#links;
-    const way = `${letter.from.address}>${letter.toAddress}`;
-    if (links.blocked(letter.from.address, letter.toAddress) || links.lost()) return;
-    const copies = links.doubled() ? 2 : 1;
+    const way = `${envelope.from.address}>${envelope.toAddress}`;
+    if (links.blocked(envelope.from.address, envelope.toAddress) || links.shouldDrop()) return;
+    const copies = links.shouldDuplicate() ? 2 : 1;
     for (let copy = 0; copy < copies; copy++) {
       let at = this.#scheduler.now + links.latencyMs();
-      if (links.overtaken()) at += links.latencyMs() * 20;
+      if (links.shouldReorder()) at += links.latencyMs() * 20;
       else {
         at = Math.max(at, this.#lastArrival.get(way) ?? 0);
         this.#lastArrival.set(way, at);
       }
-      this.#scheduler.world(at - this.#scheduler.now, () => this.#arrive(letter));
+      this.#scheduler.scheduleGlobal(at - this.#scheduler.now, () => this.#arrive(envelope));
     }
   }
 
-  #arrive(letter: Letter): void {
-    const { from, to } = letter;
-    const station = this.#stations.get(letter.toAddress);
-    if (station === undefined || station.id !== to) {
-      if (!this.#links.blocked(letter.toAddress, from.address))
-        from.process.plan(this.#links.latencyMs(), "io", () => from.unreachable(to));
+  #arrive(envelope: Envelope): void {
+    const { from, to } = envelope;
+    const endpoint = this.#endpoints.get(envelope.toAddress);
+    if (endpoint === undefined || endpoint.id !== to) {
+      if (!this.#links.blocked(envelope.toAddress, from.address))
+        from.process.schedule(this.#links.latencyMs(), "io", () => from.unreachable(to));
       return;
     }
-    this.#scheduler.note(from.process.number, () => `${from.id} -> ${to} ${brief(letter.message)}`);
-    station.process.plan(0, "io", () => station.handler(from.id, letter.message));
+    this.#scheduler.note(
+      from.process.number,
+      () => `${from.id} -> ${to} ${brief(envelope.message)}`,
+    );
+    endpoint.process.schedule(0, "io", () => endpoint.handler(from.id, envelope.message));
   }
 }
 

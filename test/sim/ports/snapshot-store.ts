@@ -12,8 +12,8 @@ import type { RaftImage, StoredSnapshot } from "./raft-image.ts";
 const KEEP = 2;
 
 /**
- * Snapshots in memory: nothing of one is left when the process dies before `commit` is through (or
- * all of it, by chance).
+ * In-memory snapshot store. A snapshot is lost entirely if the process dies before `commit`
+ * completes.
  */
 export class SimSnapshotStore implements SnapshotStore {
   readonly #image: RaftImage;

@@ -11,7 +11,7 @@ import type { SimRandom } from "../engine/random.ts";
 import type { Scheduler } from "../engine/scheduler.ts";
 import { NO_METRICS, simLog } from "../ports/log.ts";
 
-export interface SimRaftParts {
+export interface SimRaftOptions {
   readonly scheduler: Scheduler;
   readonly process: SimProcess;
   readonly id: NodeId;
@@ -22,14 +22,17 @@ export interface SimRaftParts {
   readonly stopped: (why: string) => void;
 }
 
-/** Snapshots and short logs come often here, so that their ways cross with everything else. */
-export function openSimRaft(parts: SimRaftParts): Promise<RaftNode> {
-  const { scheduler, process, random } = parts;
+/**
+ * Starts a Raft node with frequent snapshots and a short log, so that compaction interleaves with
+ * other events.
+ */
+export function openSimRaft(options: SimRaftOptions): Promise<RaftNode> {
+  const { scheduler, process, random } = options;
   return startRaft({
-    id: parts.id,
-    storage: parts.storage,
-    transport: parts.transport,
-    machine: parts.machine,
+    id: options.id,
+    storage: options.storage,
+    transport: options.transport,
+    machine: options.machine,
     clock: process,
     random,
     log: simLog(scheduler, process).logger.named("raft"),
@@ -37,6 +40,7 @@ export function openSimRaft(parts: SimRaftParts): Promise<RaftNode> {
     raftMultiplier: 1,
     snapshotEntries: 40,
     tailEntries: 10,
-    onDiskFailure: (error) => parts.stopped(error instanceof Error ? error.message : String(error)),
+    onDiskFailure: (error) =>
+      options.stopped(error instanceof Error ? error.message : String(error)),
   });
 }

@@ -1,43 +1,43 @@
 import type { RaftNode, RaftStorage, StateMachine } from "../../../src/cluster/raft/index.ts";
 import { KvorumError } from "../../../src/lib/util/errors.ts";
 import { asNodeId, type NodeId } from "../../../src/lib/util/ids.ts";
-import type { RaftRules } from "../checkers/raft-rules.ts";
+import type { RaftInvariants } from "../checkers/raft-rules.ts";
 import { SimProcess } from "../engine/process.ts";
 import type { SimRandom } from "../engine/random.ts";
 import type { Scheduler } from "../engine/scheduler.ts";
-import type { Victim } from "../faults.ts";
+import type { FaultProfile } from "../fault-profile.ts";
+import type { FaultTarget } from "../faults.ts";
 import { SimDisk } from "../ports/disk.ts";
 import { RaftImage } from "../ports/raft-image.ts";
 import { SimRaftStorage } from "../ports/raft-storage.ts";
 import type { DatagramNet } from "../ports/raft-transport.ts";
-import type { Weather } from "../weather.ts";
 import { openSimRaft } from "./open-raft.ts";
 import { RegisterMachine } from "./register-machine.ts";
 
-/** A stop waits for the disk, and for a stall that may come upon it. */
+/** Shutdown timeout, allowing for a slow disk and a stall. */
 const STOP_WITHIN_MS = 15_000;
 
-/** Where a test may put something false between raft and the world. */
-export interface Plants {
+/** Hooks for injecting bugs into Raft's storage or state machine. */
+export interface RaftBugHooks {
   readonly storage?: (storage: RaftStorage, image: RaftImage, process: SimProcess) => RaftStorage;
   readonly machine?: (machine: StateMachine, process: SimProcess) => StateMachine;
 }
 
-export interface RaftServerParts {
+export interface RaftServerDeps {
   readonly scheduler: Scheduler;
   readonly net: DatagramNet;
   readonly random: SimRandom;
-  readonly weather: Weather;
-  readonly rules: RaftRules;
+  readonly weather: FaultProfile;
+  readonly rules: RaftInvariants;
   readonly images: Map<NodeId, RaftImage>;
-  readonly plants: Plants;
+  readonly plants: RaftBugHooks;
 }
 
-/** One place for a raft server: its disk stays, its processes come and go. */
-export class RaftServer implements Victim {
+/** A simulated Raft server whose disk persists across restarts. */
+export class RaftServer implements FaultTarget {
   readonly number: number;
   readonly disk: SimDisk;
-  readonly #parts: RaftServerParts;
+  readonly #deps: RaftServerDeps;
   #generation = 0;
   #id: NodeId;
   #image = new RaftImage();
@@ -45,9 +45,9 @@ export class RaftServer implements Victim {
   #node: RaftNode | undefined;
   #machine: RegisterMachine | undefined;
 
-  constructor(number: number, parts: RaftServerParts) {
+  constructor(number: number, parts: RaftServerDeps) {
     this.number = number;
-    this.#parts = parts;
+    this.#deps = parts;
     this.disk = new SimDisk(parts.random.fork(`disk ${number}`), parts.weather);
     this.#id = this.#newId();
   }
@@ -60,7 +60,7 @@ export class RaftServer implements Victim {
     return this.#id;
   }
 
-  /** Datagrams go from host to host; one server a host. */
+  /** Network address. Each host runs one server. */
   get host(): string {
     return `10.0.0.${this.number}:8300`;
   }
@@ -69,7 +69,7 @@ export class RaftServer implements Victim {
     return this.#process;
   }
 
-  /** `undefined` while it is down or still reading its disk. */
+  /** `undefined` while the server is down or starting. */
   get node(): RaftNode | undefined {
     return this.#node;
   }
@@ -80,17 +80,18 @@ export class RaftServer implements Victim {
 
   start(): void {
     if (this.#process !== undefined) return;
-    const { scheduler } = this.#parts;
+    const { scheduler } = this.#deps;
     const process = new SimProcess(scheduler, this.#id, this.number);
     this.#process = process;
-    scheduler.tell(`${this.#id} starts`);
-    process.plan(1, "io", () => {
-      this.#boot(process).catch((error: unknown) => this.#refused(process, error));
+    scheduler.trace(`${this.#id} starts`);
+    process.schedule(1, "io", () => {
+      this.#boot(process).catch((error: unknown) => this.#onStartFailed(process, error));
     });
   }
 
   crash(powerLoss: boolean): void {
-    if (this.#process !== undefined && !powerLoss) this.#parts.net.broke(this.#id, this.host);
+    if (this.#process !== undefined && !powerLoss)
+      this.#deps.net.notifyUnreachable(this.#id, this.host);
     this.#process?.kill();
     this.#process = undefined;
     this.#node = undefined;
@@ -101,29 +102,29 @@ export class RaftServer implements Victim {
     const process = this.#process;
     const node = this.#node;
     if (process === undefined || node === undefined) return;
-    const { scheduler } = this.#parts;
-    scheduler.tell(`${this.#id} is stopped`);
+    const { scheduler } = this.#deps;
+    scheduler.trace(`${this.#id} is stopped`);
     this.#node = undefined;
-    process.plan(0, "io", () => {
+    process.schedule(0, "io", () => {
       node[Symbol.asyncDispose]().then(
         () => this.#stopped(process, "stopped"),
         (error: unknown) => scheduler.fail("stop", String(error)),
       );
     });
-    scheduler.world(STOP_WITHIN_MS, () => {
+    scheduler.scheduleGlobal(STOP_WITHIN_MS, () => {
       if (this.#process === process)
         scheduler.fail("stop", `${this.#id} did not stop within ${STOP_WITHIN_MS} ms`);
     });
   }
 
   reset(): void {
-    if (this.#process !== undefined) this.#parts.net.broke(this.#id, this.host);
+    if (this.#process !== undefined) this.#deps.net.notifyUnreachable(this.#id, this.host);
   }
 
-  /** A new machine in its place: empty disk, another id. */
+  /** Replaces the server with a new machine that has an empty disk and a new ID. */
   wipe(): void {
     this.crash(true);
-    this.#parts.images.delete(this.#id);
+    this.#deps.images.delete(this.#id);
     this.#image = new RaftImage();
     this.#id = this.#newId();
   }
@@ -131,23 +132,23 @@ export class RaftServer implements Victim {
   #newId(): NodeId {
     this.#generation++;
     const id = asNodeId(`n${this.number}${this.#generation > 1 ? `.${this.#generation}` : ""}`);
-    this.#parts.images.set(id, this.#image);
+    this.#deps.images.set(id, this.#image);
     return id;
   }
 
-  #refused(process: SimProcess, error: unknown): void {
+  #onStartFailed(process: SimProcess, error: unknown): void {
     if (!process.alive) return;
     if (error instanceof KvorumError && error.code === "disk")
       this.#stopped(process, error.message);
     else
-      this.#parts.scheduler.fail(
+      this.#deps.scheduler.fail(
         "start",
         `${this.#id}: ${error instanceof Error ? error.stack : String(error)}`,
       );
   }
 
   async #boot(process: SimProcess): Promise<void> {
-    const { scheduler, net, rules, random, plants } = this.#parts;
+    const { scheduler, net, rules, random, plants } = this.#deps;
     const id = this.#id;
     const own = new RegisterMachine(
       {
@@ -181,15 +182,15 @@ export class RaftServer implements Victim {
     this.#machine = own;
   }
 
-  /** A server that gives up is started again a while later, as a supervisor does. */
+  /** Restarts a stopped server after a delay, as a supervisor would. */
   #stopped(process: SimProcess, why: string): void {
     if (this.#process !== process) return;
-    const { scheduler, random } = this.#parts;
-    scheduler.tell(`${this.#id} gives up: ${why}`);
-    scheduler.world(0, () => {
+    const { scheduler, random } = this.#deps;
+    scheduler.trace(`${this.#id} gives up: ${why}`);
+    scheduler.scheduleGlobal(0, () => {
       if (this.#process !== process) return;
       this.crash(true);
-      scheduler.world(random.between(50, 500), () => this.start());
+      scheduler.scheduleGlobal(random.between(50, 500), () => this.start());
     });
   }
 }

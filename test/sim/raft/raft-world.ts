@@ -1,57 +1,54 @@
 import type { NodeId } from "../../../src/lib/util/ids.ts";
-import { RaftRules } from "../checkers/raft-rules.ts";
-import { describeStandings, isConverged, type Standing } from "../convergence.ts";
+import { RaftInvariants } from "../checkers/raft-rules.ts";
+import { describeRaftServers, isConverged, type RaftServerHandle } from "../convergence.ts";
 import { SimRandom } from "../engine/random.ts";
 import { Scheduler } from "../engine/scheduler.ts";
-import { Faults } from "../faults.ts";
+import { type FaultProfile, generateFaultProfile, NO_FAULTS } from "../fault-profile.ts";
+import { FaultInjector } from "../faults.ts";
 import { Links } from "../ports/links.ts";
 import type { RaftImage } from "../ports/raft-image.ts";
 import { DatagramNet, type Tamper } from "../ports/raft-transport.ts";
-import { CALM, type Weather, weatherFor } from "../weather.ts";
 import { Operators } from "./operators.ts";
-import { type Plants, RaftServer } from "./raft-server.ts";
+import { type RaftBugHooks, RaftServer } from "./raft-server.ts";
 import { type LeaseCheck, RegisterClients } from "./register-clients.ts";
-import { registerFault } from "./register-rules.ts";
+import { findRegisterViolation } from "./register-rules.ts";
 
-/** Servers beside the first ones, empty, for membership changes. */
+/** Number of extra empty servers available for membership changes. */
 const SPARE_SERVERS = 2;
-/** Within which reads must be answered in calm weather, a change of leader included. */
+/** Deadline for the final reads without faults, allowing for a leader change. */
 const LAST_READS_MS = 5_000;
 
-export interface RaftWorldOptions extends Plants {
+export interface RaftWorldOptions extends RaftBugHooks {
   readonly seed: number;
   readonly servers: number;
-  readonly weather?: Weather;
+  readonly weather?: FaultProfile;
   readonly onLine?: ((line: string) => void) | undefined;
   readonly tamper?: Tamper;
   readonly mayReadHere?: LeaseCheck;
 }
 
-/**
- * Raft alone, core and driver, under a small machine: the harshest weather, since messages are
- * datagrams here.
- */
+/** Simulates Raft alone, with a minimal state machine and an unreliable datagram transport. */
 export class RaftWorld {
   readonly scheduler: Scheduler;
-  readonly rules: RaftRules;
+  readonly rules: RaftInvariants;
   readonly clients: RegisterClients;
   readonly servers: readonly RaftServer[];
   readonly #links: Links;
-  readonly #faults: Faults;
+  readonly #faults: FaultInjector;
   readonly #operators: Operators;
-  readonly #weather: Weather;
+  readonly #weather: FaultProfile;
   readonly #first: number;
 
   constructor(options: RaftWorldOptions) {
     const random = new SimRandom(options.seed, "raft world");
-    const weather = options.weather ?? weatherFor(options.seed);
+    const weather = options.weather ?? generateFaultProfile(options.seed);
     const scheduler = new Scheduler(options.onLine);
     const images = new Map<NodeId, RaftImage>();
     this.scheduler = scheduler;
     this.#weather = weather;
     this.#first = options.servers;
     this.#links = new Links(random.fork("links"), weather);
-    this.rules = new RaftRules({
+    this.rules = new RaftInvariants({
       scheduler,
       images,
       idOf: (process) => process.name as NodeId,
@@ -73,7 +70,7 @@ export class RaftWorld {
           plants: options,
         }),
     );
-    this.#faults = new Faults({
+    this.#faults = new FaultInjector({
       scheduler,
       random: random.fork("faults"),
       links: this.#links,
@@ -90,17 +87,17 @@ export class RaftWorld {
     });
   }
 
-  /** All start, the first ones form a cluster, and the weather sets in. */
+  /** Starts all servers, bootstraps the cluster, then injects faults for the given time. */
   async run(forMs: number): Promise<void> {
-    this.#links.weather = CALM;
+    this.#links.weather = NO_FAULTS;
     for (const server of this.servers) server.start();
     await this.scheduler.run(1_000, () =>
       this.servers.every((server) => server.node !== undefined),
     );
-    const founders = this.servers.slice(0, this.#first);
-    const founder = founders[0];
-    void founder?.node?.bootstrap(
-      founders.map(({ id, host, name }) => ({ id, address: host, suffrage: "voter", name })),
+    const initialServers = this.servers.slice(0, this.#first);
+    const bootstrapServer = initialServers[0];
+    void bootstrapServer?.node?.bootstrap(
+      initialServers.map(({ id, host, name }) => ({ id, address: host, suffrage: "voter", name })),
     );
     await this.scheduler.run(3_000, () => this.#operators.leader() !== undefined);
     this.#links.weather = this.#weather;
@@ -110,24 +107,24 @@ export class RaftWorld {
     await this.scheduler.run(forMs);
   }
 
-  /** The weather ends; clients stay. */
+  /** Stops fault injection, and stops the clients shortly afterwards. */
   async calm(): Promise<void> {
     this.#faults.end();
-    this.#links.weather = CALM;
-    for (const server of this.servers) server.disk.weather = CALM;
+    this.#links.weather = NO_FAULTS;
+    for (const server of this.servers) server.disk.weather = NO_FAULTS;
     await this.scheduler.run(1_000);
     this.clients.end();
   }
 
   /**
-   * Within so long, one leader must be there and all members must have applied all it committed.
+   * Waits for a leader and for all members to apply its committed entries, then checks the history.
    */
   async untilConverged(withinMs: number): Promise<void> {
     await this.scheduler.run(withinMs, () => this.#isConverged());
     if (!this.#isConverged())
       this.scheduler.fail("convergence", `not within ${withinMs} ms of calm: ${this.#describe()}`);
     await this.#readAll();
-    const fault = registerFault(this.clients.history, this.clients.keys);
+    const fault = findRegisterViolation(this.clients.history, this.clients.keys);
     if (fault !== undefined) this.scheduler.fail("linearizability", fault);
     if (this.scheduler.failure !== undefined) throw this.scheduler.failure;
   }
@@ -136,11 +133,11 @@ export class RaftWorld {
     return Promise.resolve();
   }
 
-  /** Reads every key at the end: what was acknowledged must be there. */
+  /** Reads every key to verify that acknowledged writes survived. */
   async #readAll(): Promise<void> {
     let left = this.clients.keys.length;
     for (const key of this.clients.keys) {
-      void this.#readAtLast(key).then(() => {
+      void this.#readWithRetry(key).then(() => {
         left--;
       });
     }
@@ -148,18 +145,18 @@ export class RaftWorld {
     if (left > 0)
       this.scheduler.fail(
         "convergence",
-        `no leader answers a read of every key in calm weather: ${this.#describe()}`,
+        `no leader served the final reads after faults stopped: ${this.#describe()}`,
       );
   }
 
-  /** Asks again while the leadership is still on its way from one to another. */
-  async #readAtLast(key: string): Promise<void> {
+  /** Reads a key, retrying through leader changes. */
+  async #readWithRetry(key: string): Promise<void> {
     for (;;) {
       const leader = this.#operators.leader();
       if (
         leader !== undefined &&
         (
-          await this.clients.one(
+          await this.clients.execute(
             "last",
             leader,
             { kind: "get", key, mode: "consistent" },
@@ -175,16 +172,16 @@ export class RaftWorld {
   #isConverged(): boolean {
     return isConverged(
       this.#operators.leader()?.node?.status(),
-      this.#standings(),
+      this.#handles(),
       this.rules.committedUpTo,
     );
   }
 
   #describe(): string {
-    return describeStandings(this.#standings());
+    return describeRaftServers(this.#handles());
   }
 
-  #standings(): readonly Standing[] {
+  #handles(): readonly RaftServerHandle[] {
     return this.servers.map(({ id, name, node }) => ({ id, name, raft: node }));
   }
 }

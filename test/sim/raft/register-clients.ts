@@ -1,10 +1,10 @@
 import { assert } from "../../../src/lib/util/assert.ts";
 import { KvorumError } from "../../../src/lib/util/errors.ts";
-import { type Answer, ask } from "../ask.ts";
 import { History, type Operation } from "../checkers/history.ts";
 import type { Value } from "../checkers/register.ts";
 import type { SimRandom } from "../engine/random.ts";
 import type { Scheduler } from "../engine/scheduler.ts";
+import { type SimCallResult, simulateCall } from "../simulate-call.ts";
 import type { RaftServer } from "./raft-server.ts";
 import { encodeRegisterCommand, type RegisterCommand } from "./register-machine.ts";
 
@@ -17,17 +17,13 @@ export type RegisterInput =
     };
 export type RegisterOutput = { readonly result: boolean } | { readonly value: Value };
 
-/** Some clients are patient, some are not. */
+/** Call timeouts to choose from at random. */
 const CALL_TIMEOUTS_MS = [100, 500, 3_000];
 
-/**
- * How a default read finds out that it may be answered from memory; a test may plant a wrong way.
- */
+/** Decides whether a default read can be served locally. Tests can inject a faulty check. */
 export type LeaseCheck = (server: RaftServer) => boolean;
 
-/**
- * People who write and read registers at whichever server they like, and note what they were told.
- */
+/** Simulated clients that read and write registers on random servers and record the history. */
 export class RegisterClients {
   readonly history = new History<RegisterInput, RegisterOutput>();
   readonly #scheduler: Scheduler;
@@ -65,8 +61,8 @@ export class RegisterClients {
     this.#running = false;
   }
 
-  /** One operation at one server, noted in the history. */
-  async one(
+  /** Runs one operation on a server and records it in the history. */
+  async execute(
     client: string,
     server: RaftServer,
     input: RegisterInput,
@@ -80,7 +76,7 @@ export class RegisterClients {
       nowMs: scheduler.now,
       stamp: scheduler.stamp(),
     });
-    const answer: Answer<RegisterOutput> = await ask(scheduler, {
+    const answer: SimCallResult<RegisterOutput> = await simulateCall(scheduler, {
       process: server.process,
       latencyMs: this.#random.between(0.05, 0.5),
       timeoutMs,
@@ -107,11 +103,11 @@ export class RegisterClients {
     for (;;) {
       await this.#scheduler.sleep(this.#random.exponential(thinkMs));
       if (!this.#running) return;
-      await this.one(client, this.#server(), this.#input());
+      await this.execute(client, this.#server(), this.#input());
     }
   }
 
-  /** Mostly whoever believes to lead (there may be two), so that most calls get somewhere. */
+  /** Picks a server, usually one that considers itself leader, so that most calls succeed. */
   #server(): RaftServer {
     const leaders = this.#servers.filter((server) => server.node?.status().role === "leader");
     return leaders.length > 0 && this.#random.chance(0.85)

@@ -4,7 +4,7 @@ import type { Index } from "../../../src/lib/util/ids.ts";
 import type { Value } from "../checkers/register.ts";
 import { hashBytes } from "../engine/random.ts";
 
-/** What clients of the small machine ask for. A `cas` writes when the key holds `expected`. */
+/** A command for the register state machine. `cas` writes only if the key holds `expected`. */
 export type RegisterCommand =
   | { readonly kind: "set"; readonly key: string; readonly value: Value }
   | { readonly kind: "cas"; readonly key: string; readonly expected: Value; readonly value: Value };
@@ -23,14 +23,14 @@ interface Image {
   readonly rows: readonly (readonly [string, string])[];
 }
 
-/** `serial` makes it unlike every other. */
+/** Encodes a command. `serial` makes it unique. */
 export function encodeRegisterCommand(command: RegisterCommand, serial: number): Uint8Array {
   return Buffer.from(JSON.stringify({ ...command, serial }));
 }
 
 /**
- * A few registers and a running digest of all that was ever applied: the smallest machine that
- * shows every fault of raft.
+ * A minimal state machine for testing Raft: a few registers and a running hash of all applied
+ * commands.
  */
 export class RegisterMachine implements StateMachine {
   readonly #watcher: MachineWatcher;

@@ -4,23 +4,23 @@ import { REGISTER, type RegisterCall } from "../checkers/register.ts";
 import type { RegisterInput, RegisterOutput } from "./register-clients.ts";
 
 /**
- * Why the history is not one of registers; `undefined` when it is. Stale reads may be old, but
- * never of what nobody wrote.
+ * Returns a violation of register semantics, or `undefined`. Stale reads may return old values, but
+ * only values that were written.
  */
-export function registerFault(
+export function findRegisterViolation(
   history: History<RegisterInput, RegisterOutput>,
   keys: readonly string[],
 ): string | undefined {
   for (const key of keys) {
-    const verdict = verdictOn(history, key);
+    const verdict = checkKey(history, key);
     if (verdict === "not linearizable") return `key ${key} is not linearizable`;
-    const stranger = inventedValue(history, key);
-    if (stranger !== undefined) return `key ${key}: read "${stranger}", which nobody had written`;
+    const unwritten = findUnwrittenValue(history, key);
+    if (unwritten !== undefined) return `key ${key}: read "${unwritten}", which nobody had written`;
   }
   return undefined;
 }
 
-function verdictOn(history: History<RegisterInput, RegisterOutput>, key: string): Verdict {
+function checkKey(history: History<RegisterInput, RegisterOutput>, key: string): Verdict {
   const intervals: Interval<RegisterCall>[] = [];
   for (const operation of history.operations) {
     const { input, output, outcome, invoked, returned } = operation;
@@ -31,7 +31,7 @@ function verdictOn(history: History<RegisterInput, RegisterOutput>, key: string)
     )
       continue;
     intervals.push({
-      call: callOf(input, output),
+      call: toRegisterCall(input, output),
       invoked,
       returned: outcome === "ok" ? returned : undefined,
     });
@@ -39,7 +39,7 @@ function verdictOn(history: History<RegisterInput, RegisterOutput>, key: string)
   return checkLinearizable(REGISTER, intervals);
 }
 
-function callOf(input: RegisterInput, output: RegisterOutput | undefined): RegisterCall {
+function toRegisterCall(input: RegisterInput, output: RegisterOutput | undefined): RegisterCall {
   switch (input.kind) {
     case "set":
       return { kind: "set", value: input.value };
@@ -58,7 +58,7 @@ function callOf(input: RegisterInput, output: RegisterOutput | undefined): Regis
   }
 }
 
-function inventedValue(
+function findUnwrittenValue(
   history: History<RegisterInput, RegisterOutput>,
   key: string,
 ): string | undefined {

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { CALM } from "../weather.ts";
+import { NO_FAULTS } from "../fault-profile.ts";
 import { RaftWorld } from "./raft-world.ts";
 
 describe("a leader that removes itself", () => {
-  it("tells that it was done, since it leads until that is committed (thesis §4.2.2)", async () => {
-    const world = new RaftWorld({ seed: 3, servers: 3, weather: CALM });
+  it("reports success because it leads until the change commits (thesis §4.2.2)", async () => {
+    const world = new RaftWorld({ seed: 3, servers: 3, weather: NO_FAULTS });
     await world.run(200);
     const leader = world.servers.find((server) => server.node?.status().role === "leader");
     let outcome = "nothing";

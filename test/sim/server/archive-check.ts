@@ -1,36 +1,40 @@
 import { byteStringToUtf8, EMPTY_BYTES } from "../../../src/lib/util/byte-string.ts";
 import type { Backend } from "../../../src/model/index.ts";
-import { type Answer, ask } from "../ask.ts";
 import type { Scheduler } from "../engine/scheduler.ts";
-import type { Site } from "./store-client.ts";
-import { reading, WRITE } from "./store-client.ts";
+import { type SimCallResult, simulateCall } from "../simulate-call.ts";
+import type { ServerEndpoint } from "./store-client.ts";
+import { buildReadOptions, WRITE } from "./store-client.ts";
 import { LOCK_KEYS } from "./workload.ts";
 
 const WITHIN_MS = 10_000;
 
 /**
- * Saves the store at one server, changes it, restores it at another: it must be as it was saved. In
- * calm weather.
+ * Saves a snapshot, deletes all keys, restores the snapshot and verifies the result. Requires a
+ * fault-free cluster.
  */
 export async function checkArchive(
   scheduler: Scheduler,
-  at: { readonly save: Site; readonly change: Site; readonly restore: Site },
+  at: {
+    readonly save: ServerEndpoint;
+    readonly change: ServerEndpoint;
+    readonly restore: ServerEndpoint;
+  },
 ): Promise<void> {
   const before = await list(scheduler, at.save);
-  const archive = await calmly(scheduler, at.save, "save", async (backend) => {
-    const flow = await backend.saveSnapshot({ options: reading({}) });
+  const archive = await mustCall(scheduler, at.save, "save", async (backend) => {
+    const flow = await backend.saveSnapshot({ options: buildReadOptions({}) });
     const chunks: Uint8Array[] = [];
     for await (const chunk of flow.chunks) chunks.push(chunk);
     return Buffer.concat(chunks);
   });
-  await calmly(scheduler, at.change, "change", async (backend) =>
+  await mustCall(scheduler, at.change, "change", async (backend) =>
     backend.call("KV.Apply", {
       write: { verb: "delete-tree", prefix: EMPTY_BYTES },
       options: WRITE,
     }),
   );
-  await calmly(scheduler, at.restore, "restore", (backend) =>
-    backend.restoreSnapshot({ options: WRITE, body: inPieces(archive) }),
+  await mustCall(scheduler, at.restore, "restore", (backend) =>
+    backend.restoreSnapshot({ options: WRITE, body: inChunks(archive) }),
   );
   const after = await list(scheduler, at.restore);
   if (before !== after)
@@ -40,12 +44,12 @@ export async function checkArchive(
     );
 }
 
-/** All keys but locks, which change by themselves when their sessions run out. */
-function list(scheduler: Scheduler, site: Site): Promise<string> {
-  return calmly(scheduler, site, "list", async (backend) => {
+/** Lists all keys except locks, which change when their sessions expire. */
+function list(scheduler: Scheduler, site: ServerEndpoint): Promise<string> {
+  return mustCall(scheduler, site, "list", async (backend) => {
     const { value } = await backend.call("KV.List", {
       prefix: EMPTY_BYTES,
-      options: reading({ consistency: "consistent" }),
+      options: buildReadOptions({ consistency: "consistent" }),
     });
     const still = value.filter(
       ({ key }) => !LOCK_KEYS.some((lock) => lock === byteStringToUtf8(key)),
@@ -59,38 +63,35 @@ function list(scheduler: Scheduler, site: Site): Promise<string> {
   });
 }
 
-/**
- * What must be answered, with virtual time passing meanwhile. Rejects with the failure when it is
- * not.
- */
-async function calmly<T>(
+/** Runs a call that must succeed while advancing virtual time. Fails the simulation otherwise. */
+async function mustCall<T>(
   scheduler: Scheduler,
-  site: Site,
+  site: ServerEndpoint,
   what: string,
   run: (backend: Backend) => Promise<T>,
 ): Promise<T> {
   const { backend, process } = site;
   if (backend === undefined) throw new Error(`${site.name} is not ready to ${what}`);
-  let answer: Answer<{ readonly done: T }> | undefined;
+  let answer: SimCallResult<{ readonly done: T }> | undefined;
   const question = {
     process,
     latencyMs: 0.2,
     timeoutMs: WITHIN_MS,
     run: async () => ({ done: await run(backend) }),
   };
-  void ask(scheduler, question).then((given) => {
+  void simulateCall(scheduler, question).then((given) => {
     answer = given;
   });
   await scheduler.run(WITHIN_MS + 1, () => answer !== undefined);
   if (answer?.output === undefined)
     scheduler.fail(
       "snapshot",
-      `${site.name} does not ${what} in calm weather: ${answer?.error?.message ?? "no answer"}`,
+      `${site.name} failed to ${what} after faults stopped: ${answer?.error?.message ?? "no response"}`,
     );
   if (answer?.output === undefined) throw scheduler.failure;
   return answer.output.done;
 }
 
-async function* inPieces(bytes: Buffer): AsyncIterable<Uint8Array> {
+async function* inChunks(bytes: Buffer): AsyncIterable<Uint8Array> {
   for (let at = 0; at < bytes.length; at += 1_000) yield bytes.subarray(at, at + 1_000);
 }

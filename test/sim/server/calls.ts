@@ -1,7 +1,7 @@
 import type { Consistency } from "../../../src/model/index.ts";
 import type { History, Operation } from "../checkers/history.ts";
 
-/** What clients of whole servers ask for, in the words of the checkers. */
+/** Client operations of the full-server simulation, as recorded for the checkers. */
 export type StoreInput =
   | { readonly kind: "set"; readonly key: string; readonly value: string }
   | { readonly kind: "delete"; readonly key: string }
@@ -14,7 +14,7 @@ export type StoreInput =
       readonly value: string;
     }
   | { readonly kind: "get"; readonly key: string; readonly mode: Consistency }
-  /** Two keys in one transaction get the same value. */
+  /** Sets two keys to the same value in one transaction. */
   | { readonly kind: "set-pair"; readonly value: string }
   | { readonly kind: "get-pair"; readonly mode: Consistency }
   | {
@@ -35,8 +35,8 @@ export type StoreInput =
     }
   | { readonly kind: "release"; readonly key: string; readonly session: string };
 
-/** A key as it was seen. */
-export interface Seen {
+/** A KV entry returned by a read. */
+export interface ObservedEntry {
   readonly key: string;
   readonly value: string;
   readonly session: string;
@@ -44,11 +44,11 @@ export interface Seen {
 }
 
 export type StoreOutput =
-  /** A write: whether it was done. */
+  /** Result of a write. */
   | { readonly kind: "done"; readonly done: boolean }
-  | { readonly kind: "entry"; readonly entry: Seen | undefined; readonly index: number }
-  | { readonly kind: "entries"; readonly entries: readonly Seen[]; readonly index: number }
-  /** `undefined`: there is no such session. */
+  | { readonly kind: "entry"; readonly entry: ObservedEntry | undefined; readonly index: number }
+  | { readonly kind: "entries"; readonly entries: readonly ObservedEntry[]; readonly index: number }
+  /** `id` is `undefined` if the session does not exist. */
   | { readonly kind: "session"; readonly id: string | undefined };
 
 export type StoreHistory = History<StoreInput, StoreOutput>;

@@ -1,23 +1,24 @@
 import type { StateMachine } from "../../../src/cluster/raft/index.ts";
 import type { Index } from "../../../src/lib/util/ids.ts";
-import type { RaftRules } from "../checkers/raft-rules.ts";
+import type { RaftInvariants } from "../checkers/raft-rules.ts";
 import type { SimProcess } from "../engine/process.ts";
 import { hashBytes, hashText } from "../engine/random.ts";
 
-/**
- * The machine, with each command and what it made of it told to the rules: the same everywhere at
- * the same index.
- */
-export function observed(
+/** Wraps a state machine to report each command and result to the invariant checker. */
+export function observeMachine(
   machine: StateMachine,
   process: SimProcess,
-  rules: RaftRules,
+  rules: RaftInvariants,
 ): StateMachine {
   return {
     apply: (index: Index, data) => {
       const result = machine.apply(index, data);
       const digest = hashBytes(data);
-      rules.appliedCommand(process, { index, chain: digest ^ hashText(textOf(result)), digest });
+      rules.appliedCommand(process, {
+        index,
+        chain: digest ^ hashText(serializeResult(result)),
+        digest,
+      });
       return result;
     },
     applied: (upTo) => {
@@ -29,7 +30,7 @@ export function observed(
   };
 }
 
-function textOf(result: unknown): string {
+function serializeResult(result: unknown): string {
   return (
     JSON.stringify(result, (_, value: unknown) =>
       typeof value === "bigint" ? `${value}n` : value,

@@ -2,9 +2,13 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { History } from "../checkers/history.ts";
 import type { StoreHistory, StoreInput, StoreOutput } from "./calls.ts";
-import { sessionFault } from "./session-rules.ts";
-import { linearFault, staleFault, versionFault } from "./store-rules.ts";
-import { watchFault } from "./watch-rules.ts";
+import { findSessionViolation } from "./session-rules.ts";
+import {
+  findLinearizabilityViolation,
+  findStaleReadViolation,
+  findVersionViolation,
+} from "./store-rules.ts";
+import { findWatchViolation } from "./watch-rules.ts";
 
 type Line = readonly [
   fromMs: number,
@@ -23,7 +27,7 @@ const entry = (key: string, value: string, index: number): StoreOutput => ({
 });
 const QUIET = [{ fromMs: 0, toMs: 100_000, wakeWithinMs: 500, members: new Set(["n1"]) }];
 
-/** Lines by the times of their ends; one stamp a millisecond, so no two ends may fall together. */
+/** Builds a history from operations. Times double as stamps, so they must be distinct. */
 function history(lines: readonly Line[]): StoreHistory {
   const made: StoreHistory = new History();
   for (const [at, [fromMs, toMs, input, output]] of lines.entries()) {
@@ -75,22 +79,22 @@ const SESSIONS: readonly {
   readonly fault: RegExp | undefined;
 }[] = [
   {
-    name: "one after the other",
+    name: "sequential lock holders",
     lines: [CREATE_A, CREATE_B, acquire("A", 5, 6), release("A", 7, 8), acquire("B", 9, 10)],
     fault: undefined,
   },
   {
-    name: "both at once",
+    name: "two simultaneous lock holders",
     lines: [CREATE_A, CREATE_B, acquire("A", 5, 6), acquire("B", 7, 8)],
     fault: /two holders/,
   },
   {
-    name: "the second refused",
+    name: "a rejected second acquire",
     lines: [CREATE_A, CREATE_B, acquire("A", 5, 6), acquire("B", 7, 8, NOT_DONE)],
     fault: undefined,
   },
   {
-    name: "the second after the first's TTL",
+    name: "an acquire after the holder's TTL expired",
     lines: [
       CREATE_A,
       CREATE_B,
@@ -101,7 +105,7 @@ const SESSIONS: readonly {
     fault: undefined,
   },
   {
-    name: "the second before the first's TTL, renewed",
+    name: "an acquire before the holder's renewed TTL expired",
     lines: [
       CREATE_A,
       CREATE_B,
@@ -112,36 +116,36 @@ const SESSIONS: readonly {
     fault: /two holders/,
   },
   {
-    name: "within the lock-delay",
+    name: "an acquire during the lock-delay",
     lines: [CREATE_A, CREATE_B, acquire("A", 5, 6), destroy("A", 7, 8), acquire("B", 400, 401)],
     fault: /lock-delay/,
   },
   {
-    name: "after the lock-delay",
+    name: "an acquire after the lock-delay",
     lines: [CREATE_A, CREATE_B, acquire("A", 5, 6), destroy("A", 7, 8), acquire("B", 510, 511)],
     fault: undefined,
   },
   {
-    name: "a session gone early",
+    name: "a session that expires before its TTL",
     lines: [CREATE_A, renew("A", 900, 901, true), renew("A", 1_500, 1_501, false)],
     fault: /could not end before/,
   },
   {
-    name: "a session gone in time",
+    name: "a session that expires after its TTL",
     lines: [CREATE_A, renew("A", 900, 901, true), renew("A", 1_950, 1_951, false)],
     fault: undefined,
   },
   {
-    name: "a lock after the session's end",
+    name: "an acquire by a destroyed session",
     lines: [CREATE_A, destroy("A", 5, 6), acquire("A", 7, 8)],
     fault: /after its end/,
   },
 ];
 
-describe("sessionFault", () => {
+describe("findSessionViolation", () => {
   for (const { name, lines, fault } of SESSIONS) {
     it(`${fault === undefined ? "allows" : "finds"}: ${name}`, () => {
-      const found = sessionFault(history(lines), ["l"], () => false);
+      const found = findSessionViolation(history(lines), ["l"], () => false);
       if (fault === undefined) assert.equal(found, undefined);
       else assert.match(String(found), fault);
     });
@@ -167,48 +171,48 @@ const WATCHES: readonly {
   readonly fault: RegExp | undefined;
 }[] = [
   {
-    name: "woken by a write",
+    name: "a watch woken by a write",
     lines: [watch(5, 10, 105, entry("k", "v", 6)), set("v", 100, 101)],
     fault: undefined,
   },
   {
-    name: "asleep past a write",
+    name: "a watch that misses a write",
     lines: [watch(5, 10, 5_011, entry("k", "v", 6)), set("v", 100, 101)],
     fault: /slept on/,
   },
   {
-    name: "never answered though written",
+    name: "a watch that never returns despite a write",
     lines: [watch(5, 10, undefined, DONE), set("v", 100, 101)],
     fault: /slept on/,
   },
   {
-    name: "ended early with nothing new",
+    name: "a watch that returns early without a change",
     lines: [watch(5, 10, 105, entry("k", "v", 5))],
     fault: /nothing new/,
   },
   {
-    name: "ended in time with nothing new",
+    name: "a watch that times out without a change",
     lines: [watch(5, 10, 5_100, entry("k", "v", 5))],
     fault: undefined,
   },
   {
-    name: "an index that goes back",
+    name: "an index that decreases",
     lines: [watch(5, 10, 105, entry("k", "v", 4))],
     fault: /went back/,
   },
 ];
 
-describe("watchFault", () => {
+describe("findWatchViolation", () => {
   for (const { name, lines, fault } of WATCHES) {
     it(`${fault === undefined ? "allows" : "finds"}: ${name}`, () => {
-      const found = watchFault(history(lines), QUIET);
+      const found = findWatchViolation(history(lines), QUIET);
       if (fault === undefined) assert.equal(found, undefined);
       else assert.match(String(found), fault);
     });
   }
 });
 
-describe("the rules of reads", () => {
+describe("read checkers", () => {
   const get = (
     value: string,
     index: number,
@@ -217,26 +221,33 @@ describe("the rules of reads", () => {
     mode: "default" | "stale" = "default",
   ): Line => [from, to, { kind: "get", key: "k", mode }, entry("k", value, index)];
 
-  it("finds a default read of the past, and allows a stale one", () => {
+  it("rejects an outdated default read but allows an outdated stale read", () => {
     assert.match(
-      String(linearFault(history([set("a", 1, 2), set("b", 3, 4), get("a", 7, 5, 6)]), ["k"])),
+      String(
+        findLinearizabilityViolation(history([set("a", 1, 2), set("b", 3, 4), get("a", 7, 5, 6)]), [
+          "k",
+        ]),
+      ),
       /not linearizable/,
     );
     assert.equal(
-      linearFault(history([set("a", 1, 2), set("b", 3, 4), get("a", 7, 5, 6, "stale")]), ["k"]),
+      findLinearizabilityViolation(
+        history([set("a", 1, 2), set("b", 3, 4), get("a", 7, 5, 6, "stale")]),
+        ["k"],
+      ),
       undefined,
     );
   });
 
-  it("finds what nobody wrote, and one value with two indexes", () => {
-    assert.match(String(versionFault(history([get("a", 7, 5, 6)]))), /nobody had written/);
+  it("detects a value that was never written and a value with two indexes", () => {
+    assert.match(String(findVersionViolation(history([get("a", 7, 5, 6)]))), /nobody had written/);
     assert.match(
-      String(versionFault(history([set("a", 1, 2), get("a", 7, 3, 4), get("a", 8, 5, 6)]))),
+      String(findVersionViolation(history([set("a", 1, 2), get("a", 7, 3, 4), get("a", 8, 5, 6)]))),
       /modifyIndex 7 and 8/,
     );
   });
 
-  it("finds a stale list that shows a change without an earlier one", () => {
+  it("detects a stale list that includes a change but omits an earlier one", () => {
     const list = (from: number, x: number, y: number): Line => {
       const entries = [
         { key: "s/x", value: `x${x}`, session: "", modifyIndex: x },
@@ -250,11 +261,11 @@ describe("the rules of reads", () => {
       ];
     };
     assert.equal(
-      staleFault(history([list(1, 5, 6), list(3, 7, 6), list(5, 5, 6)]), "s/"),
+      findStaleReadViolation(history([list(1, 5, 6), list(3, 7, 6), list(5, 5, 6)]), "s/"),
       undefined,
     );
     assert.match(
-      String(staleFault(history([list(1, 7, 6), list(3, 5, 8)]), "s/")),
+      String(findStaleReadViolation(history([list(1, 7, 6), list(3, 5, 8)]), "s/")),
       /without its change at 7/,
     );
   });

@@ -1,77 +1,81 @@
 import type { NodeId } from "../../../src/lib/util/ids.ts";
-import { RaftRules } from "../checkers/raft-rules.ts";
-import { describeStandings, isConverged } from "../convergence.ts";
+import { RaftInvariants } from "../checkers/raft-rules.ts";
+import { describeRaftServers, isConverged } from "../convergence.ts";
 import { SimRandom } from "../engine/random.ts";
 import { Scheduler } from "../engine/scheduler.ts";
 import { useSyncZlib } from "../engine/sync-zlib.ts";
-import { Faults } from "../faults.ts";
+import {
+  type FaultProfile,
+  generateFaultProfile,
+  isDelayFree,
+  NO_FAULTS,
+} from "../fault-profile.ts";
+import { FaultInjector } from "../faults.ts";
 import { Links } from "../ports/links.ts";
 import { SimInternet } from "../ports/network.ts";
 import type { RaftImage } from "../ports/raft-image.ts";
-import { CALM, isFair, type Weather, weatherFor } from "../weather.ts";
 import { checkArchive } from "./archive-check.ts";
 import type { StoreInput } from "./calls.ts";
-import { Owners } from "./owners.ts";
+import { ServiceOwners } from "./owners.ts";
 import { ServerOperators } from "./server-operators.ts";
-import { hostOf, ServerPlace, type ServerPlants } from "./server-place.ts";
-import { sessionFault } from "./session-rules.ts";
+import { findSessionViolation } from "./session-rules.ts";
+import { getSimHost, type ServerBugHooks, SimServer } from "./sim-server.ts";
 import { StoreClient } from "./store-client.ts";
-import { linearFault, staleFault, versionFault } from "./store-rules.ts";
-import { Swarm, simOrchestrator } from "./swarm.ts";
-import { type Quiet, watchFault } from "./watch-rules.ts";
+import {
+  findLinearizabilityViolation,
+  findStaleReadViolation,
+  findVersionViolation,
+} from "./store-rules.ts";
+import { SwarmWorkload, simOrchestrator } from "./swarm.ts";
+import { type FaultFreePeriod, findWatchViolation } from "./watch-rules.ts";
 import { LIST_PREFIX, LOCK_KEYS, REGISTER_KEYS, WATCH_KEYS, Workload } from "./workload.ts";
 
-export interface ServerWorldOptions extends ServerPlants {
+export interface ServerWorldOptions extends ServerBugHooks {
   readonly seed: number;
   readonly servers: number;
-  readonly weather?: Weather;
+  readonly weather?: FaultProfile;
   readonly onLine?: ((line: string) => void) | undefined;
 }
 
 const CALM_MS = 4_000;
-/** After the calm begins: time for elections, and for connections that hang to be given up. */
+/** Time after faults stop for elections to finish and hung connections to time out. */
 const SETTLE_MS = 2_500;
 const WAKE_WITHIN_MS = 500;
-const LAST_WORDS_MS = 10_000;
-/** This share of the seeds in which nobody is sent away or let in has a LAN pool. */
+const FINAL_CALLS_MS = 10_000;
+/** Fraction of the seeds without membership changes that use a LAN gossip pool. */
 const POOLED_SHARE = 0.4;
 /**
- * Whom the news misses learns it when whole lists are exchanged, every half minute, with somebody
- * at random.
+ * A member that misses a broadcast catches up through push-pull with a random peer, every 30
+ * seconds.
  */
 const POOL_HEALS_MS = 120_000;
 
 const OWNING_SHARE = 0.5;
-/**
- * An agent compares itself with the catalog every two seconds or so, and half a minute after a
- * failure.
- */
+/** Agents sync with the catalog about every 2 seconds, and 30 seconds after a failure. */
 const OWNERS_SYNC_MS = 60_000;
 const SWARMING_SHARE = 0.4;
 /**
- * Tasks that died in the storm are followed at once, but a node that was silent is believed in only
- * after a while.
+ * Failed tasks are replaced immediately, but an unresponsive node takes a while to be considered
+ * healthy again.
  */
 const SWARM_SETTLES_MS = 60_000;
 
-/**
- * Whole servers: raft, state, rpc and endpoints over streams, files and storage that are not there.
- */
+/** Simulates full servers (Raft, state, RPC and endpoints) on a virtual network and disks. */
 export class ServerWorld {
   readonly scheduler: Scheduler;
-  readonly rules: RaftRules;
+  readonly rules: RaftInvariants;
   readonly client: StoreClient;
-  readonly places: readonly ServerPlace[];
+  readonly places: readonly SimServer[];
   readonly #links: Links;
-  readonly #faults: Faults;
+  readonly #faults: FaultInjector;
   readonly #operators: ServerOperators;
-  readonly #owners: Owners;
-  /** People who run services on these machines; `undefined`: there is no orchestrator. */
-  readonly #swarm: Swarm | undefined;
+  readonly #owners: ServiceOwners;
+  /** The orchestrator workload, or `undefined` if the orchestrator is disabled. */
+  readonly #swarm: SwarmWorkload | undefined;
   readonly #workload: Workload;
-  readonly #weather: Weather;
+  readonly #weather: FaultProfile;
   readonly #first: number;
-  readonly #quiet: Quiet[] = [];
+  readonly #quiet: FaultFreePeriod[] = [];
   readonly #random: SimRandom;
   /** Whether a snapshot is saved and restored at the end. */
   readonly #archiveToo: boolean;
@@ -84,14 +88,14 @@ export class ServerWorld {
     const random = new SimRandom(options.seed, "server world");
     this.#random = random;
     this.#archiveToo = random.chance(0.3);
-    const weather = options.weather ?? weatherFor(options.seed);
+    const weather = options.weather ?? generateFaultProfile(options.seed);
     const scheduler = new Scheduler(options.onLine);
     const images = new Map<NodeId, RaftImage>();
     this.scheduler = scheduler;
     this.#weather = weather;
     this.#first = options.servers;
     this.#links = new Links(random.fork("links"), weather);
-    this.rules = new RaftRules({
+    this.rules = new RaftInvariants({
       scheduler,
       images,
       idOf: (process) => this.#idOf(process.number),
@@ -99,18 +103,16 @@ export class ServerWorld {
     });
     const internet = new SimInternet(scheduler, this.#links);
     const count = options.servers + (weather.membershipEveryMs > 0 ? 1 : 0);
-    const hosts = Array.from({ length: count }, (_, at) => hostOf(at + 1));
-    // An operator who sends a living server away is not obeyed for long where a pool tells of it,
-    // and that is as it should be.
+    const hosts = Array.from({ length: count }, (_, at) => getSimHost(at + 1));
+    // With gossip, a live server that an operator removes is added back by design, so the two are
+    // not combined.
     this.#pooled =
       weather.membershipEveryMs === 0 && new SimRandom(options.seed, "pool").chance(POOLED_SHARE);
     const pool = this.#pooled ? hosts : undefined;
-    // Where clocks jump, an agent that was down cannot always tell which came first: a registration
-    // or a removal.
+    // With clock jumps, a restarted agent cannot always order a registration and a removal.
     this.#owning =
       weather.wallStepEveryMs === 0 && new SimRandom(options.seed, "owning").chance(OWNING_SHARE);
-    // A machine that is wiped is no node any more, and what waits for a time of day waits longer
-    // where clocks jump back.
+    // A wiped server loses its node identity, and backward clock jumps extend wall-clock waits.
     const swarming =
       weather.membershipEveryMs === 0 &&
       weather.wallStepEveryMs === 0 &&
@@ -129,9 +131,9 @@ export class ServerWorld {
     };
     this.places = Array.from(
       { length: count },
-      (_, at) => new ServerPlace(at + 1, { ...parts, random: random.fork(`place ${at}`) }),
+      (_, at) => new SimServer(at + 1, { ...parts, random: random.fork(`place ${at}`) }),
     );
-    this.#faults = new Faults({
+    this.#faults = new FaultInjector({
       scheduler,
       random: random.fork("faults"),
       links: this.#links,
@@ -139,12 +141,12 @@ export class ServerWorld {
       victims: this.places,
     });
     this.#operators = new ServerOperators(scheduler, random.fork("operators"), this.places);
-    this.#owners = new Owners(scheduler, random.fork("owners"), {
+    this.#owners = new ServiceOwners(scheduler, random.fork("owners"), {
       places: this.places,
       leader: () => this.#leader(),
     });
     this.#swarm = swarming
-      ? new Swarm(scheduler, random.fork("swarm"), {
+      ? new SwarmWorkload(scheduler, random.fork("swarm"), {
           places: this.places,
           leader: () => this.#leader(),
         })
@@ -158,15 +160,15 @@ export class ServerWorld {
     });
   }
 
-  /** All start, the first ones form a cluster, and the weather sets in. */
+  /** Starts all servers, bootstraps the cluster, then injects faults for the given time. */
   async run(forMs: number): Promise<void> {
     const { scheduler } = this;
-    this.#links.weather = CALM;
-    for (const place of this.places) place.start();
-    await scheduler.run(1_000, () => this.places.every((place) => place.raft !== undefined));
-    const founders = this.places.slice(0, this.#first);
-    void founders[0]?.raft?.bootstrap(
-      founders.map(({ id, address, name }) => ({ id, address, suffrage: "voter", name })),
+    this.#links.weather = NO_FAULTS;
+    for (const server of this.places) server.start();
+    await scheduler.run(1_000, () => this.places.every((server) => server.raft !== undefined));
+    const initialServers = this.places.slice(0, this.#first);
+    void initialServers[0]?.raft?.bootstrap(
+      initialServers.map(({ id, address, name }) => ({ id, address, suffrage: "voter", name })),
     );
     await scheduler.run(5_000, () => this.#leader() !== undefined);
     await this.#prepare();
@@ -178,7 +180,7 @@ export class ServerWorld {
     this.#swarm?.begin(this.#faults);
     this.#workload.begin();
     await scheduler.run(forMs);
-    if (isFair(this.#weather))
+    if (isDelayFree(this.#weather))
       this.#quiet.push({
         fromMs,
         toMs: scheduler.now,
@@ -187,20 +189,17 @@ export class ServerWorld {
       });
   }
 
-  /** The weather ends; clients stay, and now everything must come at once. */
+  /** Stops fault injection and lets the workload run for a while on the healthy cluster. */
   async calm(): Promise<void> {
     this.#faults.end();
     this.#swarm?.calm();
-    this.#links.weather = CALM;
-    for (const place of this.places) place.disk.weather = CALM;
+    this.#links.weather = NO_FAULTS;
+    for (const server of this.places) server.disk.weather = NO_FAULTS;
     await this.scheduler.run(SETTLE_MS + CALM_MS);
     this.#workload.end();
   }
 
-  /**
-   * Within so long, one leader must be there and all members must hold the same state; then the
-   * history is judged.
-   */
+  /** Waits for a leader and for all members to reach the same state, then checks the history. */
   async untilConverged(withinMs: number): Promise<void> {
     const { scheduler } = this;
     await this.#converge(withinMs);
@@ -210,47 +209,45 @@ export class ServerWorld {
       wakeWithinMs: WAKE_WITHIN_MS,
       members: this.#members(),
     });
-    await this.#lastWords();
+    await this.#runFinalCalls();
     this.#workload.endWatches();
     await this.#converge(withinMs);
-    await this.#allKnowAll();
-    await this.#ownersObeyed();
-    await this.#swarmSettled();
-    this.#sameState();
-    this.#judge();
+    await this.#checkMembership();
+    await this.#checkRegistrations();
+    await this.#checkSwarm();
+    this.#checkSameState();
+    this.#checkHistory();
     if (scheduler.failure !== undefined) throw scheduler.failure;
   }
 
-  /** In some seeds: the store is saved, emptied and restored. */
+  /** Checks snapshot save and restore, for some seeds. */
   async afterwards(withinMs: number): Promise<void> {
     if (!this.#archiveToo) return;
     const members = this.#members();
-    const sites = this.places.filter((place) => members.has(place.name));
-    const pick = (): ServerPlace => this.#random.pick(sites);
+    const sites = this.places.filter((server) => members.has(server.name));
+    const pick = (): SimServer => this.#random.pick(sites);
     await checkArchive(this.scheduler, { save: pick(), change: pick(), restore: pick() });
     await this.#converge(withinMs);
-    this.#sameState();
+    this.#checkSameState();
     if (this.scheduler.failure !== undefined) throw this.scheduler.failure;
   }
 
-  /**
-   * Where there is a pool, everybody is alive in everybody's eyes again, and so says the catalog.
-   */
-  async #allKnowAll(): Promise<void> {
+  /** Checks that all gossip members see each other as alive and are healthy in the catalog. */
+  async #checkMembership(): Promise<void> {
     if (!this.#pooled) return;
     const names = this.places.map(({ name }) => name);
     const wrong = (): string | undefined => {
       for (const { name, pool } of this.places)
         for (const other of names)
           if (pool?.get(other) !== "alive")
-            return `${name} takes ${other} for ${pool?.get(other) ?? "nobody"}`;
+            return `${name} sees ${other} as ${pool?.get(other) ?? "unknown"}`;
       const health = this.#leader()?.state?.health;
-      const ill = names.find(
+      const unhealthy = names.find(
         (name) =>
           health?.node(name).value.find(({ checkId }) => checkId === "serfHealth")?.status !==
           "passing",
       );
-      return ill === undefined ? undefined : `${ill} is not well in the catalog`;
+      return unhealthy === undefined ? undefined : `${unhealthy} is not well in the catalog`;
     };
     await this.scheduler.run(POOL_HEALS_MS, () => wrong() === undefined);
     const fault = wrong();
@@ -259,9 +256,9 @@ export class ServerWorld {
     await this.#converge(POOL_HEALS_MS);
   }
 
-  /** What was taken out of the catalog stays out, and what nobody took out is there. */
-  async #ownersObeyed(): Promise<void> {
-    const wrong = (): string | undefined => this.#owners.fault(this.#members());
+  /** Checks that deregistered services stay out of the catalog and all others are present. */
+  async #checkRegistrations(): Promise<void> {
+    const wrong = (): string | undefined => this.#owners.findViolation(this.#members());
     await this.scheduler.run(OWNERS_SYNC_MS, () => wrong() === undefined);
     const fault = wrong();
     if (fault !== undefined)
@@ -269,8 +266,10 @@ export class ServerWorld {
     await this.#converge(OWNERS_SYNC_MS);
   }
 
-  /** Every service has the tasks that somebody was told it has, and nothing else runs. */
-  async #swarmSettled(): Promise<void> {
+  /**
+   * Checks that every service runs its acknowledged number of replicas and that nothing else runs.
+   */
+  async #checkSwarm(): Promise<void> {
     const swarm = this.#swarm;
     if (swarm === undefined) return;
     let isServing = false;
@@ -302,7 +301,10 @@ export class ServerWorld {
     }
     await this.scheduler.run(5_000, () => prepared);
     if (!prepared)
-      this.scheduler.fail("start", `no leader answers in calm weather: ${this.#describe()}`);
+      this.scheduler.fail(
+        "start",
+        `no leader responded before faults started: ${this.#describe()}`,
+      );
   }
 
   async #converge(withinMs: number): Promise<void> {
@@ -312,10 +314,10 @@ export class ServerWorld {
   }
 
   /**
-   * Changes every watched key and reads every key once more: what was acknowledged must be there,
-   * who waits must wake.
+   * Writes every watched key and reads all other keys, to verify that watchers wake and
+   * acknowledged writes survived.
    */
-  async #lastWords(): Promise<void> {
+  async #runFinalCalls(): Promise<void> {
     const inputs: readonly StoreInput[] = [
       ...WATCH_KEYS.map((key) => ({ kind: "set", key, value: this.#workload.newValue() }) as const),
       ...[...REGISTER_KEYS, ...LOCK_KEYS].map(
@@ -325,21 +327,21 @@ export class ServerWorld {
     ];
     let left = inputs.length;
     for (const input of inputs) {
-      void this.#sayAtLast(input).then(() => {
+      void this.#callWithRetry(input).then(() => {
         left--;
       });
     }
-    await this.scheduler.run(LAST_WORDS_MS, () => left === 0);
+    await this.scheduler.run(FINAL_CALLS_MS, () => left === 0);
     if (left > 0)
       this.scheduler.fail(
         "convergence",
-        `no leader answers every call in calm weather: ${this.#describe()}`,
+        `no leader served the final calls after faults stopped: ${this.#describe()}`,
       );
     await this.scheduler.run(2 * WAKE_WITHIN_MS);
   }
 
-  /** Asks again while the leadership is still on its way from one to another. */
-  async #sayAtLast(input: StoreInput): Promise<void> {
+  /** Runs a call, retrying through leader changes. */
+  async #callWithRetry(input: StoreInput): Promise<void> {
     for (;;) {
       const leader = this.#leader();
       if (leader !== undefined && (await this.client.call("last", leader, input)).outcome === "ok")
@@ -348,7 +350,7 @@ export class ServerWorld {
     }
   }
 
-  #sameState(): void {
+  #checkSameState(): void {
     const byIndex = new Map<number, { readonly name: string; readonly hash: string }>();
     for (const { state, name } of this.places) {
       if (state === undefined) continue;
@@ -363,17 +365,17 @@ export class ServerWorld {
     }
   }
 
-  #judge(): void {
+  #checkHistory(): void {
     const { history } = this.client;
     const rules: readonly (readonly [rule: string, fault: string | undefined])[] = [
-      ["linearizability", linearFault(history, [...REGISTER_KEYS, ...WATCH_KEYS])],
-      ["reads", versionFault(history)],
-      ["stale reads", staleFault(history, LIST_PREFIX)],
-      ["watches", watchFault(history, this.#quiet)],
+      ["linearizability", findLinearizabilityViolation(history, [...REGISTER_KEYS, ...WATCH_KEYS])],
+      ["reads", findVersionViolation(history)],
+      ["stale reads", findStaleReadViolation(history, LIST_PREFIX)],
+      ["watches", findWatchViolation(history, this.#quiet)],
       [
         "sessions",
-        sessionFault(history, LOCK_KEYS, (fromMs, toMs) =>
-          this.places.some((place) => place.diedIn(fromMs, toMs)),
+        findSessionViolation(history, LOCK_KEYS, (fromMs, toMs) =>
+          this.places.some((server) => server.diedIn(fromMs, toMs)),
         ),
       ],
     ];
@@ -390,12 +392,12 @@ export class ServerWorld {
   }
 
   #idOf(number: number): NodeId {
-    const place = this.places[number - 1];
-    if (place === undefined) throw new Error(`There is no server ${number}`);
-    return place.id;
+    const server = this.places[number - 1];
+    if (server === undefined) throw new Error(`There is no server ${number}`);
+    return server.id;
   }
 
-  #leader(): ServerPlace | undefined {
+  #leader(): SimServer | undefined {
     return this.#operators.leader();
   }
 
@@ -404,6 +406,6 @@ export class ServerWorld {
   }
 
   #describe(): string {
-    return describeStandings(this.places);
+    return describeRaftServers(this.places);
   }
 }

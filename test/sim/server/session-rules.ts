@@ -2,39 +2,39 @@ import { checkLinearizable, type Interval } from "../checkers/linearizable.ts";
 import { LOCK, type LockCall } from "../checkers/lock.ts";
 import { isDone, type StoreHistory, type StoreOperation } from "./calls.ts";
 
-interface SessionLife {
+interface SessionHistory {
   readonly id: string;
   readonly ttlMs: number;
   readonly delayMs: number;
   /**
-   * Until when it cannot have run out: its last surely successful renewal, begun, plus its TTL. By
-   * the times of the clients.
+   * The creation and successful renewals. The session cannot expire until one TTL after the last of
+   * them was invoked.
    */
   readonly renewals: readonly StoreOperation[];
   readonly destroys: readonly StoreOperation[];
 }
 
 /**
- * One holder at a time; lock-delay kept; no session ends early. Consul api-docs, sessions.
- * `disturbed`: some server lost its memory then.
+ * Checks mutual exclusion, lock-delay and session expiry, and returns the first violation.
+ * `disturbed` reports whether a server lost its in-memory state in an interval.
  */
-export function sessionFault(
+export function findSessionViolation(
   history: StoreHistory,
   lockKeys: readonly string[],
   disturbed: (fromMs: number, toMs: number) => boolean,
 ): string | undefined {
-  const lives = livesOf(history);
+  const sessions = collectSessions(history);
   for (const key of lockKeys) {
-    if (checkLinearizable(LOCK, lockIntervals(history, key, lives)) === "not linearizable")
+    if (checkLinearizable(LOCK, lockIntervals(history, key, sessions)) === "not linearizable")
       return `lock "${key}" had two holders at once`;
-    const early = delayFault({ history, key, lives, disturbed });
+    const early = findLockDelayViolation({ history, key, lives: sessions, disturbed });
     if (early !== undefined) return early;
   }
-  return earlyEnd(history, lives) ?? afterEnd(history, lives);
+  return findEarlyExpiry(history, sessions) ?? findAcquireAfterDestroy(history, sessions);
 }
 
-function livesOf(history: StoreHistory): ReadonlyMap<string, SessionLife> {
-  const lives = new Map<string, SessionLife>();
+function collectSessions(history: StoreHistory): ReadonlyMap<string, SessionHistory> {
+  const sessions = new Map<string, SessionHistory>();
   for (const create of history.operations) {
     if (
       create.input.kind !== "session-create" ||
@@ -54,7 +54,7 @@ function livesOf(history: StoreHistory): ReadonlyMap<string, SessionLife> {
       ({ input, outcome }) =>
         input.kind === "session-destroy" && input.session === id && outcome !== "failed",
     );
-    lives.set(id, {
+    sessions.set(id, {
       id,
       ttlMs: create.input.ttlMs,
       delayMs: create.input.delayMs,
@@ -62,21 +62,18 @@ function livesOf(history: StoreHistory): ReadonlyMap<string, SessionLife> {
       destroys,
     });
   }
-  return lives;
+  return sessions;
 }
 
-/**
- * The earliest time, by stamp, at which its TTL may have ended it, given what had been renewed
- * before `stamp`.
- */
-function mayExpireAt(life: SessionLife): number {
-  return Math.max(...life.renewals.map((renewal) => renewal.invokedMs + life.ttlMs));
+/** Returns the earliest time at which the session can expire, in milliseconds. */
+function mayExpireAt(session: SessionHistory): number {
+  return Math.max(...session.renewals.map((renewal) => renewal.invokedMs + session.ttlMs));
 }
 
 function lockIntervals(
   history: StoreHistory,
   key: string,
-  lives: ReadonlyMap<string, SessionLife>,
+  sessions: ReadonlyMap<string, SessionHistory>,
 ): readonly Interval<LockCall>[] {
   const intervals: Interval<LockCall>[] = [];
   for (const { input, output, outcome, invoked, returned } of history.operations) {
@@ -110,8 +107,8 @@ function lockIntervals(
       });
     }
   }
-  for (const life of lives.values()) {
-    const from = mayExpireAt(life);
+  for (const session of sessions.values()) {
+    const from = mayExpireAt(session);
     const first = history.operations.find(({ invokedMs }) => invokedMs >= from);
     const stamp =
       first?.invoked ??
@@ -120,7 +117,7 @@ function lockIntervals(
         0,
       ) + 1;
     intervals.push({
-      call: { kind: "end", session: life.id },
+      call: { kind: "end", session: session.id },
       invoked: stampBefore(history, from, stamp),
       returned: undefined,
     });
@@ -129,8 +126,8 @@ function lockIntervals(
 }
 
 /**
- * The last stamp given before `timeMs`: what ended by itself at that time may be placed from there
- * on.
+ * Returns a stamp just after the last event before `timeMs`, the earliest point at which an expiry
+ * can be linearized.
  */
 function stampBefore(history: StoreHistory, timeMs: number, otherwise: number): number {
   let latest = 0;
@@ -142,21 +139,22 @@ function stampBefore(history: StoreHistory, timeMs: number, otherwise: number): 
   return latest === 0 ? otherwise : latest + 0.5;
 }
 
-function delayFault(parts: {
+function findLockDelayViolation(parts: {
   history: StoreHistory;
   key: string;
-  lives: ReadonlyMap<string, SessionLife>;
+  lives: ReadonlyMap<string, SessionHistory>;
   disturbed: (fromMs: number, toMs: number) => boolean;
 }): string | undefined {
-  const { history, key, lives, disturbed } = parts;
+  const { history, key, lives: sessions, disturbed } = parts;
   const granted = history.operations.filter(
     (operation) =>
       operation.input.kind === "acquire" && operation.input.key === key && isDone(operation),
   );
-  for (const life of lives.values()) {
-    const destroy = life.destroys.find(({ outcome }) => outcome === "ok");
-    if (destroy?.returned === undefined || !heldUntil({ history, key, life, destroy })) continue;
-    const until = destroy.invokedMs + life.delayMs;
+  for (const session of sessions.values()) {
+    const destroy = session.destroys.find(({ outcome }) => outcome === "ok");
+    if (destroy?.returned === undefined || !heldUntil({ history, key, life: session, destroy }))
+      continue;
+    const until = destroy.invokedMs + session.delayMs;
     for (const grant of granted) {
       const { returnedMs, invoked } = grant;
       if (
@@ -166,24 +164,24 @@ function delayFault(parts: {
         disturbed(destroy.invokedMs, returnedMs)
       )
         continue;
-      return `lock "${key}" was given at ${returnedMs.toFixed(0)} ms, in the lock-delay of session ${life.id} that lasts until ${until.toFixed(0)} ms`;
+      return `lock "${key}" was given at ${returnedMs.toFixed(0)} ms, in the lock-delay of session ${session.id} that lasts until ${until.toFixed(0)} ms`;
     }
   }
   return undefined;
 }
 
-/** Whether this session surely held the key when it was destroyed. */
+/** Returns whether the session definitely held the key when it was destroyed. */
 function heldUntil(parts: {
   history: StoreHistory;
   key: string;
-  life: SessionLife;
+  life: SessionHistory;
   destroy: StoreOperation;
 }): boolean {
-  const { history, key, life, destroy } = parts;
+  const { history, key, life: session, destroy } = parts;
   const mine = history.operations.filter(
     ({ input, invoked }) =>
       "session" in input &&
-      input.session === life.id &&
+      input.session === session.id &&
       "key" in input &&
       input.key === key &&
       invoked < destroy.invoked,
@@ -197,21 +195,18 @@ function heldUntil(parts: {
   const released = mine.some(
     ({ input, outcome }) => input.kind === "release" && outcome !== "failed",
   );
-  const first = life.destroys.every(
+  const first = session.destroys.every(
     (other) => other === destroy || other.invoked > destroy.invoked,
   );
   return (
-    acquired !== undefined && !released && first && (destroy.returnedMs ?? 0) < mayExpireAt(life)
+    acquired !== undefined && !released && first && (destroy.returnedMs ?? 0) < mayExpireAt(session)
   );
 }
 
-/**
- * A session that is gone though nobody destroyed it and its TTL had not passed since it was surely
- * renewed.
- */
-function earlyEnd(
+/** Finds a session that disappeared before its TTL without being destroyed. */
+function findEarlyExpiry(
   history: StoreHistory,
-  lives: ReadonlyMap<string, SessionLife>,
+  sessions: ReadonlyMap<string, SessionHistory>,
 ): string | undefined {
   for (const { input, output, returned, returnedMs } of history.operations) {
     if (
@@ -222,24 +217,25 @@ function earlyEnd(
       returnedMs === undefined
     )
       continue;
-    const life = lives.get(input.session);
-    if (life === undefined || life.destroys.some(({ invoked }) => invoked < returned)) continue;
-    const before = life.renewals.filter((renewal) => renewal.invoked < returned);
-    const until = Math.max(...before.map((renewal) => renewal.invokedMs + life.ttlMs));
+    const session = sessions.get(input.session);
+    if (session === undefined || session.destroys.some(({ invoked }) => invoked < returned))
+      continue;
+    const before = session.renewals.filter((renewal) => renewal.invoked < returned);
+    const until = Math.max(...before.map((renewal) => renewal.invokedMs + session.ttlMs));
     if (returnedMs < until)
-      return `session ${life.id} was gone at ${returnedMs.toFixed(0)} ms and could not end before ${until.toFixed(0)} ms`;
+      return `session ${session.id} was gone at ${returnedMs.toFixed(0)} ms and could not end before ${until.toFixed(0)} ms`;
   }
   return undefined;
 }
 
-/** Nobody acquires for a session that was destroyed before. */
-function afterEnd(
+/** Finds a lock acquired by a session that was already destroyed. */
+function findAcquireAfterDestroy(
   history: StoreHistory,
-  lives: ReadonlyMap<string, SessionLife>,
+  sessions: ReadonlyMap<string, SessionHistory>,
 ): string | undefined {
   for (const operation of history.operations) {
     if (operation.input.kind !== "acquire" || !isDone(operation)) continue;
-    const ended = lives
+    const ended = sessions
       .get(operation.input.session)
       ?.destroys.some(
         ({ outcome, returned }) =>

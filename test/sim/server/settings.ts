@@ -2,7 +2,7 @@ import type { RuntimeConfig } from "../../../src/daemon/config/index.ts";
 import { createServerConfig } from "../../unit/server/cluster.ts";
 
 const GOSSIP_PORT = 8301;
-/** With these a server that is away for a second or so is failed in the eyes of the others. */
+/** Fast gossip timing that marks a server as failed after about a second. */
 const TIMING = {
   gossipIntervalMs: 100,
   gossipNodes: 3,
@@ -17,15 +17,15 @@ interface SimulatedServer {
   readonly name: string;
   readonly host: string;
   readonly address: string;
-  /** Hosts to join in the LAN pool; `undefined`: there is no pool. */
+  /** Hosts to join in the LAN pool, or `undefined` to disable gossip. */
   readonly pool: readonly string[] | undefined;
 }
 
 /**
- * Configuration of a simulated server: waits are shorter than in earnest, and snapshots more
- * frequent, so that more happens within a storm.
+ * Builds a simulated server's configuration, with shorter timeouts and more frequent snapshots than
+ * in production.
  */
-export function settingsFor({ id, name, host, address, pool }: SimulatedServer): RuntimeConfig {
+export function buildSimConfig({ id, name, host, address, pool }: SimulatedServer): RuntimeConfig {
   const base = createServerConfig(1);
   const place = `${host}:${GOSSIP_PORT}`;
   const lan =

@@ -5,16 +5,22 @@ import {
   utf8ToByteString,
 } from "../../../src/lib/util/byte-string.ts";
 import type { Backend, KvEntry, KvWrite, ReadOptions, TxnOp } from "../../../src/model/index.ts";
-import { ask } from "../ask.ts";
 import { History } from "../checkers/history.ts";
 import type { SimProcess } from "../engine/process.ts";
 import type { SimRandom } from "../engine/random.ts";
 import type { Scheduler } from "../engine/scheduler.ts";
-import type { Seen, StoreHistory, StoreInput, StoreOperation, StoreOutput } from "./calls.ts";
+import { simulateCall } from "../simulate-call.ts";
+import type {
+  ObservedEntry,
+  StoreHistory,
+  StoreInput,
+  StoreOperation,
+  StoreOutput,
+} from "./calls.ts";
 import { PAIR } from "./store-rules.ts";
 
 /** A server as clients see it. */
-export interface Site {
+export interface ServerEndpoint {
   readonly name: string;
   readonly process: SimProcess | undefined;
   /** `undefined` while it is not ready. */
@@ -23,14 +29,13 @@ export interface Site {
 }
 
 /**
- * The node that sessions of clients are bound to: it has no check, so only its sessions' own rules
- * end them.
+ * The node that client sessions are bound to. It has no health checks that could invalidate them.
  */
 export const CLIENT_NODE = "clients";
 const CALL_TIMEOUT_MS = 8_000;
 export const WRITE = { datacenter: "", token: "" };
 
-/** Makes calls and notes them. */
+/** Sends calls to servers and records them in the history. */
 export class StoreClient {
   readonly history: StoreHistory = new History();
   readonly #scheduler: Scheduler;
@@ -41,19 +46,19 @@ export class StoreClient {
     this.#random = random;
   }
 
-  async call(client: string, site: Site, input: StoreInput): Promise<StoreOperation> {
+  async call(client: string, server: ServerEndpoint, input: StoreInput): Promise<StoreOperation> {
     const scheduler = this.#scheduler;
     const operation = this.history.begin({
       client,
-      server: site.name,
+      server: server.name,
       input,
       nowMs: scheduler.now,
       stamp: scheduler.stamp(),
     });
-    scheduler.note(operation.invoked, () => `${client} ${site.name} ${JSON.stringify(input)}`);
-    const { backend } = site;
-    const answer = await ask(scheduler, {
-      process: backend === undefined ? undefined : site.process,
+    scheduler.note(operation.invoked, () => `${client} ${server.name} ${JSON.stringify(input)}`);
+    const { backend } = server;
+    const answer = await simulateCall(scheduler, {
+      process: backend === undefined ? undefined : server.process,
       latencyMs: this.#random.between(0.05, 0.5),
       timeoutMs: CALL_TIMEOUT_MS + (input.kind === "watch" ? input.waitMs * 2 : 0),
       run: () => perform(backend, input),
@@ -65,14 +70,14 @@ export class StoreClient {
     scheduler.note(
       operation.returned,
       () =>
-        `${client} ${site.name} ${JSON.stringify(input)} -> ${answer.outcome} ${JSON.stringify(answer.output)} ${answer.error?.message ?? ""}`,
+        `${client} ${server.name} ${JSON.stringify(input)} -> ${answer.outcome} ${JSON.stringify(answer.output)} ${answer.error?.message ?? ""}`,
     );
     return operation;
   }
 
-  /** Registers what sessions are bound to; false when it did not work. */
-  async prepare(site: Site): Promise<boolean> {
-    const { backend, process } = site;
+  /** Registers the node that sessions are bound to. Returns false on failure. */
+  async prepare(server: ServerEndpoint): Promise<boolean> {
+    const { backend, process } = server;
     if (backend === undefined) return false;
     const node = {
       id: "",
@@ -85,7 +90,7 @@ export class StoreClient {
     const registration = { node, skipNodeUpdate: false, service: undefined, checks: [] };
     const run = async (): Promise<unknown> =>
       backend.call("Catalog.Register", { registration, options: WRITE });
-    const answer = await ask(this.#scheduler, {
+    const answer = await simulateCall(this.#scheduler, {
       process,
       latencyMs: 0.2,
       timeoutMs: CALL_TIMEOUT_MS,
@@ -134,25 +139,25 @@ async function perform(backend: Backend | undefined, input: StoreInput): Promise
     case "get": {
       const { value, meta } = await backend.call("KV.Get", {
         key: key(input.key),
-        options: reading({ consistency: input.mode }),
+        options: buildReadOptions({ consistency: input.mode }),
       });
-      return { kind: "entry", entry: seen(value), index: meta.index };
+      return { kind: "entry", entry: toObservedEntry(value), index: meta.index };
     }
     case "watch": {
       const { value, meta } = await backend.call("KV.Get", {
         key: key(input.key),
-        options: reading({ minIndex: input.minIndex, maxWaitMs: input.waitMs }),
+        options: buildReadOptions({ minIndex: input.minIndex, maxWaitMs: input.waitMs }),
       });
-      return { kind: "entry", entry: seen(value), index: meta.index };
+      return { kind: "entry", entry: toObservedEntry(value), index: meta.index };
     }
     case "list": {
       const { value, meta } = await backend.call("KV.List", {
         prefix: key(input.prefix),
-        options: reading({ consistency: "stale" }),
+        options: buildReadOptions({ consistency: "stale" }),
       });
       return {
         kind: "entries",
-        entries: value.flatMap((entry) => seen(entry) ?? []),
+        entries: value.flatMap((entry) => toObservedEntry(entry) ?? []),
         index: meta.index,
       };
     }
@@ -161,9 +166,9 @@ async function perform(backend: Backend | undefined, input: StoreInput): Promise
     case "get-pair": {
       const { value, meta } = await backend.call("KV.List", {
         prefix: key(`${PAIR}/`),
-        options: reading({ consistency: input.mode }),
+        options: buildReadOptions({ consistency: input.mode }),
       });
-      return { kind: "entry", entry: onePair(value), index: meta.index };
+      return { kind: "entry", entry: mergePair(value), index: meta.index };
     }
     case "session-create":
     case "session-renew":
@@ -223,9 +228,9 @@ async function setPair(backend: Backend, value: string): Promise<StoreOutput> {
   return { kind: "done", done: true };
 }
 
-/** The two halves as one; a torn pair reads as what nobody ever wrote. */
-function onePair(entries: readonly KvEntry[]): Seen | undefined {
-  const [a, b] = entries.map(seen);
+/** Merges the two keys of the pair. A torn pair yields a value that was never written. */
+function mergePair(entries: readonly KvEntry[]): ObservedEntry | undefined {
+  const [a, b] = entries.map(toObservedEntry);
   if (a === undefined && b === undefined) return undefined;
   const value = a?.value === b?.value ? (a?.value ?? "") : `torn: ${a?.value} and ${b?.value}`;
   return {
@@ -236,7 +241,7 @@ function onePair(entries: readonly KvEntry[]): Seen | undefined {
   };
 }
 
-function seen(entry: KvEntry | undefined): Seen | undefined {
+function toObservedEntry(entry: KvEntry | undefined): ObservedEntry | undefined {
   if (entry === undefined) return undefined;
   return {
     key: byteStringToUtf8(entry.key),
@@ -250,7 +255,7 @@ function key(text: string): ByteString {
   return utf8ToByteString(text);
 }
 
-export function reading(some: Partial<ReadOptions>): ReadOptions {
+export function buildReadOptions(some: Partial<ReadOptions>): ReadOptions {
   return {
     datacenter: "",
     token: "",

@@ -1,15 +1,24 @@
 import { checkLinearizable, type Interval } from "../checkers/linearizable.ts";
 import { REGISTER, type RegisterCall } from "../checkers/register.ts";
-import type { Seen, StoreHistory, StoreInput, StoreOperation, StoreOutput } from "./calls.ts";
+import type {
+  ObservedEntry,
+  StoreHistory,
+  StoreInput,
+  StoreOperation,
+  StoreOutput,
+} from "./calls.ts";
 
-/** The key that stands for the pair which transactions write. */
+/** Virtual key that represents the two keys written by transactions. */
 export const PAIR = "pair";
 
 /**
- * Linearizable keys: every key of its own, and the pair as one. Stale reads are judged by
- * `staleFault`.
+ * Checks linearizability of each key and of the pair. Stale reads are checked by
+ * `findStaleReadViolation`.
  */
-export function linearFault(history: StoreHistory, keys: readonly string[]): string | undefined {
+export function findLinearizabilityViolation(
+  history: StoreHistory,
+  keys: readonly string[],
+): string | undefined {
   for (const key of [...keys, PAIR]) {
     const intervals = history.operations.flatMap((operation) => intervalOn(key, operation));
     if (checkLinearizable(REGISTER, intervals) === "not linearizable")
@@ -18,14 +27,14 @@ export function linearFault(history: StoreHistory, keys: readonly string[]): str
   return undefined;
 }
 
-/** One value, one modifyIndex; and what was read somebody had begun to write. */
-export function versionFault(history: StoreHistory): string | undefined {
+/** Checks that each value has a single modifyIndex and is read only after its write was invoked. */
+export function findVersionViolation(history: StoreHistory): string | undefined {
   const begun = new Map<string, number>();
   const versions = new Map<string, number>();
   for (const { input, invoked } of history.operations)
     if ("value" in input && "key" in input) begun.set(`${input.key}=${input.value}`, invoked);
   for (const operation of history.operations) {
-    for (const seen of seenBy(operation.output)) {
+    for (const seen of getEntries(operation.output)) {
       if (seen.value === "") continue;
       const name = `${seen.key}=${seen.value}`;
       const since = begun.get(name);
@@ -43,13 +52,13 @@ export function versionFault(history: StoreHistory): string | undefined {
 }
 
 /**
- * A stale list is an older state of all its keys together: where it shows one change, it shows
- * every earlier one. Holds for keys that are never deleted.
+ * Checks that a stale list is a consistent snapshot: if it includes a change, it includes all
+ * earlier ones. Valid only for keys that are never deleted.
  */
-export function staleFault(history: StoreHistory, prefix: string): string | undefined {
+export function findStaleReadViolation(history: StoreHistory, prefix: string): string | undefined {
   const versions = new Map<string, Set<number>>();
   for (const { output } of history.operations) {
-    for (const seen of seenBy(output))
+    for (const seen of getEntries(output))
       if (seen.key.startsWith(prefix))
         versions.set(seen.key, (versions.get(seen.key) ?? new Set()).add(seen.modifyIndex));
   }
@@ -66,26 +75,29 @@ export function staleFault(history: StoreHistory, prefix: string): string | unde
   return undefined;
 }
 
-function seenBy(output: StoreOutput | undefined): readonly Seen[] {
+function getEntries(output: StoreOutput | undefined): readonly ObservedEntry[] {
   if (output?.kind === "entries") return output.entries;
   return output?.kind === "entry" && output.entry !== undefined ? [output.entry] : [];
 }
 
 function intervalOn(key: string, operation: StoreOperation): readonly Interval<RegisterCall>[] {
   const { input, output, outcome, invoked, returned } = operation;
-  if (outcome === "failed" || keyOf(input) !== key) return [];
-  const call = callOf(input, output);
+  if (outcome === "failed" || getKey(input) !== key) return [];
+  const call = toRegisterCall(input, output);
   return call === undefined
     ? []
     : [{ call, invoked, returned: outcome === "ok" ? returned : undefined }];
 }
 
-function keyOf(input: StoreInput): string | undefined {
+function getKey(input: StoreInput): string | undefined {
   if (input.kind === "set-pair" || input.kind === "get-pair") return PAIR;
   return "key" in input ? input.key : undefined;
 }
 
-function callOf(input: StoreInput, output: StoreOutput | undefined): RegisterCall | undefined {
+function toRegisterCall(
+  input: StoreInput,
+  output: StoreOutput | undefined,
+): RegisterCall | undefined {
   switch (input.kind) {
     case "set":
     case "set-pair":

@@ -5,11 +5,11 @@ import type { OrchestratorFactory } from "../../../src/server/index.ts";
 import type { SwarmView } from "../../../src/server/state/index.ts";
 import { SlotInvariants } from "../../unit/orchestrator/chaos/slot-invariants.ts";
 import { type Behaviour, FakeNode } from "../../unit/orchestrator/support/fake-node.ts";
-import { type Answer, ask } from "../ask.ts";
 import type { SimRandom } from "../engine/random.ts";
 import type { Scheduler } from "../engine/scheduler.ts";
-import type { Faults } from "../faults.ts";
-import type { ServerPlace } from "./server-place.ts";
+import type { FaultInjector } from "../faults.ts";
+import { type SimCallResult, simulateCall } from "../simulate-call.ts";
+import type { SimServer } from "./sim-server.ts";
 
 const USERS_EVERY_MS = 250;
 const AGENT_EVERY_MS = 100;
@@ -19,7 +19,7 @@ const MAX_CLEANUP_MS = 3_000;
 const SERVICES = 4;
 /** The service whose replicas have local volumes. */
 const STATEFUL = "svc0";
-const MOST_REPLICAS = 5;
+const MAX_REPLICAS = 5;
 const WRITE = { datacenter: "", token: "" };
 const READ = {
   ...WRITE,
@@ -37,15 +37,16 @@ const DESCRIPTION: NonNullable<NodeRow["description"]> = {
 };
 
 /**
- * The orchestrator as in earnest, on a cluster whose authority is not made: that takes threads,
- * which no seed governs.
+ * The production orchestrator, without creating a CA: key generation uses threads and is not
+ * deterministic.
  */
 export const simOrchestrator: OrchestratorFactory = (context) => {
   const port = createOrchestrator(context);
   return {
     ...port,
     start: async (term) => {
-      if (context.view().cluster === undefined) await context.write([founding()], { whole: true });
+      if (context.view().cluster === undefined)
+        await context.write([buildBootstrapChange()], { whole: true });
       await port.start(term);
       // Virtual time stands still while code runs, but a busy leader needs time to end its term.
       const { clock, random } = context.platform;
@@ -54,7 +55,7 @@ export const simOrchestrator: OrchestratorFactory = (context) => {
   };
 };
 
-function founding(): SwarmChange {
+function buildBootstrapChange(): SwarmChange {
   const spec = {
     Name: "default",
     Labels: {},
@@ -81,65 +82,66 @@ function founding(): SwarmChange {
 }
 
 /**
- * What somebody wants of a service: `undefined` replicas: it is removed. Where an answer never
- * came, nobody knows which of several it is.
+ * Possible replica counts of a service, with `undefined` for removed. Has several entries after
+ * requests with unknown outcomes.
  */
-type Wish = readonly (number | undefined)[];
+type PossibleReplicas = readonly (number | undefined)[];
 
-/**
- * People who run services on the servers' own machines, and the agents there, which only pretend to
- * have containers.
- */
-export class Swarm {
+/** Simulates users who manage services, and agents that run fake containers on the servers. */
+export class SwarmWorkload {
   readonly #scheduler: Scheduler;
   readonly #random: SimRandom;
-  readonly #places: readonly ServerPlace[];
-  readonly #leader: () => ServerPlace | undefined;
-  readonly #wishes = new Map<string, Wish>();
-  readonly #nodes = new Map<ServerPlace, FakeNode>();
-  readonly #asked = new Set<string>();
+  readonly #servers: readonly SimServer[];
+  readonly #leader: () => SimServer | undefined;
+  readonly #expected = new Map<string, PossibleReplicas>();
+  readonly #nodes = new Map<SimServer, FakeNode>();
+  readonly #pending = new Set<string>();
   readonly #slots = new SlotInvariants();
-  #unruly = true;
+  #injectFailures = true;
 
   constructor(
     scheduler: Scheduler,
     random: SimRandom,
-    of: { readonly places: readonly ServerPlace[]; readonly leader: () => ServerPlace | undefined },
+    of: { readonly places: readonly SimServer[]; readonly leader: () => SimServer | undefined },
   ) {
     this.#scheduler = scheduler;
     this.#random = random;
-    this.#places = of.places;
+    this.#servers = of.places;
     this.#leader = of.leader;
   }
 
-  begin(faults: Faults): void {
-    faults.every(USERS_EVERY_MS, () => void this.#wish());
-    for (const place of this.#places) void this.#work(place);
+  begin(faults: FaultInjector): void {
+    faults.every(USERS_EVERY_MS, () => void this.#changeRandomService());
+    for (const place of this.#servers) void this.#work(place);
   }
 
-  /** Containers no longer die by themselves. */
+  /** Stops random container failures. */
   calm(): void {
-    this.#unruly = false;
+    this.#injectFailures = false;
   }
 
-  /** What is not as somebody wants it. `undefined`: nothing. */
+  /** Returns a mismatch between the desired and actual state, or `undefined`. */
   fault(): string | undefined {
     const view = this.#leader()?.state?.swarm.view();
     if (view === undefined) return "there is no leader";
     const containers = new Set([...this.#nodes.values()].flatMap(({ running }) => running));
-    for (const [name, wish] of this.#wishes) {
+    for (const [name, wish] of this.#expected) {
       const id = view.idOf("services", name);
       const wanted =
         id === undefined ? undefined : (view.services.get(id)?.spec.Mode.Replicated?.Replicas ?? 1);
       if (!wish.includes(wanted))
-        return `${name} is to have ${wanted ?? "no"} replicas, but somebody was told ${wish.join(" or ")}`;
-      const fault = serviceFault(name, id === undefined ? [] : view.tasksOfService(id), {
-        wanted: wanted ?? 0,
-        containers,
-      });
-      if (fault !== undefined) return fault;
+        return `${name} is to have ${wanted ?? "no"} replicas, but clients expect ${wish.join(" or ")}`;
+      const findViolation = findServiceViolation(
+        name,
+        id === undefined ? [] : view.tasksOfService(id),
+        {
+          wanted: wanted ?? 0,
+          containers,
+        },
+      );
+      if (findViolation !== undefined) return findViolation;
     }
-    return strayFault(view, containers);
+    return findStrayContainer(view, containers);
   }
 
   /** Resolves with whether the leader serves the Engine API. */
@@ -151,31 +153,31 @@ export class Swarm {
   }
 
   /**
-   * Creates, scales or removes a service at any server. One at a time for each service, so that the
-   * last answer tells what holds.
+   * Creates, scales or removes a service through a random server. Changes to one service are
+   * serialized, so the last response determines the expected state.
    */
-  async #wish(): Promise<void> {
+  async #changeRandomService(): Promise<void> {
     const name = `svc${this.#random.int(SERVICES)}`;
-    if (this.#asked.has(name)) return;
-    this.#asked.add(name);
-    const place = this.#random.pick(this.#places);
-    const before = this.#wishes.get(name) ?? [undefined];
-    const replicas = this.#random.chance(0.2) ? undefined : this.#random.int(MOST_REPLICAS);
+    if (this.#pending.has(name)) return;
+    this.#pending.add(name);
+    const place = this.#random.pick(this.#servers);
+    const before = this.#expected.get(name) ?? [undefined];
+    const replicas = this.#random.chance(0.2) ? undefined : this.#random.int(MAX_REPLICAS);
     const { outcome, output } = await this.#change(place, name, replicas);
-    this.#scheduler.tell(
+    this.#scheduler.trace(
       `${name} ${replicas ?? "removed"} at ${place.name}: ${outcome} ${output?.status ?? ""}`,
     );
     if (outcome === "ok" && output !== undefined && output.status < 300)
-      this.#wishes.set(name, [replicas]);
-    else if (outcome === "unknown") this.#wishes.set(name, [...new Set([...before, replicas])]);
-    this.#asked.delete(name);
+      this.#expected.set(name, [replicas]);
+    else if (outcome === "unknown") this.#expected.set(name, [...new Set([...before, replicas])]);
+    this.#pending.delete(name);
   }
 
   async #change(
-    place: ServerPlace,
+    place: SimServer,
     name: string,
     replicas: number | undefined,
-  ): Promise<Answer<EngineResponse>> {
+  ): Promise<SimCallResult<EngineResponse>> {
     if (replicas === undefined) return this.#request(place, `DELETE /services/${name}`);
     const Mounts =
       name === STATEFUL ? [{ Type: "volume", Source: "data-{{.Task.Slot}}", Target: "/data" }] : [];
@@ -197,27 +199,27 @@ export class Swarm {
   }
 
   #request(
-    place: ServerPlace,
+    place: SimServer,
     line: string,
     { body, query = "" }: { readonly body?: unknown; readonly query?: string } = {},
-  ): Promise<Answer<EngineResponse>> {
+  ): Promise<SimCallResult<EngineResponse>> {
     const [method = "", path = ""] = line.split(" ");
     const request = { method, path, query, version: "1.41", body, node: "", registryAuth: "" };
-    return this.#ask(place, async (backend) =>
+    return this.#call(place, async (backend) =>
       backend.call("Swarm.Request", { request, options: WRITE }),
     );
   }
 
   /**
-   * An agent for ever: it is admitted, takes up its work, and reports. What runs in its containers
-   * outlives it.
+   * Runs an agent loop: joins, fetches assignments and reports status. Its containers survive
+   * server restarts.
    */
-  async #work(place: ServerPlace): Promise<void> {
+  async #work(place: SimServer): Promise<void> {
     for (let index = 0; ; ) {
       await this.#scheduler.sleep(AGENT_EVERY_MS);
       const node = this.#nodes.get(place) ?? (await this.#admit(place));
       if (node === undefined) continue;
-      const { output } = await this.#ask(place, async (backend) =>
+      const { output } = await this.#call(place, async (backend) =>
         backend.call("Swarm.Assignments", { nodeId: node.id, options: READ }),
       );
       // Like a real agent, it never acts on assignments that are older than the last ones.
@@ -226,7 +228,7 @@ export class Swarm {
       const report = node.step(output.value.tasks, this.#scheduler.now);
       if (report !== undefined) this.#checkSlots();
       if (report !== undefined)
-        await this.#ask(place, async (backend) =>
+        await this.#call(place, async (backend) =>
           backend.call("Swarm.Report", { report, options: WRITE }),
         );
     }
@@ -238,7 +240,7 @@ export class Swarm {
     if (violation !== undefined) this.#scheduler.fail("slots", violation);
   }
 
-  async #admit(place: ServerPlace): Promise<FakeNode | undefined> {
+  async #admit(place: SimServer): Promise<FakeNode | undefined> {
     const admission = {
       secret: "",
       agentName: place.name,
@@ -247,7 +249,7 @@ export class Swarm {
       managerAddress: "",
       availability: "active",
     } as const;
-    const { output } = await this.#ask(place, async (backend) =>
+    const { output } = await this.#call(place, async (backend) =>
       backend.call("Swarm.Admit", { admission, options: WRITE }),
     );
     if (output === undefined) return undefined;
@@ -256,10 +258,10 @@ export class Swarm {
       description: { ...DESCRIPTION, Hostname: place.name },
       statuses: [],
     };
-    const told = await this.#ask(place, async (backend) =>
+    const response = await this.#call(place, async (backend) =>
       backend.call("Swarm.Report", { report, options: WRITE }),
     );
-    if (told.output?.known !== true) return undefined;
+    if (response.output?.known !== true) return undefined;
     const node = new FakeNode(output.nodeId, this.#behaviour());
     this.#nodes.set(place, node);
     return node;
@@ -267,18 +269,18 @@ export class Swarm {
 
   #behaviour(): Behaviour {
     const ends = (): "failed" | undefined =>
-      this.#unruly && this.#random.chance(0.01) ? "failed" : undefined;
+      this.#injectFailures && this.#random.chance(0.01) ? "failed" : undefined;
     return { startMs: 50, stopMs: 50, prepares: () => true, starts: () => true, ends };
   }
 
-  #ask<T>(
-    place: ServerPlace,
-    run: (backend: NonNullable<ServerPlace["backend"]>) => Promise<T>,
-  ): Promise<Answer<T>> {
+  #call<T>(
+    place: SimServer,
+    run: (backend: NonNullable<SimServer["backend"]>) => Promise<T>,
+  ): Promise<SimCallResult<T>> {
     const { process, backend } = place;
     if (backend === undefined)
       return Promise.resolve({ outcome: "failed", output: undefined, error: undefined });
-    return ask(this.#scheduler, {
+    return simulateCall(this.#scheduler, {
       process,
       latencyMs: 0.2,
       timeoutMs: CALL_TIMEOUT_MS,
@@ -287,7 +289,7 @@ export class Swarm {
   }
 }
 
-function serviceFault(
+function findServiceViolation(
   name: string,
   tasks: readonly TaskRow[],
   { wanted, containers }: { readonly wanted: number; readonly containers: ReadonlySet<string> },
@@ -299,8 +301,8 @@ function serviceFault(
   return `${name} has ${active.length} tasks in ${slots.size} slots, of which ${running} run, not ${wanted}`;
 }
 
-/** A container that runs though nobody wants it. */
-function strayFault(view: SwarmView, containers: ReadonlySet<string>): string | undefined {
+/** Finds a running container that has no desired task. */
+function findStrayContainer(view: SwarmView, containers: ReadonlySet<string>): string | undefined {
   for (const id of containers) {
     const task = view.tasks.get(id);
     if (task === undefined || !isWanted(task)) return `container ${id} still runs`;

@@ -1,25 +1,28 @@
 import type { StoreHistory, StoreOperation } from "./calls.ts";
 
-/** A time in which nothing went wrong, so that answers come at once. */
-export interface Quiet {
+/** A period without faults, during which responses must be prompt. */
+export interface FaultFreePeriod {
   readonly fromMs: number;
   readonly toMs: number;
-  /** Within which a change must have woken who waits for it. */
+  /** Maximum time from a change until its watchers wake. */
   readonly wakeWithinMs: number;
-  /** Names of the servers that are members then: others know of no leader. */
+  /** Names of the cluster members during the period. Other servers have no leader. */
   readonly members: ReadonlySet<string>;
 }
 
-/** What blocking queries promise. Consul api-docs, blocking queries. */
-export function watchFault(history: StoreHistory, quiet: readonly Quiet[]): string | undefined {
+/** Checks the guarantees of Consul's blocking queries and returns the first violation. */
+export function findWatchViolation(
+  history: StoreHistory,
+  quiet: readonly FaultFreePeriod[],
+): string | undefined {
   for (const operation of history.operations) {
-    const fault = answerFault(operation) ?? missedWake(operation, history, quiet);
+    const fault = findResponseViolation(operation) ?? findMissedWakeup(operation, history, quiet);
     if (fault !== undefined) return `${operation.client}: ${fault}`;
   }
   return undefined;
 }
 
-function answerFault(operation: StoreOperation): string | undefined {
+function findResponseViolation(operation: StoreOperation): string | undefined {
   const { input, output, invokedMs, returnedMs } = operation;
   if (input.kind !== "watch" || output?.kind !== "entry" || returnedMs === undefined)
     return undefined;
@@ -34,11 +37,11 @@ function answerFault(operation: StoreOperation): string | undefined {
   return undefined;
 }
 
-/** A change acknowledged in a quiet time must have woken everyone who waited for it. */
-function missedWake(
+/** Finds a watcher that was not woken by a change acknowledged during a fault-free period. */
+function findMissedWakeup(
   operation: StoreOperation,
   history: StoreHistory,
-  quiet: readonly Quiet[],
+  quiet: readonly FaultFreePeriod[],
 ): string | undefined {
   const { input, invokedMs, returnedMs } = operation;
   if (input.kind !== "watch" || input.minIndex === 0 || operation.outcome === "failed")

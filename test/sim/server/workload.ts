@@ -2,7 +2,7 @@ import type { SimRandom } from "../engine/random.ts";
 import type { Scheduler } from "../engine/scheduler.ts";
 import type { StoreOperation } from "./calls.ts";
 import { isDone } from "./calls.ts";
-import type { Site, StoreClient } from "./store-client.ts";
+import type { ServerEndpoint, StoreClient } from "./store-client.ts";
 
 export const REGISTER_KEYS = ["r/0", "r/1", "r/2"] as const;
 export const WATCH_KEYS = ["w/0", "w/1"] as const;
@@ -12,12 +12,12 @@ export const LIST_PREFIX = "w/";
 const SESSION_TTL_MS = 600;
 const LOCK_DELAY_MS = 700;
 
-/** People who use the store all at once: registers, pairs, watches, lists and locks. */
+/** Concurrent simulated clients that use registers, transactions, watches, lists and locks. */
 export class Workload {
   readonly #scheduler: Scheduler;
   readonly #random: SimRandom;
   readonly #client: StoreClient;
-  readonly #sites: readonly Site[];
+  readonly #servers: readonly ServerEndpoint[];
   #values = 0;
   #running = true;
   #watching = true;
@@ -26,12 +26,12 @@ export class Workload {
     readonly scheduler: Scheduler;
     readonly random: SimRandom;
     readonly client: StoreClient;
-    readonly sites: readonly Site[];
+    readonly sites: readonly ServerEndpoint[];
   }) {
     this.#scheduler = parts.scheduler;
     this.#random = parts.random;
     this.#client = parts.client;
-    this.#sites = parts.sites;
+    this.#servers = parts.sites;
   }
 
   begin(): void {
@@ -40,14 +40,14 @@ export class Workload {
     for (const name of ["pair-1", "pair-2"]) void this.#repeat(150, () => this.#pair(name));
     void this.#repeat(120, () => this.#write("writer"));
     void this.#repeat(200, () =>
-      this.#client.call("lister", this.#anySite(), { kind: "list", prefix: LIST_PREFIX }),
+      this.#client.call("lister", this.#pickServer(), { kind: "list", prefix: LIST_PREFIX }),
     );
     for (const name of ["watch-1", "watch-2", "watch-3"]) void this.#watch(name);
     for (const name of ["lock-1", "lock-2", "lock-3"])
       void this.#repeat(100, () => this.#lock(name));
   }
 
-  /** Nobody begins anything new but the watchers. */
+  /** Stops all clients except the watchers. */
   end(): void {
     this.#running = false;
   }
@@ -69,15 +69,12 @@ export class Workload {
     }
   }
 
-  /**
-   * Any server answers any request; sometimes whoever leads is asked directly, or two who believe
-   * so.
-   */
-  #anySite(): Site {
-    const leaders = this.#sites.filter((site) => site.leads);
+  /** Picks a random server, with a bias toward those that consider themselves leader. */
+  #pickServer(): ServerEndpoint {
+    const leaders = this.#servers.filter((site) => site.leads);
     return leaders.length > 0 && this.#random.chance(0.4)
       ? this.#random.pick(leaders)
-      : this.#random.pick(this.#sites);
+      : this.#random.pick(this.#servers);
   }
 
   async #register(client: string): Promise<void> {
@@ -85,15 +82,16 @@ export class Workload {
     const key = random.pick(REGISTER_KEYS);
     const dice = random.float();
     if (dice < 0.25)
-      await this.#client.call(client, this.#anySite(), {
+      await this.#client.call(client, this.#pickServer(), {
         kind: "set",
         key,
         value: this.newValue(),
       });
-    else if (dice < 0.3) await this.#client.call(client, this.#anySite(), { kind: "delete", key });
+    else if (dice < 0.3)
+      await this.#client.call(client, this.#pickServer(), { kind: "delete", key });
     else if (dice < 0.45) await this.#swap(client, key);
     else
-      await this.#client.call(client, this.#anySite(), {
+      await this.#client.call(client, this.#pickServer(), {
         kind: "get",
         key,
         mode: dice < 0.75 ? "default" : dice < 0.9 ? "consistent" : "stale",
@@ -101,14 +99,14 @@ export class Workload {
   }
 
   async #swap(client: string, key: string): Promise<void> {
-    const { output } = await this.#client.call(client, this.#anySite(), {
+    const { output } = await this.#client.call(client, this.#pickServer(), {
       kind: "get",
       key,
       mode: "default",
     });
     if (output?.kind !== "entry") return;
     const { entry } = output;
-    await this.#client.call(client, this.#anySite(), {
+    await this.#client.call(client, this.#pickServer(), {
       kind: "cas",
       key,
       index: entry?.modifyIndex ?? 0,
@@ -119,34 +117,32 @@ export class Workload {
 
   async #pair(client: string): Promise<void> {
     if (this.#random.chance(0.4))
-      await this.#client.call(client, this.#anySite(), {
+      await this.#client.call(client, this.#pickServer(), {
         kind: "set-pair",
         value: this.newValue(),
       });
     else
-      await this.#client.call(client, this.#anySite(), {
+      await this.#client.call(client, this.#pickServer(), {
         kind: "get-pair",
         mode: this.#random.pick(["default", "consistent"]),
       });
   }
 
   async #write(client: string): Promise<void> {
-    await this.#client.call(client, this.#anySite(), {
+    await this.#client.call(client, this.#pickServer(), {
       kind: "set",
       key: this.#random.pick(WATCH_KEYS),
       value: this.newValue(),
     });
   }
 
-  /**
-   * Blocking queries one after the other, each from the index of the last, as Consul's clients do.
-   */
+  /** Runs blocking queries in a loop, each from the previous index, as Consul's clients do. */
   async #watch(client: string): Promise<void> {
     const key = this.#random.pick(WATCH_KEYS);
     let index = 0;
     while (this.#watching) {
       const waitMs = Math.round(this.#random.between(200, 4_000));
-      const { output } = await this.#client.call(client, this.#anySite(), {
+      const { output } = await this.#client.call(client, this.#pickServer(), {
         kind: "watch",
         key,
         minIndex: index,
@@ -158,11 +154,11 @@ export class Workload {
   }
 
   /**
-   * One life of a session: takes a lock, keeps it for a while, and leaves it in one of the ways
-   * there are.
+   * Creates a session and uses a lock for a while. Then destroys the session, releases the lock or
+   * lets the session expire.
    */
   async #lock(client: string): Promise<void> {
-    const created = await this.#client.call(client, this.#anySite(), {
+    const created = await this.#client.call(client, this.#pickServer(), {
       kind: "session-create",
       ttlMs: SESSION_TTL_MS,
       delayMs: this.#random.chance(0.5) ? LOCK_DELAY_MS : 0,
@@ -182,26 +178,26 @@ export class Workload {
     }
     const dice = this.#random.float();
     if (dice < 0.4)
-      await this.#client.call(client, this.#anySite(), { kind: "session-destroy", session });
+      await this.#client.call(client, this.#pickServer(), { kind: "session-destroy", session });
     else if (dice < 0.7)
-      await this.#client.call(client, this.#anySite(), { kind: "release", key, session });
+      await this.#client.call(client, this.#pickServer(), { kind: "release", key, session });
   }
 
   async #hold(client: string, key: string, session: string): Promise<StoreOperation> {
     const dice = this.#random.float();
     if (dice < 0.5) {
-      const operation = await this.#client.call(client, this.#anySite(), {
+      const operation = await this.#client.call(client, this.#pickServer(), {
         kind: "acquire",
         key,
         session,
         value: this.newValue(),
       });
       if (!isDone(operation))
-        await this.#client.call(client, this.#anySite(), { kind: "get", key, mode: "default" });
+        await this.#client.call(client, this.#pickServer(), { kind: "get", key, mode: "default" });
       return operation;
     }
     if (dice < 0.85)
-      return this.#client.call(client, this.#anySite(), { kind: "session-renew", session });
-    return this.#client.call(client, this.#anySite(), { kind: "release", key, session });
+      return this.#client.call(client, this.#pickServer(), { kind: "session-renew", session });
+    return this.#client.call(client, this.#pickServer(), { kind: "release", key, session });
   }
 }

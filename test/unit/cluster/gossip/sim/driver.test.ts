@@ -10,12 +10,12 @@ import {
 import { SimProcess } from "../../../../sim/engine/process.ts";
 import { SimRandom } from "../../../../sim/engine/random.ts";
 import { Scheduler } from "../../../../sim/engine/scheduler.ts";
+import { NO_FAULTS } from "../../../../sim/fault-profile.ts";
 import { SimDisk } from "../../../../sim/ports/disk.ts";
 import { FileImage, SimFiles } from "../../../../sim/ports/files.ts";
 import { Links } from "../../../../sim/ports/links.ts";
 import { NO_METRICS, simLog } from "../../../../sim/ports/log.ts";
 import { SimInternet } from "../../../../sim/ports/network.ts";
-import { CALM } from "../../../../sim/weather.ts";
 
 const SIZE = 5;
 
@@ -34,7 +34,7 @@ class World {
     this.#timing = timing;
     this.random = new SimRandom(seed, "gossip");
     this.links = new Links(this.random.fork("links"), {
-      ...CALM,
+      ...NO_FAULTS,
       lossRate: 0.05,
       duplicateRate: 0.02,
       reorderRate: 0.1,
@@ -52,7 +52,7 @@ class World {
       clock: process,
       random: this.random.fork(`n${at}`),
       network: this.internet.network(process, host),
-      files: new SimFiles(image, new SimDisk(this.random.fork(`disk ${at}`), CALM), process),
+      files: new SimFiles(image, new SimDisk(this.random.fork(`disk ${at}`), NO_FAULTS), process),
       log: simLog(this.scheduler, process),
       metrics: NO_METRICS,
     };

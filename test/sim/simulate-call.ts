@@ -4,8 +4,8 @@ import type { Outcome } from "./checkers/history.ts";
 import type { SimProcess } from "./engine/process.ts";
 import type { Scheduler } from "./engine/scheduler.ts";
 
-/** Codes that promise that nothing was done, now or later. */
-const SURELY_NOT: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
+/** Error codes that guarantee that the request had no effect. */
+const NO_EFFECT_CODES: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   "not-leader",
   "no-leader",
   "unavailable",
@@ -16,40 +16,40 @@ const SURELY_NOT: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   "permission-denied",
 ]);
 
-export interface Answer<T> {
+export interface SimCallResult<T> {
   readonly outcome: Outcome;
   readonly output: T | undefined;
   readonly error: KvorumError | undefined;
 }
 
-export interface Question<T> {
+export interface SimCall<T> {
   readonly process: SimProcess | undefined;
-  /** One way between client and server. */
+  /** One-way latency between client and server. */
   readonly latencyMs: number;
   readonly timeoutMs: number;
-  /** Begins in the server's own turn. */
+  /** Runs on the server's event loop. */
   readonly run: () => Promise<T>;
 }
 
 /**
- * Asks a server as a client beside it does: over a short way that can break only when the server
- * dies. Never rejects.
+ * Simulates a call from a local client, over a link that fails only if the server dies. Never
+ * rejects.
  */
-export function ask<T>(scheduler: Scheduler, question: Question<T>): Promise<Answer<T>> {
-  const { process, latencyMs } = question;
+export function simulateCall<T>(scheduler: Scheduler, call: SimCall<T>): Promise<SimCallResult<T>> {
+  const { process, latencyMs } = call;
   return new Promise((resolve) => {
     let arrived = false;
     const settle = (outcome: Outcome, output?: T, error?: KvorumError): void =>
-      void scheduler.world(latencyMs, () => resolve({ outcome, output, error }));
+      void scheduler.scheduleGlobal(latencyMs, () => resolve({ outcome, output, error }));
     const gone = (): void => settle(arrived ? "unknown" : "failed");
     if (process === undefined || !process.alive) return gone();
-    process.whenDead(gone);
-    scheduler.world(question.timeoutMs, () =>
+    process.onKill(gone);
+    scheduler.scheduleGlobal(call.timeoutMs, () =>
       resolve({ outcome: "unknown", output: undefined, error: undefined }),
     );
-    process.plan(latencyMs, "io", () => {
+    process.schedule(latencyMs, "io", () => {
       arrived = true;
-      question.run().then(
+      call.run().then(
         (output) => {
           if (process.alive) settle("ok", output);
         },
@@ -60,7 +60,7 @@ export function ask<T>(scheduler: Scheduler, question: Question<T>): Promise<Ans
               error instanceof BugError ? "invariant" : "uncaught error",
               String(error instanceof Error ? error.stack : error),
             );
-          settle(SURELY_NOT.has(error.code) ? "failed" : "unknown", undefined, error);
+          settle(NO_EFFECT_CODES.has(error.code) ? "failed" : "unknown", undefined, error);
         },
       );
     });

@@ -1,56 +1,54 @@
 import { SimRandom } from "./engine/random.ts";
 
 /**
- * What a run may suffer. Every `…EveryMs` is a mean time between two such events; 0 is never. Times
- * in virtual milliseconds.
+ * The faults to inject in a run. Each `…EveryMs` is the mean interval between events, or 0 for
+ * never. Times are virtual milliseconds.
  */
-export interface Weather {
-  /** Least and most time a message takes one way when nothing is wrong. */
+export interface FaultProfile {
+  /** Minimum and maximum one-way latency. */
   readonly latencyMs: readonly [number, number];
-  /** Share of messages that are lost (streams: come one or more retransmission times late). */
+  /** Fraction of messages lost. On streams, loss appears as retransmission delay. */
   readonly lossRate: number;
-  /**
-   * Shares of messages that come twice, or overtake others: only where messages are not a stream.
-   */
+  /** Fractions of datagrams that are duplicated or reordered. */
   readonly duplicateRate: number;
   readonly reorderRate: number;
-  /** A connection between two servers breaks. */
+  /** Interval between connection resets. */
   readonly resetEveryMs: number;
-  /** Servers are cut from each other, in one or both directions, for so long. */
+  /** Interval and duration of one-way or two-way partitions. */
   readonly partitionEveryMs: number;
   readonly partitionMs: readonly [number, number];
   /**
-   * A server dies and comes back after so long; the share of deaths that are a loss of power (peers
-   * hear nothing).
+   * Interval between crashes, the downtime, and the fraction that are power losses (peers are not
+   * notified).
    */
   readonly crashEveryMs: number;
   readonly downMs: readonly [number, number];
   readonly powerLossShare: number;
-  /** A server is stopped in good order and started again. */
+  /** Interval between graceful restarts. */
   readonly restartEveryMs: number;
-  /** All servers at once. */
+  /** Interval between power losses of all servers. */
   readonly blackoutEveryMs: number;
-  /** A server's event loop stands still for so long. */
+  /** Interval and duration of event-loop stalls. */
   readonly stallEveryMs: number;
   readonly stallMs: readonly [number, number];
-  /** The wall clock of one server jumps, at most so far either way. */
+  /** Interval and maximum size of wall-clock jumps, in either direction. */
   readonly wallStepEveryMs: number;
   readonly wallStepMs: number;
-  /** How long a synced write takes. */
+  /** Latency range of a synced write. */
   readonly syncMs: readonly [number, number];
-  /** For a time all writes of one server take so long. */
+  /** Interval between slow-disk periods, and the added write latency. */
   readonly slowDiskEveryMs: number;
   readonly slowDiskMs: readonly [number, number];
-  /** For a time all writes of one server fail (full disk). */
+  /** Interval and duration of full-disk periods. */
   readonly fullDiskEveryMs: number;
   readonly fullDiskMs: readonly [number, number];
-  /** What operators do. */
+  /** Intervals between operator actions. */
   readonly membershipEveryMs: number;
   readonly transferEveryMs: number;
   readonly snapshotEveryMs: number;
 }
 
-export const CALM: Weather = {
+export const NO_FAULTS: FaultProfile = {
   latencyMs: [0.2, 1],
   lossRate: 0,
   duplicateRate: 0,
@@ -78,20 +76,20 @@ export const CALM: Weather = {
 };
 
 /**
- * The weather of a seed: each trouble is there or not by a throw of its own, so that every mixture
- * comes up, the single ones too.
+ * Generates the fault profile for a seed. Each fault is enabled independently, so that all
+ * combinations occur.
  */
-export function weatherFor(seed: number): Weather {
+export function generateFaultProfile(seed: number): FaultProfile {
   const random = new SimRandom(seed, "weather");
-  const troubled = random.chance(0.95);
+  const hasFaults = random.chance(0.95);
   const often = (share: number, everyMs: number): number =>
-    troubled && random.chance(share) ? random.between(0.5, 2) * everyMs : 0;
+    hasFaults && random.chance(share) ? random.between(0.5, 2) * everyMs : 0;
   const far = random.chance(0.3);
   const slow = random.chance(0.2);
   return {
-    ...CALM,
-    latencyMs: far ? [2, 25] : CALM.latencyMs,
-    syncMs: slow ? [3, 30] : CALM.syncMs,
+    ...NO_FAULTS,
+    latencyMs: far ? [2, 25] : NO_FAULTS.latencyMs,
+    syncMs: slow ? [3, 30] : NO_FAULTS.syncMs,
     lossRate: often(0.4, 0.02),
     duplicateRate: often(0.4, 0.02),
     reorderRate: often(0.4, 0.02),
@@ -110,9 +108,9 @@ export function weatherFor(seed: number): Weather {
   };
 }
 
-/** Weather in which every answer comes at once. */
-export function isFair(weather: Weather): boolean {
-  const troubles = [
+/** Returns whether the profile has no faults that delay responses. */
+export function isDelayFree(weather: FaultProfile): boolean {
+  const faults = [
     weather.lossRate,
     weather.resetEveryMs,
     weather.partitionEveryMs,
@@ -125,5 +123,5 @@ export function isFair(weather: Weather): boolean {
     weather.membershipEveryMs,
     weather.transferEveryMs,
   ];
-  return troubles.every((trouble) => trouble === 0);
+  return faults.every((fault) => fault === 0);
 }

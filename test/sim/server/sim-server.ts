@@ -5,11 +5,12 @@ import { asNodeId, type NodeId } from "../../../src/lib/util/ids.ts";
 import type { Backend } from "../../../src/model/index.ts";
 import type { OrchestratorFactory, StateHub } from "../../../src/server/index.ts";
 import type { StateStore } from "../../../src/server/state/index.ts";
-import type { RaftRules } from "../checkers/raft-rules.ts";
+import type { RaftInvariants } from "../checkers/raft-rules.ts";
 import { SimProcess } from "../engine/process.ts";
 import type { SimRandom } from "../engine/random.ts";
 import type { Scheduler } from "../engine/scheduler.ts";
-import type { Victim } from "../faults.ts";
+import type { FaultProfile } from "../fault-profile.ts";
+import type { FaultTarget } from "../faults.ts";
 import { SimDisk } from "../ports/disk.ts";
 import { FileImage, SimFiles } from "../ports/files.ts";
 import type { Links } from "../ports/links.ts";
@@ -17,34 +18,33 @@ import { NO_METRICS, simLog } from "../ports/log.ts";
 import type { SimInternet } from "../ports/network.ts";
 import { RaftImage } from "../ports/raft-image.ts";
 import { SimRaftStorage } from "../ports/raft-storage.ts";
-import type { Weather } from "../weather.ts";
-import { observed } from "./observed-machine.ts";
-import { settingsFor } from "./settings.ts";
-import type { Site } from "./store-client.ts";
+import { observeMachine } from "./observed-machine.ts";
+import { buildSimConfig } from "./settings.ts";
+import type { ServerEndpoint } from "./store-client.ts";
 
 const SERVER_PORT = 8300;
-/** A stop waits for a successor, for the disk, and for a stall that may come upon it. */
+/** Shutdown timeout, allowing for a leadership transfer, a slow disk and a stall. */
 const STOP_WITHIN_MS = 20_000;
 
-/** Where a test may put something false between a server and the world. */
-export interface ServerPlants {
+/** Hooks for injecting bugs into a server. */
+export interface ServerBugHooks {
   readonly backend?: (backend: Backend, process: SimProcess) => Backend;
   readonly hub?: (hub: StateHub, process: SimProcess) => void;
   readonly machine?: (machine: StateMachine, process: SimProcess) => StateMachine;
   readonly started?: (process: SimProcess) => void;
 }
 
-export interface PlaceParts {
+export interface SimServerDeps {
   readonly scheduler: Scheduler;
   readonly internet: SimInternet;
   readonly links: Links;
   readonly random: SimRandom;
-  readonly weather: Weather;
-  readonly rules: RaftRules;
+  readonly weather: FaultProfile;
+  readonly rules: RaftInvariants;
   readonly images: Map<NodeId, RaftImage>;
-  readonly plants: ServerPlants;
+  readonly plants: ServerBugHooks;
   readonly orchestrator: OrchestratorFactory | undefined;
-  /** Hosts of all places, where they have a LAN pool together. */
+  /** Hosts of all servers, if they form a LAN gossip pool. */
   readonly pool: readonly string[] | undefined;
 }
 
@@ -53,18 +53,18 @@ interface Running {
   readonly backend: Backend;
 }
 
-export function hostOf(number: number): string {
+export function getSimHost(number: number): string {
   return `10.0.0.${number}`;
 }
 
 /**
- * One place for a whole server: raft, state, rpc and endpoints on virtual ports. Its disk stays,
- * its processes come and go.
+ * A full server (Raft, state, RPC and endpoints) on the simulated platform. Its disk persists
+ * across restarts.
  */
-export class ServerPlace implements Victim, Site {
+export class SimServer implements FaultTarget, ServerEndpoint {
   readonly host: string;
   readonly disk: SimDisk;
-  readonly #parts: PlaceParts;
+  readonly #deps: SimServerDeps;
   readonly #number: number;
   #id: NodeId;
   #generation = 0;
@@ -74,11 +74,11 @@ export class ServerPlace implements Victim, Site {
   #running: Running | undefined;
   readonly #deathsMs: number[] = [];
 
-  constructor(number: number, parts: PlaceParts) {
+  constructor(number: number, parts: SimServerDeps) {
     this.#number = number;
-    this.#parts = parts;
+    this.#deps = parts;
     this.#id = this.#newId();
-    this.host = hostOf(number);
+    this.host = getSimHost(number);
     this.disk = new SimDisk(parts.random.fork(`disk ${number}`), parts.weather);
   }
 
@@ -106,12 +106,12 @@ export class ServerPlace implements Victim, Site {
     return this.#running?.node.state;
   }
 
-  /** Its agent's own services, once they are there. */
+  /** The agent's local state, once available. */
   get local(): RunningNode["local"] {
     return this.#running?.node.local;
   }
 
-  /** Status by name of the members of its pool; `undefined` without one. */
+  /** Gossip member status by name, or `undefined` without a pool. */
   get pool(): ReadonlyMap<string, string> | undefined {
     const members = this.#running?.node.pools?.lan.members();
     return members === undefined
@@ -129,51 +129,51 @@ export class ServerPlace implements Victim, Site {
 
   start(): void {
     if (this.#process !== undefined) return;
-    const { scheduler, links } = this.#parts;
+    const { scheduler, links } = this.#deps;
     const process = new SimProcess(scheduler, this.name, this.#number);
     this.#process = process;
     links.powerOn(this.host);
-    scheduler.tell(`${this.name} starts`);
-    process.plan(1, "io", () => this.#booted(process, this.#boot(process)));
+    scheduler.trace(`${this.name} starts`);
+    process.schedule(1, "io", () => this.#booted(process, this.#boot(process)));
   }
 
   crash(powerLoss: boolean): void {
     if (this.#process === undefined) return;
     this.#process.kill();
-    this.#deathsMs.push(this.#parts.scheduler.now);
-    if (powerLoss) this.#parts.links.powerOff(this.host);
-    this.#parts.internet.closeAll(this.host);
+    this.#deathsMs.push(this.#deps.scheduler.now);
+    if (powerLoss) this.#deps.links.powerOff(this.host);
+    this.#deps.internet.closeAll(this.host);
     this.#process = undefined;
     this.#running = undefined;
   }
 
-  /** Stops as an operator stops it, then starts again. */
+  /** Stops the server gracefully and starts it again. */
   restart(): void {
-    const { scheduler } = this.#parts;
+    const { scheduler } = this.#deps;
     const process = this.#process;
     const running = this.#running;
     if (process === undefined || running === undefined) return;
-    scheduler.tell(`${this.name} is stopped`);
+    scheduler.trace(`${this.name} is stopped`);
     this.#running = undefined;
-    process.plan(0, "io", () => {
+    process.schedule(0, "io", () => {
       running.node[Symbol.asyncDispose]().then(undefined, (error: unknown) =>
         scheduler.fail("stop", String(error)),
       );
     });
-    scheduler.world(STOP_WITHIN_MS, () => {
+    scheduler.scheduleGlobal(STOP_WITHIN_MS, () => {
       if (this.#process === process)
         scheduler.fail("stop", `${this.name} did not stop within ${STOP_WITHIN_MS} ms`);
     });
   }
 
   reset(): void {
-    this.#parts.internet.breakOne(this.host, (count) => this.#parts.random.int(Math.max(1, count)));
+    this.#deps.internet.breakOne(this.host, (count) => this.#deps.random.int(Math.max(1, count)));
   }
 
-  /** A new machine in its place: empty disk, another id. */
+  /** Replaces the server with a new machine that has an empty disk and a new ID. */
   wipe(): void {
     this.crash(true);
-    this.#parts.images.delete(this.#id);
+    this.#deps.images.delete(this.#id);
     this.#image = new RaftImage();
     this.#files = new FileImage();
     this.#id = this.#newId();
@@ -184,11 +184,11 @@ export class ServerPlace implements Victim, Site {
     const id = asNodeId(
       `00000000-0000-4000-8000-00000000${`${this.#generation}`.padStart(3, "0")}${this.#number}`,
     );
-    this.#parts.images.set(id, this.#image);
+    this.#deps.images.set(id, this.#image);
     return id;
   }
 
-  /** Whether a life of it ended between these times. */
+  /** Returns whether the server crashed or stopped in the given interval. */
   diedIn(fromMs: number, toMs: number): boolean {
     return this.#deathsMs.some((deathMs) => deathMs >= fromMs && deathMs <= toMs);
   }
@@ -199,7 +199,7 @@ export class ServerPlace implements Victim, Site {
       if (error instanceof KvorumError && (error.code === "disk" || error.code === "unavailable"))
         this.#stopped(process, error.message);
       else
-        this.#parts.scheduler.fail(
+        this.#deps.scheduler.fail(
           "start",
           `${this.name}: ${error instanceof Error ? error.stack : String(error)}`,
         );
@@ -207,7 +207,7 @@ export class ServerPlace implements Victim, Site {
   }
 
   async #boot(process: SimProcess): Promise<void> {
-    const { scheduler, internet, random, rules, plants } = this.#parts;
+    const { scheduler, internet, random, rules, plants } = this.#deps;
     const { id, name } = this;
     const platform: NodePlatform = {
       clock: process,
@@ -219,15 +219,15 @@ export class ServerPlace implements Victim, Site {
     };
     plants.started?.(process);
     const node = await startNode({
-      config: settingsFor({
+      config: buildSimConfig({
         id,
         name,
         host: this.host,
         address: this.address,
-        pool: this.#parts.pool,
+        pool: this.#deps.pool,
       }),
       platform,
-      orchestrator: this.#parts.orchestrator,
+      orchestrator: this.#deps.orchestrator,
       openStorage: async () => {
         const raft = new SimRaftStorage({
           image: this.#image,
@@ -239,7 +239,7 @@ export class ServerPlace implements Victim, Site {
       },
       machineOf: (made) => {
         plants.hub?.(made, process);
-        return observed(plants.machine?.(made.state, process) ?? made.state, process, rules);
+        return observeMachine(plants.machine?.(made.state, process) ?? made.state, process, rules);
       },
     });
     node.stopped.then(
@@ -255,14 +255,14 @@ export class ServerPlace implements Victim, Site {
     this.#running = { node, backend: plants.backend?.(node.backend, process) ?? node.backend };
   }
 
-  /** A server that gives up is started again a while later, as a supervisor does. */
+  /** Restarts a stopped server after a delay, as a supervisor would. */
   #stopped(process: SimProcess, why: string): void {
-    const { scheduler, random } = this.#parts;
-    scheduler.tell(`${this.name} gives up: ${why}`);
-    scheduler.world(0, () => {
+    const { scheduler, random } = this.#deps;
+    scheduler.trace(`${this.name} gives up: ${why}`);
+    scheduler.scheduleGlobal(0, () => {
       if (this.#process !== process) return;
       this.crash(false);
-      scheduler.world(random.between(50, 500), () => this.start());
+      scheduler.scheduleGlobal(random.between(50, 500), () => this.start());
     });
   }
 }

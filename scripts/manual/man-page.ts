@@ -18,7 +18,7 @@ const EXIT_STATUS = [
   ["1", "Refused or failed; the reason is on standard error."],
   [
     "2",
-    "\\fBmembers\\fR found nobody, a command run by \\fBexec\\fR failed, or one run by \\fBlock -child-exit-code\\fR did.",
+    "\\fBmembers\\fR found no members, a command run by \\fBexec\\fR failed, or one run by \\fBlock -child-exit-code\\fR did.",
   ],
   ["127", "No such command."],
 ] as const;

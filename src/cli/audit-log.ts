@@ -10,12 +10,12 @@ import { LogFile } from "./log-file.ts";
 export function openAuditLog(
   sinks: RuntimeConfig["audit"],
   scope: Scope,
-  onFault: (text: string) => void,
+  onError: (text: string) => void,
 ): ((text: string) => void) | undefined {
   if (sinks.length === 0) return undefined;
   const files = sinks.map(({ path, rotateBytes, rotateMs, rotateMaxFiles }) => {
     const file = new LogFile(path, {
-      onError: (error) => onFault(`==> Cannot write the audit log: ${getErrorMessage(error)}`),
+      onError: (error) => onError(`==> Cannot write the audit log: ${getErrorMessage(error)}`),
       rotation: { bytes: rotateBytes, ms: rotateMs, maxFiles: rotateMaxFiles },
       mode: 0o600,
       describeDropped: (count) => JSON.stringify({ event_type: "dropped", payload: { count } }),

@@ -9,8 +9,8 @@ export function validateEventFilters(flags: Flags): string | undefined {
   for (const filter of ["node", "service", "tag"]) {
     if (filter === "tag" && flags.string("tag") !== "" && flags.string("service") === "")
       return "Cannot provide tag filter without service filter.";
-    const fault = LinearPattern.validate(flags.string(filter));
-    if (fault !== undefined) return `Failed to compile ${filter} filter regexp: ${fault}`;
+    const error = LinearPattern.validate(flags.string(filter));
+    if (error !== undefined) return `Failed to compile ${filter} filter regexp: ${error}`;
   }
   return undefined;
 }

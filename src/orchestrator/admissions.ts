@@ -13,7 +13,7 @@ import {
 import type { OrchestratorContext } from "../server/index.ts";
 import type { SwarmView } from "../server/state/index.ts";
 import { MAX_ADMISSION_BATCH, MAX_WAITING_ADMISSIONS } from "./limits.ts";
-import { statusCodeOf } from "./plan/index.ts";
+import { getStatusCode } from "./plan/index.ts";
 
 type NewRow = Omit<NodeRow, "createIndex" | "modifyIndex" | "createdAt" | "updatedAt">;
 
@@ -280,7 +280,7 @@ function newNode(
 
 /** Clears an announced leave or stop: the agent has restarted since. */
 function resetNodeStatus({ status }: NodeRow): NodeRow["status"] {
-  const code = statusCodeOf(status);
+  const code = getStatusCode(status);
   return code === "leaving" || code === "stopped"
     ? { state: "unknown", message: "", address: status.address }
     : status;

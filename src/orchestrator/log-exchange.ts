@@ -53,22 +53,22 @@ export class LogExchange {
     this.#resetIdleTimer(id, session);
     if (session.pieces.length === 0 && waitMs > 0)
       await this.#waitForChange(session, Math.min(waitMs, LOG_SESSION_MS / 2));
-    const { pieces } = session;
+    const { pieces: chunks } = session;
     session.pieces = [];
     session.bytes = 0;
     wake(session);
-    return pieces;
+    return chunks;
   }
 
   /**
    * Buffers chunks and resolves when there is space for more. Resolves to `false` if the session
    * has ended.
    */
-  async push(id: string, pieces: readonly TaskLogChunk[]): Promise<boolean> {
+  async push(id: string, chunks: readonly TaskLogChunk[]): Promise<boolean> {
     const session = this.#sessions.get(id);
     if (session === undefined) return false;
-    session.pieces.push(...pieces);
-    for (const { lines } of pieces)
+    session.pieces.push(...chunks);
+    for (const { lines } of chunks)
       for (const { text } of lines) session.bytes += LINE_OVERHEAD_BYTES + text.length;
     wake(session);
     while (session.bytes > MAX_LOG_BUFFER_BYTES && this.#sessions.get(id) === session)

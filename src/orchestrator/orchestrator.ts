@@ -45,7 +45,7 @@ export function createOrchestrator(
     };
   const handle = createSwarmRequestHandler(context, traffic);
   return {
-    publishLogs: (session, pieces) => logs.push(session, pieces),
+    publishLogs: (session, chunks) => logs.push(session, chunks),
     takeLogs: (request) => logs.take(request),
     attach: onceReady((request) => attachments.attach(request)),
     nameAttached: onceReady((request) => attachments.name(request)),

@@ -10,7 +10,7 @@ import type {
 import type { OrchestratorContext } from "../server/index.ts";
 import type { SwarmView } from "../server/state/index.ts";
 import { MAX_REPORT_ATTEMPTS, MAX_REPORTED_STATUSES, MAX_WAITING_REPORTS } from "./limits.ts";
-import { buildStatus, rank, statusCodeOf, withoutTimes } from "./plan/index.ts";
+import { buildStatus, getStatusCode, rank, withoutTimes } from "./plan/index.ts";
 
 interface Outcome {
   /** `false` if the node is not in the cluster. */
@@ -188,7 +188,7 @@ function getStatusAfterReport(
   if (report.leaving === true) return buildStatus("leaving", status.address);
   if (report.stopping === true && status.state === "ready")
     return buildStatus("stopped", status.address);
-  const isNew = status.state === "unknown" && statusCodeOf(status) !== "stopped";
+  const isNew = status.state === "unknown" && getStatusCode(status) !== "stopped";
   return isNew && description !== undefined
     ? { state: "ready", message: "", address: status.address }
     : status;

@@ -33,7 +33,7 @@ export interface OrchestratorService {
   /**
    * Adds task output to a log session. Resolves with `false` if the session no longer has a reader.
    */
-  publishLogs(session: string, pieces: readonly TaskLogChunk[]): Promise<boolean>;
+  publishLogs(session: string, chunks: readonly TaskLogChunk[]): Promise<boolean>;
   /**
    * Returns a log session's buffered output, waiting up to `waitMs` for some. `begin` creates the
    * session.

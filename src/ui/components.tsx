@@ -187,7 +187,7 @@ export function Table({
   readonly children: ComponentChildren;
 }) {
   return (
-    // biome-ignore lint/a11y/noNoninteractiveTabindex: whoever has no mouse scrolls it by the arrow keys
+    // biome-ignore lint/a11y/noNoninteractiveTabindex: lets keyboard users scroll it
     <section class="wide" aria-label={label} tabIndex={0}>
       <table>
         <thead>

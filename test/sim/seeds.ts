@@ -6,7 +6,7 @@ import { replayCommand, runSeed, type SeedRun, serversFor, type WorldKind } from
 /** Fault injection time per seed. Many short runs cover more scenarios than a few long ones. */
 const STORM_MS = 4_000;
 /** Seeds per simulation. Full servers take several times as long as Raft alone. */
-const SEEDS: { readonly [W in WorldKind]: number } = { raft: 150, server: 70 };
+const SEEDS: { readonly [W in WorldKind]: number } = { raft: 150, server: 20 };
 /** Seeds per test, to keep the report short. */
 const BATCH = 10;
 
@@ -16,12 +16,7 @@ const BATCH = 10;
  */
 export function seedTests(world: WorldKind, pinned: readonly Omit<SeedRun, "world">[] = []): void {
   describe(`a cluster under random faults (${world})`, () => {
-    for (let first = 1; first <= SEEDS[world]; first += BATCH) {
-      it(`maintains its invariants, seeds ${first} to ${first + BATCH - 1}`, async () => {
-        for (let seed = first; seed < first + BATCH; seed++)
-          await runOrFail({ seed, world, servers: serversFor(seed), stormMs: STORM_MS });
-      });
-    }
+    seedRangeTests(world, 1, SEEDS[world]);
 
     it("produces identical runs for the same seed and different runs for different seeds", async () => {
       const run = (seed: number): Promise<unknown> =>
@@ -34,6 +29,16 @@ export function seedTests(world: WorldKind, pinned: readonly Omit<SeedRun, "worl
       it(`maintains its invariants with regression seed ${run.seed}`, () =>
         runOrFail({ ...run, world }));
   });
+}
+
+/** Defines tests that run the seeds from `from` to `to`, inclusive. */
+export function seedRangeTests(world: WorldKind, from: number, to: number): void {
+  for (let first = from; first <= to; first += BATCH) {
+    it(`maintains its invariants, seeds ${first} to ${first + BATCH - 1}`, async () => {
+      for (let seed = first; seed < first + BATCH; seed++)
+        await runOrFail({ seed, world, servers: serversFor(seed), stormMs: STORM_MS });
+    });
+  }
 }
 
 async function runOrFail(run: SeedRun): Promise<void> {

@@ -69,7 +69,7 @@ export class SimulatedAgent {
     );
     const list = new ServerList(platform.random);
     list.update(servers);
-    const nobody = (): Error & never => {
+    const noServersError = (): Error & never => {
       throw new Error("there is always a server");
     };
     const backend = new RemoteBackend({
@@ -79,7 +79,7 @@ export class SimulatedAgent {
       datacenter: "dc1",
       holdMs: 60_000,
       defaultWaitMs: 300_000,
-      noServersError: nobody,
+      noServersError,
     });
     const admission = {
       secret,

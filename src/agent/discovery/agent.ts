@@ -186,8 +186,8 @@ export class LocalAgent implements AsyncDisposable {
       ),
     };
     errors.push(...(await this.#registrar.configure(decoded.services, decoded.checks)));
-    for (const fault of errors)
-      this.#logger.error("Ignoring a definition from the configuration", { error: fault.message });
+    for (const error of errors)
+      this.#logger.error("Ignoring a definition from the configuration", { error: error.message });
     return errors;
   }
 

@@ -211,10 +211,10 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
     asPromise(() =>
       this.#options.backend.call(this.#method, this.#buildRequest(minIndex), onCancel),
     ).then(
-      (answer) => {
+      (response) => {
         if (queryNumber !== this.#queryNumber) return;
         if (minIndex === 0 || this.#options.acl === undefined)
-          return this.#onResponse(answer, began);
+          return this.#onResponse(response, began);
         // A blocking query keeps the permissions that it began with, which may be revoked by now.
         this.#mustReauthorize = true;
         this.#fetching = false;
@@ -239,14 +239,14 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
     };
   }
 
-  #onResponse(answer: MethodResponse<M>, began: number): void {
+  #onResponse(response: MethodResponse<M>, began: number): void {
     if (this.#closed) return;
     const { clock } = this.#options;
-    const index = getResponseIndex(answer);
+    const index = getResponseIndex(response);
     const same = index === this.index;
     // The index can go backwards after a snapshot restore. Start over in that case.
     this.index = index < this.index ? 0 : index;
-    this.answer = answer;
+    this.answer = response;
     this.fetchedAt = clock.now();
     this.#authorizedAt = this.fetchedAt;
     this.#mustReauthorize = false;
@@ -310,7 +310,7 @@ function estimateEntryBytes(request: unknown, response: unknown): number {
 }
 
 /** Returns the response's index, or 0 if it has none. */
-function getResponseIndex(answer: unknown): number {
-  const { meta } = (answer ?? {}) as { readonly meta?: { readonly index: number } };
+function getResponseIndex(response: unknown): number {
+  const { meta } = (response ?? {}) as { readonly meta?: { readonly index: number } };
   return meta?.index ?? 0;
 }

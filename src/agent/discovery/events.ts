@@ -126,8 +126,8 @@ function validateFilters({
     service: serviceFilter,
     tag: tagFilter,
   })) {
-    const fault = filter === "" ? undefined : LinearPattern.validate(filter);
-    if (fault !== undefined) throw new KvorumError("internal", `Invalid ${what} filter: ${fault}`);
+    const error = filter === "" ? undefined : LinearPattern.validate(filter);
+    if (error !== undefined) throw new KvorumError("internal", `Invalid ${what} filter: ${error}`);
   }
 }
 

@@ -181,14 +181,14 @@ export class Registrar {
       this.#setService(definition, { source: "remote", sidecar, isTask, at, heeds: at });
       for (const [index, check] of checks.entries()) add(check, checksAt[index] ?? at);
     }
-    for (const kept of await registrationFiles.checks()) {
-      if (kept.kind === "maintenance") await this.#options.maintenance.restore(kept);
+    for (const stored of await registrationFiles.checks()) {
+      if (stored.kind === "maintenance") await this.#options.maintenance.restore(stored);
       else if (
-        this.#checks.get(kept.definition.id)?.source === "config" ||
-        this.#isOrphan(kept.definition)
+        this.#checks.get(stored.definition.id)?.source === "config" ||
+        this.#isOrphan(stored.definition)
       )
-        await registrationFiles.deleteCheck(kept.definition.id);
-      else add(kept.definition, kept.at);
+        await registrationFiles.deleteCheck(stored.definition.id);
+      else add(stored.definition, stored.at);
     }
     for (const report of reports.values()) this.#resume(report);
   }
@@ -222,30 +222,30 @@ export class Registrar {
       services: this.#getConfiguredIds(this.#services),
       checks: this.#getConfiguredIds(this.#checks),
     };
-    const kept = { services: new Set<string>(), checks: new Set<string>() };
+    const stored = { services: new Set<string>(), checks: new Set<string>() };
     for (const service of services) {
       const id = service.id || service.name;
       await this.registerService(service, { source: "config" }).catch((error: unknown) =>
         errors.push(toServiceDefinitionFailure(service.name, error)),
       );
-      kept.services.add(id).add(sidecarId(id));
-      for (const checkId of resolveCheckIds(id, service.checks)) kept.checks.add(checkId);
+      stored.services.add(id).add(sidecarId(id));
+      for (const checkId of resolveCheckIds(id, service.checks)) stored.checks.add(checkId);
     }
     for (const check of checks) {
       await this.registerCheck(check, "config").catch((error: unknown) =>
         errors.push(toCheckDefinitionFailure(check.name, error)),
       );
-      kept.checks.add(check.id || check.name);
+      stored.checks.add(check.id || check.name);
     }
     const isStillConfigured = (registration: Pick<Registration, "source"> | undefined): boolean =>
       registration?.source === "config"; // a client may have registered it meanwhile
     for (const id of before.services)
-      if (!kept.services.has(id) && isStillConfigured(this.#services.get(id)))
+      if (!stored.services.has(id) && isStillConfigured(this.#services.get(id)))
         await this.#removeService(id);
     for (const id of before.checks) {
       const parent = this.#options.local.check(id)?.serviceId ?? "";
       if (
-        !kept.checks.has(id) &&
+        !stored.checks.has(id) &&
         isStillConfigured(this.#checks.get(id)) &&
         this.#services.get(parent)?.sidecar !== true
       )

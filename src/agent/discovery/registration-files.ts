@@ -169,9 +169,9 @@ export class RegistrationFiles {
     await Promise.all(this.#writing.values());
   }
 
-  #save(folder: string, id: string, content: JsonObject): Promise<void> {
+  #save(directory: string, id: string, content: JsonObject): Promise<void> {
     if (this.#dataDir === "") return Promise.resolve();
-    const path = this.#getPath(folder, id);
+    const path = this.#getPath(directory, id);
     this.#knownFiles.add(path);
     const waiting = this.#queuedWrites.get(path);
     if (waiting !== undefined) {
@@ -180,9 +180,9 @@ export class RegistrationFiles {
     }
     const done = this.#runSerialized(path, async () => {
       if (this.#queuedWrites.get(path) === next) this.#queuedWrites.delete(path);
-      if (!this.#createdDirs.has(folder))
-        await this.#files.makeFolder(`${this.#dataDir}/${folder}`, { private: true });
-      this.#createdDirs.add(folder);
+      if (!this.#createdDirs.has(directory))
+        await this.#files.makeDirectory(`${this.#dataDir}/${directory}`, { private: true });
+      this.#createdDirs.add(directory);
       await this.#files.replace(path, Buffer.from(`${writeJson(next.content)}\n`));
     });
     const next = { content, done };
@@ -190,8 +190,8 @@ export class RegistrationFiles {
     return done;
   }
 
-  async #delete(folder: string, id: string): Promise<void> {
-    const path = this.#getPath(folder, id);
+  async #delete(directory: string, id: string): Promise<void> {
+    const path = this.#getPath(directory, id);
     if (!this.#knownFiles.delete(path)) return;
     this.#queuedWrites.delete(path); // later saves must run after the removal
     await this.#runSerialized(path, () => this.#files.remove(path));
@@ -201,8 +201,8 @@ export class RegistrationFiles {
    * Names the file after the hash of the ID, because IDs may contain characters that file names
    * cannot.
    */
-  #getPath(folder: string, id: string): string {
-    return `${this.#dataDir}/${folder}/${createHash("sha256").update(id).digest("hex")}`;
+  #getPath(directory: string, id: string): string {
+    return `${this.#dataDir}/${directory}/${createHash("sha256").update(id).digest("hex")}`;
   }
 
   async #runSerialized(path: string, work: () => Promise<void>): Promise<void> {
@@ -218,16 +218,16 @@ export class RegistrationFiles {
   }
 
   /** Loads all files in a directory. A file that cannot be decoded is logged and left in place. */
-  async #load<T>(folder: string, decode: (stored: JsonObject) => T): Promise<readonly T[]> {
+  async #load<T>(directory: string, decode: (stored: JsonObject) => T): Promise<readonly T[]> {
     if (this.#dataDir === "") return [];
-    const names = (await this.#files.list(`${this.#dataDir}/${folder}`)).filter((name) =>
+    const names = (await this.#files.list(`${this.#dataDir}/${directory}`)).filter((name) =>
       /^[0-9a-f]{64}$/.test(name),
     );
     const found = await mapConcurrently(
       names,
       REGISTRATION_FILE_CONCURRENCY,
       async (name): Promise<readonly T[]> => {
-        const path = `${this.#dataDir}/${folder}/${name}`;
+        const path = `${this.#dataDir}/${directory}/${name}`;
         const bytes = await this.#files.read(path);
         if (bytes === undefined) return [];
         this.#knownFiles.add(path);

@@ -156,42 +156,42 @@ export class TaskController {
       case "start": {
         await this.#options.waitForSlot?.(signal);
         this.#mayHaveStarted = true;
-        const facts = await driver.start(work, signal);
-        if (facts === undefined) return this.#finish(await driver.ended(work, signal));
-        this.#register(facts);
-        this.#transition("running", { message: "started", facts });
+        const info = await driver.start(work, signal);
+        if (info === undefined) return this.#finish(await driver.ended(work, signal));
+        this.#register(info);
+        this.#transition("running", { message: "started", facts: info });
         return;
       }
       case "await-end": {
         // The task was started by a previous run of this agent.
-        const facts = this.#registered ? undefined : await driver.start(work, signal);
-        if (facts !== undefined) this.#register(facts);
-        if (facts !== undefined && this.#status.error !== "")
-          this.#transition("running", { facts });
+        const info = this.#registered ? undefined : await driver.start(work, signal);
+        if (info !== undefined) this.#register(info);
+        if (info !== undefined && this.#status.error !== "")
+          this.#transition("running", { facts: info });
         return this.#finish(await driver.ended(work, signal));
       }
       case "stop": {
         await this.#drain();
-        const facts = await driver.stop(work).catch((error: unknown) => {
+        const info = await driver.stop(work).catch((error: unknown) => {
           // A task that never started needs no engine to stop, so its replacement need not wait.
           if (this.#mayHaveStarted || !isTransient(error)) throw error;
           return undefined;
         });
         this.#transition("shutdown", {
           message: "shutdown",
-          ...(facts === undefined ? {} : { facts }),
+          ...(info === undefined ? {} : { facts: info }),
         });
       }
     }
   }
 
-  async #finish({ facts, fault }: TaskExit): Promise<void> {
+  async #finish({ facts: info, fault }: TaskExit): Promise<void> {
     // Report the exit without waiting for deregistration, so that a replacement can start.
     const deregistered = this.#deregister();
-    const exitCode = facts.exitCode ?? 0;
+    const exitCode = info.exitCode ?? 0;
     if (exitCode === 0 && fault === "")
-      this.#transition("complete", { message: "finished", facts });
-    else this.#transition("failed", { error: formatExitError(exitCode, fault), facts });
+      this.#transition("complete", { message: "finished", facts: info });
+    else this.#transition("failed", { error: formatExitError(exitCode, fault), facts: info });
     await deregistered;
   }
 
@@ -199,8 +199,8 @@ export class TaskController {
    * Registers the task in the catalog. Called before reporting `running`, so that a running task is
    * always discoverable.
    */
-  #register(facts: TaskRuntimeInfo): void {
-    this.#options.registrations.register(toTaskInstance(this.#work, facts));
+  #register(info: TaskRuntimeInfo): void {
+    this.#options.registrations.register(toTaskInstance(this.#work, info));
     this.#registered = true;
     this.#mayBeInCatalog = true;
     this.#mayHaveStarted = true;
@@ -267,17 +267,17 @@ export class TaskController {
       readonly facts?: TaskRuntimeInfo;
     },
   ): void {
-    const { facts } = details;
+    const { facts: info } = details;
     const { message, containerId, pid, exitCode, ports } = this.#status;
     this.#status = {
       state,
       at: this.#options.clock.wall(),
       message: details.message ?? message,
       error: details.error ?? "",
-      containerId: facts?.containerId || containerId,
-      pid: facts?.pid ?? pid,
-      exitCode: facts === undefined ? exitCode : facts.exitCode,
-      ports: facts?.ports ?? ports,
+      containerId: info?.containerId || containerId,
+      pid: info?.pid ?? pid,
+      exitCode: info === undefined ? exitCode : info.exitCode,
+      ports: info?.ports ?? ports,
     };
     this.#options.onStatus(this.#status);
   }

@@ -97,7 +97,7 @@ export class TaskFiles {
     taskId: string,
     owner: { readonly uid: number; readonly gid: number },
   ): Promise<void> {
-    await this.#files.makeFolder(await this.getDirectory(taskId), owner);
+    await this.#files.makeDirectory(await this.getDirectory(taskId), owner);
   }
 
   /**

@@ -49,7 +49,7 @@ export class WatchCheckpointStore {
     this.#seen.set(name, seen);
     if (this.#directory === "") return;
     try {
-      await this.#files.makeFolder(this.#directory);
+      await this.#files.makeDirectory(this.#directory);
       await this.#files.replace(
         `${this.#directory}/${name}`,
         Buffer.from(`${writeJson({ Digest: seen.digest, Event: seen.event })}\n`),

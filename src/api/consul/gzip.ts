@@ -45,7 +45,7 @@ export function acceptsGzip(header: string | string[] | undefined): boolean {
   const text = typeof header === "string" ? header : header.join(",");
   let accepted = false;
   for (const part of text.split(",")) {
-    const [coding = "", ...settings] = part.split(";").map((piece) => piece.trim());
+    const [coding = "", ...settings] = part.split(";").map((chunk) => chunk.trim());
     if (coding.toLowerCase() === "gzip") accepted = parseWeight(settings) > 0;
   }
   return accepted;

@@ -38,9 +38,7 @@ export function toHttpsTlsOptions({
   return {
     cert: Buffer.from(cert),
     key: Buffer.from(key),
-    ...(authorities.length === 0
-      ? {}
-      : { ca: authorities.map((authority) => Buffer.from(authority)) }),
+    ...(authorities.length === 0 ? {} : { ca: authorities.map((ca) => Buffer.from(ca)) }),
     // A client certificate is requested only if it is required.
     requestCert: clientsMustShow,
     rejectUnauthorized: clientsMustShow,

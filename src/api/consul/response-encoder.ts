@@ -43,7 +43,7 @@ export class ResponseEncoder {
   }
 
   /** Serializes a response. Throws if the body cannot be formatted. */
-  write(answer: RouteResponse, format: ResponseFormat): EncodeResult {
+  write(response: RouteResponse, format: ResponseFormat): EncodeResult {
     const date = this.#date.text;
     const last = this.#last;
     const { pretty, zip } = format;
@@ -51,36 +51,36 @@ export class ResponseEncoder {
       last?.date === date &&
       last.manner.pretty === pretty &&
       last.manner.zip === zip &&
-      isSameResponse(last.answer, answer)
+      isSameResponse(last.answer, response)
     )
       return last.made;
-    const text = formatBody(answer, pretty);
-    const made = this.#encode(answer, text, zip);
+    const text = formatBody(response, pretty);
+    const made = this.#encode(response, text, zip);
     const isLong =
       (typeof text === "string" || text instanceof Uint8Array) && text.length > LIST_CACHE_BYTES;
     // Do not keep a large body in memory.
-    this.#last = isLong ? undefined : { answer, manner: format, date, made };
+    this.#last = isLong ? undefined : { answer: response, manner: format, date, made };
     return made;
   }
 
-  #encode(answer: RouteResponse, text: RouteResponse["body"], zip: boolean): EncodeResult {
-    if (text === undefined) return { head: this.#encodeHead(answer, 0, ""), body: undefined };
+  #encode(response: RouteResponse, text: RouteResponse["body"], zip: boolean): EncodeResult {
+    if (text === undefined) return { head: this.#encodeHead(response, 0, ""), body: undefined };
     if (typeof text !== "string" && !(text instanceof Uint8Array)) return undefined;
-    if (zip) return this.#encodeGzipped(answer, text);
+    if (zip) return this.#encodeGzipped(response, text);
     if (text instanceof Uint8Array)
-      return { head: this.#encodeHead(answer, text.length, ""), body: text };
+      return { head: this.#encodeHead(response, text.length, ""), body: text };
     const bytes = Buffer.byteLength(text);
     if (bytes !== text.length)
-      return { head: this.#encodeHead(answer, bytes, ""), body: Buffer.from(text) };
+      return { head: this.#encodeHead(response, bytes, ""), body: Buffer.from(text) };
     return {
-      head: Buffer.from(this.#formatHead(answer, bytes, "") + text, "latin1"),
+      head: Buffer.from(this.#formatHead(response, bytes, "") + text, "latin1"),
       body: undefined,
     };
   }
 
-  #encodeGzipped(answer: RouteResponse, text: string | Uint8Array): EncodeResult {
+  #encodeGzipped(response: RouteResponse, text: string | Uint8Array): EncodeResult {
     const written = (body: Uint8Array | undefined): EncodedResponse => ({
-      head: this.#encodeHead(answer, body?.length ?? 0, "gzip"),
+      head: this.#encodeHead(response, body?.length ?? 0, "gzip"),
       body,
     });
     if (text.length === 0) return written(undefined);
@@ -88,16 +88,16 @@ export class ResponseEncoder {
     return zipped instanceof Promise ? zipped.then(written) : written(zipped);
   }
 
-  #encodeHead(answer: RouteResponse, bytes: number, encoding: string): Buffer {
-    return Buffer.from(this.#formatHead(answer, bytes, encoding), "latin1");
+  #encodeHead(response: RouteResponse, bytes: number, encoding: string): Buffer {
+    return Buffer.from(this.#formatHead(response, bytes, encoding), "latin1");
   }
 
-  #formatHead(answer: RouteResponse, bytes: number, encoding: string): string {
-    let head = `HTTP/1.1 ${answer.status} ${STATUS_CODES[answer.status] ?? "Unknown"}\r\n`;
+  #formatHead(response: RouteResponse, bytes: number, encoding: string): string {
+    let head = `HTTP/1.1 ${response.status} ${STATUS_CODES[response.status] ?? "Unknown"}\r\n`;
     if (encoding !== "") head += `Content-Encoding: ${encoding}\r\n`;
-    if (answer.contentType !== "") head += `Content-Type: ${answer.contentType}\r\n`;
+    if (response.contentType !== "") head += `Content-Type: ${response.contentType}\r\n`;
     head += "Vary: Accept-Encoding\r\n";
-    head += formatHeaderLines(answer.headers) + this.#extraHeaders;
+    head += formatHeaderLines(response.headers) + this.#extraHeaders;
     return `${head}Content-Length: ${bytes}\r\nDate: ${this.#date.text}\r\n\r\n`;
   }
 }

@@ -279,7 +279,7 @@ export async function findSwarmNetwork(
 ): Promise<JsonObject | undefined> {
   const { nodeId, state } = port.state();
   if (state !== "active") return undefined;
-  const asked = {
+  const requested = {
     method: "GET",
     path: `/networks/${encodeURIComponent(name)}`,
     query: "",
@@ -287,7 +287,7 @@ export async function findSwarmNetwork(
     body: undefined,
     registryAuth: "",
   };
-  const { status, body } = await port.request({ ...asked, node: nodeId });
+  const { status, body } = await port.request({ ...requested, node: nodeId });
   return status === 200 && isJsonObject(body as JsonValue) ? (body as JsonObject) : undefined;
 }
 

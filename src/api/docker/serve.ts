@@ -54,21 +54,22 @@ export async function serveEngineRequest(
   const context = withRequestToken(api, request);
   const target = parseEngineTarget(request.url ?? "/");
   const method = request.method ?? "GET";
-  const facts = (await context.engine?.getServerInfo()) ?? FALLBACK_SERVER_INFO;
-  const sendOptions = { facts, version: target.version };
+  const info = (await context.engine?.getServerInfo()) ?? FALLBACK_SERVER_INFO;
+  const sendOptions = { facts: info, version: target.version };
   try {
     await checkCaller(context, request);
     if (isHandledByAgent(method, target.path)) {
-      const versionError = checkApiVersion(target, facts);
+      const versionError = checkApiVersion(target, info);
       const result =
-        versionError ?? (await handleInAgent(context, { ...target, facts, request, response }));
+        versionError ??
+        (await handleInAgent(context, { ...target, facts: info, request, response }));
       if (result !== undefined)
         sendEngineResponse(
           response,
           result,
           versionError === undefined
             ? sendOptions
-            : { ...sendOptions, facts: { ...facts, experimental: undefined } },
+            : { ...sendOptions, facts: { ...info, experimental: undefined } },
         );
     } else if (context.engine !== undefined) {
       const result = await handleEngineRequest(context, context.engine, {
@@ -154,13 +155,13 @@ interface AgentRequest extends Target {
 /** Handles a request in the agent. Returns `undefined` if the response has already been sent. */
 async function handleInAgent(
   context: EngineApiContext,
-  { request, response, facts, ...target }: AgentRequest,
+  { request, response, facts: info, ...target }: AgentRequest,
 ): Promise<EngineResponse | undefined> {
   const { path, query } = target;
   const method = asGet(request.method ?? "GET");
-  const version = target.version ?? facts.version;
+  const version = target.version ?? info.version;
   if (path === "/events") {
-    await serveEvents(await withVisibleEvents(context), response, { query, facts });
+    await serveEvents(await withVisibleEvents(context), response, { query, facts: info });
     return undefined;
   }
   if (isNetworkRequest(method, path))
@@ -173,7 +174,7 @@ async function handleInAgent(
       response,
     });
   if (isLogsRequest(method, path))
-    return serveLogs(context, response, { path, query, version, facts });
+    return serveLogs(context, response, { path, query, version, facts: info });
   const systemRoute = SYSTEM_ROUTES[`${method} ${path}`];
   if (systemRoute !== undefined)
     return systemRoute(

@@ -28,7 +28,7 @@ export interface SystemRequest {
 
 /** Handlers for node-level endpoints, which combine data from the engine and the agent. */
 export const SYSTEM_ROUTES: Readonly<
-  Record<string, (context: EngineApiContext, asked: SystemRequest) => Promise<EngineResponse>>
+  Record<string, (context: EngineApiContext, requested: SystemRequest) => Promise<EngineResponse>>
 > = {
   "GET /info": async ({ engine, hidden, port }, { version }) =>
     engineApiResponse(200, await getSystemInfo(hidden ?? engine, port, version)),

@@ -19,7 +19,7 @@ const ARCHITECTURES: Readonly<Record<string, string>> = { x64: "amd64", ia32: "3
 
 /** Builds the `GET /version` response for a node without a reachable engine. */
 export function getFallbackVersion(): JsonObject {
-  const facts = {
+  const info = {
     Version: version,
     ApiVersion: API_VERSION,
     MinAPIVersion: MIN_API_VERSION,
@@ -30,11 +30,11 @@ export function getFallbackVersion(): JsonObject {
     KernelVersion: release(),
     BuildTime: "",
   };
-  const { Version, ...Details } = facts;
+  const { Version, ...Details } = info;
   return {
     Platform: { Name: "Kvorum" },
     Components: [{ Name: "Kvorum", Version, Details }],
-    ...facts,
+    ...info,
   };
 }
 

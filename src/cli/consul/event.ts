@@ -22,8 +22,8 @@ export const fireEvent: Command = {
   async run(flags, terminal) {
     const name = flags.string("name");
     if (name === "") return failWithUsage(terminal, fireEvent, "Event name must be specified");
-    const fault = validateEventFilters(flags);
-    if (fault !== undefined) return failCommand(terminal, fault);
+    const error = validateEventFilters(flags);
+    if (error !== undefined) return failCommand(terminal, error);
     if (flags.rest.length > 1)
       return failWithUsage(terminal, fireEvent, "Too many command line arguments.");
     return withApiClient(

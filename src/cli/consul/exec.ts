@@ -97,8 +97,8 @@ async function buildJob(flags: Flags, terminal: Terminal): Promise<Job | number>
   const script = fromInput ? await terminal.input() : Buffer.alloc(0);
   if (line === "" || (fromInput && script.length === 0))
     return failWithUsage(terminal, exec, "Must specify a command to execute");
-  const fault = validateEventFilters(flags);
-  if (fault !== undefined) return failCommand(terminal, fault);
+  const error = validateEventFilters(flags);
+  if (error !== undefined) return failCommand(terminal, error);
   return {
     Command: shell && !fromInput ? line : "",
     Args: shell ? null : flags.rest,

@@ -28,12 +28,12 @@ export const kvDelete: Command = {
     if (!cas && index !== 0n)
       return failCommand(terminal, "Cannot specify -modify-index without -cas!");
     if (cas && recurse) return failCommand(terminal, "Cannot specify both -cas and -recurse!");
-    const fault = recurse
+    const error = recurse
       ? `Error! Did not delete prefix ${key}`
       : cas
         ? `Error! Did not delete key ${key}`
         : `Error deleting key ${key}`;
-    return withApiClient({ flags, terminal, fault }, async (client) => {
+    return withApiClient({ flags, terminal, fault: error }, async (client) => {
       const done = await new KvClient(client).delete(key, {
         recurse,
         ...(cas ? { cas: index } : {}),

@@ -67,8 +67,8 @@ gets SIGTERM, and SIGKILL if it still runs five seconds later.
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: FLAGS,
   async run(flags, terminal) {
-    const fault = validateFlags(flags);
-    if (fault !== undefined) return failCommand(terminal, fault);
+    const error = validateFlags(flags);
+    if (error !== undefined) return failCommand(terminal, error);
     return withApiClient(
       { flags, terminal, fault: "Error querying Consul agent" },
       async (client) => {

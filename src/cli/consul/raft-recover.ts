@@ -32,21 +32,21 @@ export const recoverCommand: Command = {
     { name: "yes", kind: "bool", help: "Performs the recovery instead of only printing the plan." },
   ],
   async run(flags, terminal) {
-    const folder = flags.string("data-dir", flags.rest[0] ?? "");
-    if (folder === "") return failCommand(terminal, "Error recovering: -data-dir is required");
+    const directory = flags.string("data-dir", flags.rest[0] ?? "");
+    if (directory === "") return failCommand(terminal, "Error recovering: -data-dir is required");
     await using scope = new Scope();
     const platform = createRealPlatform(scope, {
       log: { level: "warn", write: (text) => terminal.error(text.trimEnd()) },
     });
     const options: RecoveryOptions = {
       platform,
-      folder,
+      folder: directory,
       address: flags.string("address"),
       keyFile: flags.string("data-key-file"),
     };
     try {
       const plan = await planRecovery(options);
-      printPlan(plan, folder, terminal);
+      printPlan(plan, directory, terminal);
       if (!flags.bool("yes")) {
         terminal.print("\nNothing was changed. Run it again with -yes to do this.");
         return 1;
@@ -63,10 +63,12 @@ export const recoverCommand: Command = {
 
 function printPlan(
   { id, before, after, lastIndex, lastTerm, losses }: RecoveryPlan,
-  folder: string,
+  directory: string,
   terminal: Terminal,
 ): void {
-  terminal.print(`Server ${id} in ${folder}; its last entry is ${lastIndex} of term ${lastTerm}.`);
+  terminal.print(
+    `Server ${id} in ${directory}; its last entry is ${lastIndex} of term ${lastTerm}.`,
+  );
   terminal.print("\nServers now:");
   for (const server of before)
     terminal.print(`    ${server.name} ${server.address} ${server.suffrage} ${server.id}`);

@@ -1,7 +1,7 @@
 import { readFile, writeFile } from "node:fs/promises";
 import {
   type CertificateUsage,
-  createAgentAuthority,
+  createAgentCa,
   issueAgentCertificate,
 } from "../../lib/pki/index.ts";
 import { realClock } from "../../lib/platform/index.ts";
@@ -51,7 +51,7 @@ export const caCreate: Command = {
     const onlyFor = flags.bool("name-constraint")
       ? [domain, "localhost", ...flags.strings("additional-name-constraint")]
       : [];
-    const { certificate, key } = await createAgentAuthority({
+    const { certificate, key } = await createAgentCa({
       days: flags.int("days", CA_VALIDITY_DAYS),
       now: realClock.wall(),
       onlyFor,

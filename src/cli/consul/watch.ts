@@ -92,12 +92,12 @@ current state once.
           {
             ask: (question, options) => readBlocking(client, question, options),
             handle: async (change, signal) => {
-              const fault =
+              const error =
                 flags.rest.length === 0
                   ? printChange(change, terminal)
                   : await runHandler(change, { flags, terminal, signal });
-              if (fault !== undefined) code = failCommand(terminal, fault);
-              return fault === undefined && flags.rest.length > 0;
+              if (error !== undefined) code = failCommand(terminal, error);
+              return error === undefined && flags.rest.length > 0;
             },
             remember: async () => undefined,
             pause,

@@ -186,6 +186,6 @@ function isBlocked(task: JsonObject): boolean {
 }
 
 function describeTaskState(task: JsonObject): string {
-  const fault = getStringAt(task, "Status.Err");
-  return fault === "" ? getStringAt(task, "Status.State") : fault;
+  const error = getStringAt(task, "Status.Err");
+  return error === "" ? getStringAt(task, "Status.State") : error;
 }

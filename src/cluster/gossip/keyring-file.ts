@@ -43,7 +43,7 @@ export async function loadInitialGossipKeys(
   if (stored !== undefined || encrypt === undefined || encrypt === "") return stored;
   const key = decodeGossipKey(encrypt);
   if (path === undefined) return [key];
-  await files.makeFolder(dirname(path), { private: true });
+  await files.makeDirectory(dirname(path), { private: true });
   await files.replace(path, Buffer.from(`${JSON.stringify([encrypt])}\n`));
   return [key];
 }

@@ -101,7 +101,7 @@ export class SnapshotFile implements AsyncDisposable {
     path: string,
     deps: SnapshotFileDeps,
   ): Promise<{ readonly file: SnapshotFile; readonly remembered: SavedMembers }> {
-    await deps.files.makeFolder(dirname(path));
+    await deps.files.makeDirectory(dirname(path));
     const size = (await deps.files.size(path)) ?? 0;
     const text =
       size > SNAPSHOT_BYTES_MAX ? "" : ((await deps.files.read(path))?.toString("utf8") ?? "");

@@ -104,8 +104,8 @@ export class StreamServer {
     try {
       const message = reader.push(bytes, false);
       if (message === undefined) return false;
-      const { answer, after } = this.#serve(message);
-      if (answer !== undefined) this.#respond(connection, answer);
+      const { answer: response, after } = this.#serve(message);
+      if (response !== undefined) this.#respond(connection, response);
       else connection.end();
       after?.();
     } catch (error) {
@@ -163,10 +163,10 @@ export function streamRequest(
     );
     const take = (bytes: Uint8Array, ended: boolean): void => {
       try {
-        const answer = reader.push(bytes, ended);
-        if (answer?.kind === "error")
-          settle(new KvorumError("unavailable", `${address} refused: ${answer.error}`));
-        else if (answer !== undefined) settle(answer);
+        const response = reader.push(bytes, ended);
+        if (response?.kind === "error")
+          settle(new KvorumError("unavailable", `${address} refused: ${response.error}`));
+        else if (response !== undefined) settle(response);
       } catch (error) {
         if (!(error instanceof WireError)) throw error;
         metrics.badMessages.add(1);

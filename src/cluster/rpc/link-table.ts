@@ -11,9 +11,9 @@ export class LinkTable {
   readonly #metrics: RpcMetrics;
 
   /** `maxPerHost` is the maximum number of connections from one host, or 0 for no limit. */
-  constructor(maxPerHost: number, meters: RpcMetrics) {
+  constructor(maxPerHost: number, metrics: RpcMetrics) {
     this.#hosts = new HostLimit(maxPerHost);
-    this.#metrics = meters;
+    this.#metrics = metrics;
   }
 
   /** Returns a snapshot of the open connections. */

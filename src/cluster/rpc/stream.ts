@@ -95,7 +95,7 @@ export class OutStream {
   /**
    * Sends all chunks through `send`. Rejects with the source's error or the one passed to `abort`.
    */
-  async pump(chunks: AsyncIterable<Uint8Array>, send: (piece: Uint8Array) => void): Promise<void> {
+  async pump(chunks: AsyncIterable<Uint8Array>, send: (chunk: Uint8Array) => void): Promise<void> {
     for await (const chunk of chunks) {
       for (let at = 0; at < chunk.byteLength; ) {
         const piece = chunk.subarray(at, at + CHUNK_BYTES);

@@ -41,7 +41,7 @@ export interface DataDirectoryOptions {
  */
 export async function openDataDirectory(options: DataDirectoryOptions): Promise<DataDirectory> {
   const { platform, folder, encryption } = options;
-  await platform.files.makeFolder(folder);
+  await platform.files.makeDirectory(folder);
   const lock = await platform.files.lock(folder);
   let owned: AsyncDisposable | undefined;
   try {
@@ -55,7 +55,7 @@ export async function openDataDirectory(options: DataDirectoryOptions): Promise<
     for (const name of PRIVATE_DIRECTORIES) {
       const path = join(folder, name);
       if ((await platform.files.list(path)).length > 0)
-        await platform.files.makeFolder(path, { private: true });
+        await platform.files.makeDirectory(path, { private: true });
     }
     owned = await encryption?.own({ isNew });
   } catch (error) {

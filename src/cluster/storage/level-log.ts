@@ -129,13 +129,13 @@ export class LevelLog implements RaftLog {
     );
     assert(from > this.#head.compactedTo, "compacted entries are committed and never truncated");
     assert((batch.entries[0]?.index ?? from) === from, "entries are stored without a gap");
-    const kept =
+    const stored =
       from > this.#head.lastIndex
         ? this.#segments
         : this.#segments.filter(({ first }) => first < from);
-    for (const { first } of this.#segments.slice(kept.length))
+    for (const { first } of this.#segments.slice(stored.length))
       operations.push({ type: "del", key: entryKey(first) });
-    const newest = kept.at(-1);
+    const newest = stored.at(-1);
     let lastCrc =
       from > this.#head.lastIndex
         ? this.#head.lastCrc
@@ -156,7 +156,7 @@ export class LevelLog implements RaftLog {
     });
     if (newest !== undefined && getSegmentLastIndex(newest) >= from)
       newest.crcs.length = from - newest.first;
-    if (kept !== this.#segments) this.#segments = kept;
+    if (stored !== this.#segments) this.#segments = stored;
     for (const segment of added) this.#segments.push(segment);
   }
 

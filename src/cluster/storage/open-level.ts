@@ -38,7 +38,7 @@ export async function openLevel(options: LevelOptions): Promise<RaftStorage> {
   const raftDir = join(options.folder, "raft");
   const logDir = join(raftDir, "log");
   const markPath = join(raftDir, "synced");
-  for (const path of [raftDir, logDir]) await files.makeFolder(path, { private: true });
+  for (const path of [raftDir, logDir]) await files.makeDirectory(path, { private: true });
 
   const condition = await inspectLevel(files, logDir);
   if (condition.isNew && ((await files.size(markPath)) ?? 0) > 0)
@@ -144,9 +144,9 @@ export function loadLevelDb(): Promise<typeof import("level")> {
   return import("level");
 }
 
-async function openDatabase(folder: string, condition: LevelDbStatus): Promise<LogDatabase> {
+async function openDatabase(directory: string, condition: LevelDbStatus): Promise<LogDatabase> {
   const { Level } = await loadLevelDb();
-  const database = new Level<Buffer, Buffer>(folder, {
+  const database = new Level<Buffer, Buffer>(directory, {
     keyEncoding: "buffer",
     valueEncoding: "buffer",
     createIfMissing: condition.isNew,
@@ -162,15 +162,19 @@ async function openDatabase(folder: string, condition: LevelDbStatus): Promise<L
     const cause = error instanceof Error && error.cause instanceof Error ? error.cause : error;
     const code = cause instanceof Error && "code" in cause ? cause.code : undefined;
     if (code === "LEVEL_CORRUPTION")
-      throw new CorruptError(condition.tornManifest ?? folder, getErrorMessage(cause), { cause });
+      throw new CorruptError(condition.tornManifest ?? directory, getErrorMessage(cause), {
+        cause,
+      });
     const reason = code === "LEVEL_LOCKED" ? "another process uses it" : getErrorMessage(cause);
-    throw new KvorumError("disk", `Cannot open the raft log in "${folder}": ${reason}`, { cause });
+    throw new KvorumError("disk", `Cannot open the raft log in "${directory}": ${reason}`, {
+      cause,
+    });
   }
 }
 
-async function getDirectorySize(files: Files, folder: string): Promise<number> {
+async function getDirectorySize(files: Files, directory: string): Promise<number> {
   let sizeBytes = 0;
-  for (const name of await files.list(folder))
-    sizeBytes += (await files.size(join(folder, name))) ?? 0;
+  for (const name of await files.list(directory))
+    sizeBytes += (await files.size(join(directory, name))) ?? 0;
   return sizeBytes;
 }

@@ -32,7 +32,7 @@ export class FileSnapshotSink implements SnapshotSink {
 
   static async create(options: SinkOptions): Promise<FileSnapshotSink> {
     const temporary = join(options.folder, `tmp-${getSnapshotName(options)}`);
-    await options.files.makeFolder(temporary);
+    await options.files.makeDirectory(temporary);
     return new FileSnapshotSink(
       options,
       temporary,

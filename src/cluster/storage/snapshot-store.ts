@@ -53,24 +53,24 @@ export class FileSnapshotStore implements SnapshotStore {
    * snapshot. Rejects with `disk` if one cannot be read, since an access error is not damage.
    */
   static async open(options: SnapshotStoreOptions): Promise<FileSnapshotStore> {
-    const { files, folder, logger } = options;
-    await files.makeFolder(folder);
+    const { files, folder: directory, logger } = options;
+    await files.makeDirectory(directory);
     const snapshots: SnapshotEntry[] = [];
     const unusable: string[] = [];
-    for (const name of await files.list(folder)) {
+    for (const name of await files.list(directory)) {
       if (name.startsWith("tmp-")) unusable.push(name);
       const number = /^\d+-\d+-(\d+)$/.exec(name)?.[1];
       if (number === undefined) continue;
       try {
         snapshots.push({
-          ...(await verify(files, join(folder, name))),
+          ...(await verify(files, join(directory, name))),
           name,
           number: Number(number),
         });
       } catch (error) {
         if (error instanceof KvorumError && error.code === "disk") throw error;
         logger.warn("Found a damaged snapshot", {
-          snapshot: join(folder, name),
+          snapshot: join(directory, name),
           error: getErrorMessage(error),
         });
         unusable.push(name);
@@ -83,15 +83,17 @@ export class FileSnapshotStore implements SnapshotStore {
    * Removes the half-written snapshots that `open` found, and renames damaged ones to `damaged-…`.
    */
   async cleanUp(): Promise<void> {
-    const { files, folder, logger } = this.#options;
+    const { files, folder: directory, logger } = this.#options;
     const names = this.#unusable;
     this.#unusable = [];
     for (const name of names) {
-      if (name.startsWith("tmp-")) await files.remove(join(folder, name));
+      if (name.startsWith("tmp-")) await files.remove(join(directory, name));
       else {
-        await files.remove(join(folder, `damaged-${name}`));
-        await files.rename(join(folder, name), join(folder, `damaged-${name}`));
-        logger.warn("Set aside a damaged snapshot", { snapshot: join(folder, `damaged-${name}`) });
+        await files.remove(join(directory, `damaged-${name}`));
+        await files.rename(join(directory, name), join(directory, `damaged-${name}`));
+        logger.warn("Set aside a damaged snapshot", {
+          snapshot: join(directory, `damaged-${name}`),
+        });
       }
     }
   }
@@ -192,11 +194,11 @@ class FileSnapshotSource implements SnapshotSource {
   }
 }
 
-async function verify(files: Files, folder: string): Promise<StoredSnapshot> {
-  const meta = await files.read(join(folder, "meta.json"));
+async function verify(files: Files, directory: string): Promise<StoredSnapshot> {
+  const meta = await files.read(join(directory, "meta.json"));
   if (meta === undefined) throw new Error("meta.json is missing");
   const stored = decodeStoredSnapshot(meta);
-  const path = join(folder, "state.bin");
+  const path = join(directory, "state.bin");
   const sizeBytes = await files.size(path);
   if (sizeBytes !== stored.sizeBytes)
     throw new Error(`state.bin has ${sizeBytes ?? "no"} bytes instead of ${stored.sizeBytes}`);

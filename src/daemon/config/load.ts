@@ -106,10 +106,10 @@ function applyOverride(
 ): readonly Definition[] {
   if (override === undefined) return sources;
   const { drop, defaults, settings } = override;
-  const kept = sources.map((source) =>
+  const stored = sources.map((source) =>
     Object.fromEntries(Object.entries(source).filter(([key]) => !drop.includes(key))),
   );
-  return [defaults, ...kept, settings];
+  return [defaults, ...stored, settings];
 }
 
 /**

@@ -55,10 +55,10 @@ export async function createBootstrapMembership(
     now,
     random,
   } = request;
-  const authority = await createCa("swarm-ca", now);
+  const ca = await createCa("swarm-ca", now);
   const lifeMs = certificateLifeMs(request.certificateExpiryNs);
   const identity = secured
-    ? await issueIdentity(authority, {
+    ? await issueIdentity(ca, {
         agentId,
         role: "manager",
         clusterId: "swarm",
@@ -75,7 +75,7 @@ export async function createBootstrapMembership(
     founding: {
       ...options,
       restricted: true,
-      authority,
+      authority: ca,
       joinSecrets: { worker: newSwarmId(random), manager: newSwarmId(random) },
     },
     servers: [],

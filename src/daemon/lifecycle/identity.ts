@@ -34,12 +34,12 @@ export function usesSwarmIdentity({ config: { tls } }: Pick<Agent, "config">): b
 
 /** Issues a certificate and key for an agent directly from the CA. */
 export async function issueIdentity(
-  authority: CertificateAuthority,
+  ca: CertificateAuthority,
   request: IdentityRequest,
 ): Promise<AgentIdentity> {
   return {
-    ...(await issueCertificate(authority, buildIssueRequest({ ...request, domain: SWARM_DOMAIN }))),
-    authorities: [authority.certificate],
+    ...(await issueCertificate(ca, buildIssueRequest({ ...request, domain: SWARM_DOMAIN }))),
+    authorities: [ca.certificate],
   };
 }
 

@@ -36,8 +36,8 @@ export async function initSwarm(node: SwarmNode, request: EngineRequest): Promis
   node.assertNotInSwarm();
   await assertCanListen(addresses.listen);
   const secured = usesSwarmIdentity(node.agent);
-  const authority = body.object("Spec")?.["CAConfig"];
-  const certificateExpiryNs = isJsonObject(authority) ? authority["NodeCertExpiry"] : undefined;
+  const ca = body.object("Spec")?.["CAConfig"];
+  const certificateExpiryNs = isJsonObject(ca) ? ca["NodeCertExpiry"] : undefined;
   const cluster = {
     datacenter: config.datacenter,
     options,

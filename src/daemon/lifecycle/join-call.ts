@@ -66,11 +66,11 @@ async function dial(address: string): Promise<TLSSocket> {
  */
 function verifyManagerCa(socket: TLSSocket, { digest }: JoinToken): void {
   const own = socket.getPeerCertificate(true);
-  const authority = own.issuerCertificate;
-  const caCertificate = authority === undefined ? undefined : new X509Certificate(authority.raw);
+  const ca = own.issuerCertificate;
+  const caCertificate = ca === undefined ? undefined : new X509Certificate(ca.raw);
   if (
     caCertificate === undefined ||
-    getCertificateDigest(authority.raw) !== digest ||
+    getCertificateDigest(ca.raw) !== digest ||
     !new X509Certificate(own.raw).verify(caCertificate.publicKey)
   )
     throw new SwarmRequestError(500, `remote CA does not match fingerprint. Expected: ${digest}`);

@@ -34,15 +34,15 @@ export async function openLocalOverlay(
   const logger = platform.log.logger.named("overlay");
   const overlayScope = scope.use(new Scope());
   try {
-    const folder = dataDir === "" ? join(tmpdir(), "kvorum-overlay") : dataDir;
+    const directory = dataDir === "" ? join(tmpdir(), "kvorum-overlay") : dataDir;
     // The packaged unit links Docker's plugin directory, which only root can enter, to this one.
     const runtimeDir = environment.userId === 0 ? undefined : environment.env["KVORUM_RUNTIME_DIR"];
-    const socketFolder = runtimeDir ? join(runtimeDir, "plugins") : undefined;
+    const socketDirectory = runtimeDir ? join(runtimeDir, "plugins") : undefined;
     const overlay = await Overlay.open(overlayScope, {
       platform,
       logger,
-      folder,
-      socketFolder,
+      folder: directory,
+      socketFolder: socketDirectory,
       processId: environment.processId,
     });
     return { overlay, overlayError: undefined };

@@ -83,7 +83,7 @@ export class MembershipFile {
   async write(membership: Membership): Promise<void> {
     if (this.#dataDir === "") return;
     await this.#writes.run(async () => {
-      await this.#files.makeFolder(this.#dataDir);
+      await this.#files.makeDirectory(this.#dataDir);
       await this.#files.replace(
         this.#path,
         Buffer.from(`${JSON.stringify(membership, undefined, 2)}\n`),

@@ -56,7 +56,7 @@ async function writeMembership(
   addresses: ManagerAddresses,
 ): Promise<PreparedCluster> {
   const { dataDir, datacenter } = config;
-  await using folder = await openDataDirectory({ platform, folder: dataDir });
+  await using directory = await openDataDirectory({ platform, folder: dataDir });
   const file = new MembershipFile(platform.files, dataDir);
   const isUsed =
     (await file.read()) !== undefined || (await platform.files.list(`${dataDir}/raft`)).length > 0;
@@ -66,7 +66,7 @@ async function writeMembership(
       `Data directory ${JSON.stringify(dataDir)} belongs to a cluster already`,
     );
   const cluster = { datacenter, options: {}, secured: usesSwarmIdentity({ config }), accessToken };
-  const agentId = await folder.nodeId(undefined);
+  const agentId = await directory.nodeId(undefined);
   const { clock, random } = platform;
   const membership = await createBootstrapMembership({
     ...cluster,

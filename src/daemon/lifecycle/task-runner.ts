@@ -75,11 +75,11 @@ const WRITE = { datacenter: "", token: "" } as const;
 export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promise<TaskRunner> {
   const { agent, nodeId, work, platform, logger, environment, engine, overlay, traffic } = options;
   const { config, ownBackend: backend } = agent;
-  const folder = getTaskDirectory(config, environment.userId);
-  await platform.files.makeFolder(folder, { private: true });
+  const directory = getTaskDirectory(config, environment.userId);
+  await platform.files.makeDirectory(directory, { private: true });
   // Removing the package finds this node's containers and secrets by this ID.
   await platform.privateFiles
-    .write(join(folder, "swarm-node-id"), Buffer.from(nodeId), { mode: 0o600, uid: -1, gid: -1 })
+    .write(join(directory, "swarm-node-id"), Buffer.from(nodeId), { mode: 0o600, uid: -1, gid: -1 })
     .catch(crashOnBug);
   const registrations = new TaskRegistrations(agent, { clock: platform.clock, logger });
   overlay?.follow(scope, {
@@ -146,7 +146,7 @@ export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promis
         backend.call("Swarm.NameAttached", { nodeId, networkId, address, names, options: WRITE }),
       onAttachable: (listener) => overlay.onAttachable(listener),
     },
-    folder,
+    folder: directory,
     spareSandboxes: config.engine.spareSandboxes,
     processes: config.engine.processes ? environment : undefined,
   });
@@ -175,7 +175,7 @@ export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promis
       overlay?.withdrawAttachable();
       await runner.removeAll();
       await registrations.keepOnly(new Set());
-      await platform.files.remove(folder);
+      await platform.files.remove(directory);
     },
   };
 }

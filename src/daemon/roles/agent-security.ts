@@ -85,7 +85,7 @@ export class AgentSecurity {
   get configuredCas(): readonly string[] {
     return this.#resolved.domain === SWARM_DOMAIN
       ? []
-      : this.#resolved.authorities.filter((authority) => !this.#clusterCas.includes(authority));
+      : this.#resolved.authorities.filter((ca) => !this.#clusterCas.includes(ca));
   }
 
   /** Applies all future TLS changes to this RPC transport. */

@@ -13,7 +13,7 @@ const COUNTED_METHODS: readonly (readonly [method: MethodName, name: string])[] 
   ["Catalog.NodeServices", "catalog_node_services"],
 ];
 
-interface CallMeters {
+interface ApiCallMetrics {
   readonly asked: Counter;
   readonly answered: Counter;
   readonly failed: Counter;
@@ -25,7 +25,7 @@ interface CallMeters {
  */
 export class ApiMetricsBackend implements Backend {
   readonly #inner: Backend;
-  readonly #meters: ReadonlyMap<MethodName, CallMeters>;
+  readonly #meters: ReadonlyMap<MethodName, ApiCallMetrics>;
 
   constructor(inner: Backend, metrics: Metrics) {
     this.#inner = inner;

@@ -61,7 +61,7 @@ async function openPool(
   const { datacenter, nodeName, dataDir, devMode, gossip } = config;
   const files = dataDir === "" ? undefined : poolFiles(dataDir, kind);
   if (files !== undefined)
-    await platform.files.makeFolder(dirname(files.snapshot), { private: true });
+    await platform.files.makeDirectory(dirname(files.snapshot), { private: true });
   const keyring = gossip.keyringFile ? files?.keyring : undefined;
   const keys = await loadInitialGossipKeys(platform.files, {
     path: keyring,

@@ -10,7 +10,7 @@ import type {
   Streams,
 } from "../../model/index.ts";
 
-interface CallMeters {
+interface ApiCallMetrics {
   readonly calls: Counter;
   readonly exceeded: Counter;
 }
@@ -23,7 +23,7 @@ interface CallMeters {
 export class RateLimitedBackend implements Backend {
   readonly #backend: Backend;
   readonly #bucket: TokenBucket;
-  readonly #metrics: CallMeters;
+  readonly #metrics: ApiCallMetrics;
 
   constructor(backend: Backend, bucket: TokenBucket, metrics: Metrics) {
     this.#backend = backend;

@@ -112,11 +112,11 @@ export class RemoteBackend implements Backend {
     call: RetryPolicy,
     run: (server: KnownServer) => Promise<T>,
   ): Promise<T> {
-    const { servers, platform, holdMs, noServersError: nobody } = this.#options;
+    const { servers, platform, holdMs, noServersError } = this.#options;
     let failingSince: number | undefined;
     for (let tried = 1; ; tried++) {
       const server = servers.first;
-      if (server === undefined) throw nobody();
+      if (server === undefined) throw noServersError();
       const began = platform.clock.now();
       try {
         return await run(server);

@@ -9,7 +9,7 @@ import type {
 
 /** Creates a self-signed CA with `name` as its common name. `now` is Unix time in milliseconds. */
 export async function createCa(name: string, now: number): Promise<CertificateAuthority> {
-  return (await loadX509()).createAuthority(name, now);
+  return (await loadX509()).createCa(name, now);
 }
 
 /**
@@ -50,7 +50,7 @@ export async function signCsr(
 }
 
 /** Creates a CA with Consul's certificate profile, for `tls ca create`. */
-export async function createAgentAuthority(request: AgentCaRequest): Promise<CertificateAuthority> {
+export async function createAgentCa(request: AgentCaRequest): Promise<CertificateAuthority> {
   return (await loadX509()).createAgentCa(request);
 }
 

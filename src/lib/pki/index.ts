@@ -4,7 +4,7 @@ export type {
   CertificateUsage,
 } from "./agent-certificates.ts";
 export {
-  createAgentAuthority,
+  createAgentCa,
   createCa,
   createCsr,
   crossSign,

@@ -3,4 +3,4 @@
 import "./reflection.ts";
 
 export { createAgentCa, issueAgentCertificate } from "./agent-certificates.ts";
-export { createAuthority, createRequest, crossSign, describe, issue, sign } from "./x509.ts";
+export { createCa, createRequest, crossSign, describe, issue, sign } from "./x509.ts";

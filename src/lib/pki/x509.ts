@@ -44,7 +44,7 @@ export async function signCertificate(
   return `${certificate.toString("pem").trim()}\n`;
 }
 
-export async function createAuthority(name: string, now: number): Promise<CertificateAuthority> {
+export async function createCa(name: string, now: number): Promise<CertificateAuthority> {
   const keys = await newKeys();
   const subject = [{ CN: [name] }];
   const certificate = await signCertificate({

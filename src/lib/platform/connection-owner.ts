@@ -39,9 +39,9 @@ export function connectionOwner(socket: Socket): Promise<ConnectionOwner> {
 
 /** Keeps an outgoing connection from inheriting the privileges of this process. */
 export function markAsHealthCheck(socket: Socket): void {
-  const endpoint = endpointOf(socket.localAddress, socket.localPort);
+  const endpoint = getEndpoint(socket.localAddress, socket.localPort);
   if (endpoint === undefined) return;
-  const key = `${endpoint} ${endpointOf(socket.remoteAddress, socket.remotePort)}`;
+  const key = `${endpoint} ${getEndpoint(socket.remoteAddress, socket.remotePort)}`;
   healthChecks.add(key);
   socket.once("close", () => healthChecks.delete(key));
 }
@@ -49,8 +49,8 @@ export function markAsHealthCheck(socket: Socket): void {
 async function identify(socket: Socket): Promise<ConnectionOwner> {
   const listener = (socket as { readonly server?: Server }).server?.address();
   if (typeof listener === "string") return identifyUnixPeer(socket, listener);
-  const client = endpointOf(socket.remoteAddress, socket.remotePort);
-  const server = endpointOf(socket.localAddress, socket.localPort);
+  const client = getEndpoint(socket.remoteAddress, socket.remotePort);
+  const server = getEndpoint(socket.localAddress, socket.localPort);
   if (client === undefined || server === undefined) return { kind: "unknown" };
   if (healthChecks.has(`${client} ${server}`)) return { kind: "health-check" };
   const address = canonicalAddress(socket.remoteAddress ?? "");
@@ -141,10 +141,10 @@ function decodeEndpoint(text: string): string | undefined {
   if (endianness() === "LE") bytes.swap32();
   const address =
     bytes.length === 4 ? bytes.join(".") : bytes.toString("hex").replace(/(.{4})(?!$)/g, "$1:");
-  return endpointOf(address, Number.parseInt(port, 16));
+  return getEndpoint(address, Number.parseInt(port, 16));
 }
 
-function endpointOf(address: string | undefined, port: number | undefined): string | undefined {
+function getEndpoint(address: string | undefined, port: number | undefined): string | undefined {
   return address === undefined || port === undefined
     ? undefined
     : `${canonicalAddress(address)}:${port}`;

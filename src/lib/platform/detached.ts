@@ -39,7 +39,7 @@ export class RealDetachedProcesses implements DetachedProcesses {
   readonly #exitCodes = new Map<string, number>();
 
   async start(request: DetachedRequest): Promise<HeldProcess> {
-    const { command, env, workingFolder, folder } = request;
+    const { command, env, workingFolder, folder: directory } = request;
     const [name = "", ...args] = command;
     const path = await resolveExecutable(name, {
       path: env["PATH"] ?? DEFAULT_PATH,
@@ -51,11 +51,11 @@ export class RealDetachedProcesses implements DetachedProcesses {
       request,
     );
     // Left by a start that a crash interrupted.
-    await removeFiles(folder, [...PIPES, "pid", "exit"]);
-    await Promise.all(["output", "errors"].map((file) => appendFile(join(folder, file), "")));
+    await removeFiles(directory, [...PIPES, "pid", "exit"]);
+    await Promise.all(["output", "errors"].map((file) => appendFile(join(directory, file), "")));
     const child = spawn(
       "/bin/sh",
-      supervisorArguments(resolve(folder), computeTaskMark(folder), launch.argv),
+      supervisorArguments(resolve(directory), computeTaskMark(directory), launch.argv),
       {
         detached: true,
         cwd: workingFolder,
@@ -82,7 +82,7 @@ export class RealDetachedProcesses implements DetachedProcesses {
       this.#children.set(identity, child);
       child.once("exit", (code) => {
         this.#children.delete(identity);
-        if (code !== null) this.#exitCodes.set(folder, code);
+        if (code !== null) this.#exitCodes.set(directory, code);
       });
       await moveToHelperCgroup(pid);
       child.stdin.write("prepare\n");
@@ -94,8 +94,8 @@ export class RealDetachedProcesses implements DetachedProcesses {
         );
       const [mainPid = 0, ...writers] = line.split(" ").slice(1).map(Number);
       await Promise.all([
-        writeFile(join(folder, "pid"), `${mainPid}\n`),
-        removeFiles(folder, PIPES),
+        writeFile(join(directory, "pid"), `${mainPid}\n`),
+        removeFiles(directory, PIPES),
       ]);
       const logWriters = await Promise.all(writers.map(describeProcess));
       const release = async (): Promise<void> => {
@@ -113,17 +113,17 @@ export class RealDetachedProcesses implements DetachedProcesses {
   }
 
   async outcome(
-    folder: string,
+    directory: string,
   ): Promise<{ readonly pid: number; readonly exitCode: number | undefined }> {
     // Supervisors of earlier versions leave the code in exit.new if the task's PATH has no `mv`.
     const [pid, exit, unrenamed] = await Promise.all(
-      ["pid", "exit", "exit.new"].map((name) => readNumber(join(folder, name))),
+      ["pid", "exit", "exit.new"].map((name) => readNumber(join(directory, name))),
     );
-    return { pid: pid ?? 0, exitCode: exit ?? unrenamed ?? this.#exitCodes.get(folder) };
+    return { pid: pid ?? 0, exitCode: exit ?? unrenamed ?? this.#exitCodes.get(directory) };
   }
 
-  forget(folder: string): void {
-    this.#exitCodes.delete(folder);
+  forget(directory: string): void {
+    this.#exitCodes.delete(directory);
   }
 
   async isAlive({ identity }: DetachedProcess): Promise<boolean> {
@@ -154,12 +154,12 @@ export class RealDetachedProcesses implements DetachedProcesses {
   }
 
   async recordStopPolicy(
-    { folder, identity }: SupervisedTask,
+    { folder: directory, identity }: SupervisedTask,
     signal: string,
     graceMs: number,
   ): Promise<void> {
     await writeFile(
-      join(folder, "stop"),
+      join(directory, "stop"),
       `${signalNumber(signal) ?? constants.signals.SIGTERM} ${Math.ceil(graceMs / 1000)} ${identity}`,
     );
   }
@@ -237,9 +237,11 @@ export class RealDetachedProcesses implements DetachedProcesses {
  * enforced this limit since 2.4.25. Every descendant inherits it and any user can read it, whatever
  * the process does to its title, environment or session. It needs neither root nor a cgroup.
  */
-function computeTaskMark(folder: string): string {
+function computeTaskMark(directory: string): string {
   if (process.platform !== "linux") return "";
-  return String(2 ** 52 + createHash("sha256").update(resolve(folder)).digest().readUIntBE(0, 6));
+  return String(
+    2 ** 52 + createHash("sha256").update(resolve(directory)).digest().readUIntBE(0, 6),
+  );
 }
 
 function withDescendants(
@@ -288,6 +290,6 @@ async function readNumber(path: string): Promise<number | undefined> {
   return /^\d+\n$/.test(text) ? Number(text) : undefined;
 }
 
-async function removeFiles(folder: string, names: readonly string[]): Promise<void> {
-  await Promise.all(names.map((name) => rm(join(folder, name), { force: true })));
+async function removeFiles(directory: string, names: readonly string[]): Promise<void> {
+  await Promise.all(names.map((name) => rm(join(directory, name), { force: true })));
 }

@@ -8,8 +8,8 @@ import { KvorumError } from "../util/errors.ts";
  */
 export async function requireInPath(program: string, path: string): Promise<void> {
   if (program.includes("/")) return;
-  for (const folder of path.split(":")) {
-    if (await isExecutable(`${folder}/${program}`)) return;
+  for (const directory of path.split(":")) {
+    if (await isExecutable(`${directory}/${program}`)) return;
   }
   throw new KvorumError(
     "unavailable",

@@ -70,7 +70,7 @@ export class RealFiles implements Files {
     await withDiskError("remove", path, () => rm(path, { recursive: true, force: true }));
   }
 
-  async makeFolder(
+  async makeDirectory(
     path: string,
     { private: isPrivate = false }: { readonly private?: boolean } = {},
   ): Promise<void> {

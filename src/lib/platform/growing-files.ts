@@ -65,9 +65,9 @@ export class RealGrowingFiles implements GrowingFiles {
     };
   }
 
-  watch(folder: string, changed: () => void): Disposable | undefined {
+  watch(directory: string, changed: () => void): Disposable | undefined {
     try {
-      const watcher = watch(folder, { persistent: false }, changed);
+      const watcher = watch(directory, { persistent: false }, changed);
       watcher.on("error", () => undefined); // The directory was removed.
       return { [Symbol.dispose]: () => watcher.close() };
     } catch {

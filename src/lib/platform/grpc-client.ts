@@ -59,11 +59,11 @@ function exchange(
 ): Promise<GrpcResponse> {
   return new Promise((resolve) => {
     let hasSettings = false;
-    const finish = (answer: GrpcResponse): void => {
+    const finish = (response: GrpcResponse): void => {
       deadline.removeEventListener("abort", onDeadline);
       session.destroy();
       socket.destroy();
-      resolve(answer);
+      resolve(response);
     };
     const onDeadline = (): void => finish(DEADLINE_EXCEEDED);
     const lost = (): void =>
@@ -106,7 +106,7 @@ function buildHeaders({ target, method, timeoutMs }: GrpcRequest): Record<string
 
 /** Callbacks for the ways in which a stream can end. */
 interface StreamCallbacks {
-  finish(answer: GrpcResponse): void;
+  finish(response: GrpcResponse): void;
   lost(): void;
   reset(error: number): void;
 }

@@ -147,7 +147,9 @@ export interface DetachedProcesses {
    * Returns the PID of the program that uses this directory, and its exit code once it has exited
    * (128 plus the signal number if it was killed).
    */
-  outcome(folder: string): Promise<{ readonly pid: number; readonly exitCode: number | undefined }>;
+  outcome(
+    directory: string,
+  ): Promise<{ readonly pid: number; readonly exitCode: number | undefined }>;
   isAlive(process: DetachedProcess): Promise<boolean>;
   /** Resolves when the process exits or `signal` aborts. */
   ended(process: DetachedProcess, signal: AbortSignal): Promise<void>;
@@ -165,7 +167,7 @@ export interface DetachedProcesses {
   /** Kills all processes of a task and waits for its logs. Returns the PIDs that did not exit. */
   killTree(task: SupervisedTask): Promise<readonly number[]>;
   /** Drops the in-memory state of a task that has been removed. */
-  forget(folder: string): void;
+  forget(directory: string): void;
 }
 
 /** Files to which other programs append. */
@@ -190,7 +192,7 @@ export interface GrowingFiles {
    * Calls `changed` when a file in the directory changes. Returns `undefined` if watching is
    * unavailable.
    */
-  watch(folder: string, changed: () => void): Disposable | undefined;
+  watch(directory: string, changed: () => void): Disposable | undefined;
 }
 
 /** Resource limits. An undefined field means unlimited. */
@@ -234,7 +236,7 @@ export interface PrivateFiles {
    */
   memoryFolder(name: string): Promise<string | undefined>;
   /** Ensures that a directory exists and is accessible only to its owner. Rejects with `disk`. */
-  makeFolder(path: string, owner: { readonly uid: number; readonly gid: number }): Promise<void>;
+  makeDirectory(path: string, owner: { readonly uid: number; readonly gid: number }): Promise<void>;
   /**
    * Writes a file with the given owner and mode. Missing parent directories are created so that
    * other users can traverse but not list them. Rejects with `disk`.

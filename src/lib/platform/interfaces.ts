@@ -187,7 +187,7 @@ export interface Files {
    * Creates a directory. With `private`, restricts access to the owner, even if the directory
    * already exists.
    */
-  makeFolder(path: string, options?: { readonly private?: boolean }): Promise<void>;
+  makeDirectory(path: string, options?: { readonly private?: boolean }): Promise<void>;
   /** Returns the sorted entry names, or an empty list if the directory does not exist. */
   list(path: string): Promise<readonly string[]>;
   /**

@@ -43,7 +43,7 @@ export class RealPrivateFiles implements PrivateFiles {
     return undefined;
   }
 
-  async makeFolder(path: string, owner: Owner): Promise<void> {
+  async makeDirectory(path: string, owner: Owner): Promise<void> {
     await withDiskError(path, async () => {
       await mkdir(dirname(path), { recursive: true, mode: TRAVERSE_ONLY_MODE });
       await mkdir(path, { recursive: true, mode: 0o700 });

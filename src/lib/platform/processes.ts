@@ -20,10 +20,10 @@ export class RealProcesses implements Processes {
   }
 
   async scriptFile(script: Uint8Array): Promise<{ readonly path: string } & AsyncDisposable> {
-    const folder = await mkdtemp(join(tmpdir(), "kvorum-script-"));
-    const path = join(folder, "script");
+    const directory = await mkdtemp(join(tmpdir(), "kvorum-script-"));
+    const path = join(directory, "script");
     await writeFile(path, script, { mode: 0o700 });
-    return { path, [Symbol.asyncDispose]: () => rm(folder, { recursive: true, force: true }) };
+    return { path, [Symbol.asyncDispose]: () => rm(directory, { recursive: true, force: true }) };
   }
 
   async run(request: ProcessRequest): Promise<ProcessResult> {

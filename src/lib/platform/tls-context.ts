@@ -69,7 +69,7 @@ export class TlsContext {
   }: TlsContextOptions) {
     const options = {
       // An empty list trusts no CA; it does not fall back to the system's.
-      ca: authorities.map((authority) => Buffer.from(authority)),
+      ca: authorities.map((ca) => Buffer.from(ca)),
       ...(own === undefined ? {} : { cert: Buffer.from(own.cert), key: Buffer.from(own.key) }),
       minVersion,
       ciphers: withSecurityLevelZero(ciphers),
@@ -87,8 +87,7 @@ export class TlsContext {
     }
     this.#grace = {
       ms: graceMs,
-      authorities:
-        graceMs === undefined ? [] : authorities.map((authority) => new X509Certificate(authority)),
+      authorities: graceMs === undefined ? [] : authorities.map((ca) => new X509Certificate(ca)),
     };
     this.canAnswer = own !== undefined;
     // This server never listens. It is handed connections that have started a TLS handshake.
@@ -184,7 +183,7 @@ function isWithinGracePeriod(leaf: X509Certificate, { ms, authorities }: Grace):
   return (
     expiredMs > 0 &&
     expiredMs < (ms?.(leaf) ?? 0) &&
-    authorities.some((authority) => leaf.checkIssued(authority) && leaf.verify(authority.publicKey))
+    authorities.some((ca) => leaf.checkIssued(ca) && leaf.verify(ca.publicKey))
   );
 }
 

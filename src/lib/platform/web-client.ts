@@ -176,9 +176,9 @@ function buildRedirectRequest(request: WebRequest, { status, location }: Redirec
 
 /** Reports whether `after` has the same port as `before`, and the same host or a subdomain. */
 function isSameOrSubdomain(after: URL, before: URL): boolean {
-  const portOf = ({ port, protocol }: URL): string =>
+  const getPort = ({ port, protocol }: URL): string =>
     port || (protocol === "https:" ? "443" : "80");
-  if (portOf(after) !== portOf(before)) return false;
+  if (getPort(after) !== getPort(before)) return false;
   return (
     after.hostname === before.hostname ||
     (/[a-z]/i.test(before.hostname) && after.hostname.endsWith(`.${before.hostname}`))

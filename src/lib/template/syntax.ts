@@ -270,18 +270,18 @@ class PipelineParser {
   #path(at: number, before: number, from = at): SourceSpan & { readonly path: readonly string[] } {
     const path: string[] = [];
     let end = from;
-    let told = at;
+    let reported = at;
     for (
       let token = this.#tokens[this.#next];
       token?.kind === "field";
       token = this.#tokens[this.#next]
     ) {
       path.push(token.text.slice(1));
-      if (path.length === before + 1) told = token.at;
+      if (path.length === before + 1) reported = token.at;
       end = token.at + token.text.length;
       this.#next++;
     }
-    return { path, at, end, errorAt: told };
+    return { path, at, end, errorAt: reported };
   }
 
   #skipSpace(): void {

@@ -18,10 +18,10 @@ export function checkMsgpack(bytes: Uint8Array): {
   readonly hasProto: boolean;
 } {
   const scanner = new MsgpackScanner(bytes);
-  const fault =
+  const error =
     scanner.value(0) ??
     (scanner.at === bytes.length ? undefined : `${bytes.length - scanner.at} trailing bytes`);
-  return { fault, hasProto: scanner.hasProto };
+  return { fault: error, hasProto: scanner.hasProto };
 }
 
 class MsgpackScanner {
@@ -95,8 +95,8 @@ class MsgpackScanner {
     for (let i = 0; i < count; i++) {
       if (pairs && !this.#startsText()) return "an object key is not a string";
       if (pairs && this.#startsProto()) this.hasProto = true;
-      const fault = (pairs ? this.value(depth + 1) : undefined) ?? this.value(depth + 1);
-      if (fault !== undefined) return fault;
+      const error = (pairs ? this.value(depth + 1) : undefined) ?? this.value(depth + 1);
+      if (error !== undefined) return error;
     }
     return undefined;
   }

@@ -28,9 +28,9 @@ export class SchemaError extends KvorumError {
   readonly fault: string;
 
   constructor(expected: string, path: string) {
-    const fault = `${path} is not ${expected}`;
-    super("corrupt", `Cannot read stored data: ${fault}`);
-    this.fault = fault;
+    const error = `${path} is not ${expected}`;
+    super("corrupt", `Cannot read stored data: ${error}`);
+    this.fault = error;
   }
 }
 

@@ -55,8 +55,8 @@ export async function write(
 }
 
 /** Decodes the request body with Go's JSON semantics. */
-export function decodeRequestBody<T>(call: Call, shape: GoSchema<T>): T {
-  return decodeBodyWithWarnings(call, shape).value;
+export function decodeRequestBody<T>(call: Call, schema: GoSchema<T>): T {
+  return decodeBodyWithWarnings(call, schema).value;
 }
 
 /**
@@ -65,10 +65,10 @@ export function decodeRequestBody<T>(call: Call, shape: GoSchema<T>): T {
  */
 export function decodeBodyWithWarnings<T>(
   { request }: Call,
-  shape: GoSchema<T>,
+  schema: GoSchema<T>,
 ): { readonly value: T; readonly warnings: readonly string[] } {
   if (request.body === undefined) throw badRequest("got EOF while reading request body");
-  const { value, unknown } = readBody(shape, request.body as JsonValue);
+  const { value, unknown } = readBody(schema, request.body as JsonValue);
   const warnings = unknown
     .slice(0, MAX_WARNINGS)
     .map((path) => `Unknown field ${path} was ignored`);

@@ -21,9 +21,9 @@ const UNLOCK_KEY_BYTES = 32;
 /** `GET /swarm` */
 export const inspectSwarm: Handler = async ({ view }) => {
   const cluster = requireCluster(view);
-  const { authority, joinSecrets } = cluster;
+  const { authority: ca, joinSecrets } = cluster;
   const [Worker, Manager] = [joinSecrets.worker, joinSecrets.manager].map((secret) =>
-    formatJoinToken(authority.certificate, secret),
+    formatJoinToken(ca.certificate, secret),
   );
   return respond(200, { ...(await clusterJson(cluster)), JoinTokens: { Worker, Manager } });
 };
@@ -121,10 +121,10 @@ async function rotateCa(
     );
   const before = getAgentCa(cluster);
   // TLS looks up CAs by subject name, so each CA needs a distinct name.
-  const authority = await createCa(`swarm-ca ${now}`, now);
+  const ca = await createCa(`swarm-ca ${now}`, now);
   return {
-    authority,
-    rotation: { former: before.certificate, crossSigned: await crossSign(before, authority, now) },
+    authority: ca,
+    rotation: { former: before.certificate, crossSigned: await crossSign(before, ca, now) },
   };
 }
 
@@ -150,11 +150,11 @@ export function requireCluster({ cluster }: SwarmView): ClusterRow {
 }
 
 async function clusterJson(cluster: ClusterRow): Promise<Readonly<Record<string, unknown>>> {
-  const { spec, authority, defaultAddressPools, subnetSize, dataPathPort } = cluster;
+  const { spec, authority: ca, defaultAddressPools, subnetSize, dataPathPort } = cluster;
   return {
     ...metaJson(cluster),
     Spec: spec,
-    TLSInfo: await tlsJson(authority.certificate),
+    TLSInfo: await tlsJson(ca.certificate),
     RootRotationInProgress: cluster.rotation !== undefined,
     DefaultAddrPool: defaultAddressPools,
     SubnetSize: subnetSize,

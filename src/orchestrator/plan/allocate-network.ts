@@ -84,9 +84,9 @@ export function allocateNetwork<
     });
   }
   const requestedVxlanIds = spec.Options[VXLAN_OPTION];
-  const fault =
+  const error =
     requestedVxlanIds === undefined ? undefined : checkVxlanIds(requestedVxlanIds, others);
-  if (fault !== undefined) return { fault };
+  if (error !== undefined) return { fault: error };
   const vxlanId = requestedVxlanIds ?? String(findFreeVxlanId(others));
   return {
     ...row,

@@ -4,7 +4,7 @@ export { compileConstraints } from "./constraint-match.ts";
 export { withoutTimes } from "./draft.ts";
 export * from "./labels.ts";
 export type { NetworkAllocator } from "./networks.ts";
-export { buildStatus, hasLeft, statusCodeOf } from "./node-status.ts";
+export { buildStatus, getStatusCode, hasLeft } from "./node-status.ts";
 export { type AgentView, NodePlanner } from "./nodes.ts";
 export { isUnplaced } from "./place.ts";
 export { Planner } from "./planner.ts";

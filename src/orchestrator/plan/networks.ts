@@ -51,9 +51,9 @@ export class NetworkAllocator {
   }
 
   /** Records why a network's subnet allocation failed. */
-  recordFailure(id: string, fault: string): void {
+  recordFailure(id: string, error: string): void {
     const network = this.#networks.get(id);
-    if (network !== undefined) this.#networks.set(id, { ...network, fault });
+    if (network !== undefined) this.#networks.set(id, { ...network, fault: error });
   }
 
   /** Marks addresses in CIDR notation as used or free. */
@@ -75,12 +75,12 @@ export class NetworkAllocator {
   allocate(networkId: string): AddressAllocation {
     const network = this.#networks.get(networkId);
     if (network === undefined) return { fault: `network ${networkId} is gone`, full: false };
-    const { row, pools, fault } = network;
+    const { row, pools, fault: error } = network;
     // On node-local networks, each engine assigns the addresses.
     if (row.spec.Driver !== "overlay" && row.ipam.Config.length === 0) return { addresses: [] };
     if (pools.length === 0)
       return {
-        fault: `network ${row.spec.Name} has no subnet${fault === undefined ? "" : `: ${fault}`}`,
+        fault: `network ${row.spec.Name} has no subnet${error === undefined ? "" : `: ${error}`}`,
         full: false,
       };
     const addresses: string[] = [];

@@ -28,7 +28,7 @@ export function buildStatus(code: NodeStatusCode, address: string): Status {
 }
 
 /** Returns the code of a node status, including one that an earlier version wrote. */
-export function statusCodeOf({ state, code, message }: Status): NodeStatusCode | undefined {
+export function getStatusCode({ state, code, message }: Status): NodeStatusCode | undefined {
   // A leader of an earlier version can change the state and leave an outdated code behind.
   if (code !== undefined && STATUSES[code].state === state) return code;
   return LEGACY_MESSAGES.get(message);
@@ -36,5 +36,5 @@ export function statusCodeOf({ state, code, message }: Status): NodeStatusCode |
 
 /** Reports whether a node has left the cluster, as opposed to having failed. */
 export function hasLeft({ status }: NodeRow): boolean {
-  return statusCodeOf(status) === "left";
+  return getStatusCode(status) === "left";
 }

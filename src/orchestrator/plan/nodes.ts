@@ -4,7 +4,7 @@ import type { SwarmView } from "../../server/state/index.ts";
 import { withoutTimes } from "./draft.ts";
 import { RESTART_GRACE_LABEL } from "./labels.ts";
 import { DEFAULT_HEARTBEAT_MS, DEFAULT_RESTART_GRACE_MS, MISSED_HEARTBEATS } from "./limits.ts";
-import { buildStatus, hasLeft, statusCodeOf } from "./node-status.ts";
+import { buildStatus, getStatusCode, hasLeft } from "./node-status.ts";
 import { hasEnded, nanosToMs } from "./states.ts";
 
 /** An agent as gossip knows it. */
@@ -89,7 +89,7 @@ export class NodePlanner {
   ): NodeRow["status"] | undefined {
     const { state, address } = node.status;
     const isAlive = agent?.status === "alive";
-    const isStopped = statusCodeOf(node.status) === "stopped";
+    const isStopped = getStatusCode(node.status) === "stopped";
     if (state === "down" || state === "disconnected" || (isAlive && !isStopped)) {
       this.#absences.delete(node.id);
       return undefined;
@@ -142,7 +142,7 @@ function isChangingRole({ spec, observedRole, status }: NodeRow, agent: AgentVie
   const hasLeftPool = agent.status === "leaving" || agent.status === "left";
   return (
     hasLeftPool &&
-    statusCodeOf(status) !== "leaving" &&
+    getStatusCode(status) !== "leaving" &&
     observedRole !== undefined &&
     observedRole !== spec.Role
   );
@@ -159,7 +159,7 @@ function deriveStatus(node: NodeRow, agent: AgentView | undefined): NodeRow["sta
   if (agent.status === "leaving")
     return { state: "disconnected", message: "the node is leaving the cluster", address };
   // This lasts until the agent has left, or restarts and is admitted again.
-  if (statusCodeOf(status) === "leaving") return buildStatus("leaving", address);
+  if (getStatusCode(status) === "leaving") return buildStatus("leaving", address);
   // The scheduler needs a description to know what fits on the node.
   return { state: description === undefined ? "unknown" : "ready", message: "", address };
 }

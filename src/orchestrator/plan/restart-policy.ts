@@ -20,9 +20,9 @@ export function mayRestart(task: TaskRow, now: number): boolean {
   const { count, times } = task.restarts ?? { count: 0, times: [] };
   if (Window === 0) return count < MaxAttempts;
   // Only the most recent restart times are stored, so scale the window down proportionally.
-  const kept = Math.min(MaxAttempts, MAX_RESTART_TIMESTAMPS);
-  const windowMs = (nanosToMs(Window) * kept) / MaxAttempts;
-  return times.filter((at) => now - at < windowMs).length < kept;
+  const stored = Math.min(MaxAttempts, MAX_RESTART_TIMESTAMPS);
+  const windowMs = (nanosToMs(Window) * stored) / MaxAttempts;
+  return times.filter((at) => now - at < windowMs).length < stored;
 }
 
 /**
@@ -52,14 +52,14 @@ function countConsecutiveFailures({ status, restarts }: TaskRow): number {
 export function nextRestarts(task: TaskRow, service: ServiceRow, now: number): TaskRestarts {
   const { count, times, earlyAt } = task.restarts ?? { count: 0, times: [] };
   const early = endedEarly(task, service) ? task.status.at : earlyAt;
-  const kept =
+  const stored =
     (task.spec.RestartPolicy?.Window ?? 0) === 0
       ? []
       : [now, ...times].slice(0, MAX_RESTART_TIMESTAMPS);
   const inRow = countConsecutiveFailures(task);
   return {
     count: count + 1,
-    times: kept,
+    times: stored,
     ...(early === undefined ? {} : { earlyAt: early }),
     ...(inRow === 0 ? {} : { inRow }),
   };

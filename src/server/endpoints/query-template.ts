@@ -82,8 +82,8 @@ export function checkTemplate(query: QueryDefinition): void {
     if (text.includes("$")) checkFormat(text, path);
     return text;
   });
-  const fault = LinearPattern.validate(regexp);
-  if (fault !== undefined) throw new KvorumError("internal", `${ERROR_PREFIX}Bad Regexp: ${fault}`);
+  const error = LinearPattern.validate(regexp);
+  if (error !== undefined) throw new KvorumError("internal", `${ERROR_PREFIX}Bad Regexp: ${error}`);
   renderQueryTemplate(query, query.name);
 }
 

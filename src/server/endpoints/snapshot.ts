@@ -76,7 +76,7 @@ export class SnapshotEndpoint {
     const { platform, logger, access } = this.#context;
     const tokenId = access.settings.enabled ? (access.tokens.token(options.token)?.id ?? "") : "";
     const id = newUuid(platform.random);
-    await platform.files.makeFolder(this.#spoolDirectory);
+    await platform.files.makeDirectory(this.#spoolDirectory);
     await using archive = await readArchive(body, {
       files: platform.files,
       spoolPath: `${this.#spoolDirectory}/restore-${id}`,

@@ -40,10 +40,10 @@ export function keepMembership(transfer: MembershipTransfer): void {
 
 /** Reports whether replacing the whole state would invalidate a node's certificate or token. */
 export function invalidatesCredentials(current: Tables, restored: Tables): boolean {
-  const authorityOf = (tables: Tables): string | undefined =>
+  const getCa = (tables: Tables): string | undefined =>
     listRows(tables, "clusters")[0]?.authority.certificate;
   const usesCertificates = listRows(current, "nodes").some(({ issuer }) => issuer !== undefined);
-  if (usesCertificates && authorityOf(current) !== authorityOf(restored)) return true;
+  if (usesCertificates && getCa(current) !== getCa(restored)) return true;
   return listNodeTokens(current).some(
     ({ id }) => restored.objects.rows.aclTokens.get(id) === undefined,
   );

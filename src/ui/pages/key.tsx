@@ -251,7 +251,7 @@ async function remove({ Key, ModifyIndex }: Entry): Promise<string | undefined> 
   if (!confirm(t("deleteReally", { name: Key }))) return undefined;
   if (!(await sendJson<boolean>("DELETE", keyPath(Key, `cas=${ModifyIndex}`))))
     return t("changedMeanwhile");
-  const folder = Key.slice(0, Key.lastIndexOf("/") + 1);
-  navigate(folder === "" ? buildHref("kv") : keyHref(folder));
+  const directory = Key.slice(0, Key.lastIndexOf("/") + 1);
+  navigate(directory === "" ? buildHref("kv") : keyHref(directory));
   return undefined;
 }

@@ -32,16 +32,16 @@ export function Keys({ folder }: { readonly folder: string }) {
         keyOf={({ Key }) => Key}
         empty={t("noKeys")}
         row={({ Key, Name }) => {
-          const isFolder = Key.endsWith("/") && filter === "";
+          const isDirectory = Key.endsWith("/") && filter === "";
           return (
-            <a class="row" href={isFolder ? keyHref(Key) : keyHref(Key, "edit")}>
+            <a class="row" href={isDirectory ? keyHref(Key) : keyHref(Key, "edit")}>
               <b>
                 <span class="sign" aria-hidden="true">
-                  {isFolder ? "▸" : "·"}
+                  {isDirectory ? "▸" : "·"}
                 </span>
                 {Name}
               </b>
-              <span class="more">{isFolder ? t("folder") : ""}</span>
+              <span class="more">{isDirectory ? t("folder") : ""}</span>
             </a>
           );
         }}

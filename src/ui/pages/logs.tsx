@@ -32,7 +32,7 @@ function Lines({ of }: { readonly of: string }) {
     return () => stop.abort();
   }, [of]);
   return (
-    // biome-ignore lint/a11y/noNoninteractiveTabindex: whoever has no mouse scrolls it by the arrow keys
+    // biome-ignore lint/a11y/noNoninteractiveTabindex: lets keyboard users scroll it
     <pre tabIndex={0}>{text === undefined ? t("loading") : text === "" ? t("noOutput") : text}</pre>
   );
 }

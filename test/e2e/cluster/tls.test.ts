@@ -4,7 +4,7 @@ import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { SignJWT } from "jose";
-import { createAgentAuthority, issueAgentCertificate } from "../../../src/lib/pki/index.ts";
+import { createAgentCa, issueAgentCertificate } from "../../../src/lib/pki/index.ts";
 import { freeLoopback } from "../../support/addresses.ts";
 import { Cluster } from "../../support/cluster.ts";
 import { readTree } from "../../support/machine.ts";
@@ -165,7 +165,7 @@ async function writeCertificates(
   folder: string,
 ): Promise<Readonly<Record<"ca_file" | "cert_file" | "key_file", string>>> {
   const now = Date.now() - 60_000;
-  const authority = await createAgentAuthority({ days: 2, now, onlyFor: [] });
+  const authority = await createAgentCa({ days: 2, now, onlyFor: [] });
   const names = {
     commonName: "server.dc1.consul",
     dnsNames: ["server.dc1.consul", "localhost"],

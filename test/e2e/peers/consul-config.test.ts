@@ -17,6 +17,8 @@ const MISSING = "consul 1.8.7, to compare configuration keys and flags (scripts/
 const BROKEN_IN_CONSUL = ["advertise_addr_wan_ipv6"];
 /** Sections that Consul added after 1.8.7. */
 const ADDED_LATER = ["tls"];
+/** Sections that only Kvorum has. Consul reports the section, not its keys. */
+const OWN_SECTIONS = ["journal"];
 
 describe("the configuration keys", () => {
   it("are all accepted by Consul 1.8.7, except Kvorum's extensions", (t) => {
@@ -32,7 +34,10 @@ describe("the configuration keys", () => {
         [
           ...BROKEN_IN_CONSUL,
           ...ADDED_LATER,
-          ...SETTINGS.filter(({ own }) => own).map(({ key }) => key),
+          ...OWN_SECTIONS,
+          ...SETTINGS.filter(
+            ({ own, key }) => own && !OWN_SECTIONS.includes(key.split(".")[0] ?? ""),
+          ).map(({ key }) => key),
         ].sort(),
       );
     } finally {

@@ -97,7 +97,7 @@ export class SimFiles implements Files {
       if (name === path || name.startsWith(`${path}/`)) this.#image.files.delete(name);
   }
 
-  makeFolder(_path: string): Promise<void> {
+  makeDirectory(_path: string): Promise<void> {
     return this.#disk.touch(this.#process);
   }
 

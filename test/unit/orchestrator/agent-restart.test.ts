@@ -3,9 +3,9 @@ import { describe, it } from "node:test";
 import type { NodeRow, SwarmSpec } from "../../../src/model/index.ts";
 import { admit } from "../../../src/orchestrator/admissions.ts";
 import {
+  getStatusCode,
   hasLeft,
   RESTART_GRACE_LABEL,
-  statusCodeOf,
   withoutTimes,
 } from "../../../src/orchestrator/plan/index.ts";
 import { Reports } from "../../../src/orchestrator/reports.ts";
@@ -151,27 +151,30 @@ describe("the code of a node status", () => {
 
   it("is recognized in the messages that earlier versions stored", () => {
     assert.equal(
-      statusCodeOf({ state: "down", message: "the node has left the cluster", address }),
+      getStatusCode({ state: "down", message: "the node has left the cluster", address }),
       "left",
     );
     assert.equal(
-      statusCodeOf({
+      getStatusCode({
         state: "disconnected",
         message: "the node leaves the cluster as soon as its tasks run elsewhere",
         address,
       }),
       "leaving",
     );
-    assert.equal(statusCodeOf({ state: "down", message: "heartbeat failure", address }), undefined);
+    assert.equal(
+      getStatusCode({ state: "down", message: "heartbeat failure", address }),
+      undefined,
+    );
   });
 
   it("does not depend on the message, and is ignored if it contradicts the state", () => {
     assert.equal(
-      statusCodeOf({ state: "down", message: "reworded", address, code: "left" }),
+      getStatusCode({ state: "down", message: "reworded", address, code: "left" }),
       "left",
     );
     assert.equal(
-      statusCodeOf({ state: "ready", message: "", address, code: "stopped" }),
+      getStatusCode({ state: "ready", message: "", address, code: "stopped" }),
       undefined,
     );
   });

@@ -72,7 +72,7 @@ export class KnownNetworks {
 
   #write(): Promise<void> {
     return this.#queue.run(async () => {
-      await this.#files.makeFolder(this.#directory);
+      await this.#files.makeDirectory(this.#directory);
       await this.#files.replace(
         `${this.#directory}/${FILE}`,
         Buffer.from(JSON.stringify(Object.fromEntries(this.#networks))),

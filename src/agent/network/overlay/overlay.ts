@@ -172,7 +172,7 @@ export class Overlay {
       overlay.#tunnelReconciler,
     ])
       scope.use(part);
-    await files.makeFolder(options.socketFolder ?? SOCKET_DIRECTORY);
+    await files.makeDirectory(options.socketFolder ?? SOCKET_DIRECTORY);
     const calls = {
       "Plugin.Activate": () => ACTIVATED,
       ...createNetworkDriver({

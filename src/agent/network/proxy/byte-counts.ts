@@ -1,6 +1,6 @@
 import type { Clock, Counter } from "../../../lib/platform/index.ts";
 import { BYTE_COUNT_FLUSH_MS } from "./limits.ts";
-import type { TrafficMeters } from "./metrics.ts";
+import type { TrafficMetrics } from "./metrics.ts";
 import type { RelayCounts } from "./relay.ts";
 
 /**
@@ -9,12 +9,12 @@ import type { RelayCounts } from "./relay.ts";
  */
 export class ByteCounts implements RelayCounts {
   readonly #clock: Clock;
-  readonly #metrics: TrafficMeters;
+  readonly #metrics: TrafficMetrics;
   #received = 0;
   #sent = 0;
   #armed = false;
 
-  constructor(clock: Clock, metrics: TrafficMeters) {
+  constructor(clock: Clock, metrics: TrafficMetrics) {
     this.#clock = clock;
     this.#metrics = metrics;
   }

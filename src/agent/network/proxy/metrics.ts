@@ -1,7 +1,7 @@
 import type { Counter, Histogram, Metrics } from "../../../lib/platform/index.ts";
 
 /** Metrics for connections to one service through this node's published ports. */
-export interface TrafficMeters {
+export interface TrafficMetrics {
   readonly connections: Counter;
   readonly failures: Counter;
   readonly sent: Counter;
@@ -9,7 +9,7 @@ export interface TrafficMeters {
   readonly connectTime: Histogram;
 }
 
-export function createTrafficMetrics(metrics: Metrics, service: string): TrafficMeters {
+export function createTrafficMetrics(metrics: Metrics, service: string): TrafficMetrics {
   const labels = { service };
   return {
     connections: metrics.counter(

@@ -146,7 +146,7 @@ export class EngineDriver implements Driver {
 
   async ended({ task }: TaskAssignment, signal: AbortSignal): Promise<TaskExit> {
     using changes = this.#watch.subscribe(task.id);
-    let fault = "";
+    let error = "";
     for (;;) {
       const state = await this.#inspect(task, signal).catch((error: unknown) =>
         inspectRemoved(error, task, changes),
@@ -154,16 +154,16 @@ export class EngineDriver implements Driver {
       if (!state.running) {
         this.#sandboxes.release(task.id);
         await this.#options.files.remove(task.id);
-        return { facts: state.facts, fault: fault || state.error };
+        return { facts: state.facts, fault: error || state.error };
       }
       if (state.health === "unhealthy") {
-        fault = "dockerexec: unhealthy container";
+        error = "dockerexec: unhealthy container";
         await this.#stopContainer(task);
       } else if (
         state.sandbox !== undefined &&
         (await this.#sandboxes.inspect(state.sandbox))?.running !== true
       ) {
-        fault = "the sandbox that held its network has ended";
+        error = "the sandbox that held its network has ended";
         await this.#stopContainer(task);
       } else await changes.next(signal);
     }
@@ -348,7 +348,7 @@ function inspectRemoved(
   { exitCode }: ContainerSubscription,
 ): Pick<ContainerState, "running" | "health" | "error" | "sandbox" | "facts"> {
   if (!isStatus(error, 404)) throw error;
-  const facts = {
+  const info = {
     containerId: status.containerId,
     pid: 0,
     exitCode: exitCode ?? KILLED_EXIT_CODE,
@@ -356,7 +356,7 @@ function inspectRemoved(
     address: "",
     hasHealthCheck: false,
   };
-  return { running: false, health: "none", error: "", sandbox: undefined, facts };
+  return { running: false, health: "none", error: "", sandbox: undefined, facts: info };
 }
 
 /**

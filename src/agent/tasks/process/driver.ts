@@ -129,11 +129,11 @@ export class ProcessDriver implements Driver {
       await this.#terminate(task, { ...record, fault: `unhealthy: ${failure}` });
     const ranOutOfMemory = await this.#options.limitedGroups.ranOutOfMemory(task.id);
     await this.#cleanUp(task.id, record);
-    const facts = await this.#getRuntimeInfo(task, record);
+    const info = await this.#getRuntimeInfo(task, record);
     const { fault = "" } = (await this.#taskDirectory(task.id).read()) ?? {};
     return {
-      facts,
-      fault: fault || (ranOutOfMemory && facts.exitCode !== 0 ? "out of memory" : ""),
+      facts: info,
+      fault: fault || (ranOutOfMemory && info.exitCode !== 0 ? "out of memory" : ""),
     };
   }
 
@@ -147,22 +147,22 @@ export class ProcessDriver implements Driver {
 
   logs(
     { id }: TaskRow,
-    wish: TaskLogOptions,
+    request: TaskLogOptions,
     signal: AbortSignal,
   ): AsyncIterable<readonly LogLine[]> {
     const isOver = async (): Promise<boolean> => {
       const record = await this.#taskDirectory(id).read();
       return record !== undefined && !(await this.#options.detached.isLogging(record));
     };
-    return this.#output(id).lines(wish, { isOver, signal });
+    return this.#output(id).lines(request, { isOver, signal });
   }
 
   async remove(taskId: string): Promise<void> {
-    const folder = this.#taskDirectory(taskId);
-    const record = await folder.read();
+    const directory = this.#taskDirectory(taskId);
+    const record = await directory.read();
     await this.#cleanUp(taskId, record ?? NEVER_STARTED);
-    await folder.remove();
-    this.#options.detached.forget(folder.path);
+    await directory.remove();
+    this.#options.detached.forget(directory.path);
     this.#outputs.delete(taskId);
   }
 
@@ -191,7 +191,7 @@ export class ProcessDriver implements Driver {
   async #launch(work: TaskAssignment): Promise<ProcessRecord> {
     const { task } = work;
     const { detached } = this.#options;
-    const folder = this.#taskDirectory(task.id);
+    const directory = this.#taskDirectory(task.id);
     let held: HeldProcess | undefined;
     let ports: ProcessRecord["ports"] = [];
     try {
@@ -201,7 +201,7 @@ export class ProcessDriver implements Driver {
       if (listPayloads(expansion.spec).length > 0)
         await this.#writePayloads(work, expansion, execContext);
       const command = [...(expansion.spec.Command ?? []), ...(expansion.spec.Args ?? [])];
-      held = await detached.start({ ...execContext, command, folder: folder.path });
+      held = await detached.start({ ...execContext, command, folder: directory.path });
       await this.#limit(task, held.mainPid);
       const record = {
         pid: held.pid,
@@ -210,7 +210,7 @@ export class ProcessDriver implements Driver {
         ports,
         fault: "",
       };
-      await folder.write(record);
+      await directory.write(record);
       await held.release();
       return record;
     } catch (error) {
@@ -246,7 +246,7 @@ export class ProcessDriver implements Driver {
     ports: ProcessRecord["ports"],
   ): Promise<ExecContext> {
     const { accounts, taskFiles, env: own, workingFolder } = this.#options;
-    const { User: name, Groups: groups = [], Dir: folder } = expansion.spec;
+    const { User: name, Groups: groups = [], Dir: directory } = expansion.spec;
     const named = name ? await accounts.find(name, groups) : undefined;
     const user =
       named ??
@@ -258,7 +258,7 @@ export class ProcessDriver implements Driver {
     const env = buildProcessEnvironment(task, expansion, { own, ports, user: named, files });
     return {
       env,
-      workingFolder: folder || workingFolder,
+      workingFolder: directory || workingFolder,
       user,
       restrictions: getRestrictions(expansion.spec),
     };

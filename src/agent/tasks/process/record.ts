@@ -21,7 +21,7 @@ export class TaskDirectory {
   }
 
   create(): Promise<void> {
-    return this.#files.makeFolder(this.path, { private: true });
+    return this.#files.makeDirectory(this.path, { private: true });
   }
 
   remove(): Promise<void> {

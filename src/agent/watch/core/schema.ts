@@ -22,11 +22,11 @@ export interface Field {
 /** Re-encodes a value according to a schema. */
 export function applyOutputSchema(
   value: JsonValue | undefined,
-  shape: WatchOutputSchema,
+  schema: WatchOutputSchema,
 ): JsonValue {
-  switch (shape.kind) {
+  switch (schema.kind) {
     case "text":
-      return typeof value === "string" ? value : (shape.otherwise ?? "");
+      return typeof value === "string" ? value : (schema.otherwise ?? "");
     case "bytes":
       return typeof value === "string" && value !== "" ? value : null;
     case "number":
@@ -36,20 +36,20 @@ export function applyOutputSchema(
     case "any":
       return sortKeys(value ?? null);
     case "list":
-      return isJsonArray(value) ? value.map((each) => applyOutputSchema(each, shape.of)) : null;
+      return isJsonArray(value) ? value.map((each) => applyOutputSchema(each, schema.of)) : null;
     case "first":
       return isJsonArray(value) && value[0] !== undefined
-        ? applyOutputSchema(value[0], shape.of)
+        ? applyOutputSchema(value[0], schema.of)
         : null;
     case "map": {
       if (!isJsonObject(value)) return null;
       return Object.fromEntries(
-        sortedEntries(value).map(([key, each]) => [key, applyOutputSchema(each, shape.of)]),
+        sortedEntries(value).map(([key, each]) => [key, applyOutputSchema(each, schema.of)]),
       );
     }
     case "struct": {
       const from = isJsonObject(value) ? value : {};
-      const fields = shape.fields.map(
+      const fields = schema.fields.map(
         ({ name, shape: inner, optional }) => [name, from[name], inner, optional] as const,
       );
       return Object.fromEntries(
@@ -59,7 +59,7 @@ export function applyOutputSchema(
       );
     }
     default:
-      return unreachable(shape);
+      return unreachable(schema);
   }
 }
 

@@ -19,7 +19,7 @@ export function parseLogOptions(query: URLSearchParams): LogOptions {
   const [stdout, stderr] = [flag("stdout"), flag("stderr")];
   if (!stdout && !stderr)
     throw new KvorumError("internal", "Bad parameters: you must choose at least one stream");
-  const wish = {
+  const request = {
     stdout,
     stderr,
     tail: parseTail(query.get("tail") ?? ""),
@@ -27,7 +27,7 @@ export function parseLogOptions(query: URLSearchParams): LogOptions {
     untilMs: parseTimeMs(query.get("until")),
     follow: flag("follow"),
   };
-  return { wish, timestamps: flag("timestamps"), details: flag("details") };
+  return { wish: request, timestamps: flag("timestamps"), details: flag("details") };
 }
 
 function parseTail(text: string): number {

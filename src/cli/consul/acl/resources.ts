@@ -110,7 +110,7 @@ export function createAclListCommand(
 export function createAclReadCommand(
   kind: AclResourceKind,
   extraFlags: readonly FlagSpec[] = [],
-  pathOf?: (flags: Flags) => string | undefined,
+  getPath?: (flags: Flags) => string | undefined,
 ): Command {
   const byId = kind.key === "Name" ? [] : [createIdFlag(kind)];
   const byName = kind.listedBy === "Name" ? [createNameFlag(kind)] : [];
@@ -120,9 +120,9 @@ export function createAclReadCommand(
     api: ACL_API_FLAGS,
     flags: [...OUTPUT_FLAGS, NAMESPACE_FLAG, ...byId, ...byName, ...extraFlags],
     async run(flags, terminal) {
-      const path = pathOf?.(flags);
-      const fault = path === undefined ? validateSelector(kind, flags) : undefined;
-      if (fault !== undefined) return failCommand(terminal, fault);
+      const path = getPath?.(flags);
+      const error = path === undefined ? validateSelector(kind, flags) : undefined;
+      if (error !== undefined) return failCommand(terminal, error);
       if (path !== undefined)
         return withApiClient({ flags, terminal, fault: `Error reading ${kind.name}` }, (client) =>
           readAclResource(client, kind, path, { flags, terminal }),
@@ -172,8 +172,8 @@ export function createAclDeleteCommand(kind: AclResourceKind): Command {
       ...(kind.listedBy === "Name" ? [createNameFlag(kind)] : []),
     ],
     async run(flags, terminal) {
-      const fault = validateSelector(kind, flags);
-      if (fault !== undefined) return failCommand(terminal, fault);
+      const error = validateSelector(kind, flags);
+      if (error !== undefined) return failCommand(terminal, error);
       return found({ flags, terminal }, kind, async (client, key) => {
         await client.ask("DELETE", `${kind.itemPath}/${encodeURIComponent(key)}`);
         terminal.print(`${capitalize(kind.name)} "${key}" deleted successfully`);

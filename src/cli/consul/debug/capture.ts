@@ -72,8 +72,8 @@ export class DebugCapture {
       const leftMs = Math.min(intervalMs, durationMs - (realClock.now() - began));
       const controller = new AbortController();
       const end = pause(leftMs, AbortSignal.any([signal, controller.signal]));
-      const folder = String(Math.trunc(realClock.wall() / 1_000));
-      await this.#captureInterval(folder, { ms: leftMs, end });
+      const directory = String(Math.trunc(realClock.wall() / 1_000));
+      await this.#captureInterval(directory, { ms: leftMs, end });
       if (!signal.aborted)
         terminal.print(`==> Capture successful ${goTime(realClock.wall())} (${number})`);
       await end;
@@ -87,24 +87,24 @@ export class DebugCapture {
   }
 
   async #captureInterval(
-    folder: string,
+    directory: string,
     { ms, end }: { readonly ms: number; readonly end: Promise<void> },
   ): Promise<void> {
     const { client, directory: root } = this.#options;
-    await mkdir(`${root}/${folder}`);
+    await mkdir(`${root}/${directory}`);
     const tasks: Promise<void>[] = [];
     if (this.#isEnabled("metrics")) {
       tasks.push(
         this.#tryCapture("metrics", async () =>
           this.write(
-            `${folder}/metrics.json`,
+            `${directory}/metrics.json`,
             writeJson(await client.json("GET", "/v1/agent/metrics")),
           ),
         ),
       );
     }
     if (this.#isEnabled("logs"))
-      tasks.push(this.#tryCapture("logs", () => this.#captureLog(`${folder}/consul.log`, end)));
+      tasks.push(this.#tryCapture("logs", () => this.#captureLog(`${directory}/consul.log`, end)));
     if (this.#isEnabled("pprof")) {
       const seconds = String(Math.max(1, Math.trunc(ms / 1_000)));
       const profiles = {
@@ -114,7 +114,9 @@ export class DebugCapture {
         "trace.out": `trace?seconds=${seconds}`,
       };
       for (const [file, path] of Object.entries(profiles))
-        tasks.push(this.#tryCapture(file, () => this.#captureProfile(`${folder}/${file}`, path)));
+        tasks.push(
+          this.#tryCapture(file, () => this.#captureProfile(`${directory}/${file}`, path)),
+        );
     }
     await Promise.all(tasks);
   }
@@ -134,10 +136,10 @@ export class DebugCapture {
 
   /** Streams the agent's log to a file until the interval ends. */
   async #captureLog(file: string, end: Promise<void>): Promise<void> {
-    const { client, directory: folder } = this.#options;
+    const { client, directory } = this.#options;
     const controller = new AbortController();
     void end.then(() => controller.abort());
-    const out = createWriteStream(`${folder}/${file}`);
+    const out = createWriteStream(`${directory}/${file}`);
     let bytes = 0;
     try {
       const message = await client.open("GET", "/v1/agent/monitor", {

@@ -16,10 +16,10 @@ const VALUELESS_OPTIONS: Readonly<Record<string, true>> = {
 export function parseMountFlag(text: string): JsonObject {
   const options = new Map<string, string>();
   const [labels, driver]: [Record<string, string>, Record<string, string>] = [{}, {}];
-  for (const [name, given] of parseCsvFields(text)) {
-    if (given === undefined && VALUELESS_OPTIONS[name] !== true)
+  for (const [name, input] of parseCsvFields(text)) {
+    if (input === undefined && VALUELESS_OPTIONS[name] !== true)
       throw new Error(`invalid field '${name}' must be a key=value pair`);
-    const value = given ?? "true";
+    const value = input ?? "true";
     if (name === "volume-label" || name === "volume-opt")
       (name === "volume-opt" ? driver : labels)[splitAt(value)[0]] = splitAt(value)[1];
     else options.set(NAMES[name] ?? unknown(name, value), value);

@@ -85,18 +85,18 @@ export class MemberTable {
 
   remove(names: ReadonlySet<string>): void {
     if (names.size === 0) return;
-    let kept = 0;
+    let stored = 0;
     for (const row of this.#ring) {
       if (!names.has(row.name)) {
-        this.#ring[kept++] = row;
+        this.#ring[stored++] = row;
         continue;
       }
       this.#byName.delete(row.name);
       this.#suspects.delete(row);
       if (isAlive(row.state)) this.#alive--;
     }
-    this.#ring.length = kept;
-    this.#at = Math.min(this.#at, kept);
+    this.#ring.length = stored;
+    this.#at = Math.min(this.#at, stored);
   }
 
   /**

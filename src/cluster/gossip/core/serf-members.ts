@@ -126,7 +126,7 @@ export class SerfMembers {
 
   announceLeave(nowMs: number): void {
     this.#leaving = true;
-    const told = (): void => this.#context.emit({ kind: "leave-told" });
+    const reported = (): void => this.#context.emit({ kind: "leave-told" });
     this.#announce(
       {
         kind: "leave",
@@ -135,7 +135,7 @@ export class SerfMembers {
         prune: false,
       },
       nowMs,
-      told,
+      reported,
     );
   }
 
@@ -157,11 +157,11 @@ export class SerfMembers {
     if (nowMs >= this.#reconnectAtMs) this.#reconnect(nowMs);
   }
 
-  #announce(message: JoinIntent | LeaveIntent, nowMs: number, told?: () => void): void {
+  #announce(message: JoinIntent | LeaveIntent, nowMs: number, reported?: () => void): void {
     const { intents, options } = this.#context;
     this.intent(message, nowMs);
     const bytes = options.wrap(message);
-    intents.add(told === undefined ? { bytes } : { bytes, done: told });
+    intents.add(reported === undefined ? { bytes } : { bytes, done: reported });
   }
 
   /** Marks a member as left if it announced a leave, and as failed otherwise. */
@@ -277,15 +277,15 @@ const NO_BYTES = new Uint8Array();
  * callers can detect changes by identity.
  */
 function toSerfMember(row: Row): SerfMember {
-  const { name, member, tags, status, statusLTime, goneMs, snapshot: told } = row;
+  const { name, member, tags, status, statusLTime, goneMs, snapshot: reported } = row;
   const [ip, port, versions] = [member?.ip ?? NO_BYTES, member?.port ?? 0, member?.versions];
   const isUnchanged =
-    told?.tags === tags &&
-    told.status === status &&
-    told.statusLTime === statusLTime &&
-    told.goneMs === goneMs;
-  if (isUnchanged && told.ip === ip && told.port === port && told.versions === versions)
-    return told;
+    reported?.tags === tags &&
+    reported.status === status &&
+    reported.statusLTime === statusLTime &&
+    reported.goneMs === goneMs;
+  if (isUnchanged && reported.ip === ip && reported.port === port && reported.versions === versions)
+    return reported;
   row.snapshot = { name, ip, port, tags, status, statusLTime, versions, goneMs };
   return row.snapshot;
 }

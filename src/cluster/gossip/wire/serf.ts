@@ -263,9 +263,9 @@ export function encodeCoordinate(value: Coordinate): Buffer {
  * Decodes a coordinate. Returns `undefined` if it is absent or has an unknown version, and throws
  * `WireError` if it is malformed.
  */
-export function decodeCoordinate(payloadIn: Uint8Array | undefined): Coordinate | undefined {
-  if (payloadIn === undefined || payloadIn[0] !== COORDINATE_VERSION) return undefined;
-  const read = coordinate.read(new Unpacker(payloadIn, 1));
+export function decodeCoordinate(getPayload: Uint8Array | undefined): Coordinate | undefined {
+  if (getPayload === undefined || getPayload[0] !== COORDINATE_VERSION) return undefined;
+  const read = coordinate.read(new Unpacker(getPayload, 1));
   return { ...read, vec: read.vec ?? [] };
 }
 

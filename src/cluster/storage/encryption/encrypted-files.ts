@@ -137,8 +137,8 @@ export class EncryptedFiles implements Files {
     return this.#runSerialized(path, () => this.#files.remove(path));
   }
 
-  makeFolder(path: string, options?: { readonly private?: boolean }): Promise<void> {
-    return this.#files.makeFolder(path, options);
+  makeDirectory(path: string, options?: { readonly private?: boolean }): Promise<void> {
+    return this.#files.makeDirectory(path, options);
   }
 
   list(path: string): Promise<readonly string[]> {

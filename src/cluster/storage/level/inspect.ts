@@ -63,8 +63,8 @@ export async function findDamagedTable(
     if (!/\.(ldb|sst)$/.test(name)) continue;
     const path = join(directory, name);
     const content = await files.read(path);
-    const fault = content === undefined ? undefined : verifyTable(content);
-    if (fault !== undefined) return { path, fault };
+    const error = content === undefined ? undefined : verifyTable(content);
+    if (error !== undefined) return { path, fault: error };
   }
   return undefined;
 }

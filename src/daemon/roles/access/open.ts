@@ -34,24 +34,24 @@ export async function openAccess({
   const { access, datacenter, nodeName, server, dataDir } = config;
   if (!access.enabled)
     return { own: backend, asked: backend, access: undefined, guardReads: (reads) => reads };
-  const kept = new TokenFile({
+  const stored = new TokenFile({
     files: platform.files,
     folder: dataDir,
     isOn: access.persistTokens,
   });
   // Configured tokens take precedence over those persisted by a previous run.
-  const persisted = Object.entries(await kept.load()).filter(
+  const persisted = Object.entries(await stored.load()).filter(
     ([name]) => tokens.all[name as keyof typeof tokens.all] === "",
   );
   tokens.set(Object.fromEntries(persisted));
-  const asked = withToken(backend, () => tokens.forRequests);
+  const requested = withToken(backend, () => tokens.forRequests);
   return {
     own: withToken(backend, () => tokens.forAgent),
-    asked,
+    asked: requested,
     access: new AgentAccess({
       config: access,
       tokens,
-      kept,
+      kept: stored,
       backend,
       clock: platform.clock,
       datacenter,

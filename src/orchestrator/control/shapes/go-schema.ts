@@ -38,17 +38,17 @@ export interface StructField<T, Kind extends "always" | "filled" | "given"> {
   readonly kind: Kind;
   readonly shape: GoSchema<T>;
 }
-export const always = <T>(shape: GoSchema<T>): StructField<T, "always"> => ({
+export const always = <T>(schema: GoSchema<T>): StructField<T, "always"> => ({
   kind: "always",
-  shape,
+  shape: schema,
 });
-export const omitEmpty = <T>(shape: GoSchema<T>): StructField<T, "filled"> => ({
+export const omitEmpty = <T>(schema: GoSchema<T>): StructField<T, "filled"> => ({
   kind: "filled",
-  shape,
+  shape: schema,
 });
-export const optional = <T>(shape: GoSchema<T>): StructField<T, "given"> => ({
+export const optional = <T>(schema: GoSchema<T>): StructField<T, "given"> => ({
   kind: "given",
-  shape,
+  shape: schema,
 });
 
 type StructFields = Readonly<Record<string, StructField<unknown, "always" | "filled" | "given">>>;
@@ -65,12 +65,12 @@ export type Decoded<S> = S extends GoSchema<infer T> ? T : never;
 
 /** Decodes a request body. `unknown` lists the paths of unrecognized fields. */
 export function readBody<T>(
-  shape: GoSchema<T>,
+  schema: GoSchema<T>,
   body: JsonValue,
 ): { readonly value: T; readonly unknown: readonly string[] } {
   const unknown: string[] = [];
   return {
-    value: body === null ? shape.zero : shape.read(body, { struct: "", path: [], unknown }),
+    value: body === null ? schema.zero : schema.read(body, { struct: "", path: [], unknown }),
     unknown,
   };
 }
@@ -78,8 +78,8 @@ export function readBody<T>(
 export function struct<M extends StructFields>(type: string, fields: M): GoSchema<Struct<M>> {
   const names = new Map(Object.keys(fields).map((name) => [name.toLowerCase(), name]));
   const zero = Object.fromEntries(
-    Object.entries(fields).flatMap(([name, { kind, shape }]) =>
-      kind === "always" ? [[name, shape.zero]] : [],
+    Object.entries(fields).flatMap(([name, { kind, shape: schema }]) =>
+      kind === "always" ? [[name, schema.zero]] : [],
     ),
   );
   const bare = type.slice(type.lastIndexOf(".") + 1);
@@ -168,8 +168,8 @@ export const bytes: GoSchema<string> = {
   zero: "",
   read(value, context) {
     if (typeof value !== "string") throw typeMismatchError(value, "[]uint8", context);
-    const fault = findInvalidBase64Offset(value);
-    if (fault !== undefined) throw badRequest(`illegal base64 data at input byte ${fault}`);
+    const error = findInvalidBase64Offset(value);
+    if (error !== undefined) throw badRequest(`illegal base64 data at input byte ${error}`);
     return value.replace(/[\r\n]/g, "");
   },
 };

@@ -34,14 +34,14 @@ export interface PortQuery {
  * unit of work.
  */
 export function* explainPort(view: SwarmView, query: PortQuery): Generator<void, Explanation> {
-  const { service, port: asked } = query;
+  const { service, port: requested } = query;
   const { name, id, tasks, omitted } = yield* explain(
     view,
     { kind: "service", row: service },
     query.now,
   );
-  const about = { kind: "port", id, name: `${name}:${asked}` } as const;
-  const port = findPort(service, asked);
+  const about = { kind: "port", id, name: `${name}:${requested}` } as const;
+  const port = findPort(service, requested);
   if (port === undefined)
     return { ...about, summary: describeUnpublished(view, service), tasks: [], omitted: 0 };
   const shown = tasks.flatMap((task) =>
@@ -56,10 +56,10 @@ export function* explainPort(view: SwarmView, query: PortQuery): Generator<void,
   };
 }
 
-function findPort({ endpoint }: ServiceRow, asked: number): PortConfig | undefined {
+function findPort({ endpoint }: ServiceRow, requested: number): PortConfig | undefined {
   return (
-    endpoint.ports.find(({ PublishedPort }) => PublishedPort === asked) ??
-    endpoint.ports.find(({ TargetPort }) => TargetPort === asked)
+    endpoint.ports.find(({ PublishedPort }) => PublishedPort === requested) ??
+    endpoint.ports.find(({ TargetPort }) => TargetPort === requested)
   );
 }
 

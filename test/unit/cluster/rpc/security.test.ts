@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { connect } from "node:net";
 import { after, describe, it } from "node:test";
 import { Rpc, type RpcSecurity } from "../../../../src/cluster/rpc/index.ts";
-import { createAgentAuthority, issueAgentCertificate } from "../../../../src/lib/pki/index.ts";
+import { createAgentCa, issueAgentCertificate } from "../../../../src/lib/pki/index.ts";
 import {
   createRealPlatform,
   parseAddress,
@@ -14,8 +14,8 @@ import { createFakeBackend, READ, testNodeId } from "./helpers.ts";
 
 const DAY_MS = 86_400_000;
 const now = Date.now();
-const authority = await createAgentAuthority({ days: 1, now, onlyFor: [] });
-const otherCa = await createAgentAuthority({ days: 1, now, onlyFor: [] });
+const authority = await createAgentCa({ days: 1, now, onlyFor: [] });
+const otherCa = await createAgentCa({ days: 1, now, onlyFor: [] });
 
 interface CertificateSpec {
   readonly name?: string;

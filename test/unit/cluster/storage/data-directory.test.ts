@@ -19,7 +19,7 @@ describe("openDataDirectory", () => {
     await using bench = await StorageFixture.create();
     const { folder, platform } = bench;
     const names = ["restore-00000000-0000-4000-8000-000000000001", "restore-me.snap"];
-    await platform.files.makeFolder(folder);
+    await platform.files.makeDirectory(folder);
     for (const name of names) await platform.files.replace(join(folder, name), Buffer.from("x"));
     await using _data = await openDataDirectory(bench);
     assert.deepEqual(

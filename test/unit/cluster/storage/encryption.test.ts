@@ -139,7 +139,7 @@ describe("encryption of the data directory", () => {
     await using server = await TestDataDir.create();
     const path = join(server.folder, "new-feature", "state.json");
     await server.use(await server.key("first"), async ({ encryption, files }) => {
-      await files.makeFolder(join(server.folder, "new-feature"));
+      await files.makeDirectory(join(server.folder, "new-feature"));
       await files.replace(path, Buffer.from(MARKER));
       assert.equal(await server.countFilesContaining(MARKER), 0);
       await (await encryption.prepare(await server.key("second")))();

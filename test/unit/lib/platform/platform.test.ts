@@ -164,9 +164,9 @@ describe("files", () => {
   it("restricts files and private directories to their owner, including existing directories", async () => {
     const { files } = platform;
     const [open, closed] = [join(directory, "open"), join(directory, "closed")];
-    await files.makeFolder(open);
-    await files.makeFolder(closed);
-    await files.makeFolder(closed, { private: true });
+    await files.makeDirectory(open);
+    await files.makeDirectory(closed);
+    await files.makeDirectory(closed, { private: true });
     await files.replace(join(open, "key"), Buffer.from("secret"));
     await files.replace(join(open, "key"), Buffer.from("another"));
     const modes = await Promise.all(
@@ -178,7 +178,7 @@ describe("files", () => {
   it("reads, writes, replaces, lists and removes", async () => {
     const { files } = platform;
     const inner = join(directory, "a", "b");
-    await files.makeFolder(inner);
+    await files.makeDirectory(inner);
     const path = join(inner, "file");
     assert.equal(await files.read(path), undefined);
     assert.equal(await files.size(path), undefined);

@@ -68,12 +68,12 @@ export class HostResolver {
           resolver.resolve4(candidate),
           resolver.resolve6(candidate),
         ]);
-        const found = answers.flatMap((answer) =>
-          answer.status === "fulfilled" ? answer.value : [],
+        const found = answers.flatMap((response) =>
+          response.status === "fulfilled" ? response.value : [],
         );
         if (found.length > 0) return found;
-        const reasons = answers.flatMap((answer): unknown[] =>
-          answer.status === "rejected" ? [answer.reason] : [],
+        const reasons = answers.flatMap((response): unknown[] =>
+          response.status === "rejected" ? [response.reason] : [],
         );
         const lookupError = new LookupError(
           classifyErrors(reasons),

@@ -1,12 +1,17 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { StateMachine } from "../../src/cluster/raft/index.ts";
-import type { MaybeAsync } from "../../src/lib/util/later.ts";
-import type { Backend, MethodName, MethodRequest, MethodResponse } from "../../src/model/index.ts";
-import { type FaultProfile, NO_FAULTS } from "./fault-profile.ts";
-import { firstFailure } from "./first-failure.ts";
-import { ServerWorld } from "./server/server-world.ts";
-import type { ServerBugHooks } from "./server/sim-server.ts";
+import type { StateMachine } from "../../../src/cluster/raft/index.ts";
+import type { MaybeAsync } from "../../../src/lib/util/later.ts";
+import type {
+  Backend,
+  MethodName,
+  MethodRequest,
+  MethodResponse,
+} from "../../../src/model/index.ts";
+import { type FaultProfile, NO_FAULTS } from "../../sim/fault-profile.ts";
+import { firstFailure } from "../../sim/first-failure.ts";
+import { ServerWorld } from "../../sim/server/server-world.ts";
+import type { ServerBugHooks } from "../../sim/server/sim-server.ts";
 
 /** A bug injected into full servers, and the invariant that must detect it. */
 interface InjectedBug {

@@ -1,18 +1,21 @@
 // Usage: npm run bench [-- --peer PATH] [--etcd PATH] [--only SECTION,…] [--rounds N] [--seconds S]
-// [--keys N] [--nodes N] [--program PATH] [--json FILE]
+// [--keys N] [--nodes N] [--program PATH] [--json FILE] [--page]
 //
 // Prints the median results after each section and again at the end. With --peer (a
 // Consul-compatible executable), both programs run in alternating rounds and the ratio Kvorum/peer
 // is printed. With --etcd, the `keys` section also measures etcd. Both default to the installed
 // program; `none` excludes it.
 //
-// Sections (documented in scripts/bench/): rates, costs, keys, waiting, locks, failover, start,
+// With --page, a fixed selection runs beside Consul with default settings, and the results replace
+// the generated parts of docs/benchmarks.md and README.md.
+//
+// Sections (see docs/benchmarks.md): rates, costs, keys, waiting, locks, failover, start,
 // gossip, million, growth-keys, growth-services, growth-sessions, growth-values, discovery, flips,
 // agents, dns, planning, scheduling, traffic, lost-requests, encryption, policies.
 import { existsSync, writeFileSync } from "node:fs";
 import { cpus, totalmem } from "node:os";
 import { parseArgs } from "node:util";
-import { findPeerProgram, PROGRAM } from "../test/support/programs.ts";
+import { findPeerProgram, getProgramFamily, PROGRAM } from "../test/support/programs.ts";
 import { benchAgents } from "./bench/agents.ts";
 import type { BenchContext } from "./bench/contestants.ts";
 import { benchCosts } from "./bench/costs.ts";
@@ -29,6 +32,7 @@ import { Loader } from "./bench/loader.ts";
 import { benchLocks } from "./bench/locks.ts";
 import { benchLostRequests } from "./bench/lost-requests.ts";
 import { benchMillion } from "./bench/million.ts";
+import { PAGE_SECTIONS, ResultsPage } from "./bench/page.ts";
 import { benchPlanning } from "./bench/planning.ts";
 import { benchPolicies } from "./bench/policies.ts";
 import { benchRates } from "./bench/rates.ts";
@@ -66,11 +70,12 @@ const { values: options } = parseArgs({
     etcd: { type: "string" },
     program: { type: "string", default: PROGRAM },
     only: { type: "string" },
-    rounds: { type: "string", default: "5" },
-    seconds: { type: "string", default: "2" },
+    rounds: { type: "string" },
+    seconds: { type: "string" },
     keys: { type: "string", default: "1000000" },
     nodes: { type: "string", default: "2384" },
     json: { type: "string" },
+    page: { type: "boolean", default: false },
   },
 });
 
@@ -78,21 +83,31 @@ const peerProgram = resolveProgram(options.peer, findPeerProgram("usr/bin/consul
 const programs = [options.program, ...(peerProgram === undefined ? [] : [peerProgram])];
 const contestants = programs.map((program, at) => ({
   at,
-  name: at === 0 && program === PROGRAM ? "kvorum" : (program.split("/").at(-1) ?? program),
+  name: at === 0 ? "kvorum" : getProgramFamily(program) === "consul" ? "consul" : "peer",
   program,
 }));
-const chosen = options.only?.split(",") ?? Object.keys(SECTIONS);
+const chosen = options.only?.split(",") ?? Object.keys(options.page ? PAGE_SECTIONS : SECTIONS);
+const rounds = Number(options.rounds ?? (options.page ? 3 : 5));
+const seconds = Number(options.seconds ?? (options.page ? 1 : 2));
 const figures = new BenchResults();
+const page = options.page ? new ResultsPage({ contestants, figures, rounds, seconds }) : undefined;
+if (page !== undefined) {
+  // Node reads these certificates at every start, which a default installation does not do.
+  delete process.env["NODE_EXTRA_CA_CERTS"];
+  // Also runs after a signal or an uncaught error, so that an interrupted run keeps its results.
+  process.once("exit", () => page.write());
+}
 const names = contestants.map(({ name }) => name);
 {
   using loader = new Loader();
   const bench: BenchContext = {
     contestants,
-    etcd: resolveProgram(options.etcd, "/usr/bin/etcd"),
+    etcd: options.page ? undefined : resolveProgram(options.etcd, "/usr/bin/etcd"),
     figures,
     loader,
-    rounds: Number(options.rounds),
-    seconds: Number(options.seconds),
+    page: options.page,
+    rounds,
+    seconds,
     manyKeys: Number(options.keys),
     nodes: Number(options.nodes),
   };
@@ -102,7 +117,10 @@ const names = contestants.map(({ name }) => name);
       throw new Error(`No section "${name}"; there are ${Object.keys(SECTIONS).join(", ")}`);
     console.error(`measuring: ${name}`);
     const before = figures.all().length;
-    await section(bench);
+    const startedAt = performance.now();
+    if (page === undefined) await section(bench);
+    else if (!(await page.record(name, () => section(bench)))) process.exitCode = 1;
+    console.error(`${name} took ${Math.round((performance.now() - startedAt) / 1000)} s`);
     // Print after each section so that an interrupted run still has partial results.
     printTable(figures.all().slice(before), names);
   }
@@ -113,7 +131,7 @@ const { model = "unknown processor", length: cores = 0 } = {
   length: cpus().length,
 };
 console.log(
-  `\n${cores} × ${model.trim()}, ${(totalmem() / 2 ** 30).toFixed(0)} GB, Node ${process.versions.node}; rounds of ${options.seconds} s, at least ${options.rounds} of each\n`,
+  `\n${cores} × ${model.trim()}, ${(totalmem() / 2 ** 30).toFixed(0)} GB, Node ${process.versions.node}; rounds of ${seconds} s, at least ${rounds} of each\n`,
 );
 if (chosen.length > 1) printTable(figures.all(), names);
 if (options.json !== undefined)
@@ -121,7 +139,7 @@ if (options.json !== undefined)
     options.json,
     `${JSON.stringify({ contestants, figures: figures.all() }, undefined, 2)}\n`,
   );
-process.exit(0);
+process.exit();
 
 function resolveProgram(
   given: string | undefined,

@@ -36,7 +36,7 @@ async function measureLifecycle(
 ): Promise<void> {
   const server = await leader();
   const note = (name: string, unit: string, value: number): void => {
-    bench.figures.add(at, name, unit, unit === "a second" ? "more" : "less", value);
+    bench.figures.add(at, name, unit, unit === "per second" ? "more" : "less", value);
   };
   const folder = createTempDirectory("agents");
   const agent = new ServerProcess({
@@ -64,7 +64,7 @@ async function measureLifecycle(
     const empty = agent.process.memory();
     note(
       `agent/service/register with ${CHECKS} checks, to the catalog`,
-      "a second",
+      "per second",
       await measureRegistration(agent, server),
     );
     note(
@@ -73,8 +73,8 @@ async function measureLifecycle(
       (agent.process.memory() - empty) / SERVICES / 1024,
     );
     const churn = await measureCheckUpdates(agent, server);
-    note("reports of checks, to the catalog", "a second", churn.perSecond);
-    note("processor of the agent for a thousand of them", "ms", churn.processorMs);
+    note("check updates synced to the catalog", "per second", churn.perSecond);
+    note("agent CPU time per 1,000 check updates", "ms", churn.processorMs);
     await agent.kill();
     note(
       `agent killed, started, knows its ${SERVICES} services`,

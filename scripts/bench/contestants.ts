@@ -20,6 +20,11 @@ export interface BenchContext {
   readonly etcd: string | undefined;
   readonly figures: BenchResults;
   readonly loader: Loader;
+  /**
+   * Whether the run generates the benchmark page. Servers then use their default settings, and
+   * sections run a shorter selection of their workloads.
+   */
+  readonly page: boolean;
   readonly rounds: number;
   /** Length of one round of load. */
   readonly seconds: number;
@@ -41,18 +46,24 @@ const CONFIG = {
   enable_debug: true,
 };
 
+/** Keeps only the connection limit. `undefined` removes a setting that test clusters add. */
+const PAGE_CONFIG = { limits: CONFIG.limits, performance: undefined, autopilot: undefined };
+
 /** Starts one cluster per contestant, calls `use`, then stops the clusters. */
 export async function withClusters(
   bench: BenchContext,
   options: Pick<ClusterOptions, "servers" | "config">,
   use: (standings: readonly RunningContestant[]) => Promise<void>,
 ): Promise<void> {
-  const clusters: Cluster[] = [];
+  const config = { ...(bench.page ? PAGE_CONFIG : CONFIG), ...options.config };
+  const formed = await Promise.allSettled(
+    bench.contestants.map(({ program }) => Cluster.form({ ...options, program, config })),
+  );
+  const clusters = formed.flatMap((result) =>
+    result.status === "fulfilled" ? [result.value] : [],
+  );
   try {
-    for (const { program } of bench.contestants)
-      clusters.push(
-        await Cluster.form({ ...options, program, config: { ...CONFIG, ...options.config } }),
-      );
+    for (const result of formed) if (result.status === "rejected") throw result.reason;
     await use(
       bench.contestants.flatMap((contestant) => {
         const cluster = clusters[contestant.at];

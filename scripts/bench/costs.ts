@@ -19,21 +19,23 @@ interface Workload {
   readonly operation: LoadJob["operation"];
 }
 
+const HEALTH: Workload = {
+  name: `Health query for ${INSTANCES} instances (cached), stale`,
+  at: "follower",
+  connections: 16,
+  operation: { path: "/v1/health/service/web?passing&stale" },
+};
+
 const WORKLOADS: readonly Workload[] = [
   {
-    name: `list of ${LISTED} keys with values`,
+    name: `KV list of ${LISTED.toLocaleString("en-US")} keys (cached)`,
     at: "leader",
     connections: 16,
     operation: { path: "/v1/kv/bench/list/?recurse" },
   },
-  {
-    name: `health of ${INSTANCES} instances, stale`,
-    at: "follower",
-    connections: 16,
-    operation: { path: "/v1/health/service/web?passing&stale" },
-  },
-  { name: "put", at: "leader", connections: 1, operation: "put" },
-  { name: "put", at: "leader", connections: 64, operation: "put" },
+  HEALTH,
+  { name: "KV write", at: "leader", connections: 1, operation: "put" },
+  { name: "KV write", at: "leader", connections: 64, operation: "put" },
 ];
 
 /**
@@ -47,15 +49,16 @@ export async function benchCosts(bench: BenchContext): Promise<void> {
       await fill(leader, "list", { keys: LISTED, valueBytes: VALUE_BYTES });
       for (let at = 0; at < INSTANCES; at++) await register(leader, at);
     }
-    for (const work of WORKLOADS) {
+    // The page takes the KV workloads from the `keys` section.
+    for (const work of bench.page ? [HEALTH] : WORKLOADS) {
       await alternate(bench.rounds + 1, standings, async (standing, round) => {
         const { perSecond, cost, errors } = await measure(bench, standing, work);
         if (errors > 0)
-          console.log(`${standing.name}: ${errors} answers of ${work.name} were errors`);
+          throw new Error(`${standing.name}: ${work.name}: ${errors} requests failed`);
         if (round === 0) return; // to warm up
         const label = `${work.name}, ${work.connections} connection${work.connections === 1 ? "" : "s"}`;
-        bench.figures.add(standing.at, label, "a second", "more", perSecond);
-        bench.figures.add(standing.at, `${label}: processor time for one`, "µs", "less", cost);
+        bench.figures.add(standing.at, label, "per second", "more", perSecond);
+        bench.figures.add(standing.at, `${label}: CPU time per request`, "µs", "less", cost);
       });
     }
   });

@@ -41,7 +41,7 @@ export async function benchDiscovery(bench: BenchContext): Promise<void> {
         bench.figures.add(
           standing.at,
           `catalog/register, ${connections} connections`,
-          "a second",
+          "per second",
           "more",
           rate,
         );
@@ -52,7 +52,7 @@ export async function benchDiscovery(bench: BenchContext): Promise<void> {
       const ms = await flip(standing, round);
       bench.figures.add(
         standing.at,
-        `a check's flip to ${WATCHERS} watchers of its service, to the last`,
+        `check change, notifying ${WATCHERS} watchers of its service`,
         "ms",
         "less",
         ms,

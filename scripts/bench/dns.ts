@@ -21,46 +21,62 @@ const TCP_CONNECTIONS = 16;
 interface Kind {
   readonly name: string;
   readonly questions: readonly Buffer[];
+  /** Whether the benchmark page includes this query type. */
+  readonly onPage?: true;
 }
 
 const KINDS: readonly Kind[] = [
-  { name: "A, service of 3", questions: [encodeTestQuery("A web.service.consul")] },
-  { name: "SRV, service of 3", questions: [encodeTestQuery("SRV web.service.consul edns=1232")] },
-  { name: "SRV, service of 40", questions: [encodeTestQuery("SRV many.service.consul edns=4096")] },
+  {
+    name: "A, 3 instances (cached)",
+    onPage: true,
+    questions: [encodeTestQuery("A web.service.consul")],
+  },
+  {
+    name: "SRV, 3 instances (cached)",
+    onPage: true,
+    questions: [encodeTestQuery("SRV web.service.consul edns=1232")],
+  },
+  {
+    name: "SRV, 40 instances (cached)",
+    questions: [encodeTestQuery("SRV many.service.consul edns=4096")],
+  },
   { name: "A, node", questions: [encodeTestQuery("A web-1.node.consul")] },
-  { name: "A, not there", questions: [encodeTestQuery("A nosuch.service.consul")] },
-  { name: "A, prepared query of 3", questions: [encodeTestQuery("A web.query.consul")] },
+  { name: "A, nonexistent name", questions: [encodeTestQuery("A nosuch.service.consul")] },
+  { name: "A, prepared query", questions: [encodeTestQuery("A web.query.consul")] },
   { name: "A, .addr", questions: [encodeTestQuery("A 0a000001.addr.consul")] },
   { name: "PTR", questions: [encodeTestQuery("PTR 1.3.0.10.in-addr.arpa")] },
   {
-    name: "A, service of 3, written in another case each time",
+    name: "A, 3 instances, randomized case (0x20)",
     questions: buildQueries(CASE_VARIANTS, (n) => `A ${randomizeCase("web.service.consul", n)}`),
   },
   {
-    name: "A, another of 10,000 services each time",
+    name: "A, cycling through 10,000 services",
+    onPage: true,
     questions: buildQueries(MANY_NAMES, (n) => `A s${n}.service.consul`),
   },
   {
-    name: "SRV, another of 10,000 services each time",
+    name: "SRV, cycling through 10,000 services",
+    onPage: true,
     questions: buildQueries(MANY_NAMES, (n) => `SRV s${n}.service.consul edns=1232`),
   },
   {
-    name: "A, for another subnet each time",
+    name: "A, cycling through 10,000 client subnets",
     questions: buildQueries(
       MANY_NAMES,
       (n) => `A web.service.consul subnet=10.${n >> 8}.${n & 255}.0/24`,
     ),
   },
   {
-    name: "A, not there, another name each time",
+    name: "A, cycling through 10,000 nonexistent names",
+    onPage: true,
     questions: buildQueries(MANY_NAMES, (n) => `A none${n}.service.consul`),
   },
 ];
 
 const TCP_KINDS: readonly (readonly [name: string, question: string])[] = [
-  ["A, service of 3", "A web.service.consul"],
-  ["SRV, service of 40", "SRV many.service.consul"],
-  ["A, not there", "A nosuch.service.consul"],
+  ["A, 3 instances", "A web.service.consul"],
+  ["SRV, 40 instances", "SRV many.service.consul"],
+  ["A, nonexistent name", "A nosuch.service.consul"],
   ["PTR", "PTR 1.3.0.10.in-addr.arpa"],
 ];
 
@@ -68,19 +84,27 @@ const TCP_KINDS: readonly (readonly [name: string, question: string])[] = [
 export async function benchDns(bench: BenchContext): Promise<void> {
   await withClusters(bench, { servers: 1 }, async (standings) => {
     for (const standing of standings) await fill(await standing.leader());
-    for (const { name, questions } of KINDS) {
-      for (const standing of standings) await overUdp(await standing.leader(), questions, 1);
+    for (const { name, questions, onPage } of KINDS) {
+      if (bench.page && !onPage) continue;
+      for (const standing of standings)
+        await overUdp(await standing.leader(), questions, Math.min(1, bench.seconds));
       await alternate(bench.rounds, standings, async (standing) => {
         const { perSecond, processorUs } = await overUdp(
           await standing.leader(),
           questions,
           bench.seconds,
         );
-        bench.figures.add(standing.at, `DNS: ${name}`, "a second", "more", perSecond);
-        bench.figures.add(standing.at, `DNS: ${name}: processor time`, "µs", "less", processorUs);
+        bench.figures.add(standing.at, `DNS ${name}`, "per second", "more", perSecond);
+        bench.figures.add(
+          standing.at,
+          `DNS ${name}: CPU time per query`,
+          "µs",
+          "less",
+          processorUs,
+        );
       });
     }
-    for (const [name, question] of TCP_KINDS) {
+    for (const [name, question] of bench.page ? [] : TCP_KINDS) {
       await alternate(bench.rounds, standings, async (standing) => {
         const { perSecond, processorUs } = await overTcp(
           await standing.leader(),
@@ -89,14 +113,14 @@ export async function benchDns(bench: BenchContext): Promise<void> {
         );
         bench.figures.add(
           standing.at,
-          `DNS: ${name}, over ${TCP_CONNECTIONS} TCP connections`,
-          "a second",
+          `DNS ${name}, over ${TCP_CONNECTIONS} TCP connections`,
+          "per second",
           "more",
           perSecond,
         );
         bench.figures.add(
           standing.at,
-          `DNS: ${name}, over ${TCP_CONNECTIONS} TCP connections: processor time`,
+          `DNS ${name}, over ${TCP_CONNECTIONS} TCP connections: CPU time per query`,
           "µs",
           "less",
           processorUs,

@@ -1,38 +1,31 @@
 import type { ServerProcess } from "../../test/support/server-process.ts";
 import { sleep } from "../../test/support/until.ts";
-import {
-  alternate,
-  type BenchContext,
-  type RunningContestant,
-  withClusters,
-} from "./contestants.ts";
+import { type BenchContext, type RunningContestant, withClusters } from "./contestants.ts";
+
+const FAILOVER_LABEL = "Failover, from killing the leader to the next write";
 
 /** Measures the time from killing the leader of three servers until the next acknowledged write. */
 export async function benchFailover(bench: BenchContext): Promise<void> {
-  await withClusters(bench, { servers: 3 }, async (standings) => {
-    await alternate(Math.max(5, bench.rounds), standings, async (standing) => {
-      bench.figures.add(
-        standing.at,
-        "leader killed to first write",
-        "ms",
-        "less",
-        await failover(standing),
-      );
+  // Each round has new clusters. Otherwise it would have to wait until autopilot has removed the
+  // killed server and promoted it again.
+  for (let round = 0; round < bench.rounds; round++) {
+    await withClusters(bench, { servers: 3 }, async (standings) => {
+      await sleep(1_500); // Let the clusters reach a steady state.
+      for (const standing of standings) {
+        const elapsedMs = await failover(standing);
+        bench.figures.add(standing.at, FAILOVER_LABEL, "ms", "less", elapsedMs);
+      }
     });
-  });
+  }
 }
 
 async function failover({ cluster }: RunningContestant): Promise<number> {
-  await cluster.waitForVoters();
-  await sleep(1_500); // Let the cluster reach a steady state.
   const leader = await cluster.leader();
   const others = cluster.servers.filter((server) => server !== leader);
   const killedAt = performance.now();
   leader.process.signal("SIGKILL");
   const doneAt = await Promise.any(others.map(waitForFirstWrite));
   await leader.kill();
-  leader.start();
-  await leader.waitForHttp(30_000);
   return doneAt - killedAt;
 }
 

@@ -92,7 +92,8 @@ export function printTable(figures: readonly BenchResult[], names: readonly stri
   for (const row of rows) console.log(line(row));
 }
 
-function format(value: number): string {
+/** Formats a value with about three significant digits, or as a dash if it is missing. */
+export function format(value: number): string {
   if (Number.isNaN(value)) return "–";
   if (value >= 1000) return Math.round(value).toLocaleString("en-US");
   return value >= 100 ? value.toFixed(0) : value >= 10 ? value.toFixed(1) : value.toFixed(2);

@@ -32,14 +32,14 @@ export async function benchFlips(bench: BenchContext): Promise<void> {
         if (round === 0) return; // to warm up
         bench.figures.add(
           standing.at,
-          `a check that flips at its agent, ${WATCHERS} watchers there: to the last`,
+          `check change, notifying ${WATCHERS} watchers on its agent`,
           "ms",
           "less",
           lastMs,
         );
         bench.figures.add(
           standing.at,
-          `a check that flips at its agent, ${WATCHERS} watchers there: processor time for one`,
+          `check change, notifying ${WATCHERS} watchers on its agent: CPU time per operation`,
           "µs",
           "less",
           cost,

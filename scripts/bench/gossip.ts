@@ -47,7 +47,7 @@ export async function benchGossip(bench: BenchContext): Promise<void> {
     await alternate(Math.max(5, bench.rounds), standings, async (standing, round) => {
       bench.figures.add(
         standing.at,
-        `event told to all ${3 + CLIENTS} agents have it`,
+        `event delivery to all ${3 + CLIENTS} agents`,
         "ms",
         "less",
         await spread(standing, `round-${round}`),
@@ -57,14 +57,14 @@ export async function benchGossip(bench: BenchContext): Promise<void> {
     await alternate(Math.max(3, Math.floor(bench.rounds / 2)), standings, async (standing) => {
       bench.figures.add(
         standing.at,
-        "member killed to all see it failed",
+        "failure detection by all members",
         "s",
         "less",
         await detection(standing),
       );
       bench.figures.add(
         standing.at,
-        "failed member goes on to all see it alive",
+        "recovery detection by all members",
         "s",
         "less",
         await refutation(standing),
@@ -166,21 +166,21 @@ async function cost(bench: BenchContext, standings: readonly GossipPool[]): Prom
     );
     bench.figures.add(
       at,
-      "processor of a client that is idle",
+      "idle client: CPU",
       "% of a core",
       "less",
       mean(usedMs) / METRICS_SECONDS / 10,
     );
     bench.figures.add(
       at,
-      "gossip of a client that is idle, sent",
+      "idle client: gossip sent",
       "bytes/s",
       "less",
       mean(await Promise.all(clients.map(bytesSent))) / METRICS_SECONDS,
     );
     bench.figures.add(
       at,
-      "memory of a client that is idle",
+      "idle client: memory",
       "MB",
       "less",
       mean(clients.map((client) => client.process.memory())) / 2 ** 20,

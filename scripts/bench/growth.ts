@@ -44,22 +44,18 @@ async function benchGrowth(bench: BenchContext, kind: GrowthDataKind): Promise<v
         await kind.add(await cluster.leader(), { from, to: count });
         await waitForIdleCpu(() => processorMs(cluster.servers));
         note(
-          "processor time to add one",
+          "CPU time to add one",
           "µs",
           ((processorMs(cluster.servers) - before) * 1000) / (count - from),
         );
         const leader = await cluster.leader();
         note("memory of one", "KB", (leader.process.memory() - empty) / count / 1000);
         note(
-          "processor time to read one",
+          "CPU time to read one",
           "µs",
           await measureCpuCost(bench, cluster, { path: await kind.one(leader) }),
         );
-        note(
-          "processor time for a put beside them",
-          "µs",
-          await measureCpuCost(bench, cluster, "put"),
-        );
+        note("CPU time for a put beside them", "µs", await measureCpuCost(bench, cluster, "put"));
         if (kind.pages !== undefined)
           note(`a page of ${PAGE}`, "ms", await pageMs(leader, kind.pages));
         await snapshot(leader, note);

@@ -26,16 +26,16 @@ const VALUE_BYTES = 100;
 const WATCHERS = 1_000;
 const WORKERS = 8;
 /** Time allowed for garbage collection to settle after startup. */
-const SETTLE_MS = 30_000;
+const SETTLE_MS = 20_000;
 const IDLE_MS = 10_000;
 
 type Operations = Readonly<Record<"put" | "get" | "list", LoadJob["operation"]>>;
 
 const WORKLOADS = [
-  { name: "put", connections: 1 },
-  { name: "put", connections: 64 },
-  { name: "get", connections: 64 },
-  { name: "list", connections: 16 },
+  { name: "put", connections: 1, label: "KV write, 1 connection" },
+  { name: "put", connections: 64, label: "KV write, 64 connections" },
+  { name: "get", connections: 64, label: "KV read, 64 connections" },
+  { name: "list", connections: 16, label: "KV list of 1,000 keys (cached), 16 connections" },
 ] as const;
 
 /** A key-value cluster under test, independent of its API. */
@@ -64,8 +64,8 @@ export async function benchKeys(bench: BenchContext): Promise<void> {
       ...(etcd === undefined ? [] : [etcdStore(etcd)]),
     ]);
     const note = (store: Store, name: string, unit: string, value: number): void =>
-      bench.figures.add(store.at, name, unit, unit === "a second" ? "more" : "less", value);
-    for (const { name, connections } of WORKLOADS) {
+      bench.figures.add(store.at, name, unit, unit === "per second" ? "more" : "less", value);
+    for (const { name, connections, label } of WORKLOADS) {
       await alternate(bench.rounds + 1, stores, async (store, round) => {
         const host = await store.leader();
         const before = store.used();
@@ -78,28 +78,29 @@ export async function benchKeys(bench: BenchContext): Promise<void> {
           valueBytes: VALUE_BYTES,
           keys: KEYS,
         };
-        const { perSecond, count, errors } = await bench.loader.run(job);
-        if (errors > 0) throw new Error(`${errors} answers of ${name} were errors`);
+        const { perSecond, p99Ms, count, errors } = await bench.loader.run(job);
+        if (errors > 0) throw new Error(`${label}: ${errors} requests failed`);
         if (round === 0) return; // to warm up
-        const label = `${name}${name === "list" ? ` of ${LISTED} keys` : ""}, ${connections} connection${connections === 1 ? "" : "s"}`;
-        note(store, label, "a second", perSecond);
+        note(store, label, "per second", perSecond);
+        if (connections === 64) note(store, `${label}: p99 latency`, "ms", p99Ms);
         note(
           store,
-          `${label}: processor time for one`,
+          `${label}: CPU time per request`,
           "µs",
           ((store.used() - before) * 1000) / count,
         );
       });
     }
-    for (const onOneStream of [false, true]) {
-      await alternate(2 * bench.rounds + 1, stores, async (store, round) => {
+    // Consul has no watch streams, so the page would have nothing to compare them with.
+    for (const onOneStream of bench.page ? [false] : [false, true]) {
+      await alternate((bench.page ? 1 : 2) * bench.rounds + 1, stores, async (store, round) => {
         const news = await store.news(onOneStream);
         if (news === undefined) return;
         const { lastMs, cost } = await measureFanOut(news);
         if (round === 0) return;
-        const label = `${WATCHERS} watchers of a key${onOneStream ? " on one stream" : ""}`;
-        note(store, `${label}, to the last`, "ms", lastMs);
-        note(store, `${label}: processor time for one`, "µs", cost);
+        const label = `Notifying ${WATCHERS.toLocaleString("en-US")} watchers of a key${onOneStream ? " on one stream" : ""}`;
+        note(store, label, "ms", lastMs);
+        note(store, `${label}: CPU time per watcher`, "µs", cost);
       });
     }
     await alternate(bench.rounds + 1, stores, async (store, round) => {
@@ -108,19 +109,19 @@ export async function benchKeys(bench: BenchContext): Promise<void> {
       if (round === 0) return;
       note(
         store,
-        `a lock of ${WORKERS} workers: wait, p50`,
+        `Lock with ${WORKERS} contenders: p50 wait`,
         "ms",
         waits[waits.length >> 1] ?? Number.NaN,
       );
       note(
         store,
-        `a lock of ${WORKERS} workers: wait, p99`,
+        `Lock with ${WORKERS} contenders: p99 wait`,
         "ms",
         waits[Math.floor(waits.length * 0.99)] ?? Number.NaN,
       );
       note(
         store,
-        `a lock of ${WORKERS} workers: processor time for a turn`,
+        `Lock with ${WORKERS} contenders: CPU time per handover`,
         "ms",
         (store.used() - before) / waits.length,
       );
@@ -144,10 +145,10 @@ async function measureIdle(
   const before = clusters.map((cluster) => ({ ...cluster, usedMs: cluster.used() }));
   await sleep(IDLE_MS);
   for (const { at, used, usedMs, memory } of before) {
-    figures.add(at, "three idle servers: memory", "MiB", "less", memory() / 2 ** 20);
+    figures.add(at, "Three idle servers: memory", "MiB", "less", memory() / 2 ** 20);
     figures.add(
       at,
-      "three idle servers: processor",
+      "Three idle servers: CPU",
       "% of a core",
       "less",
       ((used() - usedMs) / IDLE_MS) * 100,

@@ -21,13 +21,13 @@ export async function benchLocks(bench: BenchContext): Promise<void> {
       bench.figures.add(
         standing.at,
         `${label}: hand-overs`,
-        "a second",
+        "per second",
         "more",
         waits.length / bench.seconds,
       );
       bench.figures.add(
         standing.at,
-        `${label}: processor time for one`,
+        `${label}: CPU time per operation`,
         "ms",
         "less",
         used / waits.length,

@@ -101,8 +101,8 @@ export async function benchLostRequests({ figures }: BenchContext): Promise<void
     await step();
     await settled();
     const { failed, done } = await load.end();
-    figures.add(0, `requests during ${name}`, "in all", "more", done);
-    figures.add(0, `requests lost by ${name}`, "in all", "less", failed);
+    figures.add(0, `requests during ${name}`, "total", "more", done);
+    figures.add(0, `requests lost by ${name}`, "total", "less", failed);
   }
   // Remove the service, or its processes would outlive the agents.
   await run("service", "rm", "web");

@@ -51,12 +51,12 @@ export async function measureOverhead(
   );
   const [base] = runs;
   for (const { name, costs, rates } of runs) {
-    figures.add(0, `${label}, ${name}`, "a second", "more", median(rates));
-    figures.add(0, `${label}, ${name}: processor time for one`, "µs", "less", median(costs));
+    figures.add(0, `${label}, ${name}`, "per second", "more", median(rates));
+    figures.add(0, `${label}, ${name}: CPU time per operation`, "µs", "less", median(costs));
     if (base === undefined || name === base.name) continue;
     figures.add(
       0,
-      `${label}, ${name}: processor time against ${base.name}`,
+      `${label}, ${name}: CPU time against ${base.name}`,
       "% more",
       "less",
       percentMore(costs, base.costs),

@@ -30,7 +30,7 @@ export async function benchPlanning({ figures, nodes }: BenchContext): Promise<v
   figures.add(
     0,
     `tasks placed on ${nodes} nodes by the planners alone`,
-    "for a second of processor time",
+    "per CPU second",
     "more",
     tasks / (placedMs / 1000),
   );
@@ -42,7 +42,7 @@ export async function benchPlanning({ figures, nodes }: BenchContext): Promise<v
   figures.add(
     0,
     `tasks of ${lost.size} lost nodes placed anew`,
-    "s of processor time",
+    "s of CPU time",
     "less",
     replacedMs / 1000,
   );

@@ -2,10 +2,10 @@ import { alternate, type BenchContext, withClusters } from "./contestants.ts";
 import { fill } from "./fill.ts";
 
 const OPERATIONS = [
-  { name: "put", operation: "put", query: "" },
-  { name: "get default", operation: "get", query: "" },
-  { name: "get stale", operation: "get", query: "stale" },
-  { name: "get consistent", operation: "get", query: "consistent" },
+  { name: "KV write", operation: "put", query: "" },
+  { name: "KV read", operation: "get", query: "" },
+  { name: "KV read, stale", operation: "get", query: "stale" },
+  { name: "KV read, consistent", operation: "get", query: "consistent" },
 ] as const;
 const CONNECTIONS = [1, 16, 64, 256] as const;
 const KEYS = 10_000;
@@ -53,12 +53,12 @@ export async function benchRates(bench: BenchContext): Promise<void> {
           });
           if (result.errors > 0)
             console.log(
-              `${standing.name}: ${result.errors} answers of ${name} at ${connections} were errors`,
+              `${standing.name}: ${result.errors} requests failed (${name}, ${connections} connections)`,
             );
-          const label = `${name}, ${connections} connections`;
-          bench.figures.add(standing.at, label, "a second", "more", result.perSecond);
-          bench.figures.add(standing.at, `${label}: p50`, "ms", "less", result.p50Ms);
-          bench.figures.add(standing.at, `${label}: p99`, "ms", "less", result.p99Ms);
+          const label = `${name}, ${connections} connection${connections === 1 ? "" : "s"}`;
+          bench.figures.add(standing.at, label, "per second", "more", result.perSecond);
+          bench.figures.add(standing.at, `${label}: p50 latency`, "ms", "less", result.p50Ms);
+          bench.figures.add(standing.at, `${label}: p99 latency`, "ms", "less", result.p99Ms);
         });
       }
     }

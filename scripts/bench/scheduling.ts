@@ -25,11 +25,11 @@ export async function benchScheduling({ figures, nodes }: BenchContext): Promise
     const line = `${name}, ${unit}: ${value.toFixed(2)}`;
     console.error(line);
     run.log(line);
-    figures.add(0, name, unit, unit === "a second" ? "more" : "less", value);
+    figures.add(0, name, unit, unit === "per second" ? "more" : "less", value);
   };
   const noteStep = (name: string, { seconds, processorMs }: MeasuredCost, each: number): void => {
     note(name, "s", seconds);
-    note(`processor of the servers for each`, "ms", processorMs / each);
+    note(`server CPU time for each`, "ms", processorMs / each);
   };
 
   noteStep(`${nodes} agents join`, await run.measure(() => run.join(nodes)), nodes);
@@ -39,15 +39,15 @@ export async function benchScheduling({ figures, nodes }: BenchContext): Promise
     await create(run, tasks);
     note(
       "services created",
-      "a second",
+      "per second",
       Math.ceil(tasks / REPLICAS) / ((performance.now() - begun) / 1000),
     );
     await run.waitForAllTasks();
   });
-  note(`${tasks} tasks placed and started`, "a second", tasks / placed.seconds);
-  note("processor of the servers for a task, until it runs", "ms", placed.processorMs / tasks);
+  note(`${tasks} tasks placed and started`, "per second", tasks / placed.seconds);
+  note("server CPU time for a task, until it runs", "ms", placed.processorMs / tasks);
   note(
-    "processor of the agents for a task",
+    "agent CPU time for a task",
     "ms",
     ((await run.command({ kind: "count" })).processorMs - agentsMs) / tasks,
   );

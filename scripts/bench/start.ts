@@ -14,17 +14,17 @@ import { alternate, type BenchContext } from "./contestants.ts";
  * first write.
  */
 export async function benchStart(bench: BenchContext): Promise<void> {
-  await alternate(Math.max(3, bench.rounds), bench.contestants, async ({ at, program }) => {
+  await alternate(Math.max(5, bench.rounds), bench.contestants, async ({ at, program }) => {
     const { answerMs, processorMs, writeMs } = await start(program);
-    bench.figures.add(at, "dev agent started to first answer", "ms", "less", answerMs);
+    bench.figures.add(at, "Dev agent startup, to the first response", "ms", "less", answerMs);
     bench.figures.add(
       at,
-      "dev agent started to first answer, processor",
+      "Dev agent startup, to the first response: CPU time",
       "ms",
       "less",
       processorMs,
     );
-    bench.figures.add(at, "dev agent started to first write", "ms", "less", writeMs);
+    bench.figures.add(at, "Dev agent startup, to the first write", "ms", "less", writeMs);
   });
 }
 
@@ -39,6 +39,7 @@ async function start(
     command: program,
     args: ["agent", "-dev", `-bind=${address}`, `-client=${address}`],
     logFile: join(folder, "log"),
+    env: { CHECKPOINT_DISABLE: "1" }, // Turns off Consul's update check.
   });
   try {
     const answerMs = (await firstOk(() => api.request("GET", "/v1/status/leader"))) - begun;
@@ -59,5 +60,5 @@ async function firstOk(ask: () => Promise<{ readonly status: number }>): Promise
     if (answer?.status === 200) return performance.now();
     await sleep(2);
   }
-  throw new Error("The agent never answered");
+  throw new Error("The agent never responded");
 }

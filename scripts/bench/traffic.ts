@@ -86,14 +86,14 @@ async function measure(
     figures?.add(
       0,
       `${what} ${name}`,
-      `${unit === "" ? "" : `${unit} `}a second`,
+      `${unit === "" ? "" : `${unit} `}per second`,
       "more",
       perSecond,
     );
     if (between !== undefined)
       figures?.add(
         0,
-        `processor time ${name}, ${what}`,
+        `CPU time ${name}, ${what}`,
         "µs each",
         "less",
         (1000 * (between.cpuTimeMs() - before)) / count,
@@ -137,7 +137,7 @@ async function measureRoutingTable(host: string, figures: BenchResults): Promise
     openMs,
   );
   figures.add(0, "memory for them", "MB", "less", megabytes);
-  figures.add(0, "processor time for a change among them", "ms", "less", changeMs);
+  figures.add(0, "CPU time for a change among them", "ms", "less", changeMs);
 }
 
 /** Returns requests per second with a new connection per request. */

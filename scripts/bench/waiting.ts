@@ -3,7 +3,8 @@ import { type BenchContext, type RunningContestant, withClusters } from "./conte
 import { openBlockingQueries } from "./watchers.ts";
 
 const IDLE = 10_000;
-const IDLE_SECONDS = 10;
+const LABEL = `${IDLE.toLocaleString("en-US")} idle blocking queries`;
+const IDLE_SECONDS = 5;
 /** Time allowed for garbage collection to settle after the connections open. */
 const SETTLE_MS = 15_000;
 
@@ -22,7 +23,6 @@ async function idle(bench: BenchContext, standing: RunningContestant): Promise<v
     await sleep(IDLE_SECONDS * 1000);
     return (server.process.cpuTimeMs() - from) / IDLE_SECONDS / 10;
   };
-  const quiet = await used();
   const before = server.process.memory();
   const end = await openBlockingQueries(
     server,
@@ -34,18 +34,17 @@ async function idle(bench: BenchContext, standing: RunningContestant): Promise<v
   const after = server.process.memory();
   bench.figures.add(
     standing.at,
-    `memory of an idle blocking query (of ${IDLE})`,
-    "KB",
+    `${LABEL}: memory per query`,
+    "KiB",
     "less",
     (after - before) / IDLE / 1024,
   );
   bench.figures.add(
     standing.at,
-    `processor with ${IDLE} idle blocking queries`,
+    `${LABEL}: CPU of the leader`,
     "% of a core",
     "less",
     await used(),
   );
-  bench.figures.add(standing.at, "processor with none", "% of a core", "less", quiet);
   end();
 }

@@ -1,18 +1,18 @@
-# Settings of this agent. All files in this folder that end in .hcl or .json are read, in the order of their names.
+# Agent configuration. All .hcl and .json files in this directory are loaded in name order.
 # After a change: kvorum validate /etc/kvorum && systemctl reload kvorum
 
 data_dir = "/var/lib/kvorum"
 
-# A server of a cluster of three. Without these lines it is a client agent, which needs retry_join as well.
+# Uncomment these lines for a server in a three-server cluster. A client needs only retry_join.
 # server = true
 # bootstrap_expect = 3
 # retry_join = ["10.0.0.1", "10.0.0.2", "10.0.0.3"]
 
-# Address for servers and members. The machine's private address when it has one only.
+# Address for cluster traffic. Defaults to the machine's private address, if it has exactly one.
 # bind_addr = "10.0.0.1"
 
-# Address for clients: HTTP and DNS. Only this machine when not given.
+# Address for the HTTP API and DNS. Defaults to loopback.
 # client_addr = "0.0.0.0"
 
-# Key of `kvorum keygen` that encrypts gossip, the same on all members.
+# Gossip encryption key from `kvorum keygen`. It must be the same on all members.
 # encrypt = ""

@@ -1,15 +1,16 @@
 #!/bin/sh
-# Starts Kvorum in a container. Takes the arguments and the environment of Consul's own image:
+# Starts Kvorum in a container. Accepts the same arguments and environment as Consul's image:
 #
-#   CONSUL_BIND_INTERFACE             interface whose address servers and members use (-bind)
-#   CONSUL_CLIENT_INTERFACE           interface whose address clients use (-client)
-#   CONSUL_LOCAL_CONFIG               JSON, written to a file of the configuration folder
-#   CONSUL_DATA_DIR, CONSUL_CONFIG_DIR   folders other than /consul/data and /consul/config
-#   CONSUL_UID, CONSUL_GID            run the agent as another user and group than those of the image
-#   CONSUL_ALLOW_PRIVILEGED_PORTS     lets the agent use ports below 1024
-#   CONSUL_DISABLE_PERM_MGMT          runs the agent as whoever started the container, and leaves the owners of the folders alone
+#   CONSUL_BIND_INTERFACE           interface for cluster traffic (-bind)
+#   CONSUL_CLIENT_INTERFACE         interface for the client APIs (-client)
+#   CONSUL_LOCAL_CONFIG             JSON to write to a file in the configuration directory
+#   CONSUL_DATA_DIR                 data directory (default: /consul/data)
+#   CONSUL_CONFIG_DIR               configuration directory (default: /consul/config)
+#   CONSUL_UID, CONSUL_GID          user and group to run the agent as
+#   CONSUL_ALLOW_PRIVILEGED_PORTS   allow ports below 1024
+#   CONSUL_DISABLE_PERM_MGMT        keep the container's user and the directories' ownership
 #
-# Each may be spelt KVORUM_… as well, which counts first. The last two count when they are set, whatever to.
+# Each variable has a KVORUM_ form, which takes precedence. The last two are enabled by any value.
 set -e
 
 # Prints the first argument that is not empty.
@@ -31,7 +32,7 @@ local_config="$(first "$KVORUM_LOCAL_CONFIG" "$CONSUL_LOCAL_CONFIG")"
 as_started="${KVORUM_DISABLE_PERM_MGMT+yes}${CONSUL_DISABLE_PERM_MGMT+yes}"
 low_ports="${KVORUM_ALLOW_PRIVILEGED_PORTS+yes}${CONSUL_ALLOW_PRIVILEGED_PORTS+yes}"
 
-# The address of an interface is looked up by the agent itself, which ends with a clear message when there is none.
+# The agent resolves the interface's address itself, and exits with an error if there is none.
 bind=""
 if [ -n "$bind_interface" ]; then
   bind="-bind={{ GetInterfaceIP \"$bind_interface\" }}"
@@ -45,10 +46,10 @@ fi
 
 if [ -n "$local_config" ]; then
   mkdir -p "$config_dir"
-  (umask 077 && printf '%s' "$local_config" >"$config_dir/local.json") # it may hold keys
+  (umask 077 && printf '%s' "$local_config" >"$config_dir/local.json") # It may contain keys.
 fi
 
-# Options alone are options of agent; a word that is a command of Kvorum is run by it; anything else is a program of its own.
+# Leading options go to `agent`, a Kvorum command goes to Kvorum, and anything else is run directly.
 case "${1:-}" in
   -h | -help | --help | -v | -version | --version) set -- "$program" "$@" ;;
   -*) set -- agent "$@" ;;
@@ -70,8 +71,8 @@ case "${1:-}" in
     ;;
 esac
 
-# Started by root, the agent runs as the user of the image, to whom its folders are given. A folder that cannot be given, such as a read-only mount, may still
-# be readable.
+# When started as root, change the directories' owner and drop to the image's user. A failed chown
+# is not fatal, because a read-only mount may still be readable.
 uid=""
 if [ "$(id -u)" = 0 ] && [ "${1:-}" = "$program" ] && [ -z "$as_started" ]; then
   uid="$(first "$KVORUM_UID" "$CONSUL_UID" "$(id -u kvorum 2>/dev/null)")"

@@ -1,16 +1,16 @@
 export default {
-  title: "ACL: bootstrap on a new server, the anonymous token, what is denied before",
+  title: "ACL: bootstrap on a new server, the anonymous token, requests denied before bootstrap",
   on: "dev",
   fresh: true,
   base: "/v1/status/leader",
   config: { acl: { enabled: true, default_policy: "deny" } },
   steps: [
-    { do: "GET /v1/kv/${p}/a", note: "nobody may read" },
+    { do: "GET /v1/kv/${p}/a", note: "reads are denied before bootstrap" },
     { do: "PUT /v1/kv/${p}/a", body: "x" },
     { do: "GET /v1/kv/?recurse" },
     { do: "GET /v1/catalog/nodes", idx: "any" },
-    { do: "GET /v1/status/leader", note: "always open" },
-    { do: "GET /v1/catalog/datacenters", note: "always open" },
+    { do: "GET /v1/status/leader", note: "requires no token" },
+    { do: "GET /v1/catalog/datacenters", note: "requires no token" },
     { do: "GET /v1/agent/self" },
     { do: "GET /v1/agent/members" },
     { do: "GET /v1/acl/tokens" },
@@ -24,7 +24,7 @@ export default {
     },
     {
       do: "PUT /v1/acl/bootstrap",
-      note: "only once",
+      note: "a second bootstrap is rejected",
       replace: [[/reset index: \d+/, "reset index: <n>"]],
     },
     { do: "GET /v1/acl/token/self", token: "${t}" },
@@ -34,7 +34,7 @@ export default {
       unordered: true,
       idx: "any",
       mask: ["CreateIndex", "ModifyIndex"],
-      note: "the anonymous token is there from the start",
+      note: "the anonymous token exists by default",
     },
     {
       do: "GET /v1/acl/policies",

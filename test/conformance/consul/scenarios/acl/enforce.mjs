@@ -16,7 +16,7 @@ agent_prefix "" { policy = "read" }
 const T = { token: "${t}" };
 const kv = (verb, key, more = {}) => ({ KV: { Verb: verb, Key: `\${p}/${key}`, ...more } });
 export default {
-  title: "ACL: what rules allow and how a refusal reads",
+  title: "ACL: rule enforcement and permission errors",
   on: "acl",
   setup: [
     {
@@ -63,13 +63,17 @@ export default {
   steps: [
     { do: "GET /v1/kv/${p}/exact", ...T },
     { do: "PUT /v1/kv/${p}/exact", body: "x", ...T },
-    { do: "GET /v1/kv/${p}/exact2", ...T, note: "an exact rule is no prefix" },
-    { do: "PUT /v1/kv/${p}/pre/1", body: "x", ...T, note: "read is not write" },
+    { do: "GET /v1/kv/${p}/exact2", ...T, note: "an exact rule does not match as a prefix" },
+    { do: "PUT /v1/kv/${p}/pre/1", body: "x", ...T, note: "read permission does not allow writes" },
     { do: "GET /v1/kv/${p}/pre/1", ...T },
-    { do: "GET /v1/kv/${p}/pre/deny/1", ...T, note: "the longest prefix decides" },
+    {
+      do: "GET /v1/kv/${p}/pre/deny/1",
+      ...T,
+      note: "the longest matching prefix takes precedence",
+    },
     { do: "DELETE /v1/kv/${p}/pre/1", ...T },
     { do: "DELETE /v1/kv/${p}/pre?recurse", ...T },
-    { do: "GET /v1/kv/${p}/?recurse", ...T, note: "a list is cut down to what may be read" },
+    { do: "GET /v1/kv/${p}/?recurse", ...T, note: "the list is filtered to readable keys" },
     { do: "GET /v1/kv/${p}/?keys", ...T },
     { do: "GET /v1/kv/${p}/list?recurse", ...T },
     { do: "GET /v1/kv/${p}/list?keys", ...T },
@@ -77,7 +81,7 @@ export default {
     {
       do: "GET /v1/kv/${p}/absent",
       ...T,
-      note: "a missing key that may not be read is refused, not missing",
+      note: "a missing key without read permission is denied rather than reported as not found",
     },
     { do: "GET /v1/kv/${p}/pre/absent", ...T },
     { do: "PUT /v1/kv/${p}/other?cas=1", body: "x", ...T },
@@ -86,15 +90,20 @@ export default {
       do: "PUT /v1/txn",
       body: [kv("get", "pre/1"), kv("set", "pre/1", { Value: "eA==" }), kv("get", "other")],
       ...T,
-      note: "a refused write: 409, named; a refused read is not",
+      note: "409 reports the denied write but not the denied read",
     },
     {
       do: "PUT /v1/txn",
       body: [kv("get", "other")],
       ...T,
-      note: "a refused read alone: left out of the results",
+      note: "a denied read is omitted from the results",
     },
-    { do: "PUT /v1/txn", body: [kv("get-tree", "")], ...T, note: "get-tree is cut down as well" },
+    {
+      do: "PUT /v1/txn",
+      body: [kv("get-tree", "")],
+      ...T,
+      note: "get-tree results are also filtered",
+    },
     { do: "GET /v1/catalog/nodes", ...T, mine: true, idx: "any", pick: ["Node"] },
     { do: "GET /v1/catalog/services", ...T, mine: true, idx: "any" },
     {
@@ -102,7 +111,7 @@ export default {
       ...T,
       idx: "any",
       pick: ["Node", "ServiceName"],
-      note: "an instance on a node that may not be read is left out",
+      note: "instances on nodes without read permission are omitted",
     },
     { do: "GET /v1/catalog/service/${p}-hidden", ...T, idx: "any" },
     {
@@ -110,7 +119,7 @@ export default {
       ...T,
       idx: "any",
       omit: ["CreateIndex", "ModifyIndex"],
-      note: "services that may not be read are left out",
+      note: "services without read permission are omitted",
     },
     { do: "GET /v1/catalog/node/${p}-m", ...T, idx: "any" },
     { do: "GET /v1/health/node/${p}-n", ...T, idx: "any", pick: ["CheckID"] },

@@ -54,7 +54,7 @@ export default {
       mine: true,
       unordered: true,
       idx: "any",
-      note: "no secrets in the list",
+      note: "the list omits secret IDs",
     },
     {
       do: "GET /v1/acl/tokens?policy=${pol}",
@@ -74,13 +74,13 @@ export default {
     {
       do: "PUT /v1/acl/token/${a}",
       body: { Description: "${p} changed", Policies: [] },
-      note: "update: replaces",
+      note: "an update replaces the token's fields",
     },
     { do: "GET /v1/acl/token/${a}" },
     {
       do: "PUT /v1/acl/token/${a}",
       body: { AccessorID: nope, Description: "${p} x" },
-      note: "the body names another",
+      note: "the AccessorID in the body differs from the URL",
     },
     {
       do: "PUT /v1/acl/token/${a}",
@@ -90,7 +90,7 @@ export default {
     {
       do: "PUT /v1/acl/token/${a}",
       body: { Local: true, Description: "${p} x" },
-      note: "nor can Local",
+      note: "the Local flag cannot be changed",
     },
     { do: `PUT /v1/acl/token/${nope}`, body: { Description: "x" }, note: "an unknown token" },
     {
@@ -103,17 +103,17 @@ export default {
     {
       do: "PUT /v1/acl/token",
       body: { AccessorID: fixedA, SecretID: fixedS, Description: "${p} fixed" },
-      note: "ids of one's own",
+      note: "caller-supplied accessor and secret IDs",
     },
     {
       do: "PUT /v1/acl/token",
       body: { AccessorID: fixedA, Description: "${p} again" },
-      note: "the accessor is taken",
+      note: "duplicate accessor ID",
     },
     {
       do: "PUT /v1/acl/token",
       body: { SecretID: fixedS, Description: "${p} again" },
-      note: "the secret is taken",
+      note: "duplicate secret ID",
     },
     { do: "PUT /v1/acl/token", body: { AccessorID: "short" } },
     { do: "PUT /v1/acl/token", body: { SecretID: "short" } },
@@ -135,8 +135,8 @@ export default {
       body: { NodeIdentities: [{ NodeName: "n" }] },
       note: "a node identity without datacenter",
     },
-    { do: "PUT /v1/acl/token", body: { ExpirationTTL: "10s" }, note: "too short" },
-    { do: "PUT /v1/acl/token", body: { ExpirationTTL: "48h" }, note: "too long" },
+    { do: "PUT /v1/acl/token", body: { ExpirationTTL: "10s" }, note: "TTL below the minimum" },
+    { do: "PUT /v1/acl/token", body: { ExpirationTTL: "48h" }, note: "TTL above the maximum" },
     { do: "PUT /v1/acl/token", body: { ExpirationTTL: "abc" }, replace: detail },
     { do: "PUT /v1/acl/token", body: "nonsense", replace: detail },
     { do: "PUT /v1/acl/token", note: "no body" },
@@ -145,13 +145,13 @@ export default {
     { do: "GET /v1/acl/token/not-a-uuid" },
     { do: "GET /v1/acl/token/" },
     { do: "DELETE /v1/acl/token/${a}" },
-    { do: "DELETE /v1/acl/token/${a}", note: "once more" },
+    { do: "DELETE /v1/acl/token/${a}", note: "deleting the token again" },
     { do: "GET /v1/acl/token/${a}" },
     { do: "DELETE /v1/acl/token/not-a-uuid" },
     { do: "DELETE /v1/acl/token/" },
     {
       do: "DELETE /v1/acl/token/00000000-0000-0000-0000-000000000002",
-      note: "the anonymous token stays",
+      note: "the anonymous token cannot be deleted",
     },
     { do: "GET /v1/acl/token/self", token: "${s}", note: "a token that was deleted" },
     { do: "POST /v1/acl/token", body: {} },

@@ -1,6 +1,6 @@
 const nope = "d9e0f1a2-1111-2222-3333-444455556666";
 export default {
-  title: "ACL: how a token is given, unknown tokens, the anonymous token",
+  title: "ACL: ways to pass a token, unknown tokens, the anonymous token",
   on: "acl",
   setup: [
     {
@@ -30,14 +30,14 @@ export default {
     {
       do: "GET /v1/kv/${p}/a",
       headers: { Authorization: "bearer ${t}" },
-      note: "the word Bearer in lower case",
+      note: "lowercase Bearer scheme",
     },
     { do: "GET /v1/kv/${p}/a", headers: { Authorization: "Basic ${t}" } },
     { do: "GET /v1/kv/${p}/a", headers: { Authorization: "Bearer" } },
     {
       do: "GET /v1/kv/${p}/a?token=${t}",
       headers: { "X-Consul-Token": nope },
-      note: "the query parameter goes before the header",
+      note: "the query parameter takes precedence over the header",
     },
     { do: `GET /v1/kv/\${p}/a?token=${nope}`, headers: { "X-Consul-Token": "${t}" } },
     {
@@ -61,7 +61,11 @@ export default {
       pick: ["Config"],
       note: "the agent_master token",
     },
-    { do: "GET /v1/kv/${p}/a", token: "${agent_master}", note: "it is good for the agent only" },
+    {
+      do: "GET /v1/kv/${p}/a",
+      token: "${agent_master}",
+      note: "the agent_master token is valid only for agent endpoints",
+    },
     {
       do: "PUT /v1/acl/token/00000000-0000-0000-0000-000000000002",
       body: { Description: "Anonymous Token", Policies: [{ ID: "${pol}" }] },
@@ -70,7 +74,7 @@ export default {
       do: "GET /v1/kv/${p}/a",
       token: null,
       until: (r) => r.status === 200,
-      note: "now everybody may read",
+      note: "anonymous reads are now allowed",
     },
     { do: "PUT /v1/kv/${p}/a", body: "y", token: null },
     {
@@ -80,7 +84,7 @@ export default {
     { do: "GET /v1/kv/${p}/a", token: null, until: (r) => r.status === 403 },
     { bg: "q", do: "GET /v1/kv/${p}/a?index=1000000&wait=700ms", token: "${t}", time: [690, 1700] },
     { do: "DELETE /v1/acl/token/${a}" },
-    { await: "q", note: "a blocking query whose token is deleted meanwhile", loose: true },
+    { await: "q", note: "the token is deleted during a blocking query", loose: true },
     { do: "GET /v1/kv/${p}/a", token: "${t}", until: (r) => r.status === 403 },
   ],
 };

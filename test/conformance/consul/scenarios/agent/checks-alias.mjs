@@ -11,8 +11,8 @@ const is = (id, status, note, more = {}) => ({
   },
   ...more,
 });
-// Node ${p}-ext is left in the catalog: Consul 1.8.7 ends with a nil pointer when a node with an
-// alias check on it is removed.
+// Cleanup leaves node ${p}-ext in the catalog, because Consul 1.8.7 crashes with a nil pointer
+// dereference when the target node of an alias check is removed.
 export default {
   title: "Agent: alias checks",
   cleanup: ["alias", "ttl", "node", "of-node", "late"]
@@ -37,11 +37,11 @@ export default {
     reg({ ID: "${p}-alias", Name: "al", ServiceID: "${p}-front", AliasService: "${p}-svc" }),
     is("alias", "passing", "alias of a service"),
     { do: "PUT /v1/agent/check/warn/${p}-ttl?note=hm" },
-    is("alias", "warning", "it follows"),
+    is("alias", "warning", "the alias mirrors the target's status"),
     { do: "PUT /v1/agent/check/fail/${p}-ttl?note=dead" },
     is("alias", "critical", "the output names the check that failed", { out: "ttl" }),
     { do: "PUT /v1/agent/check/pass/${p}-ttl?note=fine" },
-    is("alias", "passing", "all is well", { out: "All" }),
+    is("alias", "passing", "all target checks are passing", { out: "All" }),
     { do: "PUT /v1/agent/check/deregister/${p}-ttl" },
     is("alias", "passing", "a service without checks is passing", { out: "No checks" }),
     {
@@ -62,6 +62,6 @@ export default {
         Check: { CheckID: "x", Name: "x", Status: "critical", Output: "bad" },
       },
     },
-    is("of-node", "critical", "it follows", { out: "bad" }),
+    is("of-node", "critical", "the alias mirrors the node's status", { out: "bad" }),
   ],
 };

@@ -1,4 +1,4 @@
-// checks that the agent runs itself: they are watched until they settle
+// The agent runs these checks itself, so each step polls until the check has the expected status.
 const reg = (body, note) => ({ do: "PUT /v1/agent/check/register", body, note });
 const is = (id, status, note, more = {}) => ({
   do: "GET /v1/agent/checks",
@@ -26,7 +26,9 @@ export default {
       Interval: "1s",
       Timeout: "1s",
     }),
-    is("http", "passing", "HTTP: 2xx is passing; the output holds status and body", { out: "OK" }),
+    is("http", "passing", "HTTP: 2xx is passing; the output contains the status and body", {
+      out: "OK",
+    }),
     reg({ ID: "${p}-http404", Name: "h4", HTTP: "http://${http}/v1/kv/${p}/none", Interval: "1s" }),
     is("http404", "critical", "HTTP: 404 is critical", { out: "404" }),
     reg({
@@ -47,11 +49,11 @@ export default {
       Interval: "1s",
       Timeout: "500ms",
     }),
-    is("refused", "critical", "HTTP: nobody listens", { out: "refused", replace: gone }),
+    is("refused", "critical", "HTTP: connection refused", { out: "refused", replace: gone }),
     reg({ ID: "${p}-tcp", Name: "t", TCP: "${http}", Interval: "1s" }),
     is("tcp", "passing", "TCP", { out: "Success" }),
     reg({ ID: "${p}-tcpbad", Name: "tb", TCP: "${addr}:9", Interval: "1s" }),
-    is("tcpbad", "critical", "TCP: nobody listens", { out: "refused", replace: gone }),
+    is("tcpbad", "critical", "TCP: connection refused", { out: "refused", replace: gone }),
     reg(
       {
         ID: "${p}-thr",
@@ -61,15 +63,19 @@ export default {
         Status: "passing",
         FailuresBeforeCritical: 2,
       },
-      "it takes more than two failures to turn critical",
+      "becomes critical only after more than two failures",
     ),
-    is("thr", "critical", "and then it does", { out: "refused", replace: gone, time: [0, 9000] }),
+    is("thr", "critical", "critical after the failure threshold is exceeded", {
+      out: "refused",
+      replace: gone,
+      time: [0, 9000],
+    }),
     {
       do: "GET /v1/health/node/${node}",
       mine: true,
       pick: ["CheckID", "Name", "Type", "ServiceID"],
       idx: "any",
-      note: "types of checks, in the catalog",
+      note: "the catalog reports the check types",
       until: (r, v) => r.json.filter((c) => c.CheckID.startsWith(v.p)).length >= 7,
     },
   ],

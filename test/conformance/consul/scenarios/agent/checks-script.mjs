@@ -15,7 +15,7 @@ export default {
     .concat("PUT /v1/agent/service/deregister/${p}-svc"),
   steps: [
     reg({ ID: "${p}-ok", Name: "ok", Args: ["/bin/sh", "-c", "echo fine"], Interval: "1s" }),
-    is("ok", "passing", "exit 0: passing, with what it printed"),
+    is("ok", "passing", "exit 0: passing, with stdout as the output"),
     reg({
       ID: "${p}-warn",
       Name: "warn",
@@ -29,7 +29,7 @@ export default {
       Args: ["/bin/sh", "-c", "echo bad >&2; exit 2"],
       Interval: "1s",
     }),
-    is("crit", "critical", "any other exit: critical; stderr counts as output"),
+    is("crit", "critical", "any other exit code: critical; the output includes stderr"),
     reg({
       ID: "${p}-slow",
       Name: "slow",
@@ -39,14 +39,14 @@ export default {
     }),
     is("slow", "critical", "a timeout"),
     reg({ ID: "${p}-none", Name: "none", Args: ["/nonexistent/program"], Interval: "1s" }),
-    is("none", "critical", "a program that is not there"),
+    is("none", "critical", "a nonexistent program"),
     reg({
       ID: "${p}-sa",
       Name: "sa",
       ScriptArgs: ["/bin/sh", "-c", "echo by ScriptArgs"],
       Interval: "1s",
     }),
-    is("sa", "passing", "ScriptArgs is an old name of Args"),
+    is("sa", "passing", "ScriptArgs is a legacy alias of Args"),
     reg({
       ID: "${p}-big",
       Name: "big",
@@ -54,7 +54,7 @@ export default {
       Interval: "1s",
       OutputMaxSize: 100,
     }),
-    is("big", "passing", "output is cut to the size asked for: its end is kept"),
+    is("big", "passing", "output is truncated to the last OutputMaxSize bytes"),
     {
       do: "PUT /v1/agent/service/register",
       body: {
@@ -75,7 +75,7 @@ export default {
       q: { filter: 'CheckID == "${p}-crit"' },
       idx: "any",
       mask: ["CreateIndex", "ModifyIndex"],
-      note: "the catalog learns of a change of the output alone only much later",
+      note: "an output-only change is synced to the catalog after a long delay",
     },
   ],
 };

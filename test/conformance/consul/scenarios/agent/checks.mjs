@@ -13,7 +13,7 @@ const cat = (status, out) => ({
     return c && c.Status === status && c.Output === out;
   },
   idx: "any",
-  note: "in the catalog",
+  note: "the check is synced to the catalog",
 });
 export default {
   title: "Agent: TTL checks",
@@ -27,7 +27,7 @@ export default {
   steps: [
     reg(
       { ID: "${p}-ttl", Name: "a ttl check", TTL: "60s", Notes: "for the test" },
-      "critical until the first report",
+      "critical until the first update",
     ),
     get(),
     cat("critical", ""),
@@ -41,7 +41,7 @@ export default {
     { do: "PUT /v1/agent/check/update/${p}-ttl", body: { Status: "passing", Output: "by update" } },
     get(),
     { do: "PUT /v1/agent/check/update/${p}-ttl", body: { Status: "warning" } },
-    get("Output is emptied"),
+    get("Output is cleared"),
     { do: "PUT /v1/agent/check/update/${p}-ttl", body: { Status: "fine" } },
     { do: "PUT /v1/agent/check/update/${p}-ttl", body: { Status: "" } },
     { do: "PUT /v1/agent/check/update/${p}-ttl", body: {} },
@@ -51,7 +51,7 @@ export default {
       body: { Status: "passing", Output: "x".repeat(5000) },
       note: "output longer than the limit of 4096",
     },
-    get("it is cut, with a note"),
+    get("the output is truncated, with a truncation notice"),
     { do: "PUT /v1/agent/check/pass/${p}-nope", note: "an unknown check" },
     { do: "PUT /v1/agent/check/warn/${p}-nope" },
     { do: "PUT /v1/agent/check/fail/${p}-nope" },
@@ -61,11 +61,11 @@ export default {
     { do: "POST /v1/agent/check/pass/${p}-ttl" },
     reg(
       { Name: "${p}-named", TTL: "60s", Status: "passing" },
-      "no ID: the name is the ID; an initial status",
+      "the ID defaults to the name; an initial status is set",
     ),
     get(),
-    reg({ ID: "${p}-ttl", Name: "renamed", TTL: "60s" }, "registered anew"),
-    get("its status is kept"),
+    reg({ ID: "${p}-ttl", Name: "renamed", TTL: "60s" }, "re-registers the check"),
+    get("re-registration preserves the status"),
     { do: "PUT /v1/agent/service/register", body: { Name: "${p}-svc", Port: 1, Tags: ["t1"] } },
     reg({
       ID: "${p}-st",
@@ -89,10 +89,10 @@ export default {
       mine: "-short",
       q: { filter: 'CheckID matches "-short$"' },
       until: (r) => Object.values(r.json)[0].Status === "critical",
-      note: "a TTL that ran out: critical, with a text",
+      note: "an expired TTL makes the check critical and sets its output",
     },
     { do: "PUT /v1/agent/check/deregister/${p}-short" },
-    { do: "PUT /v1/agent/check/deregister/${p}-short", note: "once more" },
+    { do: "PUT /v1/agent/check/deregister/${p}-short", note: "deregistering the check again" },
     { do: "PUT /v1/agent/check/deregister/${p}-never" },
     { do: "GET /v1/agent/check/deregister/x" },
     get(),

@@ -9,7 +9,7 @@ const inCatalog = (id, n) => ({
   do: `GET /v1/catalog/service/\${p}-${id}`,
   until: (r) => r.json.length === n,
   idx: "any",
-  note: "the catalog follows",
+  note: "the change is synced to the catalog",
 });
 export default {
   title: "Agent: services",
@@ -30,7 +30,7 @@ export default {
   ].map((s) => `PUT /v1/agent/service/deregister/\${p}-${s}`),
   steps: [
     reg({ Name: "${p}-web" }, "only a name"),
-    list("the ID is the name"),
+    list("the ID defaults to the name"),
     inCatalog("web", 1),
     { do: "GET /v1/agent/service/${p}-web" },
     reg({ ID: "${p}-web2", Name: "${p}-web", Port: 8080 }, "a second instance"),
@@ -57,7 +57,7 @@ export default {
     inCatalog("full", 1),
     reg(
       { ID: "${p}-full", Name: "${p}-full", Port: 80 },
-      "registered anew: it is replaced as a whole",
+      "re-registration replaces the entire definition",
     ),
     { do: "GET /v1/agent/service/${p}-full" },
     reg(
@@ -67,7 +67,7 @@ export default {
         enable_tag_override: true,
         tagged_addresses: { lan: { address: "10.4.0.2", port: 1 } },
       },
-      "snake_case names are taken as well",
+      "snake_case field names are also accepted",
     ),
     { do: "GET /v1/agent/service/${p}-snake" },
     reg({ Name: "${p}-native", Connect: { Native: true } }),
@@ -86,22 +86,22 @@ export default {
     reg({ Name: "${p}-mesh", Kind: "mesh-gateway", Port: 8443, Address: "10.4.0.3" }),
     reg({ Name: "${p}-term", Kind: "terminating-gateway", Port: 8444, Address: "10.4.0.3" }),
     reg({ Name: "${p}-ing", Kind: "ingress-gateway", Port: 8445, Address: "10.4.0.3" }),
-    list("every kind", { q: { filter: 'Kind != ""' }, pick: undefined }),
+    list("all service kinds", { q: { filter: 'Kind != ""' }, pick: undefined }),
     list(undefined, { q: { filter: 'Port == 443 or Service == "${p}-web"' } }),
     list("bad filter", { q: { filter: "Nope == 1" }, mine: false }),
     reg(
       { Name: "${p}-side", Port: 7000, Connect: { SidecarService: {} } },
-      "a sidecar is registered along with it",
+      "also registers a sidecar proxy",
     ),
     { do: "GET /v1/agent/service/${p}-side-sidecar-proxy", mask: ["Port"] },
     {
       do: "GET /v1/agent/checks",
       mine: true,
-      note: "checks that the sidecar brought",
+      note: "the sidecar's default checks",
       mask: ["Output"],
       until: (r, v) => r.json[`service:${v.p}-side-sidecar-proxy:2`].Status === "passing",
     },
-    { do: "PUT /v1/agent/service/deregister/${p}-side", note: "the sidecar goes too" },
+    { do: "PUT /v1/agent/service/deregister/${p}-side", note: "also deregisters the sidecar" },
     list(undefined, { q: { filter: 'Service matches "side"' } }),
     reg(
       {
@@ -123,20 +123,20 @@ export default {
     },
     reg(
       { Name: "${p}-hc", Port: 1, Check: { TTL: "60s" } },
-      "again with one check: the others stay",
+      "re-registering with one check preserves the other checks",
     ),
     { do: "GET /v1/agent/checks", mine: true },
     {
       do: "PUT /v1/agent/service/register?replace-existing-checks",
       body: { Name: "${p}-hc", Port: 1, Check: { TTL: "60s" } },
-      note: "replace-existing-checks: the others go",
+      note: "replace-existing-checks removes the other checks",
     },
     { do: "GET /v1/agent/checks", mine: true },
     { do: "PUT /v1/agent/service/deregister/${p}-hc" },
-    { do: "GET /v1/agent/checks", mine: true, note: "the checks went with the service" },
+    { do: "GET /v1/agent/checks", mine: true, note: "the checks were removed with the service" },
     { do: "PUT /v1/agent/service/deregister/${p}-web" },
     inCatalog("web", 1),
     { do: "GET /v1/agent/service/${p}-web", note: "gone" },
-    { do: "PUT /v1/agent/service/deregister/${p}-web", note: "once more" },
+    { do: "PUT /v1/agent/service/deregister/${p}-web", note: "deregistering the service again" },
   ],
 };

@@ -17,8 +17,12 @@ export default {
     { do: "PUT /v1/catalog/deregister", body: { Node: "${p}-b" } },
   ],
   steps: [
-    { do: "GET /v1/catalog/service/${p}-s?cached", ...brief, note: "first: MISS" },
-    { do: "GET /v1/catalog/service/${p}-s?cached", ...brief, note: "then: HIT, with Age" },
+    { do: "GET /v1/catalog/service/${p}-s?cached", ...brief, note: "first request: MISS" },
+    {
+      do: "GET /v1/catalog/service/${p}-s?cached",
+      ...brief,
+      note: "second request: HIT, with an Age header",
+    },
     { do: "GET /v1/catalog/service/${p}-s", ...brief, note: "without cached: no X-Cache" },
     {
       do: "PUT /v1/catalog/register",
@@ -48,7 +52,7 @@ export default {
       do: "GET /v1/health/service/${p}-s?cached&passing",
       omit: ["CreateIndex", "ModifyIndex"],
       pick: ["Service"],
-      note: "passing is applied behind the cache",
+      note: "the passing filter is applied to the cached result",
     },
     { do: "GET /v1/health/service/${p}-s?cached&consistent" },
     {
@@ -63,13 +67,13 @@ export default {
       time: [150, 2500],
     },
     { do: "PUT /v1/catalog/deregister", body: { Node: "${p}-b" } },
-    { await: "q", note: "blocking on the cache" },
+    { await: "q", note: "a blocking query served from the cache" },
     {
       do: "GET /v1/catalog/nodes?cached",
       mine: true,
       idx: "any",
       pick: ["Node"],
-      note: "where caching is not offered, the word is ignored",
+      note: "?cached is ignored on endpoints that do not support caching",
     },
     { do: "GET /v1/catalog/datacenters?cached", drop: ["X-Cache", "Age"] },
     { do: "GET /v1/catalog/datacenters?cached" },

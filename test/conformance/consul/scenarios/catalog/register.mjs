@@ -1,17 +1,17 @@
 const reg = (body, note, more = {}) => ({ do: "PUT /v1/catalog/register", body, note, ...more });
 const id = "bbbb1111-bbbb-2222-cccc-333344445555";
 export default {
-  title: "Catalog: register and what the lookups then say",
+  title: "Catalog: registration and lookups",
   cleanup: ["-a", "-b", "-c", "-d", "-e"].map((n) => ({
     do: "PUT /v1/catalog/deregister",
     body: { Node: `\${p}${n}` },
   })),
   steps: [
-    reg({ Node: "${p}-a", Address: "10.2.0.1" }, "a node alone"),
+    reg({ Node: "${p}-a", Address: "10.2.0.1" }, "a node without services or checks"),
     { do: "GET /v1/catalog/node/${p}-a" },
     { do: "GET /v1/catalog/node-services/${p}-a" },
-    reg({ Node: "${p}-a", Address: "10.2.0.1" }, "the same again"),
-    { do: "GET /v1/catalog/node/${p}-a", note: "nothing moved" },
+    reg({ Node: "${p}-a", Address: "10.2.0.1" }, "repeats the same registration"),
+    { do: "GET /v1/catalog/node/${p}-a", note: "the node and its indexes are unchanged" },
     reg(
       {
         Node: "${p}-a",
@@ -24,16 +24,16 @@ export default {
       "address, ID, tagged addresses, meta",
     ),
     { do: "GET /v1/catalog/node/${p}-a" },
-    { do: `GET /v1/catalog/node/${id}`, note: "the node by its ID" },
+    { do: `GET /v1/catalog/node/${id}`, note: "looks up the node by ID" },
     { do: "GET /v1/catalog/nodes", mine: true, idx: "any" },
     reg(
       { Node: "${p}-a", Address: "10.2.0.3", Service: { Service: "${p}-web" } },
-      "a service, nothing but a name",
+      "a service with only a name",
     ),
     { do: "GET /v1/catalog/service/${p}-web" },
     {
       do: "GET /v1/catalog/node/${p}-a",
-      note: "the node update came with it: ID, addresses and meta are gone",
+      note: "the registration also updated the node, clearing its ID, addresses and meta",
     },
     reg(
       {
@@ -59,7 +59,7 @@ export default {
     ),
     { do: "GET /v1/catalog/service/${p}-web", note: "two instances; the node kept its address" },
     { do: "GET /v1/catalog/service/${p}-web?tag=a" },
-    { do: "GET /v1/catalog/service/${p}-web?tag=A", note: "tags are compared without case" },
+    { do: "GET /v1/catalog/service/${p}-web?tag=A", note: "tag matching is case-insensitive" },
     { do: "GET /v1/catalog/service/${p}-web?tag=a&tag=b" },
     { do: "GET /v1/catalog/service/${p}-web?tag=a&tag=c" },
     { do: "GET /v1/catalog/node/${p}-a", note: "services as a map by ID" },
@@ -86,7 +86,7 @@ export default {
       },
       "several checks; one has no ID",
     ),
-    { do: "GET /v1/health/node/${p}-b", note: "the check without an ID took its name as ID" },
+    { do: "GET /v1/health/node/${p}-b", note: "the check ID defaults to the check name" },
     reg(
       {
         Node: "${p}-b",
@@ -122,10 +122,10 @@ export default {
     }),
     {
       do: "GET /v1/catalog/connect/${p}-db",
-      note: "a proxy stands for its destination; the index is that of the destination",
+      note: "a proxy is listed under its destination service, with the destination's index",
     },
     { do: "GET /v1/catalog/service/${p}-proxy" },
-    reg({ Node: "${p}-d", Address: "not an address" }, "an address is not checked"),
+    reg({ Node: "${p}-d", Address: "not an address" }, "the address is not validated"),
     { do: "GET /v1/catalog/node/${p}-d" },
     reg(
       { Node: "${p}-e", Address: "10.2.0.7", Service: { Service: "${p}-e", Tags: [] } },

@@ -15,7 +15,7 @@ const members = (n, want, note, more = {}) => ({
   ...more,
 });
 export default {
-  title: "Three servers: a follower dies, is forced out, is pruned",
+  title: "Three servers: follower failure, force-leave and prune",
   on: "cluster",
   fresh: true,
   config: { autopilot: { cleanup_dead_servers: false } },
@@ -48,15 +48,20 @@ export default {
       do: "GET /v1/catalog/service/${p}-svc",
       idx: "any",
       pick: ["Node"],
-      note: "it stays in the catalog",
+      note: "the failed node remains in the catalog",
     },
-    { ...L, do: "GET /v1/status/peers", unordered: true, note: "and in raft" },
-    { ...L, do: "PUT /v1/kv/${p}/a", body: "two of three", note: "writes go on" },
+    {
+      ...L,
+      do: "GET /v1/status/peers",
+      unordered: true,
+      note: "the failed node remains a Raft peer",
+    },
+    { ...L, do: "PUT /v1/kv/${p}/a", body: "two of three", note: "writes still succeed" },
     {
       ...F,
       do: "PUT /v1/session/create",
       body: { Node: "${node:f2}" },
-      note: "no session on a dead node",
+      note: "a session cannot be created on a failed node",
     },
     { ...F, do: "PUT /v1/agent/force-leave/${node:f2}" },
     members(L, "1,1,3", "left: status 3"),
@@ -67,7 +72,7 @@ export default {
       idx: "any",
       until: (r) => r.json.length === 0,
       within: 25000,
-      note: "gone from the catalog",
+      note: "the node's service is removed from the catalog",
     },
     {
       ...L,
@@ -86,8 +91,12 @@ export default {
       within: 25000,
     },
     { ...L, do: "PUT /v1/agent/force-leave/${node:f2}?prune" },
-    members(L, "1,1", "pruned: not in the list any more"),
-    { ...L, do: "PUT /v1/agent/force-leave/${node:f2}", note: "nobody knows it any more" },
+    members(L, "1,1", "the pruned node is removed from the member list"),
+    {
+      ...L,
+      do: "PUT /v1/agent/force-leave/${node:f2}",
+      note: "force-leave of a node that was already pruned",
+    },
     { ...F, do: "PUT /v1/kv/${p}/a", body: "still" },
   ],
 };

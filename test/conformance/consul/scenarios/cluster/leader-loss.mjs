@@ -2,7 +2,7 @@ const F = { node: "f1" },
   G = { node: "f2" };
 const who = { replace: [[/<addr:f\d>/g, "<addr:new leader>"]] };
 export default {
-  title: "Three servers: the leader dies; then there is no quorum; then all is well again",
+  title: "Three servers: leader failure, quorum loss and recovery",
   on: "cluster",
   fresh: true,
   steps: [
@@ -23,7 +23,7 @@ export default {
       within: 30000,
       until: (r, v) =>
         typeof r.json === "string" && r.json !== "" && !r.json.startsWith(`${v["addr:leader"]}:`),
-      note: "another leader",
+      note: "a new leader is elected",
     },
     { ...F, do: "PUT /v1/kv/${p}/b", body: "after", within: 30000, until: (r) => r.status === 200 },
     {
@@ -32,9 +32,9 @@ export default {
       idx: "any",
       within: 15000,
       until: (r) => r.status === 200,
-      note: "nothing is lost; locks hold",
+      note: "data and locks survive the failover",
     },
-    { ...G, do: "GET /v1/kv/${p}/b", note: "indexes went on growing" },
+    { ...G, do: "GET /v1/kv/${p}/b", note: "indexes keep increasing after the failover" },
     { ...G, do: "GET /v1/session/info/${s}", idx: "any" },
     {
       ...F,
@@ -53,12 +53,23 @@ export default {
       until: (r) => r.json === "",
       note: "no quorum: no leader",
     },
-    { ...F, do: "PUT /v1/kv/${p}/c", body: "x", timeout: 30000, note: "no write" },
-    { ...F, do: "GET /v1/kv/${p}/a", timeout: 30000, note: "no consistent read" },
-    { ...F, do: "GET /v1/kv/${p}/a?stale", note: "a stale read answers" },
+    {
+      ...F,
+      do: "PUT /v1/kv/${p}/c",
+      body: "x",
+      timeout: 30000,
+      note: "writes fail without a quorum",
+    },
+    {
+      ...F,
+      do: "GET /v1/kv/${p}/a",
+      timeout: 30000,
+      note: "consistent reads fail without a quorum",
+    },
+    { ...F, do: "GET /v1/kv/${p}/a?stale", note: "stale reads still succeed" },
     { ...F, do: "GET /v1/catalog/nodes?stale", idx: "any", unordered: true, pick: ["Node"] },
     { ...F, do: "GET /v1/catalog/nodes", timeout: 30000 },
-    { ...F, do: "GET /v1/catalog/datacenters", note: "needs no leader" },
+    { ...F, do: "GET /v1/catalog/datacenters", note: "does not require a leader" },
     { ...F, do: "GET /v1/agent/self", pick: ["Config"] },
     { ...F, do: "GET /v1/status/peers", unordered: true, timeout: 30000 },
     { ...F, do: "PUT /v1/session/create", body: {}, timeout: 30000 },
@@ -67,7 +78,7 @@ export default {
       ...F,
       do: "PUT /v1/agent/service/register",
       body: { Name: "${p}-svc" },
-      note: "the local agent still takes services",
+      note: "the local agent still accepts service registrations",
     },
     { ...F, do: "GET /v1/agent/services", mine: true },
     { op: "start", node: "leader" },
@@ -86,7 +97,7 @@ export default {
       idx: "any",
       within: 40000,
       until: (r) => r.status === 200,
-      note: "a server that was away has caught up",
+      note: "the restarted server has caught up",
       timeout: 20000,
     },
     {
@@ -104,7 +115,7 @@ export default {
       within: 90000,
       until: (r) => Array.isArray(r.json) && r.json.length === 1,
       pick: ["Node", "ServiceName"],
-      note: "the service registered meanwhile reaches the catalog",
+      note: "the service registered during the outage is synced to the catalog",
     },
   ],
 };

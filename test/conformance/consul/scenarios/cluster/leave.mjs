@@ -16,7 +16,7 @@ const members = (n, want, note, more = {}) => ({
   ...more,
 });
 export default {
-  title: "Three servers: a follower leaves of its own accord",
+  title: "Three servers: a follower leaves gracefully",
   on: "cluster",
   fresh: true,
   steps: [
@@ -53,18 +53,28 @@ export default {
       pick: ["Node"],
       until: (r) => r.json.length === 2,
       within: 25000,
-      note: "it is taken out of the catalog",
+      note: "the node is removed from the catalog",
     },
-    { ...L, do: "GET /v1/catalog/service/${p}-svc", idx: "any", note: "with its services" },
+    {
+      ...L,
+      do: "GET /v1/catalog/service/${p}-svc",
+      idx: "any",
+      note: "the node's services are removed",
+    },
     { ...L, do: "GET /v1/health/node/${node:f2}", idx: "any" },
-    { ...L, do: "GET /v1/session/info/${s}", idx: "any", note: "and its sessions" },
+    {
+      ...L,
+      do: "GET /v1/session/info/${s}",
+      idx: "any",
+      note: "the node's sessions are destroyed",
+    },
     { ...L, do: "GET /v1/kv/${p}/l", idx: "any" },
     { ...F, do: "PUT /v1/kv/${p}/a", body: "still works" },
     { ...L, do: "GET /v1/kv/${p}/a" },
     { ...L, do: "GET /v1/operator/raft/configuration", unordered: ["Servers"], mask: ["Index"] },
     { op: "term", node: "f2" },
     { op: "start", node: "f2" },
-    members(L, "1,1,1", "it comes back"),
+    members(L, "1,1,1", "the node rejoins after a restart"),
     {
       ...L,
       do: "GET /v1/status/peers",

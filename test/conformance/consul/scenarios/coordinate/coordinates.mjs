@@ -1,7 +1,7 @@
 const c = { Vec: [0.1, 0.2, 0, 0, 0, 0, 0, 0], Error: 1, Adjustment: 0, Height: 0.001 };
 const detail = [[/(Request decode failed: ).*/s, "$1<detail>"]];
 export default {
-  title: "Coordinates, and near with coordinates",
+  title: "Coordinates: updates, reads and sorting with ?near",
   setup: ["a", "b", "c"].map((n) => ({
     do: "PUT /v1/catalog/register",
     body: { Node: `\${p}-${n}`, Address: "10.5.0.1", Service: { ID: "s", Service: "${p}-s" } },
@@ -37,7 +37,7 @@ export default {
     {
       do: "GET /v1/catalog/service/${p}-s?near=${p}-a",
       pick: ["Node"],
-      note: "sorted by distance from a",
+      note: "sorted by distance from node a",
     },
     { do: "GET /v1/catalog/service/${p}-s?near=${p}-b", pick: ["Node"] },
     {
@@ -59,7 +59,7 @@ export default {
     {
       do: "PUT /v1/coordinate/update",
       body: { Node: "${p}-nope", Coord: c },
-      note: "an unknown node is taken without a word",
+      note: "an update for an unknown node is accepted without an error",
     },
     {
       do: "PUT /v1/coordinate/update",

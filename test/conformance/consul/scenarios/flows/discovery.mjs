@@ -10,7 +10,8 @@ const watch = {
   time: [100, 4000],
 };
 export default {
-  title: "Flow: a service registers with a TTL check, beats, fails, leaves; a client watches",
+  title:
+    "Flow: a client watches a service with a TTL check as it registers, passes, fails and deregisters",
   cleanup: ["PUT /v1/agent/service/deregister/${p}-web-1"],
   steps: [
     { do: "GET /v1/health/service/${p}-web?passing=1", idx: "any" },
@@ -31,18 +32,22 @@ export default {
       pick: ["Checks"],
       omit: ["CreateIndex", "ModifyIndex"],
       capture: { i: "header.x-consul-index" },
-      note: "there, but not passing yet",
+      note: "the instance is registered but not yet passing",
     },
     { bg: "w", ...watch, settle: 200 },
     beat("passing", "ok"),
     {
       await: "w",
-      note: "the first heartbeat lets it through",
+      note: "the first heartbeat adds the instance to the passing list",
       capture: { i: "header.x-consul-index" },
     },
     { bg: "w", ...watch, settle: 200 },
     beat("critical", "out of disk"),
-    { await: "w", note: "a bad one takes it out", capture: { i: "header.x-consul-index" } },
+    {
+      await: "w",
+      note: "a critical update removes the instance from the passing list",
+      capture: { i: "header.x-consul-index" },
+    },
     { do: "GET /v1/health/checks/${p}-web", idx: "any", omit: ["CreateIndex", "ModifyIndex"] },
     beat("passing", "ok"),
     {
@@ -67,7 +72,7 @@ export default {
     },
     { bg: "w", ...watch, settle: 200 },
     { do: "PUT /v1/agent/service/deregister/${p}-web-1" },
-    { await: "w", note: "it leaves" },
+    { await: "w", note: "deregistration removes the instance" },
     { do: "GET /v1/catalog/service/${p}-web", idx: "any", until: (r) => r.json.length === 0 },
   ],
 };

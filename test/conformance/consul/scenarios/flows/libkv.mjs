@@ -1,14 +1,15 @@
-// the calls that a docker daemon makes with --cluster-store=consul://HOST:8500, one after the other
+// Replays, in order, the requests that a Docker daemon sends with
+// --cluster-store=consul://HOST:8500.
 const dir = "/v1/kv/${p}/docker/network/v1.0";
 export default {
-  title: "Flow: what a client written on libkv does (docker cluster-store)",
+  title: "Flow: requests from a libkv client (Docker cluster-store)",
   cleanup: ["PUT /v1/session/destroy/${s}", "PUT /v1/session/destroy/${l}"],
   steps: [
-    { do: `GET ${dir}/endpoint/?consistent&recurse=`, note: "an empty folder" },
+    { do: `GET ${dir}/endpoint/?consistent&recurse=`, note: "an empty directory" },
     {
       do: `PUT ${dir}/endpoint/?flags=0`,
       body: "",
-      note: "a folder is made: a key that ends in a slash, no value",
+      note: "creates a directory as a key with a trailing slash and no value",
     },
     { do: `GET ${dir}/endpoint/?consistent` },
     { do: `GET ${dir}/endpoint/?consistent&recurse=`, capture: { i: "header.x-consul-index" } },
@@ -16,24 +17,28 @@ export default {
     {
       do: `PUT ${dir}/endpoint/n1?cas=0&flags=0`,
       body: '{"id":"n1"}',
-      note: "AtomicPut of something new",
+      note: "AtomicPut of a new key",
     },
     { await: "tree", note: "WatchTree" },
-    { do: `PUT ${dir}/endpoint/n1?cas=0&flags=0`, body: '{"id":"n1"}', note: "it exists" },
+    {
+      do: `PUT ${dir}/endpoint/n1?cas=0&flags=0`,
+      body: '{"id":"n1"}',
+      note: "fails because the key already exists",
+    },
     { do: `GET ${dir}/endpoint/n1?consistent`, capture: { m: "body[0].ModifyIndex" } },
     {
       do: `PUT ${dir}/endpoint/n1?cas=\${m}&flags=0`,
       body: '{"id":"n1","v":2}',
-      note: "AtomicPut of a change",
+      note: "AtomicPut of an existing key",
     },
     {
       do: `PUT ${dir}/endpoint/n1?cas=\${m}&flags=0`,
       body: '{"id":"n1","v":3}',
-      note: "with an index that is used up",
+      note: "AtomicPut with a stale index",
     },
     {
       do: `DELETE ${dir}/endpoint/n1?cas=\${m}`,
-      note: "AtomicDelete with an index that is used up",
+      note: "AtomicDelete with a stale index",
     },
     { do: `GET ${dir}/endpoint/n1?consistent`, capture: { m: "body[0].ModifyIndex" } },
     { do: `DELETE ${dir}/endpoint/n1?cas=\${m}` },
@@ -42,7 +47,7 @@ export default {
       do: "PUT /v1/session/create",
       body: { Behavior: "delete", LockDelay: "1ms", TTL: "10s" },
       capture: { s: "body.ID" },
-      note: "an ephemeral key: session with behaviour delete",
+      note: "creates a session with Behavior=delete for an ephemeral key",
     },
     {
       do: "PUT /v1/kv/${p}/docker/nodes/10.0.0.1:2376?acquire=${s}&flags=0",
@@ -59,18 +64,18 @@ export default {
       time: [150, 3000],
     },
     { do: "PUT /v1/session/destroy/${s}" },
-    { await: "nodes", note: "the node is gone" },
+    { await: "nodes", note: "the node's ephemeral key is deleted" },
     {
       do: "PUT /v1/session/create",
       body: { Name: "Consul API Lock", TTL: "15s" },
       capture: { l: "body.ID" },
-      note: "a lock",
+      note: "creates a session for a lock",
     },
     { do: "GET /v1/kv/${p}/docker/lock?wait=15000ms" },
     {
       do: "PUT /v1/kv/${p}/docker/lock?acquire=${l}&flags=3304740253564472344",
       body: "",
-      note: "with the flag that marks a lock",
+      note: "acquires the key with the flag value that identifies a lock",
     },
     { do: "GET /v1/kv/${p}/docker/lock?consistent=" },
     { do: "PUT /v1/kv/${p}/docker/lock?release=${l}&flags=3304740253564472344", body: "" },

@@ -38,7 +38,7 @@ export default {
   steps: [
     {
       do: "GET /v1/health/node/${p}-a",
-      note: "Definition: what is set is shown, durations as text",
+      note: "Definition includes the fields that are set, with durations as strings",
     },
     { do: "GET /v1/health/node/${p}-nope", note: "an unknown node: an empty list", idx: "any" },
     { do: "GET /v1/health/node/" },
@@ -79,7 +79,11 @@ export default {
     { do: "PUT /v1/health/node/x" },
     { do: "PUT /v1/health/checks/x" },
     { do: "GET /v1/health/bogus/x" },
-    { do: "GET /v1/health/node/${node}", mine: "serfHealth", note: "the agent itself" },
+    {
+      do: "GET /v1/health/node/${node}",
+      mine: "serfHealth",
+      note: "the agent's own serfHealth check",
+    },
     {
       do: "GET /v1/health/checks/${p}-web",
       capture: { i: "header.x-consul-index" },
@@ -96,7 +100,7 @@ export default {
       SkipNodeUpdate: true,
       Check: { CheckID: "s", Name: "service check", ServiceID: "s1", Status: "passing" },
     }),
-    { await: "q", note: "checks of a service" },
+    { await: "q", note: "a blocking query on a service's checks" },
     { do: "GET /v1/health/state/critical", mine: true, capture: { i: "header.x-consul-index" } },
     {
       bg: "q",
@@ -106,7 +110,7 @@ export default {
       pick: ["Node", "CheckID", "Status"],
     },
     reg({ Node: "${p}-c", Check: { CheckID: "z", Name: "z", Status: "critical" } }),
-    { await: "q", note: "checks by state" },
+    { await: "q", note: "a blocking query on checks by state" },
     { do: "GET /v1/health/connect/${p}-web", idx: "any" },
     { do: "GET /v1/health/connect/", note: "no name" },
   ],

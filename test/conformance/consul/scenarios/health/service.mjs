@@ -10,7 +10,7 @@ const reg = (n, id, checks, more = {}) => ({
 });
 const chk = (id, sid, Status) => ({ CheckID: id, Name: id, ServiceID: sid, Status });
 const G = (q, note, more = {}) => ({ do: `GET /v1/health/service/\${p}-web${q}`, note, ...more });
-// which instances there are matters here, their order does not
+// Compares the set of instances, ignoring their order.
 const brief = {
   unordered: true,
   pick: ["Node", "Service"],
@@ -42,15 +42,15 @@ export default {
     body: { Node: `\${p}${n}` },
   })),
   steps: [
-    G("", "node, service and checks together"),
+    G("", "each entry includes the node, service and checks"),
     G(
       "?passing",
-      "instances that are not passing are left out; no check at all counts as passing",
+      "omits instances that are not passing; an instance without checks counts as passing",
       brief,
     ),
     G("?passing=1", undefined, brief),
     G("?passing=true", undefined, brief),
-    G("?passing=false", "false switches it off", brief),
+    G("?passing=false", "passing=false disables the filter", brief),
     G("?passing=0", undefined, brief),
     G("?passing=", "present but empty", brief),
     G("?passing=maybe", "not a boolean"),
@@ -66,8 +66,11 @@ export default {
       ...G("", "filter by node meta", brief),
       q: { filter: 'Node.Meta.rack == "c" or Service.Tags contains "td"' },
     },
-    { ...G("", "a map has no equality"), q: { filter: "Node.Meta == x" } },
-    { ...G("", "selectors of the catalog are unknown here"), q: { filter: "ServicePort == 80" } },
+    { ...G("", "maps do not support =="), q: { filter: "Node.Meta == x" } },
+    {
+      ...G("", "catalog selectors are not valid on this endpoint"),
+      q: { filter: "ServicePort == 80" },
+    },
     {
       ...G("?passing", "filter and passing together", brief),
       q: { filter: 'Service.Port == 80 and Node.Node matches "-d$"' },
@@ -86,8 +89,8 @@ export default {
       },
       note: "a node check turns critical",
     },
-    G("?passing", "it takes all services of its node out", brief),
-    G("", "the node check is part of the answer", { capture: { i: "header.x-consul-index" } }),
+    G("?passing", "a critical node check excludes all services on that node", brief),
+    G("", "the response includes the node check", { capture: { i: "header.x-consul-index" } }),
     { bg: "q", ...G("?passing&index=${i}&wait=10s", undefined, { time: [150, 2500], ...brief }) },
     {
       do: "PUT /v1/catalog/register",
@@ -98,7 +101,11 @@ export default {
         Check: { CheckID: "node", Name: "node", Status: "passing" },
       },
     },
-    { await: "q", note: "back again", capture: { i: "header.x-consul-index" } },
+    {
+      await: "q",
+      note: "the instance is listed again after the node check passes",
+      capture: { i: "header.x-consul-index" },
+    },
     { bg: "q", ...G("?passing&index=${i}&wait=10s", undefined, { time: [150, 2500], ...brief }) },
     {
       do: "PUT /v1/catalog/register",
@@ -121,6 +128,6 @@ export default {
       },
       note: "the same check again",
     },
-    { await: "q", note: "a write that changes nothing does not wake" },
+    { await: "q", note: "a no-op write does not wake the query" },
   ],
 };

@@ -31,6 +31,6 @@ const all = [
   "GET /v1/acl/bogus",
 ];
 export default {
-  title: "ACL endpoints while ACLs are off",
+  title: "ACL endpoints with ACLs disabled",
   steps: all.map((d) => ({ do: d, ...(/^(PUT|POST)/.test(d) ? { body: "{}" } : {}) })),
 };

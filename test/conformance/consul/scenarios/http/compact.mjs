@@ -1,5 +1,5 @@
 export default {
-  title: "HTTP: layout of JSON from an agent that is not in -dev mode",
+  title: "HTTP: JSON formatting on an agent that is not in -dev mode",
   on: "server",
   setup: [
     { do: "PUT /v1/kv/${p}/a", body: "hello" },
@@ -10,9 +10,13 @@ export default {
     {
       do: "GET /v1/kv/${p}/a?pretty",
       format: true,
-      note: "indented by four, a newline at the end",
+      note: "four-space indentation and a trailing newline",
     },
-    { do: "GET /v1/kv/${p}/a?pretty=0", format: true, note: "presence counts" },
+    {
+      do: "GET /v1/kv/${p}/a?pretty=0",
+      format: true,
+      note: "the parameter takes effect regardless of its value",
+    },
     { do: "PUT /v1/kv/${p}/a?pretty", body: "x", format: true },
     { do: "GET /v1/status/leader", format: true },
     { do: "GET /v1/status/leader?pretty", format: true },
@@ -21,9 +25,9 @@ export default {
     {
       do: "GET /v1/kv/${p}/?keys",
       bodyAs: "text",
-      note: "keys are escaped in JSON the way Go does it",
+      note: "JSON escaping of keys matches Go's",
     },
-    { do: "GET /v1/kv/${p}/?keys", note: "and read the same" },
+    { do: "GET /v1/kv/${p}/?keys", note: "escaped keys decode to their original values" },
     { do: "GET /v1/kv/${p}/nope?pretty" },
     { do: "GET /v1/txn?pretty" },
   ],

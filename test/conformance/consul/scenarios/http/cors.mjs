@@ -1,5 +1,5 @@
 export default {
-  title: "HTTP: response_headers from the configuration, UI off, blocked paths",
+  title: "HTTP: configured response_headers, disabled UI, blocked endpoints",
   config: {
     http_config: {
       response_headers: { "Access-Control-Allow-Origin": "*", "X-Kit-Extra": "yes" },
@@ -11,7 +11,7 @@ export default {
   steps: [
     { do: "GET /v1/kv/${p}/a" },
     { do: "PUT /v1/kv/${p}/a", body: "x" },
-    { do: "GET /v1/kv/${p}/nope", note: "on 404 as well" },
+    { do: "GET /v1/kv/${p}/nope", note: "the headers are also set on a 404" },
     { do: "POST /v1/kv/${p}/a", note: "on 405" },
     { do: "GET /v1/kv/${p}/a?index=x", note: "on 400" },
     { do: "OPTIONS /v1/kv/${p}/a" },

@@ -1,10 +1,13 @@
 export default {
-  title: "HTTP: on the wire (keep-alive, chunks, old versions, bad requests)",
+  title: "HTTP: wire protocol (keep-alive, chunked encoding, HTTP/1.0, malformed requests)",
   setup: [{ do: "PUT /v1/kv/${p}/a", body: "hello" }],
   steps: [
-    { wire: ["GET /v1/kv/${p}/a?raw HTTP/1.1", "Host: kit", "", ""], note: "HTTP/1.1 stays open" },
+    {
+      wire: ["GET /v1/kv/${p}/a?raw HTTP/1.1", "Host: kit", "", ""],
+      note: "an HTTP/1.1 connection stays open",
+    },
     { wire: ["GET /v1/kv/${p}/a?raw HTTP/1.1", "Host: kit", "Connection: close", "", ""] },
-    { wire: ["GET /v1/kv/${p}/a?raw HTTP/1.0", "", ""], note: "HTTP/1.0 is closed" },
+    { wire: ["GET /v1/kv/${p}/a?raw HTTP/1.0", "", ""], note: "an HTTP/1.0 connection is closed" },
     { wire: ["GET /v1/kv/${p}/a?raw HTTP/1.0", "Connection: keep-alive", "", ""] },
     {
       wire: [
@@ -17,7 +20,7 @@ export default {
         "",
       ],
       answers: 2,
-      note: "two requests at once on one connection",
+      note: "two pipelined requests on one connection",
     },
     {
       wire: [
@@ -37,7 +40,7 @@ export default {
         "",
       ],
       answers: 2,
-      note: "chunks, with an extension; then a read on the same connection",
+      note: "a chunked body with a chunk extension, then a read on the same connection",
     },
     {
       wire: [
@@ -56,7 +59,7 @@ export default {
     { wire: ["GET /v1/kv/a b HTTP/1.1", "Host: kit", "", ""], note: "a space in the path" },
     {
       wire: ["PUT /v1/kv/${p}/n HTTP/1.1", "Host: kit", "Content-Length: abc", "", ""],
-      note: "a bad length",
+      note: "an invalid Content-Length",
     },
     {
       wire: ["get /v1/status/leader HTTP/1.1", "Host: kit", "", ""],
@@ -75,7 +78,7 @@ export default {
         "",
         "",
       ],
-      note: "header names in any case, a long header",
+      note: "case-insensitive header names and a long header",
     },
     { do: "GET /v1/kv/${p}/e?raw" },
   ],

@@ -1,10 +1,13 @@
 export default {
-  title: "KV: consistency modes, dc, headers of a read",
+  title: "KV: consistency modes, dc, read response headers",
   setup: [{ do: "PUT /v1/kv/${p}/a", body: "1" }],
   steps: [
     { do: "GET /v1/kv/${p}/a?stale" },
     { do: "GET /v1/kv/${p}/a?consistent" },
-    { do: "GET /v1/kv/${p}/a?stale=false", note: "presence counts" },
+    {
+      do: "GET /v1/kv/${p}/a?stale=false",
+      note: "the parameter takes effect regardless of its value",
+    },
     { do: "GET /v1/kv/${p}/a?dc=dc1" },
     { do: "GET /v1/kv/${p}/a?dc=" },
     { do: "PUT /v1/kv/${p}/a?dc=dc1", body: "2" },

@@ -12,9 +12,9 @@ export default {
     { do: "PUT /v1/kv/${p}/f?flags=abc", body: "y" },
     { do: "PUT /v1/kv/${p}/f?flags=1.5", body: "y" },
     { do: "PUT /v1/kv/${p}/f?flags=", body: "y", note: "present but empty" },
-    { do: "GET /v1/kv/${p}/f", note: "none of the bad ones wrote anything" },
+    { do: "GET /v1/kv/${p}/f", note: "none of the invalid requests modified the key" },
     { do: "PUT /v1/kv/${p}/g?flags=7", body: "y" },
     { do: "PUT /v1/kv/${p}/g?flags=8", body: "y", note: "only the flags differ" },
-    { do: "GET /v1/kv/${p}/g", note: "a change of flags alone moves ModifyIndex" },
+    { do: "GET /v1/kv/${p}/g", note: "changing only the flags advances ModifyIndex" },
   ],
 };

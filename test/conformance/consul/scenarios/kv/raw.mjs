@@ -3,13 +3,17 @@ export default {
   steps: [
     { do: "PUT /v1/kv/${p}/bin", body: { $hex: "00ff10807f0a0d22" } },
     { do: "GET /v1/kv/${p}/bin" },
-    { do: "GET /v1/kv/${p}/bin?raw", note: "bytes come back as they were" },
-    { do: "PUT /v1/kv/${p}/json", body: { a: 1, b: ["x"] }, note: "a JSON body is only bytes" },
-    { do: "GET /v1/kv/${p}/json?raw", note: "the stored content type is not kept" },
-    { do: "GET /v1/kv/${p}/json?raw=", note: "raw with an empty value counts" },
+    { do: "GET /v1/kv/${p}/bin?raw", note: "binary data is returned unchanged" },
+    {
+      do: "PUT /v1/kv/${p}/json",
+      body: { a: 1, b: ["x"] },
+      note: "a JSON body is stored as opaque bytes",
+    },
+    { do: "GET /v1/kv/${p}/json?raw", note: "the request's content type is not stored" },
+    { do: "GET /v1/kv/${p}/json?raw=", note: "raw takes effect with an empty value" },
     {
       do: "GET /v1/kv/${p}/json?raw=false",
-      note: "raw is a matter of presence, its value is not read",
+      note: "raw takes effect regardless of its value",
     },
     {
       do: "PUT /v1/kv/${p}/html",
@@ -22,12 +26,12 @@ export default {
     { do: "GET /v1/kv/${p}/utf8" },
     { do: "GET /v1/kv/${p}/utf8?raw" },
     { do: "GET /v1/kv/${p}/utf8?raw&recurse", note: "raw together with recurse" },
-    { do: "GET /v1/kv/${p}/utf8?raw&keys", note: "keys wins over raw" },
+    { do: "GET /v1/kv/${p}/utf8?raw&keys", note: "keys takes precedence over raw" },
     {
       do: "PUT /v1/kv/${p}/form?flags=3",
       body: "a=1&b=2",
       headers: { "Content-Type": "application/x-www-form-urlencoded" },
     },
-    { do: "GET /v1/kv/${p}/form", note: "a form body is not parsed away" },
+    { do: "GET /v1/kv/${p}/form", note: "a form-encoded body is stored without parsing" },
   ],
 };

@@ -1,4 +1,5 @@
-// how long a read with an index that is up to date waits; a wait is spread by up to a sixteenth
+// Builds a step that checks how long a query with the current index blocks. Jitter adds up to 1/16
+// of the wait time.
 const w = (wait, lo, hi, note) => ({
   do: `GET /v1/kv/\${p}/a?index=\${i}&wait=${wait}`,
   time: [lo, hi],
@@ -37,12 +38,12 @@ export default {
     { do: "GET /v1/kv/${p}/a?index=+5&wait=300ms", time: [0, 1000] },
     { do: "GET /v1/kv/${p}/a?index=1.0&wait=300ms", time: [0, 1000] },
     { do: "GET /v1/kv/${p}/a?index=0x10&wait=300ms", time: [0, 1000] },
-    { do: "GET /v1/kv/${p}/a?index=0&wait=300ms", time: [0, 280], note: "0 never waits" },
+    { do: "GET /v1/kv/${p}/a?index=0&wait=300ms", time: [0, 280], note: "index=0 never blocks" },
     { do: "GET /v1/kv/${p}/a?index=1&wait=300ms", time: [0, 280] },
     {
       do: "GET /v1/kv/${p}/missing?index=${i}&wait=300ms",
       time: [295, 1300],
-      note: "a missing key waits on the index of the store",
+      note: "a query for a missing key blocks on the store's index",
     },
   ],
 };

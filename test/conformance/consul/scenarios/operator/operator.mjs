@@ -35,7 +35,7 @@ export default {
     {
       do: "PUT /v1/operator/autopilot/configuration",
       body: { CleanupDeadServers: true },
-      note: "what is left out becomes the default or zero",
+      note: "omitted fields are reset to their default or zero value",
     },
     { do: "GET /v1/operator/autopilot/configuration", capture: { m: "body.ModifyIndex" } },
     {
@@ -86,7 +86,7 @@ export default {
     { do: "POST /v1/operator/keyring", body: "nonsense", replace: detail },
     { do: "PATCH /v1/operator/keyring" },
     { do: "GET /v1/operator/bogus" },
-    { do: "GET /v1/operator/license", note: "not in this edition" },
+    { do: "GET /v1/operator/license", note: "an Enterprise-only endpoint" },
     { do: "GET /v1/operator/area" },
     { do: "GET /v1/operator/segment" },
   ],

@@ -82,7 +82,7 @@ export default {
     {
       do: "GET /v1/query/${q}/execute",
       ...nodes,
-      note: "critical instances are left out, warnings are not; the order is shuffled",
+      note: "omits critical instances, includes warning instances and shuffles the order",
     },
     { do: "GET /v1/query/${p}-q/execute", ...nodes, note: "by name" },
     {
@@ -103,7 +103,7 @@ export default {
     { do: "GET /v1/query/${p}-none/execute" },
     { do: "GET /v1/query/${p}-none/explain" },
     { do: "GET /v1/query/d9e0f1a2-1111-2222-3333-444455556666" },
-    { do: "GET /v1/query/${p}-q", note: "reading by name does not work" },
+    { do: "GET /v1/query/${p}-q", note: "a query cannot be read by name" },
     { do: "GET /v1/query/d9e0f1a2-1111-2222-3333-444455556666/execute" },
     {
       do: "PUT /v1/query/${q}",
@@ -123,18 +123,22 @@ export default {
       },
       note: "all fields",
     },
-    { do: "GET /v1/query/${q}", note: "ModifyIndex grew" },
+    { do: "GET /v1/query/${q}", note: "ModifyIndex has increased" },
     { do: "GET /v1/query/${q}/execute", ...nodes },
     {
       do: "PUT /v1/query/${q}",
       body: { Name: "${p}-q", Service: { Service: "${p}-s", Tags: ["!v1"] } },
     },
-    { do: "GET /v1/query/${q}/execute", ...nodes, note: "a tag that is not wanted" },
+    { do: "GET /v1/query/${q}/execute", ...nodes, note: "a negated tag excludes instances" },
     {
       do: "PUT /v1/query/${q}",
       body: { Name: "${p}-q", Service: { Service: "${p}-s", IgnoreCheckIDs: ["c"] } },
     },
-    { do: "GET /v1/query/${q}/execute", ...nodes, note: "the check that fails is ignored" },
+    {
+      do: "GET /v1/query/${q}/execute",
+      ...nodes,
+      note: "IgnoreCheckIDs ignores the failing check",
+    },
     {
       do: "PUT /v1/query/${q}",
       body: {
@@ -145,12 +149,12 @@ export default {
     {
       do: "GET /v1/query/${q}/execute",
       ...nodes,
-      note: "nobody left and no such datacenter: an empty answer",
+      note: "no instances and unknown failover datacenters: an empty result",
     },
     {
       do: "POST /v1/query",
       body: { Name: "${p}-q", Service: { Service: "x" } },
-      note: "the name is taken",
+      note: "duplicate name",
     },
     { do: "POST /v1/query", body: { Service: { Service: "x" } }, note: "neither name nor session" },
     { do: "POST /v1/query", body: {}, note: "empty" },
@@ -185,7 +189,7 @@ export default {
     {
       do: "POST /v1/query",
       body: { ID: "d9e0f1a2-1111-2222-3333-444455556666", Service: { Service: "x" } },
-      note: "an ID of one's own",
+      note: "a caller-supplied ID",
     },
     { do: "POST /v1/query", body: "nonsense", replace: detail },
     { do: "POST /v1/query", note: "no body" },
@@ -206,12 +210,12 @@ export default {
       capture: { q3: "body.ID" },
     },
     { do: "PUT /v1/session/destroy/${sid}" },
-    { do: "GET /v1/query/${q3}", note: "a query goes with its session" },
+    { do: "GET /v1/query/${q3}", note: "a query is deleted with its session" },
     { do: "GET /v1/query/${q}", capture: { i: "header.x-consul-index" } },
     { bg: "b", do: "GET /v1/query/${q}?index=${i}&wait=10s", time: [150, 2500] },
     { do: "DELETE /v1/query/${q}" },
     { await: "b", note: "woken by the delete" },
-    { do: "DELETE /v1/query/${q}", note: "once more" },
+    { do: "DELETE /v1/query/${q}", note: "deleting the query again" },
     { do: "DELETE /v1/query/not-a-uuid" },
     { do: "DELETE /v1/query/" },
     { do: "GET /v1/query/", note: "no ID" },

@@ -49,7 +49,7 @@ export default {
       capture: { q: "body.ID" },
     },
     { do: "GET /v1/query/${q}" },
-    { do: "GET /v1/query/${p}-web/execute", ...nodes, note: "the full name is put in" },
+    { do: "GET /v1/query/${p}-web/execute", ...nodes, note: "interpolates the full name" },
     { do: "GET /v1/query/${p}-web/explain" },
     {
       do: "GET /v1/query/${p}-nothing/execute",
@@ -63,9 +63,12 @@ export default {
         { Service: "$${match(1)}", Tags: ["$${match(2)}", ""] },
       ),
     },
-    { do: "GET /v1/query/${p}-web-via-us/explain", note: "groups of the expression" },
+    {
+      do: "GET /v1/query/${p}-web-via-us/explain",
+      note: "interpolates regular expression capture groups",
+    },
     { do: "GET /v1/query/${p}-web-via-us/execute", ...nodes },
-    { do: "GET /v1/query/${p}-web-via-/explain", note: "an empty group" },
+    { do: "GET /v1/query/${p}-web-via-/explain", note: "an empty capture group" },
     {
       do: "PUT /v1/query/${q}",
       body: tpl(
@@ -73,12 +76,15 @@ export default {
         { Service: "$${name.prefix}|$${name.suffix}|$${match(0)}|$${match(7)}" },
       ),
     },
-    { do: "GET /v1/query/${p}-xyz/explain", note: "prefix, suffix, no expression" },
+    {
+      do: "GET /v1/query/${p}-xyz/explain",
+      note: "interpolates the prefix and suffix without a regular expression",
+    },
     {
       do: "POST /v1/query",
       body: { Name: "${p}-web", Service: { Service: "static" } },
       capture: { q2: "body.ID" },
-      note: "a static query wins over a template",
+      note: "a static query takes precedence over a template",
     },
     { do: "GET /v1/query/${p}-web/explain" },
     {
@@ -101,7 +107,7 @@ export default {
     {
       do: "POST /v1/query",
       body: tpl({ Type: "name_prefix_match" }, { Service: "x" }),
-      note: "the same prefix again",
+      note: "a duplicate template prefix",
     },
     { do: "DELETE /v1/query/${q}" },
     { do: "GET /v1/query/${p}-abc/execute" },

@@ -8,7 +8,7 @@ const reg = (Status) => ({
   },
 });
 export default {
-  title: "Sessions: what ends a session and what happens to its locks",
+  title: "Sessions: invalidation and its effect on locks",
   cleanup: [
     "PUT /v1/session/destroy/${s}",
     { do: "PUT /v1/catalog/deregister", body: { Node: "${p}-n" } },
@@ -22,16 +22,16 @@ export default {
     },
     { do: "PUT /v1/kv/${p}/l?acquire=${s}", body: "x" },
     reg("warning"),
-    { do: "GET /v1/session/info/${s}", note: "a warning does not end it" },
+    { do: "GET /v1/session/info/${s}", note: "a warning check does not invalidate the session" },
     { do: "GET /v1/kv/${p}/l", capture: { i: "header.x-consul-index" } },
     { bg: "q", do: "GET /v1/kv/${p}/l?index=${i}&wait=10s", time: [150, 2500] },
     reg("critical"),
-    { await: "q", note: "a critical check ends the session and frees the lock" },
+    { await: "q", note: "a critical check invalidates the session and releases the lock" },
     { do: "GET /v1/session/info/${s}" },
     {
       do: "PUT /v1/session/create",
       body: { Name: "${p}", Node: "${p}-n", NodeChecks: ["up"] },
-      note: "no session on a critical check",
+      note: "a session cannot be created with a critical check",
     },
     reg("passing"),
     {
@@ -49,10 +49,10 @@ export default {
     {
       do: "PUT /v1/catalog/deregister",
       body: { Node: "${p}-n", CheckID: "up" },
-      note: "removing the check ends the session",
+      note: "removing the check invalidates the session",
     },
     { do: "GET /v1/session/info/${s}" },
-    { do: "GET /v1/kv/${p}/d", note: "behaviour delete took the key" },
+    { do: "GET /v1/kv/${p}/d", note: "Behavior=delete removed the key" },
     reg("passing"),
     {
       do: "PUT /v1/session/create",
@@ -63,7 +63,7 @@ export default {
     {
       do: "PUT /v1/catalog/deregister",
       body: { Node: "${p}-n" },
-      note: "removing the node ends the session",
+      note: "removing the node invalidates the session",
     },
     { do: "GET /v1/session/info/${s}" },
     { do: "GET /v1/kv/${p}/l" },
@@ -82,14 +82,14 @@ export default {
     {
       do: "PUT /v1/kv/${p}/delay?acquire=${s2}",
       body: "y",
-      note: "within the lock-delay: false although nobody holds it",
+      note: "acquire returns false during the lock-delay, even though the key is unlocked",
     },
     { do: "GET /v1/kv/${p}/delay" },
-    { do: "PUT /v1/kv/${p}/delay", body: "z", note: "a plain put is not held back" },
+    { do: "PUT /v1/kv/${p}/delay", body: "z", note: "the lock-delay does not block a plain put" },
     {
       do: "PUT /v1/kv/${p}/elsewhere?acquire=${s2}",
       body: "y",
-      note: "the delay is a matter of the key",
+      note: "the lock-delay applies per key",
     },
     { sleep: 1300 },
     { do: "PUT /v1/kv/${p}/delay?acquire=${s2}", body: "y", note: "after the lock-delay" },
@@ -102,11 +102,14 @@ export default {
     {
       do: "PUT /v1/kv/${p}/delay?acquire=${s}",
       body: "y",
-      note: "a release by the holder starts no delay",
+      note: "an explicit release does not trigger the lock-delay",
     },
     { do: "PUT /v1/kv/${p}/delay?release=${s}", body: "y" },
     { do: "PUT /v1/kv/${p}/delay?acquire=${s2}", body: "y" },
-    { do: "PUT /v1/session/destroy/${s}", note: "a session that holds nothing starts no delay" },
+    {
+      do: "PUT /v1/session/destroy/${s}",
+      note: "destroying a session that holds no locks does not trigger the lock-delay",
+    },
     { do: "PUT /v1/session/destroy/${s2}" },
   ],
 };

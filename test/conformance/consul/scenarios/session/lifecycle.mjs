@@ -25,21 +25,21 @@ export default {
       note: "an unknown session: an empty list",
     },
     { do: "GET /v1/session/info/not-a-uuid" },
-    { do: "PUT /v1/session/renew/${s2}", note: "the answer is a list" },
+    { do: "PUT /v1/session/renew/${s2}", note: "the response is a list" },
     { do: "PUT /v1/session/renew/${s1}", note: "a session without a TTL" },
     {
       do: "PUT /v1/session/renew/d9e0f1a2-1111-2222-3333-444455556666",
-      note: "unknown: 404 with a text",
+      note: "an unknown session returns 404 with an error message",
     },
-    { do: "GET /v1/session/info/${s2}", note: "renewing does not move the index" },
+    { do: "GET /v1/session/info/${s2}", note: "renewal does not change the index" },
     { bg: "q", do: "GET /v1/session/info/${s2}?index=${i}&wait=10s", time: [150, 2500] },
     { do: "PUT /v1/session/destroy/${s2}" },
     { await: "q", note: "woken by destroy" },
     { do: "GET /v1/session/info/${s2}" },
-    { do: "PUT /v1/session/destroy/${s2}", note: "once more: still true" },
+    { do: "PUT /v1/session/destroy/${s2}", note: "destroying the session again returns true" },
     {
       do: "PUT /v1/session/destroy/d9e0f1a2-1111-2222-3333-444455556666",
-      note: "never existed: true",
+      note: "destroying an unknown session returns true",
     },
     { do: "PUT /v1/session/renew/${s2}" },
     { do: "GET /v1/session/list", mine: true, capture: { i: "header.x-consul-index" } },
@@ -47,7 +47,7 @@ export default {
     { do: "PUT /v1/session/create", body: { Name: "${p}-third" }, capture: { s3: "body.ID" } },
     {
       await: "q",
-      note: "the list is woken by a new session",
+      note: "creating a session wakes the list query",
       capture: { i: "header.x-consul-index" },
     },
     {
@@ -57,6 +57,6 @@ export default {
       time: [150, 2500],
     },
     { do: "PUT /v1/session/destroy/${s3}" },
-    { await: "q", note: "the list of a node is woken by the end of a session" },
+    { await: "q", note: "destroying a session wakes the node's list query" },
   ],
 };

@@ -1,12 +1,12 @@
 export default {
-  title: "Sessions: expiry by TTL (session_ttl_min lowered so that it can be seen)",
+  title: "Sessions: TTL expiry (with a reduced session_ttl_min)",
   config: { session_ttl_min: "1s" },
   cleanup: ["PUT /v1/session/destroy/${s}", "PUT /v1/session/destroy/${s2}"],
   steps: [
     {
       do: "PUT /v1/session/create",
       body: { Name: "${p}", TTL: "500ms" },
-      note: "the error names the configured lower limit",
+      note: "the error reports the configured minimum",
     },
     {
       do: "PUT /v1/session/create",
@@ -27,18 +27,18 @@ export default {
     { sleep: 800 },
     { do: "PUT /v1/session/renew/${s}" },
     { sleep: 800 },
-    { do: "GET /v1/session/info/${s}", note: "alive although 2.4 s old, thanks to the renewals" },
+    { do: "GET /v1/session/info/${s}", note: "the renewed session is still valid after 2.4 s" },
     {
       do: "GET /v1/session/info/${s2}",
-      note: "the other one was not renewed: gone after twice its TTL",
+      note: "the unrenewed session expired after twice its TTL",
     },
-    { do: "GET /v1/kv/${p}/d", note: "and its key with it" },
+    { do: "GET /v1/kv/${p}/d", note: "the expired session's key was deleted" },
     {
       await: "q",
-      note: "without renewal the lock is freed after 1 to 2 TTLs and the waiter is woken",
+      note: "without renewal, the lock is released after 1 to 2 TTLs and the query wakes",
     },
     { do: "GET /v1/session/info/${s}" },
-    { do: "PUT /v1/session/renew/${s}", note: "too late" },
+    { do: "PUT /v1/session/renew/${s}", note: "renewal of an expired session" },
     { do: "PUT /v1/kv/${p}/l?acquire=${s}", body: "x" },
   ],
 };

@@ -1,7 +1,7 @@
 const kv = (Verb, Key, more = {}) => ({ KV: { Verb, Key: `\${p}/${Key}`, ...more } });
 const txn = (note, ...ops) => ({ do: "PUT /v1/txn", body: ops, note });
 export default {
-  title: "Txn: all or nothing, order, indexes, errors",
+  title: "Txn: atomicity, ordering, indexes, errors",
   steps: [
     txn(
       "several sets share one index",
@@ -16,9 +16,9 @@ export default {
       kv("get", "missing"),
       kv("set", "d", { Value: "eA==" }),
     ),
-    { do: "GET /v1/kv/${p}/?recurse", note: "nothing changed, not even the index" },
+    { do: "GET /v1/kv/${p}/?recurse", note: "the data and the index are unchanged" },
     txn(
-      "every failed operation is named",
+      "every failed operation is reported",
       kv("get", "no1"),
       kv("set", "a", { Value: "eA==" }),
       kv("check-not-exists", "b"),
@@ -37,18 +37,18 @@ export default {
     ),
     txn("delete then get fails", kv("delete", "e"), kv("get", "e")),
     txn(
-      "delete then check-not-exists holds",
+      "check-not-exists succeeds after a delete",
       kv("delete", "e"),
       kv("check-not-exists", "e"),
       kv("set", "e", { Value: "bmV3" }),
     ),
-    { do: "GET /v1/kv/${p}/e", note: "a key deleted and made in one transaction" },
+    { do: "GET /v1/kv/${p}/e", note: "a key deleted and recreated in one transaction" },
     txn("the same key twice", kv("set", "f", { Value: "MQ==" }), kv("set", "f", { Value: "Mg==" })),
     { do: "GET /v1/kv/${p}/f" },
     txn("a set of the same value", kv("set", "f", { Value: "Mg==" })),
     {
       do: "GET /v1/kv/${p}/f",
-      note: "does the transaction move ModifyIndex?",
+      note: "checks whether setting the same value changes ModifyIndex",
       capture: { i: "header.x-consul-index" },
     },
     { bg: "q", do: "GET /v1/kv/${p}/f?index=${i}&wait=10s", time: [150, 2500] },
@@ -60,7 +60,7 @@ export default {
     {
       do: "PUT /v1/txn?stale",
       body: [kv("set", "f", { Value: "NA==" })],
-      note: "the mode is ignored for writes",
+      note: "the consistency mode is ignored for writes",
     },
     { do: "PUT /v1/txn?dc=dc1", body: [kv("get", "f")] },
     { do: "PUT /v1/txn?dc=nowhere", body: [kv("get", "f")] },

@@ -162,10 +162,10 @@ export default {
     txn("service delete", {
       Service: { Verb: "delete", Node: "${p}-n", Service: { ID: "${p}-s1", Service: "${p}-s" } },
     }),
-    txn("service delete once more", {
+    txn("service delete, already deleted", {
       Service: { Verb: "delete", Node: "${p}-n", Service: { ID: "${p}-s1", Service: "${p}-s" } },
     }),
-    { do: "GET /v1/health/node/${p}-n", note: "the checks of the service went with it" },
+    { do: "GET /v1/health/node/${p}-n", note: "the service's checks were also removed" },
     txn(
       "node, service, check and key in one transaction",
       { Node: { Verb: "set", Node: { Node: "${p}-m", Address: "10.0.0.9" } } },
@@ -180,7 +180,7 @@ export default {
     ),
     { do: "GET /v1/health/service/${p}-web" },
     txn(
-      "a failing key rolls a node back",
+      "a failed KV operation rolls back the node write",
       { Node: { Verb: "set", Node: { Node: "${p}-never", Address: "10.0.0.8" } } },
       { KV: { Verb: "get", Key: "${p}/nope" } },
     ),
@@ -188,7 +188,9 @@ export default {
     txn("node delete-cas, stale", {
       Node: { Verb: "delete-cas", Node: { Node: "${p}-n", ModifyIndex: 1 } },
     }),
-    txn("node delete takes all with it", { Node: { Verb: "delete", Node: { Node: "${p}-m" } } }),
+    txn("node delete also removes its services and checks", {
+      Node: { Verb: "delete", Node: { Node: "${p}-m" } },
+    }),
     { do: "GET /v1/catalog/service/${p}-web" },
     txn("node delete, unknown", { Node: { Verb: "delete", Node: { Node: "${p}-m" } } }),
   ],

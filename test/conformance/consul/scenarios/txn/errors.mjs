@@ -12,9 +12,9 @@ export default {
       do: "PUT /v1/txn",
       body: '{"KV":{}}',
       replace: detail,
-      note: "an object where a list belongs",
+      note: "an object instead of an array",
     },
-    { do: "PUT /v1/txn", body: [{}], note: "an operation of no kind" },
+    { do: "PUT /v1/txn", body: [{}], note: "an operation without a type" },
     { do: "PUT /v1/txn", body: [{ KV: { Verb: "nope", Key: "${p}/a" } }] },
     { do: "PUT /v1/txn", body: [{ KV: { Key: "${p}/a", Value: "eA==" } }], note: "no verb" },
     { do: "PUT /v1/txn", body: [{ KV: { Verb: "set", Value: "eA==" } }], note: "no key" },
@@ -37,7 +37,7 @@ export default {
     {
       do: "PUT /v1/txn",
       body: [{ kv: { verb: "set", key: "${p}/lower", value: "eA==" } }],
-      note: "field names in any case",
+      note: "field names are case-insensitive",
     },
     {
       do: "PUT /v1/txn",
@@ -64,7 +64,7 @@ export default {
     {
       do: "PUT /v1/txn",
       body: [kv("set", "big", { Value: Buffer.alloc(524288, "a").toString("base64") })],
-      note: "a value of 512 KiB; the body is larger than the limit for bodies",
+      note: "a 512 KiB value, which makes the request body exceed the size limit",
     },
     {
       do: "PUT /v1/txn",

@@ -1,6 +1,6 @@
 const m = { mine: true, idx: "any" };
 export default {
-  title: "Endpoints behind the web UI",
+  title: "Internal endpoints used by the web UI",
   setup: [
     {
       do: "PUT /v1/catalog/register",
@@ -48,7 +48,7 @@ export default {
     { do: "GET /v1/internal/ui/nodes", q: { filter: 'Node == "${p}-c"' }, ...m },
     { do: "GET /v1/internal/ui/nodes", q: { filter: "Nope == 1" } },
     { do: "GET /v1/internal/ui/node/${p}-a" },
-    { do: "GET /v1/internal/ui/node/${p}-c", note: "nothing on it" },
+    { do: "GET /v1/internal/ui/node/${p}-c", note: "a node without services or checks" },
     { do: "GET /v1/internal/ui/node/${p}-nope" },
     { do: "GET /v1/internal/ui/node/" },
     { do: "GET /v1/internal/ui/services", ...m, unordered: "deep" },

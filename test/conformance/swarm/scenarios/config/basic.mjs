@@ -1,6 +1,6 @@
 const make = (args, stdin, note) => ({ do: `docker config create ${args}`, stdin, note });
 export default {
-  title: "configs: made from files and from standard input, shown, listed, removed, limits",
+  title: "configs: create from a file or stdin, inspect, list, remove, size limits",
   files: {
     "app.ini": "[app]\r\nport = 80\r\n",
     "max.txt": "x".repeat(1023999),
@@ -23,7 +23,7 @@ export default {
     make('"a b" -', "x"),
     make("empty -", ""),
     { do: "docker config create max max.txt", note: "1023999 bytes" },
-    { do: "docker config create over over.txt", note: "one more" },
+    { do: "docker config create over over.txt", note: "one byte over the limit" },
     "docker config create x nowhere.txt",
     "docker config create x",
     make(

@@ -1,5 +1,5 @@
 export default {
-  title: "events as they come, on a manager and on a worker; what the containers of tasks tell",
+  title: "live events on a manager and a worker, and events from task containers",
   hosts: 2,
   steps: [
     { do: 'docker info --format "{{.SystemTime}}"', save: "from" },
@@ -12,7 +12,7 @@ export default {
       bg: "w",
       do: 'h2: docker events --filter scope=swarm --format "{{.Type}} {{.Action}} {{.Actor.Attributes.name}}"',
       ends: 14,
-      note: "a worker hears nothing",
+      note: "a worker receives no swarm events",
     },
     { sleep: 2 },
     "docker service create -d --no-resolve-image --name web --constraint node.hostname==h2 idle:1",
@@ -26,11 +26,11 @@ export default {
     {
       do: 'h2: docker events --since ${from} --until 0s --filter type=container --format "{{.Action}} {{.Scope}} {{.Actor.Attributes.image}} {{index .Actor.Attributes \\"com.docker.swarm.service.name\\"}}"',
       until: /destroy/,
-      note: "the container on its host",
+      note: "container events are reported on the host that runs the task",
     },
     {
       do: "docker events --since ${from} --until 0s --filter type=container",
-      note: "the manager has none",
+      note: "the manager reports no container events",
     },
     { do: 'docker info --format "{{.SystemTime}}"', save: "then" },
     "h2: docker swarm leave",

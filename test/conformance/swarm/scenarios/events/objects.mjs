@@ -48,11 +48,11 @@ export default {
     events("network", /remove/),
     {
       do: "docker events --since ${from} --until 0s --filter scope=swarm --filter type=secret",
-      note: "as a person reads them",
+      note: "default human-readable format",
     },
     {
       do: 'docker events --since ${from} --until 0s --filter type=secret --filter type=config --format "{{.Type}} {{.Action}} {{.Actor.Attributes.name}} {{.Scope}}"',
-      note: "two kinds",
+      note: "two type filters",
     },
     {
       do: 'docker events --since ${from} --until 0s --filter scope=local --filter type=service --format "{{.Action}}"',
@@ -69,7 +69,7 @@ export default {
     "docker events --since 1h --until 59m --filter scope=swarm",
     "docker events --since yesterday --until 0s",
     "docker events --since ${from} --until 0s --filter type=secret --filter nosuch=1",
-    { do: "GET /events?since=0&until=1", note: "long ago" },
+    { do: "GET /events?since=0&until=1", note: "a time range in the distant past" },
     "GET /events?since=x",
     "GET /events?filters=x&until=1",
     "GET /events?since=5&until=4",

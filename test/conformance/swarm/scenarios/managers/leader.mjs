@@ -1,6 +1,6 @@
 const leader = `h2: docker node ls --format "{{if eq .ManagerStatus \\"Leader\\"}}a leader{{end}}"`;
 export default {
-  title: "three managers: the leader loses its power, the others go on, it comes back",
+  title: "three managers: leader crash, failover and rejoin",
   hosts: 3,
   managers: 3,
   steps: [
@@ -9,7 +9,7 @@ export default {
     "up web",
     'h2: docker service ps web --format "{{.Name}} {{.DesiredState}}"',
     "kill h1",
-    { wait: leader, until: /a leader/, within: 120, note: "another one leads" },
+    { wait: leader, until: /a leader/, within: 120, note: "a new leader is elected" },
     {
       wait: 'h2: docker node ls --format "{{.Hostname}} {{.Status}} {{.ManagerStatus}}"',
       until: /h1 Down Unreachable/,
@@ -31,11 +31,11 @@ export default {
       until: /web 4\/3/,
       within: 90,
       sort: true,
-      note: "what ran on the lost host still counts",
+      note: "the task on the failed host still counts as running",
     },
     {
       do: 'h2: docker service ps web --filter node=h1 --format "{{.DesiredState}}"',
-      note: "what was on the lost one",
+      note: "desired state of the tasks on the failed host",
     },
     "h3: docker service scale -d web=4",
     { do: "h3: docker secret create s -", stdin: "x" },
@@ -46,12 +46,12 @@ export default {
       wait: 'h1: docker node ls --format "{{.Hostname}} {{.Status}} {{.ManagerStatus}}"',
       until: /h1 Ready Reachable/,
       within: 120,
-      note: "it follows now",
+      note: "the former leader rejoins as a follower",
     },
     {
       do: 'h1: docker secret ls --format "{{.Name}}"',
       until: (r) => r.exit === 0 && r.out !== "",
-      note: "it knows what happened meanwhile",
+      note: "the restarted manager has the changes made while it was down",
     },
     {
       do: 'h1: docker service ls --format "{{.Name}} {{.Replicas}}"',
@@ -63,7 +63,7 @@ export default {
     {
       do: "h1: docker ps -q",
       until: (r) => r.exit === 0 && r.out === "",
-      note: "nothing moves back",
+      note: "tasks are not rebalanced onto the restarted node",
     },
     "h1: docker service rm web new",
     { do: "h3: docker service ls -q" },

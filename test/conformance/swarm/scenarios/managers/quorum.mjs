@@ -1,7 +1,7 @@
 const none = /does not have a leader/,
   slow = { within: 90, timeout: 60 };
 export default {
-  title: "two of three managers lost: what the last one says, and a new swarm made out of it",
+  title: "quorum loss: errors from the remaining manager, and recovery with --force-new-cluster",
   hosts: 3,
   managers: 3,
   fresh: true,
@@ -26,7 +26,7 @@ export default {
     {
       do: 'docker info --format "{{.Swarm.LocalNodeState}} {{.Swarm.ControlAvailable}} {{.Swarm.Error}}"',
     },
-    { do: 'docker ps --format "{{.Image}} {{.Names}}"', note: "the containers go on" },
+    { do: 'docker ps --format "{{.Image}} {{.Names}}"', note: "containers keep running" },
     'docker network ls --filter driver=overlay --format "{{.Name}}"',
     "docker swarm leave",
     "docker swarm init",
@@ -50,7 +50,7 @@ export default {
     "start h2",
     {
       do: 'h2: docker info --format "{{.Swarm.LocalNodeState}} {{.Swarm.ControlAvailable}}"',
-      note: "an old manager is back, alone",
+      note: "a manager from the old cluster restarts without peers",
     },
     { do: "h2: docker node ls", until: none, ...slow },
     { do: "h2: docker swarm leave --force", timeout: 60 },

@@ -1,15 +1,17 @@
-const vx = { "com.docker.network.driver.overlay.vxlanid_list": "a number of its own" };
+const vx = {
+  "com.docker.network.driver.overlay.vxlanid_list": "the VXLAN ID is allocated dynamically",
+};
 const make = (name, options, note) => [
   { do: `docker network create -d overlay ${options} ${name}`, note },
   { do: `docker network inspect ${name}`, mask: vx, until: /Gateway/ },
 ];
 export default {
-  title: "overlay networks with every option, and the lists of them",
+  title: "overlay networks: create with each option, and list",
   steps: [
     { do: "docker network ls", sort: true },
     'docker network ls --filter scope=swarm --format "{{.Name}} {{.Driver}}"',
     make("plain", "", "the next free /24: 10.0.1.0/24, gateway 10.0.1.1"),
-    make("next", "", "and the next: 10.0.2.0/24, 10.0.2.1"),
+    make("next", "", "the following /24: 10.0.2.0/24, gateway 10.0.2.1"),
     make("subnet", "--subnet 10.51.0.0/16", "its gateway is 10.51.0.1"),
     make("full", "--subnet 10.52.0.0/16 --gateway 10.52.0.254 --ip-range 10.52.8.0/24"),
     make(
@@ -32,7 +34,10 @@ export default {
     'docker network ls --filter label=a=1 --format "{{.Name}} {{.Labels}}"',
     'docker network ls --filter label=b --format "{{.Name}}"',
     'docker network ls --filter name=plain --format "{{.Name}} {{.Internal}} {{.IPv6}} {{.Scope}}"',
-    { do: 'docker network ls --filter name=pla --format "{{.Name}}"', note: "part of a name" },
+    {
+      do: 'docker network ls --filter name=pla --format "{{.Name}}"',
+      note: "a partial name match",
+    },
     { do: 'docker network ls --filter type=custom --format "{{.Name}}"', sort: true },
     { do: 'docker network ls --filter type=builtin --format "{{.Name}}"', sort: true },
     { do: 'docker network inspect plain -f "{{.Id}}"', save: "id" },
@@ -47,7 +52,7 @@ export default {
     },
     { do: "docker network rm plain next" },
     { do: "docker network ls --filter name=plain -q" },
-    make("again", "", "the lowest free one may come again"),
+    make("again", "", "the lowest free subnet may be reused"),
     { do: "docker network rm plain" },
   ],
 };

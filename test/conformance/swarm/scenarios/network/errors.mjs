@@ -1,13 +1,13 @@
 const make = (options, note) => ({ do: `docker network create -d overlay ${options}`, note });
 const post = (body, note) => ({ do: "POST /networks/create", body, note });
 export default {
-  title: "overlay networks: what is refused, and networks that are in use",
+  title: "overlay networks: invalid requests and networks in use",
   steps: [
     make("--subnet 10.61.0.0/24 one"),
-    make("one", "the name is taken"),
+    make("one", "duplicate name"),
     make(
       "--subnet 10.61.0.0/24 x1",
-      "the subnet is taken: the network is made, but never gets addresses",
+      "the subnet is in use: the network is created but never allocated addresses",
     ),
     { do: "docker network inspect x1", pick: ["0.Name", "0.Driver", "0.IPAM", "0.Options"] },
     "docker service create -d --no-resolve-image --name stuck --network x1 idle:1",
@@ -17,14 +17,14 @@ export default {
     },
     "docker service rm stuck",
     { do: "docker network rm x1", until: (r) => r.exit === 0 },
-    make("--subnet 10.61.0.128/25 x2", "it overlaps"),
+    make("--subnet 10.61.0.128/25 x2", "the subnet overlaps an existing network"),
     { do: "docker network inspect x2", pick: ["0.Name", "0.IPAM"] },
     "docker network rm x2",
     make("--subnet 10.61.0.0/33 x3"),
     make("--subnet nonsense x4"),
     make("--gateway 10.62.0.1 x5", "a gateway without a subnet"),
-    make("--subnet 10.62.0.0/24 --gateway 10.63.0.1 x6", "a gateway outside"),
-    make("--subnet 10.64.0.0/24 --ip-range 10.65.0.0/24 x7", "a range outside"),
+    make("--subnet 10.62.0.0/24 --gateway 10.63.0.1 x6", "a gateway outside the subnet"),
+    make("--subnet 10.64.0.0/24 --ip-range 10.65.0.0/24 x7", "an IP range outside the subnet"),
     make("--subnet 10.66.0.0/24 --subnet 10.66.0.0/25 x8", "subnets that overlap"),
     make("--opt com.docker.network.driver.overlay.vxlanid_list=word x9"),
     { do: "docker network inspect x9", pick: ["0.Name", "0.IPAM", "0.Options"] },
@@ -46,7 +46,7 @@ export default {
       within: 5,
     },
     "docker network rm x13",
-    make("--ingress second", "there is one already"),
+    make("--ingress second", "an ingress network already exists"),
     make("host"),
     make("ingress"),
     make("--ipam-driver nosuch x14"),
@@ -94,7 +94,7 @@ export default {
     "GET /networks?filters={",
     'GET /networks?filters={"nosuch":["1"]}',
     "docker network rm ingress",
-    { do: "docker network rm ingress", stdin: "y\n", note: "with a yes" },
+    { do: "docker network rm ingress", stdin: "y\n", note: "confirms the prompt" },
     {
       do: 'docker network ls --filter driver=overlay --format "{{.Name}}"',
       until: (r) => !/ingress/.test(r.out),
@@ -109,7 +109,11 @@ export default {
     },
     "docker service create -d --no-resolve-image --name pub -p 80:80 idle:1",
     "up pub",
-    { do: "docker network rm mesh", stdin: "y\n", note: "a service needs it" },
+    {
+      do: "docker network rm mesh",
+      stdin: "y\n",
+      note: "a service depends on the ingress network",
+    },
     "docker service create -d --no-resolve-image --name bad --network mesh idle:1",
   ],
 };

@@ -2,7 +2,7 @@ const on = (name, host, options = "") =>
   `docker service create -d --no-resolve-image --name ${name} --constraint node.hostname==${host} ${options} idle:1`;
 export default {
   title:
-    "tasks on two hosts that find and reach each other; the network as a manager and as a worker see it",
+    "service discovery and connectivity across two hosts; network inspection on a manager and a worker",
   hosts: 2,
   steps: [
     "docker network create -d overlay --attachable --subnet 10.71.0.0/24 app",
@@ -18,13 +18,13 @@ export default {
     {
       do: 'h2: docker network ls --filter driver=overlay --format "{{.Name}}"',
       sort: true,
-      note: "a worker knows what its tasks use",
+      note: "a worker lists only the networks that its tasks use",
     },
     {
       do: "h2: docker network inspect app",
       pick: ["0.Name", "0.Scope", "0.Attachable", "0.Peers", "0.IPAM"],
       sort: ["Peers"],
-      mask: { "Peers.Name": "made of a number of its own" },
+      mask: { "Peers.Name": "derived from a generated ID" },
       until: (r) => JSON.parse(r.out)[0].Peers.length === 2,
     },
     {
@@ -42,7 +42,7 @@ export default {
       until: (r) => (r.out.match(/Address/g) || []).length >= 3,
       sort: true,
     },
-    { do: "docker exec ${ct:a.1} nslookup v", sort: true, note: "one virtual address" },
+    { do: "docker exec ${ct:a.1} nslookup v", sort: true, note: "resolves to a single virtual IP" },
     { do: "docker exec ${ct:a.1} nslookup www", sort: true },
     {
       do: 'docker service inspect v --format "{{len .Endpoint.VirtualIPs}} {{.Endpoint.Spec.Mode}}"',
@@ -56,7 +56,7 @@ export default {
     {
       wait: "h2: docker exec guest ping -c 1 -W 2 a",
       until: /1 packets received/,
-      note: "a plain container in an attachable network",
+      note: "a standalone container on an attachable network",
     },
     { wait: "docker exec ${ct:a.1} ping -c 1 -W 2 guest", until: /1 packets received/ },
     "h2: docker run --rm --network app --ip 10.71.0.99 busybox hostname -i",
@@ -64,11 +64,11 @@ export default {
     {
       wait: "docker network rm app",
       until: /is in use by service \w+/,
-      note: "one of the three is named",
+      note: "the error names one of the three services",
     },
     "docker service rm a b v",
     { do: 'h2: docker ps --format "{{.Names}}"', until: (r) => r.out.trim() === "guest" },
-    { do: "docker network rm app", note: "the guest still uses it" },
+    { do: "docker network rm app", note: "the standalone container still uses the network" },
     "h2: docker rm -f guest",
     { do: "docker network rm app", until: (r) => r.exit === 0 || /not found/.test(r.err) },
     {

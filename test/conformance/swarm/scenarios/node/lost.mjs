@@ -2,7 +2,7 @@ const state = 'docker node ls --format "{{.Hostname}} {{.Status}} {{.Availabilit
 const where =
   'docker service ps web --format "{{.Name}} {{.Node}} {{.DesiredState}}" --filter desired-state=running';
 export default {
-  title: "a node is cut off, comes back, loses its power",
+  title: "node failures: network partition, recovery and crash",
   hosts: 3,
   steps: [
     "docker service create -d --no-resolve-image --name web --restart-delay 0s --constraint node.role==worker --constraint node.hostname!=h3 idle:1",

@@ -1,5 +1,5 @@
 export default {
-  title: "a swarm of one node: what it says of itself",
+  title: "node commands on a single-node swarm",
   steps: [
     "docker node ls",
     "docker node ls -q",

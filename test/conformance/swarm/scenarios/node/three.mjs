@@ -34,7 +34,7 @@ export default {
     { do: "docker node ls", until: (s) => !/Reachable/.test(s.out) },
     "docker node demote h2 h3",
     { do: "h2: docker node ls", until: /not a swarm manager/ },
-    // h2 would not do: a node that was just demoted is slow to become a manager again
+    // Use h3 instead of h2, because promoting a recently demoted node is slow.
     "docker node update --role manager h3",
     { do: "docker node ls", until: /h3 .*Reachable/ },
     "docker node rm h3",

@@ -32,7 +32,7 @@ export default {
     {
       do: "POST /nodes/h1/update?version=${v}",
       body: { Role: "manager", Availability: "active" },
-      note: "the same version again",
+      note: "a stale version",
     },
     'docker node inspect front --format "{{.Description.Hostname}}"',
     { do: "GET /nodes/h1", pick: "Spec", save: { v: /"Version":\{"Index":(\d+)/ } },

@@ -4,7 +4,7 @@ const where = {
 const service = (name, options = "") =>
   `docker service create -d --no-resolve-image --name ${name} ${options} idle:1`;
 export default {
-  title: "node ps; what pause and drain do to running tasks",
+  title: "node ps, and the effect of pause and drain on running tasks",
   hosts: 3,
   steps: [
     service("web", "--constraint node.hostname==h2 --restart-delay 0s"),

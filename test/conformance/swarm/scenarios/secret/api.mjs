@@ -17,15 +17,19 @@ const both = (kind) => [
   {
     do: `POST /${kind}/\${id}/update?version=\${v}`,
     body: { Name: "a", Labels: { env: "z" } },
-    note: "the old version",
+    note: "a stale version",
   },
   { do: `GET /${kind}/a`, save: { v: "Version.Index" } },
   {
     do: `POST /${kind}/\${id}/update?version=\${v}`,
     body: { Name: "a", Labels: { env: "y" }, Data: b64("second") },
-    note: "other data",
+    note: "attempts to change the data",
   },
-  { do: `POST /${kind}/\${id}/update?version=\${v}`, body: { Name: "b" }, note: "another name" },
+  {
+    do: `POST /${kind}/\${id}/update?version=\${v}`,
+    body: { Name: "b" },
+    note: "attempts to change the name",
+  },
   { do: `POST /${kind}/a/update?version=\${v}`, body: { Name: "a" }, note: "by name" },
   { do: `POST /${kind}/\${id}/update`, body: { Name: "a" } },
   { do: `POST /${kind}/\${id}/update?version=x`, body: { Name: "a" } },

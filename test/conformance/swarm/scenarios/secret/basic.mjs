@@ -1,7 +1,7 @@
 const big = (n) => "x".repeat(n);
 const make = (args, stdin, note) => ({ do: `docker secret create ${args}`, stdin, note });
 export default {
-  title: "secrets: made from files and from standard input, lists, labels, removal, limits",
+  title: "secrets: create from a file or stdin, list, labels, remove, size limits",
   files: {
     "pass.txt": "swordfish\n",
     "empty.txt": "",
@@ -31,7 +31,7 @@ export default {
     { do: 'docker secret inspect key --format "{{.ID}}"', save: "id" },
     'docker secret inspect ${id} --format "{{.Spec.Name}}"',
     'docker secret ls --filter id=${id} --format "{{.Name}}"',
-    make("key -", "again", "the name is taken"),
+    make("key -", "again", "duplicate name"),
     make('"a b" -', "x"),
     make("a/b -", "x"),
     make('"" -', "x"),
@@ -41,11 +41,11 @@ export default {
     make("empty -", ""),
     "docker secret create empty empty.txt",
     { do: "docker secret create max max.txt", note: "511999 bytes" },
-    { do: "docker secret create over over.txt", note: "one more" },
+    { do: "docker secret create over over.txt", note: "one byte over the limit" },
     "docker secret create nofile nowhere.txt",
-    make("none", "x", "no file named"),
+    make("none", "x", "no file argument"),
     "docker secret create",
-    make("--driver nosuch driven", "", "a driver that is not there"),
+    make("--driver nosuch driven", "", "an unknown driver"),
     make("--driver nosuch driven -", "x"),
     { do: "docker secret inspect driven", pick: "0.Spec" },
     make("--template-driver golang tmpl -", "{{.Service.Name}}"),

@@ -2,7 +2,7 @@ const show = (ct, ...f) => [`docker exec \${ct:${ct}.1} stat -c "%n %a %u %g %s"
 const run = (name, options) =>
   `docker service create -d --no-resolve-image --name ${name} ${options} idle:1`;
 export default {
-  title: "secrets and configs as a container sees them: targets, owners, modes",
+  title: "secret and config files in containers: targets, owners, modes",
   steps: [
     { do: "docker secret create s -", stdin: "one" },
     { do: "docker secret create tpl --template-driver golang -", stdin: "" },

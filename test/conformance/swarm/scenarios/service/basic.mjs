@@ -1,5 +1,5 @@
 export default {
-  title: "one service from create to rm, everything that can be seen of it",
+  title: "service lifecycle: create, list, inspect and remove",
   steps: [
     "docker service ls",
     "docker service create -d --no-resolve-image --name web idle:1",
@@ -16,7 +16,7 @@ export default {
       do: "docker inspect ${ct:web.1}",
       pick: "0.HostConfig",
       mask: {
-        CgroupParent: "given by whoever starts the engine",
+        CgroupParent: "depends on how Docker Engine was started",
         Cgroup: "",
         CgroupnsMode: "depends on the kernel",
       },
@@ -42,13 +42,13 @@ export default {
     { do: "docker ps -aq", until: (s) => s.out === "" },
     {
       do: "docker service create --no-resolve-image --name attached idle:1",
-      note: "waits until the task runs and stays",
+      note: "waits until the task is running and stable",
     },
     { do: "docker service create -q --no-resolve-image --name quiet idle:1" },
     {
       do: "docker service create -d --no-resolve-image idle:1",
       save: "id",
-      note: "a name is made up",
+      note: "a name is generated",
     },
     {
       wait: 'docker service inspect ${id} --format "{{.Spec.Name}}"',

@@ -55,6 +55,9 @@ export default {
     create("--generic-resource gpu=x"),
     create("--ulimit nosuch=1"),
     create("--ulimit nofile=2:1"),
-    { do: `docker service ls --format '{{.Name}} {{.Mode}}'`, note: "what was accepted after all" },
+    {
+      do: `docker service ls --format '{{.Name}} {{.Mode}}'`,
+      note: "lists the services that were accepted",
+    },
   ],
 };

@@ -1,7 +1,7 @@
 const create = (name, options, image) =>
   `docker service create -d --no-resolve-image --name ${name} ${options} ${image}`;
 export default {
-  title: "jobs: tasks that end, once each",
+  title: "jobs: tasks that run once to completion",
   steps: [
     create("job", "--mode replicated-job --replicas 3", "busybox true"),
     { do: "docker service ls", until: /3\/3 completed/ },

@@ -8,7 +8,7 @@ const box = (name) => ({
   sort: true,
 });
 export default {
-  title: "service create --mount: kinds, options, refusals",
+  title: "service create --mount: types, options, errors",
   steps: [
     create("vol", "--mount type=volume,source=data,target=/data"),
     spec("vol"),

@@ -21,7 +21,7 @@ export default {
     },
     {
       do: "docker exec ${ct:net.1} nslookup tasks.www",
-      note: "an alias is no service name",
+      note: "an alias is not a service name",
       sort: true,
     },
     create("rr", "--network front --endpoint-mode dnsrr"),
@@ -52,7 +52,11 @@ export default {
     },
     create("range", "-p 9000-9002:9000-9002"),
     spec("range", "EndpointSpec"),
-    { do: "docker service ls", until: /port .*1\/1/, mask: { REPLICAS: "some may still start" } },
+    {
+      do: "docker service ls",
+      until: /port .*1\/1/,
+      mask: { REPLICAS: "some tasks may still be starting" },
+    },
     create("taken", "-p 8080:80"),
     create("x", "-p 0:80"),
     create("x", "-p 70000:80"),

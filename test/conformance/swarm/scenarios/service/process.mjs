@@ -1,4 +1,5 @@
-// each option alone: how the service keeps it, and what the container gets
+// Tests each option separately, checking both the stored service spec and the resulting container
+// configuration.
 const spec = (name, what = "ContainerSpec") =>
   `docker service inspect ${name} --format '{{json .Spec.TaskTemplate.${what}}}'`;
 const box = (name, what) => `docker inspect \${ct:${name}.1} --format '{{json ${what}}}'`;
@@ -8,7 +9,7 @@ const one = (name, options, seen, args = "") => [
   seen && box(name, seen),
 ];
 export default {
-  title: "service create: options for the process",
+  title: "service create: container process options",
   files: { "list.env": "# a comment\nFROM_FILE=1\nUNSET\nTWO=a b\n" },
   steps: [
     one("env", "-e A=1 --env B= --env C=x=y", ".Config.Env"),

@@ -1,5 +1,5 @@
-// every option that adds or takes away, seen in the service's specification; no task is needed for
-// that
+// Checks the effect of each update option on the service spec. The service does not need running
+// tasks for this.
 const box = "ContainerSpec";
 const up = (options, what = box) => [
   `docker service update -d --no-resolve-image ${options} web`,

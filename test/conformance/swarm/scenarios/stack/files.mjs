@@ -1,11 +1,11 @@
 const app = (more = "", version = "3.8") =>
   `version: "${version}"\nservices:\n  app:\n    image: idle:1\n${more}`;
 const none = "    deploy: { replicas: 0 }\n";
-// name of the file, its text, what to say about it, environment
+// Each case is [file name, content, note].
 const cases = [
   ["empty", "", "an empty file"],
-  ["blank", "\n\n# nothing here\n", "a remark only"],
-  ["text", "just some words\n", "no mapping"],
+  ["blank", "\n\n# nothing here\n", "only a comment"],
+  ["text", "just some words\n", "a scalar instead of a mapping"],
   ["list", "- services\n- app\n", "a list"],
   [
     "bad-yaml",
@@ -16,17 +16,17 @@ const cases = [
   [
     "open-quote",
     'version: "3.8"\nservices:\n  app:\n    image: "idle:1\n',
-    "a quote that stays open",
+    "an unterminated quote",
   ],
   [
     "twice",
     'version: "3.8"\nservices:\n  app:\n    image: idle:1\n    image: idle:2\n',
-    "a key twice",
+    "a duplicate key",
   ],
   ["crlf", (app() + none).replaceAll("\n", "\r\n"), "CRLF"],
   ["bom", `\uFEFF${app()}${none}`, "a byte order mark"],
   ["no-version", `services:\n  app:\n    image: idle:1\n${none}`, "no version"],
-  ["version-1", "app:\n  image: idle:1\n", "the oldest form"],
+  ["version-1", "app:\n  image: idle:1\n", "the legacy version 1 format"],
   ["version-2", app(none, "2.4")],
   ["version-4", app(none, "4")],
   [
@@ -36,7 +36,7 @@ const cases = [
   ],
   ["version-word", app(none, "v1")],
   ["no-services", 'version: "3.8"\nnetworks:\n  a:\n', "no services"],
-  ["unknown-top", `${app(none)}volume:\n  a:\n`, "an unknown key on top"],
+  ["unknown-top", `${app(none)}volume:\n  a:\n`, "an unknown top-level key"],
   [
     "unknown-old",
     app(none.replace("replicas: 0", "replicas: 0, max_replicas: 2")),
@@ -45,18 +45,18 @@ const cases = [
   [
     "newer-key",
     app("    deploy:\n      replicas: 0\n      placement: { max_replicas_per_node: 1 }\n", "3.3"),
-    "a key that this version does not know yet",
+    "a key that requires a newer file version",
   ],
   ["no-image", 'version: "3.8"\nservices:\n  app:\n    command: x\n', "no image"],
-  ["null-service", 'version: "3.8"\nservices:\n  app:\n', "a service without anything"],
-  ["ports-text", app('    ports: "80:80"\n'), "a text where a list belongs"],
+  ["null-service", 'version: "3.8"\nservices:\n  app:\n', "an empty service definition"],
+  ["ports-text", app('    ports: "80:80"\n'), "a string instead of a list"],
   ["ports-bad", app('    ports:\n      - "80:http"\n')],
   ["ports-sexagesimal", app(`    ports:\n      - 22:22\n${none}`), "22:22 is a number in YAML 1.1"],
   ["replicas-text", app("    deploy:\n      replicas: two\n")],
   ["env-number", app("    environment:\n      - 5\n")],
   ["env-bool", app(`    environment:\n      A: true\n${none}`), "true without quotes"],
   ["env-list-map", app("    environment:\n      - A: 1\n")],
-  ["key-y", app("    deploy: { labels: { y: 1 } }\n"), "y is a truth value in YAML 1.1"],
+  ["key-y", app("    deploy: { labels: { y: 1 } }\n"), "y is a boolean in YAML 1.1"],
   ["duration", app("    stop_grace_period: 10\n")],
   ["duration-word", app("    stop_grace_period: soon\n")],
   ["memory", app("    deploy:\n      resources:\n        limits: { memory: lots }\n")],
@@ -72,7 +72,7 @@ const cases = [
   ["service-name", 'version: "3.8"\nservices:\n  "my app":\n    image: idle:1\n'],
 ];
 export default {
-  title: "files that are no compose files, or nearly",
+  title: "invalid and borderline Compose files",
   files: Object.fromEntries(cases.map(([name, text]) => [`${name}.yml`, text])),
   steps: [
     ...cases.map(([name, , note]) => ({

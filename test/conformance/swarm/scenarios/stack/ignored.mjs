@@ -26,7 +26,7 @@ const deploy = (file, more = {}) => ({
   ...more,
 });
 export default {
-  title: "compose files with keys that a swarm ignores, and with keys that it refuses",
+  title: "Compose keys that stack deploy ignores or rejects",
   files: Object.fromEntries([
     ...refused.map((r, i) => [`refused-${i}.yml`, yml(`    ${r}\n`)]),
     ["two.yml", yml("    mem_limit: 1g\n    cpu_shares: 73\n")],

@@ -11,7 +11,7 @@ const names = [
   "parts",
 ];
 export default {
-  title: "every key of a compose file that has an effect, as the service keeps it",
+  title: "every supported Compose key, as stored in the service spec",
   steps: [
     { do: "docker stack deploy --resolve-image never -c keys.yml keys", sort: true },
     ...names.map((n) => ({ do: `docker service inspect keys_${n}`, pick: "0.Spec" })),
@@ -19,7 +19,9 @@ export default {
     {
       do: "docker network inspect keys_app",
       note: "the gateway is 10.66.0.1",
-      mask: { "com.docker.network.driver.overlay.vxlanid_list": "a number of its own" },
+      mask: {
+        "com.docker.network.driver.overlay.vxlanid_list": "the VXLAN ID is allocated dynamically",
+      },
     },
     { do: 'docker network ls --filter driver=overlay --format "{{.Name}}"', sort: true },
     { do: "docker secret inspect keys_token" },

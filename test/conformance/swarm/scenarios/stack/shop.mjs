@@ -1,6 +1,6 @@
 const deploy = "docker stack deploy --resolve-image never -c docker-stack.yml shop";
 export default {
-  title: "a stack as people write it: deployed, looked at, deployed again, removed",
+  title: "a typical stack: deploy, inspect, redeploy, remove",
   fresh: true,
   steps: [
     "docker stack ls",
@@ -34,15 +34,21 @@ export default {
     {
       do: "docker network inspect shop_back",
       pick: ["0.Name", "0.Driver", "0.Internal", "0.Attachable", "0.Labels", "0.Options"],
-      mask: { "com.docker.network.driver.overlay.vxlanid_list": "a number of its own" },
+      mask: {
+        "com.docker.network.driver.overlay.vxlanid_list": "the VXLAN ID is allocated dynamically",
+      },
     },
     { do: 'docker network inspect shop_default --format "{{json .Labels}} {{.Attachable}}"' },
     'docker volume inspect shop_data --format "{{.Driver}} {{json .Labels}}"',
     `docker inspect \${ct:shop_web.1} --format '{{json .Config.Labels}}'`,
     "docker exec ${ct:shop_web.1} env",
     { do: "docker service ps shop_web -q --no-trunc", sort: true },
-    { do: deploy, sort: true, note: "the same again" },
-    { do: "docker service ps shop_web -q --no-trunc", sort: true, note: "the same tasks" },
+    { do: deploy, sort: true, note: "redeploys the unchanged file" },
+    {
+      do: "docker service ps shop_web -q --no-trunc",
+      sort: true,
+      note: "the tasks are not replaced",
+    },
     'docker service inspect shop_web --format "{{json .PreviousSpec}} {{json .UpdateStatus}}"',
     "docker stack rm nosuch",
     { do: "docker stack rm shop", sort: true },
@@ -51,7 +57,10 @@ export default {
       do: "docker network ls -q --filter label=com.docker.stack.namespace=shop",
       until: (r) => r.exit === 0 && r.out === "",
     },
-    { do: 'docker volume ls --filter name=shop --format "{{.Name}}"', note: "volumes stay" },
+    {
+      do: 'docker volume ls --filter name=shop --format "{{.Name}}"',
+      note: "volumes are not removed",
+    },
     { do: "docker stack ps shop", until: /nothing found/ },
     "docker stack rm shop",
   ],

@@ -29,7 +29,7 @@ const rm = [
   },
 ];
 export default {
-  title: "variables in compose files, and several files that are laid over each other",
+  title: "variable interpolation in Compose files, and merging of multiple files",
   files: {
     "vars.yml": body([
       "PLAIN: $TAG",
@@ -60,7 +60,7 @@ export default {
   steps: [
     deploy("vars.yml", { env: { TAG: "7", BLANK: "" } }),
     env,
-    deploy("vars.yml", { note: "a needed one is missing" }),
+    deploy("vars.yml", { note: "a required variable is missing" }),
     ...bad.map((b, i) => deploy(`bad-${i}.yml`, { note: b })),
     deploy("types.yml", { env: { TAG: "2", RO: "true", N: "0", PORT: "8080" } }),
     { do: "docker service inspect v_app", pick: "0.Spec" },

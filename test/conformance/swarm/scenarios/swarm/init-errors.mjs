@@ -1,9 +1,9 @@
 const init = (options) => [
   `docker swarm init --advertise-addr \${ip:h1} ${options}`,
   "docker swarm leave --force",
-]; // some refusals leave a swarm behind
+]; // Some failed init commands still create a swarm.
 export default {
-  title: "swarm init and join: what is refused, and in which words",
+  title: "swarm init and join: invalid input and error messages",
   swarm: false,
   steps: [
     "docker swarm",
@@ -12,7 +12,7 @@ export default {
     "docker swarm init --advertise-addr nosuch0",
     "docker swarm init --advertise-addr 300.1.1.1",
     "docker swarm init --advertise-addr ${ip:h1}:notaport",
-    { do: "docker swarm leave --force", note: "the port was not looked at" },
+    { do: "docker swarm leave --force", note: "the preceding init did not validate the port" },
     "docker swarm init --advertise-addr ${ip:h1} --listen-addr nosuch0",
     init("--availability asleep"),
     init("--cert-expiry 10m"),

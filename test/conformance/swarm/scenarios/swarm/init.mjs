@@ -1,6 +1,6 @@
 const swarm = `docker info --format '{{json .Swarm}}'`;
 export default {
-  title: "a host outside any swarm, its way in and out again",
+  title: "commands outside a swarm, then swarm init and leave",
   swarm: false,
   steps: [
     swarm,

@@ -1,5 +1,5 @@
 export default {
-  title: "joining with a token that is not good any more, or never was",
+  title: "joining with a rotated or invalid token",
   hosts: 3,
   swarm: false,
   steps: [
@@ -8,7 +8,7 @@ export default {
     "docker swarm join-token --rotate -q worker",
     {
       do: "h2: docker swarm join --token ${old} ${ip:h1}:2377",
-      note: "replaced by a newer one",
+      note: "the token has been rotated",
       timeout: 60,
     },
     `h2: docker info --format '{{.Swarm.LocalNodeState}}'`,

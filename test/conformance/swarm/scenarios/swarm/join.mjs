@@ -1,9 +1,9 @@
 const info = (h) => ({
   do: `${h}: docker info --format '{{json .Swarm}}'`,
-  mask: { Cluster: "compared on its own in swarm/init", RemoteManagers: "no fixed order" },
+  mask: { Cluster: "compared separately in swarm/init", RemoteManagers: "no fixed order" },
 });
 export default {
-  title: "three hosts: joining as worker and as manager, leaving, coming back",
+  title: "three hosts: joining as a worker and a manager, leaving and rejoining",
   hosts: 3,
   swarm: false,
   steps: [

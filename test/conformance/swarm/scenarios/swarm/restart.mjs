@@ -1,6 +1,6 @@
 const state = `docker info --format '{{.Swarm.LocalNodeState}} {{.Swarm.ControlAvailable}}'`;
 export default {
-  title: "a manager that starts again: what it still knows; locked and unlocked",
+  title: "manager restart: persisted state, autolock and unlock",
   steps: [
     { do: 'docker node inspect self --format "{{.ID}}"', save: "id" },
     "docker service create -d --no-resolve-image --name web --replicas 2 idle:1",

@@ -1,5 +1,5 @@
 export default {
-  title: "join tokens and the unlock key: shown, bare, made anew",
+  title: "join tokens and the unlock key: display, quiet output, rotation",
   steps: [
     "docker swarm join-token worker",
     "docker swarm join-token manager",

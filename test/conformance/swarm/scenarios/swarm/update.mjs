@@ -21,7 +21,7 @@ export default {
     {
       do: "GET /swarm",
       save: { v: /"Version":\{"Index":(\d+)/ },
-      note: "the version that an update must name",
+      note: "reads the version that an update must specify",
     },
     {
       do: "POST /swarm/update?version=${v}",
@@ -45,12 +45,16 @@ export default {
     {
       do: "POST /swarm/update?version=${v}",
       body: { Name: "default" },
-      note: "the same version again",
+      note: "a stale version",
     },
     { do: "POST /swarm/update", body: { Name: "default" } },
     { do: "POST /swarm/update?version=x", body: { Name: "default" } },
     { do: "GET /swarm", save: { v: /"Version":\{"Index":(\d+)/ } },
-    { do: "POST /swarm/update?version=${v}", body: { Name: "renamed" }, note: "the name is fixed" },
+    {
+      do: "POST /swarm/update?version=${v}",
+      body: { Name: "renamed" },
+      note: "the swarm name is immutable",
+    },
     { do: "POST /swarm/update?version=${v}&rotateWorkerToken=maybe", body: { Name: "default" } },
   ],
 };

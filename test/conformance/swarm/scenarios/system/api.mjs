@@ -14,7 +14,7 @@ const tasks = (filters, note) => ({
 });
 const objects = ["nodes", "services", "tasks", "networks", "secrets", "configs"];
 export default {
-  title: "the HTTP API around a swarm: versions, unknown things, bad bodies, filters of tasks",
+  title: "swarm HTTP API: versions, unknown objects and paths, invalid bodies, task filters",
   steps: [
     "GET /_ping",
     "HEAD /_ping",
@@ -45,7 +45,7 @@ export default {
       do: "POST /services/create",
       body,
       headers: { "X-Registry-Auth": "eyJ1c2VybmFtZSI6ImEifQ==" },
-      note: "credentials are taken along",
+      note: "registry credentials are accepted",
       save: { id: "ID" },
     },
     {
@@ -78,7 +78,7 @@ export default {
     tasks({ label: ["a"] }),
     tasks({ nosuch: ["a"] }),
     tasks("x"),
-    tasks('{"service":{"web":true}}', "the old form"),
+    tasks('{"service":{"web":true}}', "the legacy filter format"),
     tasks('{"service":"web"}'),
     { do: 'GET /tasks?filters={"service":["web"]}', note: "a task as JSON" },
     { do: 'GET /services?status=true&filters={"name":["web"]}', pick: "ServiceStatus" },

@@ -1,6 +1,6 @@
 const talk = `busybox sh -c "trap 'exit 0' TERM; echo one; echo two >&2; sleep 0.5; echo three; sleep 1000 & wait"`;
 export default {
-  title: "service logs: from two hosts, with every option, of tasks, over HTTP",
+  title: "service logs: multiple hosts, all options, task logs, HTTP API",
   hosts: 2,
   steps: [
     `docker service create -d --no-resolve-image --name far --constraint node.hostname==h2 ${talk}`,

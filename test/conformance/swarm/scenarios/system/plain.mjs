@@ -1,7 +1,7 @@
 const on = (host, what) => `${host}: docker ${what}`;
 export default {
   title:
-    "plain docker commands on hosts of a swarm: info, df, ps, inspect, prune, and containers of tasks that somebody touches",
+    "non-swarm Docker commands on swarm nodes: info, df, ps, inspect, prune, and manual changes to task containers",
   hosts: 2,
   steps: [
     'docker info --format "{{json .Swarm}}"',
@@ -36,14 +36,14 @@ export default {
     on("h2", "network prune -f"),
     "docker volume rm data",
     'docker system df -v --format "{{range .Volumes}}{{println .Name .Links}}{{end}}"',
-    { do: 'docker inspect ${ct:web.1} --format "{{.Name}}"', note: "a slash before the name" },
+    { do: 'docker inspect ${ct:web.1} --format "{{.Name}}"', note: "the name has a leading slash" },
     { do: "docker service ps web -q --no-trunc", save: "task" },
-    { do: "docker rm -f ${ct:web.1}", note: "somebody removes the container of a task" },
+    { do: "docker rm -f ${ct:web.1}", note: "a task's container is removed manually" },
     {
       do: 'docker service ps web --format "{{.Name}} {{.DesiredState}} {{.CurrentState}} {{.Error}}"',
       until: /Running Running[\s\S]*Shutdown/,
     },
-    { do: "h2: docker stop ${ct:far.1}", note: "stopped by hand: it comes again" },
+    { do: "h2: docker stop ${ct:far.1}", note: "a manually stopped task is replaced" },
     {
       do: 'docker service ps far --format "{{.Name}} {{.DesiredState}} {{.CurrentState}} {{.Error}}"',
       until: /Running Running[\s\S]*Shutdown/,
@@ -51,7 +51,7 @@ export default {
     "docker pause ${ct:web.1}",
     'docker service ps web --format "{{.Name}} {{.CurrentState}}" --filter desired-state=running',
     "docker unpause ${ct:web.1}",
-    { do: "docker restart ${ct:web.1}", note: "started again by hand" },
+    { do: "docker restart ${ct:web.1}", note: "a task's container is restarted manually" },
     {
       do: 'docker service ps web --format "{{.Name}} {{.DesiredState}} {{.CurrentState}} {{.Error}}"',
       until: /Running Running[\s\S]*Shutdown[\s\S]*Shutdown/,

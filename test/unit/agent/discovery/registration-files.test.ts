@@ -12,7 +12,7 @@ class BlockingDisk {
   #waiting: (() => void)[] = [];
 
   readonly files = {
-    makeFolder: () => Promise.resolve(),
+    makeDirectory: () => Promise.resolve(),
     replace: (path: string, content: Uint8Array) =>
       this.#enqueue("write", () => this.content.set(path, Buffer.from(content).toString())),
     remove: (path: string) => this.#enqueue("remove", () => this.content.delete(path)),

@@ -1,5 +1,5 @@
 import { parseArgs } from "node:util";
-import { LAN } from "../src/cluster/gossip/core/index.ts";
+import { LAN_TIMING } from "../src/cluster/gossip/core/index.ts";
 import {
   measureDetection,
   measureFalsePositives,
@@ -76,8 +76,8 @@ function falsePositives(): void {
     [24, 16_000],
   ] as const) {
     const base = { n: 64, stalled, stallMs, betweenMs: 5, loss: 0.01, seed, runMs: 120_000 };
-    const plain = measureFalsePositives({ ...base, timing: { ...LAN, plainSwim: true } });
-    const full = measureFalsePositives({ ...base, timing: LAN });
+    const plain = measureFalsePositives({ ...base, timing: { ...LAN_TIMING, plainSwim: true } });
+    const full = measureFalsePositives({ ...base, timing: LAN_TIMING });
     const cell = (name: string, found: typeof plain): string =>
       `${name} ${found.aboutHealthy} / ${found.aboutStalled}`;
     console.log(

@@ -1,9 +1,9 @@
 // Helper process of the published-port benchmark. `serve HOST` responds to every request and
 // streams data on the next port. `agent HOST SERVER` and `kernel HOST SERVER` forward published
-// ports to it over that data path. `measureRoutingTable HOST` loads 10,000 tasks and reports the
+// ports to it over that data path. `know HOST` loads 10,000 tasks and reports the
 // cost.
 import { createServer } from "node:net";
-import { Traffic, type TrafficPath } from "../../src/agent/network/proxy/index.ts";
+import { type TrafficPath, TrafficRouter } from "../../src/agent/network/proxy/index.ts";
 import { createRealPlatform } from "../../src/lib/platform/index.ts";
 import { Scope } from "../../src/lib/util/scope.ts";
 import type { TrafficChanges, TrafficService } from "../../src/model/index.ts";
@@ -62,7 +62,7 @@ function node(
     if (line.includes("Opened a published port")) opened += 1;
   };
   const platform = createRealPlatform(new Scope(), { log: { level: "info", write } });
-  const traffic = new Traffic({
+  const traffic = new TrafficRouter({
     ...platform,
     logger: platform.log.logger,
     file: "",

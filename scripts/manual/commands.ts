@@ -9,7 +9,7 @@ import {
 import type { DockerCommand } from "../../src/cli/docker/command.ts";
 import type { DockerFlag } from "../../src/cli/docker/flags.ts";
 import type { FlagSpec } from "../../src/cli/flags.ts";
-import { byName, placeholder } from "../../src/cli/usage.ts";
+import { compareFlagsByName, getFlagPlaceholder } from "../../src/cli/usage.ts";
 
 export interface Option {
   /** Option names, including the dashes. */
@@ -82,7 +82,9 @@ function buildPage(name: string, synopsis: string, command: Command | DockerComm
     options.every((option) => api.includes(option)),
   );
   const sharedFlags = new Set(shared.flatMap(({ options }) => options));
-  const options = [...api, ...flags].filter((option) => !sharedFlags.has(option)).sort(byName);
+  const options = [...api, ...flags]
+    .filter((option) => !sharedFlags.has(option))
+    .sort(compareFlagsByName);
   return {
     name,
     synopsis,
@@ -95,7 +97,7 @@ function buildPage(name: string, synopsis: string, command: Command | DockerComm
 
 /** Converts a flag to a manual entry, using Docker's double-dash style if requested. */
 export function toManualOption(flag: DockerFlag, isDockerStyle = false): Option {
-  const value = placeholder(flag);
+  const value = getFlagPlaceholder(flag);
   const long = `${isDockerStyle ? "--" : "-"}${flag.name}`;
   return {
     names: flag.short === undefined ? [long] : [`-${flag.short}`, long],

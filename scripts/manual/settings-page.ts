@@ -1,11 +1,11 @@
-import type { Setting } from "../../src/daemon/config/index.ts";
+import type { SettingValue } from "../../src/daemon/config/index.ts";
 import type { SettingEntry } from "../../src/daemon/config/table/entry.ts";
-import { SETTINGS } from "../../src/daemon/config/table/index.ts";
+import { ALL_SETTINGS } from "../../src/daemon/config/table/index.ts";
 import { cell, table } from "./markdown.ts";
 
 /** Generates the Markdown reference of all settings. */
 export function settingsPage(): string {
-  const settings = [...SETTINGS].sort((a, b) => (a.key < b.key ? -1 : 1));
+  const settings = [...ALL_SETTINGS].sort((a, b) => (a.key < b.key ? -1 : 1));
   const used = settings.filter(({ effect }) => effect === undefined);
   const sections = [...new Set(used.map(({ key }) => getSection(key)))].sort();
   const lines = [
@@ -58,7 +58,7 @@ function formatDefaults({
   ].join("; ");
 }
 
-function formatValue(value: Setting): string {
+function formatValue(value: SettingValue): string {
   return typeof value === "string" ? value : JSON.stringify(value);
 }
 

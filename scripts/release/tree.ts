@@ -11,7 +11,11 @@ import {
 } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
-import { bashScript, fishScript, zshScript } from "../../src/cli/completion/scripts.ts";
+import {
+  buildBashCompletion,
+  buildFishCompletion,
+  buildZshCompletion,
+} from "../../src/cli/completion/scripts.ts";
 
 export const ROOT = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 export const UNITS = ["kvorum.service", "kvorum-tasks.service"];
@@ -43,9 +47,9 @@ export function putProgram(folder: string): void {
 /** Installs the man page and shell completions in the standard layout of a `share` directory. */
 export function putShare(folder: string, { zsh }: { readonly zsh: string }): void {
   put(join(folder, "man/man1/kvorum.1"), join(ROOT, "dist/kvorum.1"));
-  putText(join(folder, "bash-completion/completions/kvorum"), bashScript("kvorum"));
-  putText(join(folder, zsh, "_kvorum"), zshScript("kvorum"));
-  putText(join(folder, "fish/vendor_completions.d/kvorum.fish"), fishScript("kvorum"));
+  putText(join(folder, "bash-completion/completions/kvorum"), buildBashCompletion("kvorum"));
+  putText(join(folder, zsh, "_kvorum"), buildZshCompletion("kvorum"));
+  putText(join(folder, "fish/vendor_completions.d/kvorum.fish"), buildFishCompletion("kvorum"));
 }
 
 export function put(to: string, from: string): void {

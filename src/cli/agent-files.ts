@@ -16,7 +16,10 @@ export class AgentFiles {
     this.#logger = logger;
   }
 
-  /** Records a detected advertise address, and links the data directory for the tasks' unit. */
+  /**
+   * Saves an auto-detected advertise address, and creates a symlink to the data directory for the
+   * systemd unit that manages tasks.
+   */
   async recordStart({ dataDir, bindAddr, advertiseAddr }: RuntimeConfig): Promise<void> {
     if (dataDir === "") return;
     if (bindAddr === "0.0.0.0") {

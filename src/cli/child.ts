@@ -3,7 +3,7 @@ import { toFileError } from "../lib/util/file-error.ts";
 import { selectShell } from "../lib/util/shell.ts";
 
 /** Describes a user command to run as a child process. */
-export interface ChildRequest {
+export interface ChildProcessOptions {
   readonly words: readonly string[];
   /**
    * Whether to run the command in a shell (`$SHELL` or `/bin/sh`). If false, the first word is the
@@ -21,7 +21,7 @@ export type ChildResult =
   | { readonly kind: "not-started"; readonly why: string }
   | { readonly kind: "failed"; readonly why: string };
 
-export interface Child {
+export interface ChildHandle {
   readonly ended: Promise<ChildResult>;
   /** Sends a signal to the child and to any processes that its shell started. */
   kill(signal: "SIGTERM" | "SIGKILL"): void;
@@ -32,7 +32,7 @@ export interface Child {
  * process group so that its descendants can be killed with it, unless it inherits standard input: a
  * terminal stops background process groups that read from it.
  */
-export function startChild({ words, shell, env, input }: ChildRequest): Child {
+export function startChild({ words, shell, env, input }: ChildProcessOptions): ChildHandle {
   const program = shell ? selectShell(env) : (words[0] ?? "");
   const args = shell ? ["-c", words.join(" ")] : words.slice(1);
   const stdin = input === "inherit" ? "inherit" : input === "none" ? "ignore" : "pipe";

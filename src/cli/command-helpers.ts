@@ -6,8 +6,8 @@ import type { Terminal } from "./command.ts";
 import type { Flags } from "./flags.ts";
 
 /**
- * Runs a task with an API client, then closes the client. On an operational error, prints it with
- * the prefix `fault` and returns exit code 1.
+ * Runs a task with an API client, then closes the client. On an operational error, prints the error
+ * after the specified prefix and returns exit code 1.
  */
 export async function withApiClient(
   {

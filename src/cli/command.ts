@@ -1,6 +1,6 @@
 import type { Environment } from "../api/client/index.ts";
 import { FlagError, type FlagSpec, Flags, HelpRequest, parseFlags } from "./flags.ts";
-import { byName, formatFlagList, formatHelpText } from "./usage.ts";
+import { compareFlagsByName, formatFlagList, formatHelpText } from "./usage.ts";
 
 /** Signals that stop a long-running command. */
 export type InterruptSignal = "SIGINT" | "SIGTERM" | "SIGQUIT" | "SIGHUP";
@@ -68,7 +68,7 @@ export async function runCommand(
 /** Formats a command's help text. */
 export function formatCommandHelp({ usage, help, api = [], flags = [] }: Command): string {
   return formatHelpText(usage, help, [
-    { title: "HTTP API Options", flags: [...api].sort(byName) },
-    { title: "Command Options", flags: [...flags].sort(byName) },
+    { title: "HTTP API Options", flags: [...api].sort(compareFlagsByName) },
+    { title: "Command Options", flags: [...flags].sort(compareFlagsByName) },
   ]);
 }

@@ -1,11 +1,19 @@
-import { acl } from "./consul/acl/commands.ts";
-import { config, network, node, secret, service, stack, swarm } from "./docker/groups.ts";
+import { aclCommandGroup } from "./consul/acl/commands.ts";
+import {
+  configCommandGroup,
+  networkCommandGroup,
+  nodeCommandGroup,
+  secretCommandGroup,
+  serviceCommandGroup,
+  stackCommandGroup,
+  swarmCommandGroup,
+} from "./docker/groups.ts";
 import {
   type CommandGroup,
   type LeafCommand,
-  leaf,
+  leafCommand,
   type UnimplementedCommand,
-  unimplemented,
+  unimplementedCommand,
 } from "./tree.ts";
 
 export type { CommandGroup, LeafCommand, UnimplementedCommand } from "./tree.ts";
@@ -16,15 +24,15 @@ const catalog: CommandGroup = {
   usage: "catalog <subcommand> [options] [args]",
   help: "Reads the catalog, which contains everything that a datacenter's agents have registered. For example:\n\n    $ kvorum catalog datacenters\n    $ kvorum catalog nodes -service=web\n    $ kvorum catalog services -tags",
   commands: {
-    datacenters: leaf(
+    datacenters: leafCommand(
       "Lists the datacenters",
       async () => (await import("./consul/catalog-datacenters.ts")).catalogDatacenters,
     ),
-    nodes: leaf(
+    nodes: leafCommand(
       "Lists the nodes of a datacenter",
       async () => (await import("./consul/catalog-nodes.ts")).catalogNodes,
     ),
-    services: leaf(
+    services: leafCommand(
       "Lists the services of a datacenter",
       async () => (await import("./consul/catalog-services.ts")).catalogServices,
     ),
@@ -37,20 +45,20 @@ const kv: CommandGroup = {
   usage: "kv <subcommand> [options] [args]",
   help: "Reads and writes the key-value store. For example, to write a key, read it, show its metadata and delete it:\n\n    $ kvorum kv put config/limit 10\n    $ kvorum kv get config/limit\n    $ kvorum kv get -detailed config/limit\n    $ kvorum kv delete config/limit",
   commands: {
-    delete: leaf(
+    delete: leafCommand(
       "Deletes a key or all keys under a prefix",
       async () => (await import("./consul/kv-delete.ts")).kvDelete,
     ),
-    export: leaf(
+    export: leafCommand(
       "Prints the keys under a prefix as JSON",
       async () => (await import("./consul/kv-export.ts")).kvExport,
     ),
-    get: leaf("Reads or lists keys", async () => (await import("./consul/kv-get.ts")).kvGet),
-    import: leaf(
+    get: leafCommand("Reads or lists keys", async () => (await import("./consul/kv-get.ts")).kvGet),
+    import: leafCommand(
       "Imports keys from a JSON export",
       async () => (await import("./consul/kv-import.ts")).kvImport,
     ),
-    put: leaf("Writes a key", async () => (await import("./consul/kv-put.ts")).kvPut),
+    put: leafCommand("Writes a key", async () => (await import("./consul/kv-put.ts")).kvPut),
   },
 };
 
@@ -60,25 +68,25 @@ const raft: CommandGroup = {
   usage: "operator raft <subcommand> [options]",
   help: "Shows and changes the Raft peer configuration.",
   commands: {
-    "add-peer": leaf(
+    "add-peer": leafCommand(
       "Adds a server (Kvorum only)",
-      async () => (await import("./consul/raft-change.ts")).addPeer,
+      async () => (await import("./consul/raft-change.ts")).addPeerCommand,
     ),
-    "list-peers": leaf(
+    "list-peers": leafCommand(
       "Lists the servers",
-      async () => (await import("./consul/raft-list-peers.ts")).listPeers,
+      async () => (await import("./consul/raft-list-peers.ts")).listPeersCommand,
     ),
-    recover: leaf(
+    recover: leafCommand(
       "Recovers a cluster that lost its quorum (Kvorum only)",
       async () => (await import("./consul/raft-recover.ts")).recoverCommand,
     ),
-    "remove-peer": leaf(
+    "remove-peer": leafCommand(
       "Removes a server",
-      async () => (await import("./consul/raft-change.ts")).removePeer,
+      async () => (await import("./consul/raft-change.ts")).removePeerCommand,
     ),
-    "transfer-leader": leaf(
+    "transfer-leader": leafCommand(
       "Transfers leadership to another server (Kvorum only)",
-      async () => (await import("./consul/raft-change.ts")).transferLeader,
+      async () => (await import("./consul/raft-change.ts")).transferLeaderCommand,
     ),
   },
 };
@@ -89,13 +97,13 @@ const autopilot: CommandGroup = {
   usage: "operator autopilot <subcommand> [options]",
   help: "Shows and changes the settings of autopilot, which manages the cluster's servers automatically.",
   commands: {
-    "get-config": leaf(
+    "get-config": leafCommand(
       "Shows the settings",
-      async () => (await import("./consul/autopilot.ts")).getConfig,
+      async () => (await import("./consul/autopilot.ts")).autopilotGetConfigCommand,
     ),
-    "set-config": leaf(
+    "set-config": leafCommand(
       "Changes settings",
-      async () => (await import("./consul/autopilot.ts")).setConfig,
+      async () => (await import("./consul/autopilot.ts")).autopilotSetConfigCommand,
     ),
   },
 };
@@ -114,13 +122,13 @@ const services: CommandGroup = {
   usage: "services <subcommand> [options] [args]",
   help: "Registers and deregisters services with an agent. Each agent manages its own services, and the catalog lists the services\nof all agents. For example:\n\n    $ kvorum services register web.json\n    $ kvorum services deregister -id=web",
   commands: {
-    deregister: leaf(
+    deregister: leafCommand(
       "Deregisters services from an agent",
-      async () => (await import("./consul/services-deregister.ts")).deregister,
+      async () => (await import("./consul/services-deregister.ts")).servicesDeregisterCommand,
     ),
-    register: leaf(
+    register: leafCommand(
       "Registers services with an agent",
-      async () => (await import("./consul/services-register.ts")).register,
+      async () => (await import("./consul/services-register.ts")).servicesRegisterCommand,
     ),
   },
 };
@@ -131,15 +139,15 @@ const snapshot: CommandGroup = {
   usage: "snapshot <subcommand> [options] [args]",
   help: "A snapshot is a point-in-time copy of the entire store in a single file. For example:\n\n    $ kvorum snapshot save backup.snap\n    $ kvorum snapshot inspect backup.snap\n    $ kvorum snapshot restore backup.snap",
   commands: {
-    inspect: leaf(
+    inspect: leafCommand(
       "Describes a snapshot file",
       async () => (await import("./consul/snapshot.ts")).snapshotInspect,
     ),
-    restore: leaf(
+    restore: leafCommand(
       "Replaces the store with a snapshot",
       async () => (await import("./consul/snapshot.ts")).snapshotRestore,
     ),
-    save: leaf(
+    save: leafCommand(
       "Writes the store to a file",
       async () => (await import("./consul/snapshot.ts")).snapshotSave,
     ),
@@ -158,7 +166,7 @@ const tls: CommandGroup = {
       usage: "tls ca <subcommand> [options]",
       help: "Creates certificate authorities.",
       commands: {
-        create: leaf(
+        create: leafCommand(
           "Creates a certificate authority",
           async () => (await import("./consul/tls.ts")).caCreate,
         ),
@@ -170,7 +178,7 @@ const tls: CommandGroup = {
       usage: "tls cert <subcommand> [options]",
       help: "Creates certificates signed by a CA.",
       commands: {
-        create: leaf(
+        create: leafCommand(
           "Creates a certificate",
           async () => (await import("./consul/tls.ts")).certCreate,
         ),
@@ -185,97 +193,112 @@ const tls: CommandGroup = {
  */
 export const COMMANDS: Readonly<Record<string, LeafCommand | CommandGroup | UnimplementedCommand>> =
   {
-    acl,
-    agent: leaf("Runs an agent", async () => (await import("./consul/agent.ts")).agent),
+    acl: aclCommandGroup,
+    agent: leafCommand(
+      "Runs an agent",
+      async () => (await import("./consul/agent.ts")).agentCommand,
+    ),
     catalog,
-    config,
-    connect: unimplemented("Works with Connect"),
-    debug: leaf(
+    config: configCommandGroup,
+    connect: unimplementedCommand("Works with Connect"),
+    debug: leafCommand(
       "Captures debugging information from an agent",
-      async () => (await import("./consul/debug.ts")).debug,
+      async () => (await import("./consul/debug.ts")).debugCommand,
     ),
-    event: leaf("Fires an event", async () => (await import("./consul/event.ts")).fireEvent),
-    exec: leaf("Runs a command on nodes", async () => (await import("./consul/exec.ts")).exec),
-    "force-leave": leaf(
+    event: leafCommand(
+      "Fires an event",
+      async () => (await import("./consul/event.ts")).eventCommand,
+    ),
+    exec: leafCommand(
+      "Runs a command on nodes",
+      async () => (await import("./consul/exec.ts")).execCommand,
+    ),
+    "force-leave": leafCommand(
       "Removes a failed member from the cluster",
-      async () => (await import("./consul/force-leave.ts")).forceLeave,
+      async () => (await import("./consul/force-leave.ts")).forceLeaveCommand,
     ),
-    info: leaf(
+    info: leafCommand(
       "Shows statistics for a running agent",
-      async () => (await import("./consul/info.ts")).info,
+      async () => (await import("./consul/info.ts")).infoCommand,
     ),
-    init: leaf(
+    init: leafCommand(
       "Initializes a secure cluster (Kvorum only)",
-      async () => (await import("./docker/init.ts")).init,
+      async () => (await import("./docker/init.ts")).initCommand,
     ),
-    intention: unimplemented("Works with Connect intentions"),
-    join: leaf("Joins an agent to a cluster", async () => (await import("./consul/join.ts")).join),
-    keygen: leaf(
+    intention: unimplementedCommand("Works with Connect intentions"),
+    join: leafCommand(
+      "Joins an agent to a cluster",
+      async () => (await import("./consul/join.ts")).joinCommand,
+    ),
+    keygen: leafCommand(
       "Generates a gossip encryption key",
-      async () => (await import("./consul/keygen.ts")).keygen,
+      async () => (await import("./consul/keygen.ts")).keygenCommand,
     ),
-    keyring: leaf(
+    keyring: leafCommand(
       "Manages gossip encryption keys",
-      async () => (await import("./consul/keyring.ts")).keyring,
+      async () => (await import("./consul/keyring.ts")).keyringCommand,
     ),
     kv,
-    leave: leaf(
+    leave: leafCommand(
       "Gracefully leaves the cluster and stops the agent",
-      async () => (await import("./consul/agent-control.ts")).leave,
+      async () => (await import("./consul/agent-control.ts")).leaveCommand,
     ),
-    lock: leaf(
+    lock: leafCommand(
       "Runs a command while holding a lock",
-      async () => (await import("./consul/lock.ts")).lock,
+      async () => (await import("./consul/lock.ts")).lockCommand,
     ),
-    login: leaf(
+    login: leafCommand(
       "Logs in with an auth method",
-      async () => (await import("./consul/acl/misc-commands.ts")).login,
+      async () => (await import("./consul/acl/misc-commands.ts")).loginCommand,
     ),
-    logout: leaf(
+    logout: leafCommand(
       "Deletes a token created by login",
-      async () => (await import("./consul/acl/misc-commands.ts")).logout,
+      async () => (await import("./consul/acl/misc-commands.ts")).logoutCommand,
     ),
-    maint: leaf(
+    maint: leafCommand(
       "Controls maintenance mode for a node or service",
-      async () => (await import("./consul/maint.ts")).maint,
+      async () => (await import("./consul/maint.ts")).maintCommand,
     ),
-    members: leaf(
+    members: leafCommand(
       "Lists the members of a cluster",
-      async () => (await import("./consul/members.ts")).members,
+      async () => (await import("./consul/members.ts")).membersCommand,
     ),
-    monitor: leaf(
+    monitor: leafCommand(
       "Streams the log of an agent",
-      async () => (await import("./consul/monitor.ts")).monitor,
+      async () => (await import("./consul/monitor.ts")).monitorCommand,
     ),
-    network,
-    node,
+    network: networkCommandGroup,
+    node: nodeCommandGroup,
     operator,
-    reload: leaf(
+    reload: leafCommand(
       "Reloads the configuration of an agent",
-      async () => (await import("./consul/agent-control.ts")).reload,
+      async () => (await import("./consul/agent-control.ts")).reloadCommand,
     ),
-    rtt: leaf(
+    rtt: leafCommand(
       "Estimates the round-trip time between two nodes",
-      async () => (await import("./consul/rtt.ts")).rtt,
+      async () => (await import("./consul/rtt.ts")).rttCommand,
     ),
-    secret,
-    service,
+    secret: secretCommandGroup,
+    service: serviceCommandGroup,
     services,
     snapshot,
-    stack,
-    swarm,
+    stack: stackCommandGroup,
+    swarm: swarmCommandGroup,
     tls,
-    validate: leaf(
+    validate: leafCommand(
       "Checks configuration files",
-      async () => (await import("./consul/validate.ts")).validate,
+      async () => (await import("./consul/validate.ts")).validateCommand,
     ),
-    version: leaf(
+    version: leafCommand(
       "Prints the version",
       async () => (await import("./consul/version.ts")).versionCommand,
     ),
-    watch: leaf(
+    watch: leafCommand(
       "Runs a command whenever keys, services or nodes change",
-      async () => (await import("./consul/watch.ts")).watch,
+      async () => (await import("./consul/watch.ts")).watchCommand,
     ),
-    why: leaf("Explains task placement", async () => (await import("./docker/why.ts")).why),
+    why: leafCommand(
+      "Explains task placement",
+      async () => (await import("./docker/why.ts")).whyCommand,
+    ),
   };

@@ -1,7 +1,7 @@
 import {
   ConfigError,
   type ConfigFiles,
-  diskFiles,
+  diskConfigFiles,
   loadDefinitions,
 } from "../daemon/config/index.ts";
 import { FileError } from "../lib/util/file-error.ts";
@@ -35,9 +35,9 @@ export async function loadServiceDefinitions(
 /** Reads from disk, except that the path `-` is standard input. */
 function withStandardInput(terminal: Terminal): ConfigFiles {
   return {
-    ...diskFiles,
-    kind: async (path) => (path === "-" ? "file" : diskFiles.kind(path)),
-    read: (path) => (path === "-" ? terminal.input() : diskFiles.read(path)),
+    ...diskConfigFiles,
+    kind: async (path) => (path === "-" ? "file" : diskConfigFiles.kind(path)),
+    read: (path) => (path === "-" ? terminal.input() : diskConfigFiles.read(path)),
   };
 }
 

@@ -1,4 +1,5 @@
-// Text from the cluster, such as labels and health check output, must not control the terminal.
+// Text from the cluster, such as labels and health check output, is escaped so that it cannot
+// inject terminal control sequences.
 import type { Terminal } from "./command.ts";
 
 const CONTROL = /\p{Cc}/gu;
@@ -27,7 +28,7 @@ export function withEscapedOutput(terminal: Terminal): Terminal {
   };
 }
 
-/** Uses JSON's notation, so that JSON output stays valid. */
+/** Escapes a character using JSON notation, so that JSON output stays valid. */
 function escapeCharacter(character: string): string {
   return SHORT_ESCAPES[character] ?? `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
 }

@@ -1,11 +1,11 @@
 import { DurationError, parseDuration } from "../lib/util/duration.ts";
 
 /**
- * How the value of a flag is read.
+ * The type of a flag's value.
  *
- * - `bool`: alone it is true; `-b=false` and the other words that Go takes
- * - `boolValue`: needs a value, such as `-cleanup-dead-servers=true`
- * - `strings`: may be given several times
+ * A `bool` flag is true if it has no value, and also accepts Go's boolean syntax, such as
+ * `-b=false`. A `boolValue` flag requires a value, such as `-cleanup-dead-servers=true`. A
+ * `strings` flag may be repeated.
  */
 export type FlagKind = "bool" | "boolValue" | "string" | "int" | "uint" | "duration" | "strings";
 
@@ -16,7 +16,8 @@ export interface FlagSpec {
   /** Placeholder for the value in the help text. */
   readonly value?: string;
   /**
-   * Stores the values under this name instead, so that several flags can share one ordered list.
+   * Name under which to store the values instead of the flag's own name, so that several flags can
+   * share one ordered list.
    */
   readonly into?: string;
   /**

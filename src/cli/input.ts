@@ -23,19 +23,24 @@ export async function readStdinText(terminal: Terminal): Promise<string> {
   return decodeText(await terminal.input(), "standard input");
 }
 
-/** Resolves `@FILE`, `-` for standard input, or a literal value, to unchanged bytes. */
+/**
+ * Returns the raw bytes of an argument, which is `@FILE`, `-` for standard input, or a literal
+ * value.
+ */
 export async function readBytesArgument(argument: string, terminal: Terminal): Promise<Buffer> {
   if (argument === "-") return terminal.input();
   return argument.startsWith("@") ? readBytes(argument.slice(1)) : Buffer.from(argument);
 }
 
-/** Resolves `@FILE`, `-` for standard input, or a literal value, to text. */
+/**
+ * Returns the text of an argument, which is `@FILE`, `-` for standard input, or a literal value.
+ */
 export async function readTextArgument(argument: string, terminal: Terminal): Promise<string> {
   if (argument === "-") return readStdinText(terminal);
   return argument.startsWith("@") ? readText(argument.slice(1)) : argument;
 }
 
-/** Like `readTextArgument`, without surrounding whitespace. */
+/** Like `readTextArgument`, but trims surrounding whitespace. */
 export async function readSecretArgument(argument: string, terminal: Terminal): Promise<string> {
   return (await readTextArgument(argument, terminal)).trim();
 }

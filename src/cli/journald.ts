@@ -3,7 +3,7 @@ import type { LogLevel } from "../lib/platform/index.ts";
 import type { Terminal } from "./command.ts";
 
 /** Syslog priorities, as described in sd-daemon(3). */
-export const PRIORITIES: Readonly<Record<LogLevel, number>> = {
+export const SYSLOG_PRIORITIES: Readonly<Record<LogLevel, number>> = {
   trace: 7,
   debug: 7,
   info: 6,
@@ -20,12 +20,12 @@ export function isJournalStream(fd: number, env: Terminal["env"]): boolean {
 }
 
 /** Prefixes every line with the priority that journald reads and strips. */
-export function withPriority(text: string, level: LogLevel): string {
-  return text.replace(/(^|\n)(?=[^\n])/g, `$1<${PRIORITIES[level]}>`);
+export function addJournalPriority(text: string, level: LogLevel): string {
+  return text.replace(/(^|\n)(?=[^\n])/g, `$1<${SYSLOG_PRIORITIES[level]}>`);
 }
 
 /** Returns a terminal whose error lines have the priority `err` if they go to the journal. */
 export function withErrorPriority(terminal: Terminal): Terminal {
   if (!isJournalStream(2, terminal.env)) return terminal;
-  return { ...terminal, error: (line) => terminal.error(withPriority(line, "error")) };
+  return { ...terminal, error: (line) => terminal.error(addJournalPriority(line, "error")) };
 }

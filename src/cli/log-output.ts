@@ -2,7 +2,7 @@ import type { RuntimeConfig } from "../daemon/config/index.ts";
 import type { LogLevel } from "../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../lib/util/errors.ts";
 import type { Terminal } from "./command.ts";
-import { isJournalStream, withPriority } from "./journald.ts";
+import { addJournalPriority, isJournalStream } from "./journald.ts";
 import { LogFile } from "./log-file.ts";
 import { Syslog } from "./syslog.ts";
 
@@ -40,7 +40,9 @@ export class LogOutput {
   readonly write = (text: string, level: LogLevel = "info"): void => {
     this.#file?.write(text);
     this.#syslog?.write(text, level);
-    const line = this.#isJournal ? withPriority(indentLogLine(text), level) : indentLogLine(text);
+    const line = this.#isJournal
+      ? addJournalPriority(indentLogLine(text), level)
+      : indentLogLine(text);
     if (this.#buffered === undefined) this.#terminal.write(line);
     else this.#buffered.push(line);
   };

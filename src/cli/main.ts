@@ -7,7 +7,7 @@ import {
   type UnimplementedCommand,
 } from "./commands.ts";
 import { formatGroupHelp, formatOverview, suggestCommand } from "./overview.ts";
-import { hideSecrets } from "./process-list.ts";
+import { redactProcessTitle } from "./process-list.ts";
 import { createProcessTerminal } from "./process-terminal.ts";
 import { installGoSignalDefaults } from "./signals.ts";
 
@@ -15,12 +15,12 @@ const UNKNOWN_COMMAND = 127;
 
 /** Runs a command line, without the program name. Sets `process.exitCode` instead of exiting. */
 export async function main(argv: readonly string[]): Promise<void> {
-  hideSecrets(argv);
+  redactProcessTitle(argv);
   leaveRemovedDirectory();
   installGoSignalDefaults();
   // SIGHUP reloads an agent's configuration, so it must not kill an agent that is still loading.
   if (argv[0] === "agent") process.on("SIGHUP", () => undefined);
-  process.exitCode = await run(
+  process.exitCode = await runCli(
     argv,
     createProcessTerminal({ outlivesOutput: argv[0] === "agent" }),
   );
@@ -30,16 +30,16 @@ export async function main(argv: readonly string[]): Promise<void> {
  * Runs a command line on the specified terminal and returns the exit code. Rejects only on internal
  * errors.
  */
-export async function run(argv: readonly string[], terminal: Terminal): Promise<number> {
+export async function runCli(argv: readonly string[], terminal: Terminal): Promise<number> {
   if (terminal.env["COMP_LINE"]) return complete(terminal);
   const [name = "", ...args] = argv;
   const completion = /^--?autocomplete-(install|uninstall)$/.exec(name);
   if (completion !== null)
-    return (await import("./completion/switch.ts")).switchCompletion(
+    return (await import("./completion/switch.ts")).setCompletionInstalled(
       completion[1] === "install",
       terminal,
     );
-  if (/^--?(v|version)$/.test(name)) return run(["version"], terminal);
+  if (/^--?(v|version)$/.test(name)) return runCli(["version"], terminal);
   if (isHelpFlag(name)) {
     terminal.write(formatOverview());
     return 0;
@@ -107,7 +107,10 @@ async function runLeaf(
   }
 }
 
-/** `service` and `services` are easily confused, and have no subcommand in common. */
+/**
+ * Suggests the same subcommand in the other of the `service` and `services` groups, which are
+ * easily confused and have no subcommand in common.
+ */
 function suggestOtherGroup(group: string, subcommand: string): string | undefined {
   const other = { service: "services", services: "service" }[group] ?? "";
   const commands = COMMANDS[other];
@@ -120,7 +123,10 @@ function isHelpFlag(word: string): boolean {
   return /^--?(h|help)$/.test(word);
 }
 
-/** Some packages read the working directory while they load, which fails if it was removed. */
+/**
+ * Changes to the root directory if the working directory has been deleted, because some packages
+ * read it while they load.
+ */
 function leaveRemovedDirectory(): void {
   try {
     process.cwd();

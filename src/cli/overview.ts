@@ -1,4 +1,4 @@
-// The help texts that list commands.
+// Formats the help pages that list commands.
 import { COMMANDS, type CommandGroup } from "./commands.ts";
 import { findClosestWord } from "./nearest.ts";
 import { formatCommandList } from "./usage.ts";
@@ -50,7 +50,7 @@ export function suggestCommand(
   return match && `Unknown command ${JSON.stringify(word)}. Did you mean "${match}"?`;
 }
 
-/** Leaves out aliases, and the commands of Consul that are not implemented. */
+/** Returns the commands to show in help, omitting aliases and unimplemented Consul commands. */
 function listVisible(
   commands: CommandGroup["commands"],
 ): (readonly [name: string, synopsis: string])[] {

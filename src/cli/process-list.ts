@@ -34,7 +34,7 @@ export function redactSecretArguments(argv: readonly string[]): readonly string[
 }
 
 /** Redacts secrets from the process title, which any local user can read. */
-export function hideSecrets(argv: readonly string[]): void {
+export function redactProcessTitle(argv: readonly string[]): void {
   const redacted = redactSecretArguments(argv);
   if (redacted === undefined) return;
   const thread = readThreadName();

@@ -1,7 +1,7 @@
 import { fstatSync, writeSync } from "node:fs";
 import { toFileError } from "../lib/util/file-error.ts";
 import type { InterruptSignal, Terminal } from "./command.ts";
-import { ignoresHangup } from "./signals.ts";
+import { isSighupIgnored } from "./signals.ts";
 
 /**
  * Creates a terminal for this process's standard streams. A closed pipe (`kvorum kv get … | head`)
@@ -39,7 +39,7 @@ export function createProcessTerminal({
         "SIGINT",
         "SIGTERM",
         "SIGQUIT",
-        ...(ignoresHangup ? [] : ["SIGHUP" as const]),
+        ...(isSighupIgnored ? [] : ["SIGHUP" as const]),
       ];
       const handlers = signals.map((signal) => ({ signal, handle: () => run(signal) }));
       for (const { signal, handle } of handlers) process.on(signal, handle);

@@ -8,7 +8,7 @@ import { crashOnBug } from "../lib/util/assert.ts";
  * If the process cannot send the datagram itself, for example without the optional package koffi,
  * it runs `systemd-notify`. systemd accepts that only from a unit with `NotifyAccess=all`.
  */
-export class ServiceManager {
+export class SystemdNotifier {
   readonly #env: NodeJS.ProcessEnv | undefined;
   readonly #onError: (error: unknown) => void;
   #stopping = false;

@@ -18,7 +18,7 @@ export class ShutdownDeadline {
     this.#terminal = terminal;
   }
 
-  /** Call it when the agent begins to stop. Later calls do not extend the deadline. */
+  /** Starts the shutdown timer. Later calls do not extend the deadline. */
   start(): void {
     new Timer(this.#timeoutMs, () => {
       this.#terminal.error(
@@ -28,7 +28,10 @@ export class ShutdownDeadline {
     }).unref();
   }
 
-  /** Call it when the agent has stopped, so that a peer that never closes cannot delay the exit. */
+  /**
+   * Schedules the process to exit shortly after the agent has stopped, so that an open connection
+   * cannot keep it alive.
+   */
   finish(): void {
     new Timer(LINGER_MS, () => process.exit()).unref();
   }

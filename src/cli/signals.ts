@@ -22,7 +22,7 @@ const IGNORED_SIGNALS: readonly NodeJS.Signals[] = [
  */
 const HANGUP_IGNORED = "KVORUM_HANGUP_IGNORED";
 /** Whether the process should keep running after its terminal closes. */
-export const ignoresHangup = process.env[HANGUP_IGNORED] !== undefined;
+export const isSighupIgnored = process.env[HANGUP_IGNORED] !== undefined;
 delete process.env[HANGUP_IGNORED]; // Child processes must not inherit it.
 
 /** Installs handlers so that this process responds to signals like a Go program. */
@@ -33,5 +33,5 @@ export function installGoSignalDefaults(): void {
     (option) => option.includes("--inspect"),
   );
   if (!isInspectRequested && debuggerUrl() !== undefined) closeDebugger();
-  if (ignoresHangup) process.on("SIGHUP", () => undefined);
+  if (isSighupIgnored) process.on("SIGHUP", () => undefined);
 }

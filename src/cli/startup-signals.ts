@@ -14,7 +14,7 @@ export class StartupSignals implements Signals {
     this.#source = source;
     const subscription = source.onSignal((signal) => {
       if (signal === "SIGHUP") return;
-      // A second signal keeps its default effect if no other listener is left.
+      // Unsubscribe, so that a second signal terminates the process if there is no other listener.
       subscription[Symbol.dispose]();
       this.#pending = signal;
       onStop();
@@ -35,7 +35,7 @@ export class StartupSignals implements Signals {
     };
   }
 
-  /** Ends the replay. The running agent listens by itself from now on. */
+  /** Stops replaying signals. From now on, the running agent handles them itself. */
   markStarted(): void {
     this.#isStarting = false;
   }

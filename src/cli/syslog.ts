@@ -4,7 +4,7 @@ import {
   type UnixDatagramSocket,
 } from "../lib/platform/index.ts";
 import { KvorumError } from "../lib/util/errors.ts";
-import { PRIORITIES } from "./journald.ts";
+import { SYSLOG_PRIORITIES } from "./journald.ts";
 
 /** Facility codes of RFC 5424, by the names that `syslog_facility` accepts. */
 const FACILITIES = new Map([
@@ -14,7 +14,10 @@ const FACILITIES = new Map([
   ...Array.from({ length: 8 }, (_, number) => [`LOCAL${number}`, 16 + number] as const),
 ]);
 
-/** Writes log lines to the local syslog daemon. Lines are dropped while it is absent or slow. */
+/**
+ * Writes log lines to the local syslog daemon. Lines are dropped while the daemon is unavailable or
+ * slow.
+ */
 export class Syslog implements Disposable {
   readonly #socket: UnixDatagramSocket;
   readonly #facility: number;
@@ -31,7 +34,10 @@ export class Syslog implements Disposable {
     this.#onError = onError;
   }
 
-  /** `onError` is called once per outage. Rejects with `config` or `unavailable`. */
+  /**
+   * Opens a connection to the syslog daemon. `onError` is called once per outage. Rejects with
+   * error code `config` or `unavailable`.
+   */
   static async open(
     facilityName: string,
     onError: (message: string) => void,
@@ -51,7 +57,7 @@ export class Syslog implements Disposable {
   write(text: string, level: LogLevel): void {
     const error = this.#socket.send(
       Buffer.from(
-        `<${this.#facility * 8 + PRIORITIES[level]}>kvorum[${process.pid}]: ${text.trimEnd()}`,
+        `<${this.#facility * 8 + SYSLOG_PRIORITIES[level]}>kvorum[${process.pid}]: ${text.trimEnd()}`,
       ),
     );
     if (error !== undefined && !this.#isFailing) this.#onError(error);

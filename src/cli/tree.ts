@@ -25,10 +25,10 @@ export interface UnimplementedCommand {
   readonly synopsis: string;
 }
 
-export function leaf(synopsis: string, load: LeafCommand["load"]): LeafCommand {
+export function leafCommand(synopsis: string, load: LeafCommand["load"]): LeafCommand {
   return { kind: "command", synopsis, load };
 }
 
-export function unimplemented(synopsis: string): UnimplementedCommand {
+export function unimplementedCommand(synopsis: string): UnimplementedCommand {
   return { kind: "missing", synopsis };
 }

@@ -17,8 +17,8 @@ export function formatHelpText(
 
 /** Formats the flag list that Go prints after a flag error. */
 export function formatFlagList(specs: readonly FlagSpec[]): string {
-  const lines = [...specs].sort(byName).map((spec) => {
-    const value = placeholder(spec);
+  const lines = [...specs].sort(compareFlagsByName).map((spec) => {
+    const value = getFlagPlaceholder(spec);
     return `  -${spec.name}${value === "" ? "" : ` ${value}`}\n    \t${spec.help}`;
   });
   return ["Usage:", ...lines].join("\n");
@@ -32,13 +32,13 @@ export function formatCommandList(
   return commands.map(([name, synopsis]) => `    ${name.padEnd(width)}    ${synopsis}`).join("\n");
 }
 
-/** Sorts flags by name, for help. */
-export function byName(a: FlagSpec, b: FlagSpec): number {
+/** Compares flags by name, to sort them in help output. */
+export function compareFlagsByName(a: FlagSpec, b: FlagSpec): number {
   return a.name < b.name ? -1 : 1;
 }
 
 function formatFlagHelp(spec: FlagSpec): string {
-  const value = placeholder(spec);
+  const value = getFlagPlaceholder(spec);
   return `  -${spec.name}${value === "" ? "" : `=<${value}>`}\n${wrapText(spec.help, WIDTH - 5)
     .map((line) => `     ${line}`)
     .join("\n")}`;
@@ -55,7 +55,7 @@ const PLACEHOLDERS: Readonly<Record<FlagSpec["kind"], string>> = {
 };
 
 /** Returns the placeholder for a flag's value, or an empty string if it takes none. */
-export function placeholder({ kind, value }: FlagSpec): string {
+export function getFlagPlaceholder({ kind, value }: FlagSpec): string {
   if (kind !== "bool" && value !== undefined) return value;
   return PLACEHOLDERS[kind];
 }

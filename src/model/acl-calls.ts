@@ -8,7 +8,7 @@ import type {
   NodeIdentity,
   ServiceIdentity,
 } from "./acl.ts";
-import type { Unstored } from "./changes.ts";
+import type { RowInput } from "./changes.ts";
 
 /**
  * Selects rows from an ACL table. `policy`, `role` and `method` select the rows that reference that
@@ -17,7 +17,7 @@ import type { Unstored } from "./changes.ts";
 export interface AclQuery {
   readonly table: AclTable;
   readonly by: "all" | "id" | "name" | "policy" | "role" | "method";
-  /** The value to match. Empty for `all`. */
+  /** The value to match. Empty when `by` is `all`. */
   readonly of: string;
 }
 
@@ -63,7 +63,7 @@ export interface LegacyTokenInput {
 }
 
 /** A binding rule whose `bindType` has not been validated yet. */
-export type BindingRuleInput = Omit<Unstored<AclBindingRuleRow>, "bindType"> & {
+export type BindingRuleInput = Omit<RowInput<AclBindingRuleRow>, "bindType"> & {
   readonly bindType: string;
 };
 
@@ -74,9 +74,9 @@ export type BindingRuleInput = Omit<Unstored<AclBindingRuleRow>, "bindType"> & {
 export type AclWrite =
   | { readonly kind: "token"; readonly isNew: boolean; readonly token: AclTokenInput }
   | { readonly kind: "token-clone"; readonly accessorId: string; readonly description: string }
-  | { readonly kind: "policy"; readonly policy: Unstored<AclPolicyRow> }
+  | { readonly kind: "policy"; readonly policy: RowInput<AclPolicyRow> }
   | { readonly kind: "role"; readonly role: AclRoleInput }
-  | { readonly kind: "method"; readonly method: Unstored<AclAuthMethodRow> }
+  | { readonly kind: "method"; readonly method: RowInput<AclAuthMethodRow> }
   | { readonly kind: "rule"; readonly rule: BindingRuleInput }
   | { readonly kind: "legacy"; readonly token: LegacyTokenInput }
   | { readonly kind: "legacy-clone"; readonly secretId: string };
@@ -100,7 +100,7 @@ export interface TokenGrants {
  * Status of the replication of policies, roles and tokens from the primary datacenter. Times are
  * Unix milliseconds, or 0 for never.
  */
-export interface AclReplication {
+export interface AclReplicationStatus {
   /** The primary datacenter, or empty if replication is disabled. */
   readonly source: string;
   readonly running: boolean;

@@ -28,7 +28,7 @@ import type {
   GrantsInput,
   LegacyTokenInput,
 } from "./acl-calls.ts";
-import type { Unstored } from "./changes.ts";
+import type { RowInput } from "./changes.ts";
 
 export const aclTableSchema = oneOf<AclTable>(
   "aclTokens",
@@ -55,7 +55,7 @@ const token = record<AclTokenInput>({
   expiresAt: optional(finite),
   expirationTtlNs: finite,
 });
-const method = record<Unstored<AclAuthMethodRow>>({
+const method = record<RowInput<AclAuthMethodRow>>({
   id: text,
   type: text,
   displayName: text,
@@ -75,7 +75,7 @@ export const aclWriteSchema: Schema<AclWrite> = variants<AclWrite>("kind", {
   }),
   policy: record<AclWriteVariant<"policy">>({
     kind: oneOf("policy"),
-    policy: record<Unstored<AclPolicyRow>>({ ...named, rules: text, datacenters: list(text) }),
+    policy: record<RowInput<AclPolicyRow>>({ ...named, rules: text, datacenters: list(text) }),
   }),
   role: record<AclWriteVariant<"role">>({
     kind: oneOf("role"),

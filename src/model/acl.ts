@@ -1,4 +1,4 @@
-import type { ChangeOf, ObjectRow } from "./changes.ts";
+import type { ObjectRow, TableChange } from "./changes.ts";
 
 /** A reference to another row. API responses add that row's current name. */
 export interface AclLink {
@@ -89,7 +89,7 @@ export interface AclRows {
   readonly aclBindingRules: AclBindingRuleRow;
 }
 export type AclTable = keyof AclRows;
-export type AclChange = ChangeOf<AclRows>;
+export type AclChange = TableChange<AclRows>;
 
 /** Consul's fixed IDs for the built-in policy and token. */
 export const MANAGEMENT_POLICY_ID = "00000000-0000-0000-0000-000000000001";

@@ -72,7 +72,7 @@ export interface ServiceWithNode {
   readonly node: CatalogNode;
 }
 
-export interface CheckedInstance extends ServiceWithNode {
+export interface InstanceWithChecks extends ServiceWithNode {
   readonly checks: readonly Check[];
 }
 

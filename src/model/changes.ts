@@ -10,19 +10,19 @@ export interface ObjectRow {
 }
 
 /** A row without the fields that the store assigns. */
-export type Unstored<Row> = Omit<Row, "createIndex" | "modifyIndex" | "createdAt" | "updatedAt">;
+export type RowInput<Row> = Omit<Row, "createIndex" | "modifyIndex" | "createdAt" | "updatedAt">;
 
 /**
  * One change in a batch. `seen` is the expected `modifyIndex`: 0 if the row must not exist, or
  * `undefined` for an unconditional write.
  */
-export type ChangeOf<Rows> =
+export type TableChange<Rows> =
   | { readonly [T in keyof Rows]: PutChange<T, Rows[T]> }[keyof Rows]
   | DeleteChange<keyof Rows>;
 export interface PutChange<Table, Row> {
   readonly table: Table;
   readonly seen: number | undefined;
-  readonly put: Unstored<Row>;
+  readonly put: RowInput<Row>;
 }
 export interface DeleteChange<Table> {
   readonly table: Table;
@@ -36,9 +36,9 @@ export interface DeleteChange<Table> {
  */
 export interface BatchWriteResult {
   readonly index: number;
-  readonly conflicts: readonly Conflict[];
+  readonly conflicts: readonly BatchWriteConflict[];
 }
-export interface Conflict {
+export interface BatchWriteConflict {
   /** Position of the change in the batch. */
   readonly at: number;
   /**

@@ -1,4 +1,4 @@
-import type { CatalogNode, Check, CheckedInstance, ServiceInstance } from "./catalog.ts";
+import type { CatalogNode, Check, InstanceWithChecks, ServiceInstance } from "./catalog.ts";
 import type { PreparedQuery } from "./operator.ts";
 import type { ReadMeta } from "./options.ts";
 
@@ -14,7 +14,7 @@ export type InstanceOrder = "service" | "node" | "status";
 
 /** Filter and pagination options for listing the instances of all services. */
 export interface InstanceQuery {
-  /** Tags that an instance must all have, compared case-insensitively. */
+  /** Returns only instances that have all of these tags, compared case-insensitively. */
   readonly tags: readonly string[];
   readonly nodeMeta: Readonly<Record<string, string>>;
   /** Returns only instances whose checks are all passing. */
@@ -29,7 +29,7 @@ export interface InstanceQuery {
 
 /** A page of the instances of all services. */
 export interface InstancePage {
-  readonly instances: readonly CheckedInstance[];
+  readonly instances: readonly InstanceWithChecks[];
   /** Total number of instances across all pages. */
   readonly total: number;
   /** Cursor for the next page, or empty on the last page. */
@@ -44,14 +44,14 @@ export interface QuerySource {
   readonly ip: string;
   /** The agent that received the request, used when `near` is `_agent`. */
   readonly agent: string;
-  /** That agent's datacenter. */
+  /** The datacenter of the agent that received the request. */
   readonly datacenter: string;
 }
 
 /** The instances that a prepared query matched. */
 export interface PreparedQueryResult {
   readonly service: string;
-  readonly instances: readonly CheckedInstance[];
+  readonly instances: readonly InstanceWithChecks[];
   readonly ttl: string;
   readonly datacenter: string;
 }
@@ -70,5 +70,5 @@ export interface QueryExecution {
  */
 export interface ResolvedPreparedQuery {
   readonly query: PreparedQuery;
-  readonly instances: readonly CheckedInstance[];
+  readonly instances: readonly InstanceWithChecks[];
 }

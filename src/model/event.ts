@@ -2,7 +2,7 @@
  * Returns the uint64 index of an event list that ends with this ID. As in Consul, it is the XOR of
  * the UUID's two halves, or 1 if the ID is not a UUID.
  */
-export function eventIndex(id: string): bigint {
+export function computeEventIndex(id: string): bigint {
   const digits = id.replaceAll("-", "");
   if (!/^[0-9a-fA-F]{32}$/.test(digits)) return 1n;
   return BigInt(`0x${digits.slice(0, 16)}`) ^ BigInt(`0x${digits.slice(16)}`);

@@ -8,31 +8,31 @@ export type * from "./changes.ts";
 export * from "./consul-json/index.ts";
 export type * from "./coordinate.ts";
 export type * from "./discovery.ts";
-export { eventIndex, LOGS_EVENT, REMOTE_EXEC_EVENT, USER_EVENT_PREFIX } from "./event.ts";
+export { computeEventIndex, LOGS_EVENT, REMOTE_EXEC_EVENT, USER_EVENT_PREFIX } from "./event.ts";
 export type * from "./gossip.ts";
 export * from "./journal.ts";
 export type * from "./kv.ts";
 export { readOptionsSchema, writeOptionsSchema } from "./method.ts";
 export {
-  METHODS,
   type MethodName,
   type MethodRequest,
   type MethodResponse,
-  type MethodsBy,
+  type MethodsByHandlerRole,
+  RPC_METHODS,
 } from "./methods.ts";
 export {
+  type AdvertisedAddresses,
   getEffectivePort,
+  getNodeAddresses,
   getPreferredAddress,
-  nodeAddresses,
-  type OfferedAddresses,
-  serviceAddresses,
+  getServiceAddresses,
 } from "./offered-addresses.ts";
 export type * from "./operator.ts";
 export type * from "./options.ts";
 export {
   IGNORE_REMOVALS_CUTOFF,
-  type Removal,
   type RemovalCutoffs,
+  type RemovalTombstone,
   type RemovedCatalogIds,
   translateCutoffs,
 } from "./removals.ts";
@@ -67,15 +67,15 @@ export {
 } from "./workload/expand.ts";
 export type {
   ExplainedTask,
-  Explanation,
   RebalancePlan,
+  SwarmExplanation,
   VolumeRelease,
 } from "./workload/explanation.ts";
 export { isSwarmId, newSwarmId } from "./workload/ids.ts";
 export type * from "./workload/logs.ts";
 export * from "./workload/network-options.ts";
 export { isProcessImage } from "./workload/process-image.ts";
-export { isProcessUlimit, unsupportedProcessOptions } from "./workload/process-options.ts";
+export { getUnsupportedProcessOptions, isProcessUlimit } from "./workload/process-options.ts";
 export * from "./workload/rows.ts";
 export type * from "./workload/spec.ts";
 export type * from "./workload/traffic.ts";

@@ -83,8 +83,8 @@ export interface JournalRequest {
   /** Event kinds to return. An empty list means all. */
   readonly kinds: readonly JournalPayload["kind"][];
   /**
-   * Restricts key events to this prefix. With `values`, matches this exact key and includes its
-   * values.
+   * Restricts key events to this prefix. If `values` is true, only this exact key matches, and
+   * events include the old and new values.
    */
   readonly key: ByteString | undefined;
   readonly values: boolean;

@@ -17,8 +17,12 @@ import type { ReadOptions, ReadResponse, WriteOptions } from "./options.ts";
  */
 export type MethodHandlerRole = "state" | "leader" | "asked";
 
-/** The definition of an RPC method in `METHODS`. */
-export interface Method<Request extends object, Response, By extends MethodHandlerRole> {
+/** The definition of an RPC method in `RPC_METHODS`. */
+export interface RpcMethodDefinition<
+  Request extends object,
+  Response,
+  By extends MethodHandlerRole,
+> {
   /** Schema for decoding requests from other agents. */
   readonly request: Schema<Request>;
   /** Used only for type inference. */
@@ -38,12 +42,12 @@ export function returns<T>(): ResponseMarker<T> {
   return {};
 }
 
-type Shapes = Readonly<Record<string, Schema<unknown>>>;
+type SchemaMap = Readonly<Record<string, Schema<unknown>>>;
 type Value<S> = S extends Schema<infer T> ? T : never;
 /**
  * The object type that these field schemas decode to. Fields that may be `undefined` are optional.
  */
-type InferFields<M extends Shapes> = {
+type InferFields<M extends SchemaMap> = {
   readonly [K in keyof M as undefined extends Value<M[K]> ? never : K]: Value<M[K]>;
 } & {
   readonly [K in keyof M as undefined extends Value<M[K]> ? K : never]?: Value<M[K]>;
@@ -67,10 +71,14 @@ export const writeOptionsSchema = record<WriteOptions>({ datacenter: text, token
  * Defines a method that reads replicated state. The response includes the metadata for the HTTP
  * headers.
  */
-export function read<M extends Shapes, V>(
+export function defineReadMethod<M extends SchemaMap, V>(
   members: M,
   _value: ResponseMarker<V>,
-): Method<InferFields<M> & { readonly options: ReadOptions }, ReadResponse<V>, "state"> {
+): RpcMethodDefinition<
+  InferFields<M> & { readonly options: ReadOptions },
+  ReadResponse<V>,
+  "state"
+> {
   return {
     request: createRecordSchema({ ...members, options: readOptionsSchema }),
     response: {},
@@ -81,10 +89,10 @@ export function read<M extends Shapes, V>(
 }
 
 /** Defines a write method, which the leader handles. */
-export function write<M extends Shapes, R>(
+export function defineWriteMethod<M extends SchemaMap, R>(
   members: M,
   _response: ResponseMarker<R>,
-): Method<InferFields<M> & { readonly options: WriteOptions }, R, "leader"> {
+): RpcMethodDefinition<InferFields<M> & { readonly options: WriteOptions }, R, "leader"> {
   return {
     request: createRecordSchema({ ...members, options: writeOptionsSchema }),
     response: {},
@@ -98,9 +106,9 @@ export function write<M extends Shapes, R>(
  * Defines a read method that the leader handles. With `stale`, other servers respond from their own
  * state.
  */
-export function leaderRead<R>(
+export function defineLeaderReadMethod<R>(
   _response: ResponseMarker<R>,
-): Method<{ readonly options: ReadOptions }, R, "leader"> {
+): RpcMethodDefinition<{ readonly options: ReadOptions }, R, "leader"> {
   return {
     request: createRecordSchema({ options: readOptionsSchema }),
     response: {},
@@ -111,11 +119,11 @@ export function leaderRead<R>(
 }
 
 /** Defines a method that is handled by the server that receives it. */
-export function localMethod<M extends Shapes, R>(
+export function defineLocalMethod<M extends SchemaMap, R>(
   members: M,
   _response: ResponseMarker<R>,
   options: { readonly looks: boolean; readonly timeoutMs?: number },
-): Method<InferFields<M>, R, "asked"> {
+): RpcMethodDefinition<InferFields<M>, R, "asked"> {
   return {
     request: createRecordSchema(members),
     response: {},
@@ -126,6 +134,6 @@ export function localMethod<M extends Shapes, R>(
 }
 
 /** Like `record`, but for an object type that is inferred from its field schemas. */
-function createRecordSchema<T extends object>(members: Shapes): Schema<T> {
+function createRecordSchema<T extends object>(members: SchemaMap): Schema<T> {
   return record<T>(members as unknown as FieldSchemas<T>);
 }

@@ -15,12 +15,12 @@ import {
   text,
   withFields,
 } from "../lib/util/schema.ts";
-import type { AclQueryResult, AclReplication, TokenGrants } from "./acl-calls.ts";
+import type { AclQueryResult, AclReplicationStatus, TokenGrants } from "./acl-calls.ts";
 import { aclTableSchema, aclWriteSchema } from "./acl-schemas.ts";
 import type {
   CatalogNode,
   Check,
-  CheckedInstance,
+  InstanceWithChecks,
   ServiceInstance,
   ServiceWithNode,
 } from "./catalog.ts";
@@ -38,14 +38,14 @@ import type { KeyringPoolResponse } from "./gossip.ts";
 import { JOURNAL_EVENT_KINDS, type JournalPage, type JournalPayload } from "./journal.ts";
 import type { KeyRange, KvEntry } from "./kv.ts";
 import {
-  leaderRead,
-  localMethod,
-  type Method,
+  defineLeaderReadMethod,
+  defineLocalMethod,
+  defineReadMethod,
+  defineWriteMethod,
   type MethodHandlerRole,
-  read,
+  type RpcMethodDefinition,
   readOptionsSchema,
   returns,
-  write,
   writeOptionsSchema,
 } from "./method.ts";
 import type {
@@ -142,32 +142,36 @@ const logChunk = record<TaskLogChunk>({
  * defines the request, the response, the handling server and the timeout. Types, request validation
  * and leader forwarding are derived from this table.
  */
-export const METHODS = {
-  "KV.Apply": write({ write: kvWriteSchema }, returns<boolean>()),
-  "KV.Get": read({ key: byteString }, returns<KvEntry | undefined>()),
-  "KV.List": read({ prefix: byteString, range: keyRange }, returns<readonly KvEntry[]>()),
+export const RPC_METHODS = {
+  "KV.Apply": defineWriteMethod({ write: kvWriteSchema }, returns<boolean>()),
+  "KV.Get": defineReadMethod({ key: byteString }, returns<KvEntry | undefined>()),
+  "KV.List": defineReadMethod(
+    { prefix: byteString, range: keyRange },
+    returns<readonly KvEntry[]>(),
+  ),
   /** An empty `separator` returns full key names. */
-  "KV.Keys": read(
+  "KV.Keys": defineReadMethod(
     { prefix: byteString, separator: byteString, range: keyRange },
     returns<readonly ByteString[]>(),
   ),
 
-  "Session.Create": write({ session: sessionRequestSchema }, returns<string>()),
-  "Session.Destroy": write({ id: text }, returns<void>()),
+  "Session.Create": defineWriteMethod({ session: sessionRequestSchema }, returns<string>()),
+  "Session.Destroy": defineWriteMethod({ id: text }, returns<void>()),
   /** Resets the session's TTL. Returns `undefined` if the session does not exist. */
-  "Session.Renew": write({ id: text }, returns<Session | undefined>()),
-  "Session.Get": read({ id: text }, returns<Session | undefined>()),
-  "Session.List": read({}, returns<readonly Session[]>()),
-  "Session.Node": read({ node: text }, returns<readonly Session[]>()),
+  "Session.Renew": defineWriteMethod({ id: text }, returns<Session | undefined>()),
+  "Session.Get": defineReadMethod({ id: text }, returns<Session | undefined>()),
+  "Session.List": defineReadMethod({}, returns<readonly Session[]>()),
+  "Session.Node": defineReadMethod({ node: text }, returns<readonly Session[]>()),
 
-  "Txn.Apply": write({ ops: list(txnOpSchema) }, returns<TxnResponse>()),
-  "Txn.Read": read({ ops: list(txnOpSchema) }, returns<TxnResponse>()),
+  "Txn.Apply": defineWriteMethod({ ops: list(txnOpSchema) }, returns<TxnResponse>()),
+  "Txn.Read": defineReadMethod({ ops: list(txnOpSchema) }, returns<TxnResponse>()),
 
   /**
-   * The node's own agent sets `heeds` (removal cutoffs) so that it does not recreate removed
-   * entries, and the response lists those entries. Other callers get an empty response.
+   * Registers a node, service or checks. A node's own agent passes removal cutoffs in `heeds` to
+   * avoid recreating deregistered entries, and the response lists the entries that were skipped.
+   * Other callers get an empty response.
    */
-  "Catalog.Register": write(
+  "Catalog.Register": defineWriteMethod(
     {
       registration: registrationSchema,
       heeds: optional(removalCutoffsSchema),
@@ -181,37 +185,49 @@ export const METHODS = {
    * removal by any other caller is permanent: the agent restores the entry only if it is registered
    * there again.
    */
-  "Catalog.Deregister": write(
+  "Catalog.Deregister": defineWriteMethod(
     { node: text, serviceId: text, checkId: text, byOwner: optional(flag) },
     returns<void>(),
   ),
-  "Catalog.Datacenters": localMethod({}, returns<readonly string[]>(), { looks: true }),
-  "Catalog.Nodes": read({ nodeMeta: pairs, near: text }, returns<readonly CatalogNode[]>()),
+  "Catalog.Datacenters": defineLocalMethod({}, returns<readonly string[]>(), { looks: true }),
+  "Catalog.Nodes": defineReadMethod(
+    { nodeMeta: pairs, near: text },
+    returns<readonly CatalogNode[]>(),
+  ),
   /** Maps each service name to the union of its instances' tags. */
-  "Catalog.Services": read(
+  "Catalog.Services": defineReadMethod(
     { nodeMeta: pairs },
     returns<Readonly<Record<string, readonly string[]>>>(),
   ),
-  "Catalog.ServiceNodes": read(serviceQueryFields, returns<readonly ServiceWithNode[]>()),
+  "Catalog.ServiceNodes": defineReadMethod(
+    serviceQueryFields,
+    returns<readonly ServiceWithNode[]>(),
+  ),
   /** `node` is a node name or ID. */
-  "Catalog.NodeServices": read(
+  "Catalog.NodeServices": defineReadMethod(
     { node: text },
     returns<
       { readonly node: CatalogNode; readonly services: readonly ServiceInstance[] } | undefined
     >(),
   ),
-  "Health.Node": read({ node: text }, returns<readonly Check[]>()),
-  "Health.Checks": read(
+  "Health.Node": defineReadMethod({ node: text }, returns<readonly Check[]>()),
+  "Health.Checks": defineReadMethod(
     { service: text, nodeMeta: pairs, near: text },
     returns<readonly Check[]>(),
   ),
   /** `state` is the value from the URL path; `any` matches all states. */
-  "Health.State": read({ state: text, nodeMeta: pairs, near: text }, returns<readonly Check[]>()),
-  "Health.ServiceNodes": read(serviceQueryFields, returns<readonly CheckedInstance[]>()),
+  "Health.State": defineReadMethod(
+    { state: text, nodeMeta: pairs, near: text },
+    returns<readonly Check[]>(),
+  ),
+  "Health.ServiceNodes": defineReadMethod(
+    serviceQueryFields,
+    returns<readonly InstanceWithChecks[]>(),
+  ),
   /**
    * Lists the instances of all services with their checks. Specific to Kvorum; see `InstanceQuery`.
    */
-  "Health.Instances": read(
+  "Health.Instances": defineReadMethod(
     {
       tags: list(text),
       nodeMeta: pairs,
@@ -224,25 +240,25 @@ export const METHODS = {
     returns<InstancePage>(),
   ),
 
-  "Internal.Nodes": read({}, returns<readonly CatalogNodeDetails[]>()),
-  "Internal.Node": read({ node: text }, returns<CatalogNodeDetails | undefined>()),
+  "Internal.Nodes": defineReadMethod({}, returns<readonly CatalogNodeDetails[]>()),
+  "Internal.Node": defineReadMethod({ node: text }, returns<CatalogNodeDetails | undefined>()),
   /** Lists all instances, ordered by service name. */
-  "Internal.Services": read({}, returns<readonly CheckedInstance[]>()),
+  "Internal.Services": defineReadMethod({}, returns<readonly InstanceWithChecks[]>()),
 
   /**
    * The leader queues the update and writes it later in a batch, dropping updates for unknown
    * nodes.
    */
-  "Coordinate.Update": write({ update: coordinateSchema }, returns<void>()),
-  "Coordinate.ListNodes": read({}, returns<readonly NodeCoordinate[]>()),
-  "Coordinate.Node": read({ node: text }, returns<readonly NodeCoordinate[]>()),
+  "Coordinate.Update": defineWriteMethod({ update: coordinateSchema }, returns<void>()),
+  "Coordinate.ListNodes": defineReadMethod({}, returns<readonly NodeCoordinate[]>()),
+  "Coordinate.Node": defineReadMethod({ node: text }, returns<readonly NodeCoordinate[]>()),
   /** Returns the coordinates from the receiving server's view of the WAN pool. */
-  "Coordinate.Datacenters": localMethod({}, returns<readonly DatacenterCoordinates[]>(), {
+  "Coordinate.Datacenters": defineLocalMethod({}, returns<readonly DatacenterCoordinates[]>(), {
     looks: true,
   }),
 
   /** Broadcasts a user event in the target datacenter's LAN pool. */
-  "Event.Fire": localMethod(
+  "Event.Fire": defineLocalMethod(
     { name: text, payload: bytes, options: writeOptionsSchema },
     returns<void>(),
     { looks: false },
@@ -252,7 +268,7 @@ export const METHODS = {
    * `localOnly`, only the local LAN pool. Failures are reported in each pool's response. `key` is
    * empty for `list`.
    */
-  "Operator.Keyring": localMethod(
+  "Operator.Keyring": defineLocalMethod(
     {
       operation: oneOf("list", "install", "use", "remove"),
       key: bytes,
@@ -265,31 +281,34 @@ export const METHODS = {
   ),
 
   /** Returns the ID of the new query. */
-  "Query.Create": write({ query: queryInputSchema }, returns<string>()),
-  "Query.Update": write({ query: queryInputSchema }, returns<void>()),
-  "Query.Delete": write({ id: text }, returns<void>()),
+  "Query.Create": defineWriteMethod({ query: queryInputSchema }, returns<string>()),
+  "Query.Update": defineWriteMethod({ query: queryInputSchema }, returns<void>()),
+  "Query.Delete": defineWriteMethod({ id: text }, returns<void>()),
   /** Rejects with `not-found` if the query does not exist. */
-  "Query.Get": read({ id: text }, returns<PreparedQuery>()),
-  "Query.List": read({}, returns<readonly PreparedQuery[]>()),
+  "Query.Get": defineReadMethod({ id: text }, returns<PreparedQuery>()),
+  "Query.List": defineReadMethod({}, returns<readonly PreparedQuery[]>()),
   /**
    * Resolves a query by ID or name. `connect` selects Connect-capable instances regardless of the
    * query's setting. `explain` indicates that the query definition will be returned to the client.
    * Rejects with `not-found` if there is no such query.
    */
-  "Query.Resolve": read(
+  "Query.Resolve": defineReadMethod(
     { idOrName: text, connect: flag, explain: optional(flag) },
     returns<ResolvedPreparedQuery>(),
   ),
   /**
    * Finds the instances for a query from another datacenter, whose template is already rendered.
    */
-  "Query.Instances": read({ query: querySchema, connect: flag }, returns<PreparedQueryResult>()),
+  "Query.Instances": defineReadMethod(
+    { query: querySchema, connect: flag },
+    returns<PreparedQueryResult>(),
+  ),
   /**
    * Executes a query locally and fails over to other datacenters if there are no instances. A
    * `limit` of 0 means no limit. Performs only reads. Rejects with `not-found` if there is no such
    * query.
    */
-  "Query.Execute": localMethod(
+  "Query.Execute": defineLocalMethod(
     {
       idOrName: text,
       connect: flag,
@@ -301,70 +320,73 @@ export const METHODS = {
     { looks: true },
   ),
 
-  "Acl.Read": read(
+  "Acl.Read": defineReadMethod(
     { table: aclTableSchema, by: oneOf("all", "id", "name", "policy", "role", "method"), of: text },
     returns<AclQueryResult>(),
   ),
   /** Returns the caller's token. */
-  "Acl.Self": read({}, returns<AclQueryResult>()),
+  "Acl.Self": defineReadMethod({}, returns<AclQueryResult>()),
   /** Returns the written row. */
-  "Acl.Write": write({ input: aclWriteSchema }, returns<AclQueryResult>()),
+  "Acl.Write": defineWriteMethod({ input: aclWriteSchema }, returns<AclQueryResult>()),
   /** Deletes a row by ID. Succeeds even if the row does not exist. */
-  "Acl.Delete": write({ table: aclTableSchema, id: text }, returns<void>()),
+  "Acl.Delete": defineWriteMethod({ table: aclTableSchema, id: text }, returns<void>()),
   /** Returns the status of ACL replication from the primary datacenter. */
-  "Acl.Replication": write({}, returns<AclReplication>()),
+  "Acl.Replication": defineWriteMethod({}, returns<AclReplicationStatus>()),
   /** Creates the initial management token. Succeeds only once. */
-  "Acl.Bootstrap": write({}, returns<AclQueryResult>()),
+  "Acl.Bootstrap": defineWriteMethod({}, returns<AclQueryResult>()),
   /** Issues a new token to a caller that an auth method has authenticated. */
-  "Acl.Introduce": write(
+  "Acl.Introduce": defineWriteMethod(
     { node: text, bearerToken: text },
     returns<{ readonly secretId: string }>(),
   ),
-  "Acl.Login": write(
+  "Acl.Login": defineWriteMethod(
     { authMethod: text, bearerToken: text, meta: pairs },
     returns<AclQueryResult>(),
   ),
   /** Deletes the caller's token, if it was created by a login or issued to a joining node. */
-  "Acl.Logout": write({}, returns<void>()),
+  "Acl.Logout": defineWriteMethod({}, returns<void>()),
   /**
    * Returns the permissions of the caller's token in the given datacenter. Rejects with
    * `permission-denied` if the token does not exist.
    */
-  "Acl.Resolve": read({ datacenter: text }, returns<TokenGrants>()),
+  "Acl.Resolve": defineReadMethod({ datacenter: text }, returns<TokenGrants>()),
 
   /**
    * Handles a cluster-level Docker Engine API request. Request errors are returned in the response.
    */
-  "Swarm.Request": write({ request: engineRequest }, returns<EngineResponse>()),
+  "Swarm.Request": defineWriteMethod({ request: engineRequest }, returns<EngineResponse>()),
   /**
    * Reports the status of a node and its tasks. `known` is false if the node is not, or is no
    * longer, part of this cluster.
    */
-  "Swarm.Report": write({ report: nodeReport }, returns<{ readonly known: boolean }>()),
+  "Swarm.Report": defineWriteMethod({ report: nodeReport }, returns<{ readonly known: boolean }>()),
   /**
    * Admits a node that presents a join token secret. Rejects with `permission-denied` if the secret
    * is invalid.
    */
-  "Swarm.Admit": write({ admission }, returns<NodeAdmissionResult>()),
+  "Swarm.Admit": defineWriteMethod({ admission }, returns<NodeAdmissionResult>()),
   /**
    * Returns an identifier of the join token for the node's role, without revealing the token. When
    * it changes, the node must renew its ACL token.
    */
-  "Swarm.JoinVersion": read({ nodeId: text }, returns<string>()),
+  "Swarm.JoinVersion": defineReadMethod({ nodeId: text }, returns<string>()),
   /** Returns the CA certificates that agents trust, with the signing CA first. */
-  "Swarm.Authorities": read({}, returns<readonly string[]>()),
-  /** Whether the cluster is restricted. Servers that predate this reject with `not-found`. */
-  "Swarm.Restricted": read({}, returns<boolean>()),
+  "Swarm.Authorities": defineReadMethod({}, returns<readonly string[]>()),
+  /**
+   * Returns whether cluster administration is restricted. Older servers reject this method with
+   * `not-found`.
+   */
+  "Swarm.Restricted": defineReadMethod({}, returns<boolean>()),
   /**
    * Issues a new ACL token for a node's agent. The caller's token remains valid until it is revoked
    * with `Acl.Logout`.
    */
-  "Swarm.RenewToken": write({ nodeId: text }, returns<NodeAccess>()),
+  "Swarm.RenewToken": defineWriteMethod({ nodeId: text }, returns<NodeAccess>()),
   /**
-   * Sends task logs to a reader's session, and blocks while the reader is slow. `isWanted` is false
-   * once the reader has gone.
+   * Sends task logs to a log streaming session, blocking to apply backpressure. `isWanted` is false
+   * once the client has disconnected.
    */
-  "Swarm.TellLogs": write(
+  "Swarm.TellLogs": defineWriteMethod(
     { nodeId: text, session: text, pieces: list(logChunk) },
     returns<{ readonly isWanted: boolean }>(),
   ),
@@ -372,17 +394,18 @@ export const METHODS = {
    * Returns the logs that nodes have sent to a session, waiting up to `waitMs` for some. `begin`
    * creates the session.
    */
-  "Swarm.TakeLogs": write(
+  "Swarm.TakeLogs": defineWriteMethod(
     { session: text, begin: flag, waitMs: finite },
     returns<readonly TaskLogChunk[]>(),
   ),
   /**
-   * Returns the locations of service tasks once they differ from the version in `seen` (empty for
-   * none), or after `waitMs`. `busy` lists draining tasks that still have open connections from
-   * this node. `closed` maps published ports, such as `8080/tcp`, to the reason why they are not
-   * open on this node. `partial` accepts only the changed tasks instead of entire services.
+   * Long-polls for task locations. Returns when they differ from the version in `seen` (empty on
+   * the first call), or after `waitMs`. \n`busy` lists draining tasks that still have open
+   * connections from this node. `closed` maps published ports, such as `8080/tcp`, to the reason
+   * why they are not open on this node. `partial` allows a response with only the changed tasks
+   * instead of entire services.
    */
-  "Swarm.Traffic": write(
+  "Swarm.Traffic": defineWriteMethod(
     {
       nodeId: text,
       seen: text,
@@ -398,47 +421,58 @@ export const METHODS = {
    * Drains all traffic from a task on this node. Returns false if some node may still send traffic
    * to it after `waitMs`.
    */
-  "Swarm.Retire": write({ nodeId: text, taskId: text, waitMs: finite }, returns<boolean>()),
+  "Swarm.Retire": defineWriteMethod(
+    { nodeId: text, taskId: text, waitMs: finite },
+    returns<boolean>(),
+  ),
   /**
    * Returns the tasks assigned to a node. `changesOnly` means that the node already has the
    * assignments as of `minIndex`. `held` requests a delta and lists the secrets, configs and
    * networks that the node already has.
    */
-  "Swarm.Assignments": read(
+  "Swarm.Assignments": defineReadMethod(
     { nodeId: text, changesOnly: optional(flag), held: optional(list(text)) },
     returns<Assignments>(),
   ),
   /** Returns the networks of a node's tasks, with all endpoints that are reachable on them. */
-  "Swarm.Networks": read({ nodeId: text }, returns<NodeNetworks>()),
+  "Swarm.Networks": defineReadMethod({ nodeId: text }, returns<NodeNetworks>()),
   /**
    * Allocates an address on a network for a standalone container. `address` optionally requests a
    * specific one. Rejects with `bad-request` and the reason on failure.
    */
-  "Swarm.Attach": write(
+  "Swarm.Attach": defineWriteMethod(
     { nodeId: text, networkId: text, address: text },
     returns<{ readonly address: string }>(),
   ),
   /** Sets the names under which an attached container can be discovered. */
-  "Swarm.NameAttached": write(
+  "Swarm.NameAttached": defineWriteMethod(
     { nodeId: text, networkId: text, address: text, names: list(text) },
     returns<void>(),
   ),
   /** Releases the address of an attached container. */
-  "Swarm.Detach": write({ nodeId: text, networkId: text, address: text }, returns<void>()),
-  "Swarm.Services": read({ indexOnly: optional(flag) }, returns<readonly ServiceRow[]>()),
-  "Swarm.Tasks": read({ indexOnly: optional(flag) }, returns<readonly TaskRow[]>()),
-  "Swarm.Nodes": read({ indexOnly: optional(flag) }, returns<readonly NodeRow[]>()),
+  "Swarm.Detach": defineWriteMethod(
+    { nodeId: text, networkId: text, address: text },
+    returns<void>(),
+  ),
+  "Swarm.Services": defineReadMethod(
+    { indexOnly: optional(flag) },
+    returns<readonly ServiceRow[]>(),
+  ),
+  "Swarm.Tasks": defineReadMethod({ indexOnly: optional(flag) }, returns<readonly TaskRow[]>()),
+  "Swarm.Nodes": defineReadMethod({ indexOnly: optional(flag) }, returns<readonly NodeRow[]>()),
 
   /**
    * Returns the `ip:port` of the leader's RPC listener, or an empty string if no leader is known.
    */
-  "Status.Leader": localMethod({ datacenter: text }, returns<string>(), { looks: true }),
-  "Status.Peers": localMethod({ datacenter: text }, returns<readonly string[]>(), { looks: true }),
+  "Status.Leader": defineLocalMethod({ datacenter: text }, returns<string>(), { looks: true }),
+  "Status.Peers": defineLocalMethod({ datacenter: text }, returns<readonly string[]>(), {
+    looks: true,
+  }),
   /**
    * Returns the server's identity and status. Called by autopilot, and before a server is added to
    * a cluster.
    */
-  "Status.Server": localMethod({}, returns<ServerStats>(), {
+  "Status.Server": defineLocalMethod({}, returns<ServerStats>(), {
     looks: true,
     timeoutMs: STATUS_TIMEOUT_MS,
   }),
@@ -446,7 +480,7 @@ export const METHODS = {
    * Asks a server with an empty log to commit, for a limited time, to bootstrapping a cluster with
    * exactly these servers. Returns the reason if it declines, or an empty string if it accepts.
    */
-  "Status.Pledge": localMethod({ founder: text, servers: list(text) }, returns<string>(), {
+  "Status.Pledge": defineLocalMethod({ founder: text, servers: list(text) }, returns<string>(), {
     looks: false,
     timeoutMs: STATUS_TIMEOUT_MS,
   }),
@@ -455,7 +489,7 @@ export const METHODS = {
    * Reads this server's journal; see `JournalRequest`. If there are no new events, blocks until the
    * next one or until `waitMs` has passed.
    */
-  "Journal.Read": localMethod(
+  "Journal.Read": defineLocalMethod(
     {
       journal: text,
       after: count,
@@ -471,7 +505,7 @@ export const METHODS = {
   ),
 
   /** Queries each server for its Raft progress. */
-  "Operator.RaftServers": localMethod(
+  "Operator.RaftServers": defineLocalMethod(
     { options: writeOptionsSchema },
     returns<readonly RaftServerState[]>(),
     { looks: true },
@@ -480,17 +514,17 @@ export const METHODS = {
    * Traces the next log entry through replication. Returns `undefined` if nothing is written within
    * `waitMs`.
    */
-  "Operator.RaftTrace": localMethod(
+  "Operator.RaftTrace": defineLocalMethod(
     { waitMs: finite, options: writeOptionsSchema },
     returns<EntryTrace | undefined>(),
     { looks: true },
   ),
-  "Operator.RaftConfiguration": leaderRead(returns<RaftConfigurationInfo>()),
+  "Operator.RaftConfiguration": defineLeaderReadMethod(returns<RaftConfigurationInfo>()),
   /**
    * Removes a server by `address` if it is set, and otherwise by `id`. `byAddress` selects the mode
    * when both are empty. Rejects with `unknown-server` if there is no match.
    */
-  "Operator.RaftRemovePeer": write(
+  "Operator.RaftRemovePeer": defineWriteMethod(
     { id: text, address: text, byAddress: optional(flag) },
     returns<void>(),
   ),
@@ -498,21 +532,21 @@ export const METHODS = {
    * Fetches the identity of the server at `address` and adds it. It becomes a voter once it has
    * caught up and is stable.
    */
-  "Operator.RaftAddPeer": write({ address: text }, returns<{ readonly id: string }>()),
+  "Operator.RaftAddPeer": defineWriteMethod({ address: text }, returns<{ readonly id: string }>()),
   /** If `id` is empty, transfers leadership to the most up-to-date server. */
-  "Operator.RaftTransferLeader": write({ id: text }, returns<void>()),
-  "Operator.AutopilotGetConfig": leaderRead(returns<AutopilotConfig>()),
+  "Operator.RaftTransferLeader": defineWriteMethod({ id: text }, returns<void>()),
+  "Operator.AutopilotGetConfig": defineLeaderReadMethod(returns<AutopilotConfig>()),
   /** Writes unconditionally if `cas` is `undefined`. Returns false if the index does not match. */
-  "Operator.AutopilotSetConfig": write(
+  "Operator.AutopilotSetConfig": defineWriteMethod(
     { config: autopilotInputSchema, cas: optional(count) },
     returns<boolean>(),
   ),
-  "Operator.AutopilotHealth": leaderRead(returns<OperatorHealth>()),
+  "Operator.AutopilotHealth": defineLeaderReadMethod(returns<OperatorHealth>()),
 } as const;
 
-type Table = typeof METHODS;
+type Table = typeof RPC_METHODS;
 type Methods = {
-  readonly [M in keyof Table]: Table[M] extends Method<
+  readonly [M in keyof Table]: Table[M] extends RpcMethodDefinition<
     infer Request,
     infer Response,
     MethodHandlerRole
@@ -524,6 +558,6 @@ export type MethodName = keyof Methods;
 export type MethodRequest<M extends MethodName> = Methods[M]["request"];
 export type MethodResponse<M extends MethodName> = Methods[M]["response"];
 /** The names of the methods that have the given handler role. */
-export type MethodsBy<By extends MethodHandlerRole> = {
+export type MethodsByHandlerRole<By extends MethodHandlerRole> = {
   [M in MethodName]: Methods[M]["by"] extends By ? M : never;
 }[MethodName];

@@ -1,7 +1,7 @@
 import type { CatalogNode, ServiceInstance } from "./catalog.ts";
 
 /** The addresses at which a node or service can be reached. Each may be empty. */
-export interface OfferedAddresses {
+export interface AdvertisedAddresses {
   /** The default address: an IP address or a host name. */
   readonly usual: string;
   readonly v4: string;
@@ -14,18 +14,18 @@ export interface OfferedAddresses {
  * a tag that is present applies even if it is empty. This matches Consul 1.8.7 for both HTTP and
  * DNS.
  */
-export function nodeAddresses(
+export function getNodeAddresses(
   { address, taggedAddresses }: Pick<CatalogNode, "address" | "taggedAddresses">,
   useWan: boolean,
-): OfferedAddresses {
+): AdvertisedAddresses {
   return selectAddresses(address, (tag) => taggedAddresses?.[tag], useWan);
 }
 
-/** Like `nodeAddresses`, but for a service. */
-export function serviceAddresses(
+/** Returns a service's addresses, using the same rules as `getNodeAddresses`. */
+export function getServiceAddresses(
   { address, taggedAddresses }: Pick<ServiceInstance, "address" | "taggedAddresses">,
   useWan: boolean,
-): OfferedAddresses {
+): AdvertisedAddresses {
   return selectAddresses(address, (tag) => taggedAddresses?.[tag]?.address, useWan);
 }
 
@@ -41,7 +41,7 @@ export function getEffectivePort(
 }
 
 /** Picks the address for a query that accepts any family: IPv6, then IPv4, then the default. */
-export function getPreferredAddress({ usual, v4, v6 }: OfferedAddresses): string {
+export function getPreferredAddress({ usual, v4, v6 }: AdvertisedAddresses): string {
   return v6 || v4 || usual;
 }
 
@@ -49,7 +49,7 @@ function selectAddresses(
   defaultAddress: string,
   tagged: (tag: string) => string | undefined,
   useWan: boolean,
-): OfferedAddresses {
+): AdvertisedAddresses {
   const of = (tag: string): string | undefined =>
     (useWan ? tagged(`wan${tag}`) : undefined) ??
     (tag === "" ? defaultAddress : tagged(`lan${tag}`));

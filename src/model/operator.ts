@@ -38,7 +38,7 @@ export interface ServerHealth {
   readonly lastIndex: number;
   readonly healthy: boolean;
   readonly voter: boolean;
-  /** RFC 3339. */
+  /** When the server's health last changed, in RFC 3339 format. */
   readonly stableSince: string;
 }
 
@@ -94,10 +94,11 @@ export interface ServerStats {
   /** The RPC address that the server advertises. */
   readonly address: string;
   /**
-   * Whether the server's log is empty. A cluster accepts a server with an unknown ID only if it is.
+   * Whether the server's log is empty. A server with an unknown ID may join a cluster only with an
+   * empty log.
    */
   readonly empty: boolean;
-  /** IDs of the servers in its cluster, according to its log. */
+  /** IDs of the servers in this server's Raft configuration. */
   readonly servers: readonly string[];
   /** Highest log format version that the server can read. Older servers omit it. */
   readonly logVersion?: number;

@@ -1,13 +1,14 @@
 /**
- * Determines which catalog removals apply to an agent's write: those later than the cutoff, in Unix
- * milliseconds. 0 means that all removals apply, because the entry has been synced since it was
- * registered, so any removal was deliberate. `IGNORE_REMOVALS_CUTOFF` means that none apply,
- * because the entry was just registered and has not been synced yet.
+ * Timestamps, in Unix milliseconds, that stop an agent from recreating deregistered catalog
+ * entries. A deregistration later than the cutoff blocks the agent's write.
+ *
+ * An entry that has already been synced uses 0, so any deregistration blocks it. A newly registered
+ * entry uses `IGNORE_REMOVALS_CUTOFF`, so no deregistration blocks it.
  */
 export interface RemovalCutoffs extends Times {
   /**
-   * Registration times. A removal from a restored snapshot does not apply if it predates the
-   * registration.
+   * When the entries were registered with the agent. A tombstone restored from a snapshot is
+   * ignored if it predates the registration.
    */
   readonly registered?: Times | undefined;
 }
@@ -15,11 +16,11 @@ export interface RemovalCutoffs extends Times {
 /** Unix times in milliseconds. */
 interface Times {
   readonly service: number;
-  /** One time per check, in the order of the checks. */
+  /** One timestamp per check, in the same order as the checks in the registration. */
   readonly checks: readonly number[];
 }
 
-/** A cutoff later than any time, so that no removal applies. */
+/** A cutoff in the far future, which makes the write ignore all deregistration tombstones. */
 export const IGNORE_REMOVALS_CUTOFF = Number.MAX_SAFE_INTEGER;
 
 /**
@@ -59,7 +60,7 @@ export interface RemovedCatalogIds {
  * A tombstone for a service or check (the other ID is empty) that was permanently removed from the
  * catalog. Its agent may not know about the removal yet.
  */
-export interface Removal {
+export interface RemovalTombstone {
   readonly node: string;
   readonly serviceId: string;
   readonly checkId: string;

@@ -22,7 +22,7 @@ import type { CatalogNode, Check, Registration, ServiceInstance } from "./catalo
 import type { NodeCoordinate } from "./coordinate.ts";
 import type { KvRead, KvWrite } from "./kv.ts";
 import type { AutopilotConfig, PreparedQuery } from "./operator.ts";
-import type { Removal, RemovalCutoffs } from "./removals.ts";
+import type { RemovalCutoffs, RemovalTombstone } from "./removals.ts";
 import type { Session, SessionRequest } from "./session.ts";
 import type { TxnOp } from "./txn.ts";
 
@@ -93,7 +93,7 @@ export const removalCutoffsSchema = record<RemovalCutoffs>({
   ...times,
   registered: optional(record(times)),
 });
-export const removalSchema = record<Removal>({
+export const removalSchema = record<RemovalTombstone>({
   node: text,
   serviceId: text,
   checkId: text,

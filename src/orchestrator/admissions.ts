@@ -13,7 +13,7 @@ import {
 import type { OrchestratorContext } from "../server/index.ts";
 import type { SwarmView } from "../server/state/index.ts";
 import { MAX_ADMISSION_BATCH, MAX_WAITING_ADMISSIONS } from "./limits.ts";
-import { getStatusCode } from "./plan/index.ts";
+import { getNodeStatusCode } from "./plan/index.ts";
 
 type NewRow = Omit<NodeRow, "createIndex" | "modifyIndex" | "createdAt" | "updatedAt">;
 
@@ -32,7 +32,7 @@ interface PendingAdmission {
  * Admits agents as cluster nodes. Only one write is in flight; requests that arrive meanwhile are
  * batched into the next.
  */
-export class Admissions {
+export class NodeAdmissionQueue {
   readonly #context: OrchestratorContext;
   readonly #writes: Pick<SerialQueue, "run">;
   #waiting: PendingAdmission[] = [];
@@ -48,7 +48,7 @@ export class Admissions {
   }
 
   /**
-   * Returns the agent's existing node or creates one. Rejects like `admit`, or with
+   * Returns the agent's existing node or creates one. Rejects like `admitNode`, or with
    * `too-many-requests`.
    */
   take(admission: NodeAdmissionRequest): Promise<NodeAdmissionResult> {
@@ -120,11 +120,11 @@ export class Admissions {
  * Admits one agent as a node, or returns its existing node. Rejects with `permission-denied` if the
  * secret is wrong or the node was removed, and with `unavailable` if the cluster is not ready.
  */
-export function admit(
+export function admitNode(
   context: OrchestratorContext,
   admission: NodeAdmissionRequest,
 ): Promise<NodeAdmissionResult> {
-  return new Admissions(context, { run: (task) => task() }).take(admission);
+  return new NodeAdmissionQueue(context, { run: (task) => task() }).take(admission);
 }
 
 /**
@@ -202,8 +202,8 @@ function sameSecret(actual: string, expected: string): boolean {
 }
 
 /**
- * Takes the name from the gossip pool instead of the caller, because the name determines which
- * tokens may act for the node.
+ * Returns the agent's role and name from the gossip pool. The caller's claimed name is not trusted,
+ * because the name determines which tokens may act for the node.
  */
 function getMemberIdentity(
   context: OrchestratorContext,
@@ -222,7 +222,8 @@ function getMemberIdentity(
 }
 
 /**
- * Any node can gossip that it is a server, but only one with a manager's certificate gets a vote.
+ * Throws `unavailable` unless the agent is a Raft voter. Any node can claim to be a server in
+ * gossip, but only one with a manager certificate becomes a voter.
  */
 function requireVoter(context: OrchestratorContext, { agentId }: NodeAdmissionRequest): void {
   if (context.members().some(({ id, voter }) => id === agentId && voter)) return;
@@ -278,9 +279,11 @@ function newNode(
   };
 }
 
-/** Clears an announced leave or stop: the agent has restarted since. */
+/**
+ * Resets a `leaving` or `stopped` node status, because the agent has restarted since announcing it.
+ */
 function resetNodeStatus({ status }: NodeRow): NodeRow["status"] {
-  const code = getStatusCode(status);
+  const code = getNodeStatusCode(status);
   return code === "leaving" || code === "stopped"
     ? { state: "unknown", message: "", address: status.address }
     : status;

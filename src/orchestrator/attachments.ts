@@ -4,17 +4,17 @@ import type { AttachedContainer } from "../model/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
 import type { Controllers } from "./controllers.ts";
 import { MAX_REPORT_ATTEMPTS } from "./limits.ts";
-import { withoutTimes } from "./plan/index.ts";
+import { omitStoreMetadata } from "./plan/index.ts";
 
 interface Request {
   readonly nodeId: string;
   readonly networkId: string;
-  /** Without a prefix length. */
+  /** The container's IP address, without a prefix length. */
   readonly address: string;
 }
 
 /** Allocates addresses for standalone containers on attachable networks. */
-export class Attachments {
+export class NetworkAttachmentManager {
   readonly #context: OrchestratorContext;
   readonly #controllers: Controllers;
 
@@ -83,7 +83,7 @@ export class Attachments {
         (network.containers ?? []).filter(({ nodeId }) => view.nodes.get(nodeId) !== undefined),
       );
       if (deepEqual(containers, network.containers ?? [])) return;
-      const { containers: _, ...rest } = withoutTimes(network);
+      const { containers: _, ...rest } = omitStoreMetadata(network);
       const put = containers.length === 0 ? rest : { ...rest, containers };
       const { conflicts } = await this.#context.write(
         [{ table: "networks", seen: network.modifyIndex, put }],

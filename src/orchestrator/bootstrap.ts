@@ -1,7 +1,7 @@
 import { createCa } from "../lib/pki/index.ts";
 import { type ClusterRow, newSwarmId } from "../model/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
-import { createDefaultNetworks, DEFAULT_SPEC } from "./control/index.ts";
+import { createDefaultNetworks, DEFAULT_SWARM_SPEC } from "./control/index.ts";
 
 /** Settings that `swarm init` fixes for the lifetime of the cluster. */
 export type ClusterOptions = Partial<
@@ -28,7 +28,7 @@ export async function bootstrapSwarm(
   const { clock, random } = context.platform;
   const cluster = {
     id: newSwarmId(random),
-    spec: DEFAULT_SPEC,
+    spec: DEFAULT_SWARM_SPEC,
     joinSecrets: options.joinSecrets ?? { worker: newSwarmId(random), manager: newSwarmId(random) },
     authority: options.authority ?? (await createCa("swarm-ca", clock.wall())),
     defaultAddressPools: options.defaultAddressPools ?? ["10.0.0.0/8"],

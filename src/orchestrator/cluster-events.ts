@@ -11,17 +11,20 @@ type Attributes = Readonly<Record<string, string>>;
  * Emits an event for each cluster object that is created, updated or removed, in the same tick in
  * which this server applies the change.
  */
-export function followCluster(store: StateStore, emit: (event: ClusterEvent) => void): Disposable {
+export function watchClusterEvents(
+  store: StateStore,
+  emit: (event: ClusterEvent) => void,
+): Disposable {
   let before = store.swarm.view();
-  return followTables(store, TABLES, (now) => {
-    const changes = changesBetween(before, now);
+  return watchSwarmTables(store, TABLES, (now) => {
+    const changes = diffClusterEvents(before, now);
     before = now;
     for (const change of changes) emit(change);
   });
 }
 
 /** Calls `changed` with the current view whenever one of the tables changes. */
-export function followTables(
+export function watchSwarmTables(
   store: StateStore,
   tables: readonly SwarmTable[],
   changed: (now: SwarmView) => void,
@@ -41,7 +44,7 @@ export function followTables(
 }
 
 /** Returns the differences between two views as events for `GET /events`. */
-export function changesBetween(before: SwarmView, after: SwarmView): readonly ClusterEvent[] {
+export function diffClusterEvents(before: SwarmView, after: SwarmView): readonly ClusterEvent[] {
   const getName = ({ spec }: { readonly spec: { readonly Name: string } }): string => spec.Name;
   return [
     ...changes("secret", before.secrets, after.secrets, getName),

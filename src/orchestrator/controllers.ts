@@ -7,7 +7,7 @@ import { MAX_PLAN_CHANGES, PLAN_RETRY_MS } from "./limits.ts";
 import { getNextRunTime } from "./next-run.ts";
 import { NodeWatch } from "./node-watch.ts";
 import { type AgentView, type NetworkAllocator, NodePlanner, Planner } from "./plan/index.ts";
-import { TaskIds } from "./task-ids.ts";
+import { TaskIdGenerator } from "./task-ids.ts";
 import { TimeSlicer } from "./time-slicer.ts";
 import { Waker } from "./waker.ts";
 
@@ -16,13 +16,13 @@ import { Waker } from "./waker.ts";
  */
 export class Controllers {
   readonly #context: OrchestratorContext;
-  readonly #ids: TaskIds;
+  readonly #ids: TaskIdGenerator;
   /** Set once the planner has loaded the full state. */
   #planner: Planner | undefined;
 
   constructor(context: OrchestratorContext) {
     this.#context = context;
-    this.#ids = new TaskIds(context.platform.random);
+    this.#ids = new TaskIdGenerator(context.platform.random);
   }
 
   /** Starts reconciling from the stored state. Stops when the scope closes. */
@@ -99,7 +99,8 @@ export class Controllers {
         changes.push(...planned);
         await slices.next();
       }
-      // If this server was elected again meanwhile, Raft would accept the outdated plan.
+      // Do not write after the term has ended: if this server was re-elected meanwhile, Raft would
+      // accept the outdated plan.
       if (changes.length === 0 || signal.aborted) return;
       try {
         const { conflicts } = await this.#context.write(changes, { whole: false });

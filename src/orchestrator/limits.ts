@@ -18,14 +18,14 @@ export const PLAN_RETRY_MS = 500;
  * Minimum interval between node rescans caused by membership changes. The first change is handled
  * immediately.
  */
-export const MEMBER_PAUSE_MS = 100;
+export const MEMBER_RESCAN_MIN_INTERVAL_MS = 100;
 /**
  * The rescan interval is at least this multiple of the time it took to list the members, because a
- * pool of thousands changes constantly. It is capped at `MAX_MEMBER_PAUSE_MS`, since a slow listing
- * may only mean that the machine was busy.
+ * pool of thousands changes constantly. It is capped at `MEMBER_RESCAN_MAX_INTERVAL_MS`, since a
+ * slow listing may only mean that the machine was busy.
  */
-export const MEMBER_PAUSE_FACTOR = 20;
-export const MAX_MEMBER_PAUSE_MS = 500;
+export const MEMBER_RESCAN_THROTTLE_FACTOR = 20;
+export const MEMBER_RESCAN_MAX_INTERVAL_MS = 500;
 /**
  * Maximum attempts to merge a node's report with concurrently changed rows before the node must
  * resend it.
@@ -46,7 +46,7 @@ export const MAX_ADMISSION_BATCH = 200;
  */
 export const MAX_WAITING_REQUESTS = 5_000;
 /** Idle timeout of a task log session. Readers poll about once per second. */
-export const LOG_SESSION_MS = 20_000;
+export const LOG_SESSION_IDLE_TIMEOUT_MS = 20_000;
 /** Maximum number of concurrent task log readers. */
 export const MAX_LOG_SESSIONS = 100;
 /**

@@ -1,7 +1,7 @@
 import type { Clock } from "../lib/platform/index.ts";
 import { KvorumError } from "../lib/util/errors.ts";
 import type { TaskLogChunk } from "../model/index.ts";
-import { LOG_SESSION_MS, MAX_LOG_BUFFER_BYTES, MAX_LOG_SESSIONS } from "./limits.ts";
+import { LOG_SESSION_IDLE_TIMEOUT_MS, MAX_LOG_BUFFER_BYTES, MAX_LOG_SESSIONS } from "./limits.ts";
 
 /** Approximate memory of a line besides its text, so that empty lines count too. */
 const LINE_OVERHEAD_BYTES = 160;
@@ -52,7 +52,7 @@ export class LogExchange {
       throw new KvorumError("unavailable", "The leader has changed: request the logs again");
     this.#resetIdleTimer(id, session);
     if (session.pieces.length === 0 && waitMs > 0)
-      await this.#waitForChange(session, Math.min(waitMs, LOG_SESSION_MS / 2));
+      await this.#waitForChange(session, Math.min(waitMs, LOG_SESSION_IDLE_TIMEOUT_MS / 2));
     const { pieces: chunks } = session;
     session.pieces = [];
     session.bytes = 0;
@@ -72,7 +72,7 @@ export class LogExchange {
       for (const { text } of lines) session.bytes += LINE_OVERHEAD_BYTES + text.length;
     wake(session);
     while (session.bytes > MAX_LOG_BUFFER_BYTES && this.#sessions.get(id) === session)
-      await this.#waitForChange(session, LOG_SESSION_MS);
+      await this.#waitForChange(session, LOG_SESSION_IDLE_TIMEOUT_MS);
     return this.#sessions.get(id) === session;
   }
 
@@ -95,7 +95,7 @@ export class LogExchange {
   /** Restarts the session's idle timeout. */
   #resetIdleTimer(id: string, session: Session): void {
     session.end[Symbol.dispose]();
-    session.end = this.#clock.after(LOG_SESSION_MS, () => {
+    session.end = this.#clock.after(LOG_SESSION_IDLE_TIMEOUT_MS, () => {
       this.#sessions.delete(id);
       wake(session);
     });

@@ -3,11 +3,15 @@ import type { FrozenTree } from "../lib/util/cow-tree.ts";
 import type { NodeRow } from "../model/index.ts";
 import type { Member, OrchestratorContext } from "../server/index.ts";
 import type { SwarmView } from "../server/state/index.ts";
-import { MAX_MEMBER_PAUSE_MS, MEMBER_PAUSE_FACTOR, MEMBER_PAUSE_MS } from "./limits.ts";
+import {
+  MEMBER_RESCAN_MAX_INTERVAL_MS,
+  MEMBER_RESCAN_MIN_INTERVAL_MS,
+  MEMBER_RESCAN_THROTTLE_FACTOR,
+} from "./limits.ts";
 
 /**
  * Tracks which nodes need replanning because their row or agent changed. Members are listed at most
- * once per `MEMBER_PAUSE_MS`, and less often in large clusters.
+ * once per `MEMBER_RESCAN_MIN_INTERVAL_MS`, and less often in large clusters.
  */
 export class NodeWatch implements Disposable {
   readonly #context: OrchestratorContext;
@@ -58,8 +62,11 @@ export class NodeWatch implements Disposable {
     this.#nextListAt =
       began +
       Math.min(
-        MAX_MEMBER_PAUSE_MS,
-        Math.max(MEMBER_PAUSE_MS, MEMBER_PAUSE_FACTOR * (clock.now() - began)),
+        MEMBER_RESCAN_MAX_INTERVAL_MS,
+        Math.max(
+          MEMBER_RESCAN_MIN_INTERVAL_MS,
+          MEMBER_RESCAN_THROTTLE_FACTOR * (clock.now() - began),
+        ),
       );
     const rows = [...nodes.entries()].map(([, node]) => node);
     if (before === undefined) return rows;

@@ -2,17 +2,17 @@ import { KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import { SerialQueue } from "../lib/util/serial-queue.ts";
 import type { OrchestratorContext, OrchestratorService } from "../server/index.ts";
-import { Admissions } from "./admissions.ts";
-import { Attachments } from "./attachments.ts";
+import { NodeAdmissionQueue } from "./admissions.ts";
+import { NetworkAttachmentManager } from "./attachments.ts";
 import { bootstrapSwarm, type ClusterOptions } from "./bootstrap.ts";
 import { watchCaRotation } from "./ca-rotation.ts";
 import { createSwarmRequestHandler } from "./control/index.ts";
 import { Controllers } from "./controllers.ts";
 import { MAX_WAITING_REQUESTS } from "./limits.ts";
 import { LogExchange } from "./log-exchange.ts";
-import { Reports } from "./reports.ts";
+import { StatusReportBatcher } from "./reports.ts";
 import { syncNodeRoles } from "./roles.ts";
-import { TrafficDirectory } from "./traffic-directory.ts";
+import { RoutingTablePublisher } from "./traffic-directory.ts";
 
 /**
  * Creates the leader's orchestrator: controllers, Engine API handlers, node admission and status
@@ -24,12 +24,12 @@ export function createOrchestrator(
 ): OrchestratorService {
   // Serialize write requests, so that no other request writes between validation and commit.
   const requests = new SerialQueue(MAX_WAITING_REQUESTS);
-  const admissions = new Admissions(context, requests);
+  const admissions = new NodeAdmissionQueue(context, requests);
   const controllers = new Controllers(context);
-  const attachments = new Attachments(context, controllers);
-  const reports = new Reports(context);
+  const attachments = new NetworkAttachmentManager(context, controllers);
+  const reports = new StatusReportBatcher(context);
   const logs = new LogExchange(context.platform.clock);
-  const traffic = new TrafficDirectory(context);
+  const traffic = new RoutingTablePublisher(context);
   /** The latest term in which this server has applied all earlier writes and the swarm exists. */
   let readyTerm: Scope | undefined;
   /**

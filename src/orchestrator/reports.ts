@@ -10,7 +10,12 @@ import type {
 import type { OrchestratorContext } from "../server/index.ts";
 import type { SwarmView } from "../server/state/index.ts";
 import { MAX_REPORT_ATTEMPTS, MAX_REPORTED_STATUSES, MAX_WAITING_REPORTS } from "./limits.ts";
-import { buildStatus, getStatusCode, rank, withoutTimes } from "./plan/index.ts";
+import {
+  buildNodeStatus,
+  getNodeStatusCode,
+  getTaskStateRank,
+  omitStoreMetadata,
+} from "./plan/index.ts";
 
 interface Outcome {
   /** `false` if the node is not in the cluster. */
@@ -28,7 +33,7 @@ interface PendingReport {
  * Writes node and task status reports. Only one write is in flight; reports that arrive meanwhile
  * are batched into the next.
  */
-export class Reports {
+export class StatusReportBatcher {
   readonly #context: OrchestratorContext;
   #waiting: PendingReport[] = [];
   #writing = false;
@@ -150,7 +155,8 @@ export class Reports {
     });
     if (described.length === 0) return [];
     const changes = described.map(
-      ({ node }) => ({ table: "nodes", seen: node.modifyIndex, put: withoutTimes(node) }) as const,
+      ({ node }) =>
+        ({ table: "nodes", seen: node.modifyIndex, put: omitStoreMetadata(node) }) as const,
     );
     const { conflicts } = await this.#context.write(changes, { whole: false });
     return conflicts.flatMap(({ at }) => described[at]?.waiting ?? []);
@@ -158,8 +164,9 @@ export class Reports {
 }
 
 /**
- * Retains the last known labels, resources and platform of an engine that a restarted agent has
- * not reached yet. Without them, running tasks would be evicted for violating their constraints.
+ * Merges a reported node description with the stored one. If a restarted agent has not reached its
+ * engine yet, the stored labels, resources and platform are kept. Otherwise running tasks would be
+ * evicted for violating their constraints.
  */
 function mergeDescription(
   stored: NodeDescription | undefined,
@@ -185,10 +192,10 @@ function getStatusAfterReport(
   { description, status }: Pick<NodeRow, "description" | "status">,
   report: NodeReport,
 ): NodeRow["status"] {
-  if (report.leaving === true) return buildStatus("leaving", status.address);
+  if (report.leaving === true) return buildNodeStatus("leaving", status.address);
   if (report.stopping === true && status.state === "ready")
-    return buildStatus("stopped", status.address);
-  const isNew = status.state === "unknown" && getStatusCode(status) !== "stopped";
+    return buildNodeStatus("stopped", status.address);
+  const isNew = status.state === "unknown" && getNodeStatusCode(status) !== "stopped";
   return isNew && description !== undefined
     ? { state: "ready", message: "", address: status.address }
     : status;
@@ -215,7 +222,8 @@ function withStartTime({ status: before }: TaskRow, status: TaskStatus): TaskSta
 }
 
 function movesForward({ status: before }: TaskRow, after: TaskStatus): boolean {
-  if (rank(after.state) !== rank(before.state)) return rank(after.state) > rank(before.state);
+  if (getTaskStateRank(after.state) !== getTaskStateRank(before.state))
+    return getTaskStateRank(after.state) > getTaskStateRank(before.state);
   return (
     (["message", "error", "containerId", "pid", "exitCode"] as const).some(
       (field) => after[field] !== before[field],

@@ -6,7 +6,7 @@ import { FULLY_RANDOM_TASK_IDS, SHARED_ID_PREFIX_LENGTH } from "./limits.ts";
  * Generates task IDs. IDs in a large batch share a prefix to keep them adjacent in the store, so a
  * write copies only a few tree nodes instead of one per task.
  */
-export class TaskIds {
+export class TaskIdGenerator {
   readonly #random: Pick<Random, "int">;
   #count = 0;
   #prefix = "";

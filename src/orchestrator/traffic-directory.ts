@@ -21,7 +21,7 @@ interface Subscriber {
  * Serves the routing table to nodes. Each poll acknowledges the version that the node has applied,
  * so the leader knows when a task no longer receives traffic and can stop.
  */
-export class TrafficDirectory {
+export class RoutingTablePublisher {
   readonly #context: OrchestratorContext;
   readonly #table = new TrafficTable();
   readonly #addresses = new NodeAddressList();
@@ -50,8 +50,8 @@ export class TrafficDirectory {
   }
 
   /**
-   * Starts serving when this server becomes leader. Nodes are unknown to it until they poll, which
-   * they do promptly.
+   * Starts serving when this server becomes leader. The new leader learns which nodes route traffic
+   * from their next poll, which follows promptly.
    */
   open(): void {
     this.#closed = false;

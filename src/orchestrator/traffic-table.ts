@@ -14,7 +14,7 @@ import {
   taskName,
 } from "../model/index.ts";
 import type { SwarmView } from "../server/state/index.ts";
-import { hasEnded, isRunning, isWanted } from "./plan/index.ts";
+import { hasEnded, isRunning, shouldTaskRun } from "./plan/index.ts";
 import { TrafficHistory } from "./traffic-history.ts";
 
 /** Prefix of the service labels that control port publishing. */
@@ -212,7 +212,7 @@ function toBackend(view: SwarmView, task: TaskRow | undefined): TrafficTask | un
 
 /** Returns whether a task should receive traffic. A task is `running` only while it is healthy. */
 function isRoutable(task: TaskRow | undefined): boolean {
-  return task !== undefined && isRunning(task) && isWanted(task);
+  return task !== undefined && isRunning(task) && shouldTaskRun(task);
 }
 
 /** Expands the task's hostname template as its node would. */

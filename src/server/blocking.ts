@@ -3,7 +3,7 @@ import type { Clock, Gauge, Random } from "../lib/platform/index.ts";
 import { KvorumError } from "../lib/util/errors.ts";
 import { Later } from "../lib/util/later.ts";
 import type { ReadOptions } from "../model/index.ts";
-import { cancelled, type OnCancel } from "./cancel.ts";
+import { createCancelledError, type OnCancel } from "./cancel.ts";
 import {
   MAX_BLOCKING_QUERIES,
   WAIT_JITTER_DIVISOR,
@@ -29,16 +29,16 @@ export interface BlockingOptions {
 }
 
 /**
- * The condition that a wait depends on: this server's `leadership`, or its `contact` with the
- * leader. Losing it fails the wait.
+ * The condition that a blocking query requires: this server is the leader (`leadership`) or can
+ * reach the leader (`contact`). The query fails if the condition stops holding.
  */
-export type WaitBasis = "leadership" | "contact";
+export type BlockingQueryRequirement = "leadership" | "contact";
 
 export interface BlockingQuery<T> {
   readonly minIndex: number;
   readonly waitMs: number;
   /** Undefined if the response may be arbitrarily stale. */
-  readonly basis: WaitBasis | undefined;
+  readonly basis: BlockingQueryRequirement | undefined;
   readonly read: (watch?: WatchSet) => Indexed<T>;
   readonly onCancel: OnCancel;
 }
@@ -48,7 +48,7 @@ class Waiter<T> {
   readonly read: (watch?: WatchSet) => Indexed<T>;
   readonly minIndex: number;
   readonly result: Later<Indexed<T>>;
-  readonly basis: WaitBasis | undefined;
+  readonly basis: BlockingQueryRequirement | undefined;
   readonly generation: number;
   /** The index when the wait began. A lower index means that the data was deleted. */
   readonly began: number;
@@ -107,8 +107,9 @@ export class BlockingQueries {
   }
 
   /**
-   * Starts a wait. Throws `too-many-requests` at the waiter limit and `unavailable` during
-   * shutdown. The result fails with `not-leader` if the wait's basis is lost.
+   * Starts a blocking query. Throws `too-many-requests` at the waiter limit and `unavailable`
+   * during shutdown. The result fails with `not-leader` if the required leadership or leader
+   * contact is lost.
    */
   wait<T>(query: BlockingQuery<T>): Later<Indexed<T>> {
     if (this.#closed) throw new KvorumError("unavailable", "Server is closing");
@@ -141,12 +142,12 @@ export class BlockingQueries {
       this.#settle(waiter, undefined),
     );
     this.#arm(waiter, watch);
-    query.onCancel?.(() => this.#settle(waiter, cancelled()));
+    query.onCancel?.(() => this.#settle(waiter, createCancelledError()));
     return result;
   }
 
-  /** Fails all waits that depend on `basis`. */
-  failWaiters(basis: WaitBasis): void {
+  /** Fails all blocking queries that require the given condition, which no longer holds. */
+  failWaiters(basis: BlockingQueryRequirement): void {
     const error = new KvorumError(
       "not-leader",
       basis === "leadership"

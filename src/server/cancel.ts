@@ -25,6 +25,6 @@ export class CallCancellation {
   };
 }
 
-export function cancelled(): KvorumError {
+export function createCancelledError(): KvorumError {
   return new CancelledError();
 }

@@ -2,17 +2,17 @@ import type { RaftNode } from "../cluster/raft/index.ts";
 import type { Rpc } from "../cluster/rpc/index.ts";
 import type { Logger, Platform } from "../lib/platform/index.ts";
 import { type ErrorCode, KvorumError } from "../lib/util/errors.ts";
-import type { Access } from "./access/access.ts";
+import type { AclEnforcer } from "./access/access.ts";
 import type { AuthMethodService } from "./auth-method-service.ts";
 import type { BootstrapPromises } from "./bootstrap-promises.ts";
 import type { Journal } from "./event-log/index.ts";
 import type { GossipPoolService, ServerSettings } from "./interfaces.ts";
-import type { Leadership } from "./leadership.ts";
-import type { LockAttempts } from "./lock-attempts.ts";
+import type { LeadershipTracker } from "./leadership.ts";
+import type { LockAttemptCoalescer } from "./lock-attempts.ts";
 import type { LockDelays } from "./lock-delays.ts";
 import type { LockHandover } from "./lock-handover.ts";
-import type { LogVersions } from "./log-versions.ts";
-import type { Members } from "./members.ts";
+import type { LogVersionTracker } from "./log-versions.ts";
+import type { ClusterMemberList } from "./members.ts";
 import type { ServerMetrics } from "./metrics.ts";
 import {
   type CommandBodies,
@@ -32,17 +32,17 @@ export interface ServerContext {
   readonly raft: RaftNode;
   readonly rpc: Rpc;
   readonly state: StateStore;
-  readonly leadership: Leadership;
-  readonly lockAttempts: LockAttempts;
+  readonly leadership: LeadershipTracker;
+  readonly lockAttempts: LockAttemptCoalescer;
   readonly lockTurns: LockHandover;
   readonly lockDelays: LockDelays;
-  readonly members: Members;
+  readonly members: ClusterMemberList;
   readonly promises: BootstrapPromises;
   readonly pools: GossipPoolService;
-  readonly access: Access;
+  readonly access: AclEnforcer;
   readonly logins: AuthMethodService;
   readonly journal: Journal;
-  readonly logVersions: LogVersions;
+  readonly logVersions: LogVersionTracker;
 }
 
 /**

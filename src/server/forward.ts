@@ -2,15 +2,17 @@ import type { Deadline, Deadlines } from "../cluster/rpc/index.ts";
 import type { Clock, Counter, Random } from "../lib/platform/index.ts";
 import { type ErrorCode, KvorumError, NoLeaderError } from "../lib/util/errors.ts";
 import type { NodeId } from "../lib/util/ids.ts";
-import { CallCancellation, cancelled } from "./cancel.ts";
-import type { Leadership } from "./leadership.ts";
+import { CallCancellation, createCancelledError } from "./cancel.ts";
+import type { LeadershipTracker } from "./leadership.ts";
 import { FORWARD_RETRY_DELAY_MS, LEADER_CHANGE_GRACE_MS } from "./limits.ts";
 
 /** Errors that guarantee that the call had no effect, so any call may be retried. */
 const RETRYABLE_CODES = new Set<ErrorCode>(["no-leader", "not-leader", "unavailable"]);
 /** Errors after which a write may have been applied, so only reads are retried. */
 const UNKNOWN_OUTCOME_CODES = new Set<ErrorCode>(["leadership-lost"]);
-/** An attempt that lasts this long resets the hold timer. */
+/**
+ * If an attempt runs at least this long before failing, the timeout for finding a leader restarts.
+ */
 const HOLD_RESET_MS = 1_000;
 
 export interface ForwardedCall<T> {
@@ -34,8 +36,8 @@ export interface ForwardedCall<T> {
  * when that is safe. As in Consul, remote errors are prefixed with `rpc error making call: ` unless
  * `plain` is set.
  */
-export class Forwarder {
-  readonly #leadership: Leadership;
+export class LeaderForwarder {
+  readonly #leadership: LeadershipTracker;
   readonly #deadlines: Deadlines;
   readonly #clock: Clock;
   readonly #random: Random;
@@ -44,7 +46,7 @@ export class Forwarder {
   #closed = false;
 
   constructor(options: {
-    readonly leadership: Leadership;
+    readonly leadership: LeadershipTracker;
     readonly deadlines: Deadlines;
     readonly clock: Clock;
     readonly random: Random;
@@ -67,7 +69,7 @@ export class Forwarder {
     const start = this.#clock.now();
     let failingSince: number | undefined;
     for (;;) {
-      if (call.cancel.fired) throw cancelled();
+      if (call.cancel.fired) throw createCancelledError();
       if (this.#closed) throw new KvorumError("unavailable", "Server is closing");
       const attemptStart = this.#clock.now();
       try {
@@ -75,8 +77,9 @@ export class Forwarder {
       } catch (error) {
         if (!this.#mayRetry(error, call)) throw error;
         const now = this.#clock.now();
-        // A read may have blocked for a long time before it failed, so time it from the failure.
-        // Time a write from its start: applying it after the client gave up is worse than failing.
+        // Start a read's retry timeout at the failure, because a blocking query may have waited for
+        // a long time. Start a write's timeout at the first attempt, so that it is not applied
+        // after the client has given up.
         if (!call.reads) failingSince = start;
         else if (failingSince === undefined || now - attemptStart > HOLD_RESET_MS)
           failingSince = now;

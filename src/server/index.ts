@@ -1,17 +1,17 @@
-export type { AccessSettings } from "./access/tokens.ts";
+export type { ServerAclSettings } from "./access/tokens.ts";
 export type { AuthMethodService, LoginIdentity } from "./auth-method-service.ts";
 export type {
   DatacenterRouter,
   GossipPoolService,
+  LanPoolMember,
   Member,
   MemberSource,
-  PoolAgent,
   ServerOptions,
   ServerSettings,
-  Suspicion,
+  SuspectedMember,
 } from "./interfaces.ts";
 export { DEAD_SERVER_TIMEOUT_MS, MAX_QUERY_WAIT_MS, SERVER_FAILURE_TIMEOUT_MS } from "./limits.ts";
-export type { LocalRead, LocalReads } from "./local-reads.ts";
+export type { LocalReadResult, LocalStateReader } from "./local-reads.ts";
 export type {
   OrchestratorContext,
   OrchestratorFactory,

@@ -10,7 +10,7 @@ import type {
   KeyringPoolResponse,
   MethodRequest,
 } from "../model/index.ts";
-import type { AccessSettings } from "./access/tokens.ts";
+import type { ServerAclSettings } from "./access/tokens.ts";
 import type { AuthMethodService, AutoConfigAuthRules } from "./auth-method-service.ts";
 import type { Member } from "./member.ts";
 import type { OrchestratorFactory } from "./orchestrator-service.ts";
@@ -19,13 +19,13 @@ import type { StateHub } from "./state-hub.ts";
 export type { Member } from "./member.ts";
 
 /** An agent in this datacenter's LAN gossip pool. */
-export type PoolAgent = Omit<Member, "voter">;
+export type LanPoolMember = Omit<Member, "voter">;
 
-export interface Suspicion {
+export interface SuspectedMember {
   readonly name: string;
   /** How long the member has been suspected. */
   readonly forMs: number;
-  /** Number of members that independently failed to reach it. */
+  /** Number of members that independently failed to reach the suspected member. */
   readonly accusers: number;
 }
 
@@ -35,11 +35,11 @@ export interface MemberSource {
    * Returns this datacenter's agents, including failed and departed ones until they are reaped.
    * Names are unique. Returns a new array only when a member changes.
    */
-  members(): readonly PoolAgent[];
+  members(): readonly LanPoolMember[];
   /** Registers a listener for members that join, change, fail, leave or are reaped. */
   onChange(listener: () => void): Disposable;
   /** Returns the members that are suspected but not yet declared dead. */
-  suspicions?(): readonly Suspicion[];
+  suspicions?(): readonly SuspectedMember[];
   /** Registers a listener for new suspicions. It is not called when a suspicion ends. */
   onSuspicion?(listener: () => void): Disposable;
   /** Registers a listener for membership events to record in the journal. */
@@ -98,7 +98,7 @@ export interface ServerSettings {
   readonly coordinatePeriodMs?: number;
   readonly deadAfterMs: number;
   /** ACLs are disabled if omitted. */
-  readonly access?: AccessSettings;
+  readonly access?: ServerAclSettings;
   /**
    * Determines which agents may use auto-config (`auto_config.authorization`). Disabled if omitted.
    */
@@ -123,18 +123,18 @@ export interface ServerOptions {
   readonly joins: readonly string[];
   /** Directory that holds a snapshot archive until it is verified. Defaults to `/tmp`. */
   readonly spoolFolder?: string;
-  /** The LAN pool. If omitted, only the Raft configuration provides members. */
+  /** Source of LAN gossip members. If omitted, members come only from the Raft configuration. */
   readonly members?: MemberSource | undefined;
-  /** If omitted, no other datacenter is reachable. */
+  /** Routes requests to other datacenters. If omitted, no other datacenter is reachable. */
   readonly datacenters?: DatacenterRouter | undefined;
   /** The `-bootstrap-expect` value, or 0 to disable automatic bootstrapping. */
   readonly expect?: number;
-  /** If omitted, the server is not in any gossip pool. */
+  /** Gossip pool operations. If omitted, the server is not in any gossip pool. */
   readonly pools?: GossipPoolService;
   /**
    * Creates the orchestrator that runs while this server is the leader. If omitted, there is none.
    */
   readonly orchestrator?: OrchestratorFactory | undefined;
-  /** If omitted, ACL login is unavailable. */
+  /** The auth methods for ACL login. If omitted, login is unavailable. */
   readonly logins?: AuthMethodService | undefined;
 }

@@ -67,7 +67,8 @@ export async function readJournal(
   { journal, access, platform: { clock } }: ServerContext,
   request: MethodRequest<"Journal.Read">,
 ): Promise<JournalPage> {
-  // An event reveals the name of its key, unless the request already names exactly that key.
+  // An event reveals its key's name, so it requires `list` access unless the request names exactly
+  // that key.
   const keyAccess = (what: JournalPayload): "read" | "list" =>
     access.settings.needsKeyList && what.kind === "key" && what.key !== request.key
       ? "list"
@@ -75,7 +76,7 @@ export async function readJournal(
   const query = { ...request, key: request.key };
   const until = clock.now() + Math.min(request.waitMs, MAX_JOURNAL_WAIT_MS);
   for (;;) {
-    // Resolved again after each wait, in case the token was deleted or changed meanwhile.
+    // Resolve the token again after each wait, in case it was deleted or changed in the meantime.
     const authorizer = access.settings.enabled
       ? access.tokens.authorizer(request.options.token)
       : undefined;

@@ -1,7 +1,7 @@
 import type { LeadershipView, RaftNode } from "../cluster/raft/index.ts";
 
 /** Caches Raft's view of the leader, which every call needs. */
-export class Leadership implements Disposable {
+export class LeadershipTracker implements Disposable {
   #view: LeadershipView;
   readonly #waiters = new Set<() => void>();
   readonly #subscriptions: readonly Disposable[];
@@ -31,7 +31,7 @@ export class Leadership implements Disposable {
     return this.#view;
   }
 
-  /** Calls `wake` once, at the next change. */
+  /** Calls `wake` once, at the next leadership change. */
   onceChanged(wake: () => void): Disposable {
     this.#waiters.add(wake);
     return { [Symbol.dispose]: () => void this.#waiters.delete(wake) };

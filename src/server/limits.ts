@@ -4,10 +4,11 @@
  */
 export const MAX_BLOCKING_QUERIES = 131_072;
 /**
- * Keys and values that one transaction may read. Its 64 operations can each return a whole tree.
+ * Maximum bytes of keys and values that one transaction may read. Each of its 64 operations can
+ * return an entire subtree.
  */
 export const MAX_TXN_READ_BYTES = 64 * 1024 * 1024;
-/** Characters that one field of a prepared query template may expand to. */
+/** Maximum length of a prepared query template field after expansion. */
 export const MAX_QUERY_FIELD_LENGTH = 64 * 1024;
 /**
  * Time slice for responding to woken blocking queries, and the number of queries handled between
@@ -16,12 +17,12 @@ export const MAX_QUERY_FIELD_LENGTH = 64 * 1024;
 export const WAKE_SLICE_MS = 5;
 export const WAKES_PER_CLOCK_CHECK = 16;
 /**
- * After a lock is released, the longest waiter has `LOCK_TURN_MS` to acquire it, and as long again
- * to release it, before other waiters are notified. If the lock keeps changing hands, they are
- * notified after at most `LOCK_HOLD_BACK_MS`.
+ * After a lock is released, the longest-waiting client has `LOCK_HANDOVER_GRACE_MS` to acquire it,
+ * and the same time to release it, before other waiters are notified. Under continuous contention,
+ * other waiters are notified after at most `MAX_LOCK_NOTIFY_DELAY_MS`.
  */
-export const LOCK_TURN_MS = 20;
-export const LOCK_HOLD_BACK_MS = 250;
+export const LOCK_HANDOVER_GRACE_MS = 20;
+export const MAX_LOCK_NOTIFY_DELAY_MS = 250;
 /**
  * A server without a known leader for this long is considered partitioned, since elections are
  * faster. Its blocking queries then fail so that clients try another server.
@@ -102,17 +103,17 @@ export const MEMBER_CHECK_INTERVAL_MS = 1_000;
  */
 export const SERVER_FAILURE_TIMEOUT_MS = 10_000;
 /**
- * A member's tasks are rescheduled once this many peers have suspected it for this long. Gossip
- * takes about as long to declare a member dead in a small pool, and three times as long in a pool
- * of thousands, where refutation is slower.
+ * A member's tasks are rescheduled once this many peers have suspected it for this long. This is
+ * about the time that gossip needs to declare a member dead in a small pool. In a pool of
+ * thousands, gossip needs three times as long.
  */
-export const PRESUMED_LOST_MS = 5_000;
-export const PRESUMED_LOST_ACCUSERS = 2;
+export const SUSPECT_RESCHEDULE_DELAY_MS = 5_000;
+export const SUSPECT_RESCHEDULE_CONFIRMATIONS = 2;
 /** How often the leader polls gossip suspicions while any exist. */
 export const SUSPICION_POLL_MS = 500;
 /**
- * A server that has not responded to the leader for this long is scheduled last. Spans several
- * heartbeats, and a false positive costs little.
+ * A server that has not responded to the leader for this long gets the lowest priority for new
+ * tasks. The timeout spans several heartbeats, and a false positive is harmless.
  */
 export const UNRESPONSIVE_SERVER_MS = 2_000;
 /**
@@ -121,8 +122,8 @@ export const UNRESPONSIVE_SERVER_MS = 2_000;
  */
 export const DEAD_SERVER_TIMEOUT_MS = 72 * 3_600_000;
 /**
- * With a gossip pool, which reports when a server returns, a failed server is removed after this
- * long. Consul's autopilot checks every 10 s.
+ * When gossip is enabled, autopilot removes a failed server after this long, since gossip detects
+ * if it returns. Consul's autopilot checks every 10 s.
  */
 export const GOSSIP_DEAD_SERVER_TIMEOUT_MS = 10_000;
 /**
@@ -161,8 +162,8 @@ export const MAX_TEMPLATE_DEPTH = 128;
  * Maximum entries and total rows (about 1 KiB each) in the shared read cache. Any catalog change
  * clears it.
  */
-export const MAX_SHARED_READS = 1_024;
-export const MAX_SHARED_ROWS = 20_000;
+export const MAX_READ_CACHE_ENTRIES = 1_024;
+export const MAX_READ_CACHE_ROWS = 20_000;
 /**
  * The maximum wait of a journal read, and the batching delay after an event arrives. Readers get at
  * most four responses per second.
@@ -173,5 +174,8 @@ export const JOURNAL_BATCH_DELAY_MS = 250;
 export const MAX_TRACE_WAIT_MS = 10_000;
 /** How often the leader queries the servers' versions until all of them are upgraded. */
 export const VERSION_POLL_MS = 500;
-/** How long a new leader holds version-dependent writes while a server has not responded. */
+/**
+ * How long a new leader delays version-dependent writes while it waits for all servers to report
+ * their versions.
+ */
 export const VERSION_NEGOTIATION_MS = 3_000;

@@ -1,12 +1,12 @@
 import type { MethodRequest, ReadMeta } from "../model/index.ts";
-import type { Access } from "./access/access.ts";
-import type { LocalExecution, PreparedQueryExecutor } from "./endpoints/query-execute.ts";
-import { READ_HANDLERS, type ReadMethodName, type ValueOf } from "./endpoints/reads.ts";
+import type { AclEnforcer } from "./access/access.ts";
+import type { LocalQueryExecution, PreparedQueryExecutor } from "./endpoints/query-execute.ts";
+import { READ_HANDLERS, type ReadMethodName, type ReadMethodValue } from "./endpoints/reads.ts";
 import { type StateStore, WatchSet } from "./state/index.ts";
 
 /** The result of a read from local state. */
-export interface LocalRead<M extends ReadMethodName> {
-  readonly value: ValueOf<M>;
+export interface LocalReadResult<M extends ReadMethodName> {
+  readonly value: ReadMethodValue<M>;
   readonly meta: ReadMeta;
   /**
    * Calls `changed` once when the data changes or the state is replaced. Must be called in the same
@@ -19,32 +19,32 @@ export interface LocalRead<M extends ReadMethodName> {
  * Synchronous stale reads for high-throughput callers in this process. Ignores the request's filter
  * and wait options.
  */
-export interface LocalReads {
-  read<M extends ReadMethodName>(method: M, request: MethodRequest<M>): LocalRead<M>;
+export interface LocalStateReader {
+  read<M extends ReadMethodName>(method: M, request: MethodRequest<M>): LocalReadResult<M>;
   contact(): Omit<ReadMeta, "index">;
   /**
    * Executes a prepared query. Returns `undefined` if it needs to fail over to another datacenter.
    * Throws `not-found`.
    */
-  execute(request: MethodRequest<"Query.Execute">): LocalExecution | undefined;
+  execute(request: MethodRequest<"Query.Execute">): LocalQueryExecution | undefined;
   /** True if ACLs are enabled, in which case results can change without a change to the data. */
   readonly isGuarded: boolean;
 }
 
 interface LocalReadsOptions {
   readonly state: StateStore;
-  readonly access: Access;
+  readonly access: AclEnforcer;
 }
 
 /**
- * Creates the local read interface. `contact` reports the last leader contact, with a maximal time
- * if there has been none.
+ * Creates the local state reader. `contact` returns the time since the last leader contact, or the
+ * maximum value if there has been none.
  */
-export function createLocalReads(
+export function createLocalStateReader(
   { state, access }: LocalReadsOptions,
   contact: () => Omit<ReadMeta, "index">,
   executions: PreparedQueryExecutor,
-): LocalReads {
+): LocalStateReader {
   return {
     read(method, request) {
       const watch = new WatchSet();

@@ -1,11 +1,11 @@
 import type { ByteString } from "../lib/util/byte-string.ts";
 
 /**
- * Coalesces concurrent attempts to lock a key. When a lock is released, all waiters try at once and
- * only one wins. The others fail based on the state after the first attempt, without writing a log
- * entry. This is linearizable because that entry committed while they waited.
+ * Coalesces concurrent attempts to lock a key. When a lock is released, all waiters race for it and
+ * only one wins. The losers wait for the first attempt to commit and then fail without writing a
+ * log entry. This is linearizable because the winning entry committed during their requests.
  */
-export class LockAttempts {
+export class LockAttemptCoalescer {
   /**
    * The in-flight attempt for each key. Resolves to true once its entry is applied on this server.
    */

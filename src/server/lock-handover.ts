@@ -1,13 +1,13 @@
 import type { Deadline, Deadlines } from "../cluster/rpc/index.ts";
 import type { Clock } from "../lib/platform/index.ts";
 import type { KvEntry } from "../model/index.ts";
-import { LOCK_HOLD_BACK_MS, LOCK_TURN_MS } from "./limits.ts";
+import { LOCK_HANDOVER_GRACE_MS, MAX_LOCK_NOTIFY_DELAY_MS } from "./limits.ts";
 
 /** A blocking query on a key that was locked when the wait began. */
 export interface LockWait {
   /** The entry when the wait began. */
   readonly held: KvEntry;
-  /** When its notification was first deferred, or 0. */
+  /** When the waiter's notification was first deferred, or 0 if it has not been deferred. */
   since: number;
   /** The deadline for the deferred notification. */
   deadline: Deadline | undefined;
@@ -51,7 +51,7 @@ export class LockHandover {
     const now = this.#clock.now();
     if (
       !this.#isHandOver(wait, value) ||
-      (wait.since !== 0 && now - wait.since >= LOCK_HOLD_BACK_MS)
+      (wait.since !== 0 && now - wait.since >= MAX_LOCK_NOTIFY_DELAY_MS)
     )
       return false;
     if (!isLocked(value) && !this.#released.has(value)) {
@@ -61,7 +61,7 @@ export class LockHandover {
     if (wait.since === 0) wait.since = now;
     this.end(wait);
     wait.deadline = this.#deadlines.add(
-      Math.min(LOCK_TURN_MS, wait.since + LOCK_HOLD_BACK_MS - now),
+      Math.min(LOCK_HANDOVER_GRACE_MS, wait.since + MAX_LOCK_NOTIFY_DELAY_MS - now),
       notify,
     );
     return true;
@@ -87,7 +87,7 @@ export class LockHandover {
     if (free.releasedBy === session) {
       return new Promise((resolve) => {
         free.deferredAttempts.push(resolve);
-        this.#deadlines.add(LOCK_TURN_MS, resolve);
+        this.#deadlines.add(LOCK_HANDOVER_GRACE_MS, resolve);
       });
     }
     free.isAwaited = false;

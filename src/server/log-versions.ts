@@ -7,10 +7,12 @@ import { FIRST_RECORDED_VERSION, LOG_VERSION, type StateStore } from "./state/in
  * Tracks the log version that the leader may write. The version is part of the replicated state
  * and never falls, so a server that is down does not hold back features that are already in use.
  */
-export class LogVersions implements Disposable {
+export class LogVersionTracker implements Disposable {
   readonly #state: Pick<StateStore, "clusterVersion">;
   readonly #subscription: Disposable;
-  /** The oldest version among the servers, when all of them last responded to this leader. */
+  /**
+   * The lowest log version among the servers, as of the last poll in which all of them responded.
+   */
   #reported = 0;
   #negotiation: Promise<void> | undefined;
   #endNegotiation: () => void = () => undefined;
@@ -35,15 +37,18 @@ export class LogVersions implements Disposable {
 
   /** The newest version that the leader may write now. */
   get common(): number {
-    // A recorded version counts only once its entry is applied: that entry makes each server raise
-    // its data format, so it must precede all newer data in the log.
+    // Use a new cluster version only after its log entry is applied. That entry upgrades each
+    // server's data format, so it must precede any data in the new format.
     return Math.max(
       this.#state.clusterVersion,
       Math.min(this.#reported, FIRST_RECORDED_VERSION - 1),
     );
   }
 
-  /** Pending while a new leader first queries the servers, as `common` may be about to rise. */
+  /**
+   * Pending while a new leader polls the servers' versions for the first time, because the common
+   * version may be about to increase.
+   */
   get negotiation(): Promise<void> | undefined {
     return this.#negotiation;
   }

@@ -9,12 +9,12 @@ export interface Member {
   readonly server: boolean;
   readonly status: "alive" | "leaving" | "failed" | "left";
   readonly voter: boolean;
-  /** Milliseconds since it failed, by this server's clock; 0 while it is alive. */
+  /** Milliseconds since the member failed, by this server's clock, or 0 while it is alive. */
   readonly failedForMs: number;
-  /** The Consul version that it advertises, or empty. */
+  /** The Consul version that the member advertises, or empty. */
   readonly version: string;
-  /** Its `-bootstrap-expect` value, or 0 if not set. */
+  /** The member's `-bootstrap-expect` value, or 0 if not set. */
   readonly expect: number;
-  /** True if it runs with `-bootstrap`. */
+  /** True if the member runs with `-bootstrap`. */
   readonly bootstrap: boolean;
 }

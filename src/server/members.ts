@@ -1,13 +1,13 @@
 import type { RaftNode } from "../cluster/raft/index.ts";
 import { memoizeByObject } from "../lib/util/memoize.ts";
-import type { Member, MemberSource, PoolAgent } from "./interfaces.ts";
+import type { LanPoolMember, Member, MemberSource } from "./interfaces.ts";
 import type { RaftMembers } from "./raft-members.ts";
 
 /** Converts a pool agent to a non-voting member. Only servers can vote. */
-const toNonVoter = memoizeByObject((agent: PoolAgent): Member => ({ ...agent, voter: false }));
+const toNonVoter = memoizeByObject((agent: LanPoolMember): Member => ({ ...agent, voter: false }));
 
 interface PoolMembers {
-  readonly pool: readonly PoolAgent[];
+  readonly pool: readonly LanPoolMember[];
   /** The voters' IDs, joined into a cache key. */
   readonly voters: string;
   readonly members: readonly Member[];
@@ -19,7 +19,7 @@ interface PoolMembers {
  * The cluster's member list: the agents in the LAN pool, plus any servers in the Raft configuration
  * that the pool does not know. The status of those servers comes from Raft.
  */
-export class Members {
+export class ClusterMemberList {
   readonly #raft: RaftNode;
   readonly #raftMembers: RaftMembers;
   readonly #pool: MemberSource | undefined;

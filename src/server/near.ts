@@ -8,7 +8,7 @@ const SEGMENT = "";
  * Sorts items by estimated round-trip time from the `near` node, with nodes that lack a coordinate
  * last. Returns the list unchanged if `near` has no coordinate.
  */
-export function sortedByDistance<T>(
+export function sortByNetworkDistance<T>(
   state: StateStore,
   near: string,
   list: readonly T[],

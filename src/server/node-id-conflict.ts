@@ -3,9 +3,9 @@ import type { CatalogNode } from "../model/index.ts";
 import type { ServerContext } from "./context.ts";
 
 /**
- * Returns an error message if registering `node` would take its ID from a running agent. The state
- * treats a known ID under a new name as a rename and deletes everything of the old name, which is
- * wrong when the new name is a clone of a machine that still runs.
+ * Returns an error message if `node` has the same ID as another running agent. The store treats a
+ * known ID with a new name as a rename and deletes the old node's entries, which is wrong if the
+ * new node is a clone of a running machine.
  */
 export function findNodeIdConflict(
   { state, members }: Pick<ServerContext, "state" | "members">,

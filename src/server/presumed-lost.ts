@@ -1,7 +1,11 @@
 import type { Clock } from "../lib/platform/index.ts";
 import { memoizeByObject } from "../lib/util/memoize.ts";
 import type { Member, MemberSource } from "./interfaces.ts";
-import { PRESUMED_LOST_ACCUSERS, PRESUMED_LOST_MS, SUSPICION_POLL_MS } from "./limits.ts";
+import {
+  SUSPECT_RESCHEDULE_CONFIRMATIONS,
+  SUSPECT_RESCHEDULE_DELAY_MS,
+  SUSPICION_POLL_MS,
+} from "./limits.ts";
 
 const asFailed = memoizeByObject((member: Member): Member => ({ ...member, status: "failed" }));
 
@@ -15,7 +19,8 @@ export class LostMemberDetector {
   readonly #clock: Pick<Clock, "after">;
   #lastNames = "";
   /**
-   * Counts changes of the lost members, including those that only `markLost` saw between two polls.
+   * Incremented whenever the set of lost members changes, including changes that `markLost`
+   * observes between polls.
    */
   #version = 0;
 
@@ -63,7 +68,9 @@ export class LostMemberDetector {
   #lostNames(): readonly string[] {
     const suspicions = this.#pool?.suspicions?.() ?? [];
     const names = suspicions.flatMap(({ name, forMs, accusers }) =>
-      forMs >= PRESUMED_LOST_MS && accusers >= PRESUMED_LOST_ACCUSERS ? [name] : [],
+      forMs >= SUSPECT_RESCHEDULE_DELAY_MS && accusers >= SUSPECT_RESCHEDULE_CONFIRMATIONS
+        ? [name]
+        : [],
     );
     const joined = names.join();
     if (joined !== this.#lastNames) this.#version += 1;

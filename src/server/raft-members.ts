@@ -2,7 +2,7 @@ import type { RaftNode } from "../cluster/raft/index.ts";
 import type { Clock } from "../lib/platform/index.ts";
 import { consulVersion } from "../model/index.ts";
 import type { Member } from "./interfaces.ts";
-import type { Leadership } from "./leadership.ts";
+import type { LeadershipTracker } from "./leadership.ts";
 import type { StateStore } from "./state/index.ts";
 
 /**
@@ -12,7 +12,7 @@ import type { StateStore } from "./state/index.ts";
 export class RaftMembers {
   readonly #raft: RaftNode;
   readonly #state: StateStore;
-  readonly #leadership: Leadership;
+  readonly #leadership: LeadershipTracker;
   readonly #clock: Clock;
   readonly #failedAfterMs: number;
   #term = -1;
@@ -21,7 +21,7 @@ export class RaftMembers {
   constructor(options: {
     readonly raft: RaftNode;
     readonly state: StateStore;
-    readonly leadership: Leadership;
+    readonly leadership: LeadershipTracker;
     readonly clock: Clock;
     readonly failedAfterMs: number;
   }) {

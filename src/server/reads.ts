@@ -12,17 +12,17 @@ import type {
   ReadOptions,
   ReadResponse,
 } from "../model/index.ts";
-import type { Access } from "./access/access.ts";
-import type { Requester } from "./access/gate.ts";
-import type { BlockingQueries, WaitBasis } from "./blocking.ts";
+import type { AclEnforcer } from "./access/access.ts";
+import type { AuthorizationContext } from "./access/gate.ts";
+import type { BlockingQueries, BlockingQueryRequirement } from "./blocking.ts";
 import { CallCancellation, type OnCancel } from "./cancel.ts";
-import { READ_HANDLERS, type ReadMethodName, type ValueOf } from "./endpoints/reads.ts";
+import { READ_HANDLERS, type ReadMethodName, type ReadMethodValue } from "./endpoints/reads.ts";
 import { compileSelection, supportsSelection } from "./endpoints/select.ts";
-import type { Forwarder } from "./forward.ts";
-import type { Leadership } from "./leadership.ts";
+import type { LeaderForwarder } from "./forward.ts";
+import type { LeadershipTracker } from "./leadership.ts";
 import { MAX_QUERY_WAIT_MS } from "./limits.ts";
 import type { ServerMetrics } from "./metrics.ts";
-import { SharedReads } from "./shared-reads.ts";
+import { CatalogReadCache } from "./shared-reads.ts";
 import type { Indexed, StateStore, WatchSet } from "./state/index.ts";
 
 const LEADER_CONTACT = { lastContactMs: 0, knownLeader: true } as const;
@@ -32,11 +32,11 @@ export interface ReadRouterOptions {
   readonly raft: RaftNode;
   readonly rpc: Rpc;
   readonly clock: Clock;
-  readonly leadership: Leadership;
-  readonly forwarder: Forwarder;
+  readonly leadership: LeadershipTracker;
+  readonly forwarder: LeaderForwarder;
   readonly blocking: BlockingQueries;
   readonly meters: ServerMetrics;
-  readonly access: Access;
+  readonly access: AclEnforcer;
 }
 
 /**
@@ -47,17 +47,17 @@ export interface ReadRouterOptions {
 export class ReadRouter {
   readonly #deps: ReadRouterOptions;
   readonly #filters = new FilterCache();
-  readonly #shared: SharedReads;
+  readonly #shared: CatalogReadCache;
   #lastResponse: ReadResponse<unknown> | undefined;
 
   constructor(options: ReadRouterOptions) {
     this.#deps = options;
-    this.#shared = new SharedReads(options.state);
+    this.#shared = new CatalogReadCache(options.state);
   }
 
   /**
-   * Handles a read. `forwarded` means that another server sent it here as to the leader, so it is
-   * not forwarded again.
+   * Handles a read. `forwarded` means that another server already forwarded it to this server as
+   * the leader, so it is not forwarded again.
    */
   handleRead<M extends ReadMethodName>(
     method: M,
@@ -128,7 +128,10 @@ export class ReadRouter {
     const requested: ReadOptions = (request as { readonly options: ReadOptions }).options;
     // Read-only transactions never block.
     const options = method === "Txn.Read" ? { ...requested, minIndex: 0 } : requested;
-    const found = (watch?: WatchSet, requester?: Requester): Indexed<ValueOf<M>> =>
+    const found = (
+      watch?: WatchSet,
+      requester?: AuthorizationContext,
+    ): Indexed<ReadMethodValue<M>> =>
       READ_HANDLERS[method](this.#deps.state, request, watch, requester);
     return {
       method,
@@ -141,16 +144,16 @@ export class ReadRouter {
   }
 
   /**
-   * Wraps a read with ACL filtering and the requested selection. Results are cached across tokens.
-   * With ACLs, instance pages are not, because they are cut after ACL filtering, but they share the
-   * underlying read.
+   * Wraps a read with ACL filtering, expression filtering and pagination. Results are cached across
+   * tokens. With ACLs enabled, instance pages are not cached, because pagination happens after ACL
+   * filtering; only the underlying read is.
    */
   #withAclAndSelection<M extends ReadMethodName>(
     method: M,
     request: MethodRequest<M>,
     options: ReadOptions,
-    found: (watch?: WatchSet, requester?: Requester) => Indexed<ValueOf<M>>,
-  ): (watch?: WatchSet) => Indexed<ValueOf<M>> {
+    found: (watch?: WatchSet, requester?: AuthorizationContext) => Indexed<ReadMethodValue<M>>,
+  ): (watch?: WatchSet) => Indexed<ReadMethodValue<M>> {
     const { access } = this.#deps;
     const select = (read: typeof found): typeof found =>
       supportsSelection(method)
@@ -182,7 +185,9 @@ export class ReadRouter {
     return maxStaleMs === undefined || this.contact().lastContactMs <= maxStaleMs;
   }
 
-  async #route<M extends ReadMethodName>(call: RoutedRead<M>): Promise<ReadResponse<ValueOf<M>>> {
+  async #route<M extends ReadMethodName>(
+    call: RoutedRead<M>,
+  ): Promise<ReadResponse<ReadMethodValue<M>>> {
     if (call.options.consistency === "stale" && this.#freshEnough(call.options))
       return this.#readStale(call);
     if (call.forwarded) return this.#readAsLeader(call, call.options, call.onCancel);
@@ -206,7 +211,7 @@ export class ReadRouter {
         return (await rpc.call(leader, call.method, request as MethodRequest<M>, {
           waitMs,
           onCancel,
-        })) as ReadResponse<ValueOf<M>>;
+        })) as ReadResponse<ReadMethodValue<M>>;
       },
       reads: true,
       cancel,
@@ -235,7 +240,7 @@ export class ReadRouter {
     call: RoutedRead<M>,
     options: ReadOptions,
     onCancel: OnCancel,
-  ): Promise<ReadResponse<ValueOf<M>>> {
+  ): Promise<ReadResponse<ReadMethodValue<M>>> {
     const consistent = options.consistency === "consistent";
     await this.confirmLeadership(consistent);
     let result = this.#deps.blocking.now(options.minIndex, call.read);
@@ -248,7 +253,7 @@ export class ReadRouter {
 
   async #readStale<M extends ReadMethodName>(
     call: RoutedRead<M>,
-  ): Promise<ReadResponse<ValueOf<M>>> {
+  ): Promise<ReadResponse<ReadMethodValue<M>>> {
     return this.#toStaleResponse(
       this.#deps.blocking.now(call.options.minIndex, call.read) ??
         (await this.#wait(call, call.options, call.onCancel, getWaitBasis(call.options)).promise()),
@@ -284,12 +289,12 @@ export class ReadRouter {
    */
   #waitLocally<M extends ReadMethodName>(
     call: RoutedRead<M>,
-    toResponse: (result: Indexed<ValueOf<M>>) => ReadResponse<ValueOf<M>>,
-  ): Later<ReadResponse<ValueOf<M>>> {
+    toResponse: (result: Indexed<ReadMethodValue<M>>) => ReadResponse<ReadMethodValue<M>>,
+  ): Later<ReadResponse<ReadMethodValue<M>>> {
     const { clock } = this.#deps;
     const stale = call.options.consistency === "stale";
     const startedAt = clock.now();
-    const later = new Later<ReadResponse<ValueOf<M>>>();
+    const later = new Later<ReadResponse<ReadMethodValue<M>>>();
     const reroute = (): void => {
       this.#route({
         ...STABLE_SHAPE,
@@ -317,8 +322,8 @@ export class ReadRouter {
     call: RoutedRead<M>,
     options: ReadOptions,
     onCancel: OnCancel,
-    basis: WaitBasis | undefined,
-  ): Later<Indexed<ValueOf<M>>> {
+    basis: BlockingQueryRequirement | undefined,
+  ): Later<Indexed<ReadMethodValue<M>>> {
     const { blocking } = this.#deps;
     return blocking.wait({
       minIndex: options.minIndex,
@@ -334,7 +339,10 @@ export class ReadRouter {
  * Returns the condition that a wait depends on. A read with bounded staleness requires contact with
  * the leader.
  */
-function getWaitBasis({ consistency, maxStaleMs }: ReadOptions): WaitBasis | undefined {
+function getWaitBasis({
+  consistency,
+  maxStaleMs,
+}: ReadOptions): BlockingQueryRequirement | undefined {
   if (consistency !== "stale") return "leadership";
   return maxStaleMs === undefined ? undefined : "contact";
 }
@@ -366,7 +374,7 @@ interface RoutedRead<M extends ReadMethodName> {
   readonly method: M;
   readonly request: MethodRequest<M>;
   readonly options: ReadOptions;
-  readonly read: (watch?: WatchSet) => Indexed<ValueOf<M>>;
+  readonly read: (watch?: WatchSet) => Indexed<ReadMethodValue<M>>;
   readonly onCancel: OnCancel;
   readonly forwarded: boolean;
 }

@@ -3,13 +3,13 @@ import type { Later } from "../lib/util/later.ts";
 import { Scope } from "../lib/util/scope.ts";
 import {
   type Backend,
-  METHODS,
   type MethodName,
   type MethodRequest,
   type MethodResponse,
+  RPC_METHODS,
   type Streams,
 } from "../model/index.ts";
-import { Access } from "./access/access.ts";
+import { AclEnforcer } from "./access/access.ts";
 import { NO_ACCESS_CONTROL } from "./access/tokens.ts";
 import { NO_AUTH_METHODS } from "./auth-method-service.ts";
 import { BlockingQueries } from "./blocking.ts";
@@ -20,7 +20,7 @@ import { onContactLost } from "./contact-lost.ts";
 import type { ServerContext } from "./context.ts";
 import { createNoopPools } from "./endpoints/pools.ts";
 import { PreparedQueryExecutor } from "./endpoints/query-execute.ts";
-import { isRead } from "./endpoints/reads.ts";
+import { isReadMethod } from "./endpoints/reads.ts";
 import { SnapshotEndpoint } from "./endpoints/snapshot.ts";
 import {
   isLocalMethod,
@@ -31,16 +31,16 @@ import {
   LOCAL_HANDLERS,
   type LocalMethodName,
 } from "./endpoints/table.ts";
-import { Forwarder } from "./forward.ts";
+import { LeaderForwarder } from "./forward.ts";
 import type { DatacenterRouter, Member, ServerOptions } from "./interfaces.ts";
 import { createServerJournal, recordJournalEvents } from "./journal.ts";
 import { startLeaderTasks } from "./leader/start.ts";
-import { Leadership } from "./leadership.ts";
-import { createLocalReads, type LocalReads } from "./local-reads.ts";
-import { LockAttempts } from "./lock-attempts.ts";
+import { LeadershipTracker } from "./leadership.ts";
+import { createLocalStateReader, type LocalStateReader } from "./local-reads.ts";
+import { LockAttemptCoalescer } from "./lock-attempts.ts";
 import { LockHandover } from "./lock-handover.ts";
-import { LogVersions } from "./log-versions.ts";
-import { Members } from "./members.ts";
+import { LogVersionTracker } from "./log-versions.ts";
+import { ClusterMemberList } from "./members.ts";
 import { createServerMetrics } from "./metrics.ts";
 import { normalizeUuids } from "./normalize-uuids.ts";
 import { PeerDialer } from "./peer-dialer.ts";
@@ -53,7 +53,7 @@ export interface Server extends AsyncDisposable {
   /** The backend for in-process callers. Forwards calls as needed. */
   readonly backend: Backend;
   /** Synchronous, possibly stale reads of this server's state. */
-  readonly local: LocalReads;
+  readonly local: LocalStateReader;
   /** Returns this server's view of the members. */
   members(): readonly Member[];
   /** Transfers leadership if this server is the leader and there is another voter. */
@@ -69,7 +69,7 @@ export function createServer(options: ServerOptions): Server {
   scope.defer(() => context.leadership[Symbol.dispose]());
   scope.use(context.logVersions);
   const { settings, platform, rpc, raft } = options;
-  const forwarder = new Forwarder({
+  const forwarder = new LeaderForwarder({
     leadership: context.leadership,
     deadlines: rpc.deadlines,
     clock: platform.clock,
@@ -96,7 +96,7 @@ export function createServer(options: ServerOptions): Server {
   );
   scope.use(onContactLost(raft, platform.clock, () => blocking.failWaiters("contact")));
   scope.use(recordJournalEvents(context, options));
-  const parts = startLeaderTasks(context, options, scope);
+  const leaderDeps = startLeaderTasks(context, options, scope);
   const reads = new ReadRouter({
     state: context.state,
     raft,
@@ -111,10 +111,10 @@ export function createServer(options: ServerOptions): Server {
   const executions = new PreparedQueryExecutor(context, reads, options.datacenters);
   const dispatcher = new Dispatcher({
     datacenters: options.datacenters,
-    parts,
+    parts: leaderDeps,
     reads,
     forwarder,
-    snapshots: new SnapshotEndpoint(parts, reads, options.spoolFolder ?? "/tmp"),
+    snapshots: new SnapshotEndpoint(leaderDeps, reads, options.spoolFolder ?? "/tmp"),
     executions,
   });
   rpc.serve(dispatcher.backend(true), dispatcher.backend(false));
@@ -122,7 +122,7 @@ export function createServer(options: ServerOptions): Server {
   scope.use(new ClusterBootstrapper(context, options.expect ?? 0));
   return {
     backend: dispatcher.backend(false),
-    local: createLocalReads(context, () => reads.contact(), executions),
+    local: createLocalStateReader(context, () => reads.contact(), executions),
     members: () => context.members.members(),
     handOver: () => handOver(context),
     [Symbol.asyncDispose]: () => scope[Symbol.asyncDispose](),
@@ -139,7 +139,7 @@ function createContext({
   pools,
   logins,
 }: ServerOptions): ServerContext {
-  const leadership = new Leadership(raft);
+  const leadership = new LeadershipTracker(raft);
   const { clock } = platform;
   const inRaft = new RaftMembers({
     raft,
@@ -157,20 +157,20 @@ function createContext({
     rpc,
     state: hub.state,
     leadership,
-    lockAttempts: new LockAttempts(),
+    lockAttempts: new LockAttemptCoalescer(),
     lockTurns: new LockHandover({ clock, deadlines: rpc.deadlines }),
     lockDelays: hub.lockDelays,
-    members: new Members({ raft, inRaft, pool: members }),
+    members: new ClusterMemberList({ raft, inRaft, pool: members }),
     promises: new BootstrapPromises(raft, clock),
     pools: pools ?? createNoopPools(settings.datacenter),
-    access: new Access({
+    access: new AclEnforcer({
       state: hub.state,
       settings: settings.access ?? NO_ACCESS_CONTROL,
       wall: () => clock.wall(),
     }),
     logins: logins ?? NO_AUTH_METHODS,
     journal: createServerJournal({ settings, platform }),
-    logVersions: new LogVersions(raft, hub.state),
+    logVersions: new LogVersionTracker(raft, hub.state),
   };
 }
 
@@ -189,7 +189,7 @@ interface DispatcherDeps {
   readonly datacenters: DatacenterRouter | undefined;
   readonly parts: LeaderDeps;
   readonly reads: ReadRouter;
-  readonly forwarder: Forwarder;
+  readonly forwarder: LeaderForwarder;
   readonly snapshots: SnapshotEndpoint;
   readonly executions: PreparedQueryExecutor;
 }
@@ -199,7 +199,7 @@ class Dispatcher {
   readonly #datacenters: DatacenterRouter | undefined;
   readonly #leaderDeps: LeaderDeps;
   readonly #reads: ReadRouter;
-  readonly #forwarder: Forwarder;
+  readonly #forwarder: LeaderForwarder;
   readonly #snapshots: SnapshotEndpoint;
   readonly #executions: PreparedQueryExecutor;
 
@@ -240,7 +240,7 @@ class Dispatcher {
     if (remote !== undefined) return remote.call(method, request, onCancel);
     // The casts are safe because each handler returns its method's response type. TypeScript cannot
     // narrow the generic method.
-    if (isRead(method))
+    if (isReadMethod(method))
       return this.#reads.handleRead(
         method,
         request as MethodRequest<typeof method>,
@@ -271,7 +271,10 @@ class Dispatcher {
     request: MethodRequest<M>,
     onCancel: OnCancel,
   ): MethodResponse<M> | Later<MethodResponse<M>> | undefined {
-    if (!isRead(method) || this.#getRemoteBackend(getRequestDatacenter(request)) !== undefined)
+    if (
+      !isReadMethod(method) ||
+      this.#getRemoteBackend(getRequestDatacenter(request)) !== undefined
+    )
       return undefined;
     // The cast is safe for the same reason as in `#call`.
     return this.#reads.tryFastRead(method, request as MethodRequest<typeof method>, onCancel) as
@@ -307,7 +310,7 @@ class Dispatcher {
     forwarded: boolean,
   ): Promise<MethodResponse<M>> {
     const { context } = this.#leaderDeps;
-    const { looks } = METHODS[method];
+    const { looks } = RPC_METHODS[method];
     if (forwarded) return this.#runAsLeader(method, request);
     if (
       looks &&

@@ -1,6 +1,6 @@
 import { STABLE_SHAPE } from "../lib/util/stable-shape.ts";
 import type { MethodName, ReadOptions } from "../model/index.ts";
-import { MAX_SHARED_READS, MAX_SHARED_ROWS } from "./limits.ts";
+import { MAX_READ_CACHE_ENTRIES, MAX_READ_CACHE_ROWS } from "./limits.ts";
 import { type Indexed, type StateStore, WatchSet } from "./state/index.ts";
 
 /**
@@ -39,7 +39,7 @@ interface CacheEntry {
  * Caches read results so that identical requests share one lookup and one serialized response. The
  * cache is cleared by any command that may change more than KV data.
  */
-export class SharedReads {
+export class CatalogReadCache {
   readonly #state: StateStore;
   readonly #entries = new Map<string, CacheEntry>();
   #rows = 0;
@@ -78,7 +78,8 @@ export class SharedReads {
     if (cached !== undefined) return cached;
     const watch = new WatchSet();
     const found = read(watch);
-    // The key contains the filter, which can be as large as many rows.
+    // Count the cache key toward the size limit, because it contains the filter expression, which
+    // can be large.
     const entry = {
       found,
       watch,
@@ -96,7 +97,8 @@ export class SharedReads {
    */
   #evict(rows: number): void {
     for (const [key, oldest] of this.#entries) {
-      if (this.#entries.size < MAX_SHARED_READS && this.#rows + rows <= MAX_SHARED_ROWS) return;
+      if (this.#entries.size < MAX_READ_CACHE_ENTRIES && this.#rows + rows <= MAX_READ_CACHE_ROWS)
+        return;
       this.#entries.delete(key);
       this.#rows -= oldest.rows;
     }

@@ -13,7 +13,7 @@ export function setToken(token: string): void {
 
 /** An error response from the agent. */
 export class ResponseError extends Error {
-  override readonly name = "AnswerError";
+  override readonly name = "ResponseError";
   readonly status: number;
   constructor(status: number, text: string) {
     super(parseErrorMessage(text) || t("answeredWith", { status: String(status) }));
@@ -49,7 +49,7 @@ interface RequestOptions {
  * Sends a request with this tab's token. Rejects with `ResponseError`, or with the browser's own
  * error if the agent is unreachable.
  */
-export async function send(
+export async function sendRequest(
   path: string,
   { method = "GET", headers, ...options }: RequestOptions = {},
 ): Promise<Response> {
@@ -70,7 +70,7 @@ export async function fetchJson<T>(
   path: string,
   options: RequestOptions = {},
 ): Promise<JsonResponse<T>> {
-  const response = await send(path, options);
+  const response = await sendRequest(path, options);
   const text = await response.text();
   return {
     value: (text === "" ? undefined : JSON.parse(text)) as T,

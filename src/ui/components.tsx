@@ -1,9 +1,9 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef } from "preact/hooks";
-import type { Live } from "./live.ts";
-import { buildHref, useQuery } from "./router.ts";
+import type { LiveQueryState } from "./live.ts";
+import { buildHref, useQueryParam } from "./router.ts";
 import type { Status } from "./rules.ts";
-import { formatNumber, type TextName, t } from "./text.ts";
+import { formatNumber, type MessageKey, t } from "./text.ts";
 
 const STATUS_SYMBOLS: { readonly [S in Status]: string } = {
   critical: "✕",
@@ -11,20 +11,20 @@ const STATUS_SYMBOLS: { readonly [S in Status]: string } = {
   passing: "✓",
   none: "–",
 };
-export const STATUS_TEXTS = {
+export const STATUS_MESSAGE_KEYS = {
   critical: "critical",
   warning: "warning",
   passing: "passing",
   none: "noChecks",
-} as const satisfies Record<Status, TextName>;
+} as const satisfies Record<Status, MessageKey>;
 
 /**
  * Shows a status as a symbol and a label, so that it does not rely on color alone. `word` overrides
  * the default label.
  */
-export function State({
+export function StatusBadge({
   status,
-  word = t(STATUS_TEXTS[status]),
+  word = t(STATUS_MESSAGE_KEYS[status]),
 }: {
   readonly status: Status;
   readonly word?: string | undefined;
@@ -40,8 +40,8 @@ export function State({
 }
 
 /** Search field for filtering a list. Its value is stored in the URL. */
-export function Filter({ about }: { readonly about: string }) {
-  const [filter, setFilter] = useQuery("filter");
+export function FilterInput({ about }: { readonly about: string }) {
+  const [filter, setFilter] = useQueryParam("filter");
   const field = useRef<HTMLInputElement>(null);
   useEffect(() => {
     const onKey = (event: KeyboardEvent): void => {
@@ -70,7 +70,7 @@ export function Filter({ about }: { readonly about: string }) {
   );
 }
 
-export function Title({
+export function PageTitle({
   children,
   count,
 }: {
@@ -125,12 +125,12 @@ export function Tabs({
 }
 
 /** Renders its children once the data has loaded, and a loading or error message otherwise. */
-export function Loaded<T>({
+export function LoadingBoundary<T>({
   live,
   missing,
   children,
 }: {
-  readonly live: Live<T>;
+  readonly live: LiveQueryState<T>;
   readonly missing?: string;
   readonly children: (value: T) => ComponentChildren;
 }) {

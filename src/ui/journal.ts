@@ -1,5 +1,5 @@
 import { useEffect, useState } from "preact/hooks";
-import { fetchJson, ResponseError, send } from "./api.ts";
+import { fetchJson, ResponseError, sendRequest } from "./api.ts";
 import { markConnected, markDisconnected, pause, waitUntilVisible } from "./live.ts";
 
 /** An event in the agent's journal. The fields present depend on its kind. */
@@ -126,7 +126,7 @@ async function* read(
   const silence = new AbortController();
   let timer = setTimeout(() => silence.abort(), IDLE_TIMEOUT_MS);
   const headers = last === "" ? {} : { "Last-Event-ID": last };
-  const response = await send(`v1/agent/journal?follow&${query}`, {
+  const response = await sendRequest(`v1/agent/journal?follow&${query}`, {
     headers,
     signal: AbortSignal.any([signal, silence.signal]),
   });

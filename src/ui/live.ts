@@ -2,7 +2,7 @@ import { useEffect, useState } from "preact/hooks";
 import { fetchJson, ResponseError } from "./api.ts";
 
 /** A page's data and the outcome of the last attempt to refresh it. */
-export interface Live<T> {
+export interface LiveQueryState<T> {
   readonly value: T | undefined;
   /** Error message of the last attempt, or empty if it succeeded. */
   readonly fault: string;
@@ -11,8 +11,8 @@ export interface Live<T> {
 }
 
 /**
- * Wait times of the blocking query, without and with secondary endpoints. Secondary data can be
- * stale for up to the wait time.
+ * Blocking query wait times for a page with one endpoint and for a page with several. Data from the
+ * additional endpoints can be stale for up to the wait time.
  */
 const WAIT_ALONE_MS = 8_000;
 const WAIT_MS = 1_200;
@@ -21,7 +21,7 @@ const PAUSE_MS = 600;
 const RETRY_MS = 1_500;
 /** The agent is considered unreachable if it has not responded this long after the wait time. */
 const RESPONSE_GRACE_MS = 5_000;
-const INITIAL_STATE: Live<never> = { value: undefined, fault: "", status: 0 };
+const INITIAL_STATE: LiveQueryState<never> = { value: undefined, fault: "", status: 0 };
 
 let lastResponseAt = 0;
 let isLost = false;
@@ -46,11 +46,11 @@ export function markDisconnected(): void {
  * blocking query, and the others are refetched after it returns. `load` converts the responses to
  * the page's data. The previous data stays until the next response, even if the paths change.
  */
-export function useLive<T>(
+export function useLiveQuery<T>(
   paths: readonly string[],
   load: (responses: readonly unknown[]) => T,
-): Live<T> {
-  const [live, setLive] = useState<Live<T>>(INITIAL_STATE);
+): LiveQueryState<T> {
+  const [live, setLive] = useState<LiveQueryState<T>>(INITIAL_STATE);
   const key = paths.join("\n");
   useEffect(() => {
     const stop = new AbortController();

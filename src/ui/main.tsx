@@ -2,26 +2,26 @@ import { render } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { getToken } from "./api.ts";
 import { getConnectionStatus } from "./live.ts";
-import { AccessList, AREAS } from "./pages/access.tsx";
+import { ACL_SECTIONS, AccessList } from "./pages/access.tsx";
 import { AccessItemPage } from "./pages/access-item.tsx";
-import { Cluster } from "./pages/cluster.tsx";
-import { Deployment } from "./pages/deployment.tsx";
-import { Events } from "./pages/events.tsx";
+import { ClusterPage } from "./pages/cluster.tsx";
+import { DeploymentPage } from "./pages/deployment.tsx";
+import { EventsPage } from "./pages/events.tsx";
 import { KeyPage } from "./pages/key.tsx";
-import { Keys } from "./pages/keys.tsx";
-import { NodePage, Nodes } from "./pages/nodes.tsx";
-import { Files, Networks, Stacks } from "./pages/objects.tsx";
+import { KeysPage } from "./pages/keys.tsx";
+import { NodePage, NodesPage } from "./pages/nodes.tsx";
+import { NetworksPage, SecretsOrConfigsPage, StacksPage } from "./pages/objects.tsx";
 import { InstancePage, ServicePage } from "./pages/service.tsx";
-import { Services } from "./pages/services.tsx";
-import { applyTheme, Settings } from "./pages/settings.tsx";
-import { AllTasks, Deployments } from "./pages/tasks.tsx";
-import { buildHref, followLinks, HAS_ACCESS_CONTROL, navigate, useRoute } from "./router.ts";
-import { formatElapsed, getLanguage, type TextName, t } from "./text.ts";
+import { ServicesPage } from "./pages/services.tsx";
+import { applyTheme, SettingsPage } from "./pages/settings.tsx";
+import { DeploymentsPage, TasksPage } from "./pages/tasks.tsx";
+import { buildHref, HAS_ACCESS_CONTROL, handleLinkClick, navigate, useRoute } from "./router.ts";
+import { formatElapsed, getLanguage, type MessageKey, t } from "./text.ts";
 
 /** Menu entries: path, label, shortcut key after `g`, and other paths that highlight the entry. */
 const MENU: readonly (readonly [
   path: string,
-  name: TextName,
+  name: MessageKey,
   letter: string,
   others?: readonly string[],
 ])[] = [
@@ -36,11 +36,11 @@ const MENU: readonly (readonly [
 ];
 
 function App() {
-  const { parts, datacenter } = useRoute();
-  const [area = ""] = parts;
-  const path = parts.join("/");
+  const { parts: segments, datacenter } = useRoute();
+  const [area = ""] = segments;
+  const path = segments.join("/");
   useEffect(() => {
-    document.title = `${parts.filter((part) => part !== "").join(" / ") || "services"} – ${datacenter} – Kvorum`;
+    document.title = `${segments.filter((part) => part !== "").join(" / ") || "services"} – ${datacenter} – Kvorum`;
     document.querySelector("h1")?.focus({ preventScroll: true });
   }, [path]);
   return (
@@ -71,43 +71,43 @@ function App() {
             {t("notLoggedIn")} <a href={buildHref("setting")}>{t("logIn")}</a>
           </p>
         ) : null}
-        <Page parts={parts} />
+        <Page parts={segments} />
       </main>
     </>
   );
 }
 
-function Page({ parts }: { readonly parts: readonly string[] }) {
-  const [area = "", name = "", , node = "", id = ""] = parts;
+function Page({ parts: segments }: { readonly parts: readonly string[] }) {
+  const [area = "", name = "", , node = "", id = ""] = segments;
   switch (area) {
     case "nodes":
-      return name === "" ? <Nodes /> : <NodePage name={name} />;
+      return name === "" ? <NodesPage /> : <NodePage name={name} />;
     case "kv": {
-      const key = parts.slice(1).join("/");
+      const key = segments.slice(1).join("/");
       return key.endsWith("/edit") ? (
         <KeyPage name={key.slice(0, -"/edit".length)} />
       ) : (
-        <Keys folder={key} />
+        <KeysPage folder={key} />
       );
     }
     case "tasks":
-      return name === "" ? <Deployments /> : <Deployment name={name} />;
+      return name === "" ? <DeploymentsPage /> : <DeploymentPage name={name} />;
     case "all-tasks":
-      return <AllTasks />;
+      return <TasksPage />;
     case "stacks":
-      return <Stacks />;
+      return <StacksPage />;
     case "networks":
-      return <Networks />;
+      return <NetworksPage />;
     case "secrets":
     case "configs":
-      return <Files key={area} kind={area} />;
+      return <SecretsOrConfigsPage key={area} kind={area} />;
     case "cluster":
-      return <Cluster />;
+      return <ClusterPage />;
     case "events":
-      return <Events />;
+      return <EventsPage />;
     case "acls": {
-      const [, , item = ""] = parts;
-      const of = AREAS.find((each) => each === name) ?? "tokens";
+      const [, , item = ""] = segments;
+      const of = ACL_SECTIONS.find((each) => each === name) ?? "tokens";
       return item === "" ? (
         <AccessList key={of} area={of} />
       ) : (
@@ -115,9 +115,9 @@ function Page({ parts }: { readonly parts: readonly string[] }) {
       );
     }
     case "setting":
-      return <Settings />;
+      return <SettingsPage />;
     default:
-      if (name === "" || area !== "services") return <Services />;
+      if (name === "" || area !== "services") return <ServicesPage />;
       return id === "" ? (
         <ServicePage name={name} />
       ) : (
@@ -160,7 +160,7 @@ function onKey(event: KeyboardEvent): void {
 
 applyTheme();
 document.documentElement.lang = getLanguage();
-addEventListener("click", followLinks);
+addEventListener("click", handleLinkClick);
 addEventListener("keydown", onKey);
 const root = document.getElementById("app");
 if (root !== null) render(<App />, root);

@@ -71,7 +71,7 @@ export function useRoute(): Route {
  * Hook for a value stored in the query string, such as a filter. It survives reloads and is
  * included in shared links.
  */
-export function useQuery(name: string): readonly [string, (value: string) => void] {
+export function useQueryParam(name: string): readonly [string, (value: string) => void] {
   const value = useRoute().query.get(name) ?? "";
   const change = (next: string): void => {
     const query = new URLSearchParams(location.search);
@@ -84,7 +84,7 @@ export function useQuery(name: string): readonly [string, (value: string) => voi
 }
 
 /** Handles clicks on internal links without reloading the page. */
-export function followLinks(event: MouseEvent): void {
+export function handleLinkClick(event: MouseEvent): void {
   if (
     event.defaultPrevented ||
     event.button !== 0 ||

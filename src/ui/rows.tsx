@@ -1,10 +1,10 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { Filter, Loaded, STATUS_TEXTS, Title } from "./components.tsx";
-import { useLive } from "./live.ts";
-import { useQuery } from "./router.ts";
+import { FilterInput, LoadingBoundary, PageTitle, STATUS_MESSAGE_KEYS } from "./components.tsx";
+import { useLiveQuery } from "./live.ts";
+import { useQueryParam } from "./router.ts";
 import type { Status } from "./rules.ts";
-import { formatNumber, type TextName, t } from "./text.ts";
+import { formatNumber, type MessageKey, t } from "./text.ts";
 
 /** Row height in pixels. Must match `main.css`. */
 const ROW_HEIGHT = 60;
@@ -31,11 +31,11 @@ interface ListProps<Row> {
   /** Content shown when the list is empty. */
   readonly empty: ComponentChildren;
   /** Labels for the status filter. If omitted, the list has no status filter. */
-  readonly states?: { readonly [S in Status]?: TextName };
+  readonly states?: { readonly [S in Status]?: MessageKey };
 }
 
 /** A page with a virtualized list, which renders only the rows near the viewport. */
-export function List<Row>({
+export function VirtualListPage<Row>({
   path,
   title,
   label = title,
@@ -45,8 +45,8 @@ export function List<Row>({
   empty,
   states,
 }: ListProps<Row>) {
-  const [filter] = useQuery("filter");
-  const [status] = useQuery("status");
+  const [filter] = useQueryParam("filter");
+  const [status] = useQueryParam("status");
   const [offset, setOffset] = useState(0);
   const query = new URLSearchParams({
     search: filter,
@@ -54,20 +54,20 @@ export function List<Row>({
     offset: String(offset),
     limit: String(STEP * 3),
   });
-  const live = useLive([`${path}${path.includes("?") ? "&" : "?"}${query}`], ([page]) => ({
+  const live = useLiveQuery([`${path}${path.includes("?") ? "&" : "?"}${query}`], ([page]) => ({
     ...(page as Page<Row>),
     offset,
   }));
   return (
     <>
-      <Title count={live.value?.Found}>{title}</Title>
+      <PageTitle count={live.value?.Found}>{title}</PageTitle>
       <div class="line">
-        <Filter about={about} />
+        <FilterInput about={about} />
         {states === undefined || live.value === undefined ? null : (
           <States counts={live.value.Counts} states={states} />
         )}
       </div>
-      <Loaded live={live} missing={t("noSuchThing")}>
+      <LoadingBoundary live={live} missing={t("noSuchThing")}>
         {(page) =>
           page.Found === 0 ? (
             <div class="empty">{page.Total === 0 ? empty : t("nothingFound")}</div>
@@ -82,7 +82,7 @@ export function List<Row>({
             />
           )
         }
-      </Loaded>
+      </LoadingBoundary>
     </>
   );
 }
@@ -93,10 +93,10 @@ function States({
   states,
 }: {
   readonly counts: Page<unknown>["Counts"];
-  readonly states: { readonly [S in Status]?: TextName };
+  readonly states: { readonly [S in Status]?: MessageKey };
 }) {
-  const [status, setStatus] = useQuery("status");
-  const all = (Object.keys(STATUS_TEXTS) as Status[]).filter(
+  const [status, setStatus] = useQueryParam("status");
+  const all = (Object.keys(STATUS_MESSAGE_KEYS) as Status[]).filter(
     (each) => counts[each] > 0 || each === status,
   );
   return (
@@ -110,7 +110,7 @@ function States({
           aria-pressed={each === status}
           onClick={() => setStatus(each === status ? "" : each)}
         >
-          {t(states[each] ?? STATUS_TEXTS[each])} {formatNumber(counts[each])}
+          {t(states[each] ?? STATUS_MESSAGE_KEYS[each])} {formatNumber(counts[each])}
         </button>
       ))}
     </fieldset>

@@ -1,5 +1,7 @@
-/** The fields of the agent's responses that the UI uses. */
-export interface Check {
+/**
+ * A health check in the agent's responses. These types include only the fields that the UI uses.
+ */
+export interface HealthCheck {
   readonly Node: string;
   readonly CheckID: string;
   readonly Name: string;
@@ -9,7 +11,7 @@ export interface Check {
   readonly ServiceID: string;
   readonly ServiceName: string;
 }
-export interface Service {
+export interface CatalogService {
   readonly ID: string;
   readonly Service: string;
   readonly Address: string;
@@ -17,18 +19,18 @@ export interface Service {
   readonly Tags: readonly string[] | null;
   readonly Meta: Readonly<Record<string, string>> | null;
 }
-export interface Node {
+export interface CatalogNode {
   readonly ID: string;
   readonly Node: string;
   readonly Address: string;
   readonly Meta: Readonly<Record<string, string>> | null;
-  readonly Services?: readonly Service[] | null;
-  readonly Checks?: readonly Check[] | null;
+  readonly Services?: readonly CatalogService[] | null;
+  readonly Checks?: readonly HealthCheck[] | null;
 }
-export interface Instance {
-  readonly Node: Node;
-  readonly Service: Service;
-  readonly Checks: readonly Check[];
+export interface ServiceInstance {
+  readonly Node: CatalogNode;
+  readonly Service: CatalogService;
+  readonly Checks: readonly HealthCheck[];
 }
 
 export type Status = "critical" | "warning" | "passing" | "none";
@@ -64,7 +66,7 @@ export function matchesFilter(filter: string, texts: readonly string[]): boolean
  * Returns the name and first output line of the worst failing check, or an empty string if none
  * fails.
  */
-export function getFailureReason(checks: readonly Check[]): string {
+export function getFailureReason(checks: readonly HealthCheck[]): string {
   const worst = getWorstStatus(checks);
   if (worst === "passing" || worst === "none") return "";
   const check = checks.find(({ Status }) => Status === worst);

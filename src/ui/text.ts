@@ -1,18 +1,19 @@
 import {
   formatDuration,
   formatMessage,
+  type MessageKey,
+  type MessageValues,
   selectLanguage,
-  type TextName,
-  type Values,
 } from "./texts/format.ts";
 import type { Language } from "./texts/text.ts";
 
-export { LANGUAGES, type TextName } from "./texts/format.ts";
+export { LANGUAGES, type MessageKey } from "./texts/format.ts";
 
 const STORAGE_KEY = "language";
-export const storedLanguage = (): string => localStorage.getItem(STORAGE_KEY) ?? "";
+export const getStoredLanguage = (): string => localStorage.getItem(STORAGE_KEY) ?? "";
 /** Returns the language chosen in the settings, or else the browser's first supported language. */
-const detectLanguage = (): Language => selectLanguage([storedLanguage(), ...navigator.languages]);
+const detectLanguage = (): Language =>
+  selectLanguage([getStoredLanguage(), ...navigator.languages]);
 
 let language = detectLanguage();
 export const getLanguage = (): Language => language;
@@ -26,7 +27,8 @@ export function setLanguage(code: string): void {
 }
 
 /** Returns a translated message in the current language. */
-export const t = (name: TextName, values?: Values): string => formatMessage(language, name, values);
+export const t = (name: MessageKey, values?: MessageValues): string =>
+  formatMessage(language, name, values);
 export const formatElapsed = (ms: number): string => formatDuration(language, ms);
 export const formatNumber = (value: number): string => value.toLocaleString(language);
 

@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { describe, it } from "node:test";
 import { cliPage } from "../../scripts/manual/cli-page.ts";
 import { settingsPage } from "../../scripts/manual/settings-page.ts";
-import { SETTINGS } from "../../src/daemon/config/table/index.ts";
+import { ALL_SETTINGS } from "../../src/daemon/config/table/index.ts";
 import { listProjectFiles, ROOT, readProjectFile } from "./files.ts";
 import { assertGeneratedSection } from "./golden.ts";
 
@@ -17,7 +17,7 @@ describe("the manual", () => {
 
   it("describes every setting that has an effect", () => {
     assert.deepEqual(
-      SETTINGS.filter(({ effect, about }) => effect === undefined && about === "").map(
+      ALL_SETTINGS.filter(({ effect, about }) => effect === undefined && about === "").map(
         ({ key }) => key,
       ),
       [],

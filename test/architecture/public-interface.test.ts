@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { ROUTES } from "../../src/api/consul/routes/index.ts";
 import { COMMANDS } from "../../src/cli/commands.ts";
-import { ROOT as SETTINGS } from "../../src/daemon/config/schema/root.ts";
-import { HANDLERS } from "../../src/orchestrator/control/handle.ts";
+import { ROOT_CONFIG_SCHEMA as SETTINGS } from "../../src/daemon/config/schema/root.ts";
+import { SWARM_ROUTE_HANDLERS } from "../../src/orchestrator/control/handle.ts";
 import { ROOT, readProjectFile } from "./files.ts";
 import {
   listCommands,
@@ -17,7 +17,7 @@ const RELEASED = readProjectFile("test/architecture/released-interface.txt").spl
 
 const CURRENT: Readonly<Record<string, () => readonly string[] | Promise<readonly string[]>>> = {
   route: () => listRoutes(ROUTES),
-  "engine-route": () => listEngineRoutes(HANDLERS),
+  "engine-route": () => listEngineRoutes(SWARM_ROUTE_HANDLERS),
   setting: () => listSettings(SETTINGS),
   command: () => listCommands(COMMANDS),
   export: () => listExports(ROOT),

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
-import { COMMAND_NUMBERS, commandVersion } from "../../src/server/state/command-codec.ts";
+import { COMMAND_NUMBERS, getCommandLogVersion } from "../../src/server/state/command-codec.ts";
 import { FIELD_VERSIONS } from "../../src/server/state/field-versions.ts";
 import { LOG_VERSION } from "../../src/server/state/log-version.ts";
 import { OBJECT_TABLE_NAMES } from "../../src/server/state/objects/tables.ts";
@@ -29,7 +29,7 @@ function declaredVersion(path: string): number {
   const isObjectRow = OBJECT_TABLE_NAMES.some((name) => name === getRoot(path));
   return Math.max(
     ...ofFields,
-    command === undefined ? 0 : commandVersion(command),
+    command === undefined ? 0 : getCommandLogVersion(command),
     isObjectRow ? 1 : 0,
   );
 }

@@ -19,7 +19,7 @@ import {
   encodeCheckDefinition,
   encodeServiceDefinition,
 } from "../../src/model/index.ts";
-import { readBody } from "../../src/orchestrator/control/shapes/go-schema.ts";
+import { decodeGoJson } from "../../src/orchestrator/control/shapes/go-schema.ts";
 import { serviceSpec } from "../../src/orchestrator/control/shapes/service.ts";
 import { assertSame, tryParse } from "./assertions.ts";
 import type { FuzzTarget } from "./fuzz.ts";
@@ -108,9 +108,9 @@ const engine: FuzzTarget = {
     parseEngineTarget(input.toString("latin1"));
     const body = tryParse(() => parseJsonBody(input), KvorumError);
     if (body === undefined) return;
-    const read = tryParse(() => readBody(serviceSpec, body), Error);
+    const read = tryParse(() => decodeGoJson(serviceSpec, body), Error);
     if (read === undefined) return;
-    const again = readBody(serviceSpec, JSON.parse(JSON.stringify(read.value)));
+    const again = decodeGoJson(serviceSpec, JSON.parse(JSON.stringify(read.value)));
     assertSame(
       JSON.parse(JSON.stringify(again.value)),
       JSON.parse(JSON.stringify(read.value)),

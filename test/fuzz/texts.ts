@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
-import { readDocument } from "../../src/cli/docker/compose/document.ts";
+import { parseComposeDocument } from "../../src/cli/docker/compose/document.ts";
 import { mergeComposeValues } from "../../src/cli/docker/compose/merge.ts";
-import { composeFile } from "../../src/cli/docker/compose/schema.ts";
+import { composeFileSchema } from "../../src/cli/docker/compose/schema.ts";
 import { parseHcl } from "../../src/lib/hcl/index.ts";
 import { BadRequestError, KvorumError } from "../../src/lib/util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonValue, writeJson } from "../../src/lib/util/json.ts";
 import { JsonSyntaxError, parseWholeJson } from "../../src/lib/util/json-parse.ts";
 import { parseRules } from "../../src/model/acl/index.ts";
 import {
-  checkedInstanceRow,
   compileFilter,
   FilterError,
-  nodeRow,
+  nodeFilterType,
+  serviceHealthFilterType,
 } from "../../src/model/filter/index.ts";
 import { CHECKED, NODES } from "../unit/model/filter/rows.ts";
 import { assertSame, tryParse } from "./assertions.ts";
@@ -128,8 +128,8 @@ const filters: FuzzTarget = {
   ],
   check(input) {
     const text = input.toString("utf8");
-    const node = tryParse(() => compileFilter(text, nodeRow), FilterError);
-    const instance = tryParse(() => compileFilter(text, checkedInstanceRow), FilterError);
+    const node = tryParse(() => compileFilter(text, nodeFilterType), FilterError);
+    const instance = tryParse(() => compileFilter(text, serviceHealthFilterType), FilterError);
     for (const row of NODES) assert.equal(typeof (node?.(row) ?? true), "boolean");
     for (const row of CHECKED) assert.equal(typeof (instance?.(row) ?? true), "boolean");
   },
@@ -155,7 +155,7 @@ const compose: FuzzTarget = {
   samples: [COMPOSE, '{"services": {"a": {"image": "x", "command": "sh -c \\"a b\\""}}}'],
   check(input) {
     const read = tryParse(
-      () => composeFile(readDocument("file", input.toString("utf8"), { TAG: "2" })),
+      () => composeFileSchema(parseComposeDocument("file", input.toString("utf8"), { TAG: "2" })),
       BadRequestError,
     );
     if (read !== undefined) tryParse(() => mergeComposeValues(read, read), BadRequestError);

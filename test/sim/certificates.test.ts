@@ -3,7 +3,7 @@ import { X509Certificate } from "node:crypto";
 import { describe, it } from "node:test";
 import { runIdentityRenewal } from "../../src/daemon/lifecycle/identity.ts";
 import type { AgentIdentity } from "../../src/daemon/roles/agent-security.ts";
-import { swarmGraceMs } from "../../src/daemon/roles/certificate-expiry.ts";
+import { getCertificateGracePeriodMs } from "../../src/daemon/roles/certificate-expiry.ts";
 import { createCertificateSigner } from "../../src/daemon/roles/certificate-signer.ts";
 import { createCa, createCsr, isCertificateExpired } from "../../src/lib/pki/index.ts";
 import { KvorumError } from "../../src/lib/util/errors.ts";
@@ -97,7 +97,7 @@ class CertificateWorld {
   #handshakeFault(): string | undefined {
     if (this.#identity === undefined) return undefined;
     const shown = new X509Certificate(this.#identity.certificate);
-    return this.worker.wall() < Date.parse(shown.validTo) + swarmGraceMs(shown)
+    return this.worker.wall() < Date.parse(shown.validTo) + getCertificateGracePeriodMs(shown)
       ? undefined
       : "certificate has expired";
   }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
-import { run } from "../../src/cli/main.ts";
+import { runCli } from "../../src/cli/main.ts";
 import { RunningProgram } from "./processes.ts";
 import { PROGRAM } from "./programs.ts";
 import { until } from "./until.ts";
@@ -92,7 +92,7 @@ export class Machine {
   /** Runs a CLI command in this process, which is much cheaper than spawning one. */
   async try(argv: readonly string[], input = ""): Promise<CommandResult> {
     let [out, err] = ["", ""];
-    const code = await run(argv, {
+    const code = await runCli(argv, {
       env: { KVORUM_HTTP_ADDR: `${this.address}:8500`, KVORUM_HTTP_TOKEN: this.token },
       write: (text) => {
         out += Buffer.from(text).toString();

@@ -1,6 +1,6 @@
 import type {
-  Driver,
-  Registrations,
+  TaskDriver,
+  TaskRegistrar,
   TaskRuntimeInfo,
 } from "../../../src/agent/tasks/interfaces.ts";
 import { Reporter } from "../../../src/agent/tasks/reporter.ts";
@@ -121,7 +121,7 @@ export class SimulatedAgent {
     await this.#scope[Symbol.asyncDispose]();
   }
 
-  #driver(): Driver {
+  #driver(): TaskDriver {
     return {
       prepare: async () => undefined,
       start: async ({ task }) => {
@@ -146,7 +146,7 @@ export class SimulatedAgent {
   }
 }
 
-const NOOP_REGISTRATIONS: Registrations = {
+const NOOP_REGISTRATIONS: TaskRegistrar = {
   register: () => undefined,
   deregister: async () => undefined,
   retire: async () => undefined,

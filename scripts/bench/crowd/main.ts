@@ -2,7 +2,7 @@
 // its parent one at a time.
 
 import { clientTags } from "../../../src/cluster/gossip/consul/tags.ts";
-import { LAN } from "../../../src/cluster/gossip/core/timing.ts";
+import { LAN_TIMING } from "../../../src/cluster/gossip/core/timing.ts";
 import { Keyring } from "../../../src/cluster/gossip/keyring.ts";
 import { encodeNodeMeta } from "../../../src/cluster/gossip/meta.ts";
 import { GossipMetrics } from "../../../src/cluster/gossip/metrics.ts";
@@ -66,7 +66,7 @@ async function join({
     metrics,
     log: new GossipRateLimitedLog(log, platform.clock),
     compress: true,
-    streamTimeoutMs: LAN.streamTimeoutMs,
+    streamTimeoutMs: LAN_TIMING.streamTimeoutMs,
   };
   const crowd = new CrowdPool(parts, servers);
   pool = crowd;

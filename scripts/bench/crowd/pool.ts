@@ -10,8 +10,8 @@ import type {
   PushPullNode,
   StreamMessage,
 } from "../../../src/cluster/gossip/core/index.ts";
-import { expectedConfirmations, LAN } from "../../../src/cluster/gossip/core/timing.ts";
-import { addressText, toGossipAddress } from "../../../src/cluster/gossip/ip.ts";
+import { expectedConfirmations, LAN_TIMING } from "../../../src/cluster/gossip/core/timing.ts";
+import { formatGossipAddress, toGossipAddress } from "../../../src/cluster/gossip/ip.ts";
 import type { GossipTransportDeps } from "../../../src/cluster/gossip/streams.ts";
 import { Transport } from "../../../src/cluster/gossip/transport.ts";
 import { encodeStream } from "../../../src/cluster/gossip/wire/envelope.ts";
@@ -86,8 +86,8 @@ export class CrowdPool {
       news: new BroadcastQueue(RETRANSMITS, () => 1),
       incarnation: 1,
     }));
-    this.#every(LAN.gossipIntervalMs, () => this.#gossip());
-    this.#every(LAN.probeIntervalMs / PROBE_BATCHES, () => this.#probe());
+    this.#every(LAN_TIMING.gossipIntervalMs, () => this.#gossip());
+    this.#every(LAN_TIMING.probeIntervalMs / PROBE_BATCHES, () => this.#probe());
   }
 
   /** Opens a member's port and joins the pool at one of the servers. */
@@ -121,7 +121,7 @@ export class CrowdPool {
     };
     this.#members.push(member);
     this.#byName.set(name, member);
-    this.#byAddress.set(addressText(member.address), member);
+    this.#byAddress.set(formatGossipAddress(member.address), member);
     const [server, self] = [
       this.#servers[this.#members.length % this.#servers.length],
       buildPushPull([member], true),
@@ -136,7 +136,7 @@ export class CrowdPool {
   async #introduce(server: Address, state: PushPull): Promise<void> {
     const { compress, keyring } = this.#deps;
     const socket = connect({
-      ...parseAddress(addressText(server)),
+      ...parseAddress(formatGossipAddress(server)),
       signal: AbortSignal.timeout(JOIN_TIMEOUT_MS),
     });
     socket.write(encodeStream(state, { compress, sealing: keyring.encryption }));
@@ -202,12 +202,12 @@ export class CrowdPool {
     if (message.kind === "suspect") {
       const accused = `${message.node} ${message.incarnation}`;
       const accusations = this.#accusations.get(accused) ?? 0;
-      if (accusations > expectedConfirmations(LAN, this.#members.length)) return;
+      if (accusations > expectedConfirmations(LAN_TIMING, this.#members.length)) return;
       this.#accusations.set(accused, accusations + 1);
     }
-    const source = from === undefined ? "" : addressText(from);
+    const source = from === undefined ? "" : formatGossipAddress(from);
     for (const { address, news } of this.#servers)
-      if (addressText(address) !== source) news.add({ bytes });
+      if (formatGossipAddress(address) !== source) news.add({ bytes });
   }
 
   /** Handles a server's indirect ping request. */
@@ -225,8 +225,8 @@ export class CrowdPool {
     const other = this.#byName.get(node);
     if (other?.alive === true) return answer("ack");
     if (other !== undefined || target === undefined)
-      return void (nack && setTimeout(() => answer("nack"), LAN.probeTimeoutMs));
-    const timer = setTimeout(() => nack && answer("nack"), LAN.probeTimeoutMs);
+      return void (nack && setTimeout(() => answer("nack"), LAN_TIMING.probeTimeoutMs));
+    const timer = setTimeout(() => nack && answer("nack"), LAN_TIMING.probeTimeoutMs);
     this.#ping(member, { name: node, address: { ip: target, port } }, () => {
       clearTimeout(timer);
       answer("ack");
@@ -237,7 +237,7 @@ export class CrowdPool {
     this.#seqNo = (this.#seqNo % 0xffff_ffff) + 1;
     const seqNo = this.#seqNo;
     this.#probes.set(seqNo, answered);
-    setTimeout(() => this.#probes.delete(seqNo), LAN.probeIntervalMs);
+    setTimeout(() => this.#probes.delete(seqNo), LAN_TIMING.probeIntervalMs);
     const { ip, port } = member.address;
     const ping: Ping = {
       kind: "ping",
@@ -253,8 +253,8 @@ export class CrowdPool {
   /** Sends each server as many datagrams as it sends itself, as in a real pool. */
   #gossip(): void {
     for (const { address, news } of this.#servers) {
-      for (let sent = 0; sent < LAN.gossipNodes; sent++) {
-        const messages = news.take(LAN.datagramBytes);
+      for (let sent = 0; sent < LAN_TIMING.gossipNodes; sent++) {
+        const messages = news.take(LAN_TIMING.datagramBytes);
         if (messages.length > 0) this.#anyMember()?.transport.send(address, messages, true);
       }
     }
@@ -281,7 +281,7 @@ export class CrowdPool {
       const { name: node = "", incarnation = 1 } = this.#members[chosen] ?? server ?? {};
       setTimeout(() => {
         if (!answered) this.#forward({ kind: "suspect", incarnation, node, from: member.name });
-      }, LAN.probeIntervalMs);
+      }, LAN_TIMING.probeIntervalMs);
     }
   }
 

@@ -1,16 +1,16 @@
-import { type Logger, LostTime } from "../../lib/platform/index.ts";
+import { type Logger, ProcessPauseTracker } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 import { Scope } from "../../lib/util/scope.ts";
-import { Slots } from "../../lib/util/slots.ts";
+import { ConcurrencyLimiter } from "../../lib/util/slots.ts";
 import {
-  checkRow,
+  checkFilterType,
   FilterCache,
   FilterError,
   type FilterPredicate,
   FilterSyntaxError,
   type FilterType,
-  serviceRow,
+  serviceFilterType,
 } from "../../model/filter/index.ts";
 import {
   type Check,
@@ -26,10 +26,10 @@ import {
 import { AntiEntropy, type SyncState } from "./anti-entropy.ts";
 import { CheckRuns } from "./check-runs.ts";
 import type { CheckResult } from "./checks/types.ts";
-import { contentHash } from "./content-hash.ts";
+import { computeServiceContentHash } from "./content-hash.ts";
 import type { DefinitionFailure } from "./definition-errors.ts";
 import {
-  CHECK_SLOT_HOLD_MS,
+  CHECK_SLOT_TIMEOUT_MS,
   FULL_SYNC_INTERVAL_MS,
   NETWORK_CHECK_CONCURRENCY,
   SCRIPT_CHECK_CONCURRENCY,
@@ -71,7 +71,7 @@ export class LocalAgent implements AsyncDisposable {
     );
     const dependencies = {
       clock: platform.clock,
-      lost: this.#scope.use(new LostTime(platform.clock)),
+      lost: this.#scope.use(new ProcessPauseTracker(platform.clock)),
       random: platform.random,
       network: platform.network,
       web: platform.web,
@@ -82,14 +82,14 @@ export class LocalAgent implements AsyncDisposable {
       local,
       backend,
       nodeName: node.node,
-      networkSlots: new Slots({
+      networkSlots: new ConcurrencyLimiter({
         count: NETWORK_CHECK_CONCURRENCY,
-        patienceMs: CHECK_SLOT_HOLD_MS,
+        patienceMs: CHECK_SLOT_TIMEOUT_MS,
         clock: platform.clock,
       }),
-      programSlots: new Slots({
+      programSlots: new ConcurrencyLimiter({
         count: SCRIPT_CHECK_CONCURRENCY,
-        patienceMs: CHECK_SLOT_HOLD_MS,
+        patienceMs: CHECK_SLOT_TIMEOUT_MS,
         clock: platform.clock,
       }),
       dockerHost: options.dockerHost ?? "",
@@ -211,14 +211,16 @@ export class LocalAgent implements AsyncDisposable {
    * `internal` with Consul's message if the filter is invalid.
    */
   services(filter = ""): readonly LocalService[] {
-    const test = this.#compileFilter(filter, serviceRow);
+    const test = this.#compileFilter(filter, serviceFilterType);
     const all = this.#local.services();
     return test === undefined ? all : all.filter((service) => test(withZeroIndexes(service)));
   }
 
   service(id: string): { readonly service: LocalService; readonly hash: string } | undefined {
     const service = this.#local.service(id);
-    return service === undefined ? undefined : { service, hash: contentHash(service) };
+    return service === undefined
+      ? undefined
+      : { service, hash: computeServiceContentHash(service) };
   }
 
   checks(filter = ""): readonly LocalCheck[] {
@@ -350,7 +352,7 @@ export class LocalAgent implements AsyncDisposable {
    */
   #compileCheckFilter(expression: string, hasChecks: boolean): FilterPredicate<Check> | undefined {
     try {
-      return this.#filters.get(expression, checkRow);
+      return this.#filters.get(expression, checkFilterType);
     } catch (error) {
       if (!(error instanceof FilterError)) throw error;
       if (error instanceof FilterSyntaxError)

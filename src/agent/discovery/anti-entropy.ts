@@ -4,15 +4,15 @@ import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { asPromise } from "../../lib/util/later.ts";
 import type { Backend, LocalCheck, ReadOptions, RemovedCatalogIds } from "../../model/index.ts";
-import { type LocalNodeInfo, markDifferences, sameNode } from "./catalog-diff.ts";
+import { isSameCatalogNode, type LocalNodeInfo, markCatalogDifferences } from "./catalog-diff.ts";
 import {
   CATALOG_SYNC_CONCURRENCY,
-  FULL_SYNC_SCALE_FROM_NODES,
+  FULL_SYNC_SCALE_THRESHOLD_NODES,
+  NO_SERVER_RETRY_DELAY_MS,
   RETRY_FULL_SYNC_MS,
-  RETRY_NO_SERVER_MS,
-  SERVER_UP_MEMBER_MS,
-  SERVER_UP_RESYNC_MS,
-  SERVER_UP_SPLAY_MS,
+  SERVER_JOIN_RESYNC_DELAY_MS,
+  SERVER_JOIN_SYNC_JITTER_MS,
+  SYNC_JITTER_PER_MEMBER_MS,
 } from "./limits.ts";
 import type { CheckEntry, LocalState, ServiceEntry } from "./local-state.ts";
 import { buildRemovalCutoffs, mayHaveBeenApplied, NOTHING_REMOVED } from "./removal-cutoffs.ts";
@@ -49,7 +49,8 @@ export interface AntiEntropyOptions {
 export type SyncState = "full" | "partial" | "retry";
 
 /**
- * Keeps the catalog's view of this node in step with the local state. Consul docs, anti-entropy.
+ * Keeps this node's catalog entries in sync with the agent's local state, like Consul's
+ * anti-entropy.
  */
 export class AntiEntropy implements Disposable {
   readonly #options: AntiEntropyOptions;
@@ -146,7 +147,8 @@ export class AntiEntropy implements Disposable {
 
   #ended(): void {
     this.#running = false;
-    if (this.#serverUpDuringSync) this.#scheduleFullSync(SERVER_UP_RESYNC_MS + this.#splayMs());
+    if (this.#serverUpDuringSync)
+      this.#scheduleFullSync(SERVER_JOIN_RESYNC_DELAY_MS + this.#splayMs());
     if (this.#fullDue) this.#startFullSync();
     else if (this.#changedDuringSync) this.#changed();
   }
@@ -173,7 +175,7 @@ export class AntiEntropy implements Disposable {
     if (this.#state !== "partial") this.#state = "retry";
     const isUnavailable =
       error instanceof KvorumError && (error.code === "no-leader" || error.code === "unavailable");
-    const base = isUnavailable ? RETRY_NO_SERVER_MS : RETRY_FULL_SYNC_MS;
+    const base = isUnavailable ? NO_SERVER_RETRY_DELAY_MS : RETRY_FULL_SYNC_MS;
     this.#scheduleFullSync(base + random.int(base * this.#scale()));
   }
 
@@ -203,15 +205,18 @@ export class AntiEntropy implements Disposable {
   #splayMs(): number {
     const { members, platform } = this.#options;
     return platform.random.int(
-      Math.max(1, Math.min(SERVER_UP_SPLAY_MS * this.#scale(), members() * SERVER_UP_MEMBER_MS)),
+      Math.max(
+        1,
+        Math.min(SERVER_JOIN_SYNC_JITTER_MS * this.#scale(), members() * SYNC_JITTER_PER_MEMBER_MS),
+      ),
     );
   }
 
   #scale(): number {
     const members = this.#options.members();
-    return members <= FULL_SYNC_SCALE_FROM_NODES
+    return members <= FULL_SYNC_SCALE_THRESHOLD_NODES
       ? 1
-      : Math.ceil(Math.log2(members / FULL_SYNC_SCALE_FROM_NODES)) + 1;
+      : Math.ceil(Math.log2(members / FULL_SYNC_SCALE_THRESHOLD_NODES)) + 1;
   }
 
   #hasWork(): boolean {
@@ -226,9 +231,9 @@ export class AntiEntropy implements Disposable {
     this.#readFromLeader = false;
     const found = await backend.call("Catalog.NodeServices", { node: node.node, options });
     const { value: checks } = await backend.call("Health.Node", { node: node.node, options });
-    // the metadata may have changed meanwhile
-    this.#nodeInSync = found.value !== undefined && sameNode(found.value.node, this.#node);
-    markDifferences(local, {
+    // Compare with the current node, because its metadata may have changed during the queries.
+    this.#nodeInSync = found.value !== undefined && isSameCatalogNode(found.value.node, this.#node);
+    markCatalogDifferences(local, {
       services: found.value?.services ?? [],
       checks: checks as readonly LocalCheck[],
     });
@@ -325,8 +330,8 @@ export class AntiEntropy implements Disposable {
       return undefined;
     });
     if (removed === undefined) return this.#rewriteLostService(value.serviceId);
-    // The service was removed from the catalog. Rewrite it next to learn whether the removal
-    // applies.
+    // The service was removed from the catalog. Register it again: the response indicates whether
+    // the local registration must be dropped too.
     if (removed.services.includes(value.serviceId))
       return this.#options.local.verifyRemoval({ serviceId: value.serviceId, checkId: "" });
     await this.#handleCheckResult(entry, removed);

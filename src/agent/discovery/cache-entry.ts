@@ -5,9 +5,9 @@ import { asPromise } from "../../lib/util/later.ts";
 import type { Backend, MethodRequest, MethodResponse, ReadOptions } from "../../model/index.ts";
 import {
   CACHE_FETCH_WAIT_MS,
-  CACHE_QUICK_PAUSE_MS,
-  CACHE_QUICK_RESPONSE_MS,
+  CACHE_MIN_BLOCKING_TIME_MS,
   CACHE_REAUTHORIZE_WAIT_MS,
+  CACHE_REFRESH_THROTTLE_MS,
   CACHE_RETRIES_BEFORE_BACKOFF,
   CACHE_RETRY_MAX_MS,
   CACHE_RETRY_MS,
@@ -31,7 +31,7 @@ const REFRESHED_METHODS: ReadonlySet<CachedMethod> = new Set<CachedMethod>([
 ]);
 
 export interface CacheEntryOptions {
-  /** Must send tokens unchanged: the cache fills in the default token itself. */
+  /** The RPC backend. It must not add a default token, because the cache does that itself. */
   readonly backend: Pick<Backend, "call">;
   readonly clock: Clock;
   readonly random: Random;
@@ -79,7 +79,7 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
   /** Estimated memory of the request and the response. */
   bytes: number;
   readonly #onResize: (growthBytes: number) => void;
-  /** When the servers last authorized the token, or were last asked to. */
+  /** Time of the last successful or attempted authorization of the token. */
   #authorizedAt = 0;
   /** Whether the next query must return immediately, with the token's current permissions. */
   #mustReauthorize = false;
@@ -191,8 +191,8 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
   }
 
   /**
-   * Starts a query unless one is in flight. `began` is the start time of the blocking query whose
-   * result this one confirms.
+   * Starts a query unless one is in flight. When a blocking query's result is being reauthorized,
+   * `began` is the start time of that blocking query.
    */
   #fetch(
     began: number = this.#mustReauthorize ? Number.NEGATIVE_INFINITY : this.#options.clock.now(),
@@ -257,7 +257,7 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
       if (minIndex === 0 || index > minIndex) settle(undefined);
     if (this.refreshed)
       this.#scheduleFetch(
-        same && clock.now() - began < CACHE_QUICK_RESPONSE_MS ? CACHE_QUICK_PAUSE_MS : 0,
+        same && clock.now() - began < CACHE_MIN_BLOCKING_TIME_MS ? CACHE_REFRESH_THROTTLE_MS : 0,
       );
     this.#updateSize();
   }
@@ -304,7 +304,10 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
   }
 }
 
-/** Counts both twice: the request is also the cache key, and the response's JSON is memoized. */
+/**
+ * Estimates an entry's memory. The request counts twice because it is also the cache key, and the
+ * response counts twice because its JSON is memoized.
+ */
 function estimateEntryBytes(request: unknown, response: unknown): number {
   return 2 * (estimateSize(request) + estimateSize(response));
 }

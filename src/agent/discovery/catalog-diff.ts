@@ -13,7 +13,7 @@ const SERF_CHECK_ID = "serfHealth";
  * Compares the local state with the catalog's entries for this node, and marks every missing,
  * different or extra entry as out of sync.
  */
-export function markDifferences(
+export function markCatalogDifferences(
   local: LocalState,
   remote: { readonly services: readonly LocalService[]; readonly checks: readonly LocalCheck[] },
 ): void {
@@ -27,7 +27,7 @@ export function markDifferences(
 }
 
 /** Reports whether the catalog's node entry matches the agent's. */
-export function sameNode(theirs: CatalogNode, own: LocalNodeInfo): boolean {
+export function isSameCatalogNode(theirs: CatalogNode, own: LocalNodeInfo): boolean {
   const text = (map: Readonly<Record<string, string>> | undefined): string =>
     JSON.stringify(Object.entries(map ?? {}).sort());
   return (

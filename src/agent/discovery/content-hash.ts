@@ -14,7 +14,7 @@ const NAME_HASH_CACHE = new Map<string, bigint>();
  * Consul 1.8.7, so clients keep their hashes after a migration. It is FNV-1 over names and values,
  * with struct and map entries combined by XOR.
  */
-export function contentHash(service: LocalService): string {
+export function computeServiceContentHash(service: LocalService): string {
   const cached = SERVICE_HASH_CACHE.get(service);
   if (cached !== undefined) return cached;
   const hash = serviceHash(service).toString(16);

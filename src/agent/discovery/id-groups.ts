@@ -1,5 +1,5 @@
 /** A multimap from group to IDs. Empty groups are deleted. */
-export class IdGroups {
+export class IdMultimap {
   readonly #groups = new Map<string, Set<string>>();
 
   add(group: string, id: string): void {

@@ -1,4 +1,4 @@
-import type { Gossip, KeyResult } from "../../cluster/gossip/index.ts";
+import type { Gossip, KeyQueryResult } from "../../cluster/gossip/index.ts";
 import { unreachable } from "../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { KeyringOperation, KeyringPoolResponse } from "../../model/index.ts";
@@ -66,7 +66,7 @@ export async function queryKeyring(
 function run(
   { keys, encrypted }: Pick<Gossip, "keys" | "encrypted">,
   { operation, key, relayFactor }: KeyringQuery,
-): Promise<KeyResult> {
+): Promise<KeyQueryResult> {
   const options = { relayFactor };
   // Members without encryption reject any key, so send a placeholder of a valid size.
   const sent = encrypted || KEY_SIZES.includes(key.length) ? key : new Uint8Array(16);
@@ -84,7 +84,7 @@ function run(
   }
 }
 
-function summarizeFailures({ nodes, answers, errors }: KeyResult): string {
+function summarizeFailures({ nodes, answers, errors }: KeyQueryResult): string {
   if (errors > 0) return `${errors}/${nodes} nodes reported failure`;
   return answers < nodes ? `${answers}/${nodes} nodes reported success` : "";
 }

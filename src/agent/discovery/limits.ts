@@ -24,10 +24,10 @@ export const NETWORK_CHECK_CONCURRENCY = 256;
  */
 export const SCRIPT_CHECK_CONCURRENCY = 32;
 /**
- * A check that runs longer than this releases its concurrency slot. At a quarter of the minimum
- * interval, 128 scripts can still start per second.
+ * A check that runs longer than this releases its concurrency slot, so that slow checks cannot
+ * block others. With 32 slots, at least 128 scripts can start per second.
  */
-export const CHECK_SLOT_HOLD_MS = 250;
+export const CHECK_SLOT_TIMEOUT_MS = 250;
 /** Maximum number of concurrent catalog writes. */
 export const CATALOG_SYNC_CONCURRENCY = 32;
 /**
@@ -36,29 +36,29 @@ export const CATALOG_SYNC_CONCURRENCY = 32;
  */
 export const FULL_SYNC_INTERVAL_MS = 60_000;
 /** Cluster size above which the full sync interval grows. Each doubling adds one base interval. */
-export const FULL_SYNC_SCALE_FROM_NODES = 128;
+export const FULL_SYNC_SCALE_THRESHOLD_NODES = 128;
 /** Retry delay after a failed full sync. Matches Consul. */
 export const RETRY_FULL_SYNC_MS = 15_000;
 /**
  * Retry delay after a full sync that failed because no server was available. Gossip usually
  * announces a new server sooner.
  */
-export const RETRY_NO_SERVER_MS = 3_000;
+export const NO_SERVER_RETRY_DELAY_MS = 3_000;
 /**
  * Window over which agents spread their syncs after a server joins, scaled up in large pools.
  * Matches Consul.
  */
-export const SERVER_UP_SPLAY_MS = 3_000;
+export const SERVER_JOIN_SYNC_JITTER_MS = 3_000;
 /**
- * In small pools, that window is this long per member, since a server easily handles 100 agents per
- * second.
+ * Sync jitter window per pool member after a server joins. It shortens the window in small pools,
+ * since a server easily handles 100 agents per second.
  */
-export const SERVER_UP_MEMBER_MS = 10;
+export const SYNC_JITTER_PER_MEMBER_MS = 10;
 /**
  * Delay before another sync if a server joined during the current one. It keeps a burst of events
  * from causing a burst of queries.
  */
-export const SERVER_UP_RESYNC_MS = 1_000;
+export const SERVER_JOIN_RESYNC_DELAY_MS = 1_000;
 /**
  * Lower bound on `deregister_critical_service_after`. Matches Consul's
  * `check_deregister_interval_min`.
@@ -89,7 +89,10 @@ export const DOCKER_STREAM_MAX_BYTES = 1024 * 1024;
 export const CACHE_ENTRIES_MAX = 1024;
 /** Estimated memory of all entries in the agent's cache, including their keys and JSON text. */
 export const CACHE_MAX_BYTES = 128 * 1024 * 1024;
-/** How long a cache hit waits for the servers to confirm its token before it is served anyway. */
+/**
+ * How long a cache hit waits for the servers to reauthorize its ACL token before the cached
+ * response is served anyway.
+ */
 export const CACHE_REAUTHORIZE_WAIT_MS = 1_000;
 /** A cache entry is evicted after being unused for this long. Matches Consul. */
 export const CACHE_TTL_MS = 72 * 3_600_000;
@@ -103,8 +106,8 @@ export const CACHE_DEFAULT_WAIT_MS = 300_000;
  * A blocking query that returns unchanged data within this time did not block, so the next one is
  * delayed.
  */
-export const CACHE_QUICK_RESPONSE_MS = 100;
-export const CACHE_QUICK_PAUSE_MS = 1_000;
+export const CACHE_MIN_BLOCKING_TIME_MS = 100;
+export const CACHE_REFRESH_THROTTLE_MS = 1_000;
 /**
  * Backoff after a failed query: a fixed delay for the first retries, then doubling up to one
  * minute, plus up to 100% jitter. Matches Consul.

@@ -6,7 +6,7 @@ import {
   type LocalCheck,
   type LocalService,
 } from "../../model/index.ts";
-import { IdGroups } from "./id-groups.ts";
+import { IdMultimap } from "./id-groups.ts";
 import { CHECK_TRANSITIONS_MAX } from "./limits.ts";
 
 /** A local service or check with its catalog sync state. */
@@ -17,9 +17,10 @@ interface Entry<T> {
   /** Whether the catalog's copy matches the local one. */
   readonly inSync: boolean;
   /**
-   * The removal cutoff (see `RemovalCutoffs`). No catalog removal applies until the catalog has
-   * accepted the entry, and every removal applies afterwards. If acceptance is uncertain (the entry
-   * was restored from disk, or a write got no response), only removals after this time apply.
+   * The removal cutoff (see `RemovalCutoffs`): if the entry was deregistered from the catalog after
+   * this time, the agent drops it instead of registering it again. A new entry ignores all
+   * removals, and a synced entry honors all of them. The cutoff is a real timestamp only if the
+   * entry was restored from disk or a write got no response.
    */
   readonly heeds: number;
   /** Unix time in milliseconds. */
@@ -47,9 +48,8 @@ export interface LocalStateOptions {
 }
 
 /**
- * The services and checks that this agent answers for: the truth about this node. The catalog
- * follows by anti-entropy, which asks what is out of sync (`pending`) and tells what it found and
- * did. Consul docs, anti-entropy.
+ * The authoritative state of this agent's services and checks. Anti-entropy reads the out-of-sync
+ * entries with `pending`, writes them to the catalog and records the results here.
  */
 export class LocalState {
   readonly #options: LocalStateOptions;
@@ -58,7 +58,7 @@ export class LocalState {
   readonly #services = new Map<string, ServiceEntry>();
   readonly #checks = new Map<string, CheckEntry>();
   /** Index of check IDs by service ID (empty for node checks), which avoids scanning all checks. */
-  readonly #checkIds = new IdGroups();
+  readonly #checkIds = new IdMultimap();
   /** Entries that were removed locally but may still be in the catalog. */
   readonly #removedServices = new Map<string, string>();
   readonly #removedChecks = new Map<
@@ -108,8 +108,9 @@ export class LocalState {
   }
 
   /**
-   * Adds or replaces a service. `heeds` is set when this is not a new registration. An unchanged
-   * service is written to the catalog again, because the registration must undo an earlier removal.
+   * Adds or replaces a service. Pass the removal cutoff `heeds` only when restoring an existing
+   * registration. An unchanged service is written to the catalog again, in case it was deregistered
+   * there.
    */
   setService(service: LocalService, token: string, heeds?: number): void {
     const registeredAt = heeds ?? this.#options.clock.wall();
@@ -264,8 +265,8 @@ export class LocalState {
   }
 
   /**
-   * Records that a write started at `at` has an unknown outcome. Removals after that time now apply
-   * to the entries that were new.
+   * Records that a catalog write started at `at` has an unknown outcome. The newly registered
+   * entries will be dropped if they were removed from the catalog after that time.
    */
   markMaybeWritten(
     service: ServiceEntry | undefined,
@@ -319,8 +320,8 @@ export class LocalState {
   }
 
   /**
-   * Rewrites an entry that may have been deliberately removed from the catalog. The response
-   * indicates whether it was.
+   * Marks an entry for another catalog write. The server's response indicates whether the entry was
+   * deliberately deregistered.
    */
   verifyRemoval({
     serviceId,

@@ -1,4 +1,4 @@
-import { CLUSTER_TAG, type PoolMember, statusNumber } from "../../cluster/gossip/index.ts";
+import { CLUSTER_TAG, type PoolMember, toSerfStatusCode } from "../../cluster/gossip/index.ts";
 import type { AgentMember } from "../../model/index.ts";
 
 /** Converts a pool member to the format of Consul's `agent/members` API. */
@@ -16,7 +16,7 @@ export function toAgentMember({
     address: ip,
     port,
     tags: Object.fromEntries([...tags].filter(([tag]) => tag !== CLUSTER_TAG)),
-    status: statusNumber(status),
+    status: toSerfStatusCode(status),
     protocolMin: protocol.min,
     protocolMax: protocol.max,
     protocolCur: protocol.current,

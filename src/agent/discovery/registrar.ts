@@ -21,7 +21,7 @@ import { isMaintenanceCheck, type Maintenance } from "./maintenance.ts";
 import type { RegistrationFiles } from "./registration-files.ts";
 import { resolveCheckIds, toLocalService } from "./service-defaults.ts";
 import { assertValidCheck, validateService, validateSidecar } from "./service-validation.ts";
-import { buildSidecarDefinition, type SidecarPorts, sidecarId } from "./sidecar.ts";
+import { buildSidecarDefinition, getSidecarServiceId, type SidecarPorts } from "./sidecar.ts";
 import type { RestoredTtlReport, TtlReports } from "./ttl-reports.ts";
 
 /**
@@ -102,7 +102,7 @@ export class Registrar {
    */
   async deregisterService(id: string): Promise<void> {
     if (id === "") throw new KvorumError("internal", "ServiceID missing");
-    const sidecar = sidecarId(id);
+    const sidecar = getSidecarServiceId(id);
     const removed = [this.#removeService(id)];
     if (this.#services.get(sidecar)?.sidecar === true) removed.push(this.#removeService(sidecar));
     await Promise.all(removed);
@@ -228,7 +228,7 @@ export class Registrar {
       await this.registerService(service, { source: "config" }).catch((error: unknown) =>
         errors.push(toServiceDefinitionFailure(service.name, error)),
       );
-      stored.services.add(id).add(sidecarId(id));
+      stored.services.add(id).add(getSidecarServiceId(id));
       for (const checkId of resolveCheckIds(id, service.checks)) stored.checks.add(checkId);
     }
     for (const check of checks) {
@@ -238,7 +238,8 @@ export class Registrar {
       stored.checks.add(check.id || check.name);
     }
     const isStillConfigured = (registration: Pick<Registration, "source"> | undefined): boolean =>
-      registration?.source === "config"; // a client may have registered it meanwhile
+      // A client may have re-registered the entry through the API in the meantime.
+      registration?.source === "config";
     for (const id of before.services)
       if (!stored.services.has(id) && isStillConfigured(this.#services.get(id)))
         await this.#removeService(id);
@@ -300,8 +301,8 @@ export class Registrar {
     });
     const { id } = service;
     const ids = resolveCheckIds(id, definition.checks);
-    // captured first, so that the last of several checks with one ID does not inherit the first
-    // one's status
+    // Capture the previous checks first, so that a check with a duplicate ID does not inherit the
+    // status of one added in this same call.
     const old = new Map(ids.map((checkId) => [checkId, local.check(checkId)]));
     definition.checks.forEach((check, at) => {
       const checkId = ids[at] ?? id;

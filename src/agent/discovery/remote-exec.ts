@@ -12,7 +12,7 @@ import {
   REMOTE_EXEC_WAIT_MAX_MS,
   REMOTE_EXEC_WAIT_MIN_MS,
 } from "./limits.ts";
-import { RemoteOutput } from "./remote-output.ts";
+import { RemoteExecOutputBuffer } from "./remote-output.ts";
 
 export interface RemoteExecOptions {
   readonly nodeName: string;
@@ -128,7 +128,7 @@ export class RemoteExec implements AsyncDisposable {
     const stop = (): void => end.abort();
     this.#stops.add(stop);
     if (shutdownSignal.aborted) stop();
-    const output = new RemoteOutput(clock, job.waitMs);
+    const output = new RemoteExecOutputBuffer(clock, job.waitMs);
     try {
       await using script =
         job.script.length === 0 ? undefined : await processes.scriptFile(job.script);
@@ -157,7 +157,7 @@ export class RemoteExec implements AsyncDisposable {
   }
 
   /** Uploads the output. Rejects with `unavailable` if the client's session has ended. */
-  async #send(location: JobLocation, output: RemoteOutput): Promise<void> {
+  async #send(location: JobLocation, output: RemoteExecOutputBuffer): Promise<void> {
     for (let number = 0; ; number++) {
       const chunk = await output.next();
       if (chunk === undefined) return;

@@ -9,7 +9,7 @@ import {
  * Buffers a command's output for upload to the KV store. A chunk is released when it is full or the
  * output has been idle.
  */
-export class RemoteOutput {
+export class RemoteExecOutputBuffer {
   readonly #clock: Clock;
   readonly #heartbeatMs: number;
   #pending: Buffer = Buffer.alloc(0);

@@ -10,7 +10,7 @@ export interface SidecarPorts {
   readonly max: number;
 }
 
-export function sidecarId(serviceId: string): string {
+export function getSidecarServiceId(serviceId: string): string {
   return `${serviceId}-sidecar-proxy`;
 }
 
@@ -26,7 +26,7 @@ export function buildSidecarDefinition(
   const sidecar = parent.connect?.sidecar;
   if (sidecar === undefined) return undefined;
   const parentId = parent.id || parent.name;
-  const id = sidecarId(parentId);
+  const id = getSidecarServiceId(parentId);
   const proxy = sidecar.proxy ?? {};
   const host = textOr(proxy["LocalServiceAddress"], "127.0.0.1");
   const port = sidecar.port > 0 ? sidecar.port : allocatePort(id, services, ports);

@@ -5,23 +5,28 @@ import type { TaskState, TaskStatus } from "../../model/index.ts";
 import { formatExitError, isTransient } from "./errors.ts";
 import { toTaskInstance } from "./instance.ts";
 import type {
-  Driver,
-  Registrations,
   TaskAssignment,
+  TaskDriver,
   TaskExit,
+  TaskRegistrar,
   TaskRuntimeInfo,
 } from "./interfaces.ts";
 import { DEREGISTER_TIMEOUT_MS, RETRY_MAX_MS, RETRY_MIN_MS } from "./limits.ts";
-import { type DriverStep, isFinal, isUnwanted, nextStep } from "./steps.ts";
+import {
+  type DriverStep,
+  getNextTaskStep,
+  isShutdownDesired,
+  isTerminalTaskState,
+} from "./steps.ts";
 
 export interface ControllerOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly driver: Driver;
-  readonly registrations: Registrations;
+  readonly driver: TaskDriver;
+  readonly registrations: TaskRegistrar;
   /** Whether a previous run of the agent may have advanced the task beyond its recorded status. */
   readonly isInherited: boolean;
-  /** Resolves when no task that the servers have dropped occupies this task's slot any more. */
+  /** Resolves once no removed task is still running in this task's slot. */
   waitForSlot?(signal: AbortSignal): Promise<void>;
   /** Called on every status change. */
   onStatus(status: TaskStatus): void;
@@ -40,7 +45,9 @@ export class TaskController {
   #isStopped = false;
   #changed: () => void = () => undefined;
   #registered = false;
-  /** Registrations survive a restart of the agent, so a task can have one before `#register`. */
+  /**
+   * Whether the task may be registered in the catalog, including by a previous run of the agent.
+   */
   #mayBeInCatalog: boolean;
   #mayHaveStarted: boolean;
   #lostReason: string | undefined;
@@ -64,7 +71,7 @@ export class TaskController {
 
   /** Whether the task may be running on this node. */
   get isLive(): boolean {
-    return this.#mayHaveStarted && !this.#isStopped && !isFinal(this.#status.state);
+    return this.#mayHaveStarted && !this.#isStopped && !isTerminalTaskState(this.#status.state);
   }
 
   /** Applies the latest assignment from the servers. */
@@ -72,13 +79,13 @@ export class TaskController {
     const before = this.#work.task.desiredState;
     this.#work = work;
     if (before === work.task.desiredState) return;
-    if (isUnwanted(work.task.desiredState)) this.#interrupt();
+    if (isShutdownDesired(work.task.desiredState)) this.#interrupt();
     this.#changed();
   }
 
   /**
-   * Withdraws a running task from the catalog while its driver cannot observe it, and shows that in
-   * its status. When the driver recovers, the task is inspected and registered again.
+   * Deregisters a running task from the catalog while its driver is unavailable, and reports that
+   * in the task's status. When the driver recovers, the task is inspected and registered again.
    */
   async checkDriver(): Promise<void> {
     const { lostReason } = this.#options.driver;
@@ -92,7 +99,7 @@ export class TaskController {
   /** Runs the state machine until `detach` is called. */
   async run(): Promise<void> {
     while (!this.#isDetached) {
-      const step = nextStep(this.#status.state, this.#work.task.desiredState);
+      const step = getNextTaskStep(this.#status.state, this.#work.task.desiredState);
       switch (step.kind) {
         case "move":
           this.#transition(step.to, { message: step.message });
@@ -120,8 +127,8 @@ export class TaskController {
    * Stops the task in any state and removes its resources. Call this only after `run` has ended.
    */
   async remove(): Promise<void> {
-    await (isFinal(this.#status.state) ? this.#deregister() : this.#drain());
-    if (!isFinal(this.#status.state)) await this.#options.driver.stop(this.#work);
+    await (isTerminalTaskState(this.#status.state) ? this.#deregister() : this.#drain());
+    if (!isTerminalTaskState(this.#status.state)) await this.#options.driver.stop(this.#work);
     this.#isStopped = true;
     await this.#options.driver.remove(this.#work.task.id);
   }
@@ -173,7 +180,8 @@ export class TaskController {
       case "stop": {
         await this.#drain();
         const info = await driver.stop(work).catch((error: unknown) => {
-          // A task that never started needs no engine to stop, so its replacement need not wait.
+          // If the task never started, ignore an unreachable engine so that its replacement is not
+          // delayed.
           if (this.#mayHaveStarted || !isTransient(error)) throw error;
           return undefined;
         });

@@ -21,7 +21,10 @@ export interface DescriptionOptions {
   readonly monitor: EngineMonitor | undefined;
   /** Whether this node runs process tasks. */
   readonly processes: boolean;
-  /** Returns what the node lacks, apart from a working engine, which `monitor` reports. */
+  /**
+   * Returns the capabilities that this node lacks, excluding engine outages, which `monitor`
+   * reports.
+   */
   missingCapabilities(): Promise<MissingCapabilities>;
   /** Returns the node's TLS info, or `undefined` if it has no certificate yet. */
   tls(): NodeDescription["TLSInfo"];
@@ -114,7 +117,7 @@ const PLUGIN_TYPES: ReadonlyMap<string, string> = new Map([
   ["authz", "Authorization"],
 ]);
 
-/** Lists built-in, legacy and enabled managed plugins. `GET /info` omits some of the latter. */
+/** Lists built-in, legacy and enabled managed plugins. `GET /info` omits some managed plugins. */
 function listPlugins({
   info,
   plugins,

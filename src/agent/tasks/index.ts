@@ -1,2 +1,2 @@
-export type { Registrations, RunnerClient, TaskInstance, TaskRuntimeInfo } from "./interfaces.ts";
+export type { RunnerClient, TaskInstance, TaskRegistrar, TaskRuntimeInfo } from "./interfaces.ts";
 export { type Runner, type RunnerOptions, startRunner, type TaskOutput } from "./start.ts";

@@ -37,7 +37,7 @@ export interface TaskInstance {
 }
 
 /** Registers tasks with the local agent. */
-export interface Registrations {
+export interface TaskRegistrar {
   register(instance: TaskInstance): void;
   /** Resolves when the instance has been removed from the catalog. */
   deregister(id: string): Promise<void>;
@@ -65,7 +65,7 @@ export interface SharedNetworks {
     readonly Options: Readonly<Record<string, string>>;
     readonly IPAM: JsonObject;
   }>;
-  /** Passes on entries of the engine's `GET /networks`, from which lost state is recovered. */
+  /** Recovers lost network state from the entries of Docker's `GET /networks`. */
   adopt(listed: readonly JsonObject[]): Promise<void>;
   /**
    * Announces that a task container with this address (without a prefix length) is about to be
@@ -120,12 +120,12 @@ export interface TaskExit {
  * Permanent failures reject with `TaskError`. After `unavailable` or `timeout` the outcome is
  * unknown, and the step is retried.
  */
-export interface Driver {
+export interface TaskDriver {
   /** Prepares everything that the task needs to start. */
   prepare(work: TaskAssignment, signal: AbortSignal): Promise<void>;
   /**
    * Starts the task and resolves once it is running and passes its health check, if any. Resolves
-   * to `undefined` if it exited first; `waitForExit` reports how. Never starts a task twice.
+   * to `undefined` if it exited first; `ended` returns the exit status. Never starts a task twice.
    */
   start(work: TaskAssignment, signal: AbortSignal): Promise<TaskRuntimeInfo | undefined>;
   /** Resolves when the task has exited. */
@@ -148,8 +148,8 @@ export interface Driver {
   /** Removes the cluster networks that are not in `ids`, since no local task uses them. */
   keepNetworks(ids: ReadonlySet<string>): Promise<void>;
   /** Repairs drift between the tasks and the host. `ended` lists the tasks that must not run. */
-  reconcile?(waitForExit: readonly TaskRow[]): Promise<void>;
-  /** Set while the driver cannot observe its tasks, with the cause. */
+  reconcile?(ended: readonly TaskRow[]): Promise<void>;
+  /** The reason why the driver cannot observe its tasks, or `undefined` if it can. */
   readonly lostReason?: string | undefined;
   /** Returns the optional features that the driver lacks on this node. Polled periodically. */
   missingCapabilities?(): Promise<MissingCapabilities>;

@@ -19,32 +19,45 @@ export const STOP_GRACE_MS = 10_000;
  * Extra time beyond the grace period for the engine to stop a container, since it also waits for
  * its helper processes.
  */
-export const STOP_EXTRA_MS = 30_000;
+export const CONTAINER_STOP_TIMEOUT_MARGIN_MS = 30_000;
 /** Delay before retrying the creation of an attachable network. */
-export const ATTACHABLE_RETRY_MS = 500;
+export const ATTACHABLE_NETWORK_RETRY_MS = 500;
 /** Interval at which the agent checks that the engine still has the attachable networks. */
-export const ATTACHABLE_CHECK_MS = 30_000;
+export const ATTACHABLE_NETWORK_CHECK_INTERVAL_MS = 30_000;
 /** Debounce interval for containers that join networks. */
 export const ATTACH_DEBOUNCE_MS = 50;
 /** Interval at which the node description is refreshed. */
 export const DESCRIPTION_INTERVAL_MS = 20_000;
 /** Pause between probes of the engine. A probe costs the engine less than a millisecond. */
 export const ENGINE_PROBE_INTERVAL_MS = 2_000;
-/** An engine that needs longer for a ping is hung. Generous, as a busy host must not fail it. */
+/**
+ * Timeout for a Docker Engine ping. It is generous so that a busy engine is not mistaken for a hung
+ * one.
+ */
 export const ENGINE_PROBE_TIMEOUT_MS = 10_000;
 /** How long a starting node waits for its engine before it reports itself without one. */
-export const ENGINE_FIRST_PROBE_MS = 3_000;
-/** After an outage this long, running containers count as lost. A restart of dockerd is shorter. */
-export const ENGINE_LOST_MS = 20_000;
+export const ENGINE_STARTUP_WAIT_MS = 3_000;
+/**
+ * Duration of a Docker Engine outage after which running containers are considered lost. A normal
+ * dockerd restart takes less time.
+ */
+export const ENGINE_OUTAGE_THRESHOLD_MS = 20_000;
 /** Exit code of a killed process: 128 plus SIGKILL. */
 export const KILLED_EXIT_CODE = 137;
-/** How long a task with a local image waits for its registry, which usually needs 1 to 2 s. */
+/**
+ * How long a task waits for the registry before it falls back to the local image. Registries
+ * usually respond in 1 to 2 s.
+ */
 export const REGISTRY_TIMEOUT_MS = 5_000;
 /**
- * After such a timeout, tasks use their local images for this long, so a rollout waits only once.
+ * After a registry timeout, tasks use their local images for this long, so that a rollout waits
+ * only once.
  */
 export const REGISTRY_BACKOFF_MS = 60_000;
-/** How often a node compares its containers and processes with its tasks: one list request. */
+/**
+ * Interval at which a node reconciles its containers and processes with its assigned tasks. Each
+ * run makes one list request.
+ */
 export const RECONCILE_INTERVAL_MS = 15_000;
 /** Timeout for an image pull. Allows for several gigabytes over a slow link. */
 export const PULL_TIMEOUT_MS = 3_600_000;

@@ -6,7 +6,7 @@ import type { ExpandedSpec } from "./expand-spec.ts";
 import type { TaskAssignment } from "./interfaces.ts";
 
 /** A secret or config that is mounted into a task as a file. */
-export interface Payload {
+export interface TaskPayload {
   readonly kind: "secret" | "config";
   readonly id: string;
   /** The user-visible name. */
@@ -26,7 +26,7 @@ export interface Payload {
 export function listPayloads({
   Secrets: secrets = [],
   Configs: configs = [],
-}: ContainerSpec): readonly Payload[] {
+}: ContainerSpec): readonly TaskPayload[] {
   const all = [
     ...secrets.map(({ File, SecretID, SecretName }) => ({
       kind: "secret" as const,
@@ -60,7 +60,7 @@ export function listPayloads({
 }
 
 /** A payload that was written with the agent's user as its owner, instead of `uid` and `gid`. */
-export interface UnownedPayload extends Pick<Payload, "kind" | "name" | "file" | "mode"> {
+export interface UnownedPayload extends Pick<TaskPayload, "kind" | "name" | "file" | "mode"> {
   readonly uid: number;
   readonly gid: number;
   readonly bytes: Buffer;
@@ -83,7 +83,7 @@ export class TaskFiles {
     this.#directory = files.memoryFolder(`kvorum-${nodeId}`).then((inMemory) => inMemory ?? onDisk);
   }
 
-  /** The owner of all files if the agent cannot change owners; `undefined` for root. */
+  /** The user and group that own all files if the agent is not root, or `undefined` if it is. */
   get fixedOwner(): PrivateFiles["fixedOwner"] {
     return this.#files.fixedOwner;
   }
@@ -107,13 +107,13 @@ export class TaskFiles {
   async write(
     work: TaskAssignment,
     { spec, context }: ExpandedSpec,
-    getFileName: (payload: Payload) => string,
+    getFileName: (payload: TaskPayload) => string,
   ): Promise<readonly UnownedPayload[]> {
     const payloads = listPayloads(spec).map((payload) => ({
       ...payload,
       content: getPayloadContent(work, payload),
     }));
-    const quotable = (kind: Payload["kind"]): ReadonlyMap<string, string> =>
+    const quotable = (kind: TaskPayload["kind"]): ReadonlyMap<string, string> =>
       new Map(
         payloads
           .filter((one) => one.kind === kind)
@@ -175,7 +175,7 @@ export class TaskFiles {
 
 function getPayloadContent(
   { assigned }: TaskAssignment,
-  { kind, id, name }: Payload,
+  { kind, id, name }: TaskPayload,
 ): { readonly bytes: Buffer; readonly isTemplate: boolean } {
   const row = (kind === "secret" ? assigned.secrets : assigned.configs).find(
     (one) => one.id === id,

@@ -8,7 +8,7 @@ import {
   RETRY_MAX_MS,
   RETRY_MIN_MS,
 } from "./limits.ts";
-import { isFinal } from "./steps.ts";
+import { isTerminalTaskState } from "./steps.ts";
 
 export interface ReporterOptions {
   readonly nodeId: string;
@@ -41,7 +41,7 @@ export class Reporter {
 
   status(taskId: string, status: TaskStatus): void {
     this.#statuses.set(taskId, status);
-    if (status.state === "ready" || status.state === "running" || isFinal(status.state))
+    if (status.state === "ready" || status.state === "running" || isTerminalTaskState(status.state))
       this.#scheduleSend(0);
     else this.#scheduleSend(INTERMEDIATE_STATE_DELAY_MS);
   }

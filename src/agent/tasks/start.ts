@@ -13,10 +13,10 @@ import {
 } from "../../model/index.ts";
 import { NodeDescriber } from "./description.ts";
 import { EngineDriver } from "./docker/driver.ts";
-import { FormerNodes } from "./docker/former-nodes.ts";
+import { FormerNodeCleaner } from "./docker/former-nodes.ts";
 import { EngineMonitor } from "./docker/monitor.ts";
 import { TaskError } from "./errors.ts";
-import type { Driver, Registrations, RunnerClient, SharedNetworks } from "./interfaces.ts";
+import type { RunnerClient, SharedNetworks, TaskDriver, TaskRegistrar } from "./interfaces.ts";
 import { TaskFiles } from "./payloads.ts";
 import { ProcessDriver } from "./process/driver.ts";
 import { Reporter } from "./reporter.ts";
@@ -41,7 +41,7 @@ export interface RunnerOptions {
   >;
   readonly logger: Logger;
   readonly port: RunnerClient;
-  readonly registrations: Registrations;
+  readonly registrations: TaskRegistrar;
   /**
    * Returns the TLS info for the node description, or `undefined` if the node has no certificate
    * yet.
@@ -53,7 +53,10 @@ export interface RunnerOptions {
   readonly engine: string | undefined;
   /** If omitted, containers on an overlay network can reach only those on the same node. */
   readonly sharedNetworks?: SharedNetworks | undefined;
-  /** Returns what the node lacks outside the drivers, such as overlays. Polled periodically. */
+  /**
+   * Returns missing capabilities that no task driver reports, such as overlay networking. Polled
+   * periodically.
+   */
   readonly missingCapabilities?: () => MissingCapabilities | Promise<MissingCapabilities>;
   /**
    * This agent's private directory for task state. Secrets are stored here only if no tmpfs is
@@ -129,7 +132,8 @@ export function startRunner(scope: Scope, options: RunnerOptions): Runner {
     onDisk: `${options.folder}/files`,
   });
   const formerNodes =
-    engine && new FormerNodes({ engine, logger, nodeId, owner: resolve(options.folder), platform });
+    engine &&
+    new FormerNodeCleaner({ engine, logger, nodeId, owner: resolve(options.folder), platform });
   const containers =
     engine === undefined || monitor === undefined || formerNodes === undefined
       ? undefined
@@ -156,10 +160,11 @@ export function startRunner(scope: Scope, options: RunnerOptions): Runner {
           node,
           folder: `${options.folder}/processes`,
         });
-  const processDriver: Driver = processes ?? unavailableDriver("processes", PROCESSES_OFF);
-  const containerDriver: Driver =
+  const processDriver: TaskDriver = processes ?? unavailableDriver("processes", PROCESSES_OFF);
+  const containerDriver: TaskDriver =
     containers ?? unavailableDriver("containers", engineError ?? NO_ENGINE);
-  const getDriver = (task: TaskRow): Driver => (isProcess(task) ? processDriver : containerDriver);
+  const getDriver = (task: TaskRow): TaskDriver =>
+    isProcess(task) ? processDriver : containerDriver;
   const description: NodeDescriber = new NodeDescriber(scope, {
     clock,
     logger,
@@ -214,8 +219,11 @@ function isProcess({ spec }: TaskRow): boolean {
   return isProcessImage(spec.ContainerSpec?.Image ?? "");
 }
 
-/** Returns a driver that reports its absence, and rejects tasks that an older leader assigns. */
-function unavailableDriver(capability: "containers" | "processes", reason: string): Driver {
+/**
+ * Returns a stub driver that reports the missing capability and rejects any task that an older
+ * leader assigns anyway.
+ */
+function unavailableDriver(capability: "containers" | "processes", reason: string): TaskDriver {
   const reject = (): Promise<never> => Promise.reject(new TaskError(reason));
   const noop = (): Promise<undefined> => Promise.resolve(undefined);
   const logs = async function* (): AsyncGenerator<readonly LogLine[]> {

@@ -1,7 +1,7 @@
 import { TASK_STATES, type TaskState } from "../../model/index.ts";
 
 /** A task's next action: a plain state transition, a driver operation, or waiting for a change. */
-export type Step =
+export type TaskStep =
   | { readonly kind: "move"; readonly to: TaskState; readonly message: string }
   | { readonly kind: "work"; readonly work: DriverStep }
   | { readonly kind: "rest" };
@@ -9,33 +9,33 @@ export type DriverStep = "prepare" | "start" | "await-end" | "stop";
 
 const ORDER = new Map(TASK_STATES.map((state, at) => [state, at]));
 
-/** Whether one state comes after another. */
-export function isPast(state: TaskState, other: TaskState): boolean {
+/** Returns whether `state` comes after `other` in the task lifecycle. */
+export function isLaterTaskState(state: TaskState, other: TaskState): boolean {
   return (ORDER.get(state) ?? 0) > (ORDER.get(other) ?? 0);
 }
 
 /** Returns whether the desired state requires the task to be stopped. */
-export function isUnwanted(desired: TaskState): boolean {
-  return isPast(desired, "complete");
+export function isShutdownDesired(desired: TaskState): boolean {
+  return isLaterTaskState(desired, "complete");
 }
 
 /** Returns whether a state is terminal. */
-export function isFinal(state: TaskState): boolean {
-  return isPast(state, "running");
+export function isTerminalTaskState(state: TaskState): boolean {
+  return isLaterTaskState(state, "running");
 }
 
 /**
  * Returns a task's next step. As in Swarm, the observed state only advances, up to the desired
  * state.
  */
-export function nextStep(state: TaskState, desired: TaskState): Step {
-  if (isFinal(state)) return { kind: "rest" };
-  if (isUnwanted(desired)) return { kind: "work", work: "stop" };
+export function getNextTaskStep(state: TaskState, desired: TaskState): TaskStep {
+  if (isTerminalTaskState(state)) return { kind: "rest" };
+  if (isShutdownDesired(desired)) return { kind: "work", work: "stop" };
   // Finish a step that is in progress, even if it leads past the desired state.
   if (state === "preparing") return { kind: "work", work: "prepare" };
   if (state === "starting") return { kind: "work", work: "start" };
   if (state === "running") return { kind: "work", work: "await-end" };
-  if (!isPast(desired, state)) return { kind: "rest" };
+  if (!isLaterTaskState(desired, state)) return { kind: "rest" };
   if (state === "accepted") return { kind: "move", to: "preparing", message: "preparing" };
   if (state === "ready") return { kind: "move", to: "starting", message: "starting" };
   return { kind: "move", to: "accepted", message: "accepted" };

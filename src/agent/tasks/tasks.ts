@@ -11,20 +11,20 @@ import {
 } from "../../model/index.ts";
 import { TaskController } from "./controller.ts";
 import { isTransient } from "./errors.ts";
-import type { Driver, Registrations, RunnerClient, TaskAssignment } from "./interfaces.ts";
+import type { RunnerClient, TaskAssignment, TaskDriver, TaskRegistrar } from "./interfaces.ts";
 import { RECONCILE_INTERVAL_MS, RETRY_MAX_MS, RETRY_MIN_MS } from "./limits.ts";
 import type { Reporter } from "./reporter.ts";
-import { isFinal, isPast, isUnwanted } from "./steps.ts";
+import { isLaterTaskState, isShutdownDesired, isTerminalTaskState } from "./steps.ts";
 
 export interface TaskManagerOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly port: RunnerClient;
-  readonly registrations: Registrations;
+  readonly registrations: TaskRegistrar;
   readonly reporter: Reporter;
-  readonly drivers: readonly Driver[];
+  readonly drivers: readonly TaskDriver[];
   /** Returns the driver that runs a task. */
-  getDriver(task: TaskRow): Driver;
+  getDriver(task: TaskRow): TaskDriver;
 }
 
 interface Running {
@@ -44,7 +44,7 @@ export class TaskManager {
   readonly #removing = new Map<string, TaskController>();
   #usedNetworks: ReadonlySet<string> = new Set();
   /** The reconciliation in progress, by driver: a hung driver must not hold up the others. */
-  readonly #reconciling = new Map<Driver, Promise<void>>();
+  readonly #reconciling = new Map<TaskDriver, Promise<void>>();
   #hasAssignments = false;
   #ending = false;
 
@@ -78,7 +78,10 @@ export class TaskManager {
     return results.every((isDone) => isDone);
   }
 
-  /** Starts to bring each driver in line with the assignments, once those are known. */
+  /**
+   * Starts reconciling each driver's tasks with the assignments. Does nothing until the first
+   * assignments arrive.
+   */
   reconcile(): void {
     if (!(this.#hasAssignments || this.#ending) || this.#scope.closed) return;
     const onError = (error: unknown): void => this.#logFailure("reconcile tasks", error);
@@ -97,7 +100,9 @@ export class TaskManager {
   get idle(): boolean {
     return (
       this.#hasAssignments &&
-      [...this.#running.values()].every(({ controller }) => isFinal(controller.status.state))
+      [...this.#running.values()].every(({ controller }) =>
+        isTerminalTaskState(controller.status.state),
+      )
     );
   }
 
@@ -152,7 +157,7 @@ export class TaskManager {
         known.controller.update({ task, assigned });
         // Resend the status, since a report may have been lost in a leader change.
         if (
-          isPast(known.controller.status.state, task.status.state) &&
+          isLaterTaskState(known.controller.status.state, task.status.state) &&
           !this.#options.reporter.hasPending(task.id)
         )
           this.#options.reporter.status(task.id, known.controller.status);
@@ -205,10 +210,11 @@ export class TaskManager {
   }
 
   /**
-   * Waits for predecessors that the planner cannot see: tasks that a restore has erased, leftovers
-   * of an earlier run of the agent, and tasks of a removed service with the same name.
+   * Waits until the task's slot is free of old tasks that the planner does not know about: tasks
+   * erased by a snapshot restore, leftovers of an earlier agent run, and tasks of a removed service
+   * with the same name.
    */
-  async #waitForSlot(task: TaskRow, driver: Driver, signal: AbortSignal): Promise<void> {
+  async #waitForSlot(task: TaskRow, driver: TaskDriver, signal: AbortSignal): Promise<void> {
     // Let the caller finish applying the assignments that contain this task.
     await Promise.resolve();
     await unlessAborted(this.#reconciling.get(driver) ?? Promise.resolve(), signal);
@@ -216,7 +222,7 @@ export class TaskManager {
       isLive && work.task.slot === task.slot && work.task.serviceName === task.serviceName;
     const isOfRemovedService = ({ controller }: Running): boolean =>
       controller.work.task.serviceId !== task.serviceId &&
-      isUnwanted(controller.work.task.desiredState) &&
+      isShutdownDesired(controller.work.task.desiredState) &&
       occupiesSlot(controller);
     while (
       [...this.#removing.values()].some(occupiesSlot) ||
@@ -240,16 +246,18 @@ export class TaskManager {
     this.#keepNetworks(); // Remove any network that only this task used.
   }
 
-  async #reconcileDriver(driver: Driver): Promise<void> {
+  async #reconcileDriver(driver: TaskDriver): Promise<void> {
     const controllers = [...this.#running.values()].map(({ controller }) => controller);
     await driver.reconcile?.(
-      controllers.filter(({ status }) => isFinal(status.state)).map(({ work }) => work.task),
+      controllers
+        .filter(({ status }) => isTerminalTaskState(status.state))
+        .map(({ work }) => work.task),
     );
     await this.#removeUnassigned(driver);
   }
 
   /** Removes leftover tasks, such as those of an earlier run of the agent, and their networks. */
-  async #removeUnassigned(driver: Driver): Promise<void> {
+  async #removeUnassigned(driver: TaskDriver): Promise<void> {
     const unassigned = (await driver.listTaskIds()).filter(
       (id) => !this.#running.has(id) && !this.#removing.has(id),
     );
@@ -261,7 +269,10 @@ export class TaskManager {
     await driver.keepNetworks(this.#usedNetworks);
   }
 
-  /** Retries until `run` succeeds, and returns `true`. Gives up if the agent stops or leaves. */
+  /**
+   * Retries until `run` succeeds, and returns `true`. Returns `false` if it gives up because the
+   * agent is stopping or leaving the cluster.
+   */
   async #retry(action: string, run: () => Promise<void>): Promise<boolean> {
     for (let waitMs = RETRY_MIN_MS; ; waitMs = Math.min(2 * waitMs, RETRY_MAX_MS)) {
       try {
@@ -278,7 +289,7 @@ export class TaskManager {
 
   #logFailure(action: string, error: unknown): void {
     crashOnBug(error);
-    // The engine monitor logs an outage once.
+    // Log transient errors at debug level, because the engine monitor already logs the outage.
     this.#options.logger[isTransient(error) ? "debug" : "warn"](`Cannot ${action} yet`, {
       error: getErrorMessage(error),
     });

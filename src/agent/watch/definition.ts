@@ -20,7 +20,7 @@ import {
 import { WATCHES_MAX, WEB_HANDLER_TIMEOUT_MS } from "./limits.ts";
 
 /** The action to run when a watch fires. */
-export type Handler =
+export type WatchHandler =
   /** An argument list or a shell command. An undefined `timeoutMs` means no timeout. */
   | {
       readonly kind: "program";
@@ -41,7 +41,7 @@ export interface AgentWatch {
   /** A stable ID derived from the definition. */
   readonly id: string;
   readonly plan: WatchPlan;
-  readonly handler: Handler;
+  readonly handler: WatchHandler;
   /** Whether to run the handler after every start, even without a change (`fire_on_start`). */
   readonly fireAtStart: boolean;
   /** Whether the definition uses the deprecated `handler` field. */
@@ -95,7 +95,7 @@ function decodeWatch(definition: JsonObject): AgentWatch {
 /** Parses everything except the script handler fields. */
 function parsePlanAndHttpHandler(params: WatchParameters): {
   readonly plan: WatchPlan;
-  readonly web: Handler | undefined;
+  readonly web: WatchHandler | undefined;
   readonly fireAtStart: boolean;
 } {
   try {
@@ -114,7 +114,7 @@ function parsePlanAndHttpHandler(params: WatchParameters): {
 /** Fields that define a script handler. They are validated last, as in Consul. */
 const SCRIPT_FIELDS = ["handler", "args", "handler_timeout"];
 
-function parseScriptHandler(params: WatchParameters): Handler | undefined {
+function parseScriptHandler(params: WatchParameters): WatchHandler | undefined {
   const line = params.take("handler");
   const args = params.take("args");
   const timeoutMs = params.has("handler_timeout")
@@ -133,7 +133,7 @@ function parseScriptHandler(params: WatchParameters): Handler | undefined {
     : { kind: "program", command, timeoutMs };
 }
 
-function parseHttpHandler(params: WatchParameters): Handler {
+function parseHttpHandler(params: WatchParameters): WatchHandler {
   if (!params.has("http_handler_config"))
     throw new WatchConfigError("Handler type 'http' requires 'http_handler_config' to be set");
   try {
@@ -149,7 +149,7 @@ function parseHttpHandler(params: WatchParameters): Handler {
   }
 }
 
-function parseHttpHandlerConfig(config: JsonObject): Handler {
+function parseHttpHandlerConfig(config: JsonObject): WatchHandler {
   const fields = new WatchParameters(config);
   const url = fields.text("path");
   if (url === "") throw new WatchConfigError("Requires 'path' to be set");

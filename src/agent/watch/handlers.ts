@@ -1,8 +1,8 @@
 import type { Logger, OutputTail, Processes, WebClient } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import type { Handler } from "./definition.ts";
+import type { WatchHandler } from "./definition.ts";
 import { HANDLER_OUTPUT_BYTES } from "./limits.ts";
-import type { Change } from "./run.ts";
+import type { WatchChange } from "./run.ts";
 
 export interface HandlerDependencies {
   /** Undefined if the platform lacks the capability, in which case such handlers log an error. */
@@ -13,8 +13,8 @@ export interface HandlerDependencies {
 
 /** Runs a handler to completion. Failures are logged and not retried. */
 export async function runHandler(
-  handler: Handler,
-  change: Change,
+  handler: WatchHandler,
+  change: WatchChange,
   dependencies: HandlerDependencies,
   signal: AbortSignal,
 ): Promise<void> {
@@ -25,7 +25,7 @@ export async function runHandler(
 }
 
 async function runProgram(
-  { command, timeoutMs }: Handler & { readonly kind: "program" },
+  { command, timeoutMs }: WatchHandler & { readonly kind: "program" },
   {
     index,
     body,
@@ -56,7 +56,7 @@ async function runProgram(
 }
 
 async function callHttpHandler(
-  { url, method, headers, timeoutMs, skipVerify }: Handler & { readonly kind: "web" },
+  { url, method, headers, timeoutMs, skipVerify }: WatchHandler & { readonly kind: "web" },
   {
     index,
     body,

@@ -10,5 +10,5 @@ export {
   type WatchPlan,
 } from "./core/index.ts";
 export { type AgentWatch, checkWatchEndpoint, decodeWatches } from "./definition.ts";
-export { type Change, runWatch, type WatchDeps } from "./run.ts";
+export { runWatch, type WatchChange, type WatchDeps } from "./run.ts";
 export { type WatchClient, Watches } from "./watches.ts";

@@ -10,7 +10,7 @@ import type {
 } from "./core/index.ts";
 
 /** The input to a handler: the result as a value and as compact JSON, with its index. */
-export interface Change {
+export interface WatchChange {
   readonly index: string;
   readonly value: JsonValue;
   readonly text: string;
@@ -24,7 +24,7 @@ export interface WatchDeps {
     options: { readonly index: string | undefined; readonly signal: AbortSignal },
   ): Promise<{ value: JsonValue; index: string }>;
   /** Runs the handler and waits for it. Returns false to stop the watch. */
-  handle(change: Change, signal: AbortSignal): Promise<boolean>;
+  handle(change: WatchChange, signal: AbortSignal): Promise<boolean>;
   remember(seen: WatchCheckpoint): Promise<void>;
   /** Resolves after `ms` or when the signal aborts. */
   pause(ms: number, signal: AbortSignal): Promise<void>;

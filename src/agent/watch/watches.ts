@@ -8,7 +8,7 @@ import {
 } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import { Slots } from "../../lib/util/slots.ts";
+import { ConcurrencyLimiter } from "../../lib/util/slots.ts";
 import { computeWatchDigest, WatchCheckpointStore } from "./checkpoint-store.ts";
 import { WatchCore } from "./core/index.ts";
 import type { AgentWatch } from "./definition.ts";
@@ -45,13 +45,13 @@ export class Watches implements AsyncDisposable {
   readonly #options: WatchesOptions;
   readonly #checkpoints: WatchCheckpointStore;
   readonly #running = new Map<string, Running>();
-  readonly #slots: Slots;
+  readonly #slots: ConcurrencyLimiter;
   #closed = false;
 
   private constructor(options: WatchesOptions, checkpoints: WatchCheckpointStore) {
     this.#options = options;
     this.#checkpoints = checkpoints;
-    this.#slots = new Slots({
+    this.#slots = new ConcurrencyLimiter({
       count: MAX_CONCURRENT_HANDLERS,
       patienceMs: HANDLER_SLOT_TIMEOUT_MS,
       clock: options.platform.clock,
@@ -113,8 +113,8 @@ export class Watches implements AsyncDisposable {
   }
 
   async #run({ id, plan, handler, fireAtStart }: AgentWatch, signal: AbortSignal): Promise<void> {
-    const { createClient: askerWith, platform, logger } = this.#options;
-    using client = askerWith(plan.token);
+    const { createClient, platform, logger } = this.#options;
+    using client = createClient(plan.token);
     const dependencies = { processes: platform.processes, web: platform.web, logger };
     const core = new WatchCore({
       plan,

@@ -1,5 +1,5 @@
 import type { IncomingMessage } from "node:http";
-import { type ConnectionOwner, connectionOwner } from "../../lib/platform/index.ts";
+import { type ConnectionOwner, getConnectionOwner } from "../../lib/platform/index.ts";
 import { unreachable } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { matchesAnySubnet, type Subnet } from "../../lib/util/subnet.ts";
@@ -10,15 +10,21 @@ import { findUntrustedSite, type TrustedSites } from "./browser.ts";
 export type Privilege =
   /** No further requirement. */
   | "client"
-  /** Registers health checks. A CORS header of `*` admits every page, as it does in Consul. */
+  /**
+   * For routes that register health checks. As in Consul, a CORS header of `*` allows requests from
+   * any web page.
+   */
   | "registration"
-  /** Requires an administrator in a restricted swarm, unless default-deny ACLs decide instead. */
+  /**
+   * Requires an administrator in a restricted swarm. With default-deny ACLs, the ACL check applies
+   * instead.
+   */
   | "admin"
-  /** Like `admin`, but without a token the route would act with the agent's own token. */
+  /** Like `admin`, for routes that fall back to the agent's own token if the request has none. */
   | "engine"
-  /** Like `admin`, but the route checks no token, so ACLs cannot decide. */
+  /** Like `admin`, for routes that check no ACL token and therefore cannot rely on ACLs. */
   | "bootstrap"
-  /** Like `admin`, but also outside a swarm: the route creates or joins one. */
+  /** Like `admin`, but also enforced outside a swarm, for routes that create or join one. */
   | "enroll";
 
 export interface CallerPolicy extends TrustedSites {
@@ -28,7 +34,9 @@ export interface CallerPolicy extends TrustedSites {
   readonly aclsDenyByDefault: boolean;
   /** `enable_script_checks`. */
   readonly runsScriptChecks: boolean;
-  /** False if the cluster is known not to be restricted, which saves identifying the caller. */
+  /**
+   * Returns false if the cluster is known to be unrestricted, so the caller need not be identified.
+   */
   mayBeRestricted(): boolean;
   /** Resolves with whether the cluster is restricted. May query the leader. */
   isRestricted(): Promise<boolean>;
@@ -67,7 +75,10 @@ export async function authorizeCaller(
     );
 }
 
-/** Resolves with whether the caller may administer the cluster, or ACLs decide that instead. */
+/**
+ * Resolves to true if the caller is an administrator, or if default-deny ACLs control access
+ * instead.
+ */
 export async function isAdministrator(
   policy: CallerPolicy,
   request: IncomingMessage,
@@ -88,7 +99,10 @@ function rejectUntrustedSite(sites: TrustedSites, { headers, socket }: IncomingM
   );
 }
 
-/** Returns why the caller is not an administrator, or `undefined` if it is one or need not be. */
+/**
+ * Returns the reason for denying administrative access, or `undefined` if the caller is an
+ * administrator or the cluster does not require one.
+ */
 async function findRejection(
   policy: CallerPolicy,
   { socket }: IncomingMessage,
@@ -96,7 +110,7 @@ async function findRejection(
 ): Promise<string | undefined> {
   if (!always && !policy.mayBeRestricted()) return undefined;
   const { remoteAddress = "" } = socket;
-  const owner = await connectionOwner(socket);
+  const owner = await getConnectionOwner(socket);
   const isListed =
     owner.kind !== "health-check" && matchesAnySubnet(policy.adminNetworks, remoteAddress);
   const reason = isListed ? undefined : describeUnprivileged(owner, remoteAddress);
@@ -105,7 +119,8 @@ async function findRejection(
 
 function describeUnprivileged(owner: ConnectionOwner, address: string): string | undefined {
   switch (owner.kind) {
-    // Where users cannot be told apart, all local ones are trusted. The agent logs a warning.
+    // If the platform cannot identify the connection's user, all local users are trusted. The agent
+    // logs a warning.
     case "unsupported":
     case "privileged":
       return undefined;

@@ -5,7 +5,10 @@ import { isIP } from "node:net";
 export interface TrustedSites {
   /** Names of this agent, in lower case. `*.example` matches all subdomains. */
   readonly ownNames: readonly string[];
-  /** `http_config.allowed_hosts`, in the same form. `*` matches every name. */
+  /**
+   * Host names from `http_config.allowed_hosts`, in the same format as `ownNames`. `*` matches
+   * every name.
+   */
   readonly allowedHosts: readonly string[];
   /** The configured `Access-Control-Allow-Origin` response header, or empty. */
   readonly corsOrigin: string;
@@ -71,7 +74,10 @@ function isBrowser(headers: IncomingHttpHeaders): boolean {
   return /^Mozilla\/(?!.*PowerShell)/.test(headers["user-agent"] ?? "");
 }
 
-/** An IP address cannot be rebound, and browsers resolve `localhost` themselves. */
+/**
+ * Returns whether a host name refers to this agent. IP addresses and `localhost` always qualify,
+ * because they are immune to DNS rebinding.
+ */
 function isOwnName(name: string, { ownNames }: TrustedSites): boolean {
   return (
     isIP(name.replace(/^\[|\]$/g, "")) !== 0 ||

@@ -1,6 +1,6 @@
 import { isJsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { parseWholeJson } from "../../lib/util/json-parse.ts";
-import { type CallOptions, type Client, type Query, statusError } from "./client.ts";
+import { type CallOptions, type Client, createStatusError, type Query } from "./client.ts";
 
 /** An endpoint that supports blocking queries. */
 export interface BlockingRead {
@@ -25,7 +25,7 @@ export async function readBlocking(
   const options: CallOptions = { query: { ...query, [blocking]: index }, signal };
   const response = await client.call("GET", path, options);
   if (response.status !== 200 && !(mayBeAbsent && response.status === 404))
-    throw statusError(response);
+    throw createStatusError(response);
   const body = response.status === 404 ? null : parseWholeJson(response.body.toString("utf8"));
   const header = String(
     response.headers[blocking === "hash" ? "x-consul-contenthash" : "x-consul-index"] ?? "",

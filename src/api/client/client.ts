@@ -6,7 +6,7 @@ import type { JsonValue } from "../../lib/util/json.ts";
 import { parseWholeJson } from "../../lib/util/json-parse.ts";
 import { type Endpoint, parseEndpoint } from "./address.ts";
 import { DialAgent, type TlsClientOptions, toTlsDialOptions } from "./dial-agent.ts";
-import { StatusError, transportError } from "./errors.ts";
+import { createTransportError, StatusError } from "./errors.ts";
 import { MAX_CLIENT_RESPONSE_BYTES, MAX_ERROR_TEXT_CHARS } from "./limits.ts";
 
 export type { TlsClientOptions };
@@ -92,7 +92,7 @@ export class Client implements Disposable {
   /** Like `call`, but throws `StatusError` unless the status is 200. */
   async ask(method: string, path: string, options: CallOptions = {}): Promise<Answer> {
     const response = await this.call(method, path, options);
-    if (response.status !== 200) throw statusError(response);
+    if (response.status !== 200) throw createStatusError(response);
     return response;
   }
 
@@ -123,7 +123,7 @@ export class Client implements Disposable {
       });
       sent.on("response", resolve);
       sent.on("error", (error) =>
-        reject(transportError(error, { method, url: this.#displayUrl(url), endpoint })),
+        reject(createTransportError(error, { method, url: this.#displayUrl(url), endpoint })),
       );
       sendBody(sent, options.body).catch((error: unknown) =>
         sent.destroy(error instanceof Error ? error : new Error(String(error))),
@@ -148,7 +148,7 @@ export class Client implements Disposable {
       return await collectBytes(message, MAX_CLIENT_RESPONSE_BYTES, tooLarge);
     } catch (error) {
       if (error instanceof KvorumError) throw error;
-      throw transportError(error, {
+      throw createTransportError(error, {
         method,
         url: this.#displayUrl(this.#url(path, options.query)),
         endpoint: this.endpoint,
@@ -196,7 +196,7 @@ export class Client implements Disposable {
 }
 
 /** Creates the error for an unexpected response status. */
-export function statusError({
+export function createStatusError({
   status,
   body,
   headers = {},
@@ -204,7 +204,7 @@ export function statusError({
   return new StatusError(
     status,
     body.toString("utf8").slice(0, MAX_ERROR_TEXT_CHARS),
-    missingPermission(headers),
+    getMissingPermission(headers),
   );
 }
 
@@ -212,7 +212,7 @@ export function statusError({
  * Returns the permission that the token lacked, such as `host: write, token 7c5a…`, or an empty
  * string if the response does not report one.
  */
-export function missingPermission(headers: Answer["headers"]): string {
+export function getMissingPermission(headers: Answer["headers"]): string {
   return String(headers["x-kvorum-missing-permission"] ?? "");
 }
 

@@ -3,8 +3,8 @@ import { Duplex } from "node:stream";
 import {
   createTimeoutSignal,
   dialUrl,
+  getProxyForUrl,
   proxyCredentials,
-  proxyFor,
   type TlsIdentity,
 } from "../../lib/platform/dial/index.ts";
 import type { Endpoint } from "./address.ts";
@@ -48,7 +48,7 @@ export class DialAgent extends Agent {
     );
     this.#identity = identity;
     this.#skipVerify = skipVerify;
-    const proxy = secure ? undefined : proxyFor(this.#url);
+    const proxy = secure ? undefined : getProxyForUrl(this.#url);
     if (proxy === undefined) return;
     const credentials = proxyCredentials(proxy);
     this.proxy = {

@@ -43,7 +43,7 @@ export function isConnectionRefused(error: unknown): boolean {
  * Formats a system error like Consul's client does, so that scripts can match on text such as
  * `connection refused`.
  */
-export function transportError(
+export function createTransportError(
   error: unknown,
   {
     method,

@@ -5,9 +5,9 @@ export {
   type CallOptions,
   Client,
   type ClientOptions,
-  missingPermission,
+  createStatusError,
+  getMissingPermission,
   type Query,
-  statusError,
   type TlsClientOptions,
 } from "./client.ts";
 export {

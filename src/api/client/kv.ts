@@ -1,7 +1,7 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { parseWholeJson } from "../../lib/util/json-parse.ts";
-import { type CallOptions, type Client, type Query, statusError } from "./client.ts";
+import { type CallOptions, type Client, createStatusError, type Query } from "./client.ts";
 
 /**
  * A KV entry as returned by the API. `flags` is a full uint64. `session` is empty if the key is not
@@ -89,7 +89,7 @@ export class KvClient {
     });
     const newest = String(response.headers["x-consul-index"] ?? "0");
     if (response.status === 404) return { value: [], index: newest };
-    if (response.status !== 200) throw statusError(response);
+    if (response.status !== 200) throw createStatusError(response);
     const value = parseWholeJson(response.body.toString("utf8"));
     return { value: isJsonArray(value) ? value : [], index: newest };
   }

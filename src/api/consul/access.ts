@@ -4,7 +4,7 @@ import { STABLE_SHAPE } from "../../lib/util/stable-shape.ts";
 import { ALLOW_ALL, createAuthorizer } from "../../model/acl/index.ts";
 import { authorizeCaller, isAdministrator, type Privilege } from "../callers/index.ts";
 import type { Call } from "./call.ts";
-import { guardedAgent } from "./guarded-agent.ts";
+import { withAclEnforcement } from "./guarded-agent.ts";
 import type { AgentAclService } from "./interfaces.ts";
 import { getRequiredPrivilege } from "./privileges.ts";
 import type { Route, RouteContext } from "./route.ts";
@@ -21,7 +21,10 @@ export const OPEN_ACCESS: AgentAclService = {
 /** Path prefixes that the agent authorizes locally. The servers authorize all other routes. */
 const AGENT_PATH_PREFIXES = ["/v1/agent/", "/v1/event/", "/debug/"];
 
-/** Runs a route after authorizing its caller and, for the agent's own routes, its token. */
+/**
+ * Runs a route handler. First checks that the caller has the privilege that the route requires and,
+ * for routes that the agent authorizes locally, resolves the ACL token.
+ */
 export function handleRoute(
   route: Route,
   call: Call,
@@ -47,7 +50,7 @@ async function handlePrivileged(
   if (request === undefined)
     throw new KvorumError("permission-denied", "Permission denied: cannot identify the caller");
   await authorizeCaller(callers, { request, privilege, token: call.token });
-  // A script check runs as the agent's user, who is an administrator.
+  // Script checks run as the agent's OS user, so only administrators may register them.
   const deniesScripts =
     privilege === "registration" &&
     callers.runsScriptChecks &&
@@ -57,11 +60,12 @@ async function handlePrivileged(
     return await toAwaitable(
       handleWithAcls(route, call, {
         ...context,
-        agent: guardedAgent(agent, WITHOUT_HOST_RULE, config.nodeName),
+        agent: withAclEnforcement(agent, WITHOUT_HOST_RULE, config.nodeName),
       }),
     );
   } catch (error) {
-    // Report why the caller is not an administrator, instead of an ACL rule that it never had.
+    // The denial came from an internal ACL rule that the caller cannot see. Report the real reason:
+    // the caller is not an administrator.
     if (error instanceof KvorumError && error.code === "permission-denied")
       await authorizeCaller(callers, { request, privilege: "admin", token: call.token });
     throw error;
@@ -99,7 +103,7 @@ async function handleGuarded(
       ...STABLE_SHAPE,
       ...context,
       may,
-      agent: guardedAgent(context.agent, may, context.config.nodeName),
+      agent: withAclEnforcement(context.agent, may, context.config.nodeName),
     }),
   );
 }

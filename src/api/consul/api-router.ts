@@ -4,17 +4,17 @@ import type { Middleware } from "koa";
 import { assert } from "../../lib/util/assert.ts";
 import { Call, NodeSource } from "./call.ts";
 import type { HttpContext } from "./context.ts";
-import { allowProbes } from "./half-open.ts";
+import { enableHalfOpenProbes } from "./half-open.ts";
 import { Query } from "./query.ts";
 import { recordRequest } from "./request-log.ts";
-import type { Resolved } from "./resolve.ts";
+import type { ResolvedTarget } from "./resolve.ts";
 import { handleRequestError, runCall } from "./run.ts";
 import { appendHeaders, setResponse, setRouteResponse } from "./send.ts";
 import type { Endpoint } from "./table.ts";
 
 /** The values that middleware stores in `ctx.state`. */
 export interface RequestState {
-  target: Extract<Resolved, { readonly kind: "endpoint" | "other" }>;
+  target: Extract<ResolvedTarget, { readonly kind: "endpoint" | "other" }>;
   /** Set on API routes only. */
   call: Call;
 }
@@ -88,7 +88,7 @@ function handleCall(endpoint: Endpoint, context: HttpContext): Middleware<Reques
   const { routeContext, gate } = context;
   return async (ctx) => {
     const { call } = ctx.state;
-    allowProbes(ctx.res);
+    enableHalfOpenProbes(ctx.res);
     const response = await runCall(endpoint, call, ctx.req, routeContext, gate);
     const pretty = routeContext.config.alwaysPretty || call.query.has("pretty");
     try {

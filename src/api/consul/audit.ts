@@ -8,7 +8,7 @@ import type { RouteContext } from "./route.ts";
 const READ_METHODS = ["GET", "HEAD", "OPTIONS"];
 
 /** Writes an audit record for a completed request that was a write or was denied. */
-export function audit(call: Call, status: number, context: RouteContext): void {
+export function writeAuditRecord(call: Call, status: number, context: RouteContext): void {
   const { audit: write } = context.platform;
   if (write === undefined || (READ_METHODS.includes(call.method) && status !== 403)) return;
   const { remoteAddress, remotePort } = call.source;

@@ -61,7 +61,7 @@ export function expectBody(
   if (length === undefined) return request.headers["transfer-encoding"] !== undefined;
   const size = Number(length);
   if (size > limits.announced) {
-    drain(request);
+    drainRequestBody(request);
     throw new KvorumError("too-large", rule.tooLarge(size, limits.announced));
   }
   return size > 0;
@@ -83,7 +83,7 @@ export function collectBody(
       const size = body.size + chunk.length;
       if (!announced && size > limits.collected) {
         request.removeAllListeners("data");
-        drain(request);
+        drainRequestBody(request);
         reject(new KvorumError("too-large", rule.tooLarge(size, limits.collected)));
       } else {
         body.add(chunk);
@@ -101,7 +101,7 @@ export function collectBody(
 }
 
 /** Discards the rest of a request body, up to a limit, so that the client can read the response. */
-export function drain(request: IncomingMessage): void {
+export function drainRequestBody(request: IncomingMessage): void {
   let size = 0;
   request.on("data", (chunk: Buffer) => {
     size += chunk.length;

@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { ByteString } from "../../lib/util/byte-string.ts";
 import { byteStringToUtf8 } from "../../lib/util/byte-string.ts";
 import type { Query } from "./query.ts";
-import { surviveServer } from "./surviving-connections.ts";
+import { keepOpenAfterServerClose } from "./surviving-connections.ts";
 
 const NO_BODY = Buffer.alloc(0);
 
@@ -13,7 +13,10 @@ export interface CallSource {
   readonly url: string;
   readonly remoteAddress: string | undefined;
   readonly remotePort: number | undefined;
-  /** Identifies the caller of privileged routes, which reject a source without it. */
+  /**
+   * The underlying Node request, used to identify the caller. Privileged routes reject the call if
+   * this is missing.
+   */
   readonly request?: IncomingMessage | undefined;
   /**
    * Returns the first value of a header, or an empty string if it is absent. `name` must be
@@ -53,7 +56,7 @@ export class Call {
     this.source = source;
   }
 
-  /** `rest`, decoded as UTF-8. */
+  /** The path parameter (`rest`), decoded as UTF-8. */
   get name(): string {
     return byteStringToUtf8(this.rest);
   }
@@ -140,7 +143,7 @@ export class NodeSource implements CallSource {
 
   surviveRestart(): void {
     this.#response.shouldKeepAlive = false;
-    surviveServer(this.#request.socket);
+    keepOpenAfterServerClose(this.#request.socket);
   }
 
   onGone(cancel: () => void): void {

@@ -5,7 +5,7 @@ import { TokenBucket } from "../../lib/util/token-bucket.ts";
 import { ClientLimitError } from "./errors.ts";
 import { unmapIpv4Address } from "./gate.ts";
 import type { ClientLimitSettings } from "./interfaces.ts";
-import { COUNT_BYTES_MS, PRUNE_CLIENTS_MS } from "./limits.ts";
+import { CLIENT_PRUNE_INTERVAL_MS, TRAFFIC_ACCOUNTING_INTERVAL_MS } from "./limits.ts";
 
 interface Client {
   /** The client's open connections, each with the number of bytes counted so far. */
@@ -74,7 +74,8 @@ export class ClientLimits {
     if (client === undefined) return; // Unix socket clients are not limited.
     if (bytes > 0) {
       const { waitMs } = client.bytes;
-      // Affects only later requests, so one larger than the limit can still succeed.
+      // The bytes counted here only delay later requests, so a single request that exceeds the
+      // limit can still succeed.
       this.#countBytes(client);
       if (waitMs > 0) throw this.#createLimitError("bytes", waitMs);
     }
@@ -131,7 +132,7 @@ export class ClientLimits {
   /** Removes clients that have no connections and whose token buckets are full. */
   #pruneClients(): void {
     const now = this.#clock.now();
-    if (now - this.#prunedAt < PRUNE_CLIENTS_MS) return;
+    if (now - this.#prunedAt < CLIENT_PRUNE_INTERVAL_MS) return;
     this.#prunedAt = now;
     for (const [address, { sockets, requests, bytes }] of this.#clients)
       if (sockets.size === 0 && requests.isFull && bytes.isFull) this.#clients.delete(address);
@@ -143,7 +144,7 @@ export class ClientLimits {
    */
   #countBytes(client: Client): void {
     const now = this.#clock.now();
-    if (now - client.countedAt < COUNT_BYTES_MS) return;
+    if (now - client.countedAt < TRAFFIC_ACCOUNTING_INTERVAL_MS) return;
     client.countedAt = now;
     for (const socket of client.sockets.keys()) countSocket(client, socket);
   }

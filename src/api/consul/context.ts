@@ -1,21 +1,21 @@
 import { ALLOW_ALL } from "../../model/acl/index.ts";
 import { OPEN_ACCESS } from "./access.ts";
 import { ClientLimits } from "./client-limits.ts";
-import { Gate } from "./gate.ts";
+import { RequestAccessPolicy } from "./gate.ts";
 import type { HttpConfig, HttpOptions } from "./interfaces.ts";
 import type { RouteContext } from "./route.ts";
 import { ROUTES } from "./routes/index.ts";
 import type { ResponseOptions } from "./send.ts";
 import { RouteTable } from "./table.ts";
-import { Timers } from "./timers.ts";
+import { RouteLatencyMetrics } from "./timers.ts";
 
 /** State shared by all request handlers. */
 export interface HttpContext {
   readonly routeContext: RouteContext;
   readonly table: RouteTable;
-  readonly gate: Gate;
+  readonly gate: RequestAccessPolicy;
   readonly clientLimits: ClientLimits;
-  readonly timers: Timers;
+  readonly timers: RouteLatencyMetrics;
   readonly responseOptions: ResponseOptions;
 }
 
@@ -53,9 +53,9 @@ export function createHttpContext({
       routes: ROUTES,
     },
     table,
-    gate: new Gate(config, clientLimits),
+    gate: new RequestAccessPolicy(config, clientLimits),
     clientLimits,
-    timers: new Timers(table.endpoints, platform.metrics),
+    timers: new RouteLatencyMetrics(table.endpoints, platform.metrics),
     responseOptions: { extraHeaders: extraHeaders(config) },
   };
 }

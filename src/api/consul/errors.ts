@@ -2,7 +2,7 @@ import { type ErrorCode, KvorumError } from "../../lib/util/errors.ts";
 import { emptyResponse, type RouteResponse, textResponse } from "./route-response.ts";
 
 /** Maps each error code to its HTTP status. Consul responds with 500 to most errors. */
-export const STATUS = {
+export const HTTP_STATUS_BY_ERROR_CODE = {
   "bad-request": 400,
   "permission-denied": 403,
   "not-found": 404,
@@ -70,7 +70,10 @@ export function combineErrors(messages: readonly string[]): KvorumError {
 export function errorResponse(error: KvorumError, headers: readonly string[] = []): RouteResponse {
   // As in Consul, a rate-limited response has no body.
   if (error.code === "rate-limited")
-    return { ...emptyResponse(STATUS[error.code], headers), errorCode: error.code };
+    return {
+      ...emptyResponse(HTTP_STATUS_BY_ERROR_CODE[error.code], headers),
+      errorCode: error.code,
+    };
   const allow = error instanceof MethodNotAllowedError ? ["Allow", error.allow] : [];
   const missing =
     error.code === "permission-denied" && error.detail !== ""
@@ -81,7 +84,7 @@ export function errorResponse(error: KvorumError, headers: readonly string[] = [
       ? ["Retry-After", String(Math.ceil(error.waitMs / 1000))]
       : [];
   return {
-    ...textResponse(STATUS[error.code], error.message, [
+    ...textResponse(HTTP_STATUS_BY_ERROR_CODE[error.code], error.message, [
       ...allow,
       ...missing,
       ...retryAfter,

@@ -16,8 +16,8 @@ import { resolveRequestTarget } from "./resolve.ts";
 import { type EncodedResponse, ResponseEncoder, type ResponseFormat } from "./response-encoder.ts";
 import type { Route } from "./route.ts";
 import type { RouteResponse } from "./route-response.ts";
-import { handleRequestError, runCollected } from "./run.ts";
-import { readShared } from "./shared-read.ts";
+import { handleRequestError, runBufferedCall } from "./run.ts";
+import { enableSharedReadBuffer } from "./shared-read.ts";
 import { formatProtocolError } from "./wire.ts";
 
 /** High-traffic paths that the fast path serves. None of them has a streaming response. */
@@ -100,7 +100,11 @@ class FastPathConnection implements CallSource {
     this.#context = context;
     this.#writer = writer;
     this.#leave = leave;
-    this.#readsShared = readShared(socket, this.#onSharedRead, context.routeContext.log);
+    this.#readsShared = enableSharedReadBuffer(
+      socket,
+      this.#onSharedRead,
+      context.routeContext.log,
+    );
     if (!this.#readsShared) socket.on("data", this.#onData);
     socket.on("end", this.#onEnd);
     socket.on("close", this.#onClose);
@@ -150,8 +154,8 @@ class FastPathConnection implements CallSource {
   readonly #onData = (chunk: Buffer): void => {
     if (this.#busy) {
       this.#socket.pause();
-      // Unread data holds back the stream's "end" event, which would otherwise overtake the
-      // request.
+      // Buffer the data until the current request completes. Returning it to the stream also delays
+      // the "end" event until this data has been processed.
       if (!this.#readsShared) this.#socket.unshift(chunk);
       else
         this.#waiting =
@@ -172,7 +176,8 @@ class FastPathConnection implements CallSource {
     this.#partialHead = undefined;
     const whole = normalizeRequestHead(bytes);
     if (whole !== undefined) return this.#handOff(normalizeRequestLine(whole));
-    // node:http then applies its own timeout.
+    // If the rest of the head does not arrive in time, hand the connection to node:http, which
+    // applies its own timeout.
     const late = this.#context.routeContext.platform.clock.after(HEAD_TIMEOUT_MS, () =>
       this.#handOff(bytes),
     );
@@ -204,7 +209,7 @@ class FastPathConnection implements CallSource {
     socket.removeListener("close", this.#onClose);
     socket.removeListener("error", ignore);
     this.#leave(bytes);
-    socket.resume(); // A pipelined request may have paused it.
+    socket.resume(); // The socket may have been paused because of a pipelined request.
   }
 
   /** Serves a request. Returns false if node:http must handle it instead. */
@@ -235,7 +240,7 @@ class FastPathConnection implements CallSource {
       pretty: query.has("pretty") || routeContext.config.alwaysPretty,
       zip: request.headers.takesGzip,
     };
-    runCollected(route, call, routeContext, this.#context.gate, (response) => {
+    runBufferedCall(route, call, routeContext, this.#context.gate, (response) => {
       this.#onDisconnect = undefined;
       let sending: Promise<void> | undefined;
       try {

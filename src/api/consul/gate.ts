@@ -7,7 +7,7 @@ interface Limits {
 }
 
 /** Enforces `http_config.block_endpoints`, `allow_write_http_from` and the per-client limits. */
-export class Gate {
+export class RequestAccessPolicy {
   readonly #blocked: readonly string[];
   readonly #writers: readonly Subnet[] | undefined;
   readonly #limits: Limits | undefined;

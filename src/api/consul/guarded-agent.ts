@@ -4,7 +4,7 @@ import type { CheckDefinition, LocalCheck, ServiceDefinition } from "../../model
 import type { AgentApi, LocalRegistry, UserEventService } from "./interfaces.ts";
 
 /** Wraps the agent so that every operation enforces the token's ACL rules. */
-export function guardedAgent(agent: AgentApi, may: Authorizer, nodeName: string): AgentApi {
+export function withAclEnforcement(agent: AgentApi, may: Authorizer, nodeName: string): AgentApi {
   const requireAgentAccess = (access: "read" | "write"): void =>
     requirePermission(may, may.allows("agent", nodeName, access));
   return {
@@ -172,8 +172,8 @@ function checksOf({ checks, connect }: ServiceDefinition): readonly CheckDefinit
 }
 
 /**
- * Throws `permission-denied` with Consul's message unless `allowed`, which must be the result of
- * the latest check on `may`.
+ * Throws `permission-denied` with Consul's message if `allowed` is false. `allowed` must come from
+ * the authorizer's most recent check, because the error includes the details of that denial.
  */
 export function requirePermission(may: Authorizer, allowed: boolean, missing = ""): void {
   if (!allowed)

@@ -1,7 +1,7 @@
 import { promisify } from "node:util";
 import { gzip, gzipSync } from "node:zlib";
 import { exactCopy } from "../../lib/util/byte-collector.ts";
-import { LIST_CACHE_BYTES, SYNC_GZIP_BYTES } from "./limits.ts";
+import { LIST_CACHE_BYTES, MAX_SYNC_GZIP_BYTES } from "./limits.ts";
 
 type GzipResult = Uint8Array | Promise<Uint8Array>;
 
@@ -31,7 +31,7 @@ export function gzipCached(body: string | Uint8Array): GzipResult {
 
 function compress(bytes: Uint8Array): GzipResult {
   // zlib returns a view of its 16 KiB output buffer, which a cached result would keep alive.
-  return bytes.byteLength <= SYNC_GZIP_BYTES
+  return bytes.byteLength <= MAX_SYNC_GZIP_BYTES
     ? exactCopy(gzipSync(bytes))
     : gzipAsync(bytes).then(exactCopy);
 }

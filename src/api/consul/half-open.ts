@@ -35,8 +35,11 @@ export function getStatusLineByte(count: number): string | undefined {
   return STATUS_LINE_PREFIX[count];
 }
 
-/** Allows probes for this response. Its head must then omit the bytes already sent. */
-export function allowProbes(response: ServerResponse): void {
+/**
+ * Enables half-open connection probes for this response. Probes send the first bytes of the status
+ * line early, so the caller must omit those bytes when it writes the headers.
+ */
+export function enableHalfOpenProbes(response: ServerResponse): void {
   probedBytes.set(response, 0);
 }
 

@@ -43,7 +43,8 @@ export function toHttpsTlsOptions({
     requestCert: clientsMustShow,
     rejectUnauthorized: clientsMustShow,
     minVersion,
-    // Only the configuration restricts versions and ciphers.
+    // Disable OpenSSL's security level, so that only the agent's configuration restricts TLS
+    // versions and ciphers.
     ciphers: withSecurityLevelZero(ciphers),
     allowPartialTrustChain: true, // Trust every certificate in `ca_file`, even an intermediate.
     honorCipherOrder: preferOurCiphers,
@@ -55,7 +56,7 @@ export function toHttpsTlsOptions({
  * Applies new TLS options to a server. `setSecureContext` drops `allowPartialTrustChain`, so Node's
  * internal context is replaced as well.
  */
-export function useTlsOptions(server: Server, options: TlsOptions): void {
+export function applyTlsOptions(server: Server, options: TlsOptions): void {
   server.setSecureContext(options);
   if ("_sharedCreds" in server) server._sharedCreds = createSecureContext(options);
 }

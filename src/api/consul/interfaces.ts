@@ -32,7 +32,7 @@ export interface AgentEvent {
   readonly ltime: bigint;
 }
 
-export interface EventToFire
+export interface FireEventRequest
   extends Pick<AgentEvent, "name" | "payload" | "nodeFilter" | "serviceFilter" | "tagFilter"> {
   /** Empty for the local datacenter. */
   readonly datacenter: string;
@@ -45,7 +45,7 @@ export interface UserEventService {
    * Resolves once the event is sent. Rejects with `internal` and Consul's message if the event is
    * too large or a filter is invalid.
    */
-  fire(event: EventToFire): Promise<AgentEvent>;
+  fire(event: FireEventRequest): Promise<AgentEvent>;
   /** Returns the recent events that matched this agent, oldest first. */
   recent(): readonly AgentEvent[];
   /**
@@ -219,9 +219,9 @@ export interface HttpConfig {
   readonly accessControl: boolean;
   readonly datacenter: string;
   readonly nodeName: string;
-  /** Version of the agent, shown on the page of `/ui/`. */
+  /** The agent version that the web UI displays. */
   readonly version: string;
-  /** `ui`: serve the page and redirect `/` to it. */
+  /** The `ui` setting: serve the web UI and redirect `/` to it. */
   readonly ui: boolean;
   /** `ui_config.content_path`: the UI's path, with leading and trailing slashes. */
   readonly uiContentPath: string;
@@ -251,7 +251,7 @@ export interface HttpConfig {
    * indicate this in a response header.
    */
   readonly translateWanAddrs: boolean;
-  /** `discovery_max_stale`, milliseconds; 0: off. */
+  /** The `discovery_max_stale` setting in milliseconds, or 0 if disabled. */
   readonly discoveryMaxStaleMs: number;
 }
 
@@ -270,13 +270,15 @@ export interface HttpOptions {
   readonly agent: AgentApi;
   /** If omitted, all requests are allowed. */
   readonly access?: AgentAclService | undefined;
-  /** Who may use privileged routes. Omitted: every caller. */
+  /** Determines which callers may use privileged routes. If omitted, all callers may. */
   readonly callers?: CallerPolicy | undefined;
   /** If omitted, the `cached` parameter is ignored. */
   readonly cache?: AgentReadCache | undefined;
   readonly config: HttpConfig;
   readonly platform: Pick<Platform, "clock" | "random" | "log" | "metrics" | "audit">;
-  /** `ip:port`, `[ip6]:port` or `unix:///path`; port 0 for any. */
+  /**
+   * Addresses to listen on: `ip:port`, `[ip6]:port` or `unix:///path`. Port 0 selects a free port.
+   */
   readonly listenAddresses: readonly string[];
   /** Optional HTTPS listeners. At least one HTTP or HTTPS address is required. */
   readonly secure?: HttpsOptions | undefined;

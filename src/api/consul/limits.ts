@@ -17,7 +17,7 @@ export const HEAD_TIMEOUT_MS = 60_000;
 export const REQUEST_TIMEOUT_MS = 30 * 60_000;
 
 /** How often the head and request timeouts are checked. */
-export const TIMEOUT_CHECK_MS = 5_000;
+export const TIMEOUT_CHECK_INTERVAL_MS = 5_000;
 
 /**
  * Delays between successive probes of a half-closed connection. Detecting a disconnect takes two
@@ -44,15 +44,18 @@ export const CHUNKED_VALUE_LIMIT_FACTOR = 4;
 export const MAX_DRAIN_BYTES = 4 * 1024 * 1024;
 
 /** Larger bodies are compressed in the thread pool. Compressing 16 KiB takes about 0.3 ms. */
-export const SYNC_GZIP_BYTES = 16 * 1024;
+export const MAX_SYNC_GZIP_BYTES = 16 * 1024;
 
 /** How often a client's traffic is counted when a byte limit is set. */
-export const COUNT_BYTES_MS = 100;
+export const TRAFFIC_ACCOUNTING_INTERVAL_MS = 100;
 
 /** How often the state of disconnected clients is pruned. */
-export const PRUNE_CLIENTS_MS = 10_000;
+export const CLIENT_PRUNE_INTERVAL_MS = 10_000;
 
-/** Unsent bytes that a live stream holds for a slow client, besides its largest pending write. */
+/**
+ * Maximum number of unsent bytes that a streaming response buffers for a slow client, not counting
+ * the largest pending write.
+ */
 export const MAX_STREAM_BACKLOG_BYTES = 512 * 1024;
 /** How often `agent/monitor` tries to report dropped lines to a client that is behind. */
 export const DROPPED_LINES_RETRY_MS = 1_000;
@@ -64,11 +67,14 @@ export const DEFAULT_HANDSHAKE_TIMEOUT_MS = 120_000;
 /** Grace period for in-flight requests at shutdown, after which their connections are destroyed. */
 export const CLOSE_GRACE_MS = 1_000;
 
-/** Memory of the cache of key lists, including compressed copies: about ten lists of 1,000 keys. */
+/**
+ * Maximum size of the cache of KV list responses, including compressed copies. It fits about ten
+ * lists of 1,000 keys.
+ */
 export const LIST_CACHE_BYTES = 8 * 1024 * 1024;
 
 /** Maximum size of one socket read, equal to libuv's suggested buffer size. */
-export const SHARED_READ_BYTES = 64 * 1024;
+export const SHARED_READ_BUFFER_BYTES = 64 * 1024;
 /**
  * Maximum size of a request head on the fast path. Typical API clients send a few hundred bytes.
  */
@@ -86,35 +92,36 @@ export const MAX_EVENT_BODY_BYTES = 512 * 1024;
  * Default duration of a CPU profile, as in Go. The duration is capped because the profile is held
  * in memory.
  */
-export const PROFILE_DEFAULT_S = 30;
-export const PROFILE_MAX_S = 120;
+export const DEFAULT_CPU_PROFILE_SECONDS = 30;
+export const MAX_CPU_PROFILE_SECONDS = 120;
 
 /** Default number of events in a journal response. */
-export const JOURNAL_EVENTS = 200;
-export const JOURNAL_EVENTS_MAX = 5_000;
+export const DEFAULT_JOURNAL_PAGE_SIZE = 200;
+export const MAX_JOURNAL_PAGE_SIZE = 5_000;
 /**
- * Page size for a follower: more than a journal holds, because a full page omits the oldest events.
+ * Page size for clients that follow the journal. It exceeds the journal's capacity, because a
+ * truncated page would omit the oldest events.
  */
-export const JOURNAL_FOLLOW_EVENTS = 1_000_000;
+export const JOURNAL_FOLLOW_PAGE_SIZE = 1_000_000;
 /** Interval between heartbeats on an idle stream, which tell the client that the agent is alive. */
 export const STREAM_HEARTBEAT_MS = 5_000;
 /** Maximum number of watches per stream. Their paths must fit in the request head. */
-export const STREAM_WATCHES_MAX = 4_096;
+export const MAX_WATCHES_PER_STREAM = 4_096;
 /**
  * Maximum number of characters in a batch of events. Thousands of large responses would exceed the
  * maximum string length.
  */
-export const STREAM_EVENTS_MAX = 256 * 1024 * 1024;
+export const MAX_EVENT_BATCH_CHARS = 256 * 1024 * 1024;
 /** Maximum number of watches in a resumable stream, whose event IDs contain one index per watch. */
 export const MAX_RESUMABLE_WATCHES = 32;
 /**
- * Delay before repeating a watched read that returned no change. `WATCH_FAILED_MS` applies after an
- * error, such as having no leader.
+ * Delay before repeating a watched read that returned no change. `WATCH_ERROR_RETRY_MS` applies
+ * after an error, such as having no leader.
  */
-export const WATCH_REPEAT_MS = 100;
-export const WATCH_FAILED_MS = 1_000;
+export const WATCH_REPEAT_DELAY_MS = 100;
+export const WATCH_ERROR_RETRY_MS = 1_000;
 /** Default time that a trace waits for a write. */
 export const TRACE_WAIT_MS = 2_000;
 /** Default number of rows in a list response for the web UI. */
-export const LIST_ROWS = 100;
-export const LIST_ROWS_MAX = 1_000;
+export const DEFAULT_UI_LIST_ROWS = 100;
+export const MAX_UI_LIST_ROWS = 1_000;

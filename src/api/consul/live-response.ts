@@ -20,8 +20,8 @@ export function createStreamCompressor(response: Writable): Gzip {
   return compressor;
 }
 
-/** Sends a live body until it ends or the client disconnects. */
-export function sendLive(live: LiveBody, response: Writable, zip: boolean): void {
+/** Streams a response body until the stream ends or the client disconnects. */
+export function sendLiveBody(live: LiveBody, response: Writable, zip: boolean): void {
   new LiveResponse(response, zip).start(live);
 }
 
@@ -34,7 +34,10 @@ class LiveResponse implements LiveSink {
   /** Text that arrived while the compressor was busy. It is compressed as one chunk. */
   #queued = "";
   #afterEncoding: (() => void)[] = [];
-  /** Exempt from the limit, so that one large event does not disconnect a client that keeps up. */
+  /**
+   * Size of the largest pending write. It does not count toward the backlog limit, so that one
+   * large event does not disconnect a fast client.
+   */
   #largestWrite = 0;
 
   constructor(response: Writable, zip: boolean) {

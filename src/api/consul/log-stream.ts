@@ -4,8 +4,8 @@ import type { RouteContext } from "./route.ts";
 import type { LiveBody } from "./route-response.ts";
 
 /**
- * Streams the agent's log. Logging cannot wait for a slow client, so lines are dropped instead, and
- * a warning with their number takes their place once the client has caught up.
+ * Streams the agent's log. Logging must not block on a slow client, so lines are dropped instead.
+ * Once the client catches up, a warning reports how many were dropped.
  */
 export function streamLog(
   { log, clock }: RouteContext["platform"],

@@ -2,7 +2,7 @@ import type { ByteString } from "../../lib/util/byte-string.ts";
 import { unescapeBytes } from "./query.ts";
 
 /** A parsed request target. */
-export interface Target {
+export interface RequestTarget {
   /** `http://host` of an absolute target, otherwise empty. */
   readonly origin: string;
   /** The percent-decoded path. */
@@ -20,7 +20,7 @@ export interface Target {
  * Parses a request target. Returns `undefined` if Go's net/http would reject it: it is neither a
  * path nor a URL, or has an invalid escape.
  */
-export function parseTarget(raw: string): Target | undefined {
+export function parseTarget(raw: string): RequestTarget | undefined {
   const origin = raw.startsWith("/") ? "" : parseOrigin(raw);
   if (origin === undefined) return undefined;
   const mark = raw.indexOf("?", origin.length);

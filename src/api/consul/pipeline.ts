@@ -13,7 +13,7 @@ interface ConnectionQueue {
 const withSuccessor = new WeakSet<ServerResponse>();
 
 /** Returns whether another pipelined request is waiting behind this response. */
-export function hasSuccessor(response: ServerResponse): boolean {
+export function hasPipelinedRequest(response: ServerResponse): boolean {
   return withSuccessor.has(response);
 }
 
@@ -67,7 +67,10 @@ export class RequestSequencer {
   }
 }
 
-/** node:http applies backpressure only for unsent responses, not for requests behind a slow one. */
+/**
+ * Pauses the socket if too many pipelined requests are queued. node:http applies backpressure only
+ * for unsent responses, not for queued requests.
+ */
 function pauseIfFull(queue: ConnectionQueue, socket: Socket): void {
   if (queue.waiting.length >= MAX_PIPELINED_REQUESTS) socket.pause();
 }

@@ -3,7 +3,7 @@ import type { Privilege } from "../callers/index.ts";
 import type { Call } from "./call.ts";
 import type { Route } from "./route.ts";
 
-/** `undefined`: the route is open to every caller that ACLs allow. */
+/** Returns the privilege that a call requires, or `undefined` if only ACLs restrict it. */
 type Classifier = (call: Call) => Privilege | undefined;
 
 const open: Classifier = () => undefined;
@@ -11,7 +11,8 @@ const admin: Classifier = () => "admin";
 
 /** Patterns for `METHOD /path`. The first match applies, and a route without one needs `admin`. */
 const RULES: readonly (readonly [RegExp, Classifier])[] = [
-  // The agent sends the requests and runs the programs that a check specifies.
+  // Registration is privileged, because a health check makes the agent send requests or run
+  // programs.
   [/^PUT \/v1\/agent\/(service|check)\/register$/, () => "registration"],
   [/ \/v1\/engine\//, classifyEngineCall],
   [/ \/v1\/event\/fire\//, ({ name }) => (name === REMOTE_EXEC_EVENT ? "admin" : undefined)],

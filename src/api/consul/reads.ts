@@ -54,7 +54,7 @@ const NONE = "";
 export function readOptions(call: Call, context: RouteContext): ReadOptions {
   const { query } = call;
   const consistency = parseConsistency(call, context, maxStale(query.get("max_stale")));
-  const waiting = waitOptions(call, context);
+  const waiting = parseWaitOptions(call, context);
   parseCacheControl(call); // Validated even if the cache is not used.
   return {
     datacenter: getTargetDatacenter(call, context),
@@ -81,14 +81,14 @@ export function checkConsistency(call: Call, context: RouteContext): void {
 }
 
 /** Parses `index` and `wait` for endpoints without consistency modes. Throws `BadRequestError`. */
-export function waitOptions(
+export function parseWaitOptions(
   call: Call,
   context: RouteContext,
 ): Pick<ReadOptions, "minIndex" | "maxWaitMs"> {
   const { query } = call;
   const { config } = context;
   const wait = query.get("wait");
-  const maxWaitMs = wait === "" ? 0 : durationMs(wait, "Invalid wait time");
+  const maxWaitMs = wait === "" ? 0 : parseDurationParamMs(wait, "Invalid wait time");
   return {
     minIndex: minIndex(query.get("index")),
     maxWaitMs:
@@ -119,13 +119,13 @@ export async function readBackend<M extends MethodName>(
   method: M,
   request: MethodRequest<M> & { readonly options: ReadOptions },
 ): Promise<MethodResponse<M>> {
-  return toAwaitable(readBackendSoon(call, context, method, request));
+  return toAwaitable(readBackendMaybeSync(call, context, method, request));
 }
 
 /**
  * Like `readBackend`, but returns synchronously when the backend can. Used by high-traffic routes.
  */
-export function readBackendSoon<M extends MethodName>(
+export function readBackendMaybeSync<M extends MethodName>(
   call: Call,
   { backend }: RouteContext,
   method: M,
@@ -154,7 +154,7 @@ export async function withReadErrorHeaders(
  * Returns the read metadata headers plus `X-Consul-Effective-Consistency`, for catalog, health and
  * query reads.
  */
-export function effectiveHeaders(meta: ReadMeta, consistency: Consistency): string[] {
+export function buildConsistencyHeaders(meta: ReadMeta, consistency: Consistency): string[] {
   return [
     "X-Consul-Effective-Consistency",
     consistency === "default" ? "leader" : consistency,
@@ -163,7 +163,7 @@ export function effectiveHeaders(meta: ReadMeta, consistency: Consistency): stri
 }
 
 /** Parses the repeatable `node-meta=name:value` parameter. The first value for each name wins. */
-export function nodeMeta(call: Call): Readonly<Record<string, string>> {
+export function parseNodeMetaParams(call: Call): Readonly<Record<string, string>> {
   const pairs = call.query.all("node-meta").map((pair): [string, string] => {
     const colon = pair.indexOf(":");
     return colon === -1 ? [pair, ""] : [pair.slice(0, colon), pair.slice(colon + 1)];
@@ -205,11 +205,12 @@ function parseConsistency(
 
 /** Parses `max_stale`. Returns `undefined`, meaning no limit, if it is absent or not positive. */
 function maxStale(text: string): number | undefined {
-  const ms = text === "" ? 0 : durationMs(text, `Invalid max_stale value ${goQuote(text)}`);
+  const ms =
+    text === "" ? 0 : parseDurationParamMs(text, `Invalid max_stale value ${goQuote(text)}`);
   return ms > 0 ? ms : undefined;
 }
 
-export function durationMs(text: string, errorMessage: string): number {
+export function parseDurationParamMs(text: string, errorMessage: string): number {
   try {
     return parseDurationMs(text);
   } catch (error) {

@@ -1,6 +1,6 @@
 import { formatAddress } from "../../lib/platform/index.ts";
 import { formatDurationMs } from "../../lib/util/duration.ts";
-import { audit } from "./audit.ts";
+import { writeAuditRecord } from "./audit.ts";
 import type { Call } from "./call.ts";
 import type { HttpContext } from "./context.ts";
 import { redactUrlTokens } from "./redact.ts";
@@ -16,7 +16,7 @@ export function recordRequest(
 ): void {
   const latencyMs = routeContext.platform.clock.now() - startedAt;
   timers.observe(endpoint, call.method, latencyMs);
-  audit(call, status, routeContext);
+  writeAuditRecord(call, status, routeContext);
   if (routeContext.log.wants?.("debug") !== true) return;
   const { method, url, remoteAddress, remotePort } = call.source;
   const from = formatAddress(remoteAddress, remotePort);

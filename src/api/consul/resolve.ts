@@ -3,7 +3,7 @@ import { cleanPath, escapePath, parseTarget } from "./path.ts";
 import type { Endpoint, RouteTable } from "./table.ts";
 
 /** The result of resolving a request target. */
-export type Resolved =
+export type ResolvedTarget =
   /** An invalid target. Go's server rejects it and closes the connection. */
   | { readonly kind: "malformed" }
   | { readonly kind: "moved"; readonly location: string }
@@ -17,14 +17,14 @@ export type Resolved =
   /** A path outside the API. */
   | { readonly kind: "other"; readonly path: ByteString };
 
-const MALFORMED: Resolved = { kind: "malformed" };
+const MALFORMED: ResolvedTarget = { kind: "malformed" };
 
 /**
  * Resolves a request target like Go's `ServeMux`, for both Koa and the fast path. This differs from
  * Consul, which decodes escapes before cleaning the path and rejects unprintable characters, so
  * that some names can be stored but not read or deleted.
  */
-export function resolveRequestTarget(url: string, table: RouteTable): Resolved {
+export function resolveRequestTarget(url: string, table: RouteTable): ResolvedTarget {
   const target = parseTarget(url);
   if (target === undefined) return MALFORMED;
   const query = target.query === "" ? "" : `?${target.query}`;

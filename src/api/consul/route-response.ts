@@ -13,10 +13,13 @@ export interface LiveSink {
   write(text: string): boolean;
   /**
    * Calls `run` once everything written so far has been compressed, or immediately without gzip.
-   * A producer that waits for this is never held responsible for the compressor's delay.
+   * Producers wait for this so that compression lag is not mistaken for a slow client.
    */
   afterEncoding(run: () => void): void;
-  /** Ends the response and disposes of the listener. `lastText` is sent whatever the backlog. */
+  /**
+   * Ends the response and disposes of the listener. `lastText` is sent even if the backlog limit is
+   * exceeded.
+   */
   end(lastText: string): void;
 }
 
@@ -25,7 +28,7 @@ export interface LiveBody {
   listen(sink: LiveSink): Disposable;
 }
 
-export type Body = undefined | string | Uint8Array | StreamBody | LiveBody;
+export type ResponseBody = undefined | string | Uint8Array | StreamBody | LiveBody;
 
 /** The response that a route returns. Either Koa or the fast path sends it. */
 export interface RouteResponse {
@@ -35,7 +38,7 @@ export interface RouteResponse {
   /** Additional headers, as alternating names and values. */
   readonly headers: readonly string[];
   /** `undefined` means no body. Unlike an empty body, it is never compressed. */
-  readonly body: Body;
+  readonly body: ResponseBody;
   /** True if the body is compact JSON, which is indented if the request specifies `pretty`. */
   readonly json: boolean;
   /** The code of the error that this response reports, if any. */
@@ -43,7 +46,7 @@ export interface RouteResponse {
 }
 
 /** Returns the response body, indenting JSON if `pretty` is set. */
-export function formatBody({ body, json }: RouteResponse, pretty: boolean): Body {
+export function formatBody({ body, json }: RouteResponse, pretty: boolean): ResponseBody {
   if (!pretty || !json || (typeof body !== "string" && !(body instanceof Uint8Array))) return body;
   return `${indentJson(typeof body === "string" ? body : Buffer.from(body.buffer, body.byteOffset, body.byteLength).toString())}\n`;
 }

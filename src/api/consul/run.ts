@@ -4,10 +4,10 @@ import { byteStringToUtf8 } from "../../lib/util/byte-string.ts";
 import { CancelledError, getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { Later, type MaybeAsync, toAwaitable } from "../../lib/util/later.ts";
 import { handleRoute } from "./access.ts";
-import { collectBody, drain, expectBody } from "./body.ts";
+import { collectBody, drainRequestBody, expectBody } from "./body.ts";
 import type { Call } from "./call.ts";
 import { errorResponse, MethodNotAllowedError } from "./errors.ts";
-import type { Gate } from "./gate.ts";
+import type { RequestAccessPolicy } from "./gate.ts";
 import { redactErrorTokens, redactUrlTokens } from "./redact.ts";
 import type { Route, RouteContext } from "./route.ts";
 import { emptyResponse, type RouteResponse, textResponse } from "./route-response.ts";
@@ -19,7 +19,7 @@ export async function runCall(
   call: Call,
   request: IncomingMessage,
   context: RouteContext,
-  gate: Gate,
+  gate: RequestAccessPolicy,
 ): Promise<RouteResponse> {
   try {
     gate.admit(call.source.remoteAddress);
@@ -47,16 +47,16 @@ export async function runCall(
  * Like `runCall`, for a request whose body is already buffered and within the route's limit. Calls
  * `done` once, synchronously if possible.
  */
-export function runCollected(
+export function runBufferedCall(
   route: Route,
   call: Call,
   context: RouteContext,
-  gate: Gate,
+  gate: RequestAccessPolicy,
   done: (response: RouteResponse) => void,
 ): void {
   let response: MaybeAsync<RouteResponse>;
   try {
-    response = startCollected(route, call, context, gate);
+    response = startBufferedCall(route, call, context, gate);
   } catch (error) {
     response = handleRequestError(error, call, context);
   }
@@ -66,11 +66,11 @@ export function runCollected(
   else done(response);
 }
 
-function startCollected(
+function startBufferedCall(
   route: Route,
   call: Call,
   context: RouteContext,
-  gate: Gate,
+  gate: RequestAccessPolicy,
 ): MaybeAsync<RouteResponse> {
   gate.admit(call.source.remoteAddress);
   if (gate.blocks(call.path))
@@ -93,7 +93,7 @@ async function runStreamed(
   try {
     return await toAwaitable(handleRoute(route, call, context));
   } finally {
-    if (!request.readableEnded) drain(request);
+    if (!request.readableEnded) drainRequestBody(request);
   }
 }
 
@@ -134,7 +134,7 @@ export function handleRequestError(
 }
 
 /** Returns the name of a route's latency metric in Consul's format, such as `http.GET.v1.kv._`. */
-export function timerName(endpoint: Endpoint, route: Route): string {
+export function getLatencyMetricName(endpoint: Endpoint, route: Route): string {
   const path = endpoint.subtree ? `${endpoint.pattern}_` : endpoint.pattern;
   return `http.${route.method}${path.replaceAll("/", ".")}`;
 }

@@ -5,8 +5,8 @@ import { crashOnBug } from "../../lib/util/assert.ts";
 import { acceptsGzip, gzipCached } from "./gzip.ts";
 import { getProbedByteCount } from "./half-open.ts";
 import { encodeHeaderValue } from "./header-value.ts";
-import { createStreamCompressor, sendLive } from "./live-response.ts";
-import { hasSuccessor } from "./pipeline.ts";
+import { createStreamCompressor, sendLiveBody } from "./live-response.ts";
+import { hasPipelinedRequest } from "./pipeline.ts";
 import { formatBody, type RouteResponse, type StreamBody } from "./route-response.ts";
 
 const EMPTY_BODY = Buffer.alloc(0);
@@ -58,7 +58,7 @@ export async function setRouteResponse(
   writeHead(ctx.res, routeContext.log);
   ctx.res.write(EMPTY_BODY); // `flushHeaders` would encode the header bytes as UTF-8 a second time.
   if ("chunks" in body) void sendStream(body, ctx.res, zip);
-  else sendLive(body, ctx.res, zip);
+  else sendLiveBody(body, ctx.res, zip);
 }
 
 /** Sets a complete response. Unlike Koa's default, it has no `Content-Type` unless one was set. */
@@ -105,7 +105,7 @@ export function appendHeaders(ctx: Context, headers: readonly string[]): void {
 export function writeHead(response: ServerResponse, log: Logger): void {
   if (response.headersSent) return;
   const { socket, httpVersionMinor } = response.req;
-  if (socket.readableEnded && !hasSuccessor(response)) response.shouldKeepAlive = false;
+  if (socket.readableEnded && !hasPipelinedRequest(response)) response.shouldKeepAlive = false;
   if (httpVersionMinor === 1 && response.shouldKeepAlive && !response.hasHeader("Connection"))
     response.removeHeader("Connection");
   response.writeHead(response.statusCode);

@@ -8,9 +8,9 @@ import {
 import { Server as SecureServer } from "node:https";
 import type { Socket } from "node:net";
 import {
+  enableTcpKeepAlive,
   formatAddress,
   type HostPort,
-  keepAlive,
   listenAtPath,
   parseAddress,
   type SocketAccess,
@@ -22,7 +22,7 @@ import { createHttpContext, type HttpContext } from "./context.ts";
 import { MethodNotAllowedError } from "./errors.ts";
 import { FastPath } from "./fast-path.ts";
 import { formatHeaderLines } from "./header-value.ts";
-import { type HttpsOptions, rejectPlainHttp, toHttpsTlsOptions, useTlsOptions } from "./https.ts";
+import { applyTlsOptions, type HttpsOptions, rejectPlainHttp, toHttpsTlsOptions } from "./https.ts";
 import type { HttpOptions, HttpServer } from "./interfaces.ts";
 import {
   CLOSE_GRACE_MS,
@@ -30,7 +30,7 @@ import {
   HEAD_TIMEOUT_MS,
   MAX_HEAD_BYTES,
   REQUEST_TIMEOUT_MS,
-  TIMEOUT_CHECK_MS,
+  TIMEOUT_CHECK_INTERVAL_MS,
 } from "./limits.ts";
 import { RequestSequencer } from "./pipeline.ts";
 import { resolveRequestTarget } from "./resolve.ts";
@@ -59,7 +59,7 @@ export async function startHttp(options: HttpOptions): Promise<HttpServer> {
     );
     servers.push({ server, fastPath, connections });
     limits.watch(server);
-    server.on("connection", keepAlive);
+    server.on("connection", enableTcpKeepAlive);
     const bound = await listen(server, address, options.config.unixSocket);
     context.routeContext.log.info(`Started ${protocol.toUpperCase()} server`, {
       address: bound,
@@ -84,7 +84,7 @@ export async function startHttp(options: HttpOptions): Promise<HttpServer> {
       limitClients: (settings) => limits.change(settings),
       changeCredentials: (credentials) => {
         for (const server of secureServers)
-          withTlsConfigErrors(() => useTlsOptions(server, toHttpsTlsOptions(credentials)));
+          withTlsConfigErrors(() => applyTlsOptions(server, toHttpsTlsOptions(credentials)));
       },
       [Symbol.asyncDispose]: () => close(servers, options),
     };
@@ -109,7 +109,8 @@ function installFastPath(server: Server | SecureServer, context: HttpContext): F
     for (const listener of accept) listener.call(server, socket);
   });
   server.on(eventName, (socket: Socket) => {
-    // Plain HTTP sockets already allow this. TLS sockets may only once the handshake is complete.
+    // Plain HTTP sockets already allow half-open connections. For TLS sockets, this can be enabled
+    // only after the handshake.
     socket.allowHalfOpen = true;
     if (!socket.destroyed) fastPath.take(socket);
   });
@@ -131,7 +132,7 @@ const SERVER_OPTIONS: ServerOptions = {
   headersTimeout: HEAD_TIMEOUT_MS,
   requestTimeout: REQUEST_TIMEOUT_MS,
   keepAliveTimeout: 0, // Never close idle connections: the client may be unable to reconnect.
-  connectionsCheckingInterval: TIMEOUT_CHECK_MS,
+  connectionsCheckingInterval: TIMEOUT_CHECK_INTERVAL_MS,
   noDelay: true,
 };
 
@@ -155,7 +156,7 @@ function createHttpsServer(
   const server = withTlsConfigErrors(
     () => new SecureServer({ ...SERVER_OPTIONS, ...options, handshakeTimeout }),
   );
-  useTlsOptions(server, options);
+  applyTlsOptions(server, options);
   rejectPlainHttp(server, context.routeContext.platform.clock, handshakeTimeout);
   server.on("tlsClientError", (error, socket) => {
     context.routeContext.log.debug("TLS handshake failed", {
@@ -187,11 +188,13 @@ function attachHandlers<S extends Server | SecureServer>(
   const { log } = context.routeContext;
   if (!("httpAllowHalfOpen" in server))
     log.warn("This version of Node may not respond to half-closed HTTP connections");
-  // Missing from Node's types. Lets half-closed clients receive a response.
+  // `httpAllowHalfOpen` lets half-closed clients receive a response. It is missing from Node's type
+  // definitions.
   Object.assign(server, { httpAllowHalfOpen: true });
   server.on("request", serve);
   server.on("checkContinue", (request: IncomingMessage, response: ServerResponse) => {
-    response.shouldKeepAlive = false; // Restored when a route requests the body.
+    // Keep-alive is enabled again if the route reads the request body.
+    response.shouldKeepAlive = false;
     serve(request, response);
   });
   server.on("checkExpectation", (request: IncomingMessage, response: ServerResponse) => {

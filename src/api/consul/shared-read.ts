@@ -1,6 +1,6 @@
 import { Socket } from "node:net";
 import type { Logger } from "../../lib/platform/index.ts";
-import { SHARED_READ_BYTES } from "./limits.ts";
+import { SHARED_READ_BUFFER_BYTES } from "./limits.ts";
 
 /**
  * Receives data, which is valid only until the callback returns. Returning false pauses reading.
@@ -13,7 +13,7 @@ interface OnreadSymbols {
   readonly callback: symbol;
 }
 
-const SHARED = Buffer.allocUnsafeSlow(SHARED_READ_BYTES);
+const SHARED = Buffer.allocUnsafeSlow(SHARED_READ_BUFFER_BYTES);
 let known: OnreadSymbols | "none" | undefined;
 let hasWarned = false;
 
@@ -26,7 +26,7 @@ let hasWarned = false;
  *
  * This relies on private fields of Node. Without it, a KV read takes about a quarter more CPU time.
  */
-export function readShared(socket: Socket, onRead: ReadCallback, log: Logger): boolean {
+export function enableSharedReadBuffer(socket: Socket, onRead: ReadCallback, log: Logger): boolean {
   if (socket.constructor !== Socket) return false;
   const onread = findOnreadSymbols();
   const { _handle: handle } = socket as {

@@ -3,7 +3,7 @@ import type { Socket } from "node:net";
 const survivors = new WeakSet<Socket>();
 
 /** Lets a connection stay open until its response is sent, even if its server closes first. */
-export function surviveServer(socket: Socket): void {
+export function keepOpenAfterServerClose(socket: Socket): void {
   survivors.add(socket);
 }
 

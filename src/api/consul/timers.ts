@@ -1,12 +1,12 @@
 import type { Histogram, Metrics } from "../../lib/platform/index.ts";
-import { timerName } from "./run.ts";
+import { getLatencyMetricName } from "./run.ts";
 import type { Endpoint } from "./table.ts";
 
 /**
  * Latency histograms for all routes, registered at startup under Consul's names, such as
  * `http.GET.v1.kv._`.
  */
-export class Timers {
+export class RouteLatencyMetrics {
   readonly #byEndpoint = new Map<Endpoint, ReadonlyMap<string, Histogram>>();
 
   constructor(endpoints: readonly Endpoint[], metrics: Metrics) {
@@ -14,7 +14,7 @@ export class Timers {
       const timers = [...endpoint.byMethod.values()].map((route): [string, Histogram] => [
         route.method,
         metrics.histogram(
-          timerName(endpoint, route),
+          getLatencyMetricName(endpoint, route),
           `Latency of ${route.method} ${route.path} in milliseconds, including time spent blocking`,
         ),
       ]);

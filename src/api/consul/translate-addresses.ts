@@ -1,12 +1,12 @@
 import {
   type CatalogNode,
-  type CheckedInstance,
   getEffectivePort,
+  getNodeAddresses,
   getPreferredAddress,
-  nodeAddresses,
+  getServiceAddresses,
+  type InstanceWithChecks,
   type ServiceInstance,
   type ServiceWithNode,
-  serviceAddresses,
 } from "../../model/index.ts";
 import type { RouteContext } from "./route.ts";
 
@@ -24,19 +24,19 @@ export function needsWanTranslation(context: RouteContext, datacenter: string): 
 }
 
 export function translateNode(node: CatalogNode): CatalogNode {
-  return { ...node, address: getPreferredAddress(nodeAddresses(node, true)) };
+  return { ...node, address: getPreferredAddress(getNodeAddresses(node, true)) };
 }
 
 export function translateService(service: ServiceInstance): ServiceInstance {
   return {
     ...service,
-    address: getPreferredAddress(serviceAddresses(service, true)),
+    address: getPreferredAddress(getServiceAddresses(service, true)),
     port: getEffectivePort(service, true),
   };
 }
 
 /** Translates the node and service addresses of an instance. */
-export function translateInstance<T extends ServiceWithNode | CheckedInstance>(instance: T): T {
+export function translateInstance<T extends ServiceWithNode | InstanceWithChecks>(instance: T): T {
   return {
     ...instance,
     node: translateNode(instance.node),

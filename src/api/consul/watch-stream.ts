@@ -2,23 +2,23 @@ import { isUtf8 } from "node:buffer";
 import type { ErrorCode } from "../../lib/util/errors.ts";
 import { quoteJson } from "../../lib/util/json.ts";
 import { Call, type CallSource } from "./call.ts";
-import { Gate } from "./gate.ts";
+import { RequestAccessPolicy } from "./gate.ts";
 import {
+  MAX_EVENT_BATCH_CHARS,
   MAX_RESUMABLE_WATCHES,
-  STREAM_EVENTS_MAX,
   STREAM_HEARTBEAT_MS,
-  WATCH_FAILED_MS,
-  WATCH_REPEAT_MS,
+  WATCH_ERROR_RETRY_MS,
+  WATCH_REPEAT_DELAY_MS,
 } from "./limits.ts";
 import { SLOW_CLIENT_EVENT } from "./live-response.ts";
 import { Query } from "./query.ts";
-import type { Resolved } from "./resolve.ts";
+import type { ResolvedTarget } from "./resolve.ts";
 import type { Route, RouteContext } from "./route.ts";
 import type { LiveBody, LiveSink, RouteResponse } from "./route-response.ts";
-import { runCollected } from "./run.ts";
+import { runBufferedCall } from "./run.ts";
 
 const TOO_LARGE = quoteJson(
-  `Pending results on this stream exceed ${STREAM_EVENTS_MAX / 2 ** 20} MiB in total`,
+  `Pending results on this stream exceed ${MAX_EVENT_BATCH_CHARS / 2 ** 20} MiB in total`,
 );
 
 /** Transient errors, such as those during an election. Any other error ends the watch. */
@@ -38,7 +38,7 @@ export interface WatchSpec {
   /** The path and query of the equivalent plain read. */
   readonly url: string;
   readonly route: Route;
-  readonly where: Resolved & { readonly kind: "endpoint" };
+  readonly where: ResolvedTarget & { readonly kind: "endpoint" };
   /** The last index that the client has seen, or 0 for none. */
   readonly index: number;
 }
@@ -80,7 +80,10 @@ export class WatchStream implements LiveBody {
       });
     }
     const emit: EmitEvent = (from, event, data) => {
-      if (event === "change" && waiting.length + data.length * from.watchers > STREAM_EVENTS_MAX)
+      if (
+        event === "change" &&
+        waiting.length + data.length * from.watchers > MAX_EVENT_BATCH_CHARS
+      )
         return from.reject(413, TOO_LARGE);
       if (event === "change") changed.push(from);
       if (waiting === "") clock.soon(sendWhenReady);
@@ -90,7 +93,7 @@ export class WatchStream implements LiveBody {
           : `id: ${pollers.map(({ index }) => index).join(".")}\n`;
       waiting += `${id}event: ${event}\ndata: ${data}\n\n`.repeat(from.watchers);
     };
-    const gate = new Gate(this.#context.config);
+    const gate = new RequestAccessPolicy(this.#context.config);
     const reads = new Map<string, WatchPoller>();
     const pollers = this.#watched.map((watched) => {
       const key = `${watched.index} ${watched.name}`;
@@ -123,11 +126,11 @@ interface WatchPollerOptions {
   /** The request that opened the stream. All reads use its token and address. */
   readonly call: Call;
   readonly context: RouteContext;
-  readonly gate: Gate;
+  readonly gate: RequestAccessPolicy;
   readonly emit: EmitEvent;
 }
 
-/** Repeats one blocking read. Its route sees it as a separate client. */
+/** Runs one blocking query in a loop. The route handler treats each poller as a separate client. */
 class WatchPoller implements CallSource {
   readonly method = "GET";
   readonly url: string;
@@ -136,7 +139,8 @@ class WatchPoller implements CallSource {
   readonly stream: AsyncIterable<Uint8Array>;
   index: number;
   /**
-   * How many times the client listed this read. It runs once, and each occurrence gets an event.
+   * The number of times that the client listed this watch. The query runs only once, but its events
+   * are repeated this many times.
    */
   watchers = 0;
   readonly #options: WatchPollerOptions;
@@ -182,7 +186,7 @@ class WatchPoller implements CallSource {
     const index = this.#retrying ? 0 : this.index;
     // The first occurrence of a parameter wins, so this overrides the client's `index`.
     const query = Query.parse(`index=${index}&${rawQuery}`) ?? Query.NONE;
-    runCollected(
+    runBufferedCall(
       watched.route,
       new Call({ path, rest, query }, this),
       context,
@@ -206,7 +210,7 @@ class WatchPoller implements CallSource {
       if (!this.#retrying)
         emit(this, "retrying", this.#formatEventData(response.status, formatEventBody(response)));
       this.#retrying = true;
-      this.#pause = clock.after(WATCH_FAILED_MS, this.poll);
+      this.#pause = clock.after(WATCH_ERROR_RETRY_MS, this.poll);
       return;
     }
     const index = resultIndex(response);
@@ -215,7 +219,7 @@ class WatchPoller implements CallSource {
     this.#retrying = false;
     if (index === this.index) {
       if (wasRetrying) emit(this, "resumed", this.#formatEventData(response.status, "null"));
-      this.#pause = clock.after(WATCH_REPEAT_MS, this.poll);
+      this.#pause = clock.after(WATCH_REPEAT_DELAY_MS, this.poll);
       return;
     }
     this.index = index;

@@ -1,38 +1,38 @@
 import {
+  type AdvertisedAddresses,
   type CatalogNode,
   getEffectivePort,
-  nodeAddresses,
-  type OfferedAddresses,
+  getNodeAddresses,
+  getServiceAddresses,
   type ServiceInstance,
-  serviceAddresses,
 } from "../../model/index.ts";
-import { TYPE } from "./codes.ts";
+import { RECORD_TYPE } from "./codes.ts";
 import type { DnsIdentity } from "./settings.ts";
 
 /**
  * Returns a node's address for the query type: an IP address, a host name, or empty if it has none.
  */
-export function nodeAddress(
+export function selectNodeAddress(
   node: CatalogNode,
   type: number,
   datacenter: string,
   identity: DnsIdentity,
 ): string {
-  return selectAddress(type, nodeAddresses(node, usesWanAddress(datacenter, identity)));
+  return selectAddress(type, getNodeAddresses(node, usesWanAddress(datacenter, identity)));
 }
 
 /** Returns a service's address for the query type, or empty if it has no address of its own. */
-export function serviceAddress(
+export function selectServiceAddress(
   service: ServiceInstance,
   type: number,
   datacenter: string,
   identity: DnsIdentity,
 ): string {
-  return selectAddress(type, serviceAddresses(service, usesWanAddress(datacenter, identity)));
+  return selectAddress(type, getServiceAddresses(service, usesWanAddress(datacenter, identity)));
 }
 
 /** Returns the port that corresponds to the service's address. */
-export function servicePort(
+export function selectServicePort(
   service: ServiceInstance,
   datacenter: string,
   identity: DnsIdentity,
@@ -49,8 +49,8 @@ function usesWanAddress(datacenter: string, identity: DnsIdentity): boolean {
  * for other types. Falls back to the default address regardless of family. If that family does not
  * match the query, there is no answer; the node's address is not substituted for the service's.
  */
-function selectAddress(type: number, { usual, v4, v6 }: OfferedAddresses): string {
-  if (type !== TYPE.A && v6 !== "") return v6;
-  if (type !== TYPE.AAAA && v4 !== "") return v4;
+function selectAddress(type: number, { usual, v4, v6 }: AdvertisedAddresses): string {
+  if (type !== RECORD_TYPE.A && v6 !== "") return v6;
+  if (type !== RECORD_TYPE.AAAA && v4 !== "") return v4;
   return usual;
 }

@@ -2,22 +2,22 @@ import { unreachable } from "../../lib/util/assert.ts";
 import { durationToMs, parseDuration } from "../../lib/util/duration.ts";
 import { formatIpBytes } from "../../lib/util/ip.ts";
 import { STABLE_SHAPE } from "../../lib/util/stable-shape.ts";
-import type { CheckedInstance } from "../../model/index.ts";
+import type { InstanceWithChecks } from "../../model/index.ts";
 import {
   type AnswerContext,
   type AnswerSteps,
   type ResolveContext,
   shuffled,
 } from "./answer-steps.ts";
-import { RCODE, TYPE } from "./codes.ts";
-import { ALIAS_DEPTH, NAME_SERVERS_MAX } from "./limits.ts";
+import { RCODE, RECORD_TYPE } from "./codes.ts";
+import { MAX_CNAME_DEPTH, NAME_SERVERS_MAX } from "./limits.ts";
 import type { Lookup, LookupResult } from "./lookups.ts";
-import { labelsWithin, type ParsedQueryName, parseQueryName } from "./names.ts";
-import { metaRecords, nodeRecords } from "./node-records.ts";
+import { getSubdomainLabels, type ParsedQueryName, parseQueryName } from "./names.ts";
+import { buildNodeMetaRecords, buildNodeRecords } from "./node-records.ts";
 import { buildInternalQuestion, type Question } from "./question.ts";
 import type { DnsRecord } from "./records.ts";
-import { ednsReply, emptyReply, type Reply } from "./reply.ts";
-import { filterHealthy, serviceRecords } from "./service-records.ts";
+import { buildEdnsReply, emptyReply, type Reply } from "./reply.ts";
+import { buildServiceRecords, filterHealthy } from "./service-records.ts";
 import { serviceTtl } from "./settings.ts";
 import { truncateReply } from "./truncate.ts";
 
@@ -25,24 +25,29 @@ import { truncateReply } from "./truncate.ts";
  * Record types that nodes have. As in Consul, other types get an empty response whether or not the
  * node exists.
  */
-const NODE_TYPES: ReadonlySet<number> = new Set([TYPE.A, TYPE.AAAA, TYPE.TXT, TYPE.ANY]);
+const NODE_TYPES: ReadonlySet<number> = new Set([
+  RECORD_TYPE.A,
+  RECORD_TYPE.AAAA,
+  RECORD_TYPE.TXT,
+  RECORD_TYPE.ANY,
+]);
 
 /** Builds the response to a query for a name in one of our domains. */
 export function* answerQuestion(question: Question, context: AnswerContext): AnswerSteps<Reply> {
   const reply = emptyReply(question);
   reply.authoritative = true;
   reply.recursionAvailable = context.settings.recursors.length > 0;
-  const answering = createResolveContext(context, ALIAS_DEPTH);
-  if (question.type === TYPE.AXFR) reply.code = RCODE.notImplemented;
-  else if (question.type === TYPE.SOA) {
+  const answering = createResolveContext(context, MAX_CNAME_DEPTH);
+  if (question.type === RECORD_TYPE.AXFR) reply.code = RCODE.notImplemented;
+  else if (question.type === RECORD_TYPE.SOA) {
     reply.answers = [soaRecord(context)];
     [reply.authorities, reply.additionals] = yield* nameServers(answering);
     reply.randomized = reply.authorities.length > 1;
-  } else if (question.type === TYPE.NS) {
+  } else if (question.type === RECORD_TYPE.NS) {
     [reply.answers, reply.additionals] = yield* nameServers(answering);
     reply.randomized = reply.answers.length > 1;
   } else yield* fillReply(reply, question, answering);
-  reply.edns = ednsReply(question, reply);
+  reply.edns = buildEdnsReply(question, reply);
   return reply;
 }
 
@@ -60,10 +65,15 @@ export function* answerReverse(
   reply.authoritative = true;
   reply.recursionAvailable = context.settings.recursors.length > 0;
   reply.answers = [
-    { name: question.name, type: TYPE.PTR, ttl: 0, data: { kind: "name", target: found.target } },
+    {
+      name: question.name,
+      type: RECORD_TYPE.PTR,
+      ttl: 0,
+      data: { kind: "name", target: found.target },
+    },
   ];
-  if (question.type === TYPE.SOA) reply.authorities = [soaRecord(context)];
-  reply.edns = ednsReply(question, reply);
+  if (question.type === RECORD_TYPE.SOA) reply.authorities = [soaRecord(context)];
+  reply.edns = buildEdnsReply(question, reply);
   return reply;
 }
 
@@ -73,9 +83,9 @@ function createResolveContext(context: AnswerContext, depth: number): ResolveCon
     ...context,
     *follow(name): AnswerSteps<readonly DnsRecord[]> {
       const { domain, altDomain } = context.identity;
-      if (labelsWithin(name, [domain, altDomain])?.length) {
+      if (getSubdomainLabels(name, [domain, altDomain])?.length) {
         if (depth === 0) return [];
-        const question = buildInternalQuestion(name, TYPE.ANY);
+        const question = buildInternalQuestion(name, RECORD_TYPE.ANY);
         const reply = emptyReply(question);
         yield* fillReply(reply, question, {
           ...createResolveContext(context, depth - 1),
@@ -93,7 +103,7 @@ function createResolveContext(context: AnswerContext, depth: number): ResolveCon
 /** Adds the records for the queried name to the reply. */
 function* fillReply(reply: Reply, question: Question, context: ResolveContext): AnswerSteps<void> {
   const { domain, altDomain, datacenter } = context.identity;
-  const labels = labelsWithin(question.name, [domain, altDomain]) ?? [];
+  const labels = getSubdomainLabels(question.name, [domain, altDomain]) ?? [];
   const parsed = parseQueryName(labels, question.type, datacenter);
   switch (parsed.kind) {
     case "node":
@@ -124,9 +134,10 @@ function* fillNode(
   const { node } = found;
   if (node === undefined) return setNegativeResponse(reply, RCODE.nameError, context);
   const { nodeTtlS: ttl, nodeMetaTxt } = context.settings;
-  const addresses = type === TYPE.TXT ? [] : yield* nodeRecords(node, { name, type, ttl }, context);
-  const texts = metaRecords(node, name, ttl);
-  const asAnswers = type === TYPE.TXT || type === TYPE.ANY;
+  const addresses =
+    type === RECORD_TYPE.TXT ? [] : yield* buildNodeRecords(node, { name, type, ttl }, context);
+  const texts = buildNodeMetaRecords(node, name, ttl);
+  const asAnswers = type === RECORD_TYPE.TXT || type === RECORD_TYPE.ANY;
   reply.answers = asAnswers ? [...addresses, ...texts] : addresses;
   if (!asAnswers && nodeMetaTxt) reply.additionals = texts;
 }
@@ -138,7 +149,7 @@ function* fillService(
   context: ResolveContext,
 ): AnswerSteps<void> {
   const { service, tag, flavour, datacenter } = parsed;
-  // Gateways are bound to services by config entries, which this version has none of.
+  // Ingress gateways are bound to services by config entries, which are not supported yet.
   if (flavour === "ingress") return setNegativeResponse(reply, RCODE.nameError, context);
   const found: LookupResult = yield {
     kind: "instances",
@@ -192,8 +203,8 @@ function* fillQuery(
 }
 
 interface Instances {
-  /** In response order. */
-  readonly instances: readonly CheckedInstance[];
+  /** The instances, in the order in which they appear in the response. */
+  readonly instances: readonly InstanceWithChecks[];
   readonly ttl: number;
 }
 
@@ -204,7 +215,7 @@ function* fillInstances(
   context: ResolveContext,
 ): AnswerSteps<void> {
   if (instances.length === 0) return setNegativeResponse(reply, RCODE.nameError, context);
-  const records = yield* serviceRecords(instances, question, ttl, context);
+  const records = yield* buildServiceRecords(instances, question, ttl, context);
   reply.answers = records.answers;
   reply.additionals = records.additionals;
   reply.randomized = instances.length > 1;
@@ -228,7 +239,7 @@ function fillAddress(
   reply.answers = [
     {
       name,
-      type: size === 4 ? TYPE.A : TYPE.AAAA,
+      type: size === 4 ? RECORD_TYPE.A : RECORD_TYPE.AAAA,
       ttl: context.settings.nodeTtlS,
       data: { kind: "bytes", bytes },
     },
@@ -245,13 +256,13 @@ function setServerFailure(reply: Reply): void {
   reply.code = RCODE.serverFailure;
 }
 
-function soaRecord({ identity: place, settings, nowS }: AnswerContext): DnsRecord {
-  const { domain } = place;
+function soaRecord({ identity, settings, nowS }: AnswerContext): DnsRecord {
+  const { domain } = identity;
   const { refresh, retry, expire, minTtl } = settings.soa;
   const numbers = [nowS, refresh, retry, expire, minTtl] as const;
   return {
     name: domain,
-    type: TYPE.SOA,
+    type: RECORD_TYPE.SOA,
     ttl: minTtl,
     data: { kind: "soa", server: `ns.${domain}`, mailbox: `hostmaster.${domain}`, numbers },
   };
@@ -281,8 +292,10 @@ function* nameServers(
     // Skip node names that are not valid host names, since clients could not query them.
     if (!/^[A-Za-z0-9-]+$/.test(node.node)) continue;
     const target = `${node.node}.node.${node.datacenter}.${domain}`.toLowerCase();
-    servers.push({ name: domain, type: TYPE.NS, ttl, data: { kind: "name", target } });
-    glue.push(...(yield* nodeRecords(node, { name: target, type: TYPE.ANY, ttl }, context)));
+    servers.push({ name: domain, type: RECORD_TYPE.NS, ttl, data: { kind: "name", target } });
+    glue.push(
+      ...(yield* buildNodeRecords(node, { name: target, type: RECORD_TYPE.ANY, ttl }, context)),
+    );
     if (servers.length === NAME_SERVERS_MAX) break;
   }
   return [servers, glue];

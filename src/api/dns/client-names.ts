@@ -1,8 +1,8 @@
 import type { AnswerContext } from "./answer-steps.ts";
-import { TYPE } from "./codes.ts";
+import { RECORD_TYPE } from "./codes.ts";
 import type { Question } from "./question.ts";
 import { addressRecord } from "./records.ts";
-import { ednsReply, emptyReply, type Reply } from "./reply.ts";
+import { buildEdnsReply, emptyReply, type Reply } from "./reply.ts";
 import { truncateReply } from "./truncate.ts";
 
 /**
@@ -29,13 +29,13 @@ export function buildClientReply(
   const reply = emptyReply(question);
   const records = addresses.flatMap((address) => addressRecord(question.name, address, 0) ?? []);
   const answers = records.filter(
-    ({ type }) => question.type === type || question.type === TYPE.ANY,
+    ({ type }) => question.type === type || question.type === RECORD_TYPE.ANY,
   );
   for (let left = answers.length; left > 1; left--)
     answers.push(...answers.splice(context.randomInt(left), 1));
   reply.answers = answers;
   reply.recursionAvailable = context.settings.recursors.length > 0;
   truncateReply(reply, question, context);
-  reply.edns = ednsReply(question, reply);
+  reply.edns = buildEdnsReply(question, reply);
   return reply;
 }

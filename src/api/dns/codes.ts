@@ -1,5 +1,5 @@
 /** Types of records and questions. RFC 1035 §3.2.2, RFC 3596, RFC 2782, RFC 6891. */
-export const TYPE = {
+export const RECORD_TYPE = {
   A: 1,
   NS: 2,
   CNAME: 5,
@@ -30,4 +30,4 @@ export const OPCODE = { query: 0, notify: 4 } as const;
 export const CLASS_IN = 1;
 
 /** The EDNS Client Subnet option (RFC 7871). */
-export const OPTION_SUBNET = 8;
+export const EDNS_CLIENT_SUBNET_OPTION = 8;

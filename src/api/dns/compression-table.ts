@@ -1,4 +1,4 @@
-import { labelText } from "./question.ts";
+import { decodeLabel } from "./question.ts";
 
 const HEADER_BYTES = 12;
 /** Up to this many names, a linear search is faster than a map. */
@@ -54,7 +54,7 @@ export class CompressionTable {
     const labels: { readonly offset: number; readonly text: string }[] = [];
     const bytes = Buffer.from(question.buffer, question.byteOffset, question.length);
     for (let at = 0, length = bytes[0] ?? 0; length > 0; length = bytes[at] ?? 0) {
-      labels.push({ offset: HEADER_BYTES + at, text: labelText(bytes, at + 1, at + 1 + length) });
+      labels.push({ offset: HEADER_BYTES + at, text: decodeLabel(bytes, at + 1, at + 1 + length) });
       at += length + 1;
     }
     let end = "";

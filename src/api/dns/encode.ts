@@ -1,11 +1,11 @@
 import { unreachable } from "../../lib/util/assert.ts";
-import { CLASS_IN, TYPE } from "./codes.ts";
+import { CLASS_IN, RECORD_TYPE } from "./codes.ts";
 import { CompressionTable } from "./compression-table.ts";
 import { POINTER_MAX_OFFSET, TCP_MAX_BYTES } from "./limits.ts";
-import type { Head } from "./question.ts";
+import type { QueryHeader } from "./question.ts";
 import type { DnsRecord } from "./records.ts";
-import { OPT_BYTES, type Reply } from "./reply.ts";
-import { isPlainName, wireName } from "./wire-names.ts";
+import { OPT_RECORD_BYTES, type Reply } from "./reply.ts";
+import { isPlainName, toWireName } from "./wire-names.ts";
 
 const HEADER_BYTES = 12;
 /** Large enough for a maximum-size message plus the record that overflows it. */
@@ -72,7 +72,7 @@ function dataBound(data: DnsRecord["data"]): number {
 }
 
 function nameBytes(name: string): number {
-  return isPlainName(name) ? name.length + 2 : (wireName(name)?.bytes.length ?? 0) + 1;
+  return isPlainName(name) ? name.length + 2 : (toWireName(name)?.bytes.length ?? 0) + 1;
 }
 
 function write(reply: Reply, compress: boolean): Writer {
@@ -121,7 +121,7 @@ class Writer {
   /** Created on first use of a name other than the question name. */
   #compressionTable: CompressionTable | undefined;
 
-  constructor(compress: boolean, head: Head) {
+  constructor(compress: boolean, head: QueryHeader) {
     this.#compress = compress;
     this.#question = head.questionBytes;
     this.#questionName = compress && head.questionBytes.length > 0 ? head.name : "";
@@ -142,12 +142,12 @@ class Writer {
   }
 
   opt(size: number, option: Uint8Array): void {
-    const end = this.at + OPT_BYTES + option.length;
+    const end = this.at + OPT_RECORD_BYTES + option.length;
     scratch.fill(0, this.at, end);
-    scratch.writeUInt16BE(TYPE.OPT, this.at + 1);
+    scratch.writeUInt16BE(RECORD_TYPE.OPT, this.at + 1);
     scratch.writeUInt16BE(size, this.at + 3);
     scratch.writeUInt16BE(option.length, this.at + 9);
-    scratch.set(option, this.at + OPT_BYTES);
+    scratch.set(option, this.at + OPT_RECORD_BYTES);
     this.at = end;
   }
 
@@ -212,7 +212,7 @@ class Writer {
   }
 
   #escapedName(name: string, mayPoint: boolean): void {
-    const wire = wireName(name);
+    const wire = toWireName(name);
     if (wire === undefined) return; // unreachable: checked by `#isWritable`
     const { bytes, suffixes: ends, offsets } = wire;
     const start = this.at;
@@ -267,5 +267,5 @@ class Writer {
 }
 
 function isName(name: string): boolean {
-  return isPlainName(name) || wireName(name) !== undefined;
+  return isPlainName(name) || toWireName(name) !== undefined;
 }

@@ -13,7 +13,7 @@ export function ipBytes(ip: string): Buffer | undefined {
  * Returns the reverse lookup name of an IP address without the trailing dot, or `undefined` if the
  * address is invalid (RFC 1035 §3.5, RFC 3596 §2.5).
  */
-export function reverseName(ip: string): string | undefined {
+export function toReverseLookupName(ip: string): string | undefined {
   const bytes = ipBytes(ip);
   if (bytes === undefined) return undefined;
   if (bytes.length === 4) return `${[...bytes].reverse().join(".")}.in-addr.arpa`;

@@ -13,7 +13,7 @@ export const UDP_MAX_BYTES = 65_535 - 68;
 export const TCP_MAX_BYTES = 65_535;
 
 /** Bytes reserved at the end of a truncated response, as in Consul. */
-export const SPARE_BYTES = 7;
+export const TRUNCATION_RESERVE_BYTES = 7;
 
 /** The longest name, in bytes on the wire, and the longest label. RFC 1035 §2.3.4. */
 export const NAME_MAX_BYTES = 255;
@@ -26,7 +26,7 @@ export const POINTER_MAX_OFFSET = 0x3fff;
  * Maximum cached wire-format names. Covers a few thousand nodes and queried names in a few
  * megabytes.
  */
-export const WIRE_NAMES_MAX = 8_192;
+export const MAX_CACHED_WIRE_NAMES = 8_192;
 
 /**
  * Maximum cached lookup results. They are shared by equivalent queries and only reference existing
@@ -35,18 +35,18 @@ export const WIRE_NAMES_MAX = 8_192;
 export const MAX_CACHED_LOOKUPS = 16_384;
 
 /** Maximum length of a CNAME chain followed within the domain. Matches Consul. */
-export const ALIAS_DEPTH = 3;
+export const MAX_CNAME_DEPTH = 3;
 
 /**
  * Maximum records included for a CNAME target if the client does not support EDNS. Matches Consul.
  */
-export const ALIAS_RECORDS_MAX = 5;
+export const MAX_CNAME_TARGET_RECORDS = 5;
 
 /** Maximum NS records in a response. Matches Consul. */
 export const NAME_SERVERS_MAX = 3;
 
 /** Maximum length of one string in a TXT record; longer text is split (RFC 1035 §3.3). */
-export const TEXT_MAX_BYTES = 255;
+export const TXT_STRING_MAX_BYTES = 255;
 
 /** Responses from state older than this are counted as stale in metrics. Matches Consul. */
 export const STALE_THRESHOLD_MS = 5_000;
@@ -55,7 +55,7 @@ export const STALE_THRESHOLD_MS = 5_000;
  * Maximum queries waiting for a lookup, at a few kilobytes each. Further queries are dropped and
  * counted; clients retry.
  */
-export const PENDING_MAX = 4_096;
+export const MAX_PENDING_QUERIES = 4_096;
 
 /** Maximum open connections, at about 10 KB each. Further connections are closed immediately. */
 export const CONNECTIONS_MAX = 1_024;
@@ -110,4 +110,4 @@ export const LONG_CACHE_TTL_MS = 10_000;
  * Maximum concurrent queries to recursors, each of which holds a socket. Further queries get
  * SERVFAIL.
  */
-export const RECURSIONS_MAX = 512;
+export const MAX_CONCURRENT_RECURSIONS = 512;

@@ -31,8 +31,9 @@ export class LookupCache {
   }
 
   /**
-   * Caches a result read in this tick if the key is a repeat and there is space, arming `watch`
-   * immediately. Returns a function that subscribes to changes.
+   * Caches a result if its key was requested recently and the cache has space. Must be called in
+   * the same tick as the read, because it starts `watch` immediately. Returns a function that
+   * subscribes to changes.
    */
   put(
     key: string,

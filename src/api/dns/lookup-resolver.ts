@@ -2,7 +2,7 @@ import type { Clock, Logger } from "../../lib/platform/index.ts";
 import { crashOnBug, unreachable } from "../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type {
-  CheckedInstance,
+  InstanceWithChecks,
   MethodRequest,
   MethodResponse,
   ReadOptions,
@@ -26,7 +26,7 @@ import type { DnsIdentity, DnsSettings } from "./settings.ts";
 
 export interface LookupResolverOptions {
   readonly identity: DnsIdentity;
-  /** `undefined` on a client agent. */
+  /** Local server state, or `undefined` on a client agent. */
   readonly local: LocalReads | undefined;
   readonly backend: DnsRpcBackend;
   readonly cache: DnsAgentCache | undefined;
@@ -94,7 +94,7 @@ export class LookupResolver {
     settings: DnsSettings,
     sources: AnswerSources,
   ): LookupResult | undefined {
-    const { local, identity: place, clock } = this.#options;
+    const { local, identity, clock } = this.#options;
     if (
       local === undefined ||
       !settings.allowStale ||
@@ -104,7 +104,7 @@ export class LookupResolver {
       return undefined;
     if (lookup.kind === "reverse")
       return this.#findLocalReverse(lookup.name, local, settings, sources);
-    if (lookup.datacenter !== place.datacenter) return undefined;
+    if (lookup.datacenter !== identity.datacenter) return undefined;
     const key = getCacheKey(lookup);
     const now = clock.now();
     const cached = this.#lookups.get(key, now);
@@ -259,23 +259,23 @@ export class LookupResolver {
   }
 
   async #findAddressOwner(name: string, settings: DnsSettings): Promise<LookupResult> {
-    const { identity: place, backend } = this.#options;
-    const options = buildReadOptions(place.datacenter, settings);
+    const { identity, backend } = this.#options;
+    const options = buildReadOptions(identity.datacenter, settings);
     const nodes = this.#trackStaleness(
       await backend.call("Catalog.Nodes", { nodeMeta: {}, near: "", options }),
     ).value;
-    const target = buildReverseIndex(nodes, [], place).get(name);
+    const target = buildReverseIndex(nodes, [], identity).get(name);
     if (target !== undefined) return { kind: "reverse", target };
     const instances = this.#trackStaleness(
       await backend.call("Internal.Services", { options }),
     ).value;
-    return { kind: "reverse", target: buildReverseIndex([], instances, place).get(name) };
+    return { kind: "reverse", target: buildReverseIndex([], instances, identity).get(name) };
   }
 
   async #instances(
     lookup: Extract<Lookup, { kind: "instances" }>,
     settings: DnsSettings,
-  ): Promise<readonly CheckedInstance[]> {
+  ): Promise<readonly InstanceWithChecks[]> {
     const { backend, cache } = this.#options;
     const request = instancesRequest(lookup, settings);
     if (!settings.useCache || cache === undefined)
@@ -288,8 +288,8 @@ export class LookupResolver {
     lookup: Extract<Lookup, { kind: "query" }>,
     settings: DnsSettings,
   ): Promise<LookupResult> {
-    const { backend, cache, identity: place } = this.#options;
-    const request = queryRequest(lookup, place, settings);
+    const { backend, cache, identity } = this.#options;
+    const request = queryRequest(lookup, identity, settings);
     try {
       const answer =
         settings.useCache && cache !== undefined
@@ -336,10 +336,10 @@ function emptyResult(lookup: Lookup): LookupResult {
 /** Wraps a read result according to the kind of lookup. */
 function toLookupResult(
   lookup: Extract<Lookup, { kind: "node" | "instances" }>,
-  value: NodeRead | readonly CheckedInstance[],
+  value: NodeRead | readonly InstanceWithChecks[],
 ): LookupResult {
   if (lookup.kind === "node") return { kind: "node", node: (value as NodeRead)?.node };
-  return { kind: "instances", instances: value as readonly CheckedInstance[] };
+  return { kind: "instances", instances: value as readonly InstanceWithChecks[] };
 }
 
 type NodeRead = MethodResponse<"Catalog.NodeServices">["value"];
@@ -363,14 +363,14 @@ function getCacheKey(lookup: Extract<Lookup, { kind: "node" | "instances" | "que
 
 function queryRequest(
   { query, datacenter, clientIp }: Extract<Lookup, { kind: "query" }>,
-  place: DnsIdentity,
+  identity: DnsIdentity,
   settings: DnsSettings,
 ): MethodRequest<"Query.Execute"> {
   return {
     idOrName: query,
     connect: false,
     limit: 0,
-    source: { near: "", ip: clientIp, agent: place.nodeName, datacenter: place.datacenter },
+    source: { near: "", ip: clientIp, agent: identity.nodeName, datacenter: identity.datacenter },
     options: buildReadOptions(datacenter, settings),
   };
 }

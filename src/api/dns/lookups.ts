@@ -1,4 +1,4 @@
-import type { CatalogNode, CheckedInstance, PreparedQueryResult } from "../../model/index.ts";
+import type { CatalogNode, InstanceWithChecks, PreparedQueryResult } from "../../model/index.ts";
 import type { DnsRecord } from "./records.ts";
 
 /** A request for data needed to build a response. Names are lowercase. */
@@ -28,10 +28,10 @@ export type Lookup =
 /** The result of a lookup. `failed` produces SERVFAIL, and the client retries. */
 export type LookupResult =
   | { readonly kind: "node"; readonly node: CatalogNode | undefined }
-  | { readonly kind: "instances"; readonly instances: readonly CheckedInstance[] }
+  | { readonly kind: "instances"; readonly instances: readonly InstanceWithChecks[] }
   /**
-   * `shuffle` is true if the instances must be shuffled, and false if they are already in response
-   * order.
+   * `byChance` is true if the caller must shuffle the instances, and false if they are already in
+   * response order.
    */
   | {
       readonly kind: "query";

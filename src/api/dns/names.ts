@@ -1,4 +1,4 @@
-import { TYPE } from "./codes.ts";
+import { RECORD_TYPE } from "./codes.ts";
 
 /** The parsed form of a query name in our domain. */
 export type ParsedQueryName =
@@ -39,7 +39,7 @@ export function parseQueryName(
     const label = labels[at] ?? "";
     if (KINDS.has(label))
       return parseByKind(label, labels.slice(0, at), labels.slice(at + 1), localDatacenter);
-    if (type === TYPE.SRV && label.startsWith("_"))
+    if (type === RECORD_TYPE.SRV && label.startsWith("_"))
       return parseByKind("service", labels.slice(0, at + 1), labels.slice(at + 1), localDatacenter);
   }
   return INVALID;
@@ -84,7 +84,7 @@ function parseByKind(
  * Returns the lowercase labels before the matching domain, or `undefined` if no domain matches. The
  * list is empty for the domain itself.
  */
-export function labelsWithin(
+export function getSubdomainLabels(
   name: string,
   domains: readonly string[],
 ): readonly string[] | undefined {

@@ -1,7 +1,7 @@
 import type { CatalogNode } from "../../model/index.ts";
-import { nodeAddress } from "./addresses.ts";
+import { selectNodeAddress } from "./addresses.ts";
 import type { AnswerSteps, ResolveContext } from "./answer-steps.ts";
-import { TYPE } from "./codes.ts";
+import { RECORD_TYPE } from "./codes.ts";
 import { ipBytes } from "./ip.ts";
 import { addressRecord, cnameRecord, type DnsRecord, textRecord } from "./records.ts";
 
@@ -9,9 +9,14 @@ import { addressRecord, cnameRecord, type DnsRecord, textRecord } from "./record
 const RAW_TXT_PREFIX = "rfc1035-";
 
 /** Query types that accept an address record of either family. */
-const ANY_FAMILY_TYPES: ReadonlySet<number> = new Set([TYPE.SRV, TYPE.ANY, TYPE.NS, TYPE.TXT]);
+const ANY_FAMILY_TYPES: ReadonlySet<number> = new Set([
+  RECORD_TYPE.SRV,
+  RECORD_TYPE.ANY,
+  RECORD_TYPE.NS,
+  RECORD_TYPE.TXT,
+]);
 
-export interface NodeOwner {
+export interface NodeRecordOptions {
   /** Owner name of the records. */
   readonly name: string;
   /** The query type. */
@@ -23,12 +28,12 @@ export interface NodeOwner {
  * Returns a node's address record, or a CNAME and its target's records if the address is a host
  * name. Returns nothing if the address family does not match the query.
  */
-export function* nodeRecords(
+export function* buildNodeRecords(
   node: CatalogNode,
-  { name, type, ttl }: NodeOwner,
+  { name, type, ttl }: NodeRecordOptions,
   context: ResolveContext,
 ): AnswerSteps<readonly DnsRecord[]> {
-  const address = nodeAddress(node, type, node.datacenter, context.identity);
+  const address = selectNodeAddress(node, type, node.datacenter, context.identity);
   if (address !== "" && !(ipBytes(address) !== undefined)) {
     const target = stripTrailingDot(node.address);
     return [cnameRecord(name, target, ttl), ...(yield* context.follow(target))];
@@ -43,7 +48,7 @@ export function matchesQueryType(record: DnsRecord, type: number): boolean {
 }
 
 /** Returns node metadata as `key=value` TXT records, escaped as in RFC 1464 §2. */
-export function metaRecords(
+export function buildNodeMetaRecords(
   { meta }: CatalogNode,
   name: string,
   ttl: number,

@@ -1,5 +1,12 @@
 import { STABLE_SHAPE } from "../../lib/util/stable-shape.ts";
-import { CLASS_IN, OPCODE, OPTION_SUBNET, RCODE, type ReplyCode, TYPE } from "./codes.ts";
+import {
+  CLASS_IN,
+  EDNS_CLIENT_SUBNET_OPTION,
+  OPCODE,
+  RCODE,
+  RECORD_TYPE,
+  type ReplyCode,
+} from "./codes.ts";
 import { LABEL_MAX_BYTES, NAME_MAX_BYTES } from "./limits.ts";
 
 /** The EDNS Client Subnet option (RFC 7871 §6). */
@@ -19,7 +26,7 @@ export interface Edns {
 }
 
 /** The parts of a query that are echoed in the response. */
-export interface Head {
+export interface QueryHeader {
   readonly id: number;
   readonly opcode: number;
   /** Header flags to copy into the response. */
@@ -33,7 +40,7 @@ export interface Head {
   readonly name: string;
 }
 
-export interface Question extends Head {
+export interface Question extends QueryHeader {
   readonly type: number;
   readonly class: number;
   readonly edns: Edns | undefined;
@@ -42,7 +49,7 @@ export interface Question extends Head {
 export type DecodedQuery =
   | { readonly kind: "question"; readonly question: Question }
   /** Respond with only this error code. */
-  | { readonly kind: "refuse"; readonly head: Head; readonly code: ReplyCode }
+  | { readonly kind: "refuse"; readonly head: QueryHeader; readonly code: ReplyCode }
   /** Drop the message: it is too short or is itself a response. */
   | { readonly kind: "ignore" };
 
@@ -66,7 +73,7 @@ export function decodeQuestion(bytes: Buffer): DecodedQuery {
   const flags = bytes.readUInt16BE(2);
   if ((flags & 0x8000) !== 0) return { kind: "ignore" };
   const opcode = (flags >> 11) & 15;
-  const head: Head = {
+  const head: QueryHeader = {
     id: bytes.readUInt16BE(0),
     opcode,
     echoed: flags & ECHOED_REFUSED,
@@ -170,14 +177,14 @@ function plainName(bytes: Buffer, end: number): string {
 function readLabels(bytes: Buffer): readonly string[] {
   const labels: string[] = [];
   for (let at = HEADER_BYTES, length = bytes[at] ?? 0; length > 0; length = bytes[at] ?? 0) {
-    labels.push(labelText(bytes, at + 1, at + 1 + length));
+    labels.push(decodeLabel(bytes, at + 1, at + 1 + length));
     at += length + 1;
   }
   return labels;
 }
 
 /** Decodes a label, escaping special bytes so that distinct wire names remain distinct as text. */
-export function labelText(bytes: Buffer, from: number, to: number): string {
+export function decodeLabel(bytes: Buffer, from: number, to: number): string {
   let plain = true;
   for (let at = from; at < to && plain; at++) plain = isPlain(bytes[at] ?? 0);
   if (plain) return bytes.toString("latin1", from, to);
@@ -219,7 +226,7 @@ function readRest(
     if (data === undefined || data + 10 > bytes.length) return undefined;
     const end = data + 10 + bytes.readUInt16BE(data + 8);
     if (end > bytes.length) return undefined;
-    if (bytes.readUInt16BE(data) === TYPE.OPT) {
+    if (bytes.readUInt16BE(data) === RECORD_TYPE.OPT) {
       const options = readOptions(bytes, data + 10, end);
       if (options === undefined) return undefined;
       edns = { size: bytes.readUInt16BE(data + 2), subnet: options.subnet };
@@ -250,7 +257,7 @@ function readOptions(
     if (at + 4 > end) return undefined;
     const [code, length] = [bytes.readUInt16BE(at), bytes.readUInt16BE(at + 2)];
     if (at + 4 + length > end) return undefined;
-    if (code === OPTION_SUBNET) {
+    if (code === EDNS_CLIENT_SUBNET_OPTION) {
       subnet = readSubnet(bytes.subarray(at + 4, at + 4 + length));
       if (subnet === undefined) return undefined;
     }

@@ -1,6 +1,6 @@
-import { TYPE } from "./codes.ts";
+import { RECORD_TYPE } from "./codes.ts";
 import { ipBytes } from "./ip.ts";
-import { TEXT_MAX_BYTES } from "./limits.ts";
+import { TXT_STRING_MAX_BYTES } from "./limits.ts";
 
 /** The RDATA of a record. Names have no trailing dot. */
 export type RecordData =
@@ -42,14 +42,14 @@ export function addressRecord(name: string, ip: string, ttl: number): DnsRecord 
   if (bytes === undefined) return undefined;
   return {
     name,
-    type: bytes.length === 4 ? TYPE.A : TYPE.AAAA,
+    type: bytes.length === 4 ? RECORD_TYPE.A : RECORD_TYPE.AAAA,
     ttl,
     data: { kind: "bytes", bytes },
   };
 }
 
 export function cnameRecord(name: string, target: string, ttl: number): DnsRecord {
-  return { name, type: TYPE.CNAME, ttl, data: { kind: "name", target } };
+  return { name, type: RECORD_TYPE.CNAME, ttl, data: { kind: "name", target } };
 }
 
 /** Builds a TXT record, splitting long text into multiple strings. */
@@ -58,9 +58,14 @@ export function textRecord(name: string, text: string, ttl: number): DnsRecord {
   const chunks: Uint8Array[] = [];
   let at = 0;
   do {
-    const chunk = whole.subarray(at, at + TEXT_MAX_BYTES);
+    const chunk = whole.subarray(at, at + TXT_STRING_MAX_BYTES);
     chunks.push(Buffer.of(chunk.length), chunk);
-    at += TEXT_MAX_BYTES;
+    at += TXT_STRING_MAX_BYTES;
   } while (at < whole.length);
-  return { name, type: TYPE.TXT, ttl, data: { kind: "bytes", bytes: Buffer.concat(chunks) } };
+  return {
+    name,
+    type: RECORD_TYPE.TXT,
+    ttl,
+    data: { kind: "bytes", bytes: Buffer.concat(chunks) },
+  };
 }

@@ -7,7 +7,7 @@ import {
 } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { frameDnsMessage, MessageReader } from "./frames.ts";
-import { RECURSIONS_MAX, UDP_MAX_BYTES } from "./limits.ts";
+import { MAX_CONCURRENT_RECURSIONS, UDP_MAX_BYTES } from "./limits.ts";
 import type { DnsMetrics } from "./metrics.ts";
 import { addressRecord, cnameRecord, type DnsRecord } from "./records.ts";
 import type { DnsSettings } from "./settings.ts";
@@ -47,7 +47,7 @@ export class Recursors {
     transport: "udp" | "tcp",
     settings: RecursorSettings,
   ): Promise<Buffer | undefined> {
-    if (this.#inFlight >= RECURSIONS_MAX) {
+    if (this.#inFlight >= MAX_CONCURRENT_RECURSIONS) {
       this.#metrics.dropped.add(1);
       return undefined;
     }

@@ -1,10 +1,10 @@
-import { OPTION_SUBNET, RCODE, type ReplyCode, TYPE } from "./codes.ts";
-import type { Edns, Head, Question } from "./question.ts";
+import { EDNS_CLIENT_SUBNET_OPTION, RCODE, RECORD_TYPE, type ReplyCode } from "./codes.ts";
+import type { Edns, QueryHeader, Question } from "./question.ts";
 import type { DnsRecord } from "./records.ts";
 
 /** A DNS response before encoding. */
 export interface Reply {
-  readonly head: Head;
+  readonly head: QueryHeader;
   code: ReplyCode;
   authoritative: boolean;
   recursionAvailable: boolean;
@@ -29,7 +29,7 @@ export interface EdnsReply {
 }
 
 /** Creates an empty, non-authoritative reply. */
-export function emptyReply(head: Head, code: ReplyCode = RCODE.noError): Reply {
+export function emptyReply(head: QueryHeader, code: ReplyCode = RCODE.noError): Reply {
   return {
     head,
     code,
@@ -46,7 +46,7 @@ export function emptyReply(head: Head, code: ReplyCode = RCODE.noError): Reply {
 }
 
 /** Builds the OPT record, echoing the client's buffer size and subnet with the response's scope. */
-export function ednsReply(
+export function buildEdnsReply(
   { edns }: Pick<Question, "edns">,
   { code, forEverybody }: Pick<Reply, "code" | "forEverybody">,
 ): EdnsReply | undefined {
@@ -56,19 +56,19 @@ export function ednsReply(
 }
 
 /** Returns the size of the OPT record in the response to this query. */
-export function ednsBytes({ edns }: Pick<Question, "edns">): number {
-  return edns === undefined ? 0 : OPT_BYTES + subnetOption(edns, true).length;
+export function getEdnsRecordSize({ edns }: Pick<Question, "edns">): number {
+  return edns === undefined ? 0 : OPT_RECORD_BYTES + subnetOption(edns, true).length;
 }
 
 /** Size of an OPT record without options: root name, type, class, TTL and length. */
-export const OPT_BYTES = 11;
+export const OPT_RECORD_BYTES = 11;
 
 function subnetOption({ subnet }: Edns, global: boolean): Uint8Array {
   if (subnet === undefined) return new Uint8Array(0);
   const { family, prefix, address } = subnet;
   const shown = Math.ceil(prefix / 8);
   const option = Buffer.alloc(8 + shown);
-  option.writeUInt16BE(OPTION_SUBNET, 0);
+  option.writeUInt16BE(EDNS_CLIENT_SUBNET_OPTION, 0);
   option.writeUInt16BE(4 + shown, 2);
   option.writeUInt16BE(family, 4);
   option[6] = prefix;
@@ -80,6 +80,6 @@ function subnetOption({ subnet }: Edns, global: boolean): Uint8Array {
 }
 
 /** Returns whether the record is A or AAAA. */
-export function isAddress({ type }: DnsRecord): boolean {
-  return type === TYPE.A || type === TYPE.AAAA;
+export function isAddressRecord({ type }: DnsRecord): boolean {
+  return type === RECORD_TYPE.A || type === RECORD_TYPE.AAAA;
 }

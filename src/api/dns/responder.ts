@@ -13,14 +13,14 @@ import { LONG_CACHE_TTL_MS, SHORT_CACHE_TTL_MS, UDP_DEFAULT_BYTES } from "./limi
 import type { LookupResolver } from "./lookup-resolver.ts";
 import type { LookupResult } from "./lookups.ts";
 import type { DnsMetrics } from "./metrics.ts";
-import { labelsWithin } from "./names.ts";
+import { getSubdomainLabels } from "./names.ts";
 import { decodeQuestion, type Question } from "./question.ts";
 import type { Recursors } from "./recursors.ts";
-import { ednsReply, emptyReply, type Reply } from "./reply.ts";
+import { buildEdnsReply, emptyReply, type Reply } from "./reply.ts";
 import { ResponseCache } from "./response-cache.ts";
 import type { DnsIdentity, DnsSettings } from "./settings.ts";
 
-export interface ResponderOptions {
+export interface DnsResponderOptions {
   readonly identity: DnsIdentity;
   readonly settings: DnsSettings;
   readonly resolver: LookupResolver;
@@ -32,7 +32,7 @@ export interface ResponderOptions {
 }
 
 /** The transport and address of a DNS client. */
-export interface Client {
+export interface DnsClientInfo {
   readonly transport: "udp" | "tcp";
   readonly ip: string;
 }
@@ -46,17 +46,17 @@ interface CacheSlot {
 }
 
 /** The message to send, or `undefined` to send nothing. */
-export type Response = Buffer | undefined;
+export type DnsResponseMessage = Buffer | undefined;
 
 /** Handles DNS queries, synchronously when possible. */
-export class Responder {
-  readonly #options: ResponderOptions;
+export class DnsResponder {
+  readonly #options: DnsResponderOptions;
   readonly #cache = new ResponseCache();
   #settings: DnsSettings;
   /** When leader contact was last checked to validate the cache. */
   #contactCheckedAt = 0;
 
-  constructor(options: ResponderOptions) {
+  constructor(options: DnsResponderOptions) {
     this.#options = options;
     this.#settings = options.settings;
   }
@@ -72,7 +72,7 @@ export class Responder {
   }
 
   /** Returns the response to a query. An error fails only that query, with SERVFAIL. */
-  respond(bytes: Buffer, client: Client): Response | Promise<Response> {
+  respond(bytes: Buffer, client: DnsClientInfo): DnsResponseMessage | Promise<DnsResponseMessage> {
     try {
       const response = this.#respond(bytes, client);
       return response instanceof Promise
@@ -83,7 +83,7 @@ export class Responder {
     }
   }
 
-  #handleError(error: unknown, bytes: Buffer): Response {
+  #handleError(error: unknown, bytes: Buffer): DnsResponseMessage {
     crashOnBug(error);
     this.#options.logger.error("Failed to handle DNS query", { error: getErrorMessage(error) });
     const decoded = decodeQuestion(bytes);
@@ -92,7 +92,7 @@ export class Responder {
       : undefined;
   }
 
-  #respond(bytes: Buffer, client: Client): Response | Promise<Response> {
+  #respond(bytes: Buffer, client: DnsClientInfo): DnsResponseMessage | Promise<DnsResponseMessage> {
     const { clock, random } = this.#options.platform;
     const startedAt = clock.now();
     const cacheKey = buildResponseCacheKey(bytes, client.transport);
@@ -125,18 +125,18 @@ export class Responder {
   #answer(
     question: Question,
     bytes: Buffer,
-    client: Client,
+    client: DnsClientInfo,
     place: CacheSlot,
-  ): Response | Promise<Response> {
+  ): DnsResponseMessage | Promise<DnsResponseMessage> {
     const { domain, altDomain } = this.#options.identity;
     const context =
       this.#options.clientNames === undefined ? undefined : this.#createContext(client);
     const addresses = context && this.#options.clientNames?.find(question.name, context.clientIp);
     if (context !== undefined && addresses !== undefined)
       return encodeReply(buildClientReply(question, addresses, context), true);
-    if (labelsWithin(question.name, [domain, altDomain]) !== undefined)
+    if (getSubdomainLabels(question.name, [domain, altDomain]) !== undefined)
       return this.#answerDomainQuery(question, client, place);
-    if (labelsWithin(question.name, ["arpa"]) !== undefined)
+    if (getSubdomainLabels(question.name, ["arpa"]) !== undefined)
       return this.#reverse(question, bytes, client, place);
     if (this.#settings.recursors.length === 0)
       return encodeReply(emptyReply(question, RCODE.refused), true);
@@ -145,9 +145,9 @@ export class Responder {
 
   #answerDomainQuery(
     question: Question,
-    client: Client,
+    client: DnsClientInfo,
     place: CacheSlot,
-  ): Response | Promise<Response> {
+  ): DnsResponseMessage | Promise<DnsResponseMessage> {
     const startedAt = this.#options.platform.clock.now();
     const sources = new AnswerSources();
     const result = this.#run(
@@ -163,9 +163,9 @@ export class Responder {
   #reverse(
     question: Question,
     bytes: Buffer,
-    client: Client,
+    client: DnsClientInfo,
     place: CacheSlot,
-  ): Response | Promise<Response> {
+  ): DnsResponseMessage | Promise<DnsResponseMessage> {
     const startedAt = this.#options.platform.clock.now();
     const sources = new AnswerSources();
     const result = this.#run(
@@ -193,7 +193,7 @@ export class Responder {
       reverse,
     }: { readonly sources: AnswerSources; readonly began: MonotonicMs; readonly reverse: boolean },
     { key, chance }: CacheSlot,
-  ): Response {
+  ): DnsResponseMessage {
     const written = this.#encode(reply, startedAt, reverse);
     if (written !== undefined && key !== undefined && sources.cacheable) {
       this.#cache.put(
@@ -223,7 +223,7 @@ export class Responder {
     if (!this.#options.resolver.isFresh(this.#settings)) this.#cache.clear();
   }
 
-  #encodeMessage(reply: Reply, startedAt: MonotonicMs, reverse: boolean): Response {
+  #encodeMessage(reply: Reply, startedAt: MonotonicMs, reverse: boolean): DnsResponseMessage {
     return this.#encode(reply, startedAt, reverse)?.message;
   }
 
@@ -239,7 +239,11 @@ export class Responder {
   }
 
   /** Forwards the query to the recursors. Returns SERVFAIL if all of them fail. */
-  async #recurse(question: Question, bytes: Buffer, client: Client): Promise<Response> {
+  async #recurse(
+    question: Question,
+    bytes: Buffer,
+    client: DnsClientInfo,
+  ): Promise<DnsResponseMessage> {
     // Complete a truncated question section before forwarding it.
     const end = HEADER_BYTES + question.questionBytes.length;
     const whole =
@@ -251,7 +255,7 @@ export class Responder {
       return client.transport === "udp" ? fitToUdp(answer, question) : answer;
     const reply = emptyReply(question, RCODE.serverFailure);
     reply.recursionAvailable = true;
-    reply.edns = ednsReply(question, reply);
+    reply.edns = buildEdnsReply(question, reply);
     return encodeReply(reply, true);
   }
 
@@ -259,7 +263,7 @@ export class Responder {
     return Math.floor(this.#options.platform.clock.wall() / 1000);
   }
 
-  #createContext(client: Client): AnswerContext {
+  #createContext(client: DnsClientInfo): AnswerContext {
     const { identity: place, platform } = this.#options;
     return {
       identity: place,
@@ -273,10 +277,10 @@ export class Responder {
 
   /** Runs a response generator, staying synchronous until a lookup returns a promise. */
   #run<T>(steps: AnswerSteps<T>, settings: DnsSettings, sources: AnswerSources): T | Promise<T> {
-    const { resolver: finder } = this.#options;
+    const { resolver } = this.#options;
     let step = steps.next();
     while (step.done !== true) {
-      const found = finder.find(step.value, settings, sources);
+      const found = resolver.find(step.value, settings, sources);
       if (found instanceof Promise) return this.#wait(steps, found, settings, sources);
       step = steps.next(found);
     }

@@ -53,7 +53,7 @@ export class ResponseCache {
 
   /**
    * Returns a cached response with an arbitrary message ID, or `undefined` on a miss or when a
-   * reshuffle is due. `random` is a non-negative integer that selects the variant.
+   * reshuffle is due. `chance` is a random non-negative integer that selects the variant.
    */
   get(key: string, now: MonotonicMs, chance: number): CachedDnsResponse | undefined {
     const entry = this.#entries.get(key);

@@ -1,5 +1,5 @@
-import type { CatalogNode, CheckedInstance } from "../../model/index.ts";
-import { reverseName } from "./ip.ts";
+import type { CatalogNode, InstanceWithChecks } from "../../model/index.ts";
+import { toReverseLookupName } from "./ip.ts";
 import type { DnsIdentity } from "./settings.ts";
 
 /**
@@ -10,12 +10,12 @@ export type ReverseIndex = ReadonlyMap<string, string>;
 
 export function buildReverseIndex(
   nodes: readonly CatalogNode[],
-  instances: readonly CheckedInstance[],
+  instances: readonly InstanceWithChecks[],
   { domain }: DnsIdentity,
 ): ReverseIndex {
   const index = new Map<string, string>();
   const note = (address: string, target: string): void => {
-    const name = reverseName(address);
+    const name = toReverseLookupName(address);
     if (name !== undefined && !index.has(name)) index.set(name, target);
   };
   for (const { address, node, datacenter } of nodes)
@@ -23,7 +23,7 @@ export function buildReverseIndex(
   const nodeAddresses = new Set(index.keys());
   const owners = new Map<string, string>();
   for (const { node, service } of instances) {
-    const name = reverseName(service.address);
+    const name = toReverseLookupName(service.address);
     if (name === undefined || nodeAddresses.has(name)) continue;
     const owner = `${node.node}\0${service.id}`.toLowerCase();
     const first = owners.get(name);

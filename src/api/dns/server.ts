@@ -5,7 +5,7 @@ import type { DnsAgentCache, DnsRpcBackend, LocalReads } from "./interfaces.ts";
 import { LookupResolver } from "./lookup-resolver.ts";
 import { createDnsMetrics } from "./metrics.ts";
 import { Recursors } from "./recursors.ts";
-import { Responder } from "./responder.ts";
+import { DnsResponder } from "./responder.ts";
 import type { DnsIdentity, DnsSettings } from "./settings.ts";
 import { type ConnectionCounts, listenDnsTcp } from "./tcp-listener.ts";
 import { DnsTimeSlicer } from "./time-slicer.ts";
@@ -55,7 +55,7 @@ export async function startDns(options: DnsOptions): Promise<DnsServer> {
     logger,
     clock: platform.clock,
   });
-  const responder = new Responder({
+  const responder = new DnsResponder({
     identity,
     settings,
     resolver,

@@ -1,11 +1,11 @@
 import { STABLE_SHAPE } from "../../lib/util/stable-shape.ts";
-import type { CheckedInstance } from "../../model/index.ts";
-import { nodeAddress, serviceAddress, servicePort } from "./addresses.ts";
+import type { InstanceWithChecks } from "../../model/index.ts";
+import { selectNodeAddress, selectServiceAddress, selectServicePort } from "./addresses.ts";
 import type { AnswerSteps, ResolveContext } from "./answer-steps.ts";
-import { TYPE } from "./codes.ts";
+import { RECORD_TYPE } from "./codes.ts";
 import { ipBytes } from "./ip.ts";
-import { ALIAS_RECORDS_MAX } from "./limits.ts";
-import { matchesQueryType, metaRecords, stripTrailingDot } from "./node-records.ts";
+import { MAX_CNAME_TARGET_RECORDS } from "./limits.ts";
+import { buildNodeMetaRecords, matchesQueryType, stripTrailingDot } from "./node-records.ts";
 import type { Question } from "./question.ts";
 import { addressRecord, cnameRecord, type DnsRecord } from "./records.ts";
 import { maxUsefulRecords } from "./truncate.ts";
@@ -27,9 +27,9 @@ const NO_RECORDS: InstanceRecords = { answers: [], additionals: [] };
  * Returns the instances without critical checks. With `onlyPassing`, all checks must be passing.
  */
 export function filterHealthy(
-  instances: readonly CheckedInstance[],
+  instances: readonly InstanceWithChecks[],
   onlyPassing: boolean,
-): readonly CheckedInstance[] {
+): readonly InstanceWithChecks[] {
   return instances.filter(({ checks }) =>
     checks.every(({ status }) => status !== "critical" && (!onlyPassing || status === "passing")),
   );
@@ -39,19 +39,19 @@ export function filterHealthy(
  * Converts instances to deduplicated records, preserving order. Uses a CNAME only if no instance
  * has an IP address.
  */
-export function* serviceRecords(
-  instances: readonly CheckedInstance[],
+export function* buildServiceRecords(
+  instances: readonly InstanceWithChecks[],
   question: Question,
   ttl: number,
   context: ResolveContext,
 ): AnswerSteps<ServiceAnswer> {
-  return yield* question.type === TYPE.SRV
+  return yield* question.type === RECORD_TYPE.SRV
     ? buildSrvRecords(instances, question, ttl, context)
     : buildAddressRecords(instances, question, ttl, context);
 }
 
 function* buildAddressRecords(
-  instances: readonly CheckedInstance[],
+  instances: readonly InstanceWithChecks[],
   question: Question,
   ttl: number,
   context: ResolveContext,
@@ -68,7 +68,7 @@ function* buildAddressRecords(
       (yield* buildAliasedRecords(instance, question, ttl, context));
     const [first] = records;
     if (first === undefined) continue;
-    if (first.type === TYPE.CNAME) {
+    if (first.type === RECORD_TYPE.CNAME) {
       if (alias.length === 0) alias = records;
       continue;
     }
@@ -89,7 +89,7 @@ function getAddressKey({ data }: DnsRecord): string | number {
 }
 
 function* buildSrvRecords(
-  instances: readonly CheckedInstance[],
+  instances: readonly InstanceWithChecks[],
   question: Question,
   ttl: number,
   context: ResolveContext,
@@ -110,7 +110,7 @@ function* buildSrvRecords(
     found.push(...part.answers);
     additionals.push(...part.additionals);
     if (context.settings.nodeMetaTxt)
-      additionals.push(...metaRecords(node, nodeName(instance, context), ttl));
+      additionals.push(...buildNodeMetaRecords(node, nodeName(instance, context), ttl));
   }
   return { answers: found, additionals };
 }
@@ -120,14 +120,14 @@ function* buildSrvRecords(
  * must be resolved.
  */
 function buildDirectRecords(
-  instance: CheckedInstance,
+  instance: InstanceWithChecks,
   question: Question,
   ttl: number,
   context: ResolveContext,
 ): InstanceRecords | undefined {
   const { node, service } = instance;
-  const own = serviceAddress(service, question.type, node.datacenter, context.identity);
-  const outer = nodeAddress(node, question.type, node.datacenter, context.identity);
+  const own = selectServiceAddress(service, question.type, node.datacenter, context.identity);
+  const outer = selectNodeAddress(node, question.type, node.datacenter, context.identity);
   if (own === "" && outer === "") return NO_RECORDS;
   if (own !== "" && ipBytes(own) !== undefined)
     return recordsForIp(own, instance, question, ttl, context);
@@ -144,29 +144,29 @@ function buildDirectRecords(
 
 function recordsForNode(
   ip: string,
-  instance: CheckedInstance,
+  instance: InstanceWithChecks,
   question: Question,
   ttl: number,
   context: ResolveContext,
 ): InstanceRecords {
   const { type, name } = question;
-  const target = type === TYPE.SRV ? nodeName(instance, context) : name;
+  const target = type === RECORD_TYPE.SRV ? nodeName(instance, context) : name;
   const record = addressRecord(target, ip, ttl);
   const records = record === undefined || !matchesQueryType(record, type) ? [] : [record];
-  return type === TYPE.SRV
+  return type === RECORD_TYPE.SRV
     ? { answers: [srv(instance, question, target, ttl, context)], additionals: records }
     : { answers: records, additionals: [] };
 }
 
 function recordsForIp(
   ip: string,
-  instance: CheckedInstance,
+  instance: InstanceWithChecks,
   question: Question,
   ttl: number,
   context: ResolveContext,
 ): InstanceRecords {
   const { type, name } = question;
-  if (type !== TYPE.SRV) {
+  if (type !== RECORD_TYPE.SRV) {
     const record = addressRecord(name, ip, ttl);
     return record === undefined || !matchesQueryType(record, type)
       ? NO_RECORDS
@@ -181,7 +181,7 @@ function recordsForIp(
 
 /** Returns the records for an instance whose address is a host name. */
 function* buildAliasedRecords(
-  instance: CheckedInstance,
+  instance: InstanceWithChecks,
   question: Question,
   ttl: number,
   context: ResolveContext,
@@ -189,32 +189,32 @@ function* buildAliasedRecords(
   const { node, service } = instance;
   const { datacenter } = node;
   const target = stripTrailingDot(
-    serviceAddress(service, question.type, datacenter, context.identity) ||
-      nodeAddress(node, question.type, datacenter, context.identity),
+    selectServiceAddress(service, question.type, datacenter, context.identity) ||
+      selectNodeAddress(node, question.type, datacenter, context.identity),
   );
   const followed = (yield* context.follow(target)).filter(
-    ({ type }) => type === TYPE.CNAME || type === TYPE.A || type === TYPE.AAAA,
+    ({ type }) => type === RECORD_TYPE.CNAME || type === RECORD_TYPE.A || type === RECORD_TYPE.AAAA,
   );
   const taken = followed
-    .slice(0, question.edns === undefined ? ALIAS_RECORDS_MAX : followed.length)
+    .slice(0, question.edns === undefined ? MAX_CNAME_TARGET_RECORDS : followed.length)
     .map((record) => ({ ...STABLE_SHAPE, ...record, ttl }));
-  if (question.type === TYPE.SRV)
+  if (question.type === RECORD_TYPE.SRV)
     return { answers: [srv(instance, question, target, ttl, context)], additionals: taken };
   return { answers: [cnameRecord(question.name, target, ttl), ...taken], additionals: [] };
 }
 
 function srv(
-  instance: CheckedInstance,
+  instance: InstanceWithChecks,
   { name }: Question,
   target: string,
   ttl: number,
   context: ResolveContext,
 ): DnsRecord {
   const { node, service } = instance;
-  const port = servicePort(service, node.datacenter, context.identity) & 0xffff;
+  const port = selectServicePort(service, node.datacenter, context.identity) & 0xffff;
   return {
     name,
-    type: TYPE.SRV,
+    type: RECORD_TYPE.SRV,
     ttl,
     data: { kind: "srv", priority: 1, weight: getSrvWeight(instance), port, target },
   };
@@ -224,7 +224,7 @@ function srv(
  * Returns the SRV weight for the instance's health status, or 0 if it is critical or in
  * maintenance.
  */
-function getSrvWeight({ service, checks }: CheckedInstance): number {
+function getSrvWeight({ service, checks }: InstanceWithChecks): number {
   const { passing, warning } = service.weights;
   const own = checks.filter(
     ({ serviceName }) => serviceName === "" || serviceName === service.service,
@@ -242,6 +242,6 @@ function getSrvWeight({ service, checks }: CheckedInstance): number {
   return Math.min(0xffff, Math.max(0, weight));
 }
 
-function nodeName({ node }: CheckedInstance, { identity: place }: ResolveContext): string {
+function nodeName({ node }: InstanceWithChecks, { identity: place }: ResolveContext): string {
   return `${node.node}.node.${node.datacenter}.${place.domain}`;
 }

@@ -7,7 +7,7 @@ import {
 } from "../../lib/platform/index.ts";
 import { frameDnsMessage, MessageReader } from "./frames.ts";
 import { CONNECTION_IDLE_MS, CONNECTIONS_MAX, UNSENT_MAX_BYTES } from "./limits.ts";
-import type { Client, Response } from "./responder.ts";
+import type { DnsClientInfo, DnsResponseMessage } from "./responder.ts";
 import type { DnsTimeSlicer } from "./time-slicer.ts";
 import type { ListenerOptions } from "./udp-listener.ts";
 
@@ -23,9 +23,9 @@ export function listenDnsTcp(
   options: ListenerOptions & { readonly clock: Clock; readonly connectionCounts: ConnectionCounts },
 ): Promise<Listener> {
   return options.network.listen(address, (connection) => {
-    const { connectionCounts, metrics: meters } = options;
+    const { connectionCounts, metrics } = options;
     if (connectionCounts.open >= CONNECTIONS_MAX) {
-      meters.dropped.add(1);
+      metrics.dropped.add(1);
       connection.destroy();
       return { onData: () => {}, onClose: () => {} };
     }
@@ -45,7 +45,7 @@ class DnsConnection implements ConnectionHandlers {
     readonly clock: Clock;
     readonly connectionCounts: ConnectionCounts;
   };
-  readonly #client: Client;
+  readonly #client: DnsClientInfo;
   readonly #reader = new MessageReader();
   #working = false;
   #closed = false;
@@ -96,7 +96,7 @@ class DnsConnection implements ConnectionHandlers {
     if (this.#working || this.#closed) return;
     const { connectionCounts, responder } = this.#options;
     for (;;) {
-      // until onDrain
+      // Reading resumes in `onDrain`.
       if (this.#connection.buffered > UNSENT_MAX_BYTES) return this.#connection.pause();
       if (!connectionCounts.timeSlicer.hasTime()) return this.#resumeNextTick();
       const message = this.#reader.next();
@@ -108,10 +108,10 @@ class DnsConnection implements ConnectionHandlers {
     }
   }
 
-  #waitFor(response: Promise<Response>): void {
+  #waitFor(response: Promise<DnsResponseMessage>): void {
     this.#working = true;
     this.#connection.pause();
-    const done = (late: Response): void => {
+    const done = (late: DnsResponseMessage): void => {
       this.#send(late);
       this.#resumeNextTick();
     };
@@ -128,7 +128,7 @@ class DnsConnection implements ConnectionHandlers {
     });
   }
 
-  #send(response: Response): void {
+  #send(response: DnsResponseMessage): void {
     if (response === undefined || this.#closed) return;
     this.#madeProgress = true;
     this.#connection.write(frameDnsMessage(response));

@@ -1,16 +1,16 @@
 import type { AnswerContext } from "./answer-steps.ts";
-import { TYPE } from "./codes.ts";
+import { RECORD_TYPE } from "./codes.ts";
 import { replySize, replySizeBound } from "./encode.ts";
 import {
-  SPARE_BYTES,
   TCP_MAX_BYTES,
+  TRUNCATION_RESERVE_BYTES,
   UDP_ANSWERS_MAX,
   UDP_DEFAULT_BYTES,
   UDP_MAX_BYTES,
 } from "./limits.ts";
 import type { Question } from "./question.ts";
 import type { DnsRecord } from "./records.ts";
-import { ednsBytes, type Reply } from "./reply.ts";
+import { getEdnsRecordSize, type Reply } from "./reply.ts";
 
 /**
  * Truncates a reply to the transport's size limit and, over UDP without EDNS, to `udp_answer_limit`
@@ -72,7 +72,7 @@ function getSizeLimit(
   question: Question,
   transport: "udp" | "tcp",
 ): { readonly offered: number; readonly bytes: number } {
-  const spare = Math.max(SPARE_BYTES, ednsBytes(question));
+  const spare = Math.max(TRUNCATION_RESERVE_BYTES, getEdnsRecordSize(question));
   if (transport === "tcp")
     return { offered: TCP_MAX_BYTES, bytes: TCP_MAX_BYTES - Math.max(12, spare) };
   const offered = Math.min(UDP_MAX_BYTES, Math.max(UDP_DEFAULT_BYTES, question.edns?.size ?? 0));
@@ -119,7 +119,10 @@ function findMaxFittingCount({ least, most, room: limit, sizeOf }: FitSearch): n
   return low;
 }
 
-/** Matches Consul. */
+/**
+ * A response that exceeds the size limit by more than this counts as much too large. Matches
+ * Consul.
+ */
 const LARGE_OVERFLOW_BYTES = 100;
 /** Size of an A record with a compressed name. */
 const MIN_RECORD_BYTES = 16;
@@ -146,13 +149,14 @@ function selectAdditionals(
 ): readonly DnsRecord[] {
   const taken = new Map<string, DnsRecord>();
   for (const { type, data } of answers) {
-    let next = type === TYPE.SRV && data.kind === "srv" ? data.target.toLowerCase() : undefined;
+    let next =
+      type === RECORD_TYPE.SRV && data.kind === "srv" ? data.target.toLowerCase() : undefined;
     while (next !== undefined && !taken.has(next)) {
       const record = byName.get(next);
       if (record === undefined) break;
       taken.set(next, record);
       next =
-        record.type === TYPE.CNAME && record.data.kind === "name"
+        record.type === RECORD_TYPE.CNAME && record.data.kind === "name"
           ? record.data.target.toLowerCase()
           : undefined;
     }

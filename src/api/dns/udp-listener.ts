@@ -1,18 +1,18 @@
 import type { DatagramHandlers, DatagramSocket, Network } from "../../lib/platform/index.ts";
-import { PENDING_MAX } from "./limits.ts";
+import { MAX_PENDING_QUERIES } from "./limits.ts";
 import type { DnsMetrics } from "./metrics.ts";
-import type { Responder, Response } from "./responder.ts";
+import type { DnsResponder, DnsResponseMessage } from "./responder.ts";
 
 /** Starts a DNS listener on UDP. Drops new queries while too many are waiting for lookups. */
 export async function listenDnsUdp(
   address: string,
-  { network, responder, metrics: meters }: ListenerOptions,
+  { network, responder, metrics }: ListenerOptions,
 ): Promise<DatagramSocket> {
   let pending = 0;
   const handlers: DatagramHandlers = {
     onMessage: (bytes, from) => {
-      if (pending >= PENDING_MAX) {
-        meters.dropped.add(1);
+      if (pending >= MAX_PENDING_QUERIES) {
+        metrics.dropped.add(1);
         return;
       }
       const response = responder.respond(bytes, { transport: "udp", ip: from.host });
@@ -21,13 +21,13 @@ export async function listenDnsUdp(
         return;
       }
       pending += 1;
-      const done = (late: Response): void => {
+      const done = (late: DnsResponseMessage): void => {
         pending -= 1;
         if (late !== undefined) socket.send(late, from);
       };
       response.then(done, () => done(undefined));
     },
-    onSendFailed: () => meters.unsent.add(1),
+    onSendFailed: () => metrics.unsent.add(1),
   };
   const socket = await network.bindDatagrams(address, handlers, { answers: true });
   return socket;
@@ -35,6 +35,6 @@ export async function listenDnsUdp(
 
 export interface ListenerOptions {
   readonly network: Network;
-  readonly responder: Responder;
+  readonly responder: DnsResponder;
   readonly metrics: DnsMetrics;
 }

@@ -1,4 +1,4 @@
-import { LABEL_MAX_BYTES, NAME_MAX_BYTES, WIRE_NAMES_MAX } from "./limits.ts";
+import { LABEL_MAX_BYTES, MAX_CACHED_WIRE_NAMES, NAME_MAX_BYTES } from "./limits.ts";
 
 /** A name in wire format, with its suffixes for name compression. */
 export interface WireName {
@@ -45,11 +45,11 @@ const cache = new Map<string, WireName | undefined>();
  * Converts a name to wire format, caching recent results. Returns `undefined` if it violates DNS
  * length limits (1 to 63 bytes per label, 255 in total), which the catalog does not enforce.
  */
-export function wireName(name: string): WireName | undefined {
+export function toWireName(name: string): WireName | undefined {
   if (name.length > TEXT_MAX_LENGTH) return undefined;
   const cached = cache.get(name);
   if (cached !== undefined || cache.has(name)) return cached;
-  if (cache.size >= WIRE_NAMES_MAX) cache.clear();
+  if (cache.size >= MAX_CACHED_WIRE_NAMES) cache.clear();
   const made = makeWireName(name);
   cache.set(name, made);
   return made;

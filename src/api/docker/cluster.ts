@@ -5,7 +5,10 @@ import { engineApiError, PAGE_NOT_FOUND } from "./response.ts";
 
 const CLUSTER = /^\/(swarm|nodes|services|tasks|secrets|configs)(\/|$)/;
 
-/** Requests that this node carries out itself, so that no server checks their token. */
+/**
+ * Routes that change this node's swarm membership. They are handled locally, so the agent must
+ * authorize them instead of a server.
+ */
 export const MEMBERSHIP_ROUTES: readonly string[] = [
   "POST /swarm/init",
   "POST /swarm/join",

@@ -19,7 +19,10 @@ export function isContainerCreate(method: string, path: string): boolean {
  * the same DNS servers as tasks unless it specifies its own, because the engine resolves only local
  * names.
  */
-export async function withResolvers(engine: Engine, request: IncomingMessage): Promise<Buffer> {
+export async function readBodyWithDnsServers(
+  engine: Engine,
+  request: IncomingMessage,
+): Promise<Buffer> {
   const bytes = await readRequestBody(request);
   const body = parseJsonBody(bytes);
   const host = isJsonObject(body) ? body["HostConfig"] : undefined;

@@ -17,7 +17,7 @@ export const TOKEN_HEADER = "x-consul-token";
  */
 const CONTAINER_ACCESS_PATHS = /\/containers\/.+\/(archive|export|attach\/ws)$/;
 
-/** The privileges of the routes that do not simply need `engine`. */
+/** Privileges required by specific routes. All other routes require the `engine` privilege. */
 const PRIVILEGES: ReadonlyMap<string, readonly Privilege[]> = new Map([
   ["GET /_ping", ["client"]],
   ["HEAD /_ping", ["client"]],
@@ -40,7 +40,7 @@ export function withRequestToken(
 }
 
 /** Rejects with `permission-denied` unless the client may send this request to the listener. */
-export async function checkCaller(
+export async function authorizeEngineCaller(
   { port }: EngineApiContext,
   request: IncomingMessage,
 ): Promise<void> {
@@ -55,7 +55,7 @@ export async function checkCaller(
  * Authorizes a request to the local engine: read-only requests need `host:read`, and all others
  * `host:write`. Rejects with `permission-denied`.
  */
-export async function checkHost(
+export async function authorizeHostAccess(
   { port }: Pick<EngineApiContext, "port">,
   method: string,
   path: string,
@@ -64,8 +64,8 @@ export async function checkHost(
 }
 
 /**
- * Returns the context for a request that covers both the cluster and the engine. If the token may
- * not access the engine, the context has none, so only cluster data is returned.
+ * Returns the context for a request that reads both cluster and Docker Engine data. If the token
+ * may not access the engine, the returned context omits it, so only cluster data is visible.
  */
 export async function withVisibleEngine(
   context: EngineApiContext,
@@ -74,7 +74,7 @@ export async function withVisibleEngine(
 ): Promise<EngineApiContext> {
   if (context.engine === undefined) return context;
   try {
-    await checkHost(context, method, path);
+    await authorizeHostAccess(context, method, path);
     return context;
   } catch (error) {
     if (!(error instanceof KvorumError) || error.code !== "permission-denied") throw error;

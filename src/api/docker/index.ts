@@ -1,5 +1,5 @@
 export { handleClusterRequest, MEMBERSHIP_ROUTES } from "./cluster.ts";
-export { swarmInfo } from "./info.ts";
+export { buildSwarmInfo } from "./info.ts";
 export type { LocalSwarm, SwarmNodeApi } from "./interfaces.ts";
 export { isLogsRequest, readLogs } from "./logs/serve.ts";
 export { addLocalNetworkState } from "./programmed.ts";

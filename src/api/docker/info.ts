@@ -17,7 +17,7 @@ export async function getSystemInfo(
   swarm: SwarmNodeApi,
   version: string,
 ): Promise<JsonObject> {
-  const [own, Swarm] = await Promise.all([engineInfo(engine), swarmInfo(swarm, version)]);
+  const [own, Swarm] = await Promise.all([engineInfo(engine), buildSwarmInfo(swarm, version)]);
   return { ...own, Swarm };
 }
 
@@ -26,7 +26,7 @@ async function engineInfo(engine: NodeEngine | KvorumError | undefined): Promise
   if (engine instanceof KvorumError)
     return getFallbackInfo(`Cannot show the container engine: ${engine.message}`);
   try {
-    // Fails on a hung engine long before the request for its information would time out.
+    // Ping first, so that a hung engine is detected long before the `/info` request would time out.
     await engine.client.ping(ENGINE_PROBE_TIMEOUT_MS);
     return await engine.client.object({ method: "GET", path: "/info" });
   } catch (error) {
@@ -35,7 +35,7 @@ async function engineInfo(engine: NodeEngine | KvorumError | undefined): Promise
 }
 
 /** Builds the `Swarm` field of `GET /info`. */
-export async function swarmInfo(swarm: SwarmNodeApi, version: string): Promise<JsonObject> {
+export async function buildSwarmInfo(swarm: SwarmNodeApi, version: string): Promise<JsonObject> {
   const local = swarm.state();
   const { nodeId, nodeAddress, state, manager, error, managers } = local;
   const remote = managers.map(({ nodeId: id, address }) => ({ NodeID: id, Addr: address }));
@@ -66,13 +66,15 @@ async function clusterInfo(swarm: SwarmNodeApi, version: string): Promise<JsonOb
       node: swarm.state().nodeId,
     });
     const result = body as JsonValue;
-    return isJsonObject(result) && status === 200 ? result : { Error: textOf({ status, body }) };
+    return isJsonObject(result) && status === 200
+      ? result
+      : { Error: getResponseMessage({ status, body }) };
   } catch (error) {
-    return { Error: textOf(toEngineErrorResponse(error)) };
+    return { Error: getResponseMessage(toEngineErrorResponse(error)) };
   }
 }
 
-function textOf({ status, body }: EngineResponse): JsonValue {
+function getResponseMessage({ status, body }: EngineResponse): JsonValue {
   return isJsonObject(body as JsonValue)
     ? ((body as JsonObject)["message"] ?? "")
     : `status ${status}`;

@@ -30,8 +30,8 @@ export async function initSwarm(
   const { body: cluster } = await send("GET", "/swarm", {});
   const version = (cluster as { readonly Version?: { readonly Index?: number } } | undefined)
     ?.Version?.Index;
-  // An update resets what it omits, but `ForceNewCluster` must keep the settings, autolock
-  // included.
+  // A swarm update resets omitted fields, so merge with the current spec. `ForceNewCluster` must
+  // preserve the existing settings, including autolock.
   const body = mergeSettings((cluster as { readonly Spec?: JsonValue } | undefined)?.Spec, spec);
   const updated = await send("POST", "/swarm/update", { query: `version=${version}`, body });
   if (updated.status < 400) return initResponse;
@@ -42,7 +42,10 @@ export async function initSwarm(
   };
 }
 
-/** Overlays the settings that a request specifies. Clients send null or false for the others. */
+/**
+ * Merges the requested settings into the current ones. Ignores null and false, which clients send
+ * for unspecified settings.
+ */
 function mergeSettings(current: JsonValue | undefined, requested: JsonObject): JsonObject {
   const base = isJsonObject(current) ? current : {};
   const changes = Object.entries(requested).flatMap(

@@ -23,7 +23,7 @@ export interface LocalSwarm {
   /** Whether this node is a manager and can serve cluster requests. */
   readonly manager: boolean;
   readonly error: string;
-  /** Shown by `docker info` on a manager. */
+  /** A warning that `docker info` displays on a manager. */
   readonly warning?: string | undefined;
   /** The known managers, including this node, with the port that `swarm join` uses. */
   readonly managers: readonly { readonly nodeId: string; readonly address: string }[];
@@ -36,7 +36,10 @@ export interface LocalSwarm {
  */
 export interface SwarmNodeApi {
   state(): LocalSwarm;
-  /** Who may use this listener. Omitted: every caller. */
+  /**
+   * Returns the policy that determines which callers may use this listener. If absent, all callers
+   * may.
+   */
   callers?(): CallerPolicy;
   /** Returns a copy that uses `token` instead of the agent's token. Absent if ACLs are disabled. */
   withToken?(token: string): SwarmNodeApi;

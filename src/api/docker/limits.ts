@@ -23,7 +23,10 @@ export const MIN_API_VERSION = "1.12";
 export const MAX_RETAINED_EVENTS = 256;
 /** Maximum bytes of unsent events before a slow client is disconnected. */
 export const MAX_EVENTS_BACKLOG_BYTES = 4 * 1024 * 1024;
-/** Tasks whose line prefix one log stream caches. A followed service can replace tasks forever. */
+/**
+ * Maximum number of per-task line prefixes that one log stream caches. A limit is needed because a
+ * followed service can create new tasks indefinitely.
+ */
 export const MAX_LOG_PREFIXES = 16_384;
 /** Maximum wait time of a blocking query. This and the default match the HTTP API. */
 export const MAX_WAIT_MS = 10 * 60_000;

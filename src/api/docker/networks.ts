@@ -5,7 +5,7 @@ import { parseJson } from "../../lib/util/json-parse.ts";
 import type { EngineResponse } from "../../model/index.ts";
 import { parseJsonBody, readRequestBody } from "./body.ts";
 import { API_VERSION } from "./limits.ts";
-import { withProgrammed } from "./programmed.ts";
+import { withDataPlaneState } from "./programmed.ts";
 import { proxyToEngine } from "./proxy.ts";
 import { engineApiError, engineApiResponse } from "./response.ts";
 import type { EngineApiContext } from "./system-routes.ts";
@@ -110,12 +110,12 @@ async function filterVisible(
 ): Promise<readonly JsonObject[]> {
   const networks = all.filter((network) => !isPredefined(network));
   if (context.port.state().manager) return networks;
-  const standing = await context.engine?.client.list({
+  const localNetworks = await context.engine?.client.list({
     method: "GET",
     path: `/networks?filters=${encodeURIComponent(JSON.stringify({ label: [LABEL_NETWORK] }))}`,
   });
-  const here = new Set(toObjectList(standing).map(getSwarmNetworkId));
-  return networks.filter(({ Id, Ingress }) => Ingress === true || here.has(String(Id)));
+  const localIds = new Set(toObjectList(localNetworks).map(getSwarmNetworkId));
+  return networks.filter(({ Id, Ingress }) => Ingress === true || localIds.has(String(Id)));
 }
 
 function isPredefined({ Labels }: JsonObject): boolean {
@@ -176,9 +176,9 @@ async function handleSingleNetwork(
     scope === "swarm" ? undefined : callEngine(context, { ...getCall, query: "" }),
   ]);
   const found = getBodyObject(cluster?.status === 200 ? cluster : undefined);
-  const isMeant = scope === "swarm" || found["Id"] === text;
+  const isExplicitMatch = scope === "swarm" || found["Id"] === text;
   const [shared] =
-    isMeant && isPredefined(found)
+    isExplicitMatch && isPredefined(found)
       ? [found]
       : await filterVisible(context, cluster?.status === 200 ? [found] : []);
   if (shared === undefined)
@@ -239,7 +239,7 @@ async function withLocalDetails(
   const programmed = await context.port.programmed?.(String(shared["Id"]));
   return programmed === undefined
     ? seen
-    : withProgrammed(seen, programmed, context.port.state().nodeAddress);
+    : withDataPlaneState(seen, programmed, context.port.state().nodeAddress);
 }
 
 /** Fills in the endpoint IDs of the tasks that run on this node. */

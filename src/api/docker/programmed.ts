@@ -6,7 +6,7 @@ import type { SwarmNodeApi } from "./interfaces.ts";
  * Replaces a swarm network's peers and addresses with this node's data plane state. Peer names
  * still come from the cluster.
  */
-export function withProgrammed(
+export function withDataPlaneState(
   network: JsonObject,
   { addresses, virtualIps }: ProgrammedNetwork,
   ownAddress: string,
@@ -47,5 +47,5 @@ export async function addLocalNetworkState(
   const programmed = await swarm.programmed?.(String(body["Id"]));
   return programmed === undefined
     ? response
-    : { ...response, body: withProgrammed(body, programmed, swarm.state().nodeAddress) };
+    : { ...response, body: withDataPlaneState(body, programmed, swarm.state().nodeAddress) };
 }

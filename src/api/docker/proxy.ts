@@ -68,7 +68,8 @@ export async function proxyToEngine(
       ),
     );
   });
-  // The engine may respond before reading the whole body. The rest is then not needed.
+  // The engine may respond before it has read the whole request body, in which case the rest need
+  // not be sent.
   if (body === undefined) request.pipe(upstream);
   else upstream.end(body);
   const message = await upstreamResponse;

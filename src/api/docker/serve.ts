@@ -11,12 +11,12 @@ import {
   isClusterPath,
   MEMBERSHIP_ROUTES,
 } from "./cluster.ts";
-import { isContainerCreate, withResolvers } from "./create-container.ts";
+import { isContainerCreate, readBodyWithDnsServers } from "./create-container.ts";
 import { toEngineErrorResponse } from "./errors.ts";
 import { serveEvents } from "./events/serve.ts";
 import {
-  checkCaller,
-  checkHost,
+  authorizeEngineCaller,
+  authorizeHostAccess,
   withRequestToken,
   withVisibleEngine,
   withVisibleEvents,
@@ -29,8 +29,8 @@ import { proxyToEngine } from "./proxy.ts";
 import { apiHeaders, engineApiError, sendEngineResponse } from "./response.ts";
 import { isContainerStart, startContainer } from "./start-container.ts";
 import { type EngineApiContext, SYSTEM_ROUTES } from "./system-routes.ts";
-import { parseEngineTarget, type Target } from "./target.ts";
-import { hasIsTaskFilter, listByTask } from "./task-containers.ts";
+import { type EngineRequestTarget, parseEngineTarget } from "./target.ts";
+import { hasIsTaskFilter, listContainersWithTaskFilter } from "./task-containers.ts";
 import { FALLBACK_SERVER_INFO, respondWithoutEngine } from "./without-engine.ts";
 
 /** Returns whether the agent handles a request itself instead of proxying it to the engine. */
@@ -57,7 +57,7 @@ export async function serveEngineRequest(
   const info = (await context.engine?.getServerInfo()) ?? FALLBACK_SERVER_INFO;
   const sendOptions = { facts: info, version: target.version };
   try {
-    await checkCaller(context, request);
+    await authorizeEngineCaller(context, request);
     if (isHandledByAgent(method, target.path)) {
       const versionError = checkApiVersion(target, info);
       const result =
@@ -126,7 +126,7 @@ async function handleEngineRequest(
     request,
     response,
     ...target
-  }: Target & {
+  }: EngineRequestTarget & {
     readonly method: string;
     readonly request: IncomingMessage;
     readonly response: ServerResponse;
@@ -134,19 +134,22 @@ async function handleEngineRequest(
 ): Promise<EngineResponse | undefined> {
   // Clients ping before every command, so a hung engine would block the cluster's commands too.
   if (target.path === "/_ping") await client.ping(ENGINE_PROBE_TIMEOUT_MS);
-  else await checkHost(context, method, target.path);
-  if (hasIsTaskFilter(method, target.path, target.query)) return listByTask(client, target.query);
+  else await authorizeHostAccess(context, method, target.path);
+  if (hasIsTaskFilter(method, target.path, target.query))
+    return listContainersWithTaskFilter(client, target.query);
   if (isContainerStart(method, target.path)) return startContainer(context, client, target);
   await proxyToEngine(
     address,
     request,
     response,
-    isContainerCreate(method, target.path) ? await withResolvers(client, request) : undefined,
+    isContainerCreate(method, target.path)
+      ? await readBodyWithDnsServers(client, request)
+      : undefined,
   );
   return undefined;
 }
 
-interface AgentRequest extends Target {
+interface AgentRequest extends EngineRequestTarget {
   readonly facts: ApiServerInfo;
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
@@ -199,7 +202,7 @@ async function handleInAgent(
 
 /** Returns an error response if the client's API version is unsupported, otherwise `undefined`. */
 function checkApiVersion(
-  { version }: Target,
+  { version }: EngineRequestTarget,
   { version: newest, minVersion }: ApiServerInfo,
 ): EngineResponse | undefined {
   if (version === undefined) return undefined;

@@ -2,10 +2,10 @@ import { createServer, type IncomingMessage, type Server, type ServerOptions } f
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { validateDockerHost } from "../../lib/docker-client/index.ts";
-import { type Clock, keepAlive, type Platform } from "../../lib/platform/index.ts";
+import { type Clock, enableTcpKeepAlive, type Platform } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { EventLog } from "./events/log.ts";
-import { checkCaller, checkHost, withRequestToken } from "./host-access.ts";
+import { authorizeEngineCaller, authorizeHostAccess, withRequestToken } from "./host-access.ts";
 import type { SwarmNodeApi } from "./interfaces.ts";
 import { CLOSE_GRACE_MS, HEAD_TIMEOUT_MS, MAX_HEAD_BYTES } from "./limits.ts";
 import { listen } from "./listen.ts";
@@ -13,7 +13,7 @@ import { NodeEngine } from "./node-engine.ts";
 import { isHandledByAgent, serveEngineRequest } from "./serve.ts";
 import type { EngineApiContext } from "./system-routes.ts";
 import { parseEngineTarget } from "./target.ts";
-import { rejectUpgrade, serializeRequestHead, tunnel } from "./tunnel.ts";
+import { rejectUpgrade, serializeRequestHead, tunnelToEngine } from "./tunnel.ts";
 
 export interface EngineApiOptions {
   /** Where the API is served: `unix:///PATH` or `tcp://HOST:PORT`. */
@@ -61,7 +61,7 @@ export async function openEngineApi({
   );
   const sockets = new Set<Socket>();
   server.on("connection", (socket: Socket) => {
-    keepAlive(socket);
+    enableTcpKeepAlive(socket);
     sockets.add(socket);
     socket.once("close", () => sockets.delete(socket));
   });
@@ -104,13 +104,13 @@ async function handleUpgrade(
     context.logger.debug("Engine API client disconnected", { error: getErrorMessage(error) }),
   );
   try {
-    await checkCaller(context, request);
-    await checkHost(
+    await authorizeEngineCaller(context, request);
+    await authorizeHostAccess(
       withRequestToken(context, request),
       request.method ?? "GET",
       parseEngineTarget(request.url ?? "/").path,
     );
-    if (!client.socket.destroyed) tunnel(address, request, client);
+    if (!client.socket.destroyed) tunnelToEngine(address, request, client);
   } catch (error) {
     rejectUpgrade(client.socket, error);
   }

@@ -6,7 +6,7 @@ import { START_TIMEOUT_MS } from "./limits.ts";
 import { findSwarmNetwork } from "./networks.ts";
 import { engineApiError, engineApiResponse } from "./response.ts";
 import type { EngineApiContext } from "./system-routes.ts";
-import type { Target } from "./target.ts";
+import type { EngineRequestTarget } from "./target.ts";
 
 export function isContainerStart(method: string, path: string): boolean {
   return method === "POST" && /^\/containers\/[^/]+\/start$/.test(path);
@@ -19,7 +19,7 @@ export function isContainerStart(method: string, path: string): boolean {
 export async function startContainer(
   context: EngineApiContext,
   engine: Engine,
-  { path, query }: Pick<Target, "path" | "query">,
+  { path, query }: Pick<EngineRequestTarget, "path" | "query">,
 ): Promise<EngineResponse> {
   const response = await engine.call({
     method: "POST",
@@ -29,7 +29,8 @@ export async function startContainer(
   const body: JsonValue | undefined =
     response.body.length === 0 ? undefined : parseWholeJson(response.body.toString("utf8"));
   const message = isJsonObject(body) ? String(body["message"]) : "";
-  // If a local task uses the network, the engine knows it but is denied an address on it.
+  // If a local task uses the network, the engine finds the network but fails to allocate an
+  // address, which produces a different message.
   const [, missing, denied] =
     /^network (\S+) not found$|^remote: network (\S+) not manually attachable$/.exec(message) ?? [];
   const name = missing ?? denied;

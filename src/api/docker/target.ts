@@ -1,5 +1,5 @@
 /** A parsed Engine API request target. */
-export interface Target {
+export interface EngineRequestTarget {
   /** The version prefix of the path, such as `1.41`, or `undefined` if there is none. */
   readonly version: string | undefined;
   /** The path without the version prefix, such as `/services/create`. */
@@ -8,7 +8,7 @@ export interface Target {
   readonly query: string;
 }
 
-export function parseEngineTarget(url: string): Target {
+export function parseEngineTarget(url: string): EngineRequestTarget {
   const at = url.indexOf("?");
   const whole = at === -1 ? url : url.slice(0, at);
   const [, version, path = whole] = /^\/v([0-9.]+)(\/.*)$/.exec(whole) ?? [];

@@ -15,7 +15,10 @@ export function hasIsTaskFilter(method: string, path: string, query: string): bo
 }
 
 /** Lists containers filtered by `is-task`. Engine errors are passed through. */
-export async function listByTask(engine: Engine, query: string): Promise<EngineResponse> {
+export async function listContainersWithTaskFilter(
+  engine: Engine,
+  query: string,
+): Promise<EngineResponse> {
   const params = new URLSearchParams(query);
   const filters = parseWholeJson(params.get("filters") ?? "{}");
   const { "is-task": isTask, ...others } = isJsonObject(filters) ? filters : {};

@@ -12,7 +12,7 @@ import { toEngineConnectOptions } from "./proxy.ts";
  * unchanged in both directions, with backpressure. Half-close is supported, because `echo x |
  * docker run -i` closes its input and then waits for output.
  */
-export function tunnel(
+export function tunnelToEngine(
   engine: EngineAddress,
   request: IncomingMessage,
   { socket, first }: { readonly socket: Duplex; readonly first: Buffer },

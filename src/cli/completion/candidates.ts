@@ -7,24 +7,26 @@ import {
 } from "../commands.ts";
 
 /** A possible completion of the word at the cursor. */
-export interface Candidate {
+export interface CompletionCandidate {
   readonly word: string;
   readonly help: string;
 }
 
-const GLOBAL_FLAGS: readonly Candidate[] = [
+const GLOBAL_FLAGS: readonly CompletionCandidate[] = [
   { word: "-autocomplete-install", help: "Installs shell completion" },
   { word: "-autocomplete-uninstall", help: "Uninstalls shell completion" },
   { word: "-help", help: "Shows the commands" },
   { word: "-version", help: "Prints the version" },
 ];
-const HELP: Candidate = { word: "-help", help: "Shows the help" };
+const HELP: CompletionCandidate = { word: "-help", help: "Shows the help" };
 
 /**
  * Returns the commands or flags that can complete a command line. Does not complete arguments such
  * as key or file names.
  */
-export async function getCompletionCandidates(line: string): Promise<readonly Candidate[]> {
+export async function getCompletionCandidates(
+  line: string,
+): Promise<readonly CompletionCandidate[]> {
   const [, ...words] = line.trimStart().split(/\s+/);
   const current = words.pop() ?? "";
   let commands: Readonly<Record<string, LeafCommand | CommandGroup | UnimplementedCommand>> =
@@ -47,7 +49,7 @@ export async function getCompletionCandidates(line: string): Promise<readonly Ca
   return filterByPrefix(names, current);
 }
 
-async function getFlagCandidates({ load }: LeafCommand): Promise<readonly Candidate[]> {
+async function getFlagCandidates({ load }: LeafCommand): Promise<readonly CompletionCandidate[]> {
   const command = await load();
   const { flags = [] } = command;
   const api = "least" in command ? CLIENT_FLAGS : (command.api ?? []);
@@ -58,7 +60,10 @@ async function getFlagCandidates({ load }: LeafCommand): Promise<readonly Candid
 }
 
 /** Returns the sorted candidates with the specified prefix. Flags match with one or two dashes. */
-function filterByPrefix(all: readonly Candidate[], start: string): readonly Candidate[] {
+function filterByPrefix(
+  all: readonly CompletionCandidate[],
+  start: string,
+): readonly CompletionCandidate[] {
   const dash = start.startsWith("--") ? "-" : "";
   return all
     .map(({ word, help }) => ({ word: dash + word, help }))

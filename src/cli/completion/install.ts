@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { FileError, toFileError } from "../../lib/util/file-error.ts";
-import { bashScript, fishScript, zshLines } from "./scripts.ts";
+import { buildBashCompletion, buildFishCompletion, buildZshrcCompletion } from "./scripts.ts";
 
 interface Shell {
   /**
@@ -20,18 +20,18 @@ interface Shell {
 const SHELLS: readonly Shell[] = [
   {
     markers: [".bashrc", ".bash_profile", ".bash_login", ".profile"],
-    text: bashScript,
+    text: buildBashCompletion,
     installedPattern: /^complete .* kvorum\n/m,
   },
   {
     markers: [".zshrc"],
-    text: zshLines,
+    text: buildZshrcCompletion,
     installedPattern: /^autoload -U \+X bashcompinit && bashcompinit\ncomplete .* kvorum\n/m,
   },
   {
     markers: [".config/fish"],
     file: ".config/fish/completions/kvorum.fish",
-    text: fishScript,
+    text: buildFishCompletion,
     installedPattern: /^[\s\S]+$/,
   },
 ];

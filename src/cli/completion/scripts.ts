@@ -3,15 +3,15 @@
  * `COMP_LINE`, like bash's `complete -C`, and reads one candidate per line. If `KVORUM_COMP_HELP`
  * is set, each candidate is followed by a tab and its description, which zsh and fish display.
  */
-export const bashScript = (program: string): string =>
+export const buildBashCompletion = (program: string): string =>
   `complete -o default -C ${quotePath(program)} kvorum\n`;
 
 /** Returns the lines to add to `.zshrc`. */
-export const zshLines = (program: string): string =>
+export const buildZshrcCompletion = (program: string): string =>
   `autoload -U +X bashcompinit && bashcompinit\ncomplete -o default -C ${quotePath(program)} kvorum\n`;
 
 /** Returns the `_kvorum` script for zsh's function directory. */
-export const zshScript = (program: string): string => `#compdef kvorum
+export const buildZshCompletion = (program: string): string => `#compdef kvorum
 local -a found
 found=("\${(@f)$(COMP_LINE=$LBUFFER KVORUM_COMP_HELP=1 ${quotePath(program)})}")
 found=("\${(@)found//$'\\t'/:}")
@@ -19,7 +19,7 @@ found=("\${(@)found//$'\\t'/:}")
 `;
 
 /** Returns the script for fish's completions directory. */
-export const fishScript = (program: string): string => `function __kvorum_complete
+export const buildFishCompletion = (program: string): string => `function __kvorum_complete
     set -lx COMP_LINE (commandline -cp)
     set -lx KVORUM_COMP_HELP 1
     set -l found (${quotePath(program)})

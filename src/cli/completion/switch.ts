@@ -4,7 +4,7 @@ import type { Terminal } from "../command.ts";
 import { installCompletion, uninstallCompletion } from "./install.ts";
 
 /** Runs `-autocomplete-install` or `-autocomplete-uninstall` and returns the exit code. */
-export async function switchCompletion(on: boolean, terminal: Terminal): Promise<number> {
+export async function setCompletionInstalled(on: boolean, terminal: Terminal): Promise<number> {
   const home = terminal.env["HOME"] || homedir();
   try {
     const changed = await (on

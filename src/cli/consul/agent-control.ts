@@ -2,13 +2,13 @@ import { CLIENT_FLAGS } from "../api-flags.ts";
 import { type Command, formatCommandHelp } from "../command.ts";
 import { failCommand, withApiClient } from "../command-helpers.ts";
 
-export const leave: Command = {
+export const leaveCommand: Command = {
   usage: "leave [options]",
   help: "Gracefully removes an agent from its cluster and stops it.",
   api: CLIENT_FLAGS,
   async run(flags, terminal) {
     if (flags.rest.length > 0) {
-      terminal.write(formatCommandHelp(leave));
+      terminal.write(formatCommandHelp(leaveCommand));
       return failCommand(terminal, `Error found unexpected args: [${flags.rest.join(" ")}]`);
     }
     return withApiClient({ flags, terminal, fault: "Error leaving" }, async (client) => {
@@ -19,7 +19,7 @@ export const leave: Command = {
   },
 };
 
-export const reload: Command = {
+export const reloadCommand: Command = {
   usage: "reload [options]",
   help: "Reloads an agent's configuration. This is equivalent to sending it SIGHUP.",
   api: CLIENT_FLAGS,

@@ -4,25 +4,25 @@ import {
   AGENT_FLAGS,
   ConfigError,
   type ConfigOverride,
-  diskFiles,
+  diskConfigFiles,
   type FlagValues,
   KVORUM_AGENT_FLAGS,
   loadConfig,
+  localHostInfo,
   type RuntimeConfig,
-  thisHost,
 } from "../../daemon/config/index.ts";
 import { type AgentProcess, startAgentProcess } from "../../daemon/lifecycle/index.ts";
 import {
+  buildMetricsOptions,
   consulVersion,
-  metricOptions,
   StartupAbortedError,
   type StopReason,
   version,
 } from "../../daemon/roles/index.ts";
 import {
   createRealPlatform,
-  describeProcess,
   dumpMetricsOnSignal,
+  getCurrentProcessInfo,
 } from "../../lib/platform/index.ts";
 import { unreachable } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
@@ -35,7 +35,7 @@ import type { Command, Terminal } from "../command.ts";
 import type { FlagSpec, Flags } from "../flags.ts";
 import { withErrorPriority } from "../journald.ts";
 import { LogOutput } from "../log-output.ts";
-import { ServiceManager } from "../service-manager.ts";
+import { SystemdNotifier } from "../service-manager.ts";
 import { ShutdownDeadline } from "../shutdown-deadline.ts";
 import { StartupSignals } from "../startup-signals.ts";
 
@@ -51,7 +51,7 @@ export const AGENT_FLAG_SPECS: readonly FlagSpec[] = [...AGENT_FLAGS, ...KVORUM_
   }),
 );
 
-export const agent: Command = {
+export const agentCommand: Command = {
   usage: "agent [options]",
   help: "Starts an agent and runs until interrupted. In server mode, the agent replicates the store and takes part in leader elections.",
   flags: AGENT_FLAG_SPECS,
@@ -65,7 +65,12 @@ async function runAgent(flags: Flags, terminal: Terminal): Promise<number> {
     return 1;
   }
   const read = (override?: ConfigOverride): Promise<RuntimeConfig> =>
-    loadConfig({ flags: toConfigFlags(flags), files: diskFiles, host: thisHost, override });
+    loadConfig({
+      flags: toConfigFlags(flags),
+      files: diskConfigFiles,
+      host: localHostInfo,
+      override,
+    });
   let config: RuntimeConfig;
   try {
     config = await read();
@@ -98,11 +103,11 @@ async function serve({ config, read, terminal, deadline }: ServeOptions): Promis
   const platform = createRealPlatform(scope, {
     log: { level: config.log.level, json: config.log.json, write: log.write },
     audit: openAuditLog(config.audit, scope, (text) => terminal.error(text)),
-    metrics: metricOptions(config),
+    metrics: buildMetricsOptions(config),
   });
   scope.use(dumpMetricsOnSignal(platform.metricsView, (text) => terminal.error(text.trimEnd())));
   for (const warning of config.warnings) platform.log.logger.warn(warning);
-  const manager = new ServiceManager(process.env, (error) =>
+  const manager = new SystemdNotifier(process.env, (error) =>
     platform.log.logger.warn("Failed to notify systemd of the agent's status", {
       error: getErrorMessage(error),
     }),
@@ -117,9 +122,9 @@ async function serve({ config, read, terminal, deadline }: ServeOptions): Promis
   try {
     const dockerHost = terminal.env["DOCKER_HOST"];
     const { dataDir, dataKeyFile, engine } = config;
-    const environment = { ...describeProcess(), env: terminal.env };
+    const environment = { ...getCurrentProcessInfo(), env: terminal.env };
     const onReload = (): Disposable => manager.reloading();
-    const { interfaces } = thisHost;
+    const { interfaces } = localHostInfo;
     const onReloaded = (error: unknown): Promise<void> => files.recordReload(error);
     running = scope.use(
       await startAgentProcess({
@@ -171,7 +176,7 @@ async function writePid(path: string, scope: Scope): Promise<void> {
   }
   scope.defer(async () => {
     const owner = await readFile(path, "utf8").catch(() => "");
-    // Otherwise another agent now owns the file.
+    // Remove the PID file only if another agent has not overwritten it.
     if (owner === String(process.pid)) await rm(path, { force: true });
   });
 }

@@ -88,7 +88,7 @@ function full(name: string, kind: FlagSpec["kind"], value: string, help: string)
   return { name, kind, value, help, full: true };
 }
 
-export const getConfig: Command = {
+export const autopilotGetConfigCommand: Command = {
   usage: "operator autopilot get-config [options]",
   help: "Shows autopilot's settings.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
@@ -105,7 +105,7 @@ export const getConfig: Command = {
     }),
 };
 
-export const setConfig: Command = {
+export const autopilotSetConfigCommand: Command = {
   usage: "operator autopilot set-config [options]",
   help: "Updates the specified autopilot settings.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],

@@ -25,7 +25,7 @@ const INTERVAL_MIN: Nanoseconds = 5n * NS_PER_S;
 /** Version of the capture format. */
 const FORMAT = 1;
 
-export const debug: Command = {
+export const debugCommand: Command = {
   usage: "debug [options]",
   help: "Captures an agent's configuration, host information, members, metrics and logs over a period of time, and saves them in an\narchive for troubleshooting. If interrupted, it saves the data captured so far.\n\n    $ kvorum debug\n    $ kvorum debug -duration=1m -interval=20s -capture=metrics -capture=logs\n\nThe archive may contain confidential data. Review it before sharing it.",
   api: CLIENT_FLAGS,

@@ -5,7 +5,7 @@ import { failCommand, reportCommandError, withApiClient } from "../command-helpe
 import { validateEventFilters } from "../event-filters.ts";
 import { failWithUsage } from "../usage-error.ts";
 
-export const fireEvent: Command = {
+export const eventCommand: Command = {
   usage: "event [options] [payload]",
   help: "Fires a custom event to the agents of a datacenter. An event has a name and an optional payload. It is sent by gossip,\nso delivery is not guaranteed.",
   api: CLIENT_FLAGS,
@@ -21,11 +21,11 @@ export const fireEvent: Command = {
   ],
   async run(flags, terminal) {
     const name = flags.string("name");
-    if (name === "") return failWithUsage(terminal, fireEvent, "Event name must be specified");
+    if (name === "") return failWithUsage(terminal, eventCommand, "Event name must be specified");
     const error = validateEventFilters(flags);
     if (error !== undefined) return failCommand(terminal, error);
     if (flags.rest.length > 1)
-      return failWithUsage(terminal, fireEvent, "Too many command line arguments.");
+      return failWithUsage(terminal, eventCommand, "Too many command line arguments.");
     return withApiClient(
       { flags, terminal, fault: "Error querying Consul agent" },
       async (client) => {

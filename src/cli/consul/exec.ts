@@ -52,7 +52,7 @@ const FLAGS: readonly FlagSpec[] = [
   },
 ];
 
-export const exec: Command = {
+export const execCommand: Command = {
   usage: "exec [options] [-|command...]",
   help: `Runs a command on all nodes whose agents allow it (disable_remote_exec = false) and prints the output. The job and the output travel
 through the key-value store. With -, the command is a script read from standard input.
@@ -96,7 +96,7 @@ async function buildJob(flags: Flags, terminal: Terminal): Promise<Job | number>
     return failCommand(terminal, "Cannot configure -shell=false when reading from stdin");
   const script = fromInput ? await terminal.input() : Buffer.alloc(0);
   if (line === "" || (fromInput && script.length === 0))
-    return failWithUsage(terminal, exec, "Must specify a command to execute");
+    return failWithUsage(terminal, execCommand, "Must specify a command to execute");
   const error = validateEventFilters(flags);
   if (error !== undefined) return failCommand(terminal, error);
   return {

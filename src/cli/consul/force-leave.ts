@@ -3,7 +3,7 @@ import type { Command } from "../command.ts";
 import { withApiClient } from "../command-helpers.ts";
 import { failWithUsage } from "../usage-error.ts";
 
-export const forceLeave: Command = {
+export const forceLeaveCommand: Command = {
   usage: "force-leave [options] name",
   help: "Removes a failed member from the cluster. Otherwise, the cluster tries to reconnect to it for 72 hours. If the member is\nstill alive, it rejoins automatically.",
   api: CLIENT_FLAGS,
@@ -13,7 +13,7 @@ export const forceLeave: Command = {
     if (flags.rest.length !== 1)
       return failWithUsage(
         terminal,
-        forceLeave,
+        forceLeaveCommand,
         "A single node name must be specified to force leave.",
       );
     return withApiClient({ flags, terminal, fault: "Error force leaving" }, async (client) => {

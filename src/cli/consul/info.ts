@@ -3,7 +3,7 @@ import { CLIENT_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
 import { withApiClient } from "../command-helpers.ts";
 
-export const info: Command = {
+export const infoCommand: Command = {
   usage: "info [options]",
   help: "Shows statistics for a running agent.",
   api: CLIENT_FLAGS,

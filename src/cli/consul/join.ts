@@ -3,7 +3,7 @@ import type { Command } from "../command.ts";
 import { reportCommandError, withApiClient } from "../command-helpers.ts";
 import { failWithUsage } from "../usage-error.ts";
 
-export const join: Command = {
+export const joinCommand: Command = {
   usage: "join [options] address ...",
   help: "Joins a running agent to the cluster of an existing member. Succeeds if at least one address is reachable.",
   api: CLIENT_FLAGS,
@@ -16,7 +16,11 @@ export const join: Command = {
   ],
   async run(flags, terminal) {
     if (flags.rest.length === 0)
-      return failWithUsage(terminal, join, "At least one address to join must be specified.");
+      return failWithUsage(
+        terminal,
+        joinCommand,
+        "At least one address to join must be specified.",
+      );
     return withApiClient({ flags, terminal, fault: "Error joining" }, async (client) => {
       let joined = 0;
       for (const address of flags.rest) {

@@ -3,7 +3,7 @@ import type { Command } from "../command.ts";
 
 const KEY_BYTES = 32;
 
-export const keygen: Command = {
+export const keygenCommand: Command = {
   usage: "keygen",
   help: "Generates a random 32-byte key in base64, for use as the encrypt setting.",
   async run(_flags, terminal) {

@@ -42,7 +42,7 @@ const ACTIONS: readonly Action[] = [
   { flag: "remove", progressMessage: "Removing gossip encryption key...", method: "DELETE" },
 ];
 
-export const keyring: Command = {
+export const keyringCommand: Command = {
   usage: "keyring [options]",
   help: "Lists and changes the gossip encryption keys on all members of the LAN and WAN pools. To rotate the key of a running cluster,\ninstall the new key, make it primary with -use, and then remove the old key. A key may be @FILE, or - for standard input.\n\nExits with 1 if any member fails to respond or rejects the request.",
   api: CLIENT_FLAGS,
@@ -82,7 +82,7 @@ export const keyring: Command = {
   async run(flags, terminal) {
     const requested = ACTIONS.filter(({ flag }) => flags.bool(flag) || flags.string(flag) !== "");
     const [action] = requested;
-    if (action === undefined) return failWithUsage(terminal, keyring, "");
+    if (action === undefined) return failWithUsage(terminal, keyringCommand, "");
     if (requested.length > 1) return failCommand(terminal, "Only a single action is allowed");
     const relay = flags.int("relay-factor", 0);
     if (relay < 0 || relay > RELAY_MAX)
@@ -111,7 +111,7 @@ export const keyring: Command = {
 
 async function perform(
   client: Client,
-  { flag, method, outputField: shows }: Action,
+  { flag, method, outputField }: Action,
   { flags, terminal }: { readonly flags: Flags; readonly terminal: Terminal },
 ): Promise<readonly JsonObject[]> {
   const relay = flags.int("relay-factor", 0);
@@ -119,7 +119,7 @@ async function perform(
     "relay-factor": relay === 0 ? undefined : relay,
     "local-only": flags.bool("local-only") ? "true" : undefined,
   };
-  if (shows === undefined) {
+  if (outputField === undefined) {
     await client.ask(method, PATH, {
       query,
       body: writeJson({ Key: await readSecretArgument(flags.string(flag), terminal) }),
@@ -130,13 +130,13 @@ async function perform(
   return isJsonArray(pools) ? pools.filter(isJsonObject) : [];
 }
 
-function formatPool(pool: JsonObject, shows: "Keys" | "PrimaryKeys"): string {
+function formatPool(pool: JsonObject, outputField: "Keys" | "PrimaryKeys"): string {
   const segment = String(pool["Segment"] ?? "");
   const name =
     pool["WAN"] === true
       ? "WAN"
       : `${String(pool["Datacenter"])} (LAN)${segment === "" ? "" : ` [${segment}]`}`;
-  const { Messages: messages, [shows]: keys } = pool;
+  const { Messages: messages, [outputField]: keys } = pool;
   const messageLines = Object.entries(isJsonObject(messages) ? messages : {}).map(
     ([node, message]) => `  ===> ${node}: ${String(message)}`,
   );

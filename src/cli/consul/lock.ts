@@ -11,7 +11,7 @@ import { createTimeoutSignal } from "../../lib/platform/index.ts";
 import { waitForAbort } from "../../lib/util/aborted.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
-import { type Child, type ChildResult, startChild } from "../child.ts";
+import { type ChildHandle, type ChildResult, startChild } from "../child.ts";
 import type { Command, Terminal } from "../command.ts";
 import { failCommand, withApiClient } from "../command-helpers.ts";
 import type { FlagSpec, Flags } from "../flags.ts";
@@ -58,7 +58,7 @@ const FLAGS: readonly FlagSpec[] = [
   { name: "verbose", kind: "bool", help: "Reports each step." },
 ];
 
-export const lock: Command = {
+export const lockCommand: Command = {
   usage: "lock [options] prefix child...",
   help: `Runs a command while holding a lock under the prefix, or one of -n slots of a semaphore. If the lock is lost, the command
 gets SIGTERM, and SIGKILL if it still runs five seconds later.
@@ -187,7 +187,7 @@ class LockRun {
     return true;
   }
 
-  async #terminateChild(child: Child, why: "lost" | "stopped"): Promise<ChildResult> {
+  async #terminateChild(child: ChildHandle, why: "lost" | "stopped"): Promise<ChildResult> {
     this.#printVerbose(
       why === "lost" ? "Lock lost, killing child" : "Shutdown triggered, killing child",
     );

@@ -9,7 +9,7 @@ import type { Flags } from "../flags.ts";
 const NODE_MAINTENANCE = "_node_maintenance";
 const SERVICE_MAINTENANCE = "_service_maintenance:";
 
-export const maint: Command = {
+export const maintCommand: Command = {
   usage: "maint [options]",
   help: "Puts a node or one of its services into maintenance mode by registering a critical check, which excludes it from DNS and\nhealth queries. Maintenance mode persists across restarts until it is disabled. Without flags, lists the node and services\nthat are in maintenance mode on this agent.",
   api: CLIENT_FLAGS,

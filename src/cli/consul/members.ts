@@ -17,7 +17,7 @@ const STATUSES = ["none", "alive", "leaving", "left", "failed"];
 const NO_MATCH = 2;
 const ALL_SEGMENTS = "_all";
 
-export const members: Command = {
+export const membersCommand: Command = {
   usage: "members [options]",
   help: "Lists the cluster members known to an agent. Exits with 2 if no member matches.",
   api: CLIENT_FLAGS,

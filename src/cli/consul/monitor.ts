@@ -1,10 +1,10 @@
 import { createInterface } from "node:readline";
-import { statusError, TransportError } from "../../api/client/index.ts";
+import { createStatusError, TransportError } from "../../api/client/index.ts";
 import { CLIENT_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
 import { failCommand, withApiClient } from "../command-helpers.ts";
 
-export const monitor: Command = {
+export const monitorCommand: Command = {
   usage: "monitor [options]",
   help: "Streams an agent's log, including levels below the agent's configured log level.",
   api: CLIENT_FLAGS,
@@ -26,7 +26,7 @@ export const monitor: Command = {
       };
       const message = await client.open("GET", "/v1/agent/monitor", { query, signal: stop.signal });
       if (message.statusCode !== 200)
-        throw statusError({
+        throw createStatusError({
           status: message.statusCode ?? 0,
           body: Buffer.concat(await readChunks(message)),
         });

@@ -3,7 +3,7 @@ import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
 import { failCommand, withApiClient } from "../command-helpers.ts";
 
-export const removePeer: Command = {
+export const removePeerCommand: Command = {
   usage: "operator raft remove-peer [options]",
   help: 'Removes a server from the Raft configuration by address or ID. Use it for permanently lost servers. To remove a running\nserver, run "kvorum leave" on it.',
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
@@ -35,7 +35,7 @@ export const removePeer: Command = {
   },
 };
 
-export const addPeer: Command = {
+export const addPeerCommand: Command = {
   usage: "operator raft add-peer -address=IP:PORT [options]",
   help: "Adds a server by its address and server port (8300). It becomes a voter once it has caught up and remained stable.\nIts Raft log must be empty or belong to this cluster.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
@@ -56,7 +56,7 @@ export const addPeer: Command = {
   },
 };
 
-export const transferLeader: Command = {
+export const transferLeaderCommand: Command = {
   usage: "operator raft transfer-leader [options]",
   help: "Transfers leadership to another server. No write is lost.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],

@@ -4,7 +4,7 @@ import type { Command } from "../command.ts";
 import { withApiClient } from "../command-helpers.ts";
 import { formatColumns } from "../table.ts";
 
-export const listPeers: Command = {
+export const listPeersCommand: Command = {
   usage: "operator raft list-peers [options]",
   help: "Lists the cluster's servers with their leader and voter status.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],

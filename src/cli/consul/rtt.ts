@@ -6,7 +6,7 @@ import type { Command } from "../command.ts";
 import { failCommand, reportCommandError, withApiClient } from "../command-helpers.ts";
 import { failWithUsage } from "../usage-error.ts";
 
-export const rtt: Command = {
+export const rttCommand: Command = {
   usage: "rtt [options] node1 [node2]",
   help: 'Estimates the round-trip time between two nodes from their network coordinates. The second node defaults to the agent\'s node.\nUse "kvorum members" to list node names. With -wan, specify servers with their datacenter, such as n1.dc1.',
   api: CLIENT_FLAGS,
@@ -15,7 +15,7 @@ export const rtt: Command = {
     const wan = flags.bool("wan");
     const [first, second] = flags.rest;
     if (first === undefined || flags.rest.length > 2)
-      return failWithUsage(terminal, rtt, "One or two node names must be specified");
+      return failWithUsage(terminal, rttCommand, "One or two node names must be specified");
     if (wan && flags.rest.some((name) => name.split(".").length !== 2))
       return failCommand(
         terminal,

@@ -4,7 +4,7 @@ import type { Command } from "../command.ts";
 import { failCommand, reportCommandError, withApiClient } from "../command-helpers.ts";
 import { getDefinitionField, loadServiceDefinitions } from "../definition-files.ts";
 
-export const deregister: Command = {
+export const servicesDeregisterCommand: Command = {
   usage: "services deregister [options] [FILE...]",
   help: "Deregisters the services defined in configuration files, or a single service by ID.\n\n    $ kvorum services deregister web.json db.json\n    $ kvorum services deregister -id=web\n\nRun it against the agent that the service was registered with.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],

@@ -35,7 +35,7 @@ const COMMAND_FLAGS: readonly FlagSpec[] = [
   },
 ];
 
-export const register: Command = {
+export const servicesRegisterCommand: Command = {
   usage: "services register [options] [FILE...]",
   help: `Registers services with an agent: those defined in configuration files (HCL or JSON; - is standard input), or one described by flags. They stay registered
 until "kvorum services deregister".

@@ -1,7 +1,7 @@
 import { createReadStream, createWriteStream } from "node:fs";
 import { open, rename, rm } from "node:fs/promises";
 import { pipeline } from "node:stream/promises";
-import { type Client, statusError } from "../../api/client/index.ts";
+import { type Client, createStatusError } from "../../api/client/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { toFileError } from "../../lib/util/file-error.ts";
 import { type ArchiveHeader, inspectArchive } from "../../server/snapshot-archive/index.ts";
@@ -26,7 +26,7 @@ export const snapshotSave: Command = {
 async function save(client: Client, path: string, terminal: Terminal): Promise<number> {
   const message = await client.open("GET", "/v1/snapshot", { query: client.readQuery });
   if (message.statusCode !== 200)
-    throw statusError({
+    throw createStatusError({
       status: message.statusCode ?? 0,
       body: Buffer.concat(await readChunks(message)),
     });

@@ -1,9 +1,14 @@
-import { ConfigError, diskFiles, loadConfig, thisHost } from "../../daemon/config/index.ts";
+import {
+  ConfigError,
+  diskConfigFiles,
+  loadConfig,
+  localHostInfo,
+} from "../../daemon/config/index.ts";
 import { FileError } from "../../lib/util/file-error.ts";
 import type { Command } from "../command.ts";
 import { failCommand } from "../command-helpers.ts";
 
-export const validate: Command = {
+export const validateCommand: Command = {
   usage: "validate [options] FILE_OR_DIRECTORY...",
   help: "Validates configuration files without starting an agent. Pass all files together, because a single file is rarely\na complete configuration.",
   flags: [
@@ -20,7 +25,11 @@ export const validate: Command = {
     const values = new Map<string, string | readonly string[]>([["config-file", flags.rest]]);
     if (flags.has("config-format")) values.set("config-format", flags.string("config-format"));
     try {
-      const { warnings } = await loadConfig({ flags: values, files: diskFiles, host: thisHost });
+      const { warnings } = await loadConfig({
+        flags: values,
+        files: diskConfigFiles,
+        host: localHostInfo,
+      });
       if (flags.bool("quiet")) return 0;
       for (const warning of warnings) terminal.error(warning);
       terminal.print("Configuration is valid!");

@@ -1,10 +1,10 @@
 import {
-  type Change,
   isConnectWatchType,
   parseCommonWatchParams,
   parseWatchPlan,
   rejectUnknownWatchParams,
   runWatch,
+  type WatchChange,
   WatchConfigError,
   WatchCore,
   WatchParameters,
@@ -60,7 +60,7 @@ const FLAGS: readonly FlagSpec[] = [
   },
 ];
 
-export const watch: Command = {
+export const watchCommand: Command = {
   usage: "watch [options] [child...]",
   help: `Watches a key, the keys under a prefix, services, nodes, the instances of a service, checks or events. The command runs at the start and
 after each change. It reads the new state as JSON from standard input, and the index from CONSUL_INDEX. Without a command, prints the
@@ -143,11 +143,11 @@ function buildWatchPlan(flags: Flags): WatchPlan | string {
     if (!(error instanceof WatchConfigError)) throw error;
     return from.has("type") || flags.string("type") !== ""
       ? error.message
-      : `${error.message}\n\n${formatCommandHelp(watch).trimEnd()}`;
+      : `${error.message}\n\n${formatCommandHelp(watchCommand).trimEnd()}`;
   }
 }
 
-function printChange({ text }: Change, terminal: Terminal): undefined {
+function printChange({ text }: WatchChange, terminal: Terminal): undefined {
   terminal.print(indentJson(text));
 }
 
@@ -156,7 +156,7 @@ function printChange({ text }: Change, terminal: Terminal): undefined {
  * returns without waiting.
  */
 async function runHandler(
-  { text, index }: Change,
+  { text, index }: WatchChange,
   {
     flags,
     terminal,

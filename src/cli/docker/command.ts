@@ -22,7 +22,7 @@ export interface DockerCommand {
   readonly usage: string;
   readonly help: string;
   readonly flags: readonly DockerFlag[];
-  /** Minimum number of arguments. If no maximum is set, any number above it is accepted. */
+  /** Minimum number of positional arguments. The maximum is optional. */
   readonly least: number;
   readonly most?: number;
   /**
@@ -30,7 +30,7 @@ export interface DockerCommand {
    * argument.
    */
   readonly runsProgram?: boolean;
-  /** Control characters in the output are not escaped. */
+  /** Whether to print control characters in the output without escaping them. */
   readonly hasRawOutput?: boolean;
   readonly run: (call: DockerCommandContext) => Promise<number>;
 }

@@ -17,7 +17,8 @@ interface AwaitOptions {
   /** Whether a rollback was requested, in which case a completed rollback is a success. */
   readonly isRollback?: boolean;
   /**
-   * A job's iteration before the edit. If the edit started no run, there is nothing to wait for.
+   * The job's iteration number before the update. If the update did not start a new iteration, the
+   * command does not wait.
    */
   readonly previousRun?: number;
 }
@@ -27,7 +28,7 @@ interface AwaitOptions {
  * update has stopped, or its job run has ended. Does not wait for a scheduled job. Returns the exit
  * code.
  */
-export async function awaitService(
+export async function waitForServiceConvergence(
   api: EngineApi,
   id: string,
   terminal: Terminal,
@@ -105,7 +106,10 @@ export async function awaitService(
   }
 }
 
-/** Lists the tasks of the current spec. Global tasks on nodes that are down are not waited for. */
+/**
+ * Lists the tasks that use the service's current spec. For a global service, omits unfinished tasks
+ * on nodes that are down.
+ */
 async function listCurrentTasks(
   api: EngineApi,
   id: string,
@@ -140,7 +144,10 @@ function formatLatestTaskError(tasks: readonly JsonObject[]): string {
   return failed[0] === undefined ? "" : `: ${getStringAt(failed[0], "Status.Err")}`;
 }
 
-/** Prints the progress of a job's latest run. It has failed once no slot will try again. */
+/**
+ * Prints the progress of a job's latest run and returns its state. The run has failed if it is
+ * incomplete and no task will be retried.
+ */
 function reportJobProgress(
   service: JsonObject,
   tasks: readonly JsonObject[],

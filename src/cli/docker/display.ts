@@ -1,5 +1,5 @@
 /** Formats a duration as Docker does, such as `3 seconds`, `About a minute` or `2 weeks`. */
-export function humanDuration(ms: number): string {
+export function formatHumanDuration(ms: number): string {
   const seconds = Math.trunc(ms / 1000);
   if (seconds < 1) return "Less than a second";
   if (seconds === 1) return "1 second";

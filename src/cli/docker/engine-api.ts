@@ -1,5 +1,5 @@
 import type { IncomingMessage } from "node:http";
-import { type Client, missingPermission } from "../../api/client/index.ts";
+import { type Client, getMissingPermission } from "../../api/client/index.ts";
 import {
   isJsonArray,
   isJsonObject,
@@ -29,20 +29,21 @@ export class EngineResponseError extends Error {
 }
 
 /**
- * Reports whether an error proves that a request had no effect. After a 500, it may have had one.
+ * Reports whether the error proves that the request had no effect. A request that failed with
+ * status 500 may still have been applied.
  */
-export function isRejection(error: unknown): boolean {
+export function isRequestRejected(error: unknown): boolean {
   return error instanceof EngineResponseError && (error.status < 500 || error.status === 503);
 }
 
 export interface EngineRequestOptions {
   readonly query?: Readonly<Record<string, string | number | readonly string[]>>;
   /** Sent as the `filters` query parameter. */
-  readonly filters?: Filters;
+  readonly filters?: EngineFilters;
   readonly body?: JsonValue;
   readonly headers?: Readonly<Record<string, string>>;
 }
-export type Filters = Readonly<Record<string, readonly string[]>>;
+export type EngineFilters = Readonly<Record<string, readonly string[]>>;
 
 /**
  * Client for the Swarm endpoints of the Docker Engine API, served by an agent. Methods reject with
@@ -79,7 +80,7 @@ export class EngineApi {
     });
     const text = response.body.toString("utf8");
     if (response.status >= 400) {
-      const missing = missingPermission(response.headers);
+      const missing = getMissingPermission(response.headers);
       throw new EngineResponseError(
         response.status,
         `${parseErrorMessage(text)}${missing === "" ? "" : ` (missing ${missing})`}`,

@@ -12,12 +12,12 @@ import {
 } from "../../lib/util/json.ts";
 import type { Flags } from "../flags.ts";
 import type { DockerCommandContext } from "./command.ts";
-import type { Filters } from "./engine-api.ts";
+import type { EngineFilters } from "./engine-api.ts";
 import { createInvalidFlagError, type DockerFlag } from "./flags.ts";
 import { formatDockerTable } from "./table.ts";
 
 /** One row of a list, keyed by the field names used in Docker's templates. */
-export type Row = Readonly<Record<string, string>>;
+export type ListRow = Readonly<Record<string, string>>;
 
 export interface ListLayout {
   /** Maps row fields to column headings, in table order. */
@@ -67,7 +67,7 @@ const FUNCTIONS: ReadonlyMap<string, TemplateFunction> = new Map<string, Templat
  * Parses `--filter name=value` flags, grouping values by name. Throws Docker's error for invalid
  * input.
  */
-export function parseFilterFlags(flags: Flags): Filters {
+export function parseFilterFlags(flags: Flags): EngineFilters {
   const filters: Record<string, readonly string[]> = {};
   for (const text of flags.strings("filter")) {
     const [, name, value = ""] = /^([^=]*)=(.*)$/s.exec(text) ?? [];
@@ -86,7 +86,7 @@ export function parseFilterFlags(flags: Flags): Filters {
 /** Prints rows as a table, as IDs, or with the `--format` template. */
 export function printList(
   { flags, terminal }: Pick<DockerCommandContext, "flags" | "terminal">,
-  rows: readonly Row[],
+  rows: readonly ListRow[],
   listing: ListLayout,
 ): void {
   const format = flags.string("format");
@@ -121,7 +121,7 @@ export function printList(
 }
 
 /** Sorts fields by name, which is the order that `{{json .}}` prints. */
-function sortFields(row: Row): Row {
+function sortFields(row: ListRow): ListRow {
   return Object.fromEntries(Object.entries(row).sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 

@@ -1,159 +1,165 @@
-import { type CommandGroup, type LeafCommand, leaf, unimplemented } from "../tree.ts";
+import { type CommandGroup, type LeafCommand, leafCommand, unimplementedCommand } from "../tree.ts";
 
 function alias({ synopsis, load }: LeafCommand): LeafCommand {
   return { kind: "command", synopsis, load, alias: true };
 }
 
-const serviceLs = leaf(
+const serviceLs = leafCommand(
   "List services",
   async () => (await import("./service-list.ts")).serviceList,
 );
-const servicePs = leaf(
+const servicePs = leafCommand(
   "List the tasks of one or more services",
   async () => (await import("./service-ps.ts")).servicePs,
 );
-const serviceRm = leaf(
+const serviceRm = leafCommand(
   "Remove one or more services",
   async () => (await import("./service-inspect.ts")).serviceRemove,
 );
 
-export const service: CommandGroup = {
+export const serviceCommandGroup: CommandGroup = {
   kind: "group",
   synopsis: "Runs and scales containers or processes on the cluster",
   usage: "service <subcommand> [options] [args]",
   help: "A service is a program that the cluster keeps running. Commands, options and output match the Docker CLI. For example:\n\n    $ kvorum service create --name web --replicas 3 process node examples/hello-server.js\n    $ kvorum service ps web",
   commands: {
-    create: leaf(
+    create: leafCommand(
       "Create a new service",
       async () => (await import("./service-create.ts")).serviceCreate,
     ),
-    inspect: leaf(
+    inspect: leafCommand(
       "Display detailed information on one or more services",
       async () => (await import("./service-inspect.ts")).serviceInspect,
     ),
     ls: serviceLs,
     list: alias(serviceLs),
-    logs: leaf(
+    logs: leafCommand(
       "Fetch the logs of a service or task",
       async () => (await import("./service-logs.ts")).serviceLogs,
     ),
-    promote: leaf(
+    promote: leafCommand(
       "Resume an update that is paused after its canaries",
       async () => (await import("./service-versions.ts")).servicePromote,
     ),
     ps: servicePs,
     tasks: alias(servicePs),
-    rebalance: leaf(
+    rebalance: leafCommand(
       "Move tasks to nodes with more free capacity",
       async () => (await import("./service-versions.ts")).serviceRebalance,
     ),
-    release: leaf(
+    release: leafCommand(
       "Release a replica from the node that holds its volumes",
       async () => (await import("./service-release.ts")).serviceRelease,
     ),
     rm: serviceRm,
     remove: alias(serviceRm),
-    rollback: leaf(
+    rollback: leafCommand(
       "Revert changes to a service's configuration",
       async () => (await import("./service-update.ts")).serviceRollback,
     ),
-    scale: leaf(
+    scale: leafCommand(
       "Scale one or multiple replicated services",
       async () => (await import("./service-scale.ts")).serviceScale,
     ),
-    update: leaf(
+    update: leafCommand(
       "Update a service",
       async () => (await import("./service-update.ts")).serviceUpdate,
     ),
-    versions: leaf(
+    versions: leafCommand(
       "List the versions that a service can be rolled back to",
       async () => (await import("./service-versions.ts")).serviceVersions,
     ),
   },
 };
 
-const nodeLs = leaf("List nodes in the swarm", async () => (await import("./nodes.ts")).nodeList);
-const nodeRm = leaf(
+const nodeLs = leafCommand(
+  "List nodes in the swarm",
+  async () => (await import("./nodes.ts")).nodeList,
+);
+const nodeRm = leafCommand(
   "Remove one or more nodes from the swarm",
   async () => (await import("./nodes.ts")).nodeRemove,
 );
 
-export const node: CommandGroup = {
+export const nodeCommandGroup: CommandGroup = {
   kind: "group",
   synopsis: "Manages the nodes that services run on",
   usage: "node <subcommand> [options] [args]",
   help: "Every agent of a cluster is a node: servers are managers, clients are workers.",
   commands: {
-    demote: leaf(
+    demote: leafCommand(
       "Demote one or more nodes from manager in the swarm",
       async () => (await import("./nodes.ts")).nodeDemote,
     ),
-    inspect: leaf(
+    inspect: leafCommand(
       "Display detailed information on one or more nodes",
       async () => (await import("./nodes.ts")).nodeInspect,
     ),
     ls: nodeLs,
     list: alias(nodeLs),
-    promote: leaf(
+    promote: leafCommand(
       "Promote one or more nodes to manager in the swarm",
       async () => (await import("./nodes.ts")).nodePromote,
     ),
-    ps: leaf(
+    ps: leafCommand(
       "List tasks running on one or more nodes, defaults to current node",
       async () => (await import("./nodes.ts")).nodePs,
     ),
     rm: nodeRm,
     remove: alias(nodeRm),
-    update: leaf("Update a node", async () => (await import("./nodes.ts")).nodeUpdate),
+    update: leafCommand("Update a node", async () => (await import("./nodes.ts")).nodeUpdate),
   },
 };
 
-export const swarm: CommandGroup = {
+export const swarmCommandGroup: CommandGroup = {
   kind: "group",
   synopsis: "Creates, joins and manages a swarm",
   usage: "swarm <subcommand> [options] [args]",
   help: "Creates a cluster from a standalone agent, or joins the agent to an existing cluster. For example, on two machines:\n\n    $ kvorum swarm init --advertise-addr 10.0.0.1\n    $ kvorum swarm join --token SWMTKN-1-… 10.0.0.1:2377",
   commands: {
-    ca: leaf("Display and rotate the root CA", async () => (await import("./swarm.ts")).swarmCa),
-    init: leaf("Initialize a swarm", async () => (await import("./swarm.ts")).swarmInit),
-    join: leaf(
+    ca: leafCommand(
+      "Display and rotate the root CA",
+      async () => (await import("./swarm.ts")).swarmCa,
+    ),
+    init: leafCommand("Initialize a swarm", async () => (await import("./swarm.ts")).swarmInit),
+    join: leafCommand(
       "Join a swarm as a node and/or manager",
       async () => (await import("./swarm.ts")).swarmJoin,
     ),
-    "join-token": leaf(
+    "join-token": leafCommand(
       "Manage join tokens",
       async () => (await import("./swarm.ts")).swarmJoinToken,
     ),
-    leave: leaf("Leave the swarm", async () => (await import("./swarm.ts")).swarmLeave),
-    unlock: leaf("Unlock swarm", async () => (await import("./swarm.ts")).swarmUnlock),
-    "unlock-key": leaf(
+    leave: leafCommand("Leave the swarm", async () => (await import("./swarm.ts")).swarmLeave),
+    unlock: leafCommand("Unlock swarm", async () => (await import("./swarm.ts")).swarmUnlock),
+    "unlock-key": leafCommand(
       "Manage the unlock key",
       async () => (await import("./swarm.ts")).swarmUnlockKey,
     ),
-    update: leaf("Update the swarm", async () => (await import("./swarm.ts")).swarmUpdate),
+    update: leafCommand("Update the swarm", async () => (await import("./swarm.ts")).swarmUpdate),
   },
 };
 
-const secretLs = leaf(
+const secretLs = leafCommand(
   "List secrets",
   async () => (await import("./secrets-configs.ts")).secretList,
 );
-const secretRm = leaf(
+const secretRm = leafCommand(
   "Remove one or more secrets",
   async () => (await import("./secrets-configs.ts")).secretRemove,
 );
 
-export const secret: CommandGroup = {
+export const secretCommandGroup: CommandGroup = {
   kind: "group",
   synopsis: "Manages secrets that services use",
   usage: "secret <subcommand> [options] [args]",
   help: "Secrets are stored in the cluster and delivered only to the tasks of services that reference them.",
   commands: {
-    create: leaf(
+    create: leafCommand(
       "Create a secret from a file or STDIN as content",
       async () => (await import("./secrets-configs.ts")).secretCreate,
     ),
-    inspect: leaf(
+    inspect: leafCommand(
       "Display detailed information on one or more secrets",
       async () => (await import("./secrets-configs.ts")).secretInspect,
     ),
@@ -164,50 +170,56 @@ export const secret: CommandGroup = {
   },
 };
 
-const configRm = leaf(
+const configRm = leafCommand(
   "Remove one or more configs",
   async () => (await import("./secrets-configs.ts")).configRemove,
 );
 
 /** `config` is the only command name that both Docker and Consul use. */
-export const config: CommandGroup = {
+export const configCommandGroup: CommandGroup = {
   kind: "group",
   synopsis: "Manages configuration files that services use",
   usage: "config <subcommand> [options] [args]",
   help: "A config is a file that is mounted into the containers of a service. Consul's centralized configuration, which uses the same command name, is not supported yet.",
   commands: {
-    create: leaf(
+    create: leafCommand(
       "Create a config from a file or STDIN",
       async () => (await import("./secrets-configs.ts")).configCreate,
     ),
-    delete: unimplemented("Deletes a config entry"),
-    inspect: leaf(
+    delete: unimplementedCommand("Deletes a config entry"),
+    inspect: leafCommand(
       "Display detailed information on one or more configs",
       async () => (await import("./secrets-configs.ts")).configInspect,
     ),
-    list: unimplemented("Lists config entries"),
-    ls: leaf("List configs", async () => (await import("./secrets-configs.ts")).configList),
-    read: unimplemented("Reads a config entry"),
+    list: unimplementedCommand("Lists config entries"),
+    ls: leafCommand("List configs", async () => (await import("./secrets-configs.ts")).configList),
+    read: unimplementedCommand("Reads a config entry"),
     rm: configRm,
     remove: alias(configRm),
-    write: unimplemented("Writes a config entry"),
+    write: unimplementedCommand("Writes a config entry"),
   },
 };
 
-const networkLs = leaf("List networks", async () => (await import("./networks.ts")).networkList);
-const networkRm = leaf(
+const networkLs = leafCommand(
+  "List networks",
+  async () => (await import("./networks.ts")).networkList,
+);
+const networkRm = leafCommand(
   "Remove one or more networks",
   async () => (await import("./networks.ts")).networkRemove,
 );
 
-export const network: CommandGroup = {
+export const networkCommandGroup: CommandGroup = {
   kind: "group",
   synopsis: "Manages networks that services use",
   usage: "network <subcommand> [options] [args]",
   help: "Tasks on the same network can reach each other by service name.",
   commands: {
-    create: leaf("Create a network", async () => (await import("./networks.ts")).networkCreate),
-    inspect: leaf(
+    create: leafCommand(
+      "Create a network",
+      async () => (await import("./networks.ts")).networkCreate,
+    ),
+    inspect: leafCommand(
       "Display detailed information on one or more networks",
       async () => (await import("./networks.ts")).networkInspect,
     ),
@@ -218,23 +230,23 @@ export const network: CommandGroup = {
   },
 };
 
-const stackLs = leaf("List stacks", async () => (await import("./stack.ts")).stackList);
-const stackUp = leaf(
+const stackLs = leafCommand("List stacks", async () => (await import("./stack.ts")).stackList);
+const stackUp = leafCommand(
   "Deploy a new stack or update an existing stack",
   async () => (await import("./stack-deploy.ts")).stackDeploy,
 );
-const stackRm = leaf(
+const stackRm = leafCommand(
   "Remove one or more stacks",
   async () => (await import("./stack.ts")).stackRemove,
 );
 
-export const stack: CommandGroup = {
+export const stackCommandGroup: CommandGroup = {
   kind: "group",
   synopsis: "Deploys services that a Compose file describes",
   usage: "stack <subcommand> [options] [args]",
   help: "A stack is a set of services that are defined in Compose files and deployed together. For example:\n\n    $ kvorum stack deploy -c compose.yaml shop\n    $ kvorum stack services shop",
   commands: {
-    config: leaf(
+    config: leafCommand(
       "Outputs the final config file, after doing merges and interpolations",
       async () => (await import("./stack-deploy.ts")).stackConfig,
     ),
@@ -242,10 +254,13 @@ export const stack: CommandGroup = {
     up: alias(stackUp),
     ls: stackLs,
     list: alias(stackLs),
-    ps: leaf("List the tasks in the stack", async () => (await import("./stack.ts")).stackPs),
+    ps: leafCommand(
+      "List the tasks in the stack",
+      async () => (await import("./stack.ts")).stackPs,
+    ),
     rm: stackRm,
     remove: alias(stackRm),
-    services: leaf(
+    services: leafCommand(
       "List the services in the stack",
       async () => (await import("./stack.ts")).stackServices,
     ),

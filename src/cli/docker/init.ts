@@ -1,7 +1,7 @@
 import { randomUUID } from "node:crypto";
 import { isConnectionRefused } from "../../api/client/index.ts";
 import type { DockerCommand, DockerCommandContext } from "./command.ts";
-import { ENGINE_API_PREFIX, EngineApi, isRejection } from "./engine-api.ts";
+import { ENGINE_API_PREFIX, EngineApi, isRequestRejected } from "./engine-api.ts";
 import { getStringAt } from "./json.ts";
 import { AGENT_CONFIG_FILE, type JoinCommands, prepareAgent } from "./prepare-agent.ts";
 import {
@@ -12,7 +12,7 @@ import {
 } from "./swarm.ts";
 
 /** Like `swarm init`, but enables ACLs and also works on a machine with no running agent. */
-export const init: DockerCommand = {
+export const initCommand: DockerCommand = {
   usage: "init [OPTIONS]",
   help: "Initializes a secure cluster with TLS between agents, gossip encryption and ACLs\n\nPrints the management token and the join commands for servers and workers. For example, on three machines with running agents:\n\n    $ kvorum init\n    $ kvorum swarm join --token SWMTKN-1-… 10.0.0.1:2377     # on another server, as printed\n    $ kvorum swarm join --token SWMTKN-1-… 10.0.0.1:2377     # on a worker, as printed\n\nIf no agent is running, it writes an agent configuration file and prints the command to start the agent.",
   flags: [
@@ -51,7 +51,8 @@ export const init: DockerCommand = {
         `This agent is now the first server of a new cluster.\n\n${formatNextSteps({ accessToken, server, worker })}`,
       );
     } catch (error) {
-      // The token exists only in this process. Without it, a cluster that did form is inaccessible.
+      // Print the management token, because only this process knows it. If the cluster was created
+      // despite the error, it would be inaccessible without the token.
       if (await mayHaveFormed(later, error))
         terminal.error(
           `The cluster may have been created despite the error below. Its management token is ${accessToken}`,
@@ -82,9 +83,12 @@ To add a worker:
 `;
 }
 
-/** Returns false if the agent rejected the request outright, or is still outside any cluster. */
+/**
+ * Reports whether the cluster may have been created despite the error. Returns false if the agent
+ * rejected the request or is still not in a cluster.
+ */
 async function mayHaveFormed(api: EngineApi, error: unknown): Promise<boolean> {
-  if (isRejection(error)) return false;
+  if (isRequestRejected(error)) return false;
   const info = await api.object("/info").catch(() => ({}));
   return getStringAt(info, "Swarm.LocalNodeState") !== "inactive";
 }

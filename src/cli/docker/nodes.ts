@@ -11,7 +11,7 @@ import {
   SWARM_OBJECT_KINDS,
   withNotFoundError,
 } from "./objects.ts";
-import { prettyNode } from "./pretty/node.ts";
+import { formatNodePretty } from "./pretty/node.ts";
 import { parseKeyValuePairs } from "./spec/values.ts";
 import { printTasks, TASK_LIST_FLAGS } from "./task-list.ts";
 
@@ -38,8 +38,8 @@ export const nodeList: DockerCommand = {
     const self = await getLocalNodeId(call);
     const isTable =
       call.flags.string("format", "table").startsWith("table") && !call.flags.bool("quiet");
-    // Process tasks are disabled by default, which alone is no reason to differ from Docker's
-    // table.
+    // Process tasks are disabled by default, so that missing capability alone does not add a column
+    // to Docker's standard table.
     const isDegraded = nodes.some((node) =>
       getArrayAt(node, "MissingCapabilities").some(
         (missing) => getStringAt(missing, "Name") !== "processes",
@@ -82,7 +82,7 @@ export const nodeList: DockerCommand = {
   },
 };
 
-/** Lists the capabilities that a node lacks, with the cause of an unusable engine. */
+/** Formats the capabilities that a node lacks. If it cannot run containers, includes the reason. */
 function formatMissingCapabilities(node: JsonObject): string {
   const names = getArrayAt(node, "MissingCapabilities").map((missing) => {
     const name = getStringAt(missing, "Name");
@@ -123,7 +123,7 @@ export const nodePs: DockerCommand = {
 
 export const nodeInspect = createInspectCommand({
   kind: SWARM_OBJECT_KINDS.node,
-  pretty: prettyNode,
+  pretty: formatNodePretty,
   resolve: resolveNodeName,
 });
 export const nodeRemove = createRemoveCommand(SWARM_OBJECT_KINDS.node, [

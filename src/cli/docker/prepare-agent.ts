@@ -2,7 +2,7 @@ import { writeFile } from "node:fs/promises";
 import { isIP } from "node:net";
 import { resolve } from "node:path";
 import type { Endpoint } from "../../api/client/index.ts";
-import { diskFiles, loadConfig, thisHost } from "../../daemon/config/index.ts";
+import { diskConfigFiles, loadConfig, localHostInfo } from "../../daemon/config/index.ts";
 import { prepareCluster } from "../../daemon/lifecycle/index.ts";
 import { createRealPlatform } from "../../lib/platform/index.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
@@ -31,7 +31,7 @@ export async function prepareAgent(
 ): Promise<JoinCommands> {
   const { endpoint } = api.client;
   const settings = buildAgentSettings(flags, endpoint);
-  if ((await diskFiles.kind(AGENT_CONFIG_FILE)) !== "none")
+  if ((await diskConfigFiles.kind(AGENT_CONFIG_FILE)) !== "none")
     throw new BadRequestError(
       `No agent runs at ${endpoint.origin}, and ${AGENT_CONFIG_FILE} is there already: start one with it`,
     );
@@ -41,14 +41,14 @@ export async function prepareAgent(
   });
   const config = await loadConfig({
     flags: new Map([["hcl", [JSON.stringify(settings)]]]),
-    files: diskFiles,
-    host: thisHost,
+    files: diskConfigFiles,
+    host: localHostInfo,
   });
   const { ListenAddr: listen, AdvertiseAddr: advertise } = parseAddressFlags(flags);
   const { joinTokens, address } = await prepareCluster({
     config,
     platform,
-    interfaces: thisHost.interfaces(),
+    interfaces: localHostInfo.interfaces(),
     listen,
     advertise,
     accessToken,

@@ -15,10 +15,13 @@ import { getObjectAt, getStringAt } from "./json.ts";
 const HUB = "https://index.docker.io/v1/";
 /** The username that a credential helper returns when the secret is an identity token. */
 const TOKEN_USER = "<token>";
-/** Generous, because a credential helper may prompt the user to unlock a keyring. */
+/**
+ * Timeout for a credential helper. It is long because the helper may prompt the user to unlock a
+ * keyring.
+ */
 const HELPER_TIMEOUT_MS = 60_000;
 
-export const WITH_REGISTRY_AUTH: DockerFlag = {
+export const REGISTRY_AUTH_FLAG: DockerFlag = {
   name: "with-registry-auth",
   kind: "bool",
   help: "Send registry authentication details to swarm agents",
@@ -32,7 +35,7 @@ export async function buildRegistryAuthHeaders(
   service: JsonObject,
   { flags, terminal }: Pick<DockerCommandContext, "flags" | "terminal">,
 ): Promise<Readonly<Record<string, string>>> {
-  if (!flags.bool(WITH_REGISTRY_AUTH.name)) return {};
+  if (!flags.bool(REGISTRY_AUTH_FLAG.name)) return {};
   const image = getStringAt(service, "TaskTemplate.ContainerSpec.Image");
   const registry = getRegistry(image);
   const { env } = terminal;

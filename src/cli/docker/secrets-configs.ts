@@ -3,11 +3,11 @@ import { FileError } from "../../lib/util/file-error.ts";
 import type { JsonObject } from "../../lib/util/json.ts";
 import { readBytes } from "../input.ts";
 import type { DockerCommand } from "./command.ts";
-import { compareNaturally, humanDuration } from "./display.ts";
+import { compareNaturally, formatHumanDuration } from "./display.ts";
 import { LIST_FLAGS, parseFilterFlags, printList } from "./format.ts";
 import { getObjectAt, getStringAt } from "./json.ts";
 import { createInspectCommand, createRemoveCommand, SWARM_OBJECT_KINDS } from "./objects.ts";
-import { formatLabelLines, prettyTime } from "./pretty/values.ts";
+import { formatDockerTimestamp, formatLabelLines } from "./pretty/values.ts";
 import { parseKeyValuePairs } from "./spec/values.ts";
 
 export const secretCreate = createCommand("secret");
@@ -111,8 +111,8 @@ function listCommand(kind: "secret" | "config"): DockerCommand {
         ID: getStringAt(row, "ID"),
         Name: getStringAt(row, "Spec.Name"),
         Driver: getStringAt(row, "Spec.Driver.Name"),
-        CreatedAt: `${humanDuration(now - parseJsonTime(getStringAt(row, "CreatedAt")))} ago`,
-        UpdatedAt: `${humanDuration(now - parseJsonTime(getStringAt(row, "UpdatedAt")))} ago`,
+        CreatedAt: `${formatHumanDuration(now - parseJsonTime(getStringAt(row, "CreatedAt")))} ago`,
+        UpdatedAt: `${formatHumanDuration(now - parseJsonTime(getStringAt(row, "UpdatedAt")))} ago`,
         Labels: Object.entries(getObjectAt(row, "Spec.Labels"))
           .map(([name, value]) => `${name}=${String(value)}`)
           .sort()
@@ -139,8 +139,8 @@ function prettySecret(row: JsonObject): string {
     `Name:              ${getStringAt(row, "Spec.Name")}`,
     ...formatLabels(row),
     `Driver:            ${getStringAt(row, "Spec.Driver.Name")}`.trimEnd(),
-    `Created at:        ${prettyTime(getStringAt(row, "CreatedAt"))}`,
-    `Updated at:        ${prettyTime(getStringAt(row, "UpdatedAt"))}`,
+    `Created at:        ${formatDockerTimestamp(getStringAt(row, "CreatedAt"))}`,
+    `Updated at:        ${formatDockerTimestamp(getStringAt(row, "UpdatedAt"))}`,
   ];
   return `${lines.join("\n")}\n`;
 }
@@ -150,8 +150,8 @@ function prettyConfig(row: JsonObject): string {
     `ID:\t\t\t${getStringAt(row, "ID")}`,
     `Name:\t\t\t${getStringAt(row, "Spec.Name")}`,
     ...formatLabels(row),
-    `Created at:            \t${prettyTime(getStringAt(row, "CreatedAt"))}`,
-    `Updated at:            \t${prettyTime(getStringAt(row, "UpdatedAt"))}`,
+    `Created at:            \t${formatDockerTimestamp(getStringAt(row, "CreatedAt"))}`,
+    `Updated at:            \t${formatDockerTimestamp(getStringAt(row, "UpdatedAt"))}`,
     "Data:",
     Buffer.from(getStringAt(row, "Spec.Data"), "base64").toString("utf8"),
   ];

@@ -1,14 +1,14 @@
 import type { DockerCommand } from "./command.ts";
-import { awaitService } from "./converge.ts";
+import { waitForServiceConvergence } from "./converge.ts";
 import { getArrayAt, getStringAt } from "./json.ts";
 import { buildRegistryAuthHeaders } from "./registry-auth.ts";
-import { CREATE_FLAGS } from "./service-flags.ts";
+import { SERVICE_CREATE_FLAGS } from "./service-flags.ts";
 import { buildServiceSpec } from "./service-spec.ts";
 
 export const serviceCreate: DockerCommand = {
   usage: "service create [OPTIONS] IMAGE [COMMAND] [ARG...]",
   help: 'Create a new service: a program that the cluster keeps running with the specified number of replicas\n\nIf the image name is "process", the remaining arguments run as a plain process instead of a container. The PORT environment\nvariable contains a free port for the process to use.',
-  flags: CREATE_FLAGS,
+  flags: SERVICE_CREATE_FLAGS,
   least: 1,
   runsProgram: true,
   async run({ flags, args, terminal, api }) {
@@ -22,7 +22,7 @@ export const serviceCreate: DockerCommand = {
     terminal.print(id);
     return flags.bool("detach")
       ? 0
-      : awaitService(
+      : waitForServiceConvergence(
           api,
           id,
           flags.bool("quiet") ? { ...terminal, print: () => undefined } : terminal,

@@ -138,7 +138,7 @@ const CAPABILITIES = toFlags([
   ["cap-drop", "strings", "Drop Linux capabilities"],
 ]);
 
-export const CREATE_FLAGS: readonly DockerFlag[] = sortByName([
+export const SERVICE_CREATE_FLAGS: readonly DockerFlag[] = sortByName([
   ...COMMON,
   ...CAPABILITIES,
   ...toFlags([
@@ -160,7 +160,7 @@ export const CREATE_FLAGS: readonly DockerFlag[] = sortByName([
   ),
 ]);
 
-export const UPDATE_FLAGS: readonly DockerFlag[] = sortByName([
+export const SERVICE_UPDATE_FLAGS: readonly DockerFlag[] = sortByName([
   ...COMMON,
   ...CAPABILITIES,
   ...toFlags([

@@ -1,7 +1,7 @@
 import type { JsonObject } from "../../lib/util/json.ts";
 import type { DockerCommand } from "./command.ts";
 import { compareNaturally, shortId } from "./display.ts";
-import { LIST_FLAGS, parseFilterFlags, printList, type Row } from "./format.ts";
+import { LIST_FLAGS, type ListRow, parseFilterFlags, printList } from "./format.ts";
 import { getArrayAt, getAtPath, getNumberAt, getObjectAt, getStringAt } from "./json.ts";
 
 const LISTING = {
@@ -38,7 +38,7 @@ export const serviceList: DockerCommand = {
   },
 };
 
-/** Prints services as `service ls` does, also for `stack services`. */
+/** Prints services in the format of `service ls`. Also used by `stack services`. */
 export function printServices(
   call: Parameters<DockerCommand["run"]>[0],
   services: readonly JsonObject[],
@@ -46,7 +46,7 @@ export function printServices(
   printList(call, services.map(serviceRow).sort(byName), LISTING);
 }
 
-function byName(a: Row, b: Row): number {
+function byName(a: ListRow, b: ListRow): number {
   return compareNaturally(a["Name"] ?? "", b["Name"] ?? "");
 }
 
@@ -57,7 +57,7 @@ const MODES: Readonly<Record<string, string>> = {
   GlobalJob: "global job",
 };
 
-function serviceRow(service: JsonObject): Row {
+function serviceRow(service: JsonObject): ListRow {
   const [mode = "Replicated"] = Object.keys(getObjectAt(service, "Spec.Mode"));
   const [running, desired, completed] = ["RunningTasks", "DesiredTasks", "CompletedTasks"].map(
     (name) => getNumberAt(service, `ServiceStatus.${name}`),

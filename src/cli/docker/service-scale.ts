@@ -1,6 +1,6 @@
 import { goQuote } from "../../lib/util/go-quote.ts";
 import type { DockerCommand, DockerCommandContext } from "./command.ts";
-import { awaitService } from "./converge.ts";
+import { waitForServiceConvergence } from "./converge.ts";
 import { EngineResponseError } from "./engine-api.ts";
 import { getNumberAt, getObjectAt, getStringAt } from "./json.ts";
 import { getSwarmObject, SWARM_OBJECT_KINDS } from "./objects.ts";
@@ -40,7 +40,8 @@ export const serviceScale: DockerCommand = {
     }
     let code = 0;
     if (!flags.bool("detach"))
-      for (const id of scaled) code = Math.max(code, await awaitService(api, id, terminal));
+      for (const id of scaled)
+        code = Math.max(code, await waitForServiceConvergence(api, id, terminal));
     if (errors.length > 0) terminal.error(errors.join("\n"));
     return errors.length > 0 ? 1 : code;
   },

@@ -4,7 +4,7 @@ import type { JsonObject, JsonValue } from "../../lib/util/json.ts";
 import type { Flags } from "../flags.ts";
 import type { EngineApi } from "./engine-api.ts";
 import { createInvalidFlagError } from "./flags.ts";
-import { CREATE_FLAGS } from "./service-flags.ts";
+import { SERVICE_CREATE_FLAGS } from "./service-flags.ts";
 import { loadEnvironmentVariables } from "./spec/environment.ts";
 import { parseMountFlag } from "./spec/mounts.ts";
 import {
@@ -34,7 +34,7 @@ export function parseFlagValue<T>(flag: string, text: string, read: (text: strin
   try {
     return read(text);
   } catch (error) {
-    const spec = CREATE_FLAGS.find(({ name }) => name === flag) ?? {
+    const spec = SERVICE_CREATE_FLAGS.find(({ name }) => name === flag) ?? {
       name: flag,
       kind: "string",
       help: "",

@@ -2,10 +2,10 @@ import { BadRequestError } from "../../lib/util/errors.ts";
 import type { JsonObject } from "../../lib/util/json.ts";
 import { FlagError } from "../flags.ts";
 import type { DockerCommand, DockerCommandContext } from "./command.ts";
-import { awaitService } from "./converge.ts";
+import { waitForServiceConvergence } from "./converge.ts";
 import { getArrayAt, getNumberAt, getObjectAt, getStringAt } from "./json.ts";
 import { buildRegistryAuthHeaders } from "./registry-auth.ts";
-import { UPDATE_FLAGS } from "./service-flags.ts";
+import { SERVICE_UPDATE_FLAGS } from "./service-flags.ts";
 import { applyUpdateFlags } from "./service-update-spec.ts";
 
 /** Flags that may be combined with `--rollback`. */
@@ -14,7 +14,7 @@ const WITH_ROLLBACK = new Set(["rollback", "detach", "quiet"]);
 export const serviceUpdate: DockerCommand = {
   usage: "service update [OPTIONS] SERVICE",
   help: "Update a service",
-  flags: UPDATE_FLAGS,
+  flags: SERVICE_UPDATE_FLAGS,
   least: 1,
   most: 1,
   async run(call) {
@@ -24,7 +24,7 @@ export const serviceUpdate: DockerCommand = {
     if (
       isRollback &&
       [...flags.values.keys()].some(
-        (flag) => UPDATE_FLAGS.some((own) => own.name === flag) && !WITH_ROLLBACK.has(flag),
+        (flag) => SERVICE_UPDATE_FLAGS.some((own) => own.name === flag) && !WITH_ROLLBACK.has(flag),
       )
     )
       throw new BadRequestError("other flags may not be combined with --rollback");
@@ -54,7 +54,7 @@ The cluster keeps the last ten versions:
     $ kvorum service versions web
     $ kvorum service rollback --to 3 web`,
   flags: [
-    ...UPDATE_FLAGS.filter(({ name }) => name === "detach" || name === "quiet"),
+    ...SERVICE_UPDATE_FLAGS.filter(({ name }) => name === "detach" || name === "quiet"),
     {
       name: "to",
       kind: "string",
@@ -110,7 +110,7 @@ async function changeService(
   const previousRun = getNumberAt(service, "JobStatus.JobIteration.Index");
   return flags.bool("detach")
     ? 0
-    : awaitService(
+    : waitForServiceConvergence(
         api,
         id,
         flags.bool("quiet") ? { ...terminal, print: () => undefined } : terminal,

@@ -1,10 +1,10 @@
 import { isJsonObject, type JsonObject } from "../../lib/util/json.ts";
 import type { DockerCommand } from "./command.ts";
-import { awaitService } from "./converge.ts";
-import { humanDuration } from "./display.ts";
+import { waitForServiceConvergence } from "./converge.ts";
+import { formatHumanDuration } from "./display.ts";
 import { getArrayAt, getNumberAt, getStringAt } from "./json.ts";
 import { getSwarmObject, SWARM_OBJECT_KINDS } from "./objects.ts";
-import { UPDATE_FLAGS } from "./service-flags.ts";
+import { SERVICE_UPDATE_FLAGS } from "./service-flags.ts";
 import { formatDockerTable } from "./table.ts";
 
 export const serviceVersions: DockerCommand = {
@@ -25,7 +25,7 @@ export const serviceVersions: DockerCommand = {
       ].join(" ");
       return [
         String(getNumberAt(version, "Number")),
-        `${humanDuration(now - parseJsonTime(getStringAt(version, "ReplacedAt")))} ago`,
+        `${formatHumanDuration(now - parseJsonTime(getStringAt(version, "ReplacedAt")))} ago`,
         getStringAt(version, `${container}.Image`),
         command,
       ];
@@ -38,7 +38,7 @@ export const serviceVersions: DockerCommand = {
 export const servicePromote: DockerCommand = {
   usage: "service promote [OPTIONS] SERVICE",
   help: "Resume an update that is paused after its canaries, and update the remaining tasks",
-  flags: UPDATE_FLAGS.filter(({ name }) => name === "detach" || name === "quiet"),
+  flags: SERVICE_UPDATE_FLAGS.filter(({ name }) => name === "detach" || name === "quiet"),
   least: 1,
   most: 1,
   async run(call) {
@@ -49,7 +49,7 @@ export const servicePromote: DockerCommand = {
     terminal.print(name);
     return flags.bool("detach")
       ? 0
-      : awaitService(
+      : waitForServiceConvergence(
           api,
           id,
           flags.bool("quiet") ? { ...terminal, print: () => undefined } : terminal,

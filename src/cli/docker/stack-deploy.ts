@@ -1,7 +1,7 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
 import type { DockerCommand, DockerCommandContext } from "./command.ts";
 import type { DockerFlag } from "./flags.ts";
-import { WITH_REGISTRY_AUTH } from "./registry-auth.ts";
+import { REGISTRY_AUTH_FLAG } from "./registry-auth.ts";
 
 const FILES: DockerFlag = {
   name: "compose-file",
@@ -27,7 +27,7 @@ export const stackDeploy: DockerCommand = {
       kind: "string",
       help: 'Accepted for compatibility ("always", "changed", "never"); image names are always used as written',
     },
-    WITH_REGISTRY_AUTH,
+    REGISTRY_AUTH_FLAG,
   ],
   least: 1,
   most: 1,
@@ -38,7 +38,7 @@ export const stackDeploy: DockerCommand = {
     if (!["always", "changed", "never"].includes(resolves))
       throw new BadRequestError(`Invalid option ${resolves} for flag --resolve-image`);
     const stack = await loadComposeFiles(call);
-    const { deploy } = await import("./compose/deploy.ts");
+    const { deployStack: deploy } = await import("./compose/deploy.ts");
     await deploy({ call, stack, name, prunes: call.flags.bool("prune") });
     return 0;
   },

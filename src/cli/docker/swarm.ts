@@ -449,7 +449,7 @@ export async function changeMembership(
 
 async function waitForMembership(api: EngineApi, path: string): Promise<void> {
   const unlocks = path === "/swarm/unlock";
-  // Other managers may still be locked, so an unlocked one need not become active.
+  // An unlocked manager may not become active, because other managers may still be locked.
   const isDone = (state: string): boolean =>
     path === "/swarm/leave"
       ? state === "inactive"
@@ -462,7 +462,8 @@ async function waitForMembership(api: EngineApi, path: string): Promise<void> {
       if (isDone(getStringAt(await api.object("/info"), "Swarm.LocalNodeState"))) return;
     } catch (error) {
       if (error instanceof TransportError) continue;
-      if (unlocks) return; // Only an unlocked agent requires a token.
+      // The agent requires a token only when it is unlocked, so this error means success.
+      if (unlocks) return;
       throw error;
     }
   }

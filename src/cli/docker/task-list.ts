@@ -3,12 +3,12 @@ import type { DockerCommandContext } from "./command.ts";
 import {
   capitalize,
   compareNaturally,
-  humanDuration,
+  formatHumanDuration,
   shortId,
   truncateWithEllipsis,
 } from "./display.ts";
 import type { DockerFlag } from "./flags.ts";
-import { LIST_FLAGS, printList, type Row } from "./format.ts";
+import { LIST_FLAGS, type ListRow, printList } from "./format.ts";
 import { getArrayAt, getNumberAt, getStringAt } from "./json.ts";
 
 export const TASK_LIST_FLAGS: readonly DockerFlag[] = [
@@ -63,7 +63,7 @@ export async function printTasks(
       (getStringAt(a, "CreatedAt") < getStringAt(b, "CreatedAt") ? 1 : -1),
   );
   let before = "";
-  const rows = sorted.map((task): Row => {
+  const rows = sorted.map((task): ListRow => {
     const name = getTaskName(task);
     const isHistory = isTable && name === before;
     before = name;
@@ -79,7 +79,7 @@ export async function printTasks(
       Image: noTruncate ? image : image.replace(/@sha256:[0-9a-f]{64}$/, ""),
       Node: hosts.get(node) || node,
       DesiredState: capitalize(getStringAt(task, "DesiredState")),
-      CurrentState: `${capitalize(getStringAt(task, "Status.State"))} ${humanDuration(now - parseJsonTime(getStringAt(task, "Status.Timestamp"))).toLowerCase()} ago`,
+      CurrentState: `${capitalize(getStringAt(task, "Status.State"))} ${formatHumanDuration(now - parseJsonTime(getStringAt(task, "Status.Timestamp"))).toLowerCase()} ago`,
       Error:
         taskError === "" ? "" : `"${noTruncate ? taskError : truncateWithEllipsis(taskError, 30)}"`,
       Ports: formatPorts(task),

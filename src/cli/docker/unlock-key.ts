@@ -1,14 +1,14 @@
 import { randomBytes } from "node:crypto";
 import type { JsonObject } from "../../lib/util/json.ts";
 import type { Terminal } from "../command.ts";
-import { isRejection } from "./engine-api.ts";
+import { isRequestRejected } from "./engine-api.ts";
 
 const KEY_BYTES = 32;
 
 /**
- * Runs requests that give the swarm a new unlock key and then print it. The key is generated here
- * and passed to `run` as fields for the swarm's spec. If the managers crash after they have locked
- * their disks and before the key is printed, this process still knows it and prints it.
+ * Generates a new unlock key and passes it to `run` as fields for the swarm spec. If `run` fails
+ * after the request may have been applied, prints the key. Otherwise a manager that encrypted its
+ * disk and then crashed could never be unlocked.
  */
 export async function withNewUnlockKey(
   terminal: Terminal,
@@ -18,7 +18,7 @@ export async function withNewUnlockKey(
   try {
     await run({ NewUnlockKey: key });
   } catch (error) {
-    if (!isRejection(error))
+    if (!isRequestRejected(error))
       terminal.error(
         `The request may have taken effect despite the error below. In that case the new unlock key is ${key}`,
       );

@@ -10,7 +10,7 @@ export interface StoppedUpdate {
 
 /**
  * Returns the result of a stopped update, or `undefined` if it is in progress or succeeded. The
- * messages match Docker's. A pause after canaries is not a failure.
+ * messages match Docker's. An update that pauses after its canary tasks has not failed.
  */
 export async function checkUpdateStopped(
   api: EngineApi,
@@ -35,9 +35,12 @@ export async function checkUpdateStopped(
   }
 }
 
-/** Docker's update status has no field for the cause of a pause, so `why` provides it. */
+/**
+ * Reports whether a paused update is waiting for its canary tasks to be promoted. Queries
+ * `/swarm/why`, because Docker's update status has no field for the cause of a pause.
+ */
 async function awaitsPromotion(api: EngineApi, service: JsonObject): Promise<boolean> {
-  // Earlier versions stored only the message.
+  // Earlier versions recorded the cause of the pause only in the status message.
   if (getStringAt(service, "UpdateStatus.Message").includes(" as canaries: ")) return true;
   if (getObjectAt(service, "Spec.Labels")["kvorum.update.canary"] === undefined) return false;
   const explanation = await api.object("/swarm/why", {

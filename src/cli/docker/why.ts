@@ -3,10 +3,10 @@ import { escapeLine } from "../escape.ts";
 import type { DockerCommand } from "./command.ts";
 import { getArrayAt, getNumberAt, getStringAt } from "./json.ts";
 
-/** Number of task names that precede a shared explanation. */
+/** Maximum number of task names to list when several tasks share an explanation. */
 const MAX_MERGED_NAMES = 3;
 
-export const why: DockerCommand = {
+export const whyCommand: DockerCommand = {
   usage: "why [OPTIONS] SERVICE[:PORT]|TASK|NODE",
   help: "Explains task placement, why tasks are not running, and where ports are routed\n\n    $ kvorum why web       all tasks of the service\n    $ kvorum why web.2     a single task\n    $ kvorum why node-3    the tasks on a node\n    $ kvorum why web:8080  where this node routes connections to port 8080\n    $ kvorum why :8080     the same, for whichever service publishes the port",
   flags: [
@@ -50,7 +50,10 @@ function formatExplanation(explanation: JsonObject): readonly string[] {
   ];
 }
 
-/** Formats the tasks, printing an explanation once for all tasks that share it and do not run. */
+/**
+ * Formats the tasks' explanations. Tasks that are not running and have the same explanation are
+ * merged into one entry.
+ */
 function mergeRepeats(tasks: readonly JsonObject[]): readonly string[] {
   const groups = new Map<string, { readonly task: JsonObject; readonly names: string[] }>();
   for (const [index, task] of tasks.entries()) {

@@ -4,17 +4,17 @@ import { winsNameConflict } from "./conflict.ts";
 import type { Coordinates } from "./coordinates.ts";
 import {
   type GossipEffect,
-  type Relay,
+  type RelayMessage,
   type SerfEffect,
   type SerfMessage,
   sortEventsByTime,
 } from "./core/index.ts";
 import type { GossipPoolDeps } from "./deps.ts";
-import type { Engine, EngineHooks } from "./engine.ts";
-import { Feed } from "./feed.ts";
-import { handleInternalQuery, INTERNAL_PREFIX } from "./internal-queries.ts";
-import { addressText } from "./ip.ts";
-import type { PushPulls } from "./join.ts";
+import type { GossipDriver, GossipDriverHooks } from "./engine.ts";
+import { EventFeed } from "./feed.ts";
+import { handleInternalQuery, INTERNAL_QUERY_PREFIX } from "./internal-queries.ts";
+import { formatGossipAddress } from "./ip.ts";
+import type { PushPullManager } from "./join.ts";
 import { toPoolMember } from "./members.ts";
 import type { QueryManager } from "./queries.ts";
 import type { MemberEvent, NameConflict, PoolEvent, PoolQuery, SuspicionNotice } from "./types.ts";
@@ -28,21 +28,21 @@ const NO_BYTES = new Uint8Array();
 
 /** Pool components that effect handlers call back into. */
 export interface PoolInternals {
-  readonly engine: Engine;
+  readonly engine: GossipDriver;
   readonly queries: QueryManager;
-  readonly pushPulls: PushPulls;
+  readonly pushPulls: PushPullManager;
 }
 
 /**
  * Performs the effects of the gossip and Serf cores: network I/O, logging, metrics and listener
  * notifications.
  */
-export class PoolEffects implements EngineHooks {
-  readonly members: Feed<MemberEvent>;
-  readonly events: Feed<PoolEvent>;
-  readonly conflicts: Feed<NameConflict>;
-  readonly incomingQueries: Feed<PoolQuery>;
-  readonly suspicions: Feed<Omit<SuspicionNotice, "sinceMs">>;
+export class PoolEffects implements GossipDriverHooks {
+  readonly members: EventFeed<MemberEvent>;
+  readonly events: EventFeed<PoolEvent>;
+  readonly conflicts: EventFeed<NameConflict>;
+  readonly incomingQueries: EventFeed<PoolQuery>;
+  readonly suspicions: EventFeed<Omit<SuspicionNotice, "sinceMs">>;
   /** Callbacks invoked when a leave reaches each stage. */
   readonly waiting = new Map<"left" | "leave-told", () => void>();
   readonly #deps: GossipPoolDeps;
@@ -59,12 +59,12 @@ export class PoolEffects implements EngineHooks {
     this.#getInternals = getInternals;
     const lost = (): void => deps.metrics.lostItems.add(1);
     [this.members, this.events, this.conflicts, this.incomingQueries] = [
-      new Feed(lost),
-      new Feed(lost),
-      new Feed(lost),
-      new Feed(lost),
+      new EventFeed(lost),
+      new EventFeed(lost),
+      new EventFeed(lost),
+      new EventFeed(lost),
     ];
-    this.suspicions = new Feed(lost);
+    this.suspicions = new EventFeed(lost);
   }
 
   close(): void {
@@ -262,7 +262,7 @@ export class PoolEffects implements EngineHooks {
   #handleQuery({ query, deadlineMs }: SerfEffect & { kind: "asked" }): void {
     const { metrics, keyring, log } = this.#deps;
     metrics.queries.add(1);
-    if (!query.name.startsWith(INTERNAL_PREFIX)) {
+    if (!query.name.startsWith(INTERNAL_QUERY_PREFIX)) {
       const respond = (payload: Uint8Array): void =>
         this.#getInternals().queries.respond(query, deadlineMs, payload);
       return this.incomingQueries.push({
@@ -287,7 +287,7 @@ export class PoolEffects implements EngineHooks {
   #relay({ to, toName, message, factor }: SerfEffect & { kind: "relay" }): void {
     const { gossip } = this.#getInternals().engine;
     if (gossip.size < factor + 1) return;
-    const relay: Relay = {
+    const relay: RelayMessage = {
       kind: "relay",
       ip: to.ip,
       port: to.port,
@@ -317,8 +317,8 @@ export class PoolEffects implements EngineHooks {
     const own = existing.name === this.#deps.settings.name;
     const conflict = {
       name: existing.name,
-      holder: addressText(existing),
-      claimant: addressText({ ip: other.addr ?? NO_BYTES, port: other.port }),
+      holder: formatGossipAddress(existing),
+      claimant: formatGossipAddress({ ip: other.addr ?? NO_BYTES, port: other.port }),
       own,
     };
     metrics.conflicts.add(1);

@@ -9,9 +9,9 @@ import {
   type SerfEvent,
   type SerfOptions,
 } from "./core/index.ts";
-import { MAX_DRAIN_TICKS, STALL_MIN_MS, STALL_SHARE_OF_PROBE_TIMEOUT } from "./limits.ts";
+import { MAX_DRAIN_TICKS, STALL_MIN_MS, STALL_PROBE_TIMEOUT_FRACTION } from "./limits.ts";
 
-export interface EngineHooks {
+export interface GossipDriverHooks {
   /** Performs a gossip effect. Membership changes have already been passed to Serf. */
   gossip(effect: GossipEffect): void;
   serf(effect: SerfEffect): void;
@@ -24,11 +24,11 @@ export interface EngineHooks {
  * Drives the gossip and Serf cores: feeds them events, dispatches their effects, schedules their
  * timers and detects event-loop stalls.
  */
-export class Engine implements Disposable {
+export class GossipDriver implements Disposable {
   readonly gossip: GossipCore;
   readonly serf: SerfCore;
   readonly #clock: Clock;
-  readonly #hooks: EngineHooks;
+  readonly #hooks: GossipDriverHooks;
   readonly #stallMs: number;
   #timer: Disposable | undefined;
   #wakeAtMs = Number.POSITIVE_INFINITY;
@@ -41,17 +41,17 @@ export class Engine implements Disposable {
     readonly gossip: Omit<GossipOptions, "moreBroadcasts">;
     readonly serf: Omit<SerfOptions, "poolSize">;
     readonly clock: Clock;
-    readonly hooks: EngineHooks;
+    readonly hooks: GossipDriverHooks;
   }) {
     const now = options.clock.now();
     this.#clock = options.clock;
     this.#hooks = options.hooks;
     this.#stallMs = Math.max(
       STALL_MIN_MS,
-      options.gossip.timing.probeTimeoutMs * STALL_SHARE_OF_PROBE_TIMEOUT,
+      options.gossip.timing.probeTimeoutMs * STALL_PROBE_TIMEOUT_FRACTION,
     );
     this.gossip = new GossipCore(
-      { ...options.gossip, moreBroadcasts: (room) => this.serf.broadcasts(room) },
+      { ...options.gossip, moreBroadcasts: (limitBytes) => this.serf.broadcasts(limitBytes) },
       now,
     );
     this.serf = new SerfCore({ ...options.serf, poolSize: () => this.gossip.size }, now);
@@ -99,7 +99,8 @@ export class Engine implements Disposable {
     if (this.#closed || this.#draining) return;
     const { intents, queries, events } = this.serf.queued;
     const gossipDue = intents + queries + events > 0 ? this.gossip.dueMs : this.gossip.quietDueMs;
-    // Treat a skipped round as due now so that it does not look like a stall.
+    // Clamp the due time to now, so that a skipped gossip round is not mistaken for an event-loop
+    // stall.
     const due = Math.max(this.#clock.now(), Math.min(gossipDue, this.serf.dueMs));
     if (due >= this.#wakeAtMs) return;
     this.#timer?.[Symbol.dispose]();

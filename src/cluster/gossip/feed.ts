@@ -6,7 +6,7 @@ type Listener<T> = (item: T) => void | Promise<void>;
  * Delivers items in order to each listener through its own queue. On overflow, drops the oldest
  * item and calls `onDrop`.
  */
-export class Feed<T> {
+export class EventFeed<T> {
   readonly #onDrop: () => void;
   readonly #readers = new Set<Reader<T>>();
 

@@ -1,19 +1,19 @@
 export * from "./consul/index.ts";
 export {
   type Coordinate,
-  DEV,
+  DEV_TIMING,
   defaultQueryTimeoutMs,
   distanceSeconds,
-  LAN,
-  LOCAL,
+  type GossipTiming,
+  LAN_TIMING,
+  LOCAL_TIMING,
   type QueryFilter,
   type SerfStatus,
-  type Timing,
-  WAN,
+  WAN_TIMING,
 } from "./core/index.ts";
 export { splitJoinAddress } from "./join.ts";
 export { decodeGossipKey, loadInitialGossipKeys, readKeyringFile } from "./keyring-file.ts";
-export { statusNumber } from "./members.ts";
-export { type TimingOverrides, withOverrides } from "./overrides.ts";
+export { toSerfStatusCode } from "./members.ts";
+export { applyTimingOverrides, type TimingOverrides } from "./overrides.ts";
 export { startGossip } from "./start.ts";
 export type * from "./types.ts";

@@ -2,12 +2,12 @@ import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { KeyResponse, MemberRecord, Query, SerfMember } from "./core/index.ts";
 import type { KeyChange, Keyring } from "./keyring.ts";
 import { QUERY_RESPONSE_MAX_BYTES } from "./limits.ts";
-import { statusNumber } from "./members.ts";
+import { toSerfStatusCode } from "./members.ts";
 import { WireError } from "./wire/error.ts";
 import { decodeSerf, encodeSerf } from "./wire/serf.ts";
 
 /** Prefix of Serf's internal queries, which are not delivered to listeners. */
-export const INTERNAL_PREFIX = "_serf_";
+export const INTERNAL_QUERY_PREFIX = "_serf_";
 export const CONFLICT_QUERY = "_serf_conflict";
 export const KEY_QUERIES = {
   install: "_serf_install-key",
@@ -119,7 +119,7 @@ function toMemberRecord(member: SerfMember | undefined): MemberRecord | undefine
     addr,
     port,
     tags,
-    status: statusNumber(member.status),
+    status: toSerfStatusCode(member.status),
     protocolMin,
     protocolMax,
     protocolCur,

@@ -3,24 +3,24 @@ import { parseIpBytes as bytesOf, formatIpBytes as textOf, unmapIpv4 } from "../
 import type { Address } from "./core/index.ts";
 
 /** Formats an IP address, unmapping IPv4-mapped addresses. Returns `undefined` if it is invalid. */
-export function ipText(ip: Uint8Array): string | undefined {
+export function formatGossipIp(ip: Uint8Array): string | undefined {
   return textOf(unmapIpv4(ip));
 }
 
 /** Parses an IP address into 4 or 16 bytes. Returns `undefined` if it is invalid. */
-export function ipBytes(text: string): Uint8Array | undefined {
+export function parseGossipIp(text: string): Uint8Array | undefined {
   const bytes = bytesOf(text);
   return bytes && unmapIpv4(bytes);
 }
 
 /** Formats an address as `ip:port`, with brackets for IPv6. */
-export function addressText(address: Address): string {
-  const ip = ipText(address.ip) ?? "?";
+export function formatGossipAddress(address: Address): string {
+  const ip = formatGossipIp(address.ip) ?? "?";
   return `${ip.includes(":") ? `[${ip}]` : ip}:${address.port}`;
 }
 
 export function toGossipAddress(host: string, port: number): Address {
-  const ip = ipBytes(host);
+  const ip = parseGossipIp(host);
   if (ip === undefined)
     throw new BadRequestError(`Cannot use address "${host}": it is not an IP address`);
   return { ip, port };

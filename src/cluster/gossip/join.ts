@@ -7,8 +7,8 @@ import {
 } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { Address, PushPull } from "./core/index.ts";
-import type { Engine } from "./engine.ts";
-import { addressText, ipBytes, toGossipAddress } from "./ip.ts";
+import type { GossipDriver } from "./engine.ts";
+import { formatGossipAddress, parseGossipIp, toGossipAddress } from "./ip.ts";
 import { JOIN_CONCURRENCY, PUSH_PULLS_MAX } from "./limits.ts";
 import type { GossipMetrics } from "./metrics.ts";
 import type { GossipRateLimitedLog } from "./rate-log.ts";
@@ -18,7 +18,7 @@ import { WireError } from "./wire/error.ts";
 import { decodeSerf, encodeSerf } from "./wire/serf.ts";
 
 interface PushPullDeps {
-  readonly engine: Engine;
+  readonly engine: GossipDriver;
   readonly transport: () => Transport;
   readonly clock: Clock;
   readonly network: Network;
@@ -30,7 +30,7 @@ interface PushPullDeps {
 }
 
 /** Performs push/pull state exchanges, for joining and for anti-entropy. */
-export class PushPulls {
+export class PushPullManager {
   readonly #deps: PushPullDeps;
   #inFlight = 0;
 
@@ -133,8 +133,10 @@ export class PushPulls {
   async #targets(text: string): Promise<readonly Address[]> {
     const { network, defaultPort } = this.#deps;
     const { host, port } = splitJoinAddress(text, defaultPort());
-    const ips = ipBytes(host) === undefined ? await network.resolve(host) : [host];
-    return ips.filter((ip) => ipBytes(ip) !== undefined).map((ip) => toGossipAddress(ip, port));
+    const ips = parseGossipIp(host) === undefined ? await network.resolve(host) : [host];
+    return ips
+      .filter((ip) => parseGossipIp(ip) !== undefined)
+      .map((ip) => toGossipAddress(ip, port));
   }
 }
 
@@ -142,8 +144,8 @@ export class PushPulls {
 function formatJoinError(error: unknown, to: Address): string {
   if (!(error instanceof ConnectError)) return getErrorMessage(error);
   return getSystemErrorCode(error.cause) === ""
-    ? `dial tcp ${addressText(to)}: i/o timeout`
-    : describeDialError(error, addressText(to));
+    ? `dial tcp ${formatGossipAddress(to)}: i/o timeout`
+    : describeDialError(error, formatGossipAddress(to));
 }
 
 /** Formats a name resolution failure. Unknown hosts match Go's message, as in Consul. */
@@ -166,7 +168,7 @@ export function splitJoinAddress(
   defaultPort: number,
 ): { readonly host: string; readonly port: number } {
   const address = text.slice(text.lastIndexOf("/") + 1);
-  if (ipBytes(address) !== undefined) return { host: address, port: defaultPort };
+  if (parseGossipIp(address) !== undefined) return { host: address, port: defaultPort };
   const match = /^(?:\[([^\]]+)\]|([^:[\]]+))(?::(\d{1,5}))?$/.exec(address);
   const host = match?.[1] ?? match?.[2];
   const port = match?.[3] === undefined ? defaultPort : Number(match[3]);

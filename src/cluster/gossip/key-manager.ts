@@ -1,36 +1,36 @@
-import type { Engine } from "./engine.ts";
+import type { GossipDriver } from "./engine.ts";
 import { decodeKeyResponse, KEY_QUERIES } from "./internal-queries.ts";
-import { checkKey } from "./keyring.ts";
+import { validateGossipKey } from "./keyring.ts";
 import type { QueryManager } from "./queries.ts";
-import type { KeyOptions, KeyResult, Keys } from "./types.ts";
+import type { KeyQueryOptions, KeyQueryResult, KeyringOperations } from "./types.ts";
 import { encodeSerf } from "./wire/serf.ts";
 
 /** Manages the keyring of the whole pool through Serf key queries. */
-export class KeyManager implements Keys {
-  readonly #engine: Engine;
+export class KeyManager implements KeyringOperations {
+  readonly #engine: GossipDriver;
   readonly #queries: QueryManager;
 
-  constructor(engine: Engine, queries: QueryManager) {
+  constructor(engine: GossipDriver, queries: QueryManager) {
     this.#engine = engine;
     this.#queries = queries;
   }
 
-  list(options?: KeyOptions): Promise<KeyResult> {
+  list(options?: KeyQueryOptions): Promise<KeyQueryResult> {
     return this.#sendKeyQuery(KEY_QUERIES.list, undefined, options);
   }
 
-  async install(key: Uint8Array, options?: KeyOptions): Promise<KeyResult> {
-    checkKey(key);
+  async install(key: Uint8Array, options?: KeyQueryOptions): Promise<KeyQueryResult> {
+    validateGossipKey(key);
     return this.#sendKeyQuery(KEY_QUERIES.install, key, options);
   }
 
-  async use(key: Uint8Array, options?: KeyOptions): Promise<KeyResult> {
-    checkKey(key);
+  async use(key: Uint8Array, options?: KeyQueryOptions): Promise<KeyQueryResult> {
+    validateGossipKey(key);
     return this.#sendKeyQuery(KEY_QUERIES.use, key, options);
   }
 
-  async remove(key: Uint8Array, options?: KeyOptions): Promise<KeyResult> {
-    checkKey(key);
+  async remove(key: Uint8Array, options?: KeyQueryOptions): Promise<KeyQueryResult> {
+    validateGossipKey(key);
     return this.#sendKeyQuery(KEY_QUERIES.remove, key, options);
   }
 
@@ -41,8 +41,8 @@ export class KeyManager implements Keys {
   async #sendKeyQuery(
     name: string,
     key: Uint8Array | undefined,
-    options: KeyOptions = {},
-  ): Promise<KeyResult> {
+    options: KeyQueryOptions = {},
+  ): Promise<KeyQueryResult> {
     const nodes = this.#engine.gossip.aliveCount;
     const payload = encodeSerf({ kind: "key-request", key: key ?? new Uint8Array() });
     const counted = { answers: 0, errors: 0 };

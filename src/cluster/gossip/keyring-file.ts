@@ -2,7 +2,7 @@ import { dirname } from "node:path";
 import type { Files } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { decodeText } from "../../lib/util/text-file.ts";
-import { checkKey } from "./keyring.ts";
+import { validateGossipKey } from "./keyring.ts";
 
 /**
  * Reads a keyring file, primary key first. Returns `undefined` if it does not exist, and rejects
@@ -51,6 +51,6 @@ export async function loadInitialGossipKeys(
 /** Decodes a base64 key. Throws `bad-request` if it is invalid. */
 export function decodeGossipKey(text: string): Uint8Array {
   const key = Uint8Array.from(Buffer.from(text, "base64"));
-  checkKey(key);
+  validateGossipKey(key);
   return key;
 }

@@ -3,7 +3,7 @@ import { unreachable } from "../../lib/util/assert.ts";
 import { BadRequestError, getErrorMessage } from "../../lib/util/errors.ts";
 import type { EncryptionSettings } from "./types.ts";
 import type { DecryptionParams, EncryptionParams } from "./wire/envelope.ts";
-import { isValidGossipKey, SEAL_OVERHEAD_BYTES } from "./wire/seal.ts";
+import { ENCRYPTION_OVERHEAD_BYTES, isValidGossipKey } from "./wire/seal.ts";
 
 export type KeyChange = "install" | "use" | "remove";
 
@@ -23,7 +23,7 @@ export class Keyring {
   ) {
     if (settings !== undefined && settings.keys.length === 0)
       throw new BadRequestError("Cannot encrypt gossip: there is no key");
-    for (const key of settings?.keys ?? []) checkKey(key);
+    for (const key of settings?.keys ?? []) validateGossipKey(key);
     this.#settings = settings;
     this.#files = deps.files;
     this.#nonce = deps.nonce;
@@ -53,7 +53,7 @@ export class Keyring {
 
   /** Encryption overhead per datagram. */
   get reservedBytes(): number {
-    return this.encryption === undefined ? 0 : SEAL_OVERHEAD_BYTES;
+    return this.encryption === undefined ? 0 : ENCRYPTION_OVERHEAD_BYTES;
   }
 
   /**
@@ -89,7 +89,7 @@ export class Keyring {
     if (file === undefined) return undefined;
     const content = Buffer.from(`${JSON.stringify(this.list, undefined, 2)}\n`);
     const writing = this.#writing.then(() => this.#files.replace(file, content));
-    // reported to the caller below; must not fail later writes
+    // The error is returned to the caller below. Swallow it here so that later writes still run.
     this.#writing = writing.catch(() => {});
     try {
       await writing;
@@ -101,7 +101,7 @@ export class Keyring {
 }
 
 /** Throws `bad-request` if the key has an invalid length. */
-export function checkKey(key: Uint8Array): void {
+export function validateGossipKey(key: Uint8Array): void {
   if (!isValidGossipKey(key))
     throw new BadRequestError(
       `Cannot use gossip key: it has ${key.length} bytes, not 16, 24 or 32`,

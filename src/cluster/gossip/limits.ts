@@ -14,7 +14,7 @@ export const STREAM_USER_BYTES_MAX = 64 * 1024;
 /** Memberlist's limit for node metadata, which holds the encoded tags. */
 export const META_BYTES_MAX = 512;
 /** Serf's default and maximum limits for an event's name plus payload. */
-export const EVENT_BYTES = 512;
+export const DEFAULT_MAX_EVENT_BYTES = 512;
 export const EVENT_BYTES_LIMIT = 9216;
 /** Serf's size limits for an encoded query and response. */
 export const QUERY_BYTES_MAX = 1024;
@@ -31,8 +31,8 @@ export const OPEN_QUERIES_MAX = 1024;
  */
 export const LISTENER_QUEUE_MAX = 4096;
 /**
- * Maximum event names with their own counter. Bounds metric cardinality, since names come from the
- * network.
+ * Maximum number of event names that get a separate counter. Bounds metric cardinality, since names
+ * come from the network.
  */
 export const COUNTED_EVENT_NAMES_MAX = 64;
 /** Maximum log lines of one kind per window. The rest are summarized in one line. */
@@ -43,11 +43,11 @@ export const LOG_WINDOW_MS = 10_000;
  */
 export const MAX_DRAIN_TICKS = 64;
 /**
- * A timer counts as stalled if it is late by both this minimum and this fraction of the probe
- * timeout. Shorter delays cause no false suspicions.
+ * A late timer counts as an event-loop stall if the delay exceeds both this minimum and the
+ * fraction of the probe timeout defined below. Shorter delays cannot cause false suspicions.
  */
 export const STALL_MIN_MS = 50;
-export const STALL_SHARE_OF_PROBE_TIMEOUT = 0.25;
+export const STALL_PROBE_TIMEOUT_FRACTION = 0.25;
 /** Maximum time to wait for a leave broadcast. Matches Serf's broadcast timeout. */
 export const BROADCAST_TIMEOUT_MS = 5_000;
 /**
@@ -55,8 +55,8 @@ export const BROADCAST_TIMEOUT_MS = 5_000;
  * propagate delay.
  */
 export const LEAVE_PROPAGATE_MS = 3_000;
-/** Smaller datagrams are not compressed. */
-export const COMPRESS_FROM_BYTES = 128;
+/** Minimum datagram size for compression. */
+export const MIN_COMPRESSION_BYTES = 128;
 /** Maximum addresses that one join tries concurrently. */
 export const JOIN_CONCURRENCY = 16;
 /**
@@ -69,7 +69,7 @@ export const SNAPSHOT_BYTES_PER_MEMBER = 256;
 /** A larger snapshot file is treated as invalid. */
 export const SNAPSHOT_BYTES_MAX = 64 * 1024 * 1024;
 /** Maximum attempts to find an ephemeral port that is free for both UDP and TCP. */
-export const PORT_TRIES = 16;
+export const MAX_PORT_BIND_ATTEMPTS = 16;
 
 /** Interval between attempts to reconnect to failed members. Matches Serf. */
 export const RECONNECT_INTERVAL_MS = 30_000;

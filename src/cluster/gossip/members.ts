@@ -1,7 +1,7 @@
 import { memoizeByObject } from "../../lib/util/memoize.ts";
-import type { Address, Alive, PushPullNode, SerfMember, SerfStatus } from "./core/index.ts";
-import { ipText } from "./ip.ts";
-import type { Candidate, PoolMember, VersionRange } from "./types.ts";
+import type { Address, AliveMessage, PushPullNode, SerfMember, SerfStatus } from "./core/index.ts";
+import { formatGossipIp } from "./ip.ts";
+import type { MergeCandidate, PoolMember, VersionRange } from "./types.ts";
 import { decodeTags } from "./wire/serf.ts";
 
 const STATUSES: readonly SerfStatus[] = ["none", "alive", "leaving", "left", "failed"];
@@ -10,7 +10,7 @@ const STATUSES: readonly SerfStatus[] = ["none", "alive", "leaving", "left", "fa
  * Returns the numeric status used on the wire and in Consul's JSON: 0 none, 1 alive, 2 leaving, 3
  * left, 4 failed.
  */
-export function statusNumber(status: SerfStatus): number {
+export function toSerfStatusCode(status: SerfStatus): number {
   return STATUSES.indexOf(status);
 }
 
@@ -24,7 +24,7 @@ export const toPoolMember = memoizeByObject((member: SerfMember): PoolMember => 
   });
   return {
     name,
-    ip: ipText(member.ip) ?? "",
+    ip: formatGossipIp(member.ip) ?? "",
     port,
     tags,
     status,
@@ -35,12 +35,12 @@ export const toPoolMember = memoizeByObject((member: SerfMember): PoolMember => 
 });
 
 /** Converts a node to the form that merge guards check. Port 0 means the local port. */
-export function toMergeCandidate(node: Alive | PushPullNode, own: Address): Candidate {
+export function toMergeCandidate(node: AliveMessage | PushPullNode, own: Address): MergeCandidate {
   const name = "name" in node ? node.name : node.node;
   const gone = "state" in node && (node.state === "left" || node.state === "dead");
   return {
     name,
-    ip: ipText(node.addr ?? new Uint8Array()) ?? "",
+    ip: formatGossipIp(node.addr ?? new Uint8Array()) ?? "",
     port: node.port === 0 ? own.port : node.port,
     tags: decodeTags(node.meta),
     gone,

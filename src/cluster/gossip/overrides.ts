@@ -1,5 +1,5 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
-import type { Timing } from "./core/index.ts";
+import type { GossipTiming } from "./core/index.ts";
 
 /**
  * Timing parameters that `gossip_lan` and `gossip_wan` can override. `undefined` keeps the default.
@@ -16,7 +16,10 @@ export type TimingOverrides = {
 };
 
 /** Applies overrides to a timing preset. Throws `bad-request` if a value is not positive. */
-export function withOverrides(timing: Timing, overrides: TimingOverrides): Timing {
+export function applyTimingOverrides(
+  timing: GossipTiming,
+  overrides: TimingOverrides,
+): GossipTiming {
   const defined = Object.entries(overrides).filter(([, value]) => value !== undefined);
   for (const [name, value] of defined)
     if (!((value ?? 0) > 0))

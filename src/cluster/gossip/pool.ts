@@ -11,14 +11,14 @@ import {
 } from "./core/index.ts";
 import type { GossipPoolDeps } from "./deps.ts";
 import { PoolEffects } from "./effects.ts";
-import { Engine } from "./engine.ts";
+import { GossipDriver } from "./engine.ts";
 import { filtersMatch } from "./filters.ts";
-import { addressText } from "./ip.ts";
-import { PushPulls } from "./join.ts";
+import { formatGossipAddress } from "./ip.ts";
+import { PushPullManager } from "./join.ts";
 import { KeyManager } from "./key-manager.ts";
 import {
   BROADCAST_TIMEOUT_MS,
-  EVENT_BYTES,
+  DEFAULT_MAX_EVENT_BYTES,
   LEAVE_PROPAGATE_MS,
   RECONNECT_INTERVAL_MS,
   STREAM_USER_BYTES_MAX,
@@ -27,20 +27,20 @@ import { toMergeCandidate, toPoolMember } from "./members.ts";
 import { encodeNodeMeta } from "./meta.ts";
 import { QueryManager } from "./queries.ts";
 import { rejoin } from "./rejoin.ts";
-import type { Clocks } from "./snapshot.ts";
+import type { LamportClocks } from "./snapshot.ts";
 import { SortedMembers } from "./sorted-members.ts";
-import { poolStats } from "./stats.ts";
+import { getPoolStats } from "./stats.ts";
 import type {
   Gossip,
   JoinResult,
-  Keys,
+  KeyringOperations,
   MemberEvent,
   NameConflict,
   PoolEvent,
   PoolMember,
   PoolQuery,
   QueryOptions,
-  QueryRun,
+  RunningQuery,
   SuspicionNotice,
 } from "./types.ts";
 import { encodeMessage } from "./wire/memberlist.ts";
@@ -54,16 +54,16 @@ const VERSIONS = Uint8Array.of(1, 5, 2, 2, 5, 4);
 const HOUR_MS = 3_600_000;
 
 /** A gossip pool: connects the protocol cores to the transport, snapshot file and listeners. */
-export class Pool implements Gossip {
+export class GossipPool implements Gossip {
   readonly name: string;
   readonly address: string;
-  readonly keys: Keys;
+  readonly keys: KeyringOperations;
   readonly #deps: GossipPoolDeps;
   readonly #sorted = new SortedMembers(toPoolMember);
-  readonly #engine: Engine;
+  readonly #engine: GossipDriver;
   readonly #coordinates: Coordinates;
   readonly #queries: QueryManager;
-  readonly #pushPulls: PushPulls;
+  readonly #pushPulls: PushPullManager;
   readonly #effects: PoolEffects;
   #tags: ReadonlyMap<string, string>;
   #leaving: Promise<void> | undefined;
@@ -75,7 +75,7 @@ export class Pool implements Gossip {
     const { settings, platform, metrics } = deps;
     this.#deps = deps;
     this.name = settings.name;
-    this.address = addressText(deps.address);
+    this.address = formatGossipAddress(deps.address);
     this.#tags = settings.tags;
     this.#coordinates = new Coordinates(platform.random, metrics);
     this.#effects = new PoolEffects(deps, this.#coordinates, () => ({
@@ -93,7 +93,7 @@ export class Pool implements Gossip {
       name: this.name,
     });
     this.keys = new KeyManager(this.#engine, this.#queries);
-    this.#pushPulls = new PushPulls({
+    this.#pushPulls = new PushPullManager({
       engine: this.#engine,
       transport: () => deps.transport,
       clock,
@@ -193,7 +193,7 @@ export class Pool implements Gossip {
     options: { readonly coalesce?: boolean } = {},
   ): void {
     const bytes = Buffer.byteLength(name) + payload.length;
-    const maxBytes = this.#deps.settings.eventBytesMax ?? EVENT_BYTES;
+    const maxBytes = this.#deps.settings.eventBytesMax ?? DEFAULT_MAX_EVENT_BYTES;
     const message = {
       kind: "event",
       ltime: this.#engine.serf.clocks.event,
@@ -208,7 +208,7 @@ export class Pool implements Gossip {
     this.#engine.serfStep({ ...message, kind: "fire" });
   }
 
-  query(options: QueryOptions): QueryRun {
+  query(options: QueryOptions): RunningQuery {
     return this.#queries.send(options);
   }
 
@@ -238,7 +238,7 @@ export class Pool implements Gossip {
   }
 
   stats(): Readonly<Record<string, string>> {
-    return poolStats(this.#engine, this.#coordinates, this.encrypted);
+    return getPoolStats(this.#engine, this.#coordinates, this.encrypted);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -254,7 +254,7 @@ export class Pool implements Gossip {
    * Returns the last observed Lamport times for the snapshot, which are one below the current
    * clocks.
    */
-  clocksSeen(): Clocks {
+  clocksSeen(): LamportClocks {
     const { member, event, query } = this.#engine.serf.clocks;
     return { member: member - 1n, event: event - 1n, query: query - 1n };
   }
@@ -299,12 +299,12 @@ export class Pool implements Gossip {
       this.#deps.rateLog.warn("merge", "Rejected a peer's member list", { reason: rejection });
   }
 
-  #createEngine(): Engine {
+  #createEngine(): GossipDriver {
     const { settings, platform, keyring, address, savedMembers: remembered } = this.#deps;
     const { timing, guard } = settings;
     const random = (below: number): number => platform.random.int(below);
     const common = { name: settings.name, address, random };
-    return new Engine({
+    return new GossipDriver({
       clock: platform.clock,
       gossip: {
         ...common,
@@ -343,14 +343,14 @@ export class Pool implements Gossip {
   #buildRejoinDeps(): Parameters<typeof rejoin>[1] {
     const { log, platform, settings } = this.#deps;
     const { clock, random } = platform;
-    const againMs = settings.reconnectIntervalMs ?? RECONNECT_INTERVAL_MS;
+    const retryIntervalMs = settings.reconnectIntervalMs ?? RECONNECT_INTERVAL_MS;
     return {
       self: this.name,
       pushPulls: this.#pushPulls,
       clock,
       random,
       log,
-      retryIntervalMs: againMs,
+      retryIntervalMs,
       alone: () => this.#engine.gossip.aliveCount < 2,
     };
   }

@@ -1,7 +1,7 @@
 import type { Clock, Random } from "../../lib/platform/index.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import { defaultQueryTimeoutMs, type Query } from "./core/index.ts";
-import type { Engine } from "./engine.ts";
+import type { GossipDriver } from "./engine.ts";
 import {
   OPEN_QUERIES_MAX,
   QUERY_BYTES_MAX,
@@ -18,7 +18,7 @@ const NO_BYTES = new Uint8Array();
 
 /** Tracks this node's outgoing queries and sends its responses to incoming ones. */
 export class QueryManager {
-  readonly #engine: Engine;
+  readonly #engine: GossipDriver;
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #gossipIntervalMs: number;
@@ -26,7 +26,7 @@ export class QueryManager {
   readonly #open = new Map<number, QueryResponseStream>();
 
   constructor(deps: {
-    readonly engine: Engine;
+    readonly engine: GossipDriver;
     readonly clock: Clock;
     readonly random: Random;
     readonly gossipIntervalMs: number;

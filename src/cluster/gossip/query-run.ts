@@ -1,8 +1,8 @@
 import { QUERY_RESPONSES_MAX } from "./limits.ts";
-import type { PoolQueryResponse, QueryRun } from "./types.ts";
+import type { PoolQueryResponse, RunningQuery } from "./types.ts";
 
 /** A single-use stream of a query's responses. Ends at the deadline or on disposal. */
-export class QueryResponseStream implements QueryRun {
+export class QueryResponseStream implements RunningQuery {
   readonly timeoutMs: number;
   readonly #onDispose: () => void;
   readonly #waiting: PoolQueryResponse[] = [];

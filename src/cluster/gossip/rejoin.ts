@@ -1,12 +1,12 @@
 import { type Clock, type Logger, pause, type Random } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { toGossipAddress } from "./ip.ts";
-import type { PushPulls } from "./join.ts";
+import type { PushPullManager } from "./join.ts";
 import type { SavedMembers } from "./snapshot.ts";
 
 interface RejoinDeps {
   readonly self: string;
-  readonly pushPulls: PushPulls;
+  readonly pushPulls: PushPullManager;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;

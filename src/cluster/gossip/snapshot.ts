@@ -12,7 +12,7 @@ import {
 import type { GossipMetrics } from "./metrics.ts";
 import type { GossipRateLimitedLog } from "./rate-log.ts";
 
-export interface Clocks {
+export interface LamportClocks {
   readonly member: LamportTime;
   readonly event: LamportTime;
   readonly query: LamportTime;
@@ -24,9 +24,12 @@ export interface Clocks {
  */
 export interface SavedMembers {
   readonly alive: ReadonlyMap<string, string>;
-  /** Retained because a node that restarts after a partition may know no other members. */
+  /**
+   * Members that had failed. They are saved because a node that restarts after a partition may know
+   * no live members.
+   */
   readonly failed: ReadonlyMap<string, string>;
-  readonly clocks: Clocks;
+  readonly clocks: LamportClocks;
 }
 
 interface SnapshotFileDeps {
@@ -36,7 +39,7 @@ interface SnapshotFileDeps {
   readonly log: GossipRateLimitedLog;
   readonly rejoinAfterLeave: boolean;
   /** Returns the last observed Lamport times. */
-  readonly clocks: () => Clocks;
+  readonly clocks: () => LamportClocks;
 }
 
 /**
@@ -46,7 +49,7 @@ interface SnapshotFileDeps {
 export function readSnapshot(text: string, rejoinAfterLeave: boolean): SavedMembers {
   const alive = new Map<string, string>();
   const failed = new Map<string, string>();
-  let clocks: Clocks = { member: 0n, event: 0n, query: 0n };
+  let clocks: LamportClocks = { member: 0n, event: 0n, query: 0n };
   for (const line of text.split("\n")) {
     const [, kind, name = "", address = ""] = /^(alive|# failed): (.+) (\S+:\d+)$/.exec(line) ?? [];
     if (kind !== undefined || line.startsWith("not-alive: ")) {
@@ -61,7 +64,7 @@ export function readSnapshot(text: string, rejoinAfterLeave: boolean): SavedMemb
   return { alive, failed, clocks };
 }
 
-function withClock(clocks: Clocks, line: string): Clocks {
+function withClock(clocks: LamportClocks, line: string): LamportClocks {
   const [, name, digits = "0"] = /^(clock|event-clock|query-clock): (\d{1,19})$/.exec(line) ?? [];
   const time = BigInt(digits);
   if (name === "clock") return { ...clocks, member: time };
@@ -80,7 +83,7 @@ export class SnapshotFile implements AsyncDisposable {
   readonly #alive = new Map<string, string>();
   readonly #failed = new Map<string, string>();
   #pending: string[] = [];
-  #written: Clocks = { member: -1n, event: -1n, query: -1n };
+  #written: LamportClocks = { member: -1n, event: -1n, query: -1n };
   #writer: FileWriter | undefined;
   #bytes = 0;
   #timer: Disposable | undefined;

@@ -7,7 +7,7 @@ import { Keyring } from "./keyring.ts";
 import { EVENT_BYTES_LIMIT } from "./limits.ts";
 import { encodeNodeMeta } from "./meta.ts";
 import { GossipMetrics } from "./metrics.ts";
-import { Pool } from "./pool.ts";
+import { GossipPool } from "./pool.ts";
 import { GossipRateLimitedLog } from "./rate-log.ts";
 import { type SavedMembers, SnapshotFile } from "./snapshot.ts";
 import { Transport } from "./transport.ts";
@@ -30,7 +30,7 @@ export async function startGossip(settings: GossipSettings, platform: Platform):
   const scope = new Scope((name, error) =>
     log.error("A background task failed", { name, error: String(error) }),
   );
-  let pool: Pool | undefined; // messages that arrive before the pool exists are dropped
+  let pool: GossipPool | undefined; // messages that arrive before the pool exists are dropped
   const transport = await Transport.open(
     settings.bind,
     {
@@ -57,7 +57,7 @@ export async function startGossip(settings: GossipSettings, platform: Platform):
       clocks: () => pool?.clocksSeen(),
     });
     if (snapshot !== undefined) scope.use(snapshot.file);
-    pool = new Pool({
+    pool = new GossipPool({
       settings,
       platform,
       log,

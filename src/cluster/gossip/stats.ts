@@ -1,9 +1,9 @@
 import type { Coordinates } from "./coordinates.ts";
-import type { Engine } from "./engine.ts";
+import type { GossipDriver } from "./engine.ts";
 
 /** Returns pool statistics with Serf's key names. */
-export function poolStats(
-  { gossip, serf }: Engine,
+export function getPoolStats(
+  { gossip, serf }: GossipDriver,
   coordinates: Coordinates,
   encrypted: boolean,
 ): Readonly<Record<string, string>> {

@@ -134,12 +134,12 @@ interface StreamRequestOptions extends GossipTransportDeps {
 }
 
 /** Opens a stream, sends `message` and waits for the response, all within `timeoutMs`. */
-export function streamRequest(
+export function sendStreamRequest(
   address: string,
   message: StreamMessage,
   deps: StreamRequestOptions,
 ): Promise<StreamMessage> {
-  const { platform, keyring, compress, metrics, timeoutMs, inFlight: underWay } = deps;
+  const { platform, keyring, compress, metrics, timeoutMs, inFlight } = deps;
   metrics.tcpConnect.add(1);
   return new Promise((resolve, reject) => {
     const reader = new StreamReader(keyring.decryption);
@@ -150,14 +150,14 @@ export function streamRequest(
       if (settled) return;
       settled = true;
       deadline[Symbol.dispose]();
-      underWay.delete(abort);
+      inFlight.delete(abort);
       cancelConnect();
       open?.destroy();
       if (outcome instanceof KvorumError) reject(outcome);
       else resolve(outcome);
     };
     const abort = (): void => settle(new KvorumError("unavailable", "The pool was closed"));
-    underWay.add(abort);
+    inFlight.add(abort);
     const deadline = platform.clock.after(timeoutMs, () =>
       settle(new KvorumError("timeout", `No response from ${address} in ${timeoutMs} ms`)),
     );

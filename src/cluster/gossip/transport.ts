@@ -6,9 +6,9 @@ import {
 } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Address, DatagramMessage, StreamMessage } from "./core/index.ts";
-import { addressText, ipBytes, ipText, toGossipAddress } from "./ip.ts";
-import { COMPRESS_FROM_BYTES, PORT_TRIES } from "./limits.ts";
-import { type GossipTransportDeps, StreamServer, streamRequest } from "./streams.ts";
+import { formatGossipAddress, formatGossipIp, parseGossipIp, toGossipAddress } from "./ip.ts";
+import { MAX_PORT_BIND_ATTEMPTS, MIN_COMPRESSION_BYTES } from "./limits.ts";
+import { type GossipTransportDeps, StreamServer, sendStreamRequest } from "./streams.ts";
 import { decodeDatagram, encodeDatagram } from "./wire/envelope.ts";
 
 export interface TransportHandlers {
@@ -68,7 +68,7 @@ export class Transport implements AsyncDisposable {
       } catch (error) {
         await listener[Symbol.asyncDispose]();
         // The ephemeral TCP port may be in use for UDP, so try another.
-        if (port !== 0 || tries >= PORT_TRIES) throw error;
+        if (port !== 0 || tries >= MAX_PORT_BIND_ATTEMPTS) throw error;
       }
     }
   }
@@ -78,12 +78,12 @@ export class Transport implements AsyncDisposable {
    * network.
    */
   send(to: Address, messages: readonly Uint8Array[], crc: boolean): void {
-    const host = ipText(to.ip);
+    const host = formatGossipIp(to.ip);
     if (host === undefined || to.port < 1 || to.port > 65_535 || messages.length === 0) return;
     const { keyring, compress, metrics } = this.#deps;
     const size = messages.reduce((sum, message) => sum + message.length, 0);
     const bytes = encodeDatagram(messages, {
-      compress: compress && size >= COMPRESS_FROM_BYTES,
+      compress: compress && size >= MIN_COMPRESSION_BYTES,
       crc,
       sealing: keyring.encryption,
     });
@@ -96,7 +96,7 @@ export class Transport implements AsyncDisposable {
    * `bad-request`.
    */
   request(to: Address, message: StreamMessage, timeoutMs: number): Promise<StreamMessage> {
-    return streamRequest(addressText(to), message, {
+    return sendStreamRequest(formatGossipAddress(to), message, {
       ...this.#deps,
       timeoutMs,
       inFlight: this.#inFlight,
@@ -115,7 +115,7 @@ function receive(
   deps: GossipTransportDeps,
   handlers: TransportHandlers,
 ): void {
-  const ip = ipBytes(from.host);
+  const ip = parseGossipIp(from.host);
   if (ip === undefined) return;
   deps.metrics.udpReceived.add(bytes.length);
   const messages = decodeDatagram(bytes, deps.keyring.decryption, (error) => {

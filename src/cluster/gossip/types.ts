@@ -1,4 +1,10 @@
-import type { Coordinate, LamportTime, QueryFilter, SerfStatus, Timing } from "./core/index.ts";
+import type {
+  Coordinate,
+  GossipTiming,
+  LamportTime,
+  QueryFilter,
+  SerfStatus,
+} from "./core/index.ts";
 
 /** The supported and current versions of a protocol. */
 export interface VersionRange {
@@ -15,9 +21,9 @@ export interface PoolMember {
   readonly port: number;
   readonly tags: ReadonlyMap<string, string>;
   readonly status: SerfStatus;
-  /** memberlist's protocol. */
+  /** The memberlist protocol versions. */
   readonly protocol: VersionRange;
-  /** Serf's protocol. */
+  /** The Serf protocol versions. */
   readonly delegate: VersionRange;
   /** Monotonic time at which the member failed or left, or `undefined` while it is in the pool. */
   readonly goneSinceMs: number | undefined;
@@ -55,12 +61,12 @@ export interface NameConflict {
   /** The `ip:port` of the current holder and of the claimant. */
   readonly holder: string;
   readonly claimant: string;
-  /** True when it is this node's own name. */
+  /** True if the contested name is this node's name. */
   readonly own: boolean;
 }
 
 /** A node that a merge guard is asked to admit. */
-export interface Candidate {
+export interface MergeCandidate {
   readonly name: string;
   readonly ip: string;
   readonly port: number;
@@ -75,13 +81,13 @@ export interface Candidate {
  */
 export interface MergeGuard {
   /** Called for every node that is reported alive. */
-  refuse(node: Candidate): string | undefined;
+  refuse(node: MergeCandidate): string | undefined;
   /** Called with a join's full member list after each entry has passed `refuse`. */
-  refuseList?(nodes: readonly Candidate[]): string | undefined;
+  refuseList?(nodes: readonly MergeCandidate[]): string | undefined;
 }
 
 export interface EncryptionSettings {
-  /** 16, 24 or 32 bytes each, the primary first; at least one. */
+  /** Encryption keys of 16, 24 or 32 bytes each, primary key first. At least one is required. */
   readonly keys: readonly Uint8Array[];
   /**
    * Keyring file (a JSON array of base64 keys, primary first), rewritten on changes. The caller
@@ -104,9 +110,9 @@ export interface GossipSettings {
    * required when binding 0.0.0.0.
    */
   readonly advertise?: string;
-  /** At most 512 bytes when encoded. */
+  /** This member's tags, at most 512 bytes when encoded. */
   readonly tags: ReadonlyMap<string, string>;
-  readonly timing: Timing;
+  readonly timing: GossipTiming;
   readonly encryption?: EncryptionSettings | undefined;
   /** Compress streams, and datagrams if that makes them smaller. Defaults to true. */
   readonly compress?: boolean;
@@ -174,11 +180,11 @@ export interface PoolQueryResponse {
 }
 
 /** A running query. Yields responses until its deadline or disposal. */
-export interface QueryRun extends AsyncIterable<PoolQueryResponse>, Disposable {
+export interface RunningQuery extends AsyncIterable<PoolQueryResponse>, Disposable {
   readonly timeoutMs: number;
 }
 
-export interface KeyResult {
+export interface KeyQueryResult {
   /** Number of live members when the query was sent, including this node. */
   readonly nodes: number;
   readonly answers: number;
@@ -191,7 +197,7 @@ export interface KeyResult {
   readonly primaryKeys: ReadonlyMap<string, number>;
 }
 
-export interface KeyOptions {
+export interface KeyQueryOptions {
   readonly relayFactor?: number;
 }
 
@@ -199,11 +205,11 @@ export interface KeyOptions {
  * Pool-wide keyring operations. Each queries all members and waits for all responses or the
  * timeout. Throws `bad-request` for an invalid key.
  */
-export interface Keys {
-  list(options?: KeyOptions): Promise<KeyResult>;
-  install(key: Uint8Array, options?: KeyOptions): Promise<KeyResult>;
-  use(key: Uint8Array, options?: KeyOptions): Promise<KeyResult>;
-  remove(key: Uint8Array, options?: KeyOptions): Promise<KeyResult>;
+export interface KeyringOperations {
+  list(options?: KeyQueryOptions): Promise<KeyQueryResult>;
+  install(key: Uint8Array, options?: KeyQueryOptions): Promise<KeyQueryResult>;
+  use(key: Uint8Array, options?: KeyQueryOptions): Promise<KeyQueryResult>;
+  remove(key: Uint8Array, options?: KeyQueryOptions): Promise<KeyQueryResult>;
 }
 
 export interface SuspicionNotice {
@@ -252,8 +258,8 @@ export interface Gossip extends AsyncDisposable {
   /** Broadcasts a user event. Throws `bad-request` if the name and payload are too large. */
   fireEvent(name: string, payload: Uint8Array, options?: { readonly coalesce?: boolean }): void;
   /** Broadcasts a query. Throws `bad-request` if it is too large. */
-  query(options: QueryOptions): QueryRun;
-  readonly keys: Keys;
+  query(options: QueryOptions): RunningQuery;
+  readonly keys: KeyringOperations;
   /** Returns a member's last known coordinate, or this node's if `name` is omitted. */
   coordinate(name?: string): Coordinate | undefined;
   /** Returns the estimated round-trip time between two members. `b` defaults to this node. */

@@ -5,7 +5,7 @@ import type { Index, NodeId } from "../../lib/util/ids.ts";
 import type { Effect, RaftMessage } from "./core/index.ts";
 import type { SnapshotSource, SnapshotStore } from "./interfaces.ts";
 
-export type SendChunk = Effect & { readonly kind: "send-chunk" };
+export type SendChunkEffect = Effect & { readonly kind: "send-chunk" };
 
 export interface ChunkSenderOptions {
   readonly snapshots: SnapshotStore;
@@ -31,7 +31,7 @@ export class ChunkSender {
     this.#options = options;
   }
 
-  send(chunk: SendChunk): void {
+  send(chunk: SendChunkEffect): void {
     this.#queue = this.#queue.then(() => this.#sendOne(chunk));
   }
 
@@ -53,7 +53,7 @@ export class ChunkSender {
     await this.#queue;
   }
 
-  async #sendOne({ to, term, meta, sizeBytes, offset, length }: SendChunk): Promise<void> {
+  async #sendOne({ to, term, meta, sizeBytes, offset, length }: SendChunkEffect): Promise<void> {
     if (this.#stopped) return;
     try {
       const source = await this.#source(meta.index);

@@ -2,7 +2,7 @@ import type { Clock, MonotonicMs } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Index, NodeId } from "../../lib/util/ids.ts";
 import { STABLE_SHAPE } from "../../lib/util/stable-shape.ts";
-import type { Entry, HardState, Persist, RaftMessage } from "./core/index.ts";
+import type { Entry, HardState, PersistEffect, RaftMessage } from "./core/index.ts";
 import type { RaftLog } from "./interfaces.ts";
 
 interface Write {
@@ -58,7 +58,7 @@ export class DiskQueue {
   /**
    * Queues a write, merging it with the previous one unless a compaction is queued between them.
    */
-  persist(effect: Persist): void {
+  persist(effect: PersistEffect): void {
     this.#requestedSequence = effect.sequence;
     const last = this.#jobs[this.#jobs.length - 1];
     if (last?.kind === "write") merge(last, effect);
@@ -140,7 +140,7 @@ export class DiskQueue {
 }
 
 /** Merges a later write into a queued one, dropping entries that the later one truncates. */
-function merge(write: Write, later: Persist): void {
+function merge(write: Write, later: PersistEffect): void {
   write.sequence = later.sequence;
   write.hardState = later.hardState ?? write.hardState;
   const { truncateFrom } = later;

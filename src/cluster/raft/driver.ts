@@ -12,15 +12,15 @@ import {
   type ServerEntry,
   type SnapshotMeta,
 } from "./core/index.ts";
-import { Engine, type RaftRequestOutcome } from "./engine.ts";
+import { RaftEngine, type RaftRequestOutcome } from "./engine.ts";
 import {
-  CHANGE_WAIT_MS,
-  DEFAULT_MULTIPLIER,
+  DEFAULT_RAFT_MULTIPLIER,
   DISK_STALL_TICKS,
   EARLY_FLUSH_PROPOSALS,
   LOOP_STALL_TICKS,
+  MEMBERSHIP_CHANGE_WAIT_MS,
   TICK_MS,
-  TRANSFER_TICKS,
+  TRANSFER_TIMEOUT_TICKS,
 } from "./limits.ts";
 import { Listeners } from "./listeners.ts";
 import { createRaftMetrics, type RaftMetrics } from "./metrics.ts";
@@ -28,25 +28,25 @@ import type { LeadershipView, RaftNode, RaftStatus } from "./node.ts";
 import type { RaftOptions } from "./options.ts";
 import { type Proposal, Proposals } from "./proposals.ts";
 import { ReadBarriers } from "./read-barriers.ts";
-import type { Restored } from "./recover.ts";
+import type { RestoredRaftState } from "./recover.ts";
 import { buildRaftStatus, getRaftLeader } from "./status.ts";
-import { Ticker, type Ticks } from "./ticker.ts";
+import { type ElapsedTicks, Ticker } from "./ticker.ts";
 import type { Trace } from "./tracer.ts";
 import { LeadershipTransferWaiter } from "./transfer-waiter.ts";
-import { Waiters } from "./waiters.ts";
+import { IndexWaiters } from "./waiters.ts";
 
 /**
  * Implements `RaftNode`: batches proposals and reads, drives the ticker and notifies listeners.
- * `Engine` performs the effects.
+ * `RaftEngine` performs the effects.
  */
 export class RaftDriver implements RaftNode {
   readonly #options: RaftOptions;
-  readonly #engine: Engine;
+  readonly #engine: RaftEngine;
   readonly #tickMs: number;
   readonly #metrics: RaftMetrics;
   readonly #proposals = new Proposals();
   readonly #reads: ReadBarriers;
-  readonly #waiters: Waiters;
+  readonly #waiters: IndexWaiters;
   readonly #transferWaiter: LeadershipTransferWaiter;
   readonly #contacts: ContactTracker;
   readonly #ticker: Ticker;
@@ -60,23 +60,23 @@ export class RaftDriver implements RaftNode {
   #ended: KvorumError | undefined;
   #closing: Promise<void> | undefined;
 
-  constructor(options: RaftOptions, restored: Restored) {
+  constructor(options: RaftOptions, restored: RestoredRaftState) {
     const { clock, metrics, transport } = options;
     this.#options = options;
-    this.#tickMs = TICK_MS * (options.raftMultiplier ?? DEFAULT_MULTIPLIER);
+    this.#tickMs = TICK_MS * (options.raftMultiplier ?? DEFAULT_RAFT_MULTIPLIER);
     this.#metrics = createRaftMetrics(metrics);
     this.#contacts = new ContactTracker(clock);
-    this.#waiters = new Waiters(clock);
+    this.#waiters = new IndexWaiters(clock);
     this.#transferWaiter = new LeadershipTransferWaiter({
       clock,
-      timeoutMs: TRANSFER_TICKS * this.#tickMs,
+      timeoutMs: TRANSFER_TIMEOUT_TICKS * this.#tickMs,
     });
     this.#reads = new ReadBarriers({
       // only a rejection is reported synchronously
       requestReadIndex: (batch) => this.#step({ kind: "read", batch }, () => this.#reads.failAll()),
       waitApplied: (index) => this.#untilApplied(index, undefined),
     });
-    this.#engine = new Engine({
+    this.#engine = new RaftEngine({
       options,
       restored,
       metrics: this.#metrics,
@@ -228,7 +228,7 @@ export class RaftDriver implements RaftNode {
     this.#ticker.reschedule();
   }
 
-  #tick({ elapsed, counted, lateMs }: Ticks): void {
+  #tick({ elapsed, counted, lateMs }: ElapsedTicks): void {
     const { core, disk } = this.#engine;
     const now = this.#options.clock.now();
     if (lateMs > LOOP_STALL_TICKS * this.#tickMs) this.#stalled("loop", lateMs);
@@ -258,8 +258,8 @@ export class RaftDriver implements RaftNode {
   }
 
   /**
-   * Schedules a flush so that proposals from this tick form one batch. During a write, they wait
-   * for the next one.
+   * Schedules a flush so that proposals from this event-loop tick form one batch. If a disk write
+   * is in progress, the proposals are held for the next write.
    */
   #flushSoon(): void {
     if (this.#flushDue) return;
@@ -315,7 +315,7 @@ export class RaftDriver implements RaftNode {
     for (;;) {
       const last = asIndex(Math.max(core.configurationIndex, core.termStart ?? 0));
       if (core.role !== "leader" || last <= core.commitIndex) return;
-      await this.#untilApplied(last, CHANGE_WAIT_MS);
+      await this.#untilApplied(last, MEMBERSHIP_CHANGE_WAIT_MS);
     }
   }
 

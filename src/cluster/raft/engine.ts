@@ -12,27 +12,27 @@ import {
   type RaftMessage,
 } from "./core/index.ts";
 import { DiskQueue } from "./disk-queue.ts";
-import { Installer } from "./installer.ts";
+import { SnapshotInstaller } from "./installer.ts";
 import {
-  DEFAULT_MULTIPLIER,
+  DEFAULT_RAFT_MULTIPLIER,
   HEARTBEAT_MS,
   SNAPSHOT_ENTRIES,
-  TAIL_BYTES,
-  TAIL_ENTRIES,
   TICK_MS,
+  TRAILING_LOG_BYTES,
+  TRAILING_LOG_ENTRIES,
 } from "./limits.ts";
 import type { RaftMetrics } from "./metrics.ts";
 import type { RaftOptions } from "./options.ts";
 import type { Proposals } from "./proposals.ts";
-import type { Restored } from "./recover.ts";
+import type { RestoredRaftState } from "./recover.ts";
 import { Snapshotter } from "./snapshotter.ts";
 import { Tracer } from "./tracer.ts";
-import { Waiters } from "./waiters.ts";
+import { IndexWaiters } from "./waiters.ts";
 
 export type RaftRequestOutcome = Effect & { readonly kind: "accepted" | "refused" };
 
 /** Callbacks from the engine to the driver. */
-export interface EngineHooks {
+export interface RaftEngineHooks {
   readonly role: (effect: Effect & { readonly kind: "role" }) => void;
   readonly configuration: (effect: Effect & { readonly kind: "configuration" }) => void;
   readonly readReady: (batch: number, index: Index) => void;
@@ -44,17 +44,17 @@ export interface EngineHooks {
 
 export interface RaftEngineDeps {
   readonly options: RaftOptions;
-  readonly restored: Restored;
+  readonly restored: RestoredRaftState;
   readonly metrics: RaftMetrics;
   readonly proposals: Proposals;
-  readonly hooks: EngineHooks;
+  readonly hooks: RaftEngineHooks;
 }
 
 /**
  * Steps the core, one event at a time, and performs its effects in order: disk, transport, state
  * machine, snapshots.
  */
-export class Engine {
+export class RaftEngine {
   readonly core: RaftCore;
   readonly disk: DiskQueue;
   readonly applier: Applier;
@@ -63,8 +63,8 @@ export class Engine {
   readonly #deps: RaftEngineDeps;
   readonly #commitCoalescer: CommitNoticeCoalescer;
   readonly #sender: ChunkSender;
-  readonly #installer: Installer;
-  readonly #stable: Waiters;
+  readonly #installer: SnapshotInstaller;
+  readonly #stable: IndexWaiters;
   readonly #inbox: {
     readonly event: RaftEvent;
     readonly answer: ((onOutcome: RaftRequestOutcome) => void) | undefined;
@@ -76,7 +76,7 @@ export class Engine {
     this.#deps = deps;
     const { clock, log, storage } = deps.options;
     this.core = openCore(deps.options, deps.restored);
-    this.#stable = new Waiters(clock);
+    this.#stable = new IndexWaiters(clock);
     this.#commitCoalescer = new CommitNoticeCoalescer(clock, (to, message) =>
       this.#transmit(to, message),
     );
@@ -143,7 +143,7 @@ export class Engine {
   }
 
   /** Stops stepping the core and applying entries. */
-  halt(error: Parameters<Waiters["failAll"]>[0]): void {
+  halt(error: Parameters<IndexWaiters["failAll"]>[0]): void {
     this.#stopped = true;
     this.applier.stop();
     this.#commitCoalescer.stop();
@@ -261,10 +261,10 @@ export class Engine {
     });
   }
 
-  #createInstaller(): Installer {
+  #createInstaller(): SnapshotInstaller {
     const { options, metrics, hooks, proposals } = this.#deps;
     const { clock, machine, log, storage } = options;
-    return new Installer({
+    return new SnapshotInstaller({
       clock,
       machine,
       log,
@@ -284,14 +284,14 @@ export class Engine {
   }
 }
 
-function openCore(options: RaftOptions, { stored, snapshotBytes }: Restored): RaftCore {
+function openCore(options: RaftOptions, { stored, snapshotBytes }: RestoredRaftState): RaftCore {
   const { hardState, snapshot, entries } = stored;
-  const tickMs = TICK_MS * (options.raftMultiplier ?? DEFAULT_MULTIPLIER);
+  const tickMs = TICK_MS * (options.raftMultiplier ?? DEFAULT_RAFT_MULTIPLIER);
   return new RaftCore({
     id: options.id,
     timing: { ...DEFAULT_TIMING, heartbeatTicks: Math.max(1, Math.floor(HEARTBEAT_MS / tickMs)) },
     random: (below) => options.random.int(below),
-    tail: { entries: options.tailEntries ?? TAIL_ENTRIES, bytes: TAIL_BYTES },
+    tail: { entries: options.tailEntries ?? TRAILING_LOG_ENTRIES, bytes: TRAILING_LOG_BYTES },
     stored: {
       hardState,
       entries,

@@ -11,5 +11,5 @@ export type * from "./core/types.ts";
 export type * from "./interfaces.ts";
 export type * from "./node.ts";
 export type * from "./options.ts";
-export { type Restored, type RestoreOptions, recoverRaft } from "./recover.ts";
+export { type RestoredRaftState, type RestoreOptions, recoverRaft } from "./recover.ts";
 export { startRaft } from "./start.ts";

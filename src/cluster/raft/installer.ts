@@ -7,9 +7,9 @@ import type { SnapshotSink, SnapshotSource, SnapshotStore, StateMachine } from "
 import { RESTORE_READ_BYTES } from "./limits.ts";
 import type { RaftMetrics } from "./metrics.ts";
 
-export type ReceiveChunk = Effect & { readonly kind: "receive-chunk" };
+export type ReceiveChunkEffect = Effect & { readonly kind: "receive-chunk" };
 
-export interface InstallerOptions {
+export interface SnapshotInstallerOptions {
   readonly clock: Clock;
   readonly machine: StateMachine;
   readonly snapshots: SnapshotStore;
@@ -30,17 +30,17 @@ export interface InstallerOptions {
  * Writes an incoming snapshot to disk chunk by chunk, then restores the state machine from it (Raft
  * paper §7).
  */
-export class Installer {
-  readonly #options: InstallerOptions;
+export class SnapshotInstaller {
+  readonly #options: SnapshotInstallerOptions;
   #queue: Promise<void> = Promise.resolve();
   #sink: { readonly meta: SnapshotMeta; readonly sink: SnapshotSink } | undefined;
   #stopped = false;
 
-  constructor(options: InstallerOptions) {
+  constructor(options: SnapshotInstallerOptions) {
     this.#options = options;
   }
 
-  receive(chunk: ReceiveChunk): void {
+  receive(chunk: ReceiveChunkEffect): void {
     this.#queue = this.#queue.then(() => this.#writeChunk(chunk));
   }
 
@@ -50,7 +50,7 @@ export class Installer {
     await this.#abort();
   }
 
-  async #writeChunk(chunk: ReceiveChunk): Promise<void> {
+  async #writeChunk(chunk: ReceiveChunkEffect): Promise<void> {
     if (this.#stopped) return;
     const { meta, offset, data } = chunk;
     try {

@@ -1,5 +1,6 @@
 /**
- * Tick length at `raftMultiplier` 1. The 50-tick range of election timeouts keeps candidates apart.
+ * Tick length when `raftMultiplier` is 1. Election timeouts are randomized over 50 ticks, which
+ * makes split votes unlikely.
  */
 export const TICK_MS = 10;
 /**
@@ -9,9 +10,9 @@ export const TICK_MS = 10;
  */
 export const HEARTBEAT_MS = 100;
 /** Node.js timers can fire up to 1 ms early. This margin avoids needing a second timer. */
-export const EARLY_TIMER_MS = 1;
-/** Matches Consul's default. */
-export const DEFAULT_MULTIPLIER = 5;
+export const TIMER_MARGIN_MS = 1;
+/** Default value of `raft_multiplier`. Matches Consul. */
+export const DEFAULT_RAFT_MULTIPLIER = 5;
 
 /**
  * Writes closer together than this count as a burst, during which a commit notice waits this long
@@ -31,7 +32,7 @@ export const MAX_WAITING_BYTES = 64 * 1024 * 1024;
  */
 export const MAX_ENTRY_BYTES = 128 * 1024 * 1024;
 /** Maximum proposals appended per step, so that they fit in one append message. */
-export const MAX_BATCH = 1024;
+export const MAX_PROPOSAL_BATCH_SIZE = 1024;
 /** A batch of this size is flushed without waiting for the current write to finish. */
 export const EARLY_FLUSH_PROPOSALS = 256;
 
@@ -45,19 +46,19 @@ export const APPLY_CLOCK_CHECK_ENTRIES = 32;
  * in memory.
  */
 export const SNAPSHOT_ENTRIES = 8192;
-/** Entry bytes that also trigger a snapshot. */
+/** A snapshot is also triggered after this many bytes of log entries. */
 export const SNAPSHOT_BYTES = 64 * 1024 * 1024;
 /**
  * A snapshot also requires the log to have grown by this fraction of the last snapshot's size
  * (thesis §5.1.2), so that write cost is independent of state size. At startup, replaying that much
  * log takes about as long as loading the snapshot.
  */
-export const SNAPSHOT_LOG_SHARE = 0.5;
+export const SNAPSHOT_LOG_GROWTH_RATIO = 0.5;
 /** Memory overhead per entry, included when measuring log growth. */
 export const ENTRY_OVERHEAD_BYTES = 256;
 /** Trailing log retained after a snapshot (Consul's `raft_trailing_logs`), and its size cap. */
-export const TAIL_ENTRIES = 10_240;
-export const TAIL_BYTES = 32 * 1024 * 1024;
+export const TRAILING_LOG_ENTRIES = 10_240;
+export const TRAILING_LOG_BYTES = 32 * 1024 * 1024;
 /**
  * Pause between time slices of a background snapshot, because a write burst triggers snapshots on
  * all servers when CPU is scarce. Throttling stops once the log has grown by
@@ -75,12 +76,12 @@ export const LOOP_STALL_TICKS = 50;
 /** Disk write duration that counts as a stall. Equals the maximum election timeout. */
 export const DISK_STALL_TICKS = 100;
 /** Timeout for a leadership transfer, covering the core's own limit plus an election. */
-export const TRANSFER_TICKS = 250;
+export const TRANSFER_TIMEOUT_TICKS = 250;
 /**
  * How long a membership change waits for the previous one. A healthy leader commits one in
  * milliseconds.
  */
-export const CHANGE_WAIT_MS = 5_000;
+export const MEMBERSHIP_CHANGE_WAIT_MS = 5_000;
 
 /** How long a trace waits for lagging followers after its entry is applied. */
 export const TRACE_FOLLOWER_WAIT_MS = 250;

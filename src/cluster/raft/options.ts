@@ -17,9 +17,9 @@ export interface RaftOptions {
   readonly log: Logger;
   readonly metrics: Metrics;
   /**
-   * Scales the 10 ms tick, and with it the election timeout (500 to 1000 ms), vote withholding (250
-   * ms) and lease (200 ms). Heartbeats are sent every 100 ms, or every tick if that is longer.
-   * Defaults to 5, as in Consul.
+   * Scales the 10 ms tick, and with it the election timeout (500 to 1000 ms), the period after
+   * leader contact in which votes are rejected (250 ms) and the lease (200 ms). Heartbeats are sent
+   * every 100 ms, or every tick if that is longer. Defaults to 5, as in Consul.
    */
   readonly raftMultiplier?: number;
   /**
@@ -28,7 +28,7 @@ export interface RaftOptions {
   readonly snapshotEntries?: number;
   /**
    * Entries retained after a snapshot for slow followers (Consul's `raft_trailing_logs`). Defaults
-   * to `TAIL_ENTRIES`.
+   * to `TRAILING_LOG_ENTRIES`.
    */
   readonly tailEntries?: number;
   /** Forces this configuration at startup, after quorum loss. See `recoverRaft`. */

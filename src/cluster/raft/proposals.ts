@@ -1,7 +1,12 @@
 import type { MonotonicMs } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Index, Term } from "../../lib/util/ids.ts";
-import { MAX_BATCH, MAX_ENTRY_BYTES, MAX_WAITING_BYTES, MAX_WAITING_PROPOSALS } from "./limits.ts";
+import {
+  MAX_ENTRY_BYTES,
+  MAX_PROPOSAL_BATCH_SIZE,
+  MAX_WAITING_BYTES,
+  MAX_WAITING_PROPOSALS,
+} from "./limits.ts";
 
 export interface Proposal {
   readonly data: Uint8Array;
@@ -25,8 +30,8 @@ export class Proposals {
   }
 
   /**
-   * Queues a proposal. Rejects with `unavailable` if the queue is full, or with `too-large`;
-   * neither has any effect.
+   * Queues a proposal. Rejects with `unavailable` if the queue is full, or with `too-large` if the
+   * entry exceeds the size limit. A rejected proposal is not queued.
    */
   add(data: Uint8Array, at: MonotonicMs): Promise<unknown> {
     if (data.length > MAX_ENTRY_BYTES)
@@ -53,12 +58,12 @@ export class Proposals {
 
   /** Removes and returns the next batch to append. */
   take(): readonly Proposal[] {
-    if (this.#queued.length <= MAX_BATCH) {
+    if (this.#queued.length <= MAX_PROPOSAL_BATCH_SIZE) {
       const all = this.#queued;
       this.#queued = [];
       return all;
     }
-    return this.#queued.splice(0, MAX_BATCH);
+    return this.#queued.splice(0, MAX_PROPOSAL_BATCH_SIZE);
   }
 
   /** Records that the batch was appended starting at index `first`. */
@@ -93,8 +98,8 @@ export class Proposals {
   }
 
   /**
-   * Rejects appended proposals above `above`, whose outcome is unknown. Committed ones still
-   * resolve when applied.
+   * Rejects the appended proposals whose index is greater than `above`, because their outcome is
+   * unknown. Committed proposals still resolve when they are applied.
    */
   rejectAppended(above: number, error: KvorumError = leadershipLostError()): void {
     this.#rejectWhere((index) => index > above, error);

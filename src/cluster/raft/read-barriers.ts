@@ -13,8 +13,8 @@ export interface ReadBarriersOptions {
 }
 
 /**
- * Batches read barriers. Those requested in one tick, or during a confirmation round, share the
- * next round (thesis §6.4).
+ * Batches linearizable read requests. Requests made in the same tick, or while a leadership
+ * confirmation is in progress, share the next heartbeat round (thesis §6.4).
  */
 export class ReadBarriers {
   readonly #options: ReadBarriersOptions;

@@ -21,7 +21,7 @@ export interface RestoreOptions {
 }
 
 /** A server's startup state: the stored data, with the state machine restored to `appliedIndex`. */
-export interface Restored {
+export interface RestoredRaftState {
   readonly stored: StoredRaft;
   readonly snapshotBytes: number;
   readonly appliedIndex: Index;
@@ -31,7 +31,10 @@ export interface Restored {
  * Loads the log, discards entries that a crash left inconsistent with the snapshot, and restores
  * the latest snapshot.
  */
-export async function restoreRaft({ storage, machine }: RestoreOptions): Promise<Restored> {
+export async function restoreRaft({
+  storage,
+  machine,
+}: RestoreOptions): Promise<RestoredRaftState> {
   const loaded = await storage.log.load();
   const { snapshot } = loaded;
   const entries = entriesConsistentWithSnapshot(loaded.entries, snapshot);
@@ -75,12 +78,12 @@ export async function restoreRaft({ storage, machine }: RestoreOptions): Promise
  */
 export async function recoverRaft(
   options: RestoreOptions & { readonly configuration: Configuration },
-): Promise<Restored> {
+): Promise<RestoredRaftState> {
   const { storage, machine } = options;
   const problem = validateRaftConfiguration(options.configuration.servers);
   if (problem !== undefined) throw new KvorumError("bad-request", `Cannot recover: ${problem}`);
   const { stored, appliedIndex } = await restoreRaft(options);
-  const meta = recoveredMeta(stored, options.configuration);
+  const meta = buildRecoverySnapshotMeta(stored, options.configuration);
   if (meta === undefined)
     throw new KvorumError("conflict", "Cannot recover: this server has no log and no snapshot");
   await applyAll(options, stored.entries, appliedIndex);
@@ -95,7 +98,7 @@ export async function recoverRaft(
 }
 
 /** Returns the metadata of the recovery snapshot, or `undefined` if there is no stored state. */
-export function recoveredMeta(
+export function buildRecoverySnapshotMeta(
   stored: StoredRaft,
   configuration: Configuration,
 ): SnapshotMeta | undefined {

@@ -8,7 +8,7 @@ import {
   APPLY_SLICE_MS,
   ENTRY_OVERHEAD_BYTES,
   SNAPSHOT_BYTES,
-  SNAPSHOT_LOG_SHARE,
+  SNAPSHOT_LOG_GROWTH_RATIO,
   SNAPSHOT_RETRY_MS,
   SNAPSHOT_THROTTLE_MS,
   SNAPSHOT_UNTHROTTLE_BYTES,
@@ -60,7 +60,8 @@ export class Snapshotter {
     const { clock, appliedIndex, snapshotIndex, snapshotBytes, everyEntries } = this.#options;
     this.#bytes += bytes;
     const entries = appliedIndex() - snapshotIndex();
-    if (this.#bytes + entries * ENTRY_OVERHEAD_BYTES < snapshotBytes() * SNAPSHOT_LOG_SHARE) return;
+    if (this.#bytes + entries * ENTRY_OVERHEAD_BYTES < snapshotBytes() * SNAPSHOT_LOG_GROWTH_RATIO)
+      return;
     const due = entries >= everyEntries || this.#bytes >= SNAPSHOT_BYTES;
     if (!due || this.#running !== undefined || clock.now() < this.#notBefore) return;
     this.take().catch(() => {}); // `#run` logs the error, and a later call retries

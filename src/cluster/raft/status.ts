@@ -1,7 +1,7 @@
 import type { NodeId } from "../../lib/util/ids.ts";
 import type { ContactTracker } from "./contacts.ts";
 import { findServer, type RaftCore } from "./core/index.ts";
-import type { Engine } from "./engine.ts";
+import type { RaftEngine } from "./engine.ts";
 import type { RaftStatus } from "./node.ts";
 
 /** Returns the known leader. Its address is empty if it is not in the configuration. */
@@ -14,7 +14,7 @@ export function getRaftLeader(core: RaftCore): RaftStatus["leader"] {
 
 export function buildRaftStatus(
   id: NodeId,
-  { core, applier }: Engine,
+  { core, applier }: RaftEngine,
   contacts: ContactTracker,
 ): RaftStatus {
   return {

@@ -1,11 +1,14 @@
 import type { Clock, MonotonicMs } from "../../lib/platform/index.ts";
-import { EARLY_TIMER_MS } from "./limits.ts";
+import { TIMER_MARGIN_MS } from "./limits.ts";
 
 /** The time that passed since the previous tick callback. */
-export interface Ticks {
+export interface ElapsedTicks {
   /** Whole ticks elapsed, at least 1. */
   readonly elapsed: number;
-  /** The scheduled part of `elapsed`. The rest is lateness. */
+  /**
+   * The number of elapsed ticks that the timer was scheduled for. Any others are due to the timer
+   * firing late.
+   */
   readonly counted: number;
   /** How late the callback is. */
   readonly lateMs: number;
@@ -14,7 +17,7 @@ export interface Ticks {
 export interface TickerOptions {
   readonly clock: Clock;
   readonly tickMs: number;
-  readonly tick: (ticks: Ticks) => void;
+  readonly tick: (ticks: ElapsedTicks) => void;
   /**
    * Returns the ticks until the next deadline, at least 1, so that an idle server does not wake on
    * every tick.
@@ -28,9 +31,9 @@ export interface TickerOptions {
  */
 export class Ticker {
   readonly #options: TickerOptions;
-  /** Tick-aligned time up to which ticks have been delivered. */
+  /** Time of the last tick reported to the `tick` callback, aligned to a tick boundary. */
   #at: MonotonicMs;
-  /** Ticks from `#at` until the timer fires. */
+  /** Number of ticks between the last reported tick and the timer's deadline. */
   #stride = 1;
   #timer: Disposable | undefined;
   #stopped = false;
@@ -41,7 +44,7 @@ export class Ticker {
     this.#arm();
   }
 
-  /** Ticks since the last delivered one, rounded up. */
+  /** Time elapsed since the last `tick` callback, in ticks, rounded up. */
   get since(): number {
     const { clock, tickMs } = this.#options;
     return Math.ceil((clock.now() - this.#at) / tickMs);
@@ -75,7 +78,7 @@ export class Ticker {
     const { clock, tickMs, quiet } = this.#options;
     this.#stride = quiet();
     const waitMs = Math.ceil(this.#at + this.#stride * tickMs - clock.now());
-    this.#timer = clock.after(waitMs > 0 ? waitMs + EARLY_TIMER_MS : 0, () => this.#due());
+    this.#timer = clock.after(waitMs > 0 ? waitMs + TIMER_MARGIN_MS : 0, () => this.#due());
   }
 
   #due(): void {

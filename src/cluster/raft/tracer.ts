@@ -10,9 +10,9 @@ export interface Trace {
   readonly bytes: number;
   /** Number of entries in its batch. */
   readonly batch: number;
-  /** When the leader persisted it. */
+  /** Time until the leader persisted the entry. */
   readonly syncedMs: number | undefined;
-  /** When each follower acknowledged it, in order. */
+  /** Time until each follower acknowledged the entry, in order of acknowledgment. */
   readonly followers: readonly { readonly id: NodeId; readonly ms: number }[];
   readonly committedMs: number;
   readonly appliedMs: number;
@@ -76,7 +76,7 @@ export class Tracer {
     const ms = this.#clock.now() - traced.began;
     const { peers, stableIndex, commitIndex, role, term } = this.#core;
     if (role !== "leader" || term !== traced.term) {
-      this.#traced = undefined; // another leader may still commit it
+      this.#traced = undefined; // Abandon the trace. Another leader may still commit the entry.
       return;
     }
     if (stableIndex >= index) traced.syncedMs ??= ms;

@@ -10,7 +10,7 @@ interface Waiter {
 }
 
 /** Tracks callers waiting for a log index to be reached. */
-export class Waiters {
+export class IndexWaiters {
   readonly #clock: Clock;
   readonly #waiting = new Set<Waiter>();
 

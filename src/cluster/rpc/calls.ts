@@ -2,12 +2,12 @@ import { CancelledError, KvorumError } from "../../lib/util/errors.ts";
 import { encodeMsgpack } from "../../lib/util/msgpack.ts";
 import type { MethodName, Streams } from "../../model/index.ts";
 import type { Deadline, Deadlines } from "./deadlines.ts";
-import { encodeData, encodeMessage, FRAME } from "./frames.ts";
+import { encodeDataFrame, encodeMessage, FRAME_KIND } from "./frames.ts";
 import * as limits from "./limits.ts";
 import type { Outbox } from "./outbox.ts";
 import { decodeError } from "./remote-error.ts";
 import type { SIGN_CERTIFICATE } from "./signing.ts";
-import { InStream, OutStream } from "./stream.ts";
+import { IncomingStream, OutgoingStream } from "./stream.ts";
 
 interface PendingCall {
   readonly resolve: (value: unknown) => void;
@@ -16,7 +16,7 @@ interface PendingCall {
 }
 
 interface Download extends PendingCall {
-  readonly body: InStream;
+  readonly body: IncomingStream;
 }
 
 /** Per-call options. */
@@ -32,7 +32,7 @@ export class OutgoingCalls {
   readonly #deadlines: Deadlines;
   readonly #calls = new Map<number, PendingCall>();
   readonly #downloads = new Map<number, Download>();
-  readonly #uploads = new Map<number, OutStream>();
+  readonly #uploads = new Map<number, OutgoingStream>();
   #nextId = 0;
   #closed = false;
 
@@ -62,7 +62,7 @@ export class OutgoingCalls {
       );
       this.#calls.set(id, { resolve, reject, deadline });
       options.onCancel?.(() => this.#abort(id, new CancelledError()));
-      if (this.#calls.has(id)) this.#outbox.bulk(FRAME.call, body);
+      if (this.#calls.has(id)) this.#outbox.bulk(FRAME_KIND.call, body);
     });
   }
 
@@ -75,30 +75,32 @@ export class OutgoingCalls {
   ): Promise<Streams["Snapshot.Save"]["response"]> {
     const id = this.#newId();
     return new Promise((resolve, reject) => {
-      const body = new InStream({
-        grant: (bytes) => this.#outbox.urgent(FRAME.creditDown, encodeMsgpack([id, bytes])),
+      const body = new IncomingStream({
+        grant: (bytes) => this.#outbox.urgent(FRAME_KIND.creditDown, encodeMsgpack([id, bytes])),
         abandon: () => this.#cancel(id),
       });
       // Like any response, the metadata is trusted without validation.
       const started = (meta: unknown): void =>
         resolve({ meta: meta as Streams["Snapshot.Save"]["response"]["meta"], chunks: body });
       this.#downloads.set(id, { resolve: started, reject, body, deadline: undefined });
-      this.#outbox.bulk(FRAME.open, encodeMsgpack([id, "Snapshot.Save", request]));
+      this.#outbox.bulk(FRAME_KIND.open, encodeMsgpack([id, "Snapshot.Save", request]));
     });
   }
 
   /** Uploads a snapshot. Resolves when the peer has received and applied all of it. */
   upload(request: object, chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const id = this.#newId();
-    const out = new OutStream();
+    const out = new OutgoingStream();
     this.#uploads.set(id, out);
     return new Promise<void>((resolve, reject) => {
       this.#calls.set(id, { resolve: () => resolve(), reject, deadline: undefined });
-      this.#outbox.bulk(FRAME.open, encodeMsgpack([id, "Snapshot.Restore", request]));
+      this.#outbox.bulk(FRAME_KIND.open, encodeMsgpack([id, "Snapshot.Restore", request]));
       out
-        .pump(chunks, (chunk) => this.#outbox.bulkFrame(encodeData(FRAME.dataUp, id, chunk)))
+        .pump(chunks, (chunk) =>
+          this.#outbox.bulkFrame(encodeDataFrame(FRAME_KIND.dataUp, id, chunk)),
+        )
         .then(
-          () => this.#outbox.bulk(FRAME.endUp, encodeMsgpack([id])),
+          () => this.#outbox.bulk(FRAME_KIND.endUp, encodeMsgpack([id])),
           (error: unknown) =>
             this.#abort(id, error instanceof Error ? error : new Error(String(error))),
         );
@@ -175,7 +177,7 @@ export class OutgoingCalls {
 
   #cancel(id: number): void {
     this.#downloads.delete(id);
-    if (!this.#closed) this.#outbox.urgent(FRAME.cancel, encodeMsgpack([id]));
+    if (!this.#closed) this.#outbox.urgent(FRAME_KIND.cancel, encodeMsgpack([id]));
   }
 }
 

@@ -1,6 +1,6 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { OutgoingCalls } from "./calls.ts";
-import { FRAME } from "./frames.ts";
+import { FRAME_KIND } from "./frames.ts";
 import type { IncomingCalls } from "./serving.ts";
 
 /** The recipients of a connection's frames: its outgoing and incoming calls. */
@@ -13,38 +13,38 @@ export interface FrameTargets {
  * Routes a frame to its call. Returns false if the frame kind is unknown. Throws `corrupt` if it is
  * malformed.
  */
-export function dispatch(
+export function dispatchFrame(
   { calls, serving }: FrameTargets,
   kind: number,
   fields: readonly unknown[],
 ): boolean {
   const id = asCount(fields[0]);
   switch (kind) {
-    case FRAME.call:
+    case FRAME_KIND.call:
       serving.call(id, fields[1], fields[2]);
       return true;
-    case FRAME.open:
+    case FRAME_KIND.open:
       serving.open(id, fields[1], fields[2]);
       return true;
-    case FRAME.cancel:
+    case FRAME_KIND.cancel:
       serving.cancel(id);
       return true;
-    case FRAME.endUp:
+    case FRAME_KIND.endUp:
       serving.ended(id);
       return true;
-    case FRAME.creditDown:
+    case FRAME_KIND.creditDown:
       serving.granted(id, asCount(fields[1]));
       return true;
-    case FRAME.reply:
+    case FRAME_KIND.reply:
       calls.replied(id, fields[1]);
       return true;
-    case FRAME.fail:
+    case FRAME_KIND.fail:
       calls.failed(id, fields[1], fields[2], fields[3]);
       return true;
-    case FRAME.endDown:
+    case FRAME_KIND.endDown:
       calls.ended(id, fields[1], fields[2], fields[3]);
       return true;
-    case FRAME.creditUp:
+    case FRAME_KIND.creditUp:
       calls.granted(id, asCount(fields[1]));
       return true;
     default:
@@ -53,11 +53,15 @@ export function dispatch(
 }
 
 /** Routes a stream data frame, which consists of the stream ID followed by the bytes. */
-export function dispatchData({ calls, serving }: FrameTargets, kind: number, body: Buffer): void {
+export function dispatchDataFrame(
+  { calls, serving }: FrameTargets,
+  kind: number,
+  body: Buffer,
+): void {
   if (body.byteLength < 4)
     throw new KvorumError("corrupt", "Cannot read stream frame: missing stream ID");
   const id = body.readUInt32BE(0);
-  if (kind === FRAME.dataUp) serving.data(id, body.subarray(4));
+  if (kind === FRAME_KIND.dataUp) serving.data(id, body.subarray(4));
   else calls.data(id, body.subarray(4));
 }
 

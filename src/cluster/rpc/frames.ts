@@ -12,7 +12,7 @@ import {
  * The frame kinds. This list is append-only, because servers of different versions interoperate. A
  * frame is a 4-byte big-endian length (of the rest), a 1-byte kind and the body.
  */
-export const FRAME = {
+export const FRAME_KIND = {
   hello: 1,
   refuse: 2,
   call: 3,
@@ -58,7 +58,7 @@ export function encodeMessage(fields: readonly unknown[], what: "Answer" | "Requ
 }
 
 /** Reports whether a message of this size fits in one frame. */
-export function fitsFrame(bodyBytes: number): boolean {
+export function fitsInFrame(bodyBytes: number): boolean {
   return bodyBytes + 1 <= MAX_FRAME_BYTES;
 }
 
@@ -66,7 +66,7 @@ export function fitsFrame(bodyBytes: number): boolean {
  * Encodes one part of a message that is too large for a frame. `id` distinguishes interleaved
  * messages. The first part's bytes start with the frame kind.
  */
-export function encodePart(part: {
+export function encodePartFrame(part: {
   readonly id: number;
   readonly last: boolean;
   readonly bytes: Uint8Array;
@@ -75,11 +75,11 @@ export function encodePart(part: {
   body.writeUInt32BE(part.id, 0);
   body[4] = part.last ? 1 : 0;
   body.set(part.bytes, partHeaderBytes);
-  return encodeFrame(FRAME.part, body);
+  return encodeFrame(FRAME_KIND.part, body);
 }
 
 /** Encodes a stream data frame: the stream ID followed by raw bytes. */
-export function encodeData(kind: number, id: number, bytes: Uint8Array): Buffer {
+export function encodeDataFrame(kind: number, id: number, bytes: Uint8Array): Buffer {
   const body = Buffer.allocUnsafe(4 + bytes.byteLength);
   body.writeUInt32BE(id, 0);
   body.set(bytes, 4);
@@ -140,7 +140,7 @@ export class FrameReader {
   }
 
   #handleFrame(kind: number, body: Buffer): void {
-    if (kind === FRAME.part) this.#handlePart(body);
+    if (kind === FRAME_KIND.part) this.#handlePart(body);
     else this.#onFrame(kind, body);
   }
 
@@ -169,7 +169,7 @@ export class FrameReader {
     this.#parts.delete(id);
     this.#partialBytes -= message.size;
     const complete = message.take();
-    if (complete.byteLength === 0 || complete[0] === FRAME.part)
+    if (complete.byteLength === 0 || complete[0] === FRAME_KIND.part)
       throw new KvorumError("corrupt", "Cannot join parts: no message in them");
     this.#onFrame(complete[0] ?? 0, complete.subarray(1));
   }

@@ -12,11 +12,11 @@ export const RPC_PROTOCOL_VERSION = 1;
  * agent, or `datacenter` from a server in another datacenter. Only `cluster` connections carry Raft
  * messages.
  */
-export type Purpose = "cluster" | "client" | "datacenter";
+export type ConnectionPurpose = "cluster" | "client" | "datacenter";
 
 /** The handshake message, which both ends send first to identify themselves. */
 export interface Hello {
-  readonly purpose: Purpose;
+  readonly purpose: ConnectionPurpose;
   readonly id: NodeId;
   readonly name: string;
   readonly datacenter: string;
@@ -90,7 +90,7 @@ export function decodeHello(bytes: Uint8Array): Hello {
 export function validatePeerHello(
   self: Pick<Hello, "id" | "datacenter">,
   other: Hello,
-  dialed: Purpose | undefined,
+  dialed: ConnectionPurpose | undefined,
 ): string | undefined {
   if (other.id === self.id) return `Node id "${other.id}" is my own`;
   if (dialed !== undefined && other.purpose !== "cluster")
@@ -100,7 +100,7 @@ export function validatePeerHello(
   return `Datacenter "${other.datacenter}" is not "${self.datacenter}"`;
 }
 
-function isPurpose(value: unknown): value is Purpose {
+function isPurpose(value: unknown): value is ConnectionPurpose {
   return value === "cluster" || value === "client" || value === "datacenter";
 }
 

@@ -1,7 +1,7 @@
 import type { Link } from "./link.ts";
 
 /** Limits incoming connections per host, so that one host cannot exhaust the capacity. */
-export class HostLimit {
+export class HostConnectionLimiter {
   readonly #byHost = new Map<string, Set<Link>>();
   #max: number;
 

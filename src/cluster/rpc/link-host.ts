@@ -2,14 +2,14 @@ import type { Clock, Logger, TlsPeer } from "../../lib/platform/index.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
 import type { Backend } from "../../model/index.ts";
 import type { Deadlines } from "./deadlines.ts";
-import type { Hello, Purpose } from "./hello.ts";
+import type { ConnectionPurpose, Hello } from "./hello.ts";
 import type { RpcMetrics } from "./metrics.ts";
 import type { RpcSecurity } from "./security.ts";
 
 /** The target of an outgoing connection. */
 export interface DialTarget {
   readonly address: string;
-  readonly purpose: Purpose;
+  readonly purpose: ConnectionPurpose;
   readonly datacenter: string;
 }
 
@@ -21,7 +21,7 @@ export interface LinkHost<L> {
   readonly meters: RpcMetrics;
   /** The handshake timeout. */
   readonly helloTimeoutMs: number;
-  self(purpose: Purpose): Hello;
+  self(purpose: ConnectionPurpose): Hello;
   /**
    * Returns the backend that handles this link's calls, or `undefined` while the server is
    * starting.

@@ -1,5 +1,5 @@
-import type { Purpose } from "./hello.ts";
-import { HostLimit } from "./host-limit.ts";
+import type { ConnectionPurpose } from "./hello.ts";
+import { HostConnectionLimiter } from "./host-limit.ts";
 import * as limits from "./limits.ts";
 import type { Link } from "./link.ts";
 import type { RpcMetrics } from "./metrics.ts";
@@ -7,12 +7,12 @@ import type { RpcMetrics } from "./metrics.ts";
 /** Tracks the open incoming and outgoing connections and enforces the connection limits. */
 export class LinkTable {
   readonly #links = new Set<Link>();
-  readonly #hosts: HostLimit;
+  readonly #hosts: HostConnectionLimiter;
   readonly #metrics: RpcMetrics;
 
   /** `maxPerHost` is the maximum number of connections from one host, or 0 for no limit. */
   constructor(maxPerHost: number, metrics: RpcMetrics) {
-    this.#hosts = new HostLimit(maxPerHost);
+    this.#hosts = new HostConnectionLimiter(maxPerHost);
     this.#metrics = metrics;
   }
 
@@ -22,7 +22,7 @@ export class LinkTable {
   }
 
   /** Returns a usable connection to this address, if any. */
-  find(address: string, purpose: Purpose): Link | undefined {
+  find(address: string, purpose: ConnectionPurpose): Link | undefined {
     for (const link of this.#links)
       if (
         link.usable &&

@@ -5,13 +5,13 @@ import { decodeMsgpack, encodeMsgpack } from "../../lib/util/msgpack.ts";
 import type { MethodName, Streams } from "../../model/index.ts";
 import { type CallOptions, getOverloadReason, OutgoingCalls } from "./calls.ts";
 import type { Deadline } from "./deadlines.ts";
-import { asList, dispatch, dispatchData, type FrameTargets } from "./dispatch.ts";
-import { FRAME, FrameReader } from "./frames.ts";
+import { asList, dispatchDataFrame, dispatchFrame, type FrameTargets } from "./dispatch.ts";
+import { FRAME_KIND, FrameReader } from "./frames.ts";
 import {
+  type ConnectionPurpose,
   decodeHello,
   encodeHello,
   type Hello,
-  type Purpose,
   rejectConsulProtocol,
 } from "./hello.ts";
 import * as limits from "./limits.ts";
@@ -19,8 +19,8 @@ import type { DialTarget, LinkHost } from "./link-host.ts";
 import { Outbox } from "./outbox.ts";
 import { ConnectionLostError } from "./remote-error.ts";
 import { ReplyReader } from "./replies.ts";
-import { Retirement } from "./retirement.ts";
-import { serverName, TLS_REQUIRED, verifyServerPeer } from "./security.ts";
+import { ConnectionDrainer } from "./retirement.ts";
+import { getServerCertificateName, TLS_REQUIRED_MESSAGE, verifyServerPeer } from "./security.ts";
 import { IncomingCalls } from "./serving.ts";
 import type { SIGN_CERTIFICATE } from "./signing.ts";
 
@@ -49,7 +49,7 @@ export class Link {
   readonly #calls: OutgoingCalls;
   readonly #serving: IncomingCalls;
   readonly #frameTargets: FrameTargets;
-  readonly #retirement: Retirement;
+  readonly #retirement: ConnectionDrainer;
   readonly #replies = new ReplyReader();
   #hello: Hello | undefined;
   #receivedData = false;
@@ -83,9 +83,9 @@ export class Link {
       sign: (request) => host.sign(request, this.#peer),
       fail: (error) => this.fail(error),
     });
-    this.#retirement = new Retirement({
+    this.#retirement = new ConnectionDrainer({
       callsInFlight: () => this.#calls.size,
-      sendRetire: () => this.#outbox.urgent(FRAME.retire, encodeMsgpack([])),
+      sendRetire: () => this.#outbox.urgent(FRAME_KIND.retire, encodeMsgpack([])),
       end: () => this.#connection.end(),
     });
     this.#frameTargets = { calls: this.#calls, serving: this.#serving };
@@ -95,7 +95,7 @@ export class Link {
     );
     if (dialed === undefined) return;
     if (host.security.verifyOutgoing) this.#startClientTls(dialed);
-    else this.#outbox.urgent(FRAME.hello, encodeHello(host.self(dialed.purpose)));
+    else this.#outbox.urgent(FRAME_KIND.hello, encodeHello(host.self(dialed.purpose)));
   }
 
   readonly handlers: ConnectionHandlers = {
@@ -113,7 +113,7 @@ export class Link {
    * The connection's purpose. Defaults to `client`, the least privileged, until the peer's hello
    * arrives.
    */
-  get purpose(): Purpose {
+  get purpose(): ConnectionPurpose {
     return this.dialed?.purpose ?? this.#hello?.purpose ?? "client";
   }
 
@@ -153,12 +153,12 @@ export class Link {
   /** Sends a Raft message. Returns false if it was dropped because the queue is full. */
   sendRaft(message: Uint8Array): boolean {
     if (this.#outbox.urgentBytes > limits.MAX_QUEUED_RAFT_BYTES) return false;
-    this.#outbox.urgent(FRAME.raft, message);
+    this.#outbox.urgent(FRAME_KIND.raft, message);
     return true;
   }
 
   sendBook(entries: unknown): void {
-    this.#outbox.urgent(FRAME.book, encodeMsgpack(entries));
+    this.#outbox.urgent(FRAME_KIND.book, encodeMsgpack(entries));
   }
 
   call(
@@ -199,10 +199,10 @@ export class Link {
   /** Starts TLS, and sends the hello only after the server's certificate has been verified. */
   #startClientTls(dialed: DialTarget): void {
     const { security } = this.#host;
-    this.#secure(undefined, serverName(security, dialed.datacenter), (peer) => {
+    this.#secure(undefined, getServerCertificateName(security, dialed.datacenter), (peer) => {
       const problem = verifyServerPeer(security, peer, dialed.datacenter);
       if (problem === undefined) {
-        this.#outbox.urgent(FRAME.hello, encodeHello(this.#host.self(dialed.purpose)));
+        this.#outbox.urgent(FRAME_KIND.hello, encodeHello(this.#host.self(dialed.purpose)));
         return;
       }
       this.#host.insecure(this.remote, problem);
@@ -236,7 +236,7 @@ export class Link {
 
   /** Sends the rejection reason to the peer and closes the connection. */
   #rejectPeer(reason: string): void {
-    this.#outbox.urgent(FRAME.refuse, encodeMsgpack([reason]));
+    this.#outbox.urgent(FRAME_KIND.refuse, encodeMsgpack([reason]));
     this.#outbox.flush();
     this.#reason = new KvorumError("unavailable", reason);
     this.#connection.end();
@@ -252,11 +252,11 @@ export class Link {
       if (!this.#receivedData) rejectConsulProtocol(bytes);
       this.#receivedData = true;
       this.#reader.push(bytes);
-      // A complete plaintext hello was already rejected above. Reject a partial one without waiting
-      // for the rest.
+      // A complete plaintext hello was already rejected above. If only part of the hello has
+      // arrived, reject the connection without waiting for the rest.
       if (this.#isUnwantedPlaintext()) {
-        this.#rejectPeer(TLS_REQUIRED);
-        this.#host.unreadable(this.remote, TLS_REQUIRED);
+        this.#rejectPeer(TLS_REQUIRED_MESSAGE);
+        this.#host.unreadable(this.remote, TLS_REQUIRED_MESSAGE);
       }
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
@@ -279,13 +279,13 @@ export class Link {
   #onFrame(kind: number, body: Buffer): void {
     if (this.#closed || this.#reason !== undefined) return;
     if (this.#hello === undefined) this.#handleHandshake(kind, body);
-    else if (kind === FRAME.raft) this.#onRaftMessage(body, this.#hello.id);
-    else if (kind === FRAME.dataUp || kind === FRAME.dataDown)
-      dispatchData(this.#frameTargets, kind, body);
+    else if (kind === FRAME_KIND.raft) this.#onRaftMessage(body, this.#hello.id);
+    else if (kind === FRAME_KIND.dataUp || kind === FRAME_KIND.dataDown)
+      dispatchDataFrame(this.#frameTargets, kind, body);
     else
       this.#onControlFrame(
         kind,
-        kind === FRAME.reply ? this.#replies.read(body) : decodeMsgpack(body),
+        kind === FRAME_KIND.reply ? this.#replies.read(body) : decodeMsgpack(body),
       );
   }
 
@@ -297,14 +297,14 @@ export class Link {
   }
 
   #handleHandshake(kind: number, body: Buffer): void {
-    if (kind === FRAME.refuse) {
+    if (kind === FRAME_KIND.refuse) {
       const [text] = asList(decodeMsgpack(body));
       const reason = `Refused by ${this.remote}: ${String(text).slice(0, 200)}`;
       this.#host.unreadable(this.remote, reason);
       this.fail(new KvorumError("unavailable", reason));
       return;
     }
-    if (kind !== FRAME.hello)
+    if (kind !== FRAME_KIND.hello)
       throw new KvorumError("corrupt", `Cannot read handshake: frame ${kind} came first`);
     const hello = decodeHello(body);
     const rejection = this.#host.refuse(hello, this);
@@ -315,7 +315,7 @@ export class Link {
     this.#hello = hello;
     this.#reader.setLimit(limits.MAX_FRAME_BYTES);
     if (this.dialed === undefined)
-      this.#outbox.urgent(FRAME.hello, encodeHello(this.#host.self("cluster")));
+      this.#outbox.urgent(FRAME_KIND.hello, encodeHello(this.#host.self("cluster")));
     this.#watchSilence();
     this.#host.opened(this, hello);
   }
@@ -334,7 +334,8 @@ export class Link {
         );
       else {
         this.#retirement.poll();
-        if (silentMs >= limits.PING_AFTER_MS) this.#outbox.urgent(FRAME.ping, encodeMsgpack([]));
+        if (silentMs >= limits.PING_AFTER_MS)
+          this.#outbox.urgent(FRAME_KIND.ping, encodeMsgpack([]));
         this.#watchSilence();
       }
     });
@@ -342,10 +343,10 @@ export class Link {
 
   #onControlFrame(kind: number, body: unknown): void {
     const fields = asList(body);
-    if (kind === FRAME.ping) this.#outbox.urgent(FRAME.pong, encodeMsgpack([]));
-    else if (kind === FRAME.book) this.#onAddressBook(fields);
-    else if (kind === FRAME.retire) this.#retirement.onPeerRetire();
-    else if (kind !== FRAME.pong && !dispatch(this.#frameTargets, kind, fields)) {
+    if (kind === FRAME_KIND.ping) this.#outbox.urgent(FRAME_KIND.pong, encodeMsgpack([]));
+    else if (kind === FRAME_KIND.book) this.#onAddressBook(fields);
+    else if (kind === FRAME_KIND.retire) this.#retirement.onPeerRetire();
+    else if (kind !== FRAME_KIND.pong && !dispatchFrame(this.#frameTargets, kind, fields)) {
       // A newer peer may send unknown frame kinds, and tolerates getting no response.
       this.#host.logger.debug("Frame of unknown kind", { remote: this.remote, kind });
     }

@@ -20,15 +20,15 @@ export interface RpcOptions {
   readonly maxConnectionsPerHost?: number;
   /** The handshake timeout (`limits.rpc_handshake_timeout`). Uses the default if 0 or absent. */
   readonly helloTimeoutMs?: number;
-  /** Defaults to plaintext. */
+  /** TLS settings. Defaults to plaintext. */
   readonly security?: RpcSecurity;
 }
 
 /**
- * The target of a call: a server ID, wherever that server is, or an address with an optional
- * datacenter.
+ * The target of a call: either a server ID, which is followed across address changes, or an address
+ * with an optional datacenter.
  */
-export type Callee =
+export type RpcTarget =
   | { readonly id: NodeId; readonly address: string }
   | { readonly address: string; readonly datacenter?: string };
 

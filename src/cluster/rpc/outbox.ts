@@ -1,5 +1,5 @@
 import type { Connection } from "../../lib/platform/index.ts";
-import { encodeFrame, encodePart, fitsFrame } from "./frames.ts";
+import { encodeFrame, encodePartFrame, fitsInFrame } from "./frames.ts";
 import { MAX_FRAME_BYTES } from "./limits.ts";
 
 const PART_BYTES = MAX_FRAME_BYTES - 16;
@@ -42,7 +42,7 @@ export class Outbox {
   }
 
   urgent(kind: number, body: Uint8Array): void {
-    if (fitsFrame(body.byteLength)) this.#pushUrgent(encodeFrame(kind, body));
+    if (fitsInFrame(body.byteLength)) this.#pushUrgent(encodeFrame(kind, body));
     else {
       const whole = { id: this.#partId(), bytes: withKind(kind, body), whole: false, offset: 0 };
       while (whole.offset < whole.bytes.byteLength) this.#pushUrgent(encodeNextPart(whole));
@@ -51,7 +51,7 @@ export class Outbox {
   }
 
   bulk(kind: number, body: Uint8Array): void {
-    const whole = fitsFrame(body.byteLength);
+    const whole = fitsInFrame(body.byteLength);
     const bytes = whole ? encodeFrame(kind, body) : withKind(kind, body);
     this.#bulk.push({ id: whole ? 0 : this.#partId(), bytes, whole, offset: 0 });
     this.#bulkBytes += bytes.byteLength;
@@ -146,7 +146,7 @@ function withKind(kind: number, body: Uint8Array): Buffer {
 
 function encodeNextPart(message: BulkMessage): Buffer {
   const end = Math.min(message.bytes.byteLength, message.offset + PART_BYTES);
-  const part = encodePart({
+  const part = encodePartFrame({
     id: message.id,
     last: end === message.bytes.byteLength,
     bytes: message.bytes.subarray(message.offset, end),

@@ -1,16 +1,16 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
 import { record, type Schema, SchemaError } from "../../lib/util/schema.ts";
 import {
-  METHODS,
   type MethodName,
   type MethodRequest,
+  RPC_METHODS,
   readOptionsSchema,
   type Streams,
   writeOptionsSchema,
 } from "../../model/index.ts";
 
 export function isMethod(name: unknown): name is MethodName {
-  return typeof name === "string" && Object.hasOwn(METHODS, name);
+  return typeof name === "string" && Object.hasOwn(RPC_METHODS, name);
 }
 
 /**
@@ -18,7 +18,7 @@ export function isMethod(name: unknown): name is MethodName {
  * log must be well-formed, regardless of the sender.
  */
 export function decodeRequest<M extends MethodName>(method: M, value: unknown): MethodRequest<M> {
-  const schema: Schema<MethodRequest<MethodName>> = METHODS[method].request;
+  const schema: Schema<MethodRequest<MethodName>> = RPC_METHODS[method].request;
   // validated by the method's schema
   return decode(`request of ${method}`, schema, value) as MethodRequest<M>;
 }

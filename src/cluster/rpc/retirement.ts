@@ -1,5 +1,5 @@
 /** The link operations needed to close a connection gracefully. */
-export interface RetiringLink {
+export interface DrainableLink {
   /** Returns the number of pending outgoing calls. */
   readonly callsInFlight: () => number;
   /** Notifies the peer that this end will send no more calls. */
@@ -12,13 +12,13 @@ export interface RetiringLink {
  * a `retire` frame once its own calls have completed. The last end to do so closes the connection.
  * An older server never sends the frame, so the connection then stays open but unused.
  */
-export class Retirement {
-  readonly #link: RetiringLink;
+export class ConnectionDrainer {
+  readonly #link: DrainableLink;
   #started = false;
   #sentRetire = false;
   #receivedRetire = false;
 
-  constructor(link: RetiringLink) {
+  constructor(link: DrainableLink) {
     this.#link = link;
   }
 

@@ -6,22 +6,22 @@ import { encodeMsgpack } from "../../lib/util/msgpack.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import {
   type Backend,
-  METHODS,
   type MethodName,
   type MethodRequest,
   type MethodResponse,
+  RPC_METHODS,
   type Streams,
 } from "../../model/index.ts";
 import type { AddressBook } from "./address-book.ts";
 import { Deadlines } from "./deadlines.ts";
 import { Dialer } from "./dialer.ts";
-import { type Hello, type Purpose, validatePeerHello } from "./hello.ts";
+import { type ConnectionPurpose, type Hello, validatePeerHello } from "./hello.ts";
 import * as limits from "./limits.ts";
 import { Link } from "./link.ts";
 import type { LinkHost } from "./link-host.ts";
 import { LinkTable } from "./link-table.ts";
 import { createRpcMetrics, type RpcMetrics } from "./metrics.ts";
-import type { Callee, RpcCallOptions, RpcOptions } from "./options.ts";
+import type { RpcCallOptions, RpcOptions, RpcTarget } from "./options.ts";
 import { Peers } from "./peers.ts";
 import { ProtocolErrorLog } from "./protocol-error-log.ts";
 import {
@@ -144,7 +144,7 @@ export class Rpc implements AsyncDisposable {
     return { purpose: this.#purpose, id, name, datacenter, address: this.#address };
   }
 
-  get #purpose(): Purpose {
+  get #purpose(): ConnectionPurpose {
     return this.#options.bind === "" ? "client" : "cluster";
   }
 
@@ -233,15 +233,16 @@ export class Rpc implements AsyncDisposable {
   }
 
   async call<M extends MethodName>(
-    to: Callee,
+    to: RpcTarget,
     method: M,
     request: MethodRequest<M>,
     options: RpcCallOptions = {},
   ): Promise<MethodResponse<M>> {
     const link = await this.#getLink(to);
-    // Responses are not validated: servers of one cluster trust them just as they trust each
-    // other's log entries.
-    const timeoutMs = options.timeoutMs ?? METHODS[method].timeoutMs + 1.1 * (options.waitMs ?? 0);
+    // Responses are not validated, because the servers of a cluster trust each other, as they do
+    // for log entries.
+    const timeoutMs =
+      options.timeoutMs ?? RPC_METHODS[method].timeoutMs + 1.1 * (options.waitMs ?? 0);
     return (await link.call(method, request, {
       timeoutMs,
       onCancel: options.onCancel,
@@ -249,14 +250,14 @@ export class Rpc implements AsyncDisposable {
   }
 
   async saveSnapshot(
-    to: Callee,
+    to: RpcTarget,
     request: Streams["Snapshot.Save"]["request"],
   ): Promise<Streams["Snapshot.Save"]["response"]> {
     return (await this.#getLink(to)).download(request);
   }
 
   async restoreSnapshot(
-    to: Callee,
+    to: RpcTarget,
     request: Streams["Snapshot.Restore"]["request"],
   ): Promise<void> {
     const { body, ...rest } = request;
@@ -316,7 +317,7 @@ export class Rpc implements AsyncDisposable {
     });
   }
 
-  #getLink(to: Callee): Promise<Link> {
+  #getLink(to: RpcTarget): Promise<Link> {
     if (this.#scope.closed)
       return Promise.reject(new KvorumError("unavailable", "Server is closing"));
     if ("id" in to) return this.#peers.configured(to.id, to.address).connected();

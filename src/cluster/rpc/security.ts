@@ -35,7 +35,7 @@ export const PLAINTEXT_SECURITY: RpcSecurity = {
 };
 
 /** Returns the DNS name in the certificates of a datacenter's servers. */
-export function serverName({ domain }: RpcSecurity, datacenter: string): string {
+export function getServerCertificateName({ domain }: RpcSecurity, datacenter: string): string {
   return `server.${datacenter}.${domain.replace(/\.$/, "")}`;
 }
 
@@ -46,13 +46,13 @@ export function verifyServerPeer(
   datacenter: string,
 ): string | undefined {
   if (peer.fault !== undefined) return formatRejection(peer, peer.fault);
-  const name = serverName(security, datacenter);
+  const name = getServerCertificateName(security, datacenter);
   return security.verifyServerHostname && !peer.isFor(name)
     ? formatRejection(peer, `it is not for ${name}`)
     : undefined;
 }
 
-export const TLS_REQUIRED = "TLS is required here (verify_incoming)";
+export const TLS_REQUIRED_MESSAGE = "TLS is required here (verify_incoming)";
 
 /**
  * Verifies an incoming connection. Returns the reason to reject it, or `undefined`. `peer` is
@@ -64,7 +64,7 @@ export function verifyIncomingPeer(
   { purpose, datacenter }: Hello,
 ): string | undefined {
   if (!security.verifyIncoming) return undefined;
-  if (peer === undefined) return TLS_REQUIRED;
+  if (peer === undefined) return TLS_REQUIRED_MESSAGE;
   // Verify the server name too, since a client posing as a server would receive all stored data.
   return purpose === "client" && peer.fault === undefined
     ? undefined
@@ -87,7 +87,7 @@ export function mayRequestCertificate(
 /** The other end of a connection that has completed its handshake. */
 export interface RpcPeer {
   readonly hello: Hello;
-  /** `undefined` without TLS. */
+  /** The peer's TLS identity, or `undefined` on a plaintext connection. */
   readonly certificate: TlsPeer | undefined;
 }
 

@@ -5,7 +5,7 @@ import { asPromise } from "../../lib/util/later.ts";
 import { encodeMsgpack } from "../../lib/util/msgpack.ts";
 import { STABLE_SHAPE } from "../../lib/util/stable-shape.ts";
 import type { Backend, Streams } from "../../model/index.ts";
-import { encodeData, FRAME } from "./frames.ts";
+import { encodeDataFrame, FRAME_KIND } from "./frames.ts";
 import * as limits from "./limits.ts";
 import type { RpcMetrics } from "./metrics.ts";
 import type { Outbox } from "./outbox.ts";
@@ -13,7 +13,7 @@ import { encodeError } from "./remote-error.ts";
 import { ReplyWriter } from "./replies.ts";
 import { decodeRequest, decodeStreamRequest, isMethod } from "./requests.ts";
 import { SIGN_CERTIFICATE } from "./signing.ts";
-import { InStream, OutStream } from "./stream.ts";
+import { IncomingStream, OutgoingStream } from "./stream.ts";
 
 export interface IncomingCallsOptions {
   readonly outbox: Outbox;
@@ -34,8 +34,8 @@ export interface IncomingCallsOptions {
 export class IncomingCalls {
   readonly #options: IncomingCallsOptions;
   readonly #cancels = new Map<number, () => void>();
-  readonly #uploads = new Map<number, InStream>();
-  readonly #downloads = new Map<number, OutStream>();
+  readonly #uploads = new Map<number, IncomingStream>();
+  readonly #downloads = new Map<number, OutgoingStream>();
   readonly #replies = new ReplyWriter();
   #closed = false;
 
@@ -152,7 +152,7 @@ export class IncomingCalls {
     if (!this.#cancels.delete(id) || this.#closed) return;
     const { outbox, fail, remote } = this.#options;
     try {
-      outbox.bulk(FRAME.reply, this.#replies.write(id, value));
+      outbox.bulk(FRAME_KIND.reply, this.#replies.write(id, value));
     } catch (error) {
       this.#fail(id, error);
       return;
@@ -165,7 +165,7 @@ export class IncomingCalls {
     this.#cancels.delete(id);
     if (this.#closed) return;
     this.#logUnexpectedError(error);
-    this.#options.outbox.bulk(FRAME.fail, encodeMsgpack([id, ...encodeError(error)]));
+    this.#options.outbox.bulk(FRAME_KIND.fail, encodeMsgpack([id, ...encodeError(error)]));
   }
 
   #logUnexpectedError(error: unknown): void {
@@ -179,7 +179,7 @@ export class IncomingCalls {
   }
 
   #send(id: number, saving: Promise<Streams["Snapshot.Save"]["response"]>): void {
-    const out = new OutStream();
+    const out = new OutgoingStream();
     this.#downloads.set(id, out);
     this.#stream(id, out, saving)
       .catch((error: unknown) => this.#fail(id, error))
@@ -192,21 +192,23 @@ export class IncomingCalls {
 
   async #stream(
     id: number,
-    out: OutStream,
+    out: OutgoingStream,
     saving: Promise<Streams["Snapshot.Save"]["response"]>,
   ): Promise<void> {
     const { meta, chunks } = await saving;
     const { outbox } = this.#options;
     if (this.#closed) return;
-    outbox.bulk(FRAME.reply, encodeMsgpack([id, meta]));
+    outbox.bulk(FRAME_KIND.reply, encodeMsgpack([id, meta]));
     let end: readonly unknown[] = [id];
     try {
-      await out.pump(chunks, (chunk) => outbox.bulkFrame(encodeData(FRAME.dataDown, id, chunk)));
+      await out.pump(chunks, (chunk) =>
+        outbox.bulkFrame(encodeDataFrame(FRAME_KIND.dataDown, id, chunk)),
+      );
     } catch (error) {
       this.#logUnexpectedError(error);
       end = [id, ...encodeError(error)];
     }
-    if (!this.#closed) outbox.bulk(FRAME.endDown, encodeMsgpack(end));
+    if (!this.#closed) outbox.bulk(FRAME_KIND.endDown, encodeMsgpack(end));
   }
 
   #receive(
@@ -214,9 +216,10 @@ export class IncomingCalls {
     handler: Backend,
     request: Omit<Streams["Snapshot.Restore"]["request"], "body">,
   ): void {
-    const body = new InStream({
+    const body = new IncomingStream({
       grant: (bytes) => {
-        if (!this.#closed) this.#options.outbox.urgent(FRAME.creditUp, encodeMsgpack([id, bytes]));
+        if (!this.#closed)
+          this.#options.outbox.urgent(FRAME_KIND.creditUp, encodeMsgpack([id, bytes]));
       },
       // The call's response already tells the sender to stop.
       abandon: noop,

@@ -2,8 +2,8 @@ import type { TlsPeer } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 
 /**
- * The only method that is not in `METHODS`. It depends on the connection's TLS identity, so it
- * cannot be forwarded.
+ * The RPC method that signs agent certificates. It is the only method not listed in `METHODS`,
+ * because it depends on the connection's TLS identity and cannot be forwarded.
  */
 export const SIGN_CERTIFICATE = "Certificate.Sign";
 export const SIGN_TIMEOUT_MS = 10_000;
@@ -14,8 +14,8 @@ export interface SigningRequest {
   readonly request: string;
   readonly agentId: string;
   /**
-   * The `auto_config` intro token of an agent that has not joined yet, with which it also receives
-   * its settings.
+   * The node name and `auto_config` intro token of an agent that has not joined yet. If present,
+   * the response also includes the agent's settings.
    */
   readonly introduction?: { readonly node: string; readonly token: string } | undefined;
 }

@@ -7,7 +7,7 @@ const CHUNK_BYTES = MAX_FRAME_BYTES - 64;
  * The receiving end of a flow-controlled byte stream. Grants more credit only as the reader
  * consumes data.
  */
-export class InStream implements AsyncIterable<Uint8Array> {
+export class IncomingStream implements AsyncIterable<Uint8Array> {
   readonly #grant: (bytes: number) => void;
   readonly #abandon: () => void;
   readonly #chunks: Uint8Array[] = [];
@@ -74,7 +74,7 @@ export class InStream implements AsyncIterable<Uint8Array> {
 /**
  * The sending end of a flow-controlled byte stream. Never exceeds the credit granted by the reader.
  */
-export class OutStream {
+export class OutgoingStream {
   #window = STREAM_WINDOW_BYTES;
   #abortError: Error | undefined;
   #wake: (() => void) | undefined;
@@ -98,11 +98,11 @@ export class OutStream {
   async pump(chunks: AsyncIterable<Uint8Array>, send: (chunk: Uint8Array) => void): Promise<void> {
     for await (const chunk of chunks) {
       for (let at = 0; at < chunk.byteLength; ) {
-        const piece = chunk.subarray(at, at + CHUNK_BYTES);
-        await this.#waitForCredit(piece.byteLength);
-        this.#window -= piece.byteLength;
-        send(piece);
-        at += piece.byteLength;
+        const slice = chunk.subarray(at, at + CHUNK_BYTES);
+        await this.#waitForCredit(slice.byteLength);
+        this.#window -= slice.byteLength;
+        send(slice);
+        at += slice.byteLength;
       }
     }
   }

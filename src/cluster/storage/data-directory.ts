@@ -49,7 +49,7 @@ export async function openDataDirectory(options: DataDirectoryOptions): Promise<
     const uploads = (await platform.files.list(folder)).filter((name) =>
       STALE_UPLOAD_PATTERN.test(name),
     );
-    await afterStart(encryption, async () => {
+    await applyAfterStartup(encryption, async () => {
       for (const name of uploads) await platform.files.remove(join(folder, name));
     });
     for (const name of PRIVATE_DIRECTORIES) {
@@ -73,7 +73,7 @@ export async function openDataDirectory(options: DataDirectoryOptions): Promise<
 }
 
 /** Applies a change once the agent has started, or immediately if no start is in progress. */
-export function afterStart(
+export function applyAfterStartup(
   encryption: DataEncryption | undefined,
   change: () => Promise<void>,
 ): Promise<void> {
@@ -124,7 +124,7 @@ async function findNodeId(
     throw new KvorumError("config", `Cannot use node id "${wanted}": it is not a UUID`);
   const store = (): Promise<void> => platform.files.replace(path, Buffer.from(id));
   if (stored === undefined) await store();
-  else if (id !== stored) await afterStart(encryption, store);
+  else if (id !== stored) await applyAfterStartup(encryption, store);
   return asNodeId(id);
 }
 

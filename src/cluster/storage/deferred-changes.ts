@@ -1,4 +1,7 @@
-/** A hold on changes. Disposing it without a commit discards them. */
+/**
+ * A handle that defers data directory changes until `commit` is called. Disposing it without a
+ * commit discards the changes.
+ */
 export interface ChangeHold extends Disposable {
   /** Applies the changes in order. Rejects with the first failure. */
   commit(): Promise<void>;
@@ -11,7 +14,7 @@ export interface ChangeHold extends Disposable {
 export class DeferredChanges {
   #held: (() => Promise<void>)[] | undefined;
 
-  /** Applies a change immediately, or records it while changes are held. */
+  /** Applies a change immediately, or queues it if changes are currently deferred. */
   async apply(change: () => Promise<void>): Promise<void> {
     if (this.#held === undefined) await change();
     else this.#held.push(change);

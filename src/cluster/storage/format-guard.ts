@@ -14,7 +14,7 @@ export interface VersionReader {
 export class FormatGuard {
   readonly #file: FormatFile;
   readonly #versions: VersionReader;
-  /** The file is known to cover this log version. Every format covers version 1. */
+  /** Highest log version that `format.json` is known to allow. Every format allows version 1. */
   #covered = 1;
 
   constructor(file: FormatFile, versions: VersionReader) {

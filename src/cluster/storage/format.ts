@@ -12,16 +12,19 @@ import { CorruptError } from "./errors.ts";
  */
 const PLAIN_FORMAT = 1;
 const ENCRYPTED_FORMAT = 2;
-export const NEWEST_FORMAT = 3;
+export const LATEST_DATA_FORMAT_VERSION = 3;
 
-export interface Format {
+export interface DataDirectoryFormat {
   /** The data directory holds no data newer than this log version. */
   readonly logVersion: number;
   readonly encrypted: boolean;
 }
 
-/** A new data directory can be opened by every build, until it stores something newer. */
-const INITIAL_FORMAT: Format = { logVersion: 1, encrypted: false };
+/**
+ * The format of a new data directory. Every Kvorum version can open it until data of a newer log
+ * version is written.
+ */
+const INITIAL_FORMAT: DataDirectoryFormat = { logVersion: 1, encrypted: false };
 
 /**
  * The file `format.json`. Updates are serialized, so a process needs one instance per directory.
@@ -38,15 +41,18 @@ export class FormatFile {
     this.path = join(directory, "format.json");
   }
 
-  /** Returns `undefined` if the file is missing. Rejects with `disk` for a newer format. */
-  async read(): Promise<Format | undefined> {
+  /**
+   * Reads the format, or returns `undefined` if the file is missing. Rejects with `disk` if the
+   * format is newer than this version supports.
+   */
+  async read(): Promise<DataDirectoryFormat | undefined> {
     const content = await this.#files.read(this.path);
     if (content === undefined) return undefined;
     const { version, encrypted } = this.#parse(content);
-    if (version > NEWEST_FORMAT) {
+    if (version > LATEST_DATA_FORMAT_VERSION) {
       throw new KvorumError(
         "disk",
-        `Cannot open data directory "${this.#directory}": format ${version} is newer than ${NEWEST_FORMAT}. Run the newer version of Kvorum that wrote it`,
+        `Cannot open data directory "${this.#directory}": format ${version} is newer than ${LATEST_DATA_FORMAT_VERSION}. Run the newer version of Kvorum that wrote it`,
       );
     }
     if (version > ENCRYPTED_FORMAT) return { logVersion: version - 1, encrypted };
@@ -54,7 +60,7 @@ export class FormatFile {
   }
 
   /** Writes the file durably, creating it if necessary. The log version never decreases. */
-  update(change: Partial<Format> = {}): Promise<void> {
+  update(change: Partial<DataDirectoryFormat> = {}): Promise<void> {
     const done = this.#lastUpdate.then(async () => {
       const stored = await this.read();
       const before = stored ?? INITIAL_FORMAT;

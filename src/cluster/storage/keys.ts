@@ -4,7 +4,9 @@
  */
 export const HEAD_KEY = Buffer.from([0xff]);
 
-/** The authenticated location of the encrypted head record. */
+/**
+ * The location string used as additional authenticated data when encrypting the log's head record.
+ */
 export const HEAD_LOCATION = "log head";
 
 /** Encodes an index as eight big-endian bytes, because LevelDB sorts keys bytewise. */

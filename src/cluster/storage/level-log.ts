@@ -4,10 +4,14 @@ import { asIndex, asTerm, type Index } from "../../lib/util/ids.ts";
 import { STABLE_SHAPE } from "../../lib/util/stable-shape.ts";
 import type { Entry, LogWrite, RaftLog, SnapshotMeta, StoredRaft } from "../raft/index.ts";
 import { entryKey, HEAD_KEY, HEAD_LOCATION } from "./keys.ts";
-import { COMPACT_SLICE_SEGMENTS, ENCRYPT_SLICE_BYTES, RECLAIM_BYTES } from "./limits.ts";
+import {
+  COMPACT_BATCH_SEGMENTS,
+  RECLAIM_THRESHOLD_BYTES,
+  REENCRYPT_BATCH_BYTES,
+} from "./limits.ts";
 import { loadLog } from "./load-log.ts";
 import type { LevelLogOptions, LogDatabase } from "./log-options.ts";
-import { encodeHead, type Head } from "./record.ts";
+import { encodeHead, type LogHead } from "./record.ts";
 import {
   encodeSegments,
   getSegmentLastIndex,
@@ -19,7 +23,7 @@ type Operation =
   | { readonly type: "put"; readonly key: Buffer; readonly value: Buffer }
   | { readonly type: "del"; readonly key: Buffer };
 
-const EMPTY_HEAD: Head = {
+const EMPTY_HEAD: LogHead = {
   sequence: 0,
   hardState: { term: asTerm(0), votedFor: undefined },
   lastIndex: asIndex(0),
@@ -166,7 +170,7 @@ export class LevelLog implements RaftLog {
    */
   async #deleteOldestSegments(upTo: Index): Promise<boolean> {
     let count = 0;
-    while (count < COMPACT_SLICE_SEGMENTS && this.#endsBy(count, upTo)) count++;
+    while (count < COMPACT_BATCH_SEGMENTS && this.#endsBy(count, upTo)) count++;
     const done = !this.#endsBy(count, upTo);
     const newest = this.#segments[count - 1];
     const compactedTo = done || newest === undefined ? upTo : asIndex(getSegmentLastIndex(newest));
@@ -192,7 +196,7 @@ export class LevelLog implements RaftLog {
     const { database, cipher } = this.#options;
     const others = this.#segments.filter(({ keyNumber }) => keyNumber !== cipher.current);
     const slice: Segment[] = [];
-    for (let sizeBytes = 0; slice.length < others.length && sizeBytes < ENCRYPT_SLICE_BYTES; ) {
+    for (let sizeBytes = 0; slice.length < others.length && sizeBytes < REENCRYPT_BATCH_BYTES; ) {
       const segment = others[slice.length];
       if (segment === undefined) break;
       slice.push(segment);
@@ -227,8 +231,8 @@ export class LevelLog implements RaftLog {
     return segment !== undefined && getSegmentLastIndex(segment) <= index;
   }
 
-  async #commit(operations: Operation[], next: Omit<Head, "sequence">): Promise<void> {
-    const head: Head = { ...STABLE_SHAPE, ...next, sequence: this.#head.sequence + 1 };
+  async #commit(operations: Operation[], next: Omit<LogHead, "sequence">): Promise<void> {
+    const head: LogHead = { ...STABLE_SHAPE, ...next, sequence: this.#head.sequence + 1 };
     operations.push({
       type: "put",
       key: HEAD_KEY,
@@ -272,7 +276,7 @@ export class LevelLog implements RaftLog {
    */
   #reclaim(upTo = entryKey(this.#head.compactedTo)): void {
     if (this.#reclaiming !== undefined || this.#state !== "loaded") return;
-    const shouldCompact = this.#reclaimable >= RECLAIM_BYTES;
+    const shouldCompact = this.#reclaimable >= RECLAIM_THRESHOLD_BYTES;
     if (shouldCompact) this.#reclaimable = 0;
     this.#reclaiming = (
       shouldCompact ? compactRange(this.#options.database, entryKey(0), upTo) : Promise.resolve()

@@ -1,9 +1,9 @@
 /** Bytes of the log re-encrypted per batch. Kept small so that appends are not delayed. */
-export const ENCRYPT_SLICE_BYTES = 1024 * 1024;
+export const REENCRYPT_BATCH_BYTES = 1024 * 1024;
 
 /**
- * Target size of a segment, which stores several entries of a batch as one LevelDB value. A value
- * costs about as much as a single entry would.
+ * Target size of a segment, which stores several entries of a batch as one LevelDB value. Writing a
+ * segment costs about as much as writing a single entry.
  */
 export const SEGMENT_BYTES = 256 * 1024;
 
@@ -11,10 +11,10 @@ export const SEGMENT_BYTES = 256 * 1024;
  * Segments deleted per batch: about 60 KB of keys, or 1 ms of work, so that appends are not
  * delayed.
  */
-export const COMPACT_SLICE_SEGMENTS = 2048;
+export const COMPACT_BATCH_SEGMENTS = 2048;
 
 /** Amount of deleted data that triggers a LevelDB compaction to reclaim the space. */
-export const RECLAIM_BYTES = 8 * 1024 * 1024;
+export const RECLAIM_THRESHOLD_BYTES = 8 * 1024 * 1024;
 
 /**
  * Segments read per LevelDB call while loading. A typical log takes a few dozen cross-thread calls.
@@ -24,11 +24,11 @@ export const LOAD_BATCH_SEGMENTS = 512;
 /** Bytes read per LevelDB call while loading, which bounds memory use with large entries. */
 export const LOAD_BATCH_BYTES = 4 * 1024 * 1024;
 
-/** Size of LevelDB's memtable and write-ahead log. Startup replays at most this much (twice). */
+/** Size of LevelDB's memtable and write-ahead log. Startup replays at most twice this amount. */
 export const WRITE_BUFFER_BYTES = 4 * 1024 * 1024;
 
 /** Size of LevelDB's block cache. It is small because the log is read only once, at startup. */
-export const CACHE_BYTES = 1024 * 1024;
+export const BLOCK_CACHE_BYTES = 1024 * 1024;
 
 /** Size of a checksummed snapshot block. Every read fetches and verifies whole blocks. */
 export const SNAPSHOT_BLOCK_BYTES = 256 * 1024;

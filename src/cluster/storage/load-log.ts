@@ -5,21 +5,21 @@ import { readKeyNumber } from "./encryption/data-keys.ts";
 import { entryKey, HEAD_KEY, HEAD_LOCATION, parseEntryKey } from "./keys.ts";
 import { LOAD_BATCH_BYTES, LOAD_BATCH_SEGMENTS } from "./limits.ts";
 import type { LevelLogOptions, RecordCipher } from "./log-options.ts";
-import { decodeHead, decodeSegment, type EntryRecord, type Head } from "./record.ts";
+import { decodeHead, decodeSegment, type EntryRecord, type LogHead } from "./record.ts";
 import { getSegmentLocation, type Segment } from "./segments.ts";
 
 export interface LogContent {
-  /** `undefined` if the log has never been written. */
-  readonly head: Head | undefined;
+  /** The log's head record, or `undefined` if the log has never been written. */
+  readonly head: LogHead | undefined;
   readonly entries: readonly Entry[];
   /** The segments that hold `entries`. */
   readonly segments: Segment[];
 }
 
 /**
- * Reads and verifies the whole log: each record against its checksum, each entry against its
- * predecessor, the last entry and the batch count against the head, and the head against the synced
- * mark.
+ * Reads and verifies the whole log. Checks each record against its checksum, each entry against its
+ * predecessor, the last entry and the batch count against the head record, and the head record
+ * against the sequence number in `raft/synced`.
  */
 export async function loadLog(options: LevelLogOptions): Promise<LogContent> {
   try {
@@ -43,7 +43,7 @@ async function readHead({
   database,
   markedSequence,
   cipher,
-}: LevelLogOptions): Promise<Head | undefined> {
+}: LevelLogOptions): Promise<LogHead | undefined> {
   const marked = markedSequence ?? 0;
   const bytes: Buffer | undefined = await database.get(HEAD_KEY);
   if (bytes === undefined) {
@@ -62,7 +62,7 @@ async function readHead({
 
 /** Verifies the segments in order. Throws `LogIntegrityError` on an inconsistency. */
 class SegmentChain {
-  readonly #head: Head | undefined;
+  readonly #head: LogHead | undefined;
   readonly #cipher: RecordCipher;
   readonly #last: number;
   readonly #compactedTo: number;
@@ -73,7 +73,7 @@ class SegmentChain {
   /** The checksums of `entries`. */
   #crcs: number[] = [];
 
-  constructor(head: Head | undefined, cipher: RecordCipher) {
+  constructor(head: LogHead | undefined, cipher: RecordCipher) {
     this.#head = head;
     this.#cipher = cipher;
     this.#last = head?.lastIndex ?? 0;
@@ -152,7 +152,10 @@ class SegmentChain {
     );
   }
 
-  /** Starts the log at this index, which is valid only up to the compaction point. */
+  /**
+   * Restarts the log at this index. Throws if that would leave a gap after the last compacted
+   * entry.
+   */
   #begin(index: number): void {
     if (index > this.#compactedTo + 1) {
       const expected = Math.max(this.#compactedTo, this.entries.at(-1)?.index ?? 0) + 1;

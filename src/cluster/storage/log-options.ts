@@ -2,14 +2,14 @@ import type { Level } from "level";
 import type { Logger } from "../../lib/platform/index.ts";
 import type { KvorumError } from "../../lib/util/errors.ts";
 import type { SnapshotMeta } from "../raft/index.ts";
-import type { SyncedMark } from "./synced-mark.ts";
+import type { SyncMarkerFile } from "./synced-mark.ts";
 
 /** Encrypts and decrypts records, binding each to its location. Implemented by `DataKeys`. */
 export interface RecordCipher {
   /** The number of the key for new records, or 0 for plaintext. */
   readonly current: number;
-  seal(place: string, bytes: Buffer): Buffer;
-  open(place: string, bytes: Buffer): Buffer | undefined;
+  seal(location: string, bytes: Buffer): Buffer;
+  open(location: string, bytes: Buffer): Buffer | undefined;
 }
 
 export type LogDatabase = Level<Buffer, Buffer>;
@@ -17,8 +17,8 @@ export type LogDatabase = Level<Buffer, Buffer>;
 export interface LevelLogOptions {
   readonly database: LogDatabase;
   readonly folder: string;
-  readonly mark: SyncedMark;
-  /** The sequence number in the synced mark when it was opened. */
+  readonly mark: SyncMarkerFile;
+  /** Sequence number of the last synced batch, as read from `raft/synced` at startup. */
   readonly markedSequence: number | undefined;
   /** The intact snapshots on disk, newest first. */
   readonly snapshots: readonly SnapshotMeta[];

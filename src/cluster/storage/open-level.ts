@@ -3,36 +3,39 @@ import { basename, join } from "node:path";
 import type { Files, Platform } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { RaftStorage } from "../raft/index.ts";
-import { afterStart } from "./data-directory.ts";
+import { applyAfterStartup } from "./data-directory.ts";
 import type { DataEncryption } from "./encryption/data-encryption.ts";
 import { DataKeys } from "./encryption/data-keys.ts";
 import { CorruptError } from "./errors.ts";
 import { FormatFile } from "./format.ts";
 import { FormatGuard, type VersionReader } from "./format-guard.ts";
-import { findDamagedTable, inspectLevel, type LevelDbStatus } from "./level/inspect.ts";
+import { findDamagedTable, inspectLevelDb, type LevelDbStatus } from "./level/inspect.ts";
 import { LevelLog } from "./level-log.ts";
-import { CACHE_BYTES, WRITE_BUFFER_BYTES } from "./limits.ts";
+import { BLOCK_CACHE_BYTES, WRITE_BUFFER_BYTES } from "./limits.ts";
 import type { LogDatabase } from "./log-options.ts";
 import { FileSnapshotStore } from "./snapshot-store.ts";
-import { SyncedMark } from "./synced-mark.ts";
+import { SyncMarkerFile } from "./synced-mark.ts";
 
-export interface LevelOptions {
+export interface LevelDbStorageOptions {
   readonly platform: Pick<Platform, "files" | "log"> & Partial<Pick<Platform, "metrics">>;
   /** The data directory, already locked by `openDataDirectory`. */
   readonly folder: string;
   readonly encryption?: DataEncryption | undefined;
-  /** Without it, the format number of the directory never rises. */
+  /**
+   * Reads the log version of entries and snapshots. If omitted, the data directory's format version
+   * is never raised.
+   */
   readonly versions?: VersionReader;
 }
 
 const UNVERSIONED: VersionReader = { entryVersion: () => 0, snapshotVersion: () => 0 };
 
 /**
- * Opens the Raft storage under `<folder>/raft`: `log/` (LevelDB), `synced` (see `SyncedMark`) and
- * `snapshots/`. Rejects with `corrupt` if files are missing or damaged, and with `disk` if they
+ * Opens the Raft storage under `<folder>/raft`: `log/` (LevelDB), `synced` (see `SyncMarkerFile`)
+ * and `snapshots/`. Rejects with `corrupt` if files are missing or damaged, and with `disk` if they
  * cannot be opened or are in use. `log.load()` verifies the contents.
  */
-export async function openLevel(options: LevelOptions): Promise<RaftStorage> {
+export async function openLevelDbStorage(options: LevelDbStorageOptions): Promise<RaftStorage> {
   const { files, log } = options.platform;
   const logger = log.logger.named("storage");
   const raftDir = join(options.folder, "raft");
@@ -40,7 +43,7 @@ export async function openLevel(options: LevelOptions): Promise<RaftStorage> {
   const markPath = join(raftDir, "synced");
   for (const path of [raftDir, logDir]) await files.makeDirectory(path, { private: true });
 
-  const condition = await inspectLevel(files, logDir);
+  const condition = await inspectLevelDb(files, logDir);
   if (condition.isNew && ((await files.size(markPath)) ?? 0) > 0)
     throw new CorruptError(logDir, "it is empty, but there was a log in it");
   const backupPath = await backUpTornLog(condition, raftDir);
@@ -56,7 +59,7 @@ export async function openLevel(options: LevelOptions): Promise<RaftStorage> {
   const measure = async (): Promise<void> => used?.set(await getDirectorySize(files, logDir));
   await measure();
   const database = await openDatabase(logDir, condition);
-  const { mark, sequence } = await SyncedMark.open(markPath).catch(async (error: unknown) => {
+  const { mark, sequence } = await SyncMarkerFile.open(markPath).catch(async (error: unknown) => {
     await database.close();
     throw new KvorumError("disk", `Cannot open "${markPath}": ${getErrorMessage(error)}`, {
       cause: error,
@@ -64,7 +67,7 @@ export async function openLevel(options: LevelOptions): Promise<RaftStorage> {
   });
 
   const blame = async (problem: string, cause?: unknown): Promise<KvorumError> => {
-    // the original problem is still reported
+    // Ignore errors from this diagnosis, so that the original problem is still reported.
     const table = await findDamagedTable(files, logDir).catch(() => undefined);
     if (table !== undefined)
       return new CorruptError(table.path, `${table.fault}, and ${problem}`, { cause });
@@ -98,7 +101,7 @@ export async function openLevel(options: LevelOptions): Promise<RaftStorage> {
     log: {
       load: async () => {
         const stored = await levelLog.load();
-        await afterStart(options.encryption, () => snapshots.cleanUp());
+        await applyAfterStartup(options.encryption, () => snapshots.cleanUp());
         attached ??= options.encryption?.attach(levelLog);
         if (condition.torn !== undefined && backupPath !== undefined) {
           const { path, brokenAt, sizeBytes } = condition.torn;
@@ -153,7 +156,7 @@ async function openDatabase(directory: string, condition: LevelDbStatus): Promis
     // entries are small or already compressed, so compression would waste CPU time
     compression: false,
     writeBufferSize: WRITE_BUFFER_BYTES,
-    cacheSize: CACHE_BYTES,
+    cacheSize: BLOCK_CACHE_BYTES,
   });
   try {
     await database.open();

@@ -5,13 +5,16 @@ import { STABLE_SHAPE } from "../../lib/util/stable-shape.ts";
 import type { Configuration, Entry, HardState, ServerEntry } from "../raft/index.ts";
 
 /*
- * A segment: its entries one after the other, each with its length u32 before it An entry: crc u32
- * | previous crc u32 | kind u8 | term u48 | index u48 | payload The head: crc u32 | sequence u48 |
- * term u48 | last index u48 | last crc u32 | compacted to u48 | vote (UTF-8, the rest)
+ * A segment is a sequence of entries, each prefixed with its length (u32).
  *
- * The crc covers all that follows it. Each entry names the crc of the entry before it, and the head
- * that of the last one: an entry that was lost, or that came back from before a truncation, does
- * not fit its neighbours.
+ * Entry: crc u32 | previous crc u32 | kind u8 | term u48 | index u48 | payload
+ *
+ * Head record: crc u32 | sequence u48 | term u48 | last index u48 | last crc u32 | compacted to u48
+ * | vote (UTF-8, remaining bytes)
+ *
+ * Each CRC covers the rest of its record. Each entry stores the CRC of the previous entry, and the
+ * head record stores the CRC of the last entry. This chain detects a lost entry, or a stale one
+ * that reappears after a truncation.
  */
 
 const KIND = { noop: 0, command: 1, config: 2 } as const;
@@ -27,8 +30,8 @@ export interface EntryRecord {
   readonly previousCrc: number;
 }
 
-/** The record that every batch rewrites. It describes the log as of that batch. */
-export interface Head {
+/** Log metadata, which is rewritten with every batch and describes the log as of that batch. */
+export interface LogHead {
   /** Incremented with every batch. */
   readonly sequence: number;
   readonly hardState: HardState;
@@ -125,7 +128,7 @@ function decodeEntry(bytes: Buffer): EntryRecord | undefined {
   }
 }
 
-export function encodeHead(head: Head): Buffer {
+export function encodeHead(head: LogHead): Buffer {
   const vote = Buffer.from(head.hardState.votedFor ?? "", "utf8");
   const bytes = Buffer.allocUnsafe(HEAD_HEADER_BYTES + vote.length);
   bytes.writeUIntBE(head.sequence, 4, 6);
@@ -139,7 +142,7 @@ export function encodeHead(head: Head): Buffer {
 }
 
 /** Decodes the head record, or returns `undefined` if its checksum fails. */
-export function decodeHead(bytes: Buffer): Head | undefined {
+export function decodeHead(bytes: Buffer): LogHead | undefined {
   if (!hasValidChecksum(bytes, HEAD_HEADER_BYTES)) return undefined;
   const vote = bytes.toString("utf8", HEAD_HEADER_BYTES);
   return {

@@ -17,7 +17,7 @@ export interface Segment {
   keyNumber: number;
 }
 
-/** Returns the authenticated location of an encrypted segment. */
+/** Returns the location string used as additional authenticated data when encrypting a segment. */
 export function getSegmentLocation(first: number): string {
   return `log ${first}`;
 }

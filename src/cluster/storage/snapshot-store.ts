@@ -26,7 +26,7 @@ interface SnapshotEntry extends StoredSnapshot {
 /** Stores each snapshot as a directory of files. */
 export class FileSnapshotStore implements SnapshotStore {
   readonly #options: SnapshotStoreOptions;
-  /** Newest first. */
+  /** The intact snapshots, newest first. */
   #snapshots: readonly SnapshotEntry[];
   /** The number of open readers per snapshot name. */
   readonly #readers = new Map<string, number>();

@@ -13,7 +13,7 @@ const MAGIC = 0x4b56_4d31; // "KVM1"
  * It survives a process crash. A power failure may leave an older number, which only weakens the
  * check.
  */
-export class SyncedMark {
+export class SyncMarkerFile {
   readonly #file: FileHandle;
   readonly #bytes = Buffer.alloc(MARK_BYTES);
   #failed = false;
@@ -22,10 +22,13 @@ export class SyncedMark {
     this.#file = file;
   }
 
-  /** Opens the mark. `sequence` is `undefined` if the mark is missing or invalid. */
+  /**
+   * Opens the marker file and reads the sequence number of the last synced batch. `sequence` is
+   * `undefined` if the file is missing or invalid.
+   */
   static async open(
     path: string,
-  ): Promise<{ readonly mark: SyncedMark; readonly sequence: number | undefined }> {
+  ): Promise<{ readonly mark: SyncMarkerFile; readonly sequence: number | undefined }> {
     const file = await open(path, "a+").then(async (created) => {
       await created.close();
       return open(path, "r+");
@@ -35,7 +38,10 @@ export class SyncedMark {
       bytesRead === MARK_BYTES &&
       buffer.readUInt32BE(0) === MAGIC &&
       buffer.readUInt32BE(12) === crc32(buffer.subarray(0, 12));
-    return { mark: new SyncedMark(file), sequence: isValid ? buffer.readUIntBE(4, 6) : undefined };
+    return {
+      mark: new SyncMarkerFile(file),
+      sequence: isValid ? buffer.readUIntBE(4, 6) : undefined,
+    };
   }
 
   /**
@@ -49,14 +55,15 @@ export class SyncedMark {
     try {
       writeSync(this.#file.fd, this.#bytes, 0, MARK_BYTES, 0);
     } catch {
-      // a stale mark only weakens the check, and the log's own writes will report a disk failure
+      // A stale marker file only weakens the data loss check, and the log's own writes will report
+      // a disk failure.
       this.#failed = true;
     }
   }
 
-  /** Syncs the mark and closes its file. */
+  /** Syncs and closes the marker file. */
   async close(): Promise<void> {
-    // an unsynced mark only weakens the check
+    // Ignore sync errors, because a stale marker file only weakens the data loss check.
     if (!this.#failed) await this.#file.sync().catch(() => {});
     await this.#file.close();
   }

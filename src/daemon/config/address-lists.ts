@@ -1,6 +1,6 @@
 import { ConfigError } from "./decode.ts";
 import type { ListInterfaces } from "./interfaces.ts";
-import { type Definition, isList, type Setting } from "./settings.ts";
+import { isList, type SettingsTree, type SettingValue } from "./settings.ts";
 import { expandAddressTemplate } from "./sockaddr/template.ts";
 
 /** Settings that hold address lists whose items may be templates. */
@@ -11,11 +11,11 @@ const KEYS = ["recursors", "start_join", "start_join_wan", "retry_join", "retry_
  * called if it yields none. Throws a `ConfigError` that names the key.
  */
 export function expandAddressLists(
-  settings: Definition,
+  settings: SettingsTree,
   interfaces: ListInterfaces,
   warn: (text: string) => void,
-): Definition {
-  const expanded: Record<string, Setting> = {};
+): SettingsTree {
+  const expanded: Record<string, SettingValue> = {};
   for (const key of KEYS) {
     const list = settings[key];
     if (isList(list))

@@ -1,12 +1,16 @@
 import { ConfigError } from "./decode.ts";
 import type { ListInterfaces, NetInterface } from "./interfaces.ts";
-import { ipFamily, isAnyAddress, joinHostPort, stripIpBrackets } from "./ip.ts";
-import { ADDRESSES_SHOWN_MAX } from "./limits.ts";
+import { getIpFamily, isAnyAddress, joinHostPort, stripIpBrackets } from "./ip.ts";
+import { MAX_LISTED_ADDRESSES } from "./limits.ts";
 import type { ConfigReader } from "./reader.ts";
 import type { Ports } from "./runtime.ts";
-import { expandAddressTemplate, extractPipelines, privateAddresses } from "./sockaddr/template.ts";
+import {
+  expandAddressTemplate,
+  extractPipelines,
+  getPrivateAddresses,
+} from "./sockaddr/template.ts";
 
-export interface Addresses {
+export interface AgentAddresses {
   readonly bindAddr: string;
   readonly advertiseAddr: string;
   readonly advertiseAddrWan: string;
@@ -23,16 +27,16 @@ export const LAST_ADDRESS_FILE = "advertise-addr";
 /** Host-local bridges of Docker, Podman and CNI. */
 const CONTAINER_BRIDGE = /^(docker\d+|docker_gwbridge|br-[0-9a-f]{12}|(cni-)?podman\d+|cni\d+)$/;
 
-export interface AddressHost {
+export interface HostNetworkInfo {
   readonly interfaces: ListInterfaces;
   /** Returns the address that an agent with this data directory advertised in its previous run. */
   readonly lastAddress?: (dataDir: string) => string | undefined;
 }
 
-export function readPorts(from: ConfigReader): Ports {
+export function readPorts(reader: ConfigReader): Ports {
   const port = (name: string): number => {
-    const value = from.number(`ports.${name}`, -1);
-    if (value > 65_535) from.errors.push(`ports.${name}: invalid port: ${value}`);
+    const value = reader.number(`ports.${name}`, -1);
+    if (value > 65_535) reader.errors.push(`ports.${name}: invalid port: ${value}`);
     return value <= 0 ? -1 : value;
   };
   for (const range of ["proxy", "sidecar", "expose"])
@@ -50,48 +54,52 @@ export function readPorts(from: ConfigReader): Ports {
 
 /**
  * Resolves all addresses: expands templates, rejects host names and derives defaults. Throws
- * `ConfigError` for fatal errors and collects the others in `from`.
+ * `ConfigError` for fatal errors and records the others in `reader`.
  */
-export function readAddresses(from: ConfigReader, ports: Ports, host: AddressHost): Addresses {
+export function readAddresses(
+  reader: ConfigReader,
+  ports: Ports,
+  host: HostNetworkInfo,
+): AgentAddresses {
   const { interfaces } = host;
-  const bindAddr = bindAddress(from, interfaces);
-  const clientAddrs = from.has("client_addr") ? expand(from, "client_addr", interfaces) : [];
+  const bindAddr = bindAddress(reader, interfaces);
+  const clientAddrs = reader.has("client_addr") ? expand(reader, "client_addr", interfaces) : [];
   if (clientAddrs.some((address) => address.startsWith("unix://")))
-    from.errors.push("client_addr cannot be a unix socket");
-  const advertiseAddr = advertiseAddress(from, bindAddr, host);
-  const advertiseAddrWan = advertiseWan(from, advertiseAddr, interfaces);
-  if (from.string("addresses.dns").includes("unix://"))
+    reader.errors.push("client_addr cannot be a unix socket");
+  const advertiseAddr = advertiseAddress(reader, bindAddr, host);
+  const advertiseAddrWan = advertiseWan(reader, advertiseAddr, interfaces);
+  if (reader.string("addresses.dns").includes("unix://"))
     throw new ConfigError("DNS address cannot be a unix socket");
-  if (from.has("addresses.grpc")) expand(from, "addresses.grpc", interfaces);
+  if (reader.has("addresses.grpc")) expand(reader, "addresses.grpc", interfaces);
   return {
     bindAddr,
     clientAddrs,
     advertiseAddr,
     advertiseAddrWan,
-    httpListen: getListenAddresses(from, {
+    httpListen: getListenAddresses(reader, {
       key: "addresses.http",
       others: clientAddrs,
       port: ports.http,
       interfaces,
     }),
-    httpsListen: getListenAddresses(from, {
+    httpsListen: getListenAddresses(reader, {
       key: "addresses.https",
       others: clientAddrs,
       port: ports.https,
       interfaces,
     }),
-    dnsListen: getListenAddresses(from, {
+    dnsListen: getListenAddresses(reader, {
       key: "addresses.dns",
       others: clientAddrs,
       port: ports.dns,
       interfaces,
     }),
-    taggedAddresses: buildTaggedAddresses(from, advertiseAddr, advertiseAddrWan),
+    taggedAddresses: buildTaggedAddresses(reader, advertiseAddr, advertiseAddrWan),
   };
 }
 
-function bindAddress(from: ConfigReader, interfaces: ListInterfaces): string {
-  const found = expandTemplate(from, "bind_addr", interfaces)
+function bindAddress(reader: ConfigReader, interfaces: ListInterfaces): string {
+  const found = expandTemplate(reader, "bind_addr", interfaces)
     .split(/\s+/)
     .filter((part) => part !== "");
   if (found.length > 1)
@@ -100,8 +108,8 @@ function bindAddress(from: ConfigReader, interfaces: ListInterfaces): string {
     );
   const [address = ""] = found;
   if (address.startsWith("unix://")) throw new ConfigError("bind_addr cannot be a unix socket");
-  if (ipFamily(address) === undefined) {
-    const raw = from.string("bind_addr");
+  if (getIpFamily(address) === undefined) {
+    const raw = reader.string("bind_addr");
     throw new ConfigError(
       `bind_addr cannot be empty${raw === "" || raw === address ? "" : `: ${JSON.stringify(raw)} gives no address`}${address === "" ? "" : `: ${JSON.stringify(address)} is no IP`}`,
     );
@@ -109,13 +117,13 @@ function bindAddress(from: ConfigReader, interfaces: ListInterfaces): string {
   return stripIpBrackets(address);
 }
 
-function advertiseAddress(from: ConfigReader, bindAddr: string, host: AddressHost): string {
+function advertiseAddress(reader: ConfigReader, bindAddr: string, host: HostNetworkInfo): string {
   const { interfaces } = host;
   const byFamily = [4, 6].map((family) =>
-    readSingleAddress(from, `advertise_addr_ipv${family}`, interfaces),
+    readSingleAddress(reader, `advertise_addr_ipv${family}`, interfaces),
   );
   const configured =
-    readSingleAddress(from, "advertise_addr", interfaces) ??
+    readSingleAddress(reader, "advertise_addr", interfaces) ??
     byFamily[bindAddr.includes(":") ? 1 : 0];
   if (configured !== undefined) {
     if (isAnyAddress(configured))
@@ -123,15 +131,15 @@ function advertiseAddress(from: ConfigReader, bindAddr: string, host: AddressHos
     return configured;
   }
   if (!isAnyAddress(bindAddr)) return bindAddr;
-  return detectAdvertiseAddress(from, bindAddr, host);
+  return detectAdvertiseAddress(reader, bindAddr, host);
 }
 
-function advertiseWan(from: ConfigReader, lan: string, interfaces: ListInterfaces): string {
+function advertiseWan(reader: ConfigReader, lan: string, interfaces: ListInterfaces): string {
   const byFamily = [4, 6].map((family) =>
-    readSingleAddress(from, `advertise_addr_wan_ipv${family}`, interfaces),
+    readSingleAddress(reader, `advertise_addr_wan_ipv${family}`, interfaces),
   );
   const configured =
-    readSingleAddress(from, "advertise_addr_wan", interfaces) ??
+    readSingleAddress(reader, "advertise_addr_wan", interfaces) ??
     byFamily[lan.includes(":") ? 1 : 0];
   if (configured !== undefined && isAnyAddress(configured))
     throw new ConfigError("Advertise WAN address cannot be 0.0.0.0, :: or [::]");
@@ -139,16 +147,16 @@ function advertiseWan(from: ConfigReader, lan: string, interfaces: ListInterface
 }
 
 function detectAdvertiseAddress(
-  from: ConfigReader,
+  reader: ConfigReader,
   bindAddr: string,
-  { interfaces, lastAddress }: AddressHost,
+  { interfaces, lastAddress }: HostNetworkInfo,
 ): string {
   if (bindAddr === "0.0.0.0") {
-    const found = candidateAddresses(interfaces, lastAddress?.(from.string("data_dir")));
+    const found = candidateAddresses(interfaces, lastAddress?.(reader.string("data_dir")));
     const [first, second] = found;
     const loopback = onlyLoopback(interfaces);
     if (loopback !== undefined) {
-      from.warn(
+      reader.warn(
         `Only the loopback interface has an address: advertising ${loopback}, which other machines cannot reach`,
       );
       return loopback;
@@ -172,14 +180,15 @@ function detectAdvertiseAddress(
 }
 
 /**
- * Narrows the private addresses to those that the agent could mean. An interface that appears
- * later, such as a bridge for the agent's own containers or a VPN, must not prevent the next start.
+ * Returns the private addresses that the agent could advertise. Skips container bridges and prefers
+ * the previous run's address, so that a new interface such as a VPN does not make the choice
+ * ambiguous and prevent a restart.
  */
 function candidateAddresses(
   interfaces: ListInterfaces,
   last: string | undefined,
 ): readonly NetInterface[] {
-  const all = privateAddresses(interfaces);
+  const all = getPrivateAddresses(interfaces);
   const external = all.filter(({ name }) => !CONTAINER_BRIDGE.test(name));
   const candidates = external.length > 0 ? external : all;
   const previous = candidates.find(({ address }) => address === last);
@@ -197,7 +206,7 @@ function onlyLoopback(interfaces: ListInterfaces): string | undefined {
 
 /** Builds an error message that lists each candidate address with the flag that selects it. */
 function formatMultipleAddressesError(found: readonly NetInterface[]): string {
-  const lines = found.slice(0, ADDRESSES_SHOWN_MAX).map(({ name, address }) => {
+  const lines = found.slice(0, MAX_LISTED_ADDRESSES).map(({ name, address }) => {
     const alone = found.filter((other) => other.name === name).length === 1;
     return `  ${address} (${name}): -bind=${alone ? `'{{ GetInterfaceIP "${name}" }}'` : address}`;
   });
@@ -215,26 +224,26 @@ function formatMultipleAddressesError(found: readonly NetInterface[]): string {
  * set.
  */
 export function readSingleAddress(
-  from: ConfigReader,
+  reader: ConfigReader,
   key: string,
   interfaces: ListInterfaces,
 ): string | undefined {
-  if (!from.has(key)) return undefined;
-  const [first, ...more] = expandTemplate(from, key, interfaces)
+  if (!reader.has(key)) return undefined;
+  const [first, ...more] = expandTemplate(reader, key, interfaces)
     .split(/\s+/)
     .filter((part) => part !== "");
   if (first === undefined) return undefined;
-  const invalid = [first, ...more].find((part) => ipFamily(part) === undefined);
-  if (invalid?.startsWith("unix://") === true) from.errors.push(`${key} cannot be a unix socket`);
-  else if (invalid !== undefined) from.errors.push(`${key}: invalid ip address: ${invalid}`);
+  const invalid = [first, ...more].find((part) => getIpFamily(part) === undefined);
+  if (invalid?.startsWith("unix://") === true) reader.errors.push(`${key} cannot be a unix socket`);
+  else if (invalid !== undefined) reader.errors.push(`${key}: invalid ip address: ${invalid}`);
   else if (more.length > 0)
-    from.errors.push(`${key}: multiple addresses found: ${[first, ...more].join(" ")}`);
+    reader.errors.push(`${key}: multiple addresses found: ${[first, ...more].join(" ")}`);
   else return stripIpBrackets(first);
   return undefined;
 }
 
 function getListenAddresses(
-  from: ConfigReader,
+  reader: ConfigReader,
   {
     key,
     others,
@@ -247,43 +256,45 @@ function getListenAddresses(
     readonly interfaces: ListInterfaces;
   },
 ): readonly string[] {
-  const own = from.has(key) ? expand(from, key, interfaces) : others;
+  const own = reader.has(key) ? expand(reader, key, interfaces) : others;
   return own.flatMap((address) =>
     address.startsWith("unix://") ? [address] : port > 0 ? [joinHostPort(address, port)] : [],
   );
 }
 
-function expand(from: ConfigReader, key: string, interfaces: ListInterfaces): readonly string[] {
-  const parts = expandTemplate(from, key, interfaces)
+function expand(reader: ConfigReader, key: string, interfaces: ListInterfaces): readonly string[] {
+  const parts = expandTemplate(reader, key, interfaces)
     .split(/\s+/)
     .filter((part) => part !== "");
-  const invalid = parts.find((part) => !part.startsWith("unix://") && ipFamily(part) === undefined);
-  if (invalid !== undefined) from.errors.push(`${key}: invalid ip address: ${invalid}`);
+  const invalid = parts.find(
+    (part) => !part.startsWith("unix://") && getIpFamily(part) === undefined,
+  );
+  if (invalid !== undefined) reader.errors.push(`${key}: invalid ip address: ${invalid}`);
   return invalid === undefined
     ? parts.map((part) => (part.startsWith("unix://") ? part : stripIpBrackets(part)))
     : [];
 }
 
-function expandTemplate(from: ConfigReader, key: string, interfaces: ListInterfaces): string {
-  const text = from.string(key);
+function expandTemplate(reader: ConfigReader, key: string, interfaces: ListInterfaces): string {
+  const text = reader.string(key);
   try {
     for (const pipe of extractPipelines(text))
       if (expandAddressTemplate(pipe, interfaces) === "")
-        from.warn(`${key}: ${pipe} gives no address`);
+        reader.warn(`${key}: ${pipe} gives no address`);
     return expandAddressTemplate(text, interfaces);
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
-    from.errors.push(`${key}: ${error.message}`);
+    reader.errors.push(`${key}: ${error.message}`);
     return "127.0.0.1"; // Never used, because the error above aborts startup.
   }
 }
 
 function buildTaggedAddresses(
-  from: ConfigReader,
+  reader: ConfigReader,
   lan: string,
   wan: string,
 ): Readonly<Record<string, string>> {
-  const tags: Record<string, string> = { ...from.stringMap("tagged_addresses"), lan, wan };
+  const tags: Record<string, string> = { ...reader.stringMap("tagged_addresses"), lan, wan };
   tags[`lan_ipv${lan.includes(":") ? 6 : 4}`] = lan;
   tags[`wan_ipv${wan.includes(":") ? 6 : 4}`] = wan;
   return tags;

@@ -1,5 +1,5 @@
 import type { ConfigReader } from "./reader.ts";
-import { type Definition, isTree } from "./settings.ts";
+import { isSettingsTree, type SettingsTree } from "./settings.ts";
 
 /** An audit log file. */
 export interface AuditSink {
@@ -19,28 +19,29 @@ const FIXED_OPTIONS: Readonly<Record<string, string>> = {
 };
 
 /** Returns the configured audit sinks, or an empty list if auditing is disabled. */
-export function auditSinks(from: ConfigReader): readonly AuditSink[] {
-  if (!from.bool("audit.enabled")) return [];
-  const sinks = from.trees("audit.sink").flatMap((named) => Object.entries(named));
-  if (sinks.length === 0) from.errors.push("audit: it is enabled, but no sink says where to write");
+export function readAuditSinks(reader: ConfigReader): readonly AuditSink[] {
+  if (!reader.bool("audit.enabled")) return [];
+  const sinks = reader.trees("audit.sink").flatMap((named) => Object.entries(named));
+  if (sinks.length === 0)
+    reader.errors.push("audit: it is enabled, but no sink says where to write");
   return sinks.flatMap(([name, sink]) =>
-    isTree(sink) ? [parseSink(from, `audit.sink.${name}`, sink)] : [],
+    isSettingsTree(sink) ? [parseSink(reader, `audit.sink.${name}`, sink)] : [],
   );
 }
 
-function parseSink(from: ConfigReader, key: string, sink: Definition): AuditSink {
+function parseSink(reader: ConfigReader, key: string, sink: SettingsTree): AuditSink {
   const text = (name: string): string => (typeof sink[name] === "string" ? sink[name] : "");
   const number = (name: string): number => (typeof sink[name] === "number" ? sink[name] : 0);
   for (const [name, only] of Object.entries(FIXED_OPTIONS))
     if (text(name) !== "" && text(name) !== only)
-      from.errors.push(
+      reader.errors.push(
         `${key}.${name}: must be ${JSON.stringify(only)}, not ${JSON.stringify(text(name))}`,
       );
-  if (text("path") === "") from.errors.push(`${key}.path: missing`);
+  if (text("path") === "") reader.errors.push(`${key}.path: missing`);
   return {
     path: text("path"),
     rotateBytes: number("rotate_bytes"),
-    rotateMs: from.durationText(`${key}.rotate_duration`, text("rotate_duration") || "24h"),
+    rotateMs: reader.durationText(`${key}.rotate_duration`, text("rotate_duration") || "24h"),
     rotateMaxFiles: number("rotate_max_files"),
   };
 }

@@ -1,7 +1,11 @@
 import { formatDurationMs } from "../../lib/util/duration.ts";
 import { ConfigError } from "./decode.ts";
 import type { ConfigReader } from "./reader.ts";
-import { AUTHORIZATION, AUTO_CONFIG, JWT_METHOD } from "./table/auto-config.ts";
+import {
+  AUTO_CONFIG_AUTHORIZATION_SETTINGS,
+  AUTO_CONFIG_JWT_SETTINGS,
+  AUTO_CONFIG_SETTINGS,
+} from "./table/auto-config.ts";
 import { readSettings, type SettingValues } from "./table/entry.ts";
 import type { TlsSettings } from "./tls.ts";
 
@@ -9,7 +13,7 @@ import type { TlsSettings } from "./tls.ts";
  * The `auto_config` settings. A client agent presents a signed JWT to the servers and receives its
  * configuration.
  */
-export interface AutoConfig extends SettingValues<typeof AUTO_CONFIG> {
+export interface AutoConfig extends SettingValues<typeof AUTO_CONFIG_SETTINGS> {
   /** How a server authorizes auto-config requests, or `undefined` if it rejects them all. */
   readonly authorization: AutoConfigAuthorization | undefined;
 }
@@ -21,11 +25,11 @@ export interface AutoConfigAuthorization {
   readonly claimAssertions: readonly string[];
 }
 
-export function autoConfig(from: ConfigReader): AutoConfig {
-  const { enabled, claimAssertions } = readSettings(from, AUTHORIZATION);
+export function autoConfig(reader: ConfigReader): AutoConfig {
+  const { enabled, claimAssertions } = readSettings(reader, AUTO_CONFIG_AUTHORIZATION_SETTINGS);
   return {
-    ...readSettings(from, AUTO_CONFIG),
-    authorization: enabled ? { method: readJwtMethod(from), claimAssertions } : undefined,
+    ...readSettings(reader, AUTO_CONFIG_SETTINGS),
+    authorization: enabled ? { method: readJwtMethod(reader), claimAssertions } : undefined,
   };
 }
 
@@ -64,10 +68,10 @@ export function checkAutoConfig({
   if (found !== undefined) throw new ConfigError(found[1]);
 }
 
-function readJwtMethod(from: ConfigReader): AutoConfigAuthorization["method"] {
+function readJwtMethod(reader: ConfigReader): AutoConfigAuthorization["method"] {
   const { expirationLeewayMs, notBeforeLeewayMs, clockSkewLeewayMs, ...method } = readSettings(
-    from,
-    JWT_METHOD,
+    reader,
+    AUTO_CONFIG_JWT_SETTINGS,
   );
   const leeways = {
     ExpirationLeeway: expirationLeewayMs,

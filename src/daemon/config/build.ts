@@ -1,37 +1,37 @@
 import type { LogLevel } from "../../lib/platform/index.ts";
-import { accessConfig } from "./access.ts";
+import { readAccessConfig } from "./access.ts";
 import { expandAddressLists } from "./address-lists.ts";
-import { type AddressHost, readAddresses, readPorts } from "./addresses.ts";
-import { agentSettings } from "./agent.ts";
-import { auditSinks } from "./audit.ts";
+import { type HostNetworkInfo, readAddresses, readPorts } from "./addresses.ts";
+import { readAgentSettings } from "./agent.ts";
+import { readAuditSinks } from "./audit.ts";
 import { autoConfig, checkAutoConfig } from "./auto-config.ts";
-import { ConfigError, listErrors } from "./decode.ts";
-import { DEFAULTS, DEV_DEFAULTS } from "./defaults.ts";
-import { dnsConfig } from "./dns.ts";
-import { keysWithEffect } from "./effects.ts";
-import { engineSettings } from "./engine.ts";
-import { gossipSettings } from "./gossip.ts";
+import { ConfigError, formatErrorList } from "./decode.ts";
+import { DEFAULT_SETTINGS, DEV_DEFAULT_SETTINGS } from "./defaults.ts";
+import { readDnsConfig } from "./dns.ts";
+import { findKeysByEffect } from "./effects.ts";
+import { readEngineSettings } from "./engine.ts";
+import { readGossipSettings } from "./gossip.ts";
 import { joinHostPort } from "./ip.ts";
 import { mergeSettings } from "./merge.ts";
 import { ConfigReader } from "./reader.ts";
 import type { HttpSettings, LogSettings, RuntimeConfig } from "./runtime.ts";
-import type { Definition } from "./settings.ts";
-import { AUTOPILOT, JOIN, RAFT } from "./table/cluster.ts";
+import type { SettingsTree } from "./settings.ts";
+import { AUTOPILOT_SETTINGS, JOIN_SETTINGS, RAFT_SETTINGS } from "./table/cluster.ts";
 import { readSettings } from "./table/entry.ts";
-import { HTTP, LIMITS, UI, UNIX_SOCKETS } from "./table/http.ts";
-import { LOG, TELEMETRY } from "./table/log.ts";
-import { GENERAL } from "./table/node.ts";
-import { tlsSettings } from "./tls.ts";
+import { HTTP_SETTINGS, LIMIT_SETTINGS, UI_SETTINGS, UNIX_SOCKET_SETTINGS } from "./table/http.ts";
+import { LOG_SETTINGS, TELEMETRY_SETTINGS } from "./table/log.ts";
+import { GENERAL_SETTINGS } from "./table/node.ts";
+import { readTlsSettings } from "./tls.ts";
 import {
   checkDistinctAddresses,
-  checkOpenFiles,
+  checkOpenFileLimit,
   checkServerPort,
   getStartupWarnings,
-  validate,
+  validateSettings,
 } from "./validate.ts";
 
 /** Information about the host that is needed to build a configuration. */
-export interface Host extends AddressHost {
+export interface HostInfo extends HostNetworkInfo {
   readonly hostName: () => string;
   /** Returns the process's open file limit, or `undefined` if it is unknown. */
   readonly openFilesMax?: () => number | undefined;
@@ -56,37 +56,37 @@ export function buildConfig({
   devMode,
   host,
 }: {
-  readonly settings: readonly Definition[];
+  readonly settings: readonly SettingsTree[];
   readonly devMode: boolean;
-  readonly host: Host;
+  readonly host: HostInfo;
 }): RuntimeConfig {
   const explicit = mergeSettings(settings);
   const emptyLists: string[] = [];
   const merged = expandAddressLists(
-    mergeSettings([DEFAULTS, ...(devMode ? [DEV_DEFAULTS] : []), explicit]),
+    mergeSettings([DEFAULT_SETTINGS, ...(devMode ? [DEV_DEFAULT_SETTINGS] : []), explicit]),
     host.interfaces,
     (text) => emptyLists.push(text),
   );
-  const from = new ConfigReader(merged);
+  const reader = new ConfigReader(merged);
   const nodeName =
-    from.has("node_name") && from.string("node_name") !== ""
-      ? from.string("node_name")
+    reader.has("node_name") && reader.string("node_name") !== ""
+      ? reader.string("node_name")
       : host.hostName();
-  const datacenter = from.string("datacenter").toLowerCase();
-  const contentPath = `/${from.string("ui_content_path").replace(/^\/+|\/+$/g, "")}/`.replace(
+  const datacenter = reader.string("datacenter").toLowerCase();
+  const contentPath = `/${reader.string("ui_content_path").replace(/^\/+|\/+$/g, "")}/`.replace(
     "//",
     "/",
   );
-  const ports = readPorts(from);
-  const addresses = readAddresses(from, ports, host);
-  const gossip = gossipSettings(from, {
+  const ports = readPorts(reader);
+  const addresses = readAddresses(reader, ports, host);
+  const gossip = readGossipSettings(reader, {
     ports,
     places: addresses,
     interfaces: host.interfaces,
     devMode,
-    server: from.bool("server"),
+    server: reader.bool("server"),
   });
-  const config = assemble(from, {
+  const config = assemble(reader, {
     devMode,
     nodeName,
     datacenter,
@@ -95,18 +95,18 @@ export function buildConfig({
     addresses,
     gossip,
   });
-  validate(from, { devMode, nodeName, datacenter, contentPath });
-  if (from.errors.length > 0) throw new ConfigError(listErrors(from.errors));
+  validateSettings(reader, { devMode, nodeName, datacenter, contentPath });
+  if (reader.errors.length > 0) throw new ConfigError(formatErrorList(reader.errors));
   checkServerPort(config.server, ports);
   checkAutoConfig(config);
-  checkOpenFiles(config.limits.httpMaxConnsPerClient, host.openFilesMax?.());
+  checkOpenFileLimit(config.limits.httpMaxConnsPerClient, host.openFilesMax?.());
   checkDistinctAddresses({ addresses, config });
   return deepFreeze({
     ...config,
     warnings: [
       ...emptyLists,
-      ...from.warnings,
-      ...getStartupWarnings(from, nodeName),
+      ...reader.warnings,
+      ...getStartupWarnings(reader, nodeName),
       ...getIgnoredKeyWarnings(explicit),
     ],
   });
@@ -123,20 +123,20 @@ interface ResolvedSettings {
 }
 
 function assemble(
-  from: ConfigReader,
+  reader: ConfigReader,
   { devMode, nodeName, datacenter, contentPath, ports, addresses, gossip }: ResolvedSettings,
 ): RuntimeConfig {
-  const expect = from.number("bootstrap_expect", 0);
+  const expect = reader.number("bootstrap_expect", 0);
   return {
-    ...readSettings(from, GENERAL),
+    ...readSettings(reader, GENERAL_SETTINGS),
     devMode,
-    server: from.bool("server"),
+    server: reader.bool("server"),
     datacenter,
-    primaryDatacenter: from.string("primary_datacenter", datacenter).toLowerCase(),
+    primaryDatacenter: reader.string("primary_datacenter", datacenter).toLowerCase(),
     nodeName,
-    nodeId: from.string("node_id").toLowerCase(),
-    dataDir: devMode ? "" : from.string("data_dir"),
-    bootstrap: from.bool("bootstrap") || expect === 1,
+    nodeId: reader.string("node_id").toLowerCase(),
+    dataDir: devMode ? "" : reader.string("data_dir"),
+    bootstrap: reader.bool("bootstrap") || expect === 1,
     bootstrapExpect: expect === 1 ? 0 : expect,
     bindAddr: addresses.bindAddr,
     advertiseAddr: addresses.advertiseAddr,
@@ -147,54 +147,54 @@ function assemble(
     rpcAdvertise: joinHostPort(addresses.advertiseAddr, ports.server),
     taggedAddresses: addresses.taggedAddresses,
     gossip,
-    raft: readSettings(from, RAFT),
-    autopilot: readSettings(from, AUTOPILOT),
-    limits: readSettings(from, LIMITS),
-    http: httpSettings(from, addresses),
-    tls: tlsSettings(from),
-    autoConfig: autoConfig(from),
-    dns: dnsConfig(from, addresses.dnsListen),
-    log: logSettings(from),
-    audit: auditSinks(from),
-    telemetry: readSettings(from, TELEMETRY),
-    join: readSettings(from, JOIN),
-    ui: { ...readSettings(from, UI), contentPath },
-    access: accessConfig(from),
-    agent: agentSettings(from),
-    engine: engineSettings(from),
-    leaveOnTerminate: from.bool("leave_on_terminate", !from.bool("server")),
-    skipLeaveOnInterrupt: from.bool("skip_leave_on_interrupt", from.bool("server")),
-    services: [...from.trees("services"), ...from.trees("service")],
-    checks: [...from.trees("checks"), ...from.trees("check")],
-    watches: from.trees("watches"),
+    raft: readSettings(reader, RAFT_SETTINGS),
+    autopilot: readSettings(reader, AUTOPILOT_SETTINGS),
+    limits: readSettings(reader, LIMIT_SETTINGS),
+    http: httpSettings(reader, addresses),
+    tls: readTlsSettings(reader),
+    autoConfig: autoConfig(reader),
+    dns: readDnsConfig(reader, addresses.dnsListen),
+    log: logSettings(reader),
+    audit: readAuditSinks(reader),
+    telemetry: readSettings(reader, TELEMETRY_SETTINGS),
+    join: readSettings(reader, JOIN_SETTINGS),
+    ui: { ...readSettings(reader, UI_SETTINGS), contentPath },
+    access: readAccessConfig(reader),
+    agent: readAgentSettings(reader),
+    engine: readEngineSettings(reader),
+    leaveOnTerminate: reader.bool("leave_on_terminate", !reader.bool("server")),
+    skipLeaveOnInterrupt: reader.bool("skip_leave_on_interrupt", reader.bool("server")),
+    services: [...reader.trees("services"), ...reader.trees("service")],
+    checks: [...reader.trees("checks"), ...reader.trees("check")],
+    watches: reader.trees("watches"),
     warnings: [],
-    merged: from.settings,
+    merged: reader.settings,
   };
 }
 
 function httpSettings(
-  from: ConfigReader,
+  reader: ConfigReader,
   { httpListen, httpsListen }: ReturnType<typeof readAddresses>,
 ): HttpSettings {
   return {
-    ...readSettings(from, HTTP),
+    ...readSettings(reader, HTTP_SETTINGS),
     listen: httpListen,
     secureListen: httpsListen,
-    unixSocket: readSettings(from, UNIX_SOCKETS),
+    unixSocket: readSettings(reader, UNIX_SOCKET_SETTINGS),
   };
 }
 
-function logSettings(from: ConfigReader): LogSettings {
-  const level = LOG_LEVELS[from.string("log_level").toLowerCase()];
+function logSettings(reader: ConfigReader): LogSettings {
+  const level = LOG_LEVELS[reader.string("log_level").toLowerCase()];
   if (level === undefined)
-    from.errors.push(
-      `Invalid log level: ${from.string("log_level")}. Valid log levels are: TRACE, DEBUG, INFO, WARN, ERR`,
+    reader.errors.push(
+      `Invalid log level: ${reader.string("log_level")}. Valid log levels are: TRACE, DEBUG, INFO, WARN, ERR`,
     );
-  return { ...readSettings(from, LOG), level: level ?? "info" };
+  return { ...readSettings(reader, LOG_SETTINGS), level: level ?? "info" };
 }
 
-function getIgnoredKeyWarnings(explicit: Definition): readonly string[] {
-  const keys = keysWithEffect(explicit, "none");
+function getIgnoredKeyWarnings(explicit: SettingsTree): readonly string[] {
+  const keys = findKeysByEffect(explicit, "none");
   return keys.length === 0
     ? []
     : [`These settings have no effect in this version: ${keys.join(", ")}`];

@@ -2,8 +2,8 @@ import { formatDurationMs } from "../../lib/util/duration.ts";
 import type { JsonObject, JsonValue } from "../../lib/util/json.ts";
 import { ConfigReader } from "./reader.ts";
 import type { PoolSettings, RuntimeConfig } from "./runtime.ts";
-import { type Definition, isList, isTree, type Setting } from "./settings.ts";
-import { SETTINGS } from "./table/index.ts";
+import { isList, isSettingsTree, type SettingsTree, type SettingValue } from "./settings.ts";
+import { ALL_SETTINGS } from "./table/index.ts";
 
 const SECRET_KEY = /token|secret|password|encrypt_key|private_key|authorization/i;
 
@@ -12,7 +12,7 @@ const SECRET_KEY = /token|secret|password|encrypt_key|private_key|authorization/
  * settings that define a `shown` name with derived values. Secrets are redacted because the output
  * is widely readable.
  */
-export function debugConfig(
+export function buildDebugConfig(
   config: RuntimeConfig,
   known: { readonly nodeId: string; readonly version: string },
 ): JsonObject {
@@ -49,23 +49,24 @@ export function debugConfig(
 }
 
 /** Returns the settings that define a `shown` name. A dot in the name creates a nested object. */
-function getDebugSettings(from: ConfigReader): JsonObject {
+function getDebugSettings(reader: ConfigReader): JsonObject {
   const all: Record<string, JsonValue> = {};
-  for (const { shown, show } of SETTINGS) {
+  for (const { shown, show } of ALL_SETTINGS) {
     if (shown === undefined) continue;
     const [first = "", inner] = shown.split(".");
     all[first] =
       inner === undefined
-        ? show(from)
-        : { ...(all[first] as JsonObject | undefined), [inner]: show(from) };
+        ? show(reader)
+        : { ...(all[first] as JsonObject | undefined), [inner]: show(reader) };
   }
   return all;
 }
 
 /**
- * Returns the switches set under `tls.<interface>`, by the names of their top-level equivalents.
+ * Returns the boolean settings under `tls.<interface>`, keyed by the names of their top-level
+ * equivalents.
  */
-function tlsOverrides(from: ConfigReader): JsonObject {
+function tlsOverrides(reader: ConfigReader): JsonObject {
   const keys = Object.entries({
     VerifyIncomingHTTPS: "tls.https.verify_incoming",
     VerifyIncomingRPC: "tls.internal_rpc.verify_incoming",
@@ -73,7 +74,7 @@ function tlsOverrides(from: ConfigReader): JsonObject {
     VerifyServerHostname: "tls.internal_rpc.verify_server_hostname",
   });
   return Object.fromEntries(
-    keys.filter(([, key]) => from.has(key)).map(([name, key]) => [name, from.bool(key)]),
+    keys.filter(([, key]) => reader.has(key)).map(([name, key]) => [name, reader.bool(key)]),
   );
 }
 
@@ -213,9 +214,9 @@ function prefixes(rules: readonly string[], sign: string): readonly string[] {
 }
 
 /** Returns the value with possible secrets redacted. */
-function redact(value: Setting | readonly Definition[]): JsonValue {
+function redact(value: SettingValue | readonly SettingsTree[]): JsonValue {
   if (isList(value)) return value.map((item) => redact(item));
-  if (!isTree(value)) return value;
+  if (!isSettingsTree(value)) return value;
   return Object.fromEntries(
     Object.entries(value).map(([key, inner]) => [
       key,

@@ -3,8 +3,8 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 import { translateKeyAliases } from "./key-aliases.ts";
 import type { KeySchema, SettingKind } from "./schema/kinds.ts";
-import { ROOT } from "./schema/root.ts";
-import type { Definition, Setting } from "./settings.ts";
+import { ROOT_CONFIG_SCHEMA } from "./schema/root.ts";
+import type { SettingsTree, SettingValue } from "./settings.ts";
 
 /** A configuration source is invalid. Messages match Consul's where it has an equivalent. */
 export class ConfigError extends KvorumError {
@@ -27,7 +27,7 @@ interface DecodeContext {
  * value, because HCL blocks are parsed that way. `null` means unset. Throws a `ConfigError` that
  * lists all type errors or, if there are none, all unknown keys.
  */
-export function decodeConfig(raw: JsonValue, format: "json" | "hcl"): Definition {
+export function decodeConfig(raw: JsonValue, format: "json" | "hcl"): SettingsTree {
   if (!isObject(raw))
     throw new ConfigError(
       `json: cannot unmarshal ${jsonName(raw)} into Go value of type map[string]interface {}`,
@@ -38,7 +38,7 @@ export function decodeConfig(raw: JsonValue, format: "json" | "hcl"): Definition
     wrong: [],
     numberName: format === "hcl" ? "int" : "float64",
   };
-  const decoded = decodeObject(settings, ROOT, "", context);
+  const decoded = decodeObject(settings, ROOT_CONFIG_SCHEMA, "", context);
   if (context.wrong.length > 0)
     throw new ConfigError(
       `${context.wrong.length} error(s) decoding:\n\n${context.wrong
@@ -47,12 +47,14 @@ export function decodeConfig(raw: JsonValue, format: "json" | "hcl"): Definition
         .join("\n")}`,
     );
   if (context.unknown.length > 0)
-    throw new ConfigError(listErrors(context.unknown.map((key) => `invalid config key ${key}`)));
+    throw new ConfigError(
+      formatErrorList(context.unknown.map((key) => `invalid config key ${key}`)),
+    );
   return decoded;
 }
 
 /** Formats multiple errors as one message, in Consul's layout. */
-export function listErrors(messages: readonly string[]): string {
+export function formatErrorList(messages: readonly string[]): string {
   const head = messages.length === 1 ? "1 error occurred:" : `${messages.length} errors occurred:`;
   return `${head}\n${messages.map((message) => `\t* ${message}`).join("\n")}\n\n`;
 }
@@ -62,8 +64,8 @@ function decodeObject(
   keys: KeySchema,
   path: string,
   context: DecodeContext,
-): Definition {
-  const out: Record<string, Setting> = {};
+): SettingsTree {
+  const out: Record<string, SettingValue> = {};
   for (const [written, value] of Object.entries(raw)) {
     const named = getCanonicalKey(written, keys);
     // If a key appears in two spellings, the canonical one wins and the other is reported as
@@ -93,7 +95,7 @@ function decodeValue(
   kind: SettingKind,
   path: string,
   context: DecodeContext,
-): Setting | undefined {
+): SettingValue | undefined {
   const value = kind.kind === "list" || kind.kind === "opaque" ? raw : unwrapSingleton(raw);
   if (value === undefined || value === null) return undefined;
   switch (kind.kind) {
@@ -140,7 +142,7 @@ function decodeNumber(
   kind: "int" | "uint" | "uint32" | "uint64" | "float",
   path: string,
   context: DecodeContext,
-): Setting | undefined {
+): SettingValue | undefined {
   if (typeof value !== "number" && typeof value !== "bigint") {
     const name = kind === "float" ? "float64" : kind;
     return addTypeError(
@@ -166,13 +168,13 @@ function decodeList(
   of: SettingKind,
   path: string,
   context: DecodeContext,
-): Setting | undefined {
+): SettingValue | undefined {
   if (!Array.isArray(value))
     return addTypeError(
       `'${path}': source data must be an array or slice, got ${shortType(value, context)}`,
       context,
     );
-  const out: Setting[] = [];
+  const out: SettingValue[] = [];
   for (const [at, item] of (value as readonly JsonValue[]).entries()) {
     const decoded = decodeValue(item, of, `${path}[${at}]`, context);
     if (decoded !== undefined) out.push(decoded);
@@ -185,10 +187,10 @@ function decodeMap(
   of: SettingKind,
   path: string,
   context: DecodeContext,
-): Setting | undefined {
+): SettingValue | undefined {
   if (!isObject(value))
     return addTypeError(`'${path}' expected a map, got '${shortType(value, context)}'`, context);
-  const out: [string, Setting][] = [];
+  const out: [string, SettingValue][] = [];
   for (const [key, item] of Object.entries(value)) {
     if (item === undefined || item === null) continue;
     const decoded = decodeValue(item, of, `${path}[${key}]`, context);
@@ -197,12 +199,12 @@ function decodeMap(
   return Object.fromEntries(out); // The keys are user-defined, so one may be "__proto__".
 }
 
-function opaque(value: JsonValue): Setting | undefined {
+function opaque(value: JsonValue): SettingValue | undefined {
   if (value === null) return undefined;
   if (typeof value === "bigint") return Number(value);
   if (typeof value !== "object") return value;
   if (isList(value)) return value.map(opaque).filter((item) => item !== undefined);
-  const out: [string, Setting][] = [];
+  const out: [string, SettingValue][] = [];
   for (const [key, item] of Object.entries(value)) {
     const decoded = item === undefined ? undefined : opaque(item);
     if (decoded !== undefined) out.push([key, decoded]);

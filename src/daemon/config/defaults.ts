@@ -1,17 +1,17 @@
-import { buildSettingsTree, type Definition, type Setting } from "./settings.ts";
-import { SETTINGS } from "./table/index.ts";
+import { buildSettingsTree, type SettingsTree, type SettingValue } from "./settings.ts";
+import { ALL_SETTINGS } from "./table/index.ts";
 
 /**
  * Default values. Settings with a legacy name are omitted, so that a default does not override a
  * value set under that name.
  */
-export const DEFAULTS: Definition = buildDefaults("default");
+export const DEFAULT_SETTINGS: SettingsTree = buildDefaults("default");
 /** Defaults for `-dev` mode. Files and flags override them. */
-export const DEV_DEFAULTS: Definition = buildDefaults("inDev");
+export const DEV_DEFAULT_SETTINGS: SettingsTree = buildDefaults("inDev");
 
-function buildDefaults(which: "default" | "inDev"): Definition {
+function buildDefaults(which: "default" | "inDev"): SettingsTree {
   return buildSettingsTree(
-    SETTINGS.flatMap((entry): [string, Setting][] => {
+    ALL_SETTINGS.flatMap((entry): [string, SettingValue][] => {
       const value = entry[which];
       return value === undefined || entry.formerly !== undefined ? [] : [[entry.key, value]];
     }),

@@ -1,14 +1,14 @@
 import { DurationError, durationToMs, parseDuration } from "../../lib/util/duration.ts";
-import { ipFamily, joinHostPort, type ListenAddress, stripIpBrackets } from "./ip.ts";
+import { getIpFamily, joinHostPort, type ListenAddress, stripIpBrackets } from "./ip.ts";
 import type { ConfigReader } from "./reader.ts";
-import { DNS, SOA } from "./table/dns.ts";
+import { DNS_SETTINGS, DNS_SOA_SETTINGS } from "./table/dns.ts";
 import { readSettings, type SettingValues } from "./table/entry.ts";
 
 /**
  * DNS settings (Consul's `dns_config`). Durations are in milliseconds, except TTLs, which are in
  * seconds.
  */
-export interface DnsConfig extends SettingValues<typeof DNS> {
+export interface DnsConfig extends SettingValues<typeof DNS_SETTINGS> {
   /** The `ip:port` addresses to listen on over UDP and TCP. Empty if DNS is disabled. */
   readonly listen: readonly ListenAddress[];
   /** Lowercase, without leading or trailing dots. `altDomain` is empty if it is not set. */
@@ -16,21 +16,21 @@ export interface DnsConfig extends SettingValues<typeof DNS> {
   readonly altDomain: string;
   readonly nodeTtlS: number;
   readonly serviceTtlS: Readonly<Record<string, number>>;
-  readonly soa: SettingValues<typeof SOA>;
+  readonly soa: SettingValues<typeof DNS_SOA_SETTINGS>;
   /** Upstream servers as `host:port`, in query order. */
   readonly recursors: readonly string[];
 }
 
-export function dnsConfig(from: ConfigReader, listen: readonly ListenAddress[]): DnsConfig {
+export function readDnsConfig(reader: ConfigReader, listen: readonly ListenAddress[]): DnsConfig {
   return {
-    ...readSettings(from, DNS),
+    ...readSettings(reader, DNS_SETTINGS),
     listen,
-    domain: normalizeDomain(from.string("domain", "consul.")),
-    altDomain: normalizeDomain(from.string("alt_domain")),
-    nodeTtlS: seconds(from.duration("dns_config.node_ttl", 0)),
-    serviceTtlS: serviceTtls(from),
-    soa: readSettings(from, SOA),
-    recursors: from.strings("recursors").map(withPort),
+    domain: normalizeDomain(reader.string("domain", "consul.")),
+    altDomain: normalizeDomain(reader.string("alt_domain")),
+    nodeTtlS: seconds(reader.duration("dns_config.node_ttl", 0)),
+    serviceTtlS: serviceTtls(reader),
+    soa: readSettings(reader, DNS_SOA_SETTINGS),
+    recursors: reader.strings("recursors").map(withPort),
   };
 }
 
@@ -38,9 +38,9 @@ function normalizeDomain(text: string): string {
   return text.toLowerCase().replace(/^\.+|\.+$/g, "");
 }
 
-function serviceTtls(from: ConfigReader): Readonly<Record<string, number>> {
+function serviceTtls(reader: ConfigReader): Readonly<Record<string, number>> {
   return Object.fromEntries(
-    Object.entries(from.stringMap("dns_config.service_ttl")).map(([service, text]) => [
+    Object.entries(reader.stringMap("dns_config.service_ttl")).map(([service, text]) => [
       service,
       seconds(ttlMs(text)),
     ]),
@@ -64,6 +64,6 @@ function seconds(ms: number): number {
 
 /** Appends port 53 to an IP address or host name that has no port. */
 function withPort(recursor: string): string {
-  if (ipFamily(recursor) !== undefined) return joinHostPort(stripIpBrackets(recursor), 53);
+  if (getIpFamily(recursor) !== undefined) return joinHostPort(stripIpBrackets(recursor), 53);
   return /:\d{1,5}$/.test(recursor) ? recursor : `${recursor}:53`;
 }

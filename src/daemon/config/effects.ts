@@ -1,11 +1,13 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
-import { type Definition, getSetting } from "./settings.ts";
+import { getSetting, type SettingsTree } from "./settings.ts";
 import type { SettingEntry } from "./table/entry.ts";
-import { SETTINGS } from "./table/index.ts";
+import { ALL_SETTINGS } from "./table/index.ts";
 
-/** Returns the sorted keys that are set and have the given effect. */
-export function keysWithEffect(
-  settings: Definition,
+/**
+ * Returns the configured keys whose setting has the specified `effect` attribute, in sorted order.
+ */
+export function findKeysByEffect(
+  settings: SettingsTree,
   wanted: SettingEntry["effect"],
 ): readonly string[] {
   return findKeys(
@@ -14,7 +16,10 @@ export function keysWithEffect(
 }
 
 /** Returns the sorted keys that changed and require a restart to take effect. */
-export function getKeysRequiringRestart(before: Definition, after: Definition): readonly string[] {
+export function getKeysRequiringRestart(
+  before: SettingsTree,
+  after: SettingsTree,
+): readonly string[] {
   return findKeys(
     ({ key, reloads = false }) =>
       !reloads && !deepEqual(getSetting(before, key), getSetting(after, key)),
@@ -22,7 +27,7 @@ export function getKeysRequiringRestart(before: Definition, after: Definition): 
 }
 
 function findKeys(wanted: (entry: SettingEntry) => boolean): readonly string[] {
-  return SETTINGS.filter(wanted)
+  return ALL_SETTINGS.filter(wanted)
     .map(({ key }) => key)
     .sort();
 }

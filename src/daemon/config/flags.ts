@@ -1,10 +1,10 @@
 import { ConfigError } from "./decode.ts";
 import type { SettingKind } from "./schema/kinds.ts";
-import { buildSettingsTree, type Definition, type Setting } from "./settings.ts";
+import { buildSettingsTree, type SettingsTree, type SettingValue } from "./settings.ts";
 import type { SettingEntry } from "./table/entry.ts";
-import { SETTINGS } from "./table/index.ts";
+import { ALL_SETTINGS } from "./table/index.ts";
 
-/** The value type of an `agent` flag. `parsePairs` is a repeatable `key:value` flag. */
+/** The value type of an `agent` flag. `pairs` is a repeatable `key:value` flag. */
 export type AgentFlagKind = "string" | "bool" | "int" | "strings" | "pairs";
 
 export interface AgentFlag {
@@ -45,12 +45,12 @@ function flag(name: string, kind: AgentFlagKind, help: string): AgentFlag {
 /** All flags of `consul agent` 1.8.7. */
 export const AGENT_FLAGS: readonly AgentFlag[] = [
   ...SOURCES,
-  ...buildFlags(SETTINGS.filter(({ own = false }) => !own)),
+  ...buildFlags(ALL_SETTINGS.filter(({ own = false }) => !own)),
 ].sort((a, b) => (a.name < b.name ? -1 : 1));
 
 /** Flags that are specific to Kvorum. */
 export const KVORUM_AGENT_FLAGS: readonly AgentFlag[] = buildFlags(
-  SETTINGS.filter(({ own = false }) => own),
+  ALL_SETTINGS.filter(({ own = false }) => own),
 );
 
 function buildFlags(settings: readonly SettingEntry[]): readonly AgentFlag[] {
@@ -84,8 +84,8 @@ export type FlagValues = ReadonlyMap<string, string | number | boolean | readonl
  * Converts `agent` flags to a configuration source. Throws `ConfigError` if `-node-meta` is not a
  * key-value pair.
  */
-export function flagsToSettings(values: FlagValues): Definition {
-  const entries: [string, Setting][] = [];
+export function flagsToSettings(values: FlagValues): SettingsTree {
+  const entries: [string, SettingValue][] = [];
   for (const { name, key, kind } of [...AGENT_FLAGS, ...KVORUM_AGENT_FLAGS]) {
     const value = values.get(name);
     if (value === undefined || key === "") continue;
@@ -94,7 +94,7 @@ export function flagsToSettings(values: FlagValues): Definition {
   return buildSettingsTree(entries);
 }
 
-function parsePairs(value: string | number | boolean | readonly string[]): Setting {
+function parsePairs(value: string | number | boolean | readonly string[]): SettingValue {
   if (typeof value !== "object")
     throw new ConfigError(`-node-meta takes key:value, not "${String(value)}"`);
   return Object.fromEntries(

@@ -1,12 +1,17 @@
 import { parseCidr } from "../../lib/util/subnet.ts";
 import { readSingleAddress } from "./addresses.ts";
-import { ConfigError, listErrors } from "./decode.ts";
+import { ConfigError, formatErrorList } from "./decode.ts";
 import type { ListInterfaces } from "./interfaces.ts";
 import { joinHostPort } from "./ip.ts";
 import type { ConfigReader } from "./reader.ts";
 import type { GossipSettings, PoolSettings, Ports } from "./runtime.ts";
 import { readSettings, type SettingEntry, type SettingValues } from "./table/entry.ts";
-import { COORDINATES, LAN_TIMING, RECONNECT, WAN_TIMING } from "./table/gossip.ts";
+import {
+  COORDINATE_SETTINGS,
+  LAN_TIMING_SETTINGS,
+  RECONNECT_SETTINGS,
+  WAN_TIMING_SETTINGS,
+} from "./table/gossip.ts";
 
 interface GossipAddresses {
   readonly bindAddr: string;
@@ -21,11 +26,11 @@ const RECONNECT_MIN_MS = 8 * 3_600_000;
  * Reads the gossip settings, including `gossip_lan`, `encrypt`, `ports.serf_lan` and
  * `reconnect_timeout`.
  */
-export function gossipSettings(
-  from: ConfigReader,
+export function readGossipSettings(
+  reader: ConfigReader,
   {
     ports,
-    places,
+    places: addresses,
     interfaces,
     devMode,
     server,
@@ -39,45 +44,54 @@ export function gossipSettings(
 ): GossipSettings {
   const pool = (kind: "lan" | "wan", advertise: string): PoolSettings | undefined => {
     const port = kind === "lan" ? ports.serfLan : ports.serfWan;
-    const bind = readSingleAddress(from, `serf_${kind}`, interfaces) ?? places.bindAddr;
-    const networks = cidrs(from, `serf_${kind}_allowed_cidrs`);
+    const bind = readSingleAddress(reader, `serf_${kind}`, interfaces) ?? addresses.bindAddr;
+    const networks = cidrs(reader, `serf_${kind}_allowed_cidrs`);
     if (port < 0 || (kind === "wan" && !server)) return undefined;
     return {
       bind: joinHostPort(bind, port),
       advertise: joinHostPort(advertise, port),
       allowedNetworks: networks,
-      reconnectTimeoutMs: reconnectTimeout(from, RECONNECT[kind]),
-      timing: toTimingOverrides(readSettings(from, kind === "lan" ? LAN_TIMING : WAN_TIMING)),
+      reconnectTimeoutMs: reconnectTimeout(reader, RECONNECT_SETTINGS[kind]),
+      timing: toTimingOverrides(
+        readSettings(reader, kind === "lan" ? LAN_TIMING_SETTINGS : WAN_TIMING_SETTINGS),
+      ),
     };
   };
   return {
-    lan: pool("lan", places.advertiseAddr),
-    wan: pool("wan", places.advertiseAddrWan),
-    encrypt: from.string("encrypt"),
-    verifyIncoming: from.bool("encrypt_verify_incoming", true),
-    verifyOutgoing: from.bool("encrypt_verify_outgoing", true),
-    keyringFile: !devMode && !from.bool("disable_keyring_file"),
-    coordinates: { enabled: !from.bool("disable_coordinates"), ...readSettings(from, COORDINATES) },
+    lan: pool("lan", addresses.advertiseAddr),
+    wan: pool("wan", addresses.advertiseAddrWan),
+    encrypt: reader.string("encrypt"),
+    verifyIncoming: reader.bool("encrypt_verify_incoming", true),
+    verifyOutgoing: reader.bool("encrypt_verify_outgoing", true),
+    keyringFile: !devMode && !reader.bool("disable_keyring_file"),
+    coordinates: {
+      enabled: !reader.bool("disable_coordinates"),
+      ...readSettings(reader, COORDINATE_SETTINGS),
+    },
   };
 }
 
 /** Drops values of 0 or less, so that the pool's default timing applies. */
-function toTimingOverrides(configured: SettingValues<typeof LAN_TIMING>): PoolSettings["timing"] {
+function toTimingOverrides(
+  configured: SettingValues<typeof LAN_TIMING_SETTINGS>,
+): PoolSettings["timing"] {
   return Object.fromEntries(
     Object.entries(configured).map(([name, value]) => [name, value > 0 ? value : undefined]),
   ) as unknown as PoolSettings["timing"];
 }
 
-function reconnectTimeout(from: ConfigReader, { key, read }: SettingEntry<number>): number {
-  const ms = from.duration(key, 0);
-  if (ms !== 0 && ms < RECONNECT_MIN_MS) from.errors.push(`${key} must be >= 8h`);
-  return read(from);
+function reconnectTimeout(reader: ConfigReader, { key, read }: SettingEntry<number>): number {
+  const ms = reader.duration(key, 0);
+  if (ms !== 0 && ms < RECONNECT_MIN_MS) reader.errors.push(`${key} must be >= 8h`);
+  return read(reader);
 }
 
-function cidrs(from: ConfigReader, key: string): readonly string[] {
-  const configured = from.strings(key);
+function cidrs(reader: ConfigReader, key: string): readonly string[] {
+  const configured = reader.strings(key);
   const invalid = configured.filter((cidr) => parseCidr(cidr) === undefined);
   if (invalid.length > 0)
-    throw new ConfigError(`${key}: ${listErrors(invalid.map((cidr) => `invalid cidr: ${cidr}`))}`);
+    throw new ConfigError(
+      `${key}: ${formatErrorList(invalid.map((cidr) => `invalid cidr: ${cidr}`))}`,
+    );
   return configured;
 }

@@ -1,8 +1,8 @@
 export type { AccessConfig, AgentTokens } from "./access.ts";
 export { LAST_ADDRESS_FILE } from "./addresses.ts";
 export type { AutoConfig, AutoConfigAuthorization } from "./auto-config.ts";
-export { buildConfig, type Host } from "./build.ts";
-export { debugConfig } from "./debug-config.ts";
+export { buildConfig, type HostInfo } from "./build.ts";
+export { buildDebugConfig } from "./debug-config.ts";
 export { ConfigError } from "./decode.ts";
 export type { DnsConfig } from "./dns.ts";
 export { getKeysRequiringRestart } from "./effects.ts";
@@ -14,17 +14,17 @@ export {
   KVORUM_AGENT_FLAGS,
 } from "./flags.ts";
 export type { ListInterfaces, NetInterface } from "./interfaces.ts";
-export { inNetwork, ipFamily, joinHostPort, type ListenAddress } from "./ip.ts";
+export { getIpFamily, isInNetwork, joinHostPort, type ListenAddress } from "./ip.ts";
 export {
   type ConfigFiles,
   type ConfigOverride,
-  type LoadRequest,
+  type LoadConfigOptions,
   loadConfig,
   loadDefinitions,
   parseSource,
 } from "./load.ts";
-export { diskFiles, thisHost } from "./local-host.ts";
+export { diskConfigFiles, localHostInfo } from "./local-host.ts";
 export type * from "./runtime.ts";
-export type { Definition, Setting } from "./settings.ts";
+export type { SettingsTree, SettingValue } from "./settings.ts";
 export { expandAddressTemplate } from "./sockaddr/template.ts";
 export type { InterfaceTls, TlsSettings } from "./tls.ts";

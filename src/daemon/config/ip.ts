@@ -11,7 +11,7 @@ export type ListenAddress = string;
 /**
  * Returns the family of an IP address, which may be in brackets, or `undefined` if it is invalid.
  */
-export function ipFamily(text: string): 4 | 6 | undefined {
+export function getIpFamily(text: string): 4 | 6 | undefined {
   const family = isIP(stripIpBrackets(text));
   return family === 4 || family === 6 ? family : undefined;
 }
@@ -27,14 +27,14 @@ export function joinHostPort(host: string, port: number): string {
 }
 
 export function isAnyAddress(ip: string): boolean {
-  return ip === "0.0.0.0" || ipBits(stripIpBrackets(ip)) === 0n;
+  return ip === "0.0.0.0" || parseIpToBigInt(stripIpBrackets(ip)) === 0n;
 }
 
 /**
  * Converts an IP address to a 32-bit or 128-bit integer, ignoring any zone. Returns `undefined` if
  * it is invalid.
  */
-export function ipBits(ip: string): bigint | undefined {
+export function parseIpToBigInt(ip: string): bigint | undefined {
   const bytes = isIP(ip) === 0 ? undefined : parseIpBytes(ip.split("%")[0] ?? ip);
   return bytes && ipToBigInt(bytes);
 }
@@ -42,6 +42,6 @@ export function ipBits(ip: string): bigint | undefined {
 /**
  * Reports whether `ip` is in `cidr`, such as `10.0.0.0/8`. Returns false if the families differ.
  */
-export function inNetwork(ip: string, cidr: string): boolean {
+export function isInNetwork(ip: string, cidr: string): boolean {
   return containsAddress(parseCidr(cidr), stripIpBrackets(ip));
 }

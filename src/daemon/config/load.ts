@@ -3,14 +3,14 @@ import { FileError } from "../../lib/util/file-error.ts";
 import { isJsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { JsonSyntaxError, parseJsonFile } from "../../lib/util/json-parse.ts";
 import { decodeText } from "../../lib/util/text-file.ts";
-import { buildConfig, type Host } from "./build.ts";
+import { buildConfig, type HostInfo } from "./build.ts";
 import { ConfigError, decodeConfig } from "./decode.ts";
 import { type FlagValues, flagsToSettings } from "./flags.ts";
 import { MAX_CONFIG_FILE_BYTES } from "./limits.ts";
-import type { Source } from "./merge.ts";
+import type { ConfigSource } from "./merge.ts";
 import { ConfigReader } from "./reader.ts";
 import type { RuntimeConfig } from "./runtime.ts";
-import type { Definition } from "./settings.ts";
+import type { SettingsTree } from "./settings.ts";
 
 /** File system access for loading configuration. */
 export interface ConfigFiles {
@@ -25,10 +25,10 @@ export interface ConfigFiles {
   list(path: string): Promise<readonly string[]>;
 }
 
-export interface LoadRequest {
+export interface LoadConfigOptions {
   readonly flags: FlagValues;
   readonly files: ConfigFiles;
-  readonly host: Host;
+  readonly host: HostInfo;
   readonly override?: ConfigOverride | undefined;
 }
 
@@ -37,9 +37,9 @@ export interface ConfigOverride {
   /** Top-level keys to ignore in all sources. */
   readonly drop: readonly string[];
   /** Defaults, which files and flags can override. */
-  readonly defaults: Definition;
+  readonly defaults: SettingsTree;
   /** Settings that take precedence over files and flags. */
-  readonly settings: Definition;
+  readonly settings: SettingsTree;
 }
 
 /**
@@ -52,9 +52,9 @@ export async function loadConfig({
   files,
   host,
   override,
-}: LoadRequest): Promise<RuntimeConfig> {
+}: LoadConfigOptions): Promise<RuntimeConfig> {
   const format = parseFormat(flags.get("config-format"));
-  const read: Source[] = [];
+  const read: ConfigSource[] = [];
   const skipped: string[] = [];
   for (const path of toStringList(flags.get("config-file")))
     read.push(...(await readPath(path, { files, format, skipped })));
@@ -88,22 +88,22 @@ export async function loadDefinitions(
   paths: readonly string[],
   files: ConfigFiles,
 ): Promise<Pick<RuntimeConfig, "services" | "checks" | "warnings">> {
-  const read: Source[] = [];
+  const read: ConfigSource[] = [];
   const skipped: string[] = [];
   for (const path of paths)
     read.push(...(await readPath(path, { files, format: undefined, skipped, bodies: true })));
   const each = read.map(({ settings }) => new ConfigReader(settings));
   return {
     warnings: skipped,
-    services: each.flatMap((from) => [...from.trees("services"), ...from.trees("service")]),
-    checks: each.flatMap((from) => [...from.trees("checks"), ...from.trees("check")]),
+    services: each.flatMap((reader) => [...reader.trees("services"), ...reader.trees("service")]),
+    checks: each.flatMap((reader) => [...reader.trees("checks"), ...reader.trees("check")]),
   };
 }
 
 function applyOverride(
-  sources: readonly Definition[],
+  sources: readonly SettingsTree[],
   override: ConfigOverride | undefined,
-): readonly Definition[] {
+): readonly SettingsTree[] {
   if (override === undefined) return sources;
   const { drop, defaults, settings } = override;
   const stored = sources.map((source) =>
@@ -116,9 +116,12 @@ function applyOverride(
  * Orders the sources as Consul does: scalar flags override files, but list items from flags come
  * before those from files.
  */
-function listsFirst(flags: Definition, inOrder: readonly Definition[]): readonly Definition[] {
-  const lists: Record<string, Definition[string]> = {};
-  const rest: Record<string, Definition[string]> = {};
+function listsFirst(
+  flags: SettingsTree,
+  inOrder: readonly SettingsTree[],
+): readonly SettingsTree[] {
+  const lists: Record<string, SettingsTree[string]> = {};
+  const rest: Record<string, SettingsTree[string]> = {};
   for (const [key, value] of Object.entries(flags))
     (Array.isArray(value) ? lists : rest)[key] = value;
   return [lists, ...inOrder.map((settings) => (settings === flags ? rest : settings))];
@@ -134,7 +137,7 @@ interface ReadOptions {
   readonly bodies?: boolean;
 }
 
-async function readPath(path: string, options: ReadOptions): Promise<readonly Source[]> {
+async function readPath(path: string, options: ReadOptions): Promise<readonly ConfigSource[]> {
   const { files } = options;
   const kind = await files.kind(path);
   if (kind === "none")
@@ -142,7 +145,7 @@ async function readPath(path: string, options: ReadOptions): Promise<readonly So
       `config: Open failed on ${path}. open ${path}: no such file or directory`,
     );
   if (kind === "file") return readFile(path, options, true);
-  const found: Source[] = [];
+  const found: ConfigSource[] = [];
   for (const name of [...(await files.list(path))].sort()) {
     const inner = `${path.replace(/\/+$/, "")}/${name}`.replace(/^(\.\/+)+/, "");
     if ((await files.kind(inner)) === "file")
@@ -151,12 +154,15 @@ async function readPath(path: string, options: ReadOptions): Promise<readonly So
   return found;
 }
 
-/** `isNamed` means that the user named the file itself, rather than its directory. */
+/**
+ * Reads and parses one configuration file. `isNamed` is true if the user specified the file itself
+ * rather than its directory.
+ */
 async function readFile(
   path: string,
   { files, format, skipped, bodies = false }: ReadOptions,
   isNamed: boolean,
-): Promise<readonly Source[]> {
+): Promise<readonly ConfigSource[]> {
   const chosen = format ?? formatFromExtension(isNamed ? path.toLowerCase() : path);
   if (chosen === undefined && !(isNamed && bodies)) {
     skipped.push(
@@ -167,7 +173,7 @@ async function readFile(
   const content = await files.read(path);
   if (content.length > MAX_CONFIG_FILE_BYTES)
     throw new ConfigError(`config: ${path} is larger than ${MAX_CONFIG_FILE_BYTES} bytes`);
-  const parse = (text: string): Source =>
+  const parse = (text: string): ConfigSource =>
     parseSource(path, text, chosen ?? (/^\s*\{/.test(text) ? "json" : "hcl"), bodies);
   try {
     return [parse(decodeText(content, path))];
@@ -183,14 +189,19 @@ async function readFile(
 }
 
 /** Parses and validates one configuration source. Throws a `ConfigError` that names the source. */
-export function parseSource(name: string, text: string, format: Format, bodies = false): Source {
+export function parseSource(
+  name: string,
+  text: string,
+  format: Format,
+  bodies = false,
+): ConfigSource {
   try {
     const raw = format === "hcl" ? parseHcl(text) : parseJsonSettings(text);
     // A bare service definition is validated later, by its consumer.
     return {
       name,
       settings:
-        bodies && isBareService(raw) ? { service: raw as Definition } : decodeConfig(raw, format),
+        bodies && isBareService(raw) ? { service: raw as SettingsTree } : decodeConfig(raw, format),
     };
   } catch (error) {
     if (error instanceof ConfigError || error instanceof HclError)

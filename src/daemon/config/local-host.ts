@@ -3,13 +3,13 @@ import { readdir, readFile, stat } from "node:fs/promises";
 import { hostname, networkInterfaces } from "node:os";
 import { toFileError } from "../../lib/util/file-error.ts";
 import { LAST_ADDRESS_FILE } from "./addresses.ts";
-import type { Host } from "./build.ts";
+import type { HostInfo } from "./build.ts";
 import type { NetInterface } from "./interfaces.ts";
 import type { ConfigFiles } from "./load.ts";
 import { findNoCarrierAddresses, readNetTables } from "./no-carrier-interfaces.ts";
 
-/** The `Host` implementation for the local machine. */
-export const thisHost: Host = {
+/** Host information for the local machine. */
+export const localHostInfo: HostInfo = {
   hostName: hostname,
   interfaces: listInterfaces,
   openFilesMax,
@@ -21,7 +21,7 @@ function lastAddress(dataDir: string): string | undefined {
 }
 
 /** Reads configuration files from the local disk. */
-export const diskFiles: ConfigFiles = {
+export const diskConfigFiles: ConfigFiles = {
   async kind(path) {
     try {
       return (await stat(path)).isDirectory() ? "folder" : "file";

@@ -1,9 +1,9 @@
-import { type Definition, isList, isTree, type Setting } from "./settings.ts";
+import { isList, isSettingsTree, type SettingsTree, type SettingValue } from "./settings.ts";
 
 /** A configuration source: its name for error messages, and its validated settings. */
-export interface Source {
+export interface ConfigSource {
   readonly name: string;
-  readonly settings: Definition;
+  readonly settings: SettingsTree;
 }
 
 /**
@@ -16,18 +16,20 @@ const REPLACED_KEYS: ReadonlySet<string> = new Set(["check", "service", "ca_conf
  * Merges sources as Consul does. Later scalars replace earlier ones, objects are merged by key, and
  * lists are concatenated.
  */
-export function mergeSettings(sources: readonly Definition[]): Definition {
-  return sources.reduce<Definition>((merged, next) => mergeTwo(merged, next), {});
+export function mergeSettings(sources: readonly SettingsTree[]): SettingsTree {
+  return sources.reduce<SettingsTree>((merged, next) => mergeTwo(merged, next), {});
 }
 
-function mergeTwo(before: Definition, after: Definition): Definition {
-  const out = new Map<string, Setting>(Object.entries(before));
+function mergeTwo(before: SettingsTree, after: SettingsTree): SettingsTree {
+  const out = new Map<string, SettingValue>(Object.entries(before));
   for (const [key, value] of Object.entries(after))
     out.set(key, REPLACED_KEYS.has(key) ? value : mergeSetting(out.get(key), value));
   return Object.fromEntries(out);
 }
 
-function mergeSetting(before: Setting | undefined, after: Setting): Setting {
+function mergeSetting(before: SettingValue | undefined, after: SettingValue): SettingValue {
   if (isList(before) && isList(after)) return [...before, ...after];
-  return before !== undefined && isTree(before) && isTree(after) ? mergeTwo(before, after) : after;
+  return before !== undefined && isSettingsTree(before) && isSettingsTree(after)
+    ? mergeTwo(before, after)
+    : after;
 }

@@ -1,9 +1,15 @@
 import { DurationError, durationToMs, parseDuration } from "../../lib/util/duration.ts";
-import { type Definition, getSetting, isList, isTree, type Setting } from "./settings.ts";
+import {
+  getSetting,
+  isList,
+  isSettingsTree,
+  type SettingsTree,
+  type SettingValue,
+} from "./settings.ts";
 
 /** Reads typed values from validated settings by dotted key, and collects errors and warnings. */
 export class ConfigReader {
-  readonly settings: Definition;
+  readonly settings: SettingsTree;
   /** Validation errors in Consul's wording, each starting with the key. */
   readonly errors: string[] = [];
   /** Warnings about values that are accepted but may be unintended. */
@@ -11,7 +17,7 @@ export class ConfigReader {
   /** Keys whose invalid duration has already been reported. */
   readonly #reportedKeys = new Set<string>();
 
-  constructor(settings: Definition) {
+  constructor(settings: SettingsTree) {
     this.settings = settings;
   }
 
@@ -71,15 +77,15 @@ export class ConfigReader {
 
   stringMap(key: string): Readonly<Record<string, string>> {
     const value = getSetting(this.settings, key);
-    if (!isTree(value)) return {};
+    if (!isSettingsTree(value)) return {};
     return Object.fromEntries(
       Object.entries(value).filter((pair): pair is [string, string] => typeof pair[1] === "string"),
     );
   }
 
-  trees(key: string): readonly Definition[] {
-    const value: Setting | undefined = getSetting(this.settings, key);
-    if (isTree(value)) return [value];
-    return isList(value) ? value.filter(isTree) : [];
+  trees(key: string): readonly SettingsTree[] {
+    const value: SettingValue | undefined = getSetting(this.settings, key);
+    if (isSettingsTree(value)) return [value];
+    return isList(value) ? value.filter(isSettingsTree) : [];
   }
 }

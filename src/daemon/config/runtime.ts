@@ -5,13 +5,18 @@ import type { AuditSink } from "./audit.ts";
 import type { AutoConfig } from "./auto-config.ts";
 import type { DnsConfig } from "./dns.ts";
 import type { ListenAddress } from "./ip.ts";
-import type { Definition } from "./settings.ts";
-import type { AUTOPILOT, JOIN, RAFT } from "./table/cluster.ts";
+import type { SettingsTree } from "./settings.ts";
+import type { AUTOPILOT_SETTINGS, JOIN_SETTINGS, RAFT_SETTINGS } from "./table/cluster.ts";
 import type { SettingValues } from "./table/entry.ts";
-import type { COORDINATES, LAN_TIMING } from "./table/gossip.ts";
-import type { HTTP, LIMITS, UI, UNIX_SOCKETS } from "./table/http.ts";
-import type { LOG, TELEMETRY } from "./table/log.ts";
-import type { GENERAL } from "./table/node.ts";
+import type { COORDINATE_SETTINGS, LAN_TIMING_SETTINGS } from "./table/gossip.ts";
+import type {
+  HTTP_SETTINGS,
+  LIMIT_SETTINGS,
+  UI_SETTINGS,
+  UNIX_SOCKET_SETTINGS,
+} from "./table/http.ts";
+import type { LOG_SETTINGS, TELEMETRY_SETTINGS } from "./table/log.ts";
+import type { GENERAL_SETTINGS } from "./table/node.ts";
 import type { TlsSettings } from "./tls.ts";
 
 /** The `ports` settings. -1 disables a port. */
@@ -25,28 +30,28 @@ export interface Ports {
   readonly serfWan: number;
 }
 
-export type AutopilotSettings = SettingValues<typeof AUTOPILOT>;
+export type AutopilotSettings = SettingValues<typeof AUTOPILOT_SETTINGS>;
 
-/** `multiplier` scales all Raft timeouts. */
-export type RaftSettings = SettingValues<typeof RAFT>;
+/** Raft settings. `multiplier` scales all Raft timeouts. */
+export type RaftSettings = SettingValues<typeof RAFT_SETTINGS>;
 
-export type LimitSettings = SettingValues<typeof LIMITS>;
+export type LimitSettings = SettingValues<typeof LIMIT_SETTINGS>;
 
-export interface HttpSettings extends SettingValues<typeof HTTP> {
+export interface HttpSettings extends SettingValues<typeof HTTP_SETTINGS> {
   readonly listen: readonly ListenAddress[];
   /** HTTPS listen addresses. Empty if HTTPS is disabled. */
   readonly secureListen: readonly ListenAddress[];
   /** Owner, group and octal mode of Unix sockets. An empty value keeps the system default. */
-  readonly unixSocket: SettingValues<typeof UNIX_SOCKETS>;
+  readonly unixSocket: SettingValues<typeof UNIX_SOCKET_SETTINGS>;
 }
 
-export interface LogSettings extends SettingValues<typeof LOG> {
+export interface LogSettings extends SettingValues<typeof LOG_SETTINGS> {
   readonly level: LogLevel;
 }
 
-export type TelemetrySettings = SettingValues<typeof TELEMETRY>;
+export type TelemetrySettings = SettingValues<typeof TELEMETRY_SETTINGS>;
 
-export type JoinSettings = SettingValues<typeof JOIN>;
+export type JoinSettings = SettingValues<typeof JOIN_SETTINGS>;
 
 /** One gossip pool of this agent. */
 export interface PoolSettings {
@@ -58,15 +63,16 @@ export interface PoolSettings {
   /** Time after which a failed member is removed. */
   readonly reconnectTimeoutMs: number;
   /** Overrides from `gossip_lan` or `gossip_wan`. `undefined` keeps the default. */
-  readonly timing: { readonly [K in keyof typeof LAN_TIMING]: number | undefined };
+  readonly timing: { readonly [K in keyof typeof LAN_TIMING_SETTINGS]: number | undefined };
 }
 
 export interface GossipSettings {
   /**
-   * `undefined` if `ports.serf_lan` is -1, in which case the agent cannot discover other members.
+   * The LAN pool's settings, or `undefined` if `ports.serf_lan` is -1, in which case the agent
+   * cannot discover other members.
    */
   readonly lan: PoolSettings | undefined;
-  /** `undefined` on clients, and where `ports.serf_wan` is -1. */
+  /** The WAN pool's settings, or `undefined` on a client or if `ports.serf_wan` is -1. */
   readonly wan: PoolSettings | undefined;
   /** The base64 gossip encryption key, or empty for none. A keyring file takes precedence. */
   readonly encrypt: string;
@@ -75,11 +81,11 @@ export interface GossipSettings {
   /** Whether the keyring is persisted in the data directory. */
   readonly keyringFile: boolean;
   /** Controls how agents report their network coordinates to the servers. */
-  readonly coordinates: SettingValues<typeof COORDINATES> & { readonly enabled: boolean };
+  readonly coordinates: SettingValues<typeof COORDINATE_SETTINGS> & { readonly enabled: boolean };
 }
 
-/** `contentPath` begins and ends with a slash. */
-export type UiSettings = SettingValues<typeof UI>;
+/** Web UI settings. `contentPath` begins and ends with a slash. */
+export type UiSettings = SettingValues<typeof UI_SETTINGS>;
 
 /** Settings for using and serving the Docker Engine API. */
 export interface EngineSettings {
@@ -112,7 +118,7 @@ export interface EngineSettings {
  * The complete configuration of an agent, merged, validated and frozen. All durations are in
  * milliseconds.
  */
-export interface RuntimeConfig extends SettingValues<typeof GENERAL> {
+export interface RuntimeConfig extends SettingValues<typeof GENERAL_SETTINGS> {
   readonly devMode: boolean;
   readonly server: boolean;
   readonly datacenter: string;
@@ -166,10 +172,10 @@ export interface RuntimeConfig extends SettingValues<typeof GENERAL> {
   readonly skipLeaveOnInterrupt: boolean;
 
   /** Raw service and check definitions from the configuration, which the agent registers. */
-  readonly services: readonly Definition[];
-  readonly checks: readonly Definition[];
+  readonly services: readonly SettingsTree[];
+  readonly checks: readonly SettingsTree[];
   /** Raw watch definitions, including their handlers, which the agent runs. */
-  readonly watches: readonly Definition[];
+  readonly watches: readonly SettingsTree[];
   /**
    * Warnings to log at startup: those that Consul also emits, then those about settings that have
    * no effect.
@@ -179,5 +185,5 @@ export interface RuntimeConfig extends SettingValues<typeof GENERAL> {
    * The merged settings by configuration key. Used by `agent/self` and for settings without a
    * dedicated field.
    */
-  readonly merged: Definition;
+  readonly merged: SettingsTree;
 }

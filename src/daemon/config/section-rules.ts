@@ -1,7 +1,7 @@
 import { ConfigError } from "./decode.ts";
-import { ipFamily, isAnyAddress } from "./ip.ts";
+import { getIpFamily, isAnyAddress } from "./ip.ts";
 import type { ConfigReader } from "./reader.ts";
-import { SETTINGS } from "./table/index.ts";
+import { ALL_SETTINGS } from "./table/index.ts";
 
 /** The `tls_cipher_suites` values that Consul 1.8.7 accepts, determined by testing each one. */
 const CIPHERS: ReadonlySet<string> = new Set(
@@ -12,17 +12,19 @@ const CIPHERS: ReadonlySet<string> = new Set(
   ),
 );
 
-/** Validates individual sections and collects errors in `from`. */
-export function checkSections(from: ConfigReader): void {
+/** Validates individual sections and records errors in `reader`. */
+export function validateConfigSections(reader: ConfigReader): void {
   // Also validates settings that have not been read yet.
-  for (const setting of SETTINGS) setting.read(from);
-  for (const [service, ttl] of Object.entries(from.stringMap("dns_config.service_ttl")))
-    from.durationText(`dns_config.service_ttl[${JSON.stringify(service)}]`, ttl);
-  for (const { key } of SETTINGS.filter((setting) => setting.key.endsWith("tls_cipher_suites"))) {
-    const ciphers = from.string(key).split(",");
+  for (const setting of ALL_SETTINGS) setting.read(reader);
+  for (const [service, ttl] of Object.entries(reader.stringMap("dns_config.service_ttl")))
+    reader.durationText(`dns_config.service_ttl[${JSON.stringify(service)}]`, ttl);
+  for (const { key } of ALL_SETTINGS.filter((setting) =>
+    setting.key.endsWith("tls_cipher_suites"),
+  )) {
+    const ciphers = reader.string(key).split(",");
     for (const cipher of ciphers.map((name) => name.trim())) {
       if (cipher !== "" && !CIPHERS.has(cipher))
-        from.errors.push(
+        reader.errors.push(
           `${key}: invalid tls cipher suites: unsupported cipher ${JSON.stringify(cipher)}`,
         );
     }
@@ -33,44 +35,44 @@ export function checkSections(from: ConfigReader): void {
  * Validates constraints between settings. Throws `ConfigError` with Consul's message for the first
  * violation.
  */
-export function checkCombinations(from: ConfigReader, datacenter: string): void {
-  for (const recursor of from.strings("recursors")) {
-    if (ipFamily(recursor) !== undefined && isAnyAddress(recursor))
+export function validateSettingCombinations(reader: ConfigReader, datacenter: string): void {
+  for (const recursor of reader.strings("recursors")) {
+    if (getIpFamily(recursor) !== undefined && isAnyAddress(recursor))
       throw new ConfigError("DNS recursor address cannot be 0.0.0.0, :: or [::]");
   }
   for (const range of ["proxy", "sidecar", "expose"]) {
-    if (from.number(`ports.${range}_max_port`, 0) < from.number(`ports.${range}_min_port`, 0))
+    if (reader.number(`ports.${range}_max_port`, 0) < reader.number(`ports.${range}_min_port`, 0))
       throw new ConfigError(
         `${range}_min_port must be less than ${range}_max_port. To disable, set both to zero.`,
       );
   }
   for (const key of ["cache.entry_fetch_max_burst", "cache.entry_fetch_rate"]) {
-    const value = from.number(key, 1);
+    const value = reader.number(key, 1);
     if (value <= 0) throw new ConfigError(`${key} must be strictly positive, was: ${value}`);
   }
-  for (const segment of from.trees("segments")) {
+  for (const segment of reader.trees("segments")) {
     const { name = "", port = 0 } = segment;
     if (typeof port !== "number" || port <= 0)
       throw new ConfigError(`Port for segment ${JSON.stringify(name)} cannot be <= 0`);
   }
-  if (from.string("segment") !== "" || from.trees("segments").length > 0)
+  if (reader.string("segment") !== "" || reader.trees("segments").length > 0)
     throw new ConfigError("Network segments are not supported in this version of Consul");
-  checkGateways(from, datacenter);
-  checkConnect(from);
+  checkGateways(reader, datacenter);
+  checkConnect(reader);
 }
 
-function checkGateways(from: ConfigReader, datacenter: string): void {
-  if (from.strings("primary_gateways").length === 0) return;
-  if (!from.bool("server")) throw new ConfigError("'primary_gateways' requires 'server = true'");
-  if (from.string("primary_datacenter", datacenter).toLowerCase() === datacenter)
+function checkGateways(reader: ConfigReader, datacenter: string): void {
+  if (reader.strings("primary_gateways").length === 0) return;
+  if (!reader.bool("server")) throw new ConfigError("'primary_gateways' requires 'server = true'");
+  if (reader.string("primary_datacenter", datacenter).toLowerCase() === datacenter)
     throw new ConfigError("'primary_gateways' should only be configured in a secondary datacenter");
 }
 
-function checkConnect(from: ConfigReader): void {
-  const provider = from.string("connect.ca_provider");
+function checkConnect(reader: ConfigReader): void {
+  const provider = reader.string("connect.ca_provider");
   if (!["", "consul", "vault", "aws-pca"].includes(provider))
     throw new ConfigError(`${provider} is not a valid CA provider`);
-  if (from.bool("connect.enable_mesh_gateway_wan_federation") && !from.bool("connect.enabled"))
+  if (reader.bool("connect.enable_mesh_gateway_wan_federation") && !reader.bool("connect.enabled"))
     throw new ConfigError(
       "'connect.enable_mesh_gateway_wan_federation=true' requires 'connect.enabled=true'",
     );

@@ -1,22 +1,22 @@
 /** A raw value from a configuration file. */
-export type Setting = string | number | boolean | readonly Setting[] | Definition;
-export interface Definition {
-  readonly [key: string]: Setting;
+export type SettingValue = string | number | boolean | readonly SettingValue[] | SettingsTree;
+export interface SettingsTree {
+  readonly [key: string]: SettingValue;
 }
 
-export function isList(value: Setting | undefined): value is readonly Setting[] {
+export function isList(value: SettingValue | undefined): value is readonly SettingValue[] {
   return Array.isArray(value);
 }
 
-export function isTree(value: Setting | undefined): value is Definition {
+export function isSettingsTree(value: SettingValue | undefined): value is SettingsTree {
   return typeof value === "object" && !Array.isArray(value);
 }
 
 /** Returns the value at a dotted key such as `ports.http`, or `undefined` if it is not set. */
-export function getSetting(settings: Definition, path: string): Setting | undefined {
-  let here: Setting | undefined = settings;
+export function getSetting(settings: SettingsTree, path: string): SettingValue | undefined {
+  let here: SettingValue | undefined = settings;
   for (const part of path.split(".")) {
-    if (!isTree(here)) return undefined;
+    if (!isSettingsTree(here)) return undefined;
     here = Object.hasOwn(here, part) ? here[part] : undefined;
   }
   return here;
@@ -24,10 +24,10 @@ export function getSetting(settings: Definition, path: string): Setting | undefi
 
 /** Builds a nested settings object from dotted keys and their values. */
 export function buildSettingsTree(
-  values: readonly (readonly [path: string, value: Setting])[],
-): Definition {
-  const tree: Record<string, Setting> = {};
-  const inner = new Map<string, [string, Setting][]>();
+  values: readonly (readonly [path: string, value: SettingValue])[],
+): SettingsTree {
+  const tree: Record<string, SettingValue> = {};
+  const inner = new Map<string, [string, SettingValue][]>();
   for (const [path, value] of values) {
     const dot = path.indexOf(".");
     if (dot < 0) tree[path] = value;

@@ -1,6 +1,6 @@
 import type { ConfigReader } from "./reader.ts";
 import { readSettings, type SettingValues } from "./table/entry.ts";
-import { TLS } from "./table/tls.ts";
+import { TLS_SETTINGS } from "./table/tls.ts";
 
 type TlsVersion = "TLSv1" | "TLSv1.1" | "TLSv1.2" | "TLSv1.3";
 
@@ -17,12 +17,12 @@ export interface InterfaceTls {
 }
 
 /**
- * The agent's TLS settings. The inherited `InterfaceTls` fields are those of internal RPC, which
- * checks also use with `enable_agent_tls_for_checks`. The HTTPS listener uses only `https`.
+ * The agent's TLS settings. The inherited `InterfaceTls` fields apply to internal RPC, and to
+ * health checks if `enable_agent_tls_for_checks` is set. The HTTPS listener uses only `https`.
  */
-export interface TlsSettings extends SettingValues<typeof TLS>, InterfaceTls {
+export interface TlsSettings extends SettingValues<typeof TLS_SETTINGS>, InterfaceTls {
   readonly https: InterfaceTls;
-  /** The minimum version before any interface overrides it. */
+  /** The minimum TLS version for interfaces that do not override it. */
   readonly defaultMinVersion: TlsVersion;
 }
 
@@ -35,18 +35,18 @@ const VERSIONS = new Map<string, TlsVersion>([
 ]);
 
 /**
- * Resolves the settings of each interface: `tls.<interface>` overrides the top-level keys, of which
- * `tls.defaults` is an alias. Records invalid values in `from`.
+ * Resolves the TLS settings of each interface. `tls.<interface>` overrides the top-level keys, and
+ * `tls.defaults` is an alias for those keys. Records invalid values in `reader`.
  */
-export function tlsSettings(from: ConfigReader): TlsSettings {
-  const values = readSettings(from, TLS);
-  const defaultMinVersion = readMinVersion(from, "tls_min_version") ?? "TLSv1.2";
-  const rpc = resolveInterface(from, "internal_rpc", defaultMinVersion);
+export function readTlsSettings(reader: ConfigReader): TlsSettings {
+  const values = readSettings(reader, TLS_SETTINGS);
+  const defaultMinVersion = readMinVersion(reader, "tls_min_version") ?? "TLSv1.2";
+  const rpc = resolveInterface(reader, "internal_rpc", defaultMinVersion);
   if (values.givesCertificates && !rpc.verifyIncoming)
-    from.warn(
+    reader.warn(
       "if auto_encrypt.allow_tls is turned on, either verify_incoming or verify_incoming_rpc should be enabled. It is necessary to turn it off during a migration to TLS, but it should definitely be turned on afterwards.",
     );
-  const verifyServerHostname = from.bool(
+  const verifyServerHostname = reader.bool(
     "tls.internal_rpc.verify_server_hostname",
     values.verifyServerHostname,
   );
@@ -55,33 +55,35 @@ export function tlsSettings(from: ConfigReader): TlsSettings {
     ...rpc,
     verifyServerHostname,
     verifyOutgoing:
-      from.bool("tls.internal_rpc.verify_outgoing", values.verifyOutgoing) || verifyServerHostname,
-    https: resolveInterface(from, "https", defaultMinVersion),
+      reader.bool("tls.internal_rpc.verify_outgoing", values.verifyOutgoing) ||
+      verifyServerHostname,
+    https: resolveInterface(reader, "https", defaultMinVersion),
     defaultMinVersion,
   };
 }
 
 function resolveInterface(
-  from: ConfigReader,
+  reader: ConfigReader,
   name: "https" | "internal_rpc",
   defaultMinVersion: TlsVersion,
 ): InterfaceTls {
   const section = `tls.${name}.`;
-  const inherit = (key: string): string => from.string(section + key, from.string(key));
+  const inherit = (key: string): string => reader.string(section + key, reader.string(key));
   // The two CA keys are overridden together. Otherwise an inherited ca_file would hide the
   // interface's own ca_path, and the interface would trust the wrong CA.
-  const caSection = from.has(`${section}ca_file`) || from.has(`${section}ca_path`) ? section : "";
-  // As in Consul 1.8, the top-level switches can only turn verification on.
+  const caSection =
+    reader.has(`${section}ca_file`) || reader.has(`${section}ca_path`) ? section : "";
+  // As in Consul 1.8, the top-level settings can enable verification but not disable it.
   const verifiesByDefault =
-    from.bool("verify_incoming") ||
-    from.bool(name === "https" ? "verify_incoming_https" : "verify_incoming_rpc");
+    reader.bool("verify_incoming") ||
+    reader.bool(name === "https" ? "verify_incoming_https" : "verify_incoming_rpc");
   return {
     certFile: inherit("cert_file"),
     keyFile: inherit("key_file"),
-    caFile: from.string(`${caSection}ca_file`),
-    caPath: from.string(`${caSection}ca_path`),
-    verifyIncoming: from.bool(`${section}verify_incoming`, verifiesByDefault),
-    minVersion: readMinVersion(from, `${section}tls_min_version`) ?? defaultMinVersion,
+    caFile: reader.string(`${caSection}ca_file`),
+    caPath: reader.string(`${caSection}ca_path`),
+    verifyIncoming: reader.bool(`${section}verify_incoming`, verifiesByDefault),
+    minVersion: readMinVersion(reader, `${section}tls_min_version`) ?? defaultMinVersion,
     ciphers: inherit("tls_cipher_suites")
       .split(",")
       .map((cipher) => cipher.trim())
@@ -92,13 +94,13 @@ function resolveInterface(
 }
 
 /** Accepts both `tls12` and `TLSv1_2`. Returns `undefined` if the key is unset or invalid. */
-function readMinVersion(from: ConfigReader, key: string): TlsVersion | undefined {
-  const raw = from.string(key).toLowerCase();
+function readMinVersion(reader: ConfigReader, key: string): TlsVersion | undefined {
+  const raw = reader.string(key).toLowerCase();
   if (raw === "") return undefined;
   const version = VERSIONS.get(raw.replace(/^tlsv1_/, "tls1"));
   const name = key === "tls_min_version" ? "TLSMinVersion" : key;
   if (version === undefined)
-    from.errors.push(
+    reader.errors.push(
       `${name}: value ${raw} not supported, please specify one of [tls10, tls11, tls12, tls13]`,
     );
   return version;

@@ -1,11 +1,11 @@
 import { parseCidr } from "../../lib/util/subnet.ts";
-import type { Addresses } from "./addresses.ts";
+import type { AgentAddresses } from "./addresses.ts";
 import { ConfigError } from "./decode.ts";
-import { checkDefinitions } from "./definition-rules.ts";
-import { keysWithEffect } from "./effects.ts";
+import { validateServiceAndCheckDefinitions } from "./definition-rules.ts";
+import { findKeysByEffect } from "./effects.ts";
 import type { ConfigReader } from "./reader.ts";
 import type { Ports, RuntimeConfig } from "./runtime.ts";
-import { checkCombinations, checkSections } from "./section-rules.ts";
+import { validateConfigSections, validateSettingCombinations } from "./section-rules.ts";
 
 const DATACENTER = /^[a-z0-9_-]+$/;
 const NODE_NAME = /^[a-zA-Z0-9-]+$/;
@@ -23,8 +23,8 @@ const MAX_META_VALUE_CHARS = 512;
  * Validates the merged settings. Throws `ConfigError` with Consul's message for the first fatal
  * error.
  */
-export function validate(
-  from: ConfigReader,
+export function validateSettings(
+  reader: ConfigReader,
   resolved: {
     readonly devMode: boolean;
     readonly datacenter: string;
@@ -33,7 +33,7 @@ export function validate(
   },
 ): void {
   const { devMode, datacenter, nodeName, contentPath } = resolved;
-  const primary = from.string("primary_datacenter", datacenter).toLowerCase();
+  const primary = reader.string("primary_datacenter", datacenter).toLowerCase();
   if (datacenter === "") throw new ConfigError("datacenter cannot be empty");
   if (!DATACENTER.test(datacenter))
     throw new ConfigError(
@@ -43,38 +43,39 @@ export function validate(
     throw new ConfigError(
       `primary_datacenter cannot be ${JSON.stringify(primary)}. Please use only [a-z0-9-_]`,
     );
-  if (from.string("data_dir") === "" && !devMode) throw new ConfigError("data_dir cannot be empty");
+  if (reader.string("data_dir") === "" && !devMode)
+    throw new ConfigError("data_dir cannot be empty");
   if (nodeName === "") throw new ConfigError("node_name cannot be empty");
   if (!/^[A-Za-z0-9/_-]*$/.test(contentPath))
     throw new ConfigError(
       `ui-content-path can only contain alphanumeric, -, _, or /. received: ${contentPath}`,
     );
-  checkUi(from);
-  checkBootstrap(from, devMode);
-  checkNumbers(from);
-  checkNodeMeta(from);
-  const id = from.string("node_id");
+  checkUi(reader);
+  checkBootstrap(reader, devMode);
+  checkNumbers(reader);
+  checkNodeMeta(reader);
+  const id = reader.string("node_id");
   if (id !== "" && !UUID.test(id))
     throw new ConfigError(`node_id ${JSON.stringify(id)} is not a UUID`);
-  for (const cidr of from.strings("http_config.allow_admin_from")) {
+  for (const cidr of reader.strings("http_config.allow_admin_from")) {
     if (parseCidr(cidr) === undefined)
-      from.errors.push(`http_config.allow_admin_from: invalid cidr: ${cidr}`);
+      reader.errors.push(`http_config.allow_admin_from: invalid cidr: ${cidr}`);
   }
-  for (const host of from.strings("http_config.allowed_hosts")) {
+  for (const host of reader.strings("http_config.allowed_hosts")) {
     if (!/^(\*|(\*\.)?[\w-]+(\.[\w-]+)*\.?)$/.test(host))
-      from.errors.push(
+      reader.errors.push(
         `http_config.allowed_hosts: ${JSON.stringify(host)} is not a host name: omit the scheme, port and path`,
       );
   }
-  for (const cidr of from.strings("http_config.allow_write_http_from")) {
+  for (const cidr of reader.strings("http_config.allow_write_http_from")) {
     if (parseCidr(cidr) === undefined)
-      from.errors.push(`allow_write_http_from: invalid cidr: ${cidr}`);
+      reader.errors.push(`allow_write_http_from: invalid cidr: ${cidr}`);
   }
-  checkResponseHeaders(from);
-  checkKey(from.string("encrypt"));
-  checkSections(from);
-  checkDefinitions(from);
-  checkCombinations(from, datacenter);
+  checkResponseHeaders(reader);
+  checkKey(reader.string("encrypt"));
+  validateConfigSections(reader);
+  validateServiceAndCheckDefinitions(reader);
+  validateSettingCombinations(reader, datacenter);
 }
 
 function checkKey(key: string): void {
@@ -88,8 +89,8 @@ function checkKey(key: string): void {
     throw new ConfigError("encrypt has invalid key: it must be 16, 24 or 32 bytes in base64");
 }
 
-function checkUi(from: ConfigReader): void {
-  if (from.bool("ui") && from.string("ui_dir") !== "") {
+function checkUi(reader: ConfigReader): void {
+  if (reader.bool("ui") && reader.string("ui_dir") !== "") {
     throw new ConfigError(
       "Both the ui and ui-dir flags were specified, please provide only one.\n" +
         "If trying to use your own web UI resources, use the ui-dir flag.\nThe web UI is included in the binary so use ui to enable it",
@@ -97,9 +98,9 @@ function checkUi(from: ConfigReader): void {
   }
 }
 
-function checkBootstrap(from: ConfigReader, devMode: boolean): void {
-  const expect = from.number("bootstrap_expect", 0);
-  const server = from.bool("server");
+function checkBootstrap(reader: ConfigReader, devMode: boolean): void {
+  const expect = reader.number("bootstrap_expect", 0);
+  const server = reader.bool("server");
   if (expect > 0 && devMode)
     throw new ConfigError("'bootstrap_expect > 0' not allowed in dev mode");
   if (expect < 0)
@@ -108,14 +109,14 @@ function checkBootstrap(from: ConfigReader, devMode: boolean): void {
     );
   if (expect > 0 && !server)
     throw new ConfigError("'bootstrap_expect > 0' requires 'server = true'");
-  if (from.bool("bootstrap") && !server)
+  if (reader.bool("bootstrap") && !server)
     throw new ConfigError("'bootstrap = true' requires 'server = true'");
-  if (expect > 1 && from.bool("bootstrap"))
+  if (expect > 1 && reader.bool("bootstrap"))
     throw new ConfigError("'bootstrap_expect > 0' and 'bootstrap = true' are mutually exclusive");
 }
 
-function checkNumbers(from: ConfigReader): void {
-  const multiplier = from.number("performance.raft_multiplier", 5);
+function checkNumbers(reader: ConfigReader): void {
+  const multiplier = reader.number("performance.raft_multiplier", 5);
   if (multiplier < 1 || multiplier > 10)
     throw new ConfigError(
       `performance.raft_multiplier cannot be ${multiplier}. Must be between 1 and 10`,
@@ -125,19 +126,19 @@ function checkNumbers(from: ConfigReader): void {
     "dns_config.a_record_limit",
     "dns_config.udp_answer_limit",
   ]) {
-    const value = from.number(key, 0);
+    const value = reader.number(key, 0);
     if (value < 0)
       throw new ConfigError(`${key} cannot be ${value}. Must be greater than or equal to zero`);
   }
-  if (from.has("check_output_max_size") && from.number("check_output_max_size", 1) < 1) {
+  if (reader.has("check_output_max_size") && reader.number("check_output_max_size", 1) < 1) {
     throw new ConfigError(
       "check_output_max_size must be positive, to discard check output use the discard_check_output flag",
     );
   }
 }
 
-function checkNodeMeta(from: ConfigReader): void {
-  const pairs = Object.entries(from.stringMap("node_meta"));
+function checkNodeMeta(reader: ConfigReader): void {
+  const pairs = Object.entries(reader.stringMap("node_meta"));
   if (pairs.length > MAX_META_PAIRS)
     throw new ConfigError(
       `node_meta invalid: Node metadata cannot contain more than ${MAX_META_PAIRS} key/value pairs`,
@@ -169,7 +170,7 @@ export function checkDistinctAddresses({
   addresses,
   config,
 }: {
-  readonly addresses: Addresses;
+  readonly addresses: AgentAddresses;
   readonly config: Pick<RuntimeConfig, "server" | "rpcAdvertise" | "gossip">;
 }): void {
   const { httpListen, httpsListen, dnsListen } = addresses;
@@ -193,7 +194,7 @@ export function checkDistinctAddresses({
 /**
  * Throws `ConfigError` if the open file limit is too low for the connection limit to be reached.
  */
-export function checkOpenFiles(connections: number, limit: number | undefined): void {
+export function checkOpenFileLimit(connections: number, limit: number | undefined): void {
   const needed = connections + SPARE_FILES;
   if (limit === undefined || needed <= limit) return;
   throw new ConfigError(
@@ -208,10 +209,10 @@ export function checkServerPort(server: boolean, ports: Ports): void {
 }
 
 /** Returns the startup warnings that Consul also emits, with identical text. */
-export function getStartupWarnings(from: ConfigReader, nodeName: string): readonly string[] {
+export function getStartupWarnings(reader: ConfigReader, nodeName: string): readonly string[] {
   const out: string[] = [];
-  const expect = from.number("bootstrap_expect", 0);
-  if (from.has("acl_datacenter"))
+  const expect = reader.number("bootstrap_expect", 0);
+  if (reader.has("acl_datacenter"))
     out.push(
       "The 'acl_datacenter' field is deprecated. Use the 'primary_datacenter' field instead.",
     );
@@ -225,25 +226,25 @@ export function getStartupWarnings(from: ConfigReader, nodeName: string): readon
     );
   }
   out.push(
-    ...keysWithEffect(from.settings, "enterprise").map(
+    ...findKeysByEffect(reader.settings, "enterprise").map(
       (key) =>
         `${JSON.stringify(key)} is a Consul Enterprise configuration and will have no effect`,
     ),
   );
-  for (const rule of from.strings("telemetry.prefix_filter")) {
+  for (const rule of reader.strings("telemetry.prefix_filter")) {
     if (rule === "") out.push("Cannot have empty filter rule in prefix_filter");
     else if (!/^[+-]/.test(rule))
       out.push(`Filter rule must begin with either '+' or '-': ${JSON.stringify(rule)}`);
   }
   if (
-    from.bool("enable_script_checks") &&
-    from.strings("http_config.allow_write_http_from").length === 0
+    reader.bool("enable_script_checks") &&
+    reader.strings("http_config.allow_write_http_from").length === 0
   )
     out.push(
       "using enable-script-checks without ACLs and without allow_write_http_from is DANGEROUS, use enable-local-script-checks instead",
     );
   if (expect === 1) out.push("BootstrapExpect is set to 1; this is the same as Bootstrap mode.");
-  if (expect === 1 || from.bool("bootstrap"))
+  if (expect === 1 || reader.bool("bootstrap"))
     out.push("bootstrap = true: do not enable unless necessary");
   if (expect === 2)
     out.push("bootstrap_expect = 2: A cluster with 2 servers will provide no failure tolerance");
@@ -268,15 +269,15 @@ function findBase64Error(text: string): number | undefined {
 }
 
 /** Reports the names in `http_config.response_headers` that would make every response invalid. */
-function checkResponseHeaders(from: ConfigReader): void {
+function checkResponseHeaders(reader: ConfigReader): void {
   const setting = "http_config.response_headers";
-  for (const name of Object.keys(from.stringMap(setting))) {
+  for (const name of Object.keys(reader.stringMap(setting))) {
     if (!/^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/.test(name)) {
-      from.errors.push(
+      reader.errors.push(
         `${setting}: ${JSON.stringify(name)} is not a valid header name: use ASCII letters, digits and hyphens`,
       );
     } else if (/^(content-length|transfer-encoding|trailer)$/i.test(name)) {
-      from.errors.push(
+      reader.errors.push(
         `${setting}: ${name} cannot be configured, because it depends on the response body`,
       );
     }

@@ -1,15 +1,15 @@
 import {
   type Clock,
   createRealPlatform,
-  describeProcess,
+  getCurrentProcessInfo,
   pause,
 } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { asPromise } from "../../lib/util/later.ts";
 import { Scope } from "../../lib/util/scope.ts";
-import { thisHost } from "../config/index.ts";
+import { localHostInfo } from "../config/index.ts";
 import { type AgentProcess, startAgentProcess } from "../lifecycle/index.ts";
-import { metricOptions, type RunningAgent } from "../roles/index.ts";
+import { buildMetricsOptions, type RunningAgent } from "../roles/index.ts";
 import { Client } from "./client.ts";
 import {
   getLoadedConfig,
@@ -60,7 +60,7 @@ async function start(loaded: LoadedConfig, log: (line: string) => void): Promise
         json: runtime.log.json,
         write: (text) => log(text.trimEnd()),
       },
-      metrics: metricOptions(runtime),
+      metrics: buildMetricsOptions(runtime),
     });
     for (const warning of runtime.warnings) platform.log.logger.warn(warning);
     const running = scope.use(
@@ -70,8 +70,8 @@ async function start(loaded: LoadedConfig, log: (line: string) => void): Promise
         dataDir: runtime.dataDir,
         dataKeyFile: runtime.dataKeyFile,
         engine: runtime.engine,
-        interfaces: thisHost.interfaces,
-        environment: describeProcess(),
+        interfaces: localHostInfo.interfaces,
+        environment: getCurrentProcessInfo(),
       }),
     );
     if (runtime.server && (runtime.devMode || runtime.bootstrap))

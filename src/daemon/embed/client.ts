@@ -6,7 +6,7 @@ import {
 } from "../../api/client/index.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 import { acquireLock, type Lock, type LockOptions } from "./lock.ts";
-import { type WatchRequest, watch } from "./watch.ts";
+import { type WatchRequest, watchQuery } from "./watch.ts";
 
 /**
  * HTTP client for an agent. `call`, `ask` and `json` can reach any route, and there are dedicated
@@ -27,7 +27,7 @@ export class Client extends HttpClient {
     request: WatchRequest,
     options: { readonly signal?: AbortSignal } = {},
   ): AsyncGenerator<JsonValue, void, undefined> {
-    return watch(this, request, options.signal);
+    return watchQuery(this, request, options.signal);
   }
 
   /**

@@ -2,12 +2,12 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import {
   type ConfigFiles,
   type ConfigOverride,
-  diskFiles,
+  diskConfigFiles,
+  localHostInfo,
   type RuntimeConfig,
   loadConfig as readConfig,
-  thisHost,
 } from "../config/index.ts";
-import { freePorts } from "./free-ports.ts";
+import { findFreePorts } from "./free-ports.ts";
 import type { AgentConfig, ConfigRequest, Settings } from "./types.ts";
 
 /** A complete configuration and the request that it was loaded from. */
@@ -61,7 +61,7 @@ export async function loadWithFreePorts(request: ConfigRequest): Promise<LoadedC
     port === 0 ? [name] : [],
   );
   const names = [...new Set([...(request.dev === true ? DEV_PORTS : []), ...requested])];
-  const numbers = await freePorts(names.length);
+  const numbers = await findFreePorts(names.length);
   const free = Object.fromEntries(names.map((name, at) => [name, numbers[at]]));
   return { request, free, runtime: await loadWithPorts({ request, free }) };
 }
@@ -93,7 +93,7 @@ export function loadWithPorts(
       ["config-file", sources],
     ]),
     files: withVirtualFiles(virtualFiles),
-    host: thisHost,
+    host: localHostInfo,
     override,
   });
 }
@@ -105,11 +105,13 @@ function getPorts({ ports }: Settings = {}): Ports {
 /** Overlays in-memory virtual files on the local file system. */
 function withVirtualFiles(virtualFiles: ReadonlyMap<string, Settings>): ConfigFiles {
   return {
-    kind: async (path) => (virtualFiles.has(path) ? "file" : diskFiles.kind(path)),
+    kind: async (path) => (virtualFiles.has(path) ? "file" : diskConfigFiles.kind(path)),
     read: async (path) => {
       const settings = virtualFiles.get(path);
-      return settings === undefined ? diskFiles.read(path) : Buffer.from(JSON.stringify(settings));
+      return settings === undefined
+        ? diskConfigFiles.read(path)
+        : Buffer.from(JSON.stringify(settings));
     },
-    list: diskFiles.list,
+    list: diskConfigFiles.list,
   };
 }

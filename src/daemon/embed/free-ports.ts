@@ -11,7 +11,7 @@ const TRIES_PER_PORT = 20;
  * Finds distinct loopback ports that are free for both TCP and UDP. Another process may take one
  * before the caller binds it.
  */
-export async function freePorts(count: number): Promise<readonly number[]> {
+export async function findFreePorts(count: number): Promise<readonly number[]> {
   // Keep all ports bound until the last one is found, or the system could return the same port
   // twice.
   await using held = new Scope();

@@ -35,7 +35,7 @@ export type WatchRequest = {
  * if the first query fails; later queries are retried because the agent may be restarting. Throws
  * `KvorumError` with code `config` for an invalid request.
  */
-export async function* watch(
+export async function* watchQuery(
   client: Client,
   request: WatchRequest,
   signal: AbortSignal = new AbortController().signal,

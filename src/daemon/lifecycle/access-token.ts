@@ -2,8 +2,8 @@ import { type Clock, type Logger, pause } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { NodeAccess } from "../../model/index.ts";
 import type { RunningClient, RunningNode } from "../roles/index.ts";
-import { ADMISSION_RETRY_MS, REJECTED_RETRY_MS } from "./limits.ts";
-import { fetchJoinVersion } from "./node-calls.ts";
+import { ADMISSION_REJECTED_RETRY_MS, ADMISSION_RETRY_MS } from "./limits.ts";
+import { fetchJoinTokenVersion } from "./node-calls.ts";
 
 export interface AccessTokenOptions {
   readonly agent: RunningNode | RunningClient;
@@ -26,7 +26,7 @@ export async function runTokenRenewal(
     if (current === undefined) return;
     const { secretId: token } = current;
     try {
-      const { value, meta } = await fetchJoinVersion(agent.ownBackend, {
+      const { value, meta } = await fetchJoinTokenVersion(agent.ownBackend, {
         nodeId,
         minIndex,
         signal,
@@ -54,7 +54,7 @@ export async function runTokenRenewal(
       lastLoggedError = error.message;
       await pause(
         clock,
-        error.code === "permission-denied" ? REJECTED_RETRY_MS : ADMISSION_RETRY_MS,
+        error.code === "permission-denied" ? ADMISSION_REJECTED_RETRY_MS : ADMISSION_RETRY_MS,
         signal,
       );
     }

@@ -8,7 +8,7 @@ const UNIDENTIFIED =
   "This system does not report the owners of connections, so every local user can administer the swarm. Serve the HTTP API only on a unix socket (addresses.http), or enable ACLs.";
 
 /** Returns a warning about insecure access to a swarm manager, if there is one. */
-export function accessWarning(
+export function getAccessWarning(
   agent: RunningNode | RunningClient,
   membership: Membership | undefined,
 ): string | undefined {
@@ -19,13 +19,16 @@ export function accessWarning(
   return REPORTS_CONNECTION_OWNERS || agent.callers.aclsDenyByDefault ? undefined : UNIDENTIFIED;
 }
 
-/** Logs the warning, after checking with the leader that the local state is not merely stale. */
+/**
+ * Logs the access warning, if there is one. First checks with the leader, because the local state
+ * may be stale.
+ */
 export async function logAccessWarning(
   agent: RunningNode | RunningClient,
   membership: Membership | undefined,
   logger: Logger,
 ): Promise<void> {
-  const warning = accessWarning(agent, membership);
+  const warning = getAccessWarning(agent, membership);
   if (warning === undefined || (warning === UNRESTRICTED && (await agent.callers.isRestricted())))
     return;
   logger.warn(warning);

@@ -4,7 +4,7 @@ import type { NetInterface } from "../config/index.ts";
 import { SwarmRequestError } from "./errors.ts";
 
 /** The default port on which managers accept join requests. */
-export const MANAGER_PORT = "2377";
+export const DEFAULT_MANAGER_PORT = "2377";
 
 export interface ManagerAddresses {
   readonly listen: string;
@@ -34,7 +34,7 @@ export function resolveManagerAddresses({
 }: AddressRequest): ManagerAddresses {
   if (listen === "")
     throw new SwarmRequestError(400, 'invalid ListenAddr "": invalid empty address');
-  const [listenHost, listenPort] = splitManagerAddress(listen, MANAGER_PORT);
+  const [listenHost, listenPort] = splitManagerAddress(listen, DEFAULT_MANAGER_PORT);
   const listenIp = resolveHostOrInterface(listenHost, interfaces);
   if (listenIp === undefined)
     throw new SwarmRequestError(

@@ -2,9 +2,9 @@ import type { DataEncryption } from "../../cluster/storage/index.ts";
 import { type Clock, type Logger, pause } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
-import { followTables } from "../../orchestrator/index.ts";
+import { watchSwarmTables } from "../../orchestrator/index.ts";
 import type { RunningNode } from "../roles/index.ts";
-import { ADMISSION_RETRY_MS, CATCH_UP_POLL_MS, CATCH_UP_TIMEOUT_MS } from "./limits.ts";
+import { ADMISSION_RETRY_MS, CATCH_UP_POLL_INTERVAL_MS, CATCH_UP_TIMEOUT_MS } from "./limits.ts";
 import { fetchTrustedCas } from "./node-calls.ts";
 
 export interface AutolockOptions {
@@ -20,37 +20,42 @@ export interface AutolockOptions {
 export class Autolock implements Disposable {
   readonly #options: AutolockOptions;
   readonly #subscription: Disposable;
-  /** False during log replay, which passes through keys that the operator has since discarded. */
+  /**
+   * Whether this server has caught up with the leader. Until then, log replay may produce old
+   * unlock keys that the operator has discarded.
+   */
   #caughtUp = false;
 
   constructor(options: AutolockOptions) {
     this.#options = options;
-    this.#subscription = followTables(options.agent.state, ["clusters"], () => {
+    this.#subscription = watchSwarmTables(options.agent.state, ["clusters"], () => {
       if (this.#caughtUp) void this.#apply();
     });
   }
 
-  /** Starts following the cluster's key. Retries until a leader responds or the agent stops. */
+  /**
+   * Starts tracking the cluster's unlock key. Retries until a leader responds or the agent stops.
+   */
   async follow(): Promise<void> {
     const { clock, signal } = this.#options;
     while (!signal.aborted && !(await this.sync())) await pause(clock, ADMISSION_RETRY_MS, signal);
   }
 
   /**
-   * Waits until this server has the leader's current key and has applied it to the data directory.
-   * Returns false if it could not catch up with a leader. Failures of the disk are logged.
+   * Waits until this server has the leader's current unlock key and has applied it to the data
+   * directory. Returns false if it could not catch up with a leader. Disk errors are logged.
    */
   async sync(): Promise<boolean> {
     const { agent, clock, signal } = this.#options;
     try {
-      // The index of this read is that of the cluster row, which also holds the unlock key.
+      // This read returns the index of the cluster row, which also holds the unlock key.
       const { meta } = await fetchTrustedCas(agent.ownBackend, { minIndex: 0, signal });
       for (
         const deadline = clock.now() + CATCH_UP_TIMEOUT_MS;
         agent.state.lastIndex < meta.index;
       ) {
         if (signal.aborted || clock.now() > deadline) return false;
-        await pause(clock, CATCH_UP_POLL_MS, signal);
+        await pause(clock, CATCH_UP_POLL_INTERVAL_MS, signal);
       }
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;

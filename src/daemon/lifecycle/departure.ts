@@ -3,7 +3,7 @@ import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { RunningClient, RunningNode } from "../roles/index.ts";
 import { revokeNodeToken } from "./access-token.ts";
-import { HAND_OVER_MS, STOP_ANNOUNCEMENT_MS } from "./limits.ts";
+import { STOP_ANNOUNCEMENT_TIMEOUT_MS, TASK_HANDOVER_TIMEOUT_MS } from "./limits.ts";
 import type { Membership } from "./membership.ts";
 import type { NodeAdmission } from "./node-admission.ts";
 import { sendNodeReport } from "./node-calls.ts";
@@ -17,8 +17,8 @@ export interface DepartureContext {
 }
 
 /**
- * Has this node's tasks moved to other nodes. Never rejects; on failure the tasks stop with the
- * node.
+ * Requests that this node's tasks be rescheduled on other nodes. Never rejects; on failure, the
+ * tasks stop with the node.
  */
 export async function handOverTasks({
   agent,
@@ -26,11 +26,11 @@ export async function handOverTasks({
   tasks,
   logger,
 }: DepartureContext): Promise<void> {
-  // removing a node also removes its tasks
+  // A removed node's tasks are already gone, and a lone node has no peer to take them over.
   if (admission.rejection !== "" || isAloneOrLeaderless(agent)) return;
   try {
     // After a recent role change, wait for the agent to resume its tasks first.
-    await admission.wait(HAND_OVER_MS);
+    await admission.wait(TASK_HANDOVER_TIMEOUT_MS);
     await tasks?.handOver();
   } catch (error) {
     crashOnBug(error);
@@ -47,7 +47,7 @@ export async function announceStop(
   isPermanent: boolean,
 ): Promise<void> {
   const nodeId = admission.admitted?.nodeId;
-  // Without a data directory the next agent is a different node, so there is nothing to keep.
+  // Without a data directory, the agent restarts as a different node and cannot resume its tasks.
   if (nodeId === undefined || (!isPermanent && agent.config.dataDir === "")) return;
   const done = new AbortController();
   const announce = async (): Promise<void> => {
@@ -66,7 +66,7 @@ export async function announceStop(
       done.abort();
     }
   };
-  await Promise.race([announce(), pause(clock, STOP_ANNOUNCEMENT_MS, done.signal)]);
+  await Promise.race([announce(), pause(clock, STOP_ANNOUNCEMENT_TIMEOUT_MS, done.signal)]);
 }
 
 /** Revokes the ACL token of a node that is leaving. */
@@ -85,7 +85,10 @@ export async function revokeAccessOnLeave(
   }
 }
 
-/** Reports whether there is no leader or no other live node to hand over to. */
+/**
+ * Reports whether this agent is a server that has no leader, or no other live node to take over its
+ * tasks.
+ */
 function isAloneOrLeaderless(agent: RunningNode | RunningClient): boolean {
   return (
     "raft" in agent &&

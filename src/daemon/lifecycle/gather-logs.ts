@@ -10,10 +10,10 @@ import {
   type TaskLogs,
   type TaskRow,
 } from "../../model/index.ts";
-import { LOG_SILENCE_MS, LOG_WAIT_MS } from "./limits.ts";
+import { LOG_IDLE_TIMEOUT_MS, LOG_POLL_TIMEOUT_MS } from "./limits.ts";
 import { encodeLogRequest } from "./log-event.ts";
 
-export interface GatherOptions {
+export interface GatherLogsOptions {
   readonly backend: Backend;
   readonly clock: Clock;
   readonly random: Random;
@@ -46,40 +46,41 @@ const STATES_WITHOUT_OUTPUT: readonly TaskRow["status"]["state"][] = [
  */
 export async function* gatherLogs(
   source: LogSource,
-  { wish, signal }: { readonly wish: TaskLogOptions; readonly signal: AbortSignal },
-  { backend, clock, random }: GatherOptions,
+  { wish: logOptions, signal }: { readonly wish: TaskLogOptions; readonly signal: AbortSignal },
+  { backend, clock, random }: GatherLogsOptions,
 ): AsyncGenerator<TaskLogs> {
   const session = newSwarmId(random);
   const take = async (begin: boolean): Promise<readonly TaskLogChunk[]> =>
     backend.call("Swarm.TakeLogs", {
       session,
       begin,
-      waitMs: begin ? 0 : LOG_WAIT_MS,
+      waitMs: begin ? 0 : LOG_POLL_TIMEOUT_MS,
       options: WRITE,
     });
-  const pending = new PendingTasks(wish.follow);
+  const pending = new PendingTasks(logOptions.follow);
   await take(true);
   for (let first = true; !signal.aborted; first = false) {
     // Following a service includes tasks that are created later.
-    if ((first || wish.follow) && pending.add(await listTasksWithOutput(backend, source)))
+    if ((first || logOptions.follow) && pending.add(await listTasksWithOutput(backend, source)))
       await backend.call("Event.Fire", {
         name: LOGS_EVENT,
-        payload: encodeLogRequest({ session, of: source, wish }),
+        payload: encodeLogRequest({ session, of: source, wish: logOptions }),
         options: WRITE,
       });
     const { value: nodes } = await backend.call("Swarm.Nodes", { options: READ });
-    // A service's history may name nodes that were removed or left behind by a restore. Their
-    // output can never be read, so it does not make the service's log incomplete.
+    // Old tasks may refer to nodes that were removed or dropped by a snapshot restore. Their logs
+    // can never be read, so those nodes are not reported as missing.
     const lost = pending
       .giveUp(nodes)
       .filter(({ id }) => "taskId" in source || nodes.some((node) => node.id === id));
     if (lost.length > 0)
       yield { kind: "missing", nodes: lost.map(({ id, name }) => ({ id, name })) };
-    // Missing nodes are listed when the stream ends, which a follower would never see.
-    if (wish.follow)
+    // Missing nodes are normally listed when the stream ends. A followed stream never ends, so
+    // report them now.
+    if (logOptions.follow)
       for (const { id, name, taskId } of lost)
         yield { kind: "fault", taskId, fault: `node ${name || id} is not available` };
-    if (pending.isOver && !wish.follow) return;
+    if (pending.isOver && !logOptions.follow) return;
     const began = clock.now();
     const chunks = await take(false);
     // Time spent by the consumer does not count toward the timeout.
@@ -140,7 +141,7 @@ class PendingTasks {
   }
 
   recordWait(ms: number): void {
-    // A followed task may stay idle indefinitely once its node has responded.
+    // When following logs, a task does not time out once its node has responded.
     for (const task of this.#open.values())
       if (!this.#follow || !task.wasHeard) task.silentMs += ms;
   }
@@ -153,7 +154,8 @@ class PendingTasks {
     const lost: LostNode[] = [];
     for (const [taskId, { nodeId, silentMs }] of this.#open) {
       const node = nodes.find(({ id }) => id === nodeId);
-      if (node !== undefined && node.status.state !== "down" && silentMs < LOG_SILENCE_MS) continue;
+      if (node !== undefined && node.status.state !== "down" && silentMs < LOG_IDLE_TIMEOUT_MS)
+        continue;
       this.#open.delete(taskId);
       if (this.#lost.has(nodeId)) continue;
       this.#lost.add(nodeId);

@@ -1,2 +1,2 @@
-export { type PreparedCluster, type PrepareRequest, prepareCluster } from "./prepare.ts";
+export { type PrepareClusterOptions, type PreparedCluster, prepareCluster } from "./prepare.ts";
 export { type AgentProcess, startAgentProcess } from "./start.ts";

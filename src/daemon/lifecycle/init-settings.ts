@@ -1,6 +1,6 @@
 import type { NodeAdmissionRequest } from "../../model/index.ts";
 import type { ClusterOptions } from "../../orchestrator/index.ts";
-import { ipFamily } from "../config/index.ts";
+import { getIpFamily } from "../config/index.ts";
 import { SwarmRequestError } from "./errors.ts";
 import type { EngineRequestBody } from "./request-body.ts";
 
@@ -49,7 +49,7 @@ export function parseAvailability(body: EngineRequestBody): NodeAdmissionRequest
 
 function validateAddressPool(pool: string, subnetSize: number): void {
   const [, ip = "", size = ""] = /^([^/]+)\/(\d{1,3})$/.exec(pool) ?? [];
-  if (ipFamily(ip) !== 4 || Number(size) > 32)
+  if (getIpFamily(ip) !== 4 || Number(size) > 32)
     throw new SwarmRequestError(500, `invalid CIDR address: ${pool}`);
   if (subnetSize !== 0 && (subnetSize < Number(size) || subnetSize > 32))
     throw new SwarmRequestError(

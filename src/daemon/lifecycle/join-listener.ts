@@ -7,7 +7,7 @@ import { crashOnBug } from "../../lib/util/assert.ts";
 import { collectBytes } from "../../lib/util/byte-collector.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { type ClusterRow, getAgentCa, type NodeAdmissionRequest } from "../../model/index.ts";
-import { followTables } from "../../orchestrator/index.ts";
+import { watchSwarmTables } from "../../orchestrator/index.ts";
 import {
   buildIssueRequest,
   getIssuanceSettings,
@@ -16,7 +16,11 @@ import {
   toSignedCertificate,
 } from "../roles/index.ts";
 import type { JoinGrant } from "./join-grant.ts";
-import { CERTIFICATE_DAYS, JOIN_REQUEST_TIMEOUT_MS, MAX_JOIN_REQUEST_BYTES } from "./limits.ts";
+import {
+  JOIN_CERTIFICATE_LIFETIME_DAYS,
+  JOIN_REQUEST_TIMEOUT_MS,
+  MAX_JOIN_REQUEST_BYTES,
+} from "./limits.ts";
 import { getLiveServerAddresses } from "./servers.ts";
 
 export interface JoinListenerOptions {
@@ -126,7 +130,7 @@ function waitForCluster({ state }: RunningNode, signal: AbortSignal): Promise<Cl
       following[Symbol.dispose]();
       reject(new KvorumError("unavailable", "The agent is stopping"));
     };
-    const following = followTables(state, ["clusters"], ({ cluster }) => {
+    const following = watchSwarmTables(state, ["clusters"], ({ cluster }) => {
       if (cluster === undefined) return;
       following[Symbol.dispose]();
       signal.removeEventListener("abort", end);
@@ -165,7 +169,7 @@ function createCertificateRefresher(
     if (issued?.authority !== cluster.authority.certificate || now >= issued.renewAt)
       issued = {
         authority: cluster.authority.certificate,
-        renewAt: now + (CERTIFICATE_DAYS / 2) * DAY_MS,
+        renewAt: now + (JOIN_CERTIFICATE_LIFETIME_DAYS / 2) * DAY_MS,
         credentials: issueListenerCredentials(options, cluster),
       };
     try {
@@ -193,7 +197,7 @@ async function issueListenerCredentials(
       "swarm-manager",
     ],
     now: platform.clock.wall(),
-    lifeMs: CERTIFICATE_DAYS * DAY_MS,
+    lifeMs: JOIN_CERTIFICATE_LIFETIME_DAYS * DAY_MS,
   });
   return { key, cert: certificate + authority.certificate };
 }

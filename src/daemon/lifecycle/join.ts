@@ -1,7 +1,7 @@
 import { createCsr, parseJoinToken } from "../../lib/pki/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { EngineRequest, EngineResponse } from "../../model/index.ts";
-import { MANAGER_PORT, resolveManagerAddresses, splitManagerAddress } from "./addresses.ts";
+import { DEFAULT_MANAGER_PORT, resolveManagerAddresses, splitManagerAddress } from "./addresses.ts";
 import { SwarmRequestError } from "./errors.ts";
 import { parseAvailability } from "./init-settings.ts";
 import { requestJoin } from "./join-call.ts";
@@ -67,7 +67,7 @@ async function tryManagers(
 ): Promise<JoinGrant> {
   let lastError: unknown;
   for (const manager of managers) {
-    const [host, port] = splitManagerAddress(manager, MANAGER_PORT);
+    const [host, port] = splitManagerAddress(manager, DEFAULT_MANAGER_PORT);
     try {
       return await attempt(`${host.includes(":") ? `[${host}]` : host}:${port}`);
     } catch (error) {

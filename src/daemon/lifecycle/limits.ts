@@ -3,18 +3,18 @@ export const MAX_JOIN_RESPONSE_BYTES = 4 * 1024 * 1024;
 /** Retry delay after a failed admission request. */
 export const ADMISSION_RETRY_MS = 500;
 /** Maximum staleness of a server that serves a node's assignments. */
-export const FOLLOW_STALE_MS = 10_000;
+export const MAX_ASSIGNMENT_STALENESS_MS = 10_000;
 /** Retry delay after the swarm has rejected the node, which only an operator can fix. */
-export const REJECTED_RETRY_MS = 10_000;
+export const ADMISSION_REJECTED_RETRY_MS = 10_000;
 /** How long `swarm init` and `swarm join` wait for the node to be admitted. Matches Docker. */
 export const ADMISSION_TIMEOUT_MS = 20_000;
 /**
- * How long they then wait for the node's description to be reported, which never happens if the
- * engine is down.
+ * How long `swarm init` and `swarm join` wait for the admitted node to report its description. It
+ * never does if Docker Engine is down.
  */
-export const DESCRIPTION_TIMEOUT_MS = 5_000;
+export const NODE_DESCRIPTION_TIMEOUT_MS = 5_000;
 /** Lifetime of the join listener's certificate, which is renewed halfway through. Matches Swarm. */
-export const CERTIFICATE_DAYS = 90;
+export const JOIN_CERTIFICATE_LIFETIME_DAYS = 90;
 /** Maximum size of a join request, which is typically a few hundred bytes. */
 export const MAX_JOIN_REQUEST_BYTES = 16_384;
 /** Timeout for sending a join request and for receiving its response. */
@@ -28,15 +28,19 @@ export const MAX_QUEUED_MEMBERSHIP_CHANGES = 10;
  * A node that sends no logs for this long is reported as missing. A gossip event reaches all nodes
  * within a second.
  */
-export const LOG_SILENCE_MS = 5_000;
-/** How long a reader's poll for more logs blocks on the leader. */
-export const LOG_WAIT_MS = 1_000;
+export const LOG_IDLE_TIMEOUT_MS = 5_000;
+/** How long a log reader's long poll blocks on the leader. */
+export const LOG_POLL_TIMEOUT_MS = 1_000;
 /** Size of the chunks in which logs are sent. */
 export const LOG_CHUNK_BYTES = 64 * 1024;
-/** Interval at which a node that follows a task checks whether the reader is still there. */
-export const LOG_READER_CHECK_MS = 15_000;
-/** Maximum wait of one call that drains a task's requests. It is well below the RPC timeout. */
-export const RETIRE_CALL_WAIT_MS = 10_000;
+/**
+ * Interval at which a node that streams a task's logs checks whether the reader is still connected.
+ */
+export const LOG_READER_CHECK_INTERVAL_MS = 15_000;
+/**
+ * Maximum time that one RPC waits for a task's requests to drain. It is well below the RPC timeout.
+ */
+export const MAX_DRAIN_RPC_WAIT_MS = 10_000;
 /**
  * Maximum number of addresses in a UDP DNS response to a container, effectively as many as fit.
  * Consul's limit of three exists for old resolvers.
@@ -46,14 +50,17 @@ export const CONTAINER_DNS_ANSWER_LIMIT = 100;
  * How long a leaving node waits for its tasks to run elsewhere. That may need an image pull, but a
  * leave that takes minutes would look stuck.
  */
-export const HAND_OVER_MS = 10_000;
-/** Poll interval during that wait. */
-export const HAND_OVER_POLL_MS = 20;
-/** How long a stopping agent waits for the leader to record the stop. There may be no leader. */
-export const STOP_ANNOUNCEMENT_MS = 3_000;
+export const TASK_HANDOVER_TIMEOUT_MS = 10_000;
+/** Interval at which a leaving node checks whether its tasks have moved to other nodes. */
+export const TASK_HANDOVER_POLL_INTERVAL_MS = 20;
+/**
+ * How long a stopping agent waits for the leader to record the stop. The wait is short because the
+ * cluster may have no leader.
+ */
+export const STOP_ANNOUNCEMENT_TIMEOUT_MS = 3_000;
 /** How long a request about the unlock key waits for this manager to catch up with the leader. */
 export const CATCH_UP_TIMEOUT_MS = 10_000;
 /**
  * Poll interval while catching up. A follower usually learns of a commit within a few milliseconds.
  */
-export const CATCH_UP_POLL_MS = 10;
+export const CATCH_UP_POLL_INTERVAL_MS = 10;

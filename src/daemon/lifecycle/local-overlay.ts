@@ -35,7 +35,8 @@ export async function openLocalOverlay(
   const overlayScope = scope.use(new Scope());
   try {
     const directory = dataDir === "" ? join(tmpdir(), "kvorum-overlay") : dataDir;
-    // The packaged unit links Docker's plugin directory, which only root can enter, to this one.
+    // Only root can access Docker's plugin directory, so the packaged systemd unit links it to this
+    // runtime directory.
     const runtimeDir = environment.userId === 0 ? undefined : environment.env["KVORUM_RUNTIME_DIR"];
     const socketDirectory = runtimeDir ? join(runtimeDir, "plugins") : undefined;
     const overlay = await Overlay.open(overlayScope, {

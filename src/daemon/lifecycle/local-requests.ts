@@ -1,8 +1,8 @@
 import {
+  buildSwarmInfo,
   handleClusterRequest,
   MEMBERSHIP_ROUTES,
   type SwarmNodeApi,
-  swarmInfo,
 } from "../../api/docker/index.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
 import type { EngineRequest, EngineResponse } from "../../model/index.ts";
@@ -17,27 +17,33 @@ const LOCAL_ROUTES = new Set([
 ]);
 
 /**
- * Reports whether a locked manager handles this request without a token, which it could not verify.
- * Such requests either unlock it or report that it is locked.
+ * Reports whether a locked manager handles this request without a token. A locked manager cannot
+ * verify tokens, and these requests only unlock it or report that it is locked.
  */
-export function isOpenWhileLocked(port: SwarmNodeApi, { method, path }: EngineRequest): boolean {
-  return port.state().state === "locked" && !MEMBERSHIP_ROUTES.includes(`${method} ${path}`);
+export function isAllowedWhileLocked(
+  swarmApi: SwarmNodeApi,
+  { method, path }: EngineRequest,
+): boolean {
+  return swarmApi.state().state === "locked" && !MEMBERSHIP_ROUTES.includes(`${method} ${path}`);
 }
 
 /**
  * Handles HTTP API requests about this agent's own swarm membership. Returns `undefined` for
- * requests that go to the leader, also from a worker. For `GET /info`, returns only the swarm
- * section.
+ * requests that must be forwarded to the leader, even on a worker. For `GET /info`, returns only
+ * the swarm section.
  */
 export function handleLocalSwarmRequest(
-  port: SwarmNodeApi,
+  swarmApi: SwarmNodeApi,
   request: EngineRequest,
 ): Promise<EngineResponse> | undefined {
   const route = `${request.method} ${request.path}`;
   if (route === "GET /info")
-    return swarmInfo(port, request.version).then((Swarm) => ({ status: 200, body: { Swarm } }));
-  return LOCAL_ROUTES.has(route) || ["inactive", "locked"].includes(port.state().state)
-    ? handleClusterRequest(port, request)
+    return buildSwarmInfo(swarmApi, request.version).then((Swarm) => ({
+      status: 200,
+      body: { Swarm },
+    }));
+  return LOCAL_ROUTES.has(route) || ["inactive", "locked"].includes(swarmApi.state().state)
+    ? handleClusterRequest(swarmApi, request)
     : undefined;
 }
 

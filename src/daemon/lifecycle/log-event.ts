@@ -10,18 +10,22 @@ export interface LogRequestEvent {
 }
 
 /** Encodes a log request compactly, because a gossip event holds only a few hundred bytes. */
-export function encodeLogRequest({ session, of, wish }: LogRequestEvent): Buffer {
-  const streams = (wish.stdout ? 1 : 0) + (wish.stderr ? 2 : 0);
-  const source = "taskId" in of ? { T: of.taskId } : { S: of.serviceId };
+export function encodeLogRequest({
+  session,
+  of: logSource,
+  wish: logOptions,
+}: LogRequestEvent): Buffer {
+  const streams = (logOptions.stdout ? 1 : 0) + (logOptions.stderr ? 2 : 0);
+  const source = "taskId" in logSource ? { T: logSource.taskId } : { S: logSource.serviceId };
   return Buffer.from(
     writeJson({
       ID: session,
       ...source,
       O: streams,
-      N: wish.tail,
-      A: wish.sinceMs,
-      B: wish.untilMs,
-      F: wish.follow,
+      N: logOptions.tail,
+      A: logOptions.sinceMs,
+      B: logOptions.untilMs,
+      F: logOptions.follow,
     }),
   );
 }
@@ -45,13 +49,13 @@ export function decodeLogRequest(payload: Uint8Array): LogRequestEvent | undefin
     B: untilMs,
     F: follow,
   } = json;
-  const of =
+  const logSource =
     typeof taskId === "string"
       ? { taskId }
       : typeof serviceId === "string"
         ? { serviceId }
         : undefined;
-  if (typeof session !== "string" || of === undefined) return undefined;
+  if (typeof session !== "string" || logSource === undefined) return undefined;
   const [all, last, from, to] = [streams, tail, sinceMs, untilMs].map(Number);
   if (
     all === undefined ||
@@ -63,7 +67,7 @@ export function decodeLogRequest(payload: Uint8Array): LogRequestEvent | undefin
     return undefined;
   return {
     session,
-    of,
+    of: logSource,
     wish: {
       stdout: (all & 1) !== 0,
       stderr: (all & 2) !== 0,

@@ -3,7 +3,7 @@ import { type Clock, type Logger, pause } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { asPromise } from "../../lib/util/later.ts";
 import { type Backend, LOGS_EVENT, type LogLine, type TaskLogChunk } from "../../model/index.ts";
-import { LOG_CHUNK_BYTES, LOG_READER_CHECK_MS } from "./limits.ts";
+import { LOG_CHUNK_BYTES, LOG_READER_CHECK_INTERVAL_MS } from "./limits.ts";
 import { decodeLogRequest } from "./log-event.ts";
 
 const WRITE = { datacenter: "", token: "" } as const;
@@ -61,15 +61,16 @@ export class LogSender {
   }
 
   /**
-   * Polls the leader and aborts once the reader is gone. An idle task would otherwise never notice.
+   * Polls the leader and aborts the streams once the log reader has disconnected. Otherwise the
+   * stream of an idle task would never end.
    */
   async #watchReader(session: string, end: AbortController): Promise<void> {
     const { clock, backend, nodeId } = this.#options;
     for (;;) {
-      await pause(clock, LOG_READER_CHECK_MS, end.signal);
+      await pause(clock, LOG_READER_CHECK_INTERVAL_MS, end.signal);
       if (end.signal.aborted) return;
       const request = { nodeId, session, pieces: [], options: WRITE };
-      // unknown, so check again next time
+      // If the leader is unreachable, assume that the reader is still connected.
       const { isWanted } = await asPromise(() => backend.call("Swarm.TellLogs", request)).catch(
         () => ({ isWanted: true }),
       );

@@ -40,10 +40,10 @@ export interface Membership {
 }
 
 /**
- * What determines an agent's membership. \n`configured`: its configuration files and flags.
+ * The source of an agent's cluster membership. \n`configured`: its configuration files and flags.
  * \n`alone`: it ran `swarm leave`, and is in no swarm until it joins one or restarts with a
- * configuration that does. \n`locked`: its data directory awaits the unlock key, and it is in no
- * cluster until then.
+ * configuration that joins one. \n`locked`: its data directory needs the unlock key, and it is in
+ * no cluster until it is unlocked.
  */
 export type MembershipState = "configured" | "alone" | "locked" | Membership;
 
@@ -91,7 +91,10 @@ export class MembershipFile {
     });
   }
 
-  /** Reads the files that joining a cluster overwrites. The returned function puts them back. */
+  /**
+   * Backs up the files that joining a cluster overwrites, and returns a function that restores
+   * them.
+   */
   async checkpoint(): Promise<() => Promise<void>> {
     if (this.#dataDir === "") return async () => undefined;
     const hadStore = (await this.#files.list(join(this.#dataDir, "raft"))).length > 0;

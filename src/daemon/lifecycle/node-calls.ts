@@ -7,7 +7,7 @@ import type {
   ReadOptions,
   ReadResponse,
 } from "../../model/index.ts";
-import { FOLLOW_STALE_MS } from "./limits.ts";
+import { MAX_ASSIGNMENT_STALENESS_MS } from "./limits.ts";
 
 const WRITE = { datacenter: "", token: "" } as const;
 const READ = {
@@ -18,10 +18,10 @@ const READ = {
   filter: "",
 } as const;
 /**
- * Stale reads let any server that is in contact with the leader serve watches. With thousands of
- * nodes, they would overload the leader.
+ * Options for stale reads, which let any server that is in contact with the leader serve watches.
+ * The watches of thousands of nodes would otherwise overload the leader.
  */
-const STALE_READ = { consistency: "stale", maxStaleMs: FOLLOW_STALE_MS } as const;
+const STALE_READ = { consistency: "stale", maxStaleMs: MAX_ASSIGNMENT_STALENESS_MS } as const;
 
 export interface AssignmentsRequest {
   readonly nodeId: string;
@@ -30,8 +30,9 @@ export interface AssignmentsRequest {
 }
 
 /**
- * Reads a node's assignments. If `held` is set, the caller has them as of `minIndex`, along with
- * those secrets, configs and networks, and waits for changes. Otherwise the leader serves the read.
+ * Reads a node's assignments. If `held` is set, blocks until they change after `minIndex` and
+ * returns only the changes; `held` lists the secrets, configs and networks that the caller already
+ * has. Otherwise, reads all assignments from the leader.
  */
 export function fetchAssignments(
   backend: Backend,
@@ -60,7 +61,7 @@ export function fetchNodeNetworks(
 }
 
 /** Runs a blocking query for the version of the join token for a node's role. */
-export function fetchJoinVersion(
+export function fetchJoinTokenVersion(
   backend: Backend,
   request: AssignmentsRequest & { readonly token: string },
 ): Promise<ReadResponse<string>> {

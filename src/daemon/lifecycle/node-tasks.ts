@@ -4,7 +4,12 @@ import { runInBackground } from "../../lib/util/background.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import { startContainerDns } from "./container-dns.ts";
-import { NO_WORK, runTasks, type TaskRunner, type TaskRunnerOptions } from "./task-runner.ts";
+import {
+  EMPTY_ASSIGNMENT_SOURCE,
+  runTasks,
+  type TaskRunner,
+  type TaskRunnerOptions,
+} from "./task-runner.ts";
 
 type NodeTasksOptions = Omit<TaskRunnerOptions, "nodeId" | "work" | "nameServers">;
 
@@ -49,24 +54,26 @@ export class NodeTasks implements AsyncDisposable {
     await (await this.#runner)?.described;
   }
 
-  /** Reports whether no task runs here or is about to. */
+  /** Reports whether this node has no running or starting tasks. */
   async isIdle(): Promise<boolean> {
     return (await this.#runner)?.isIdle() ?? true;
   }
 
-  /** Has the tasks moved to other nodes. Rejects if the leader is unreachable. */
+  /**
+   * Requests that the tasks be rescheduled on other nodes. Rejects if the leader is unreachable.
+   */
   async handOver(): Promise<void> {
     await (await this.#runner)?.handOver();
   }
 
-  /** Stops all tasks and removes what remains of them. */
+  /** Stops all tasks and cleans up their resources. */
   async end(): Promise<void> {
     await (await this.#runner)?.end();
   }
 
   /** Stops the tasks of a removed node, including those that an earlier run of the agent left. */
   async evict(nodeId: string): Promise<void> {
-    if ((await this.#runner) === undefined) this.runAs(nodeId, NO_WORK);
+    if ((await this.#runner) === undefined) this.runAs(nodeId, EMPTY_ASSIGNMENT_SOURCE);
     await this.end();
   }
 

@@ -29,9 +29,9 @@ export function buildConfigOverride(
   const { role, datacenter, founds, servers, gossipKey, access } = state;
   return {
     drop: [...CLUSTER_SETTINGS, "datacenter"],
-    // A stopped node stays a member and resumes its tasks. A swarm should elect a new leader within
-    // a second or two. A manager votes as soon as it has caught up, and until it is demoted or
-    // removed.
+    // Swarm defaults: a stopped node stays a member and resumes its tasks, and a new leader is
+    // elected within about two seconds. A manager becomes a voter as soon as it has caught up, and
+    // remains one until it is demoted or removed.
     defaults: {
       leave_on_terminate: false,
       skip_leave_on_interrupt: true,

@@ -9,12 +9,12 @@ import { SwarmRequestError } from "./errors.ts";
 import { usesSwarmIdentity } from "./identity.ts";
 import { MembershipFile } from "./membership.ts";
 
-export interface PrepareRequest {
+export interface PrepareClusterOptions {
   /** The configuration that the agent will run with. */
   readonly config: RuntimeConfig;
   readonly platform: Pick<Platform, "clock" | "random" | "files">;
   readonly interfaces: readonly NetInterface[];
-  /** The same values as for `swarm init`. */
+  /** The listen and advertise addresses, in the format that `swarm init` accepts. */
   readonly listen: string;
   readonly advertise: string;
   readonly accessToken: string;
@@ -38,7 +38,7 @@ export async function prepareCluster({
   listen,
   advertise,
   accessToken,
-}: PrepareRequest): Promise<PreparedCluster> {
+}: PrepareClusterOptions): Promise<PreparedCluster> {
   const { dataDir, advertiseAddr } = config;
   const addresses = await resolveAvailableAddresses({
     listen,
@@ -52,7 +52,11 @@ export async function prepareCluster({
 }
 
 async function writeMembership(
-  { config, platform, accessToken }: Pick<PrepareRequest, "config" | "platform" | "accessToken">,
+  {
+    config,
+    platform,
+    accessToken,
+  }: Pick<PrepareClusterOptions, "config" | "platform" | "accessToken">,
   addresses: ManagerAddresses,
 ): Promise<PreparedCluster> {
   const { dataDir, datacenter } = config;

@@ -1,6 +1,6 @@
 import { EMPTY_CHECK_DEFINITION } from "../../agent/discovery/index.ts";
 import { getDrainTimeoutMs } from "../../agent/network/proxy/index.ts";
-import type { Registrations, TaskInstance } from "../../agent/tasks/index.ts";
+import type { TaskInstance, TaskRegistrar } from "../../agent/tasks/index.ts";
 import type { Clock, Logger } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
@@ -12,7 +12,7 @@ import {
   type TaskRow,
 } from "../../model/index.ts";
 import type { RunningClient, RunningNode } from "../roles/index.ts";
-import { RETIRE_CALL_WAIT_MS } from "./limits.ts";
+import { MAX_DRAIN_RPC_WAIT_MS } from "./limits.ts";
 
 /** A TTL of 100 years, so that a task's check never needs to be refreshed. */
 const NEVER_EXPIRES_MS = 100 * 365 * 86_400_000;
@@ -21,7 +21,7 @@ const NEVER_EXPIRES_MS = 100 * 365 * 86_400_000;
  * Registers running tasks as services of this agent, so that they appear in the catalog, DNS and
  * the HTTP API.
  */
-export class TaskRegistrations implements Registrations {
+export class TaskRegistrations implements TaskRegistrar {
   readonly #agent: RunningNode | RunningClient;
   readonly #clock: Clock;
   readonly #logger: Logger;
@@ -58,7 +58,7 @@ export class TaskRegistrations implements Registrations {
     const end = this.#clock.now() + getDrainTimeoutMs(serviceLabels);
     try {
       for (let leftMs = end - this.#clock.now(); leftMs > 0; leftMs = end - this.#clock.now()) {
-        const waitMs = Math.min(leftMs, RETIRE_CALL_WAIT_MS);
+        const waitMs = Math.min(leftMs, MAX_DRAIN_RPC_WAIT_MS);
         if (
           await this.#agent.ownBackend.call("Swarm.Retire", {
             nodeId,
@@ -93,7 +93,10 @@ export class TaskRegistrations implements Registrations {
   }
 }
 
-/** Recognizes the registration of a task from a version that did not record who registered it. */
+/**
+ * Reports whether a service looks like a task registration. Older versions did not mark these
+ * explicitly.
+ */
 function looksLikeTask({ id, meta }: LocalService): boolean {
   const { "service-id": serviceId = "", slot = "", ...others } = meta ?? {};
   return (

@@ -29,7 +29,10 @@ export interface MembershipChange {
   readonly leaves: boolean;
   /** Runs while the agent is stopped and the data directory is unlocked. */
   readonly between?: () => Promise<void>;
-  /** Reverts `between` if the change fails, before the previous agent starts again. */
+  /**
+   * Reverts the effects of the `between` callback if the change fails. Runs before the previous
+   * agent is restarted.
+   */
   readonly undo?: () => Promise<void>;
 }
 
@@ -63,8 +66,8 @@ export class RestartableAgent implements AsyncDisposable {
   }
 
   /**
-   * Starts the agent. `id` is its node ID, for when it cannot read that itself. Rejects as
-   * `startAgent` does.
+   * Starts the agent. `id` is the node ID to use if the agent cannot read it from its data
+   * directory. Rejects with the same errors as `startAgent`.
    */
   static async start(
     options: RestartableAgentOptions,

@@ -4,7 +4,7 @@ import { Scope } from "../../lib/util/scope.ts";
 import type { AssignedNode, NodeAdmissionRequest, NodeAdmissionResult } from "../../model/index.ts";
 import type { RunningClient, RunningNode } from "../roles/index.ts";
 import { AssignmentWatcher } from "./assignment-watcher.ts";
-import { ADMISSION_RETRY_MS, REJECTED_RETRY_MS } from "./limits.ts";
+import { ADMISSION_REJECTED_RETRY_MS, ADMISSION_RETRY_MS } from "./limits.ts";
 import { fetchAssignments } from "./node-calls.ts";
 
 export interface NodeSessionOptions {
@@ -28,16 +28,16 @@ export interface NodeSessionOptions {
 
 const WRITE = { datacenter: "", token: "" } as const;
 
-/** The prefixes that forwarding agents add to the leader's error message. */
+/** Matches the prefixes that agents add to the leader's error message when they forward an RPC. */
 const RPC_ERROR_PREFIXES = /^(rpc error [a-z ]+: )+/;
 
 /** A node's session with its cluster: requests admission, then watches its assignments. */
 export class NodeSession implements AsyncDisposable {
   readonly #options: NodeSessionOptions;
   readonly #scope: Scope;
-  /** `undefined` after the removal of the node has been reported. */
+  /** The node's ID, or `undefined` once its removal has been reported. */
   #nodeId: string | undefined;
-  /** Whether the last assignments stated that the cluster does not know the node. */
+  /** Whether the last assignments response indicated that the node is unknown to the cluster. */
   #isUnknown = false;
 
   constructor(options: NodeSessionOptions) {
@@ -129,7 +129,7 @@ export class NodeSession implements AsyncDisposable {
         logger.debug("Node is not admitted yet", { error: getErrorMessage(error) });
         if (error.code === "permission-denied") {
           onRefused(error.message.replace(RPC_ERROR_PREFIXES, ""));
-          retryMs = REJECTED_RETRY_MS;
+          retryMs = ADMISSION_REJECTED_RETRY_MS;
           await this.#checkRemoval(signal);
         }
       }

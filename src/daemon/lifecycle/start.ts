@@ -15,12 +15,12 @@ import { openLocalOverlay } from "./local-overlay.ts";
 import {
   getInitialAccessToken,
   handleLocalSwarmRequest,
-  isOpenWhileLocked,
+  isAllowedWhileLocked,
 } from "./local-requests.ts";
 import { MembershipFile } from "./membership.ts";
 import { RestartableAgent, type RestartableAgentOptions } from "./restartable-agent.ts";
 import { SwarmNode } from "./swarm-node.ts";
-import { concernsUnlockKey, createSwarmService } from "./swarm-service.ts";
+import { createSwarmService, isUnlockKeyRequest } from "./swarm-service.ts";
 import type { AgentEnvironment } from "./task-runner.ts";
 
 export interface AgentProcessOptions extends RestartableAgentOptions {
@@ -66,13 +66,13 @@ export async function startAgentProcess(options: AgentProcessOptions): Promise<A
             request,
           ),
     refine: async (request, response) => {
-      if (concernsUnlockKey(request)) await member?.syncUnlockKey();
+      if (isUnlockKeyRequest(request)) await member?.syncUnlockKey();
       return member === undefined
         ? response
         : addLocalNetworkState(createSwarmService(member), request, response);
     },
     needsNoToken: (request) =>
-      member !== undefined && isOpenWhileLocked(createSwarmService(member), request),
+      member !== undefined && isAllowedWhileLocked(createSwarmService(member), request),
     logs: (request, { token, signal }) =>
       member !== undefined && isLogsRequest(request.method, request.path)
         ? readLogs(createSwarmService(member, token), request, {
@@ -84,7 +84,7 @@ export async function startAgentProcess(options: AgentProcessOptions): Promise<A
   const beforeStop = async (cause: "signal" | "leave"): Promise<void> =>
     member?.announceStop(cause);
   const scope = new Scope();
-  // The engine queries its networks at startup, whether or not there is a cluster yet.
+  // Docker Engine queries its network plugins at startup, even if there is no cluster yet.
   const { overlay, overlayError } = await openLocalOverlay(scope, {
     platform,
     environment,

@@ -1,5 +1,5 @@
 import type { Overlay } from "../../agent/network/overlay/index.ts";
-import { Traffic } from "../../agent/network/proxy/index.ts";
+import { TrafficRouter } from "../../agent/network/proxy/index.ts";
 import type { LocalSwarm } from "../../api/docker/index.ts";
 import type { DataEncryption } from "../../cluster/storage/index.ts";
 import {
@@ -24,10 +24,10 @@ import {
   type TaskLogOptions,
   type TaskLogs,
 } from "../../model/index.ts";
-import { followCluster } from "../../orchestrator/index.ts";
+import { watchClusterEvents } from "../../orchestrator/index.ts";
 import type { NetInterface } from "../config/index.ts";
 import { type RunningClient, type RunningNode, recoverCluster } from "../roles/index.ts";
-import { accessWarning, logAccessWarning } from "./access-warning.ts";
+import { getAccessWarning, logAccessWarning } from "./access-warning.ts";
 import {
   type ManagerAddresses,
   resolveManagerAddresses,
@@ -41,7 +41,7 @@ import { SwarmRequestError } from "./errors.ts";
 import { gatherLogs } from "./gather-logs.ts";
 import { renewIdentity } from "./identity.ts";
 import { startJoinListener } from "./join-listener.ts";
-import { DESCRIPTION_TIMEOUT_MS, MAX_QUEUED_MEMBERSHIP_CHANGES } from "./limits.ts";
+import { MAX_QUEUED_MEMBERSHIP_CHANGES, NODE_DESCRIPTION_TIMEOUT_MS } from "./limits.ts";
 import type { Membership, MembershipFile } from "./membership.ts";
 import { NodeAdmission } from "./node-admission.ts";
 import { NodeTasks } from "./node-tasks.ts";
@@ -59,7 +59,7 @@ export interface SwarmNodeDeps {
   /** The local container engine's address, if there is one. */
   readonly engine: string | undefined;
   readonly overlay: Overlay | undefined;
-  /** Why `overlay` is undefined. */
+  /** The reason why overlay networks are unavailable, if they are. */
   readonly overlayError: string | undefined;
   /** The data directory's encryption, or `undefined` without a data directory. */
   readonly encryption: DataEncryption | undefined;
@@ -72,11 +72,14 @@ export class SwarmNode implements AsyncDisposable {
   readonly #admission: NodeAdmission;
   readonly #credentials: NodeCredentials;
   readonly #changes = new SerialQueue(MAX_QUEUED_MEMBERSHIP_CHANGES);
-  /** Owned here so that client connections survive role changes. */
-  readonly #traffic: Traffic;
+  /**
+   * The load balancer for published ports. It outlives the agent, so that client connections
+   * survive role changes.
+   */
+  readonly #traffic: TrafficRouter;
   #tasks: NodeTasks | undefined;
   #autolock: Autolock | undefined;
-  /** Settles when an agent that is not a manager has stopped using an unlock key. */
+  /** Resolves once autolock has been disabled on an agent that is not a manager. */
   #autolockEnded: Promise<void> = Promise.resolve();
   #joinListenerAgent: RunningNode | undefined;
 
@@ -95,7 +98,7 @@ export class SwarmNode implements AsyncDisposable {
       logger: this.#logger,
     });
     const virtualAddresses = overlay?.virtualAddresses;
-    this.#traffic = new Traffic({
+    this.#traffic = new TrafficRouter({
       ...platform,
       logger: this.#logger.named("traffic"),
       virtualAddresses,
@@ -154,7 +157,7 @@ export class SwarmNode implements AsyncDisposable {
       nodeAddress: splitManagerAddress(this.addresses().advertise, "")[0],
       manager: this.manager,
       error: refused,
-      warning: accessWarning(this.agent, this.membership),
+      warning: getAccessWarning(this.agent, this.membership),
       managers: admitted?.managers ?? [],
     };
   }
@@ -163,7 +166,7 @@ export class SwarmNode implements AsyncDisposable {
   onEvent(listener: (event: ClusterEvent) => void): void {
     this.#deps.inner.onAgent((agent) =>
       "raft" in agent
-        ? followCluster(agent.state, listener)
+        ? watchClusterEvents(agent.state, listener)
         : { [Symbol.dispose]: () => undefined },
     );
   }
@@ -223,8 +226,9 @@ export class SwarmNode implements AsyncDisposable {
   }
 
   /**
-   * Waits until the data directory opens with the cluster's current unlock key, or without one.
-   * Requests that change or show the key call this first, so a crash right after them is harmless.
+   * Waits until the data directory uses the cluster's current unlock key, or no key if autolock is
+   * off. Requests that change or return the key wait for this, so that the key is valid even if the
+   * agent crashes right afterward.
    */
   async syncUnlockKey(): Promise<void> {
     await this.#autolockEnded;
@@ -270,7 +274,7 @@ export class SwarmNode implements AsyncDisposable {
     await announceStop(context, this.clock, cause === "leave");
   }
 
-  /** Stops all of this node's tasks and removes what remains of them. */
+  /** Stops all of this node's tasks and cleans up their resources. */
   async endTasks(): Promise<void> {
     await this.#tasks?.end();
   }
@@ -281,7 +285,8 @@ export class SwarmNode implements AsyncDisposable {
   }
 
   /**
-   * Changes the agent's role and stores it for the next start. A failure leaves both as they were.
+   * Changes the agent's role and persists it for the next start. On failure, the running and
+   * persisted roles are both unchanged.
    */
   async change(change: MembershipChange): Promise<void> {
     const { inner, file } = this.#deps;
@@ -301,8 +306,8 @@ export class SwarmNode implements AsyncDisposable {
   }
 
   /**
-   * Makes this manager the only one in a cluster that has permanently lost the others. Writes that
-   * only they had are lost. Throws `SwarmRequestError`.
+   * Makes this manager the only manager of a cluster that has permanently lost the others. Writes
+   * that were not replicated to this manager are lost. Throws `SwarmRequestError`.
    */
   async forceNewCluster(): Promise<void> {
     const { inner, platform, encryption } = this.#deps;
@@ -338,7 +343,7 @@ export class SwarmNode implements AsyncDisposable {
     const admitted = await this.admitted();
     const done = new AbortController();
     const described = this.#tasks?.described().then(() => done.abort());
-    await Promise.race([described, pause(this.clock, DESCRIPTION_TIMEOUT_MS, done.signal)]);
+    await Promise.race([described, pause(this.clock, NODE_DESCRIPTION_TIMEOUT_MS, done.signal)]);
     await this.syncUnlockKey();
     return admitted;
   }
@@ -410,7 +415,10 @@ export class SwarmNode implements AsyncDisposable {
     };
   }
 
-  /** Only managers lock their data directory. A locked one keeps its key until it is unlocked. */
+  /**
+   * Starts autolock on a manager and disables it on a worker. Does nothing while the data directory
+   * is locked.
+   */
   #startAutolock(agent: RunningNode | RunningClient, scope: Scope): Autolock | undefined {
     const { encryption, inner } = this.#deps;
     this.#autolock = undefined;
@@ -430,8 +438,9 @@ export class SwarmNode implements AsyncDisposable {
   }
 
   /**
-   * Changes role if the cluster requests it. A role that the operator configured is left alone,
-   * since the node's row is about to be updated to match.
+   * Changes this node's role if the cluster requests it. Ignores the request if the operator
+   * changed the role in the configuration, because the node's record is about to be updated to
+   * match.
    */
   #reconcileRole({ role, observedRole }: AssignedNode): void {
     if (role === this.#role || observedRole !== this.#role) return;

@@ -31,7 +31,7 @@ export function createSwarmService(node: SwarmNode, token = ""): SwarmNodeApi {
     accessorId: async () => (await node.agent.access?.accessorId(token)) ?? "",
     request: async (request) => {
       const response = await forwardToLeader(node.agent, { backend: backend(), request, token });
-      if (concernsUnlockKey(request)) await node.syncUnlockKey();
+      if (isUnlockKeyRequest(request)) await node.syncUnlockKey();
       return response;
     },
     init: (request) => serialized(() => initSwarm(node, request)),
@@ -46,13 +46,13 @@ export function createSwarmService(node: SwarmNode, token = ""): SwarmNodeApi {
 }
 
 /** Reports whether a request can change or show the unlock key. */
-export function concernsUnlockKey({ path }: EngineRequest): boolean {
+export function isUnlockKeyRequest({ path }: EngineRequest): boolean {
   return path === "/swarm/update" || path === "/swarm/unlockkey";
 }
 
 /**
- * Forwards a request to the leader. Without a leader, a manager lists networks from its local
- * state, so that the engine's own networks in the same list stay visible.
+ * Forwards a request to the leader. If there is no leader, a manager lists networks from its local
+ * state, so that listing Docker Engine's local networks still works.
  */
 async function forwardToLeader(
   agent: SwarmNode["agent"],

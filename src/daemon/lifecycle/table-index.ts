@@ -2,7 +2,7 @@ import type { Backend } from "../../model/index.ts";
 
 const METHODS = { services: "Swarm.Services", tasks: "Swarm.Tasks", nodes: "Swarm.Nodes" } as const;
 
-export interface IndexWait {
+export interface IndexWaitOptions {
   readonly minIndex: number;
   readonly maxWaitMs: number;
   readonly signal: AbortSignal;
@@ -15,7 +15,7 @@ export interface IndexWait {
 export async function waitForTableIndex(
   backend: Backend,
   table: keyof typeof METHODS,
-  { minIndex, maxWaitMs, signal }: IndexWait,
+  { minIndex, maxWaitMs, signal }: IndexWaitOptions,
 ): Promise<number> {
   const options = {
     datacenter: "",

@@ -1,7 +1,7 @@
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Overlay } from "../../agent/network/overlay/index.ts";
-import type { Traffic, TrafficPath } from "../../agent/network/proxy/index.ts";
+import type { TrafficPath, TrafficRouter } from "../../agent/network/proxy/index.ts";
 import { startRunner } from "../../agent/tasks/index.ts";
 import { DEFAULT_DOCKER_HOST } from "../../lib/docker-client/index.ts";
 import { type Logger, pause, type RealPlatform } from "../../lib/platform/index.ts";
@@ -12,7 +12,7 @@ import type { NodeDescription, TaskRow } from "../../model/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import type { RunningClient, RunningNode } from "../roles/index.ts";
 import type { AssignmentWatcher } from "./assignment-watcher.ts";
-import { HAND_OVER_MS, HAND_OVER_POLL_MS } from "./limits.ts";
+import { TASK_HANDOVER_POLL_INTERVAL_MS, TASK_HANDOVER_TIMEOUT_MS } from "./limits.ts";
 import { LogSender } from "./log-sender.ts";
 import { fetchNodeNetworks, sendNodeReport } from "./node-calls.ts";
 import { TaskRegistrations } from "./registrations.ts";
@@ -28,9 +28,9 @@ export interface TaskRunnerOptions {
   /** The local container engine's address, if there is one. */
   readonly engine: string | undefined;
   readonly overlay: Overlay | undefined;
-  /** Why `overlay` is undefined. */
+  /** The reason why overlay networks are unavailable, if they are. */
   readonly overlayError: string | undefined;
-  readonly traffic: Traffic;
+  readonly traffic: TrafficRouter;
   /**
    * Resolves with the upstream name servers once container DNS is running, or with `undefined` if
    * it could not start.
@@ -51,7 +51,7 @@ export interface AgentEnvironment {
 export interface TaskRunner {
   /** Resolves once the node's description has been reported to the cluster. */
   readonly described: Promise<void>;
-  /** Reports whether no task runs here or is about to. */
+  /** Reports whether this node has no running or starting tasks. */
   isIdle(): boolean;
   /**
    * Reports that this node is leaving and waits up to ten seconds for its tasks to move. Rejects if
@@ -62,8 +62,10 @@ export interface TaskRunner {
   end(): Promise<void>;
 }
 
-/** An assignment source that never delivers, for a node that is not in the cluster. */
-export const NO_WORK: TaskRunnerOptions["work"] = {
+/**
+ * An assignment source that never returns any assignments, for a node that is not in the cluster.
+ */
+export const EMPTY_ASSIGNMENT_SOURCE: TaskRunnerOptions["work"] = {
   read: (_index, signal) => rejectOnAbort(signal),
 };
 
@@ -77,7 +79,7 @@ export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promis
   const { config, ownBackend: backend } = agent;
   const directory = getTaskDirectory(config, environment.userId);
   await platform.files.makeDirectory(directory, { private: true });
-  // Removing the package finds this node's containers and secrets by this ID.
+  // The package's uninstall script uses this ID to find the node's containers and secrets.
   await platform.privateFiles
     .write(join(directory, "swarm-node-id"), Buffer.from(nodeId), { mode: 0o600, uid: -1, gid: -1 })
     .catch(crashOnBug);
@@ -165,10 +167,10 @@ export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promis
     described,
     isIdle: () => runner.idle,
     async handOver() {
-      const until = clock.now() + HAND_OVER_MS;
+      const until = clock.now() + TASK_HANDOVER_TIMEOUT_MS;
       await sendNodeReport(backend, { nodeId, leaving: true, statuses: [] });
       while (!runner.idle && clock.now() < until && !scope.closed)
-        await pause(clock, HAND_OVER_POLL_MS, scope.signal);
+        await pause(clock, TASK_HANDOVER_POLL_INTERVAL_MS, scope.signal);
     },
     async end() {
       ending = true;
@@ -200,8 +202,8 @@ function withDataPaths(
 }
 
 /**
- * Returns the IDs of the tasks that should keep running. Others may have exited, or may exit,
- * without being deregistered.
+ * Returns the IDs of the tasks that should keep running. Other tasks may exit without being
+ * deregistered.
  */
 function getRunningTaskIds(tasks: readonly TaskRow[]): ReadonlySet<string> {
   const running = tasks.filter(

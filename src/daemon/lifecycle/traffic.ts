@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import type { TrafficClient, TrafficOptions } from "../../agent/network/proxy/index.ts";
+import type { TrafficClient, TrafficRouterOptions } from "../../agent/network/proxy/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import type { RunningClient, RunningNode } from "../roles/index.ts";
 
@@ -13,7 +13,7 @@ export function getPublishOptions({
   bindAddr,
   dataDir,
   engine,
-}: RuntimeConfig): Pick<TrafficOptions, "file" | "hosts" | "firewall"> {
+}: RuntimeConfig): Pick<TrafficRouterOptions, "file" | "hosts" | "firewall"> {
   const file = dataDir === "" ? "" : join(dataDir, "traffic");
   if (/^127\.|^::1$/.test(bindAddr)) return { file, hosts: [bindAddr], firewall: undefined };
   return {

@@ -11,7 +11,7 @@ import { type MetricsView, parseAddress } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 import type { AgentMember } from "../../model/index.ts";
-import { debugConfig, type RuntimeConfig } from "../config/index.ts";
+import { buildDebugConfig, type RuntimeConfig } from "../config/index.ts";
 import type { NodeOptions, RunningClient, RunningNode } from "./options.ts";
 import { buildAgentStats } from "./stats.ts";
 import { consulVersion } from "./version.ts";
@@ -181,7 +181,7 @@ function describeSelf(
     },
     // Any client may read this and the raw configuration contains secrets, so expose only safe
     // settings.
-    DebugConfig: debugConfig(config, { nodeId: agent.id, version: consulVersion }),
+    DebugConfig: buildDebugConfig(config, { nodeId: agent.id, version: consulVersion }),
     Coord: {
       Vec: [...(coordinate?.vec ?? [0, 0, 0, 0, 0, 0, 0, 0])],
       Error: coordinate?.error ?? 1.5,

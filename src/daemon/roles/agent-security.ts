@@ -3,7 +3,7 @@ import { type Files, TlsContext, type TlsContextOptions } from "../../lib/platfo
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { RuntimeConfig } from "../config/index.ts";
-import { swarmGraceMs } from "./certificate-expiry.ts";
+import { getCertificateGracePeriodMs } from "./certificate-expiry.ts";
 import { loadKeyPair as certificateFilesOf, loadCaCertificates } from "./https.ts";
 
 /** The domain of the names in swarm node certificates, regardless of the DNS `domain` setting. */
@@ -190,7 +190,7 @@ async function resolveTls({
   return { ...common, ...rules, authorities: [...new Set(authorities)], own, hasGrace: false };
 }
 
-/** Throws `config` if the TLS settings are inconsistent. */
+/** Throws a `config` error if the TLS settings are inconsistent. */
 function validateTlsConfig(
   { tls, server }: TlsConfig,
   has: { readonly authorities: number; readonly own: boolean },
@@ -231,7 +231,7 @@ function buildRpcSecurity({
       minVersion,
       ciphers,
       preferOurCiphers,
-      graceMs: hasGrace ? swarmGraceMs : undefined,
+      graceMs: hasGrace ? getCertificateGracePeriodMs : undefined,
     }),
   };
 }

@@ -7,7 +7,7 @@ import { type StateStore, WatchSet } from "../../server/state/index.ts";
  * Advertises this server's cluster ID in its gossip tags, so that the pools of different clusters
  * do not merge.
  */
-export function announceCluster(lan: Gossip, state: StateStore): Disposable {
+export function advertiseClusterId(lan: Gossip, state: StateStore): Disposable {
   let subscription: Disposable;
   const update = (): void => {
     const watch = new WatchSet();
@@ -35,7 +35,7 @@ export function announceLeader(lan: Gossip, raft: RaftNode): Disposable {
  * Broadcasts a new-leader event after a snapshot restore, so that agents run a full sync against
  * the older catalog.
  */
-export function announceRestore(lan: Gossip, raft: RaftNode, hub: StateHub): Disposable {
+export function announceSnapshotRestore(lan: Gossip, raft: RaftNode, hub: StateHub): Disposable {
   return hub.onReplaced(() => {
     if (raft.status().role === "leader" && !lan.stopped)
       lan.fireEvent(NEW_LEADER_EVENT, Buffer.from(lan.name));

@@ -4,7 +4,7 @@ import { formatDurationMs } from "../../lib/util/duration.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Backend } from "../../model/index.ts";
 import { createAuthMethods } from "../../server/auth-methods/index.ts";
-import type { Definition, RuntimeConfig } from "../config/index.ts";
+import type { RuntimeConfig, SettingsTree } from "../config/index.ts";
 
 /**
  * The server side of `auto_config`: returns the settings that an agent with a valid intro token
@@ -61,7 +61,7 @@ export class AutoConfigServer {
   }: {
     readonly node: string;
     readonly token: string;
-  }): Promise<Definition> {
+  }): Promise<SettingsTree> {
     if (this.#deps === undefined) throw new KvorumError("unavailable", "Server is starting");
     const { backend, lan } = this.#deps;
     const { secretId } = await backend.call("Acl.Introduce", {
@@ -84,13 +84,14 @@ export class AutoConfigServer {
       auto_encrypt: { tls: true },
       verify_outgoing: tls.verifyOutgoing,
       verify_server_hostname: tls.verifyServerHostname,
-      // The client applies this key to HTTPS too, so it must not carry an override for RPC.
+      // Send the default minimum version rather than the RPC override, because the client also
+      // applies this setting to HTTPS.
       tls_min_version: `tls1${tls.defaultMinVersion.split(".")[1] ?? "0"}`,
       acl: this.#buildAclSettings(secretId),
     };
   }
 
-  #buildAclSettings(secretId: string): Definition {
+  #buildAclSettings(secretId: string): SettingsTree {
     const {
       enabled,
       defaultPolicy,

@@ -6,7 +6,7 @@ import { type Files, formatAddress, pause } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import { decodeText } from "../../lib/util/text-file.ts";
-import type { Definition } from "../config/index.ts";
+import type { SettingsTree } from "../config/index.ts";
 import { type AgentIdentity, AgentSecurity } from "./agent-security.ts";
 import { loadAgentId } from "./identity.ts";
 import { AUTO_CONFIG_RETRY_MAX_MS, AUTO_CONFIG_RETRY_MS } from "./limits.ts";
@@ -19,7 +19,7 @@ const SERVER_PORT = 8300;
 /** The settings and certificate that the servers return to an agent with a valid intro token. */
 export interface AutoConfigResult {
   /** These take precedence over the agent's configuration files. */
-  readonly settings: Definition;
+  readonly settings: SettingsTree;
   readonly identity: AgentIdentity;
 }
 
@@ -108,7 +108,7 @@ async function requestAutoConfig(
 ): Promise<AutoConfigResult> {
   const { request, key } = await createCsr();
   const { settings = {}, ...signed } = await rpc.requestCertificate(address, request, introduction);
-  return { settings: { ...(settings as Definition), node_id: id }, identity: { ...signed, key } };
+  return { settings: { ...(settings as SettingsTree), node_id: id }, identity: { ...signed, key } };
 }
 
 /** Returns the intro token from the configuration, the environment or the token file. */

@@ -1,8 +1,8 @@
 import type { X509Certificate } from "node:crypto";
-import { lifetimeMs } from "../../lib/pki/index.ts";
+import { getCertificateLifetimeMs } from "../../lib/pki/index.ts";
 import {
   AGENT_CERTIFICATE_LIFETIME_MS,
-  CERTIFICATE_GRACE_MS,
+  CERTIFICATE_GRACE_PERIOD_MS,
   MIN_AGENT_CERTIFICATE_LIFETIME_MS,
 } from "./limits.ts";
 
@@ -23,8 +23,8 @@ export function certificateLifeMs(expiryNs: unknown): number {
  * lifetime. A manager always gets the maximum: it holds the CA key anyway, and managers that reject
  * each other after an outage could never elect a leader.
  */
-export function swarmGraceMs(certificate: X509Certificate): number {
+export function getCertificateGracePeriodMs(certificate: X509Certificate): number {
   return /^OU=swarm-manager$/m.test(certificate.subject)
-    ? CERTIFICATE_GRACE_MS
-    : Math.min(lifetimeMs(certificate), CERTIFICATE_GRACE_MS);
+    ? CERTIFICATE_GRACE_PERIOD_MS
+    : Math.min(getCertificateLifetimeMs(certificate), CERTIFICATE_GRACE_PERIOD_MS);
 }

@@ -22,7 +22,7 @@ import { certificateLifeMs } from "./certificate-expiry.ts";
 import type { NodePlatform } from "./options.ts";
 
 /** The agent for which the cluster's CA issues a certificate. */
-export interface CertifiedAgent {
+export interface AgentCertificateParams {
   readonly agentId: string;
   readonly role: NodeRole;
   readonly clusterId: string;
@@ -37,7 +37,7 @@ export interface CertifiedAgent {
 export function getIssuanceSettings({
   id,
   spec,
-}: ClusterRow): Pick<CertifiedAgent, "clusterId" | "lifeMs"> {
+}: ClusterRow): Pick<AgentCertificateParams, "clusterId" | "lifeMs"> {
   return { clusterId: id, lifeMs: certificateLifeMs(spec.CAConfig.NodeCertExpiry) };
 }
 
@@ -53,7 +53,7 @@ export function buildIssueRequest({
   domain,
   now,
   lifeMs,
-}: CertifiedAgent): IssueRequest {
+}: AgentCertificateParams): IssueRequest {
   const kind = role === "manager" ? "server" : "client";
   return {
     subject: { commonName: agentId, unit: `swarm-${role}`, organization: clusterId },
@@ -63,7 +63,7 @@ export function buildIssueRequest({
   };
 }
 
-export interface SignerOptions {
+export interface CertificateSignerOptions {
   readonly view: () => SwarmView;
   readonly clock: Pick<Clock, "wall">;
   readonly datacenter: string;
@@ -83,7 +83,7 @@ export interface SignerOptions {
  * Creates the signer that issues certificates to swarm nodes for their desired role, and to clients
  * if that is enabled.
  */
-export function createCertificateSigner(options: SignerOptions): CertificateSigner {
+export function createCertificateSigner(options: CertificateSignerOptions): CertificateSigner {
   const { view, clock, datacenter, domain, authorities } = options;
   return async ({ request, agentId, introduction }, caller) => {
     const { cluster, nodes } = view();
@@ -148,9 +148,9 @@ export function toSignedCertificate(
 }
 
 /**
- * Rejects a request that claims a server's agent ID without proof. With such a certificate, the
- * caller could obtain that server's next one. A client that is still being promoted does not count
- * as a server.
+ * Rejects a signing request that claims a server's agent ID without presenting that server's
+ * certificate. Otherwise the caller could use the issued certificate to obtain a server
+ * certificate. A client that is still being promoted does not count as a server.
  */
 function rejectServerImpersonation(
   nodes: SwarmView["nodes"],
@@ -166,11 +166,11 @@ function rejectServerImpersonation(
 }
 
 /**
- * Reports whether the caller may get a client certificate: either anyone may, or the caller is
- * renewing its own.
+ * Reports whether the caller may obtain a client certificate. It may if `auto_encrypt.allow_tls` is
+ * enabled, or if it is renewing its own `auto_config` certificate.
  */
 function mayBeClient(
-  { givesToClients, introductions }: SignerOptions,
+  { givesToClients, introductions }: CertificateSignerOptions,
   { agentId, caller }: { readonly agentId: string; readonly caller: TlsPeer | undefined },
 ): boolean {
   if (caller === undefined) return false;
@@ -184,7 +184,7 @@ function mayBeClient(
 
 /** Returns the `auto_config` settings. Requires TLS, because they contain secrets. */
 async function getAutoConfigSettings(
-  { introductions }: SignerOptions,
+  { introductions }: CertificateSignerOptions,
   introduction: NonNullable<SigningRequest["introduction"]>,
   caller: TlsPeer | undefined,
 ): Promise<Readonly<Record<string, unknown>>> {

@@ -12,12 +12,12 @@ import { type AgentComponents, startAgentComponents } from "./components.ts";
 import { loadAgentId, requestIdentity, runCertificateRenewal } from "./identity.ts";
 import { startJoins } from "./joins.ts";
 import { leavePools } from "./leave.ts";
-import { REBALANCE_MS, REBALANCE_SPREAD_MS } from "./limits.ts";
-import { LiveSettings } from "./live-settings.ts";
-import type { NodeOptions, Pools, RunningClient } from "./options.ts";
+import { SERVER_REBALANCE_INTERVAL_MS, SERVER_REBALANCE_JITTER_MS } from "./limits.ts";
+import { ReloadableSettings } from "./live-settings.ts";
+import type { GossipPools, NodeOptions, RunningClient } from "./options.ts";
 import { toPoolAgent } from "./pool-agents.ts";
-import { openPools } from "./pools.ts";
-import { reload } from "./reload.ts";
+import { openGossipPools } from "./pools.ts";
+import { reloadAgentConfig } from "./reload.ts";
 import { RemoteBackend } from "./remote-backend.ts";
 import { ServerList } from "./server-list.ts";
 import { ShutdownController } from "./shutdown.ts";
@@ -52,8 +52,8 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
     );
     security.attach(rpc);
     stopping.checkpoint();
-    const live = new LiveSettings(config, platform, rpc);
-    const pools = await openPools({ config, platform, id, rpcAddress: undefined });
+    const live = new ReloadableSettings(config, platform, rpc);
+    const pools = await openGossipPools({ config, platform, id, rpcAddress: undefined });
     if (pools === undefined)
       throw new KvorumError(
         "config",
@@ -117,7 +117,7 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
  * rebalance onto servers that have returned.
  */
 function trackServers(
-  { lan }: Pools,
+  { lan }: GossipPools,
   servers: ServerList,
   { config, platform }: NodeOptions,
 ): Disposable {
@@ -131,9 +131,15 @@ function trackServers(
   let timer: Disposable;
   const rebalance = (): void => {
     servers.shuffle();
-    timer = clock.after(REBALANCE_MS + random.int(REBALANCE_SPREAD_MS), rebalance);
+    timer = clock.after(
+      SERVER_REBALANCE_INTERVAL_MS + random.int(SERVER_REBALANCE_JITTER_MS),
+      rebalance,
+    );
   };
-  timer = clock.after(REBALANCE_MS + random.int(REBALANCE_SPREAD_MS), rebalance);
+  timer = clock.after(
+    SERVER_REBALANCE_INTERVAL_MS + random.int(SERVER_REBALANCE_JITTER_MS),
+    rebalance,
+  );
   const watch = lan.onMember(update);
   update();
   return {
@@ -160,10 +166,10 @@ function createIdentityStore({
 
 interface ClientDeps {
   readonly id: NodeId;
-  readonly pools: Pools;
+  readonly pools: GossipPools;
   readonly servers: ServerList;
   readonly backend: Backend;
-  readonly live: LiveSettings;
+  readonly live: ReloadableSettings;
   readonly stopping: ShutdownController;
   readonly security: AgentSecurity;
   readonly rpc: Rpc;
@@ -172,8 +178,8 @@ interface ClientDeps {
 function createRunningClient(
   options: NodeOptions,
   { id, pools, servers, backend, live, stopping, security, rpc }: ClientDeps,
-): RunningClient & { opened(interfaces: AgentComponents): void } {
-  let interfaces: AgentComponents | undefined;
+): RunningClient & { opened(components: AgentComponents): void } {
+  let components: AgentComponents | undefined;
   return {
     id,
     name: options.config.nodeName,
@@ -192,29 +198,31 @@ function createRunningClient(
     identify: (identity) => security.identify(identity),
     requestIdentity: () => requestIdentity(rpc, servers),
     get httpAddresses() {
-      return interfaces?.http?.addresses ?? [];
+      return components?.http?.addresses ?? [];
     },
     get dnsAddresses() {
-      return interfaces?.dns?.addresses ?? [];
+      return components?.dns?.addresses ?? [];
     },
     get http() {
-      return interfaces?.http;
+      return components?.http;
     },
     get local() {
-      return interfaces?.local;
+      return components?.local;
     },
     get access() {
-      return interfaces?.access;
+      return components?.access;
     },
     opened(opened) {
-      interfaces = opened;
+      components = opened;
     },
     leave: async () => {
       await options.beforeStop?.("leave");
       await leavePools(pools);
       stopping.begin("left");
     },
-    reload: coalesceRuns(() => reload(options, { live, security, interfaces })),
+    reload: coalesceRuns(() =>
+      reloadAgentConfig(options, { live, security, interfaces: components }),
+    ),
     stopped: stopping.stopped,
     [Symbol.asyncDispose]: () => stopping.stop("asked"),
   };

@@ -9,15 +9,15 @@ import { type HttpServer, startHttp } from "../../api/consul/index.ts";
 import type { DnsServer, LocalReads } from "../../api/dns/index.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { Backend } from "../../model/index.ts";
-import { openAccess } from "./access/open.ts";
+import { createAclBackends } from "./access/open.ts";
 import { createAgentApi } from "./agent-api.ts";
 import { ApiMetricsBackend } from "./api-metrics.ts";
-import { openDns } from "./dns.ts";
-import { httpConfig } from "./http-config.ts";
+import { startDnsIfConfigured } from "./dns.ts";
+import { buildHttpConfig } from "./http-config.ts";
 import { loadHttpsOptions } from "./https.ts";
 import { startLocalAgent } from "./local-agent.ts";
 import type { HostAccess, NodeOptions, RunningClient, RunningNode } from "./options.ts";
-import { RemovalNotifier } from "./removal-notifier.ts";
+import { CatalogRemovalNotifier } from "./removal-notifier.ts";
 import { startWatches } from "./watches.ts";
 
 /**
@@ -44,7 +44,7 @@ export async function startAgentComponents(
 ): Promise<AgentComponents> {
   const { config, platform } = options;
   const { pools, tokens } = agent;
-  const backends = await openAccess({ backend: agent.backend, tokens, config, platform });
+  const backends = await createAclBackends({ backend: agent.backend, tokens, config, platform });
   const backend = backends.asked;
   const local = await startLocalAgent(agent, backends.own, options, scope);
   const agentApi = createAgentApi(agent, options, {
@@ -80,7 +80,7 @@ export async function startAgentComponents(
     logger: log.logger.named("agent.cache"),
   });
   scope.use(readCache);
-  const dns = await openDns({
+  const dns = await startDnsIfConfigured({
     options,
     backend,
     cache: readCache,
@@ -97,7 +97,7 @@ export async function startAgentComponents(
     return { local, access: backends.access, http: undefined, dns, watches: undefined };
   const cache = config.http.useCache ? readCache : undefined;
   const httpBackend = new ApiMetricsBackend(
-    new RemovalNotifier(backend, { nodeName: config.nodeName, local }, platform.log.logger),
+    new CatalogRemovalNotifier(backend, { nodeName: config.nodeName, local }, platform.log.logger),
     platform.metrics,
   );
   const http = scope.use(
@@ -107,7 +107,7 @@ export async function startAgentComponents(
       access: backends.access,
       callers: agent.callers,
       cache,
-      config: httpConfig(config),
+      config: buildHttpConfig(config),
       platform,
       listenAddresses: config.http.listen,
       secure,

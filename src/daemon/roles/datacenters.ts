@@ -3,14 +3,14 @@ import { formatAddress } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Backend, DatacenterCoordinates } from "../../model/index.ts";
 import type { DatacenterRouter } from "../../server/index.ts";
-import type { Pools } from "./options.ts";
+import type { GossipPools } from "./options.ts";
 import { RemoteBackend, type RemoteBackendOptions } from "./remote-backend.ts";
 import { ServerList } from "./server-list.ts";
 
 type DatacentersDeps = Pick<
   RemoteBackendOptions,
   "rpc" | "platform" | "holdMs" | "defaultWaitMs"
-> & { readonly pools: Pools; readonly datacenter: string };
+> & { readonly pools: GossipPools; readonly datacenter: string };
 
 /** Tracks the datacenters in the WAN pool and their servers. */
 export class Datacenters implements DatacenterRouter {

@@ -1,24 +1,24 @@
 import {
   openDataDirectory,
-  openLevel,
+  openLevelDbStorage,
   openMemory,
   writePeersInfo,
 } from "../../cluster/storage/index.ts";
 import { asNodeId } from "../../lib/util/ids.ts";
 import { newUuid } from "../../server/index.ts";
-import { entryVersion, snapshotVersion } from "../../server/state/index.ts";
-import type { OpenedStorage, StorageRequest } from "./options.ts";
+import { getEntryLogVersion, getSnapshotClusterVersion } from "../../server/state/index.ts";
+import type { OpenedStorage, OpenStorageOptions } from "./options.ts";
 
 /**
  * Opens on-disk storage, or in-memory storage if there is no data directory. Rejects with `disk`,
  * `corrupt` or `config`.
  */
-export async function openDisk({
+export async function openNodeStorage({
   folder,
   wantedId,
   platform,
   encryption,
-}: StorageRequest): Promise<OpenedStorage> {
+}: OpenStorageOptions): Promise<OpenedStorage> {
   if (folder === "") {
     const memory = openMemory();
     return {
@@ -30,11 +30,11 @@ export async function openDisk({
   const data = await openDataDirectory({ platform, folder, encryption });
   try {
     const id = await data.nodeId(wantedId === "" ? undefined : wantedId);
-    const raft = await openLevel({
+    const raft = await openLevelDbStorage({
       platform,
       folder,
       encryption,
-      versions: { entryVersion, snapshotVersion },
+      versions: { entryVersion: getEntryLogVersion, snapshotVersion: getSnapshotClusterVersion },
     });
     await writePeersInfo(platform.files, folder);
     const close = async (): Promise<void> => {

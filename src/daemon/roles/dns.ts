@@ -19,7 +19,7 @@ interface DnsDeps {
 }
 
 /** Starts the DNS server if the configuration has listen addresses for it. */
-export async function openDns({
+export async function startDnsIfConfigured({
   options,
   backend,
   cache,
@@ -29,7 +29,7 @@ export async function openDns({
   const { config, platform } = options;
   if (config.dns.listen.length === 0) return undefined;
   const { domain, altDomain, translateWanAddrs } = config.dns;
-  const place = {
+  const identity = {
     domain,
     altDomain,
     translateWanAddrs,
@@ -38,8 +38,8 @@ export async function openDns({
   };
   return scope.use(
     await startDns({
-      identity: place,
-      settings: dnsSettings(config),
+      identity,
+      settings: getDnsSettings(config),
       listenAddresses: config.dns.listen,
       local,
       backend,
@@ -50,6 +50,6 @@ export async function openDns({
 }
 
 /** Returns the reloadable DNS settings. */
-export function dnsSettings({ dns }: RuntimeConfig): DnsSettings {
+export function getDnsSettings({ dns }: RuntimeConfig): DnsSettings {
   return dns;
 }

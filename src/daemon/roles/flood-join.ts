@@ -1,6 +1,6 @@
 import { type Gossip, parseServerTags, wanName } from "../../cluster/gossip/index.ts";
 import { type Clock, formatAddress } from "../../lib/platform/index.ts";
-import { FLOOD_JOIN_MS } from "./limits.ts";
+import { FLOOD_JOIN_INTERVAL_MS } from "./limits.ts";
 
 interface FloodJoinOptions {
   readonly lan: Gossip;
@@ -20,7 +20,7 @@ export function floodJoin({ lan, wan, datacenter, clock }: FloodJoinOptions): Di
   const joinMissing = (): void => {
     timer?.[Symbol.dispose]();
     if (stopped) return;
-    timer = clock.after(FLOOD_JOIN_MS, joinMissing);
+    timer = clock.after(FLOOD_JOIN_INTERVAL_MS, joinMissing);
     const missing = findMissingServers(lan, wan, datacenter);
     if (busy || missing.length === 0) return;
     busy = true;

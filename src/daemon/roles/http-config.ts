@@ -3,7 +3,7 @@ import type { RuntimeConfig } from "../config/index.ts";
 import { consulVersion } from "./version.ts";
 
 /** Returns the limits that apply per client address. */
-export function clientLimits({ limits }: RuntimeConfig): HttpConfig["clientLimits"] {
+export function getHttpClientLimits({ limits }: RuntimeConfig): HttpConfig["clientLimits"] {
   return {
     connections: limits.httpMaxConnsPerClient,
     requests: limits.httpMaxRequestsPerClient,
@@ -12,7 +12,7 @@ export function clientLimits({ limits }: RuntimeConfig): HttpConfig["clientLimit
 }
 
 /** Extracts the HTTP module's settings from the runtime configuration. */
-export function httpConfig(config: RuntimeConfig): HttpConfig {
+export function buildHttpConfig(config: RuntimeConfig): HttpConfig {
   return {
     datacenter: config.datacenter,
     nodeName: config.nodeName,
@@ -24,7 +24,7 @@ export function httpConfig(config: RuntimeConfig): HttpConfig {
     responseHeaders: config.http.responseHeaders,
     blockEndpoints: config.http.blockEndpoints,
     allowWriteHttpFrom: config.http.allowWriteHttpFrom,
-    clientLimits: clientLimits(config),
+    clientLimits: getHttpClientLimits(config),
     kvMaxValueBytes: config.limits.kvMaxValueBytes,
     txnMaxBytes: config.limits.txnMaxReqBytes,
     defaultQueryTimeMs: config.defaultQueryTimeMs,

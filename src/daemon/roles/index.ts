@@ -9,18 +9,18 @@ export {
   toSignedCertificate,
 } from "./certificate-signer.ts";
 export { startClient } from "./client.ts";
-export { openDisk } from "./disk.ts";
-export { metricOptions } from "./metric-options.ts";
+export { openNodeStorage } from "./disk.ts";
+export { buildMetricsOptions } from "./metric-options.ts";
 export type {
   NodeOptions,
   NodePlatform,
   OpenedStorage,
   OpenStorage,
+  OpenStorageOptions,
   RunningAgent,
   RunningClient,
   RunningNode,
   StopReason,
-  StorageRequest,
 } from "./options.ts";
 export {
   planRecovery,

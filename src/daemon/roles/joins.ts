@@ -3,13 +3,13 @@ import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import { floodJoin } from "./flood-join.ts";
-import type { Pools } from "./options.ts";
-import { type JoinPlan, joinNow, retryJoinLoop } from "./retry-join.ts";
+import type { GossipPools } from "./options.ts";
+import { type JoinPlan, joinStartAddresses, retryJoinLoop } from "./retry-join.ts";
 
 interface StartJoinsOptions {
   readonly config: RuntimeConfig;
   readonly platform: Platform;
-  readonly pools: Pools;
+  readonly pools: GossipPools;
   readonly scope: Scope;
   /** Called when the retries are exhausted. */
   readonly giveUp: () => void;
@@ -17,7 +17,7 @@ interface StartJoinsOptions {
 
 /**
  * Runs the configured joins: `start_join` immediately and `retry_join` in the background. Rejects
- * as `joinNow` does.
+ * with `unavailable` if no `start_join` address responds.
  */
 export async function startJoins({
   config,
@@ -53,7 +53,7 @@ export async function startJoins({
     });
     scope.use(floodJoin({ lan: pools.lan, wan, datacenter, clock }));
   }
-  await Promise.all(plans.map(joinNow));
+  await Promise.all(plans.map(joinStartAddresses));
   for (const plan of plans) {
     scope.spawn(`join ${plan.label}`, async (signal) => {
       try {

@@ -2,8 +2,8 @@ import type { Configuration, RaftNode, RaftStatus } from "../../cluster/raft/ind
 import type { Clock, Logger } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { Backend } from "../../model/index.ts";
-import { LEAVE_STEP_MS } from "./limits.ts";
-import type { Pools } from "./options.ts";
+import { LEAVE_STEP_TIMEOUT_MS } from "./limits.ts";
+import type { GossipPools } from "./options.ts";
 
 interface LeaveServerOptions {
   readonly raft: Pick<RaftNode, "onConfiguration"> & {
@@ -11,12 +11,12 @@ interface LeaveServerOptions {
   };
   /** Sends requests with the agent's own token. */
   readonly backend: Backend;
-  readonly pools: Pools | undefined;
+  readonly pools: GossipPools | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
   /** Transfers leadership if this server is the leader. */
   readonly handOver: () => Promise<void>;
-  /** `performance.leave_drain_time`. */
+  /** How long to drain requests after leaving (`performance.leave_drain_time`). */
   readonly drainMs: number;
 }
 
@@ -36,7 +36,7 @@ export async function leaveAsServer({
 }: LeaveServerOptions): Promise<void> {
   const step = async (what: string, run: () => Promise<void>): Promise<void> => {
     try {
-      await withTimeout(clock, LEAVE_STEP_MS, run());
+      await withTimeout(clock, LEAVE_STEP_TIMEOUT_MS, run());
     } catch (error) {
       logger.warn(`${what} while leaving`, { error: getErrorMessage(error) });
     }
@@ -50,7 +50,7 @@ export async function leaveAsServer({
 }
 
 /** Gracefully leaves the gossip pools. Never rejects. */
-export async function leavePools(pools: Pools | undefined): Promise<void> {
+export async function leavePools(pools: GossipPools | undefined): Promise<void> {
   await Promise.all([pools?.wan?.leave(), pools?.lan.leave()]);
 }
 

@@ -4,37 +4,37 @@ export const MAX_CACHED_TOKENS = 10_000;
  * How long a request for local containers waits for the agent's token to be resolved before using
  * the cached result.
  */
-export const OWN_TOKEN_WAIT_MS = 1_000;
+export const AGENT_TOKEN_RESOLVE_TIMEOUT_MS = 1_000;
 /** Maximum pause before retrying after every server has failed. Comparable to Consul's jitter. */
-export const PAUSE_BETWEEN_ROUNDS_MS = 200;
+export const MAX_RPC_RETRY_DELAY_MS = 200;
 /**
  * Interval and jitter at which a client reshuffles its servers, to rebalance load after an outage.
  * Matches Consul's `clientRPCMinReuseDuration`.
  */
-export const REBALANCE_MS = 120_000;
-export const REBALANCE_SPREAD_MS = 60_000;
+export const SERVER_REBALANCE_INTERVAL_MS = 120_000;
+export const SERVER_REBALANCE_JITTER_MS = 60_000;
 /**
  * Interval at which a server checks for local servers that are missing from the WAN pool. Matches
  * Consul's flood interval.
  */
-export const FLOOD_JOIN_MS = 60_000;
+export const FLOOD_JOIN_INTERVAL_MS = 60_000;
 /** Timeout for each step of a graceful leave: the leadership transfer and the removal from Raft. */
-export const LEAVE_STEP_MS = 5_000;
+export const LEAVE_STEP_TIMEOUT_MS = 5_000;
 /**
  * Interval at which an agent retries its join addresses if it is alone in the pool after having
  * joined before.
  */
-export const REJOIN_WHEN_ALONE_MS = 30_000;
+export const REJOIN_INTERVAL_MS = 30_000;
 /**
  * Interval at which a server checks for servers that gossip considers failed but that have an RPC
  * connection.
  */
-export const RECONNECT_MS = 2_000;
+export const SERVER_RECONNECT_INTERVAL_MS = 2_000;
 /**
  * Initial delay after a failed first join. It doubles on each retry within the first
  * `retry_interval`.
  */
-export const FIRST_JOIN_PAUSE_MS = 500;
+export const INITIAL_JOIN_BACKOFF_MS = 500;
 /** Default lifetime of an agent certificate issued by the cluster. Matches Swarm's 90 days. */
 export const AGENT_CERTIFICATE_LIFETIME_MS = 90 * 86_400_000;
 /** The shortest `--cert-expiry`, as in Swarm. */
@@ -43,7 +43,7 @@ export const MIN_AGENT_CERTIFICATE_LIFETIME_MS = 3_600_000;
  * Maximum time for which an expired agent certificate is still accepted, so that a node or cluster
  * that was offline can renew it.
  */
-export const CERTIFICATE_GRACE_MS = AGENT_CERTIFICATE_LIFETIME_MS;
+export const CERTIFICATE_GRACE_PERIOD_MS = AGENT_CERTIFICATE_LIFETIME_MS;
 /**
  * Interval at which an agent checks whether its certificate is due for renewal, and the retry delay
  * after a failed renewal.

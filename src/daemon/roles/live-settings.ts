@@ -6,7 +6,7 @@ import type { NodePlatform } from "./options.ts";
 import { RateLimitedBackend } from "./rate-limit.ts";
 
 /** Holds a node's current configuration and applies its reloadable settings. */
-export class LiveSettings {
+export class ReloadableSettings {
   #config: RuntimeConfig;
   readonly #bucket: TokenBucket;
   readonly #rpc: Rpc;

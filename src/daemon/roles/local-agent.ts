@@ -6,7 +6,7 @@ import type { Backend } from "../../model/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import { loadCheckTlsIdentity } from "./https.ts";
 import type { NodeOptions, RunningClient, RunningNode } from "./options.ts";
-import { RemovalNotifier } from "./removal-notifier.ts";
+import { CatalogRemovalNotifier } from "./removal-notifier.ts";
 
 /**
  * Starts the local service and check manager, on both servers and clients. `backend` must use the
@@ -52,7 +52,7 @@ export async function startLocalAgent(
     scope.use(
       pools.lan.onEvent((event) => {
         if (event.name === NEW_LEADER_EVENT) local.serverUp();
-        RemovalNotifier.receive(event, config.nodeName, local);
+        CatalogRemovalNotifier.receive(event, config.nodeName, local);
       }),
     );
   }

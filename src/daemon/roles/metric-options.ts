@@ -3,7 +3,7 @@ import type { RealPlatformOptions } from "../../lib/platform/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 
 /** Converts the telemetry configuration to the platform's metrics options. */
-export function metricOptions({
+export function buildMetricsOptions({
   telemetry,
 }: RuntimeConfig): NonNullable<RealPlatformOptions["metrics"]> {
   const hasExternalSink =

@@ -25,7 +25,10 @@ import type { RuntimeConfig } from "../config/index.ts";
 import type { AgentTokenStore } from "./access/tokens.ts";
 import type { AgentIdentity } from "./agent-security.ts";
 
-/** The platform that a node runs on. Capabilities of a real process are optional. */
+/**
+ * The platform that a node runs on. Features that only a real process has are optional, so that
+ * simulations can omit them.
+ */
 export interface NodePlatform extends Platform {
   readonly metricsView?: MetricsView;
   readonly loopLag?: LoopLag;
@@ -41,14 +44,14 @@ export interface NodePlatform extends Platform {
 }
 
 /** The gossip pools that an agent belongs to. */
-export interface Pools {
+export interface GossipPools {
   readonly lan: Gossip;
-  /** On servers only. */
+  /** The WAN pool, which only servers join. */
   readonly wan: Gossip | undefined;
 }
 
 /** The parameters for opening a node's storage. */
-export interface StorageRequest {
+export interface OpenStorageOptions {
   /** The data directory, or empty for in-memory storage. */
   readonly folder: string;
   /** The configured node ID. If empty, the stored ID is used or a new one is generated. */
@@ -63,18 +66,18 @@ export interface OpenedStorage extends AsyncDisposable {
 }
 
 /**
- * Opens storage and determines the server's ID. This is `openDisk` in production and a simulated
- * disk in tests.
+ * Opens storage and determines the server's ID. This is `openNodeStorage` in production and a
+ * simulated disk in tests.
  */
-export type OpenStorage = (request: StorageRequest) => Promise<OpenedStorage>;
+export type OpenStorage = (request: OpenStorageOptions) => Promise<OpenedStorage>;
 
 export interface NodeOptions {
   readonly config: RuntimeConfig;
   readonly platform: NodePlatform;
   readonly openStorage?: OpenStorage;
   /**
-   * Encryption of the data directory. If set, `platform.files` must be its files. Defaults to what
-   * `data_key_file` specifies.
+   * Encryption of the data directory. If set, `platform.files` must be `encryption.files`. By
+   * default, it is configured from `data_key_file`.
    */
   readonly encryption?: DataEncryption | undefined;
   /**
@@ -151,7 +154,7 @@ export interface RunningAgent extends AsyncDisposable {
   readonly tokens: AgentTokenStore;
   /** `undefined` if ACLs are disabled. */
   readonly access: HostAccess | undefined;
-  /** Who may use privileged routes on this agent's listeners. */
+  /** The policy that decides which clients may use privileged routes on this agent's listeners. */
   readonly callers: CallerPolicy;
   /**
    * Like `backend`, but uses the agent token if ACLs are enabled. For the agent's own operations.
@@ -165,7 +168,7 @@ export interface RunningAgent extends AsyncDisposable {
   /** The backend for this agent and its clients, rate-limited by `limits.rpc_rate`. */
   readonly backend: Backend;
   /** `undefined` if gossip is disabled. */
-  readonly pools: Pools | undefined;
+  readonly pools: GossipPools | undefined;
   /** The local services and checks; `undefined` until they have started. */
   readonly local: LocalAgent | undefined;
   /** The bound HTTP addresses; empty if HTTP is disabled. */

@@ -4,20 +4,20 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import { asNodeId } from "../../lib/util/ids.ts";
 import { memoizeByObject } from "../../lib/util/memoize.ts";
 import type { JournalPayload } from "../../model/index.ts";
-import type { MemberSource, PoolAgent, Suspicion } from "../../server/index.ts";
+import type { LanPoolMember, MemberSource, SuspectedMember } from "../../server/index.ts";
 import { MEMBERS_CACHE_TTL_MS } from "./limits.ts";
-import type { Pools } from "./options.ts";
+import type { GossipPools } from "./options.ts";
 
 /**
  * Exposes the LAN pool as a server's member source. Includes only members whose tags identify them
  * as agents of this datacenter.
  */
-export class PoolAgents implements MemberSource {
-  readonly #pools: Pools;
+export class GossipMemberSource implements MemberSource {
+  readonly #pools: GossipPools;
   readonly #datacenter: string;
   readonly #clock: Pick<Clock, "now">;
   /** Memoizes the conversion of members that have not failed, which does not depend on time. */
-  readonly #convertCached: (member: PoolMember) => { readonly agent: PoolAgent | undefined };
+  readonly #convertCached: (member: PoolMember) => { readonly agent: LanPoolMember | undefined };
   /**
    * The cached list. Several server components read it on every change, and a pool can have
    * thousands of members.
@@ -26,13 +26,13 @@ export class PoolAgents implements MemberSource {
     | {
         readonly madeAt: number;
         readonly from: readonly PoolMember[];
-        readonly agents: readonly PoolAgent[];
+        readonly agents: readonly LanPoolMember[];
       }
     | undefined;
   /** Whether the list contains a failed member, whose failure duration changes with time. */
   #hasFailed = false;
 
-  constructor(pools: Pools, datacenter: string, clock: Pick<Clock, "now">) {
+  constructor(pools: GossipPools, datacenter: string, clock: Pick<Clock, "now">) {
     this.#pools = pools;
     this.#datacenter = datacenter;
     this.#clock = clock;
@@ -44,7 +44,7 @@ export class PoolAgents implements MemberSource {
     });
   }
 
-  members(): readonly PoolAgent[] {
+  members(): readonly LanPoolMember[] {
     const now = this.#clock.now();
     if (this.#list === undefined || now - this.#list.madeAt >= MEMBERS_CACHE_TTL_MS) {
       const from = this.#pools.lan.members();
@@ -65,7 +65,7 @@ export class PoolAgents implements MemberSource {
     return this.#pools.lan.onMember(() => listener());
   }
 
-  suspicions(): readonly Suspicion[] {
+  suspicions(): readonly SuspectedMember[] {
     const now = this.#clock.now();
     return this.#pools.lan.accusations().map(({ name, sinceMs, accusers }) => ({
       name,
@@ -107,7 +107,7 @@ export class PoolAgents implements MemberSource {
     ]);
   }
 
-  #toAgent(member: PoolMember, now: number): PoolAgent | undefined {
+  #toAgent(member: PoolMember, now: number): LanPoolMember | undefined {
     this.#hasFailed ||= member.status === "failed";
     return member.status === "failed"
       ? toPoolAgent(member, this.#datacenter, now)
@@ -123,7 +123,7 @@ export function toPoolAgent(
   member: PoolMember,
   datacenter: string,
   now: number,
-): PoolAgent | undefined {
+): LanPoolMember | undefined {
   const { name, tags, status, goneSinceMs, ip, port } = member;
   if (status === "none" || tags.get("dc") !== datacenter) return undefined;
   const server = parseServerTags(member);

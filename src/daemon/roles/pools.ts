@@ -1,29 +1,29 @@
 import { dirname } from "node:path";
 import {
+  applyTimingOverrides,
   clientTags,
-  DEV,
+  createLanMergeGuard,
+  createWanMergeGuard,
+  DEV_TIMING,
   type Gossip,
-  LAN,
-  lanGuard,
+  getPoolFilePaths,
+  LAN_TIMING,
   lanServerTags,
   loadInitialGossipKeys,
   type MergeGuard,
   type PoolKind,
-  poolFiles,
   type ServerTags,
   startGossip,
-  WAN,
-  wanGuard,
+  WAN_TIMING,
   wanName,
   wanServerTags,
-  withOverrides,
 } from "../../cluster/gossip/index.ts";
 import { parseAddress } from "../../lib/platform/index.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
-import { inNetwork, type PoolSettings, type RuntimeConfig } from "../config/index.ts";
-import type { NodePlatform, Pools } from "./options.ts";
+import { isInNetwork, type PoolSettings, type RuntimeConfig } from "../config/index.ts";
+import type { GossipPools, NodePlatform } from "./options.ts";
 
-export interface PoolsRequest {
+export interface OpenPoolsOptions {
   readonly config: RuntimeConfig;
   readonly platform: NodePlatform;
   readonly id: NodeId;
@@ -35,7 +35,7 @@ export interface PoolsRequest {
  * Opens the configured gossip pools, or returns `undefined` if gossip is disabled. The caller must
  * close them. Rejects as `startGossip` does.
  */
-export async function openPools(request: PoolsRequest): Promise<Pools | undefined> {
+export async function openGossipPools(request: OpenPoolsOptions): Promise<GossipPools | undefined> {
   const { lan, wan } = request.config.gossip;
   if (lan === undefined) return undefined;
   const wanPool =
@@ -54,12 +54,12 @@ export async function openPools(request: PoolsRequest): Promise<Pools | undefine
 async function openPool(
   kind: PoolKind,
   pool: PoolSettings,
-  request: PoolsRequest,
+  request: OpenPoolsOptions,
   wanJoinPort?: number,
 ): Promise<Gossip> {
   const { config, platform, id } = request;
   const { datacenter, nodeName, dataDir, devMode, gossip } = config;
-  const files = dataDir === "" ? undefined : poolFiles(dataDir, kind);
+  const files = dataDir === "" ? undefined : getPoolFilePaths(dataDir, kind);
   if (files !== undefined)
     await platform.files.makeDirectory(dirname(files.snapshot), { private: true });
   const keyring = gossip.keyringFile ? files?.keyring : undefined;
@@ -69,7 +69,9 @@ async function openPool(
   });
   const { verifyIncoming, verifyOutgoing } = gossip;
   const guard =
-    kind === "lan" ? lanGuard({ datacenter, name: nodeName, id, pool: () => opened }) : wanGuard();
+    kind === "lan"
+      ? createLanMergeGuard({ datacenter, name: nodeName, id, pool: () => opened })
+      : createWanMergeGuard();
   let opened: Gossip | undefined;
   opened = await startGossip(
     {
@@ -77,7 +79,10 @@ async function openPool(
       bind: pool.bind,
       advertise: pool.advertise,
       tags: buildTags(kind, request, wanJoinPort),
-      timing: withOverrides(devMode ? DEV : kind === "lan" ? LAN : WAN, pool.timing),
+      timing: applyTimingOverrides(
+        devMode ? DEV_TIMING : kind === "lan" ? LAN_TIMING : WAN_TIMING,
+        pool.timing,
+      ),
       encryption:
         keys === undefined
           ? undefined
@@ -100,7 +105,7 @@ async function openPool(
 
 function buildTags(
   kind: PoolKind,
-  { config, id, rpcAddress }: PoolsRequest,
+  { config, id, rpcAddress }: OpenPoolsOptions,
   wanJoinPort: number | undefined,
 ): ReadonlyMap<string, string> {
   const { datacenter, bootstrap, devMode, bootstrapExpect } = config;
@@ -124,7 +129,7 @@ function restrictToNetworks(networks: readonly string[], guard: MergeGuard): Mer
   const { refuseList } = guard;
   return {
     refuse: (node) =>
-      networks.some((network) => inNetwork(node.ip, network))
+      networks.some((network) => isInNetwork(node.ip, network))
         ? guard.refuse(node)
         : `its address ${node.ip} is in none of the allowed networks`,
     ...(refuseList === undefined ? {} : { refuseList: (nodes) => refuseList(nodes) }),

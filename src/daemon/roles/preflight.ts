@@ -1,4 +1,4 @@
-import { poolFiles, readKeyringFile } from "../../cluster/gossip/index.ts";
+import { getPoolFilePaths, readKeyringFile } from "../../cluster/gossip/index.ts";
 import { readPeersFile } from "../../cluster/storage/index.ts";
 import {
   type ConnectionHandlers,
@@ -22,12 +22,16 @@ const IGNORE_DATAGRAMS: DatagramHandlers = {
  * A server that failed on them later would already have bootstrapped, voted or recovered. Rejects
  * with `config` or `unavailable`, or with `disk` if another agent is using the directory.
  */
-export async function preflight({ config, platform, identity }: NodeOptions): Promise<void> {
+export async function runPreflightChecks({
+  config,
+  platform,
+  identity,
+}: NodeOptions): Promise<void> {
   await AgentSecurity.open(config, platform.files, identity);
   const https = await loadHttpsOptions(config, platform.files);
   if (config.gossip.keyringFile)
     for (const kind of config.server ? POOLS : POOLS.slice(0, 1))
-      await readKeyringFile(platform.files, poolFiles(config.dataDir, kind).keyring);
+      await readKeyringFile(platform.files, getPoolFilePaths(config.dataDir, kind).keyring);
   if (config.server) await readPeersFile(platform.files, config.dataDir);
   const shared = [...gossipAddresses(config), ...config.dns.listen];
   const streams = [
@@ -46,7 +50,8 @@ export async function preflight({ config, platform, identity }: NodeOptions): Pr
         Symbol.asyncDispose
       ]();
   } catch (error) {
-    // If the same agent is already running, the lock names its process, which is more helpful.
+    // If another agent is using this data directory, report the lock error instead, because it
+    // names that process.
     if ((await platform.files.list(config.dataDir)).includes("lock"))
       await (await platform.files.lock(config.dataDir))[Symbol.asyncDispose]();
     throw error;

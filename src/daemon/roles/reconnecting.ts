@@ -7,24 +7,25 @@ import {
   msUntilNextPeriod,
   parseAddress,
 } from "../../lib/platform/index.ts";
-import { RECONNECT_MS } from "./limits.ts";
-import type { PoolAgents } from "./pool-agents.ts";
+import { SERVER_RECONNECT_INTERVAL_MS } from "./limits.ts";
+import type { GossipMemberSource } from "./pool-agents.ts";
 
 interface ReconnectOptions {
   readonly lan: Gossip;
-  readonly agents: PoolAgents;
+  readonly agents: GossipMemberSource;
   readonly rpc: Pick<Rpc, "connectedTo">;
   readonly raft: Pick<RaftNode, "status">;
   readonly clock: Clock;
 }
 
 /**
- * Joins servers that have an RPC connection to this one but are not alive in the pool.
+ * Rejoins servers to the gossip pool if they have an RPC connection to this server but are not
+ * alive in the pool.
  *
- * This covers failed servers, since RPC reconnects within a second after a partition while gossip
- * waits for its reconnect timer. It also covers servers known only to Raft, since a server that was
- * killed before saving its member list has no other addresses. Those are assumed to use the local
- * gossip port.
+ * This covers servers marked as failed: after a partition, RPC reconnects within a second, while
+ * gossip waits for its reconnect timer. It also covers servers that appear only in the Raft
+ * configuration, because a server that was killed before saving its member list knows no gossip
+ * addresses. Such servers are assumed to use the same gossip port as this one.
  */
 export function rejoinConnectedServers({
   lan,
@@ -57,11 +58,12 @@ export function rejoinConnectedServers({
         : lan.join(addresses).then(() => undefined);
     joined
       .finally(() => {
-        if (!stopped) timer = clock.after(msUntilNextPeriod(clock.now(), RECONNECT_MS), rejoin);
+        if (!stopped)
+          timer = clock.after(msUntilNextPeriod(clock.now(), SERVER_RECONNECT_INTERVAL_MS), rejoin);
       })
       .catch(() => undefined); // join never rejects
   };
-  timer = clock.after(RECONNECT_MS, rejoin);
+  timer = clock.after(SERVER_RECONNECT_INTERVAL_MS, rejoin);
   return {
     [Symbol.dispose]: () => {
       stopped = true;

@@ -11,7 +11,7 @@ import {
   deletePeersFile,
   loadLevelDb,
   openDataDirectory,
-  openLevel,
+  openLevelDbStorage,
   readPeersFile,
   toRaftConfiguration,
 } from "../../cluster/storage/index.ts";
@@ -19,7 +19,7 @@ import { type Platform, runAsDirectoryOwner } from "../../lib/platform/index.ts"
 import { KvorumError } from "../../lib/util/errors.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import { StateHub } from "../../server/index.ts";
-import { entryVersion, snapshotVersion } from "../../server/state/index.ts";
+import { getEntryLogVersion, getSnapshotClusterVersion } from "../../server/state/index.ts";
 
 export interface RecoveryOptions {
   readonly platform: Pick<Platform, "clock" | "files" | "log" | "random">;
@@ -88,11 +88,11 @@ export async function readRecoveryConfiguration(at: {
   const file = at.folder === "" ? undefined : await readPeersFile(at.files, at.folder);
   return file === undefined
     ? undefined
-    : toRaftConfiguration(file, lastConfiguration(await at.storage.log.load()));
+    : toRaftConfiguration(file, getLastRaftConfiguration(await at.storage.log.load()));
 }
 
 /** Returns the latest configuration in the log or snapshot. */
-export function lastConfiguration({ entries, snapshot }: StoredRaft): Configuration {
+export function getLastRaftConfiguration({ entries, snapshot }: StoredRaft): Configuration {
   for (let at = entries.length - 1; at >= 0; at--) {
     const entry = entries[at];
     if (entry?.kind === "config") return entry.configuration;
@@ -102,7 +102,7 @@ export function lastConfiguration({ entries, snapshot }: StoredRaft): Configurat
 
 interface RecoveryContext {
   readonly plan: RecoveryPlan;
-  readonly storage: Awaited<ReturnType<typeof openLevel>>;
+  readonly storage: Awaited<ReturnType<typeof openLevelDbStorage>>;
 }
 
 async function withRecoveryContext(
@@ -116,17 +116,17 @@ async function withRecoveryContext(
     (await DataEncryption.open({ platform: options.platform, folder, keyFile, keepsKeys: true }));
   const platform = { ...options.platform, files: encryption.files };
   const open = async (): Promise<RecoveryPlan> => {
-    // Cleanups are left to the next start.
+    // Defer cleanup of the data directory until the agent next starts.
     using _held = encryption.changes.hold();
     await using scope = new Scope();
     const data = scope.use(await openDataDirectory({ platform, folder, encryption }));
     const id = await data.nodeId(undefined);
     const storage = scope.use(
-      await openLevel({
+      await openLevelDbStorage({
         platform,
         folder,
         encryption,
-        versions: { entryVersion, snapshotVersion },
+        versions: { entryVersion: getEntryLogVersion, snapshotVersion: getSnapshotClusterVersion },
       }),
     );
     // Awaited here, or the scope would close first.
@@ -137,7 +137,9 @@ async function withRecoveryContext(
   const raftDirectory = join(folder, "raft");
   if ((await platform.files.list(raftDirectory)).length === 0)
     throw new KvorumError("conflict", `Cannot recover from "${folder}": this server has no log`);
-  await loadLevelDb(); // The owner may be unable to read this installation.
+  // Load LevelDB first, because the data directory's owner may be unable to read the installed
+  // files.
+  await loadLevelDb();
   return runAsDirectoryOwner(raftDirectory, open);
 }
 
@@ -146,7 +148,7 @@ function buildPlan(
   stored: StoredRaft,
   { folder, address }: RecoveryOptions,
 ): RecoveryPlan {
-  const before = lastConfiguration(stored).servers;
+  const before = getLastRaftConfiguration(stored).servers;
   const own = before.find((server) => server.id === id);
   const last = stored.entries[stored.entries.length - 1] ?? stored.snapshot;
   if (last === undefined)

@@ -2,17 +2,17 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import { getKeysRequiringRestart } from "../config/index.ts";
 import type { AgentSecurity } from "./agent-security.ts";
 import type { AgentComponents } from "./components.ts";
-import { dnsSettings } from "./dns.ts";
-import { clientLimits } from "./http-config.ts";
+import { getDnsSettings } from "./dns.ts";
+import { getHttpClientLimits } from "./http-config.ts";
 import { isHttpsEnabled, loadHttpsCredentials } from "./https.ts";
-import type { LiveSettings } from "./live-settings.ts";
+import type { ReloadableSettings } from "./live-settings.ts";
 import { getCatalogNodeMeta, getConfiguredDefinitions } from "./local-agent.ts";
 import type { NodeOptions } from "./options.ts";
 import { parseConfiguredWatches } from "./watches.ts";
 
 /** The components that a reload updates. */
 export interface ReloadTargets {
-  readonly live: LiveSettings;
+  readonly live: ReloadableSettings;
   readonly security: AgentSecurity;
   readonly interfaces: AgentComponents | undefined;
 }
@@ -23,7 +23,10 @@ export interface ReloadTargets {
  * is invalid. Nothing changes in that case, except that invalid service and check definitions are
  * only skipped.
  */
-export async function reload(options: NodeOptions, targets: ReloadTargets): Promise<void> {
+export async function reloadAgentConfig(
+  options: NodeOptions,
+  targets: ReloadTargets,
+): Promise<void> {
   try {
     await applyConfig(options, targets);
   } catch (error) {
@@ -35,31 +38,31 @@ export async function reload(options: NodeOptions, targets: ReloadTargets): Prom
 
 async function applyConfig(
   { config, readConfig, platform, onReload, encryption }: NodeOptions,
-  { live, security, interfaces }: ReloadTargets,
+  { live, security, interfaces: components }: ReloadTargets,
 ): Promise<void> {
   if (readConfig === undefined) return;
   using _reloading = onReload?.();
   const { logger } = platform.log;
   const fresh = await readConfig();
-  // validated first, so that an error aborts the reload before any change
+  // Validate everything first, so that an error aborts the reload before anything changes.
   const watches = parseConfiguredWatches(fresh);
   const credentials = isHttpsEnabled(config)
     ? await loadHttpsCredentials(fresh, platform.files)
     : undefined;
   const encrypt = await encryption?.prepare(fresh.dataKeyFile);
   const applySecurity = await security.prepare(fresh);
-  if (credentials !== undefined) interfaces?.http?.changeCredentials(credentials);
+  if (credentials !== undefined) components?.http?.changeCredentials(credentials);
   live.change(fresh);
   applySecurity();
   await encrypt?.();
-  interfaces?.http?.limitClients(clientLimits(fresh));
-  interfaces?.local.updateNodeSettings({
+  components?.http?.limitClients(getHttpClientLimits(fresh));
+  components?.local.updateNodeSettings({
     meta: getCatalogNodeMeta(fresh),
     discardCheckOutput: fresh.agent.discardCheckOutput,
   });
-  const errors = (await interfaces?.local.configure(getConfiguredDefinitions(fresh))) ?? [];
-  await interfaces?.watches?.configure(watches);
-  interfaces?.dns?.configure(dnsSettings(fresh));
+  const errors = (await components?.local.configure(getConfiguredDefinitions(fresh))) ?? [];
+  await components?.watches?.configure(watches);
+  components?.dns?.configure(getDnsSettings(fresh));
   const pendingRestart = getKeysRequiringRestart(config.merged, fresh.merged);
   if (pendingRestart.length > 0)
     logger.warn("Changed settings take effect at the next start", {

@@ -3,15 +3,15 @@ import type { Platform } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import {
   type Backend,
-  METHODS,
   type MethodName,
   type MethodRequest,
   type MethodResponse,
   type ReadOptions,
+  RPC_METHODS,
   type Streams,
 } from "../../model/index.ts";
 import { MAX_QUERY_WAIT_MS } from "../../server/index.ts";
-import { PAUSE_BETWEEN_ROUNDS_MS } from "./limits.ts";
+import { MAX_RPC_RETRY_DELAY_MS } from "./limits.ts";
 import type { KnownServer, ServerList } from "./server-list.ts";
 
 export interface RemoteBackendOptions {
@@ -66,7 +66,7 @@ export class RemoteBackend implements Backend {
       stop?.();
     });
     return this.#callWithRetries(
-      { isIdempotent: METHODS[method].looks, gone: () => gone },
+      { isIdempotent: RPC_METHODS[method].looks, gone: () => gone },
       ({ address }) => {
         const adjusted = this.#withRemainingWait(request, platform.clock.now() - began);
         const registerCancel = (cancel: () => void): void => {
@@ -152,7 +152,7 @@ export class RemoteBackend implements Backend {
   #pause(): Promise<void> {
     const { clock, random } = this.#options.platform;
     return new Promise((resolve) =>
-      clock.after(PAUSE_BETWEEN_ROUNDS_MS / 2 + random.int(PAUSE_BETWEEN_ROUNDS_MS / 2), resolve),
+      clock.after(MAX_RPC_RETRY_DELAY_MS / 2 + random.int(MAX_RPC_RETRY_DELAY_MS / 2), resolve),
     );
   }
 

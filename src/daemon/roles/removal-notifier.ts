@@ -19,7 +19,7 @@ const REMOVED_EVENT = "kvorum:removed";
  * `AntiEntropy`). The event makes the owner check immediately, so a false or late event is
  * harmless.
  */
-export class RemovalNotifier implements Backend {
+export class CatalogRemovalNotifier implements Backend {
   readonly #inner: Backend;
   readonly #own: { readonly nodeName: string; readonly local: LocalAgent };
   readonly #logger: Logger;
@@ -97,8 +97,8 @@ export class RemovalNotifier implements Backend {
 }
 
 /**
- * Returns the removals in a transaction. If it was rolled back, the owner only makes an unnecessary
- * check.
+ * Returns the service and check removals in a transaction. If the transaction was rolled back, the
+ * resulting notifications are harmless.
  */
 function getTxnRemovals({
   ops,

@@ -1,7 +1,7 @@
 import type { Gossip, JoinResult } from "../../cluster/gossip/index.ts";
 import { type Clock, type Logger, pause } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { FIRST_JOIN_PAUSE_MS, REJOIN_WHEN_ALONE_MS } from "./limits.ts";
+import { INITIAL_JOIN_BACKOFF_MS, REJOIN_INTERVAL_MS } from "./limits.ts";
 
 export interface JoinPlan {
   readonly pool: Gossip;
@@ -19,7 +19,7 @@ export interface JoinPlan {
 }
 
 /** Joins the `start_join` addresses. Rejects with `unavailable` if none responds. */
-export async function joinNow({ pool, now, label, logger }: JoinPlan): Promise<void> {
+export async function joinStartAddresses({ pool, now, label, logger }: JoinPlan): Promise<void> {
   if (now.length === 0) return;
   const { joined, errors } = await pool.join(now);
   if (joined === 0)
@@ -58,7 +58,7 @@ export async function retryJoinLoop(plan: JoinPlan, signal: AbortSignal): Promis
     else
       await pause(
         plan.clock,
-        hasJoined ? Math.max(REJOIN_WHEN_ALONE_MS, intervalMs) : intervalMs,
+        hasJoined ? Math.max(REJOIN_INTERVAL_MS, intervalMs) : intervalMs,
         signal,
       );
   }
@@ -74,7 +74,7 @@ async function retryDuringFirstInterval(
 ): Promise<void> {
   let left = intervalMs;
   for (
-    let pauseMs = FIRST_JOIN_PAUSE_MS;
+    let pauseMs = INITIAL_JOIN_BACKOFF_MS;
     left > 0 && !signal.aborted && !pool.stopped;
     pauseMs *= 2
   ) {

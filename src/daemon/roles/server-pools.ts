@@ -3,11 +3,11 @@ import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { KeyringPoolResponse, MethodRequest } from "../../model/index.ts";
 import type { GossipPoolService } from "../../server/index.ts";
 import type { Datacenters } from "./datacenters.ts";
-import type { Pools } from "./options.ts";
+import type { GossipPools } from "./options.ts";
 
 /** Creates the gossip operations that a server's RPC endpoints use. */
 export function createServerPools(
-  pools: Pools,
+  pools: GossipPools,
   datacenters: Datacenters,
   datacenter: string,
 ): GossipPoolService {

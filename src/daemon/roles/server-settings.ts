@@ -1,8 +1,8 @@
 import type { Files } from "../../lib/platform/index.ts";
 import {
-  type AccessSettings,
   DEAD_SERVER_TIMEOUT_MS,
   SERVER_FAILURE_TIMEOUT_MS,
+  type ServerAclSettings,
   type ServerSettings,
 } from "../../server/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
@@ -10,7 +10,7 @@ import { openAclResetFile } from "./access/reset-file.ts";
 import { consulVersion } from "./version.ts";
 
 /** Extracts the server module's settings from the runtime configuration. */
-export function serverSettings(
+export function buildServerSettings(
   config: RuntimeConfig,
   {
     id,
@@ -43,7 +43,7 @@ export function serverSettings(
 function accessSettings(
   { access, datacenter, primaryDatacenter, dataDir }: RuntimeConfig,
   files: Files,
-): AccessSettings {
+): ServerAclSettings {
   const {
     enabled,
     defaultPolicy,

@@ -11,41 +11,47 @@ import { createServer, type Server, type ServerSettings, StateHub } from "../../
 import type { RuntimeConfig } from "../config/index.ts";
 import { buildCallerPolicy } from "./access/caller-policy.ts";
 import { createAgentTokenBackend, withToken } from "./access/default-token.ts";
-import { guardPeers } from "./access/peer-guard.ts";
+import { enforcePeerRules } from "./access/peer-guard.ts";
 import { aclsDenyByDefault } from "./access/restriction.ts";
 import type { AgentTokenStore } from "./access/tokens.ts";
 import { AgentSecurity, SWARM_DOMAIN } from "./agent-security.ts";
-import { announceCluster, announceLeader, announceRestore } from "./announcements.ts";
+import { advertiseClusterId, announceLeader, announceSnapshotRestore } from "./announcements.ts";
 import { AutoConfigServer } from "./auto-config-server.ts";
 import { serveCertificateRequests } from "./certificate-signer.ts";
 import { startClient } from "./client.ts";
 import { type AgentComponents, startAgentComponents } from "./components.ts";
 import { Datacenters } from "./datacenters.ts";
-import { openDisk } from "./disk.ts";
+import { openNodeStorage } from "./disk.ts";
 import { startJoins } from "./joins.ts";
 import { leaveAsServer } from "./leave.ts";
-import { LiveSettings } from "./live-settings.ts";
-import type { NodeOptions, OpenedStorage, Pools, RunningClient, RunningNode } from "./options.ts";
-import { PoolAgents, toPoolAgent } from "./pool-agents.ts";
-import { openPools } from "./pools.ts";
-import { preflight } from "./preflight.ts";
+import { ReloadableSettings } from "./live-settings.ts";
+import type {
+  GossipPools,
+  NodeOptions,
+  OpenedStorage,
+  RunningClient,
+  RunningNode,
+} from "./options.ts";
+import { GossipMemberSource, toPoolAgent } from "./pool-agents.ts";
+import { openGossipPools } from "./pools.ts";
+import { runPreflightChecks } from "./preflight.ts";
 import { rejoinConnectedServers } from "./reconnecting.ts";
 import { readRecoveryConfiguration } from "./recovery.ts";
-import { reload } from "./reload.ts";
+import { reloadAgentConfig } from "./reload.ts";
 import { createServerPools } from "./server-pools.ts";
-import { serverSettings } from "./server-settings.ts";
+import { buildServerSettings } from "./server-settings.ts";
 import { ShutdownController } from "./shutdown.ts";
 import { parseConfiguredWatches } from "./watches.ts";
 
 /**
- * Starts a server or a client, as configured. Key changes and cleanups in the data directory are
- * applied only if the start succeeds.
+ * Starts a server or a client, as configured. Encryption key changes and cleanup of the data
+ * directory are applied only if startup succeeds.
  */
 export async function startAgent(options: NodeOptions): Promise<RunningNode | RunningClient> {
   parseConfiguredWatches(options.config); // validate the watches before starting anything
   const complete = await withEncryption(options);
   const { config, encryption } = complete;
-  if (encryption !== undefined && config.dataDir !== "") await preflight(complete);
+  if (encryption !== undefined && config.dataDir !== "") await runPreflightChecks(complete);
   using held = encryption?.changes.hold();
   const agent = await (config.server ? startNode(complete) : startClient(complete));
   try {
@@ -72,7 +78,7 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
   stopping.listen(platform.signals, config);
   try {
     const storage = scope.use(
-      await (options.openStorage ?? openDisk)({
+      await (options.openStorage ?? openNodeStorage)({
         folder: config.dataDir,
         wantedId: config.nodeId,
         platform,
@@ -101,7 +107,7 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
     const usesSwarmCertificates = (): boolean =>
       security.identity !== undefined && security.current.domain === SWARM_DOMAIN;
     scope.use(
-      guardPeers(rpc, {
+      enforcePeerRules(rpc, {
         state: hub.state,
         aclsDenyByDefault: aclsDenyByDefault(config),
         usesSwarmCertificates,
@@ -201,7 +207,7 @@ interface ServerComponents {
   readonly raft: RaftNode;
   readonly server: Server;
   readonly stopping: ShutdownController;
-  readonly pools: Pools | undefined;
+  readonly pools: GossipPools | undefined;
   readonly security: AgentSecurity;
 }
 
@@ -232,7 +238,7 @@ function buildServer(
         });
   return createServer({
     settings: {
-      ...serverSettings(config, { id: storage.id, files: platform.files, replicationToken }),
+      ...buildServerSettings(config, { id: storage.id, files: platform.files, replicationToken }),
       usesSwarmCertificates: identity !== undefined,
     },
     platform,
@@ -247,7 +253,7 @@ function buildServer(
     ...(pools === undefined || remoteDatacenters === undefined
       ? {}
       : {
-          members: new PoolAgents(pools, datacenter, platform.clock),
+          members: new GossipMemberSource(pools, datacenter, platform.clock),
           datacenters: remoteDatacenters,
           pools: createServerPools(pools, remoteDatacenters, datacenter),
         }),
@@ -270,14 +276,14 @@ async function startPools(
     readonly id: ServerSettings["id"];
     readonly scope: Scope;
   },
-): Promise<Pools | undefined> {
-  const pools = await openPools({ config, platform, id, rpcAddress: rpc.address });
+): Promise<GossipPools | undefined> {
+  const pools = await openGossipPools({ config, platform, id, rpcAddress: rpc.address });
   if (pools === undefined) return undefined;
   scope.defer(async () => {
     await pools.wan?.[Symbol.asyncDispose]();
     await pools.lan[Symbol.asyncDispose]();
   });
-  const agents = new PoolAgents(pools, config.datacenter, platform.clock);
+  const agents = new GossipMemberSource(pools, config.datacenter, platform.clock);
   const locate = (member: PoolMember): void => {
     const agent = toPoolAgent(member, config.datacenter, platform.clock.now());
     if (agent?.server === true && agent.status === "alive") rpc.located(agent.id, agent.address);
@@ -285,9 +291,9 @@ async function startPools(
   scope.use(pools.lan.onMember(({ member }) => locate(member)));
   for (const member of pools.lan.members()) locate(member);
   scope.use(rejoinConnectedServers({ lan: pools.lan, agents, rpc, raft, clock: platform.clock }));
-  scope.use(announceCluster(pools.lan, hub.state));
+  scope.use(advertiseClusterId(pools.lan, hub.state));
   scope.use(announceLeader(pools.lan, raft));
-  scope.use(announceRestore(pools.lan, raft, hub));
+  scope.use(announceSnapshotRestore(pools.lan, raft, hub));
   return pools;
 }
 
@@ -332,7 +338,7 @@ async function startRaftNode(
  * instead of bootstrapping.
  */
 async function foundExistingServers(
-  { lan }: Pools,
+  { lan }: GossipPools,
   { join, datacenter }: RuntimeConfig,
 ): Promise<boolean> {
   if (join.retryJoin.length > 0) await lan.join(join.retryJoin);
@@ -385,7 +391,7 @@ function createRunningNode(options: NodeOptions, components: ServerComponents): 
   const { config, platform } = options;
   const { storage, rpc, hub, raft, server, stopping, pools, security } = components;
   const logger = platform.log.logger.named("server");
-  const live = new LiveSettings(config, platform, rpc);
+  const live = new ReloadableSettings(config, platform, rpc);
   const backend = live.withRateLimit(server.backend);
   let interfaces: AgentComponents | undefined;
   const own = createAgentTokenBackend(config, backend);
@@ -444,7 +450,7 @@ function createRunningNode(options: NodeOptions, components: ServerComponents): 
       await depart();
       stopping.begin("left");
     },
-    reload: coalesceRuns(() => reload(options, { live, security, interfaces })),
+    reload: coalesceRuns(() => reloadAgentConfig(options, { live, security, interfaces })),
     stopped: stopping.stopped,
     [Symbol.asyncDispose]: () => stopping.stop("asked"),
   };

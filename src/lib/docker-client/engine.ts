@@ -8,12 +8,12 @@ import type { EngineAddress } from "./address.ts";
 import { parseDockerError } from "./errors.ts";
 import { API_VERSION, CALL_TIMEOUT_MS } from "./limits.ts";
 import {
-  type Body,
   createUnreachableError,
+  type DockerRequestBody,
   endRequest,
   readResponseBody,
   type SendOptions,
-  send,
+  sendDockerRequest,
   startRequest,
 } from "./transport.ts";
 
@@ -22,7 +22,7 @@ export interface DockerRequest {
   /** The path with its query string, without the API version prefix. */
   readonly path: string;
   readonly headers?: Readonly<Record<string, string>>;
-  readonly body?: Body;
+  readonly body?: DockerRequestBody;
   /**
    * Timeout for the whole request, or for the response headers of a stream. Defaults to one minute.
    */
@@ -73,7 +73,7 @@ export class Engine implements Disposable {
   /** Fails pending and future requests with `error` until `resume`. Open streams continue. */
   suspend(error: KvorumError): void {
     this.#suspension = error;
-    // The engine may come back as another version.
+    // The engine may restart with a different API version.
     this.#version = undefined;
     for (const cancel of this.#pending) cancel(error);
   }
@@ -151,7 +151,7 @@ export class Engine implements Disposable {
     try {
       return await this.#withDeadline(call, undefined, async (signal) => {
         signal.addEventListener("abort", end, { once: true });
-        const message = await send(this.address, {
+        const message = await sendDockerRequest(this.address, {
           ...toSendOptions(call, prefix),
           agent: false,
           signal: controller.signal,
@@ -224,7 +224,7 @@ export class Engine implements Disposable {
 
   async #sendBuffered(call: DockerRequest, prefix: string): Promise<DockerResponse> {
     return this.#withDeadline(call, call.signal, async (signal) => {
-      const message = await send(this.address, {
+      const message = await sendDockerRequest(this.address, {
         ...toSendOptions(call, prefix),
         agent: this.#keepAliveAgent,
         signal,

@@ -4,15 +4,15 @@ import { parseJson } from "../util/json-parse.ts";
 import type { Engine } from "./engine.ts";
 import {
   EVENT_MAX_BYTES,
+  EVENT_STREAM_IDLE_TIMEOUT_MS,
   EVENTS_RETRY_MAX_MS,
   EVENTS_RETRY_MIN_MS,
-  EVENTS_SILENCE_MS,
 } from "./limits.ts";
 
 export interface EngineEvent {
   /** `container`, `image`, `network` … */
   readonly type: string;
-  /** Such as `die`, or `health_status: healthy`. */
+  /** The event action, such as `die` or `health_status: healthy`. */
   readonly action: string;
   readonly id: string;
   /** Includes the object's labels, and `exitCode` for a container that exited. */
@@ -42,7 +42,7 @@ export interface EventsOptions {
  */
 export async function followEvents(engine: Engine, options: EventsOptions): Promise<void> {
   const { clock, signal } = options;
-  const sources = new EventPosition();
+  const position = new EventPosition();
   for (
     let waitMs = EVENTS_RETRY_MIN_MS;
     !signal.aborted;
@@ -50,7 +50,7 @@ export async function followEvents(engine: Engine, options: EventsOptions): Prom
   ) {
     let connected = false;
     const error = await readEventStream(engine, options, {
-      sources,
+      sources: position,
       onOpen: () => {
         connected = true;
         options.onConnected();
@@ -72,16 +72,16 @@ interface EventStreamState {
 async function readEventStream(
   engine: Engine,
   { clock, filters, signal, onEvent }: EventsOptions,
-  { sources, onOpen }: EventStreamState,
+  { sources: position, onOpen }: EventStreamState,
 ): Promise<void> {
-  const query = new URLSearchParams({ filters: JSON.stringify(filters), ...sources.since() });
+  const query = new URLSearchParams({ filters: JSON.stringify(filters), ...position.since() });
   const stream = await engine.stream({ method: "GET", path: `/events?${query}`, signal });
   let timer: Disposable | undefined;
   const resetIdleTimer = (): void => {
     timer?.[Symbol.dispose]();
-    timer = clock.after(EVENTS_SILENCE_MS, () => {
+    timer = clock.after(EVENT_STREAM_IDLE_TIMEOUT_MS, () => {
       engine
-        .call({ method: "GET", path: "/_ping", timeoutMs: EVENTS_SILENCE_MS, signal })
+        .call({ method: "GET", path: "/_ping", timeoutMs: EVENT_STREAM_IDLE_TIMEOUT_MS, signal })
         .then(resetIdleTimer, (error: Error) => stream.destroy(error));
     });
   };
@@ -98,7 +98,7 @@ async function readEventStream(
         throw new Error(`The engine sent an event of more than ${EVENT_MAX_BYTES} bytes`);
       for (const line of lines) {
         const event = line.trim() === "" ? undefined : parseEvent(parseJson(line));
-        if (event !== undefined && sources.isNew(event)) onEvent(event);
+        if (event !== undefined && position.isNew(event)) onEvent(event);
       }
     }
   } finally {

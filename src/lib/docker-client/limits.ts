@@ -17,7 +17,7 @@ export const EVENT_MAX_BYTES = 4 * 1024 * 1024;
 /** The newest version of the Engine API that this client was written for. */
 export const API_VERSION = "1.44";
 /** Idle time on the event stream after which the engine is pinged, to detect a dead TCP peer. */
-export const EVENTS_SILENCE_MS = 30_000;
+export const EVENT_STREAM_IDLE_TIMEOUT_MS = 30_000;
 /** Initial delay before reopening the event stream. Doubles up to `EVENTS_RETRY_MAX_MS`. */
 export const EVENTS_RETRY_MIN_MS = 50;
 export const EVENTS_RETRY_MAX_MS = 2_000;

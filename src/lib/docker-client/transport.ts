@@ -8,21 +8,24 @@ import type { EngineAddress } from "./address.ts";
 import { RESPONSE_MAX_BYTES } from "./limits.ts";
 
 /** A request body. Objects are encoded as JSON; bytes are sent unchanged. */
-export type Body = JsonObject | Uint8Array | AsyncIterable<Uint8Array>;
+export type DockerRequestBody = JsonObject | Uint8Array | AsyncIterable<Uint8Array>;
 
 export interface SendOptions {
   readonly method: string;
   /** Includes the API version prefix and the query string. */
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
-  readonly body: Body | undefined;
+  readonly body: DockerRequestBody | undefined;
   readonly signal: AbortSignal | undefined;
   /** `false` opens a dedicated connection. */
   readonly agent: Agent | false;
 }
 
 /** Sends a request and resolves when the response headers arrive. Rejects with `unavailable`. */
-export function send(to: EngineAddress, options: SendOptions): Promise<IncomingMessage> {
+export function sendDockerRequest(
+  to: EngineAddress,
+  options: SendOptions,
+): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     const sent = startRequest(to, options);
     sent.on("response", resolve);
@@ -34,7 +37,7 @@ export function send(to: EngineAddress, options: SendOptions): Promise<IncomingM
         "code" in error &&
         error.code === "ECONNRESET" &&
         !isStream(options.body);
-      if (stale) send(to, { ...options, agent: false }).then(resolve, reject);
+      if (stale) sendDockerRequest(to, { ...options, agent: false }).then(resolve, reject);
       else reject(createUnreachableError(to, error));
     });
     endRequest(sent, options.body);
@@ -61,7 +64,7 @@ export function startRequest(
   });
 }
 
-export function endRequest(sent: ClientRequest, body: Body | undefined): void {
+export function endRequest(sent: ClientRequest, body: DockerRequestBody | undefined): void {
   if (isStream(body))
     pipeline(body, sent).catch((error: unknown) =>
       sent.destroy(error instanceof Error ? error : new Error(String(error))),
@@ -90,7 +93,7 @@ export function createUnreachableError(to: EngineAddress, error: unknown): Kvoru
   );
 }
 
-function bodyHeaders(body: Body | undefined): Readonly<Record<string, string>> {
+function bodyHeaders(body: DockerRequestBody | undefined): Readonly<Record<string, string>> {
   if (body === undefined || isStream(body)) return {};
   const length = { "Content-Length": String(encodeBody(body).length) };
   return body instanceof Uint8Array ? length : { "Content-Type": "application/json", ...length };
@@ -100,6 +103,6 @@ function encodeBody(body: JsonObject | Uint8Array): Uint8Array {
   return body instanceof Uint8Array ? body : Buffer.from(writeJson(body));
 }
 
-function isStream(body: Body | undefined): body is AsyncIterable<Uint8Array> {
+function isStream(body: DockerRequestBody | undefined): body is AsyncIterable<Uint8Array> {
   return body !== undefined && Symbol.asyncIterator in body;
 }

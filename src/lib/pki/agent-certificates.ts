@@ -6,7 +6,7 @@ import {
 } from "node:crypto";
 import { KvorumError } from "../util/errors.ts";
 import type { CertificateAuthority, CertificateKeyPair } from "./types.ts";
-import { newKeys, newSerial, signCertificate } from "./x509.ts";
+import { generateKeyPair, generateSerialNumber, signCertificate } from "./x509.ts";
 import * as x509 from "./x509-package.ts";
 
 const DAY_MS = 86_400_000;
@@ -39,8 +39,8 @@ export async function createAgentCa({
   now,
   onlyFor,
 }: AgentCaRequest): Promise<CertificateAuthority> {
-  const keys = await newKeys();
-  const serialNumber = newSerial();
+  const keys = await generateKeyPair();
+  const serialNumber = generateSerialNumber();
   const subject = [{ CN: [`Kvorum Agent CA ${BigInt(`0x${serialNumber}`)}`] }];
   const certificate = await signCertificate({
     serialNumber,
@@ -75,10 +75,11 @@ export async function issueAgentCertificate(
   ca: CertificateAuthority,
   request: AgentCertificateRequest,
 ): Promise<CertificateKeyPair> {
-  const keys = await newKeys();
+  const keys = await generateKeyPair();
   const signer = loadSigningKey(ca);
   const issuer = new x509.X509Certificate(ca.certificate);
-  // reused as is, since its digest algorithm is unknown
+  // Reuse the CA's key identifier instead of recomputing it, because its digest algorithm is
+  // unknown.
   const issuerKeyId = issuer.getExtension(x509.SubjectKeyIdentifierExtension)?.keyId;
   const algorithm = getSigningAlgorithm(signer);
   const certificate = await signCertificate({
@@ -128,7 +129,7 @@ const CURVES: Readonly<Record<string, string>> = {
   secp384r1: "P-384",
   secp521r1: "P-521",
 };
-/** RFC 5280 §4.2.1.10. */
+/** OID of the name constraints extension (RFC 5280 §4.2.1.10). */
 const NAME_CONSTRAINTS = "2.5.29.30";
 
 function loadSigningKey({ certificate, key }: CertificateAuthority): KeyObject {

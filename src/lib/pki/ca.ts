@@ -29,12 +29,12 @@ export async function issueCertificate(
   ca: CertificateAuthority,
   request: IssueRequest,
 ): Promise<CertificateKeyPair> {
-  return (await loadX509()).issue(ca, request);
+  return (await loadX509()).issueCertificate(ca, request);
 }
 
 /** Generates a private key and a certificate signing request for it. */
 export async function createCsr(): Promise<CertificateRequest> {
-  return (await loadX509()).createRequest();
+  return (await loadX509()).createCsr();
 }
 
 /**
@@ -46,7 +46,7 @@ export async function signCsr(
   request: string,
   fields: IssueRequest,
 ): Promise<string> {
-  return (await loadX509()).sign(ca, request, fields);
+  return (await loadX509()).signCsr(ca, request, fields);
 }
 
 /** Creates a CA with Consul's certificate profile, for `tls ca create`. */
@@ -68,7 +68,7 @@ let cachedInfo: CaInfo | undefined;
 export async function parseCaInfo(certificate: string): Promise<CaInfo> {
   // Cached because a cluster has one CA, which is requested often.
   if (cachedInfo?.certificate !== certificate)
-    cachedInfo = (await loadX509()).describe(certificate);
+    cachedInfo = (await loadX509()).parseCaInfo(certificate);
   return cachedInfo;
 }
 

@@ -19,8 +19,8 @@ export {
   type JoinToken,
   parseJoinToken,
 } from "./join-token.ts";
-export { BACKDATED_MS } from "./limits.ts";
-export { isCertificateExpired, isRenewalDue, lifetimeMs } from "./renewal.ts";
+export { CERTIFICATE_BACKDATE_MS } from "./limits.ts";
+export { getCertificateLifetimeMs, isCertificateExpired, isRenewalDue } from "./renewal.ts";
 export type {
   CaInfo,
   CertificateAuthority,

@@ -3,4 +3,4 @@
 import "./reflection.ts";
 
 export { createAgentCa, issueAgentCertificate } from "./agent-certificates.ts";
-export { createCa, createRequest, crossSign, describe, issue, sign } from "./x509.ts";
+export { createCa, createCsr, crossSign, issueCertificate, parseCaInfo, signCsr } from "./x509.ts";

@@ -4,4 +4,4 @@
  */
 export const CA_LIFETIME_YEARS = 20;
 /** Certificates are backdated by this much to allow for clock skew. */
-export const BACKDATED_MS = 3_600_000;
+export const CERTIFICATE_BACKDATE_MS = 3_600_000;

@@ -1,9 +1,9 @@
 import { X509Certificate } from "node:crypto";
-import { BACKDATED_MS } from "./limits.ts";
+import { CERTIFICATE_BACKDATE_MS } from "./limits.ts";
 
 /** Returns the lifetime of a cluster-issued certificate, excluding the backdating. */
-export function lifetimeMs({ validFrom, validTo }: X509Certificate): number {
-  return Date.parse(validTo) - Date.parse(validFrom) - BACKDATED_MS;
+export function getCertificateLifetimeMs({ validFrom, validTo }: X509Certificate): number {
+  return Date.parse(validTo) - Date.parse(validFrom) - CERTIFICATE_BACKDATE_MS;
 }
 
 /**
@@ -12,7 +12,7 @@ export function lifetimeMs({ validFrom, validTo }: X509Certificate): number {
  */
 export function isRenewalDue(certificate: string, now: number): boolean {
   const parsed = new X509Certificate(certificate);
-  return now > Date.parse(parsed.validTo) - lifetimeMs(parsed) / 2;
+  return now > Date.parse(parsed.validTo) - getCertificateLifetimeMs(parsed) / 2;
 }
 
 /** Reports whether a certificate has expired. */

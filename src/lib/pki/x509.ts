@@ -1,6 +1,6 @@
 import { randomBytes, webcrypto } from "node:crypto";
 import { KvorumError } from "../util/errors.ts";
-import { BACKDATED_MS, CA_LIFETIME_YEARS } from "./limits.ts";
+import { CA_LIFETIME_YEARS, CERTIFICATE_BACKDATE_MS } from "./limits.ts";
 import type {
   CaInfo,
   CertificateAuthority,
@@ -37,7 +37,7 @@ export async function signCertificate(
   template: X509CertificateCreateWithKeyParams,
 ): Promise<string> {
   const certificate = await X509CertificateGenerator.create({
-    serialNumber: newSerial(),
+    serialNumber: generateSerialNumber(),
     signingAlgorithm: ALGORITHM,
     ...template,
   });
@@ -45,12 +45,12 @@ export async function signCertificate(
 }
 
 export async function createCa(name: string, now: number): Promise<CertificateAuthority> {
-  const keys = await newKeys();
+  const keys = await generateKeyPair();
   const subject = [{ CN: [name] }];
   const certificate = await signCertificate({
     subject,
     issuer: subject,
-    notBefore: new Date(now - BACKDATED_MS),
+    notBefore: new Date(now - CERTIFICATE_BACKDATE_MS),
     notAfter: new Date(now + CA_LIFETIME_YEARS * YEAR_MS),
     publicKey: keys.publicKey,
     signingKey: keys.privateKey,
@@ -74,7 +74,7 @@ export async function crossSign(
   return signCertificate({
     subject: subject.subjectName,
     issuer: signer.subjectName,
-    notBefore: new Date(now - BACKDATED_MS),
+    notBefore: new Date(now - CERTIFICATE_BACKDATE_MS),
     notAfter: signer.notAfter,
     publicKey: await subject.publicKey.export(),
     signingKey: await importSigningKey(key),
@@ -82,16 +82,16 @@ export async function crossSign(
   });
 }
 
-export async function issue(
+export async function issueCertificate(
   ca: CertificateAuthority,
   request: IssueRequest,
 ): Promise<CertificateKeyPair> {
-  const keys = await newKeys();
+  const keys = await generateKeyPair();
   return { certificate: await certify(ca, keys.publicKey, request), key: await keyPem(keys) };
 }
 
-export async function createRequest(): Promise<CertificateRequest> {
-  const keys = await newKeys();
+export async function createCsr(): Promise<CertificateRequest> {
+  const keys = await generateKeyPair();
   const request = await Pkcs10CertificateRequestGenerator.create({
     name: "",
     keys,
@@ -100,7 +100,7 @@ export async function createRequest(): Promise<CertificateRequest> {
   return { request: request.toString("pem"), key: await keyPem(keys) };
 }
 
-export async function sign(
+export async function signCsr(
   ca: CertificateAuthority,
   text: string,
   request: IssueRequest,
@@ -160,7 +160,7 @@ async function certify(
   return signCertificate({
     subject: [{ O: [subject.organization] }, { OU: [subject.unit] }, { CN: [subject.commonName] }],
     issuer: issuer.subjectName,
-    notBefore: new Date(now - BACKDATED_MS),
+    notBefore: new Date(now - CERTIFICATE_BACKDATE_MS),
     notAfter: new Date(now + lifeMs),
     publicKey,
     signingKey,
@@ -176,12 +176,12 @@ async function certify(
   });
 }
 
-export function newKeys(): Promise<webcrypto.CryptoKeyPair> {
+export function generateKeyPair(): Promise<webcrypto.CryptoKeyPair> {
   return webcrypto.subtle.generateKey(ALGORITHM, true, ["sign", "verify"]);
 }
 
 /** Generates a random serial number, which RFC 5280 requires to be positive. */
-export function newSerial(): string {
+export function generateSerialNumber(): string {
   const bytes = randomBytes(16);
   bytes[0] = ((bytes[0] ?? 0) & 0x7f) | 0x01;
   return bytes.toString("hex");
@@ -191,7 +191,7 @@ async function keyPem({ privateKey }: webcrypto.CryptoKeyPair): Promise<string> 
   return `${PemConverter.encode(await webcrypto.subtle.exportKey("pkcs8", privateKey), PemConverter.PrivateKeyTag).trim()}\n`;
 }
 
-export function describe(certificate: string): CaInfo {
+export function parseCaInfo(certificate: string): CaInfo {
   const { subjectName, publicKey } = new X509Certificate(certificate);
   const base64 = (bytes: ArrayBuffer): string => Buffer.from(bytes).toString("base64");
   return {

@@ -44,13 +44,19 @@ export class RealAccounts implements Accounts {
   }
 }
 
-/** Returns the group of a user without a passwd entry. Docker's 0 is privileged on a host. */
+/**
+ * Returns the GID for a user without a passwd entry. Docker defaults to 0, but that group is
+ * privileged on the host.
+ */
 function defaultGroup(uid: number): number {
   const nogroup = 65_534;
   return uid === process.getuid?.() ? (process.getgid?.() ?? nogroup) : nogroup;
 }
 
-/** Parses a numeric user or group ID, which needs no entry. Throws for any other text. */
+/**
+ * Parses a numeric user or group ID, which is valid without a passwd or group entry. Throws if the
+ * text is not numeric.
+ */
 function parseNumericId(text: string, what: "user" | "group", file: string): number {
   if (/^\d{1,10}$/.test(text)) return Number(text);
   throw new BadRequestError(`unable to find ${what} ${text}: no matching entries in ${file} file`);

@@ -1,7 +1,7 @@
 import type { MetricLabels, MetricsSeries } from "./interfaces.ts";
 
 /** Count, sum, minimum, maximum and standard deviation of one interval, for the JSON metrics. */
-export class Aggregate {
+export class MetricAggregate {
   #count = 0;
   #sum = 0;
   #sumOfSquares = 0;

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { getErrorMessage, KvorumError } from "../util/errors.ts";
 import { getSystemErrorCode } from "./dial/index.ts";
 import type { Cgroups, ProcessLimits, UnavailableLimits } from "./host-interfaces.ts";
-import { GROUP_EMPTY_MS, GROUP_POLL_MS } from "./limits.ts";
+import { CGROUP_EMPTY_TIMEOUT_MS, CGROUP_POLL_INTERVAL_MS } from "./limits.ts";
 import { sendSignal } from "./process-table.ts";
 
 const ROOT = "/sys/fs/cgroup";
@@ -103,7 +103,10 @@ export class RealCgroups implements Cgroups {
     await access(join(this.#root, ancestor, "cgroup.procs"), constants.W_OK);
   }
 
-  /** Lists where a task's cgroups can be. An adopted task may predate the delegation. */
+  /**
+   * Returns the possible cgroup paths of a task. Includes the default paths, because the task may
+   * have started before a cgroup was delegated.
+   */
   #candidates(name: string): readonly string[] {
     const defaults = ["", ...CONTROLLERS].map((controller) =>
       join(this.#root, controller, DEFAULT_PARENT, name),
@@ -125,8 +128,9 @@ export class RealCgroups implements Cgroups {
 }
 
 /**
- * Moves a helper that outlives the agent out of the agent's cgroup, if a cgroup is delegated for
- * tasks. The service manager then does not treat the helper as a leftover of the agent.
+ * Moves a helper process that outlives the agent out of the agent's cgroup, if a cgroup is
+ * delegated for tasks. Otherwise the service manager would treat it as a leftover process of the
+ * agent.
  */
 export async function moveToHelperCgroup(pid: number): Promise<void> {
   const delegated = process.env[DELEGATED_VARIABLE];
@@ -175,7 +179,11 @@ function settingsV2({ memoryBytes, processors, processes }: ProcessLimits): read
 
 /** Kills the members of a cgroup and removes it, with any cgroups that the task created inside. */
 async function destroyCgroup(directory: string): Promise<void> {
-  for (const deadline = performance.now() + GROUP_EMPTY_MS; ; await sleep(GROUP_POLL_MS)) {
+  for (
+    const deadline = performance.now() + CGROUP_EMPTY_TIMEOUT_MS;
+    ;
+    await sleep(CGROUP_POLL_INTERVAL_MS)
+  ) {
     try {
       await rmdir(directory);
       return;
@@ -196,7 +204,10 @@ async function destroyCgroup(directory: string): Promise<void> {
   }
 }
 
-/** Creates one level only: a missing parent means that the hierarchy is not mounted. */
+/**
+ * Creates a directory without creating its parents, because a missing parent means that the cgroup
+ * hierarchy is not mounted.
+ */
 async function createDirectory(path: string): Promise<void> {
   try {
     await mkdir(path);

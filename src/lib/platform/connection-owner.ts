@@ -7,12 +7,17 @@ import { loadSystemCalls } from "./system-calls.ts";
 
 /** The other end of an accepted connection, as far as the operating system can identify it. */
 export type ConnectionOwner =
-  /** Root, the user of this process, or a user whom the mode of a unix socket admits. */
+  /**
+   * Root, the user running this process, or a user allowed by the Unix socket's file permissions.
+   */
   | { readonly kind: "privileged" }
   | { readonly kind: "user"; readonly uid: number }
   /** Another host or network namespace. */
   | { readonly kind: "remote" }
-  /** A health check of this process. Any client may have registered its URL. */
+  /**
+   * A health check run by this process. It is untrusted, because any client may have registered its
+   * URL.
+   */
   | { readonly kind: "health-check" }
   /** A local process on a system that does not report the owners of sockets. */
   | { readonly kind: "unsupported" }
@@ -31,13 +36,16 @@ const owners = new WeakMap<Socket, Promise<ConnectionOwner>>();
 const healthChecks = new Set<string>();
 
 /** Identifies the client of an accepted connection. The result is cached per connection. */
-export function connectionOwner(socket: Socket): Promise<ConnectionOwner> {
+export function getConnectionOwner(socket: Socket): Promise<ConnectionOwner> {
   const owner = owners.get(socket) ?? identify(socket);
   owners.set(socket, owner);
   return owner;
 }
 
-/** Keeps an outgoing connection from inheriting the privileges of this process. */
+/**
+ * Marks an outgoing connection as a health check, so that the agent's API does not grant it the
+ * privileges of the agent's own user.
+ */
 export function markAsHealthCheck(socket: Socket): void {
   const endpoint = getEndpoint(socket.localAddress, socket.localPort);
   if (endpoint === undefined) return;
@@ -65,7 +73,10 @@ async function identify(socket: Socket): Promise<ConnectionOwner> {
   return { kind: "unknown" };
 }
 
-/** File permissions authorize the clients of a unix socket, unless they admit every user. */
+/**
+ * Identifies the client of a Unix socket. If the socket is not world-writable, its file permissions
+ * have already authorized the client.
+ */
 async function identifyUnixPeer(socket: Socket, path: string): Promise<ConnectionOwner> {
   const file = await stat(path).catch(() => undefined);
   if (file !== undefined && (file.mode & OTHERS_MAY_WRITE) === 0) return { kind: "privileged" };
@@ -98,8 +109,8 @@ let lastRead: Promise<unknown> = Promise.resolve();
 let nextRead: Promise<string> | undefined;
 
 /**
- * Reads the kernel's TCP socket tables. Concurrent callers share one read, which begins after
- * their call, so at most one read runs and one waits however many clients connect.
+ * Reads the kernel's TCP socket tables. Concurrent callers share one read that starts after their
+ * calls, so at most one read is running and one is queued.
  */
 function readSocketTables(): Promise<string> {
   nextRead ??= lastRead.then(async () => {

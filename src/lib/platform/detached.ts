@@ -18,8 +18,12 @@ import type {
   HeldProcess,
   SupervisedTask,
 } from "./host-interfaces.ts";
-import { DETACHED_POLL_MS, LOG_DRAIN_MS, TREE_KILL_MS } from "./limits.ts";
-import { describeProcess, isAlive } from "./process-identity.ts";
+import {
+  DETACHED_PROCESS_POLL_INTERVAL_MS,
+  LOG_DRAIN_MS,
+  PROCESS_TREE_KILL_TIMEOUT_MS,
+} from "./limits.ts";
+import { getProcessIdentity, isAlive } from "./process-identity.ts";
 import { buildLaunch, DEFAULT_PATH } from "./process-launch.ts";
 import { getParentPid, listProcesses, type ProcessEntry, sendSignal } from "./process-table.ts";
 import { supervisorArguments } from "./supervisor-script.ts";
@@ -35,7 +39,10 @@ export class RealDetachedProcesses implements DetachedProcesses {
    * session that ended while the agent was down may belong to an unrelated daemon by now.
    */
   readonly #observed = new Set<string>();
-  /** Exit codes of supervisors, by directory, in case a full disk kept them from writing one. */
+  /**
+   * Supervisor exit codes by directory. Used if a supervisor could not write its exit file because
+   * the disk was full.
+   */
   readonly #exitCodes = new Map<string, number>();
 
   async start(request: DetachedRequest): Promise<HeldProcess> {
@@ -50,7 +57,7 @@ export class RealDetachedProcesses implements DetachedProcesses {
       env,
       request,
     );
-    // Left by a start that a crash interrupted.
+    // Remove files left over from a previous start that was interrupted by a crash.
     await removeFiles(directory, [...PIPES, "pid", "exit"]);
     await Promise.all(["output", "errors"].map((file) => appendFile(join(directory, file), "")));
     const child = spawn(
@@ -70,7 +77,8 @@ export class RealDetachedProcesses implements DetachedProcesses {
         { cause: error },
       );
     });
-    child.stdin.on("error", () => undefined); // The supervisor was killed, which `ended` reports.
+    // A write error means that the supervisor was killed, which `ended` reports.
+    child.stdin.on("error", () => undefined);
     const firstLine = readLine(child.stdout);
     const pid = child.pid ?? 0;
     const cancel = (): void => {
@@ -78,7 +86,7 @@ export class RealDetachedProcesses implements DetachedProcesses {
         process.kill(-pid, "SIGKILL");
     };
     try {
-      const identity = await describeProcess(pid);
+      const identity = await getProcessIdentity(pid);
       this.#children.set(identity, child);
       child.once("exit", (code) => {
         this.#children.delete(identity);
@@ -97,7 +105,7 @@ export class RealDetachedProcesses implements DetachedProcesses {
         writeFile(join(directory, "pid"), `${mainPid}\n`),
         removeFiles(directory, PIPES),
       ]);
-      const logWriters = await Promise.all(writers.map(describeProcess));
+      const logWriters = await Promise.all(writers.map(getProcessIdentity));
       const release = async (): Promise<void> => {
         this.#observed.add(identity);
         await new Promise<void>((done) => child.stdin.end("run\n", done));
@@ -146,7 +154,8 @@ export class RealDetachedProcesses implements DetachedProcesses {
       return;
     }
     // An adopted supervisor is not a child of this process, so it has to be polled.
-    while (!signal.aborted && (await this.isAlive(supervisor))) await sleep(DETACHED_POLL_MS);
+    while (!signal.aborted && (await this.isAlive(supervisor)))
+      await sleep(DETACHED_PROCESS_POLL_INTERVAL_MS);
   }
 
   isSignal(name: string): boolean {
@@ -183,7 +192,7 @@ export class RealDetachedProcesses implements DetachedProcesses {
 
   async killTree(task: SupervisedTask): Promise<readonly number[]> {
     await this.isAlive(task);
-    const killDeadline = performance.now() + TREE_KILL_MS;
+    const killDeadline = performance.now() + PROCESS_TREE_KILL_TIMEOUT_MS;
     let survivors = await this.#members(task);
     for (
       let delayMs = 1;
@@ -264,7 +273,7 @@ async function livePids(identities: readonly string[]): Promise<readonly number[
 }
 
 function nextDelay(delayMs: number): number {
-  return Math.min(2 * delayMs, DETACHED_POLL_MS);
+  return Math.min(2 * delayMs, DETACHED_PROCESS_POLL_INTERVAL_MS);
 }
 
 /** Parses `SIGTERM`, `TERM` or `15`. */

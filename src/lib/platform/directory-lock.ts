@@ -4,8 +4,12 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { KvorumError } from "../util/errors.ts";
 import { getSystemErrorCode } from "./dial/index.ts";
-import { HOLDER_GRACE_MS, HOLDER_POLL_MS, SOCKET_PATH_MAX_BYTES } from "./limits.ts";
-import { describeProcess, isAlive } from "./process-identity.ts";
+import {
+  LOCK_HOLDER_EXIT_TIMEOUT_MS,
+  LOCK_HOLDER_POLL_INTERVAL_MS,
+  SOCKET_PATH_MAX_BYTES,
+} from "./limits.ts";
+import { getProcessIdentity, isAlive } from "./process-identity.ts";
 
 const LOCK_NAME = "lock";
 /** Identifies the locked directory, so that a lock file in a copy of the directory is ignored. */
@@ -27,11 +31,11 @@ const NO_LINKS = ["EPERM", "ENOTSUP", "EOPNOTSUPP", "ENOSYS", "EMLINK"];
 export async function lockDataDirectory(directory: string): Promise<AsyncDisposable> {
   const path = join(directory, LOCK_NAME);
   const directoryId = await getDirectoryId(directory);
-  const own = await describeProcess(process.pid);
+  const own = await getProcessIdentity(process.pid);
   for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
     let held = await readText(path);
     if (held === "") {
-      await sleep(HOLDER_POLL_MS); // The creator may not have written the content yet.
+      await sleep(LOCK_HOLDER_POLL_INTERVAL_MS); // The creator may not have written the content yet.
       held = await readText(path);
     }
     if (held === undefined) {
@@ -84,17 +88,17 @@ async function getDirectoryId(directory: string): Promise<string> {
  * exists.
  */
 async function tryCreate(path: string, own: string): Promise<boolean> {
-  const draft = `${path}.${process.pid}`;
-  await writeFile(draft, own);
+  const tempPath = `${path}.${process.pid}`;
+  await writeFile(tempPath, own);
   try {
-    await link(draft, path);
+    await link(tempPath, path);
     return true;
   } catch (error) {
     if (getSystemErrorCode(error) === "EEXIST") return false;
     if (NO_LINKS.includes(getSystemErrorCode(error))) return createInPlace(path, own);
     throw error;
   } finally {
-    await rm(draft, { force: true });
+    await rm(tempPath, { force: true });
   }
 }
 
@@ -131,9 +135,9 @@ async function removeStaleLock(path: string, stale: string): Promise<void> {
  * just killed exit.
  */
 async function staysAlive(held: string): Promise<boolean> {
-  for (let waitedMs = 0; await isAlive(held); waitedMs += HOLDER_POLL_MS) {
-    if (waitedMs >= HOLDER_GRACE_MS) return true;
-    await sleep(HOLDER_POLL_MS);
+  for (let waitedMs = 0; await isAlive(held); waitedMs += LOCK_HOLDER_POLL_INTERVAL_MS) {
+    if (waitedMs >= LOCK_HOLDER_EXIT_TIMEOUT_MS) return true;
+    await sleep(LOCK_HOLDER_POLL_INTERVAL_MS);
   }
   return false;
 }

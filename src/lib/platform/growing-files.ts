@@ -46,7 +46,8 @@ export class RealGrowingFiles implements GrowingFiles {
   ): Promise<{ readonly from: number; readonly to: number }> {
     await using file = await open(path, "r+");
     const { size } = await file.stat();
-    // File systems cannot collapse an entire file.
+    // Leave at least one byte, because FALLOC_FL_COLLAPSE_RANGE cannot remove a range that reaches
+    // the end of the file.
     const to = Math.max(0, Math.floor((size - 1) / BLOCKS_BYTES) * BLOCKS_BYTES);
     const from = Math.max(0, to - maxBytes);
     const bytes = await readRange(file, from, to);

@@ -8,13 +8,16 @@ import { parseGoAddress } from "./go-address.ts";
 import {
   createGrpcFailure,
   createResetResponse,
-  GRPC,
+  GRPC_STATUS,
   parseGrpcResponse,
 } from "./grpc-response.ts";
 import type { GrpcClient, GrpcRequest, GrpcResponse } from "./host-interfaces.ts";
 import { GRPC_REPLY_MAX_BYTES } from "./limits.ts";
 
-const DEADLINE_EXCEEDED = createGrpcFailure(GRPC.deadlineExceeded, "context deadline exceeded");
+const DEADLINE_EXCEEDED = createGrpcFailure(
+  GRPC_STATUS.deadlineExceeded,
+  "context deadline exceeded",
+);
 
 /** A gRPC client that opens one HTTP/2 connection per call. See gRPC's PROTOCOL-HTTP2. */
 export class RealGrpcClient implements GrpcClient {
@@ -32,7 +35,7 @@ export class RealGrpcClient implements GrpcClient {
       const step =
         error.phase === "dial" ? "Error while dialing " : "authentication handshake failed: ";
       return createGrpcFailure(
-        GRPC.unavailable,
+        GRPC_STATUS.unavailable,
         `connection error: desc = "transport: ${step}${error.message}"`,
       );
     }
@@ -43,7 +46,8 @@ async function openConnection(
   { target, tls, skipVerify, identity }: GrpcRequest,
   limits: DialLimits,
 ): Promise<Socket> {
-  // In a check's target, the first slash starts the service name.
+  // Unix socket targets are unsupported, because the first slash in a check's target starts the
+  // service name.
   if (target.startsWith("unix:")) throw new DialError("dial", "dial unix: missing address");
   const address = parseGoAddress(target);
   if (typeof address === "string") throw new DialError("dial", address);
@@ -69,7 +73,7 @@ function exchange(
     const lost = (): void =>
       finish(
         createGrpcFailure(
-          GRPC.unavailable,
+          GRPC_STATUS.unavailable,
           hasSettings ? "transport is closing" : "connection closed",
         ),
       );

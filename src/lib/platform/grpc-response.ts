@@ -4,7 +4,7 @@ import type { GrpcResponse } from "./host-interfaces.ts";
 import { GRPC_REPLY_MAX_BYTES } from "./limits.ts";
 
 /** The gRPC status codes that this client reports. */
-export const GRPC = {
+export const GRPC_STATUS = {
   cancelled: 1,
   unknown: 2,
   deadlineExceeded: 4,
@@ -28,14 +28,14 @@ export interface GrpcExchange {
 
 /** The standard mapping from HTTP status codes to gRPC status codes. */
 const BY_HTTP_STATUS: Readonly<Record<number, number>> = {
-  400: GRPC.internal,
-  401: GRPC.unauthenticated,
-  403: GRPC.permissionDenied,
-  404: GRPC.unimplemented,
-  429: GRPC.unavailable,
-  502: GRPC.unavailable,
-  503: GRPC.unavailable,
-  504: GRPC.unavailable,
+  400: GRPC_STATUS.internal,
+  401: GRPC_STATUS.unauthenticated,
+  403: GRPC_STATUS.permissionDenied,
+  404: GRPC_STATUS.unimplemented,
+  429: GRPC_STATUS.unavailable,
+  502: GRPC_STATUS.unavailable,
+  503: GRPC_STATUS.unavailable,
+  504: GRPC_STATUS.unavailable,
 };
 
 /**
@@ -43,20 +43,20 @@ const BY_HTTP_STATUS: Readonly<Record<number, number>> = {
  * PROTOCOL-HTTP2).
  */
 const RESETS: readonly (readonly [name: string, code: number])[] = [
-  ["NO_ERROR", GRPC.internal],
-  ["PROTOCOL_ERROR", GRPC.internal],
-  ["INTERNAL_ERROR", GRPC.internal],
-  ["FLOW_CONTROL_ERROR", GRPC.resourceExhausted],
-  ["SETTINGS_TIMEOUT", GRPC.internal],
-  ["STREAM_CLOSED", GRPC.internal],
-  ["FRAME_SIZE_ERROR", GRPC.internal],
-  ["REFUSED_STREAM", GRPC.unavailable],
-  ["CANCEL", GRPC.cancelled],
-  ["COMPRESSION_ERROR", GRPC.internal],
-  ["CONNECT_ERROR", GRPC.internal],
-  ["ENHANCE_YOUR_CALM", GRPC.resourceExhausted],
-  ["INADEQUATE_SECURITY", GRPC.permissionDenied],
-  ["HTTP_1_1_REQUIRED", GRPC.internal],
+  ["NO_ERROR", GRPC_STATUS.internal],
+  ["PROTOCOL_ERROR", GRPC_STATUS.internal],
+  ["INTERNAL_ERROR", GRPC_STATUS.internal],
+  ["FLOW_CONTROL_ERROR", GRPC_STATUS.resourceExhausted],
+  ["SETTINGS_TIMEOUT", GRPC_STATUS.internal],
+  ["STREAM_CLOSED", GRPC_STATUS.internal],
+  ["FRAME_SIZE_ERROR", GRPC_STATUS.internal],
+  ["REFUSED_STREAM", GRPC_STATUS.unavailable],
+  ["CANCEL", GRPC_STATUS.cancelled],
+  ["COMPRESSION_ERROR", GRPC_STATUS.internal],
+  ["CONNECT_ERROR", GRPC_STATUS.internal],
+  ["ENHANCE_YOUR_CALM", GRPC_STATUS.resourceExhausted],
+  ["INADEQUATE_SECURITY", GRPC_STATUS.permissionDenied],
+  ["HTTP_1_1_REQUIRED", GRPC_STATUS.internal],
 ];
 
 /** Interprets a complete response as grpc-go does in the health checks of Consul 1.8.7. */
@@ -72,12 +72,15 @@ export function parseGrpcResponse({
   const message = extractMessage(body);
   if (message !== undefined && "code" in message) return message;
   if (trailers === undefined && !headersOnly)
-    return createGrpcFailure(GRPC.internal, "server closed the stream without sending trailers");
+    return createGrpcFailure(
+      GRPC_STATUS.internal,
+      "server closed the stream without sending trailers",
+    );
   const status = { ...headers, ...trailers };
-  const statusText = String(status["grpc-status"] ?? GRPC.unknown);
+  const statusText = String(status["grpc-status"] ?? GRPC_STATUS.unknown);
   if (!/^[+-]?\d+$/.test(statusText))
     return createGrpcFailure(
-      GRPC.internal,
+      GRPC_STATUS.internal,
       `transport: malformed grpc-status: strconv.Atoi: parsing ${goQuote(statusText)}: invalid syntax`,
     );
   return {
@@ -91,7 +94,7 @@ export function parseGrpcResponse({
 export function createResetResponse(error: number): GrpcResponse {
   const [name, code] = RESETS[error] ?? [
     `unknown error code 0x${error.toString(16)}`,
-    GRPC.unknown,
+    GRPC_STATUS.unknown,
   ];
   return createGrpcFailure(code, `stream terminated by RST_STREAM with error code: ${name}`);
 }
@@ -106,7 +109,7 @@ function describeNonGrpcResponse(status: number, type: unknown): [code: number, 
       ? "missing content-type field"
       : `received the unexpected content-type ${goQuote(String(type))}`;
   return [
-    BY_HTTP_STATUS[status] ?? GRPC.unknown,
+    BY_HTTP_STATUS[status] ?? GRPC_STATUS.unknown,
     `${STATUS_CODES[status] ?? ""}: HTTP status code ${status}; transport: ${detail}`,
   ];
 }
@@ -117,22 +120,22 @@ function describeNonGrpcResponse(status: number, type: unknown): [code: number, 
  */
 function extractMessage(body: Buffer): GrpcResponse | { readonly reply: Buffer } | undefined {
   if (body.length === 0) return undefined;
-  if (body.length < 5) return createGrpcFailure(GRPC.internal, "unexpected EOF");
+  if (body.length < 5) return createGrpcFailure(GRPC_STATUS.internal, "unexpected EOF");
   const length = body.readUInt32BE(1);
   if (length > GRPC_REPLY_MAX_BYTES)
     return createGrpcFailure(
-      GRPC.resourceExhausted,
+      GRPC_STATUS.resourceExhausted,
       `grpc: received message larger than max (${length} vs. ${GRPC_REPLY_MAX_BYTES})`,
     );
-  if (body.length < 5 + length) return createGrpcFailure(GRPC.internal, "unexpected EOF");
+  if (body.length < 5 + length) return createGrpcFailure(GRPC_STATUS.internal, "unexpected EOF");
   if (body[0] !== 0)
     return createGrpcFailure(
-      GRPC.internal,
+      GRPC_STATUS.internal,
       "grpc: compressed flag set with identity or empty encoding",
     );
   if (body.length > 5 + length)
     return createGrpcFailure(
-      GRPC.unknown,
+      GRPC_STATUS.unknown,
       "grpc: client streaming protocol violation: get <nil>, want <EOF>",
     );
   return { reply: body.subarray(5) };

@@ -20,7 +20,10 @@ export interface Account {
 }
 
 export interface Accounts {
-  /** Lists the values of `--user` that name the agent's own user; `undefined` for root. */
+  /**
+   * Returns the `--user` values that refer to the agent's own user, or `undefined` if the agent
+   * runs as root.
+   */
   ownNames(): Promise<readonly string[] | undefined>;
   /**
    * Resolves a user (`user`, `uid`, `user:group` and so on) and supplementary groups by name or ID.
@@ -52,11 +55,17 @@ export interface ProcessRestrictions {
 export interface ProcessRequest {
   /** The program and its arguments. */
   readonly command: readonly string[];
-  /** Added to this process's environment. If `place` is set, replaces it instead. */
+  /**
+   * Variables added to the agent's environment. If the `place` option is set, they replace that
+   * environment instead.
+   */
   readonly env?: Readonly<Record<string, string>>;
-  /** Defaults to this process's user and working directory. */
+  /** The user and working directory to run with. Defaults to the agent's own. */
   readonly place?: ProcessContext;
-  /** Passes on CAP_NET_ADMIN and CAP_SYS_ADMIN of a non-root agent. Only for system tools. */
+  /**
+   * Lets the child inherit CAP_NET_ADMIN and CAP_SYS_ADMIN from a non-root agent. Use only for
+   * system tools.
+   */
   readonly privileged?: boolean;
   /** Standard input. Empty by default. */
   readonly stdin?: Uint8Array;
@@ -99,7 +108,7 @@ export interface Processes {
 /** The supervisor of a program. An earlier run of the agent may have started it. */
 export interface DetachedProcess {
   readonly pid: number;
-  /** Distinguishes it from a later process with the same PID. */
+  /** Distinguishes this process from a later one that reuses its PID. */
   readonly identity: string;
   /** Identities of the processes that copy the program's output to its log files. */
   readonly logWriters: readonly string[];
@@ -128,7 +137,7 @@ export interface DetachedRequest extends ProcessContext {
  * program.
  */
 export interface HeldProcess extends DetachedProcess {
-  /** The process that becomes the program. */
+  /** PID of the process that will exec the program. */
   readonly mainPid: number;
   /** Lets the program run. */
   release(): Promise<void>;
@@ -207,7 +216,7 @@ export interface ProcessLimits {
 export interface UnavailableLimits {
   /** The system's error code, such as `EACCES`. */
   readonly cause: string;
-  /** The controllers that do work: `memory`, `cpu` or `pids`. */
+  /** The cgroup controllers that are usable: `memory`, `cpu` or `pids`. */
   readonly working: readonly string[];
 }
 

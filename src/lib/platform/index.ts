@@ -3,7 +3,7 @@ export { realClock } from "./clock.ts";
 export { ConnectError } from "./connect-error.ts";
 export {
   type ConnectionOwner,
-  connectionOwner,
+  getConnectionOwner,
   REPORTS_CONNECTION_OWNERS,
 } from "./connection-owner.ts";
 export { nextCronTime } from "./cron.ts";
@@ -25,9 +25,9 @@ export { goJsonTime, goTime, parseJsonTime, parseTime } from "./go-time.ts";
 export type * from "./host-interfaces.ts";
 export { httpDate } from "./http-date.ts";
 export type * from "./interfaces.ts";
-export { keepAlive } from "./keep-alive.ts";
+export { enableTcpKeepAlive } from "./keep-alive.ts";
 export { formatLogJson, formatLogLine, isLevelAtLeast } from "./log-format.ts";
-export { LostTime } from "./lost-time.ts";
+export { ProcessPauseTracker } from "./lost-time.ts";
 export type { MetricRules } from "./metric-filter.ts";
 export { dumpMetricsOnSignal } from "./metrics-dump.ts";
 export { NamespaceNetwork } from "./namespace-network.ts";
@@ -39,7 +39,7 @@ export {
   startStandbyServer,
   stopStandbyServer,
 } from "./standby-server.ts";
-export { describeProcess } from "./this-process.ts";
+export { getCurrentProcessInfo } from "./this-process.ts";
 export { TlsContext, type TlsContextOptions, type TlsPeer } from "./tls-context.ts";
 export { openUnixDatagramSocket, type UnixDatagramSocket } from "./unix-datagram.ts";
 export { listenAtPath, type SocketAccess } from "./unix-socket.ts";

@@ -1,5 +1,9 @@
 import type { Socket } from "node:net";
-import { KEEPALIVE_AFTER_MS, KEEPALIVE_FALLBACK_IDLE_MS, KEEPALIVE_PROBES } from "./limits.ts";
+import {
+  KEEPALIVE_FALLBACK_IDLE_MS,
+  KEEPALIVE_PROBES,
+  TCP_KEEPALIVE_INTERVAL_MS,
+} from "./limits.ts";
 import {
   IPPROTO_TCP,
   SO_KEEPALIVE,
@@ -19,7 +23,7 @@ let isLoadStarted = false;
  * connections survive a switch restart, as with Go's servers. Node's own setting gives up 10
  * seconds after the first probe, so the fallback without system calls delays that probe instead.
  */
-export function keepAlive(socket: Socket): void {
+export function enableTcpKeepAlive(socket: Socket): void {
   if (!isLoadStarted) {
     isLoadStarted = true;
     void loadSystemCalls().then((found) => {
@@ -31,7 +35,7 @@ export function keepAlive(socket: Socket): void {
     socket.setKeepAlive(true, KEEPALIVE_FALLBACK_IDLE_MS);
     return;
   }
-  const seconds = KEEPALIVE_AFTER_MS / 1000;
+  const seconds = TCP_KEEPALIVE_INTERVAL_MS / 1000;
   setSocketOption(calls, fd, SOL_SOCKET, SO_KEEPALIVE, 1);
   setSocketOption(calls, fd, IPPROTO_TCP, TCP_KEEPIDLE, seconds);
   setSocketOption(calls, fd, IPPROTO_TCP, TCP_KEEPINTVL, seconds);

@@ -5,7 +5,7 @@
 export const RANDOM_POOL_BYTES = 4096;
 
 /** Idle time before the first TCP keepalive probe, and the interval between probes. Same as Go. */
-export const KEEPALIVE_AFTER_MS = 15_000;
+export const TCP_KEEPALIVE_INTERVAL_MS = 15_000;
 /**
  * Unanswered probes before a connection is dropped. This allows five minutes for the network to
  * recover.
@@ -18,8 +18,8 @@ export const KEEPALIVE_PROBES = 20;
 export const KEEPALIVE_FALLBACK_IDLE_MS = 290_000;
 
 /**
- * Connections waiting for `accept`. Ten thousand clients may come back at once after a restart; the
- * kernel caps it at its own limit.
+ * Maximum number of connections waiting for `accept`. Ten thousand clients may reconnect
+ * simultaneously after a restart. The kernel may cap this value.
  */
 export const LISTEN_BACKLOG = 4096;
 
@@ -42,18 +42,18 @@ export const QUANTILE_SAMPLES = 512;
  * Event-loop stalls longer than this are reported. This is a fifth of 250 ms, which is half of the
  * shortest election timeout.
  */
-export const STALL_MS = 50;
+export const EVENT_LOOP_STALL_THRESHOLD_MS = 50;
 
 /**
  * Interval between event-loop lag probes. Always detects a 500 ms stall, which could cost a leader
  * its role. Probing 40 times per second used 0.4% of a core.
  */
-export const LAG_PROBE_MS = 250;
+export const EVENT_LOOP_PROBE_INTERVAL_MS = 250;
 
 /**
  * Interval at which timeout-based failure detectors check whether this process was itself stalled.
  */
-export const LOST_TIME_PROBE_MS = 500;
+export const PROCESS_PAUSE_PROBE_INTERVAL_MS = 500;
 
 /**
  * UDP receive buffer size, enough for a one-second stall in a gossip pool of 1,000 nodes. The
@@ -65,27 +65,30 @@ export const PROCESS_LINGER_MS = 100;
 /** Grace period between SIGTERM and SIGKILL. */
 export const PROCESS_GRACE_MS = 2_000;
 /** Timeout and poll interval for a cgroup to become empty after its processes are killed. */
-export const GROUP_EMPTY_MS = 2_000;
-export const GROUP_POLL_MS = 5;
+export const CGROUP_EMPTY_TIMEOUT_MS = 2_000;
+export const CGROUP_POLL_INTERVAL_MS = 5;
 /** Poll interval for processes that are not our children and therefore emit no exit event. */
-export const DETACHED_POLL_MS = 250;
-/** Time for killed processes to exit. Only one in uninterruptible sleep takes longer. */
-export const TREE_KILL_MS = 10_000;
-/** Time for the log writers of a task to copy the rest of their pipes. */
+export const DETACHED_PROCESS_POLL_INTERVAL_MS = 250;
+/** Timeout for killed processes to exit. Only a process in uninterruptible sleep takes longer. */
+export const PROCESS_TREE_KILL_TIMEOUT_MS = 10_000;
+/** Timeout for a task's log writers to drain their pipes. */
 export const LOG_DRAIN_MS = 10_000;
-/** Processes that a scan of /proc reads concurrently, which bounds its file descriptors. */
+/**
+ * Number of processes that a scan of /proc reads concurrently, which limits the number of open file
+ * descriptors.
+ */
 export const PROCESS_SCAN_BATCH = 32;
 /** Maximum number of redirects to follow. Same as Go. */
-export const WEB_REDIRECTS_MAX = 10;
+export const MAX_HTTP_REDIRECTS = 10;
 /** Maximum size of the response headers. Same as Go. */
 export const WEB_HEADERS_MAX_BYTES = 10 * 1024 * 1024;
 /** Maximum size of a received message. Same as grpc-go, whose error message includes the number. */
 export const GRPC_REPLY_MAX_BYTES = 4 * 1024 * 1024;
 
 /** How long a starting process waits for the previous holder of the data directory lock to exit. */
-export const HOLDER_GRACE_MS = 1_000;
+export const LOCK_HOLDER_EXIT_TIMEOUT_MS = 1_000;
 /** Poll interval while waiting for the lock holder to exit. */
-export const HOLDER_POLL_MS = 50;
+export const LOCK_HOLDER_POLL_INTERVAL_MS = 50;
 
 /** How often metrics are flushed to external sinks. Same as Consul. */
 export const TELEMETRY_FLUSH_MS = 100;
@@ -100,7 +103,7 @@ export const TELEMETRY_SERIES_MAX = 10_000;
 export const TELEMETRY_SAMPLES_MAX = 20_000;
 /** Maximum bytes buffered for a sink that is not reading. */
 export const TELEMETRY_BACKLOG_BYTES = 1024 * 1024;
-export const TELEMETRY_CONNECT_MS = 2_000;
+export const TELEMETRY_CONNECT_TIMEOUT_MS = 2_000;
 /** Delay before reconnecting to an unreachable sink. */
 export const TELEMETRY_RETRY_MS = 1_000;
 /** Maximum length of a Unix socket path (unix(7)). */

@@ -1,6 +1,6 @@
 import { msUntilNextPeriod } from "./aligned.ts";
 import type { Histogram, LoopLag } from "./interfaces.ts";
-import { LAG_PROBE_MS, STALL_MS } from "./limits.ts";
+import { EVENT_LOOP_PROBE_INTERVAL_MS, EVENT_LOOP_STALL_THRESHOLD_MS } from "./limits.ts";
 
 /** Measures event-loop lag four times per second. */
 export class LoopLagProbe implements LoopLag, Disposable {
@@ -25,7 +25,7 @@ export class LoopLagProbe implements LoopLag, Disposable {
   }
 
   #wait(now: number): void {
-    const waitMs = msUntilNextPeriod(now, LAG_PROBE_MS);
+    const waitMs = msUntilNextPeriod(now, EVENT_LOOP_PROBE_INTERVAL_MS);
     this.#dueAt = now + waitMs;
     this.#timer = setTimeout(() => this.#probe(), waitMs).unref();
   }
@@ -35,6 +35,7 @@ export class LoopLagProbe implements LoopLag, Disposable {
     const lagMs = Math.max(0, now - this.#dueAt);
     this.#wait(now);
     this.#histogram.observe(lagMs);
-    if (lagMs > STALL_MS) for (const listener of this.#listeners) listener(lagMs);
+    if (lagMs > EVENT_LOOP_STALL_THRESHOLD_MS)
+      for (const listener of this.#listeners) listener(lagMs);
   }
 }

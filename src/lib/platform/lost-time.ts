@@ -1,12 +1,12 @@
 import { msUntilNextPeriod } from "./aligned.ts";
 import type { Clock } from "./interfaces.ts";
-import { LOST_TIME_PROBE_MS } from "./limits.ts";
+import { PROCESS_PAUSE_PROBE_INTERVAL_MS } from "./limits.ts";
 
 /**
  * Tracks how long this process was suspended or starved of CPU. It could not receive messages
  * during that time, so callers extend their peers' deadlines by the same amount.
  */
-export class LostTime implements Disposable {
+export class ProcessPauseTracker implements Disposable {
   readonly #clock: Clock;
   #lostMs = 0;
   #dueAt = 0;
@@ -31,7 +31,7 @@ export class LostTime implements Disposable {
   }
 
   #wait(): void {
-    const waitMs = msUntilNextPeriod(this.#clock.now(), LOST_TIME_PROBE_MS);
+    const waitMs = msUntilNextPeriod(this.#clock.now(), PROCESS_PAUSE_PROBE_INTERVAL_MS);
     this.#dueAt = this.#clock.now() + waitMs;
     this.#timer = this.#clock.after(waitMs, () => {
       this.#probe();
@@ -44,9 +44,9 @@ export class LostTime implements Disposable {
    */
   #probe(): void {
     const lateMs = this.#clock.now() - this.#dueAt;
-    if (lateMs < LOST_TIME_PROBE_MS / 2) return;
+    if (lateMs < PROCESS_PAUSE_PROBE_INTERVAL_MS / 2) return;
     // The stall may have begun right after the previous probe.
-    this.#lostMs += lateMs + LOST_TIME_PROBE_MS;
-    this.#dueAt = this.#clock.now() + LOST_TIME_PROBE_MS;
+    this.#lostMs += lateMs + PROCESS_PAUSE_PROBE_INTERVAL_MS;
+    this.#dueAt = this.#clock.now() + PROCESS_PAUSE_PROBE_INTERVAL_MS;
   }
 }

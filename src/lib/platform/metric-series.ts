@@ -1,5 +1,5 @@
 import { assert } from "../util/assert.ts";
-import { Aggregate } from "./aggregate.ts";
+import { MetricAggregate } from "./aggregate.ts";
 import type { Counter, Gauge, Histogram, MetricLabels } from "./interfaces.ts";
 import type { SummarySeries } from "./summary.ts";
 import type { TelemetrySink } from "./telemetry/sink.ts";
@@ -24,13 +24,13 @@ export interface MetricFamily {
 export class CounterSeries implements Counter {
   readonly name: string;
   readonly labels: MetricLabels;
-  open = new Aggregate();
-  closed = new Aggregate();
+  open = new MetricAggregate();
+  closed = new MetricAggregate();
   /** Whether a filter excludes this series. Values are then neither recorded nor forwarded. */
   muted = false;
   /** Total since the process started. */
   total = 0;
-  readonly #outlet: SampleSink;
+  readonly #sinkHolder: SampleSink;
 
   constructor(
     name: string,
@@ -38,7 +38,7 @@ export class CounterSeries implements Counter {
   ) {
     this.name = name;
     this.labels = labels;
-    this.#outlet = outlet;
+    this.#sinkHolder = outlet;
   }
 
   add(amount: number): void {
@@ -46,12 +46,12 @@ export class CounterSeries implements Counter {
     if (this.muted) return;
     this.open.add(amount);
     this.total += amount;
-    this.#outlet.sink?.counter(this, amount);
+    this.#sinkHolder.sink?.counter(this, amount);
   }
 
   rotateInterval(): void {
     this.closed = this.open;
-    this.open = new Aggregate();
+    this.open = new MetricAggregate();
   }
 }
 
@@ -62,7 +62,7 @@ export class GaugeSeries implements Gauge {
   value = 0;
   /** Whether a filter excludes this series. The value is then recorded but not forwarded. */
   muted = false;
-  readonly #outlet: SampleSink;
+  readonly #sinkHolder: SampleSink;
 
   constructor(
     name: string,
@@ -70,13 +70,13 @@ export class GaugeSeries implements Gauge {
   ) {
     this.name = name;
     this.labels = labels;
-    this.#outlet = outlet;
+    this.#sinkHolder = outlet;
   }
 
   /** Sets the value. Non-finite values are stored as 0, so that they do not reach dashboards. */
   set(value: number): void {
     this.value = Number.isFinite(value) ? value : 0;
-    if (!this.muted) this.#outlet.sink?.gauge(this, this.value);
+    if (!this.muted) this.#sinkHolder.sink?.gauge(this, this.value);
   }
 
   rotateInterval(): void {
@@ -88,12 +88,12 @@ export class GaugeSeries implements Gauge {
 export class HistogramSeries implements Histogram {
   readonly name: string;
   readonly labels: MetricLabels;
-  open = new Aggregate();
-  closed = new Aggregate();
+  open = new MetricAggregate();
+  closed = new MetricAggregate();
   /** Whether a filter excludes this series. Values are then neither recorded nor forwarded. */
   muted = false;
   readonly summary: SummarySeries;
-  readonly #outlet: SampleSink;
+  readonly #sinkHolder: SampleSink;
 
   constructor(
     name: string,
@@ -109,7 +109,7 @@ export class HistogramSeries implements Histogram {
   ) {
     this.name = name;
     this.labels = labels;
-    this.#outlet = outlet;
+    this.#sinkHolder = outlet;
     this.summary = summary;
   }
 
@@ -117,11 +117,11 @@ export class HistogramSeries implements Histogram {
     if (this.muted || !Number.isFinite(value)) return;
     this.open.add(value);
     this.summary.observe(value);
-    this.#outlet.sink?.sample(this, value);
+    this.#sinkHolder.sink?.sample(this, value);
   }
 
   rotateInterval(): void {
     this.closed = this.open;
-    this.open = new Aggregate();
+    this.open = new MetricAggregate();
   }
 }

@@ -39,22 +39,22 @@ export class RealMetrics implements Metrics, MetricsView {
   readonly #families = new Map<string, MetricFamily>();
   readonly #series = new Map<string, Series>();
   readonly #beforeReading: (() => void)[] = [];
-  readonly #outlet: SampleSink = { sink: undefined };
+  readonly #sinkHolder: SampleSink = { sink: undefined };
   #filter = new MetricFilter({ passByDefault: true, rules: [] });
   #interval: number;
-  #shown: number;
+  #reportedInterval: number;
 
   constructor(options: MetricsOptions) {
     this.#options = options;
     this.#interval = this.#intervalNow();
-    this.#shown = this.#interval;
+    this.#reportedInterval = this.#interval;
   }
 
   counter(name: string, help: string, labels: MetricLabels = {}): Counter {
     return this.#declare(
       "counter",
       { name, help, labels },
-      () => new CounterSeries(name, { labels, outlet: this.#outlet }),
+      () => new CounterSeries(name, { labels, outlet: this.#sinkHolder }),
     );
   }
 
@@ -62,7 +62,7 @@ export class RealMetrics implements Metrics, MetricsView {
     return this.#declare(
       "gauge",
       { name, help, labels },
-      () => new GaugeSeries(name, { labels, outlet: this.#outlet }),
+      () => new GaugeSeries(name, { labels, outlet: this.#sinkHolder }),
     );
   }
 
@@ -71,7 +71,7 @@ export class RealMetrics implements Metrics, MetricsView {
       new HistogramSeries(name, {
         labels,
         summary: new SummarySeries(labels, this.#options.clock),
-        outlet: this.#outlet,
+        outlet: this.#sinkHolder,
       });
     return this.#declare("histogram", { name, help, labels }, make);
   }
@@ -86,7 +86,7 @@ export class RealMetrics implements Metrics, MetricsView {
 
   /** Forwards all future values to an external sink. */
   setSink(sink: TelemetrySink): void {
-    this.#outlet.sink = sink;
+    this.#sinkHolder.sink = sink;
   }
 
   /**
@@ -127,7 +127,7 @@ export class RealMetrics implements Metrics, MetricsView {
     const interval = this.#intervalNow();
     if (interval === this.#interval) return;
     for (const series of this.#series.values()) series.rotateInterval();
-    this.#shown = this.#interval;
+    this.#reportedInterval = this.#interval;
     this.#interval = interval;
   }
 
@@ -137,7 +137,7 @@ export class RealMetrics implements Metrics, MetricsView {
     const all = [...this.#series.values()]
       .filter(({ muted }) => !muted)
       .sort((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : 0));
-    const closed = this.#shown !== this.#interval;
+    const closed = this.#reportedInterval !== this.#interval;
     const gaugePrefix = hostName === undefined ? prefix : `${prefix}.${hostName}`;
     const show = (series: CounterSeries | HistogramSeries) =>
       (closed ? series.closed : series.open).toSeries(
@@ -146,7 +146,7 @@ export class RealMetrics implements Metrics, MetricsView {
         METRICS_INTERVAL_MS,
       );
     return {
-      Timestamp: goTime(this.#shown * METRICS_INTERVAL_MS),
+      Timestamp: goTime(this.#reportedInterval * METRICS_INTERVAL_MS),
       Gauges: all
         .filter((series) => series instanceof GaugeSeries)
         .map((series) => ({

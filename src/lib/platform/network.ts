@@ -11,7 +11,7 @@ import type {
   Listener,
   Network,
 } from "./interfaces.ts";
-import { keepAlive } from "./keep-alive.ts";
+import { enableTcpKeepAlive } from "./keep-alive.ts";
 import { LISTEN_BACKLOG, SEND_HIGH_WATER_BYTES } from "./limits.ts";
 import { bindReplySocket } from "./reply-socket.ts";
 import { SocketConnection } from "./socket-connection.ts";
@@ -143,7 +143,7 @@ function attach(
   socket: net.Socket,
   handlersFor: (connection: Connection) => ConnectionHandlers,
 ): Connection {
-  keepAlive(socket);
+  enableTcpKeepAlive(socket);
   const connection = new SocketConnection(socket);
   connection.open(handlersFor(connection));
   return connection;

@@ -4,7 +4,7 @@ import { readFile } from "node:fs/promises";
  * Returns an identity that survives PID reuse: `pid start boot`, where `start` is the start time in
  * clock ticks since boot and `boot` is the boot ID. Both are 0 on systems without /proc.
  */
-export async function describeProcess(pid: number): Promise<string> {
+export async function getProcessIdentity(pid: number): Promise<string> {
   const status = await readText(`/proc/${pid}/stat`);
   const boot = await readText("/proc/sys/kernel/random/boot_id");
   // The second field is the command name in parentheses and can contain any character. The start
@@ -22,7 +22,7 @@ export async function isAlive(identity: string): Promise<boolean> {
   } catch (error) {
     if (!(error instanceof Error && "code" in error && error.code === "EPERM")) return false;
   }
-  return (await describeProcess(pid)) === identity && !(await isZombie(pid));
+  return (await getProcessIdentity(pid)) === identity && !(await isZombie(pid));
 }
 
 /**

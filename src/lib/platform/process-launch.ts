@@ -12,7 +12,7 @@ const ENV = "/usr/bin/env";
 const ADMIN_CAPABILITIES = (1n << 12n) | (1n << 21n);
 
 /** A command line, and the environment to spawn it with. */
-export interface Launch {
+export interface LaunchCommand {
   readonly argv: readonly string[];
   readonly env: Readonly<Record<string, string>>;
 }
@@ -21,14 +21,15 @@ export interface Launch {
  * Builds a command line that runs `command` with exactly `env`, as the requested user and with the
  * requested restrictions. Rejects with `unavailable` if they cannot be applied.
  *
- * The variables travel as the values of E0, E1, ... and are unpacked in the last step. They cannot
- * affect the privileged steps (PATH, LD_PRELOAD), no shell filters them, and `ps` cannot see them.
+ * Environment variables are passed as the values of E0, E1, ... and unpacked in the last step. This
+ * keeps variables such as PATH and LD_PRELOAD from affecting the privileged steps, prevents the
+ * shell from filtering them, and hides them from `ps`.
  */
 export async function buildLaunch(
   command: readonly string[],
   env: Readonly<Record<string, string>>,
   context: ProcessContext,
-): Promise<Launch> {
+): Promise<LaunchCommand> {
   const packed = Object.fromEntries(
     Object.entries(env).map(([name, value], index) => [`E${index}`, `${name}=${value}`]),
   );
@@ -86,7 +87,7 @@ function rootOptions(
       user.groups.length === 0 ? "--clear-groups" : `--groups=${user.groups.join(",")}`;
     options.push(`--reuid=${user.uid}`, `--regid=${user.gid}`, groups);
   }
-  // As in Docker, a capability that is named overrides ALL in the other list.
+  // As in Docker, an explicitly listed capability overrides ALL in the opposite (add or drop) list.
   const changes = [
     ...dropped.map((name) => `-${name}`),
     ...added.filter((name) => name !== "all").map((name) => `+${name}`),
@@ -132,7 +133,8 @@ function unprivilegedOptions(
   ];
   return [
     ...(removed.length === 0 ? [] : [`--inh-caps=${removed.map((name) => `-${name}`).join(",")}`]),
-    // Only root can shrink the bounding set. This keeps setuid programs from gaining privileges.
+    // Only root can shrink the bounding set, so use no_new_privs to keep setuid programs from
+    // gaining privileges.
     ...(dropped.length === 0 ? [] : ["--no-new-privs"]),
   ];
 }
@@ -150,7 +152,10 @@ function ulimitPrefix(restrictions: ProcessRestrictions | undefined): readonly s
   return options.length === 0 ? [] : [findTool("prlimit"), ...options, "--"];
 }
 
-/** Tries the restrictions on a no-op, so that a failure is not mistaken for the program's own. */
+/**
+ * Runs a no-op command with the restrictions first, so that a failure to apply them is not mistaken
+ * for a failure of the program.
+ */
 async function checkPrefix([program, ...args]: readonly string[]): Promise<void> {
   if (program === undefined) return;
   try {

@@ -26,7 +26,8 @@ export function listProcesses(): Promise<readonly ProcessEntry[]> {
       queued = undefined;
       return process.platform === "linux" ? scanProc() : scanWithPs();
     });
-    running = queued.catch(() => undefined); // The callers of that scan receive its error.
+    // The error is already reported to the callers waiting for the failed scan.
+    running = queued.catch(() => undefined);
   }
   return queued;
 }

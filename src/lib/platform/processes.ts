@@ -8,7 +8,7 @@ import { getSystemErrorCode, Timer } from "./dial/index.ts";
 import { requireInPath } from "./executable.ts";
 import type { Processes, ProcessRequest, ProcessResult } from "./host-interfaces.ts";
 import { PROCESS_GRACE_MS, PROCESS_LINGER_MS } from "./limits.ts";
-import { buildLaunch, type Launch, withoutAdminCapabilities } from "./process-launch.ts";
+import { buildLaunch, type LaunchCommand, withoutAdminCapabilities } from "./process-launch.ts";
 import { TailBuffer } from "./tail-buffer.ts";
 
 /**
@@ -104,7 +104,7 @@ async function prepareLaunch({
   env = {},
   place,
   privileged,
-}: ProcessRequest): Promise<Launch> {
+}: ProcessRequest): Promise<LaunchCommand> {
   await requireInPath(command[0] ?? "", (place === undefined ? process.env : env)["PATH"] ?? "");
   if (place !== undefined) return buildLaunch(command, env, place);
   return { argv: privileged === true ? command : withoutAdminCapabilities(command), env };

@@ -30,7 +30,8 @@ export class SummarySeries {
   observe(value: number): void {
     this.#count++;
     this.#sum += value;
-    // Reading the clock costs more than the rest of this method.
+    // Check for window rotation only every 16 observations, because reading the clock costs more
+    // than the rest of this method.
     if ((this.#count & 0xf) === 0) this.#rotateWindow();
     this.#current.add(value);
   }

@@ -7,9 +7,10 @@ const TRAPPED_SIGNALS = Object.entries(constants.signals)
   .join(" ");
 
 /**
- * Runs in the process that becomes the program. It sets the task's mark, reports its own PID and
- * those of the log writers, and waits until the agent has recorded them. If the agent dies first,
- * the program never runs. The `ulimit` flag for file locks is -x in bash and -w in dash.
+ * Shell script that execs the program. It sets the RLIMIT_LOCKS value that identifies the task's
+ * processes, reports its own PID and those of the log writers, and waits until the agent has
+ * recorded them. If the agent dies first, the program never runs. The `ulimit` flag for file locks
+ * is -x in bash and -w in dash.
  */
 const MAIN = [
   'exec 5>&1 >"$0/output.pipe" 2>"$0/errors.pipe"',
@@ -21,11 +22,12 @@ const MAIN = [
 ].join("; ");
 
 /**
- * Outlives the agent, and records the program's exit code.
+ * Shell script for the supervisor, which outlives the agent and records the program's exit code.
  *
- * The program writes to pipes, because opening /dev/stdout would truncate a regular file. Their
- * mode lets a program of another user reopen them; the task's directory keeps other processes out.
- * A log writer retries after an error, so that a full disk does not kill the program with SIGPIPE.
+ * The program writes to pipes, because opening /dev/stdout would truncate a regular file. The
+ * pipes' mode lets a program running as another user reopen them, and the task directory's
+ * permissions keep other processes out. A log writer retries after an error, so that a full disk
+ * does not kill the program with SIGPIPE.
  */
 const SUPERVISOR = [
   `trap : ${TRAPPED_SIGNALS}`,
@@ -42,7 +44,10 @@ const SUPERVISOR = [
   "exit $code",
 ].join("; ");
 
-/** Returns the arguments of /bin/sh that supervise `argv`. `mark` is empty outside Linux. */
+/**
+ * Returns the /bin/sh arguments that run `argv` under the supervisor. `mark` is the RLIMIT_LOCKS
+ * value that identifies the task's processes, or empty outside Linux.
+ */
 export function supervisorArguments(
   directory: string,
   mark: string,

@@ -5,7 +5,7 @@ export interface ProcessInfo {
   readonly processId: number;
 }
 
-export function describeProcess(): ProcessInfo {
+export function getCurrentProcessInfo(): ProcessInfo {
   return {
     env: process.env,
     workingFolder: getWorkingDirectory(),
@@ -14,7 +14,7 @@ export function describeProcess(): ProcessInfo {
   };
 }
 
-/** Falls back to the root if the directory has been removed. */
+/** Returns the working directory, or `/` if it has been removed. */
 function getWorkingDirectory(): string {
   try {
     return process.cwd();

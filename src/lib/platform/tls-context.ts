@@ -40,7 +40,7 @@ export interface TlsPeer {
 }
 
 /** Handshake callbacks. Exactly one of them is called, once. */
-export interface TlsOutcome {
+export interface TlsHandshakeCallbacks {
   onSecure(socket: TLSSocket, peer: TlsPeer): void;
   onFailed(error: Error): void;
 }
@@ -54,9 +54,9 @@ export class TlsContext {
   readonly canAnswer: boolean;
   readonly #secureContext: ReturnType<typeof createSecureContext>;
   readonly #server: Server;
-  readonly #grace: Grace;
+  readonly #grace: ExpiryGracePolicy;
   /** Server-side handshakes in progress, keyed by the connection's endpoints. */
-  readonly #pending = new Map<string, TlsOutcome>();
+  readonly #pending = new Map<string, TlsHandshakeCallbacks>();
 
   /** Throws `config` if the certificate or key is unusable. */
   constructor({
@@ -106,7 +106,7 @@ export class TlsContext {
    * Performs the server side of the handshake. The caller must first unshift any bytes it has
    * already read.
    */
-  handshakeAsServer(tcp: Socket, outcome: TlsOutcome): void {
+  handshakeAsServer(tcp: Socket, outcome: TlsHandshakeCallbacks): void {
     const key = getConnectionKey(tcp);
     const reported = reportOnce(tcp, outcome);
     this.#pending.set(key, reported);
@@ -119,7 +119,7 @@ export class TlsContext {
   }
 
   /** Performs the client side of the handshake. */
-  handshakeAsClient(tcp: Socket, serverName: string, outcome: TlsOutcome): void {
+  handshakeAsClient(tcp: Socket, serverName: string, outcome: TlsHandshakeCallbacks): void {
     const { onSecure, onFailed } = reportOnce(tcp, outcome);
     const socket = connect({
       socket: tcp,
@@ -133,7 +133,7 @@ export class TlsContext {
     socket.once("secureConnect", () => onSecure(socket, identifyPeer(socket, this.#grace)));
   }
 
-  #take(socket: TLSSocket): TlsOutcome | undefined {
+  #take(socket: TLSSocket): TlsHandshakeCallbacks | undefined {
     const key = getConnectionKey(socket);
     const outcome = this.#pending.get(key);
     this.#pending.delete(key);
@@ -145,7 +145,7 @@ export class TlsContext {
  * Wraps the callbacks so that exactly one is called, even if the connection closes without a TLS
  * event.
  */
-function reportOnce(tcp: Socket, outcome: TlsOutcome): TlsOutcome {
+function reportOnce(tcp: Socket, outcome: TlsHandshakeCallbacks): TlsHandshakeCallbacks {
   let reported = false;
   const once = (report: () => void): void => {
     if (!reported) {
@@ -153,7 +153,7 @@ function reportOnce(tcp: Socket, outcome: TlsOutcome): TlsOutcome {
       report();
     }
   };
-  const guarded: TlsOutcome = {
+  const guarded: TlsHandshakeCallbacks = {
     onSecure: (socket, peer) => once(() => outcome.onSecure(socket, peer)),
     onFailed: (error) => once(() => outcome.onFailed(error)),
   };
@@ -170,7 +170,7 @@ function getConnectionKey({ remoteAddress, remotePort, localAddress, localPort }
   return `${remoteAddress} ${remotePort} ${localAddress} ${localPort}`;
 }
 
-interface Grace {
+interface ExpiryGracePolicy {
   readonly ms: TlsContextOptions["graceMs"];
   readonly authorities: readonly X509Certificate[];
 }
@@ -178,7 +178,10 @@ interface Grace {
 /**
  * Reports whether a certificate from a trusted CA has expired but is still within its grace period.
  */
-function isWithinGracePeriod(leaf: X509Certificate, { ms, authorities }: Grace): boolean {
+function isWithinGracePeriod(
+  leaf: X509Certificate,
+  { ms, authorities }: ExpiryGracePolicy,
+): boolean {
   const expiredMs = Date.now() - Date.parse(leaf.validTo);
   return (
     expiredMs > 0 &&
@@ -187,7 +190,7 @@ function isWithinGracePeriod(leaf: X509Certificate, { ms, authorities }: Grace):
   );
 }
 
-function identifyPeer(socket: TLSSocket, grace: Grace): TlsPeer {
+function identifyPeer(socket: TLSSocket, grace: ExpiryGracePolicy): TlsPeer {
   const leaf = socket.getPeerX509Certificate();
   if (leaf === undefined) return { name: "", fault: "it shows no certificate", isFor: () => false };
   return {

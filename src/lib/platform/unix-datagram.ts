@@ -9,7 +9,10 @@ export interface UnixDatagramSocket extends Disposable {
   send(datagram: Uint8Array): string | undefined;
 }
 
-/** The receiver need not exist yet. Rejects with `unavailable` if this system cannot send to it. */
+/**
+ * Opens a socket for sending datagrams to `path`, which need not exist yet. Rejects with
+ * `unavailable` if the path is too long or the system does not support Unix datagram sockets.
+ */
 export async function openUnixDatagramSocket(path: string): Promise<UnixDatagramSocket> {
   if (Buffer.byteLength(path) > SOCKET_PATH_MAX_BYTES) {
     throw new KvorumError(

@@ -16,7 +16,7 @@ import {
   getSystemErrorCode,
 } from "./dial/index.ts";
 import type { WebClient, WebRequest, WebResponse } from "./host-interfaces.ts";
-import { WEB_HEADERS_MAX_BYTES, WEB_REDIRECTS_MAX } from "./limits.ts";
+import { MAX_HTTP_REDIRECTS, WEB_HEADERS_MAX_BYTES } from "./limits.ts";
 import { TailBuffer } from "./tail-buffer.ts";
 
 /** An HTTP client that opens a new connection for each request, as health checks require. */
@@ -27,8 +27,8 @@ export class RealWebClient implements WebClient {
     for (let redirects = 0; ; redirects++) {
       const result = await sendOnce(next, deadline);
       if (result.kind === "answer") return result;
-      if (redirects === WEB_REDIRECTS_MAX)
-        throw createRequestError(next, `stopped after ${WEB_REDIRECTS_MAX} redirects`);
+      if (redirects === MAX_HTTP_REDIRECTS)
+        throw createRequestError(next, `stopped after ${MAX_HTTP_REDIRECTS} redirects`);
       next = buildRedirectRequest(next, result);
     }
   }

@@ -4,10 +4,16 @@ import { TemplateError } from "./errors.ts";
 export const MAX_TEMPLATE_LENGTH = 16 * 1024 * 1024;
 /** Largest width of a `printf` verb, as in Go. */
 export const MAX_FORMAT_WIDTH = 1_000_000;
-/** Charged for each evaluated node and loop iteration, so that silent loops are bounded too. */
-export const STEP_COST = 8;
+/**
+ * Budget cost of each evaluated node and loop iteration, so that loops that produce no output are
+ * also bounded.
+ */
+export const TEMPLATE_STEP_COST = 8;
 
-/** Limits the text, final or intermediate, that one or more templates may process. */
+/**
+ * Limits the total amount of text, including intermediate results, that one or more templates may
+ * process.
+ */
 export class TemplateBudget {
   readonly #limit: number;
   #spent = 0;

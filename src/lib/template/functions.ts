@@ -5,7 +5,7 @@ import {
   isList,
   isMap,
   isStruct,
-  isTrue,
+  isTruthy,
   type TemplateFunction,
   type TemplateValue,
 } from "./values.ts";
@@ -18,9 +18,9 @@ export const BUILT_IN_FUNCTIONS: ReadonlyMap<string, TemplateFunction> = new Map
   string,
   TemplateFunction
 >([
-  ["and", (...args) => args.find((one) => !isTrue(one)) ?? args.at(-1)],
-  ["or", (...args) => args.find(isTrue) ?? args.at(-1)],
-  ["not", (one) => !isTrue(one)],
+  ["and", (...args) => args.find((one) => !isTruthy(one)) ?? args.at(-1)],
+  ["or", (...args) => args.find(isTruthy) ?? args.at(-1)],
+  ["not", (one) => !isTruthy(one)],
   ["len", getLength],
   ["index", (from, ...keys) => keys.reduce(indexInto, from)],
   ["slice", slice],

@@ -1,14 +1,21 @@
 import { unreachable } from "../util/assert.ts";
-import { STEP_COST, TemplateBudget } from "./budget.ts";
+import { TEMPLATE_STEP_COST, TemplateBudget } from "./budget.ts";
 import { formatTemplatePosition, TemplateError } from "./errors.ts";
 import { BUILT_IN_FUNCTIONS, typeName } from "./functions.ts";
-import type { Branch, Command, Node, Operand, Pipe, Template } from "./syntax.ts";
+import type {
+  Command,
+  Node,
+  Operand,
+  Template,
+  TemplateBranch,
+  TemplatePipeline,
+} from "./syntax.ts";
 import {
   formatTemplateValue,
   isList,
   isMap,
   isStruct,
-  isTrue,
+  isTruthy,
   type TemplateFunction,
   type TemplateValue,
 } from "./values.ts";
@@ -37,8 +44,8 @@ export function executeTemplate(
     return new TemplateEvaluator(text, functions, data, budget).list(nodes, data);
   } catch (error) {
     if (!(error instanceof EvaluationError)) throw error;
-    const { at, end, errorAt: told } = error.operand;
-    const where = `template: ${formatTemplatePosition(name, text, told)}: executing ${JSON.stringify(name)} at <${text.slice(at, end)}>`;
+    const { at, end, errorAt } = error.operand;
+    const where = `template: ${formatTemplatePosition(name, text, errorAt)}: executing ${JSON.stringify(name)} at <${text.slice(at, end)}>`;
     throw new TemplateError(`${where}: ${error.message}`, { cause: error });
   }
 }
@@ -63,7 +70,7 @@ class TemplateEvaluator {
   }
 
   list(nodes: readonly Node[], dot: TemplateValue): string {
-    this.#budget.spend(STEP_COST * (nodes.length + 1));
+    this.#budget.spend(TEMPLATE_STEP_COST * (nodes.length + 1));
     return nodes.map((node) => this.#node(node, dot)).join("");
   }
 
@@ -84,7 +91,7 @@ class TemplateEvaluator {
       case "with": {
         const scope = this.#variables.length;
         const value = this.#pipe(node.pipe, dot);
-        const text = isTrue(value)
+        const text = isTruthy(value)
           ? this.list(node.then, node.kind === "with" ? value : dot)
           : this.list(node.otherwise, dot);
         this.#variables.length = scope;
@@ -97,7 +104,7 @@ class TemplateEvaluator {
     }
   }
 
-  #range({ pipe, then, otherwise }: Branch, dot: TemplateValue): string {
+  #range({ pipe, then, otherwise }: TemplateBranch, dot: TemplateValue): string {
     const scope = this.#variables.length;
     const value = this.#commands(pipe, dot);
     const entries = getRangeEntries(value);
@@ -118,7 +125,7 @@ class TemplateEvaluator {
     return texts.length === 0 ? this.list(otherwise, dot) : texts.join("");
   }
 
-  #pipe(pipe: Pipe, dot: TemplateValue): TemplateValue {
+  #pipe(pipe: TemplatePipeline, dot: TemplateValue): TemplateValue {
     const value = this.#commands(pipe, dot);
     for (const name of pipe.variables) {
       const known = this.#variables.findLast(([one]) => one === name);
@@ -133,7 +140,7 @@ class TemplateEvaluator {
     return value;
   }
 
-  #commands({ commands }: Pipe, dot: TemplateValue): TemplateValue {
+  #commands({ commands }: TemplatePipeline, dot: TemplateValue): TemplateValue {
     let value: TemplateValue;
     commands.forEach((command, index) => {
       value = this.#command(command, { dot, piped: index === 0 ? [] : [value] });
@@ -226,6 +233,6 @@ function getRangeEntries(
   return [...value].sort(([one], [other]) => (one < other ? -1 : 1));
 }
 
-function getFirstOperand({ commands }: Pipe): Operand {
+function getFirstOperand({ commands }: TemplatePipeline): Operand {
   return commands[0]?.[0] ?? { kind: "constant", value: undefined, at: 0, end: 0, errorAt: 0 };
 }

@@ -1,5 +1,5 @@
 import { formatTemplatePosition, TemplateError } from "./errors.ts";
-import { type Part, TemplateSyntaxError, type Token, tokenizeTemplate } from "./tokens.ts";
+import { type TemplatePart, TemplateSyntaxError, type Token, tokenizeTemplate } from "./tokens.ts";
 
 interface SourceSpan {
   /** Start offset in the template. Errors quote the text from here to `end`. */
@@ -18,12 +18,12 @@ export type Operand = SourceSpan &
     | { readonly kind: "constant"; readonly value: string | number | boolean | undefined }
     | { readonly kind: "dot"; readonly path: readonly string[] }
     | { readonly kind: "variable"; readonly name: string; readonly path: readonly string[] }
-    | { readonly kind: "pipe"; readonly pipe: Pipe; readonly path: readonly string[] }
+    | { readonly kind: "pipe"; readonly pipe: TemplatePipeline; readonly path: readonly string[] }
     | { readonly kind: "function"; readonly name: string }
   );
 export type Command = readonly Operand[];
 /** A pipeline in which each command passes its result to the next. */
-export interface Pipe {
+export interface TemplatePipeline {
   /** Variables that receive the result. A `range` can have two: key and value. */
   readonly variables: readonly string[];
   readonly declares: boolean;
@@ -31,11 +31,11 @@ export interface Pipe {
 }
 export type Node =
   | { readonly kind: "text"; readonly text: string }
-  | { readonly kind: "print"; readonly pipe: Pipe }
-  | Branch;
-export interface Branch {
+  | { readonly kind: "print"; readonly pipe: TemplatePipeline }
+  | TemplateBranch;
+export interface TemplateBranch {
   readonly kind: "if" | "with" | "range";
-  readonly pipe: Pipe;
+  readonly pipe: TemplatePipeline;
   readonly then: readonly Node[];
   readonly otherwise: readonly Node[];
 }
@@ -46,7 +46,7 @@ export interface Template {
   readonly nodes: readonly Node[];
 }
 
-export const DEPTH_MAX = 100;
+export const MAX_TEMPLATE_DEPTH = 100;
 
 /**
  * Parses a Go text/template with pipelines, variables, `if`, `with`, `range` and comments. Nested
@@ -81,11 +81,11 @@ interface Terminator {
 }
 
 class TemplateParser {
-  readonly #parts: readonly Part[];
+  readonly #parts: readonly TemplatePart[];
   readonly #end: number;
   #next = 0;
 
-  constructor(parts: readonly Part[], end: number) {
+  constructor(parts: readonly TemplatePart[], end: number) {
     this.#parts = parts;
     this.#end = end;
   }
@@ -95,7 +95,7 @@ class TemplateParser {
     readonly nodes: readonly Node[];
     readonly stopped: Terminator | undefined;
   } {
-    if (depth > DEPTH_MAX)
+    if (depth > MAX_TEMPLATE_DEPTH)
       throw new TemplateSyntaxError("exceeded maximum nesting depth", this.#end, "too-deep");
     const nodes: Node[] = [];
     for (;;) {
@@ -164,7 +164,7 @@ class PipelineParser {
     this.#end = end;
   }
 
-  parse(): Pipe {
+  parse(): TemplatePipeline {
     const pipe = this.#pipe(0);
     const left = this.#tokens[this.#next];
     if (left !== undefined)
@@ -172,8 +172,8 @@ class PipelineParser {
     return pipe;
   }
 
-  #pipe(depth: number): Pipe {
-    if (depth > DEPTH_MAX)
+  #pipe(depth: number): TemplatePipeline {
+    if (depth > MAX_TEMPLATE_DEPTH)
       throw new TemplateSyntaxError("exceeded maximum nesting depth", this.#end, "too-deep");
     const { variables, declares } = this.#variables();
     const commands: Operand[][] = [[]];
@@ -195,7 +195,7 @@ class PipelineParser {
     return { variables, declares, commands };
   }
 
-  #variables(): Pick<Pipe, "variables" | "declares"> {
+  #variables(): Pick<TemplatePipeline, "variables" | "declares"> {
     const begin = this.#next;
     const variables: string[] = [];
     for (;;) {

@@ -14,7 +14,7 @@ export interface Token {
   readonly at: number;
 }
 
-export type Part =
+export type TemplatePart =
   | { readonly kind: "text"; readonly text: string }
   | {
       readonly kind: "action";
@@ -50,8 +50,8 @@ const TOKEN_PATTERNS: readonly (readonly [Token["kind"], RegExp])[] = [
  * Splits a template into text and actions. Trims whitespace next to `{{-` and `-}}`, and drops
  * comments.
  */
-export function tokenizeTemplate(text: string): readonly Part[] {
-  const parts: Part[] = [];
+export function tokenizeTemplate(text: string): readonly TemplatePart[] {
+  const parts: TemplatePart[] = [];
   let at = 0;
   let trim = false;
   for (;;) {

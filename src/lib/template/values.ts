@@ -30,7 +30,7 @@ export function isStruct(value: TemplateValue): value is TemplateStruct {
 }
 
 /** Applies Go's truthiness rule: empty, zero and nil values are false. */
-export function isTrue(value: TemplateValue): boolean {
+export function isTruthy(value: TemplateValue): boolean {
   if (isList(value)) return value.length > 0;
   if (isMap(value)) return value.size > 0;
   return typeof value === "object" || Boolean(value);

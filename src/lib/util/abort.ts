@@ -1,6 +1,9 @@
 import { CancelledError } from "./errors.ts";
 
-/** Waits for shared work. Rejects with `CancelledError` on abort, without stopping that work. */
+/**
+ * Waits for a promise. Rejects with `CancelledError` if `signal` aborts first, without canceling
+ * the underlying operation.
+ */
 export function unlessAborted<T>(result: Promise<T>, signal: AbortSignal): Promise<T> {
   return new Promise((resolve, reject) => {
     const abort = (): void => reject(new CancelledError());

@@ -3,10 +3,10 @@
  * `host:port`. Clients often omit them, and Go then treats the text after the last colon as the
  * port.
  */
-export function bracketIpv6Host(ca: string): string {
-  const [, host = "", port = ""] = /^(.*):(\d+)$/.exec(ca) ?? [];
+export function bracketIpv6Host(hostPort: string): string {
+  const [, host = "", port = ""] = /^(.*):(\d+)$/.exec(hostPort) ?? [];
   if (isIPv6(host)) return `[${host}]:${port}`;
-  return isIPv6(ca) ? `[${ca}]` : ca;
+  return isIPv6(hostPort) ? `[${hostPort}]` : hostPort;
 }
 
 function isIPv6(host: string): boolean {
@@ -17,6 +17,6 @@ function isIPv6(host: string): boolean {
 export function bracketIpv6Url(url: string): string {
   return url.replace(
     /^([a-z][a-z0-9+.-]*:\/\/(?:[^/?#@]*@)?)([0-9a-f:.]+)(?=[/?#]|$)/i,
-    (_, before: string, ca: string) => before + bracketIpv6Host(ca),
+    (_, before: string, hostPort: string) => before + bracketIpv6Host(hostPort),
   );
 }

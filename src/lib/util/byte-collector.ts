@@ -1,6 +1,9 @@
 /** Approximate heap cost of one buffer object. */
 const CHUNK_OVERHEAD_BYTES = 256;
-/** Overhead that is always tolerated, so that ordinary input is copied only once. */
+/**
+ * Memory overhead below which chunks are never compacted, so that typical input is copied only
+ * once.
+ */
 const MIN_OVERHEAD_BYTES = 64 * 1024;
 const EMPTY = Buffer.alloc(0);
 
@@ -61,7 +64,10 @@ export async function collectBytes(
   return collector.take();
 }
 
-/** Copies bytes into an allocation of exactly their size, for a cache that counts their length. */
+/**
+ * Copies bytes into a buffer of exactly their size, so that a cache that accounts by length does
+ * not retain a larger parent buffer.
+ */
 export function exactCopy(bytes: Uint8Array): Buffer {
   const copy = Buffer.allocUnsafeSlow(bytes.length);
   copy.set(bytes);

@@ -2,7 +2,7 @@
  * Maximum entries per node. With 64, a write to a tree of a million keys visits four nodes, and
  * copying one takes well under a microsecond.
  */
-export const MAX_ENTRIES = 64;
+export const MAX_NODE_ENTRIES = 64;
 /**
  * A node with fewer entries is merged with a sibling if together they have at most
  * `MERGED_MAX_ENTRIES`.
@@ -10,7 +10,7 @@ export const MAX_ENTRIES = 64;
 const MIN_ENTRIES = 16;
 const MERGED_MAX_ENTRIES = 48;
 
-export type Weigh<V> = (value: V) => number;
+export type WeightFunction<V> = (value: V) => number;
 
 /**
  * A node of a `CowTree`. It is mutable only in the edition that created it; later editions share it
@@ -78,7 +78,7 @@ export function splitNode<V>(
   node: TreeNode<V>,
   adding: number,
   edition: number,
-  weigh: Weigh<V> | undefined,
+  weigh: WeightFunction<V> | undefined,
 ): TreeNode<V> {
   const at = adding === node.keys.length ? node.keys.length : node.keys.length >>> 1;
   const right: TreeNode<V> = {
@@ -100,7 +100,7 @@ export function splitNode<V>(
 }
 
 /** Recomputes `max` from the node's values or children. */
-export function updateMaxWeight<V>(node: TreeNode<V>, weigh: Weigh<V> | undefined): void {
+export function updateMaxWeight<V>(node: TreeNode<V>, weigh: WeightFunction<V> | undefined): void {
   if (weigh === undefined) return;
   let max = 0;
   if (node.leaf) for (const value of node.values) max = Math.max(max, weigh(value));

@@ -3,7 +3,7 @@ import {
   findChildIndex,
   lowerBound,
   type TreeNode,
-  type Weigh,
+  type WeightFunction,
 } from "./cow-node.ts";
 
 /** Returns the value stored under `key`. */
@@ -19,11 +19,11 @@ export function findValue<V>(root: TreeNode<V>, key: string): V | undefined {
 }
 
 /** Returns the maximum weight of the entries with `from <= key < to`, or 0 if there are none. */
-export function maxBetween<V>(
+export function findMaxWeightInRange<V>(
   node: TreeNode<V>,
   from: string,
   to: string | undefined,
-  weigh: Weigh<V>,
+  weigh: WeightFunction<V>,
 ): number {
   let max = 0;
   if (node.leaf) {
@@ -41,7 +41,7 @@ export function maxBetween<V>(
     if (child === undefined || child.max <= max) continue;
     max = Math.max(
       max,
-      at === first || at === last ? maxBetween(child, from, to, weigh) : child.max,
+      at === first || at === last ? findMaxWeightInRange(child, from, to, weigh) : child.max,
     );
   }
   return max;

@@ -4,21 +4,21 @@ import {
   createTreeNode,
   findChildIndex,
   lowerBound,
-  MAX_ENTRIES,
+  MAX_NODE_ENTRIES,
   makeWritable,
   rebalanceChild,
   splitNode,
   type TreeNode,
   updateMaxWeight,
-  type Weigh,
+  type WeightFunction,
 } from "./cow-node.ts";
 import {
   collectValues,
   findCeilingKey,
   findLowerKey,
+  findMaxWeightInRange,
   findValue,
   iterateRange,
-  maxBetween,
   scanFrom,
 } from "./cow-search.ts";
 
@@ -48,22 +48,22 @@ export interface SavePoint<V> {
 /**
  * A sorted map with string keys, implemented as a copy-on-write B+tree. Keys are ordered by code
  * unit, which is byte order for byte strings. \n`freeze` and `save` are O(1): they start a new
- * edition, and later writes copy the older nodes that they change. `get`, `set` and `delete` are
- * O(log n). With `weigh`, each node tracks the maximum weight of its subtree, so `maxUnder` is also
- * O(log n).
+ * version (`edition`), and later writes copy the older nodes that they change. `get`, `set` and
+ * `delete` are O(log n). With `weigh`, each node tracks the maximum weight of its subtree, so
+ * `maxUnder` is also O(log n).
  */
 export class CowTree<V> {
   #root: TreeNode<V> = createTreeNode<V>(0, true);
   #edition = 0;
   #size = 0;
-  readonly #weigh: Weigh<V> | undefined;
+  readonly #weigh: WeightFunction<V> | undefined;
   /**
    * The value that the last `set` replaced. Stored in a field so that the recursion needs only one
    * return value.
    */
   #replaced: V | undefined;
 
-  constructor(weigh?: Weigh<V>) {
+  constructor(weigh?: WeightFunction<V>) {
     this.#weigh = weigh;
   }
 
@@ -130,7 +130,7 @@ export class CowTree<V> {
     assert(this.#weigh !== undefined, "maxUnder requires a tree with weights");
     return prefix === ""
       ? this.#root.max
-      : maxBetween(this.#root, prefix, prefixEnd(prefix), this.#weigh);
+      : findMaxWeightInRange(this.#root, prefix, prefixEnd(prefix), this.#weigh);
   }
 
   /** Returns the smallest key that is greater than or equal to `key`. */
@@ -198,9 +198,11 @@ export class CowTree<V> {
       return undefined;
     }
     const right =
-      node.keys.length < MAX_ENTRIES ? undefined : splitNode(node, at, this.#edition, this.#weigh);
+      node.keys.length < MAX_NODE_ENTRIES
+        ? undefined
+        : splitNode(node, at, this.#edition, this.#weigh);
     const target =
-      right !== undefined && (at > node.keys.length || node.keys.length === MAX_ENTRIES)
+      right !== undefined && (at > node.keys.length || node.keys.length === MAX_NODE_ENTRIES)
         ? right
         : node;
     const index = target === node ? at : at - node.keys.length;
@@ -222,13 +224,13 @@ export class CowTree<V> {
       return undefined;
     }
     const right =
-      node.keys.length < MAX_ENTRIES
+      node.keys.length < MAX_NODE_ENTRIES
         ? undefined
         : splitNode(node, at + 1, this.#edition, this.#weigh);
     const target =
       right !== undefined && at + 1 > node.keys.length
         ? right
-        : right !== undefined && node.keys.length === MAX_ENTRIES
+        : right !== undefined && node.keys.length === MAX_NODE_ENTRIES
           ? right
           : node;
     const index = target === node ? at + 1 : at + 1 - node.keys.length;

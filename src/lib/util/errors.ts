@@ -1,5 +1,5 @@
 /**
- * Codes of operational errors, sent unchanged over RPC. `http/errors.ts` maps each to an HTTP
+ * Codes of operational errors, sent unchanged over RPC. The HTTP API maps each to an HTTP
  * status. Append only.
  *
  * - `bad-request`: the input is invalid; the message names the field

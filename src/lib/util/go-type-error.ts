@@ -1,19 +1,22 @@
 import { isJsonArray, type JsonValue } from "./json.ts";
 
-export interface GoTarget {
+export interface GoUnmarshalTarget {
   readonly type: string;
   /** The innermost struct that contains the value. */
   readonly struct: string;
   /** Dotted path from the root, or empty for the root itself. */
   readonly path: string;
-  /** Whether the message includes a number's value, as Go does for one that does not fit. */
+  /**
+   * Whether the message includes the number's value, as Go's does when a number does not fit the
+   * target type.
+   */
   readonly showsNumber?: boolean;
 }
 
 /** Returns the message of Go's `json.UnmarshalTypeError` for a value of the wrong type. */
 export function formatGoTypeError(
   value: JsonValue,
-  { type, struct, path, showsNumber = false }: GoTarget,
+  { type, struct, path, showsNumber = false }: GoUnmarshalTarget,
 ): string {
   const kind = getJsonKind(value);
   const found = kind === "number" && showsNumber ? `number ${value}` : kind;

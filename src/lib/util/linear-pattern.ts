@@ -2,7 +2,8 @@ import { RE2JS, RE2JSException } from "re2js";
 import { estimatePatternSize } from "./pattern-size.ts";
 
 /**
- * Maximum size of a compiled pattern. Compiling this many steps blocks the event loop for 50 ms.
+ * Maximum number of instructions in a compiled pattern. Compiling a pattern of this size blocks the
+ * event loop for 50 ms.
  */
 const STEPS_MAX = 10_000;
 

@@ -4,7 +4,10 @@
  */
 const MAX_DEPTH = 1_100;
 
-/** An ordinary key in MessagePack, but unsafe for a decoder that assigns properties one by one. */
+/**
+ * `__proto__` is a valid MessagePack key, but is unsafe for a decoder that assigns it as an object
+ * property.
+ */
 const PROTO = Buffer.from("__proto__");
 
 /**

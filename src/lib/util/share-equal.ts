@@ -5,7 +5,7 @@ type Members = Record<string, unknown>;
  * `fresh` in place, and returns `similar` if the two are fully equal. Key order is significant, so
  * the result encodes exactly as `fresh` did.
  */
-export function shareEqual<T>(fresh: T, similar: unknown): T {
+export function shareEqualValues<T>(fresh: T, similar: unknown): T {
   if (Object.is(fresh, similar)) return similar as T;
   if (Array.isArray(fresh))
     return Array.isArray(similar) && shareItems(fresh, similar) ? (similar as T) : fresh;
@@ -17,7 +17,7 @@ export function shareEqual<T>(fresh: T, similar: unknown): T {
 function shareItems(fresh: unknown[], similar: readonly unknown[]): boolean {
   let equal = fresh.length === similar.length;
   for (let at = 0; at < fresh.length; at++) {
-    fresh[at] = shareEqual(fresh[at], similar[at]);
+    fresh[at] = shareEqualValues(fresh[at], similar[at]);
     equal &&= Object.is(fresh[at], similar[at]);
   }
   return equal;
@@ -30,7 +30,7 @@ function shareMembers(fresh: Members, similar: Members): boolean {
   for (const name in fresh) {
     if (names[at++] !== name) return false;
     const other = similar[name];
-    if (Object.is(shareEqual(fresh[name], other), other)) fresh[name] = other;
+    if (Object.is(shareEqualValues(fresh[name], other), other)) fresh[name] = other;
     else equal = false;
   }
   return equal && at === names.length;

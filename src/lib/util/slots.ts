@@ -1,4 +1,4 @@
-interface SlotsOptions {
+interface ConcurrencyLimiterOptions {
   /** Maximum number of concurrent jobs. */
   readonly count: number;
   /**
@@ -10,26 +10,27 @@ interface SlotsOptions {
 }
 
 /** Runs the jobs of one client of the limiter. */
-export type SlotOwner = <T>(work: () => Promise<T>) => Promise<T>;
+export type LimitedJobRunner = <T>(work: () => Promise<T>) => Promise<T>;
 
 /**
  * A concurrency limiter that queues excess jobs. A hung job does not block others: it releases its
  * slot after `patienceMs`, and its owner's next job runs without a slot.
  */
-export class Slots {
-  readonly #options: SlotsOptions;
+export class ConcurrencyLimiter {
+  readonly #options: ConcurrencyLimiterOptions;
   #free: number;
   readonly #waiting: (() => void)[] = [];
 
-  constructor(options: SlotsOptions) {
+  constructor(options: ConcurrencyLimiterOptions) {
     this.#options = options;
     this.#free = options.count;
   }
 
   /**
-   * Creates an owner. If a job fails, its slot is released and the error propagates to the caller.
+   * Creates a job runner for one client of the limiter. If a job fails, its slot is released and
+   * the error propagates to the caller.
    */
-  owner(): SlotOwner {
+  owner(): LimitedJobRunner {
     let slow = false;
     return async (work) => {
       const slot = slow ? undefined : await this.#acquire();

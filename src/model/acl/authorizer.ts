@@ -1,6 +1,12 @@
 import { type ByteString, byteStringToUtf8, utf8ToByteString } from "../../lib/util/byte-string.ts";
 import { PrefixTree } from "./prefix-tree.ts";
-import type { Access, GlobalResource, NamedResource, NamedRule, PolicyRules } from "./rules.ts";
+import type {
+  AccessLevel,
+  GlobalResource,
+  NamedResource,
+  NamedRule,
+  PolicyRules,
+} from "./rules.ts";
 
 /** Makes access decisions for one token, falling back to the default policy. */
 export interface Authorizer {
@@ -28,8 +34,13 @@ export interface Authorizer {
 /**
  * Precedence of conflicting rules when policies are merged: deny, write, list, read, as in Consul.
  */
-const PRECEDENCE: { readonly [A in Access]: number } = { deny: 3, write: 2, list: 1, read: 0 };
-const ACCESS_LEVELS: { readonly [A in Access]: number } = { deny: 0, read: 1, list: 2, write: 3 };
+const PRECEDENCE: { readonly [A in AccessLevel]: number } = { deny: 3, write: 2, list: 1, read: 0 };
+const ACCESS_LEVELS: { readonly [A in AccessLevel]: number } = {
+  deny: 0,
+  read: 1,
+  list: 2,
+  write: 3,
+};
 
 export interface AuthorizerOptions {
   /** The token's accessor ID, or empty for an anonymous request. */
@@ -52,21 +63,24 @@ export function createAuthorizer(
 ): Authorizer {
   const tables = new Map<NamedResource, RuleTable>();
   const intentions = new RuleTable();
-  const whole: { [R in GlobalResource]?: Access } = {};
+  const whole: { [R in GlobalResource]?: AccessLevel } = {};
   for (const policy of policies) {
     for (const rule of policy.named) {
-      // Keys are looked up as UTF-8 bytes.
+      // Convert key names to UTF-8 byte strings, the form in which KV keys are looked up.
       const name = rule.resource === "key" ? utf8ToByteString(rule.name) : rule.name;
       getOrCreateTable(tables, rule.resource).add({ name, isPrefix: rule.isPrefix }, rule.access);
       if (rule.resource === "service")
         intentions.add(rule, rule.intentions ?? (rule.access === "deny" ? "deny" : "read"));
     }
-    for (const [resource, access] of Object.entries(policy.whole) as [GlobalResource, Access][])
+    for (const [resource, access] of Object.entries(policy.whole) as [
+      GlobalResource,
+      AccessLevel,
+    ][])
       whole[resource] = mergeAccess(whole[resource], access);
   }
   const allowByDefault = defaultAccess === "allow";
   if (!needsHost) whole.host ??= "write";
-  const decide = (rule: Access | undefined, wanted: "read" | "list" | "write"): boolean =>
+  const decide = (rule: AccessLevel | undefined, wanted: "read" | "list" | "write"): boolean =>
     rule === undefined ? allowByDefault : ACCESS_LEVELS[rule] >= ACCESS_LEVELS[wanted];
   // Format the denial lazily: list filtering checks every row and never reads the reason.
   let denial:
@@ -122,23 +136,23 @@ export function createAuthorizer(
  * of rules.
  */
 class RuleTable {
-  readonly #exact = new Map<string, Access>();
-  readonly #prefixes = new Map<string, Access>();
-  readonly #tree = new PrefixTree<Access>();
+  readonly #exact = new Map<string, AccessLevel>();
+  readonly #prefixes = new Map<string, AccessLevel>();
+  readonly #tree = new PrefixTree<AccessLevel>();
 
-  add({ name, isPrefix }: Pick<NamedRule, "name" | "isPrefix">, access: Access): void {
+  add({ name, isPrefix }: Pick<NamedRule, "name" | "isPrefix">, access: AccessLevel): void {
     const rules = isPrefix ? this.#prefixes : this.#exact;
     const joined = mergeAccess(rules.get(name), access);
     rules.set(name, joined);
     if (isPrefix) this.#tree.set(name, joined);
   }
 
-  find(name: string): Access | undefined {
+  find(name: string): AccessLevel | undefined {
     // Skip the lookup in an empty map, which would still hash the name.
     return (this.#exact.size === 0 ? undefined : this.#exact.get(name)) ?? this.findPrefix(name);
   }
 
-  findPrefix(name: string): Access | undefined {
+  findPrefix(name: string): AccessLevel | undefined {
     return this.#tree.findLongestPrefix(name);
   }
 
@@ -150,7 +164,7 @@ class RuleTable {
   }
 }
 
-function mergeAccess(before: Access | undefined, access: Access): Access {
+function mergeAccess(before: AccessLevel | undefined, access: AccessLevel): AccessLevel {
   return before === undefined || PRECEDENCE[access] > PRECEDENCE[before] ? access : before;
 }
 

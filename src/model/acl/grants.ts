@@ -1,5 +1,5 @@
 import { type Authorizer, type AuthorizerOptions, createAuthorizer } from "./authorizer.ts";
-import { nodeIdentityRules, serviceIdentityRules } from "./identities.ts";
+import { buildNodeIdentityRules, buildServiceIdentityRules } from "./identities.ts";
 import { parseRules } from "./rules.ts";
 
 /** A token's permissions: policy rules as text, plus its service and node identities. */
@@ -20,8 +20,8 @@ export function createAuthorizerFromGrants(
   if (isManagement) return createAuthorizer([], "allow", { accessorId });
   const policies = [
     ...rules.map(parseRules),
-    ...services.map(serviceIdentityRules),
-    ...nodes.map(nodeIdentityRules),
+    ...services.map(buildServiceIdentityRules),
+    ...nodes.map(buildNodeIdentityRules),
   ];
   return createAuthorizer(policies, defaultAccess, { accessorId, needsHost });
 }

@@ -16,7 +16,7 @@ const rule = (
  * Returns the rules of a service identity: register the service and its sidecar, and discover other
  * services.
  */
-export function serviceIdentityRules(service: string): PolicyRules {
+export function buildServiceIdentityRules(service: string): PolicyRules {
   return {
     named: [
       rule("service", service, false, "write"),
@@ -29,7 +29,7 @@ export function serviceIdentityRules(service: string): PolicyRules {
 }
 
 /** Returns the rules of a node identity: register the node and discover services. */
-export function nodeIdentityRules(node: string): PolicyRules {
+export function buildNodeIdentityRules(node: string): PolicyRules {
   return {
     named: [rule("node", node, false, "write"), rule("service", "", true, "read")],
     whole: {},

@@ -2,7 +2,7 @@ interface Branch<V> {
   /** The full prefix, starting at the root. */
   readonly prefix: string;
   value: V | undefined;
-  /** Keyed by the code unit that follows the prefix. */
+  /** Child nodes, keyed by the UTF-16 code unit that follows this node's prefix. */
   children: Map<number, Branch<V>> | undefined;
 }
 

@@ -6,7 +6,7 @@ import { isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/js
  * Access levels in increasing order of privilege. When policies are merged, `deny` overrides the
  * others.
  */
-export type Access = "deny" | "read" | "list" | "write";
+export type AccessLevel = "deny" | "read" | "list" | "write";
 
 /** Resource types whose rules match a name, exactly or by prefix. */
 export const NAMED_RESOURCES = [
@@ -30,16 +30,16 @@ export interface NamedRule {
   readonly resource: NamedResource;
   readonly name: string;
   readonly isPrefix: boolean;
-  readonly access: Access;
+  readonly access: AccessLevel;
   /**
    * Service rules only: access to the intentions that target the service, or `undefined` if not
    * specified.
    */
-  readonly intentions?: Access | undefined;
+  readonly intentions?: AccessLevel | undefined;
 }
 export interface PolicyRules {
   readonly named: readonly NamedRule[];
-  readonly whole: { readonly [R in GlobalResource]?: Access };
+  readonly whole: { readonly [R in GlobalResource]?: AccessLevel };
 }
 
 /** The Go type and field names with which Consul prints an invalid rule in error messages. */
@@ -61,7 +61,7 @@ const GO_FIELDS: {
  */
 export function parseRules(text: string): PolicyRules {
   const tree = parseRuleTree(text);
-  const whole: { [R in GlobalResource]?: Access } = {};
+  const whole: { [R in GlobalResource]?: AccessLevel } = {};
   for (const resource of GLOBAL_RESOURCES) {
     const raw = tree[resource];
     if (raw === undefined || raw === "") continue;
@@ -125,7 +125,7 @@ function parseNamedRule(
   return { ...target, access: policy, intentions };
 }
 
-function isAccess(word: string, withList: boolean): word is Access {
+function isAccess(word: string, withList: boolean): word is AccessLevel {
   return word === "deny" || word === "read" || word === "write" || (withList && word === "list");
 }
 

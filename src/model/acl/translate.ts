@@ -58,7 +58,7 @@ function toPrefixKeyword(token: HclToken): string {
  * Converts legacy rules (HCL or JSON), in which every name is a prefix, to an equivalent policy in
  * JSON. Throws `KvorumError` if they cannot be parsed.
  */
-export function legacyRulesAsPolicy(text: string): string {
+export function convertLegacyRulesToPolicy(text: string): string {
   const { named, whole } = parseRules(text);
   const sections = NAMED_RESOURCES.map((resource) => {
     const rules = named.filter((rule) => rule.resource === resource);

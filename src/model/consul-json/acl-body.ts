@@ -7,95 +7,105 @@ import type {
   GrantsInput,
   LegacyTokenInput,
 } from "../acl-calls.ts";
-import type { Unstored } from "../changes.ts";
+import type { RowInput } from "../changes.ts";
 import {
-  anything,
-  bytes,
-  type Decoded,
+  type DecodedValue,
   decodeJson,
-  duration,
-  flag,
-  index,
+  goAny,
+  goBool,
+  goBytes,
+  goDuration,
+  goString,
   JsonDecodeError,
   list,
   map,
+  raftIndexField,
   struct,
-  text,
 } from "./go-struct.ts";
 
-const link = struct("structs.ACLTokenPolicyLink", { ID: text, Name: text });
+const link = struct("structs.ACLTokenPolicyLink", { ID: goString, Name: goString });
 const serviceIdentity = struct("structs.ACLServiceIdentity", {
-  ServiceName: text,
-  Datacenters: list(text, "string"),
+  ServiceName: goString,
+  Datacenters: list(goString, "string"),
 });
-const nodeIdentity = struct("structs.ACLNodeIdentity", { NodeName: text, Datacenter: text });
+const nodeIdentity = struct("structs.ACLNodeIdentity", {
+  NodeName: goString,
+  Datacenter: goString,
+});
 const granted = {
   Policies: list(link, "structs.ACLTokenPolicyLink"),
   ServiceIdentities: list(serviceIdentity, "*structs.ACLServiceIdentity"),
   NodeIdentities: list(nodeIdentity, "*structs.ACLNodeIdentity"),
 };
-const stored = { Hash: bytes, CreateIndex: index, ModifyIndex: index };
+const stored = { Hash: goBytes, CreateIndex: raftIndexField, ModifyIndex: raftIndexField };
 
 const tokenBody = struct("structs.ACLToken", {
-  ID: text,
-  AccessorID: text,
-  SecretID: text,
-  Description: text,
+  ID: goString,
+  AccessorID: goString,
+  SecretID: goString,
+  Description: goString,
   ...granted,
   Roles: list(link, "structs.ACLTokenRoleLink"),
-  Rules: text,
-  Local: flag,
-  AuthMethod: text,
-  ExpirationTime: text,
-  ExpirationTTL: duration,
-  CreateTime: text,
+  Rules: goString,
+  Local: goBool,
+  AuthMethod: goString,
+  ExpirationTime: goString,
+  ExpirationTTL: goDuration,
+  CreateTime: goString,
   ...stored,
 });
 const policyBody = struct("structs.ACLPolicy", {
-  ID: text,
-  Name: text,
-  Description: text,
-  Rules: text,
-  Datacenters: list(text, "string"),
+  ID: goString,
+  Name: goString,
+  Description: goString,
+  Rules: goString,
+  Datacenters: list(goString, "string"),
   ...stored,
 });
 const roleBody = struct("structs.ACLRole", {
-  ID: text,
-  Name: text,
-  Description: text,
+  ID: goString,
+  Name: goString,
+  Description: goString,
   ...granted,
   ...stored,
 });
 const methodBody = struct("structs.ACLAuthMethod", {
-  Name: text,
-  Type: text,
-  DisplayName: text,
-  Description: text,
-  MaxTokenTTL: duration,
-  TokenLocality: text,
-  Config: map(anything, "interface {}"),
-  CreateIndex: index,
-  ModifyIndex: index,
+  Name: goString,
+  Type: goString,
+  DisplayName: goString,
+  Description: goString,
+  MaxTokenTTL: goDuration,
+  TokenLocality: goString,
+  Config: map(goAny, "interface {}"),
+  CreateIndex: raftIndexField,
+  ModifyIndex: raftIndexField,
 });
 const ruleBody = struct("structs.ACLBindingRule", {
-  ID: text,
-  Description: text,
-  AuthMethod: text,
-  Selector: text,
-  BindType: text,
-  BindName: text,
-  CreateIndex: index,
-  ModifyIndex: index,
+  ID: goString,
+  Description: goString,
+  AuthMethod: goString,
+  Selector: goString,
+  BindType: goString,
+  BindName: goString,
+  CreateIndex: raftIndexField,
+  ModifyIndex: raftIndexField,
 });
 const legacyBody = struct(
   "structs.ACL",
-  { ID: text, Name: text, Type: text, Rules: text, CreateIndex: index, ModifyIndex: index },
+  {
+    ID: goString,
+    Name: goString,
+    Type: goString,
+    Rules: goString,
+    CreateIndex: raftIndexField,
+    ModifyIndex: raftIndexField,
+  },
   { loose: true },
 );
 const loginBody = struct("structs.ACLLoginParams", {
-  AuthMethod: text,
-  BearerToken: text,
-  Meta: map(text, "string"),
+  AuthMethod: goString,
+  BearerToken: goString,
+  Meta: map(goString, "string"),
 });
 
 /** Go's zero time. */
@@ -129,7 +139,7 @@ export function decodeToken(
   };
 }
 
-export function decodePolicy(body: JsonValue): Unstored<AclPolicyRow> {
+export function decodePolicy(body: JsonValue): RowInput<AclPolicyRow> {
   const decoded = decodeJson(policyBody, body);
   return {
     id: decoded.ID,
@@ -150,7 +160,7 @@ export function decodeRole(body: JsonValue): AclRoleInput {
   };
 }
 
-export function decodeAuthMethod(body: JsonValue): Unstored<AclAuthMethodRow> {
+export function decodeAuthMethod(body: JsonValue): RowInput<AclAuthMethodRow> {
   const decoded = decodeJson(methodBody, body);
   return {
     id: decoded.Name,
@@ -193,13 +203,13 @@ export function decodeLogin(body: JsonValue): {
   };
 }
 
-type Links = Decoded<typeof granted.Policies>;
+type Links = DecodedValue<typeof granted.Policies>;
 const toLinks = (links: Links): GrantsInput["policies"] =>
   (links ?? []).map(({ ID: id, Name: name }) => ({ id, name }));
 
 function toGrants(
   decoded: { readonly Policies: Links } & {
-    readonly [K in "ServiceIdentities" | "NodeIdentities"]: Decoded<(typeof granted)[K]>;
+    readonly [K in "ServiceIdentities" | "NodeIdentities"]: DecodedValue<(typeof granted)[K]>;
   },
 ): GrantsInput {
   return {
@@ -217,7 +227,11 @@ function toGrants(
 }
 
 const authorizations = list(
-  struct("structs.ACLAuthorizationRequest", { Resource: text, Segment: text, Access: text }),
+  struct("structs.ACLAuthorizationRequest", {
+    Resource: goString,
+    Segment: goString,
+    Access: goString,
+  }),
   "structs.ACLAuthorizationRequest",
 );
 
@@ -229,7 +243,7 @@ export function decodeAuthorizations(
   );
 }
 
-const ownToken = struct("api.AgentToken", { Token: text });
+const ownToken = struct("api.AgentToken", { Token: goString });
 
 /** Decodes a request that sets one of the agent's own tokens at runtime. */
 export function decodeAgentToken(body: JsonValue): string {

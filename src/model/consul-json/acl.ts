@@ -27,7 +27,7 @@ export function writeToken(
   isListed = false,
 ): string {
   const { names, time } = context;
-  const content = `"Description":${quoteJson(token.description)}${grants(token, names, token.roles)}`;
+  const content = `"Description":${quoteJson(token.description)}${writeGrants(token, names, token.roles)}`;
   const legacy =
     token.legacyRules === "" || isListed ? "" : `,"Rules":${quoteJson(token.legacyRules)}`;
   const method = token.authMethod === "" ? "" : `,"AuthMethod":${quoteJson(token.authMethod)}`;
@@ -67,7 +67,7 @@ export function writePolicy(
 }
 
 export function writeRole(role: AclRoleRow, context: AclEncodeContext): string {
-  const content = `"Name":${quoteJson(role.name)},"Description":${quoteJson(role.description)}${grants(role, context.names)}`;
+  const content = `"Name":${quoteJson(role.name)},"Description":${quoteJson(role.description)}${writeGrants(role, context.names)}`;
   return `{"ID":${quoteJson(role.id)},${content},${writeHashAndIndexes(role, content, context)}}`;
 }
 
@@ -81,19 +81,19 @@ export function writeAuthMethod(
     text === "" ? "" : `,"${name}":${quoteJson(text)}`;
   const more = `${optionalField("DisplayName", method.displayName)}${optionalField("Description", method.description)}`;
   const config = isListed ? "" : `,"Config":${JSON.stringify(method.config)}`;
-  return `{${isListed || method.maxTokenTtlNs === 0 ? "" : `"MaxTokenTTL":${quoteJson(ttl(method.maxTokenTtlNs))},`}"Name":${quoteJson(method.id)},"Type":${quoteJson(method.type)}${more}${isListed ? "" : optionalField("TokenLocality", method.tokenLocality)}${config},${indexes(method)}}`;
+  return `{${isListed || method.maxTokenTtlNs === 0 ? "" : `"MaxTokenTTL":${quoteJson(ttl(method.maxTokenTtlNs))},`}"Name":${quoteJson(method.id)},"Type":${quoteJson(method.type)}${more}${isListed ? "" : optionalField("TokenLocality", method.tokenLocality)}${config},${writeIndexes(method)}}`;
 }
 
 export function writeBindingRule(rule: AclBindingRuleRow): string {
-  return `{"ID":${quoteJson(rule.id)},"Description":${quoteJson(rule.description)},"AuthMethod":${quoteJson(rule.authMethod)},"Selector":${quoteJson(rule.selector)},"BindType":${quoteJson(rule.bindType)},"BindName":${quoteJson(rule.bindName)},${indexes(rule)}}`;
+  return `{"ID":${quoteJson(rule.id)},"Description":${quoteJson(rule.description)},"AuthMethod":${quoteJson(rule.authMethod)},"Selector":${quoteJson(rule.selector)},"BindType":${quoteJson(rule.bindType)},"BindName":${quoteJson(rule.bindName)},${writeIndexes(rule)}}`;
 }
 
 /** Encodes a token in the legacy format from before Consul 1.4. */
 export function writeLegacyToken(token: AclTokenRow): string {
-  return `{"ID":${quoteJson(token.secretId)},"Name":${quoteJson(token.description)},"Type":${quoteJson(token.legacyType)},"Rules":${quoteJson(token.legacyRules)},${indexes(token)}}`;
+  return `{"ID":${quoteJson(token.secretId)},"Name":${quoteJson(token.description)},"Type":${quoteJson(token.legacyType)},"Rules":${quoteJson(token.legacyRules)},${writeIndexes(token)}}`;
 }
 
-const indexes = ({
+const writeIndexes = ({
   createIndex,
   modifyIndex,
 }: {
@@ -106,10 +106,10 @@ function writeHashAndIndexes(
   content: string,
   { hash }: AclEncodeContext,
 ): string {
-  return `"Hash":${quoteJson(hash(content))},${indexes(row)}`;
+  return `"Hash":${quoteJson(hash(content))},${writeIndexes(row)}`;
 }
 
-function grants(
+function writeGrants(
   { policies, serviceIdentities, nodeIdentities }: Grants,
   names: Names,
   roles: readonly AclLink[] = [],

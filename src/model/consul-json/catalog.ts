@@ -1,5 +1,10 @@
 import { quoteJson } from "../../lib/util/json.ts";
-import type { CatalogNode, CheckedInstance, ServiceInstance, ServiceWithNode } from "../catalog.ts";
+import type {
+  CatalogNode,
+  InstanceWithChecks,
+  ServiceInstance,
+  ServiceWithNode,
+} from "../catalog.ts";
 import { writeChecks } from "./check.ts";
 import { memoizeEncoder } from "./memoize.ts";
 import { writeConnect, writeProxy } from "./proxy.ts";
@@ -9,7 +14,7 @@ import { writeList, writeMap, writeStringList, writeStringMap } from "./write.ts
  * How Consul encodes unset tags: an empty list in catalog responses, and `null` in transaction
  * responses.
  */
-export type NilTags = "[]" | "null";
+export type UnsetTagsEncoding = "[]" | "null";
 
 export function writeNode(node: CatalogNode): string {
   return `{"ID":${quoteJson(node.id)},"Node":${quoteJson(node.node)},"Address":${quoteJson(node.address)},"Datacenter":${quoteJson(node.datacenter)},"TaggedAddresses":${writeStringMap(node.taggedAddresses)},"Meta":${writeStringMap(node.meta)},"CreateIndex":${node.createIndex},"ModifyIndex":${node.modifyIndex}}`;
@@ -23,7 +28,7 @@ export const writeNodes = memoizeEncoder((nodes: readonly CatalogNode[]): string
  * Encodes a service without its node's fields, for `catalog/node`, `health/service` and
  * transactions.
  */
-export function writeService(service: ServiceInstance, nilTags: NilTags = "[]"): string {
+export function writeService(service: ServiceInstance, nilTags: UnsetTagsEncoding = "[]"): string {
   const kind = service.kind === "" ? "" : `"Kind":${quoteJson(service.kind)},`;
   const tagged = hasMembers(service.taggedAddresses)
     ? `"TaggedAddresses":${writeAddresses(service)},`
@@ -81,8 +86,8 @@ export const writeServiceTags = memoizeEncoder(
 );
 
 /** Encodes the `health/service` response: instances with their service and node checks. */
-export const writeCheckedInstances = memoizeEncoder(
-  (instances: readonly CheckedInstance[]): string =>
+export const writeInstancesWithChecks = memoizeEncoder(
+  (instances: readonly InstanceWithChecks[]): string =>
     writeList(
       instances,
       (one) =>

@@ -1,17 +1,17 @@
 import { type JsonObject, quoteJson, writeJson } from "../../lib/util/json.ts";
 import type { Check } from "../catalog.ts";
 import {
-  anything,
-  type Decoded,
-  duration,
-  durationText,
-  type Field,
-  flag,
-  int,
+  type DecodedValue,
+  formatJsonDuration,
+  type GoFieldDecoder,
+  goAny,
+  goBool,
+  goDuration,
+  goInt,
+  goString,
   list,
   map,
   struct,
-  text,
 } from "./go-struct.ts";
 import { memoizeEncoder } from "./memoize.ts";
 import { writeList, writeStringList } from "./write.ts";
@@ -42,46 +42,48 @@ function writeDefinition(definition: unknown): string {
 const definitionBody = struct(
   "structs.HealthCheckDefinition",
   {
-    Interval: duration,
-    OutputMaxSize: int,
-    Timeout: duration,
-    DeregisterCriticalServiceAfter: duration,
-    HTTP: text,
-    TLSSkipVerify: flag,
-    Header: map(list(text, "string"), "[]string"),
-    Method: text,
-    Body: text,
-    TCP: text,
-    ScriptArgs: list(text, "string"),
-    DockerContainerID: text,
-    Shell: text,
-    GRPC: text,
-    GRPCUseTLS: flag,
-    AliasNode: text,
-    AliasService: text,
-    TTL: duration,
+    Interval: goDuration,
+    OutputMaxSize: goInt,
+    Timeout: goDuration,
+    DeregisterCriticalServiceAfter: goDuration,
+    HTTP: goString,
+    TLSSkipVerify: goBool,
+    Header: map(list(goString, "string"), "[]string"),
+    Method: goString,
+    Body: goString,
+    TCP: goString,
+    ScriptArgs: list(goString, "string"),
+    DockerContainerID: goString,
+    Shell: goString,
+    GRPC: goString,
+    GRPCUseTLS: goBool,
+    AliasNode: goString,
+    AliasService: goString,
+    TTL: goDuration,
     // The Go API client's names for the three durations. They take precedence if set, and appear
     // only in transactions.
-    IntervalDuration: duration,
-    TimeoutDuration: duration,
-    DeregisterCriticalServiceAfterDuration: duration,
+    IntervalDuration: goDuration,
+    TimeoutDuration: goDuration,
+    DeregisterCriticalServiceAfterDuration: goDuration,
   },
   { loose: true },
 );
-type DefinitionBody = Decoded<typeof definitionBody>;
+type DefinitionBody = DecodedValue<typeof definitionBody>;
 
 /**
  * Decodes a check's `Definition` into its non-empty fields, in Consul's order and format, or
  * `undefined` if all are empty. Unknown fields are ignored.
  */
-export const definition: Field<JsonObject | undefined> = {
+export const definition: GoFieldDecoder<JsonObject | undefined> = {
   zero: undefined,
   read: (value, location) =>
     value === null ? undefined : normalizeDefinition(definitionBody.read(value, location)),
 };
 
-/** Like `definition`, but for transactions, which support only HTTP and TCP check settings. */
-export const txnDefinition: Field<JsonObject | undefined> = {
+/**
+ * Decodes a check's `Definition` in a transaction, which supports only HTTP and TCP check settings.
+ */
+export const txnCheckDefinitionField: GoFieldDecoder<JsonObject | undefined> = {
   zero: undefined,
   read(value, location) {
     if (value === null) return undefined;
@@ -107,7 +109,7 @@ export const txnDefinition: Field<JsonObject | undefined> = {
 
 function normalizeDefinition(decoded: DefinitionBody): JsonObject | undefined {
   const time = (value: bigint): string | undefined =>
-    value === 0n ? undefined : durationText(value);
+    value === 0n ? undefined : formatJsonDuration(value);
   const normalized: JsonObject = {
     Interval: time(decoded.Interval),
     OutputMaxSize: decoded.OutputMaxSize === 0 ? undefined : decoded.OutputMaxSize,
@@ -118,7 +120,7 @@ function normalizeDefinition(decoded: DefinitionBody): JsonObject | undefined {
     Header:
       decoded.Header === undefined
         ? undefined
-        : anything.read(headerJson(decoded.Header), { struct: "", path: "" }),
+        : goAny.read(headerJson(decoded.Header), { struct: "", path: "" }),
     Method: decoded.Method || undefined,
     Body: decoded.Body || undefined,
     TCP: decoded.TCP || undefined,

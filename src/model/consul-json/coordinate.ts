@@ -1,7 +1,15 @@
 import { type JsonValue, quoteJson } from "../../lib/util/json.ts";
 import type { Coordinate } from "../../lib/util/network-coordinate.ts";
 import type { DatacenterCoordinates, NodeCoordinate } from "../coordinate.ts";
-import { decodeJson, JsonDecodeError, list, number, optional, struct, text } from "./go-struct.ts";
+import {
+  decodeJson,
+  goFloat64,
+  goString,
+  JsonDecodeError,
+  list,
+  optional,
+  struct,
+} from "./go-struct.ts";
 import { writeList } from "./write.ts";
 
 /** Encodes the `coordinate/nodes` and `coordinate/node` responses. */
@@ -27,17 +35,17 @@ export function writeCoordinate({ vec, error, adjustment, height }: Coordinate):
 }
 
 const coordinate = struct("coordinate.Coordinate", {
-  Vec: list(number, "float64"),
-  Error: number,
-  Adjustment: number,
-  Height: number,
+  Vec: list(goFloat64, "float64"),
+  Error: goFloat64,
+  Adjustment: goFloat64,
+  Height: goFloat64,
 });
 const body = struct("structs.CoordinateUpdateRequest", {
-  Datacenter: text,
-  Node: text,
-  Segment: text,
+  Datacenter: goString,
+  Node: goString,
+  Segment: goString,
   Coord: optional(coordinate),
-  Token: text,
+  Token: goString,
 });
 
 export interface CoordinateUpdate {

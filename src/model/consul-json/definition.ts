@@ -2,46 +2,46 @@ import { durationToMs, formatDurationMs } from "../../lib/util/duration.ts";
 import type { JsonObject, JsonValue } from "../../lib/util/json.ts";
 import type { CheckDefinition, ServiceDefinition } from "../agent.ts";
 import {
-  type Decoded,
+  type DecodedStruct,
+  type DecodedValue,
   decodeJson,
-  duration,
-  type Field,
-  flag,
-  int,
+  type GoFieldDecoder,
+  goBool,
+  goDuration,
+  goInt,
+  goString,
   list,
   map,
   optional,
-  type StructOf,
   struct,
-  text,
 } from "./go-struct.ts";
-import { proxy } from "./proxy.ts";
+import { proxySettingsField } from "./proxy.ts";
 
 /** Fields shared by standalone and nested checks, each verified against Consul 1.8.7. */
 const CHECK_FIELDS = {
-  Name: text,
-  Notes: text,
-  Status: text,
-  ScriptArgs: list(text, "string"),
-  HTTP: text,
-  Header: map(list(text, "string"), "[]string"),
-  Method: text,
-  Body: text,
-  TCP: text,
-  Interval: duration,
-  AliasNode: text,
-  AliasService: text,
-  DockerContainerID: text,
-  Shell: text,
-  GRPC: text,
-  GRPCUseTLS: flag,
-  TLSSkipVerify: flag,
-  Timeout: duration,
-  TTL: duration,
-  SuccessBeforePassing: int,
-  FailuresBeforeCritical: int,
-  DeregisterCriticalServiceAfter: duration,
-  OutputMaxSize: int,
+  Name: goString,
+  Notes: goString,
+  Status: goString,
+  ScriptArgs: list(goString, "string"),
+  HTTP: goString,
+  Header: map(list(goString, "string"), "[]string"),
+  Method: goString,
+  Body: goString,
+  TCP: goString,
+  Interval: goDuration,
+  AliasNode: goString,
+  AliasService: goString,
+  DockerContainerID: goString,
+  Shell: goString,
+  GRPC: goString,
+  GRPCUseTLS: goBool,
+  TLSSkipVerify: goBool,
+  Timeout: goDuration,
+  TTL: goDuration,
+  SuccessBeforePassing: goInt,
+  FailuresBeforeCritical: goInt,
+  DeregisterCriticalServiceAfter: goDuration,
+  OutputMaxSize: goInt,
 } as const;
 
 const CHECK_ALIASES: Readonly<Record<string, string>> = {
@@ -61,41 +61,47 @@ const SERVICE_ALIASES: Readonly<Record<string, string>> = {
 const CHECK_NAMES = { spellings: CHECK_ALIASES } as const;
 const standaloneCheck = struct(
   "structs.CheckDefinition",
-  { ID: text, ServiceID: text, Token: text, ...CHECK_FIELDS },
+  { ID: goString, ServiceID: goString, Token: goString, ...CHECK_FIELDS },
   CHECK_NAMES,
 );
 const nestedCheck = struct(
   "structs.CheckType",
-  { CheckID: text, ProxyHTTP: text, ProxyGRPC: text, ServiceID: text, ...CHECK_FIELDS },
+  {
+    CheckID: goString,
+    ProxyHTTP: goString,
+    ProxyGRPC: goString,
+    ServiceID: goString,
+    ...CHECK_FIELDS,
+  },
   CHECK_NAMES,
 );
 
-const address = struct("structs.ServiceAddress", { Address: text, Port: int });
-const weights = struct("structs.Weights", { Passing: int, Warning: int });
+const address = struct("structs.ServiceAddress", { Address: goString, Port: goInt });
+const weights = struct("structs.Weights", { Passing: goInt, Warning: goInt });
 
 const SERVICE_FIELDS = {
-  Kind: text,
-  ID: text,
-  Name: text,
-  Tags: list(text, "string"),
-  Address: text,
+  Kind: goString,
+  ID: goString,
+  Name: goString,
+  Tags: list(goString, "string"),
+  Address: goString,
   TaggedAddresses: map(address, "structs.ServiceAddress"),
-  Meta: map(text, "string"),
-  Port: int,
-  SocketPath: text,
+  Meta: map(goString, "string"),
+  Port: goInt,
+  SocketPath: goString,
   Check: optional(nestedCheck),
   Checks: list(nestedCheck, "*structs.CheckType"),
   Weights: optional(weights),
-  Token: text,
-  EnableTagOverride: flag,
-  Proxy: proxy,
+  Token: goString,
+  EnableTagOverride: goBool,
+  Proxy: proxySettingsField,
 } as const;
 
 /**
  * Decodes `Connect`, which may contain a sidecar service. A nested sidecar is accepted here and
  * rejected later with a clearer error.
  */
-const connect: Field<ServiceDefinition["connect"]> = {
+const connect: GoFieldDecoder<ServiceDefinition["connect"]> = {
   zero: undefined,
   read(value, location) {
     if (value === null) return undefined;
@@ -108,7 +114,7 @@ const serviceFields = struct(
   { ...SERVICE_FIELDS, Connect: connect },
   { spellings: SERVICE_ALIASES },
 );
-const service: Field<ServiceDefinition> = {
+const service: GoFieldDecoder<ServiceDefinition> = {
   zero: toServiceDefinition(serviceFields.zero),
   read: (value, location) => toServiceDefinition(serviceFields.read(value, location)),
 };
@@ -117,7 +123,7 @@ const service: Field<ServiceDefinition> = {
 function connectFields() {
   return struct(
     "structs.ServiceConnect",
-    { Native: flag, SidecarService: optional(service) },
+    { Native: goBool, SidecarService: optional(service) },
     { loose: true, spellings: { sidecar_service: "SidecarService" } },
   );
 }
@@ -144,7 +150,7 @@ export function decodeCheckDefinition(body: JsonValue): CheckDefinition {
   };
 }
 
-const update = struct("agent.checkUpdate", { Status: text, Output: text });
+const update = struct("agent.checkUpdate", { Status: goString, Output: goString });
 
 /** Decodes an `agent/check/update` body. Throws `JsonDecodeError`. */
 export function decodeCheckUpdate(body: JsonValue): {
@@ -219,7 +225,7 @@ export function encodeServiceDefinition(definition: ServiceDefinition): JsonObje
   };
 }
 
-function toServiceDefinition(decoded: Decoded<typeof serviceFields>): ServiceDefinition {
+function toServiceDefinition(decoded: DecodedValue<typeof serviceFields>): ServiceDefinition {
   const single = decoded.Check === undefined || isEmpty(decoded.Check) ? [] : [decoded.Check];
   return {
     kind: decoded.Kind,
@@ -259,7 +265,7 @@ function toServiceDefinition(decoded: Decoded<typeof serviceFields>): ServiceDef
  * Reports whether a check has no fields set. An empty `Check` is ignored, but an empty item in
  * `Checks` is not.
  */
-function isEmpty(decoded: Decoded<typeof nestedCheck>): boolean {
+function isEmpty(decoded: DecodedValue<typeof nestedCheck>): boolean {
   return Object.values(decoded).every(
     (value) =>
       value === undefined || value === "" || value === 0 || value === 0n || value === false,
@@ -267,7 +273,7 @@ function isEmpty(decoded: Decoded<typeof nestedCheck>): boolean {
 }
 
 function toCheckDefinition(
-  decoded: StructOf<typeof CHECK_FIELDS>,
+  decoded: DecodedStruct<typeof CHECK_FIELDS>,
 ): Omit<CheckDefinition, "id" | "serviceId" | "token"> {
   return {
     name: decoded.Name,

@@ -1,5 +1,5 @@
 import { quoteJson } from "../../lib/util/json.ts";
-import type { CheckedInstance } from "../catalog.ts";
+import type { InstanceWithChecks } from "../catalog.ts";
 import type { CatalogNodeDetails, QueryExecution } from "../discovery.ts";
 import type { PreparedQuery } from "../operator.ts";
 import type { ReadMeta } from "../options.ts";
@@ -29,7 +29,7 @@ interface Summary {
 }
 
 /** Encodes the `internal/ui/services` response: one entry per service, sorted by name. */
-export function writeServiceSummaries(instances: readonly CheckedInstance[]): string {
+export function writeServiceSummaries(instances: readonly InstanceWithChecks[]): string {
   const summaries = new Map<string, Summary>();
   for (const instance of instances) {
     const { service } = instance.service;
@@ -50,7 +50,7 @@ export function writeServiceSummaries(instances: readonly CheckedInstance[]): st
   );
 }
 
-function addTo(summary: Summary, { service, node, checks }: CheckedInstance): void {
+function addTo(summary: Summary, { service, node, checks }: InstanceWithChecks): void {
   summary.kind = service.kind;
   summary.nodes.push(node.node);
   for (const tag of service.tags ?? []) summary.tags.add(tag);
@@ -91,7 +91,7 @@ function writeMeta({ lastContactMs, knownLeader }: ReadMeta, consistency: string
 }
 
 /** Encodes the `query/…/execute` response. `consistency` is the value of the response header. */
-export function writeExecution(
+export function writeQueryExecution(
   { found, failovers, meta }: QueryExecution,
   consistency: string,
 ): string {
@@ -104,7 +104,7 @@ export function writeExecution(
 }
 
 /** Encodes the `query/…/explain` response. */
-export function writeExplanation(
+export function writeQueryExplanation(
   query: PreparedQuery,
   meta: ReadMeta,
   consistency: string,

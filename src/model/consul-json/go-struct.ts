@@ -30,33 +30,33 @@ export interface FieldLocation {
 }
 
 /** A decoder for one Go type, with its zero value. `null` decodes to the zero value. */
-export interface Field<T> {
+export interface GoFieldDecoder<T> {
   readonly zero: T;
   read(value: JsonValue, location: FieldLocation): T;
 }
-type Fields = { readonly [name: string]: Field<unknown> };
+type Fields = { readonly [name: string]: GoFieldDecoder<unknown> };
 /** The decoded type of a struct with the given fields. */
-export type StructOf<F extends Fields> = {
-  readonly [K in keyof F]: F[K] extends Field<infer T> ? T : never;
+export type DecodedStruct<F extends Fields> = {
+  readonly [K in keyof F]: F[K] extends GoFieldDecoder<infer T> ? T : never;
 };
-export type Decoded<S> = S extends Field<infer T> ? T : never;
+export type DecodedValue<S> = S extends GoFieldDecoder<infer T> ? T : never;
 
 const ROOT: FieldLocation = { struct: "", path: "" };
 
 /** Decodes a whole body. Throws `JsonDecodeError`. */
-export function decodeJson<T>(field: Field<T>, value: JsonValue): T {
+export function decodeJson<T>(field: GoFieldDecoder<T>, value: JsonValue): T {
   return field.read(value, ROOT);
 }
 
 /** Wraps a decoder so that a missing or `null` value decodes to `undefined`. */
-export function optional<T>(field: Field<T>): Field<T | undefined> {
+export function optional<T>(field: GoFieldDecoder<T>): GoFieldDecoder<T | undefined> {
   return {
     zero: undefined,
     read: (value, location) => (value === null ? undefined : field.read(value, location)),
   };
 }
 
-export const text: Field<string> = {
+export const goString: GoFieldDecoder<string> = {
   zero: "",
   read(value, location) {
     if (value === null) return "";
@@ -65,7 +65,7 @@ export const text: Field<string> = {
   },
 };
 
-export const flag: Field<boolean> = {
+export const goBool: GoFieldDecoder<boolean> = {
   zero: false,
   read(value, location) {
     if (value === null) return false;
@@ -74,8 +74,8 @@ export const flag: Field<boolean> = {
   },
 };
 
-/** A Go `int`, limited to JavaScript's safe integer range. */
-export const int: Field<number> = {
+/** Decodes a Go int, limited to the safe integer range of JavaScript. */
+export const goInt: GoFieldDecoder<number> = {
   zero: 0,
   read(value, location) {
     if (value === null) return 0;
@@ -86,7 +86,7 @@ export const int: Field<number> = {
 };
 
 /** A Go `float64`. */
-export const number: Field<number> = {
+export const goFloat64: GoFieldDecoder<number> = {
   zero: 0,
   read(value, location) {
     if (value === null) return 0;
@@ -98,7 +98,7 @@ export const number: Field<number> = {
 
 const UINT64_MAX = (1n << 64n) - 1n;
 
-export const uint64: Field<bigint> = {
+export const uint64: GoFieldDecoder<bigint> = {
   zero: 0n,
   read(value, location) {
     if (value === null) return 0n;
@@ -110,7 +110,7 @@ export const uint64: Field<bigint> = {
 };
 
 /** A Raft index: a uint64, clamped to the largest safe integer. */
-export const index: Field<number> = {
+export const raftIndexField: GoFieldDecoder<number> = {
   zero: 0,
   read: (value, location) => clampIndex(uint64.read(value, location)),
 };
@@ -123,7 +123,7 @@ export function clampIndex(value: bigint): number {
  * A duration in nanoseconds, from a Go duration string or a number. As in Consul, other types
  * decode to 0.
  */
-export const duration: Field<bigint> = {
+export const goDuration: GoFieldDecoder<bigint> = {
   zero: 0n,
   read(value) {
     if (typeof value === "string") return decodeDuration(value);
@@ -158,7 +158,7 @@ export function decodeDuration(value: string): bigint {
   }
 }
 
-const octet: Field<number> = {
+const octet: GoFieldDecoder<number> = {
   zero: 0,
   read(value, location) {
     if (typeof value !== "number" || !Number.isInteger(value) || value < 0 || value > 255)
@@ -171,7 +171,7 @@ const octets = list(octet, "uint8");
 /**
  * A Go `[]byte`: either padded base64, in which line breaks are ignored, or an array of numbers.
  */
-export const bytes: Field<Uint8Array> = {
+export const goBytes: GoFieldDecoder<Uint8Array> = {
   zero: new Uint8Array(0),
   read(value, location) {
     if (value === null) return this.zero;
@@ -189,9 +189,12 @@ export const bytes: Field<Uint8Array> = {
 };
 
 /** Any JSON value, with object keys sorted as Go encodes them. */
-export const anything: Field<JsonValue> = { zero: null, read: (value) => sortedJson(value) };
+export const goAny: GoFieldDecoder<JsonValue> = { zero: null, read: (value) => sortedJson(value) };
 
-export function list<T>(of: Field<T>, goType: string): Field<readonly T[] | undefined> {
+export function list<T>(
+  of: GoFieldDecoder<T>,
+  goType: string,
+): GoFieldDecoder<readonly T[] | undefined> {
   return {
     zero: undefined,
     read(value, location) {
@@ -203,9 +206,9 @@ export function list<T>(of: Field<T>, goType: string): Field<readonly T[] | unde
 }
 
 export function map<T>(
-  of: Field<T>,
+  of: GoFieldDecoder<T>,
   goType: string,
-): Field<Readonly<Record<string, T>> | undefined> {
+): GoFieldDecoder<Readonly<Record<string, T>> | undefined> {
   return {
     zero: undefined,
     read(value, location) {
@@ -238,13 +241,13 @@ export function struct<F extends Fields>(
   name: string,
   fields: F,
   options: StructOptions = {},
-): Field<StructOf<F>> {
+): GoFieldDecoder<DecodedStruct<F>> {
   const byFold = new Map(Object.keys(fields).map((field) => [field.toLowerCase(), field]));
   const spellings = new Map(Object.entries(options.spellings ?? {}));
   // Each zero value has its field's type.
   const zero = Object.fromEntries(
     Object.entries(fields).map(([field, kind]) => [field, kind.zero]),
-  ) as StructOf<F>;
+  ) as DecodedStruct<F>;
   const shortName = name.startsWith("struct {") ? "" : name.slice(name.lastIndexOf(".") + 1);
   return {
     zero,
@@ -274,7 +277,7 @@ export function struct<F extends Fields>(
       }
       for (const [field, read] of Object.entries(aliased))
         if (isZeroValue(out[field])) out[field] = read;
-      return out as StructOf<F>; // Each field was decoded by its own decoder.
+      return out as DecodedStruct<F>; // Each field was decoded by its own decoder.
     },
   };
 }
@@ -292,7 +295,7 @@ function isZeroValue(value: unknown): boolean {
 }
 
 /** Formats a duration as Consul does in JSON. */
-export function durationText(value: bigint): string {
+export function formatJsonDuration(value: bigint): string {
   return formatDuration(value);
 }
 

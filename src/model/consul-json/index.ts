@@ -20,8 +20,8 @@ export {
   decodeToken,
 } from "./acl-body.ts";
 export {
-  type NilTags,
-  writeCheckedInstances,
+  type UnsetTagsEncoding,
+  writeInstancesWithChecks,
   writeNode,
   writeNodeServiceList,
   writeNodeServices,
@@ -46,10 +46,10 @@ export {
   encodeServiceDefinition,
 } from "./definition.ts";
 export {
-  writeExecution,
-  writeExplanation,
   writeNodeDetails,
   writeNodeDetailsList,
+  writeQueryExecution,
+  writeQueryExplanation,
   writeServiceSummaries,
 } from "./discovery.ts";
 export { JsonDecodeError, UnknownFieldError } from "./go-struct.ts";
@@ -57,12 +57,12 @@ export { writeKeyringResponses } from "./gossip.ts";
 export { writeKeys, writeKvEntry, writeOneKvEntry } from "./kv.ts";
 export { KvListCache } from "./kv-lists.ts";
 export {
-  type LocalHealth,
+  type LocalServiceHealth,
   writeAgentChecks,
   writeAgentService,
   writeAgentServices,
-  writeLocalHealth,
-  writeLocalHealths,
+  writeLocalServiceHealth,
+  writeLocalServiceHealthList,
 } from "./local.ts";
 export {
   decodeAutopilotConfig,

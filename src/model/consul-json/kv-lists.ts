@@ -8,11 +8,11 @@ interface EncodedList {
   readonly entries: readonly KvEntry[];
   readonly ends: Uint32Array;
   readonly bytes: Buffer;
-  /** All the memory that caching this list keeps alive. */
+  /** Total memory, in bytes, that the cache retains for this list. */
   readonly retainedBytes: number;
 }
 
-/** Approximate cost of the objects around one list: map entry, arrays and buffers. */
+/** Approximate fixed memory overhead per cached list: its map entry, arrays and buffers. */
 const LIST_OVERHEAD_BYTES = 1536;
 /** Approximate cost of one entry, excluding its key and value. */
 const ENTRY_OVERHEAD_BYTES = 160;
@@ -28,7 +28,10 @@ export class KvListCache {
   readonly #maxBytes: number;
   readonly #out = new JsonByteWriter();
   #cachedBytes = 0;
-  /** The last list that was too large to cache. Its readers share it until it is collected. */
+  /**
+   * The most recent list that was too large to cache. Requests reuse it until it is
+   * garbage-collected.
+   */
   #oversized: WeakRef<EncodedList> | undefined;
 
   constructor(maxBytes: number) {
@@ -86,7 +89,7 @@ export class KvListCache {
       this.#oversized = new WeakRef(encoded);
       return;
     }
-    // The name may be a slice of a much longer request line.
+    // Copy the name, because a sliced string would keep the entire request line in memory.
     this.#cache.set(flatString(name), encoded);
     this.#cachedBytes += encoded.retainedBytes;
     for (const oldest of this.#cache.keys()) {
@@ -102,8 +105,8 @@ export class KvListCache {
 }
 
 /**
- * Counts the text, the compressed copy that lives as long as the text does, and the entries, which
- * the store may have deleted or, on a client agent, never held.
+ * Estimates the memory that a cached list retains: the JSON text, its compressed copy, and the
+ * entries. The entries are included because the cache may hold the only reference to them.
  */
 function estimateRetainedBytes(name: string, entries: readonly KvEntry[], text: Buffer): number {
   let bytes = LIST_OVERHEAD_BYTES + name.length + text.buffer.byteLength + text.length;

@@ -11,7 +11,7 @@ import { writeCheck } from "./check.ts";
 import { writeList, writeMap, writeStringList, writeStringMap } from "./write.ts";
 
 /** The health of a service instance, according to its agent's local checks. */
-export interface LocalHealth {
+export interface LocalServiceHealth {
   /** The worst status among the checks: passing, warning, critical or maintenance. */
   readonly status: string;
   readonly service: LocalService;
@@ -54,14 +54,14 @@ export function writeAgentChecks(checks: readonly LocalCheck[]): string {
  * Encodes one instance for `agent/health/service`. If it does not exist, `Service` and `Checks` are
  * `null`.
  */
-export function writeLocalHealth(health: LocalHealth | undefined): string {
+export function writeLocalServiceHealth(health: LocalServiceHealth | undefined): string {
   if (health === undefined) return `{"AggregatedStatus":"critical","Service":null,"Checks":null}`;
   const checks = writeList(health.checks, writeHealthCheck);
   return `{"AggregatedStatus":${quoteJson(health.status)},"Service":${writeAgentService(health.service)},"Checks":${checks}}`;
 }
 
-export function writeLocalHealths(healths: readonly LocalHealth[]): string {
-  return writeList(healths, writeLocalHealth);
+export function writeLocalServiceHealthList(healths: readonly LocalServiceHealth[]): string {
+  return writeList(healths, writeLocalServiceHealth);
 }
 
 const EMPTY_DEFINITION =

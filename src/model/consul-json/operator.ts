@@ -1,7 +1,7 @@
 import { durationToMs, formatDurationMs } from "../../lib/util/duration.ts";
 import { type JsonValue, quoteJson } from "../../lib/util/json.ts";
 import type { AutopilotConfig, OperatorHealth, RaftConfigurationInfo } from "../operator.ts";
-import { decodeJson, duration, flag, index, struct, text } from "./go-struct.ts";
+import { decodeJson, goBool, goDuration, goString, raftIndexField, struct } from "./go-struct.ts";
 import { writeList } from "./write.ts";
 
 /** Encodes the `operator/raft/configuration` response. */
@@ -30,16 +30,16 @@ export function writeOperatorHealth(health: OperatorHealth): string {
 }
 
 const autopilotBody = struct("api.AutopilotConfiguration", {
-  CleanupDeadServers: flag,
-  LastContactThreshold: duration,
-  MaxTrailingLogs: index,
-  MinQuorum: index,
-  ServerStabilizationTime: duration,
-  RedundancyZoneTag: text,
-  DisableUpgradeMigration: flag,
-  UpgradeVersionTag: text,
-  CreateIndex: index,
-  ModifyIndex: index,
+  CleanupDeadServers: goBool,
+  LastContactThreshold: goDuration,
+  MaxTrailingLogs: raftIndexField,
+  MinQuorum: raftIndexField,
+  ServerStabilizationTime: goDuration,
+  RedundancyZoneTag: goString,
+  DisableUpgradeMigration: goBool,
+  UpgradeVersionTag: goString,
+  CreateIndex: raftIndexField,
+  ModifyIndex: raftIndexField,
 });
 
 /**
@@ -63,10 +63,10 @@ export function decodeAutopilotConfig(
 }
 
 const keyringBody = struct("agent.keyringArgs", {
-  Key: text,
-  Token: text,
-  RelayFactor: index,
-  LocalOnly: flag,
+  Key: goString,
+  Token: goString,
+  RelayFactor: raftIndexField,
+  LocalOnly: goBool,
 });
 
 /** Returns the key from an `operator/keyring` body. Throws `JsonDecodeError`. */

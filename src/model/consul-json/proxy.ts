@@ -1,44 +1,42 @@
 import { type JsonObject, writeJson } from "../../lib/util/json.ts";
 import {
-  anything,
-  type Decoded,
-  type Field,
-  flag,
-  int,
+  type DecodedValue,
+  type GoFieldDecoder,
+  goAny,
+  goBool,
+  goInt,
+  goString,
   list,
   map,
   optional,
   struct,
-  text,
 } from "./go-struct.ts";
 
 const EMPTY_PROXY = `{"MeshGateway":{},"Expose":{}}`;
 
-/** Encodes `ServiceInstance.proxy`, which is either the output of the `proxy` decoder or absent. */
+/** Encodes `ServiceInstance.proxy`, which is either decoded proxy settings or absent. */
 export function writeProxy(settings: unknown): string {
   return typeof settings === "object" && settings !== null
     ? writeJson(settings as JsonObject)
     : EMPTY_PROXY;
 }
 
-/**
- * Encodes `ServiceInstance.connect`, which is either the output of the `connect` decoder or absent.
- */
+/** Encodes `ServiceInstance.connect`, which is either decoded Connect settings or absent. */
 export function writeConnect(settings: unknown): string {
   return typeof settings === "object" && settings !== null
     ? writeJson(settings as JsonObject)
     : "{}";
 }
 
-const meshGateway = struct("structs.MeshGatewayConfig", { Mode: text });
+const meshGateway = struct("structs.MeshGatewayConfig", { Mode: goString });
 const UPSTREAM = {
-  DestinationType: text,
-  DestinationNamespace: text,
-  DestinationName: text,
-  Datacenter: text,
-  LocalBindAddress: text,
-  LocalBindPort: int,
-  Config: map(anything, "interface {}"),
+  DestinationType: goString,
+  DestinationNamespace: goString,
+  DestinationName: goString,
+  Datacenter: goString,
+  LocalBindAddress: goString,
+  LocalBindPort: goInt,
+  Config: map(goAny, "interface {}"),
   MeshGateway: meshGateway,
 } as const;
 const upstream = struct("structs.Upstream", UPSTREAM, {
@@ -51,21 +49,21 @@ const upstream = struct("structs.Upstream", UPSTREAM, {
   },
 });
 const EXPOSE_PATH = {
-  ListenerPort: int,
-  Path: text,
-  LocalPathPort: int,
-  Protocol: text,
-  ParsedFromCheck: flag,
+  ListenerPort: goInt,
+  Path: goString,
+  LocalPathPort: goInt,
+  Protocol: goString,
+  ParsedFromCheck: goBool,
 } as const;
 const exposePath = struct("structs.ExposePath", EXPOSE_PATH, {
   spellings: { listener_port: "ListenerPort", local_path_port: "LocalPathPort" },
 });
 const PROXY = {
-  DestinationServiceName: text,
-  DestinationServiceID: text,
-  LocalServiceAddress: text,
-  LocalServicePort: int,
-  Config: map(anything, "interface {}"),
+  DestinationServiceName: goString,
+  DestinationServiceID: goString,
+  LocalServiceAddress: goString,
+  LocalServicePort: goInt,
+  Config: map(goAny, "interface {}"),
   MeshGateway: meshGateway,
 } as const;
 const proxyBody = struct(
@@ -74,7 +72,7 @@ const proxyBody = struct(
     ...PROXY,
     Upstreams: list(upstream, "structs.Upstream"),
     Expose: struct("structs.ExposeConfig", {
-      Checks: flag,
+      Checks: goBool,
       Paths: list(exposePath, "structs.ExposePath"),
     }),
   },
@@ -89,11 +87,11 @@ const proxyBody = struct(
 );
 
 /** Proxy settings in transactions, which accept only the API client's field names. */
-export const clientProxy = struct("api.AgentServiceConnectProxyConfig", {
+export const txnProxyField = struct("api.AgentServiceConnectProxyConfig", {
   ...PROXY,
   Upstreams: list(struct("api.Upstream", UPSTREAM), "api.Upstream"),
   Expose: struct("api.ExposeConfig", {
-    Checks: flag,
+    Checks: goBool,
     Paths: list(struct("api.ExposePath", EXPOSE_PATH), "api.ExposePath"),
   }),
 });
@@ -102,7 +100,7 @@ export const clientProxy = struct("api.AgentServiceConnectProxyConfig", {
  * Decodes Connect proxy settings and normalizes them to Consul's output format. `undefined` means
  * empty settings.
  */
-export const proxy: Field<JsonObject | undefined> = {
+export const proxySettingsField: GoFieldDecoder<JsonObject | undefined> = {
   zero: undefined,
   read(value, location) {
     if (value === null) return undefined;
@@ -114,13 +112,13 @@ export const proxy: Field<JsonObject | undefined> = {
  * Decodes whether a service is Connect-native. A sidecar definition is dropped, because only the
  * agent uses it.
  */
-export const connect: Field<JsonObject | undefined> = {
+export const connectSettingsField: GoFieldDecoder<JsonObject | undefined> = {
   zero: undefined,
   read(value, location) {
     const decoded = optional(
       struct(
         "structs.ServiceConnect",
-        { Native: flag, SidecarService: anything },
+        { Native: goBool, SidecarService: goAny },
         { loose: true, spellings: { sidecar_service: "SidecarService" } },
       ),
     ).read(value, location);
@@ -128,7 +126,7 @@ export const connect: Field<JsonObject | undefined> = {
   },
 };
 
-function normalizeProxy(decoded: Decoded<typeof proxyBody>): JsonObject {
+function normalizeProxy(decoded: DecodedValue<typeof proxyBody>): JsonObject {
   const paths = decoded.Expose.Paths ?? [];
   const normalized: JsonObject = {
     DestinationServiceName: decoded.DestinationServiceName || undefined,
@@ -152,7 +150,7 @@ function normalizeProxy(decoded: Decoded<typeof proxyBody>): JsonObject {
   return omitUndefined(normalized);
 }
 
-function normalizeUpstream(decoded: Decoded<typeof upstream>): JsonObject {
+function normalizeUpstream(decoded: DecodedValue<typeof upstream>): JsonObject {
   return omitUndefined({
     DestinationType: decoded.DestinationType,
     DestinationNamespace: decoded.DestinationNamespace || undefined,
@@ -165,7 +163,7 @@ function normalizeUpstream(decoded: Decoded<typeof upstream>): JsonObject {
   });
 }
 
-function normalizeExposePath(decoded: Decoded<typeof exposePath>): JsonObject {
+function normalizeExposePath(decoded: DecodedValue<typeof exposePath>): JsonObject {
   return omitUndefined({
     ListenerPort: decoded.ListenerPort || undefined,
     Path: decoded.Path || undefined,
@@ -175,7 +173,7 @@ function normalizeExposePath(decoded: Decoded<typeof exposePath>): JsonObject {
   });
 }
 
-function normalizeMeshGateway(decoded: Decoded<typeof meshGateway>): JsonObject {
+function normalizeMeshGateway(decoded: DecodedValue<typeof meshGateway>): JsonObject {
   return decoded.Mode === "" ? {} : { Mode: decoded.Mode };
 }
 

@@ -1,6 +1,15 @@
 import { type JsonValue, quoteJson } from "../../lib/util/json.ts";
 import type { PreparedQuery } from "../operator.ts";
-import { decodeJson, flag, index, int, list, map, struct, text } from "./go-struct.ts";
+import {
+  decodeJson,
+  goBool,
+  goInt,
+  goString,
+  list,
+  map,
+  raftIndexField,
+  struct,
+} from "./go-struct.ts";
 import { writeList, writeStringList, writeStringMap } from "./write.ts";
 
 /** Encodes a prepared query as Consul 1.8.7 does. */
@@ -15,32 +24,32 @@ export function writeQueries(queries: readonly PreparedQuery[]): string {
 }
 
 const queryBody = struct("structs.PreparedQuery", {
-  ID: text,
-  Name: text,
-  Session: text,
-  Token: text,
+  ID: goString,
+  Name: goString,
+  Session: goString,
+  Token: goString,
   Template: struct("structs.QueryTemplateOptions", {
-    Type: text,
-    Regexp: text,
-    RemoveEmptyTags: flag,
+    Type: goString,
+    Regexp: goString,
+    RemoveEmptyTags: goBool,
   }),
   Service: struct("structs.ServiceQuery", {
-    Service: text,
+    Service: goString,
     Failover: struct("structs.QueryDatacenterOptions", {
-      NearestN: int,
-      Datacenters: list(text, "string"),
+      NearestN: goInt,
+      Datacenters: list(goString, "string"),
     }),
-    OnlyPassing: flag,
-    IgnoreCheckIDs: list(text, "types.CheckID"),
-    Near: text,
-    Tags: list(text, "string"),
-    NodeMeta: map(text, "string"),
-    ServiceMeta: map(text, "string"),
-    Connect: flag,
+    OnlyPassing: goBool,
+    IgnoreCheckIDs: list(goString, "types.CheckID"),
+    Near: goString,
+    Tags: list(goString, "string"),
+    NodeMeta: map(goString, "string"),
+    ServiceMeta: map(goString, "string"),
+    Connect: goBool,
   }),
-  DNS: struct("structs.QueryDNSOptions", { TTL: text }),
-  CreateIndex: index,
-  ModifyIndex: index,
+  DNS: struct("structs.QueryDNSOptions", { TTL: goString }),
+  CreateIndex: raftIndexField,
+  ModifyIndex: raftIndexField,
 });
 
 /**

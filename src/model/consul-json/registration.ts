@@ -3,74 +3,74 @@ import type { CatalogNode, Check, Registration, ServiceInstance } from "../catal
 import { getWeightsError } from "../service-rules.ts";
 import { definition, inferCheckType } from "./check.ts";
 import {
-  type Decoded,
+  type DecodedValue,
   decodeJson,
-  flag,
-  index,
-  int,
+  goBool,
+  goInt,
+  goString,
   list,
   map,
   optional,
+  raftIndexField,
   struct,
-  text,
 } from "./go-struct.ts";
-import { connect, proxy } from "./proxy.ts";
+import { connectSettingsField, proxySettingsField } from "./proxy.ts";
 
-const address = struct("structs.ServiceAddress", { Address: text, Port: int });
-const weights = struct("structs.Weights", { Passing: int, Warning: int });
+const address = struct("structs.ServiceAddress", { Address: goString, Port: goInt });
+const weights = struct("structs.Weights", { Passing: goInt, Warning: goInt });
 const service = struct("structs.NodeService", {
-  Kind: text,
-  ID: text,
-  Service: text,
-  Tags: list(text, "string"),
-  Address: text,
+  Kind: goString,
+  ID: goString,
+  Service: goString,
+  Tags: list(goString, "string"),
+  Address: goString,
   TaggedAddresses: map(address, "structs.ServiceAddress"),
-  Meta: map(text, "string"),
-  Port: int,
+  Meta: map(goString, "string"),
+  Port: goInt,
   Weights: optional(weights),
-  EnableTagOverride: flag,
-  Proxy: proxy,
-  Connect: connect,
-  CreateIndex: index,
-  ModifyIndex: index,
+  EnableTagOverride: goBool,
+  Proxy: proxySettingsField,
+  Connect: connectSettingsField,
+  CreateIndex: raftIndexField,
+  ModifyIndex: raftIndexField,
 });
 const check = struct("structs.HealthCheck", {
-  Node: text,
-  CheckID: text,
-  Name: text,
-  Status: text,
-  Notes: text,
-  Output: text,
-  ServiceID: text,
-  ServiceName: text,
-  ServiceTags: list(text, "string"),
-  Type: text,
+  Node: goString,
+  CheckID: goString,
+  Name: goString,
+  Status: goString,
+  Notes: goString,
+  Output: goString,
+  ServiceID: goString,
+  ServiceName: goString,
+  ServiceTags: list(goString, "string"),
+  Type: goString,
   Definition: definition,
-  CreateIndex: index,
-  ModifyIndex: index,
+  CreateIndex: raftIndexField,
+  ModifyIndex: raftIndexField,
 });
 const registration = struct("structs.RegisterRequest", {
-  Datacenter: text,
-  ID: text,
-  Node: text,
-  Address: text,
-  TaggedAddresses: map(text, "string"),
-  NodeMeta: map(text, "string"),
+  Datacenter: goString,
+  ID: goString,
+  Node: goString,
+  Address: goString,
+  TaggedAddresses: map(goString, "string"),
+  NodeMeta: map(goString, "string"),
   Service: optional(service),
   Check: optional(check),
   Checks: list(check, "structs.HealthCheck"),
-  SkipNodeUpdate: flag,
-  Token: text,
-  CreateIndex: index,
-  ModifyIndex: index,
+  SkipNodeUpdate: goBool,
+  Token: goString,
+  CreateIndex: raftIndexField,
+  ModifyIndex: raftIndexField,
 });
 const deregistration = struct("structs.DeregisterRequest", {
-  Datacenter: text,
-  Node: text,
-  Address: text,
-  ServiceID: text,
-  CheckID: text,
-  Token: text,
+  Datacenter: goString,
+  Node: goString,
+  Address: goString,
+  ServiceID: goString,
+  CheckID: goString,
+  Token: goString,
 });
 
 /** Default weights, used when the request omits them or leaves them empty. */
@@ -130,7 +130,7 @@ export function decodeDeregistration(body: JsonValue): {
 
 function toServiceInstance(
   node: string,
-  decoded: Decoded<typeof service>,
+  decoded: DecodedValue<typeof service>,
 ): Omit<ServiceInstance, "createIndex" | "modifyIndex"> {
   return {
     node,
@@ -169,7 +169,7 @@ export function normalizeWeights(
   return getWeightsError(weights) === undefined ? weights : DEFAULT_WEIGHTS;
 }
 
-function toCheck(decoded: Decoded<typeof check>): Omit<Check, "createIndex" | "modifyIndex"> {
+function toCheck(decoded: DecodedValue<typeof check>): Omit<Check, "createIndex" | "modifyIndex"> {
   return {
     node: decoded.Node,
     checkId: decoded.CheckID,

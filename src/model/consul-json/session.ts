@@ -3,12 +3,12 @@ import type { Session } from "../session.ts";
 import {
   decodeDuration,
   decodeJson,
-  type Field,
-  index,
+  type GoFieldDecoder,
+  goString,
   list,
   optional,
+  raftIndexField,
   struct,
-  text,
   toInt64,
   typeMismatchError,
 } from "./go-struct.ts";
@@ -50,7 +50,7 @@ export interface SessionBody {
  * Decodes a lock delay to nanoseconds. As in Consul, values below 1000 (including negative ones)
  * are seconds, and types other than string and number decode to 0.
  */
-const lockDelay: Field<number | undefined> = {
+const lockDelay: GoFieldDecoder<number | undefined> = {
   zero: undefined,
   read(value) {
     if (value === null) return undefined;
@@ -71,28 +71,32 @@ const DEFAULT_CHECK = "serfHealth";
  * Decodes a list of check IDs. If the field is omitted, the default applies; `null` clears it. Go
  * decodes into the default list, so a `null` first element keeps the default check.
  */
-const checkIds: Field<readonly string[] | undefined> = {
+const checkIds: GoFieldDecoder<readonly string[] | undefined> = {
   zero: undefined,
   read(value, location) {
-    const decoded = list(text, "string").read(value, location) ?? [];
+    const decoded = list(goString, "string").read(value, location) ?? [];
     return isJsonArray(value) && value[0] === null ? [DEFAULT_CHECK, ...decoded.slice(1)] : decoded;
   },
 };
-const serviceCheck = struct("structs.ServiceCheck", { ID: text, Namespace: text }, { loose: true });
+const serviceCheck = struct(
+  "structs.ServiceCheck",
+  { ID: goString, Namespace: goString },
+  { loose: true },
+);
 const sessionBody = struct(
   "struct { LockDelay interface {}; *structs.Alias }",
   {
-    ID: text,
-    Name: optional(text),
-    Node: optional(text),
+    ID: goString,
+    Name: optional(goString),
+    Node: optional(goString),
     LockDelay: lockDelay,
-    Behavior: optional(text),
-    TTL: optional(text),
+    Behavior: optional(goString),
+    TTL: optional(goString),
     NodeChecks: checkIds,
     Checks: checkIds,
     ServiceChecks: list(serviceCheck, "structs.ServiceCheck"),
-    CreateIndex: index,
-    ModifyIndex: index,
+    CreateIndex: raftIndexField,
+    ModifyIndex: raftIndexField,
   },
   { loose: true },
 );

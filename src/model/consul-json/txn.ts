@@ -4,91 +4,93 @@ import { isJsonArray, type JsonValue, quoteJson } from "../../lib/util/json.ts";
 import { getCatalogNodeError, getServiceInstanceError } from "../service-rules.ts";
 import type { CatalogVerb, TxnError, TxnOp, TxnResult } from "../txn.ts";
 import { writeNode, writeService } from "./catalog.ts";
-import { txnDefinition, writeCheck } from "./check.ts";
+import { txnCheckDefinitionField, writeCheck } from "./check.ts";
 import {
-  anything,
-  bytes,
-  type Decoded,
+  type DecodedValue,
   decodeJson,
-  flag,
-  index,
-  int,
+  goAny,
+  goBool,
+  goBytes,
+  goInt,
+  goString,
   list,
   map,
   optional,
+  raftIndexField,
   struct,
-  text,
   typeMismatchError,
   uint64,
 } from "./go-struct.ts";
 import { writeKvEntry } from "./kv.ts";
-import { clientProxy } from "./proxy.ts";
+import { txnProxyField } from "./proxy.ts";
 import { normalizeWeights } from "./registration.ts";
 import { writeList } from "./write.ts";
 
 const kvOp = struct("api.KVTxnOp", {
-  Verb: text,
-  Key: text,
-  Value: bytes,
+  Verb: goString,
+  Key: goString,
+  Value: goBytes,
   Flags: uint64,
-  Index: index,
-  Session: text,
-  Namespace: text,
+  Index: raftIndexField,
+  Session: goString,
+  Namespace: goString,
 });
 const node = struct("api.Node", {
-  ID: text,
-  Node: text,
-  Address: text,
-  Datacenter: text,
-  TaggedAddresses: map(text, "string"),
-  Meta: map(text, "string"),
-  CreateIndex: index,
-  ModifyIndex: index,
+  ID: goString,
+  Node: goString,
+  Address: goString,
+  Datacenter: goString,
+  TaggedAddresses: map(goString, "string"),
+  Meta: map(goString, "string"),
+  CreateIndex: raftIndexField,
+  ModifyIndex: raftIndexField,
 });
 /** Service mesh fields are validated and then dropped. */
-const meshAddress = struct("api.ServiceAddress", { Address: text, Port: int });
+const meshAddress = struct("api.ServiceAddress", { Address: goString, Port: goInt });
 const service = struct("api.AgentService", {
-  Kind: text,
-  ID: text,
-  Service: text,
-  Tags: list(text, "string"),
-  Meta: map(text, "string"),
-  Port: int,
-  Address: text,
+  Kind: goString,
+  ID: goString,
+  Service: goString,
+  Tags: list(goString, "string"),
+  Meta: map(goString, "string"),
+  Port: goInt,
+  Address: goString,
   TaggedAddresses: map(meshAddress, "api.ServiceAddress"),
-  Weights: optional(struct("api.AgentWeights", { Passing: int, Warning: int })),
-  EnableTagOverride: flag,
-  CreateIndex: index,
-  ModifyIndex: index,
-  ContentHash: text,
-  Proxy: optional(clientProxy),
-  Connect: optional(struct("api.AgentServiceConnect", { Native: flag, SidecarService: anything })),
-  Namespace: text,
+  Weights: optional(struct("api.AgentWeights", { Passing: goInt, Warning: goInt })),
+  EnableTagOverride: goBool,
+  CreateIndex: raftIndexField,
+  ModifyIndex: raftIndexField,
+  ContentHash: goString,
+  Proxy: optional(txnProxyField),
+  Connect: optional(struct("api.AgentServiceConnect", { Native: goBool, SidecarService: goAny })),
+  Namespace: goString,
 });
 const check = struct("api.HealthCheck", {
-  Node: text,
-  CheckID: text,
-  Name: text,
-  Status: text,
-  Notes: text,
-  Output: text,
-  ServiceID: text,
-  ServiceName: text,
-  ServiceTags: list(text, "string"),
-  Type: text,
-  Namespace: text,
-  Definition: txnDefinition,
-  CreateIndex: index,
-  ModifyIndex: index,
+  Node: goString,
+  CheckID: goString,
+  Name: goString,
+  Status: goString,
+  Notes: goString,
+  Output: goString,
+  ServiceID: goString,
+  ServiceName: goString,
+  ServiceTags: list(goString, "string"),
+  Type: goString,
+  Namespace: goString,
+  Definition: txnCheckDefinitionField,
+  CreateIndex: raftIndexField,
+  ModifyIndex: raftIndexField,
 });
 const txnOp = struct("api.TxnOp", {
   KV: optional(kvOp),
-  Node: optional(struct("api.NodeTxnOp", { Verb: text, Node: node })),
-  Service: optional(struct("api.ServiceTxnOp", { Verb: text, Node: text, Service: service })),
-  Check: optional(struct("api.CheckTxnOp", { Verb: text, Check: check })),
+  Node: optional(struct("api.NodeTxnOp", { Verb: goString, Node: node })),
+  Service: optional(
+    struct("api.ServiceTxnOp", { Verb: goString, Node: goString, Service: service }),
+  ),
+  Check: optional(struct("api.CheckTxnOp", { Verb: goString, Check: check })),
 });
 const txnOps = list(txnOp, "api.TxnOp");
-type DecodedTxnOp = Decoded<typeof txnOp>;
+type DecodedTxnOp = DecodedValue<typeof txnOp>;
 
 /** A decoded transaction request. */
 export interface TxnBody {
@@ -178,26 +180,26 @@ function asCatalogVerb(verb: string): CatalogVerb | undefined {
 }
 
 function toNodeOp(decoded: NonNullable<DecodedTxnOp["Node"]>, datacenter: string): TxnOp {
-  const { Node: given } = decoded;
+  const { Node: input } = decoded;
   const verb = asCatalogVerb(decoded.Verb);
   if (verb === undefined)
     return {
       kind: "refused",
       what:
-        getCatalogNodeError({ id: given.ID, node: given.Node }) ??
+        getCatalogNodeError({ id: input.ID, node: input.Node }) ??
         `unknown Node verb ${goQuote(decoded.Verb)}`,
     };
   return {
     kind: "node",
     verb,
-    index: given.ModifyIndex,
+    index: input.ModifyIndex,
     node: {
-      id: given.ID,
-      node: given.Node,
-      address: given.Address,
-      datacenter: given.Datacenter || datacenter,
-      taggedAddresses: given.TaggedAddresses,
-      meta: given.Meta,
+      id: input.ID,
+      node: input.Node,
+      address: input.Address,
+      datacenter: input.Datacenter || datacenter,
+      taggedAddresses: input.TaggedAddresses,
+      meta: input.Meta,
     },
   };
 }
@@ -207,31 +209,31 @@ function toNodeOp(decoded: NonNullable<DecodedTxnOp["Node"]>, datacenter: string
  * addresses, and proxy and Connect settings.
  */
 function toServiceOp(decoded: NonNullable<DecodedTxnOp["Service"]>): TxnOp {
-  const { Service: given } = decoded;
+  const { Service: input } = decoded;
   const verb = asCatalogVerb(decoded.Verb);
   if (verb === undefined)
     return {
       kind: "refused",
       what:
-        getServiceInstanceError({ id: given.ID, service: given.Service, address: given.Address }) ??
+        getServiceInstanceError({ id: input.ID, service: input.Service, address: input.Address }) ??
         `unknown Service verb ${goQuote(decoded.Verb)}`,
     };
   return {
     kind: "service",
     verb,
-    index: given.ModifyIndex,
+    index: input.ModifyIndex,
     service: {
       node: decoded.Node,
-      id: given.ID,
+      id: input.ID,
       kind: "",
-      service: given.Service,
-      tags: given.Tags,
-      address: given.Address,
+      service: input.Service,
+      tags: input.Tags,
+      address: input.Address,
       taggedAddresses: undefined,
-      meta: given.Meta,
-      port: given.Port,
-      weights: normalizeWeights(given.Weights),
-      enableTagOverride: given.EnableTagOverride,
+      meta: input.Meta,
+      port: input.Port,
+      weights: normalizeWeights(input.Weights),
+      enableTagOverride: input.EnableTagOverride,
       proxy: undefined,
       connect: undefined,
     },
@@ -240,26 +242,26 @@ function toServiceOp(decoded: NonNullable<DecodedTxnOp["Service"]>): TxnOp {
 
 /** Converts a check operation. As in Consul, `Type` is dropped. */
 function toCheckOp(decoded: NonNullable<DecodedTxnOp["Check"]>): TxnOp {
-  const { Check: given } = decoded;
+  const { Check: input } = decoded;
   const verb = asCatalogVerb(decoded.Verb);
   if (verb === undefined)
     return { kind: "refused", what: `unknown Check verb ${goQuote(decoded.Verb)}` };
   return {
     kind: "check",
     verb,
-    index: given.ModifyIndex,
+    index: input.ModifyIndex,
     check: {
-      node: given.Node,
-      checkId: given.CheckID,
-      name: given.Name,
-      status: given.Status,
-      notes: given.Notes,
-      output: given.Output,
-      serviceId: given.ServiceID,
-      serviceName: given.ServiceName,
-      serviceTags: given.ServiceTags ?? [],
+      node: input.Node,
+      checkId: input.CheckID,
+      name: input.Name,
+      status: input.Status,
+      notes: input.Notes,
+      output: input.Output,
+      serviceId: input.ServiceID,
+      serviceName: input.ServiceName,
+      serviceTags: input.ServiceTags ?? [],
       type: "",
-      definition: given.Definition,
+      definition: input.Definition,
     },
   };
 }

@@ -2,7 +2,7 @@
  * A comparison operator, spelled as in error messages. `contains` is `In` with the operands
  * swapped.
  */
-export type Operator =
+export type FilterOperator =
   | "Equal"
   | "Not Equal"
   | "Is Empty"
@@ -13,14 +13,18 @@ export type Operator =
   | "Not Matches";
 
 /** A single comparison. `value` is empty for unary operators. */
-export interface Match {
+export interface FilterComparison {
   readonly kind: "match";
   readonly selector: readonly string[];
-  readonly operator: Operator;
+  readonly operator: FilterOperator;
   readonly value: string;
 }
 
-export type Expression =
-  | Match
-  | { readonly kind: "not"; readonly of: Expression }
-  | { readonly kind: "and" | "or"; readonly left: Expression; readonly right: Expression };
+export type FilterExpression =
+  | FilterComparison
+  | { readonly kind: "not"; readonly of: FilterExpression }
+  | {
+      readonly kind: "and" | "or";
+      readonly left: FilterExpression;
+      readonly right: FilterExpression;
+    };

@@ -1,4 +1,4 @@
-import type { Expression } from "./expression.ts";
+import type { FilterExpression } from "./expression.ts";
 import { MAX_CACHED_FILTER_LENGTH, MAX_CACHED_FILTERS } from "./limits.ts";
 import { parseExpression } from "./parse.ts";
 import type { FilterPredicate, FilterType } from "./types.ts";
@@ -8,7 +8,7 @@ export function compileFilter<T>(expression: string, kind: FilterType<T>): Filte
   return compile(parseExpression(expression), kind);
 }
 
-function compile<T>(expression: Expression, kind: FilterType<T>): FilterPredicate<T> {
+function compile<T>(expression: FilterExpression, kind: FilterType<T>): FilterPredicate<T> {
   switch (expression.kind) {
     case "match":
       return kind.compile(expression, 0);
@@ -32,8 +32,11 @@ function compile<T>(expression: Expression, kind: FilterType<T>): FilterPredicat
  * Flattens a right-nested chain of one operator iteratively, so that long chains cannot overflow
  * the stack.
  */
-function flattenOperands(expression: Expression, kind: "and" | "or"): readonly Expression[] {
-  const operands: Expression[] = [];
+function flattenOperands(
+  expression: FilterExpression,
+  kind: "and" | "or",
+): readonly FilterExpression[] {
+  const operands: FilterExpression[] = [];
   let rest = expression;
   for (; rest.kind === kind; rest = rest.right) operands.push(rest.left);
   return [...operands, rest];

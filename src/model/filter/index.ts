@@ -1,12 +1,12 @@
 export { FilterError, FilterSyntaxError } from "./errors.ts";
 export { compileFilter, FilterCache } from "./filters.ts";
 export {
-  checkedInstanceRow,
-  checkRow,
-  nodeDetailsRow,
-  nodeRow,
-  serviceNodeRow,
-  serviceRow,
+  checkFilterType,
+  nodeDetailsFilterType,
+  nodeFilterType,
+  serviceFilterType,
+  serviceHealthFilterType,
+  serviceNodeFilterType,
 } from "./rows.ts";
 export {
   booleanType,

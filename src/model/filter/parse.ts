@@ -1,5 +1,5 @@
 import { FilterSyntaxError } from "./errors.ts";
-import type { Expression, Match, Operator } from "./expression.ts";
+import type { FilterComparison, FilterExpression, FilterOperator } from "./expression.ts";
 import { MAX_EXPRESSION_LENGTH, MAX_FILTER_DEPTH } from "./limits.ts";
 import { Scanner } from "./scanner.ts";
 import { unquote } from "./unquote.ts";
@@ -12,7 +12,7 @@ const DIGIT = /[0-9]/;
  * Parses a filter expression with the grammar of Consul 1.8.7. Throws `FilterSyntaxError` with the
  * position and reason.
  */
-export function parseExpression(text: string): Expression {
+export function parseExpression(text: string): FilterExpression {
   if (text.length > MAX_EXPRESSION_LENGTH)
     throw new FilterSyntaxError(
       `the expression is longer than ${MAX_EXPRESSION_LENGTH} characters`,
@@ -32,7 +32,7 @@ class Parser {
     this.#scanner = new Scanner(text);
   }
 
-  parse(): Expression {
+  parse(): FilterExpression {
     this.#scanner.whitespace();
     const expression = this.#or(0);
     if (expression === undefined) throw this.#scanner.noMatch();
@@ -41,11 +41,11 @@ class Parser {
     return expression;
   }
 
-  #or(depth: number): Expression | undefined {
+  #or(depth: number): FilterExpression | undefined {
     return this.#chain("or", depth, () => this.#and(depth));
   }
 
-  #and(depth: number): Expression | undefined {
+  #and(depth: number): FilterExpression | undefined {
     return this.#chain("and", depth, () => this.#not(depth));
   }
 
@@ -53,8 +53,8 @@ class Parser {
   #chain(
     word: "and" | "or",
     depth: number,
-    operand: () => Expression | undefined,
-  ): Expression | undefined {
+    operand: () => FilterExpression | undefined,
+  ): FilterExpression | undefined {
     if (depth > MAX_FILTER_DEPTH)
       throw new FilterSyntaxError(
         `the expression is nested more than ${MAX_FILTER_DEPTH} levels deep`,
@@ -72,7 +72,7 @@ class Parser {
     return all.reduceRight((right, left) => ({ kind: word, left, right }));
   }
 
-  #not(depth: number): Expression | undefined {
+  #not(depth: number): FilterExpression | undefined {
     if (depth > MAX_FILTER_DEPTH)
       throw new FilterSyntaxError(
         `the expression is nested more than ${MAX_FILTER_DEPTH} levels deep`,
@@ -85,7 +85,7 @@ class Parser {
     return this.#scanner.attempt(() => this.#grouped(depth)) ?? this.#match();
   }
 
-  #grouped(depth: number): Expression | undefined {
+  #grouped(depth: number): FilterExpression | undefined {
     if (!this.#scanner.literal("(")) return undefined;
     this.#scanner.whitespace();
     const inside = this.#or(depth + 1);
@@ -96,7 +96,7 @@ class Parser {
     return inside;
   }
 
-  #match(): Match | undefined {
+  #match(): FilterComparison | undefined {
     return (
       this.#scanner.attempt(() => this.#selectorOperatorValue()) ??
       this.#scanner.attempt(() => this.#selectorOperator()) ??
@@ -104,7 +104,7 @@ class Parser {
     );
   }
 
-  #selectorOperatorValue(): Match | undefined {
+  #selectorOperatorValue(): FilterComparison | undefined {
     const selector = this.#selector();
     const operator = selector && this.#comparison();
     const value = operator && this.#value();
@@ -113,7 +113,7 @@ class Parser {
       : { kind: "match", selector, operator, value };
   }
 
-  #selectorOperator(): Match | undefined {
+  #selectorOperator(): FilterComparison | undefined {
     const selector = this.#selector();
     const operator =
       selector &&
@@ -124,7 +124,7 @@ class Parser {
       : { kind: "match", selector, operator, value: "" };
   }
 
-  #valueOperatorSelector(): Match | undefined {
+  #valueOperatorSelector(): FilterComparison | undefined {
     const value = this.#value();
     if (value === undefined) return undefined;
     const operator = this.#infixOperator("In", "in") ?? this.#infixOperator("Not In", "not", "in");
@@ -134,7 +134,7 @@ class Parser {
     return { kind: "match", selector, operator, value };
   }
 
-  #comparison(): Operator | undefined {
+  #comparison(): FilterOperator | undefined {
     return (
       this.#symbolOperator("Equal", "==") ??
       this.#symbolOperator("Not Equal", "!=") ??
@@ -145,7 +145,7 @@ class Parser {
     );
   }
 
-  #symbolOperator(operator: Operator, sign: string): Operator | undefined {
+  #symbolOperator(operator: FilterOperator, sign: string): FilterOperator | undefined {
     return this.#scanner.attempt(() => {
       this.#scanner.whitespace();
       if (!this.#scanner.literal(sign)) return undefined;
@@ -154,11 +154,17 @@ class Parser {
     });
   }
 
-  #postfixOperator(operator: Operator, ...words: readonly string[]): Operator | undefined {
+  #postfixOperator(
+    operator: FilterOperator,
+    ...words: readonly string[]
+  ): FilterOperator | undefined {
     return this.#scanner.attempt(() => (this.#scanner.words(...words) ? operator : undefined));
   }
 
-  #infixOperator(operator: Operator, ...words: readonly string[]): Operator | undefined {
+  #infixOperator(
+    operator: FilterOperator,
+    ...words: readonly string[]
+  ): FilterOperator | undefined {
     return this.#scanner.attempt(() =>
       this.#scanner.words(...words) && this.#scanner.whitespace() ? operator : undefined,
     );

@@ -67,7 +67,7 @@ const exposedPath = struct<Settings>({
 });
 
 /** Filter type of a service's `Proxy` field. */
-export const proxy: FilterType<Settings> = struct<Settings>({
+export const proxyFilterType: FilterType<Settings> = struct<Settings>({
   DestinationServiceName: stringField("DestinationServiceName"),
   DestinationServiceID: stringField("DestinationServiceID"),
   LocalServiceAddress: stringField("LocalServiceAddress"),
@@ -84,4 +84,6 @@ export const proxy: FilterType<Settings> = struct<Settings>({
 });
 
 /** Filter type of a service's `Connect` field. */
-export const connect: FilterType<Settings> = struct<Settings>({ Native: booleanField("Native") });
+export const connectFilterType: FilterType<Settings> = struct<Settings>({
+  Native: booleanField("Native"),
+});

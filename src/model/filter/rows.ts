@@ -1,11 +1,11 @@
 import type {
   CatalogNode,
   Check,
-  CheckedInstance,
+  InstanceWithChecks,
   ServiceInstance,
   ServiceWithNode,
 } from "../index.ts";
-import { connect, proxy } from "./proxy.ts";
+import { connectFilterType, proxyFilterType } from "./proxy.ts";
 import {
   booleanType,
   type FilterType,
@@ -34,8 +34,8 @@ const weights = struct<ServiceInstance["weights"]>({
   Warning: field((value) => value.warning, integerType),
 });
 
-/** Rows of `catalog/nodes`. */
-export const nodeRow: FilterType<CatalogNode> = struct({
+/** Filterable fields of a `catalog/nodes` result. */
+export const nodeFilterType: FilterType<CatalogNode> = struct({
   ID: field((row) => row.id, stringType),
   Node: field((row) => row.node, stringType),
   Address: field((row) => row.address, stringType),
@@ -44,8 +44,8 @@ export const nodeRow: FilterType<CatalogNode> = struct({
   Meta: field((row) => row.meta, mapOf(stringType)),
 });
 
-/** Services of `catalog/node`. */
-export const serviceRow: FilterType<ServiceInstance> = struct({
+/** Filterable fields of a service in a `catalog/node` result. */
+export const serviceFilterType: FilterType<ServiceInstance> = struct({
   Kind: field((row) => row.kind, stringType),
   ID: field((row) => row.id, stringType),
   Service: field((row) => row.service, stringType),
@@ -56,12 +56,12 @@ export const serviceRow: FilterType<ServiceInstance> = struct({
   Port: field((row) => row.port, integerType),
   Weights: field((row) => row.weights, weights),
   EnableTagOverride: field((row) => row.enableTagOverride, booleanType),
-  Proxy: field((row) => row.proxy, proxy),
-  Connect: field((row) => row.connect, connect),
+  Proxy: field((row) => row.proxy, proxyFilterType),
+  Connect: field((row) => row.connect, connectFilterType),
 });
 
-/** Rows of `catalog/service`, which flatten node and service fields. */
-export const serviceNodeRow: FilterType<ServiceWithNode> = struct({
+/** Filterable fields of a `catalog/service` result, which flattens node and service fields. */
+export const serviceNodeFilterType: FilterType<ServiceWithNode> = struct({
   ID: field(({ node }) => node.id, stringType),
   Node: field(({ node }) => node.node, stringType),
   Address: field(({ node }) => node.address, stringType),
@@ -78,12 +78,12 @@ export const serviceNodeRow: FilterType<ServiceWithNode> = struct({
   ServiceMeta: field(({ service }) => service.meta, mapOf(stringType)),
   ServicePort: field(({ service }) => service.port, integerType),
   ServiceEnableTagOverride: field(({ service }) => service.enableTagOverride, booleanType),
-  ServiceProxy: field(({ service }) => service.proxy, proxy),
-  ServiceConnect: field(({ service }) => service.connect, connect),
+  ServiceProxy: field(({ service }) => service.proxy, proxyFilterType),
+  ServiceConnect: field(({ service }) => service.connect, connectFilterType),
 });
 
-/** Health checks. As in Consul, the definition is not selectable. */
-export const checkRow: FilterType<Check> = struct({
+/** Filterable fields of a health check. As in Consul, the check definition is not filterable. */
+export const checkFilterType: FilterType<Check> = struct({
   Node: field((row) => row.node, stringType),
   CheckID: field((row) => row.checkId, stringType),
   Name: field((row) => row.name, stringType),
@@ -96,20 +96,22 @@ export const checkRow: FilterType<Check> = struct({
   Type: field((row) => row.type, stringType),
 });
 
-/** Rows of `health/service`. */
-export const checkedInstanceRow: FilterType<CheckedInstance> = struct({
-  Node: field((row) => row.node, nodeRow),
-  Service: field((row) => row.service, serviceRow),
-  Checks: field((row) => row.checks, listOf(checkRow)),
+/** Filterable fields of a `health/service` result. */
+export const serviceHealthFilterType: FilterType<InstanceWithChecks> = struct({
+  Node: field((row) => row.node, nodeFilterType),
+  Service: field((row) => row.service, serviceFilterType),
+  Checks: field((row) => row.checks, listOf(checkFilterType)),
 });
 
-/** Rows of `internal/ui/nodes`. As in Consul, they have no datacenter field. */
-export const nodeDetailsRow: FilterType<NodeDetails> = struct({
+/**
+ * Filterable fields of an `internal/ui/nodes` result. As in Consul, there is no datacenter field.
+ */
+export const nodeDetailsFilterType: FilterType<NodeDetails> = struct({
   ID: field(({ node }) => node.id, stringType),
   Node: field(({ node }) => node.node, stringType),
   Address: field(({ node }) => node.address, stringType),
   TaggedAddresses: field(({ node }) => node.taggedAddresses, mapOf(stringType)),
   Meta: field(({ node }) => node.meta, mapOf(stringType)),
-  Services: field((row) => row.services, listOf(serviceRow)),
-  Checks: field((row) => row.checks, listOf(checkRow)),
+  Services: field((row) => row.services, listOf(serviceFilterType)),
+  Checks: field((row) => row.checks, listOf(checkFilterType)),
 });

@@ -1,7 +1,7 @@
 import { goQuote } from "../../lib/util/go-quote.ts";
 import { LinearPattern } from "../../lib/util/linear-pattern.ts";
 import { FilterError } from "./errors.ts";
-import type { Match, Operator } from "./expression.ts";
+import type { FilterComparison, FilterOperator } from "./expression.ts";
 import { parseFilterBoolean, parseFilterInteger } from "./numbers.ts";
 
 /** Tests whether a value satisfies a comparison. */
@@ -13,14 +13,14 @@ export type FilterPredicate<T> = (value: T) => boolean;
  * value is invalid for the type.
  */
 export interface FilterType<T> {
-  compile(match: Match, at: number): FilterPredicate<T>;
+  compile(match: FilterComparison, at: number): FilterPredicate<T>;
 }
 
 /**
  * Returns the result of a comparison on a missing map key. As in Consul, both `matches` and `not
  * matches` are true.
  */
-function matchesMissingKey(operator: Operator): boolean {
+function matchesMissingKey(operator: FilterOperator): boolean {
   return operator !== "Equal" && operator !== "In" && operator !== "Is Not Empty";
 }
 
@@ -53,7 +53,7 @@ export const booleanType: FilterType<boolean> = {
 };
 
 function compileEquality<T extends number | boolean>(
-  match: Match,
+  match: FilterComparison,
   at: number,
   expected: T | { readonly fault: string },
 ): FilterPredicate<T> {
@@ -120,9 +120,9 @@ export function listOf<T>(kind: FilterType<T>): FilterType<readonly T[] | undefi
 }
 
 /** Struct fields, keyed by selector name. */
-export type Fields<T> = Readonly<Record<string, FilterType<T>>>;
+export type FilterFields<T> = Readonly<Record<string, FilterType<T>>>;
 
-export function struct<T>(fields: Fields<T>): FilterType<T> {
+export function struct<T>(fields: FilterFields<T>): FilterType<T> {
   return {
     compile(match, at) {
       const name = match.selector[at];
@@ -145,21 +145,24 @@ export function field<T, V>(read: (row: T) => V, kind: FilterType<V>): FilterTyp
 }
 
 /** Throws if the selector continues past a leaf value. */
-function checkSelectorEnd(match: Match, at: number): void {
+function checkSelectorEnd(match: FilterComparison, at: number): void {
   if (match.selector.length > at) throw invalidSelectorError(match, at);
 }
 
-function compileEmptiness<T>(match: Match, isEmpty: FilterPredicate<T>): FilterPredicate<T> {
+function compileEmptiness<T>(
+  match: FilterComparison,
+  isEmpty: FilterPredicate<T>,
+): FilterPredicate<T> {
   if (match.operator === "Is Empty") return isEmpty;
   if (match.operator === "Is Not Empty") return (actual) => !isEmpty(actual);
   throw invalidOperatorError(match);
 }
 
-function invalidSelectorError({ selector }: Match, at: number): FilterError {
+function invalidSelectorError({ selector }: FilterComparison, at: number): FilterError {
   return new FilterError(`Selector ${quoteSelector(selector.slice(0, at + 1))} is not valid`);
 }
 
-function invalidOperatorError({ operator, selector }: Match): FilterError {
+function invalidOperatorError({ operator, selector }: FilterComparison): FilterError {
   return new FilterError(
     `Invalid match operator "${operator}" for selector ${quoteSelector(selector)}`,
   );

@@ -160,7 +160,7 @@ export interface NodeAccess {
   readonly joinVersion: string;
   readonly defaultPolicy: "allow" | "deny";
   readonly needsKeyList: boolean;
-  /** Defaults to false. */
+  /** Whether `acl.enable_host_policy` is set. Defaults to false. */
   readonly needsHost?: boolean;
 }
 

@@ -22,17 +22,23 @@ export function listMissingCapabilities({
   });
 }
 
-/** Returns the capability of the driver that runs a task. */
-export function driverCapability({ spec }: Pick<TaskRow, "spec">): "containers" | "processes" {
+/** Returns the node capability that a task's driver requires. */
+export function getDriverCapability({ spec }: Pick<TaskRow, "spec">): "containers" | "processes" {
   return isProcessImage(spec.ContainerSpec?.Image ?? "") ? "processes" : "containers";
 }
 
-/** Reports whether the task is a container whose state is unknown because its engine is lost. */
+/**
+ * Reports whether the task is a container whose state is unknown because its Docker Engine is
+ * unreachable.
+ */
 export function isOnLostEngine(task: Pick<TaskRow, "spec">, node: NodeRow | undefined): boolean {
-  return node?.description?.EngineOutage === "lost" && driverCapability(task) === "containers";
+  return node?.description?.EngineOutage === "lost" && getDriverCapability(task) === "containers";
 }
 
-/** Reports whether a task's node or engine is lost, so that its last status may be outdated. */
+/**
+ * Reports whether a task's node is down or its Docker Engine is unreachable, so the task's status
+ * may be stale.
+ */
 export function isOnLostNode(
   task: Pick<TaskRow, "spec" | "nodeId">,
   node: NodeRow | undefined,

@@ -7,8 +7,8 @@ import type { TaskRow } from "./rows.ts";
 import type { ContainerSpec, Labels, Mount } from "./spec.ts";
 
 /**
- * Characters that all templates of one container may process together. Linux limits a process's
- * environment to about half of this.
+ * Maximum total number of characters that a container's templates may process. Linux limits a
+ * process's environment to about half of this.
  */
 const MAX_SPEC_EXPANSION_LENGTH = 4 * 1024 * 1024;
 

@@ -4,9 +4,9 @@ import type { TaskReasonBy, TaskState } from "./rows.ts";
  * The response of `GET /swarm/why`, which explains task placement or the routing of a service's
  * port.
  */
-export interface Explanation {
+export interface SwarmExplanation {
   readonly kind: "service" | "task" | "node" | "port";
-  /** For a port, this is the ID of its service. */
+  /** ID of the explained object. For a port, this is the ID of its service. */
   readonly id: string;
   readonly name: string;
   /** A summary of the overall status. */
@@ -14,7 +14,7 @@ export interface Explanation {
   readonly tasks: readonly ExplainedTask[];
   /** Number of tasks omitted from the list. */
   readonly omitted: number;
-  /** For a service: set while its update is paused after its canaries. */
+  /** For a service, true while its update is paused until the canary tasks are promoted. */
   readonly awaitsPromotion?: boolean;
 }
 

@@ -8,7 +8,7 @@ const ULIMITS = new Set(
   ),
 );
 
-/** Returns the names of the options in a field that a process cannot honor. */
+/** Returns the options in one spec field that process tasks do not support. */
 type Rule = (spec: ContainerSpec) => readonly string[];
 
 const supported: Rule = () => [];
@@ -17,7 +17,7 @@ function unsupported(field: keyof ContainerSpec, option: string): Rule {
   return (spec) => (isSet(spec[field]) ? [option] : []);
 }
 
-/** A new field of `ContainerSpec` does not compile until it has a rule here. */
+/** One rule per `ContainerSpec` field. Adding a field without a rule is a compile error. */
 const RULES: Readonly<Record<keyof ContainerSpec, Rule>> = {
   Image: supported,
   Labels: supported,
@@ -57,7 +57,7 @@ export function isProcessUlimit({ Name }: { readonly Name: string }): boolean {
 }
 
 /** Lists the options of a process task that only a container can honor. Empty for a container. */
-export function unsupportedProcessOptions({
+export function getUnsupportedProcessOptions({
   ContainerSpec: container = {},
   LogDriver: logDriver,
 }: TaskSpec): readonly string[] {

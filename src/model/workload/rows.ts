@@ -1,4 +1,4 @@
-import type { BatchWriteResult, ChangeOf, ObjectRow } from "../changes.ts";
+import type { BatchWriteResult, ObjectRow, TableChange } from "../changes.ts";
 import type {
   ConfigSpec,
   EndpointSpec,
@@ -41,8 +41,11 @@ export interface ClusterRow extends Row {
   /** Removal times by agent ID. These agents must join with a token to become nodes again. */
   readonly removedAgents?: Readonly<Record<string, number>>;
   /** Volume locations of removed services, newest first. */
-  readonly retainedBindings?: readonly RetainedBindings[];
-  /** Only root and the agent's user on a manager, or an ACL token, may administer the cluster. */
+  readonly retainedBindings?: readonly RetainedVolumeBindings[];
+  /**
+   * If true, cluster administration requires an ACL token, or root or the agent's user on a
+   * manager.
+   */
   readonly restricted?: boolean;
 }
 
@@ -118,13 +121,16 @@ export interface MissingCapability {
   /** The cause and, if known, the fix. Shown to users; keep it stable, as each change is stored. */
   readonly reason: string;
   /**
-   * Values that work nevertheless: the accepted `--user` values for `process-user`, and any of
-   * `cpu`, `memory` and `pids` for `process-limits`.
+   * Exceptions that the node does support: the accepted `--user` values for `process-user`, and any
+   * of `cpu`, `memory` and `pids` for `process-limits`.
    */
   readonly except?: readonly string[];
 }
 
-/** A node reports only what it lacks, so an older agent that reports nothing gets every task. */
+/**
+ * The capabilities that a node lacks. Older agents report none, so they are eligible for every
+ * task.
+ */
 export type MissingCapabilities = { readonly [C in Capability]?: MissingCapability };
 
 export interface NodeDescription {
@@ -162,8 +168,8 @@ export interface ServiceRow extends Row {
    */
   readonly specIndex: number;
   /**
-   * The `modifyIndex` that the last user change was based on. A client that read a later version
-   * has seen that change.
+   * The `modifyIndex` just before the last user update. A client that read a later version has seen
+   * that update.
    */
   readonly changedOn?: number;
   readonly previousSpec: ServiceSpec | undefined;
@@ -181,33 +187,42 @@ export interface ServiceRow extends Row {
   readonly rebalanceAt?: number | undefined;
   /** The `specIndex` of the version that was promoted past its canaries. */
   readonly promotedIndex?: number;
-  /** By slot number. Entries outlive their slots, so that scaling up returns to the data. */
+  /**
+   * Volume bindings by slot number. They are retained on scale-down, so that a recreated slot runs
+   * on the node that has its data.
+   */
   readonly volumeBindings?: Readonly<Record<string, VolumeBinding>>;
 }
 
 export interface ServiceVersion {
   readonly number: number;
   readonly spec: ServiceSpec;
-  /** When it was replaced. */
+  /** When this version was replaced by a newer one. */
   readonly at: number;
-  /** Set if it was replaced before it had been rolled out and had proved to work. */
+  /** True if this version was replaced before it had rolled out successfully. */
   readonly unhealthy?: boolean;
 }
 
 /** The node that holds the local volumes of a slot. */
 export interface VolumeBinding {
-  /** Empty after a release: the slot's next task may run anywhere. */
+  /**
+   * ID of the node that holds the volumes. Empty once the binding is released, so the slot's next
+   * task may run on any node.
+   */
   readonly nodeId: string;
   /** Identifies the machine if it joins again under a new node ID. */
   readonly agentId: string;
-  /** For messages, which must name the node even after its removal. */
+  /** The node's host name, stored so that messages can name the node after it is removed. */
   readonly hostname: string;
-  /** The binding supersedes the placement of tasks created at or before this store index. */
+  /**
+   * Raft index of the binding. The binding overrides the placement of tasks created at or before
+   * this index.
+   */
   readonly index: number;
 }
 
-/** The bindings of a removed service, for a service that is created under the same name. */
-export interface RetainedBindings {
+/** The volume bindings of a removed service, which a new service with the same name inherits. */
+export interface RetainedVolumeBindings {
   readonly serviceName: string;
   readonly volumes: readonly string[];
   readonly bindings: Readonly<Record<string, VolumeBinding>>;
@@ -222,7 +237,10 @@ export interface JobRun {
    * still active.
    */
   readonly skippedAt?: number;
-  /** The number of completions of this run, if the spec was edited without starting a new run. */
+  /**
+   * The number of completions that this run requires. Set only if the spec was edited without
+   * starting a new run.
+   */
   readonly completions?: number;
 }
 
@@ -245,7 +263,9 @@ export interface UpdateStatus {
   readonly startedAt: number;
   readonly completedAt: number | undefined;
   readonly message: string;
-  /** Set while the update is paused after its canaries, as opposed to after a failure. */
+  /**
+   * True if the update is paused to wait for canary promotion, rather than because of a failure.
+   */
   readonly awaitsPromotion?: boolean;
 }
 
@@ -303,8 +323,8 @@ export interface TaskRestarts {
   /** Times of the most recent restarts in Unix milliseconds, newest first. */
   readonly times: readonly number[];
   /**
-   * When a task last exited within the update's monitoring period after its start. Absent if none
-   * did.
+   * The last time that a task exited within the update monitoring period after starting. Absent if
+   * that has never happened.
    */
   readonly earlyAt?: number;
   /**
@@ -441,13 +461,13 @@ export const SWARM_TABLES = [
 ] as const satisfies readonly SwarmTable[];
 
 /** A change to an orchestrator object. */
-export type SwarmChange = ChangeOf<SwarmRows>;
+export type SwarmChange = TableChange<SwarmRows>;
 export type SwarmWriteResult = BatchWriteResult;
 
 /** A task status update to write to the store. */
 export interface TaskReport {
   readonly taskId: string;
-  /** The task's `modifyIndex` when the status was found to have changed. */
+  /** The task's `modifyIndex` when the status change was detected. */
   readonly seen: number;
   readonly status: TaskStatus;
 }

@@ -39,11 +39,14 @@ export interface TrafficRequest {
   /** Maps published ports, such as `8080/tcp`, to the reason why they are not open on the node. */
   readonly closed?: Readonly<Record<string, string>> | undefined;
   /**
-   * The node supports `changed`. Otherwise, it receives all of a service's tasks whenever one
-   * changes.
+   * True if the node supports incremental updates. Otherwise, it receives all of a service's tasks
+   * whenever one changes.
    */
   readonly partial?: boolean | undefined;
-  /** Requests the node addresses. The digest of the list that the node has, or empty. */
+  /**
+   * Digest of the node address list that the caller has cached, or empty if it has none. Setting
+   * this field requests the list.
+   */
   readonly nodesDigest?: string | undefined;
   readonly waitMs: number;
 }
@@ -51,7 +54,7 @@ export interface TrafficRequest {
 /** The IP addresses of the cluster's nodes. */
 export interface NodeAddresses {
   readonly digest: string;
-  /** Omitted if the request had the same digest. */
+  /** The address list. Omitted if the caller's cached digest is still current. */
   readonly addresses?: readonly string[];
 }
 

@@ -7,7 +7,7 @@ import { grantsHostPrivileges } from "./host-privileges.ts";
 import { MAX_WARNINGS } from "./limits.ts";
 import { checkMetadataSize } from "./metadata-size.ts";
 import type { TaskCounts } from "./services/task-counts.ts";
-import { type GoSchema, readBody } from "./shapes/go-schema.ts";
+import { decodeGoJson, type GoSchema } from "./shapes/go-schema.ts";
 
 /** Reports the status of published ports on nodes. */
 export interface NodePorts {
@@ -19,12 +19,15 @@ export interface NodePorts {
 }
 
 /** The context of one API request, passed to its handler. */
-export interface Call {
+export interface SwarmRequestContext {
   readonly context: OrchestratorContext;
   /** Snapshot of all objects at the start of the request. */
   readonly view: SwarmView;
   readonly request: EngineRequest;
-  /** Throws `permission-denied` unless the caller has the `host` ACL rule. Omitted: no ACLs. */
+  /**
+   * Throws `permission-denied` unless the caller has the `host` ACL rule. Undefined if ACLs are
+   * disabled.
+   */
   readonly checkHost?: (() => void) | undefined;
   readonly ports: NodePorts;
   readonly query: URLSearchParams;
@@ -33,7 +36,9 @@ export interface Call {
   readonly id: string;
 }
 
-export type Handler = (call: Call) => EngineResponse | Promise<EngineResponse>;
+export type SwarmRouteHandler = (
+  call: SwarmRequestContext,
+) => EngineResponse | Promise<EngineResponse>;
 
 /**
  * Signals that a concurrent write changed the state that a request read. The request must be
@@ -44,8 +49,8 @@ export class StaleViewError extends Error {
 }
 
 /** Writes all changes atomically. Throws `StaleViewError` or `permission-denied`. */
-export async function write(
-  { context, view, checkHost }: Call,
+export async function commitChanges(
+  { context, view, checkHost }: SwarmRequestContext,
   ...changes: readonly SwarmChange[]
 ): Promise<void> {
   for (const change of changes) checkMetadataSize(view, change);
@@ -55,7 +60,7 @@ export async function write(
 }
 
 /** Decodes the request body with Go's JSON semantics. */
-export function decodeRequestBody<T>(call: Call, schema: GoSchema<T>): T {
+export function decodeRequestBody<T>(call: SwarmRequestContext, schema: GoSchema<T>): T {
   return decodeBodyWithWarnings(call, schema).value;
 }
 
@@ -64,11 +69,11 @@ export function decodeRequestBody<T>(call: Call, schema: GoSchema<T>): T {
  * typo or a field from a newer API version.
  */
 export function decodeBodyWithWarnings<T>(
-  { request }: Call,
+  { request }: SwarmRequestContext,
   schema: GoSchema<T>,
 ): { readonly value: T; readonly warnings: readonly string[] } {
   if (request.body === undefined) throw badRequest("got EOF while reading request body");
-  const { value, unknown } = readBody(schema, request.body as JsonValue);
+  const { value, unknown } = decodeGoJson(schema, request.body as JsonValue);
   const warnings = unknown
     .slice(0, MAX_WARNINGS)
     .map((path) => `Unknown field ${path} was ignored`);
@@ -81,6 +86,6 @@ export function decodeBodyWithWarnings<T>(
   };
 }
 
-export const respond = (status: number, body: unknown): EngineResponse => ({ status, body });
-export const NO_CONTENT = respond(204, undefined);
-export const EMPTY = respond(200, undefined);
+export const buildResponse = (status: number, body: unknown): EngineResponse => ({ status, body });
+export const NO_CONTENT = buildResponse(204, undefined);
+export const EMPTY_OK_RESPONSE = buildResponse(200, undefined);

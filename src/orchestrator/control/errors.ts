@@ -41,5 +41,7 @@ export const internalError = (message: string): SwarmApiError => new SwarmApiErr
 export function rpcError(code: keyof typeof GRPC_STATUSES, message: string): SwarmApiError {
   return new SwarmApiError(GRPC_STATUSES[code], `rpc error: code = ${code} desc = ${message}`);
 }
-export const invalid = (message: string): SwarmApiError => rpcError("InvalidArgument", message);
-export const outOfSequence = (): SwarmApiError => rpcError("Unknown", "update out of sequence");
+export const invalidArgumentError = (message: string): SwarmApiError =>
+  rpcError("InvalidArgument", message);
+export const outOfSequenceError = (): SwarmApiError =>
+  rpcError("Unknown", "update out of sequence");

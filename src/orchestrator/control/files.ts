@@ -1,19 +1,19 @@
 import { type ConfigRow, newSwarmId, type SecretRow, type SwarmChange } from "../../model/index.ts";
 import type { SwarmView } from "../../server/state/index.ts";
 import {
-  type Call,
+  buildResponse,
+  commitChanges,
   decodeRequestBody,
-  EMPTY,
-  type Handler,
+  EMPTY_OK_RESPONSE,
   NO_CONTENT,
-  respond,
-  write,
+  type SwarmRequestContext,
+  type SwarmRouteHandler,
 } from "./call.ts";
-import { badRequest, invalid, outOfSequence, rpcError } from "./errors.ts";
+import { badRequest, invalidArgumentError, outOfSequenceError, rpcError } from "./errors.ts";
 import { hasLabels, matchesFilter, matchesPrefixFilter, parseFilters } from "./filters.ts";
-import { metaJson } from "./json/common.ts";
+import { serializeObjectMeta } from "./json/common.ts";
 import { MAX_CONFIG_BYTES, MAX_SECRET_BYTES } from "./limits.ts";
-import { checkFileName } from "./names.ts";
+import { validateSecretOrConfigName } from "./names.ts";
 import { listRows, resolveReference } from "./references.ts";
 import { isOlderApiVersion } from "./services/input.ts";
 import type { Decoded } from "./shapes/go-schema.ts";
@@ -43,18 +43,18 @@ type Put = Pick<ConfigRow, "id" | "spec">;
 
 const FILTERS = ["names", "name", "id", "label"];
 
-export interface FileHandlers {
-  readonly list: Handler;
-  readonly create: Handler;
-  readonly inspect: Handler;
-  readonly update: Handler;
-  readonly remove: Handler;
+export interface SecretConfigHandlers {
+  readonly list: SwarmRouteHandler;
+  readonly create: SwarmRouteHandler;
+  readonly inspect: SwarmRouteHandler;
+  readonly update: SwarmRouteHandler;
+  readonly remove: SwarmRouteHandler;
 }
 
 /** Creates the handlers for `/secrets` or `/configs`. */
-export function createFileHandlers(kind: FileKind): FileHandlers {
+export function createSecretConfigHandlers(kind: FileKind): SecretConfigHandlers {
   const { table } = KINDS[kind];
-  const found = (call: Call): Row => findFile(call.view, kind, call.id);
+  const found = (call: SwarmRequestContext): Row => findFile(call.view, kind, call.id);
   return {
     list: (call) => {
       const filters = parseFilters(call, FILTERS);
@@ -70,28 +70,31 @@ export function createFileHandlers(kind: FileKind): FileHandlers {
       const rows = listRows<Row>(call.view[table]).filter(
         (row) => named(row) && hasLabels(filters, "label", row.spec.Labels),
       );
-      return respond(
+      return buildResponse(
         200,
         rows.map((row) => fileJson(kind, row)),
       );
     },
     create: (call) => create(call, kind),
-    inspect: (call) => respond(200, fileJson(kind, found(call))),
+    inspect: (call) => buildResponse(200, fileJson(kind, found(call))),
     update: (call) => update(call, kind),
     remove: async (call) => {
       const row = found(call);
       const users = listDependentServices(call.view, kind, row.id);
       if (users.length > 0)
-        throw invalid(
+        throw invalidArgumentError(
           `${kind} '${row.spec.Name}' is in use by the following service${users.length === 1 ? "" : "s"}: ${users.join(", ")}`,
         );
-      await write(call, { table, seen: row.modifyIndex, delete: row.id });
+      await commitChanges(call, { table, seen: row.modifyIndex, delete: row.id });
       return NO_CONTENT;
     },
   };
 }
 
-async function create(call: Call, kind: FileKind): Promise<ReturnType<typeof respond>> {
+async function create(
+  call: SwarmRequestContext,
+  kind: FileKind,
+): Promise<ReturnType<typeof buildResponse>> {
   const { table, shape, most: maxBytes } = KINDS[kind];
   const { context, view, request } = call;
   const spec: InputSpec = decodeRequestBody(call, shape);
@@ -101,19 +104,24 @@ async function create(call: Call, kind: FileKind): Promise<ReturnType<typeof res
     );
   }
   const { Name = "", Driver } = spec;
-  checkFileName(Name);
+  validateSecretOrConfigName(Name);
   if (Driver !== undefined) throw rpcError("Unknown", `plugin "${Driver.Name ?? ""}" not found`);
   const size = Buffer.from(spec.Data ?? "", "base64").length;
   if (size === 0 || size >= maxBytes)
-    throw invalid(`${kind} data must be larger than 0 and less than ${maxBytes} bytes`);
+    throw invalidArgumentError(
+      `${kind} data must be larger than 0 and less than ${maxBytes} bytes`,
+    );
   if (view.idOf(table, Name) !== undefined)
     throw rpcError("AlreadyExists", `${kind} ${Name} already exists`);
   const id = newSwarmId(context.platform.random);
-  await write(call, KINDS[kind].put(0, { id, spec: { ...normalizeSpec(spec), Name } }));
-  return respond(201, { ID: id });
+  await commitChanges(call, KINDS[kind].put(0, { id, spec: { ...normalizeSpec(spec), Name } }));
+  return buildResponse(201, { ID: id });
 }
 
-async function update(call: Call, kind: FileKind): Promise<ReturnType<typeof respond>> {
+async function update(
+  call: SwarmRequestContext,
+  kind: FileKind,
+): Promise<ReturnType<typeof buildResponse>> {
   const spec: InputSpec = decodeRequestBody(call, KINDS[kind].shape);
   const version = call.query.get("version") ?? "";
   if (!/^\d{1,20}$/.test(version)) throw badRequest(`invalid ${kind} version`);
@@ -122,13 +130,13 @@ async function update(call: Call, kind: FileKind): Promise<ReturnType<typeof res
     (spec.Name ?? "") !== row.spec.Name ||
     (spec.Data !== undefined && spec.Data !== row.spec.Data)
   )
-    throw invalid("only updates to Labels are allowed");
-  if (Number(version) !== row.modifyIndex) throw outOfSequence();
-  await write(
+    throw invalidArgumentError("only updates to Labels are allowed");
+  if (Number(version) !== row.modifyIndex) throw outOfSequenceError();
+  await commitChanges(
     call,
     KINDS[kind].put(row.modifyIndex, { id: row.id, spec: { ...row.spec, Labels: spec.Labels } }),
   );
-  return EMPTY;
+  return EMPTY_OK_RESPONSE;
 }
 
 function normalizeSpec({ Templating, ...spec }: InputSpec): Omit<
@@ -170,5 +178,5 @@ function listDependentServices(view: SwarmView, kind: FileKind, id: string): rea
 /** Serializes a secret or config. Secret data is never included. */
 function fileJson(kind: FileKind, row: Row): Readonly<Record<string, unknown>> {
   const { Data, ...spec } = row.spec;
-  return { ...metaJson(row), Spec: kind === "config" ? { ...spec, Data } : spec };
+  return { ...serializeObjectMeta(row), Spec: kind === "config" ? { ...spec, Data } : spec };
 }

@@ -1,7 +1,7 @@
 import { isJsonArray, isJsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { JsonSyntaxError, parseWholeJson } from "../../lib/util/json-parse.ts";
 import type { Labels } from "../../model/index.ts";
-import type { Call } from "./call.ts";
+import type { SwarmRequestContext } from "./call.ts";
 import { badRequest, SwarmApiError } from "./errors.ts";
 
 /**
@@ -16,7 +16,7 @@ export type Filters = ReadonlyMap<string, readonly string[]>;
  * rejected.
  */
 export function parseFilters(
-  { query }: Pick<Call, "query">,
+  { query }: Pick<SwarmRequestContext, "query">,
   known: readonly string[],
   status = 500,
 ): Filters {

@@ -1,35 +1,41 @@
 import type { EngineRequest, EngineResponse } from "../../model/index.ts";
 import type { OrchestratorContext, OrchestratorService } from "../../server/index.ts";
-import { type Call, type Handler, type NodePorts, respond, StaleViewError } from "./call.ts";
-import { internalError, notFound, outOfSequence, SwarmApiError } from "./errors.ts";
-import { createFileHandlers } from "./files.ts";
+import {
+  buildResponse,
+  type NodePorts,
+  StaleViewError,
+  type SwarmRequestContext,
+  type SwarmRouteHandler,
+} from "./call.ts";
+import { internalError, notFound, outOfSequenceError, SwarmApiError } from "./errors.ts";
+import { createSecretConfigHandlers } from "./files.ts";
 import { MAX_ATTEMPTS } from "./limits.ts";
 import { createNetwork } from "./networks/create.ts";
 import { inspectNetwork, listNetworks, pruneNetworks, removeNetwork } from "./networks/read.ts";
 import { inspectNode, listNodes, removeNode, updateNode } from "./nodes.ts";
-import { previewRebalance, rebalance } from "./rebalance.ts";
+import { previewRebalance, startRebalance } from "./rebalance.ts";
 import { restrictSwarm } from "./restriction.ts";
 import { createService } from "./services/create.ts";
 import { inspectService, listServices, removeService } from "./services/read.ts";
 import { releaseSlots } from "./services/release.ts";
 import { TaskCounts } from "./services/task-counts.ts";
 import { updateService } from "./services/update.ts";
-import { listVersions, promote } from "./services/versions.ts";
-import { clusterInfo, inspectSwarm, unlockKey, updateSwarm } from "./swarm.ts";
+import { listVersions, promoteServiceUpdate } from "./services/versions.ts";
+import { getClusterInfo, getUnlockKey, inspectSwarm, updateSwarm } from "./swarm.ts";
 import { inspectTask, listTasks } from "./tasks.ts";
-import { explainWhy } from "./why.ts";
+import { handleExplainRequest } from "./why.ts";
 
 const ALL_OPEN: NodePorts = { portFault: () => "" };
 
-const secrets = createFileHandlers("secret");
-const configs = createFileHandlers("config");
+const secrets = createSecretConfigHandlers("secret");
+const configs = createSecretConfigHandlers("config");
 
 /** Handlers by route. `*` matches an object name or ID. */
-export const HANDLERS: Readonly<Record<string, Handler>> = {
-  "GET /info": clusterInfo,
+export const SWARM_ROUTE_HANDLERS: Readonly<Record<string, SwarmRouteHandler>> = {
+  "GET /info": getClusterInfo,
   "GET /swarm": inspectSwarm,
   "POST /swarm/update": updateSwarm,
-  "GET /swarm/unlockkey": unlockKey,
+  "GET /swarm/unlockkey": getUnlockKey,
   "GET /services": listServices,
   "POST /services/create": createService,
   "GET /services/*": inspectService,
@@ -56,13 +62,13 @@ export const HANDLERS: Readonly<Record<string, Handler>> = {
   "POST /networks/prune": pruneNetworks,
   "GET /networks/*": inspectNetwork,
   "DELETE /networks/*": removeNetwork,
-  "POST /services/*/promote": promote,
+  "POST /services/*/promote": promoteServiceUpdate,
   "POST /services/*/release": releaseSlots,
   "GET /services/*/versions": listVersions,
   "POST /swarm/restrict": restrictSwarm,
-  "GET /swarm/why": explainWhy,
+  "GET /swarm/why": handleExplainRequest,
   "GET /swarm/rebalance": previewRebalance,
-  "POST /swarm/rebalance": rebalance,
+  "POST /swarm/rebalance": startRebalance,
 };
 
 /**
@@ -79,14 +85,15 @@ export function createSwarmRequestHandler(
     try {
       return await handleWithRetry({ ...shared, checkHost }, request);
     } catch (error) {
-      if (error instanceof SwarmApiError) return respond(error.status, { message: error.message });
+      if (error instanceof SwarmApiError)
+        return buildResponse(error.status, { message: error.message });
       throw error;
     }
   };
 }
 
 async function handleWithRetry(
-  shared: Pick<Call, "context" | "ports" | "taskCounts" | "checkHost">,
+  shared: Pick<SwarmRequestContext, "context" | "ports" | "taskCounts" | "checkHost">,
   request: EngineRequest,
 ): Promise<EngineResponse> {
   const { handler, id } = findHandler(request);
@@ -98,17 +105,18 @@ async function handleWithRetry(
       if (!(error instanceof StaleViewError)) throw error;
     }
   }
-  throw outOfSequence();
+  throw outOfSequenceError();
 }
 
 function findHandler({ method, path }: EngineRequest): {
-  readonly handler: Handler;
+  readonly handler: SwarmRouteHandler;
   readonly id: string;
 } {
-  const exact = HANDLERS[`${method} ${path}`];
+  const exact = SWARM_ROUTE_HANDLERS[`${method} ${path}`];
   if (exact !== undefined) return { handler: exact, id: "" };
   const [, table = "", id = "", ...rest] = path.split("/");
-  const handler = id === "" ? undefined : HANDLERS[`${method} /${[table, "*", ...rest].join("/")}`];
+  const handler =
+    id === "" ? undefined : SWARM_ROUTE_HANDLERS[`${method} /${[table, "*", ...rest].join("/")}`];
   if (handler === undefined) throw notFound("page not found");
   try {
     return { handler, id: decodeURIComponent(id) };

@@ -12,7 +12,8 @@ type Mount = NonNullable<
 export function grantsHostPrivileges(view: SwarmView, change: SwarmChange): boolean {
   if (!("put" in change)) return false;
   if (change.table === "services") return usesHost(view, change.put.spec);
-  // A manager holds the CA key and can schedule anything.
+  // Promotion to manager grants host access, because a manager holds the CA key and can schedule
+  // any task.
   if (change.table === "nodes")
     return (
       change.put.spec.Role === "manager" && view.nodes.get(change.put.id)?.spec.Role !== "manager"
@@ -36,7 +37,10 @@ function usesHost({ networks }: SwarmView, { TaskTemplate, Networks = [] }: Serv
   );
 }
 
-/** A mount without a type is a bind mount, and a volume's `device` can be any host directory. */
+/**
+ * Returns whether a mount can expose a host path. A mount without a type is a bind mount, and a
+ * volume's `device` option can name any host directory.
+ */
 function mountsHostPath({ Type, VolumeOptions }: Mount): boolean {
   if (Type !== "volume" && Type !== "tmpfs") return true;
   return Object.keys(VolumeOptions?.DriverConfig?.Options ?? {}).some(

@@ -13,7 +13,10 @@ export const MAX_REPLICAS_PER_NODE = 1_000;
  * but in finite bursts.
  */
 export const MAX_ATTEMPTS = 20;
-/** Matches SwarmKit's limit. A secret is sent to every node that needs it and held in memory. */
+/**
+ * Maximum secret size, matching SwarmKit. A secret is sent to every node that needs it and held in
+ * memory.
+ */
 export const MAX_SECRET_BYTES = 500 * 1024;
 export const MAX_CONFIG_BYTES = 1000 * 1024;
 /**
@@ -28,5 +31,8 @@ export const MAX_WARNINGS = 10;
 export const MAX_REMOVED_AGENTS = 1_000;
 /** Number of list rows serialized per step, which takes well under a millisecond. */
 export const LIST_CHUNK_ROWS = 16;
-/** Slot bindings of removed services that the cluster row holds, about 150 bytes each. */
+/**
+ * Maximum number of slot-to-node bindings retained for removed services. Each takes about 150 bytes
+ * in the cluster row.
+ */
 export const MAX_RETAINED_BINDINGS = 1_000;

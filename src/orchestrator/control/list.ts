@@ -1,7 +1,7 @@
 import { type JsonValue, writeLargeJson } from "../../lib/util/json.ts";
 import type { EngineResponse } from "../../model/index.ts";
 import { TimeSlicer } from "../time-slicer.ts";
-import { type Call, respond } from "./call.ts";
+import { buildResponse, type SwarmRequestContext } from "./call.ts";
 import { LIST_CHUNK_ROWS } from "./limits.ts";
 
 /**
@@ -9,7 +9,7 @@ import { LIST_CHUNK_ROWS } from "./limits.ts";
  * because 100,000 rows take seconds and the leader must keep sending heartbeats.
  */
 export async function respondWithList<Row>(
-  { context, request }: Call,
+  { context, request }: SwarmRequestContext,
   rows: readonly Row[],
   show: (row: Row) => object | undefined,
 ): Promise<EngineResponse> {
@@ -28,5 +28,8 @@ export async function respondWithList<Row>(
       );
     await slices.next();
   }
-  return respond(200, chunks.length === 0 ? items : Buffer.concat([...chunks, Buffer.from("]")]));
+  return buildResponse(
+    200,
+    chunks.length === 0 ? items : Buffer.concat([...chunks, Buffer.from("]")]),
+  );
 }

@@ -4,9 +4,16 @@ import {
   type NodeSpec,
   type SwarmChange,
 } from "../../model/index.ts";
-import { hasLeft, withoutTimes } from "../plan/index.ts";
-import { type Call, decodeRequestBody, EMPTY, type Handler, respond, write } from "./call.ts";
-import { badRequest, internalError, outOfSequence, rpcError } from "./errors.ts";
+import { hasLeftCluster, omitStoreMetadata } from "../plan/index.ts";
+import {
+  buildResponse,
+  commitChanges,
+  decodeRequestBody,
+  EMPTY_OK_RESPONSE,
+  type SwarmRequestContext,
+  type SwarmRouteHandler,
+} from "./call.ts";
+import { badRequest, internalError, outOfSequenceError, rpcError } from "./errors.ts";
 import {
   type Filters,
   hasLabels,
@@ -14,20 +21,23 @@ import {
   matchesPrefixFilter,
   parseFilters,
 } from "./filters.ts";
-import { getManagers, nodeJson } from "./json/node.ts";
+import { getManagers, serializeNode } from "./json/node.ts";
 import { MAX_REMOVED_AGENTS } from "./limits.ts";
 import { respondWithList } from "./list.ts";
 import { parseLenientFlag, parseVersionParam } from "./query.ts";
 import { findNode, getNodeHostname, listRows } from "./references.ts";
 import { nodeSpec } from "./shapes/objects.ts";
-import { tlsJson } from "./swarm.ts";
+import { serializeTlsInfo } from "./swarm.ts";
 
 const FILTERS = ["name", "id", "label", "node.label", "role", "membership"];
 const ROLES = ["worker", "manager"] as const;
 const AVAILABILITIES = ["active", "pause", "drain"] as const;
 
-/** `GET /nodes`. With `capabilities=1`, which Docker does not have, adds `MissingCapabilities`. */
-export const listNodes: Handler = async (call) => {
+/**
+ * Handles `GET /nodes`. The Kvorum-specific parameter `capabilities=1` adds `MissingCapabilities`
+ * to each node.
+ */
+export const listNodes: SwarmRouteHandler = async (call) => {
   const filters = new Map(parseFilters(call, FILTERS));
   filters.set("role", parseEnumFilter(filters, "role", ROLES));
   filters.set("membership", parseEnumFilter(filters, "membership", ["pending", "accepted"]));
@@ -42,9 +52,9 @@ export const listNodes: Handler = async (call) => {
   );
   const nodeContext = { tls: await getTlsInfo(call), managers: getManagers(call.context) };
   if (!parseLenientFlag(call, "capabilities"))
-    return respondWithList(call, nodes, (node) => nodeJson(node, nodeContext));
+    return respondWithList(call, nodes, (node) => serializeNode(node, nodeContext));
   return respondWithList(call, nodes, (node) => ({
-    ...nodeJson(node, nodeContext),
+    ...serializeNode(node, nodeContext),
     MissingCapabilities: missingCapabilitiesJson(node),
   }));
 };
@@ -53,8 +63,10 @@ function missingCapabilitiesJson(node: NodeRow): readonly object[] {
   return listMissingCapabilities(node).map(([Name, { reason }]) => ({ Name, Reason: reason }));
 }
 
-async function getTlsInfo({ view: { cluster } }: Call): Promise<Readonly<Record<string, string>>> {
-  return cluster === undefined ? {} : tlsJson(cluster.authority.certificate);
+async function getTlsInfo({
+  view: { cluster },
+}: SwarmRequestContext): Promise<Readonly<Record<string, string>>> {
+  return cluster === undefined ? {} : serializeTlsInfo(cluster.authority.certificate);
 }
 
 /** Returns a filter's values in lower case. Rejects unknown values and ignores empty ones. */
@@ -72,17 +84,17 @@ function parseEnumFilter(
 }
 
 /** `GET /nodes/{id}` */
-export const inspectNode: Handler = async (call) =>
-  respond(
+export const inspectNode: SwarmRouteHandler = async (call) =>
+  buildResponse(
     200,
-    nodeJson(findNode(call.view, call.id), {
+    serializeNode(findNode(call.view, call.id), {
       tls: await getTlsInfo(call),
       managers: getManagers(call.context),
     }),
   );
 
 /** `POST /nodes/{id}/update` */
-export const updateNode: Handler = async (call) => {
+export const updateNode: SwarmRouteHandler = async (call) => {
   const input = decodeRequestBody(call, nodeSpec);
   const version = parseVersionParam(call, "node");
   const spec: NodeSpec = {
@@ -93,17 +105,17 @@ export const updateNode: Handler = async (call) => {
   const node = findNode(call.view, call.id);
   if (node.spec.Role === "manager" && spec.Role === "worker") checkDemotion(call, node);
   if (version <= (node.changedOn ?? 0) || version < node.createIndex || version > node.modifyIndex)
-    throw outOfSequence();
-  await write(call, {
+    throw outOfSequenceError();
+  await commitChanges(call, {
     table: "nodes",
     seen: node.modifyIndex,
-    put: { ...withoutTimes(node), spec, changedOn: node.modifyIndex },
+    put: { ...omitStoreMetadata(node), spec, changedOn: node.modifyIndex },
   });
-  // A running manager leaves Raft by itself. One that is down would count towards the quorum
-  // forever.
+  // A demoted manager normally removes itself from Raft. If it is down, remove it here, or it would
+  // count toward the quorum forever.
   if (node.spec.Role === "manager" && spec.Role === "worker" && node.status.state === "down")
     await call.context.removeServer(node.agentId);
-  return EMPTY;
+  return EMPTY_OK_RESPONSE;
 };
 
 function parseEnum<W extends string>(
@@ -117,7 +129,7 @@ function parseEnum<W extends string>(
 }
 
 /** Rejects a demotion that would remove the last manager or lose the Raft quorum. */
-function checkDemotion({ context, view }: Call, node: NodeRow): void {
+function checkDemotion({ context, view }: SwarmRequestContext, node: NodeRow): void {
   const managers = listRows(view.nodes).filter(({ spec }) => spec.Role === "manager");
   if (managers.length <= 1)
     throw rpcError("FailedPrecondition", "attempting to demote the last manager of the swarm");
@@ -132,7 +144,7 @@ function checkDemotion({ context, view }: Call, node: NodeRow): void {
 }
 
 /** `DELETE /nodes/{id}` */
-export const removeNode: Handler = async (call) => {
+export const removeNode: SwarmRouteHandler = async (call) => {
   const { context, view } = call;
   const node = findNode(view, call.id);
   if (node.spec.Role === "manager" && getManagers(context).byAgent.has(node.agentId)) {
@@ -143,22 +155,25 @@ export const removeNode: Handler = async (call) => {
   }
   if (!parseLenientFlag(call, "force") && node.status.state === "ready")
     throw rpcError("FailedPrecondition", `node ${node.id} is not down and can't be removed`);
-  await write(
+  await commitChanges(
     call,
     { table: "nodes", seen: node.modifyIndex, delete: node.id },
     ...banAgent(call, node),
   );
   await context.removeServer(node.agentId);
-  return EMPTY;
+  return EMPTY_OK_RESPONSE;
 };
 
 /**
  * Bans the agent of a removed node until it rejoins with a token, since it may still be running or
  * may restart. An agent that left gracefully is not banned.
  */
-function banAgent({ context, view: { cluster } }: Call, node: NodeRow): readonly SwarmChange[] {
+function banAgent(
+  { context, view: { cluster } }: SwarmRequestContext,
+  node: NodeRow,
+): readonly SwarmChange[] {
   // A node that left may have kept its certificate, so a restricted swarm bans it too.
-  if (cluster === undefined || (hasLeft(node) && cluster.restricted !== true)) return [];
+  if (cluster === undefined || (hasLeftCluster(node) && cluster.restricted !== true)) return [];
   const others = Object.entries(cluster.removedAgents ?? {}).sort(([, a], [, b]) => b - a);
   const removedAgents = Object.fromEntries([
     [node.agentId, context.platform.clock.wall()],
@@ -168,7 +183,7 @@ function banAgent({ context, view: { cluster } }: Call, node: NodeRow): readonly
     {
       table: "clusters",
       seen: cluster.modifyIndex,
-      put: { ...withoutTimes(cluster), removedAgents },
+      put: { ...omitStoreMetadata(cluster), removedAgents },
     },
   ];
 }

@@ -1,5 +1,5 @@
 import { goQuote } from "../../lib/util/go-quote.ts";
-import type { Call } from "./call.ts";
+import type { SwarmRequestContext } from "./call.ts";
 import { badRequest } from "./errors.ts";
 
 const TRUE = new Set(["1", "t", "T", "TRUE", "true", "True"]);
@@ -14,12 +14,12 @@ export function parseBool(text: string): boolean | undefined {
  * Parses a lenient boolean parameter: any value except empty, `0`, `no`, `false` and `none` is
  * true.
  */
-export function parseLenientFlag({ query }: Call, name: string): boolean {
+export function parseLenientFlag({ query }: SwarmRequestContext, name: string): boolean {
   return !["", "0", "no", "false", "none"].includes((query.get(name) ?? "").trim().toLowerCase());
 }
 
 /** Parses a boolean parameter with `parseBool`. A missing parameter is false. */
-export function parseStrictFlag({ query }: Call, name: string): boolean {
+export function parseStrictFlag({ query }: SwarmRequestContext, name: string): boolean {
   const text = query.get(name) ?? "";
   const value = text === "" ? false : parseBool(text);
   if (value === undefined)
@@ -33,7 +33,7 @@ export function parseStrictFlag({ query }: Call, name: string): boolean {
  * Parses the `version` parameter, the object version that an update is based on. Throws a 400 error
  * if it is not a number.
  */
-export function parseVersionParam({ query }: Call, what: string): number {
+export function parseVersionParam({ query }: SwarmRequestContext, what: string): number {
   const text = query.get("version") ?? "";
   const problem = /^\d+$/.test(text)
     ? BigInt(text.slice(0, 21)) >= 2n ** 64n

@@ -1,21 +1,26 @@
 import type { ServiceRow } from "../../model/index.ts";
-import { previewRebalancing, withoutTimes } from "../plan/index.ts";
+import { omitStoreMetadata, previewRebalancing } from "../plan/index.ts";
 import { TimeSlicer } from "../time-slicer.ts";
-import { type Call, type Handler, respond, write } from "./call.ts";
+import {
+  buildResponse,
+  commitChanges,
+  type SwarmRequestContext,
+  type SwarmRouteHandler,
+} from "./call.ts";
 import { findService, listRows } from "./references.ts";
 
 /**
  * Handles `GET /swarm/rebalance`: lists the tasks that would move to balance the nodes. The
  * repeatable `service` parameter selects services; the default is all.
  */
-export const previewRebalance: Handler = async (call) =>
-  respond(200, await buildRebalancePlan(call, selectServices(call)));
+export const previewRebalance: SwarmRouteHandler = async (call) =>
+  buildResponse(200, await buildRebalancePlan(call, selectServices(call)));
 
 /**
  * Handles `POST /swarm/rebalance`: starts moving tasks, one per service at a time, and returns the
  * plan.
  */
-export const rebalance: Handler = async (call) => {
+export const startRebalance: SwarmRouteHandler = async (call) => {
   const services = selectServices(call);
   const plan = await buildRebalancePlan(call, services);
   const names = new Set(plan.moves.map(({ service }) => service));
@@ -27,21 +32,24 @@ export const rebalance: Handler = async (call) => {
         ({
           table: "services",
           seen: row.modifyIndex,
-          put: { ...withoutTimes(row), rebalanceAt },
+          put: { ...omitStoreMetadata(row), rebalanceAt },
         }) as const,
     );
-  if (changes.length > 0) await write(call, ...changes);
-  return respond(200, plan);
+  if (changes.length > 0) await commitChanges(call, ...changes);
+  return buildResponse(200, plan);
 };
 
-function selectServices({ view, query }: Call): readonly ServiceRow[] {
+function selectServices({ view, query }: SwarmRequestContext): readonly ServiceRow[] {
   const names = query.getAll("service");
   return names.length === 0
     ? listRows(view.services)
     : [...new Set(names.map((name) => findService(view, name)))];
 }
 
-function buildRebalancePlan({ view, context }: Call, services: readonly ServiceRow[]) {
+function buildRebalancePlan(
+  { view, context }: SwarmRequestContext,
+  services: readonly ServiceRow[],
+) {
   return new TimeSlicer(context.platform.clock).drive(
     previewRebalancing(
       view,

@@ -51,7 +51,7 @@ export function findTask(view: SwarmView, text: string): TaskRow {
   return resolveReference("task", view.tasks, text, (name) => {
     // A full task name ends with the task ID.
     const task = view.tasks.get(name.slice(name.lastIndexOf(".") + 1));
-    return task !== undefined && taskName(task) === name ? [task] : [];
+    return task !== undefined && formatTaskName(task) === name ? [task] : [];
   });
 }
 
@@ -64,7 +64,7 @@ export function getNodeHostname(node: NodeRow): string {
  * Returns the task name, such as `web.1.ID`. Global services use the node ID instead of the slot
  * number.
  */
-export function taskName(task: TaskRow): string {
+export function formatTaskName(task: TaskRow): string {
   return `${task.serviceName}.${task.slot > 0 ? task.slot : task.nodeId}.${task.id}`;
 }
 

@@ -1,16 +1,19 @@
-import { withoutTimes } from "../plan/index.ts";
-import { EMPTY, type Handler, write } from "./call.ts";
+import { omitStoreMetadata } from "../plan/index.ts";
+import { commitChanges, EMPTY_OK_RESPONSE, type SwarmRouteHandler } from "./call.ts";
 import { badRequest } from "./errors.ts";
 import { parseBool } from "./query.ts";
 import { requireCluster } from "./swarm.ts";
 
-/** `POST /swarm/restrict?enabled=BOOL`: turns the restriction of administration on or off. */
-export const restrictSwarm: Handler = async (call) => {
+/**
+ * Handles `POST /swarm/restrict?enabled=BOOL`, which enables or disables restricted administration
+ * of the swarm.
+ */
+export const restrictSwarm: SwarmRouteHandler = async (call) => {
   const text = call.query.get("enabled") ?? "true";
   const enabled = parseBool(text);
   if (enabled === undefined) throw badRequest(`invalid value for enabled: ${text}`);
   const { restricted: _, ...cluster } = requireCluster(call.view);
-  const put = { ...withoutTimes(cluster), ...(enabled && { restricted: true }) };
-  await write(call, { table: "clusters", seen: cluster.modifyIndex, put });
-  return EMPTY;
+  const put = { ...omitStoreMetadata(cluster), ...(enabled && { restricted: true }) };
+  await commitChanges(call, { table: "clusters", seen: cluster.modifyIndex, put });
+  return EMPTY_OK_RESPONSE;
 };

@@ -1,6 +1,6 @@
 import type { SwarmSpec } from "../../model/index.ts";
 import { RESTART_GRACE_LABEL } from "../plan/index.ts";
-import { badRequest, invalid, rpcError } from "./errors.ts";
+import { badRequest, invalidArgumentError, rpcError } from "./errors.ts";
 import { checkDuration } from "./services/labels.ts";
 import type { Decoded } from "./shapes/go-schema.ts";
 import type { swarmSpec } from "./shapes/objects.ts";
@@ -8,7 +8,7 @@ import type { swarmSpec } from "./shapes/objects.ts";
 type SwarmSpecInput = Decoded<typeof swarmSpec>;
 
 /** The spec that `docker swarm init` creates without options. */
-export const DEFAULT_SPEC: SwarmSpec = {
+export const DEFAULT_SWARM_SPEC: SwarmSpec = {
   Name: "default",
   Labels: {},
   Orchestration: { TaskHistoryRetentionLimit: 5 },
@@ -31,10 +31,10 @@ const MIN_EXPIRY_NS = 3_600_000_000_000;
  * Validates a swarm spec and fills in defaults. Missing or zero fields are reset to the default,
  * not to their previous value. Errors match Docker's and SwarmKit's.
  */
-export function completeSpec(input: SwarmSpecInput): SwarmSpec {
+export function normalizeSwarmSpec(input: SwarmSpecInput): SwarmSpec {
   if ((input.Name ?? "") !== "" && input.Name !== "default")
     throw badRequest('swarm spec must be named "default"');
-  const { Orchestration, Raft, Dispatcher, CAConfig } = DEFAULT_SPEC;
+  const { Orchestration, Raft, Dispatcher, CAConfig } = DEFAULT_SWARM_SPEC;
   const spec: SwarmSpec = {
     Name: "default",
     Labels: input.Labels,
@@ -65,17 +65,17 @@ export function completeSpec(input: SwarmSpecInput): SwarmSpec {
 
 function validateSpec(
   { CAConfig, Dispatcher, Labels }: SwarmSpec,
-  { CAConfig: asked }: SwarmSpecInput,
+  { CAConfig: requested }: SwarmSpecInput,
 ): void {
   if ((CAConfig.NodeCertExpiry ?? 0) < MIN_EXPIRY_NS)
-    throw invalid("minimum certificate expiry time is: 1h0m0s");
+    throw invalidArgumentError("minimum certificate expiry time is: 1h0m0s");
   if ((Dispatcher.HeartbeatPeriod ?? 0) < 0)
-    throw invalid("heartbeat time period cannot be a negative duration");
+    throw invalidArgumentError("heartbeat time period cannot be a negative duration");
   const grace = Labels[RESTART_GRACE_LABEL];
   const problem = grace === undefined ? "" : checkDuration(grace.trim());
   if (problem !== "")
     throw badRequest(`invalid value "${grace}" of label ${RESTART_GRACE_LABEL}: ${problem}`);
-  const { ExternalCAs = [], SigningCACert = "", SigningCAKey = "" } = asked;
+  const { ExternalCAs = [], SigningCACert = "", SigningCAKey = "" } = requested;
   if (ExternalCAs.length > 0)
     throw rpcError(
       "Unimplemented",

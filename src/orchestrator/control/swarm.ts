@@ -7,36 +7,43 @@ import {
   newSwarmId,
 } from "../../model/index.ts";
 import type { SwarmView } from "../../server/state/index.ts";
-import { type Call, decodeRequestBody, EMPTY, type Handler, respond, write } from "./call.ts";
-import { badRequest, internalError, outOfSequence } from "./errors.ts";
-import { metaJson } from "./json/common.ts";
+import {
+  buildResponse,
+  commitChanges,
+  decodeRequestBody,
+  EMPTY_OK_RESPONSE,
+  type SwarmRequestContext,
+  type SwarmRouteHandler,
+} from "./call.ts";
+import { badRequest, internalError, outOfSequenceError } from "./errors.ts";
+import { serializeObjectMeta } from "./json/common.ts";
 import { getManagers } from "./json/node.ts";
 import { parseBool, parseVersionParam } from "./query.ts";
 import { listRows } from "./references.ts";
 import { swarmSpec } from "./shapes/objects.ts";
-import { completeSpec } from "./swarm-spec.ts";
+import { normalizeSwarmSpec } from "./swarm-spec.ts";
 
 const UNLOCK_KEY_BYTES = 32;
 
 /** `GET /swarm` */
-export const inspectSwarm: Handler = async ({ view }) => {
+export const inspectSwarm: SwarmRouteHandler = async ({ view }) => {
   const cluster = requireCluster(view);
   const { authority: ca, joinSecrets } = cluster;
   const [Worker, Manager] = [joinSecrets.worker, joinSecrets.manager].map((secret) =>
     formatJoinToken(ca.certificate, secret),
   );
-  return respond(200, { ...(await clusterJson(cluster)), JoinTokens: { Worker, Manager } });
+  return buildResponse(200, { ...(await clusterJson(cluster)), JoinTokens: { Worker, Manager } });
 };
 
 /**
  * Returns the cluster section of a manager's `GET /info`. Join tokens appear only in `GET /swarm`.
  */
-export const clusterInfo: Handler = async ({ context, view }) => {
+export const getClusterInfo: SwarmRouteHandler = async ({ context, view }) => {
   const nodes = listRows(view.nodes);
   const { byAgent } = getManagers(context);
   const managers = nodes.filter(({ agentId }) => byAgent.has(agentId)).length;
   const warnings = managers === 2 ? { Warnings: [TWO_MANAGERS] } : {};
-  return respond(200, {
+  return buildResponse(200, {
     Nodes: nodes.length,
     Managers: managers,
     Cluster: await clusterJson(requireCluster(view)),
@@ -50,7 +57,7 @@ const TWO_MANAGERS = `WARNING: Running Swarm in a two-manager configuration. Thi
          Swarm for fault-tolerance.`;
 
 /** `POST /swarm/update` */
-export const updateSwarm: Handler = async (call) => {
+export const updateSwarm: SwarmRouteHandler = async (call) => {
   const input = decodeRequestBody(call, swarmSpec);
   const version = parseVersionParam(call, "swarm");
   const [newWorker, newManager, newKey] = [
@@ -68,8 +75,8 @@ export const updateSwarm: Handler = async (call) => {
     agentAuthority,
     ...cluster
   } = current;
-  const spec = completeSpec(input);
-  if (version !== modifyIndex) throw outOfSequence();
+  const spec = normalizeSwarmSpec(input);
+  if (version !== modifyIndex) throw outOfSequenceError();
   const { random, clock } = call.context.platform;
   const rotates = (spec.CAConfig.ForceRotate ?? 0) > (before.CAConfig.ForceRotate ?? 0);
   const { AutoLockManagers: locks } = spec.EncryptionConfig;
@@ -88,12 +95,15 @@ export const updateSwarm: Handler = async (call) => {
     },
     unlockKey: !locks ? "" : hasKey ? cluster.unlockKey : newUnlockKey(call),
   };
-  await write(call, { table: "clusters", seen: modifyIndex, put });
-  return EMPTY;
+  await commitChanges(call, { table: "clusters", seen: modifyIndex, put });
+  return EMPTY_OK_RESPONSE;
 };
 
-/** Returns the key from `NewUnlockKey`, which Docker's API does not have, or else a random one. */
-function newUnlockKey({ request, context }: Call): string {
+/**
+ * Returns the unlock key from the Kvorum-specific request field `NewUnlockKey`, or generates a
+ * random one.
+ */
+function newUnlockKey({ request, context }: SwarmRequestContext): string {
   const body = request.body as JsonValue | undefined;
   const proposed = isJsonObject(body) ? body["NewUnlockKey"] : undefined;
   if (proposed === undefined)
@@ -129,12 +139,12 @@ async function rotateCa(
 }
 
 /** `GET /swarm/unlockkey` */
-export const unlockKey: Handler = ({ view }) => {
+export const getUnlockKey: SwarmRouteHandler = ({ view }) => {
   const { unlockKey: key } = requireCluster(view);
-  return respond(200, { UnlockKey: key === "" ? "" : `SWMKEY-1-${key.replace(/=+$/, "")}` });
+  return buildResponse(200, { UnlockKey: key === "" ? "" : `SWMKEY-1-${key.replace(/=+$/, "")}` });
 };
 
-function parseFlag({ query }: Call, name: string): boolean {
+function parseFlag({ query }: SwarmRequestContext, name: string): boolean {
   const text = query.get(name) ?? "";
   const value = text === "" ? false : parseBool(text);
   if (value === undefined) throw badRequest(`invalid value for ${name}: ${text}`);
@@ -152,9 +162,9 @@ export function requireCluster({ cluster }: SwarmView): ClusterRow {
 async function clusterJson(cluster: ClusterRow): Promise<Readonly<Record<string, unknown>>> {
   const { spec, authority: ca, defaultAddressPools, subnetSize, dataPathPort } = cluster;
   return {
-    ...metaJson(cluster),
+    ...serializeObjectMeta(cluster),
     Spec: spec,
-    TLSInfo: await tlsJson(ca.certificate),
+    TLSInfo: await serializeTlsInfo(ca.certificate),
     RootRotationInProgress: cluster.rotation !== undefined,
     DefaultAddrPool: defaultAddressPools,
     SubnetSize: subnetSize,
@@ -163,7 +173,9 @@ async function clusterJson(cluster: ClusterRow): Promise<Readonly<Record<string,
 }
 
 /** Serializes the CA that all nodes of the cluster trust. */
-export async function tlsJson(certificate: string): Promise<Readonly<Record<string, string>>> {
+export async function serializeTlsInfo(
+  certificate: string,
+): Promise<Readonly<Record<string, string>>> {
   const { subject, publicKey } = await parseCaInfo(certificate);
   return { TrustRoot: certificate, CertIssuerSubject: subject, CertIssuerPublicKey: publicKey };
 }

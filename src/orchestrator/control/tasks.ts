@@ -1,7 +1,7 @@
 import { TASK_STATES, type TaskRow } from "../../model/index.ts";
 import type { SwarmView } from "../../server/state/index.ts";
 import { haveSameWorkload } from "../plan/index.ts";
-import { type Handler, respond } from "./call.ts";
+import { buildResponse, type SwarmRouteHandler } from "./call.ts";
 import { internalError } from "./errors.ts";
 import {
   type Filters,
@@ -10,9 +10,9 @@ import {
   matchesPrefixFilter,
   parseFilters,
 } from "./filters.ts";
-import { taskJson } from "./json/task.ts";
+import { serializeTask } from "./json/task.ts";
 import { respondWithList } from "./list.ts";
-import { findNode, findService, findTask, listRows, taskName } from "./references.ts";
+import { findNode, findService, findTask, formatTaskName, listRows } from "./references.ts";
 
 const FILTERS = [
   "name",
@@ -26,7 +26,7 @@ const FILTERS = [
 ];
 
 /** `GET /tasks` */
-export const listTasks: Handler = (call) => {
+export const listTasks: SwarmRouteHandler = (call) => {
   const { view } = call;
   const rawFilters = parseFilters(call, FILTERS);
   const filters = new Map(rawFilters);
@@ -53,13 +53,13 @@ export const listTasks: Handler = (call) => {
     );
   filters.set("desired-state", states);
   return respondWithList(call, listCandidates(view, filters), (task) =>
-    matchesFilters(view, filters, task) ? taskJson(view, task) : undefined,
+    matchesFilters(view, filters, task) ? serializeTask(view, task) : undefined,
   );
 };
 
 /** `GET /tasks/{id}` */
-export const inspectTask: Handler = ({ view, id }) =>
-  respond(200, taskJson(view, findTask(view, id)));
+export const inspectTask: SwarmRouteHandler = ({ view, id }) =>
+  buildResponse(200, serializeTask(view, findTask(view, id)));
 
 /** Returns the candidate tasks, using the service or node index to avoid a full scan. */
 function listCandidates(view: SwarmView, filters: Filters): readonly TaskRow[] {
@@ -78,7 +78,7 @@ function byId(a: TaskRow, b: TaskRow): number {
 
 function matchesFilters(view: SwarmView, filters: Filters, task: TaskRow): boolean {
   return (
-    matchesPrefixFilter(filters, "name", taskName(task)) &&
+    matchesPrefixFilter(filters, "name", formatTaskName(task)) &&
     matchesPrefixFilter(filters, "id", task.id) &&
     // Tasks have no labels, so match the service's.
     hasLabels(filters, "label", view.services.get(task.serviceId)?.spec.Labels ?? {}) &&

@@ -1,14 +1,19 @@
 import { goJsonTime } from "../../lib/platform/index.ts";
-import type { Explanation, ServiceRow, TaskRow } from "../../model/index.ts";
+import type { ServiceRow, SwarmExplanation, TaskRow } from "../../model/index.ts";
 import type { SwarmView } from "../../server/state/index.ts";
 import { getNextRunTime } from "../next-run.ts";
-import { explain, explainPort, getJobSchedule, type Subject } from "../plan/index.ts";
+import {
+  type ExplanationSubject,
+  explainPlacement,
+  explainPort,
+  getJobSchedule,
+} from "../plan/index.ts";
 import { TimeSlicer } from "../time-slicer.ts";
-import { type Call, type Handler, respond } from "./call.ts";
+import { buildResponse, type SwarmRequestContext, type SwarmRouteHandler } from "./call.ts";
 import { badRequest, notFound, SwarmApiError } from "./errors.ts";
 import { findNode, findService, findTask, getNodeHostname, listRows } from "./references.ts";
 
-const FINDERS: readonly ((view: SwarmView, name: string) => Subject)[] = [
+const FINDERS: readonly ((view: SwarmView, name: string) => ExplanationSubject)[] = [
   (view, name) => ({ kind: "service", row: findService(view, name) }),
   (view, name) => ({ kind: "task", row: findNewestInSlot(view, name) ?? findTask(view, name) }),
   (view, name) => ({ kind: "node", row: findNode(view, name) }),
@@ -28,19 +33,20 @@ function findNewestInSlot(view: SwarmView, name: string): TaskRow | undefined {
  * of all tasks of a service or node. With `port=8080`, it explains how the receiving node routes
  * connections to that port, and `name` is optional.
  */
-export const explainWhy: Handler = async (call) => {
+export const handleExplainRequest: SwarmRouteHandler = async (call) => {
   const slices = new TimeSlicer(call.context.platform.clock);
-  if (call.query.has("port")) return respond(200, await slices.drive(explainRequestedPort(call)));
+  if (call.query.has("port"))
+    return buildResponse(200, await slices.drive(explainRequestedPort(call)));
   const subject = resolveSubject(call);
   const explained = await slices.drive(
-    explain(call.view, subject, call.context.platform.clock.wall()),
+    explainPlacement(call.view, subject, call.context.platform.clock.wall()),
   );
-  if (subject.kind !== "service") return respond(200, explained);
+  if (subject.kind !== "service") return buildResponse(200, explained);
   const more = [...describeNextRun(call, subject.row), ...describeClosedPorts(call, subject.row)];
-  return respond(200, { ...explained, summary: [explained.summary, ...more].join("; ") });
+  return buildResponse(200, { ...explained, summary: [explained.summary, ...more].join("; ") });
 };
 
-function describeNextRun({ context }: Call, service: ServiceRow): readonly string[] {
+function describeNextRun({ context }: SwarmRequestContext, service: ServiceRow): readonly string[] {
   const schedule = getJobSchedule(service);
   if (!schedule.scheduled || service.job === undefined) return [];
   const next = getNextRunTime(schedule, context.platform.clock.wall());
@@ -55,7 +61,10 @@ function describeNextRun({ context }: Call, service: ServiceRow): readonly strin
  * Describes the published ports that nodes failed to open. If several nodes failed, only the first
  * is named.
  */
-function describeClosedPorts({ view, ports }: Call, { endpoint }: ServiceRow): readonly string[] {
+function describeClosedPorts(
+  { view, ports }: SwarmRequestContext,
+  { endpoint }: ServiceRow,
+): readonly string[] {
   const nodes = listRows(view.nodes);
   return endpoint.ports.flatMap(({ PublishedPort, Protocol = "tcp", PublishMode }) => {
     if (PublishMode === "host") return [];
@@ -78,7 +87,7 @@ function explainRequestedPort({
   request,
   ports,
   context,
-}: Call): Generator<void, Explanation> {
+}: SwarmRequestContext): Generator<void, SwarmExplanation> {
   const name = query.get("name") ?? "";
   const text = query.get("port") ?? "";
   const port = Number(text);
@@ -105,7 +114,7 @@ function explainRequestedPort({
  * Resolves `name`. Exact names and IDs take precedence over ID prefixes, and services over tasks
  * and nodes. `kind` restricts the object type.
  */
-function resolveSubject({ query, view }: Call): Subject {
+function resolveSubject({ query, view }: SwarmRequestContext): ExplanationSubject {
   const name = query.get("name") ?? "";
   const kind = query.get("kind") ?? "";
   if (name === "") throw badRequest("name of a service, task or node is missing");

@@ -46,8 +46,8 @@ export function allocateNetwork<
       name: other.spec.Name,
     })),
   );
-  // Containers cannot reach a node whose address is inside their network, so such a subnet is
-  // chosen last, with a warning from `network create`.
+  // Avoid subnets that contain a node's address, because containers could not reach that node. Such
+  // a subnet is used only as a last resort, and `network create` warns about it.
   const nodeAddresses = [...nodes.entries()].flatMap(
     ([, { status }]) => parseSubnet(status.address) ?? [],
   );
@@ -156,7 +156,10 @@ function findFreeOffset(
   return first + size <= pool.first + getSubnetSize(pool) ? first : undefined;
 }
 
-/** Returns why the requested VXLAN IDs cannot be used. Networks that shared one would be merged. */
+/**
+ * Returns why the requested VXLAN IDs cannot be used, or `undefined` if they can. Networks with the
+ * same ID would share traffic.
+ */
 function checkVxlanIds(list: string, others: readonly NetworkRow[]): string | undefined {
   if (!/^\d+(,\d+)*$/.test(list)) return `its VXLAN id ${list} is not a number`;
   const id = Number.parseInt(list, 10);

@@ -8,7 +8,7 @@ import { getTaskRequirements } from "./task-requirements.ts";
 import { isStateful } from "./volumes.ts";
 
 /** A proposed move of a task to a less loaded node. */
-export interface Move {
+export interface RebalanceMove {
   readonly task: TaskRow;
   readonly from: Host;
   readonly to: Host;
@@ -41,7 +41,7 @@ export function findBestMove(
   service: ServiceRow,
   tasks: readonly TaskRow[],
   { planState, all }: { readonly planState: PlanState; readonly all: boolean },
-): Move | undefined {
+): RebalanceMove | undefined {
   const [first] = tasks;
   if (first === undefined) return undefined;
   const needs = getTaskRequirements(first, planState);

@@ -2,12 +2,12 @@ import { Heap, type HeapItem } from "../../lib/util/heap.ts";
 import type { NodeRow, Placement } from "../../model/index.ts";
 import type { FailureHistory } from "./failure-history.ts";
 import type { Host } from "./node-loads.ts";
-import type { NodeOrder } from "./strategy.ts";
+import type { NodeRanking } from "./strategy.ts";
 
 interface CandidateOptions {
   readonly serviceId: string;
   readonly preferences: NonNullable<Placement["Preferences"]>;
-  readonly order: NodeOrder;
+  readonly order: NodeRanking;
   readonly failures: FailureHistory;
   isSilent(node: NodeRow): boolean;
   fits(host: Host): boolean;
@@ -42,7 +42,7 @@ function isBetter(a: Candidate, b: Candidate): boolean {
  * A priority queue of the eligible nodes for a group of identical tasks. The order is updated as
  * tasks are placed.
  */
-export class Candidates {
+export class CandidateNodeQueue {
   /** Number of nodes that were eligible initially. */
   readonly count: number;
   readonly #options: CandidateOptions;

@@ -1,6 +1,6 @@
 import {
   type Capability,
-  driverCapability,
+  getDriverCapability,
   isEncryptedNetwork,
   type NetworkRow,
   type NodeRow,
@@ -8,7 +8,7 @@ import {
 } from "../../model/index.ts";
 
 /** A capability that a task needs. `value` is matched against `MissingCapability.except`. */
-export interface Requirement {
+export interface CapabilityRequirement {
   readonly capability: Capability;
   readonly value?: string;
 }
@@ -23,8 +23,8 @@ export interface ClusterLayout {
 export function listRequirements(
   task: Pick<TaskRow, "spec" | "networks">,
   cluster: ClusterLayout,
-): readonly Requirement[] {
-  const capability = driverCapability(task);
+): readonly CapabilityRequirement[] {
+  const capability = getDriverCapability(task);
   return [
     { capability },
     ...(capability === "processes"
@@ -34,9 +34,9 @@ export function listRequirements(
 }
 
 /** Returns the first required capability that a node lacks, with the node's reason. */
-export function findUnmet(
+export function findMissingCapability(
   { description }: NodeRow,
-  requirements: readonly Requirement[],
+  requirements: readonly CapabilityRequirement[],
 ): { readonly capability: Capability; readonly reason: string } | undefined {
   const all = description?.MissingCapabilities;
   if (all === undefined) return undefined;
@@ -49,13 +49,13 @@ export function findUnmet(
   return undefined;
 }
 
-function processRequirements({ spec }: Pick<TaskRow, "spec">): readonly Requirement[] {
+function processRequirements({ spec }: Pick<TaskRow, "spec">): readonly CapabilityRequirement[] {
   const { NanoCPUs = 0, MemoryBytes = 0, Pids = 0 } = spec.Resources?.Limits ?? {};
   const limits = Object.entries({ cpu: NanoCPUs, memory: MemoryBytes, pids: Pids }).filter(
     ([, amount]) => amount > 0,
   );
   const requirements = limits.map(
-    ([value]): Requirement => ({ capability: "process-limits", value }),
+    ([value]): CapabilityRequirement => ({ capability: "process-limits", value }),
   );
   const user = spec.ContainerSpec?.User ?? "";
   return user === ""
@@ -66,10 +66,10 @@ function processRequirements({ spec }: Pick<TaskRow, "spec">): readonly Requirem
 function networkRequirements(
   task: Pick<TaskRow, "networks">,
   { networks, nodeLoads }: ClusterLayout,
-): readonly Requirement[] {
+): readonly CapabilityRequirement[] {
   const attached = task.networks.flatMap(({ networkId }) => networks.get(networkId) ?? []);
   const overlays = attached.filter(({ spec }) => spec.Driver === "overlay" && !spec.Ingress);
-  const requirements: Requirement[] = [];
+  const requirements: CapabilityRequirement[] = [];
   // In a single-node cluster, a local bridge connects every container of the network.
   if (overlays.length > 0 && nodeLoads.size > 1) requirements.push({ capability: "overlay" });
   if (overlays.some(isEncryptedNetwork)) requirements.push({ capability: "encrypted-overlay" });

@@ -2,14 +2,14 @@ import { containsSubnet, parseSubnet } from "../../lib/util/subnet.ts";
 import type { NodeRow } from "../../model/index.ts";
 import { type Constraint, parseConstraint } from "./constraint.ts";
 
-export type NodeTest = (node: NodeRow) => boolean;
+export type NodePredicate = (node: NodeRow) => boolean;
 
 /**
  * Builds a predicate that tests a node against all constraints. An invalid constraint or unknown
  * key matches no node.
  */
-export function compileConstraints(constraints: readonly string[] = []): NodeTest {
-  const tests = constraints.map((text): NodeTest => {
+export function compileConstraints(constraints: readonly string[] = []): NodePredicate {
+  const tests = constraints.map((text): NodePredicate => {
     const constraint = parseConstraint(text);
     return "fault" in constraint ? () => false : compileConstraint(constraint);
   });
@@ -19,11 +19,11 @@ export function compileConstraints(constraints: readonly string[] = []): NodeTes
 const NODE_LABEL = "node.labels.";
 const ENGINE_LABEL = "engine.labels.";
 
-function compileConstraint({ key, equal, value }: Constraint): NodeTest {
+function compileConstraint({ key, equal, value }: Constraint): NodePredicate {
   // Values are case-insensitive; label names are case-sensitive.
   const expected = value.toLowerCase();
   const is =
-    (actual: (node: NodeRow) => string | undefined): NodeTest =>
+    (actual: (node: NodeRow) => string | undefined): NodePredicate =>
     (node) =>
       ((actual(node) ?? "").toLowerCase() === expected) === equal;
   const name = key.toLowerCase();

@@ -1,5 +1,5 @@
 import type { NodeRow, ServiceRow, SwarmChange, TaskReasonBy, TaskRow } from "../../model/index.ts";
-import { type Fitness, FitnessChecker } from "./fitness.ts";
+import { FitnessChecker, type PlacementFitness } from "./fitness.ts";
 import type { PlanState } from "./plan-state.ts";
 import { getSlotKey, type ServiceTasks, type Slot, type SlotKey } from "./service-tasks.ts";
 import { SpecMatcher } from "./spec-matcher.ts";
@@ -40,7 +40,7 @@ interface StopReason {
  * A working copy of one service and its tasks. Planning steps modify it in sequence, and the result
  * is written as one batch.
  */
-export class Draft {
+export class ServiceDraft {
   readonly context: PlanContext;
   readonly planState: PlanState;
   #service: ServiceRow;
@@ -86,9 +86,9 @@ export class Draft {
   }
 
   /**
-   * Returns the slots that are not settled. A settled slot has exactly one task, which is running,
-   * wanted and on a suitable node. Nearly all slots are settled, and they matter only for counting
-   * tasks or comparing them with the spec.
+   * Returns the slots that may need work. The others are settled: they have exactly one task, which
+   * is running as desired on a suitable node. Nearly all slots are settled, and they matter only
+   * for counting tasks or comparing them with the spec.
    */
   openSlots(): readonly (readonly [SlotKey, Slot])[] {
     return [...this.#open].map((key) => [key, this.slot(key)]);
@@ -132,7 +132,7 @@ export class Draft {
     this.planState.nodeLoads.host(nodeId)?.node;
 
   /** Returns whether a task can stay on its node. */
-  getFitness(task: TaskRow): Fitness {
+  getFitness(task: TaskRow): PlacementFitness {
     return this.#fitness.of(task);
   }
 
@@ -189,10 +189,10 @@ export class Draft {
       changes.push({
         table: "services",
         seen: this.#service.modifyIndex,
-        put: withoutTimes(this.#service),
+        put: omitStoreMetadata(this.#service),
       });
     for (const task of this.#touched.values())
-      changes.push({ table: "tasks", seen: task.modifyIndex, put: withoutTimes(task) });
+      changes.push({ table: "tasks", seen: task.modifyIndex, put: omitStoreMetadata(task) });
     for (const { id, modifyIndex } of this.#deleted)
       changes.push({ table: "tasks", seen: modifyIndex, delete: id });
     return changes;
@@ -202,7 +202,9 @@ export class Draft {
 type Times = "createIndex" | "modifyIndex" | "createdAt" | "updatedAt";
 
 /** Strips the indexes and timestamps from a row, since the store sets them on write. */
-export function withoutTimes<T extends { readonly [K in Times]: number }>(row: T): Omit<T, Times> {
+export function omitStoreMetadata<T extends { readonly [K in Times]: number }>(
+  row: T,
+): Omit<T, Times> {
   const {
     createIndex: _createIndex,
     modifyIndex: _modifyIndex,

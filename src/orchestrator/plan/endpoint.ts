@@ -8,13 +8,13 @@ import type {
   TaskRow,
   TaskSpec,
 } from "../../model/index.ts";
-import type { Draft } from "./draft.ts";
-import { portKey } from "./published-ports.ts";
+import type { ServiceDraft } from "./draft.ts";
+import { getPublishedPortKey } from "./published-ports.ts";
 
 const EMPTY_ENDPOINT: ServiceEndpoint = { spec: {}, ports: [], virtualIps: [] };
 
 /** Allocates the published ports and virtual IPs that a service is missing. */
-export function planEndpoint(draft: Draft): void {
+export function planEndpoint(draft: ServiceDraft): void {
   const { service } = draft;
   const { EndpointSpec = {} } = service.spec;
   const ports = EndpointSpec.Ports ?? [];
@@ -34,7 +34,10 @@ export function planEndpoint(draft: Draft): void {
 }
 
 /** Allocates a virtual IP, preferring IPv4. As in Swarm, IPv6 addresses are only for tasks. */
-function allocateVirtualIp({ planState }: Draft, networkId: string): ServiceEndpoint["virtualIps"] {
+function allocateVirtualIp(
+  { planState }: ServiceDraft,
+  networkId: string,
+): ServiceEndpoint["virtualIps"] {
   const allocation = planState.networks.allocate(networkId);
   if ("fault" in allocation) return [];
   const address = allocation.addresses.find((one) => !one.includes(":")) ?? allocation.addresses[0];
@@ -50,7 +53,7 @@ function allocateVirtualIp({ planState }: Draft, networkId: string): ServiceEndp
  * Returns the networks on which the service needs a virtual IP. Its tasks need no address on the
  * ingress network.
  */
-function listVipNetworks({ service, planState }: Draft): readonly string[] {
+function listVipNetworks({ service, planState }: ServiceDraft): readonly string[] {
   const { ingress } = planState.networks;
   const published = (service.spec.EndpointSpec?.Ports ?? []).some(
     ({ PublishMode }) => PublishMode !== "host",
@@ -63,10 +66,10 @@ function listVipNetworks({ service, planState }: Draft): readonly string[] {
 
 /** Assigns published port numbers, keeping earlier assignments. */
 function assignPorts(
-  { service, planState }: Draft,
+  { service, planState }: ServiceDraft,
   ports: readonly PortConfig[],
 ): readonly PortConfig[] {
-  const taken = new Set(ports.map(portKey));
+  const taken = new Set(ports.map(getPublishedPortKey));
   return ports.map((port) => {
     if ((port.PublishedPort ?? 0) !== 0 || port.PublishMode === "host") return port;
     const existing = service.endpoint.ports.find(
@@ -76,11 +79,11 @@ function assignPorts(
         other.Protocol === port.Protocol,
     );
     const portNumber =
-      existing !== undefined && !taken.has(portKey(existing))
+      existing !== undefined && !taken.has(getPublishedPortKey(existing))
         ? existing.PublishedPort
         : planState.ports.findFree(port, taken);
     const published = portNumber === undefined ? port : { ...port, PublishedPort: portNumber };
-    taken.add(portKey(published));
+    taken.add(getPublishedPortKey(published));
     return published;
   });
 }
@@ -98,7 +101,7 @@ function getAttachments(
 
 /** Allocates an address for a task on each of its networks, or reports which network failed. */
 export function allocateTaskAddresses(
-  draft: Draft,
+  draft: ServiceDraft,
   task: TaskRow,
 ): TaskRow | { readonly fault: string; readonly full: boolean } {
   const attachments = getAttachments(task.spec, draft.service);

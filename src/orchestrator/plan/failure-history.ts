@@ -1,6 +1,6 @@
-import type { Draft } from "./draft.ts";
+import type { ServiceDraft } from "./draft.ts";
 import { NODE_FAILURE_THRESHOLD, NODE_FAILURE_WINDOW_MS } from "./limits.ts";
-import { endedEarly } from "./restart-policy.ts";
+import { endedWithinMonitorPeriod } from "./restart-policy.ts";
 
 /** Returns whether a node should be ranked last, either for the whole service or for one slot. */
 export type FailureHistory = (nodeId: string, slot?: number) => boolean;
@@ -9,7 +9,7 @@ export type FailureHistory = (nodeId: string, slot?: number) => boolean;
  * Finds nodes on which tasks of the current spec failed recently: repeatedly, or in a given slot
  * right after starting.
  */
-export function buildFailureHistory(draft: Draft): FailureHistory {
+export function buildFailureHistory(draft: ServiceDraft): FailureHistory {
   const { now } = draft.context;
   const byNode = new Map<string, number>();
   const earlyFailures = new Set<string>();
@@ -21,7 +21,7 @@ export function buildFailureHistory(draft: Draft): FailureHistory {
       if (specIndex !== draft.service.specIndex || now - status.at > NODE_FAILURE_WINDOW_MS)
         continue;
       byNode.set(nodeId, (byNode.get(nodeId) ?? 0) + 1);
-      if (endedEarly(task, draft.service)) earlyFailures.add(`${slot}@${nodeId}`);
+      if (endedWithinMonitorPeriod(task, draft.service)) earlyFailures.add(`${slot}@${nodeId}`);
     }
   }
   if (byNode.size === 0) return () => false;

@@ -1,5 +1,5 @@
 import { CAPABILITY_TITLES, type Platform } from "../../model/index.ts";
-import { findUnmet } from "./capabilities.ts";
+import { findMissingCapability } from "./capabilities.ts";
 import { getFreeGenericResources } from "./generic-resources.ts";
 import type { Host } from "./node-loads.ts";
 import type { TaskRequirements } from "./task-requirements.ts";
@@ -34,7 +34,7 @@ const FILTERS: readonly Filter[] = [
   },
   {
     name: "capabilities",
-    passes: ({ node }, { capabilities }) => findUnmet(node, capabilities) === undefined,
+    passes: ({ node }, { capabilities }) => findMissingCapability(node, capabilities) === undefined,
     explain: (count) => `missing capability on ${nodes(count)}`,
   },
   {
@@ -83,7 +83,9 @@ export function listFailingFilters(host: Host, needs: TaskRequirements): readonl
  * Formats Swarm's error for an unschedulable task, such as `no suitable node (insufficient
  * resources on 2 nodes)`.
  */
-export function explain(excluded: Readonly<Partial<Record<FilterName, number>>>): string {
+export function formatUnschedulableError(
+  excluded: Readonly<Partial<Record<FilterName, number>>>,
+): string {
   const reasons = FILTERS.map((filter) => ({ filter, count: excluded[filter.name] ?? 0 })).filter(
     ({ count }) => count > 0,
   );
@@ -104,7 +106,7 @@ export function explainMissingCapability(
 ): string | undefined {
   let fallback: string | undefined;
   for (const { node, available } of hosts) {
-    const unmet = available ? findUnmet(node, needs.capabilities) : undefined;
+    const unmet = available ? findMissingCapability(node, needs.capabilities) : undefined;
     if (unmet === undefined) continue;
     const text = `${CAPABILITY_TITLES[unmet.capability]} are unavailable on ${node.description?.Hostname || node.id}: ${unmet.reason}`;
     if (needs.meetsConstraints(node)) return text;

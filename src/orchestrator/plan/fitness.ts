@@ -1,58 +1,65 @@
 import {
   CAPABILITY_TITLES,
-  driverCapability,
+  getDriverCapability,
   isOnLostEngine,
   type NodeRow,
   type ServiceRow,
   type TaskReasonBy,
   type TaskRow,
 } from "../../model/index.ts";
-import { compileConstraints, type NodeTest } from "./constraint-match.ts";
+import { compileConstraints, type NodePredicate } from "./constraint-match.ts";
 import { type Host, isPlaced, type NodeLoads } from "./node-loads.ts";
-import { hasLeft } from "./node-status.ts";
+import { hasLeftCluster } from "./node-status.ts";
 import { findOvercommittedTasks, isWithinCapacity } from "./overcommit.ts";
-import { isWanted, mayHaveStarted } from "./states.ts";
+import { mayHaveStarted, shouldTaskRun } from "./states.ts";
 
 /**
  * Whether a task can stay on its node. `good`: it can. `lost`: the node is down or removed, so the
  * task's state is unknown. `moving`: the task may be healthy but must be relocated.
  */
-export type Fitness =
+export type PlacementFitness =
   | { readonly kind: "good" }
   | { readonly kind: "lost"; readonly gone: boolean; readonly message?: string }
   | { readonly kind: "moving"; readonly by: TaskReasonBy; readonly message: string };
 
-const GOOD: Fitness = { kind: "good" };
-const GONE: Fitness = { kind: "lost", gone: true };
-const DOWN: Fitness = { kind: "lost", gone: false };
-const ENGINE_LOST: Fitness = {
+const GOOD: PlacementFitness = { kind: "good" };
+const GONE: PlacementFitness = { kind: "lost", gone: true };
+const DOWN: PlacementFitness = { kind: "lost", gone: false };
+const ENGINE_LOST: PlacementFitness = {
   kind: "lost",
   gone: false,
   message: "the Docker Engine of the node is unavailable",
 };
-const DRAINED: Fitness = { kind: "moving", by: "drain", message: "node is drained" };
-const LEAVING: Fitness = { kind: "moving", by: "drain", message: "node is leaving the cluster" };
-const MISPLACED: Fitness = {
+const DRAINED: PlacementFitness = { kind: "moving", by: "drain", message: "node is drained" };
+const LEAVING: PlacementFitness = {
+  kind: "moving",
+  by: "drain",
+  message: "node is leaving the cluster",
+};
+const MISPLACED: PlacementFitness = {
   kind: "moving",
   by: "constraint",
   message: "assigned node no longer meets constraints",
 };
-const TOO_SMALL: Fitness = {
+const TOO_SMALL: PlacementFitness = {
   kind: "moving",
   by: "resources",
   message: "assigned node no longer has the resources that it reserved",
 };
 
-/** Excludes pending tasks, and unstarted tasks that are still wanted: `checkDriver` moves those. */
+/**
+ * Returns whether the node's engine may have started the task. False for pending tasks, and for
+ * unstarted tasks that should still run, which `checkDriver` reschedules.
+ */
 function mayHaveReachedEngine(task: TaskRow): boolean {
-  return isPlaced(task) && (mayHaveStarted(task) || !isWanted(task));
+  return isPlaced(task) && (mayHaveStarted(task) || !shouldTaskRun(task));
 }
 
-/** Moves a task that has not started if its node has lost the driver that would start it. */
-function checkDriver(task: TaskRow, { description }: NodeRow): Fitness | undefined {
+/** Marks an unstarted task for relocation if its node's task driver is no longer available. */
+function checkDriver(task: TaskRow, { description }: NodeRow): PlacementFitness | undefined {
   const missing = description?.MissingCapabilities;
   if (missing === undefined || mayHaveStarted(task) || !isPlaced(task)) return undefined;
-  const capability = driverCapability(task);
+  const capability = getDriverCapability(task);
   if (missing[capability] === undefined) return undefined;
   return {
     kind: "moving",
@@ -66,7 +73,7 @@ export class FitnessChecker {
   readonly #nodeLoads: NodeLoads;
   readonly #service: ServiceRow;
   /** Constraint predicates, cached by spec index. */
-  readonly #tests = new Map<number, NodeTest | undefined>();
+  readonly #tests = new Map<number, NodePredicate | undefined>();
   /** The tasks whose reservations no longer fit, by node ID. */
   readonly #evictedByNode = new Map<string, ReadonlySet<string>>();
 
@@ -75,10 +82,10 @@ export class FitnessChecker {
     this.#nodeLoads = nodeLoads;
   }
 
-  of(task: TaskRow): Fitness {
+  of(task: TaskRow): PlacementFitness {
     if (task.nodeId === "") return GOOD;
     const host = this.#nodeLoads.host(task.nodeId);
-    if (host === undefined || hasLeft(host.node)) return GONE;
+    if (host === undefined || hasLeftCluster(host.node)) return GONE;
     const { node } = host;
     if (node.status.state === "down") return DOWN;
     if (isOnLostEngine(task, node) && mayHaveReachedEngine(task)) return ENGINE_LOST;
@@ -103,12 +110,12 @@ export class FitnessChecker {
    * Returns a predicate that fails only if the node violates both the task's constraints and the
    * service's current ones. Newly added constraints are handled by the rolling update.
    */
-  #test({ specIndex, spec }: TaskRow): NodeTest | undefined {
+  #test({ specIndex, spec }: TaskRow): NodePredicate | undefined {
     if (this.#tests.has(specIndex)) return this.#tests.get(specIndex);
     const own = spec.Placement?.Constraints ?? [];
     const current = this.#service.spec.TaskTemplate.Placement?.Constraints ?? [];
     const [before, now] = [compileConstraints(own), compileConstraints(current)];
-    const test: NodeTest | undefined =
+    const test: NodePredicate | undefined =
       own.length === 0 || current.length === 0 ? undefined : (node) => before(node) || now(node);
     this.#tests.set(specIndex, test);
     return test;

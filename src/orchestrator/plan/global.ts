@@ -1,17 +1,17 @@
 import { compileConstraints } from "./constraint-match.ts";
-import type { Draft } from "./draft.ts";
+import type { ServiceDraft } from "./draft.ts";
 import { addTask } from "./new-task.ts";
 import { getRelocationCause, isSlotExhausted } from "./restart.ts";
-import { isWanted } from "./states.ts";
+import { shouldTaskRun } from "./states.ts";
 
 /**
  * Maintains one task on each eligible node. Tasks on a down node are left unchanged, since they
  * cannot run elsewhere.
  */
-export function planGlobal(draft: Draft): void {
+export function planGlobal(draft: ServiceDraft): void {
   for (const [, slot] of draft.slots()) {
     for (const task of slot) {
-      if (!isWanted(task)) continue;
+      if (!shouldTaskRun(task)) continue;
       const fitness = draft.getFitness(task);
       if (fitness.kind === "moving" || (fitness.kind === "lost" && fitness.gone))
         draft.stop(task, getRelocationCause(fitness));
@@ -22,7 +22,7 @@ export function planGlobal(draft: Draft): void {
     if (node.status.state !== "ready" || node.spec.Availability !== "active" || !allows(node))
       continue;
     const slot = draft.slot(node.id);
-    if (slot.some(isWanted) || isSlotExhausted(slot)) continue;
+    if (slot.some(shouldTaskRun) || isSlotExhausted(slot)) continue;
     addTask(draft, {
       slot: 0,
       nodeId: node.id,

@@ -1,27 +1,27 @@
 import type { TaskRow } from "../../model/index.ts";
-import type { Draft } from "./draft.ts";
+import type { ServiceDraft } from "./draft.ts";
 import { findFailingFilter } from "./filters.ts";
 import { MAX_LOST_SHUTDOWN_DELAY_MS } from "./limits.ts";
-import { mayRunUntil } from "./liveness.ts";
+import { getAssumedRunningUntil } from "./liveness.ts";
 import { splitByJobRun } from "./restart.ts";
 import { getSlotKey, type Slot } from "./service-tasks.ts";
-import { hasEnded, isRunning, isWanted, rank } from "./states.ts";
+import { getTaskStateRank, hasEnded, isRunning, shouldTaskRun } from "./states.ts";
 import { getTaskRequirements } from "./task-requirements.ts";
 
-const PREPARED = rank("ready");
+const PREPARED = getTaskStateRank("ready");
 
 /**
  * Hands each slot over from its older tasks to the newest. A task with desired state `running`
  * takes over once it runs. A task with desired state `ready` is prepared first and starts after the
  * old task has stopped, so nothing is stopped for a task that cannot be prepared.
  */
-export function planHandover(draft: Draft): void {
+export function planHandover(draft: ServiceDraft): void {
   for (const [, slot] of draft.openSlots())
     for (const chain of splitByJobRun(slot)) handOver(draft, chain);
 }
 
-function handOver(draft: Draft, chain: Slot): void {
-  const [candidate, ...older] = chain.filter(isWanted);
+function handOver(draft: ServiceDraft, chain: Slot): void {
+  const [candidate, ...older] = chain.filter(shouldTaskRun);
   if (candidate === undefined || hasEnded(candidate)) return;
   const newest = holdBack(draft, candidate);
   const healthy = older.find(
@@ -51,7 +51,7 @@ function handOver(draft: Draft, chain: Slot): void {
  * Returns whether to defer stopping a task on a lost node. Starting replacements has priority,
  * since the node is unreachable anyway.
  */
-function isPostponed(draft: Draft, task: TaskRow, newest: TaskRow): boolean {
+function isPostponed(draft: ServiceDraft, task: TaskRow, newest: TaskRow): boolean {
   const latest = newest.createdAt + MAX_LOST_SHUTDOWN_DELAY_MS;
   if (
     !draft.planState.isBusyRecovering ||
@@ -68,13 +68,15 @@ function isPostponed(draft: Draft, task: TaskRow, newest: TaskRow): boolean {
  * Returns whether an older task should stop, because the newest task is ready or needs its
  * resources.
  */
-function shouldStopOlderTask(draft: Draft, task: TaskRow, newest: TaskRow): boolean {
+function shouldStopOlderTask(draft: ServiceDraft, task: TaskRow, newest: TaskRow): boolean {
   const { status, desiredState, nodeId } = newest;
   // Stopping the older task frees its addresses.
   if (status.state === "new")
     return newest.reason?.excluded?.["addresses"] !== undefined && task.networks.length > 0;
   if (status.state !== "pending")
-    return desiredState === "ready" ? rank(status.state) >= PREPARED : status.state === "running";
+    return desiredState === "ready"
+      ? getTaskStateRank(status.state) >= PREPARED
+      : status.state === "running";
   // The new task is not scheduled yet. A down node may return before it is.
   const fitness = draft.getFitness(task).kind;
   if (fitness !== "good") return fitness === "moving";
@@ -90,7 +92,7 @@ function shouldStopOlderTask(draft: Draft, task: TaskRow, newest: TaskRow): bool
 }
 
 /** Lets a prepared task start once its restart delay is over and no other task blocks it. */
-function release(draft: Draft, task: TaskRow): void {
+function release(draft: ServiceDraft, task: TaskRow): void {
   const startAt = Math.max(task.notBefore ?? 0, blockedUntil(draft, task));
   if (startAt <= draft.context.now)
     draft.put({ ...task, desiredState: task.jobIteration === undefined ? "running" : "complete" });
@@ -101,10 +103,10 @@ function release(draft: Draft, task: TaskRow): void {
  * Enforces stop-first for every task that has not started, whichever step created it: lowers its
  * desired state to `ready` while another task of the slot may be running. Returns the current row.
  */
-function holdBack(draft: Draft, task: TaskRow): TaskRow {
+function holdBack(draft: ServiceDraft, task: TaskRow): TaskRow {
   if (
     task.desiredState === "ready" ||
-    rank(task.status.state) > PREPARED ||
+    getTaskStateRank(task.status.state) > PREPARED ||
     !isStopFirst(draft, task)
   )
     return task;
@@ -114,22 +116,25 @@ function holdBack(draft: Draft, task: TaskRow): TaskRow {
   return held;
 }
 
-function isStopFirst({ service: { spec } }: Draft, task: TaskRow): boolean {
+function isStopFirst({ service: { spec } }: ServiceDraft, task: TaskRow): boolean {
   const config = task.reason?.by === "rollback" ? spec.RollbackConfig : spec.UpdateConfig;
   return config?.Order !== "start-first";
 }
 
-/** Returns the time until which other tasks of its slot keep a task from starting, or 0. */
-function blockedUntil(draft: Draft, task: TaskRow): number {
+/**
+ * Returns the time until which a task must wait for the other tasks in its slot to stop, or 0 if it
+ * can start now.
+ */
+function blockedUntil(draft: ServiceDraft, task: TaskRow): number {
   let until = 0;
   for (const other of draft.slot(getSlotKey(task))) {
     if (other.id === task.id || hasEnded(other)) continue;
-    // Runs of a job that are both wanted overlap by request.
-    if (isWanted(other) ? other.jobIteration !== task.jobIteration : !isStopFirst(draft, task))
+    // Two active runs of a job do not block each other, because the overlap policy allowed both.
+    if (shouldTaskRun(other) ? other.jobIteration !== task.jobIteration : !isStopFirst(draft, task))
       continue;
     // Failover cannot wait for a lost node. Slots with local data never fail over; see volumes.ts.
     if (other.nodeId !== task.nodeId && draft.getFitness(other).kind === "lost") continue;
-    until = Math.max(until, mayRunUntil(other, draft.findNode(other.nodeId)));
+    until = Math.max(until, getAssumedRunningUntil(other, draft.findNode(other.nodeId)));
   }
   return until;
 }

@@ -1,16 +1,16 @@
 import type { TaskRow } from "../../model/index.ts";
-import type { Draft } from "./draft.ts";
+import type { ServiceDraft } from "./draft.ts";
 import { MAX_TASK_HISTORY, ORPHAN_AFTER_MS } from "./limits.ts";
 import { isSlotExhausted } from "./restart.ts";
-import { hasEnded, isWanted, rank } from "./states.ts";
+import { getTaskStateRank, hasEnded, shouldTaskRun } from "./states.ts";
 
-const ASSIGNED = rank("assigned");
+const ASSIGNED = getTaskStateRank("assigned");
 
 /**
  * Deletes finished tasks that are marked for removal, and the oldest tasks beyond the history
  * limit.
  */
-export function reapTasks(draft: Draft): void {
+export function reapTasks(draft: ServiceDraft): void {
   const { now } = draft.context;
   const limit = historyLimit(draft);
   const iteration = draft.service.job?.iteration;
@@ -21,17 +21,23 @@ export function reapTasks(draft: Draft): void {
       : undefined;
     // The limit includes a slot's active tasks, except for jobs, which have one per run.
     let retained =
-      iteration === undefined ? slot.filter((task) => isWanted(task) && !hasEnded(task)).length : 0;
+      iteration === undefined
+        ? slot.filter((task) => shouldTaskRun(task) && !hasEnded(task)).length
+        : 0;
     for (const task of slot) {
       const counts =
         task.jobIteration !== undefined &&
         task.jobIteration === iteration &&
         task.status.state === "complete";
       if (counts || task === last) continue;
-      if (isWanted(task) && !(hasEnded(task) && task.jobIteration !== iteration)) continue;
+      if (shouldTaskRun(task) && !(hasEnded(task) && task.jobIteration !== iteration)) continue;
       if (!isFinal(draft, task, now)) continue;
       retained += 1;
-      if (task.desiredState === "remove" || rank(task.status.state) < ASSIGNED || retained > limit)
+      if (
+        task.desiredState === "remove" ||
+        getTaskStateRank(task.status.state) < ASSIGNED ||
+        retained > limit
+      )
         draft.delete(task);
     }
   }
@@ -41,7 +47,7 @@ export function reapTasks(draft: Draft): void {
  * Returns the maximum number of tasks per slot. With `MaxAttempts`, all attempts are retained for
  * inspection. A negative limit retains up to `MAX_TASK_HISTORY`.
  */
-function historyLimit({ context: { taskHistory }, service }: Draft): number {
+function historyLimit({ context: { taskHistory }, service }: ServiceDraft): number {
   const { MaxAttempts = 0 } = service.spec.TaskTemplate.RestartPolicy ?? {};
   const limit = MaxAttempts > 0 ? MaxAttempts + 1 : taskHistory;
   return limit < 0 ? MAX_TASK_HISTORY : Math.min(limit, MAX_TASK_HISTORY);
@@ -51,8 +57,8 @@ function historyLimit({ context: { taskHistory }, service }: Draft): number {
  * Returns whether a stopping task will report no further status: it has ended, was never assigned,
  * or its node is permanently gone.
  */
-function isFinal(draft: Draft, task: TaskRow, now: number): boolean {
-  if (hasEnded(task) || rank(task.status.state) < ASSIGNED) return true;
+function isFinal(draft: ServiceDraft, task: TaskRow, now: number): boolean {
+  if (hasEnded(task) || getTaskStateRank(task.status.state) < ASSIGNED) return true;
   const state = draft.getFitness(task);
   if (state.kind !== "lost") return false;
   const orphanAt = (task.reason?.at ?? now) + ORPHAN_AFTER_MS;

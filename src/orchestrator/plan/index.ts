@@ -1,24 +1,24 @@
 export { allocateNetwork } from "./allocate-network.ts";
 export { type Constraint, parseConstraint } from "./constraint.ts";
 export { compileConstraints } from "./constraint-match.ts";
-export { withoutTimes } from "./draft.ts";
+export { omitStoreMetadata } from "./draft.ts";
 export * from "./labels.ts";
 export type { NetworkAllocator } from "./networks.ts";
-export { buildStatus, getStatusCode, hasLeft } from "./node-status.ts";
+export { buildNodeStatus, getNodeStatusCode, hasLeftCluster } from "./node-status.ts";
 export { type AgentView, NodePlanner } from "./nodes.ts";
 export { isUnplaced } from "./place.ts";
 export { Planner } from "./planner.ts";
 export { previewRebalancing } from "./preview.ts";
 export {
+  applyServiceSpecUpdate,
   promoteService,
   type RevisionContext,
-  reviseService,
   rollBackService,
 } from "./revisions.ts";
 export { getJobSchedule } from "./schedule.ts";
 export { groupBySlot } from "./service-tasks.ts";
 export { haveSameWorkload } from "./spec-changes.ts";
-export { hasEnded, isRunning, isWanted, rank } from "./states.ts";
+export { getTaskStateRank, hasEnded, isRunning, shouldTaskRun } from "./states.ts";
 export { describeNode, findDataNode, isStateful, listLocalVolumes } from "./volumes.ts";
-export { explain, type Subject } from "./why/explain.ts";
+export { type ExplanationSubject, explainPlacement } from "./why/explain.ts";
 export { explainPort } from "./why/port.ts";

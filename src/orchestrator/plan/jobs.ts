@@ -1,25 +1,25 @@
 import type { TaskRow } from "../../model/index.ts";
 import { compileConstraints } from "./constraint-match.ts";
-import type { Draft } from "./draft.ts";
+import type { ServiceDraft } from "./draft.ts";
 import { MAX_NEW_TASKS } from "./limits.ts";
 import { addTask } from "./new-task.ts";
 import { isUnplaced } from "./place.ts";
 import { getRelocationCause, isSlotExhausted } from "./restart.ts";
 import { getJobSchedule } from "./schedule.ts";
 import type { Slot, SlotKey } from "./service-tasks.ts";
-import { hasEnded, isWanted } from "./states.ts";
+import { hasEnded, shouldTaskRun } from "./states.ts";
 
 /**
  * Runs a job's tasks to completion, once per run. A new run cancels the previous run's unfinished
  * tasks unless overlap is allowed.
  */
-export function planJob(draft: Draft): void {
+export function planJob(draft: ServiceDraft): void {
   const { service } = draft;
   const job = service.job ?? { iteration: 0, startedAt: 0 };
   const { scheduled, overlap } = getJobSchedule(service);
   for (const [, slot] of draft.slots()) {
     for (const task of slot) {
-      if (!isWanted(task) || hasEnded(task)) continue;
+      if (!shouldTaskRun(task) || hasEnded(task)) continue;
       const fitness = draft.getFitness(task);
       if (task.jobIteration !== job.iteration && overlap !== "allow") {
         draft.stop(task, {
@@ -47,7 +47,7 @@ export function planJob(draft: Draft): void {
   else if (!scheduled || !hasFinished(draft, job.iteration)) planGlobalJob(draft, job.iteration);
 }
 
-function planCompletions(draft: Draft, iteration: number): void {
+function planCompletions(draft: ServiceDraft, iteration: number): void {
   const { spec, job } = draft.service;
   const TotalCompletions = job?.completions ?? spec.Mode.ReplicatedJob?.TotalCompletions ?? 1;
   const MaxConcurrent = spec.Mode.ReplicatedJob?.MaxConcurrent ?? TotalCompletions;
@@ -72,7 +72,7 @@ function planCompletions(draft: Draft, iteration: number): void {
   if (missing === MAX_NEW_TASKS) draft.scheduleReplan(draft.context.now);
 }
 
-function planGlobalJob(draft: Draft, iteration: number): void {
+function planGlobalJob(draft: ServiceDraft, iteration: number): void {
   const allows = compileConstraints(draft.service.spec.TaskTemplate.Placement?.Constraints);
   for (const { node } of draft.planState.nodeLoads.hosts()) {
     if (node.status.state !== "ready" || node.spec.Availability !== "active" || !allows(node))
@@ -89,7 +89,7 @@ function planGlobalJob(draft: Draft, iteration: number): void {
 }
 
 /** Reports whether a run is over. Nodes that qualify later wait for the next scheduled run. */
-function hasFinished(draft: Draft, iteration: number): boolean {
+function hasFinished(draft: ServiceDraft, iteration: number): boolean {
   const states = draft.slots().map(([, slot]) => getRunState(slot, iteration));
   return states.includes("done") && !states.includes("active");
 }
@@ -101,7 +101,7 @@ function getRunState(slot: Slot, iteration: number): "none" | "active" | "done" 
   );
   if (own.length === 0) return "none";
   if (own.some(isCompleted) || isSlotExhausted(own)) return "done";
-  return own.some(isWanted) ? "active" : "none";
+  return own.some(shouldTaskRun) ? "active" : "none";
 }
 
 function isCompleted({ status }: TaskRow): boolean {

@@ -23,7 +23,7 @@ export const REBALANCE_LABEL = "kvorum.rebalance";
 export const VOLUMES_LABEL = "kvorum.volumes";
 
 /**
- * A label of the cluster: how long a node keeps its tasks after its agent is stopped, e.g. `2m`.
+ * Cluster label for how long a node keeps its tasks after its agent stops gracefully, such as `2m`.
  */
 export const RESTART_GRACE_LABEL = "kvorum.restart-grace";
 

@@ -16,9 +16,9 @@ export const MAX_RESTART_DELAY_MS = 60_000;
  * Maximum concurrent replacements for tasks of lost nodes, per remaining node. Prevents a failover
  * from overloading the surviving nodes.
  */
-export const MAX_RECOVERING_PER_NODE = 20;
+export const MAX_CONCURRENT_FAILOVERS_PER_NODE = 20;
 /** Delay before checking whether more replacements can start. */
-export const RECOVERY_PAUSE_MS = 250;
+export const FAILOVER_RECHECK_DELAY_MS = 250;
 /**
  * Delay for batching the shutdown of replaced tasks on lost nodes. It is not urgent, since those
  * nodes are unreachable.
@@ -31,7 +31,10 @@ export const LOST_SHUTDOWN_DELAY_MS = 500;
  */
 export const BUSY_RECOVERY_THRESHOLD = 100;
 export const MAX_LOST_SHUTDOWN_DELAY_MS = 10_000;
-/** How long a replacement waits for a stopped task that its ready node never began to start. */
+/**
+ * How long a replacement task waits for its predecessor to stop if that task never started and its
+ * node is ready.
+ */
 export const UNSTARTED_STOP_WAIT_MS = 10_000;
 /** Default time for which an update monitors a new task for failure. Matches Swarm. */
 export const DEFAULT_MONITOR_MS = 5_000;
@@ -77,11 +80,14 @@ export const LAST_AUTOMATIC_PORT = 32_767;
 export const MAX_NAMED_NODES = 3;
 /** Maximum number of tasks in one explanation. */
 export const MAX_EXPLAINED_TASKS = 200;
-/** Rebalancing moves one task at a time per this many nodes, and at least one. */
-export const NODES_PER_MOVE = 10;
+/** Number of ready nodes per concurrent rebalancing move. At least one move is always allowed. */
+export const NODES_PER_REBALANCE_MOVE = 10;
 /** Maximum number of moves in a rebalancing preview. */
 export const MAX_PREVIEWED_MOVES = 1_000;
-/** How long a node keeps its tasks after an orderly stop of its agent: enough for an upgrade. */
+/**
+ * Default time for which a node keeps its tasks after its agent stops gracefully. It is long enough
+ * for an upgrade.
+ */
 export const DEFAULT_RESTART_GRACE_MS = 30_000;
 /** Swarm's default heartbeat period, and the number of periods after which a node is down. */
 export const DEFAULT_HEARTBEAT_MS = 5_000;

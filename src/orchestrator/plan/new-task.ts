@@ -1,5 +1,5 @@
 import type { TaskReasonBy, TaskRestarts, TaskRow, TaskState } from "../../model/index.ts";
-import type { Draft } from "./draft.ts";
+import type { ServiceDraft } from "./draft.ts";
 
 interface NewTask {
   readonly slot: number;
@@ -15,7 +15,7 @@ interface NewTask {
 
 /** Adds a task with the service's current spec to a slot. */
 export function addTask(
-  draft: Draft,
+  draft: ServiceDraft,
   { slot, nodeId = "", desiredState, notBefore, restarts, by, message }: NewTask,
 ): TaskRow {
   const { context, service } = draft;

@@ -1,13 +1,15 @@
 import type { GenericResource, NodeRow, TaskRow } from "../../model/index.ts";
-import { portKey } from "./published-ports.ts";
-import { isWanted, rank } from "./states.ts";
+import { getPublishedPortKey } from "./published-ports.ts";
+import { getTaskStateRank, shouldTaskRun } from "./states.ts";
 
 /** A node and the resources that its tasks use. */
 export interface Host {
   readonly node: NodeRow;
-  /** Number of wanted tasks that are running or starting on the node. */
+  /** Number of running or starting tasks on the node, excluding those that were told to stop. */
   readonly tasks: number;
-  /** Returns the number of wanted tasks of one service. */
+  /**
+   * Returns the number of a service's tasks on the node, excluding those that were told to stop.
+   */
   countTasks(serviceId: string): number;
   /** Whether the node accepts new tasks. */
   readonly available: boolean;
@@ -61,7 +63,7 @@ class CountedHost implements Host {
   }
 
   add(task: TaskRow, sign: 1 | -1): void {
-    if (isWanted(task)) {
+    if (shouldTaskRun(task)) {
       this.tasks += sign;
       const byHost = this.#counts.get(task.serviceId) ?? new Map<Host, number>();
       addTo(byHost, this, sign);
@@ -75,7 +77,7 @@ class CountedHost implements Host {
     this.memoryBytes += sign * (reserved?.MemoryBytes ?? 0);
     for (const resource of task.genericResources) this.#addGeneric(resource, sign);
     for (const port of task.ports)
-      if (port.PublishMode === "host") addTo(this.ports, portKey(port), sign);
+      if (port.PublishMode === "host") addTo(this.ports, getPublishedPortKey(port), sign);
   }
 
   /** Updates the row of a task whose resource usage is unchanged. */
@@ -167,14 +169,14 @@ function readiness(node: NodeRow | undefined): 0 | 1 {
   return node?.status.state === "ready" ? 1 : 0;
 }
 
-const ASSIGNED = rank("assigned");
+const ASSIGNED = getTaskStateRank("assigned");
 
 /**
  * Returns whether the scheduler has assigned the task. Global tasks have a node ID from creation,
  * but may not fit on that node.
  */
 export function isPlaced({ nodeId, status }: TaskRow): boolean {
-  return nodeId !== "" && rank(status.state) >= ASSIGNED;
+  return nodeId !== "" && getTaskStateRank(status.state) >= ASSIGNED;
 }
 
 function addTo<Key>(counts: Map<Key, number>, key: Key, amount: number): void {

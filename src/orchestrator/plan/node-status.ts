@@ -23,18 +23,18 @@ const LEGACY_MESSAGES: ReadonlyMap<string, NodeStatusCode> = new Map([
 ]);
 
 /** Builds the node status for a code. */
-export function buildStatus(code: NodeStatusCode, address: string): Status {
+export function buildNodeStatus(code: NodeStatusCode, address: string): Status {
   return { ...STATUSES[code], address, code };
 }
 
 /** Returns the code of a node status, including one that an earlier version wrote. */
-export function getStatusCode({ state, code, message }: Status): NodeStatusCode | undefined {
+export function getNodeStatusCode({ state, code, message }: Status): NodeStatusCode | undefined {
   // A leader of an earlier version can change the state and leave an outdated code behind.
   if (code !== undefined && STATUSES[code].state === state) return code;
   return LEGACY_MESSAGES.get(message);
 }
 
 /** Reports whether a node has left the cluster, as opposed to having failed. */
-export function hasLeft({ status }: NodeRow): boolean {
-  return getStatusCode(status) === "left";
+export function hasLeftCluster({ status }: NodeRow): boolean {
+  return getNodeStatusCode(status) === "left";
 }

@@ -1,13 +1,13 @@
 import { DurationError, parseDurationMs } from "../../lib/util/duration.ts";
 import type { NodeRow, SwarmChange, SwarmSpec } from "../../model/index.ts";
 import type { SwarmView } from "../../server/state/index.ts";
-import { withoutTimes } from "./draft.ts";
+import { omitStoreMetadata } from "./draft.ts";
 import { RESTART_GRACE_LABEL } from "./labels.ts";
 import { DEFAULT_HEARTBEAT_MS, DEFAULT_RESTART_GRACE_MS, MISSED_HEARTBEATS } from "./limits.ts";
-import { buildStatus, getStatusCode, hasLeft } from "./node-status.ts";
+import { buildNodeStatus, getNodeStatusCode, hasLeftCluster } from "./node-status.ts";
 import { hasEnded, nanosToMs } from "./states.ts";
 
-/** An agent as gossip knows it. */
+/** An agent's state in the gossip pool. */
 export interface AgentView {
   readonly id: string;
   /** IP address. */
@@ -15,14 +15,17 @@ export interface AgentView {
   readonly status: "alive" | "leaving" | "failed" | "left";
 }
 
-/** An agent that is absent, or about to be, while its node is not considered down yet. */
+/** Tracks an agent that is offline or stopping, but whose node is not marked down yet. */
 interface Absence {
   readonly agentId: string;
-  /** When this leader noticed it, by the monotonic clock. A new leader starts over. */
+  /** Monotonic time at which this leader noticed the absence. A new leader restarts the timer. */
   readonly since: number;
-  /** Whether the agent was stopped in an orderly way. */
+  /** Whether the agent was stopped gracefully. */
   isPlanned: boolean;
-  /** Whether gossip has reported it absent, so that being alive means that it has returned. */
+  /**
+   * Whether gossip has reported the agent as absent. After that, an `alive` status means that the
+   * agent has returned.
+   */
   isConfirmed: boolean;
 }
 
@@ -34,15 +37,15 @@ interface NodeContext {
 }
 
 /**
- * Derives the status of nodes from gossip. An absent agent's node stays up for the restart grace
- * period if the agent was stopped in an orderly way, and otherwise for as long as the cluster's
- * heartbeat period allows. Nodes that have left stay listed until they are removed or join again.
+ * Derives node status from gossip. If an agent stops gracefully, its node is marked down after the
+ * restart grace period. Otherwise the delay depends on the cluster's heartbeat period. Nodes that
+ * have left stay listed until they are removed or rejoin.
  */
 export class NodePlanner {
   readonly #absences = new Map<string, Absence>();
   #due = Number.POSITIVE_INFINITY;
 
-  /** When `plan` must be called again although nothing has changed, by the monotonic clock. */
+  /** Monotonic time at which `plan` must be called again, even if nothing has changed. */
   get due(): number {
     return this.#due;
   }
@@ -75,7 +78,7 @@ export class NodePlanner {
       changes.push({
         table: "nodes",
         seen: node.modifyIndex,
-        put: { ...withoutTimes(node), status },
+        put: { ...omitStoreMetadata(node), status },
       });
     }
     return changes;
@@ -89,7 +92,7 @@ export class NodePlanner {
   ): NodeRow["status"] | undefined {
     const { state, address } = node.status;
     const isAlive = agent?.status === "alive";
-    const isStopped = getStatusCode(node.status) === "stopped";
+    const isStopped = getNodeStatusCode(node.status) === "stopped";
     if (state === "down" || state === "disconnected" || (isAlive && !isStopped)) {
       this.#absences.delete(node.id);
       return undefined;
@@ -108,7 +111,7 @@ export class NodePlanner {
     const until = absence.since + getAbsenceTimeoutMs(node, absence, view);
     if (until <= now) return undefined;
     this.#due = Math.min(this.#due, until);
-    return absence.isPlanned ? buildStatus("stopped", address) : node.status;
+    return absence.isPlanned ? buildNodeStatus("stopped", address) : node.status;
   }
 }
 
@@ -119,7 +122,10 @@ function getAbsenceTimeoutMs(node: NodeRow, { isPlanned }: Absence, view: SwarmV
   return Math.max(restartGraceMs(spec), heartbeatToleranceMs(spec));
 }
 
-/** Returns how long to wait after gossip reports a failure. Gossip covers the default period. */
+/**
+ * Returns the extra time to wait after gossip reports a failure before marking the node down. It is
+ * 0 for the default heartbeat period, which gossip's own failure detection already accounts for.
+ */
 function heartbeatToleranceMs(spec: SwarmSpec | undefined): number {
   const periodMs = nanosToMs(spec?.Dispatcher.HeartbeatPeriod ?? 0);
   return MISSED_HEARTBEATS * Math.max(0, periodMs - DEFAULT_HEARTBEAT_MS);
@@ -137,12 +143,15 @@ function restartGraceMs(spec: SwarmSpec | undefined): number {
   }
 }
 
-/** An agent that changes its role leaves the pool and rejoins as the same node, with its tasks. */
+/**
+ * Returns whether an agent has left the gossip pool only to change its role. It will rejoin as the
+ * same node and keep its tasks.
+ */
 function isChangingRole({ spec, observedRole, status }: NodeRow, agent: AgentView): boolean {
   const hasLeftPool = agent.status === "leaving" || agent.status === "left";
   return (
     hasLeftPool &&
-    getStatusCode(status) !== "leaving" &&
+    getNodeStatusCode(status) !== "leaving" &&
     observedRole !== undefined &&
     observedRole !== spec.Role
   );
@@ -151,15 +160,15 @@ function isChangingRole({ spec, observedRole, status }: NodeRow, agent: AgentVie
 function deriveStatus(node: NodeRow, agent: AgentView | undefined): NodeRow["status"] {
   const { description, status } = node;
   const address = agent?.address ?? status.address;
-  // Gossip forgets members that have left after some days.
-  if (agent?.status === "left" || (agent === undefined && hasLeft(node)))
-    return buildStatus("left", address);
+  // Keep the `left` status even after gossip has reaped the member, which happens after a few days.
+  if (agent?.status === "left" || (agent === undefined && hasLeftCluster(node)))
+    return buildNodeStatus("left", address);
   if (agent === undefined || agent.status === "failed")
     return { state: "down", message: "heartbeat failure", address };
   if (agent.status === "leaving")
     return { state: "disconnected", message: "the node is leaving the cluster", address };
-  // This lasts until the agent has left, or restarts and is admitted again.
-  if (getStatusCode(status) === "leaving") return buildStatus("leaving", address);
+  // Keep the `leaving` status until the agent has left, or restarts and is admitted again.
+  if (getNodeStatusCode(status) === "leaving") return buildNodeStatus("leaving", address);
   // The scheduler needs a description to know what fits on the node.
   return { state: description === undefined ? "unknown" : "ready", message: "", address };
 }

@@ -1,6 +1,6 @@
 import type { GenericResource, TaskRow } from "../../model/index.ts";
 import type { Host } from "./node-loads.ts";
-import { isWanted } from "./states.ts";
+import { shouldTaskRun } from "./states.ts";
 
 const NONE: ReadonlySet<string> = new Set();
 
@@ -15,7 +15,7 @@ export function findOvercommittedTasks(host: Host): ReadonlySet<string> {
   for (const [kind, amount] of listAmounts(capacity, capacity.GenericResources ?? []))
     remaining.set(kind, (remaining.get(kind) ?? 0) + amount);
   const evicted = new Set<string>();
-  for (const task of [...host.reserving.values()].filter(isWanted).sort(oldestFirst)) {
+  for (const task of [...host.reserving.values()].filter(shouldTaskRun).sort(oldestFirst)) {
     const needs = listAmounts(task.spec.Resources?.Reservations ?? {}, task.genericResources);
     if (needs.some(([kind, amount]) => amount > (remaining.get(kind) ?? 0))) evicted.add(task.id);
     else

@@ -1,23 +1,23 @@
 import type { NodeRow, TaskRow } from "../../model/index.ts";
-import { Candidates } from "./candidates.ts";
-import type { Draft } from "./draft.ts";
+import { CandidateNodeQueue } from "./candidates.ts";
+import type { ServiceDraft } from "./draft.ts";
 import { allocateTaskAddresses } from "./endpoint.ts";
 import { buildFailureHistory } from "./failure-history.ts";
 import {
-  explain,
   explainMissingCapability,
   type FilterName,
   findFailingFilter,
+  formatUnschedulableError,
 } from "./filters.ts";
 import { claimGenericResources } from "./generic-resources.ts";
 import type { Host } from "./node-loads.ts";
-import { hasEnded, isWanted } from "./states.ts";
-import { nodeOrder } from "./strategy.ts";
+import { hasEnded, shouldTaskRun } from "./states.ts";
+import { getNodeRanking } from "./strategy.ts";
 import { getTaskRequirements, type TaskRequirements } from "./task-requirements.ts";
 import { type DataNode, findDataHost, getTaskDataNode, listLocalVolumes } from "./volumes.ts";
 
 /** Assigns a node to each unscheduled task. Tasks with the same spec are scheduled as a group. */
-export function placeTasks(draft: Draft): void {
+export function placeTasks(draft: ServiceDraft): void {
   const groups = new Map<number, TaskRow[]>();
   for (const [, tasks] of draft.openSlots()) {
     for (const task of tasks) {
@@ -33,12 +33,12 @@ export function placeTasks(draft: Draft): void {
 export function isUnplaced(task: TaskRow): boolean {
   return (
     (task.status.state === "new" || task.status.state === "pending") &&
-    isWanted(task) &&
+    shouldTaskRun(task) &&
     !hasEnded(task)
   );
 }
 
-function placeGroup(draft: Draft, group: readonly TaskRow[]): void {
+function placeGroup(draft: ServiceDraft, group: readonly TaskRow[]): void {
   const tasks = group.flatMap((task) => ensureAddresses(draft, task) ?? []);
   const [first] = tasks;
   if (first === undefined) return;
@@ -66,12 +66,12 @@ function placeGroup(draft: Draft, group: readonly TaskRow[]): void {
     const options = {
       serviceId: needs.serviceId,
       preferences,
-      order: nodeOrder(draft.service, needs),
+      order: getNodeRanking(draft.service, needs),
       failures: buildFailureHistory(draft),
       isSilent,
       fits,
     };
-    const candidates = new Candidates(nodeLoads.hosts(), options);
+    const candidates = new CandidateNodeQueue(nodeLoads.hosts(), options);
     for (const task of free) {
       const placed = candidates.place(task.slot, (host) =>
         assign(draft, task, { host, needs, candidates: candidates.count }),
@@ -84,7 +84,7 @@ function placeGroup(draft: Draft, group: readonly TaskRow[]): void {
 
 /** Assigns a task to the node that holds its slot's data, or leaves it pending. */
 function placeBound(
-  draft: Draft,
+  draft: ServiceDraft,
   task: TaskRow,
   dataNode: DataNode,
   needs: TaskRequirements,
@@ -102,7 +102,7 @@ function placeBound(
     draft,
     task,
     excluded,
-    `${explain(excluded)}: ${binding}${cause === undefined ? "" : `; ${cause}`}`,
+    `${formatUnschedulableError(excluded)}: ${binding}${cause === undefined ? "" : `; ${cause}`}`,
   );
 }
 
@@ -119,7 +119,7 @@ function describeOutage(node: NodeRow | undefined): string {
  * Allocates a task's addresses before it is scheduled. If that fails, the task stays `new` with an
  * error.
  */
-function ensureAddresses(draft: Draft, task: TaskRow): TaskRow | undefined {
+function ensureAddresses(draft: ServiceDraft, task: TaskRow): TaskRow | undefined {
   const attached = allocateTaskAddresses(draft, task);
   if (!("fault" in attached)) {
     // Record the allocation so that the next task does not get the same addresses.
@@ -146,7 +146,7 @@ function ensureAddresses(draft: Draft, task: TaskRow): TaskRow | undefined {
 }
 
 function assign(
-  draft: Draft,
+  draft: ServiceDraft,
   task: TaskRow,
   {
     host,
@@ -172,7 +172,11 @@ function assign(
 }
 
 /** Marks unschedulable tasks as pending and records the reason if it has changed. */
-function markUnschedulable(draft: Draft, tasks: readonly TaskRow[], needs: TaskRequirements): void {
+function markUnschedulable(
+  draft: ServiceDraft,
+  tasks: readonly TaskRow[],
+  needs: TaskRequirements,
+): void {
   const { nodeLoads } = draft.planState;
   const anywhere = tasks.some(({ nodeId }) => nodeId === "")
     ? countExcluded(nodeLoads.hosts(), needs)
@@ -193,13 +197,15 @@ function markUnschedulable(draft: Draft, tasks: readonly TaskRow[], needs: TaskR
       draft,
       task,
       excluded,
-      cause === undefined ? explain(excluded) : `${explain(excluded)}: ${cause}`,
+      cause === undefined
+        ? formatUnschedulableError(excluded)
+        : `${formatUnschedulableError(excluded)}: ${cause}`,
     );
   }
 }
 
 function markPending(
-  draft: Draft,
+  draft: ServiceDraft,
   task: TaskRow,
   excluded: Readonly<Record<string, number>>,
   error: string,

@@ -1,9 +1,13 @@
 import type { NodeRow, ServiceRow, TaskReasonBy, TaskRow } from "../../model/index.ts";
-import { BUSY_RECOVERY_THRESHOLD, MAX_RECOVERING_PER_NODE, NODES_PER_MOVE } from "./limits.ts";
+import {
+  BUSY_RECOVERY_THRESHOLD,
+  MAX_CONCURRENT_FAILOVERS_PER_NODE,
+  NODES_PER_REBALANCE_MOVE,
+} from "./limits.ts";
 import { NetworkAllocator } from "./networks.ts";
 import { NodeLoads } from "./node-loads.ts";
 import { PublishedPorts } from "./published-ports.ts";
-import { hasEnded, isRunning, isWanted } from "./states.ts";
+import { hasEnded, isRunning, shouldTaskRun } from "./states.ts";
 
 /**
  * Tracks cluster-wide usage of node resources, published ports and addresses. It reflects the
@@ -24,7 +28,7 @@ export class PlanState {
 
   /** Whether more tasks of lost nodes can be replaced now. */
   get canRecover(): boolean {
-    return this.#recovering < MAX_RECOVERING_PER_NODE * Math.max(1, this.nodeLoads.ready);
+    return this.#recovering < MAX_CONCURRENT_FAILOVERS_PER_NODE * Math.max(1, this.nodeLoads.ready);
   }
 
   /** Whether so many failovers are in progress that non-urgent work should be deferred. */
@@ -34,7 +38,7 @@ export class PlanState {
 
   /** Whether another rebalancing move can start. */
   get canRebalance(): boolean {
-    return this.#rebalancing < Math.max(1, this.nodeLoads.ready / NODES_PER_MOVE);
+    return this.#rebalancing < Math.max(1, this.nodeLoads.ready / NODES_PER_REBALANCE_MOVE);
   }
 
   putNode(node: NodeRow): void {
@@ -76,6 +80,6 @@ export class PlanState {
  * since they put no load on a node.
  */
 function countStarting(task: TaskRow | undefined, by: TaskReasonBy): 0 | 1 {
-  if (task?.reason?.by !== by || !isWanted(task)) return 0;
+  if (task?.reason?.by !== by || !shouldTaskRun(task)) return 0;
   return isRunning(task) || task.status.state === "pending" ? 0 : 1;
 }

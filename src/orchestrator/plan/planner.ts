@@ -3,7 +3,7 @@ import { CowTree } from "../../lib/util/cow-tree.ts";
 import type { NetworkRow, NodeRow, ServiceRow, SwarmChange, TaskRow } from "../../model/index.ts";
 import type { SwarmView } from "../../server/state/index.ts";
 import { allocateNetwork } from "./allocate-network.ts";
-import { Draft, type PlanContext, withoutTimes } from "./draft.ts";
+import { omitStoreMetadata, type PlanContext, ServiceDraft } from "./draft.ts";
 import { REBALANCE_LABEL } from "./labels.ts";
 import {
   DEFAULT_TASK_HISTORY,
@@ -17,8 +17,8 @@ import { PlanState } from "./plan-state.ts";
 import { planRemoval } from "./removal.ts";
 import { planService } from "./service.ts";
 import { getSlotKey, ServiceTasks } from "./service-tasks.ts";
-import { hasEnded, isRunning, isWanted } from "./states.ts";
-import { needsSlotData } from "./volumes.ts";
+import { hasEnded, isRunning, shouldTaskRun } from "./states.ts";
+import { requiresLocalVolumeNode } from "./volumes.ts";
 
 type PlannerOptions = Pick<PlanContext, "newId" | "nextRun" | "silentAgents">;
 
@@ -145,7 +145,7 @@ export class Planner {
     const service = this.#view?.services.get(task.serviceId);
     return (
       service !== undefined &&
-      needsSlotData(service, task) &&
+      requiresLocalVolumeNode(service, task) &&
       service.volumeBindings?.[task.slot]?.nodeId !== task.nodeId
     );
   }
@@ -180,7 +180,9 @@ export class Planner {
         return [];
       }
       this.#planState.networks.put(row.id, allocated);
-      return [{ table: "networks" as const, seen: row.modifyIndex, put: withoutTimes(allocated) }];
+      return [
+        { table: "networks" as const, seen: row.modifyIndex, put: omitStoreMetadata(allocated) },
+      ];
     });
   }
 
@@ -208,7 +210,7 @@ export class Planner {
     }
     const taskHistory =
       view.cluster?.spec.Orchestration.TaskHistoryRetentionLimit ?? DEFAULT_TASK_HISTORY;
-    const draft = new Draft(
+    const draft = new ServiceDraft(
       { now, index: view.index, taskHistory, ...this.#options },
       this.#planState,
       service,
@@ -220,10 +222,12 @@ export class Planner {
     return draft.changes();
   }
 
-  #recordWaits(draft: Draft): void {
+  #recordWaits(draft: ServiceDraft): void {
     const { service } = draft;
     const slots = draft.openSlots().map(([, slot]) => slot);
-    const handovers = slots.map((slot) => slot.filter(isWanted)).filter(({ length }) => length > 1);
+    const handovers = slots
+      .map((slot) => slot.filter(shouldTaskRun))
+      .filter(({ length }) => length > 1);
     const isChanging = isUpdating(service) || isBalanced(service);
     setMembership(
       this.#waiting,

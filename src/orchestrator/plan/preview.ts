@@ -4,7 +4,7 @@ import { findBestMove, getUnmovableReason } from "./balance.ts";
 import { MAX_PREVIEWED_MOVES } from "./limits.ts";
 import type { Host } from "./node-loads.ts";
 import { PlanState } from "./plan-state.ts";
-import { hasEnded, isRunning, isWanted } from "./states.ts";
+import { hasEnded, isRunning, shouldTaskRun } from "./states.ts";
 
 /**
  * Computes which tasks rebalancing would move and which services it would skip, without changing
@@ -34,7 +34,9 @@ export function* previewRebalancing(
     const tasks = new Map(
       view
         .tasksOfService(id)
-        .flatMap((task) => (isWanted(task) && isRunning(task) ? [[task.id, task] as const] : [])),
+        .flatMap((task) =>
+          shouldTaskRun(task) && isRunning(task) ? [[task.id, task] as const] : [],
+        ),
     );
     while (moves.length < MAX_PREVIEWED_MOVES) {
       const move = findBestMove(service, [...tasks.values()], { planState, all: true });

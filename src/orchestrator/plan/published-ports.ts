@@ -2,7 +2,7 @@ import type { PortConfig, ServiceRow } from "../../model/index.ts";
 import { FIRST_AUTOMATIC_PORT, LAST_AUTOMATIC_PORT } from "./limits.ts";
 
 /** Returns the key under which a published port must be unique, such as `8080/tcp`. */
-export function portKey({ PublishedPort = 0, Protocol = "tcp" }: PortConfig): string {
+export function getPublishedPortKey({ PublishedPort = 0, Protocol = "tcp" }: PortConfig): string {
   return `${PublishedPort}/${Protocol}`;
 }
 
@@ -12,16 +12,16 @@ export class PublishedPorts {
 
   change(id: string, before: ServiceRow | undefined, after: ServiceRow | undefined): void {
     for (const port of before?.endpoint.ports ?? [])
-      if (isIngressPort(port) && this.#owners.get(portKey(port)) === id)
-        this.#owners.delete(portKey(port));
+      if (isIngressPort(port) && this.#owners.get(getPublishedPortKey(port)) === id)
+        this.#owners.delete(getPublishedPortKey(port));
     for (const port of after?.endpoint.ports ?? [])
-      if (isIngressPort(port)) this.#owners.set(portKey(port), id);
+      if (isIngressPort(port)) this.#owners.set(getPublishedPortKey(port), id);
   }
 
   /** Returns an unused port number, or `undefined` if the automatic range is exhausted. */
   findFree(port: PortConfig, taken: ReadonlySet<string>): number | undefined {
     for (let number = FIRST_AUTOMATIC_PORT; number <= LAST_AUTOMATIC_PORT; number++) {
-      const key = portKey({ ...port, PublishedPort: number });
+      const key = getPublishedPortKey({ ...port, PublishedPort: number });
       if (!this.#owners.has(key) && !taken.has(key)) return number;
     }
     return undefined;

@@ -1,16 +1,16 @@
 import { findBestMove, getUnmovableReason } from "./balance.ts";
-import type { Draft } from "./draft.ts";
+import type { ServiceDraft } from "./draft.ts";
 import { getNormalizedLabel, REBALANCE_LABEL } from "./labels.ts";
-import { DEFAULT_MONITOR_MS, NODE_FAILURE_WINDOW_MS, RECOVERY_PAUSE_MS } from "./limits.ts";
+import { DEFAULT_MONITOR_MS, FAILOVER_RECHECK_DELAY_MS, NODE_FAILURE_WINDOW_MS } from "./limits.ts";
 import { addTask } from "./new-task.ts";
-import { isRunning, isWanted, nanosToMs } from "./states.ts";
+import { isRunning, nanosToMs, shouldTaskRun } from "./states.ts";
 
 /**
  * Moves tasks to less loaded nodes one at a time, on request or if the service enables automatic
  * rebalancing. Moves follow the service's update order, and each new task must run for the monitor
  * period before the next move.
  */
-export function planRebalancing(draft: Draft): void {
+export function planRebalancing(draft: ServiceDraft): void {
   const { service, planState, context } = draft;
   const requested = service.rebalanceAt !== undefined;
   if (!requested && getNormalizedLabel(service.spec, REBALANCE_LABEL) !== "auto") return;
@@ -20,8 +20,8 @@ export function planRebalancing(draft: Draft): void {
   // An unstable service is replanned when its tasks change.
   if (stableAt === undefined) return;
   if (stableAt > context.now) return draft.scheduleReplan(stableAt);
-  if (!planState.canRebalance) return draft.scheduleReplan(context.now + RECOVERY_PAUSE_MS);
-  const tasks = draft.slots().flatMap(([, slot]) => slot.filter(isWanted));
+  if (!planState.canRebalance) return draft.scheduleReplan(context.now + FAILOVER_RECHECK_DELAY_MS);
+  const tasks = draft.slots().flatMap(([, slot]) => slot.filter(shouldTaskRun));
   const move =
     getUnmovableReason(service) === undefined
       ? findBestMove(service, tasks, { planState, all: requested })
@@ -38,13 +38,13 @@ export function planRebalancing(draft: Draft): void {
  * Returns the time from which all tasks have been stable long enough for a move, or `undefined` if
  * some are not running.
  */
-function getStableTime(draft: Draft): number | undefined {
+function getStableTime(draft: ServiceDraft): number | undefined {
   const { UpdateConfig } = draft.service.spec;
   const monitorMs =
     UpdateConfig?.Monitor === undefined ? DEFAULT_MONITOR_MS : nanosToMs(UpdateConfig.Monitor);
   let from = 0;
   for (const [, slot] of draft.slots()) {
-    const wanted = slot.filter(isWanted);
+    const wanted = slot.filter(shouldTaskRun);
     const [task] = wanted;
     if (
       task !== undefined &&

@@ -1,7 +1,7 @@
 import type { SwarmChange, TaskRow } from "../../model/index.ts";
-import { type PlanContext, withoutTimes } from "./draft.ts";
+import { omitStoreMetadata, type PlanContext } from "./draft.ts";
 import type { PlanState } from "./plan-state.ts";
-import { hasEnded, rank } from "./states.ts";
+import { getTaskStateRank, hasEnded } from "./states.ts";
 
 /** Stops the tasks of a removed service and deletes those that have ended. */
 export function planRemoval(
@@ -12,7 +12,7 @@ export function planRemoval(
   return tasks.flatMap((task): readonly SwarmChange[] => {
     if (
       hasEnded(task) ||
-      rank(task.status.state) < rank("assigned") ||
+      getTaskStateRank(task.status.state) < getTaskStateRank("assigned") ||
       planState.nodeLoads.host(task.nodeId) === undefined
     ) {
       planState.putTask(task.id, undefined);
@@ -25,6 +25,6 @@ export function planRemoval(
       reason: { kind: "stopped", at: now, index, by: "remove", message: "the service was removed" },
     };
     planState.putTask(task.id, stopped);
-    return [{ table: "tasks", seen: task.modifyIndex, put: withoutTimes(stopped) }];
+    return [{ table: "tasks", seen: task.modifyIndex, put: omitStoreMetadata(stopped) }];
   });
 }

@@ -1,16 +1,16 @@
-import type { Draft } from "./draft.ts";
+import type { ServiceDraft } from "./draft.ts";
 import { MAX_NEW_TASKS } from "./limits.ts";
 import { addTask } from "./new-task.ts";
 import { isSlotExhausted } from "./restart.ts";
 import type { Slot, SlotKey } from "./service-tasks.ts";
-import { isRunning, isWanted } from "./states.ts";
+import { isRunning, shouldTaskRun } from "./states.ts";
 import { isStateful } from "./volumes.ts";
 
 /** Creates tasks for missing replicas in the lowest free slots, and removes surplus replicas. */
-export function planReplicas(draft: Draft): void {
+export function planReplicas(draft: ServiceDraft): void {
   const replicas = draft.service.spec.Mode.Replicated?.Replicas ?? 1;
   const isUsed = ([, slot]: readonly [SlotKey, Slot]): boolean =>
-    slot.some(isWanted) || isSlotExhausted(slot);
+    slot.some(shouldTaskRun) || isSlotExhausted(slot);
   if (draft.settled + draft.openSlots().filter(isUsed).length === replicas) return;
   const used = draft.slots().filter(isUsed);
   if (used.length > replicas) return removeSurplus(draft, used, used.length - replicas);
@@ -29,7 +29,7 @@ export function planReplicas(draft: Draft): void {
 
 /** Returns the lowest free slot numbers, preferring slots that already have data on a node. */
 function chooseFreeSlots(
-  { service }: Draft,
+  { service }: ServiceDraft,
   taken: ReadonlySet<SlotKey>,
   count: number,
 ): readonly number[] {
@@ -40,16 +40,17 @@ function chooseFreeSlots(
 }
 
 /**
- * Removes slots in which nothing runs first, then those on the nodes that have most of the service.
- * A stateful service loses its highest slots, so that the remaining data is predictable.
+ * Removes surplus slots: first those without a running task, then those on the nodes with the most
+ * tasks of the service. A stateful service always loses its highest-numbered slots, so that it is
+ * predictable which data remains.
  */
 function removeSurplus(
-  draft: Draft,
+  draft: ServiceDraft,
   used: readonly (readonly [SlotKey, Slot])[],
   count: number,
 ): void {
   const ranked = used.map(([key, slot]) => {
-    const task = slot.find(isWanted);
+    const task = slot.find(shouldTaskRun);
     const load =
       task === undefined
         ? 0
@@ -58,7 +59,8 @@ function removeSurplus(
       slot,
       number: Number(key),
       idle: slot.some(
-        (other) => isWanted(other) && isRunning(other) && draft.getFitness(other).kind !== "lost",
+        (other) =>
+          shouldTaskRun(other) && isRunning(other) && draft.getFitness(other).kind !== "lost",
       )
         ? 0
         : 1,

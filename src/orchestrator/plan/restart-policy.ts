@@ -30,7 +30,7 @@ export function mayRestart(task: TaskRow, now: number): boolean {
  * restart is immediate, since a single exit may have an external cause, and consecutive early exits
  * back off exponentially.
  */
-export function restartDelayMs(task: TaskRow): number {
+export function getRestartDelayMs(task: TaskRow): number {
   const configured = task.spec.RestartPolicy?.Delay;
   if (configured !== undefined) return nanosToMs(configured);
   const inRow = countConsecutiveFailures(task);
@@ -49,9 +49,9 @@ function countConsecutiveFailures({ status, restarts }: TaskRow): number {
 }
 
 /** Returns the restart history for the replacement task. */
-export function nextRestarts(task: TaskRow, service: ServiceRow, now: number): TaskRestarts {
+export function buildRestartHistory(task: TaskRow, service: ServiceRow, now: number): TaskRestarts {
   const { count, times, earlyAt } = task.restarts ?? { count: 0, times: [] };
-  const early = endedEarly(task, service) ? task.status.at : earlyAt;
+  const early = endedWithinMonitorPeriod(task, service) ? task.status.at : earlyAt;
   const stored =
     (task.spec.RestartPolicy?.Window ?? 0) === 0
       ? []
@@ -66,7 +66,10 @@ export function nextRestarts(task: TaskRow, service: ServiceRow, now: number): T
 }
 
 /** Returns whether a finished task ended within the update monitor period. */
-export function endedEarly({ status }: TaskRow, { spec, updateStatus }: ServiceRow): boolean {
+export function endedWithinMonitorPeriod(
+  { status }: TaskRow,
+  { spec, updateStatus }: ServiceRow,
+): boolean {
   const config =
     updateStatus?.state.startsWith("rollback") === true ? spec.RollbackConfig : spec.UpdateConfig;
   const monitorMs = config?.Monitor === undefined ? DEFAULT_MONITOR_MS : nanosToMs(config.Monitor);

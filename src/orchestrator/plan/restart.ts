@@ -1,20 +1,20 @@
 import type { TaskRow } from "../../model/index.ts";
-import type { Draft } from "./draft.ts";
-import type { Fitness } from "./fitness.ts";
-import { RECOVERY_PAUSE_MS } from "./limits.ts";
+import type { ServiceDraft } from "./draft.ts";
+import type { PlacementFitness } from "./fitness.ts";
+import { FAILOVER_RECHECK_DELAY_MS } from "./limits.ts";
 import { addTask } from "./new-task.ts";
-import { mayRestart, nextRestarts, restartDelayMs } from "./restart-policy.ts";
+import { buildRestartHistory, getRestartDelayMs, mayRestart } from "./restart-policy.ts";
 import type { Slot } from "./service-tasks.ts";
-import { hasEnded, isRunning, isWanted } from "./states.ts";
-import { needsSlotData } from "./volumes.ts";
+import { hasEnded, isRunning, shouldTaskRun } from "./states.ts";
+import { requiresLocalVolumeNode } from "./volumes.ts";
 
 /**
  * Replaces tasks that have ended or cannot stay on their node, as far as the restart policy allows.
  */
-export function planRestarts(draft: Draft): void {
+export function planRestarts(draft: ServiceDraft): void {
   for (const [, slot] of draft.openSlots()) {
     for (const chain of splitByJobRun(slot)) {
-      const [newest, ...older] = chain.filter(isWanted);
+      const [newest, ...older] = chain.filter(shouldTaskRun);
       if (newest === undefined || chain.some(isCompletedJobTask)) continue;
       for (const task of older)
         if (hasEnded(task))
@@ -47,7 +47,7 @@ function isCompletedJobTask({ jobIteration, status }: TaskRow): boolean {
   return jobIteration !== undefined && status.state === "complete";
 }
 
-function replaceEndedTask(draft: Draft, task: TaskRow): void {
+function replaceEndedTask(draft: ServiceDraft, task: TaskRow): void {
   const { now } = draft.context;
   // The task failed while being prepared for a delayed start, so wait out the delay.
   if (task.desiredState === "ready" && (task.notBefore ?? 0) > now)
@@ -58,14 +58,14 @@ function replaceEndedTask(draft: Draft, task: TaskRow): void {
       by: "policy",
       message: `${ended}; the restart policy allows no other task`,
     });
-  const delayMs = restartDelayMs(task);
+  const delayMs = getRestartDelayMs(task);
   draft.stop(task, { by: "restart", message: ended });
   addTask(draft, {
     slot: task.slot,
     nodeId: task.slot === 0 ? task.nodeId : "",
     desiredState: "ready",
     notBefore: delayMs > 0 ? now + delayMs : undefined,
-    restarts: draft.isCurrent(task) ? nextRestarts(task, draft.service, now) : undefined,
+    restarts: draft.isCurrent(task) ? buildRestartHistory(task, draft.service, now) : undefined,
     by: "restart",
     message: `follows task ${task.id}, ${ended}`,
   });
@@ -73,18 +73,19 @@ function replaceEndedTask(draft: Draft, task: TaskRow): void {
 
 /**
  * Replaces a task that must leave its node, with no restart delay since it did not fail. The old
- * task stays wanted until the new one runs, so that it can continue if its node returns and so that
- * start-first order is respected.
+ * task is not stopped until the new one runs, so that it can continue if its node returns and so
+ * that start-first order is respected.
  */
-function relocateTask(draft: Draft, task: TaskRow, fitness: Fitness): void {
+function relocateTask(draft: ServiceDraft, task: TaskRow, fitness: PlacementFitness): void {
   if (fitness.kind === "good") return;
   const { by, message } = getRelocationCause(fitness);
-  // A bound task has nowhere else to go, so it is left running in case its node returns.
+  // A task with local volumes cannot run elsewhere, so it is left running in case its node returns.
   const awaitsNode =
     fitness.kind === "lost" &&
     draft.findNode(task.nodeId) !== undefined &&
-    needsSlotData(draft.service, task);
-  // The scheduler only takes back tasks that have not started, so placing one again is no restart.
+    requiresLocalVolumeNode(draft.service, task);
+  // The scheduler only relocates tasks that have not started, so the restart policy does not apply
+  // to those moves.
   if (by !== "scheduler" && !mayRestart(task, draft.context.now)) {
     if (!awaitsNode)
       draft.stop(task, {
@@ -94,7 +95,7 @@ function relocateTask(draft: Draft, task: TaskRow, fitness: Fitness): void {
     return;
   }
   if (fitness.kind === "lost" && !draft.planState.canRecover)
-    return draft.scheduleReplan(draft.context.now + RECOVERY_PAUSE_MS);
+    return draft.scheduleReplan(draft.context.now + FAILOVER_RECHECK_DELAY_MS);
   if (!isRunning(task) || (fitness.kind === "lost" && fitness.gone && !awaitsNode))
     draft.stop(task, { by, message });
   const startFirst = draft.service.spec.UpdateConfig?.Order === "start-first";
@@ -108,8 +109,8 @@ function relocateTask(draft: Draft, task: TaskRow, fitness: Fitness): void {
 }
 
 export function getRelocationCause(
-  fitness: Exclude<Fitness, { readonly kind: "good" }>,
-): Pick<Fitness & { readonly kind: "moving" }, "by" | "message"> {
+  fitness: Exclude<PlacementFitness, { readonly kind: "good" }>,
+): Pick<PlacementFitness & { readonly kind: "moving" }, "by" | "message"> {
   if (fitness.kind === "moving") return fitness;
   return {
     by: "node-down",
@@ -123,5 +124,5 @@ export function getRelocationCause(
  */
 export function isSlotExhausted(slot: Slot): boolean {
   const last = slot.find(({ desiredState }) => desiredState !== "remove");
-  return last !== undefined && !isWanted(last) && last.reason?.by === "policy";
+  return last !== undefined && !shouldTaskRun(last) && last.reason?.by === "policy";
 }

@@ -10,11 +10,11 @@ import type {
 import { CANARY_LABEL, UPDATE_DEADLINE_LABEL } from "./labels.ts";
 import { DEFAULT_MONITOR_MS, MAX_SERVICE_VERSIONS } from "./limits.ts";
 import { getJobSchedule } from "./schedule.ts";
-import { classifyChange, haveSameWorkload, type SpecChange } from "./spec-changes.ts";
-import { hasEnded, isRunning, isWanted, nanosToMs } from "./states.ts";
+import { classifySpecChange, haveSameWorkload, type SpecChange } from "./spec-changes.ts";
+import { hasEnded, isRunning, nanosToMs, shouldTaskRun } from "./states.ts";
 
 export interface RevisionContext {
-  /** Milliseconds since 1970. */
+  /** Time of the change, in Unix milliseconds. */
   readonly at: number;
   /** Returns the service's tasks, which show whether its current version is healthy. */
   listTasks(): readonly TaskRow[];
@@ -24,12 +24,12 @@ export interface RevisionContext {
  * Returns the service with a new spec. Every change except scaling records the old spec as a
  * version. Only a change of the workload starts a new update or job run.
  */
-export function reviseService(
+export function applyServiceSpecUpdate(
   service: ServiceRow,
   spec: ServiceSpec,
   context: RevisionContext,
 ): ServiceRow {
-  const change = classifyChange(service.spec, spec);
+  const change = classifySpecChange(service.spec, spec);
   const isScaledOnly = deepEqual({ ...service.spec, Mode: spec.Mode }, spec);
   const specIndex = change === "none" ? service.specIndex : nextSpecIndex(service);
   const isStillPromoted = change === "scheduling" && service.promotedIndex === service.specIndex;
@@ -90,7 +90,7 @@ export function rollBackService(
  * Returns the service rolled back after a failed update: to the last healthy version, or to the
  * oldest one if none is known to have been healthy. The replica count is kept.
  */
-export function revertService(
+export function rollBackFailedUpdate(
   service: ServiceRow,
   at: number,
   message: string,
@@ -130,7 +130,7 @@ function asPrevious({
   return { previousSpec: spec, previousSpecIndex: specIndex };
 }
 
-/** Returns a number that no spec of the service has had. */
+/** Returns a spec index that the service has never used. */
 function nextSpecIndex({ specIndex, modifyIndex }: ServiceRow): number {
   return Math.max(specIndex + 1, modifyIndex);
 }
@@ -149,7 +149,8 @@ function statusAfterEdit(
   const { state, startedAt } = updateStatus;
   if (change === "none" && deepEqual(getPauseRules(before), getPauseRules(after)))
     return updateStatus;
-  // The reason for a pause may be gone. If it is not, the planner pauses the update again.
+  // Resume a paused update, since the edit may have fixed the cause. If not, the planner pauses it
+  // again.
   if (state === "paused") return createUpdateStatus("updating", "update in progress", startedAt);
   return state === "rollback_paused"
     ? createUpdateStatus("rollback_started", "rollback resumed", startedAt)
@@ -166,7 +167,8 @@ function getPauseRules({ Labels, UpdateConfig, RollbackConfig }: ServiceSpec): r
 }
 
 /**
- * A job runs again when it is forced or its work changes. A scheduled job runs only when forced.
+ * Returns a job's run state after an edit. A new run starts if it is forced or the workload
+ * changed. A scheduled job starts a new run only if forced.
  */
 function jobAfterEdit(
   service: ServiceRow,
@@ -196,7 +198,7 @@ function jobAfterEdit(
   return isResized ? { ...next, completions: job.completions ?? getCompletions(before) } : next;
 }
 
-/** Reports whether the current workload was rolled out completely and has proved to work. */
+/** Returns whether the current spec was fully rolled out and its tasks ran successfully. */
 function isHealthy(
   { spec, specIndex, updateStatus }: ServiceRow,
   { at, listTasks }: RevisionContext,
@@ -218,8 +220,9 @@ function isHealthy(
     ),
   );
   const current = tasks.filter((task) => currentIndexes.has(task.specIndex));
-  // Without tasks of its own, a version is trusted unless its rollout has yet to begin.
-  if (current.length === 0) return !tasks.some((task) => isWanted(task) && !hasEnded(task));
+  // A version without tasks is assumed healthy, unless tasks of an older version are still waiting
+  // to be replaced.
+  if (current.length === 0) return !tasks.some((task) => shouldTaskRun(task) && !hasEnded(task));
   const monitorMs =
     spec.UpdateConfig?.Monitor === undefined
       ? DEFAULT_MONITOR_MS
@@ -243,8 +246,8 @@ function replaceUnhealthyPrevious(
   const { previousSpec, spec, versions } = service;
   const healthy = lastHealthyVersion(service);
   if (previousSpec === undefined || healthy === undefined) return undefined;
-  const isSame = (a: ServiceSpec, b: ServiceSpec): boolean => classifyChange(a, b) === "none";
-  // Rolling back a rollback returns to the version that was left, as in Docker.
+  const isSame = (a: ServiceSpec, b: ServiceSpec): boolean => classifySpecChange(a, b) === "none";
+  // As in Docker, a second rollback undoes the first one.
   if (isSame(healthy.spec, previousSpec) || isSame(healthy.spec, spec)) return undefined;
   const isUnhealthy = isSame(previousSpec, spec)
     ? !isHealthy(service, context)

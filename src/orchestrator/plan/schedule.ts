@@ -1,8 +1,8 @@
 import type { ServiceRow, TaskRow } from "../../model/index.ts";
-import type { Draft } from "./draft.ts";
+import type { ServiceDraft } from "./draft.ts";
 import { getNormalizedLabel, OVERLAP_LABEL, SCHEDULE_LABEL, TIME_ZONE_LABEL } from "./labels.ts";
 import { MAX_OVERLAPPING_RUNS } from "./limits.ts";
-import { hasEnded, isWanted } from "./states.ts";
+import { hasEnded, shouldTaskRun } from "./states.ts";
 
 interface Schedule {
   readonly scheduled: boolean;
@@ -27,7 +27,7 @@ export function getJobSchedule({ spec }: Pick<ServiceRow, "spec">): Schedule {
  * Starts the next run of a scheduled job when it is due. If several runs were missed, only one is
  * started.
  */
-export function planSchedule(draft: Draft): void {
+export function planSchedule(draft: ServiceDraft): void {
   const schedule = getJobSchedule(draft.service);
   const { now } = draft.context;
   if (!schedule.scheduled) return;
@@ -37,7 +37,7 @@ export function planSchedule(draft: Draft): void {
   if (due > now) return draft.scheduleReplan(due);
   // A global task on a lost node would otherwise block all later runs.
   const isActive = (task: TaskRow): boolean =>
-    isWanted(task) &&
+    shouldTaskRun(task) &&
     !hasEnded(task) &&
     !(task.slot === 0 && draft.getFitness(task).kind === "lost");
   const runs = new Set(

@@ -1,4 +1,4 @@
-import type { Draft } from "./draft.ts";
+import type { ServiceDraft } from "./draft.ts";
 import { planEndpoint } from "./endpoint.ts";
 import { planGlobal } from "./global.ts";
 import { planHandover } from "./handover.ts";
@@ -10,13 +10,13 @@ import { planReplicas } from "./replicated.ts";
 import { planRestarts } from "./restart.ts";
 import { planSchedule } from "./schedule.ts";
 import { planUpdate } from "./update.ts";
-import { recordBindings } from "./volumes.ts";
+import { recordVolumeBindings } from "./volumes.ts";
 
 /** Reconciles one service's tasks with its spec, as far as is currently possible. */
-export function planService(draft: Draft): void {
+export function planService(draft: ServiceDraft): void {
   const { Mode } = draft.service.spec;
   const isJob = Mode.ReplicatedJob !== undefined || Mode.GlobalJob !== undefined;
-  const hasNewBindings = recordBindings(draft);
+  const hasNewBindings = recordVolumeBindings(draft);
   planEndpoint(draft);
   if (isJob) planSchedule(draft);
   planRestarts(draft);
@@ -29,6 +29,7 @@ export function planService(draft: Draft): void {
   }
   placeTasks(draft);
   planHandover(draft);
-  // The write of a binding can conflict, so the tasks that prove it are kept until it is stored.
+  // Do not delete old tasks until new volume bindings are stored. If the write conflicts, the
+  // bindings must be derived from those tasks again.
   if (!hasNewBindings) reapTasks(draft);
 }

@@ -2,16 +2,15 @@ import { deepEqual } from "../../lib/util/deep-equal.ts";
 import type { PortConfig, ServiceSpec, TaskSpec } from "../../model/index.ts";
 
 /**
- * What an edit of a service means for its tasks.
- *
- * - `workload`: they run something else, and are replaced.
- * - `scheduling`: only placement or registry credentials differ. Running tasks stay if they fit.
- * - `none`: they are unaffected, as by labels, replica counts or the update configuration.
+ * The effect of a service update on existing tasks. \n`workload`: the task spec or ports changed,
+ * so tasks are replaced. \n`scheduling`: only placement or registry credentials changed, so running
+ * tasks stay if their node still qualifies. \n`none`: tasks are unaffected, for example by a change
+ * of labels, replica count or update config.
  */
 export type SpecChange = "workload" | "scheduling" | "none";
 
 /** Classifies the difference between two specs of a service. */
-export function classifyChange(before: ServiceSpec, after: ServiceSpec): SpecChange {
+export function classifySpecChange(before: ServiceSpec, after: ServiceSpec): SpecChange {
   const samePorts = haveSameTaskPorts(
     before.EndpointSpec?.Ports ?? [],
     after.EndpointSpec?.Ports ?? [],
@@ -23,7 +22,7 @@ export function classifyChange(before: ServiceSpec, after: ServiceSpec): SpecCha
     : "scheduling";
 }
 
-/** Reports whether two task specs run the same thing, wherever it runs and however it is pulled. */
+/** Returns whether two task specs are equal, ignoring placement and registry credentials. */
 export function haveSameWorkload(a: TaskSpec, b: TaskSpec): boolean {
   return a === b || deepEqual(normalizeWorkload(a), normalizeWorkload(b));
 }
@@ -36,7 +35,10 @@ export function haveSameCredentials(a: TaskSpec, b: TaskSpec): boolean {
   return deepEqual(a.ContainerSpec?.PullOptions, b.ContainerSpec?.PullOptions);
 }
 
-/** Compares ports as a task sees them. The number of an ingress port does not concern the task. */
+/**
+ * Compares two port lists, ignoring the published number of ingress ports, which does not affect
+ * tasks.
+ */
 export function haveSameTaskPorts(a: readonly PortConfig[], b: readonly PortConfig[]): boolean {
   const describe = ({
     Name = "",
@@ -55,7 +57,10 @@ export function haveSameTaskPorts(a: readonly PortConfig[], b: readonly PortConf
   return deepEqual(a.map(describe).sort(), b.map(describe).sort());
 }
 
-/** Removes differences that clients introduce by sending a spec back: empty fields and order. */
+/**
+ * Normalizes a task spec for comparison. Ignores empty fields and list order, which clients may
+ * change when they send a spec back.
+ */
 function normalizeWorkload({
   Placement: _placement,
   ContainerSpec = {},

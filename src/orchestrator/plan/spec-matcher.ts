@@ -1,5 +1,5 @@
 import type { ServiceRow, TaskRow } from "../../model/index.ts";
-import { compileConstraints, type NodeTest } from "./constraint-match.ts";
+import { compileConstraints, type NodePredicate } from "./constraint-match.ts";
 import { hasStarted } from "./liveness.ts";
 import type { NodeLoads } from "./node-loads.ts";
 import {
@@ -9,7 +9,7 @@ import {
   haveSameWorkload,
 } from "./spec-changes.ts";
 
-type Verdict = "current" | "outdated" | NodeTest;
+type Verdict = "current" | "outdated" | NodePredicate;
 
 /**
  * Determines which tasks match a service's current spec. Changes to the name, labels, mode or

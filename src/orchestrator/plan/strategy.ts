@@ -4,18 +4,18 @@ import type { Host } from "./node-loads.ts";
 import type { TaskRequirements } from "./task-requirements.ts";
 
 /** Ranks nodes by ascending score, then by ascending tie-break value. */
-export interface NodeOrder {
+export interface NodeRanking {
   score(host: Host): number;
   tieBreak(host: Host): number;
 }
 
 /** Prefers the node with the fewest tasks of this service, then the fewest tasks overall. */
-function spreadOrder({ serviceId }: TaskRequirements): NodeOrder {
+function spreadOrder({ serviceId }: TaskRequirements): NodeRanking {
   return { score: (host) => host.countTasks(serviceId), tieBreak: ({ tasks }) => tasks };
 }
 
 /** Prefers the fullest node, so that others stay free for large tasks or can be shut down. */
-const packOrder: NodeOrder = {
+const packOrder: NodeRanking = {
   score: (host) => -getUtilization(host),
   tieBreak: ({ tasks }) => -tasks,
 };
@@ -24,7 +24,7 @@ const packOrder: NodeOrder = {
  * Returns a service's node ranking: spread, unless its label selects `binpack`. Bin packing needs
  * reservations to measure how full a node is.
  */
-export function nodeOrder(service: ServiceRow, needs: TaskRequirements): NodeOrder {
+export function getNodeRanking(service: ServiceRow, needs: TaskRequirements): NodeRanking {
   const packs =
     getNormalizedLabel(service.spec, PLACEMENT_LABEL) === "binpack" &&
     (needs.nanoCpus > 0 || needs.memoryBytes > 0);

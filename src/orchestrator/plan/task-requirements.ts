@@ -1,13 +1,17 @@
 import type { GenericResource, Platform, PortConfig, TaskRow } from "../../model/index.ts";
-import { type ClusterLayout, listRequirements, type Requirement } from "./capabilities.ts";
-import { compileConstraints, type NodeTest } from "./constraint-match.ts";
-import { portKey } from "./published-ports.ts";
+import {
+  type CapabilityRequirement,
+  type ClusterLayout,
+  listRequirements,
+} from "./capabilities.ts";
+import { compileConstraints, type NodePredicate } from "./constraint-match.ts";
+import { getPublishedPortKey } from "./published-ports.ts";
 
 /** The requirements that a node must meet to run a task. */
 export interface TaskRequirements {
   readonly serviceId: string;
-  readonly capabilities: readonly Requirement[];
-  readonly meetsConstraints: NodeTest;
+  readonly capabilities: readonly CapabilityRequirement[];
+  readonly meetsConstraints: NodePredicate;
   readonly platforms: readonly Platform[];
   readonly nanoCpus: number;
   readonly memoryBytes: number;
@@ -39,7 +43,7 @@ export function getTaskRequirements(task: TaskRow, cluster: ClusterLayout): Task
     nanoCpus: reserved?.NanoCPUs ?? 0,
     memoryBytes: reserved?.MemoryBytes ?? 0,
     generic: getReservedAmounts(reserved?.GenericResources ?? []),
-    ports: ports.filter(isHostPort).map(portKey),
+    ports: ports.filter(isHostPort).map(getPublishedPortKey),
     plugins: [
       ...volumes.filter((name) => !BUILT_IN.has(name)).map((name) => `Volume/${name}`),
       ...(log === "" || log === "none" ? [] : [`Log/${log}`]),

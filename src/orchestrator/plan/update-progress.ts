@@ -1,10 +1,10 @@
 import type { TaskRow, UpdateConfig } from "../../model/index.ts";
-import type { Draft } from "./draft.ts";
+import type { ServiceDraft } from "./draft.ts";
 import { DEFAULT_MONITOR_MS } from "./limits.ts";
 import { isSlotExhausted } from "./restart.ts";
-import { endedEarly } from "./restart-policy.ts";
+import { endedWithinMonitorPeriod } from "./restart-policy.ts";
 import { getSlotKey, type Slot } from "./service-tasks.ts";
-import { hasEnded, isRunning, isWanted, nanosToMs } from "./states.ts";
+import { hasEnded, isRunning, nanosToMs, shouldTaskRun } from "./states.ts";
 
 /**
  * The progress of a rolling update. It is derived from the tasks alone, so a new leader computes
@@ -30,7 +30,7 @@ interface ProgressOptions {
 }
 
 export function computeUpdateProgress(
-  draft: Draft,
+  draft: ServiceDraft,
   options: ProgressOptions,
   slots = draft.slots(),
 ): UpdateProgress {
@@ -41,7 +41,7 @@ export function computeUpdateProgress(
   let watchUntil = 0;
   for (const [, slot] of slots) {
     const newest =
-      slot.find(isWanted) ??
+      slot.find(shouldTaskRun) ??
       (isSlotExhausted(slot)
         ? slot.find(({ desiredState }) => desiredState !== "remove")
         : undefined);
@@ -51,7 +51,7 @@ export function computeUpdateProgress(
     if (!draft.isCurrent(newest)) {
       // If a task with the current spec is still running, the newer task is dropped and no
       // replacement is needed.
-      if (!slot.some((task) => isWanted(task) && isRunning(task) && draft.isCurrent(task)))
+      if (!slot.some((task) => shouldTaskRun(task) && isRunning(task) && draft.isCurrent(task)))
         outdated.push(slot);
       continue;
     }
@@ -63,7 +63,7 @@ export function computeUpdateProgress(
     watchUntil = Math.max(watchUntil, progress.watchUntil);
   }
   const works = (slot: Slot): number =>
-    slot.some((task) => isWanted(task) && isRunning(task)) ? 1 : 0;
+    slot.some((task) => shouldTaskRun(task) && isRunning(task)) ? 1 : 0;
   return {
     outdated: outdated.sort((a, b) => works(a) - works(b)),
     renewed,
@@ -74,14 +74,15 @@ export function computeUpdateProgress(
 }
 
 function getTaskProgress(
-  draft: Draft,
+  draft: ServiceDraft,
   task: TaskRow,
   { startedAt, config, deadlineMs }: ProgressOptions,
 ): { readonly failed: boolean; readonly busy: boolean; readonly watchUntil: number } {
   const { now } = draft.context;
   const delayMs = nanosToMs(config.Delay ?? 0);
   const monitorMs = config.Monitor === undefined ? DEFAULT_MONITOR_MS : nanosToMs(config.Monitor);
-  const ownEnd = hasEnded(task) && endedEarly(task, draft.service) ? task.status.at : undefined;
+  const ownEnd =
+    hasEnded(task) && endedWithinMonitorPeriod(task, draft.service) ? task.status.at : undefined;
   const earlyAt = ownEnd ?? task.restarts?.earlyAt ?? 0;
   const failed = earlyAt >= startedAt;
   const upAt = isRunning(task)
@@ -98,8 +99,11 @@ function getTaskProgress(
   return { failed, busy: upAt + delayMs > now, watchUntil: upAt + Math.max(monitorMs, delayMs) };
 }
 
-/** Returns when a task could first start: the deadline excludes its predecessor's shutdown. */
-function slotFreeAt(draft: Draft, task: TaskRow): number {
+/**
+ * Returns the earliest time at which a task could start, so that the update deadline excludes its
+ * predecessor's shutdown.
+ */
+function slotFreeAt(draft: ServiceDraft, task: TaskRow): number {
   let freeAt = task.createdAt;
   for (const other of draft.slot(getSlotKey(task))) {
     if (other.reason?.kind !== "stopped" || other.reason.at < task.createdAt) continue;

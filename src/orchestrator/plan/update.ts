@@ -1,19 +1,19 @@
 import { DurationError, parseDuration } from "../../lib/util/duration.ts";
 import type { ServiceRow, UpdateConfig } from "../../model/index.ts";
-import type { Draft } from "./draft.ts";
+import type { ServiceDraft } from "./draft.ts";
 import { CANARY_LABEL, UPDATE_DEADLINE_LABEL } from "./labels.ts";
 import { DEFAULT_UPDATE_DEADLINE_MS } from "./limits.ts";
 import { addTask } from "./new-task.ts";
-import { createUpdateStatus, revertService } from "./revisions.ts";
+import { createUpdateStatus, rollBackFailedUpdate } from "./revisions.ts";
 import type { Slot } from "./service-tasks.ts";
-import { isRunning, isWanted, nanosToMs } from "./states.ts";
+import { isRunning, nanosToMs, shouldTaskRun } from "./states.ts";
 import { computeUpdateProgress } from "./update-progress.ts";
 
 /** Swarm's default update config. */
 const DEFAULT_CONFIG: UpdateConfig = { Parallelism: 1, MaxFailureRatio: 0, Order: "stop-first" };
 
 /** Performs a rolling update of outdated tasks. Pauses or rolls back if new tasks fail. */
-export function planUpdate(draft: Draft): void {
+export function planUpdate(draft: ServiceDraft): void {
   const { service, context } = draft;
   const { state, startedAt = context.now } = service.updateStatus ?? {};
   if (state === "paused" || state === "rollback_paused") return dropUnfinished(draft);
@@ -63,14 +63,14 @@ export function planUpdate(draft: Draft): void {
     );
 }
 
-function replace(draft: Draft, slot: Slot, { Order }: UpdateConfig): void {
-  const last = slot.find(isWanted) ?? slot[0];
+function replace(draft: ServiceDraft, slot: Slot, { Order }: UpdateConfig): void {
+  const last = slot.find(shouldTaskRun) ?? slot[0];
   if (last === undefined) return;
   const rollback = draft.service.updateStatus?.state === "rollback_started";
   const by = rollback ? "rollback" : "update";
   const message = `follows task ${last.id} with version ${draft.service.specIndex} of the service`;
   for (const task of slot)
-    if (isWanted(task) && !isRunning(task))
+    if (shouldTaskRun(task) && !isRunning(task))
       draft.stop(task, { by, message: `the service asks for version ${draft.service.specIndex}` });
   addTask(draft, {
     slot: last.slot,
@@ -85,9 +85,9 @@ function replace(draft: Draft, slot: Slot, { Order }: UpdateConfig): void {
  * Cancels the unfinished replacements of a paused update in slots where the old task is still
  * running.
  */
-function dropUnfinished(draft: Draft): void {
+function dropUnfinished(draft: ServiceDraft): void {
   for (const [, slot] of draft.slots()) {
-    const [newest, ...older] = slot.filter(isWanted);
+    const [newest, ...older] = slot.filter(shouldTaskRun);
     if (
       newest === undefined ||
       isRunning(newest) ||
@@ -101,13 +101,17 @@ function dropUnfinished(draft: Draft): void {
   }
 }
 
-function handleUpdateFailure(draft: Draft, { FailureAction }: UpdateConfig, taskId: string): void {
+function handleUpdateFailure(
+  draft: ServiceDraft,
+  { FailureAction }: UpdateConfig,
+  taskId: string,
+): void {
   const { service, context } = draft;
   const rollingBack = service.updateStatus?.state === "rollback_started";
   const cause = `due to failure or early termination of task ${taskId}`;
   const reverted =
     FailureAction === "rollback" && !rollingBack
-      ? revertService(service, context.now, `update rolled back ${cause}`)
+      ? rollBackFailedUpdate(service, context.now, `update rolled back ${cause}`)
       : undefined;
   if (reverted === undefined)
     return pause(draft, `${rollingBack ? "rollback" : "update"} paused ${cause}`);
@@ -115,7 +119,7 @@ function handleUpdateFailure(draft: Draft, { FailureAction }: UpdateConfig, task
   draft.scheduleReplan(context.now);
 }
 
-function pause(draft: Draft, message: string, awaitsPromotion = false): void {
+function pause(draft: ServiceDraft, message: string, awaitsPromotion = false): void {
   const { updateStatus } = draft.service;
   if (updateStatus === undefined) return;
   draft.changeService({
@@ -129,7 +133,7 @@ function pause(draft: Draft, message: string, awaitsPromotion = false): void {
   dropUnfinished(draft);
 }
 
-function complete(draft: Draft): void {
+function complete(draft: ServiceDraft): void {
   const { updateStatus } = draft.service;
   if (updateStatus === undefined) return;
   const [state, message] =

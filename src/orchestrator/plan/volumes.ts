@@ -6,16 +6,16 @@ import type {
   TaskSpec,
   VolumeBinding,
 } from "../../model/index.ts";
-import type { Draft } from "./draft.ts";
+import type { ServiceDraft } from "./draft.ts";
 import { getNormalizedLabel, VOLUMES_LABEL } from "./labels.ts";
-import { hasStarted, mayRunUntil } from "./liveness.ts";
+import { getAssumedRunningUntil, hasStarted } from "./liveness.ts";
 import type { Host, NodeLoads } from "./node-loads.ts";
 import type { Slot } from "./service-tasks.ts";
-import { isWanted } from "./states.ts";
+import { shouldTaskRun } from "./states.ts";
 
 /** File system types with which the `local` driver stores no data on the node. */
 const NON_LOCAL_TYPE = /^(nfs4?|cifs|smb3|smbfs|ceph|glusterfs|lustre|tmpfs|ramfs)$/;
-/** A template that gives every task a new volume. */
+/** Matches a volume name template that creates a new volume for every task. */
 const PER_TASK_NAME = /\{\{[^}]*\.Task\.(ID|Name)\b/;
 
 export type NodeLookup = (nodeId: string) => NodeRow | undefined;
@@ -35,11 +35,11 @@ function isLocalVolume({ Type, Source = "", VolumeOptions }: Mount): boolean {
 }
 
 /** Reports whether a task must run on the node that holds its slot's data. */
-export function needsSlotData(
+export function requiresLocalVolumeNode(
   service: Pick<ServiceRow, "spec">,
   task: Pick<TaskRow, "slot" | "spec">,
 ): boolean {
-  // The slot of a global task is its node.
+  // Global tasks are already tied to their node.
   if (task.slot === 0 || task.spec.ContainerSpec?.Mounts === undefined) return false;
   return (
     getNormalizedLabel(service.spec, VOLUMES_LABEL) !== "cache" &&
@@ -47,9 +47,9 @@ export function needsSlotData(
   );
 }
 
-/** Reports whether the tasks that a service creates now are bound to nodes. */
+/** Returns whether the service's current spec has local volumes that bind its tasks to nodes. */
 export function isStateful(service: Pick<ServiceRow, "spec">): boolean {
-  return needsSlotData(service, { slot: 1, spec: service.spec.TaskTemplate });
+  return requiresLocalVolumeNode(service, { slot: 1, spec: service.spec.TaskTemplate });
 }
 
 /**
@@ -65,7 +65,8 @@ function deriveBinding(
   const stored = service.volumeBindings?.[number];
   const started = slot.filter((task) => hasStarted(task) && listLocalVolumes(task.spec).length > 0);
   const writer =
-    started.find(isWanted) ?? started.find(({ createIndex }) => createIndex > (stored?.index ?? 0));
+    started.find(shouldTaskRun) ??
+    started.find(({ createIndex }) => createIndex > (stored?.index ?? 0));
   if (writer === undefined || writer.nodeId === stored?.nodeId) return stored;
   const index = Math.max(stored?.index ?? 0, ...started.map(({ createIndex }) => createIndex));
   return { ...describeNode(writer.nodeId, findNode(writer.nodeId)), index };
@@ -80,8 +81,9 @@ export function describeNode(nodeId: string, node: NodeRow | undefined): DataNod
 }
 
 /**
- * Returns the node to which a slot is bound, or `undefined` if its tasks may run anywhere. A first
- * task that may have started unnoticed binds the slot until its fate is known.
+ * Returns the node to which a slot is bound, or `undefined` if its tasks may run anywhere. Without
+ * a binding, a task that may have started without reporting it pins the slot until its state is
+ * known.
  */
 export function findDataNode(
   service: ServiceRow,
@@ -95,15 +97,17 @@ export function findDataNode(
   const first = slot.find((task) => {
     const isReleased = task.createIndex <= (binding?.index ?? 0);
     return (
-      !isReleased && needsSlotData(service, task) && mayRunUntil(task, findNode(task.nodeId)) > now
+      !isReleased &&
+      requiresLocalVolumeNode(service, task) &&
+      getAssumedRunningUntil(task, findNode(task.nodeId)) > now
     );
   });
   return first && describeNode(first.nodeId, findNode(first.nodeId));
 }
 
 /** Returns the node to which a task of the draft is restricted, if any. */
-export function getTaskDataNode(draft: Draft, task: TaskRow): DataNode | undefined {
-  if (!needsSlotData(draft.service, task)) return undefined;
+export function getTaskDataNode(draft: ServiceDraft, task: TaskRow): DataNode | undefined {
+  if (!requiresLocalVolumeNode(draft.service, task)) return undefined;
   return findDataNode(draft.service, task.slot, draft.slot(task.slot), {
     findNode: draft.findNode,
     now: draft.context.now,
@@ -124,14 +128,14 @@ export function findDataHost(
  * Stores the binding of each slot that has started a task with a local volume, so that it outlives
  * the slot's tasks. Returns whether any binding changed.
  */
-export function recordBindings(draft: Draft): boolean {
+export function recordVolumeBindings(draft: ServiceDraft): boolean {
   const { service } = draft;
   const hasMounts = (task: TaskRow): boolean => task.spec.ContainerSpec?.Mounts !== undefined;
   const changed: Record<string, VolumeBinding> = {};
   for (const [key, slot] of isStateful(service) ? draft.slots() : draft.openSlots()) {
     if (
       typeof key !== "number" ||
-      !slot.some((task) => hasMounts(task) && needsSlotData(service, task))
+      !slot.some((task) => hasMounts(task) && requiresLocalVolumeNode(service, task))
     )
       continue;
     const binding = deriveBinding(service, key, slot, draft.findNode);

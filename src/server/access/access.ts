@@ -2,20 +2,25 @@ import { STABLE_SHAPE } from "../../lib/util/stable-shape.ts";
 import { withDenialDetail } from "../../model/acl/index.ts";
 import type { MethodName, MethodRequest, MethodResponse, TxnResponse } from "../../model/index.ts";
 import type { Indexed, StateStore, WatchSet } from "../state/index.ts";
-import { type AclGate, type Requester, type ResponseValue, requirePermission } from "./gate.ts";
-import { ACL_GATES } from "./gates.ts";
-import { type AccessSettings, TokenResolver } from "./tokens.ts";
+import {
+  type AuthorizationContext,
+  type MethodAclChecks,
+  type ResponseValue,
+  requirePermission,
+} from "./gate.ts";
+import { METHOD_ACL_CHECKS } from "./gates.ts";
+import { type ServerAclSettings, TokenResolver } from "./tokens.ts";
 import { findDeniedOps } from "./transactions.ts";
 
 /** The server's single enforcement point for ACLs. With ACLs disabled, it costs one flag check. */
-export class Access {
+export class AclEnforcer {
   readonly tokens: TokenResolver;
-  readonly settings: AccessSettings;
+  readonly settings: ServerAclSettings;
   readonly #state: StateStore;
 
   constructor(options: {
     readonly state: StateStore;
-    readonly settings: AccessSettings;
+    readonly settings: ServerAclSettings;
     readonly wall: () => number;
   }) {
     this.tokens = new TokenResolver(options);
@@ -30,18 +35,18 @@ export class Access {
   guard<M extends MethodName, V>(
     method: M,
     request: MethodRequest<M>,
-    read: (watch?: WatchSet, requester?: Requester) => Indexed<V>,
+    read: (watch?: WatchSet, requester?: AuthorizationContext) => Indexed<V>,
   ): (watch?: WatchSet) => Indexed<V> {
     if (!this.settings.enabled) return read;
-    const gate: AclGate<M> = ACL_GATES[method];
+    const gate: MethodAclChecks<M> = METHOD_ACL_CHECKS[method];
     if (isOpen(gate)) return read;
     // As in Consul, a blocking query keeps the permissions it had when it arrived.
-    let requester: Requester | undefined;
+    let requester: AuthorizationContext | undefined;
     return (watch) => {
       requester ??= this.#createRequester(getRequestToken(request));
       authorize(gate, requester, request);
       const found = read(watch, requester);
-      const rejected = rejectedTransaction(method, requester, request);
+      const rejected = rejectDeniedTransaction(method, requester, request);
       if (rejected !== undefined) return { ...found, value: rejected as V };
       // The casts are safe because `V` is the value type of this method's reader.
       return gate.show === undefined
@@ -65,11 +70,11 @@ export class Access {
     run: () => MethodResponse<M> | Promise<MethodResponse<M>>,
   ): Promise<MethodResponse<M>> {
     if (!this.settings.enabled) return run();
-    const gate: AclGate<M> = ACL_GATES[method];
+    const gate: MethodAclChecks<M> = METHOD_ACL_CHECKS[method];
     if (isOpen(gate)) return run();
     const requester = this.#createRequester(getRequestToken(request));
     authorize(gate, requester, request);
-    const rejected = rejectedTransaction(method, requester, request);
+    const rejected = rejectDeniedTransaction(method, requester, request);
     if (rejected !== undefined) return rejected as MethodResponse<M>;
     const response = await run();
     return gate.show === undefined
@@ -84,18 +89,18 @@ export class Access {
   /** Throws `permission-denied` unless the token may save and restore snapshots. */
   checkSnapshots(token: string): void {
     if (!this.settings.enabled) return;
-    const may = this.tokens.authorizer(token);
-    withDenialDetail(may, () => requirePermission(may.allowsSnapshots));
+    const authorizer = this.tokens.authorizer(token);
+    withDenialDetail(authorizer, () => requirePermission(authorizer.allowsSnapshots));
   }
 
   /** Throws `permission-denied` unless the token may run programs with host privileges. */
   checkHost(token: string): void {
     if (!this.settings.enabled) return;
-    const may = this.tokens.authorizer(token);
-    withDenialDetail(may, () => requirePermission(may.allowsGlobal("host", "write")));
+    const authorizer = this.tokens.authorizer(token);
+    withDenialDetail(authorizer, () => requirePermission(authorizer.allowsGlobal("host", "write")));
   }
 
-  #createRequester(token: string): Requester {
+  #createRequester(token: string): AuthorizationContext {
     return {
       may: this.tokens.authorizer(token),
       tokens: this.tokens,
@@ -106,9 +111,9 @@ export class Access {
 }
 
 /** Returns the response to a transaction with denied operations, or `undefined` to proceed. */
-function rejectedTransaction<M extends MethodName>(
+function rejectDeniedTransaction<M extends MethodName>(
   method: M,
-  requester: Requester,
+  requester: AuthorizationContext,
   request: MethodRequest<M>,
 ): TxnResponse | undefined {
   if (method !== "Txn.Apply" && method !== "Txn.Read") return undefined;
@@ -117,8 +122,8 @@ function rejectedTransaction<M extends MethodName>(
 }
 
 function authorize<M extends MethodName>(
-  gate: AclGate<M>,
-  requester: Requester,
+  gate: MethodAclChecks<M>,
+  requester: AuthorizationContext,
   request: MethodRequest<M>,
 ): void {
   if (gate.enter !== undefined)
@@ -126,7 +131,7 @@ function authorize<M extends MethodName>(
 }
 
 /** Returns true if the method has no ACL checks, so that even an unknown token is accepted. */
-function isOpen<M extends MethodName>(gate: AclGate<M>): boolean {
+function isOpen<M extends MethodName>(gate: MethodAclChecks<M>): boolean {
   return gate.enter === undefined && gate.show === undefined;
 }
 

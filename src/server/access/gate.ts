@@ -7,24 +7,24 @@ import type { StateStore } from "../state/index.ts";
  * The authorization context of a request: the token's permissions and the state that some checks
  * need.
  */
-export interface Requester {
+export interface AuthorizationContext {
   readonly may: Authorizer;
   /** Resolves the token stored in a prepared query. */
   readonly tokens: { authorizer(secret: string): Authorizer };
   readonly state: StateStore;
-  /** `acl.enable_key_list_policy`. */
+  /** Whether listing keys requires `list` access (`acl.enable_key_list_policy`). */
   readonly needsKeyList: boolean;
 }
 
 /** The ACL checks for one RPC method. */
-export interface AclGate<M extends MethodName> {
+export interface MethodAclChecks<M extends MethodName> {
   /** Authorizes the request and throws `permission-denied`. If omitted, any caller is allowed. */
-  readonly enter?: (requester: Requester, request: MethodRequest<M>) => void;
+  readonly enter?: (requester: AuthorizationContext, request: MethodRequest<M>) => void;
   /**
    * Filters the response by the requester's permissions. If omitted, the response is not filtered.
    */
   readonly show?: (
-    requester: Requester,
+    requester: AuthorizationContext,
     response: ResponseValue<MethodResponse<M>>,
     request: MethodRequest<M>,
   ) => ResponseValue<MethodResponse<M>>;
@@ -39,12 +39,12 @@ export type ResponseValue<Response> = Response extends {
   : Response;
 
 /** Throws `permission-denied` with Consul's message, which clients match on. */
-export function deny(): never {
+export function throwPermissionDenied(): never {
   throw new KvorumError("permission-denied", "Permission denied");
 }
 
 export function requirePermission(allowed: boolean): void {
-  if (!allowed) deny();
+  if (!allowed) throwPermissionDenied();
 }
 
 /** Returns the error for an unknown token secret. The message matches Consul's. */

@@ -7,7 +7,12 @@ import {
   REMOTE_EXEC_EVENT,
   USER_EVENT_PREFIX,
 } from "../../model/index.ts";
-import { type AclGate, deny, type Requester, requirePermission } from "./gate.ts";
+import {
+  type AuthorizationContext,
+  type MethodAclChecks,
+  requirePermission,
+  throwPermissionDenied,
+} from "./gate.ts";
 import { checkDeregistration, checkRegistration } from "./registrations.ts";
 import { checkKvWrite, filterTxnResults } from "./transactions.ts";
 import {
@@ -27,19 +32,21 @@ import {
 
 const OPEN = {};
 const operatorRead = {
-  enter: ({ may }: Requester) => requirePermission(may.allowsGlobal("operator", "read")),
+  enter: ({ may }: AuthorizationContext) => requirePermission(may.allowsGlobal("operator", "read")),
 };
 const operatorWrite = {
-  enter: ({ may }: Requester) => requirePermission(may.allowsGlobal("operator", "write")),
+  enter: ({ may }: AuthorizationContext) =>
+    requirePermission(may.allowsGlobal("operator", "write")),
 };
 const aclWrite = {
-  enter: ({ may }: Requester) => requirePermission(may.allowsGlobal("acl", "write")),
+  enter: ({ may }: AuthorizationContext) => requirePermission(may.allowsGlobal("acl", "write")),
 };
 const sessionById = {
-  enter: (requester: Requester, { id }: { readonly id: string }) => checkSession(requester, id),
+  enter: (requester: AuthorizationContext, { id }: { readonly id: string }) =>
+    checkSession(requester, id),
 };
 const listsKeys = {
-  enter: ({ may, needsKeyList }: Requester, { prefix }: { readonly prefix: string }) =>
+  enter: ({ may, needsKeyList }: AuthorizationContext, { prefix }: { readonly prefix: string }) =>
     requirePermission(!needsKeyList || may.allows("key", prefix, "list")),
 };
 
@@ -47,7 +54,7 @@ const listsKeys = {
  * The ACL checks and response filter of each RPC method. The type requires an entry for every
  * method, so omitting one is a compile error. `Status` methods need no token, as in Consul.
  */
-export const ACL_GATES: { readonly [M in MethodName]: AclGate<M> } = {
+export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M> } = {
   "KV.Apply": { enter: (requester, { write }) => checkKvWrite(requester, write) },
   "KV.Get": { enter: ({ may }, { key }) => requirePermission(may.allows("key", key, "read")) },
   "KV.List": {
@@ -132,7 +139,9 @@ export const ACL_GATES: { readonly [M in MethodName]: AclGate<M> } = {
   "Query.Create": { enter: (requester, { query }) => checkQuery(requester, query) },
   "Query.Update": { enter: (requester, { query }) => checkQuery(requester, query, query.id) },
   "Query.Delete": { enter: (requester, { id }) => checkQuery(requester, undefined, id) },
-  "Query.Get": { show: (requester, query) => filterPreparedQuery(requester, query) ?? deny() },
+  "Query.Get": {
+    show: (requester, query) => filterPreparedQuery(requester, query) ?? throwPermissionDenied(),
+  },
   "Query.List": {
     show: (requester, queries) =>
       queries
@@ -142,7 +151,10 @@ export const ACL_GATES: { readonly [M in MethodName]: AclGate<M> } = {
   "Query.Resolve": {
     show: (requester, found, { explain }) =>
       explain === true
-        ? { query: filterPreparedQuery(requester, found.query) ?? deny(), instances: [] }
+        ? {
+            query: filterPreparedQuery(requester, found.query) ?? throwPermissionDenied(),
+            instances: [],
+          }
         : filterQueryResults(requester, found),
   },
   "Query.Instances": {
@@ -151,7 +163,7 @@ export const ACL_GATES: { readonly [M in MethodName]: AclGate<M> } = {
       instances: filterReadableInstances(requester, found.instances),
     }),
   },
-  "Query.Execute": OPEN, // authorized by the two methods above
+  "Query.Execute": OPEN, // authorized by Query.Resolve and Query.Instances
   "Acl.Read": {
     enter: ({ may }) => requirePermission(may.allowsGlobal("acl", "read")),
     show: redactTokenSecrets,
@@ -160,7 +172,7 @@ export const ACL_GATES: { readonly [M in MethodName]: AclGate<M> } = {
   "Acl.Resolve": OPEN,
   "Acl.Write": aclWrite,
   "Acl.Delete": aclWrite,
-  "Acl.Replication": OPEN, // as in Consul
+  "Acl.Replication": OPEN, // needs no token, as in Consul
   "Acl.Bootstrap": OPEN, // no token exists yet
   "Acl.Introduce": OPEN, // authenticated by a signed token
   "Acl.Login": OPEN,
@@ -214,12 +226,12 @@ export const ACL_GATES: { readonly [M in MethodName]: AclGate<M> } = {
 };
 
 /** Requires write access to the session's node. The handler deals with unknown sessions. */
-function checkSession({ may, state }: Requester, id: string): void {
+function checkSession({ may, state }: AuthorizationContext, id: string): void {
   const session = state.sessions.get(id).value;
   if (session !== undefined) requirePermission(may.allows("session", session.node, "write"));
 }
 
-function checkEvent({ may }: Requester, { name }: { readonly name: string }): void {
+function checkEvent({ may }: AuthorizationContext, { name }: { readonly name: string }): void {
   if (name === LOGS_EVENT) return requirePermission(may.allowsGlobal("operator", "read"));
   const event = name.replace(USER_EVENT_PREFIX, "");
   requirePermission(may.allows("event", event, "write"));
@@ -241,7 +253,7 @@ function checkKeyring(isAllowed: boolean, operation: string): void {
  * or template, knowing its ID is sufficient.
  */
 function checkQuery(
-  { may, state }: Requester,
+  { may, state }: AuthorizationContext,
   query: Pick<PreparedQuery, "name" | "template"> | undefined,
   id = "",
 ): void {
@@ -254,7 +266,7 @@ function checkQuery(
 
 /** Lets an agent renew the token issued to its own node. Other callers need ACL write access. */
 function checkTokenRenewal(
-  { may, state }: Requester,
+  { may, state }: AuthorizationContext,
   { nodeId }: { readonly nodeId: string },
 ): void {
   const token = state.acl.get("aclTokens", may.accessorId).value;
@@ -270,7 +282,7 @@ function isSwarmRead({ method, path }: EngineRequest): boolean {
 
 /** Authorizes against the node that runs the task, regardless of the node named in the request. */
 function checkTaskOwner(
-  requester: Requester,
+  requester: AuthorizationContext,
   { nodeId, taskId }: { readonly nodeId: string; readonly taskId: string },
 ): void {
   checkKnownNode(requester, {
@@ -282,7 +294,10 @@ function checkTaskOwner(
  * Requires write access to the node, or operator write access if the node is unknown. For methods
  * that do not look up the node, where a made-up ID must not bypass the check.
  */
-function checkKnownNode({ may, state }: Requester, { nodeId }: { readonly nodeId: string }): void {
+function checkKnownNode(
+  { may, state }: AuthorizationContext,
+  { nodeId }: { readonly nodeId: string },
+): void {
   const name = state.swarm.view().nodes.get(nodeId)?.agentName;
   requirePermission(
     name === undefined ? may.allowsGlobal("operator", "write") : may.allows("node", name, "write"),
@@ -293,7 +308,11 @@ function checkKnownNode({ may, state }: Requester, { nodeId }: { readonly nodeId
  * Requires access to the agent's own node. An unknown ID passes, so that a removed node learns of
  * its removal.
  */
-function checkSwarmNode({ may, state }: Requester, nodeId: string, access: "read" | "write"): void {
+function checkSwarmNode(
+  { may, state }: AuthorizationContext,
+  nodeId: string,
+  access: "read" | "write",
+): void {
   const name = state.swarm.view().nodes.get(nodeId)?.agentName;
   if (name !== undefined) requirePermission(may.allows("node", name, access));
 }

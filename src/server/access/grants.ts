@@ -1,4 +1,4 @@
-import { legacyRulesAsPolicy } from "../../model/acl/index.ts";
+import { convertLegacyRulesToPolicy } from "../../model/acl/index.ts";
 import {
   type AclPolicyRow,
   type AclTokenRow,
@@ -37,7 +37,7 @@ export function resolveTokenGrants(
     accessorId: token.id,
     isManagement: token.legacyType === "management",
     rules: [
-      ...(token.legacyRules === "" ? [] : [legacyRulesAsPolicy(token.legacyRules)]),
+      ...(token.legacyRules === "" ? [] : [convertLegacyRulesToPolicy(token.legacyRules)]),
       ...policies.flatMap(getPolicyRules),
     ],
     services: all.flatMap((each) =>
@@ -53,8 +53,8 @@ export function resolveTokenGrants(
 }
 
 /**
- * Returns a policy's rules. Adds `host` access to `global-management`, whose text matches Consul's
- * and so has no such rule.
+ * Returns a policy's rules. Adds `host = "write"` for `global-management`, because its stored text
+ * must match Consul's, which has no `host` rule.
  */
 function getPolicyRules({ id, rules }: AclPolicyRow): readonly string[] {
   return id === MANAGEMENT_POLICY_ID ? [rules, 'host = "write"'] : [rules];

@@ -2,7 +2,7 @@
  * Replaces `${name}` in a binding rule template with values from the login identity. Returns
  * `undefined` if a name is unknown or the template is malformed.
  */
-export function interpolate(
+export function interpolateVariables(
   template: string,
   values: Readonly<Record<string, string>>,
 ): string | undefined {

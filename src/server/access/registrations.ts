@@ -1,9 +1,9 @@
 import type { CatalogNode, Registration, ServiceInstance } from "../../model/index.ts";
-import { type Requester, requirePermission } from "./gate.ts";
+import { type AuthorizationContext, requirePermission } from "./gate.ts";
 
 /** Returns the node's current registration, or `undefined` if the node does not exist. */
 function getRegisteredNode(
-  { state }: Requester,
+  { state }: AuthorizationContext,
   node: string,
 ): { readonly node: CatalogNode; readonly services: readonly ServiceInstance[] } | undefined {
   return state.catalog.nodeServices(node).value;
@@ -14,7 +14,7 @@ function getRegisteredNode(
  * that a service's owner can register the service. Throws `permission-denied`.
  */
 export function checkRegistration(
-  requester: Requester,
+  requester: AuthorizationContext,
   { node, skipNodeUpdate, service, checks }: Registration,
 ): void {
   const { may } = requester;
@@ -44,7 +44,7 @@ export function checkRegistration(
  * access to the node.
  */
 function canRegisterTask(
-  { may, state }: Requester,
+  { may, state }: AuthorizationContext,
   node: string,
   { id, name }: { readonly id: string; readonly name: string },
 ): boolean {
@@ -62,7 +62,7 @@ function canRegisterTask(
  * `permission-denied`.
  */
 export function checkDeregistration(
-  requester: Requester,
+  requester: AuthorizationContext,
   {
     node,
     serviceId,

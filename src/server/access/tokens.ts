@@ -5,7 +5,7 @@ import { unknownTokenError } from "./gate.ts";
 import { NO_GRANTS, resolveTokenGrants } from "./grants.ts";
 
 /** The server's ACL configuration. */
-export interface AccessSettings {
+export interface ServerAclSettings {
   readonly enabled: boolean;
   readonly defaultPolicy: "allow" | "deny";
   /** `acl.enable_key_list_policy`: listing keys requires `list` access. */
@@ -26,7 +26,7 @@ export interface AccessSettings {
   readonly reset?: { read(): Promise<number | undefined>; remove(): Promise<void> } | undefined;
 }
 
-export const NO_ACCESS_CONTROL: AccessSettings = {
+export const NO_ACCESS_CONTROL: ServerAclSettings = {
   enabled: false,
   defaultPolicy: "allow",
   needsKeyList: false,
@@ -44,14 +44,14 @@ interface ResolvedToken {
  */
 export class TokenResolver {
   readonly #state: Pick<StateStore, "acl" | "generation" | "lastIndex">;
-  readonly #settings: AccessSettings;
+  readonly #settings: ServerAclSettings;
   readonly #wall: () => number;
   readonly #cache = new Map<string, ResolvedToken>();
   #asOf = { generation: -1, lastIndex: -1, decisionIndex: -1 };
 
   constructor(options: {
     readonly state: Pick<StateStore, "acl" | "generation" | "lastIndex">;
-    readonly settings: AccessSettings;
+    readonly settings: ServerAclSettings;
     readonly wall: () => number;
   }) {
     this.#state = options.state;
@@ -85,7 +85,10 @@ export class TokenResolver {
     return resolved;
   }
 
-  /** Runs for every request, so the tables are consulted only after a write. */
+  /**
+   * Clears the cache if ACL data has changed. This runs on every request, so it checks the ACL
+   * tables only after a write.
+   */
   #invalidateStaleCache(): void {
     const { generation, lastIndex } = this.#state;
     const before = this.#asOf;

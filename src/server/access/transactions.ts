@@ -11,12 +11,12 @@ import type {
   TxnResponse,
   TxnResult,
 } from "../../model/index.ts";
-import { type Requester, requirePermission } from "./gate.ts";
+import { type AuthorizationContext, requirePermission } from "./gate.ts";
 import { checkDeregistration } from "./registrations.ts";
 import { canReadNode, canReadService, filterVisible } from "./visible.ts";
 
 /** Authorizes one KV write. Throws `permission-denied`. */
-export function checkKvWrite({ may }: Requester, write: KvWrite): void {
+export function checkKvWrite({ may }: AuthorizationContext, write: KvWrite): void {
   requirePermission(
     write.verb === "delete-tree"
       ? may.allowsWriteUnder(write.prefix)
@@ -28,7 +28,10 @@ export function checkKvWrite({ may }: Requester, write: KvWrite): void {
  * Returns an error for each denied operation. Plain reads are filtered from the results instead of
  * denied. KV conditions are denied, because their outcome would leak information about the key.
  */
-export function findDeniedOps(requester: Requester, ops: readonly TxnOp[]): readonly TxnError[] {
+export function findDeniedOps(
+  requester: AuthorizationContext,
+  ops: readonly TxnOp[],
+): readonly TxnError[] {
   return ops.flatMap((op, opIndex) => {
     try {
       checkOp(requester, op);
@@ -40,12 +43,15 @@ export function findDeniedOps(requester: Requester, ops: readonly TxnOp[]): read
   });
 }
 
-export function filterTxnResults(requester: Requester, response: TxnResponse): TxnResponse {
+export function filterTxnResults(
+  requester: AuthorizationContext,
+  response: TxnResponse,
+): TxnResponse {
   const results = filterVisible(response.results, (result) => canReadResult(requester, result));
   return results === response.results ? response : { ...response, results };
 }
 
-function checkOp(requester: Requester, op: TxnOp): void {
+function checkOp(requester: AuthorizationContext, op: TxnOp): void {
   const { may } = requester;
   switch (op.kind) {
     case "kv":
@@ -78,7 +84,7 @@ function checkOp(requester: Requester, op: TxnOp): void {
 }
 
 /** Consul requires write access for `check-not-exists`, and read access for other conditions. */
-function checkKvRead({ may }: Requester, read: KvRead): void {
+function checkKvRead({ may }: AuthorizationContext, read: KvRead): void {
   if (read.verb === "get" || read.verb === "get-tree") return;
   requirePermission(
     may.allows("key", read.key, read.verb === "check-not-exists" ? "write" : "read"),
@@ -87,7 +93,7 @@ function checkKvRead({ may }: Requester, read: KvRead): void {
 
 /** Requires write access to the new service and to the instance that it replaces. */
 function checkServiceWrite(
-  { may, state }: Requester,
+  { may, state }: AuthorizationContext,
   instance: Pick<ServiceInstance, "node" | "id" | "service">,
 ): void {
   const instanceId = (instance.id || instance.service).toLowerCase();
@@ -100,7 +106,7 @@ function checkServiceWrite(
 
 /** Requires write access to the owner of the new check and of the check that it replaces. */
 function checkCheckWrite(
-  requester: Requester,
+  requester: AuthorizationContext,
   check: Pick<Check, "node" | "checkId" | "serviceId" | "serviceName">,
 ): void {
   const { may, state } = requester;
@@ -116,7 +122,7 @@ function checkCheckWrite(
 }
 
 function getCheckServiceName(
-  { state }: Requester,
+  { state }: AuthorizationContext,
   check: { readonly node: string; readonly serviceId: string; readonly serviceName: string },
 ): string {
   const found = state.catalog
@@ -125,7 +131,7 @@ function getCheckServiceName(
   return found?.service ?? check.serviceName;
 }
 
-function canReadResult(requester: Requester, result: TxnResult): boolean {
+function canReadResult(requester: AuthorizationContext, result: TxnResult): boolean {
   switch (result.kind) {
     case "kv":
       return requester.may.allows("key", result.entry.key, "read");

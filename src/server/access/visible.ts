@@ -3,14 +3,14 @@ import type {
   CatalogNode,
   CatalogNodeDetails,
   Check,
-  CheckedInstance,
   EngineResponse,
+  InstanceWithChecks,
   PreparedQuery,
   ResolvedPreparedQuery,
   ServiceInstance,
   ServiceWithNode,
 } from "../../model/index.ts";
-import type { Requester } from "./gate.ts";
+import type { AuthorizationContext } from "./gate.ts";
 
 /**
  * Returns the rows that pass `isVisible`. Returns the same array if nothing is removed, so that
@@ -20,20 +20,20 @@ export function filterVisible<T>(rows: readonly T[], isVisible: (row: T) => bool
   return rows.every(isVisible) ? rows : rows.filter(isVisible);
 }
 
-export const canReadNode = ({ may }: Requester, node: string): boolean =>
+export const canReadNode = ({ may }: AuthorizationContext, node: string): boolean =>
   may.allows("node", node, "read");
-export const canReadService = ({ may }: Requester, service: string): boolean =>
+export const canReadService = ({ may }: AuthorizationContext, service: string): boolean =>
   service === "" || may.allows("service", service, "read");
 
 export function filterReadableNodes(
-  requester: Requester,
+  requester: AuthorizationContext,
   nodes: readonly CatalogNode[],
 ): readonly CatalogNode[] {
   return filterVisible(nodes, ({ node }) => canReadNode(requester, node));
 }
 
 export function filterReadableChecks(
-  requester: Requester,
+  requester: AuthorizationContext,
   checks: readonly Check[],
 ): readonly Check[] {
   return filterVisible(
@@ -43,8 +43,8 @@ export function filterReadableChecks(
   );
 }
 
-export function filterReadableInstances<T extends ServiceWithNode | CheckedInstance>(
-  requester: Requester,
+export function filterReadableInstances<T extends ServiceWithNode | InstanceWithChecks>(
+  requester: AuthorizationContext,
   instances: readonly T[],
 ): readonly T[] {
   return filterVisible(
@@ -56,7 +56,7 @@ export function filterReadableInstances<T extends ServiceWithNode | CheckedInsta
 
 export function filterReadableNode<
   T extends { readonly node: CatalogNode; readonly services: readonly ServiceInstance[] },
->(requester: Requester, found: T): T | undefined {
+>(requester: AuthorizationContext, found: T): T | undefined {
   if (!canReadNode(requester, found.node.node)) return undefined;
   return {
     ...found,
@@ -70,7 +70,7 @@ export function filterReadableNode<
  */
 export function filterNodeServices<
   T extends { readonly node: CatalogNode; readonly services: readonly ServiceInstance[] },
->(requester: Requester, found: T): T | undefined {
+>(requester: AuthorizationContext, found: T): T | undefined {
   const filtered = filterReadableNode(requester, found);
   return filtered === undefined
     ? undefined
@@ -81,7 +81,7 @@ export function filterNodeServices<
 }
 
 export function filterNodeDump(
-  requester: Requester,
+  requester: AuthorizationContext,
   found: CatalogNodeDetails,
 ): CatalogNodeDetails | undefined {
   const filtered = filterReadableNode(requester, found);
@@ -95,7 +95,7 @@ export function filterNodeDump(
  * with `acl:write`.
  */
 export function filterPreparedQuery(
-  { may }: Requester,
+  { may }: AuthorizationContext,
   query: PreparedQuery,
 ): PreparedQuery | undefined {
   const canManageAcls = may.allowsGlobal("acl", "write");
@@ -109,7 +109,7 @@ export function filterPreparedQuery(
  * that token from the response.
  */
 export function filterQueryResults(
-  requester: Requester,
+  requester: AuthorizationContext,
   { query, instances }: ResolvedPreparedQuery,
 ): ResolvedPreparedQuery {
   const may = query.token === "" ? requester.may : requester.tokens.authorizer(query.token);
@@ -120,7 +120,10 @@ export function filterQueryResults(
 }
 
 /** Redacts token secrets unless the caller has `acl:write`. */
-export function redactTokenSecrets({ may }: Requester, found: AclQueryResult): AclQueryResult {
+export function redactTokenSecrets(
+  { may }: AuthorizationContext,
+  found: AclQueryResult,
+): AclQueryResult {
   const { aclTokens } = found.rows;
   if (aclTokens === undefined || may.allowsGlobal("acl", "write")) return found;
   return {
@@ -133,7 +136,10 @@ export function redactTokenSecrets({ may }: Requester, found: AclQueryResult): A
  * Hides join tokens from callers without `operator:write`. The manager token also requires
  * `host:write`, because a manager can run any program on any node.
  */
-export function redactJoinTokens({ may }: Requester, response: EngineResponse): EngineResponse {
+export function redactJoinTokens(
+  { may }: AuthorizationContext,
+  response: EngineResponse,
+): EngineResponse {
   const { body } = response;
   if (typeof body !== "object" || body === null || !("JoinTokens" in body)) return response;
   const isOperator = may.allowsGlobal("operator", "write");

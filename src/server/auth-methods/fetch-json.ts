@@ -9,10 +9,10 @@ const MAX_RESPONSE_BYTES = 1 << 20;
 
 export interface JsonRequest {
   readonly url: string;
-  /** CA certificates in PEM format, or empty for those of the system. */
+  /** CA certificates in PEM format, or empty to use the system trust store. */
   readonly caCert: string;
   readonly bearerToken?: string;
-  /** Makes the request a POST. */
+  /** The request body. If set, the request is sent as a POST. */
   readonly body?: string;
 }
 

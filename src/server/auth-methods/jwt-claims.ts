@@ -5,7 +5,7 @@ import { loginDeniedError } from "./method.ts";
 const DEFAULT_CLOCK_SKEW_MS = 60_000;
 const DEFAULT_VALIDITY_MS = 150_000;
 
-export type Payload = Readonly<Record<string, unknown>>;
+export type JwtPayload = Readonly<Record<string, unknown>>;
 
 /** The claims that binding rules can use, under the names from the method's mappings. */
 export interface MappedClaims {
@@ -18,7 +18,7 @@ export interface MappedClaims {
  * `permission-denied`. `providerIssuer` is set if the keys came from OpenID Connect discovery.
  */
 export function validateClaims(
-  payload: Payload,
+  payload: JwtPayload,
   settings: JwtSettings,
   nowMs: number,
   providerIssuer: string | undefined,
@@ -44,8 +44,11 @@ export function validateClaims(
   validatePeriod(payload, settings, nowMs);
 }
 
-/** A token that lacks one end of its validity period is valid for a short time from the other. */
-function validatePeriod(payload: Payload, settings: JwtSettings, nowMs: number): void {
+/**
+ * Validates the token's time claims. If the start or the end of the validity period is missing, it
+ * is derived from the other using the configured leeway.
+ */
+function validatePeriod(payload: JwtPayload, settings: JwtSettings, nowMs: number): void {
   const [issuedAt, notBefore, expiresAt] = ["iat", "nbf", "exp"].map((name) =>
     readTime(payload, name),
   );
@@ -65,16 +68,17 @@ function resolveLeeway(configuredMs: number, defaultMs: number): number {
 }
 
 /** Returns a time claim in milliseconds, or undefined if it is absent or zero. */
-function readTime(payload: Payload, name: string): number | undefined {
+function readTime(payload: JwtPayload, name: string): number | undefined {
   const seconds = payload[name] ?? 0;
   if (typeof seconds !== "number") throw loginDeniedError(`the claim ${name} is not a number`);
   return seconds === 0 ? undefined : seconds * 1_000;
 }
 
 /**
- * Applies the claim mappings. Absent claims are left out; nested ones throw `permission-denied`.
+ * Applies the claim mappings, omitting absent claims. Throws `permission-denied` if a claim cannot
+ * be converted to a string.
  */
-export function mapClaims(payload: Payload, settings: JwtSettings): MappedClaims {
+export function mapClaims(payload: JwtPayload, settings: JwtSettings): MappedClaims {
   const apply = <T>(
     mappings: Readonly<Record<string, string>>,
     convert: (value: unknown, claim: string) => T,
@@ -103,7 +107,7 @@ function stringifyClaim(value: unknown, claim: string): string {
 }
 
 /** Looks up a claim by name, or by JSON Pointer if the name starts with a slash. */
-function findClaim(payload: Payload, claim: string): unknown {
+function findClaim(payload: JwtPayload, claim: string): unknown {
   const unescapeSegment = (segment: string): string =>
     segment.replaceAll("~1", "/").replaceAll("~0", "~");
   const path = claim.startsWith("/") ? claim.slice(1).split("/").map(unescapeSegment) : [claim];
@@ -111,7 +115,7 @@ function findClaim(payload: Payload, claim: string): unknown {
   for (const name of path) {
     found =
       typeof found === "object" && found !== null && Object.hasOwn(found, name)
-        ? (found as Payload)[name]
+        ? (found as JwtPayload)[name]
         : undefined;
   }
   return found;

@@ -1,14 +1,14 @@
 import { createPublicKey, type KeyObject } from "node:crypto";
 import {
+  type DecodedAuthSettings,
   decodeCaCert,
   decodeDuration,
   decodeSettings,
   decodeString,
   decodeStringList,
   decodeStringMap,
-  invalidConfig,
-  type RawConfig,
-  type Settings,
+  invalidAuthConfigError,
+  type RawAuthMethodConfig,
 } from "./settings.ts";
 
 /** Only asymmetric algorithms: with HMAC, anyone who has the public key could sign a token. */
@@ -41,19 +41,19 @@ const SCHEMA = {
   ClockSkewLeeway: decodeDuration,
 };
 
-export type JwtSettings = Settings<typeof SCHEMA>;
+export type JwtSettings = DecodedAuthSettings<typeof SCHEMA>;
 
 /**
  * Decodes and validates the settings of a `jwt` auth method. Throws `internal` if they are invalid.
  */
-export function decodeJwtSettings(config: RawConfig): JwtSettings {
+export function decodeJwtSettings(config: RawAuthMethodConfig): JwtSettings {
   const settings = decodeSettings(SCHEMA, config);
   const sources = ["JWTValidationPubKeys", "JWKSURL", "OIDCDiscoveryURL"] as const;
   if (sources.filter((name) => settings[name].length > 0).length !== 1)
-    throw invalidConfig(`exactly one of ${sources.join(", ")} must be set`);
+    throw invalidAuthConfigError(`exactly one of ${sources.join(", ")} must be set`);
   for (const prefix of ["JWKS", "OIDCDiscovery"] as const) {
     if (settings[`${prefix}CACert`] !== "" && settings[`${prefix}URL`] === "")
-      throw invalidConfig(`${prefix}CACert requires ${prefix}URL`);
+      throw invalidAuthConfigError(`${prefix}CACert requires ${prefix}URL`);
   }
   return settings;
 }
@@ -61,11 +61,12 @@ export function decodeJwtSettings(config: RawConfig): JwtSettings {
 /** Accepts public keys and certificates in PEM format. */
 function decodePublicKeys(value: unknown, name: string): readonly KeyObject[] {
   return decodeStringList(value, name).map((pem, at) => {
-    if (pem.includes("PRIVATE KEY-----")) throw invalidConfig(`${name}[${at}] is a private key`);
+    if (pem.includes("PRIVATE KEY-----"))
+      throw invalidAuthConfigError(`${name}[${at}] is a private key`);
     try {
       return createPublicKey(pem);
     } catch (error) {
-      throw invalidConfig(
+      throw invalidAuthConfigError(
         `${name}[${at}] is not a public key or a certificate in PEM format`,
         error,
       );
@@ -77,7 +78,9 @@ function decodeAlgorithms(value: unknown, name: string): readonly string[] {
   const algorithms = decodeStringList(value, name);
   const invalid = algorithms.find((algorithm) => !SUPPORTED_ALGORITHMS.includes(algorithm));
   if (invalid !== undefined)
-    throw invalidConfig(`${name} has the unsupported algorithm ${JSON.stringify(invalid)}`);
+    throw invalidAuthConfigError(
+      `${name} has the unsupported algorithm ${JSON.stringify(invalid)}`,
+    );
   return algorithms;
 }
 
@@ -87,6 +90,6 @@ function decodeMappings(value: unknown, name: string): Readonly<Record<string, s
     (target, at, targets) => targets.indexOf(target) !== at,
   );
   if (duplicate !== undefined)
-    throw invalidConfig(`${name} maps several claims to ${JSON.stringify(duplicate)}`);
+    throw invalidAuthConfigError(`${name} maps several claims to ${JSON.stringify(duplicate)}`);
   return mappings;
 }

@@ -4,16 +4,16 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import { field, mapOf, stringListType, stringType, struct } from "../../model/filter/index.ts";
 import { type MappedClaims, mapClaims, validateClaims } from "./jwt-claims.ts";
 import { decodeJwtSettings, SUPPORTED_ALGORITHMS } from "./jwt-settings.ts";
-import { type KeySet, KeySets } from "./key-sets.ts";
+import { JwtKeySetCache, type KeySet } from "./key-sets.ts";
 import { type AuthMethod, loginDeniedError } from "./method.ts";
-import { invalidConfig } from "./settings.ts";
+import { invalidAuthConfigError } from "./settings.ts";
 
 /** Creates the `jwt` auth method. The jose library is loaded on the first login. */
 export function createJwtMethod(
   clock: Pick<Clock, "wall">,
   web: WebClient | undefined,
 ): AuthMethod<MappedClaims> {
-  const keySets = new KeySets(clock, web);
+  const keySets = new JwtKeySetCache(clock, web);
   return {
     kind: struct({
       value: field(({ value }: MappedClaims) => value, mapOf(stringType)),
@@ -24,7 +24,7 @@ export function createJwtMethod(
       try {
         if (!offline) await keySets.refresh(settings);
       } catch (error) {
-        throw error instanceof KvorumError ? invalidConfig(error.message, error) : error;
+        throw error instanceof KvorumError ? invalidAuthConfigError(error.message, error) : error;
       }
     },
     async authenticate(config, token) {

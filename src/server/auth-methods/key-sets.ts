@@ -30,7 +30,7 @@ interface CacheEntry {
 }
 
 /** Provides the keys of `jwt` auth methods, and caches those that come from a key server. */
-export class KeySets {
+export class JwtKeySetCache {
   readonly #clock: Pick<Clock, "wall">;
   readonly #web: WebClient | undefined;
   readonly #cache = new Map<string, CacheEntry>();
@@ -45,7 +45,7 @@ export class KeySets {
     return this.#load(settings, MAX_AGE_MS);
   }
 
-  /** Like `get`, but looks for new keys. Call it when no cached key verifies a token. */
+  /** Refetches the keys, subject to a rate limit. Call this when no cached key verifies a token. */
   refresh(settings: JwtSettings): Promise<KeySet> {
     return this.#load(settings, REFRESH_INTERVAL_MS);
   }
@@ -115,7 +115,10 @@ export class KeySets {
   }
 }
 
-/** Returns no key for one that is meant for encryption or has an unsupported type (RFC 7517, 5). */
+/**
+ * Parses a JSON Web Key. Returns an empty list for an encryption key or an unsupported key type
+ * (RFC 7517, section 5).
+ */
 function parseSigningKey(jwk: JsonValue): SigningKey[] {
   if (getField(jwk, "use") === "enc") return [];
   const id = getField(jwk, "kid");

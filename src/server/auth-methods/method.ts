@@ -6,18 +6,18 @@ import {
   type FilterType,
 } from "../../model/filter/index.ts";
 import type { LoginIdentity } from "../index.ts";
-import type { RawConfig } from "./settings.ts";
+import type { RawAuthMethodConfig } from "./settings.ts";
 
 /** One type of auth method. `Principal` describes the authenticated caller. */
 export interface AuthMethod<Principal> {
   /** Throws `internal` if the settings are invalid. With `offline`, contacts no key server. */
-  check(config: RawConfig, options: { readonly offline: boolean }): void | Promise<void>;
+  check(config: RawAuthMethodConfig, options: { readonly offline: boolean }): void | Promise<void>;
   /** Rejects with `permission-denied` if the bearer token is not valid. */
-  authenticate(config: RawConfig, bearerToken: string): Promise<Principal>;
+  authenticate(config: RawAuthMethodConfig, bearerToken: string): Promise<Principal>;
   /** The fields available to binding rule selectors. */
   readonly kind: FilterType<Principal>;
   /** Returns the variables that a binding rule's bind name may reference. */
-  variables(config: RawConfig): readonly string[];
+  variables(config: RawAuthMethodConfig): readonly string[];
   valuesOf(principal: Principal): Readonly<Record<string, string>>;
 }
 

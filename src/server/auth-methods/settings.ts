@@ -4,45 +4,46 @@ import { X509Certificate } from "node:crypto";
 import { DurationError, parseDurationMs } from "../../lib/util/duration.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 
-export type RawConfig = Readonly<Record<string, unknown>>;
+export type RawAuthMethodConfig = Readonly<Record<string, unknown>>;
 
 /** Decodes one setting. `value` is undefined if the setting is absent or null. */
 type Decoder<T> = (value: unknown, name: string) => T;
 
-export type Settings<Schema> = {
+export type DecodedAuthSettings<Schema> = {
   readonly [Name in keyof Schema]: Schema[Name] extends Decoder<infer T> ? T : never;
 };
 
 /**
- * Matches keys without regard to case, as Consul does. Throws `internal` if a setting is invalid.
+ * Decodes an auth method's settings. Keys are case-insensitive, as in Consul. Throws `internal` if
+ * a setting is invalid.
  */
 export function decodeSettings<Schema extends Readonly<Record<string, Decoder<unknown>>>>(
   schema: Schema,
-  config: RawConfig,
-): Settings<Schema> {
+  config: RawAuthMethodConfig,
+): DecodedAuthSettings<Schema> {
   const keys = Object.keys(config);
   const isSameName = (a: string, b: string): boolean => a.toLowerCase() === b.toLowerCase();
   const unknown = keys.filter((key) => !Object.keys(schema).some((name) => isSameName(name, key)));
   if (unknown.length > 0)
-    throw invalidConfig(`Config has invalid keys: ${unknown.sort().join(", ")}`);
+    throw invalidAuthConfigError(`Config has invalid keys: ${unknown.sort().join(", ")}`);
 
   const entries = Object.entries(schema).map(([name, decode]) => {
     const [key, duplicate] = keys.filter((each) => isSameName(each, name));
     if (duplicate !== undefined)
-      throw invalidConfig(`${name} is set twice, as ${key} and ${duplicate}`);
+      throw invalidAuthConfigError(`${name} is set twice, as ${key} and ${duplicate}`);
     return [name, decode(key === undefined ? undefined : (config[key] ?? undefined), name)];
   });
-  return Object.fromEntries(entries) as Settings<Schema>;
+  return Object.fromEntries(entries) as DecodedAuthSettings<Schema>;
 }
 
-export function invalidConfig(reason: string, cause?: unknown): KvorumError {
+export function invalidAuthConfigError(reason: string, cause?: unknown): KvorumError {
   return new KvorumError("internal", `error validating auth method: ${reason}`, { cause });
 }
 
 export function decodeString(value: unknown, name: string): string {
   if (value === undefined) return "";
   if (typeof value === "string" || typeof value === "number") return String(value);
-  throw invalidConfig(`${name} must be a string`);
+  throw invalidAuthConfigError(`${name} must be a string`);
 }
 
 /** Accepts a single string as a list of one. */
@@ -59,7 +60,7 @@ export function decodeStringMap(value: unknown, name: string): Readonly<Record<s
   const maps: readonly unknown[] = Array.isArray(value) ? value : [value];
   const entries = maps.flatMap((map) => {
     if (typeof map !== "object" || map === null)
-      throw invalidConfig(`${name} must be a map of strings`);
+      throw invalidAuthConfigError(`${name} must be a map of strings`);
     return Object.entries(map);
   });
   return Object.fromEntries(
@@ -74,7 +75,7 @@ export function decodeDuration(value: unknown, name: string): number {
     return parseDurationMs(decodeString(value, name) || "0");
   } catch (error) {
     throw error instanceof DurationError
-      ? invalidConfig(`${name}: ${error.message}`, error)
+      ? invalidAuthConfigError(`${name}: ${error.message}`, error)
       : error;
   }
 }
@@ -84,7 +85,7 @@ export function decodeCaCert(value: unknown, name: string): string {
   try {
     if (pem !== "") new X509Certificate(pem);
   } catch (error) {
-    throw invalidConfig(`${name} is not a certificate in PEM format`, error);
+    throw invalidAuthConfigError(`${name} is not a certificate in PEM format`, error);
   }
   return pem;
 }

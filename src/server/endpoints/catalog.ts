@@ -5,7 +5,7 @@ import { findNodeIdConflict } from "../node-id-conflict.ts";
 import { normalizeRegistration } from "./registration.ts";
 
 /** Registers or updates a node, service and checks in the catalog. */
-export async function register(
+export async function registerInCatalog(
   context: ServerContext,
   { registration, heeds, sentAt }: MethodRequest<"Catalog.Register">,
 ): Promise<MethodResponse<"Catalog.Register">> {
@@ -28,7 +28,7 @@ export async function register(
 }
 
 /** Removes a node, service or check from the catalog. */
-export async function deregister(
+export async function deregisterFromCatalog(
   context: ServerContext,
   { node, serviceId, checkId, byOwner }: MethodRequest<"Catalog.Deregister">,
 ): Promise<void> {

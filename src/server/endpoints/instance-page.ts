@@ -1,25 +1,25 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
 import type {
-  CheckedInstance,
   InstancePage,
   InstanceQuery,
+  InstanceWithChecks,
   MethodRequest,
 } from "../../model/index.ts";
 
 /** Separates the parts of a sort key. Sorts before any character in a name. */
 const SEPARATOR = "\0";
-/** Sorts the worst status first. */
+/** Sort rank of each check status, worst first. */
 const SEVERITY: ReadonlyMap<string, string> = new Map([
   ["critical", "0"],
   ["warning", "1"],
   ["passing", "2"],
 ]);
 
-type InstanceFilter = (rows: readonly CheckedInstance[]) => readonly CheckedInstance[];
+type InstanceFilter = (rows: readonly InstanceWithChecks[]) => readonly InstanceWithChecks[];
 type PageRequest = MethodRequest<"Health.Instances">;
 
 interface Row {
-  readonly instance: CheckedInstance;
+  readonly instance: InstanceWithChecks;
   readonly place: string;
 }
 
@@ -28,7 +28,7 @@ interface Row {
  * once.
  */
 const lastSorted = new WeakMap<
-  readonly CheckedInstance[],
+  readonly InstanceWithChecks[],
   { readonly selection: string; readonly rows: readonly Row[] }
 >();
 
@@ -46,7 +46,9 @@ export function createInstancePaginator(
   return ({ instances }) => {
     const rows = sortedRows(instances, request, filter);
     const found =
-      after === undefined ? 0 : rows.findIndex(({ place }) => sign * compare(place, after) > 0);
+      after === undefined
+        ? 0
+        : rows.findIndex(({ place: sortKey }) => sign * compare(sortKey, after) > 0);
     const from = found === -1 ? rows.length : found;
     const page = rows.slice(from, request.limit === 0 ? undefined : from + request.limit);
     const last = page.at(-1);
@@ -56,7 +58,7 @@ export function createInstancePaginator(
 }
 
 function sortedRows(
-  instances: readonly CheckedInstance[],
+  instances: readonly InstanceWithChecks[],
   request: PageRequest,
   filter: InstanceFilter | undefined,
 ): readonly Row[] {
@@ -84,7 +86,7 @@ function sortedRows(
 }
 
 /** Returns the worst status of the instance's checks, or passing if it has none. */
-function getWorstStatus({ checks }: CheckedInstance): string {
+function getWorstStatus({ checks }: InstanceWithChecks): string {
   let worst = "passing";
   for (const { status } of checks) if (getSeverity(status) < getSeverity(worst)) worst = status;
   return worst;
@@ -95,7 +97,7 @@ function getSeverity(status: string): string {
   return SEVERITY.get(status) ?? "0";
 }
 
-function buildSortKey(instance: CheckedInstance, { order }: InstanceQuery): string {
+function buildSortKey(instance: InstanceWithChecks, { order }: InstanceQuery): string {
   const { service, node } = instance;
   const parts = [fold(service.service), fold(node.node), fold(service.id)];
   if (order === "status") parts.unshift(getSeverity(getWorstStatus(instance)));
@@ -103,21 +105,21 @@ function buildSortKey(instance: CheckedInstance, { order }: InstanceQuery): stri
   return parts.join(SEPARATOR);
 }
 
-function hasTags({ service }: CheckedInstance, wanted: readonly string[]): boolean {
+function hasTags({ service }: InstanceWithChecks, wanted: readonly string[]): boolean {
   if (wanted.length === 0) return true;
   const own = (service.tags ?? []).map(fold);
   return wanted.every((tag) => own.includes(tag));
 }
 
-function encodeCursor(place: string): string {
-  return Buffer.from(place).toString("base64url");
+function encodeCursor(sortKey: string): string {
+  return Buffer.from(sortKey).toString("base64url");
 }
 
 function decodeCursor(cursor: string): string {
-  const place = Buffer.from(cursor, "base64url").toString("utf8");
-  if (encodeCursor(place) !== cursor || !place.includes(SEPARATOR))
+  const sortKey = Buffer.from(cursor, "base64url").toString("utf8");
+  if (encodeCursor(sortKey) !== cursor || !sortKey.includes(SEPARATOR))
     throw new BadRequestError(`Invalid "after": no page ended at "${cursor}"`);
-  return place;
+  return sortKey;
 }
 
 function fold(name: string): string {

@@ -31,11 +31,11 @@ export async function applyKv(
   const startedAt = clock.now();
   const attempt = async (): Promise<boolean> =>
     unwrapOutcome(await propose(context, "kv.write", write));
-  const isInVain = (): boolean => context.state.kv.wouldFailCondition(write);
+  const wouldFail = (): boolean => context.state.kv.wouldFailCondition(write);
   const entryAt = (key: ByteString): KvEntry | undefined => context.state.kv.get(key).value;
   if (write.verb === "lock") await context.lockTurns.waitForTurn(write.session, entryAt(write.key));
   const applied = await (write.verb === "lock"
-    ? context.lockAttempts.run(write.key, attempt, isInVain)
+    ? context.lockAttempts.run(write.key, attempt, wouldFail)
     : attempt());
   context.meters.kvApply.observe(clock.now() - startedAt);
   if (write.verb !== "unlock") return applied;

@@ -1,7 +1,8 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
 import type { NodeAdmissionRequest, NodeReport } from "../../model/index.ts";
 
-// A node's address and tunnel key end up in the WireGuard configuration of its peers.
+// Validation of node input. A node's address and tunnel key are written to its peers' WireGuard
+// configuration.
 
 /** 32 bytes in canonical base64, as wg(8) requires. */
 const TUNNEL_KEY = /^[A-Za-z0-9+/]{42}[AEIMQUYcgkosw048]=$/;
@@ -15,7 +16,7 @@ export function validateNodeReport(report: NodeReport): NodeReport {
   throw new BadRequestError(`Invalid tunnel key for node ${nodeId}: expected 32 bytes in base64`);
 }
 
-/** Returns the admission, or throws `bad-request` if one of its addresses is malformed. */
+/** Returns the join request, or throws `bad-request` if one of its addresses is malformed. */
 export function validateAdmission(admission: NodeAdmissionRequest): NodeAdmissionRequest {
   const invalid = [admission.address, admission.managerAddress].find(
     (address) => !ADDRESS.test(address),

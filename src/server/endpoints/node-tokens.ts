@@ -35,8 +35,8 @@ export async function renewNodeToken(
       "not-found",
       `Cannot issue an ACL token for node ${nodeId}: the node is unknown or ACLs are disabled`,
     );
-  // The agent deletes its current token after storing the new one. Any others were issued but never
-  // received.
+  // Delete the node's other tokens, which were issued but never received. The agent deletes its
+  // current token after storing the new one.
   const lost = context.state.acl
     .list("aclTokens")
     .value.filter(({ swarmNode, secretId }) => swarmNode === nodeId && secretId !== options.token);

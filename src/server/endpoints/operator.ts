@@ -4,10 +4,10 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import { asNodeId } from "../../lib/util/ids.ts";
 import type { MethodRequest, RaftConfigurationInfo, ServerStats } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapOutcome } from "../context.ts";
-import { serverStats } from "./status.ts";
+import { getServerStats } from "./status.ts";
 
 /** Returns the Raft configuration. */
-export function raftConfiguration(context: ServerContext): RaftConfigurationInfo {
+export function getRaftConfiguration(context: ServerContext): RaftConfigurationInfo {
   const { configuration, configurationIndex } = context.raft.status();
   const leader = context.leadership.view.leader?.id;
   const servers = configuration.servers.map((server) => ({
@@ -86,7 +86,7 @@ function unknownServerError(named: string): KvorumError {
   return new KvorumError("unknown-server", `${named} was not found in the Raft configuration`);
 }
 
-export async function setAutopilot(
+export async function setAutopilotConfig(
   context: ServerContext,
   { config, cas }: MethodRequest<"Operator.AutopilotSetConfig">,
 ): Promise<boolean> {
@@ -94,7 +94,7 @@ export async function setAutopilot(
 }
 
 async function fetchServerStats(context: ServerContext, address: string): Promise<ServerStats> {
-  if (address === context.rpc.address) return serverStats(context);
+  if (address === context.rpc.address) return getServerStats(context);
   try {
     return await context.rpc.call({ address }, "Status.Server", {});
   } catch (error) {

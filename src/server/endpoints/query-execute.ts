@@ -1,7 +1,7 @@
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type {
-  CheckedInstance,
+  InstanceWithChecks,
   MethodRequest,
   PreparedQueryResult,
   QueryExecution,
@@ -17,7 +17,7 @@ import { orderQueryResults } from "./query-near.ts";
 import { resolveQuery } from "./query-resolve.ts";
 
 /** The result of executing a prepared query synchronously against local state. */
-export interface LocalExecution {
+export interface LocalQueryExecution {
   readonly execution: QueryExecution;
   /**
    * True if the instances are unordered and the caller must shuffle them. Otherwise they are sorted
@@ -94,7 +94,7 @@ export class PreparedQueryExecutor {
    * Executes against local, possibly stale state. Returns `undefined` if failover is needed. Throws
    * `not-found`.
    */
-  now(request: Request, contact: Omit<ReadMeta, "index">): LocalExecution | undefined {
+  now(request: Request, contact: Omit<ReadMeta, "index">): LocalQueryExecution | undefined {
     const { state, platform, settings, access } = this.#context;
     const watch = new WatchSet();
     const { index, value } = access.guard("Query.Resolve", request, (watchSet) =>
@@ -189,8 +189,8 @@ export class PreparedQueryExecutor {
 }
 
 function applyLimit(
-  instances: readonly CheckedInstance[],
+  instances: readonly InstanceWithChecks[],
   limit: number,
-): readonly CheckedInstance[] {
+): readonly InstanceWithChecks[] {
   return limit > 0 ? instances.slice(0, limit) : instances;
 }

@@ -1,6 +1,6 @@
 import type { Random } from "../../lib/platform/index.ts";
-import type { CheckedInstance, PreparedQuery, QuerySource } from "../../model/index.ts";
-import { sortedByDistance } from "../near.ts";
+import type { InstanceWithChecks, PreparedQuery, QuerySource } from "../../model/index.ts";
+import { sortByNetworkDistance } from "../near.ts";
 import type { StateStore } from "../state/index.ts";
 
 /** How many of the nearest instances are searched for the source node. Matches Consul. */
@@ -11,7 +11,7 @@ const SOURCE_SEARCH_DEPTH = 10;
  * node first. `datacenter` is the local datacenter.
  */
 export function orderQueryResults(
-  instances: readonly CheckedInstance[],
+  instances: readonly InstanceWithChecks[],
   options: {
     readonly state: StateStore;
     readonly random: Random;
@@ -19,12 +19,12 @@ export function orderQueryResults(
     readonly source: QuerySource;
     readonly datacenter: string;
   },
-): readonly CheckedInstance[] {
+): readonly InstanceWithChecks[] {
   const { state, query, source } = options;
   const shuffled = shuffle(instances, options.random);
   const near = resolveNearNode(state, query, source);
   if (near === "") return shuffled;
-  const byDistance = sortedByDistance(state, near, shuffled, ({ node }) => node.node);
+  const byDistance = sortByNetworkDistance(state, near, shuffled, ({ node }) => node.node);
   const own =
     source.datacenter === options.datacenter
       ? byDistance
@@ -54,20 +54,26 @@ function resolveNearNode(
 }
 
 /** Fisher-Yates shuffle. */
-function shuffle(list: readonly CheckedInstance[], random: Random): readonly CheckedInstance[] {
+function shuffle(
+  list: readonly InstanceWithChecks[],
+  random: Random,
+): readonly InstanceWithChecks[] {
   const copy = [...list];
   for (let at = copy.length - 1; at > 0; at--) swap(copy, at, random.int(at + 1));
   return copy;
 }
 
 /** Returns a copy with the element at `at` swapped to the front, as Consul does. */
-function swapToFront(list: readonly CheckedInstance[], at: number): readonly CheckedInstance[] {
+function swapToFront(
+  list: readonly InstanceWithChecks[],
+  at: number,
+): readonly InstanceWithChecks[] {
   const copy = [...list];
   swap(copy, 0, at);
   return copy;
 }
 
-function swap(list: CheckedInstance[], a: number, b: number): void {
+function swap(list: InstanceWithChecks[], a: number, b: number): void {
   const [one, other] = [list[a], list[b]];
   if (one === undefined || other === undefined) return;
   list[a] = other;

@@ -1,6 +1,6 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import type {
-  CheckedInstance,
+  InstanceWithChecks,
   MethodRequest,
   PreparedQuery,
   PreparedQueryResult,
@@ -55,12 +55,12 @@ function findInstances(
   { service }: PreparedQuery,
   connect: boolean,
   watch?: WatchSet,
-): readonly CheckedInstance[] {
+): readonly InstanceWithChecks[] {
   const tags = (service.tags ?? []).map(fold);
   const excluded = tags.filter((tag) => tag.startsWith("!")).map((tag) => tag.slice(1));
   const wanted = tags.filter((tag) => !tag.startsWith("!"));
   const ignored = service.ignoreCheckIds ?? [];
-  const healthy = ({ checks }: CheckedInstance): boolean =>
+  const healthy = ({ checks }: InstanceWithChecks): boolean =>
     checks.every(
       ({ checkId, status }) =>
         ignored.includes(checkId) ||
@@ -78,11 +78,14 @@ function findInstances(
   );
 }
 
-function hasMeta({ service }: CheckedInstance, wanted: Readonly<Record<string, string>>): boolean {
+function hasMeta(
+  { service }: InstanceWithChecks,
+  wanted: Readonly<Record<string, string>>,
+): boolean {
   return Object.entries(wanted).every(([key, value]) => service.meta?.[key] === value);
 }
 
-function hasAnyTag({ service }: CheckedInstance, tags: readonly string[]): boolean {
+function hasAnyTag({ service }: InstanceWithChecks, tags: readonly string[]): boolean {
   return tags.length > 0 && (service.tags ?? []).some((tag) => tags.includes(fold(tag)));
 }
 

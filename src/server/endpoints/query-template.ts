@@ -2,9 +2,13 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import { LinearPattern } from "../../lib/util/linear-pattern.ts";
 import type { PreparedQuery } from "../../model/index.ts";
 import { MAX_TEMPLATE_NAME_LENGTH } from "../limits.ts";
-import { evaluate, formatTemplateValue, type TemplateVariables } from "../templates/evaluate.ts";
 import {
-  type Expression,
+  evaluateQueryTemplate,
+  formatTemplateValue,
+  type TemplateVariables,
+} from "../templates/evaluate.ts";
+import {
+  type QueryTemplateExpression,
   TemplateEvaluationError,
   TemplateSyntaxError,
 } from "../templates/expression.ts";
@@ -120,7 +124,7 @@ function buildVariables(query: QueryDefinition, name: string): TemplateVariables
   };
 }
 
-function parseField(input: string, path: string): Expression {
+function parseField(input: string, path: string): QueryTemplateExpression {
   try {
     return parseTemplate(input, NAMES);
   } catch (error) {
@@ -145,7 +149,7 @@ function checkFormat(input: string, path: string): void {
 function renderField(input: string, path: string, variables: TemplateVariables): string {
   if (!input.includes("$")) return input;
   try {
-    return formatTemplateValue(evaluate(parseField(input, path), variables));
+    return formatTemplateValue(evaluateQueryTemplate(parseField(input, path), variables));
   } catch (error) {
     if (!(error instanceof TemplateEvaluationError)) throw error;
     throw new KvorumError(

@@ -2,16 +2,20 @@ import { crashOnBug } from "../../lib/util/assert.ts";
 import type { EntryTrace, MethodRequest, RaftServerState, ServerStats } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
 import { MAX_TRACE_WAIT_MS } from "../limits.ts";
-import { serverStats } from "./status.ts";
+import { getServerStats } from "./status.ts";
 
 /** Fetches the Raft status of every server in the cluster. */
-export async function raftServers(context: ServerContext): Promise<readonly RaftServerState[]> {
+export async function fetchRaftServerStates(
+  context: ServerContext,
+): Promise<readonly RaftServerState[]> {
   const { raft, settings } = context;
   const { servers } = raft.status().configuration;
   return Promise.all(
     servers.map(async ({ id, name, address, suffrage }) => {
       const stats =
-        id === settings.id ? serverStats(context) : await tryFetchStats(context, { id, address });
+        id === settings.id
+          ? getServerStats(context)
+          : await tryFetchStats(context, { id, address });
       return { id, name, address, voter: suffrage === "voter", stats };
     }),
   );

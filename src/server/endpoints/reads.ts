@@ -1,21 +1,21 @@
 import type { KeyRange } from "../../model/index.ts";
 import {
   type CatalogNode,
-  type CheckedInstance,
   getTrustedCaCertificates,
   type InstancePage,
+  type InstanceWithChecks,
   type MethodName,
   type MethodRequest,
   type MethodResponse,
-  type MethodsBy,
+  type MethodsByHandlerRole,
   NO_ASSIGNMENTS,
   type ReadResponse,
   type TxnOp,
   type TxnResponse,
 } from "../../model/index.ts";
-import type { Requester } from "../access/gate.ts";
-import { sortedByDistance } from "../near.ts";
-import type { Indexed, StateStore, VisibleRange, WatchSet } from "../state/index.ts";
+import type { AuthorizationContext } from "../access/gate.ts";
+import { sortByNetworkDistance } from "../near.ts";
+import type { AclFilteredKeyRange, Indexed, StateStore, WatchSet } from "../state/index.ts";
 import { readAcl, readOwnToken } from "./acl/read.ts";
 import { readGrants } from "./acl/resolve.ts";
 import { readJoinVersion } from "./node-tokens.ts";
@@ -25,8 +25,8 @@ import { normalizeTxn } from "./registration.ts";
 import { checkTxnReadSize } from "./txn-size.ts";
 
 /** The methods that read replicated state and return an index. */
-export type ReadMethodName = MethodsBy<"state">;
-export type ValueOf<M extends ReadMethodName> =
+export type ReadMethodName = MethodsByHandlerRole<"state">;
+export type ReadMethodValue<M extends ReadMethodName> =
   MethodResponse<M> extends ReadResponse<infer V> ? V : never;
 /**
  * `requester` is set when ACLs are enabled, so that paginated reads can skip hidden rows. The ACL
@@ -36,8 +36,8 @@ type Reader<M extends ReadMethodName> = (
   state: StateStore,
   request: MethodRequest<M>,
   watch?: WatchSet,
-  requester?: Requester,
-) => Indexed<ValueOf<M>>;
+  requester?: AuthorizationContext,
+) => Indexed<ReadMethodValue<M>>;
 
 /**
  * The handlers that evaluate each read against local state. Consistency and blocking are handled in
@@ -83,7 +83,8 @@ export const READ_HANDLERS: { readonly [M in ReadMethodName]: Reader<M> } = {
       changesOnly === true ? options.minIndex : 0,
       held,
     );
-    // Any caller may name a removed node, whose tasks and their secrets remain for a moment.
+    // Return nothing for a removed node. Any caller may pass its ID, and its tasks and secrets stay
+    // in the store briefly.
     return found.value.node === undefined ? { ...found, value: NO_ASSIGNMENTS } : found;
   },
   "Swarm.Authorities": (state, _request, watch) => {
@@ -92,7 +93,8 @@ export const READ_HANDLERS: { readonly [M in ReadMethodName]: Reader<M> } = {
   },
   "Swarm.Restricted": (state, _request, watch) => {
     const { index, value: cluster } = state.swarm.cluster(watch);
-    // A swarm that is still being created will be restricted.
+    // Treat a swarm that is still being created as restricted, because new swarms start out
+    // restricted.
     return { index, value: cluster === undefined || cluster.restricted === true };
   },
   "Swarm.JoinVersion": (state, { nodeId }, watch) => readJoinVersion(state, nodeId, watch),
@@ -122,14 +124,14 @@ function sortIfNear<T>(
 ): Indexed<readonly T[]> {
   return near === ""
     ? found
-    : { ...found, value: sortedByDistance(state, near, found.value, getNodeName) };
+    : { ...found, value: sortByNetworkDistance(state, near, found.value, getNodeName) };
 }
 
 /** Wraps all instances in a single page, which `select.ts` paginates. */
 function allInstances({
   index,
   value,
-}: Indexed<readonly CheckedInstance[]>): Indexed<InstancePage> {
+}: Indexed<readonly InstanceWithChecks[]>): Indexed<InstancePage> {
   return { index, value: { instances: value, total: value.length, next: "" } };
 }
 
@@ -145,10 +147,13 @@ function readTxn(state: StateStore, ops: readonly TxnOp[]): Indexed<TxnResponse>
     : { ...state.readTxn([]), value: { results: [], errors } };
 }
 
-export function isRead(method: MethodName): method is ReadMethodName {
+export function isReadMethod(method: MethodName): method is ReadMethodName {
   return Object.hasOwn(READ_HANDLERS, method);
 }
 
-function withAclFilter(requester: Requester | undefined, range: KeyRange): VisibleRange {
+function withAclFilter(
+  requester: AuthorizationContext | undefined,
+  range: KeyRange,
+): AclFilteredKeyRange {
   return { ...range, isVisible: (name) => requester?.may.allows("key", name, "read") ?? true };
 }

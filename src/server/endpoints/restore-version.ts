@@ -1,11 +1,11 @@
 import type { ServerContext } from "../context.ts";
-import type { Archive } from "../snapshot-archive/index.ts";
+import type { SnapshotArchive } from "../snapshot-archive/index.ts";
 import { inspectSnapshot, LOG_VERSION, upgradeRequiredError } from "../state/index.ts";
 
 /** Throws `unavailable` if a server of the cluster is too old to load the archive. */
 export async function checkRestorable(
   { logVersions }: ServerContext,
-  archive: Archive,
+  archive: SnapshotArchive,
 ): Promise<void> {
   await logVersions.negotiation;
   if (logVersions.common >= LOG_VERSION) return;

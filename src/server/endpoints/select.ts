@@ -1,21 +1,21 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import {
-  checkedInstanceRow,
-  checkRow,
+  checkFilterType,
   type FilterCache,
   FilterError,
   type FilterType,
-  nodeDetailsRow,
-  nodeRow,
-  serviceNodeRow,
-  serviceRow,
+  nodeDetailsFilterType,
+  nodeFilterType,
+  serviceFilterType,
+  serviceHealthFilterType,
+  serviceNodeFilterType,
 } from "../../model/filter/index.ts";
 import type { MethodRequest, ReadOptions } from "../../model/index.ts";
 import { createInstancePaginator } from "./instance-page.ts";
-import type { ReadMethodName, ValueOf } from "./reads.ts";
+import type { ReadMethodName, ReadMethodValue } from "./reads.ts";
 
 /** Filters or paginates the result of a read. */
-type Selection<M extends ReadMethodName> = (value: ValueOf<M>) => ValueOf<M>;
+type Selection<M extends ReadMethodName> = (value: ReadMethodValue<M>) => ReadMethodValue<M>;
 type Selector<M extends ReadMethodName> = (
   filters: FilterCache,
   request: MethodRequest<M>,
@@ -23,26 +23,27 @@ type Selector<M extends ReadMethodName> = (
 
 /** The reads that support filters. Other reads ignore them, as in Consul. */
 const SELECTORS: { readonly [M in ReadMethodName]?: Selector<M> } = {
-  "Catalog.Nodes": (filters, { options }) => compileRowFilter(filters, options, nodeRow),
+  "Catalog.Nodes": (filters, { options }) => compileRowFilter(filters, options, nodeFilterType),
   "Catalog.ServiceNodes": (filters, { options }) =>
-    compileRowFilter(filters, options, serviceNodeRow),
+    compileRowFilter(filters, options, serviceNodeFilterType),
   "Catalog.NodeServices": (filters, { options }) => {
-    const services = compileRowFilter(filters, options, serviceRow);
+    const services = compileRowFilter(filters, options, serviceFilterType);
     return services && ((found) => found && { ...found, services: services(found.services) });
   },
-  "Health.Node": (filters, { options }) => compileRowFilter(filters, options, checkRow),
-  "Health.Checks": (filters, { options }) => compileRowFilter(filters, options, checkRow),
-  "Health.State": (filters, { options }) => compileRowFilter(filters, options, checkRow),
+  "Health.Node": (filters, { options }) => compileRowFilter(filters, options, checkFilterType),
+  "Health.Checks": (filters, { options }) => compileRowFilter(filters, options, checkFilterType),
+  "Health.State": (filters, { options }) => compileRowFilter(filters, options, checkFilterType),
   "Health.ServiceNodes": (filters, { options }) =>
-    compileRowFilter(filters, options, checkedInstanceRow),
+    compileRowFilter(filters, options, serviceHealthFilterType),
   "Health.Instances": (filters, request) =>
     createInstancePaginator(
       request,
-      compileRowFilter(filters, request.options, checkedInstanceRow),
+      compileRowFilter(filters, request.options, serviceHealthFilterType),
     ),
-  "Internal.Nodes": (filters, { options }) => compileRowFilter(filters, options, nodeDetailsRow),
+  "Internal.Nodes": (filters, { options }) =>
+    compileRowFilter(filters, options, nodeDetailsFilterType),
   "Internal.Services": (filters, { options }) =>
-    compileRowFilter(filters, options, checkedInstanceRow),
+    compileRowFilter(filters, options, serviceHealthFilterType),
 };
 
 /** Returns true if the read supports filtering or pagination. */

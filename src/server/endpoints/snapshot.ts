@@ -121,7 +121,7 @@ export class SnapshotEndpoint {
         }),
       );
     } catch (error) {
-      // on failure, the next leader aborts it
+      // If this abort also fails, the next leader aborts the restore.
       await propose(this.#context, "restore", { step: "abort", id }).catch(() => undefined);
       throw error instanceof KvorumError && error.code === "not-leader"
         ? new KvorumError("leadership-lost", `Restore was interrupted: ${error.message}`)
@@ -130,8 +130,9 @@ export class SnapshotEndpoint {
   }
 
   /**
-   * Returns the fields of the commit step that keep the membership. Older servers can only replace
-   * the whole state; throws `unavailable` if that would lock out nodes.
+   * Returns the commit options that preserve cluster membership across a restore. Older servers can
+   * only replace the entire state, so this throws `unavailable` if that would invalidate node
+   * credentials.
    */
   #commitOptions(tokenId: string): { readonly keep?: { readonly tokenId: string } } {
     const { logVersions, state } = this.#context;

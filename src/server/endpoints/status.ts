@@ -3,11 +3,11 @@ import type { ServerContext } from "../context.ts";
 import { LOG_VERSION } from "../state/index.ts";
 
 /** Returns the leader's `ip:port`, or an empty string if there is no known leader. */
-export function statusLeader(context: ServerContext): string {
+export function getLeaderAddress(context: ServerContext): string {
   return context.leadership.view.leader?.address ?? "";
 }
 
-export function statusPeers(context: ServerContext): readonly string[] {
+export function getVoterAddresses(context: ServerContext): readonly string[] {
   return context.raft
     .status()
     .configuration.servers.filter((server) => server.suffrage === "voter")
@@ -15,7 +15,7 @@ export function statusPeers(context: ServerContext): readonly string[] {
 }
 
 /** Returns this server's status, for autopilot and for a leader that is about to add it. */
-export function serverStats(context: ServerContext): ServerStats {
+export function getServerStats(context: ServerContext): ServerStats {
   const status = context.raft.status();
   const { settings, rpc } = context;
   return {

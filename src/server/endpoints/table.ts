@@ -1,5 +1,10 @@
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { MethodName, MethodRequest, MethodResponse, MethodsBy } from "../../model/index.ts";
+import type {
+  MethodName,
+  MethodRequest,
+  MethodResponse,
+  MethodsByHandlerRole,
+} from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
 import { readJournal } from "../journal.ts";
 import type { AclReplicator } from "../leader/acl-replication.ts";
@@ -12,32 +17,32 @@ import { upgradeRequiredError } from "../state/index.ts";
 import { bootstrapAcl } from "./acl/bootstrap.ts";
 import { authorizeAutoConfig } from "./acl/introduce.ts";
 import { login, logout } from "./acl/login.ts";
-import { deletesInPrimary, withoutDatacenter, writesToPrimary } from "./acl/primary.ts";
+import { shouldForwardAclDelete, shouldForwardAclWrite, withoutDatacenter } from "./acl/primary.ts";
 import { deleteAcl, writeAcl } from "./acl/table.ts";
-import { deregister, register } from "./catalog.ts";
+import { deregisterFromCatalog, registerInCatalog } from "./catalog.ts";
 import { updateCoordinate } from "./coordinate.ts";
 import { applyKv, applyTxn } from "./kv.ts";
 import { validateAdmission, validateNodeReport } from "./node-input.ts";
 import { attachNodeToken, renewNodeToken } from "./node-tokens.ts";
 import {
   addPeer,
-  raftConfiguration,
+  getRaftConfiguration,
   removePeer,
-  setAutopilot,
+  setAutopilotConfig,
   transferLeader,
 } from "./operator.ts";
 import { fireEvent } from "./pools.ts";
 import { createQuery, deleteQuery, updateQuery } from "./query.ts";
-import { raftServers, traceEntry } from "./raft.ts";
+import { fetchRaftServerStates, traceEntry } from "./raft.ts";
 import { createSession, destroySession, renewSession } from "./session.ts";
-import { serverStats, statusLeader, statusPeers } from "./status.ts";
+import { getLeaderAddress, getServerStats, getVoterAddresses } from "./status.ts";
 
 /**
  * Methods that the receiving server handles without forwarding. `Query.Execute` is composed of
  * reads and is handled separately.
  */
-export type LocalMethodName = Exclude<MethodsBy<"asked">, "Query.Execute">;
-export type LeaderMethodName = MethodsBy<"leader">;
+export type LocalMethodName = Exclude<MethodsByHandlerRole<"asked">, "Query.Execute">;
+export type LeaderMethodName = MethodsByHandlerRole<"leader">;
 
 export interface LeaderDeps {
   readonly context: ServerContext;
@@ -60,12 +65,12 @@ export const LOCAL_HANDLERS: {
   "Coordinate.Datacenters": ({ pools }) => pools.datacenterCoordinates(),
   "Event.Fire": fireEvent,
   "Journal.Read": readJournal,
-  "Operator.RaftServers": raftServers,
+  "Operator.RaftServers": fetchRaftServerStates,
   "Operator.RaftTrace": traceEntry,
   "Operator.Keyring": ({ pools }, request) => pools.keyring(request),
-  "Status.Leader": statusLeader,
-  "Status.Peers": statusPeers,
-  "Status.Server": serverStats,
+  "Status.Leader": getLeaderAddress,
+  "Status.Peers": getVoterAddresses,
+  "Status.Server": getServerStats,
   "Status.Pledge": ({ promises }, request) => promises.requestPromise(request),
 };
 
@@ -80,19 +85,19 @@ export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint
   "Session.Create": ({ context }, request) => createSession(context, request),
   "Session.Destroy": ({ context }, request) => destroySession(context, request),
   "Session.Renew": ({ context, timers }, request) => renewSession(context, timers, request),
-  "Catalog.Register": ({ context }, request) => register(context, request),
-  "Catalog.Deregister": ({ context }, request) => deregister(context, request),
+  "Catalog.Register": ({ context }, request) => registerInCatalog(context, request),
+  "Catalog.Deregister": ({ context }, request) => deregisterFromCatalog(context, request),
   "Coordinate.Update": ({ coordinates }, request) => updateCoordinate(coordinates, request),
   "Query.Create": ({ context }, request) => createQuery(context, request),
   "Query.Update": ({ context }, request) => updateQuery(context, request),
   "Query.Delete": ({ context }, request) => deleteQuery(context, request),
   "Acl.Write": async ({ context, replicator }, request) =>
-    writesToPrimary(context, request)
+    shouldForwardAclWrite(context, request)
       ? (replicator.primary?.call("Acl.Write", withoutDatacenter(request)) ??
         writeAcl(context, request))
       : writeAcl(context, request),
   "Acl.Delete": async ({ context, replicator }, request) =>
-    deletesInPrimary(context, request)
+    shouldForwardAclDelete(context, request)
       ? (replicator.primary?.call("Acl.Delete", withoutDatacenter(request)) ??
         deleteAcl(context, request))
       : deleteAcl(context, request),
@@ -122,12 +127,12 @@ export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint
   "Swarm.Detach": (deps, request) => requireOrchestrator(deps).detach(request),
   "Swarm.Traffic": (deps, request) => requireOrchestrator(deps).traffic(request),
   "Swarm.Retire": (deps, request) => requireOrchestrator(deps).retire(request),
-  "Operator.RaftConfiguration": ({ context }) => raftConfiguration(context),
+  "Operator.RaftConfiguration": ({ context }) => getRaftConfiguration(context),
   "Operator.RaftRemovePeer": ({ context }, request) => removePeer(context, request),
   "Operator.RaftAddPeer": ({ context }, request) => addPeer(context, request),
   "Operator.RaftTransferLeader": ({ context }, request) => transferLeader(context, request),
   "Operator.AutopilotGetConfig": ({ autopilot }) => autopilot.config(),
-  "Operator.AutopilotSetConfig": ({ context }, request) => setAutopilot(context, request),
+  "Operator.AutopilotSetConfig": ({ context }, request) => setAutopilotConfig(context, request),
   "Operator.AutopilotHealth": ({ autopilot }) => autopilot.health(),
 };
 

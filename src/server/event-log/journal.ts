@@ -4,9 +4,9 @@ import type {
   JournalPayload,
   JournalRequest,
 } from "../../model/index.ts";
-import { KeyRing } from "./key-ring.ts";
+import { KeyEventRingBuffer } from "./key-ring.ts";
 import { MAX_BUFFER_BYTES, MAX_BUFFER_EVENTS } from "./limits.ts";
-import { Ring } from "./ring.ts";
+import { JournalEventBuffer } from "./ring.ts";
 
 /**
  * A bounded in-memory log of recent events. Key writes use a separate buffer so that a busy store
@@ -17,8 +17,8 @@ export class Journal {
   readonly id: string;
   readonly #server: string;
   readonly #wall: () => number;
-  readonly #keys = new KeyRing(MAX_BUFFER_EVENTS, MAX_BUFFER_BYTES);
-  readonly #others = new Ring(MAX_BUFFER_EVENTS, MAX_BUFFER_BYTES);
+  readonly #keys = new KeyEventRingBuffer(MAX_BUFFER_EVENTS, MAX_BUFFER_BYTES);
+  readonly #others = new JournalEventBuffer(MAX_BUFFER_EVENTS, MAX_BUFFER_BYTES);
   readonly #waiters = new Set<() => void>();
   #last = 0;
 

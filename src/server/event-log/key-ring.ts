@@ -14,7 +14,7 @@ const CHANGES: readonly KeyJournalPayload["change"][] = [
  * objects, because garbage collection of thousands of medium-lived objects would dominate the cost
  * (measured: 2.6 µs per write versus 0.5 µs).
  */
-export class KeyRing {
+export class KeyEventRingBuffer {
   readonly #length: number;
   readonly #maxBytes: number;
   readonly #ids: Float64Array;

@@ -2,7 +2,7 @@ import { estimateSize } from "../../lib/util/estimate-size.ts";
 import type { JournalEvent } from "../../model/index.ts";
 
 /** A queue, bounded in both length and bytes, that drops its oldest events for newer ones. */
-export class Ring {
+export class JournalEventBuffer {
   readonly #maxLength: number;
   readonly #maxBytes: number;
   readonly #events: JournalEvent[] = [];

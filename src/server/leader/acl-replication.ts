@@ -3,7 +3,7 @@ import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { asPromise } from "../../lib/util/later.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import type { AclChange, AclReplication, AclRows, Backend } from "../../model/index.ts";
+import type { AclChange, AclReplicationStatus, AclRows, Backend } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
 import { writeAcl } from "../endpoints/acl/write.ts";
 import type { DatacenterRouter } from "../interfaces.ts";
@@ -39,7 +39,7 @@ export class AclReplicator {
     return primary === undefined ? undefined : this.#datacenters?.of(primary);
   }
 
-  get status(): AclReplication {
+  get status(): AclReplicationStatus {
     const [policies = 0, roles = 0, tokens = 0] = TABLES.map((table) => this.#indexes.get(table));
     const { primary: source = "" } = this.#context.access.settings;
     return {

@@ -10,7 +10,7 @@ import type {
   ServerStats,
 } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapOutcome } from "../context.ts";
-import { serverStats } from "../endpoints/status.ts";
+import { getServerStats } from "../endpoints/status.ts";
 import type { Member } from "../interfaces.ts";
 import { AUTOPILOT_INTERVAL_MS, GOSSIP_DEAD_SERVER_TIMEOUT_MS } from "../limits.ts";
 import { formatTime } from "../time.ts";
@@ -64,7 +64,8 @@ export class Autopilot {
         this.#context.logger.warn("Autopilot round failed", { error: getErrorMessage(error) }),
     });
     term.use(rounds).next(0);
-    // Run a round shortly after a membership change, giving the server time to learn of it.
+    // Run autopilot after a membership change, with a short delay so that the affected server
+    // learns of the change first.
     term.use(this.#context.members.onChange(() => rounds.next(MEMBER_CHANGE_DELAY_MS)));
   }
 
@@ -108,7 +109,7 @@ export class Autopilot {
   async #updateHealth(): Promise<void> {
     const context = this.#context;
     const members = context.members.servers();
-    const own = serverStats(context);
+    const own = getServerStats(context);
     const stats = await Promise.all(
       members.map((member) => (member.id === context.settings.id ? own : this.#fetchStats(member))),
     );

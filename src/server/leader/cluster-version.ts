@@ -67,8 +67,9 @@ export function requireVersion(
 }
 
 /**
- * Queries every server and acts on the oldest version. Rejects if a server does not respond: an
- * earlier response does not count, because the server may be restarting with an older version.
+ * Queries every server's log version and raises the cluster version to the lowest one. Rejects if
+ * any server does not respond. Earlier responses are not reused, because a server may have been
+ * downgraded.
  */
 async function negotiate(context: ServerContext, signal: AbortSignal): Promise<void> {
   const { logVersions, logger, raft, state } = context;

@@ -15,7 +15,7 @@ import {
 } from "../limits.ts";
 import { findNodeIdConflict } from "../node-id-conflict.ts";
 import { MemberFailureLimiter } from "./failure-limiter.ts";
-import { sameMembers } from "./same-members.ts";
+import { areMemberListsEqual } from "./same-members.ts";
 
 const SERF_CHECK_ID = "serfHealth";
 
@@ -59,7 +59,7 @@ export class MemberReconciler {
       if (
         !isFullRun &&
         this.#deferred.size === 0 &&
-        sameMembers(this.#context.members.members(), this.#seen)
+        areMemberListsEqual(this.#context.members.members(), this.#seen)
       )
         return;
       if (isFullRun) {

@@ -8,7 +8,7 @@ import { REMOVAL_GC_INTERVAL_MS, REMOVAL_TTL_MS } from "../limits.ts";
  * Periodically deletes expired records of catalog removals. Uses a Raft command so that all servers
  * delete the same records.
  */
-export function reapRemovals(context: ServerContext, term: Scope): void {
+export function startRemovalTombstoneGc(context: ServerContext, term: Scope): void {
   const { clock } = context.platform;
   const loop = new RecurringTask({
     clock,

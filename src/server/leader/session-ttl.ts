@@ -1,5 +1,5 @@
 import type { Deadline, Deadlines } from "../../cluster/rpc/index.ts";
-import { LostTime } from "../../lib/platform/index.ts";
+import { ProcessPauseTracker } from "../../lib/platform/index.ts";
 import { parseDurationMs } from "../../lib/util/duration.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
@@ -10,8 +10,8 @@ import { INVALIDATE_RETRY_MS, MAX_INVALIDATE_ATTEMPTS, SESSION_TTL_MULTIPLIER } 
 /**
  * Destroys sessions whose TTL has expired. Timers run only on the leader. A new leader restarts
  * them all, so a failover can extend a session but never shorten it. As in Consul, a session
- * expires after one to two TTLs. Time during which the leader was stalled is added back, because
- * clients could not renew.
+ * expires after one to two TTLs. If the leader's event loop stalls, timers are extended by the
+ * stall, because clients could not renew during it.
  */
 export class SessionTimers {
   readonly #context: ServerContext;
@@ -20,7 +20,7 @@ export class SessionTimers {
   /** Sessions whose destroy command is in flight. */
   readonly #ending = new Map<string, Promise<void>>();
   #running = false;
-  #lost: LostTime | undefined;
+  #lost: ProcessPauseTracker | undefined;
 
   constructor(context: ServerContext, deadlines: Deadlines) {
     this.#context = context;
@@ -34,7 +34,7 @@ export class SessionTimers {
   /** Starts timers for all existing sessions. They stop when the scope closes. */
   start(term: Scope): void {
     this.#running = true;
-    this.#lost = term.use(new LostTime(this.#context.platform.clock));
+    this.#lost = term.use(new ProcessPauseTracker(this.#context.platform.clock));
     for (const session of this.#context.state.sessions.list().value) this.reset(session);
     term.defer(() => {
       this.#running = false;

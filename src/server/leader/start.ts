@@ -13,7 +13,7 @@ import { Autopilot } from "./autopilot.ts";
 import { raiseClusterVersion, requireVersion } from "./cluster-version.ts";
 import { CoordinateBatch } from "./coordinate-batch.ts";
 import { MemberReconciler } from "./reconcile-members.ts";
-import { reapRemovals } from "./removal-gc.ts";
+import { startRemovalTombstoneGc } from "./removal-gc.ts";
 import { SessionTimers } from "./session-ttl.ts";
 import { LeaderTaskRunner } from "./tasks.ts";
 import { TombstoneGc } from "./tombstone-gc.ts";
@@ -60,7 +60,7 @@ export function startLeaderTasks(
       { name: "restores", start: () => abortAbandonedRestore(context) },
       { name: "session timers", start: (term) => timers.start(term) },
       { name: "tombstones", start: (term) => tombstones.start(term) },
-      { name: "removals", start: (term) => reapRemovals(context, term) },
+      { name: "removals", start: (term) => startRemovalTombstoneGc(context, term) },
       { name: "addresses", start: (term) => addresses.start(term) },
       { name: "coordinates", start: (term) => coordinates.start(term) },
       { name: "members", start: (term) => members.start(term) },

@@ -12,11 +12,11 @@ export interface LeaderTask {
 }
 
 /**
- * Starts the leader's duties when this server becomes leader, after its first entry has been
- * applied, and ends them with the leadership.
+ * Starts the leader's background tasks once this server is the leader and has applied its first
+ * entry, and stops them when it loses leadership.
  *
- * Terms never overlap. Duties keep their state in objects that outlive a term, so the late cleanup
- * of one term would otherwise disable the duties of the next.
+ * A term's tasks start only after those of the previous term have stopped. Tasks share state across
+ * terms, so a late cleanup could otherwise disable the new term's tasks.
  */
 export class LeaderTaskRunner implements AsyncDisposable {
   readonly #context: ServerContext;
@@ -26,12 +26,12 @@ export class LeaderTaskRunner implements AsyncDisposable {
   #raftTerm = -1;
   #closed = false;
   #started: Promise<void> = Promise.resolve();
-  /** Settles when the duties of all earlier terms have released their resources. */
+  /** Resolves when the tasks of all previous terms have released their resources. */
   #ended: Promise<void> = Promise.resolve();
 
-  constructor(context: ServerContext, duties: readonly LeaderTask[]) {
+  constructor(context: ServerContext, tasks: readonly LeaderTask[]) {
     this.#context = context;
-    this.#tasks = duties;
+    this.#tasks = tasks;
     this.#subscription = context.raft.onLeadership(() => this.#onLeadershipChange());
     this.#onLeadershipChange();
   }
@@ -95,7 +95,7 @@ export class LeaderTaskRunner implements AsyncDisposable {
         const startedAt = clock.now();
         await this.#context.raft.readBarrier();
         this.#context.meters.barrier.observe(clock.now() - startedAt);
-        for (const duty of this.#tasks) if (!scope.closed) await duty.start(scope);
+        for (const task of this.#tasks) if (!scope.closed) await task.start(scope);
         return;
       } catch (error) {
         crashOnBug(error);
@@ -110,8 +110,8 @@ export class LeaderTaskRunner implements AsyncDisposable {
 
   async #waitForEarlierTerms(): Promise<void> {
     const { platform, logVersions } = this.#context;
-    // A write of an earlier term can be waiting for the negotiation, which a duty of this term
-    // ends.
+    // Avoid a deadlock: a write from the previous term may be waiting for version negotiation,
+    // which only this term's tasks can finish.
     using _deadline = platform.clock.after(VERSION_NEGOTIATION_MS, () =>
       logVersions.endNegotiation(),
     );
@@ -123,7 +123,10 @@ export class LeaderTaskRunner implements AsyncDisposable {
     this.#end();
   }
 
-  /** Closes the current term. Closing includes its start, which waits for the term before it. */
+  /**
+   * Stops the current term's tasks. Shutdown waits for their startup, which in turn waits for the
+   * previous term to end.
+   */
   #end(): void {
     const scope = this.#term;
     if (scope === undefined) return;

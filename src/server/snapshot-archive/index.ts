@@ -4,5 +4,10 @@ export {
   type ArchiveServer,
   checkStateFormat,
 } from "./meta.ts";
-export { type Archive, inspectArchive, type ReadArchiveOptions, readArchive } from "./read.ts";
+export {
+  inspectArchive,
+  type ReadArchiveOptions,
+  readArchive,
+  type SnapshotArchive,
+} from "./read.ts";
 export { type ArchiveContent, writeArchive } from "./write.ts";

@@ -1,5 +1,5 @@
 /** Maximum size of `meta.json` or `SHA256SUMS`. Metadata for 100 servers takes about 20 KB. */
-export const MAX_TEXT_BYTES = 1024 * 1024;
+export const MAX_ARCHIVE_METADATA_BYTES = 1024 * 1024;
 
 /**
  * Maximum state size, set above what a server could hold in memory. Prevents a decompression bomb

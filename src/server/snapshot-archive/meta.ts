@@ -25,19 +25,19 @@ export interface ArchiveMeta {
 
 /** Contents of `meta.json`: Consul's fields, plus `Kvorum` with the state format version. */
 export interface ArchiveHeader extends ArchiveMeta {
-  /** `term-index-milliseconds`, as Consul names its snapshots. */
+  /** Snapshot ID in Consul's format, `term-index-milliseconds`. */
   readonly id: string;
   readonly sizeBytes: number;
   /** Consul's version of `meta.json`: 1. */
   readonly version: number;
-  /** `undefined` when the state was written by Consul. */
+  /** Version of Kvorum's state format, or `undefined` if the snapshot was written by Consul. */
   readonly stateFormat: number | undefined;
 }
 
 /** The state format that this program writes and reads. */
 export const STATE_FORMAT = 1;
 
-export function encodeMeta(header: Omit<ArchiveHeader, "version">): Buffer {
+export function encodeArchiveMeta(header: Omit<ArchiveHeader, "version">): Buffer {
   const { id, index, term, configuration, configurationIndex, sizeBytes, stateFormat } = header;
   const servers = configuration.servers.map((server) => ({
     Suffrage: server.suffrage === "voter" ? 0 : 1,
@@ -60,7 +60,7 @@ export function encodeMeta(header: Omit<ArchiveHeader, "version">): Buffer {
 }
 
 /** Parses `meta.json`. Throws a plain `Error` if it is invalid. */
-export function decodeMeta(bytes: Buffer): ArchiveHeader {
+export function decodeArchiveMeta(bytes: Buffer): ArchiveHeader {
   const json = expectObject(JSON.parse(bytes.toString("utf8")), "it");
   const servers = expectObject(json["Configuration"], "Configuration")["Servers"];
   if (!Array.isArray(servers)) throw new Error("Servers is not a list");

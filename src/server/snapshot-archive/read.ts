@@ -6,8 +6,8 @@ import { type Extract, extract } from "tar-stream";
 import type { Files, FileWriter } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { waitForDrain } from "./drained.ts";
-import { MAX_STATE_BYTES, MAX_TEXT_BYTES } from "./limits.ts";
-import { type ArchiveHeader, decodeMeta } from "./meta.ts";
+import { MAX_ARCHIVE_METADATA_BYTES, MAX_STATE_BYTES } from "./limits.ts";
+import { type ArchiveHeader, decodeArchiveMeta } from "./meta.ts";
 
 const READ_BYTES = 256 * 1024;
 const GZIP_HEADER_BYTES = 10;
@@ -16,7 +16,7 @@ const GZIP_HEADER_BYTES = 10;
 type Entry = Extract extends AsyncIterable<infer File> ? File : never;
 
 /** A fully read and verified archive. Its state is stored in a temporary file until disposal. */
-export interface Archive extends AsyncDisposable {
+export interface SnapshotArchive extends AsyncDisposable {
   readonly header: ArchiveHeader;
   /** Streams the state from the beginning. May be called more than once. */
   chunks(): AsyncGenerator<Uint8Array>;
@@ -36,7 +36,7 @@ export interface ReadArchiveOptions {
 export async function readArchive(
   chunks: AsyncIterable<Uint8Array>,
   { files, spoolPath }: ReadArchiveOptions,
-): Promise<Archive> {
+): Promise<SnapshotArchive> {
   const spool = await files.create(spoolPath);
   try {
     const header = await new ArchiveReader(spool).read(await decompress(chunks));
@@ -154,7 +154,7 @@ class ArchiveReader {
         );
     }
     try {
-      return decodeMeta(this.#meta ?? Buffer.alloc(0));
+      return decodeArchiveMeta(this.#meta ?? Buffer.alloc(0));
     } catch (error) {
       throw invalidSnapshotError(
         `failed to decode snapshot metadata: ${getErrorMessage(error)}`,
@@ -187,8 +187,8 @@ async function readEntryBytes(entry: Entry, name: string): Promise<Buffer> {
   let sizeBytes = 0;
   for await (const chunk of entryChunks(entry)) {
     sizeBytes += chunk.length;
-    if (sizeBytes > MAX_TEXT_BYTES)
-      throw invalidSnapshotError(`${name} is larger than ${MAX_TEXT_BYTES} bytes`);
+    if (sizeBytes > MAX_ARCHIVE_METADATA_BYTES)
+      throw invalidSnapshotError(`${name} is larger than ${MAX_ARCHIVE_METADATA_BYTES} bytes`);
     parts.push(chunk);
   }
   return Buffer.concat(parts);

@@ -2,11 +2,11 @@ import { count, record } from "../../lib/util/schema.ts";
 import type { Tables } from "./tables/tables.ts";
 
 /** Body of `version.raise`, which the leader writes once every server has reported `version`. */
-export interface VersionRaise {
+export interface RaiseVersionCommand {
   readonly version: number;
 }
 
-export const versionRaiseSchema = record<VersionRaise>({ version: count });
+export const versionRaiseSchema = record<RaiseVersionCommand>({ version: count });
 
 /**
  * The first log version that is recorded in the log. Earlier versions are inferred from the data.
@@ -14,6 +14,6 @@ export const versionRaiseSchema = record<VersionRaise>({ version: count });
 export const FIRST_RECORDED_VERSION = 2;
 
 /** Returns the log version that a server needs in order to load these tables. */
-export function versionOfTables({ objects }: Tables): number {
+export function getRequiredLogVersion({ objects }: Tables): number {
   return Object.values(objects.rows).some((rows) => rows.size > 0) ? 1 : 0;
 }

@@ -41,19 +41,19 @@ export const COMMAND_NUMBERS: ReadonlyMap<number, CommandType> = new Map(
 );
 
 /** Returns the log version that introduced a command. */
-export function commandVersion(type: CommandType): number {
+export function getCommandLogVersion(type: CommandType): number {
   return ENCODINGS[type].since;
 }
 
 /** Reports whether the cluster version decides if, or in what form, a command is written. */
 export function dependsOnVersion(type: CommandType): boolean {
-  return commandVersion(type) > 0 || hasVersionedFields(type);
+  return getCommandLogVersion(type) > 0 || hasVersionedFields(type);
 }
 
 /** Returns the log version that a log entry requires, or 0 if its command is unknown. */
-export function entryVersion(data: Uint8Array): number {
+export function getEntryLogVersion(data: Uint8Array): number {
   const type = COMMAND_NUMBERS.get(data[0] ?? 0);
-  if (type !== "version.raise") return type === undefined ? 0 : commandVersion(type);
+  if (type !== "version.raise") return type === undefined ? 0 : getCommandLogVersion(type);
   return versionRaiseSchema(decodeMsgpack(data.subarray(1)), type).version;
 }
 

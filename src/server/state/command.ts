@@ -1,5 +1,5 @@
 import type { Schema } from "../../lib/util/schema.ts";
-import { DONE, type Outcome } from "./outcome.ts";
+import { type CommandOutcome, VOID_OUTCOME } from "./outcome.ts";
 import type { WriteTx } from "./tx.ts";
 
 /** The definition of one type of log entry. */
@@ -46,9 +46,9 @@ export function defineCommand<Body, Result>(
 /** Wraps an apply function that has no result. */
 export function withoutResult<Body>(
   run: (tx: WriteTx, body: Body) => void,
-): (tx: WriteTx, body: Body) => Outcome<undefined> {
+): (tx: WriteTx, body: Body) => CommandOutcome<undefined> {
   return (tx, body) => {
     run(tx, body);
-    return DONE;
+    return VOID_OUTCOME;
   };
 }

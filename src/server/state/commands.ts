@@ -1,6 +1,6 @@
-import type { VersionRaise } from "./cluster-version.ts";
+import type { RaiseVersionCommand } from "./cluster-version.ts";
 import { OBJECT_COMMANDS } from "./objects/commands.ts";
-import type { Outcome } from "./outcome.ts";
+import type { CommandOutcome } from "./outcome.ts";
 import type { RestoreStep } from "./restore-step.ts";
 import { AUTOPILOT_COMMANDS } from "./tables/autopilot.ts";
 import { COORDINATE_COMMANDS } from "./tables/coordinates.ts";
@@ -31,14 +31,14 @@ export type CommandBodies = {
   readonly [K in TableCommandType]: Parameters<Commands[K]["apply"]>[1];
 } & {
   readonly restore: RestoreStep;
-  readonly "version.raise": VersionRaise;
+  readonly "version.raise": RaiseVersionCommand;
 };
 /** The result type that each command returns to its proposer. */
 export type CommandResults = {
   readonly [K in TableCommandType]: ReturnType<Commands[K]["apply"]>;
 } & {
-  readonly restore: Outcome<undefined>;
-  readonly "version.raise": Outcome<undefined>;
+  readonly restore: CommandOutcome<undefined>;
+  readonly "version.raise": CommandOutcome<undefined>;
 };
 export type Command<T extends CommandType = CommandType> = {
   readonly [K in T]: { readonly type: K; readonly body: CommandBodies[K] };

@@ -6,9 +6,9 @@ export interface Indexed<T> {
   readonly index: number;
   readonly value: T;
   /**
-   * The index to report instead, where Consul reports a table-wide index. It is never below
-   * `index`, which tracks only the data that was read, so a client that passes it back wakes only
-   * for changes to that data.
+   * The index to report to the client, for reads where Consul reports a table-wide index. It is
+   * never below `index`, which tracks only the data that was read. A client that blocks on it is
+   * woken only by changes to that data.
    */
   readonly shown?: number;
 }

@@ -4,8 +4,8 @@
  */
 export const SNAPSHOT_CHUNK_BYTES = 64 * 1024;
 /**
- * Rejects a corrupt record length. A record holds one row, which Raft's entry size limit keeps far
- * below this.
+ * Maximum snapshot record size, used to detect a corrupt length field. A record holds one row,
+ * which Raft's entry size limit keeps far smaller.
  */
 export const MAX_SNAPSHOT_RECORD_BYTES = 256 * 1024 * 1024;
 /** Rows that a restore loads (about 3 µs each) before it yields to the event loop. */

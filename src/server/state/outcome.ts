@@ -1,10 +1,10 @@
 import type { ErrorCode } from "../../lib/util/errors.ts";
 
 /**
- * The result of a write. `toRejectedOutcome` means that the store's rules rejected it and nothing
+ * The result of a write. `refused` means that the store's rules rejected the write and nothing
  * changed. `message` matches Consul's, and `code` is set if the caller handles the case specially.
  */
-export type Outcome<T> = { readonly kind: "done"; readonly value: T } | RejectedOutcome;
+export type CommandOutcome<T> = { readonly kind: "done"; readonly value: T } | RejectedOutcome;
 export interface RejectedOutcome {
   readonly kind: "refused";
   readonly message: string;
@@ -29,6 +29,6 @@ export function toRejectedOutcome({ message, code }: CommandRejectedError): Reje
   return code === undefined ? { kind: "refused", message } : { kind: "refused", message, code };
 }
 
-export const TRUE: Outcome<boolean> = { kind: "done", value: true };
-export const FALSE: Outcome<boolean> = { kind: "done", value: false };
-export const DONE: Outcome<undefined> = { kind: "done", value: undefined };
+export const TRUE_OUTCOME: CommandOutcome<boolean> = { kind: "done", value: true };
+export const FALSE_OUTCOME: CommandOutcome<boolean> = { kind: "done", value: false };
+export const VOID_OUTCOME: CommandOutcome<undefined> = { kind: "done", value: undefined };

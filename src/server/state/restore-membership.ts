@@ -49,7 +49,10 @@ export function invalidatesCredentials(current: Tables, restored: Tables): boole
   );
 }
 
-/** Takes the settings that services and networks depend on from the backup, and keeps the rest. */
+/**
+ * Restores the cluster settings that services and networks depend on from the backup, and preserves
+ * the running cluster's identity and keys.
+ */
 function keepCluster(transfer: MembershipTransfer, cluster: ClusterRow): void {
   const [backup = cluster] = listRows(transfer.restored, "clusters");
   const { CAConfig, EncryptionConfig } = cluster.spec;
@@ -96,9 +99,9 @@ function restoreNodeSpec(node: NodeRow, backup: NodeRow | undefined): NodeRow["s
 }
 
 /**
- * Replaces the backup's node tokens with the current ones. A swarm also keeps the management token
- * that requested the restore, because the operator may hold no token of the backup. Clusters
- * without node tokens follow Consul, where a restore replaces every token.
+ * Replaces the backup's node tokens with the current ones. Also preserves the management token that
+ * requested the restore, because the operator may not know any token in the backup. In a cluster
+ * without node tokens, a restore replaces every token, as in Consul.
  */
 function keepTokens(transfer: MembershipTransfer): void {
   const { current, restored, index, callerTokenId } = transfer;

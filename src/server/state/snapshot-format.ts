@@ -5,8 +5,8 @@ import { RECORD_HEADER_BYTES } from "./snapshot-writer.ts";
 import { Tables } from "./tables/tables.ts";
 
 /**
- * The newest snapshot format. A reader refuses newer ones. Format 1 holds log versions 0 and 1;
- * from then on, the format is the cluster version at the time of the snapshot.
+ * The newest snapshot format version. Newer snapshots are rejected. Format 1 covers log versions 0
+ * and 1; later formats equal the cluster version at the time of the snapshot.
  */
 export const SNAPSHOT_FORMAT = LOG_VERSION;
 
@@ -16,9 +16,9 @@ export const SNAPSHOT_FORMAT = LOG_VERSION;
  * records for it.
  */
 export const HEADER_RECORD = 1;
-/** A chunk of a restore in progress. */
+/** Record type of a chunk that belongs to a restore in progress. */
 export const STAGED_RECORD = 12;
-/** The last record. It holds the record count, so that truncation is detected. */
+/** Record type of the final record, which holds the record count so that truncation is detected. */
 export const END_RECORD = 255;
 
 /** Maps record type numbers to names. */

@@ -98,7 +98,7 @@ function writeStaged(staged: readonly Staged[]): (to: ChunkWriter) => Iterable<u
 
 /**
  * Builds tables from the records of a snapshot, one by one. Throws `KvorumError` with code
- * `corruptSnapshotError`.
+ * `corrupt`.
  */
 export class SnapshotLoader {
   readonly #tables: ReadonlyMap<number, SnapshotTable>;
@@ -149,7 +149,7 @@ export function recordedVersion(format: number): number {
  * Returns the cluster version recorded in a snapshot, given its first chunk. Returns 0 for a chunk
  * without a valid header, which loading the snapshot will report.
  */
-export function snapshotVersion(firstChunk: Uint8Array): number {
+export function getSnapshotClusterVersion(firstChunk: Uint8Array): number {
   try {
     const [first] = new RecordReader().push(firstChunk);
     return first?.number === HEADER_RECORD ? recordedVersion(decodeHeader(first.body).format) : 0;
@@ -162,7 +162,7 @@ export function snapshotVersion(firstChunk: Uint8Array): number {
 export interface SnapshotSummary {
   /** The log version that a server needs in order to load the snapshot. */
   readonly logVersion: number;
-  /** Index of the last command in it. */
+  /** Index of the last command in the snapshot. */
   readonly index: number;
   readonly format: number;
   /** Statistics per record type, in snapshot order. */
@@ -174,9 +174,7 @@ export interface SnapshotSummary {
   readonly sizeBytes: number;
 }
 
-/**
- * Summarizes a snapshot without loading it. Throws `KvorumError` with code `corruptSnapshotError`.
- */
+/** Summarizes a snapshot without loading it. Throws `KvorumError` with code `corrupt`. */
 export async function inspectSnapshot(
   chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
 ): Promise<SnapshotSummary> {

@@ -1,6 +1,6 @@
 import { assert, unreachable } from "../../lib/util/assert.ts";
 import type { AutopilotConfig, TxnOp, TxnResponse } from "../../model/index.ts";
-import { versionOfTables } from "./cluster-version.ts";
+import { getRequiredLogVersion } from "./cluster-version.ts";
 import type { CommandDefinition } from "./command.ts";
 import { decodeCommand } from "./command-codec.ts";
 import {
@@ -16,7 +16,12 @@ import { hashChunks } from "./hash.ts";
 import { type Indexed, indexed } from "./indexed.ts";
 import { RESTORE_ROWS_PER_TICK } from "./limits.ts";
 import { LOG_VERSION } from "./log-version.ts";
-import { CommandRejectedError, DONE, type RejectedOutcome, toRejectedOutcome } from "./outcome.ts";
+import {
+  CommandRejectedError,
+  type RejectedOutcome,
+  toRejectedOutcome,
+  VOID_OUTCOME,
+} from "./outcome.ts";
 import type { ReadSource } from "./read-source.ts";
 import { invalidatesCredentials, keepMembership } from "./restore-membership.ts";
 import type { RestoreStep } from "./restore-step.ts";
@@ -27,11 +32,11 @@ import { AclReader } from "./tables/acl-reader.ts";
 import { readAutopilot } from "./tables/autopilot.ts";
 import { CatalogReader } from "./tables/catalog-reader.ts";
 import { CoordinateReader } from "./tables/coordinates.ts";
-import { DumpReader } from "./tables/dump-reader.ts";
+import { CatalogDumpReader } from "./tables/dump-reader.ts";
 import { HealthReader } from "./tables/health-reader.ts";
 import { KvReader } from "./tables/kv-reader.ts";
 import { QueryReader } from "./tables/queries.ts";
-import { markRestored, oldestRemoval } from "./tables/removals.ts";
+import { markRemovalsRestored, oldestRemoval } from "./tables/removals.ts";
 import { SessionReader } from "./tables/sessions.ts";
 import { SwarmReader } from "./tables/swarm-reader.ts";
 import { Tables } from "./tables/tables.ts";
@@ -55,12 +60,12 @@ export class StateStore implements ReadSource {
   readonly sessions = new SessionReader(this);
   readonly catalog = new CatalogReader(this);
   readonly health = new HealthReader(this);
-  readonly dump = new DumpReader(this);
+  readonly dump = new CatalogDumpReader(this);
   readonly queries = new QueryReader(this);
   readonly coordinates = new CoordinateReader(this);
   readonly swarm = new SwarmReader(this);
   readonly acl = new AclReader(this);
-  /** For use by this module's readers. */
+  /** The watch registry. Intended only for this module's table readers. */
   readonly hub = new WatchHub();
   readonly #options: StateStoreOptions;
   #tables = new Tables();
@@ -73,7 +78,10 @@ export class StateStore implements ReadSource {
   #indexOffset = 0;
   #staging: StagedRestore | undefined;
   #generation = 0;
-  /** Set by `version.raise`. It describes the servers, so restoring a backup leaves it alone. */
+  /**
+   * The cluster version recorded by `version.raise`. It describes the running servers, so restoring
+   * a backup does not change it.
+   */
   #recordedVersion = 0;
 
   constructor(options: StateStoreOptions) {
@@ -92,7 +100,7 @@ export class StateStore implements ReadSource {
 
   /** The log version that every server of the cluster is known to read. */
   get clusterVersion(): number {
-    return this.#recordedVersion > 0 ? this.#recordedVersion : versionOfTables(this.#tables);
+    return this.#recordedVersion > 0 ? this.#recordedVersion : getRequiredLogVersion(this.#tables);
   }
 
   /** The ID of the restore in progress, if any. */
@@ -100,7 +108,10 @@ export class StateStore implements ReadSource {
     return this.#staging?.id;
   }
 
-  /** Whether the staged restore would lock out nodes if it did not keep the membership. */
+  /**
+   * Whether the pending restore would invalidate node credentials unless cluster membership is
+   * preserved.
+   */
   get restoreInvalidatesCredentials(): boolean {
     return (
       this.#staging !== undefined && invalidatesCredentials(this.#tables, this.#staging.tables)
@@ -216,7 +227,7 @@ export class StateStore implements ReadSource {
   #raiseVersion(version: number): CommandResults["version.raise"] {
     assert(version <= LOG_VERSION, `the cluster uses log version ${version}; upgrade this server`);
     this.#recordedVersion = Math.max(this.#recordedVersion, version);
-    return DONE;
+    return VOID_OUTCOME;
   }
 
   #replace(tables: Tables): void {
@@ -229,18 +240,18 @@ export class StateStore implements ReadSource {
   #restoreStep(step: RestoreStep): CommandResults["restore"] {
     if (step.step === "begin") {
       this.#staging = new StagedRestore(step.id);
-      return DONE;
+      return VOID_OUTCOME;
     }
     const staging = this.#staging;
     if (staging?.id !== step.id)
       return step.step === "abort"
-        ? DONE
+        ? VOID_OUTCOME
         : { kind: "refused", message: "Cannot restore: another restore has begun since" };
     try {
       switch (step.step) {
         case "chunk":
           staging.take(step.number, step.bytes);
-          return DONE;
+          return VOID_OUTCOME;
         case "commit":
           this.#commitRestore(staging, step);
           break;
@@ -250,7 +261,7 @@ export class StateStore implements ReadSource {
           unreachable(step);
       }
       this.#staging = undefined;
-      return DONE;
+      return VOID_OUTCOME;
     } catch (error) {
       if (!(error instanceof CommandRejectedError)) throw error;
       this.#staging = undefined;
@@ -263,7 +274,7 @@ export class StateStore implements ReadSource {
     { chunks, keep }: RestoreStep & { readonly step: "commit" },
   ): void {
     const { tables, index } = staging.finish(chunks);
-    markRestored(tables);
+    markRemovalsRestored(tables);
     if (index >= this.#lastIndex) {
       this.#indexOffset += index + 1 - this.#lastIndex;
       this.#lastIndex = index + 1;

@@ -10,8 +10,9 @@ export class WriteTx {
   readonly index: number;
   readonly tables: Tables;
   /**
-   * The cluster version in the log, or 0 before there is one. A change to the effect of an existing
-   * command must depend on it, or servers of different versions would diverge.
+   * The cluster version recorded in the log, or 0 if there is none yet. Any change to an existing
+   * command's behavior must be gated on this version, or servers running different releases would
+   * diverge.
    */
   readonly recordedVersion: number;
   readonly events: StateEvent[] = [];

@@ -20,9 +20,12 @@ import type { WriteTx } from "./tx.ts";
 
 /** The node, service or check that a transaction operation targets. */
 export interface TxnTarget {
-  /** Its kind and name, for error messages. */
+  /** The target's kind and name, for error messages. */
   readonly what: string;
-  /** If true, a `cas` that passes its index check but is then rejected reports no error. */
+  /**
+   * If true, a `cas` operation reports no error when its index check passes but the write is
+   * rejected.
+   */
   readonly hidesFaults: boolean;
   /** Returns the result of a `get` operation. */
   find(): { readonly result: TxnResult } | undefined;
@@ -32,8 +35,11 @@ export interface TxnTarget {
   remove(): void;
 }
 
-/** As in Consul, reads a node by ID if one is given, but compares and deletes it by name. */
-export function nodeTarget(tx: WriteTx, input: CatalogNodeInput): TxnTarget {
+/**
+ * Builds the target of a node operation. As in Consul, it reads the node by ID if one is provided,
+ * but compares and deletes it by name.
+ */
+export function createTxnNodeTarget(tx: WriteTx, input: CatalogNodeInput): TxnTarget {
   const find = (): CatalogNode | undefined =>
     input.id === "" ? findNode(tx.tables, input.node) : nodeById(tx, input.id);
   return {
@@ -46,7 +52,7 @@ export function nodeTarget(tx: WriteTx, input: CatalogNodeInput): TxnTarget {
   };
 }
 
-export function serviceTarget(
+export function createTxnServiceTarget(
   tx: WriteTx,
   input: CatalogServiceInput,
   removedAt: number | undefined,
@@ -65,7 +71,7 @@ export function serviceTarget(
   };
 }
 
-export function checkTarget(
+export function createTxnCheckTarget(
   tx: WriteTx,
   input: CatalogCheckInput,
   removedAt: number | undefined,

@@ -17,7 +17,12 @@ import { defineCommand } from "./command.ts";
 import { CommandRejectedError } from "./outcome.ts";
 import { applyKvWrite } from "./tables/kv.ts";
 import type { WriteTx } from "./tx.ts";
-import { checkTarget, nodeTarget, serviceTarget, type TxnTarget } from "./txn-catalog.ts";
+import {
+  createTxnCheckTarget,
+  createTxnNodeTarget,
+  createTxnServiceTarget,
+  type TxnTarget,
+} from "./txn-catalog.ts";
 
 export const TXN_COMMANDS = {
   txn: defineCommand({
@@ -84,11 +89,11 @@ function runOp(tx: WriteTx, op: TxnOp, removedAt: number | undefined): readonly 
     case "kv":
       return runKv(tx, op.op);
     case "node":
-      return runCatalog(op.verb, op.index, nodeTarget(tx, op.node));
+      return runCatalog(op.verb, op.index, createTxnNodeTarget(tx, op.node));
     case "service":
-      return runCatalog(op.verb, op.index, serviceTarget(tx, op.service, removedAt));
+      return runCatalog(op.verb, op.index, createTxnServiceTarget(tx, op.service, removedAt));
     case "check":
-      return runCatalog(op.verb, op.index, checkTarget(tx, op.check, removedAt));
+      return runCatalog(op.verb, op.index, createTxnCheckTarget(tx, op.check, removedAt));
     case "refused":
       throw new CommandRejectedError(op.what);
     default:

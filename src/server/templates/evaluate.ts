@@ -1,12 +1,12 @@
 import { unreachable } from "../../lib/util/assert.ts";
 import { MAX_QUERY_FIELD_LENGTH } from "../limits.ts";
 import {
-  type Expression,
-  type Operator,
+  type ArithmeticOperator,
+  type ArithmeticTerm,
+  type QueryTemplateExpression,
+  type QueryTemplateValue,
   TemplateEvaluationError,
   type TemplatePosition,
-  type Term,
-  type Value,
 } from "./expression.ts";
 import { formatFloat, parseFloat64, parseInt64 } from "./go-numbers.ts";
 
@@ -17,22 +17,29 @@ export interface TemplateVariables {
 }
 
 /** Evaluates a template expression. Throws `TemplateEvaluationError` with Consul's messages. */
-export function evaluate(expression: Expression, scope: TemplateVariables): Value {
+export function evaluateQueryTemplate(
+  expression: QueryTemplateExpression,
+  scope: TemplateVariables,
+): QueryTemplateValue {
   switch (expression.kind) {
     case "value":
       return expression.value;
     case "variable":
       return scope.variables.get(expression.name) ?? "";
     case "joined":
-      return joinParts(expression.parts.map((part) => formatTemplateValue(evaluate(part, scope))));
+      return joinParts(
+        expression.parts.map((part) => formatTemplateValue(evaluateQueryTemplate(part, scope))),
+      );
     case "call":
       return (
-        scope.functions.get(expression.name)?.(toInt(evaluate(expression.argument, scope))) ?? ""
+        scope.functions.get(expression.name)?.(
+          toInt(evaluateQueryTemplate(expression.argument, scope)),
+        ) ?? ""
       );
     case "sum":
       return expression.rest.reduce(
         (left, term) => applyOperator(left, term, { meaning: scope, at: expression.at }),
-        evaluate(expression.first, scope),
+        evaluateQueryTemplate(expression.first, scope),
       );
     default:
       return unreachable(expression);
@@ -48,7 +55,7 @@ function joinParts(parts: readonly string[]): string {
   return parts.join("");
 }
 
-export function formatTemplateValue(value: Value): string {
+export function formatTemplateValue(value: QueryTemplateValue): string {
   return typeof value === "number" ? formatFloat(value) : String(value);
 }
 
@@ -57,11 +64,11 @@ export function formatTemplateValue(value: Value): string {
  * converted to it. Two strings are treated as integers.
  */
 function applyOperator(
-  left: Value,
-  { operator, operand }: Term,
+  left: QueryTemplateValue,
+  { operator, operand }: ArithmeticTerm,
   { meaning: scope, at }: { readonly meaning: TemplateVariables; readonly at: TemplatePosition },
-): Value {
-  const right = evaluate(operand, scope);
+): QueryTemplateValue {
+  const right = evaluateQueryTemplate(operand, scope);
   const kind = [left, right].find((value) => typeof value !== "string") ?? 0n;
   if (typeof kind === "bigint")
     return BigInt.asIntN(64, applyIntOperator(toInt(left), operator, toInt(right)));
@@ -75,7 +82,7 @@ function applyOperator(
 /**
  * Applies an integer operator. Division by zero throws, whereas Consul 1.8.7 drops the connection.
  */
-function applyIntOperator(left: bigint, operator: Operator, right: bigint): bigint {
+function applyIntOperator(left: bigint, operator: ArithmeticOperator, right: bigint): bigint {
   if ((operator === "/" || operator === "%") && right === 0n)
     throw new TemplateEvaluationError("__builtin_IntMath: divide by zero");
   switch (operator) {
@@ -94,7 +101,11 @@ function applyIntOperator(left: bigint, operator: Operator, right: bigint): bigi
   }
 }
 
-function applyFloatOperator(left: number, operator: Exclude<Operator, "%">, right: number): number {
+function applyFloatOperator(
+  left: number,
+  operator: Exclude<ArithmeticOperator, "%">,
+  right: number,
+): number {
   switch (operator) {
     case "+":
       return left + right;
@@ -109,7 +120,7 @@ function applyFloatOperator(left: number, operator: Exclude<Operator, "%">, righ
   }
 }
 
-function toInt(value: Value): bigint {
+function toInt(value: QueryTemplateValue): bigint {
   if (typeof value === "bigint") return value;
   if (typeof value === "number")
     return Number.isFinite(value) ? BigInt.asIntN(64, BigInt(Math.trunc(value))) : 0n;
@@ -118,7 +129,7 @@ function toInt(value: Value): bigint {
   return found;
 }
 
-function toFloat(value: Value): number {
+function toFloat(value: QueryTemplateValue): number {
   if (typeof value !== "string") return Number(value);
   const { found, fault } = parseFloat64(value);
   if (fault !== undefined) throw new TemplateEvaluationError(`__builtin_StringToFloat: ${fault}`);

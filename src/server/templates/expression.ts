@@ -1,6 +1,6 @@
 /** A template value. `bigint` represents Go's int64, and `number` its float64. */
-export type Value = string | bigint | number;
-export type Operator = "+" | "-" | "*" | "/" | "%";
+export type QueryTemplateValue = string | bigint | number;
+export type ArithmeticOperator = "+" | "-" | "*" | "/" | "%";
 
 /** A source position, as reported in Consul's error messages. */
 export interface TemplatePosition {
@@ -12,23 +12,23 @@ export interface TemplatePosition {
  * A node of a template's syntax tree: literal text, or arithmetic, calls and variables inside
  * `${…}`.
  */
-export type Expression =
-  | { readonly kind: "value"; readonly value: Value }
+export type QueryTemplateExpression =
+  | { readonly kind: "value"; readonly value: QueryTemplateValue }
   | { readonly kind: "variable"; readonly name: string }
-  | { readonly kind: "call"; readonly name: string; readonly argument: Expression }
+  | { readonly kind: "call"; readonly name: string; readonly argument: QueryTemplateExpression }
   /** A concatenation of literal text and interpolations. */
-  | { readonly kind: "joined"; readonly parts: readonly Expression[] }
+  | { readonly kind: "joined"; readonly parts: readonly QueryTemplateExpression[] }
   /** Arithmetic, evaluated left to right without operator precedence. */
   | {
       readonly kind: "sum";
-      readonly first: Expression;
-      readonly rest: readonly Term[];
+      readonly first: QueryTemplateExpression;
+      readonly rest: readonly ArithmeticTerm[];
       readonly at: TemplatePosition;
     };
 
-export interface Term {
-  readonly operator: Operator;
-  readonly operand: Expression;
+export interface ArithmeticTerm {
+  readonly operator: ArithmeticOperator;
+  readonly operand: QueryTemplateExpression;
 }
 
 /** The template cannot be parsed. */

@@ -2,7 +2,7 @@ import { parseBoundedDigits } from "../../lib/util/digits.ts";
 import { goQuote } from "../../lib/util/go-quote.ts";
 
 /** A parsed number, or 0 with the error message from Go's `strconv`. */
-export interface Parsed<T> {
+export interface NumberParseResult<T> {
   readonly found: T;
   readonly fault: string | undefined;
 }
@@ -16,7 +16,7 @@ const MAX = 2n ** 63n - 1n;
  * Parses like Go's `strconv.ParseInt` with base 0: a `0x`, `0b`, `0o` or `0` prefix selects the
  * base.
  */
-export function parseInt64(text: string): Parsed<bigint> {
+export function parseInt64(text: string): NumberParseResult<bigint> {
   const [, sign = "", digits = ""] = INTEGER.exec(text) ?? [];
   if (digits === "")
     return { found: 0n, fault: `strconv.ParseInt: parsing ${goQuote(text)}: invalid syntax` };
@@ -30,7 +30,7 @@ export function parseInt64(text: string): Parsed<bigint> {
 }
 
 /** Parses like Go's `strconv.ParseFloat`, but accepts only decimal numbers. */
-export function parseFloat64(text: string): Parsed<number> {
+export function parseFloat64(text: string): NumberParseResult<number> {
   if (!FLOAT.test(text))
     return { found: 0, fault: `strconv.ParseFloat: parsing ${goQuote(text)}: invalid syntax` };
   const sign = text.startsWith("-") ? -1 : 1;

@@ -1,18 +1,18 @@
 import { parseBoundedDigits } from "../../lib/util/digits.ts";
 import { MAX_TEMPLATE_DEPTH } from "../limits.ts";
 import {
-  type Expression,
-  type Operator,
+  type ArithmeticOperator,
+  type ArithmeticTerm,
+  type QueryTemplateExpression,
   TemplateEvaluationError,
   type TemplatePosition,
   TemplateSyntaxError,
-  type Term,
 } from "./expression.ts";
 
 /** Names that a template may use. */
 export interface TemplateNames {
   readonly variables: ReadonlySet<string>;
-  /** Each takes one argument. */
+  /** Names of the available functions, each of which takes one argument. */
   readonly functions: ReadonlySet<string>;
 }
 
@@ -28,7 +28,7 @@ const ESCAPED: Readonly<Record<string, string>> = { n: "\n", '"': '"', "\\": "\\
  * `TemplateSyntaxError` for invalid syntax, or else `TemplateEvaluationError` for the first unknown
  * name.
  */
-export function parseTemplate(text: string, names: TemplateNames): Expression {
+export function parseTemplate(text: string, names: TemplateNames): QueryTemplateExpression {
   const parser = new Parser(text, names);
   const found = parser.literal(undefined);
   if (parser.fault !== undefined) throw new TemplateEvaluationError(parser.fault);
@@ -56,8 +56,8 @@ class Parser {
    * Parses text with interpolations up to the closing quote, or to the end of input if `end` is
    * undefined.
    */
-  literal(end: '"' | undefined): Expression {
-    const parts: Expression[] = [];
+  literal(end: '"' | undefined): QueryTemplateExpression {
+    const parts: QueryTemplateExpression[] = [];
     let text = "";
     const close = (): void => {
       if (text !== "") parts.push({ kind: "value", value: text });
@@ -93,16 +93,16 @@ class Parser {
     return only !== undefined && more === undefined ? only : { kind: "joined", parts };
   }
 
-  #expression(): Expression {
+  #expression(): QueryTemplateExpression {
     const at = this.#position();
     const first = this.#operand();
-    const rest: Term[] = [];
+    const rest: ArithmeticTerm[] = [];
     for (let operator = this.#operator(); operator !== undefined; operator = this.#operator())
       rest.push({ operator, operand: this.#operand() });
     return rest.length === 0 ? first : { kind: "sum", first, rest, at };
   }
 
-  #operand(): Expression {
+  #operand(): QueryTemplateExpression {
     const at = this.#position();
     this.#skipSpace();
     const char = this.#chars[this.#at] ?? "";
@@ -129,8 +129,8 @@ class Parser {
   }
 
   /** Parses adjacent quoted strings as one concatenation. */
-  #strings(): Expression {
-    const parts: Expression[] = [];
+  #strings(): QueryTemplateExpression {
+    const parts: QueryTemplateExpression[] = [];
     while (this.#chars[this.#at] === '"') {
       this.#at++;
       parts.push(this.#nested(() => this.literal('"')));
@@ -140,7 +140,7 @@ class Parser {
     return only !== undefined && more === undefined ? only : { kind: "joined", parts };
   }
 
-  #number(): Expression {
+  #number(): QueryTemplateExpression {
     const digits = this.#scanWhile(DIGIT);
     if (this.#chars[this.#at] === ".") {
       this.#at++;
@@ -154,7 +154,7 @@ class Parser {
     return { kind: "value", value };
   }
 
-  #identifier(at: TemplatePosition): Expression {
+  #identifier(at: TemplatePosition): QueryTemplateExpression {
     const name = this.#scanWhile(NAME);
     this.#skipSpace();
     if (this.#chars[this.#at] === "(") return this.#call(name, at);
@@ -164,9 +164,9 @@ class Parser {
     return { kind: "variable", name };
   }
 
-  #call(name: string, at: TemplatePosition): Expression {
+  #call(name: string, at: TemplatePosition): QueryTemplateExpression {
     this.#at++;
-    const args: Expression[] = [];
+    const args: QueryTemplateExpression[] = [];
     // HIL's grammar permits a leading comma in an argument list.
     const from = this.#at;
     if (this.#take(",") || !this.#take(")", from)) {
@@ -182,7 +182,7 @@ class Parser {
   }
 
   /** Parses an index expression and records an error, because templates have no lists. */
-  #element(name: string, { line, column }: TemplatePosition): Expression {
+  #element(name: string, { line, column }: TemplatePosition): QueryTemplateExpression {
     this.#at++;
     this.#nested(() => this.#expression());
     this.#expect("]");
@@ -193,7 +193,7 @@ class Parser {
     return { kind: "variable", name };
   }
 
-  #operator(): Operator | undefined {
+  #operator(): ArithmeticOperator | undefined {
     this.#skipSpace();
     const char = this.#chars[this.#at];
     if (char !== "+" && char !== "-" && char !== "*" && char !== "/" && char !== "%")

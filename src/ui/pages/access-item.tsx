@@ -1,15 +1,15 @@
 import { useState } from "preact/hooks";
 import { sendJson, setToken, useMutation } from "../api.ts";
-import { Breadcrumbs, ErrorMessage, Loaded, Title } from "../components.tsx";
-import { useLive } from "../live.ts";
+import { Breadcrumbs, ErrorMessage, LoadingBoundary, PageTitle } from "../components.tsx";
+import { useLiveQuery } from "../live.ts";
 import { buildHref, navigate } from "../router.ts";
 import { t } from "../text.ts";
 import {
   type AccessItem,
-  type Area,
+  type AclLink,
+  type AclSection,
   getAccessItemId,
   getAccessItemTitle,
-  type Link,
 } from "./access.tsx";
 
 /** API path prefixes for single items, as in `acl/token/ID`. */
@@ -17,7 +17,7 @@ const PATHS = {
   tokens: "v1/acl/token",
   policies: "v1/acl/policy",
   roles: "v1/acl/role",
-} as const satisfies Record<Area, string>;
+} as const satisfies Record<AclSection, string>;
 const EMPTY: AccessItem = { Description: "", Rules: "" };
 /** IDs of Consul's built-in policy and token, which cannot be deleted. */
 const BUILT_IN_IDS = [
@@ -26,41 +26,41 @@ const BUILT_IN_IDS = [
 ];
 
 /** Page for editing or creating a token, policy or role. */
-export function AccessItemPage({ area, id }: { readonly area: Area; readonly id: string }) {
+export function AccessItemPage({ area, id }: { readonly area: AclSection; readonly id: string }) {
   const isNew = id === "create";
   const paths = [
     isNew ? "v1/acl/policies" : `${PATHS[area]}/${id}`,
     "v1/acl/policies",
     "v1/acl/roles",
   ];
-  const live = useLive(paths, ([item, policies, roles]) => ({
+  const live = useLiveQuery(paths, ([item, policies, roles]) => ({
     item: isNew ? EMPTY : (item as AccessItem),
-    policies: (policies as readonly Link[] | undefined) ?? [],
-    roles: (roles as readonly Link[] | undefined) ?? [],
+    policies: (policies as readonly AclLink[] | undefined) ?? [],
+    roles: (roles as readonly AclLink[] | undefined) ?? [],
   }));
   return (
     <>
       <Breadcrumbs of={[[t(area), buildHref("acls", area)]]} />
-      <Title>
+      <PageTitle>
         {isNew
           ? t("createNew")
           : live.value === undefined
             ? id
             : getAccessItemTitle(live.value.item)}
-      </Title>
-      <Loaded live={live}>
+      </PageTitle>
+      <LoadingBoundary live={live}>
         {(found) => <Form key={id} area={area} isNew={isNew} {...found} />}
-      </Loaded>
+      </LoadingBoundary>
     </>
   );
 }
 
 interface FormProps {
-  readonly area: Area;
+  readonly area: AclSection;
   readonly isNew: boolean;
   readonly item: AccessItem;
-  readonly policies: readonly Link[];
-  readonly roles: readonly Link[];
+  readonly policies: readonly AclLink[];
+  readonly roles: readonly AclLink[];
 }
 
 function Form({ area, isNew, item, policies, roles }: FormProps) {
@@ -69,7 +69,7 @@ function Form({ area, isNew, item, policies, roles }: FormProps) {
   const path = isNew ? PATHS[area] : `${PATHS[area]}/${getAccessItemId(item)}`;
   const save = (form: FormData): void =>
     run(async () => {
-      const links = (name: string): readonly Pick<Link, "ID">[] =>
+      const links = (name: string): readonly Pick<AclLink, "ID">[] =>
         form.getAll(name).map((ID) => ({ ID: String(ID) }));
       const named = area === "tokens" ? {} : { Name: String(form.get("name")) };
       const granted =
@@ -152,8 +152,8 @@ function Choice({
 }: {
   readonly name: string;
   readonly title: string;
-  readonly of: readonly Link[];
-  readonly chosen: readonly Link[];
+  readonly of: readonly AclLink[];
+  readonly chosen: readonly AclLink[];
 }) {
   return (
     <fieldset class="choice">

@@ -1,13 +1,13 @@
-import { Filter, Loaded, Tabs, Title } from "../components.tsx";
-import { useLive } from "../live.ts";
-import { buildHref, useQuery } from "../router.ts";
+import { FilterInput, LoadingBoundary, PageTitle, Tabs } from "../components.tsx";
+import { useLiveQuery } from "../live.ts";
+import { buildHref, useQueryParam } from "../router.ts";
 import { matchesFilter } from "../rules.ts";
 import { t } from "../text.ts";
 
-export const AREAS = ["tokens", "policies", "roles"] as const;
-export type Area = (typeof AREAS)[number];
+export const ACL_SECTIONS = ["tokens", "policies", "roles"] as const;
+export type AclSection = (typeof ACL_SECTIONS)[number];
 
-export interface Link {
+export interface AclLink {
   readonly ID: string;
   readonly Name: string;
 }
@@ -19,19 +19,19 @@ export interface AccessItem {
   readonly Name?: string;
   readonly Description: string;
   readonly Rules?: string;
-  readonly Policies?: readonly Link[] | null;
-  readonly Roles?: readonly Link[] | null;
+  readonly Policies?: readonly AclLink[] | null;
+  readonly Roles?: readonly AclLink[] | null;
 }
 export const getAccessItemId = ({ ID, AccessorID }: AccessItem): string => AccessorID ?? ID ?? "";
 
-export function AccessTabs({ at }: { readonly at: Area }) {
-  return <Tabs at={`acls/${at}`} of={AREAS.map((area) => [`acls/${area}`, t(area)])} />;
+export function AccessTabs({ at }: { readonly at: AclSection }) {
+  return <Tabs at={`acls/${at}`} of={ACL_SECTIONS.map((area) => [`acls/${area}`, t(area)])} />;
 }
 
 /** Lists tokens, policies or roles, at the same URLs as Consul's UI. */
-export function AccessList({ area }: { readonly area: Area }) {
-  const [filter] = useQuery("filter");
-  const live = useLive([`v1/acl/${area}`], ([items]) =>
+export function AccessList({ area }: { readonly area: AclSection }) {
+  const [filter] = useQueryParam("filter");
+  const live = useLiveQuery([`v1/acl/${area}`], ([items]) =>
     (items as readonly AccessItem[]).toSorted((a, b) =>
       getAccessItemTitle(a).localeCompare(getAccessItemTitle(b)),
     ),
@@ -39,7 +39,7 @@ export function AccessList({ area }: { readonly area: Area }) {
   if (live.fault.includes("ACL support disabled"))
     return (
       <>
-        <Title>{t("access")}</Title>
+        <PageTitle>{t("access")}</PageTitle>
         <div class="empty">
           <p>{t("accessIsOff")}</p>
           <pre>{'acl { enabled = true, default_policy = "deny" }'}</pre>
@@ -49,14 +49,14 @@ export function AccessList({ area }: { readonly area: Area }) {
   return (
     <>
       <AccessTabs at={area} />
-      <Title count={live.value?.length}>{t(area)}</Title>
+      <PageTitle count={live.value?.length}>{t(area)}</PageTitle>
       <div class="line">
-        <Filter about={t("filterByName")} />
+        <FilterInput about={t("filterByName")} />
         <a class="button" href={buildHref("acls", area, "create")}>
           {t("create")}
         </a>
       </div>
-      <Loaded live={live}>
+      <LoadingBoundary live={live}>
         {(items) => (
           <ul class="rows" aria-label={t(area)}>
             {items
@@ -82,7 +82,7 @@ export function AccessList({ area }: { readonly area: Area }) {
               ))}
           </ul>
         )}
-      </Loaded>
+      </LoadingBoundary>
     </>
   );
 }

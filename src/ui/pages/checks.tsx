@@ -1,5 +1,5 @@
-import { State } from "../components.tsx";
-import { type Check, getWorstStatus, sortUnhealthyFirst } from "../rules.ts";
+import { StatusBadge } from "../components.tsx";
+import { getWorstStatus, type HealthCheck, sortUnhealthyFirst } from "../rules.ts";
 import { t } from "../text.ts";
 
 /**
@@ -8,7 +8,7 @@ import { t } from "../text.ts";
 const MAX_SHOWN = 50;
 
 /** Lists health checks with their output, worst first. */
-export function Checks({ checks }: { readonly checks: readonly Check[] }) {
+export function HealthCheckList({ checks }: { readonly checks: readonly HealthCheck[] }) {
   const sorted = sortUnhealthyFirst(
     checks,
     (check) => getWorstStatus([check]),
@@ -20,7 +20,7 @@ export function Checks({ checks }: { readonly checks: readonly Check[] }) {
       {sorted.slice(0, MAX_SHOWN).map((check) => (
         <article key={check.CheckID} class="card">
           <h3>
-            <State status={getWorstStatus([check])} /> {check.Name}
+            <StatusBadge status={getWorstStatus([check])} /> {check.Name}
           </h3>
           <p>
             {t(check.ServiceID === "" ? "ofTheNode" : "ofTheService")}

@@ -1,8 +1,15 @@
 import { sendJson, useMutation } from "../api.ts";
-import { ErrorMessage, Loaded, PropertyList, State, Table, Title } from "../components.tsx";
-import { useLive } from "../live.ts";
+import {
+  ErrorMessage,
+  LoadingBoundary,
+  PageTitle,
+  PropertyList,
+  StatusBadge,
+  Table,
+} from "../components.tsx";
+import { useLiveQuery } from "../live.ts";
 import { buildHref } from "../router.ts";
-import { formatBytes, formatElapsed, formatNumber, type TextName, t } from "../text.ts";
+import { formatBytes, formatElapsed, formatNumber, type MessageKey, t } from "../text.ts";
 
 interface Server {
   readonly ID: string;
@@ -58,8 +65,8 @@ const TRACE = "v1/operator/kvorum/trace?wait=700ms";
  * The cluster page: each server's Raft log position, the trace of a write, and gossip membership
  * with suspicions.
  */
-export function Cluster() {
-  const live = useLive(
+export function ClusterPage() {
+  const live = useLiveQuery(
     [
       "v1/operator/kvorum/raft",
       "v1/operator/autopilot/health",
@@ -77,8 +84,8 @@ export function Cluster() {
   );
   return (
     <>
-      <Title>{t("cluster")}</Title>
-      <Loaded live={live}>
+      <PageTitle>{t("cluster")}</PageTitle>
+      <LoadingBoundary live={live}>
         {({ servers, health, members, suspicions, trace }) => (
           <>
             {health === undefined ? null : (
@@ -86,7 +93,7 @@ export function Cluster() {
                 of={[
                   [
                     t("state"),
-                    <State
+                    <StatusBadge
                       key="state"
                       status={health.Healthy ? "passing" : "critical"}
                       word={t(health.Healthy ? "healthy" : "notHealthy")}
@@ -102,7 +109,7 @@ export function Cluster() {
             <Gossip members={members} suspicions={suspicions} />
           </>
         )}
-      </Loaded>
+      </LoadingBoundary>
     </>
   );
 }
@@ -112,7 +119,7 @@ const ROLES = {
   follower: "follower",
   candidate: "candidate",
   "pre-candidate": "candidate",
-} as const satisfies Record<string, TextName>;
+} as const satisfies Record<string, MessageKey>;
 
 function Servers({ servers }: { readonly servers: readonly Server[] }) {
   const [run, error] = useMutation();
@@ -145,7 +152,7 @@ function Servers({ servers }: { readonly servers: readonly Server[] }) {
               <tr key={ID}>
                 <th scope="row">{Node}</th>
                 <td colSpan={6}>
-                  <State status="critical" word={t("doesNotAnswer")} />
+                  <StatusBadge status="critical" word={t("doesNotAnswer")} />
                 </td>
               </tr>
             );
@@ -260,7 +267,7 @@ function Gossip({ members, suspicions }: Pick<ClusterData, "members" | "suspicio
                 <a href={buildHref("nodes", Name, "health-checks")}>{Name}</a>
               </th>
               <td>
-                <State
+                <StatusBadge
                   status={word === "failed" ? "critical" : word === "alive" ? "passing" : "none"}
                   word={word === "" ? "–" : t(word)}
                 />

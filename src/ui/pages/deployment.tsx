@@ -1,10 +1,16 @@
 import { sendJson, useMutation } from "../api.ts";
-import { Breadcrumbs, ErrorMessage, Loaded, State, Title } from "../components.tsx";
-import { useLive } from "../live.ts";
+import {
+  Breadcrumbs,
+  ErrorMessage,
+  LoadingBoundary,
+  PageTitle,
+  StatusBadge,
+} from "../components.tsx";
+import { useLiveQuery } from "../live.ts";
 import { buildHref } from "../router.ts";
 import type { Status } from "../rules.ts";
-import { type TextName, t } from "../text.ts";
-import { Logs } from "./logs.tsx";
+import { type MessageKey, t } from "../text.ts";
+import { LogsPanel } from "./logs.tsx";
 
 interface Spec {
   readonly Name: string;
@@ -45,9 +51,9 @@ const isWanted = ({ state, desiredState }: ExplainedTask): boolean =>
 /**
  * Page for an orchestrated service: its tasks, their placement reasons, and the available actions.
  */
-export function Deployment({ name }: { readonly name: string }) {
+export function DeploymentPage({ name }: { readonly name: string }) {
   const path = encodeURIComponent(name);
-  const live = useLive(
+  const live = useLiveQuery(
     [`v1/engine/swarm/why?name=${path}`, `v1/engine/services/${path}`],
     ([why, service]) => ({
       why: why as ServiceExplanation,
@@ -57,8 +63,8 @@ export function Deployment({ name }: { readonly name: string }) {
   return (
     <>
       <Breadcrumbs of={[[t("deployments"), buildHref("tasks")]]} />
-      <Title>{name}</Title>
-      <Loaded live={live} missing={t("notOrchestrated")}>
+      <PageTitle>{name}</PageTitle>
+      <LoadingBoundary live={live} missing={t("notOrchestrated")}>
         {({ why, service }) => (
           <>
             <p>
@@ -68,10 +74,10 @@ export function Deployment({ name }: { readonly name: string }) {
             {service === undefined ? null : <Progress status={service.UpdateStatus} />}
             {service === undefined ? null : <Actions key={service.ID} service={service} />}
             <Tasks name={name} why={why} />
-            {service === undefined ? null : <Logs of={`services/${service.ID}`} />}
+            {service === undefined ? null : <LogsPanel of={`services/${service.ID}`} />}
           </>
         )}
-      </Loaded>
+      </LoadingBoundary>
     </>
   );
 }
@@ -110,7 +116,7 @@ function Tasks({
   );
 }
 
-const UPDATES: Readonly<Record<string, readonly [Status, TextName]>> = {
+const UPDATES: Readonly<Record<string, readonly [Status, MessageKey]>> = {
   updating: ["warning", "deployUpdating"],
   paused: ["critical", "deployPaused"],
   completed: ["passing", "deployCompleted"],
@@ -124,7 +130,7 @@ function Progress({ status }: { readonly status: EngineService["UpdateStatus"] }
   if (tone === undefined || textName === undefined) return null;
   return (
     <p role="status">
-      <State status={tone} word={t(textName)} /> <small>{status?.Message}</small>
+      <StatusBadge status={tone} word={t(textName)} /> <small>{status?.Message}</small>
     </p>
   );
 }
@@ -140,7 +146,7 @@ function Task({
   return (
     <article class="card">
       <h3>
-        <State status={getTaskStatus(state)} word={state} /> {name}{" "}
+        <StatusBadge status={getTaskStatus(state)} word={state} /> {name}{" "}
         <small>{node === "" ? "" : t("onNode", { node })}</small>
       </h3>
       <p>{text}</p>

@@ -1,9 +1,9 @@
-import { Title } from "../components.tsx";
+import { PageTitle } from "../components.tsx";
 import { type Journal, type JournalEvent, useJournal, useJournalHistory } from "../journal.ts";
-import { buildHref, useQuery } from "../router.ts";
+import { buildHref, useQueryParam } from "../router.ts";
 import type { Status } from "../rules.ts";
-import { formatElapsed, formatTime, type TextName, t } from "../text.ts";
-import { keyHref } from "./keys.tsx";
+import { formatElapsed, formatTime, type MessageKey, t } from "../text.ts";
+import { buildKeyHref } from "./keys.tsx";
 
 /** The filter categories and the event kinds in each. */
 const LANES = {
@@ -12,17 +12,17 @@ const LANES = {
   checks: ["laneChecks", "check"],
   deployments: ["laneDeployments", "deployment"],
   keys: ["laneKeys", "key"],
-} as const satisfies Record<string, readonly [TextName, string]>;
+} as const satisfies Record<string, readonly [MessageKey, string]>;
 type Lane = keyof typeof LANES;
 
 /** A timeline of recent events as observed by this server. */
-export function Events() {
-  const [chosen, choose] = useQuery("show");
+export function EventsPage() {
+  const [chosen, choose] = useQueryParam("show");
   const lane = Object.hasOwn(LANES, chosen) ? (chosen as Lane) : undefined;
   const journal = useJournal(lane === undefined ? "" : `kind=${LANES[lane][1]}`);
   return (
     <>
-      <Title>{t("events")}</Title>
+      <PageTitle>{t("events")}</PageTitle>
       <fieldset class="states">
         <legend class="unseen">{t("onlyOfKind")}</legend>
         {(Object.keys(LANES) as Lane[]).map((each) => (
@@ -52,7 +52,7 @@ interface HistoryProps {
 }
 
 /** The timeline of events for one object. */
-export function History({ kind, isWanted, version }: HistoryProps) {
+export function EventHistory({ kind, isWanted, version }: HistoryProps) {
   const events = useJournalHistory(`kind=${kind}&limit=1000`, version)
     .filter(isWanted)
     .slice(0, 50);
@@ -128,14 +128,14 @@ const MEMBER = {
   leave: "memberLeft",
   failed: "memberFailed",
   forgotten: "memberForgotten",
-} as const satisfies Record<string, TextName>;
+} as const satisfies Record<string, MessageKey>;
 const KEY = {
   set: "keySet",
   lock: "keyLocked",
   unlock: "keyUnlocked",
   delete: "keyDeleted",
   "delete-tree": "keysDeleted",
-} as const satisfies Record<string, TextName>;
+} as const satisfies Record<string, MessageKey>;
 const DEPLOYMENT = {
   created: "deployCreated",
   changed: "deployChanged",
@@ -146,14 +146,14 @@ const DEPLOYMENT = {
   rollback_started: "deployRollback",
   rollback_paused: "deployRollbackPaused",
   rollback_completed: "deployRolledBack",
-} as const satisfies Record<string, TextName>;
+} as const satisfies Record<string, MessageKey>;
 const CHECK = {
   critical: "checkCritical",
   warning: "checkWarning",
   passing: "checkPassing",
-} as const satisfies Record<string, TextName>;
+} as const satisfies Record<string, MessageKey>;
 
-function lookUpTextName<N extends TextName>(
+function lookUpTextName<N extends MessageKey>(
   table: Readonly<Record<string, N>>,
   name = "",
 ): N | undefined {
@@ -172,7 +172,7 @@ function EventLine({ event, times }: { readonly event: JournalEvent; readonly ti
 
 function EventText({ event }: { readonly event: JournalEvent }) {
   const { Kind, Node = "", Service = "", Key = "", Name = "", Term = 0, Change = "" } = event;
-  const translate = (name: TextName | undefined, values = {}): string =>
+  const translate = (name: MessageKey | undefined, values = {}): string =>
     name === undefined ? Change : t(name, values);
   switch (Kind) {
     case "leader":
@@ -226,7 +226,7 @@ function EventText({ event }: { readonly event: JournalEvent }) {
     case "key":
       return (
         <>
-          {Change === "delete-tree" ? <b>{Key}</b> : <a href={keyHref(Key, "edit")}>{Key}</a>}{" "}
+          {Change === "delete-tree" ? <b>{Key}</b> : <a href={buildKeyHref(Key, "edit")}>{Key}</a>}{" "}
           {translate(lookUpTextName(KEY, Change))}
         </>
       );

@@ -1,13 +1,13 @@
 import { useState } from "preact/hooks";
 import { fetchJson, sendJson, useMutation } from "../api.ts";
-import { ErrorMessage, Loaded, PropertyList, Title } from "../components.tsx";
+import { ErrorMessage, LoadingBoundary, PageTitle, PropertyList } from "../components.tsx";
 import { diffLines } from "../diff.ts";
 import { type JournalEvent, useJournalHistory } from "../journal.ts";
-import { useLive } from "../live.ts";
+import { useLiveQuery } from "../live.ts";
 import { buildHref, navigate } from "../router.ts";
 import { decodeBase64, decodeTextValue } from "../rules.ts";
 import { formatBytes, formatTime, t } from "../text.ts";
-import { KeyCrumbs, keyHref, keyPath } from "./keys.tsx";
+import { buildKeyApiPath, buildKeyHref, KeyBreadcrumbs } from "./keys.tsx";
 
 interface Entry {
   readonly Key: string;
@@ -29,14 +29,17 @@ interface UndoState {
  * overwritten.
  */
 export function KeyPage({ name }: { readonly name: string }) {
-  const live = useLive([keyPath(name)], ([entries]) => (entries as readonly Entry[])[0]);
+  const live = useLiveQuery(
+    [buildKeyApiPath(name)],
+    ([entries]) => (entries as readonly Entry[])[0],
+  );
   return (
     <>
-      <KeyCrumbs of={name} />
-      <Title>{name}</Title>
-      <Loaded live={live} missing={t("noSuchKey")}>
+      <KeyBreadcrumbs of={name} />
+      <PageTitle>{name}</PageTitle>
+      <LoadingBoundary live={live} missing={t("noSuchKey")}>
         {(entry) => (entry === undefined ? null : <Value entry={entry} />)}
-      </Loaded>
+      </LoadingBoundary>
       <Versions name={name} index={live.value?.ModifyIndex ?? 0} flags={live.value?.Flags ?? 0} />
     </>
   );
@@ -48,7 +51,10 @@ async function write(
   index: number,
 ): Promise<boolean> {
   return (
-    await fetchJson<boolean>(keyPath(Key, `cas=${index}&flags=${Flags}`), { method: "PUT", body })
+    await fetchJson<boolean>(buildKeyApiPath(Key, `cas=${index}&flags=${Flags}`), {
+      method: "PUT",
+      body,
+    })
   ).value;
 }
 
@@ -71,7 +77,7 @@ function Value({ entry }: { readonly entry: Entry }) {
   /** Reads the key first, because the displayed entry may predate the write being undone. */
   const undo = ({ text: old, written }: UndoState): void =>
     run(async () => {
-      const now = (await fetchJson<readonly Entry[]>(keyPath(entry.Key))).value[0];
+      const now = (await fetchJson<readonly Entry[]>(buildKeyApiPath(entry.Key))).value[0];
       if (
         now === undefined ||
         decodeTextValue(now.Value) !== written ||
@@ -249,9 +255,9 @@ function Change({ event: { Value, ValueBefore } }: { readonly event: JournalEven
 
 async function remove({ Key, ModifyIndex }: Entry): Promise<string | undefined> {
   if (!confirm(t("deleteReally", { name: Key }))) return undefined;
-  if (!(await sendJson<boolean>("DELETE", keyPath(Key, `cas=${ModifyIndex}`))))
+  if (!(await sendJson<boolean>("DELETE", buildKeyApiPath(Key, `cas=${ModifyIndex}`))))
     return t("changedMeanwhile");
   const directory = Key.slice(0, Key.lastIndexOf("/") + 1);
-  navigate(directory === "" ? buildHref("kv") : keyHref(directory));
+  navigate(directory === "" ? buildHref("kv") : buildKeyHref(directory));
   return undefined;
 }

@@ -1,13 +1,14 @@
 import { sendJson, useMutation } from "../api.ts";
 import { Breadcrumbs, ErrorMessage } from "../components.tsx";
-import { buildHref, navigate, useQuery } from "../router.ts";
-import { List } from "../rows.tsx";
+import { buildHref, navigate, useQueryParam } from "../router.ts";
+import { VirtualListPage } from "../rows.tsx";
 import { t } from "../text.ts";
 
 const encoded = (key: string): string => key.split("/").map(encodeURIComponent).join("/");
-export const keyPath = (key: string, query = ""): string => `v1/kv/${encoded(key)}?${query}`;
+export const buildKeyApiPath = (key: string, query = ""): string =>
+  `v1/kv/${encoded(key)}?${query}`;
 /** Returns the URL of a key's page. Slashes in the key become path separators. */
-export const keyHref = (key: string, ...more: readonly string[]): string =>
+export const buildKeyHref = (key: string, ...more: readonly string[]): string =>
   buildHref("kv", ...key.split("/"), ...more);
 
 interface KeyRow {
@@ -19,12 +20,12 @@ interface KeyRow {
  * Browses keys one folder at a time. A search covers all subfolders. A folder exists implicitly as
  * long as it contains keys.
  */
-export function Keys({ folder }: { readonly folder: string }) {
-  const [filter] = useQuery("filter");
+export function KeysPage({ folder }: { readonly folder: string }) {
+  const [filter] = useQueryParam("filter");
   return (
     <>
-      <KeyCrumbs of={folder} />
-      <List<KeyRow>
+      <KeyBreadcrumbs of={folder} />
+      <VirtualListPage<KeyRow>
         path={`v1/internal/ui/list/keys?under=${encodeURIComponent(folder)}`}
         title={folder === "" ? t("keys") : folder}
         label={t("keys")}
@@ -34,7 +35,7 @@ export function Keys({ folder }: { readonly folder: string }) {
         row={({ Key, Name }) => {
           const isDirectory = Key.endsWith("/") && filter === "";
           return (
-            <a class="row" href={isDirectory ? keyHref(Key) : keyHref(Key, "edit")}>
+            <a class="row" href={isDirectory ? buildKeyHref(Key) : buildKeyHref(Key, "edit")}>
               <b>
                 <span class="sign" aria-hidden="true">
                   {isDirectory ? "▸" : "·"}
@@ -51,12 +52,15 @@ export function Keys({ folder }: { readonly folder: string }) {
   );
 }
 
-export function KeyCrumbs({ of }: { readonly of: string }) {
+export function KeyBreadcrumbs({ of }: { readonly of: string }) {
   const parts = of.split("/").filter((part) => part !== "");
   if (parts.length === 0) return null;
   const above = parts
     .slice(0, -1)
-    .map((part, at): [string, string] => [part, keyHref(`${parts.slice(0, at + 1).join("/")}/`)]);
+    .map((part, at): [string, string] => [
+      part,
+      buildKeyHref(`${parts.slice(0, at + 1).join("/")}/`),
+    ]);
   return <Breadcrumbs of={[[t("keys"), buildHref("kv")], ...above]} />;
 }
 
@@ -66,8 +70,8 @@ function NewKey({ folder }: { readonly folder: string }) {
   const create = (form: HTMLFormElement): void =>
     run(async () => {
       const key = folder + String(new FormData(form).get("name") ?? "");
-      if (!(await sendJson<boolean>("PUT", keyPath(key, "cas=0")))) return t("keyIsThere");
-      navigate(key.endsWith("/") ? keyHref(key) : keyHref(key, "edit"));
+      if (!(await sendJson<boolean>("PUT", buildKeyApiPath(key, "cas=0")))) return t("keyIsThere");
+      navigate(key.endsWith("/") ? buildKeyHref(key) : buildKeyHref(key, "edit"));
       return undefined;
     });
   return (

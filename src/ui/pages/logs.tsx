@@ -1,5 +1,5 @@
 import { useEffect, useState } from "preact/hooks";
-import { ResponseError, send } from "../api.ts";
+import { ResponseError, sendRequest } from "../api.ts";
 import { pause, waitUntilVisible } from "../live.ts";
 import { t } from "../text.ts";
 
@@ -14,7 +14,7 @@ const HEADER_BYTES = 8;
 /**
  * Shows the combined recent logs of all tasks. They are fetched only while the section is expanded.
  */
-export function Logs({ of }: { readonly of: string }) {
+export function LogsPanel({ of }: { readonly of: string }) {
   const [isOpen, open] = useState(false);
   return (
     <details onToggle={(event) => open(event.currentTarget.open)}>
@@ -45,7 +45,7 @@ async function follow(
   while (!signal.aborted) {
     await waitUntilVisible(signal);
     try {
-      const response = await send(
+      const response = await sendRequest(
         `v1/engine/${of}/logs?stdout=1&stderr=1&timestamps=1&tail=${TAIL}`,
         { signal },
       );

@@ -1,11 +1,18 @@
 import { sendJson, useMutation } from "../api.ts";
-import { Breadcrumbs, ErrorMessage, Loaded, PropertyList, State, Title } from "../components.tsx";
-import { useLive } from "../live.ts";
+import {
+  Breadcrumbs,
+  ErrorMessage,
+  LoadingBoundary,
+  PageTitle,
+  PropertyList,
+  StatusBadge,
+} from "../components.tsx";
+import { useLiveQuery } from "../live.ts";
 import { buildHref } from "../router.ts";
-import { List } from "../rows.tsx";
-import { getWorstStatus, type Node, type Status } from "../rules.ts";
-import { type TextName, t } from "../text.ts";
-import { Checks } from "./checks.tsx";
+import { VirtualListPage } from "../rows.tsx";
+import { type CatalogNode, getWorstStatus, type Status } from "../rules.ts";
+import { type MessageKey, t } from "../text.ts";
+import { HealthCheckList } from "./checks.tsx";
 
 interface NodeRow {
   readonly Name: string;
@@ -34,13 +41,13 @@ const AVAILABILITY = {
   active: "takesTasks",
   pause: "takesNoNewTasks",
   drain: "takesNoTasks",
-} as const satisfies Record<Availability, TextName>;
+} as const satisfies Record<Availability, MessageKey>;
 
 const MAX_SHOWN = 200;
 
-export function Nodes() {
+export function NodesPage() {
   return (
-    <List<NodeRow>
+    <VirtualListPage<NodeRow>
       path="v1/internal/ui/list/nodes"
       title={t("nodes")}
       about={t("filterNodes")}
@@ -49,7 +56,7 @@ export function Nodes() {
       empty={t("noneYet")}
       row={({ Name, Status, Reason, Address, Services }) => (
         <a class="row" href={buildHref("nodes", Name, "health-checks")}>
-          <State status={Status} />
+          <StatusBadge status={Status} />
           <b>{Name}</b>
           <span class="more">{Reason || Address}</span>
           <span class="count">{t("servicesCount", { n: Services })}</span>
@@ -61,10 +68,10 @@ export function Nodes() {
 
 export function NodePage({ name }: { readonly name: string }) {
   const path = encodeURIComponent(name);
-  const live = useLive(
+  const live = useLiveQuery(
     [`v1/internal/ui/node/${path}`, `v1/session/node/${path}`, "v1/engine/nodes"],
     ([node, sessions, engineNodes]) => ({
-      node: node as Node,
+      node: node as CatalogNode,
       sessions: (sessions as readonly Session[] | undefined) ?? [],
       engineNode: (engineNodes as readonly EngineNode[] | undefined)?.find(
         ({ Description }) => Description?.Hostname === name,
@@ -74,13 +81,16 @@ export function NodePage({ name }: { readonly name: string }) {
   return (
     <>
       <Breadcrumbs of={[[t("nodes"), buildHref("nodes")]]} />
-      <Title>{name}</Title>
-      <Loaded live={live}>
+      <PageTitle>{name}</PageTitle>
+      <LoadingBoundary live={live}>
         {({ node, sessions, engineNode }) => (
           <>
             <PropertyList
               of={[
-                [t("state"), <State key="state" status={getWorstStatus(node.Checks ?? [])} />],
+                [
+                  t("state"),
+                  <StatusBadge key="state" status={getWorstStatus(node.Checks ?? [])} />,
+                ],
                 [t("address"), node.Address],
                 ["ID", node.ID],
                 ...Object.entries(node.Meta ?? {}).filter(([, value]) => value !== ""),
@@ -106,11 +116,11 @@ export function NodePage({ name }: { readonly name: string }) {
                 {t("moreNotShown", { n: (node.Services ?? []).length - MAX_SHOWN })}
               </p>
             ) : null}
-            <Checks checks={node.Checks ?? []} />
+            <HealthCheckList checks={node.Checks ?? []} />
             <Sessions sessions={sessions} />
           </>
         )}
-      </Loaded>
+      </LoadingBoundary>
     </>
   );
 }

@@ -1,6 +1,6 @@
-import { Filter, Loaded, Table, Title } from "../components.tsx";
-import { useLive } from "../live.ts";
-import { buildHref, useQuery } from "../router.ts";
+import { FilterInput, LoadingBoundary, PageTitle, Table } from "../components.tsx";
+import { useLiveQuery } from "../live.ts";
+import { buildHref, useQueryParam } from "../router.ts";
 import { matchesFilter } from "../rules.ts";
 import { formatTime, t } from "../text.ts";
 import { OrchestratorTabs } from "./tasks.tsx";
@@ -25,8 +25,8 @@ interface EngineService {
   readonly Spec: { readonly Name: string; readonly Labels?: Labels };
 }
 
-export function Networks() {
-  const live = useLive(["v1/engine/networks"], ([networks]) => networks as readonly Network[]);
+export function NetworksPage() {
+  const live = useLiveQuery(["v1/engine/networks"], ([networks]) => networks as readonly Network[]);
   return (
     <Objects
       at="networks"
@@ -46,8 +46,8 @@ export function Networks() {
 }
 
 /** Lists secrets or configs. Their contents are never shown. */
-export function Files({ kind }: { readonly kind: "secrets" | "configs" }) {
-  const live = useLive([`v1/engine/${kind}`], ([files]) => files as readonly File[]);
+export function SecretsOrConfigsPage({ kind }: { readonly kind: "secrets" | "configs" }) {
+  const live = useLiveQuery([`v1/engine/${kind}`], ([files]) => files as readonly File[]);
   return (
     <Objects
       at={kind}
@@ -68,25 +68,25 @@ export function Files({ kind }: { readonly kind: "secrets" | "configs" }) {
 interface ObjectsProps<T> {
   readonly at: string;
   readonly title: string;
-  readonly live: ReturnType<typeof useLive<readonly T[]>>;
+  readonly live: ReturnType<typeof useLiveQuery<readonly T[]>>;
   readonly heads: readonly string[];
   readonly nameOf: (item: T) => string;
   readonly children: (item: T) => readonly string[];
 }
 
 function Objects<T>({ at, title, live, heads, nameOf, children }: ObjectsProps<T>) {
-  const [filter] = useQuery("filter");
+  const [filter] = useQueryParam("filter");
   return (
     <>
       <OrchestratorTabs at={at} />
-      <Title count={live.value?.length}>{title}</Title>
-      <Loaded live={live}>
+      <PageTitle count={live.value?.length}>{title}</PageTitle>
+      <LoadingBoundary live={live}>
         {(items) =>
           items.length === 0 ? (
             <p class="empty">{t("noneYet")}</p>
           ) : (
             <>
-              <Filter about={t("filterByName")} />
+              <FilterInput about={t("filterByName")} />
               <Table label={title} heads={heads}>
                 {items
                   .filter((item) => matchesFilter(filter, [nameOf(item)]))
@@ -102,14 +102,14 @@ function Objects<T>({ at, title, live, heads, nameOf, children }: ObjectsProps<T
             </>
           )
         }
-      </Loaded>
+      </LoadingBoundary>
     </>
   );
 }
 
 /** Lists stacks, which are groups of services deployed together. */
-export function Stacks() {
-  const live = useLive(["v1/engine/services"], ([services]) => {
+export function StacksPage() {
+  const live = useLiveQuery(["v1/engine/services"], ([services]) => {
     const deployed = (services as readonly EngineService[]).filter(
       ({ Spec }) => Spec.Labels?.[STACK] !== undefined,
     );
@@ -120,8 +120,8 @@ export function Stacks() {
   return (
     <>
       <OrchestratorTabs at="stacks" />
-      <Title count={live.value?.length}>{t("stacks")}</Title>
-      <Loaded live={live}>
+      <PageTitle count={live.value?.length}>{t("stacks")}</PageTitle>
+      <LoadingBoundary live={live}>
         {(stacks) => (
           <>
             {stacks.length === 0 ? (
@@ -144,7 +144,7 @@ export function Stacks() {
             ))}
           </>
         )}
-      </Loaded>
+      </LoadingBoundary>
     </>
   );
 }

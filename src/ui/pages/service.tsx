@@ -1,18 +1,25 @@
-import { Breadcrumbs, Filter, Loaded, PropertyList, State, Title } from "../components.tsx";
-import { useLive } from "../live.ts";
-import { buildHref, useQuery } from "../router.ts";
+import {
+  Breadcrumbs,
+  FilterInput,
+  LoadingBoundary,
+  PageTitle,
+  PropertyList,
+  StatusBadge,
+} from "../components.tsx";
+import { useLiveQuery } from "../live.ts";
+import { buildHref, useQueryParam } from "../router.ts";
 import {
   getFailureReason,
   getWorstStatus,
-  type Instance,
   matchesFilter,
+  type ServiceInstance,
   sortUnhealthyFirst,
 } from "../rules.ts";
 import { t } from "../text.ts";
-import { Checks } from "./checks.tsx";
-import { History } from "./events.tsx";
+import { HealthCheckList } from "./checks.tsx";
+import { EventHistory } from "./events.tsx";
 
-const formatInstanceAddress = ({ Node, Service }: Instance): string => {
+const formatInstanceAddress = ({ Node, Service }: ServiceInstance): string => {
   const host = Service.Address || Node.Address;
   return Service.Port === 0 ? host : `${host.includes(":") ? `[${host}]` : host}:${Service.Port}`;
 };
@@ -22,10 +29,10 @@ const MAX_SHOWN = 300;
 
 /** Lists a service's instances, unhealthy ones first. */
 export function ServicePage({ name }: { readonly name: string }) {
-  const [filter] = useQuery("filter");
-  const live = useLive([`v1/health/service/${encodeURIComponent(name)}`], ([instances]) =>
+  const [filter] = useQueryParam("filter");
+  const live = useLiveQuery([`v1/health/service/${encodeURIComponent(name)}`], ([instances]) =>
     sortUnhealthyFirst(
-      instances as readonly Instance[],
+      instances as readonly ServiceInstance[],
       ({ Checks }) => getWorstStatus(Checks),
       ({ Service }) => Service.ID,
     ),
@@ -33,12 +40,12 @@ export function ServicePage({ name }: { readonly name: string }) {
   return (
     <>
       <Breadcrumbs of={[[t("services"), buildHref("services")]]} />
-      <Title count={live.value?.length}>{name}</Title>
+      <PageTitle count={live.value?.length}>{name}</PageTitle>
       <div class="line">
-        <Filter about={t("filterInstances")} />
+        <FilterInput about={t("filterInstances")} />
         <a href={buildHref("tasks", name)}>{t("tasksOfService")}</a>
       </div>
-      <Loaded live={live}>
+      <LoadingBoundary live={live}>
         {(instances) => {
           const found = instances.filter((one) =>
             matchesFilter(filter, [
@@ -66,19 +73,19 @@ export function ServicePage({ name }: { readonly name: string }) {
             </>
           );
         }}
-      </Loaded>
+      </LoadingBoundary>
     </>
   );
 }
 
-function Row({ name, instance }: { readonly name: string; readonly instance: Instance }) {
+function Row({ name, instance }: { readonly name: string; readonly instance: ServiceInstance }) {
   const { Node, Service, Checks } = instance;
   return (
     <a
       class="row"
       href={buildHref("services", name, "instances", Node.Node, Service.ID, "health-checks")}
     >
-      <State status={getWorstStatus(Checks)} />
+      <StatusBadge status={getWorstStatus(Checks)} />
       <b>{Service.ID}</b>
       <span class="more">
         {getFailureReason(Checks) || [Node.Node, ...(Service.Tags ?? [])].join(", ")}
@@ -98,8 +105,8 @@ export function InstancePage({
   readonly node: string;
   readonly id: string;
 }) {
-  const live = useLive([`v1/health/service/${encodeURIComponent(name)}`], ([instances]) => ({
-    instance: (instances as readonly Instance[]).find(
+  const live = useLiveQuery([`v1/health/service/${encodeURIComponent(name)}`], ([instances]) => ({
+    instance: (instances as readonly ServiceInstance[]).find(
       ({ Node, Service }) => Node.Node === node && Service.ID === id,
     ),
   }));
@@ -111,8 +118,8 @@ export function InstancePage({
           [name, buildHref("services", name, "instances")],
         ]}
       />
-      <Title>{id}</Title>
-      <Loaded live={live}>
+      <PageTitle>{id}</PageTitle>
+      <LoadingBoundary live={live}>
         {({ instance }) =>
           instance === undefined ? (
             <p class="empty">{t("noSuchThing")}</p>
@@ -120,7 +127,10 @@ export function InstancePage({
             <>
               <PropertyList
                 of={[
-                  [t("state"), <State key="state" status={getWorstStatus(instance.Checks)} />],
+                  [
+                    t("state"),
+                    <StatusBadge key="state" status={getWorstStatus(instance.Checks)} />,
+                  ],
                   [t("address"), formatInstanceAddress(instance)],
                   [
                     t("node"),
@@ -132,8 +142,8 @@ export function InstancePage({
                   ...Object.entries(instance.Service.Meta ?? {}),
                 ]}
               />
-              <Checks checks={instance.Checks} />
-              <History
+              <HealthCheckList checks={instance.Checks} />
+              <EventHistory
                 kind="check"
                 version={instance.Checks.map(({ Status }) => Status).join()}
                 isWanted={(event) =>
@@ -143,7 +153,7 @@ export function InstancePage({
             </>
           )
         }
-      </Loaded>
+      </LoadingBoundary>
     </>
   );
 }

@@ -1,6 +1,6 @@
-import { State } from "../components.tsx";
+import { StatusBadge } from "../components.tsx";
 import { buildHref } from "../router.ts";
-import { List } from "../rows.tsx";
+import { VirtualListPage } from "../rows.tsx";
 import type { Status } from "../rules.ts";
 import { t } from "../text.ts";
 
@@ -14,9 +14,9 @@ interface ServiceRow {
 }
 
 /** Lists all services, unhealthy ones first, each with the reason for its status. */
-export function Services() {
+export function ServicesPage() {
   return (
-    <List<ServiceRow>
+    <VirtualListPage<ServiceRow>
       path="v1/internal/ui/list/services"
       title={t("services")}
       about={t("filterServices")}
@@ -30,7 +30,7 @@ export function Services() {
       }
       row={({ Name, Status, Reason, Tags, Instances, Sick }) => (
         <a class="row" href={buildHref("services", Name, "instances")}>
-          <State status={Status} />
+          <StatusBadge status={Status} />
           <b>{Name}</b>
           <span class="more">{Reason === "" ? Tags.join(", ") : Reason}</span>
           <span class="count">

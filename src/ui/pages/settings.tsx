@@ -1,22 +1,22 @@
 import { useState } from "preact/hooks";
 import { fetchJson, getToken, ResponseError, setToken } from "../api.ts";
-import { Title } from "../components.tsx";
+import { PageTitle } from "../components.tsx";
 import { notifyNavigation, VERSION } from "../router.ts";
-import { LANGUAGES, setLanguage, storedLanguage, t } from "../text.ts";
+import { getStoredLanguage, LANGUAGES, setLanguage, t } from "../text.ts";
 
 const THEME = "theme";
 
 /** Page for the settings stored in the browser: the tab's token, the language and the theme. */
-export function Settings() {
+export function SettingsPage() {
   return (
     <>
-      <Title>{t("settings")}</Title>
+      <PageTitle>{t("settings")}</PageTitle>
       <Login />
       <div class="fields apart">
         <label>
           {t("language")}
           <select
-            defaultValue={storedLanguage()}
+            defaultValue={getStoredLanguage()}
             onChange={(event) => {
               setLanguage(event.currentTarget.value);
               notifyNavigation();

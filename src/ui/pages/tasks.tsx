@@ -1,8 +1,8 @@
-import { State, Tabs } from "../components.tsx";
+import { StatusBadge, Tabs } from "../components.tsx";
 import { buildHref } from "../router.ts";
-import { List } from "../rows.tsx";
+import { VirtualListPage } from "../rows.tsx";
 import type { Status } from "../rules.ts";
-import { type TextName, t } from "../text.ts";
+import { type MessageKey, t } from "../text.ts";
 
 /** Tab bar for the orchestrator pages. */
 export function OrchestratorTabs({ at }: { readonly at: string }) {
@@ -35,14 +35,14 @@ const DEPLOYMENT_STATES = {
   warning: "partly",
   passing: "running",
   none: "stopped",
-} as const satisfies Record<Status, TextName>;
+} as const satisfies Record<Status, MessageKey>;
 
 /** Lists the services that the orchestrator runs. */
-export function Deployments() {
+export function DeploymentsPage() {
   return (
     <>
       <OrchestratorTabs at="tasks" />
-      <List<DeploymentRow>
+      <VirtualListPage<DeploymentRow>
         path="v1/internal/ui/list/deployments"
         title={t("deployments")}
         about={t("filterDeployments")}
@@ -58,7 +58,7 @@ export function Deployments() {
         }
         row={({ Name, Status, Program, Running, Wanted, Update }) => (
           <a class="row" href={buildHref("tasks", Name)}>
-            <State status={Status} word={t(DEPLOYMENT_STATES[Status])} />
+            <StatusBadge status={Status} word={t(DEPLOYMENT_STATES[Status])} />
             <b>{Name}</b>
             <span class="more">{Program}</span>
             <span class="count">
@@ -83,28 +83,28 @@ interface TaskRow {
   readonly Node: string;
   readonly Reason: string;
 }
-export const TASK_STATES = {
+export const TASK_STATUS_MESSAGE_KEYS = {
   critical: "failed",
   warning: "onItsWay",
   passing: "running",
   none: "ended",
-} as const satisfies Record<Status, TextName>;
+} as const satisfies Record<Status, MessageKey>;
 
 /** Lists all tasks with the reason for their state, failed and pending ones first. */
-export function AllTasks() {
+export function TasksPage() {
   return (
     <>
       <OrchestratorTabs at="all-tasks" />
-      <List<TaskRow>
+      <VirtualListPage<TaskRow>
         path="v1/internal/ui/list/tasks"
         title={t("tasks")}
         about={t("filterTasks")}
-        states={TASK_STATES}
+        states={TASK_STATUS_MESSAGE_KEYS}
         keyOf={({ ID }) => ID}
         empty={t("noneYet")}
         row={({ Name, Service, Status, State: state, Node, Reason }) => (
           <a class="row" href={buildHref("tasks", Service)}>
-            <State status={Status} word={state} />
+            <StatusBadge status={Status} word={state} />
             <b>{Name}</b>
             <span class="more">{Reason}</span>
             <span class="count">{Node}</span>

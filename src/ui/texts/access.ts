@@ -1,6 +1,6 @@
-import type { Text } from "./text.ts";
+import type { LocalizedMessage } from "./text.ts";
 
-export const ACCESS_TEXTS = {
+export const ACCESS_MESSAGES = {
   tokens: { en: "Tokens", ru: "Токены", zh: "令牌" },
   policies: { en: "Policies", ru: "Политики", zh: "策略" },
   roles: { en: "Roles", ru: "Роли", zh: "角色" },
@@ -40,4 +40,4 @@ export const ACCESS_TEXTS = {
     ru: "Контроль доступа выключен, токен не нужен.",
     zh: "访问控制未启用，无需令牌。",
   },
-} as const satisfies Record<string, Text>;
+} as const satisfies Record<string, LocalizedMessage>;

@@ -1,7 +1,7 @@
-import type { Text } from "./text.ts";
+import type { LocalizedMessage } from "./text.ts";
 
 /** Messages for the cluster and events pages. */
-export const CLUSTER_TEXTS = {
+export const CLUSTER_MESSAGES = {
   healthy: { en: "Healthy", ru: "В норме", zh: "健康" },
   notHealthy: { en: "Unhealthy", ru: "Есть неполадки", zh: "异常" },
   ifOneMoreFails: {
@@ -133,4 +133,4 @@ export const CLUSTER_TEXTS = {
     ru: "и все ключи ниже удалены",
     zh: "及其下所有键已删除",
   },
-} as const satisfies Record<string, Text>;
+} as const satisfies Record<string, LocalizedMessage>;

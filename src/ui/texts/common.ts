@@ -1,10 +1,10 @@
-import type { Text } from "./text.ts";
+import type { LocalizedMessage } from "./text.ts";
 
 /**
  * Messages shared by all pages, and those for services and nodes. API terms stay untranslated where
  * a language has no established equivalent.
  */
-export const COMMON_TEXTS = {
+export const COMMON_MESSAGES = {
   services: { en: "Services", ru: "Сервисы", zh: "服务" },
   nodes: { en: "Nodes", ru: "Узлы", zh: "节点" },
   keys: { en: "Keys", ru: "Ключи", zh: "键值" },
@@ -157,4 +157,4 @@ export const COMMON_TEXTS = {
     ru: "Перейти к сервисам, узлам, ключам, задачам, кластеру, событиям",
     zh: "转到服务、节点、键值、任务、集群、事件",
   },
-} as const satisfies Record<string, Text>;
+} as const satisfies Record<string, LocalizedMessage>;

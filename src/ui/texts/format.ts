@@ -1,20 +1,20 @@
-import { ACCESS_TEXTS } from "./access.ts";
-import { CLUSTER_TEXTS } from "./cluster.ts";
-import { COMMON_TEXTS } from "./common.ts";
-import { KEY_TEXTS } from "./keys.ts";
-import { ORCHESTRATOR_TEXTS } from "./orchestrator.ts";
-import type { Language, Plural } from "./text.ts";
+import { ACCESS_MESSAGES } from "./access.ts";
+import { CLUSTER_MESSAGES } from "./cluster.ts";
+import { COMMON_MESSAGES } from "./common.ts";
+import { KV_MESSAGES } from "./keys.ts";
+import { ORCHESTRATOR_MESSAGES } from "./orchestrator.ts";
+import type { Language, PluralForms } from "./text.ts";
 
 /** All UI messages in every language. */
-export const TEXTS = {
-  ...COMMON_TEXTS,
-  ...KEY_TEXTS,
-  ...CLUSTER_TEXTS,
-  ...ORCHESTRATOR_TEXTS,
-  ...ACCESS_TEXTS,
+export const UI_MESSAGES = {
+  ...COMMON_MESSAGES,
+  ...KV_MESSAGES,
+  ...CLUSTER_MESSAGES,
+  ...ORCHESTRATOR_MESSAGES,
+  ...ACCESS_MESSAGES,
 };
-export type TextName = keyof typeof TEXTS;
-export type Values = Readonly<Record<string, string | number>>;
+export type MessageKey = keyof typeof UI_MESSAGES;
+export type MessageValues = Readonly<Record<string, string | number>>;
 
 export const LANGUAGES: Readonly<Record<Language, string>> = {
   en: "English",
@@ -31,8 +31,12 @@ export function selectLanguage(codes: readonly string[]): Language {
 }
 
 /** Returns a message with its placeholders filled in. The value `n` selects the plural form. */
-export function formatMessage(language: Language, name: TextName, values: Values = {}): string {
-  const text: string | Plural = TEXTS[name][language];
+export function formatMessage(
+  language: Language,
+  name: MessageKey,
+  values: MessageValues = {},
+): string {
+  const text: string | PluralForms = UI_MESSAGES[name][language];
   const form =
     typeof text === "string"
       ? text

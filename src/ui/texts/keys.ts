@@ -1,6 +1,6 @@
-import type { Text } from "./text.ts";
+import type { LocalizedMessage } from "./text.ts";
 
-export const KEY_TEXTS = {
+export const KV_MESSAGES = {
   searchKeys: { en: "Search all keys", ru: "Поиск по всем ключам", zh: "搜索所有键" },
   searchKeysHere: {
     en: "Search this folder and below",
@@ -54,4 +54,4 @@ export const KEY_TEXTS = {
     ru: "Вернуть прежнее значение",
     zh: "恢复之前的值",
   },
-} as const satisfies Record<string, Text>;
+} as const satisfies Record<string, LocalizedMessage>;

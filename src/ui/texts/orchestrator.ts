@@ -1,6 +1,6 @@
-import type { Text } from "./text.ts";
+import type { LocalizedMessage } from "./text.ts";
 
-export const ORCHESTRATOR_TEXTS = {
+export const ORCHESTRATOR_MESSAGES = {
   deployments: { en: "Deployments", ru: "Развёртывания", zh: "部署" },
   stacks: { en: "Stacks", ru: "Стеки", zh: "堆栈" },
   networks: { en: "Networks", ru: "Сети", zh: "网络" },
@@ -102,4 +102,4 @@ export const ORCHESTRATOR_TEXTS = {
   deployRollback: { en: "Rolling back", ru: "Идёт откат", zh: "正在回滚" },
   deployRollbackPaused: { en: "Rollback paused", ru: "Откат приостановлен", zh: "回滚已暂停" },
   deployRolledBack: { en: "Rolled back", ru: "Откат завершён", zh: "回滚完成" },
-} as const satisfies Record<string, Text>;
+} as const satisfies Record<string, LocalizedMessage>;

@@ -3,7 +3,10 @@ import { execFile, spawn } from "node:child_process";
 import { createServer } from "node:net";
 import { createInterface } from "node:readline";
 import { after, before, describe, it } from "node:test";
-import { Traffic, type TrafficOptions } from "../../../src/agent/network/proxy/index.ts";
+import {
+  TrafficRouter,
+  type TrafficRouterOptions,
+} from "../../../src/agent/network/proxy/index.ts";
 import { createRealPlatform } from "../../../src/lib/platform/index.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import type { TaskRow, TrafficChanges, TrafficService } from "../../../src/model/index.ts";
@@ -101,8 +104,8 @@ inNamespace(
       });
 
       async function startAgent(
-        firewall: Partial<TrafficOptions["firewall"]> = {},
-      ): Promise<Traffic> {
+        firewall: Partial<TrafficRouterOptions["firewall"]> = {},
+      ): Promise<TrafficRouter> {
         await scope[Symbol.asyncDispose]();
         scope = new Scope();
         const real = createRealPlatform(scope, {
@@ -116,7 +119,10 @@ inNamespace(
           hosts: ["0.0.0.0"],
         };
         const traffic = scope.use(
-          new Traffic({ ...options, firewall: { path: "kernel", allowedCidrs: [], ...firewall } }),
+          new TrafficRouter({
+            ...options,
+            firewall: { path: "kernel", allowedCidrs: [], ...firewall },
+          }),
         );
         let responses = 0;
         const changes = async ({

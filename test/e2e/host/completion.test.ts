@@ -5,10 +5,10 @@ import { join } from "node:path";
 import { after, afterEach, before, beforeEach, describe, it } from "node:test";
 import { COMMANDS } from "../../../src/cli/commands.ts";
 import {
-  bashScript,
-  fishScript,
-  zshLines,
-  zshScript,
+  buildBashCompletion,
+  buildFishCompletion,
+  buildZshCompletion,
+  buildZshrcCompletion,
 } from "../../../src/cli/completion/scripts.ts";
 import { ROOT } from "../../architecture/files.ts";
 import { cannotRun } from "../../support/missing.ts";
@@ -90,10 +90,10 @@ describe("shell integration", () => {
   before(() => {
     folder = createTempDirectory("shells");
     writeFileSync(join(folder, "kept.json"), "");
-    writeFileSync(join(folder, "kvorum.bash"), bashScript(program));
-    writeFileSync(join(folder, "kvorum.fish"), fishScript(program));
-    writeFileSync(join(folder, "_kvorum"), zshScript(program));
-    writeFileSync(join(folder, ".zshrc"), zshLines(program));
+    writeFileSync(join(folder, "kvorum.bash"), buildBashCompletion(program));
+    writeFileSync(join(folder, "kvorum.fish"), buildFishCompletion(program));
+    writeFileSync(join(folder, "_kvorum"), buildZshCompletion(program));
+    writeFileSync(join(folder, ".zshrc"), buildZshrcCompletion(program));
   });
   after(() => removeDirectory(folder));
 

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { Entry } from "../../../src/cluster/raft/index.ts";
-import { openLevel } from "../../../src/cluster/storage/index.ts";
+import { openLevelDbStorage } from "../../../src/cluster/storage/index.ts";
 import { createRealPlatform } from "../../../src/lib/platform/index.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import {
@@ -26,7 +26,7 @@ const platform = createRealPlatform(new Scope(), {
 });
 
 const acknowledged: Entry[] = [];
-const storage = await openLevel({ platform, folder });
+const storage = await openLevelDbStorage({ platform, folder });
 await storage.log.load();
 await storage.log.write(batch([], { hardState: hardState(1, "voted") }));
 let failure: unknown;
@@ -56,7 +56,7 @@ await storage[Symbol.asyncDispose]();
 // Free as much space as the data takes, because LevelDB writes new tables before deleting the old
 // ones.
 await rm(ballast);
-const again = await openLevel({ platform, folder });
+const again = await openLevelDbStorage({ platform, folder });
 const stored = await again.log.load();
 assertEntries(stored.entries.slice(0, acknowledged.length), acknowledged);
 assert.deepEqual(stored.hardState, hardState(1, "voted"));

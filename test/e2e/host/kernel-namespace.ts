@@ -6,7 +6,7 @@ import { readlinkSync } from "node:fs";
 import { createServer } from "node:net";
 import { createInterface } from "node:readline";
 import type { Backend } from "../../../src/agent/network/proxy/balancer.ts";
-import { KernelPath } from "../../../src/agent/network/proxy/kernel-path.ts";
+import { KernelForwarder } from "../../../src/agent/network/proxy/kernel-path.ts";
 import type { KernelRoute } from "../../../src/agent/network/proxy/kernel-rules.ts";
 import { ForwardingPathSelector } from "../../../src/agent/network/proxy/path-choice.ts";
 import { createRealPlatform } from "../../../src/lib/platform/index.ts";
@@ -135,11 +135,11 @@ async function connectMachines(): Promise<void> {
 
 async function testRoundRobin(): Promise<unknown> {
   const both = ["10.9.0.2", "fd00:9::2"].flatMap((host) => [task(81, host), task(82, host)]);
-  const killed = await KernelPath.open(options);
+  const killed = await KernelForwarder.open(options);
   await killed.update([route(...both)], { verify: false });
   const first = { four: await clients(4), six: await clients(4, "fd00:9::1") };
   // simulates a restart after a kill that left the rules in place
-  using next = await KernelPath.open(options);
+  using next = await KernelForwarder.open(options);
   const meanwhile = await clients(1);
   await next.update([route(...both.slice(1))], { verify: false });
   return {
@@ -152,7 +152,7 @@ async function testRoundRobin(): Promise<unknown> {
 }
 
 async function testBackendFailures(): Promise<Record<string, unknown>> {
-  using kernel = await KernelPath.open(options);
+  using kernel = await KernelForwarder.open(options);
   // the first backend refuses connections; the second is on a dead machine
   await kernel.update([route(task(80), task(80, "10.9.0.3"))], { verify: false });
   const waiting = client("hold");

@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it, type TestContext } from "node:test";
-import { ServiceManager } from "../../../src/cli/service-manager.ts";
+import { SystemdNotifier } from "../../../src/cli/service-manager.ts";
 import { ROOT } from "../../architecture/files.ts";
 import { freeLoopback } from "../../support/addresses.ts";
 import { cannotRun } from "../../support/missing.ts";
@@ -118,7 +118,7 @@ describe("under systemd", { timeout: 120_000 }, () => {
     if (!isInstalled(PYTHON)) return cannotRun(t, "python3 (systemd notifications)");
     const { socket, heard } = await listen("abstract", t, "@");
     const env = { PATH: "/nowhere", NOTIFY_SOCKET: socket, LANG: "C" };
-    const manager = new ServiceManager(env, assert.ifError);
+    const manager = new SystemdNotifier(env, assert.ifError);
     assert.deepEqual(Object.keys(env), ["PATH", "LANG"]);
     manager.ready();
     await manager.done;
@@ -128,7 +128,7 @@ describe("under systemd", { timeout: 120_000 }, () => {
 
   it("falls back to systemd-notify if the datagram fails, and reports its failure", async () => {
     const errors: unknown[] = [];
-    const manager = new ServiceManager(
+    const manager = new SystemdNotifier(
       { PATH: "/nowhere", NOTIFY_SOCKET: join(folder, "missing") },
       (error) => errors.push(error),
     );
@@ -138,7 +138,7 @@ describe("under systemd", { timeout: 120_000 }, () => {
   });
 
   it("sends nothing when NOTIFY_SOCKET is unset", async () => {
-    const manager = new ServiceManager({ PATH: "/nowhere" }, () => assert.fail());
+    const manager = new SystemdNotifier({ PATH: "/nowhere" }, () => assert.fail());
     manager.ready();
     await manager.done;
   });

@@ -4,9 +4,9 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it, type TestContext } from "node:test";
 import { promisify } from "node:util";
-import { Devices } from "../../../src/agent/network/overlay/devices.ts";
+import { OverlayDevices } from "../../../src/agent/network/overlay/devices.ts";
 import type { EngineNetwork } from "../../../src/agent/network/overlay/engine-network.ts";
-import { Kernel } from "../../../src/agent/network/overlay/kernel.ts";
+import { KernelNetworkClient } from "../../../src/agent/network/overlay/kernel.ts";
 import { VirtualAddresses } from "../../../src/agent/network/overlay/virtual-addresses.ts";
 import {
   createRealPlatform,
@@ -51,11 +51,11 @@ it("virtual IPs are disabled when kernel setup fails, and setup is retried until
       });
     },
   } as unknown as Processes;
-  const kernel = new Kernel(processes);
+  const kernel = new KernelNetworkClient(processes);
   const { logger } = new TestLog();
   const addresses = new VirtualAddresses({
     kernel,
-    devices: new Devices({ kernel, clock, processId: 1, findNetwork: () => undefined }),
+    devices: new OverlayDevices({ kernel, clock, processId: 1, findNetwork: () => undefined }),
     clock,
     logger,
     turn: 0,
@@ -124,7 +124,7 @@ describe("virtual IPs in the kernel", { timeout: 60_000 }, () => {
 
   /** Simulates an agent start on top of the state left by a previous run. */
   async function startAgent(): Promise<{
-    readonly devices: Devices;
+    readonly devices: OverlayDevices;
     readonly addresses: VirtualAddresses;
   }> {
     assert(platform !== undefined && host !== undefined);
@@ -134,8 +134,13 @@ describe("virtual IPs in the kernel", { timeout: 60_000 }, () => {
       scriptFile: (script) => processes.scriptFile(script),
       run: (request) => processes.run({ ...request, command: onHost(...request.command) }),
     };
-    const kernel = new Kernel(there);
-    const devices = new Devices({ kernel, clock, processId: host.pid, findNetwork: () => NETWORK });
+    const kernel = new KernelNetworkClient(there);
+    const devices = new OverlayDevices({
+      kernel,
+      clock,
+      processId: host.pid,
+      findNetwork: () => NETWORK,
+    });
     const networks = () =>
       devices.networks.length > 0
         ? [{ id: NETWORK.id, vxlanId: NETWORK.vxlanId, gateways: ["10.0.0.1/24"] }]
@@ -149,7 +154,11 @@ describe("virtual IPs in the kernel", { timeout: 60_000 }, () => {
   }
 
   /** Starts a container that serves its name on port 80. */
-  async function startContainer(devices: Devices, name: string, address: string): Promise<void> {
+  async function startContainer(
+    devices: OverlayDevices,
+    name: string,
+    address: string,
+  ): Promise<void> {
     const device = await devices.attach(NETWORK, name, undefined);
     await run("ip", "netns", "add", name);
     containers.push(name);

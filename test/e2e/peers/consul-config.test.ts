@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { describe, it } from "node:test";
 import { AGENT_FLAGS } from "../../../src/daemon/config/index.ts";
 import type { KeySchema, SettingKind } from "../../../src/daemon/config/schema/kinds.ts";
-import { ROOT } from "../../../src/daemon/config/schema/root.ts";
-import { SETTINGS } from "../../../src/daemon/config/table/index.ts";
+import { ROOT_CONFIG_SCHEMA } from "../../../src/daemon/config/schema/root.ts";
+import { ALL_SETTINGS } from "../../../src/daemon/config/table/index.ts";
 import { cannotRun } from "../../support/missing.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { findPeerProgram } from "../../support/programs.ts";
@@ -26,7 +26,7 @@ describe("the configuration keys", () => {
     const folder = createTempDirectory("keys");
     try {
       const path = join(folder, "all.json");
-      writeFileSync(path, JSON.stringify(buildConfigTree(ROOT, 0)));
+      writeFileSync(path, JSON.stringify(buildConfigTree(ROOT_CONFIG_SCHEMA, 0)));
       const { stderr } = spawnSync(consul, ["validate", path], { encoding: "utf8" });
       const unknown = [...stderr.matchAll(/invalid config key (\S+)/g)].map((match) => match[1]);
       assert.deepEqual(
@@ -35,7 +35,7 @@ describe("the configuration keys", () => {
           ...BROKEN_IN_CONSUL,
           ...ADDED_LATER,
           ...OWN_SECTIONS,
-          ...SETTINGS.filter(
+          ...ALL_SETTINGS.filter(
             ({ own, key }) => own && !OWN_SECTIONS.includes(key.split(".")[0] ?? ""),
           ).map(({ key }) => key),
         ].sort(),

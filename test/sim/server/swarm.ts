@@ -1,6 +1,6 @@
 import type { EngineResponse, NodeRow, SwarmChange, TaskRow } from "../../../src/model/index.ts";
 import { createOrchestrator } from "../../../src/orchestrator/index.ts";
-import { hasEnded, isWanted } from "../../../src/orchestrator/plan/index.ts";
+import { hasEnded, shouldTaskRun } from "../../../src/orchestrator/plan/index.ts";
 import type { OrchestratorFactory } from "../../../src/server/index.ts";
 import type { SwarmView } from "../../../src/server/state/index.ts";
 import { SlotInvariants } from "../../unit/orchestrator/chaos/slot-invariants.ts";
@@ -294,7 +294,7 @@ function findServiceViolation(
   tasks: readonly TaskRow[],
   { wanted, containers }: { readonly wanted: number; readonly containers: ReadonlySet<string> },
 ): string | undefined {
-  const active = tasks.filter((task) => isWanted(task) && !hasEnded(task));
+  const active = tasks.filter((task) => shouldTaskRun(task) && !hasEnded(task));
   const slots = new Set(active.map(({ slot }) => slot));
   const running = active.filter(({ id }) => containers.has(id)).length;
   if (active.length === wanted && slots.size === wanted && running === wanted) return undefined;
@@ -305,7 +305,7 @@ function findServiceViolation(
 function findStrayContainer(view: SwarmView, containers: ReadonlySet<string>): string | undefined {
   for (const id of containers) {
     const task = view.tasks.get(id);
-    if (task === undefined || !isWanted(task)) return `container ${id} still runs`;
+    if (task === undefined || !shouldTaskRun(task)) return `container ${id} still runs`;
   }
   return undefined;
 }

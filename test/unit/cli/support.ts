@@ -1,7 +1,7 @@
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import type { Terminal } from "../../../src/cli/command.ts";
-import { run } from "../../../src/cli/main.ts";
+import { runCli } from "../../../src/cli/main.ts";
 
 export interface Outcome {
   readonly code: number;
@@ -29,7 +29,7 @@ export async function kvorum(
     input: async () => Buffer.from(input as string),
     onInterrupt: () => ({ [Symbol.dispose]() {} }),
   };
-  const code = await run(argv, terminal);
+  const code = await runCli(argv, terminal);
   return { code, out: Buffer.concat(out).toString("utf8"), err: err.join("") };
 }
 

@@ -5,7 +5,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import { readDocument } from "../../../src/cli/docker/compose/document.ts";
+import { parseComposeDocument } from "../../../src/cli/docker/compose/document.ts";
 import { formatDockerTable } from "../../../src/cli/docker/table.ts";
 import { formatColumns } from "../../../src/cli/table.ts";
 import { createTempDirectory } from "../../support/processes.ts";
@@ -72,7 +72,7 @@ describe("a Docker credential helper that fails", () => {
 
 describe("YAML aliases", () => {
   it("refer to the nearest earlier anchor of their name", () => {
-    const document = readDocument("f", "- &a one\n- *a\n- &a two\n- *a\n", {});
+    const document = parseComposeDocument("f", "- &a one\n- *a\n- &a two\n- *a\n", {});
     assert(document.kind === "list");
     assert.deepEqual(
       document.items.map((item) => item.kind === "text" && item.text),

@@ -14,8 +14,8 @@ import {
   JsonDecodeError,
   type KvEntry,
   type ServiceInstance,
-  writeCheckedInstances,
   writeChecks,
+  writeInstancesWithChecks,
   writeKvEntry,
   writeNodeServiceList,
   writeNodeServices,
@@ -76,7 +76,7 @@ describe("response encoding (Consul 1.8.7)", () => {
       [inCatalog[0].ServiceTags, inCatalog[0].ServiceMeta, inCatalog[0].TaggedAddresses],
       [[], {}, null],
     );
-    const inHealth = JSON.parse(writeCheckedInstances([{ node, service, checks: [check] }]));
+    const inHealth = JSON.parse(writeInstancesWithChecks([{ node, service, checks: [check] }]));
     assert.deepEqual(
       [inHealth[0].Service.Tags, inHealth[0].Service.Meta, inHealth[0].Checks[0].ServiceTags],
       [[], null, []],

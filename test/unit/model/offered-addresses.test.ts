@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
   getEffectivePort,
+  getNodeAddresses,
   getPreferredAddress,
-  nodeAddresses,
-  serviceAddresses,
+  getServiceAddresses,
 } from "../../../src/model/index.ts";
 
 /**
@@ -43,22 +43,22 @@ describe("WAN address translation (translate_wan_addrs)", () => {
           entries.map(([tag, [at, on]]) => [tag, { address: at, port: on }]),
         ),
       };
-      assert.equal(getPreferredAddress(nodeAddresses(node, true)), address);
-      assert.equal(getPreferredAddress(serviceAddresses(service, true)), address);
+      assert.equal(getPreferredAddress(getNodeAddresses(node, true)), address);
+      assert.equal(getPreferredAddress(getServiceAddresses(service, true)), address);
       assert.equal(getEffectivePort(service, true), port);
-      assert.equal(serviceAddresses(service, false).usual, "lan");
+      assert.equal(getServiceAddresses(service, false).usual, "lan");
       assert.equal(getEffectivePort(service, false), 80);
     });
   }
 
   it("uses LAN addresses locally, and the default address if there are no tags", () => {
     const taggedAddresses = { lan_ipv4: "lan4", wan_ipv4: "wan4", wan: "wan" };
-    assert.deepEqual(nodeAddresses({ address: "lan", taggedAddresses }, false), {
+    assert.deepEqual(getNodeAddresses({ address: "lan", taggedAddresses }, false), {
       usual: "lan",
       v4: "lan4",
       v6: "",
     });
-    assert.deepEqual(nodeAddresses({ address: "lan", taggedAddresses: undefined }, true), {
+    assert.deepEqual(getNodeAddresses({ address: "lan", taggedAddresses: undefined }, true), {
       usual: "lan",
       v4: "",
       v6: "",

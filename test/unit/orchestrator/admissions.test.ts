@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { SerialQueue } from "../../../src/lib/util/serial-queue.ts";
 import type { NodeAdmissionRequest } from "../../../src/model/index.ts";
-import { Admissions } from "../../../src/orchestrator/admissions.ts";
+import { NodeAdmissionQueue } from "../../../src/orchestrator/admissions.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 
 const joinRequest = (
@@ -24,7 +24,7 @@ describe("concurrent admissions", () => {
   it("admits all valid agents in one write and rejects the invalid one", async () => {
     await using swarm = new FakeSwarm();
     swarm.addCluster();
-    const admissions = new Admissions(swarm.context, new SerialQueue(10));
+    const admissions = new NodeAdmissionQueue(swarm.context, new SerialQueue(10));
     const before = swarm.view.index;
     const rejected = admissions.take(joinRequest("stranger", { secret: "guessed" }));
     const joining = Array.from({ length: 50 }, (_, at) =>
@@ -51,7 +51,7 @@ describe("concurrent admissions", () => {
     await using swarm = new FakeSwarm();
     swarm.addCluster();
     swarm.setMemberStatus("member", "alive");
-    const { nodeId } = await new Admissions(swarm.context, new SerialQueue(10)).take(
+    const { nodeId } = await new NodeAdmissionQueue(swarm.context, new SerialQueue(10)).take(
       joinRequest("member", { secret: "", agentName: "another" }),
     );
     assert.equal(swarm.view.nodes.get(nodeId)?.agentName, "member");
@@ -60,7 +60,7 @@ describe("concurrent admissions", () => {
   it("leaves one node when the same agent joins twice", async () => {
     await using swarm = new FakeSwarm();
     swarm.addCluster();
-    const admissions = new Admissions(swarm.context, new SerialQueue(10));
+    const admissions = new NodeAdmissionQueue(swarm.context, new SerialQueue(10));
     const [first, second] = await Promise.all([
       admissions.take(joinRequest("agent")),
       admissions.take(joinRequest("agent")),

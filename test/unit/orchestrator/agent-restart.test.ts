@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { NodeRow, SwarmSpec } from "../../../src/model/index.ts";
-import { admit } from "../../../src/orchestrator/admissions.ts";
+import { admitNode } from "../../../src/orchestrator/admissions.ts";
 import {
-  getStatusCode,
-  hasLeft,
+  getNodeStatusCode,
+  hasLeftCluster,
+  omitStoreMetadata,
   RESTART_GRACE_LABEL,
-  withoutTimes,
 } from "../../../src/orchestrator/plan/index.ts";
-import { Reports } from "../../../src/orchestrator/reports.ts";
+import { StatusReportBatcher } from "../../../src/orchestrator/reports.ts";
 import { ApiSwarm } from "./control/support.ts";
 
 const GRACE = { Labels: { [RESTART_GRACE_LABEL]: "4s" } };
@@ -22,7 +22,7 @@ async function startCluster(spec: Partial<SwarmSpec> = GRACE): Promise<ApiSwarm>
     {
       table: "clusters",
       seen: undefined,
-      put: { ...withoutTimes(cluster), spec: { ...cluster.spec, ...spec } },
+      put: { ...omitStoreMetadata(cluster), spec: { ...cluster.spec, ...spec } },
     },
   ]);
   swarm.addNode("n1");
@@ -35,11 +35,11 @@ async function startCluster(spec: Partial<SwarmSpec> = GRACE): Promise<ApiSwarm>
 
 const getNode = (swarm: ApiSwarm, id = "n1"): NodeRow => swarm.view.nodes.get(id) ?? assert.fail();
 const announceStop = (swarm: ApiSwarm) =>
-  new Reports(swarm.context).take({ nodeId: "n1", stopping: true, statuses: [] });
+  new StatusReportBatcher(swarm.context).take({ nodeId: "n1", stopping: true, statuses: [] });
 
 async function restart(swarm: ApiSwarm): Promise<void> {
   swarm.setMemberStatus("n1", "alive");
-  await admit(swarm.context, {
+  await admitNode(swarm.context, {
     secret: "",
     agentName: "n1",
     agentId: "n1",
@@ -98,7 +98,7 @@ describe("the restart grace period", () => {
     await using swarm = await startCluster();
     await announceStop(swarm);
     await swarm.run(200);
-    await new Reports(swarm.context).take({
+    await new StatusReportBatcher(swarm.context).take({
       nodeId: "n1",
       description: getNode(swarm).description,
       statuses: [],
@@ -115,7 +115,7 @@ describe("the restart grace period", () => {
     await using swarm = await startCluster();
     swarm.setMemberStatus("n2", "left");
     await swarm.run(200);
-    assert(hasLeft(getNode(swarm, "n2")));
+    assert(hasLeftCluster(getNode(swarm, "n2")));
   });
 
   it("must be a duration that is not negative", async () => {
@@ -151,11 +151,11 @@ describe("the code of a node status", () => {
 
   it("is recognized in the messages that earlier versions stored", () => {
     assert.equal(
-      getStatusCode({ state: "down", message: "the node has left the cluster", address }),
+      getNodeStatusCode({ state: "down", message: "the node has left the cluster", address }),
       "left",
     );
     assert.equal(
-      getStatusCode({
+      getNodeStatusCode({
         state: "disconnected",
         message: "the node leaves the cluster as soon as its tasks run elsewhere",
         address,
@@ -163,18 +163,18 @@ describe("the code of a node status", () => {
       "leaving",
     );
     assert.equal(
-      getStatusCode({ state: "down", message: "heartbeat failure", address }),
+      getNodeStatusCode({ state: "down", message: "heartbeat failure", address }),
       undefined,
     );
   });
 
   it("does not depend on the message, and is ignored if it contradicts the state", () => {
     assert.equal(
-      getStatusCode({ state: "down", message: "reworded", address, code: "left" }),
+      getNodeStatusCode({ state: "down", message: "reworded", address, code: "left" }),
       "left",
     );
     assert.equal(
-      getStatusCode({ state: "ready", message: "", address, code: "stopped" }),
+      getNodeStatusCode({ state: "ready", message: "", address, code: "stopped" }),
       undefined,
     );
   });

@@ -3,12 +3,12 @@ import { describe, it } from "node:test";
 import {
   CAPABILITY_TITLES,
   type Capability,
-  type Explanation,
   type NodeDescription,
+  type SwarmExplanation,
   type TaskRow,
 } from "../../../src/model/index.ts";
-import { isWanted } from "../../../src/orchestrator/plan/index.ts";
-import { Reports } from "../../../src/orchestrator/reports.ts";
+import { shouldTaskRun } from "../../../src/orchestrator/plan/index.ts";
+import { StatusReportBatcher } from "../../../src/orchestrator/reports.ts";
 import { TrafficTable } from "../../../src/orchestrator/traffic-table.ts";
 import { ApiSwarm } from "./control/support.ts";
 
@@ -51,7 +51,7 @@ async function report(
 ): Promise<void> {
   const stored = swarm.view.nodes.get(nodeId)?.description ?? assert.fail(`no node ${nodeId}`);
   const { MissingCapabilities: _missing, EngineOutage: _outage, ...base } = stored;
-  await new Reports(swarm.context).take({
+  await new StatusReportBatcher(swarm.context).take({
     nodeId,
     description: { ...base, ...changes },
     statuses: [],
@@ -71,11 +71,11 @@ async function createService(
 }
 
 function wantedTasks(swarm: ApiSwarm, id: string): readonly TaskRow[] {
-  return swarm.tasks(id).filter(isWanted);
+  return swarm.tasks(id).filter(shouldTaskRun);
 }
 
-async function why(swarm: ApiSwarm, name: string): Promise<Explanation> {
-  return (await swarm.requestOk(`GET /swarm/why?name=${name}`)) as unknown as Explanation;
+async function why(swarm: ApiSwarm, name: string): Promise<SwarmExplanation> {
+  return (await swarm.requestOk(`GET /swarm/why?name=${name}`)) as unknown as SwarmExplanation;
 }
 
 describe("scheduling by node capabilities", () => {

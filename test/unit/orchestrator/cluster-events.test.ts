@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { changesBetween } from "../../../src/orchestrator/index.ts";
-import { withoutTimes } from "../../../src/orchestrator/plan/index.ts";
+import { diffClusterEvents } from "../../../src/orchestrator/index.ts";
+import { omitStoreMetadata } from "../../../src/orchestrator/plan/index.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 
 it("emits one down event for a leaving node and none for status message changes", async () => {
@@ -16,11 +16,11 @@ it("emits one down event for a leaving node and none for status message changes"
       {
         table: "nodes",
         seen: undefined,
-        put: { ...withoutTimes(row), status: { state, message, address: "" } },
+        put: { ...omitStoreMetadata(row), status: { state, message, address: "" } },
       },
     ]);
     events.push(
-      ...changesBetween(before, swarm.view).map(({ action, attributes }) => ({
+      ...diffClusterEvents(before, swarm.view).map(({ action, attributes }) => ({
         action,
         ...attributes,
       })),
@@ -37,7 +37,7 @@ it("emits one down event for a leaving node and none for status message changes"
   const before = swarm.view;
   swarm.setNode("n1", { Labels: { rack: "1" } });
   assert.deepEqual(
-    changesBetween(before, swarm.view).map(({ attributes }) => attributes),
+    diffClusterEvents(before, swarm.view).map(({ attributes }) => attributes),
     [{ name: "n1" }],
   );
 });

@@ -7,7 +7,7 @@ import {
   SCHEDULE_LABEL,
   TIME_ZONE_LABEL,
 } from "../../../src/orchestrator/plan/index.ts";
-import { classifyChange } from "../../../src/orchestrator/plan/spec-changes.ts";
+import { classifySpecChange } from "../../../src/orchestrator/plan/spec-changes.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 
 const SECOND = 1e9;
@@ -154,16 +154,20 @@ async function start(spec: Partial<ServiceSpec> = {}): Promise<FakeSwarm> {
 describe("the workload of a service", () => {
   it("changes with every field that reaches the container", () => {
     for (const [name, value] of Object.entries(CONTAINER_WORKLOAD))
-      assert.equal(classifyChange(BASE, withContainer(BASE, { [name]: value })), "workload", name);
+      assert.equal(
+        classifySpecChange(BASE, withContainer(BASE, { [name]: value })),
+        "workload",
+        name,
+      );
     for (const [name, value] of Object.entries(TASK_WORKLOAD))
-      assert.equal(classifyChange(BASE, withTask(BASE, { [name]: value })), "workload", name);
+      assert.equal(classifySpecChange(BASE, withTask(BASE, { [name]: value })), "workload", name);
     for (const port of [
       { TargetPort: 81 },
       { Protocol: "udp" },
       { PublishMode: "host" },
     ] as const) {
       assert.equal(
-        classifyChange(BASE, { ...BASE, EndpointSpec: { Ports: [{ ...PORT, ...port }] } }),
+        classifySpecChange(BASE, { ...BASE, EndpointSpec: { Ports: [{ ...PORT, ...port }] } }),
         "workload",
       );
     }

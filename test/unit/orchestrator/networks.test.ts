@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { NetworkSpec } from "../../../src/model/index.ts";
-import { Attachments } from "../../../src/orchestrator/attachments.ts";
+import { NetworkAttachmentManager } from "../../../src/orchestrator/attachments.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 
 const PLAIN = {
@@ -152,7 +152,7 @@ describe("network allocation", () => {
     addNetwork(swarm, "closed");
     await swarm.run(100);
     const attach = (networkId: string, address = ""): Promise<string> =>
-      new Attachments(swarm.context, swarm.controllers).attach({
+      new NetworkAttachmentManager(swarm.context, swarm.controllers).attach({
         nodeId: "n1",
         networkId,
         address,
@@ -162,7 +162,7 @@ describe("network allocation", () => {
     await assert.rejects(attach("closed"), /network closed not manually attachable/);
     for (const address of ["10.9.9.1", "10.9.9.4", "10.1.1.1"])
       await assert.rejects(attach("open", address), /is already in use or is outside network/);
-    await new Attachments(swarm.context, swarm.controllers).name({
+    await new NetworkAttachmentManager(swarm.context, swarm.controllers).name({
       nodeId: "n1",
       networkId: "open",
       address: "10.9.9.4",
@@ -185,7 +185,7 @@ describe("network allocation", () => {
       .flatMap(({ networks }) => networks.flatMap(({ addresses }) => addresses));
     assert.deepEqual(allocated.sort(), ["10.9.9.3/29", "10.9.9.5/29", "10.9.9.6/29"]);
     await assert.rejects(attach("open"), /network open has no free address/);
-    await new Attachments(swarm.context, swarm.controllers).detach({
+    await new NetworkAttachmentManager(swarm.context, swarm.controllers).detach({
       nodeId: "n1",
       networkId: "open",
       address: "10.9.9.4",

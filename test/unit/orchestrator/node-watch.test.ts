@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import type { Platform } from "../../../src/lib/platform/index.ts";
-import { MEMBER_PAUSE_MS } from "../../../src/orchestrator/limits.ts";
+import { MEMBER_RESCAN_MIN_INTERVAL_MS } from "../../../src/orchestrator/limits.ts";
 import { NodeWatch } from "../../../src/orchestrator/node-watch.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 
@@ -29,7 +29,7 @@ it("NodeWatch detects a new agent even if its timer fires early", async () => {
   assert.equal(calls, 0);
 
   for (let polls = 0; watch.members.size < 2 && polls < 5; polls++) {
-    clock.advanceTo(clock.now() + (polls === 0 ? MEMBER_PAUSE_MS - 0.5 : 1));
+    clock.advanceTo(clock.now() + (polls === 0 ? MEMBER_RESCAN_MIN_INTERVAL_MS - 0.5 : 1));
     assert.equal(calls, polls + 1, "notifies again until the members have been listed");
     watch.poll(swarm.view);
   }

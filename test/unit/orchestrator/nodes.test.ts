@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { KvorumError } from "../../../src/lib/util/errors.ts";
 import type { ServiceSpec, SwarmChange } from "../../../src/model/index.ts";
-import { admit } from "../../../src/orchestrator/admissions.ts";
+import { admitNode } from "../../../src/orchestrator/admissions.ts";
 import { describeTask } from "../../../src/orchestrator/plan/why/describe-task.ts";
-import { Reports } from "../../../src/orchestrator/reports.ts";
+import { StatusReportBatcher } from "../../../src/orchestrator/reports.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 
 const replicas = (count: number): ServiceSpec["Mode"] => ({ Replicated: { Replicas: count } });
@@ -127,7 +127,11 @@ describe("node lifecycle", () => {
       UpdateConfig: { Parallelism: 1, MaxFailureRatio: 0, Order: "start-first" },
     });
     await swarm.run(2_000);
-    await new Reports(swarm.context).take({ nodeId: "n1", leaving: true, statuses: [] });
+    await new StatusReportBatcher(swarm.context).take({
+      nodeId: "n1",
+      leaving: true,
+      statuses: [],
+    });
     let minRunning = 4;
     await swarm.run(5_000, () => {
       minRunning = Math.min(minRunning, swarm.running("web").length);
@@ -185,7 +189,11 @@ describe("node lifecycle", () => {
     await using swarm = await withNodes(["n1", "n2"]);
     swarm.addService("web", { Mode: replicas(2) });
     await swarm.run(1_000);
-    await new Reports(swarm.context).take({ nodeId: "n1", leaving: true, statuses: [] });
+    await new StatusReportBatcher(swarm.context).take({
+      nodeId: "n1",
+      leaving: true,
+      statuses: [],
+    });
     swarm.setMemberStatus("n1", "leaving");
     await swarm.run(600);
     assert.deepEqual(swarm.running("web"), ["1@n2", "2@n2"]);
@@ -205,13 +213,17 @@ describe("node lifecycle", () => {
     swarm.addCluster();
     swarm.addService("web", { Mode: replicas(2) });
     await swarm.run(1_000);
-    await new Reports(swarm.context).take({ nodeId: "n1", leaving: true, statuses: [] });
+    await new StatusReportBatcher(swarm.context).take({
+      nodeId: "n1",
+      leaving: true,
+      statuses: [],
+    });
     await swarm.run(1_000);
     assert.equal(swarm.view.nodes.get("n1")?.status.state, "disconnected");
     assert.deepEqual(swarm.running("web"), ["1@n2", "2@n2"]);
     assert.equal(swarm.nodes.get("n1")?.running.length, 0);
     const agent = { agentName: "n1", agentId: "n1", address: "10.0.0.1", managerAddress: "" };
-    await admit(swarm.context, { secret: "", ...agent, availability: "active" });
+    await admitNode(swarm.context, { secret: "", ...agent, availability: "active" });
     await swarm.run(200);
     assert.equal(swarm.view.nodes.get("n1")?.status.state, "ready");
   });
@@ -224,7 +236,7 @@ describe("node lifecycle", () => {
     swarm.write([
       { table: "nodes", seen: node.modifyIndex, put: { ...node, description: undefined, status } },
     ]);
-    const reports = new Reports(swarm.context);
+    const reports = new StatusReportBatcher(swarm.context);
     await reports.take({ nodeId: "n1", tunnelKey: "key", statuses: [] });
     assert.equal(swarm.view.nodes.get("n1")?.status.state, "unknown");
     await reports.take({ nodeId: "n1", description, statuses: [] });
@@ -236,7 +248,7 @@ describe("node lifecycle", () => {
     swarm.addCluster();
     const address = swarm.view.nodes.get("n1")?.status.address ?? "";
     const claims = (address: string) =>
-      admit(swarm.context, {
+      admitNode(swarm.context, {
         secret: "worker-secret",
         agentName: "copy",
         agentId: "n1",
@@ -281,7 +293,7 @@ describe("node lifecycle", () => {
     swarm.setNode("n2", { Availability: "active" });
     const description = swarm.view.nodes.get("n1")?.description;
     assert(description !== undefined);
-    await new Reports(swarm.context).take({
+    await new StatusReportBatcher(swarm.context).take({
       nodeId: "n1",
       description: { ...description, Resources: { NanoCPUs: 2e9, MemoryBytes: 1 } },
       statuses: [],

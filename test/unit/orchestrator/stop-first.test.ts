@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { ServiceMode } from "../../../src/model/index.ts";
-import { isWanted, UPDATE_DEADLINE_LABEL } from "../../../src/orchestrator/plan/index.ts";
+import { shouldTaskRun, UPDATE_DEADLINE_LABEL } from "../../../src/orchestrator/plan/index.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 
 const ONE: ServiceMode = { Replicated: { Replicas: 1 } };
@@ -103,7 +103,7 @@ describe("a stop-first slot", () => {
     swarm.addNode("n2");
     swarm.setNode("n1", { Availability: "drain" });
     await swarm.run(5_000);
-    assert.equal(swarm.tasks("app").find(isWanted)?.desiredState, "ready");
+    assert.equal(swarm.tasks("app").find(shouldTaskRun)?.desiredState, "ready");
     await swarm.run(6_000);
     assert.deepEqual(swarm.running("app"), ["1@n2"]);
   });

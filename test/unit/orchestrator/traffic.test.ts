@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { RoutingTable } from "../../../src/agent/network/proxy/table.ts";
 import type { TrafficChanges } from "../../../src/model/index.ts";
 import { MAX_TRAFFIC_HISTORY } from "../../../src/orchestrator/limits.ts";
-import { TrafficDirectory } from "../../../src/orchestrator/traffic-directory.ts";
+import { RoutingTablePublisher } from "../../../src/orchestrator/traffic-directory.ts";
 import { TrafficHistory } from "../../../src/orchestrator/traffic-history.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 
@@ -28,7 +28,7 @@ const slots = ({ services }: TrafficChanges): readonly string[] =>
 describe("TrafficDirectory", () => {
   it("sends a full table, then deltas, and a full table for another leader's version", async () => {
     await using swarm = await createPublishedSwarm();
-    const directory = new TrafficDirectory(swarm.context);
+    const directory = new RoutingTablePublisher(swarm.context);
     const first = await directory.changes({ nodeId: "n1", seen: "", busy: [], waitMs: 1_000 });
     assert.deepEqual([first.whole, slots(first)], [true, ["web@n1", "web@n2"]]);
 
@@ -58,14 +58,14 @@ describe("TrafficDirectory", () => {
   it("sends the node addresses on request, and again only when they change", async () => {
     await using swarm = await createPublishedSwarm();
     const request = { nodeId: "n1", busy: [], waitMs: 60_000 };
-    const directory = new TrafficDirectory(swarm.context);
+    const directory = new RoutingTablePublisher(swarm.context);
     assert.equal((await directory.changes({ ...request, seen: "" })).nodes, undefined);
     const { seen, nodes } = await directory.changes({ ...request, seen: "", nodesDigest: "" });
     const addresses = (): readonly string[] =>
       [...new Set([...swarm.view.nodes.entries()].map(([, { status }]) => status.address))].sort();
     assert.deepEqual(nodes?.addresses, addresses());
 
-    const nextLeader = new TrafficDirectory(swarm.context);
+    const nextLeader = new RoutingTablePublisher(swarm.context);
     assert.deepEqual(
       (await nextLeader.changes({ ...request, seen, nodesDigest: nodes?.digest })).nodes,
       { digest: nodes?.digest },
@@ -79,7 +79,7 @@ describe("TrafficDirectory", () => {
 
   it("sends per-task deltas to agents that support them and whole services to older agents", async () => {
     await using swarm = await createPublishedSwarm();
-    const directory = new TrafficDirectory(swarm.context);
+    const directory = new RoutingTablePublisher(swarm.context);
     const poll = (seen: string, partial?: boolean): Promise<TrafficChanges> =>
       directory.changes({ nodeId: "n1", seen, busy: [], partial, waitMs: 0 });
     const table = new RoutingTable();
@@ -130,7 +130,7 @@ describe("TrafficDirectory", () => {
 
   it("retires a task once all nodes have removed it and its requests have drained", async () => {
     await using swarm = await createPublishedSwarm();
-    const directory = new TrafficDirectory(swarm.context);
+    const directory = new RoutingTablePublisher(swarm.context);
     const [task] = swarm.tasks("web");
     assert(task !== undefined);
     const { seen } = await directory.changes({ nodeId: "n1", seen: "", busy: [], waitMs: 0 });

@@ -1,7 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { Explanation, Mount, ServiceSpec, TaskSpec } from "../../../src/model/index.ts";
-import { isWanted, VOLUMES_LABEL, withoutTimes } from "../../../src/orchestrator/plan/index.ts";
+import type { Mount, ServiceSpec, SwarmExplanation, TaskSpec } from "../../../src/model/index.ts";
+import {
+  omitStoreMetadata,
+  shouldTaskRun,
+  VOLUMES_LABEL,
+} from "../../../src/orchestrator/plan/index.ts";
 import { ApiSwarm } from "./control/support.ts";
 import type { FakeSwarmOptions } from "./support/fake-swarm.ts";
 
@@ -47,7 +51,7 @@ function forgetBindings(swarm: ApiSwarm): void {
 async function remedies(swarm: ApiSwarm, name: string): Promise<string> {
   const { tasks } = (await swarm.requestOk(
     `GET /swarm/why?name=${name}`,
-  )) as unknown as Explanation;
+  )) as unknown as SwarmExplanation;
   return tasks.flatMap((task) => task.remedies).join("\n");
 }
 
@@ -157,7 +161,7 @@ describe("a slot with a named local volume", () => {
       );
       setReachable(swarm, "n1", true);
       await swarm.run(1_000);
-      assert.deepEqual(swarm.tasks("db").filter(isWanted), [task]);
+      assert.deepEqual(swarm.tasks("db").filter(shouldTaskRun), [task]);
     });
   }
 
@@ -167,7 +171,7 @@ describe("a slot with a named local volume", () => {
     await swarm.requestOk("DELETE /nodes/n1?force=1");
     await swarm.run(1_000);
     assert.match(
-      swarm.tasks("db").find(isWanted)?.status.error ?? "",
+      swarm.tasks("db").find(shouldTaskRun)?.status.error ?? "",
       /volume data is on node n1, which was removed/,
     );
     swarm.addNode("n4", { agentId: "n1" });
@@ -344,7 +348,7 @@ describe("releasing a slot", () => {
 
   it("is rejected for healthy, unknown and unbound slots", async () => {
     await using swarm = await startDatabase();
-    const before = withoutTimes(swarm.service("db"));
+    const before = omitStoreMetadata(swarm.service("db"));
     assert.match(
       await swarm.requestError("POST /services/db/release"),
       /^400 .*no slot of service db is waiting/,
@@ -363,6 +367,6 @@ describe("releasing a slot", () => {
       await swarm.requestError("POST /services/ballast/release"),
       /^400 .*no slots that are bound/,
     );
-    assert.deepEqual(withoutTimes(swarm.service("db")), before);
+    assert.deepEqual(omitStoreMetadata(swarm.service("db")), before);
   });
 });

@@ -3,7 +3,7 @@ import type { RuntimeConfig } from "../../../src/daemon/config/index.ts";
 import {
   type NodeOptions,
   type OpenedStorage,
-  openDisk,
+  openNodeStorage,
   type RunningNode,
   startNode,
 } from "../../../src/daemon/roles/index.ts";
@@ -294,7 +294,7 @@ export class TestCluster implements AsyncDisposable {
       config,
       platform: world,
       orchestrator: this.#orchestrator,
-      openStorage: config.dataDir === "" ? openMemoryStorage : openDisk,
+      openStorage: config.dataDir === "" ? openMemoryStorage : openNodeStorage,
     });
     this.nodes.push(node);
     this.#scope.use(node);

@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import type { LeadershipView } from "../../../src/cluster/raft/index.ts";
 import type { Deadlines } from "../../../src/cluster/rpc/index.ts";
 import { asNodeId } from "../../../src/lib/util/ids.ts";
-import { BlockingQueries, type WaitBasis } from "../../../src/server/blocking.ts";
+import { BlockingQueries, type BlockingQueryRequirement } from "../../../src/server/blocking.ts";
 import { onContactLost } from "../../../src/server/contact-lost.ts";
 import { LEADER_CONTACT_TIMEOUT_MS } from "../../../src/server/limits.ts";
 import { LockHandover } from "../../../src/server/lock-handover.ts";
@@ -64,7 +64,7 @@ describe("loss of leader contact", () => {
     });
     const ended: string[] = [];
     for (const basis of ["leadership", "contact", undefined] as const satisfies readonly (
-      | WaitBasis
+      | BlockingQueryRequirement
       | undefined
     )[]) {
       const read = (watch?: Parameters<typeof state.swarm.list>[1]) =>

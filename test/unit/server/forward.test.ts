@@ -5,8 +5,8 @@ import { Deadlines } from "../../../src/cluster/rpc/index.ts";
 import { KvorumError } from "../../../src/lib/util/errors.ts";
 import { asNodeId, asTerm } from "../../../src/lib/util/ids.ts";
 import { CallCancellation } from "../../../src/server/cancel.ts";
-import { Forwarder } from "../../../src/server/forward.ts";
-import { Leadership } from "../../../src/server/leadership.ts";
+import { LeaderForwarder } from "../../../src/server/forward.ts";
+import { LeadershipTracker } from "../../../src/server/leadership.ts";
 import { ManualClock } from "../../support/hand-clock.ts";
 
 const A = { id: asNodeId("a"), address: "a:1" };
@@ -15,7 +15,7 @@ const B = { id: asNodeId("b"), address: "b:1" };
 /** A follower whose view of the leader is controlled by the test. */
 class Follower {
   readonly clock = new ManualClock();
-  readonly forwarder: Forwarder;
+  readonly forwarder: LeaderForwarder;
   #notify: (view: LeadershipView) => void = () => undefined;
 
   constructor(leader: LeadershipView["leader"]) {
@@ -27,8 +27,8 @@ class Follower {
       },
       onConfiguration: () => ({ [Symbol.dispose]: () => undefined }),
     } as unknown as RaftNode;
-    this.forwarder = new Forwarder({
-      leadership: new Leadership(raft),
+    this.forwarder = new LeaderForwarder({
+      leadership: new LeadershipTracker(raft),
       deadlines: new Deadlines(this.clock),
       clock: this.clock,
       random: { int: () => 0, bytes: (count) => new Uint8Array(count) },

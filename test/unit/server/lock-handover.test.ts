@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { Deadlines } from "../../../src/cluster/rpc/index.ts";
 import { EMPTY_BYTES } from "../../../src/lib/util/byte-string.ts";
 import type { KvEntry } from "../../../src/model/index.ts";
-import { LOCK_HOLD_BACK_MS, LOCK_TURN_MS } from "../../../src/server/limits.ts";
+import { LOCK_HANDOVER_GRACE_MS, MAX_LOCK_NOTIFY_DELAY_MS } from "../../../src/server/limits.ts";
 import { LockHandover, type LockWait } from "../../../src/server/lock-handover.ts";
 import { ManualClock } from "../../support/hand-clock.ts";
 
@@ -41,21 +41,21 @@ describe("LockHandover", () => {
   it("notifies the longest waiter first and the others after a delay", () => {
     const { clock, told, look } = createHandover(3);
     assert.deepEqual(look(entry("", 1)), [false, true, true]);
-    clock.advanceTo(LOCK_TURN_MS);
+    clock.advanceTo(LOCK_HANDOVER_GRACE_MS);
     assert.deepEqual(told, []);
-    clock.advanceTo(1 + LOCK_TURN_MS);
+    clock.advanceTo(1 + LOCK_HANDOVER_GRACE_MS);
     assert.deepEqual(told, [1, 2]);
   });
 
   it("bounds the notification delay when the lock keeps changing hands", () => {
     const { clock, told, look } = createHandover(1);
-    for (let at = 0; at * 10 < LOCK_HOLD_BACK_MS; at++) {
+    for (let at = 0; at * 10 < MAX_LOCK_NOTIFY_DELAY_MS; at++) {
       clock.advanceTo(1 + at * 10);
       assert.deepEqual(look(entry("b", 2 + at)), [true]);
     }
-    clock.advanceTo(LOCK_HOLD_BACK_MS);
+    clock.advanceTo(MAX_LOCK_NOTIFY_DELAY_MS);
     assert.deepEqual(told, []);
-    clock.advanceTo(1 + LOCK_HOLD_BACK_MS);
+    clock.advanceTo(1 + MAX_LOCK_NOTIFY_DELAY_MS);
     assert.deepEqual(told, [0]);
     assert.deepEqual(look(entry("c", 99)), [false]);
   });
@@ -81,7 +81,7 @@ describe("LockHandover", () => {
       await Promise.resolve();
       assert.equal(resumed, false);
       if (tries) assert.equal(turns.waitForTurn("b", free), undefined);
-      else clock.advanceTo(1 + LOCK_TURN_MS);
+      else clock.advanceTo(1 + LOCK_HANDOVER_GRACE_MS);
       await waited;
     }
   });

@@ -3,8 +3,8 @@ import { describe, it } from "node:test";
 import type { RaftNode } from "../../../src/cluster/raft/index.ts";
 import type { ServerContext } from "../../../src/server/context.ts";
 import { checkRestorable } from "../../../src/server/endpoints/restore-version.ts";
-import { LogVersions } from "../../../src/server/log-versions.ts";
-import type { Archive } from "../../../src/server/snapshot-archive/index.ts";
+import { LogVersionTracker } from "../../../src/server/log-versions.ts";
+import type { SnapshotArchive } from "../../../src/server/snapshot-archive/index.ts";
 import { LOG_VERSION } from "../../../src/server/state/index.ts";
 import { createHarnessAtVersion, snapshotChunks } from "./state/versioned-states.ts";
 
@@ -16,7 +16,7 @@ function createLeader(clusterVersion: number) {
     notify = listener;
     return { [Symbol.dispose]: () => undefined };
   };
-  const versions = new LogVersions(
+  const versions = new LogVersionTracker(
     { status: () => status, onLeadership } as unknown as RaftNode,
     state,
   );
@@ -78,7 +78,7 @@ describe("checkRestorable", () => {
   it("rejects exactly the backups that are newer than the oldest server", async () => {
     for (const backupVersion of [0, 1, 2]) {
       const chunks = snapshotChunks(createHarnessAtVersion(backupVersion));
-      const archive = { chunks: () => chunks } as unknown as Archive;
+      const archive = { chunks: () => chunks } as unknown as SnapshotArchive;
       for (const common of [0, 1, 2]) {
         const check = checkRestorable({ logVersions: { common } } as ServerContext, archive);
         await (backupVersion > common

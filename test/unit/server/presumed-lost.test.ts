@@ -2,7 +2,10 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { asNodeId } from "../../../src/lib/util/ids.ts";
 import type { Member, MemberSource } from "../../../src/server/interfaces.ts";
-import { PRESUMED_LOST_ACCUSERS, PRESUMED_LOST_MS } from "../../../src/server/limits.ts";
+import {
+  SUSPECT_RESCHEDULE_CONFIRMATIONS,
+  SUSPECT_RESCHEDULE_DELAY_MS,
+} from "../../../src/server/limits.ts";
 import { LostMemberDetector } from "../../../src/server/presumed-lost.ts";
 import { ManualClock } from "../../support/hand-clock.ts";
 
@@ -64,18 +67,18 @@ describe("LostMemberDetector", () => {
     using _listening = lost.onChange(() => changes++);
     const statuses = (): readonly string[] => lost.markLost(members).map(({ status }) => status);
     clock.advanceTo(60_000);
-    accuse("a", PRESUMED_LOST_ACCUSERS);
-    accuse("b", PRESUMED_LOST_ACCUSERS - 1);
-    accuse("c", PRESUMED_LOST_ACCUSERS);
+    accuse("a", SUSPECT_RESCHEDULE_CONFIRMATIONS);
+    accuse("b", SUSPECT_RESCHEDULE_CONFIRMATIONS - 1);
+    accuse("c", SUSPECT_RESCHEDULE_CONFIRMATIONS);
 
-    clock.advanceTo(60_000 + PRESUMED_LOST_MS - 1);
+    clock.advanceTo(60_000 + SUSPECT_RESCHEDULE_DELAY_MS - 1);
     assert.deepEqual([statuses(), changes], [["alive", "alive", "left"], 0]);
 
-    clock.advanceTo(61_000 + PRESUMED_LOST_MS);
+    clock.advanceTo(61_000 + SUSPECT_RESCHEDULE_DELAY_MS);
     assert.deepEqual([statuses(), changes], [["failed", "alive", "left"], 1]);
 
     refute("a");
-    clock.advanceTo(62_000 + PRESUMED_LOST_MS);
+    clock.advanceTo(62_000 + SUSPECT_RESCHEDULE_DELAY_MS);
     assert.deepEqual([statuses(), changes], [["alive", "alive", "left"], 2]);
   });
 
@@ -84,12 +87,12 @@ describe("LostMemberDetector", () => {
     let changes = 0;
     using _listening = lost.onChange(() => changes++);
     clock.advanceTo(1);
-    accuse("a", PRESUMED_LOST_ACCUSERS);
-    clock.advanceTo(1 + PRESUMED_LOST_MS);
+    accuse("a", SUSPECT_RESCHEDULE_CONFIRMATIONS);
+    clock.advanceTo(1 + SUSPECT_RESCHEDULE_DELAY_MS);
     assert.deepEqual([lost.markLost(members)[0]?.status, changes], ["failed", 0]);
 
     refute("a");
-    clock.advanceTo(1_001 + PRESUMED_LOST_MS);
+    clock.advanceTo(1_001 + SUSPECT_RESCHEDULE_DELAY_MS);
     assert.equal(changes, 1);
   });
 });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { MAX_SHARED_READS } from "../../../src/server/limits.ts";
-import { SharedReads } from "../../../src/server/shared-reads.ts";
+import { MAX_READ_CACHE_ENTRIES } from "../../../src/server/limits.ts";
+import { CatalogReadCache } from "../../../src/server/shared-reads.ts";
 import { WatchSet } from "../../../src/server/state/index.ts";
 import { READ } from "./cluster.ts";
 import { StoreHarness } from "./state/harness.ts";
@@ -12,7 +12,7 @@ function setUp() {
   const state = new StoreHarness();
   state.node();
   state.service("web");
-  const shared = new SharedReads(state.store);
+  const shared = new CatalogReadCache(state.store);
   let reads = 0;
   const of = (service: string, options: typeof READ | typeof BLOCKING = BLOCKING) => {
     const request = { service, connect: false, tags: [], nodeMeta: {} };
@@ -66,10 +66,10 @@ describe("SharedReads", () => {
     of("web")();
     assert.equal(reads(), 1);
 
-    for (let at = 0; at < MAX_SHARED_READS; at++) of(`s${at}`)();
+    for (let at = 0; at < MAX_READ_CACHE_ENTRIES; at++) of(`s${at}`)();
     of("s1")();
-    assert.equal(reads(), 1 + MAX_SHARED_READS);
+    assert.equal(reads(), 1 + MAX_READ_CACHE_ENTRIES);
     of("web")();
-    assert.equal(reads(), 1 + MAX_SHARED_READS + 1);
+    assert.equal(reads(), 1 + MAX_READ_CACHE_ENTRIES + 1);
   });
 });

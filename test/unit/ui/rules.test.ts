@@ -2,15 +2,15 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { diffLines } from "../../../src/ui/diff.ts";
 import {
-  type Check,
   decodeTextValue,
   getFailureReason,
   getWorstStatus,
+  type HealthCheck,
   matchesFilter,
   sortUnhealthyFirst,
 } from "../../../src/ui/rules.ts";
 
-const check = (Status: string, Output = "", Name = "http"): Check => ({
+const check = (Status: string, Output = "", Name = "http"): HealthCheck => ({
   Node: "n",
   CheckID: "c",
   Name,

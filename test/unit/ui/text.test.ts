@@ -4,9 +4,9 @@ import {
   formatDuration,
   formatMessage,
   selectLanguage,
-  TEXTS,
+  UI_MESSAGES,
 } from "../../../src/ui/texts/format.ts";
-import type { Text } from "../../../src/ui/texts/text.ts";
+import type { LocalizedMessage } from "../../../src/ui/texts/text.ts";
 
 describe("UI messages", () => {
   it("follow the plural rules of their language", () => {
@@ -28,7 +28,7 @@ describe("UI messages", () => {
   it("have the same placeholders in every language and plural form", () => {
     const listPlaceholders = (form: string): string =>
       [...new Set(form.match(/\{\w+\}/g))].sort().join();
-    const mismatched = Object.entries<Text>(TEXTS).filter(([, text]) => {
+    const mismatched = Object.entries<LocalizedMessage>(UI_MESSAGES).filter(([, text]) => {
       const forms = Object.values(text).flatMap((form) =>
         typeof form === "string" ? [form] : Object.values(form),
       );

@@ -34,13 +34,13 @@ async function probe(
     skipVerify: definition.tlsSkipVerify,
     identity,
     method: METHOD,
-    message: encodeRequest(service.join("/")),
+    message: encodeHealthCheckRequest(service.join("/")),
     timeoutMs: definition.timeoutMs > 0 ? definition.timeoutMs : NETWORK_CHECK_TIMEOUT_MS,
     signal,
   });
   if (code !== 0) return critical(formatRpcError(code, message));
   if (reply === undefined) return critical("EOF");
-  const state = decodeStatus(reply);
+  const state = decodeHealthCheckStatus(reply);
   if (typeof state === "string")
     return critical(
       formatRpcError(INTERNAL, `grpc: failed to unmarshal the received message ${state}`),
@@ -59,7 +59,7 @@ function formatRpcError(code: number, message: string): string {
 }
 
 /** Encodes a `HealthCheckRequest`, whose field 1 is the service name. */
-export function encodeRequest(service: string): Uint8Array {
+export function encodeHealthCheckRequest(service: string): Uint8Array {
   const name = Buffer.from(service);
   if (name.length === 0) return new Uint8Array();
   const length: number[] = [];
@@ -77,7 +77,7 @@ export function encodeRequest(service: string): Uint8Array {
  * Decodes the status enum in field 1 of a `HealthCheckResponse`, which defaults to 0. Skips other
  * fields. Returns an error message if the input is malformed.
  */
-export function decodeStatus(reply: Uint8Array): number | string {
+export function decodeHealthCheckStatus(reply: Uint8Array): number | string {
   let state = 0;
   let at = 0;
   const varint = (): number => {

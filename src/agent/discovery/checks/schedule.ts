@@ -1,9 +1,9 @@
 import { RecurringTask } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
-import type { Slots } from "../../../lib/util/slots.ts";
+import type { ConcurrencyLimiter } from "../../../lib/util/slots.ts";
 import { CHECK_INTERVAL_MIN_MS } from "../limits.ts";
-import { Thresholds } from "./thresholds.ts";
+import { CheckThresholds } from "./thresholds.ts";
 import type { CheckDependencies, CheckJob, CheckResult, CheckRunner } from "./types.ts";
 
 /**
@@ -20,10 +20,10 @@ export type CheckRun = (signal: AbortSignal) => Promise<CheckResult>;
 export function schedulePeriodicCheck(
   job: CheckJob,
   dependencies: CheckDependencies,
-  options: { readonly slots: Slots; readonly run: CheckRun },
+  options: { readonly slots: ConcurrencyLimiter; readonly run: CheckRun },
 ): CheckRunner {
   const intervalMs = Math.max(CHECK_INTERVAL_MIN_MS, job.definition.intervalMs);
-  const thresholds = new Thresholds(job.definition);
+  const thresholds = new CheckThresholds(job.definition);
   const inSlot = options.slots.owner();
   let stopped = false;
   let running: AbortController | undefined;

@@ -5,7 +5,7 @@ import type { CheckResult } from "./types.ts";
  * `failures_before_critical` times in a row. Warnings count as successes, as in Consul. A threshold
  * of 0 or 1 reports the first result.
  */
-export class Thresholds {
+export class CheckThresholds {
   readonly #successes: number;
   readonly #failures: number;
   #consecutive = 0;

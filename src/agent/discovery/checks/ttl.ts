@@ -11,7 +11,10 @@ export class TtlCheck implements CheckRunner {
   #timer: Disposable | undefined;
   #lastOutput = "";
 
-  /** `remainingMs` is the time left on the TTL of an update from before a restart. */
+  /**
+   * Starts the TTL timer. After an agent restart, `remainingMs` is the time left until the last
+   * update expires.
+   */
   constructor(job: CheckJob, dependencies: CheckDependencies, remainingMs = job.definition.ttlMs) {
     this.#job = job;
     this.#dependencies = dependencies;

@@ -2,14 +2,14 @@ import type {
   Clock,
   GrpcClient,
   Logger,
-  LostTime,
   Network,
   Processes,
+  ProcessPauseTracker,
   Random,
   TlsIdentity,
   WebClient,
 } from "../../../lib/platform/index.ts";
-import type { Slots } from "../../../lib/util/slots.ts";
+import type { ConcurrencyLimiter } from "../../../lib/util/slots.ts";
 import type { Backend, CheckDefinition } from "../../../model/index.ts";
 import type { LocalState } from "../local-state.ts";
 
@@ -28,7 +28,7 @@ export type CheckRunner = Disposable;
  */
 export interface CheckDependencies {
   readonly clock: Clock;
-  readonly lost: LostTime;
+  readonly lost: ProcessPauseTracker;
   readonly random: Random;
   readonly network: Network;
   readonly web: WebClient | undefined;
@@ -43,8 +43,8 @@ export interface CheckDependencies {
   readonly local: LocalState;
   readonly backend: Pick<Backend, "call">;
   readonly nodeName: string;
-  readonly networkSlots: Slots;
-  readonly programSlots: Slots;
+  readonly networkSlots: ConcurrencyLimiter;
+  readonly programSlots: ConcurrencyLimiter;
   /** The Docker Engine address in `DOCKER_HOST` format, or empty for the default socket. */
   readonly dockerHost: string;
 }

@@ -1,5 +1,10 @@
 import type { Processes } from "../../../lib/platform/index.ts";
-import { parseTables, planRules, type RuleSet, type Tables } from "./rule-set.ts";
+import {
+  type IptablesTables,
+  parseIptablesSave,
+  planIptablesChanges,
+  type RuleSet,
+} from "./rule-set.ts";
 import { runTool } from "./run-tool.ts";
 
 export interface FirewallOptions {
@@ -11,7 +16,10 @@ export interface FirewallOptions {
   owns(chain: string): boolean;
 }
 
-/** One owner's chains for one IP version. Methods reject with `unavailable` if a tool fails. */
+/**
+ * Manages one component's iptables chains for one IP version. Methods reject with `unavailable` if
+ * an iptables command fails.
+ */
 export class Firewall {
   readonly #options: FirewallOptions;
 
@@ -19,18 +27,18 @@ export class Firewall {
     this.#options = options;
   }
 
-  /** Returns the rules of all owners. */
-  async read(): Promise<Tables> {
-    return parseTables(await this.#run([`${this.#options.program}-save`]));
+  /** Returns all iptables rules, including those of other programs. */
+  async read(): Promise<IptablesTables> {
+    return parseIptablesSave(await this.#run([`${this.#options.program}-save`]));
   }
 
   /**
-   * Makes the owner's rules equal to `desired`, atomically for each table. `actual` avoids a second
-   * read if the caller has just made one. Resolves with whether anything changed.
+   * Updates the managed rules to match `desired`, atomically for each table. Pass `actual` to skip
+   * reading the current rules. Resolves with whether anything changed.
    */
-  async apply(desired: RuleSet, actual?: Tables): Promise<boolean> {
+  async apply(desired: RuleSet, actual?: IptablesTables): Promise<boolean> {
     const { program, owns } = this.#options;
-    const lines = planRules(actual ?? (await this.read()), desired, owns);
+    const lines = planIptablesChanges(actual ?? (await this.read()), desired, owns);
     if (lines.length === 0) return false;
     await this.#run([`${program}-restore`, "-w", "--noflush"], lines);
     return true;

@@ -1,13 +1,13 @@
 export { Firewall, type FirewallOptions } from "./firewall.ts";
-export { type Pass, Reconciler, type ReconcilerOptions } from "./reconciler.ts";
+export { type ReconcilePass, Reconciler, type ReconcilerOptions } from "./reconciler.ts";
 export {
-  type Chains,
   canonicalCidr,
-  type Hook,
+  type IptablesChains,
+  type IptablesHook,
+  type IptablesTables,
   NO_RULES,
-  parseTables,
-  planRules,
+  parseIptablesSave,
+  planIptablesChanges,
   type RuleSet,
-  type Tables,
 } from "./rule-set.ts";
 export { ignoreFailure, runTool } from "./run-tool.ts";

@@ -1,6 +1,12 @@
-/** Interval between periodic passes. Drift, such as a firewall reload, lasts at most this long. */
+/**
+ * Interval between periodic reconciliations. External changes, such as a firewall reload, are
+ * repaired within this time.
+ */
 export const RECONCILE_INTERVAL_MS = 5_000;
-/** Timeout of one tool run. Ten thousand entries take under a second, plus waiting for locks. */
+/**
+ * Timeout for a network command such as `ip` or `iptables`. Applying 10,000 entries takes under a
+ * second, but the command may also wait for a lock.
+ */
 export const TOOL_TIMEOUT_MS = 30_000;
-/** Maximum output of one tool run. A full connection tracking table prints about 50 MB. */
+/** Maximum output size of a network command. Listing a full conntrack table prints about 50 MB. */
 export const MAX_TOOL_OUTPUT_BYTES = 64 * 1024 * 1024;

@@ -3,8 +3,11 @@ import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { RECONCILE_INTERVAL_MS } from "./limits.ts";
 
-export interface Pass {
-  /** The pass must read the kernel instead of trusting what an earlier pass wrote. */
+export interface ReconcilePass {
+  /**
+   * Whether to read the actual kernel state instead of assuming that earlier writes are still in
+   * place.
+   */
   readonly verify: boolean;
 }
 
@@ -14,12 +17,13 @@ export interface ReconcilerOptions {
   /** Names the managed state in log messages, such as "overlay devices". */
   readonly subject: string;
   /** Brings the kernel to the desired state. Resolves with whether it changed anything. */
-  reconcile(pass: Pass): Promise<boolean>;
+  reconcile(pass: ReconcilePass): Promise<boolean>;
 }
 
 /**
- * Keeps one part of the kernel's network state as desired. Passes run one at a time: on request,
- * and periodically after the first request. Requests made during a pass share the next pass.
+ * Reconciles one part of the kernel's network state with the desired state. Passes run one at a
+ * time: on request, and periodically after the first request. Requests made during a pass are
+ * coalesced into the next one.
  */
 export class Reconciler implements AsyncDisposable {
   readonly #options: ReconcilerOptions;

@@ -1,24 +1,27 @@
 import { formatIpNumber, ipToBigInt, parseIpBytes } from "../../../lib/util/ip.ts";
 
 /** Rules by chain name, each as `iptables-save` prints it after `-A CHAIN`. */
-export type Chains = ReadonlyMap<string, readonly string[]>;
+export type IptablesChains = ReadonlyMap<string, readonly string[]>;
 
 /** Chains by table name. */
-export type Tables = Readonly<Record<string, Chains>>;
+export type IptablesTables = Readonly<Record<string, IptablesChains>>;
 
-/** A single rule in a built-in chain, usually a jump to one of the owner's chains. */
-export interface Hook {
+/** A single rule in a built-in iptables chain, usually a jump to a managed chain. */
+export interface IptablesHook {
   readonly table: string;
   readonly chain: string;
   readonly rule: string;
-  /** A rule that must come first if the chain has it. Otherwise the hook is inserted at the top. */
+  /**
+   * If the chain contains this rule, the hook is inserted after it. Otherwise the hook is inserted
+   * at the top.
+   */
   readonly after?: string;
 }
 
-/** The complete desired state of one owner. */
+/** The desired iptables chains and hooks of one component. */
 export interface RuleSet {
-  readonly chains: Tables;
-  readonly hooks: readonly Hook[];
+  readonly chains: IptablesTables;
+  readonly hooks: readonly IptablesHook[];
 }
 
 export const NO_RULES: RuleSet = { chains: {}, hooks: [] };
@@ -35,8 +38,8 @@ export function canonicalCidr(text: string): string | undefined {
 }
 
 /** Parses the output of `iptables-save`. */
-export function parseTables(saved: string): Tables {
-  const tables: Record<string, Chains> = {};
+export function parseIptablesSave(saved: string): IptablesTables {
+  const tables: Record<string, IptablesChains> = {};
   let chains = new Map<string, string[]>();
   for (const line of saved.split("\n")) {
     if (line.startsWith("*")) {
@@ -57,8 +60,8 @@ export function parseTables(saved: string): Tables {
  * lines if they match. Chains that are already correct are not rewritten, which preserves their
  * round-robin position. Chains that `owns` accepts are deleted if they are not desired.
  */
-export function planRules(
-  actual: Tables,
+export function planIptablesChanges(
+  actual: IptablesTables,
   desired: RuleSet,
   owns: (chain: string) => boolean,
 ): readonly string[] {
@@ -68,8 +71,8 @@ export function planRules(
     ...Object.keys(actual),
   ]);
   return [...tables].flatMap((table) => {
-    const present: Chains = actual[table] ?? new Map();
-    const wanted: Chains = desired.chains[table] ?? new Map();
+    const present: IptablesChains = actual[table] ?? new Map();
+    const wanted: IptablesChains = desired.chains[table] ?? new Map();
     const hooks = desired.hooks.filter((hook) => hook.table === table);
     const changed = [...wanted].filter(([chain, rules]) => !sameRules(present.get(chain), rules));
     const obsolete = [...present.keys()].filter((chain) => owns(chain) && !wanted.has(chain));
@@ -92,7 +95,7 @@ export function planRules(
 interface HookContext {
   /** The chain's current rules. */
   readonly rules: readonly string[];
-  readonly hooks: readonly Hook[];
+  readonly hooks: readonly IptablesHook[];
   owns(chain: string): boolean;
 }
 
@@ -114,7 +117,7 @@ function planHooks(chain: string, { rules, hooks, owns }: HookContext): readonly
   return lines;
 }
 
-function isInPlace({ rule, after }: Hook, rules: readonly string[]): boolean {
+function isInPlace({ rule, after }: IptablesHook, rules: readonly string[]): boolean {
   const index = rules.indexOf(rule);
   return (
     index >= 0 &&

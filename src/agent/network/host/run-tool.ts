@@ -2,7 +2,7 @@ import type { Processes } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { MAX_TOOL_OUTPUT_BYTES, TOOL_TIMEOUT_MS } from "./limits.ts";
 
-/** Number of a command's words that an error message quotes. */
+/** Number of leading command arguments to include in an error message. */
 const QUOTED_WORDS = 5;
 
 /**

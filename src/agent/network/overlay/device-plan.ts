@@ -1,5 +1,5 @@
 import type { EngineNetwork } from "./engine-network.ts";
-import type { Link } from "./kernel.ts";
+import type { NetworkLink } from "./kernel.ts";
 import { getBridgeName, getVxlanName } from "./names.ts";
 
 /** The desired devices of one network. */
@@ -19,13 +19,14 @@ export interface DesiredDevices {
  */
 export function planDevices(
   { network, mac, ports, services }: DesiredDevices,
-  links: ReadonlyMap<string, Link>,
+  links: ReadonlyMap<string, NetworkLink>,
 ): readonly string[] {
   const { vxlanId, mtu, gateways } = network;
   const name = getBridgeName(vxlanId);
   const bridge = links.get(name);
   const lines: string[] = [];
-  // Without an explicit address, a bridge takes the lowest one of its ports whenever they change.
+  // Set the MAC address explicitly. Otherwise the bridge adopts the lowest MAC address among its
+  // ports whenever a port is added or removed.
   if (bridge === undefined) lines.push(`link add ${name} address ${mac} mtu ${mtu} type bridge`);
   else if (bridge.mac !== mac) lines.push(`link set ${name} address ${mac}`);
 
@@ -34,7 +35,7 @@ export function planDevices(
     if (link?.master !== name || link.mtu !== mtu || !link.up)
       lines.push(`link set ${member} mtu ${mtu} master ${name} up`);
     if (ports.has(member) && (link?.alias !== name || !link.hairpin))
-      lines.push(...configurePort(member, name));
+      lines.push(...buildBridgePortCommands(member, name));
   }
   if (bridge?.mtu !== mtu || !bridge.up) lines.push(`link set ${name} mtu ${mtu} up`);
 
@@ -52,12 +53,12 @@ export function planDevices(
  * Returns the lines that configure a port of a bridge. The alias records the port's network in case
  * the bridge is deleted. Hairpin mode lets a container reach itself by its service's address.
  */
-export function configurePort(port: string, bridge: string): readonly string[] {
+export function buildBridgePortCommands(port: string, bridge: string): readonly string[] {
   return [`link set ${port} alias ${bridge}`, `link set ${port} up type bridge_slave hairpin on`];
 }
 
-/** Returns the virtual addresses that a bridge has, without prefix lengths. */
-export function serviceAddresses(bridge: Link | undefined): readonly string[] {
+/** Returns the service virtual IPs assigned to a bridge, without prefix lengths. */
+export function getBridgeVirtualIps(bridge: NetworkLink | undefined): readonly string[] {
   const addresses = (bridge?.addresses ?? []).filter(
     (address) => address.endsWith("/32") && !address.includes(":"),
   );

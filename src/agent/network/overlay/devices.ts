@@ -1,11 +1,11 @@
 import type { Clock } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { SerialQueue } from "../../../lib/util/serial-queue.ts";
-import { configurePort, planDevices, serviceAddresses } from "./device-plan.ts";
+import { buildBridgePortCommands, getBridgeVirtualIps, planDevices } from "./device-plan.ts";
 import type { EngineNetwork } from "./engine-network.ts";
 import { type ForwardingTable, planForwardingChanges } from "./forwarding-table.ts";
-import type { Kernel, Link } from "./kernel.ts";
-import { JOIN_GRACE_MS, MAX_WAITING_CHANGES } from "./limits.ts";
+import type { KernelNetworkClient, NetworkLink } from "./kernel.ts";
+import { MAX_QUEUED_DEVICE_CHANGES, VETH_ATTACH_GRACE_MS } from "./limits.ts";
 import {
   deriveBridgeMacAddress,
   getBridgeName,
@@ -19,8 +19,8 @@ import {
   TUNNEL_NAMESPACE,
 } from "./names.ts";
 
-export interface DevicesOptions {
-  readonly kernel: Kernel;
+export interface OverlayDevicesOptions {
+  readonly kernel: KernelNetworkClient;
   readonly clock: Clock;
   /** The agent's process, whose namespace receives the container's end of each veth pair. */
   readonly processId: number;
@@ -30,7 +30,10 @@ export interface DevicesOptions {
 
 /** The desired state of a network that has containers on this node. */
 interface LocalNetwork {
-  /** `undefined` until the network of adopted devices is known. They are not changed until then. */
+  /**
+   * The network's settings. `undefined` for devices left by a previous run whose network is not
+   * known yet; such devices are not modified.
+   */
   network: EngineNetwork | undefined;
   readonly mac: string;
   forwarding: ForwardingTable;
@@ -45,15 +48,18 @@ const EMPTY_FORWARDING_TABLE: ForwardingTable = new Map();
  * pair for each container. The devices outlive the agent. Changes are applied incrementally;
  * `reconcile` compares the result with the kernel.
  */
-export class Devices {
-  readonly #options: DevicesOptions;
-  readonly #kernel: Kernel;
+export class OverlayDevices {
+  readonly #options: OverlayDevicesOptions;
+  readonly #kernel: KernelNetworkClient;
   readonly #networks = new Map<number, LocalNetwork>();
-  /** Creation times of ports whose peer the engine may not have moved into its container yet. */
+  /**
+   * Creation times of veth pairs whose container end Docker Engine may not have moved into the
+   * container yet.
+   */
   readonly #joining = new Map<string, number>();
-  readonly #queue = new SerialQueue(MAX_WAITING_CHANGES);
+  readonly #queue = new SerialQueue(MAX_QUEUED_DEVICE_CHANGES);
 
-  constructor(options: DevicesOptions) {
+  constructor(options: OverlayDevicesOptions) {
     this.#options = options;
     this.#kernel = options.kernel;
   }
@@ -157,7 +163,7 @@ export class Devices {
     const peer = `peer name ${getContainerVethName(endpointId)} mtu ${mtu} netns ${this.#options.processId}`;
     await this.#kernel.runBatch("ip", [
       `link add ${port} mtu ${mtu} master ${bridge} type veth ${peer}`,
-      ...configurePort(port, bridge),
+      ...buildBridgePortCommands(port, bridge),
     ]);
     local.ports.add(port);
     this.#joining.set(port, this.#options.clock.now());
@@ -205,11 +211,11 @@ export class Devices {
     return changed;
   }
 
-  /** Returns the ports that lead to a container, by VXLAN ID. */
-  async #portsInUse(links: readonly Link[]): Promise<ReadonlyMap<number, Set<string>>> {
+  /** Returns the bridge ports that are connected to a container, by VXLAN ID. */
+  async #portsInUse(links: readonly NetworkLink[]): Promise<ReadonlyMap<number, Set<string>>> {
     const now = this.#options.clock.now();
     for (const [port, createdAt] of this.#joining)
-      if (now - createdAt > JOIN_GRACE_MS) this.#joining.delete(port);
+      if (now - createdAt > VETH_ATTACH_GRACE_MS) this.#joining.delete(port);
     const ports = links.filter(({ name }) => isBridgePort(name));
     // The engine moves a container's end back to the host when the container stops.
     const onHost = ports.length === 0 ? new Set<string>() : await this.#kernel.hostVeths();
@@ -226,10 +232,11 @@ export class Devices {
   /** Takes the kernel's state as the desired state, until the cluster provides a newer one. */
   async #adopt(
     vxlanId: number,
-    bridge: Link | undefined,
+    bridge: NetworkLink | undefined,
     forwarding: ForwardingTable,
   ): Promise<LocalNetwork> {
-    // Older versions left the address unset. Fix it at its current value, which containers cache.
+    // Older versions did not set the bridge's MAC address. Pin it to its current value, which
+    // containers have cached.
     if (bridge !== undefined)
       await this.#kernel.runBatch("ip", [`link set ${bridge.name} address ${bridge.mac}`]);
     const local: LocalNetwork = {
@@ -237,7 +244,7 @@ export class Devices {
       mac: bridge?.mac ?? deriveBridgeMacAddress(vxlanId),
       forwarding: new Map([...forwarding].filter(([, { node }]) => node !== "")),
       ports: new Set(),
-      services: new Set(serviceAddresses(bridge)),
+      services: new Set(getBridgeVirtualIps(bridge)),
     };
     this.#networks.set(vxlanId, local);
     return local;
@@ -245,7 +252,7 @@ export class Devices {
 
   async #converge(
     desired: LocalNetwork & { readonly network: EngineNetwork },
-    links: ReadonlyMap<string, Link>,
+    links: ReadonlyMap<string, NetworkLink>,
   ): Promise<boolean> {
     if (!links.has(getVxlanName(desired.network.vxlanId))) await this.#createVxlan(desired.network);
     const lines = planDevices(desired, links);
@@ -311,7 +318,7 @@ export class Devices {
 
 /** Reports whether a device has one of our names but is unused or of the wrong type. */
 function isLeftover(
-  { name, kind }: Link,
+  { name, kind }: NetworkLink,
   ports: ReadonlyMap<number, ReadonlySet<string>>,
 ): boolean {
   if (isBridgePort(name)) return ![...ports.values()].some((inUse) => inUse.has(name));

@@ -16,7 +16,7 @@ import { isServiceChain } from "./service-rules.ts";
 type Tool = "ip" | "bridge";
 
 /** A network device as the kernel reports it. */
-export interface Link {
+export interface NetworkLink {
   readonly name: string;
   /** Device type, such as `bridge`, `vxlan` or `veth`. */
   readonly kind: string;
@@ -35,7 +35,7 @@ export interface Link {
 const NSFS_MAGIC = "6e736673";
 
 /** Reads and changes network devices through iproute2. Methods reject with `unavailable`. */
-export class Kernel {
+export class KernelNetworkClient {
   /** The rules in the overlay namespace. */
   readonly firewall: Firewall;
   readonly #processes: Processes;
@@ -78,7 +78,8 @@ export class Kernel {
     if (type !== "") await this.run("rm", "-df", path);
     const pinned = this.#pinned.get(name);
     if (pinned !== undefined) {
-      // Only the name was deleted. Containers still use the namespace, so give it the name back.
+      // The namespace's name was deleted, but containers still use the namespace, so reattach the
+      // name.
       await this.run("nsenter", `--net=${pinned}`, "sh", "-c", 'ip netns attach "$0" $$', name);
       return;
     }
@@ -112,7 +113,10 @@ export class Kernel {
       await this.runWithInput(lines, tool, "-n", OVERLAY_NAMESPACE, "-batch", "-");
   }
 
-  /** Runs a batch to its end and ignores failures. The next periodic pass retries what is left. */
+  /**
+   * Runs every line of a batch and ignores failures. The next periodic reconciliation retries the
+   * failed changes.
+   */
   async runBatchIgnoringErrors(tool: Tool, lines: readonly string[]): Promise<void> {
     if (lines.length > 0)
       await this.runWithInput(lines, tool, "-n", OVERLAY_NAMESPACE, "-force", "-batch", "-").catch(
@@ -129,7 +133,7 @@ export class Kernel {
   }
 
   /** Returns the devices of a namespace, or none if the namespace does not exist. */
-  async links(namespace: string): Promise<readonly Link[]> {
+  async links(namespace: string): Promise<readonly NetworkLink[]> {
     if ((await this.#fileSystemType(namespacePath(namespace))) !== NSFS_MAGIC) return [];
     return (await this.#list("ip", "-n", namespace, "-d", "addr", "show")).map(decodeLink);
   }
@@ -159,12 +163,12 @@ export class Kernel {
       "nud",
       "permanent",
     )) {
-      const readForwardingTables = devices.get(String(dev)) ?? new Map<string, ForwardingEntry>();
-      readForwardingTables.set(String(dst), {
+      const table = devices.get(String(dev)) ?? new Map<string, ForwardingEntry>();
+      table.set(String(dst), {
         mac: String(lladdr),
         node: nodes.get(`${dev} ${lladdr}`) ?? "",
       });
-      devices.set(String(dev), readForwardingTables);
+      devices.set(String(dev), table);
     }
     return devices;
   }
@@ -212,7 +216,7 @@ function decodeLink({
   flags,
   linkinfo,
   addr_info,
-}: JsonObject): Link {
+}: JsonObject): NetworkLink {
   const { info_kind, info_slave_data } = isJsonObject(linkinfo) ? linkinfo : {};
   const addresses = filterObjects(addr_info).filter(({ scope }) => scope !== "link");
   return {

@@ -3,7 +3,7 @@ import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import { SerialQueue } from "../../../lib/util/serial-queue.ts";
 import { type EngineNetwork, isEngineNetwork } from "./engine-network.ts";
-import { MAX_WAITING_CHANGES } from "./limits.ts";
+import { MAX_QUEUED_DEVICE_CHANGES } from "./limits.ts";
 
 const FILE = "overlay.json";
 
@@ -15,7 +15,7 @@ export class KnownNetworks {
   readonly #files: Files;
   readonly #directory: string;
   readonly #networks: Map<string, EngineNetwork>;
-  readonly #queue = new SerialQueue(MAX_WAITING_CHANGES);
+  readonly #queue = new SerialQueue(MAX_QUEUED_DEVICE_CHANGES);
 
   private constructor(files: Files, directory: string, networks: Map<string, EngineNetwork>) {
     this.#files = files;
@@ -23,7 +23,10 @@ export class KnownNetworks {
     this.#networks = networks;
   }
 
-  /** Skips a file or entries that cannot be read: they are recovered from the engine later. */
+  /**
+   * Loads the saved networks. An unreadable file or entry is skipped, and recovered from Docker
+   * Engine later.
+   */
   static async read(files: Files, directory: string, logger: Logger): Promise<KnownNetworks> {
     const path = `${directory}/${FILE}`;
     const networks = new Map<string, EngineNetwork>();
@@ -49,7 +52,7 @@ export class KnownNetworks {
     return [...this.#networks.values()];
   }
 
-  /** Throws `not-found`. */
+  /** Returns the network with this Docker Engine ID. Throws `not-found` if it is unknown. */
   get(engineId: string): EngineNetwork {
     const network = this.#networks.get(engineId);
     if (network === undefined)

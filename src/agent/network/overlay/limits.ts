@@ -1,5 +1,5 @@
 /** Maximum number of queued device changes. It exceeds the number of containers on a node. */
-export const MAX_WAITING_CHANGES = 10_000;
+export const MAX_QUEUED_DEVICE_CHANGES = 10_000;
 /** VXLAN encapsulation overhead in bytes, over IPv4 and IPv6 (RFC 7348). */
 export const VXLAN_OVERHEAD_BYTES = { 4: 50, 6: 70 };
 /** The standard Ethernet MTU. */
@@ -19,7 +19,13 @@ export const TUNNEL_KEEPALIVE_S = 25;
 /** Startup timeout for a userspace WireGuard process, and the interval for polling it. */
 export const TUNNEL_START_TIMEOUT_MS = 10_000;
 export const TUNNEL_POLL_INTERVAL_MS = 50;
-/** Time for the engine to move a new veth end into its container. Later it counts as a leftover. */
-export const JOIN_GRACE_MS = 120_000;
-/** How long a stopped task's container may take its address back, as in `docker restart`. */
+/**
+ * Time allowed for Docker Engine to move a new veth device into its container. After that, the
+ * device is deleted as unused.
+ */
+export const VETH_ATTACH_GRACE_MS = 120_000;
+/**
+ * How long a stopped task's IP address stays reserved for its container, so that `docker restart`
+ * can reuse it.
+ */
 export const RESTART_GRACE_MS = 60_000;

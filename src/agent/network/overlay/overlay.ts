@@ -21,7 +21,7 @@ import {
   type ReadResponse,
 } from "../../../model/index.ts";
 import { Reconciler } from "../host/index.ts";
-import { Devices } from "./devices.ts";
+import { OverlayDevices } from "./devices.ts";
 import {
   buildEngineSettings,
   decodeListedNetwork,
@@ -29,7 +29,7 @@ import {
   type EngineSettings,
 } from "./engine-network.ts";
 import { buildForwardingTables, type ForwardingTable } from "./forwarding-table.ts";
-import { Kernel, namespacePath } from "./kernel.ts";
+import { KernelNetworkClient, namespacePath } from "./kernel.ts";
 import { KnownNetworks } from "./known-networks.ts";
 import {
   DEFAULT_MTU,
@@ -96,8 +96,8 @@ export class Overlay {
   /** Virtual IPs. Each service has one on each of its networks. */
   readonly virtualAddresses: VirtualAddresses;
   readonly #options: OverlayOptions;
-  readonly #kernel: Kernel;
-  readonly #devices: Devices;
+  readonly #kernel: KernelNetworkClient;
+  readonly #devices: OverlayDevices;
   readonly #tunnel: Tunnel;
   readonly #known: KnownNetworks;
   /** Forwarding tables from the latest cluster update, by network ID. */
@@ -117,13 +117,13 @@ export class Overlay {
   private constructor(options: OverlayOptions, known: KnownNetworks) {
     this.#options = options;
     this.#known = known;
-    this.#kernel = new Kernel(options.platform.processes);
+    this.#kernel = new KernelNetworkClient(options.platform.processes);
     const { logger, processId } = options;
     const { clock } = options.platform;
     // A VXLAN ID can be reused after its network is removed, so the latest entry applies.
     const findNetwork = (vxlanId: number) =>
       known.all().findLast((network) => network.vxlanId === vxlanId);
-    this.#devices = new Devices({ kernel: this.#kernel, clock, processId, findNetwork });
+    this.#devices = new OverlayDevices({ kernel: this.#kernel, clock, processId, findNetwork });
     this.#tunnel = new Tunnel(this.#kernel, clock);
     this.#addresses = new LocalAddresses({
       clock,
@@ -220,7 +220,8 @@ export class Overlay {
     const encrypted = isEncryptedNetwork(network);
     if (encrypted) await this.#tunnel.check();
     const option = parseMtuOption(network.spec.Options);
-    // Earlier versions stored any value and ignored it. Their networks have to keep working.
+    // Earlier versions accepted an invalid MTU option, so only warn to keep existing networks
+    // working.
     if (option === "invalid")
       this.#options.logger.warn(`Ignoring an invalid ${OVERLAY_OPTIONS.mtu}`, {
         network: network.spec.Name,
@@ -236,7 +237,7 @@ export class Overlay {
     });
   }
 
-  /** Reports whether this node lacks what encrypted networks need. */
+  /** Returns the capabilities that this node lacks for encrypted networks, if any. */
   async missingCapabilities(): Promise<MissingCapabilities> {
     try {
       await this.#tunnel.check();

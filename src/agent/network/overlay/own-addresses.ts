@@ -68,7 +68,8 @@ export class LocalAddresses implements AddressSource {
     const key = `${networkId} ${address}`;
     const wasAllocated = this.#allocated.delete(key);
     const isTask = this.#tasks.delete(key) || this.#isKnownTask(networkId, address);
-    // A network that is not attachable has only tasks, even if this run has not seen them start.
+    // Only task containers can join a non-attachable network, including tasks started before this
+    // agent process.
     const onlyTasks =
       !wasAllocated &&
       this.#options.getLatestNetworks()?.attachable.some(({ id }) => id === networkId) === false;

@@ -1,6 +1,6 @@
 import type { ProgrammedNetwork } from "../../../model/index.ts";
-import { serviceAddresses } from "./device-plan.ts";
-import type { Kernel } from "./kernel.ts";
+import { getBridgeVirtualIps } from "./device-plan.ts";
+import type { KernelNetworkClient } from "./kernel.ts";
 import { getBridgeName, getVxlanName, OVERLAY_NAMESPACE } from "./names.ts";
 import { getBackendAddresses } from "./service-rules.ts";
 
@@ -8,7 +8,7 @@ import { getBackendAddresses } from "./service-rules.ts";
  * Reads a network's state from the kernel. Set `balances` if the kernel has rules for virtual IPs.
  */
 export async function readKernelNetworkState(
-  kernel: Kernel,
+  kernel: KernelNetworkClient,
   vxlanId: number,
   { balances }: { readonly balances: boolean },
 ): Promise<ProgrammedNetwork> {
@@ -18,7 +18,7 @@ export async function readKernelNetworkState(
     balances ? kernel.firewall.read() : {},
   ]);
   const reach = entries.get(getVxlanName(vxlanId)) ?? [];
-  const services = serviceAddresses(links.find(({ name }) => name === getBridgeName(vxlanId)));
+  const services = getBridgeVirtualIps(links.find(({ name }) => name === getBridgeName(vxlanId)));
   return {
     addresses: Object.fromEntries([...reach].map(([address, { node }]) => [address, node])),
     virtualIps: Object.fromEntries(

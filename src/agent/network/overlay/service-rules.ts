@@ -1,6 +1,6 @@
 import { isIPv4 } from "node:net";
 import type { TrafficService, TrafficTask } from "../../../model/index.ts";
-import type { Chains, Hook, RuleSet, Tables } from "../host/index.ts";
+import type { IptablesChains, IptablesHook, IptablesTables, RuleSet } from "../host/index.ts";
 import { canonicalCidr } from "../host/index.ts";
 
 /** A network that has containers on this node. */
@@ -27,7 +27,7 @@ const UDP = "KVORUM-UDP";
  */
 const TRIAL = "KVORUM-TRIAL";
 
-const HOOKS: readonly Hook[] = [
+const HOOKS: readonly IptablesHook[] = [
   // The rules need forwarding enabled, but no packet may be routed from one network to another.
   { table: "filter", chain: "FORWARD", rule: "-m physdev ! --physdev-is-bridged -j DROP" },
   { table: "raw", chain: "PREROUTING", rule: `-p udp -j ${UDP}` },
@@ -40,13 +40,13 @@ export function isServiceChain(chain: string): boolean {
 }
 
 /** Returns a rule set that keeps the chains in `actual` and adds any missing base chains. */
-export function adoptRules(actual: Tables): RuleSet {
-  const owned = (table: string): Chains =>
+export function adoptExistingServiceRules(actual: IptablesTables): RuleSet {
+  const owned = (table: string): IptablesChains =>
     new Map([...(actual[table] ?? [])].filter(([chain]) => isServiceChain(chain)));
   return withBaseChains(owned("nat"), owned("raw"));
 }
 
-function withBaseChains(nat: Chains, raw: Chains): RuleSet {
+function withBaseChains(nat: IptablesChains, raw: IptablesChains): RuleSet {
   const chains = {
     raw: new Map([[UDP, []], ...raw, [TRIAL, ["-p udp -j CT --zone-orig 1"]]]),
     nat: new Map([
@@ -99,17 +99,17 @@ function findTaskAddress(
   return address === undefined ? [] : [{ nodeId, address }];
 }
 
-export interface RulesContext {
+export interface ServiceRulesContext {
   /** Local networks by ID. Virtual IPs on other networks get no rules on this node. */
   readonly networks: ReadonlyMap<string, LocalOverlayNetwork>;
   readonly nodeId: string;
-  readonly before: Tables;
+  readonly before: IptablesTables;
 }
 
 /** Builds the rules that balance connections across tasks in round-robin order. */
 export function buildServiceRules(
   addresses: Iterable<VirtualAddress>,
-  { networks, nodeId, before }: RulesContext,
+  { networks, nodeId, before }: ServiceRulesContext,
 ): RuleSet {
   const nat = new Map<string, readonly string[]>();
   const zones: string[] = [];
@@ -158,7 +158,7 @@ function buildResolverRules({ gateways }: LocalOverlayNetwork): readonly string[
 }
 
 /** Returns the addresses of the tasks behind a virtual IP. */
-export function getBackendAddresses(address: string, tables: Tables): readonly string[] {
+export function getBackendAddresses(address: string, tables: IptablesTables): readonly string[] {
   return (tables["nat"]?.get(getServiceChainName(address)) ?? []).map(getRuleTarget);
 }
 

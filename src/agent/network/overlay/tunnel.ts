@@ -2,9 +2,9 @@ import { type Clock, formatAddress, pause } from "../../../lib/platform/index.ts
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import { SerialQueue } from "../../../lib/util/serial-queue.ts";
-import type { Kernel, Link } from "./kernel.ts";
+import type { KernelNetworkClient, NetworkLink } from "./kernel.ts";
 import {
-  MAX_WAITING_CHANGES,
+  MAX_QUEUED_DEVICE_CHANGES,
   TUNNEL_KEEPALIVE_S,
   TUNNEL_POLL_INTERVAL_MS,
   TUNNEL_START_TIMEOUT_MS,
@@ -41,19 +41,22 @@ export function isTunnelKey(text: string): boolean {
  * decrypt past traffic.
  */
 export class Tunnel {
-  readonly #kernel: Kernel;
+  readonly #kernel: KernelNetworkClient;
   readonly #clock: Clock;
   #privateKey = "";
   #publicKey = "";
   #endpoint: TunnelEndpoint | undefined;
-  /** `undefined` until the cluster has named them. The peers of a previous run stay until then. */
+  /**
+   * The tunnel's peers, or `undefined` until the cluster provides them. Peers configured by a
+   * previous run stay in place until then.
+   */
   #peers: readonly TunnelPeer[] | undefined;
   /** Whether any tunnel left by a previous run has been removed. */
   #leftoversRemoved = false;
   #isSupported = false;
-  readonly #queue = new SerialQueue(MAX_WAITING_CHANGES);
+  readonly #queue = new SerialQueue(MAX_QUEUED_DEVICE_CHANGES);
 
-  constructor(kernel: Kernel, clock: Clock) {
+  constructor(kernel: KernelNetworkClient, clock: Clock) {
     this.#kernel = kernel;
     this.#clock = clock;
   }
@@ -147,7 +150,10 @@ export class Tunnel {
     this.#endpoint = endpoint;
   }
 
-  /** Creates the device, its address and its route where missing. Returns whether any was. */
+  /**
+   * Creates the WireGuard device, its address and its route if they are missing. Returns whether
+   * anything changed.
+   */
   async #ensureDevice({ address, mtu }: TunnelEndpoint): Promise<boolean> {
     const ip = (...args: readonly string[]): Promise<string> =>
       this.#kernel.run("ip", "-n", TUNNEL_NAMESPACE, ...args);
@@ -244,7 +250,7 @@ export class Tunnel {
     }
   }
 
-  async #device(): Promise<Link | undefined> {
+  async #device(): Promise<NetworkLink | undefined> {
     return (await this.#kernel.links(TUNNEL_NAMESPACE)).find(({ name }) => name === TUNNEL_DEVICE);
   }
 

@@ -1,10 +1,15 @@
 import type { Clock, Logger } from "../../../lib/platform/index.ts";
 import type { TrafficChanges } from "../../../model/index.ts";
-import { type Pass, planRules, Reconciler, type Tables } from "../host/index.ts";
-import type { Devices } from "./devices.ts";
-import type { Kernel } from "./kernel.ts";
 import {
-  adoptRules,
+  type IptablesTables,
+  planIptablesChanges,
+  type ReconcilePass,
+  Reconciler,
+} from "../host/index.ts";
+import type { OverlayDevices } from "./devices.ts";
+import type { KernelNetworkClient } from "./kernel.ts";
+import {
+  adoptExistingServiceRules,
   buildServiceRules,
   buildVirtualAddresses,
   isServiceChain,
@@ -13,8 +18,8 @@ import {
 } from "./service-rules.ts";
 
 export interface VirtualAddressesOptions {
-  readonly kernel: Kernel;
-  readonly devices: Devices;
+  readonly kernel: KernelNetworkClient;
+  readonly devices: OverlayDevices;
   readonly clock: Clock;
   readonly logger: Logger;
   /** Offset at which this node starts its round robin. */
@@ -29,13 +34,16 @@ export interface VirtualAddressesOptions {
  */
 export class VirtualAddresses implements AsyncDisposable {
   readonly #options: VirtualAddressesOptions;
-  /** By service ID. */
+  /** Virtual IPs by service ID. */
   readonly #addresses = new Map<string, readonly VirtualAddress[]>();
   readonly #reconciler: Reconciler;
   #nodeId = "";
   /** The chains as last written; `undefined` before the first write and after a failed one. */
-  #written: Tables | undefined;
-  /** Until the first update, the rules of the previous run stay as they are. */
+  #written: IptablesTables | undefined;
+  /**
+   * Whether a cluster update has arrived. Until then, the rules from the previous run are left
+   * unchanged.
+   */
   #updated = false;
 
   constructor(options: VirtualAddressesOptions) {
@@ -74,30 +82,31 @@ export class VirtualAddresses implements AsyncDisposable {
   }
 
   /**
-   * Writes the rules for the networks that are on this node now. The first call tests the kernel.
+   * Writes the iptables rules for this node's current networks. The first call also tests for
+   * kernel support.
    */
   renew(): Promise<void> {
     return this.#reconciler.request();
   }
 
-  /** Stops reconciling. The rules stay. */
+  /** Stops reconciling and leaves the iptables rules in place. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.#reconciler[Symbol.asyncDispose]();
   }
 
-  async #reconcile({ verify }: Pass): Promise<boolean> {
+  async #reconcile({ verify }: ReconcilePass): Promise<boolean> {
     const { kernel, devices } = this.#options;
     const networks = new Map(this.#options.networks().map((network) => [network.id, network]));
     const addresses = this.#updated ? [...this.#addresses.values()].flat() : undefined;
-    const build = (before: Tables) =>
+    const build = (before: IptablesTables) =>
       addresses === undefined
-        ? adoptRules(before)
+        ? adoptExistingServiceRules(before)
         : buildServiceRules(addresses, { networks, nodeId: this.#nodeId, before });
 
     const written = this.#written;
     const isCurrent =
       written !== undefined &&
-      planRules(written, { ...build(written), hooks: [] }, isServiceChain).length === 0;
+      planIptablesChanges(written, { ...build(written), hooks: [] }, isServiceChain).length === 0;
     let repaired = false;
     // Without containers the rules have no effect, so an idle node does not verify them.
     if (!isCurrent || (verify && networks.size > 0)) {
@@ -105,7 +114,7 @@ export class VirtualAddresses implements AsyncDisposable {
       const actual = await kernel.firewall.read();
       const desired = build(written ?? actual);
       repaired = (await kernel.firewall.apply(desired, actual)) && isCurrent;
-      // Forwarding is safe only after the rule that keeps the networks apart is in place.
+      // Enable IP forwarding only after the rule that isolates the networks is in place.
       if (verify) await kernel.enableBalancing();
       this.#written = desired.chains;
     }

@@ -1,15 +1,18 @@
 import type { HostPort, Processes } from "../../../lib/platform/index.ts";
 import { ignoreFailure, runTool } from "../host/index.ts";
-import { type IpFamily, type KernelRoute, MARKS } from "./kernel-rules.ts";
+import { CONNECTION_MARKS, type IpFamily, type KernelRoute } from "./kernel-rules.ts";
 
 /** A mapping from a published port to one task. */
-export interface Destination extends Pick<KernelRoute, "protocol" | "port"> {
+export interface PortDestination extends Pick<KernelRoute, "protocol" | "port"> {
   readonly to: HostPort;
 }
 
 /** One or more connections, or UDP clients, that the kernel forwards to the same destination. */
-export interface Flow extends Destination {
-  /** The task has accepted a TCP connection. Any other flow can still move to another task. */
+export interface ConntrackFlow extends PortDestination {
+  /**
+   * Whether the task has accepted the TCP connection. Flows that are not accepted can still be
+   * redirected to another task.
+   */
   readonly isAccepted: boolean;
 }
 
@@ -35,18 +38,18 @@ export class Conntrack {
   }
 
   /** Lists the active flows. Rejects with `unavailable` if the tool fails. */
-  async flows({ version }: IpFamily): Promise<readonly Flow[]> {
-    // Most entries of a busy node are closed connections. The last line keeps grep from failing on
-    // an empty list.
-    const script = `{ conntrack -L -f ipv${version} --mark ${MARKS.any} 2> /dev/null && echo end; } | grep -Ev ' (TIME_WAIT|LAST_ACK|CLOSE) '`;
+  async flows({ version }: IpFamily): Promise<readonly ConntrackFlow[]> {
+    // Filter out closed connections, which are most entries on a busy node. The trailing `echo`
+    // keeps grep from failing on an empty list.
+    const script = `{ conntrack -L -f ipv${version} --mark ${CONNECTION_MARKS.any} 2> /dev/null && echo end; } | grep -Ev ' (TIME_WAIT|LAST_ACK|CLOSE) '`;
     return parseFlows(await runTool(this.#processes, ["sh", "-c", script]));
   }
 
   /**
-   * Deletes the entries that the task has not accepted, so that the rules choose a task again for
-   * each client's next packet.
+   * Deletes the conntrack entries of UDP flows or unanswered TCP connections to a task, so that
+   * each client's next packet is load-balanced again.
    */
-  async release({ version }: IpFamily, { protocol, port, to }: Destination): Promise<void> {
+  async release({ version }: IpFamily, { protocol, port, to }: PortDestination): Promise<void> {
     const ends = [
       "--orig-port-dst",
       String(port),
@@ -81,17 +84,17 @@ export class Conntrack {
       "-p",
       "udp",
       "--mark",
-      MARKS.any,
+      CONNECTION_MARKS.any,
     ]).catch(ignoreFailure);
   }
 }
 
 /** Parses the output of `conntrack -L` and removes duplicate flows. */
-export function parseFlows(listed: string): readonly Flow[] {
-  const flows = new Map<string, Flow>();
+export function parseFlows(listed: string): readonly ConntrackFlow[] {
+  const flows = new Map<string, ConntrackFlow>();
   for (const [, name, state, port, host = "", taskPort] of listed.matchAll(ENTRY)) {
     const protocol = name === "udp" ? "udp" : "tcp";
-    const flow: Flow = {
+    const flow: ConntrackFlow = {
       protocol,
       port: Number(port),
       to: { host, port: Number(taskPort) },
@@ -102,6 +105,6 @@ export function parseFlows(listed: string): readonly Flow[] {
   return [...flows.values()];
 }
 
-export function getDestinationKey({ protocol, port, to }: Destination): string {
+export function getDestinationKey({ protocol, port, to }: PortDestination): string {
   return `${port}/${protocol} ${to.host} ${to.port}`;
 }

@@ -2,7 +2,7 @@ import { type Clock, type Logger, pause } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { runInBackground } from "../../../lib/util/background.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
-import { type Conntrack, type Destination, getDestinationKey } from "./conntrack.ts";
+import { type Conntrack, getDestinationKey, type PortDestination } from "./conntrack.ts";
 import { getPortChainName, type IpFamily, type PortChains } from "./kernel-rules.ts";
 import { CONNTRACK_POLL_MS, KERNEL_DRAIN_MS } from "./limits.ts";
 
@@ -103,7 +103,7 @@ export class KernelDrain implements Disposable {
     for (const task of draining) if (!used.has(task.key)) this.#draining.delete(task);
   }
 
-  #isRouted(destination: Destination): boolean {
+  #isRouted(destination: PortDestination): boolean {
     const { to } = destination;
     return (
       this.#chains

@@ -1,12 +1,12 @@
 import type { Clock, Logger, Network, Processes } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { ignoreFailure, type Pass } from "../host/index.ts";
+import { ignoreFailure, type ReconcilePass } from "../host/index.ts";
 import { Conntrack } from "./conntrack.ts";
 import { KernelDrain } from "./kernel-drain.ts";
 import { buildPortChains, IP_FAMILIES, type IpFamily, type KernelRoute } from "./kernel-rules.ts";
-import { KernelTables } from "./kernel-tables.ts";
+import { PublishedPortRules } from "./kernel-tables.ts";
 
-export interface KernelPathOptions {
+export interface KernelForwarderOptions {
   readonly clock: Clock;
   readonly network: Network;
   readonly processes: Processes;
@@ -20,16 +20,19 @@ export interface KernelPathOptions {
  * but bypasses the agent's metrics. The agent keeps listening on the ports to serve local clients,
  * and all clients while no task is available.
  */
-export class KernelPath implements Disposable {
-  readonly #families: readonly { readonly tables: KernelTables; readonly drain: KernelDrain }[];
+export class KernelForwarder implements Disposable {
+  readonly #families: readonly {
+    readonly tables: PublishedPortRules;
+    readonly drain: KernelDrain;
+  }[];
   readonly #conntrack: Conntrack | undefined;
   /** The routes as last written; `undefined` before the first write and after a failed one. */
   #written: readonly KernelRoute[] | undefined;
   #hasRules = true;
 
   private constructor(
-    options: KernelPathOptions,
-    all: readonly KernelTables[],
+    options: KernelForwarderOptions,
+    all: readonly PublishedPortRules[],
     conntrack: Conntrack | undefined,
   ) {
     this.#families = all.map((tables) => ({
@@ -44,14 +47,14 @@ export class KernelPath implements Disposable {
    * none or the process lacks the privileges. Rules left by a killed agent stay in effect until the
    * first update.
    */
-  static async open(options: KernelPathOptions): Promise<KernelPath> {
+  static async open(options: KernelForwarderOptions): Promise<KernelForwarder> {
     const conntrack = await Conntrack.open(options.processes);
     if (conntrack === undefined && options.needsConntrack === true)
       throw new KvorumError("unavailable", "install conntrack and run the agent as root");
-    const tables: KernelTables[] = [];
+    const tables: PublishedPortRules[] = [];
     let firstError: KvorumError | undefined;
     for (const family of IP_FAMILIES) {
-      const table = new KernelTables(family, options);
+      const table = new PublishedPortRules(family, options);
       try {
         await table.probe();
         tables.push(table);
@@ -62,7 +65,7 @@ export class KernelPath implements Disposable {
           reason: error.message,
         });
         firstError ??= error;
-        // Rules of a previous run would never be updated again.
+        // Remove any rules left by a previous run, because this agent cannot update them.
         await table.remove().catch(ignoreFailure);
       }
     }
@@ -71,14 +74,15 @@ export class KernelPath implements Disposable {
       options.logger.warn(
         "Requests to published ports may be lost when tasks stop: install conntrack",
       );
-    return new KernelPath(options, tables, conntrack);
+    return new KernelForwarder(options, tables, conntrack);
   }
 
   /** Removes all rules for published ports, including those of a previous run. */
-  static async clear(options: KernelPathOptions): Promise<void> {
+  static async clear(options: KernelForwarderOptions): Promise<void> {
     for (const family of IP_FAMILIES) {
-      // The kernel may lack this IP version, or the agent the privileges.
-      const removed = await new KernelTables(family, options).remove().catch(ignoreFailure);
+      // Ignore failures: the kernel may not support this IP version, or the agent may lack
+      // privileges.
+      const removed = await new PublishedPortRules(family, options).remove().catch(ignoreFailure);
       if (removed === true) await (await Conntrack.open(options.processes))?.releaseUdp(family);
     }
   }
@@ -97,11 +101,12 @@ export class KernelPath implements Disposable {
    * Makes the kernel's rules match the routes. Resolves with whether the rules in use had to
    * change, and rejects with `unavailable`. Calls must not overlap.
    */
-  async update(all: readonly KernelRoute[], { verify }: Pass): Promise<boolean> {
-    // Without conntrack a UDP client would stay with a task that is gone.
+  async update(all: readonly KernelRoute[], { verify }: ReconcilePass): Promise<boolean> {
+    // Without the conntrack tool, forward only TCP: UDP clients would stay pinned to removed tasks.
     const routes =
       this.#conntrack === undefined ? all.filter(({ protocol }) => protocol === "tcp") : all;
-    // The base chains stay while connections drain, because these still pass through them.
+    // Keep the base chains until draining ends, because existing connections still pass through
+    // them.
     if (routes.length === 0 && this.#written?.length === 0 && this.busy.length === 0) {
       if (this.#hasRules) for (const { tables } of this.#families) await tables.remove();
       this.#hasRules = false;
@@ -122,7 +127,7 @@ export class KernelPath implements Disposable {
     return anyChanged;
   }
 
-  /** Stops watching connections. The rules stay. */
+  /** Stops monitoring draining connections and leaves the iptables rules in place. */
   [Symbol.dispose](): void {
     for (const { drain } of this.#families) drain[Symbol.dispose]();
   }

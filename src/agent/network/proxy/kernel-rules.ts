@@ -1,5 +1,5 @@
 import { formatAddress, type HostPort, parseAddress } from "../../../lib/platform/index.ts";
-import type { Hook, RuleSet } from "../host/index.ts";
+import type { IptablesHook, RuleSet } from "../host/index.ts";
 import type { Backend } from "./balancer.ts";
 
 /** A published port and its backends. */
@@ -44,7 +44,7 @@ export const IP_FAMILIES: readonly IpFamily[] = [
  * Dedicated chains, so that other programs' rules are never modified. Each published port also has
  * its own chain, which can be updated independently.
  */
-export const CHAINS = {
+export const PUBLISH_CHAINS = {
   destination: "KVORUM-PUBLISH",
   source: "KVORUM-MASQUERADE",
   forward: "KVORUM-FORWARD",
@@ -56,7 +56,7 @@ const PORT_CHAIN = "KVORUM-PORT-";
  * Connection marks. A `masqueraded` connection may go to another node, so its responses must return
  * through this one.
  */
-export const MARKS = {
+export const CONNECTION_MARKS = {
   masqueraded: "0x4b560000/0xffff0000",
   local: "0x4b570000/0xffff0000",
   any: "0x4b560000/0xfffe0000",
@@ -66,25 +66,30 @@ const UNREACHABLE = {
   6: "-p ipv6-icmp -m icmp6 --icmpv6-type 1/3",
 } as const;
 
-const HOOKS: readonly Hook[] = [
+const HOOKS: readonly IptablesHook[] = [
   {
     table: "nat",
     chain: "PREROUTING",
-    rule: `-m addrtype --dst-type LOCAL -j ${CHAINS.destination}`,
+    rule: `-m addrtype --dst-type LOCAL -j ${PUBLISH_CHAINS.destination}`,
   },
-  { table: "nat", chain: "POSTROUTING", rule: `-j ${CHAINS.source}` },
+  { table: "nat", chain: "POSTROUTING", rule: `-j ${PUBLISH_CHAINS.source}` },
   // Operators filter published ports in DOCKER-USER, so it must see each packet before we accept
   // it.
-  { table: "filter", chain: "FORWARD", rule: `-j ${CHAINS.forward}`, after: "-j DOCKER-USER" },
+  {
+    table: "filter",
+    chain: "FORWARD",
+    rule: `-j ${PUBLISH_CHAINS.forward}`,
+    after: "-j DOCKER-USER",
+  },
   {
     table: "mangle",
     chain: "POSTROUTING",
-    rule: `-m conntrack ! --ctstatus ASSURED -m connmark --mark ${MARKS.any} -j ${CHAINS.retry}`,
+    rule: `-m conntrack ! --ctstatus ASSURED -m connmark --mark ${CONNECTION_MARKS.any} -j ${PUBLISH_CHAINS.retry}`,
   },
 ];
 
 export function isPublishChain(chain: string): boolean {
-  return chain.startsWith(PORT_CHAIN) || Object.values<string>(CHAINS).includes(chain);
+  return chain.startsWith(PORT_CHAIN) || Object.values<string>(PUBLISH_CHAINS).includes(chain);
 }
 
 /** Routes by the name of their chain. */
@@ -112,14 +117,17 @@ export function getPortChainName({
 }
 
 /**
- * Replaces the engine's port of each local container with the container's own address, using the
- * rules of the engine's `DOCKER` chain. The kernel rewrites a destination only once, so the
- * engine's rule would not apply after ours.
+ * Rewrites each local backend from its Docker host port to the container's own address, using the
+ * rules in the `DOCKER` chain. The kernel applies DNAT only once per connection, so Docker's rule
+ * would not run after ours.
  */
-export function resolveContainers(chains: PortChains, engineRules: readonly string[]): PortChains {
+export function resolveContainerBackends(
+  chains: PortChains,
+  engineRules: readonly string[],
+): PortChains {
   const containers = new Map<string, HostPort>();
   for (const rule of engineRules) {
-    // A rule with `-d` applies to one address of the node. Tasks have no such rules.
+    // Skip rules with `-d`, which bind a port to one host address. Task ports never do that.
     const [, protocol, port, to] =
       /^(?!-d ).*?-p (tcp|udp) .*--dport (\d+) -j DNAT --to-destination (\S+:\d+)$/.exec(rule) ??
       [];
@@ -149,21 +157,28 @@ export function buildKernelRules(ports: PortChains, version: IpFamily["version"]
   for (const [name, { protocol, port, backends, isLocal }] of ports) {
     const targets = backends.filter((backend) => hasIpVersion(backend, version));
     nat.set(name, [
-      `-j CONNMARK --set-xmark ${isLocal ? MARKS.local : MARKS.masqueraded}`,
+      `-j CONNMARK --set-xmark ${isLocal ? CONNECTION_MARKS.local : CONNECTION_MARKS.masqueraded}`,
       ...buildRoundRobinRules(protocol, targets),
     ]);
     dispatch.push(`-p ${protocol} -m ${protocol} --dport ${port} -j ${name}`);
   }
-  nat.set(CHAINS.destination, dispatch);
-  nat.set(CHAINS.source, [`-m connmark --mark ${MARKS.masqueraded} -j MASQUERADE`]);
-  const filter = new Map([[CHAINS.forward, [`-m connmark --mark ${MARKS.masqueraded} -j ACCEPT`]]]);
+  nat.set(PUBLISH_CHAINS.destination, dispatch);
+  nat.set(PUBLISH_CHAINS.source, [
+    `-m connmark --mark ${CONNECTION_MARKS.masqueraded} -j MASQUERADE`,
+  ]);
+  const filter = new Map([
+    [PUBLISH_CHAINS.forward, [`-m connmark --mark ${CONNECTION_MARKS.masqueraded} -j ACCEPT`]],
+  ]);
   // Conntrack forgets a connection that a task refuses. Dropping the rejection makes the client
   // retransmit its SYN, which then goes to the next task.
   const retry = [
     "-p tcp -m tcp --tcp-flags RST RST -m conntrack --ctdir REPLY -j DROP",
     `${UNREACHABLE[version]} -j DROP`,
   ];
-  return { chains: { nat, filter, mangle: new Map([[CHAINS.retry, retry]]) }, hooks: HOOKS };
+  return {
+    chains: { nat, filter, mangle: new Map([[PUBLISH_CHAINS.retry, retry]]) },
+    hooks: HOOKS,
+  };
 }
 
 function buildRoundRobinRules(
@@ -189,10 +204,13 @@ export function buildProbeRules(
   const target = `-m statistic --mode nth --every 1 --packet 0 -j DNAT --to-destination ${formatAddress(loopback, ports.to)}`;
   const match = `-p tcp -d ${loopback} --dport ${ports.from}`;
   const nat = new Map([
-    [CHAINS.probe, [`${match} -j CONNMARK --set-xmark ${MARKS.local}`, `${match} ${target}`]],
+    [
+      PUBLISH_CHAINS.probe,
+      [`${match} -j CONNMARK --set-xmark ${CONNECTION_MARKS.local}`, `${match} ${target}`],
+    ],
   ]);
   return {
     chains: { nat },
-    hooks: [{ table: "nat", chain: "OUTPUT", rule: `-p tcp -j ${CHAINS.probe}` }],
+    hooks: [{ table: "nat", chain: "OUTPUT", rule: `-p tcp -j ${PUBLISH_CHAINS.probe}` }],
   };
 }

@@ -9,11 +9,11 @@ import { Firewall, ignoreFailure, NO_RULES, runTool } from "../host/index.ts";
 import {
   buildKernelRules,
   buildProbeRules,
-  CHAINS,
   type IpFamily,
   isPublishChain,
   type PortChains,
-  resolveContainers,
+  PUBLISH_CHAINS,
+  resolveContainerBackends,
 } from "./kernel-rules.ts";
 import { PROBE_TIMEOUT_MS } from "./limits.ts";
 
@@ -21,7 +21,7 @@ import { PROBE_TIMEOUT_MS } from "./limits.ts";
 const PROBE_PORT = 1;
 
 /** The rules of published ports for one IP version. Methods reject with `unavailable`. */
-export class KernelTables {
+export class PublishedPortRules {
   readonly family: IpFamily;
   readonly #processes: Processes;
   readonly #network: Network;
@@ -48,7 +48,7 @@ export class KernelTables {
     const firewall = new Firewall({
       processes: this.#processes,
       program,
-      owns: (chain) => chain === CHAINS.probe,
+      owns: (chain) => chain === PUBLISH_CHAINS.probe,
     });
     const ignoreData = () => ({ onData: () => undefined, onClose: () => undefined });
     await using listener = await this.#network.listen(formatAddress(loopback, 0), ignoreData);
@@ -75,13 +75,14 @@ export class KernelTables {
   }
 
   /**
-   * Makes the kernel's rules match `chains`, and returns the destinations that they now lead to.
+   * Updates the kernel's rules to match `chains`. Returns the routes as written, with container
+   * addresses resolved, and whether any rule changed.
    */
   async write(
     chains: PortChains,
   ): Promise<{ readonly written: PortChains; readonly changed: boolean }> {
     const actual = await this.#firewall.read();
-    const written = resolveContainers(chains, actual["nat"]?.get("DOCKER") ?? []);
+    const written = resolveContainerBackends(chains, actual["nat"]?.get("DOCKER") ?? []);
     return {
       written,
       changed: await this.#firewall.apply(buildKernelRules(written, this.family.version), actual),

@@ -10,7 +10,7 @@ export const CONNECT_TIMEOUT_MS = 1_500;
 export const BACKEND_WAIT_TIMEOUT_MS = 10_000;
 /** Delay before retrying after every task has failed once. */
 export const BACKEND_RETRY_DELAY_MS = 100;
-/** How long an unreachable task is tried last. */
+/** How long the load balancer deprioritizes a task after a failed connection. */
 export const FAILED_BACKEND_PENALTY_MS = 2_000;
 /**
  * Maximum number of concurrent proxied connections per agent. Each uses two file descriptors and
@@ -33,16 +33,16 @@ export const CONNECTION_IDLE_MS = 200;
  * Wait times of the blocking query for routing changes. The shorter ones apply while the agent has
  * yet to report that tasks have drained or that ports are open.
  */
-export const FOLLOW_MS = 10_000;
-export const FOLLOW_BUSY_MS = 50;
-export const FOLLOW_CLOSED_MS = 1_000;
+export const ROUTING_QUERY_WAIT_MS = 10_000;
+export const ROUTING_QUERY_DRAINING_WAIT_MS = 50;
+export const ROUTING_QUERY_PORT_ERROR_WAIT_MS = 1_000;
 /**
- * After applying changes, the next query is delayed by this multiple of the time they took to
- * apply, up to `FOLLOW_REST_MAX_MS`. This limits CPU use while thousands of tasks start, because
- * each update costs time proportional to the service's task count.
+ * After applying routing changes, the next query is delayed by this multiple of the time they took
+ * to apply, up to `ROUTING_THROTTLE_MAX_MS`. This limits CPU use while thousands of tasks start,
+ * because each update costs time proportional to the service's task count.
  */
-export const FOLLOW_REST = 30;
-export const FOLLOW_REST_MAX_MS = 100;
+export const ROUTING_THROTTLE_FACTOR = 30;
+export const ROUTING_THROTTLE_MAX_MS = 100;
 /**
  * How long a starting agent waits for a server before it uses its saved routing table. The saved
  * ports may belong to other tasks by now.
@@ -51,7 +51,7 @@ export const SAVED_TABLE_FALLBACK_MS = 2_000;
 /**
  * Delay before saving the routing table after a change. Changes made in the meantime are included.
  */
-export const SAVE_DELAY_MS = 5_000;
+export const ROUTING_TABLE_SAVE_DELAY_MS = 5_000;
 /** Initial retry delay after a failed request to the leader. It doubles up to `RETRY_MAX_MS`. */
 export const RETRY_MIN_MS = 100;
 export const RETRY_MAX_MS = 2_000;

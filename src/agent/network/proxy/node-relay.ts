@@ -1,33 +1,33 @@
 import { connect, createServer, type Server, type Socket } from "node:net";
 import {
   type Clock,
+  enableTcpKeepAlive,
   formatAddress,
   type HostPort,
-  keepAlive,
 } from "../../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import { ACCEPT_BACKLOG, CONNECT_TIMEOUT_MS, CONNECTION_IDLE_MS } from "./limits.ts";
 import type { ConnectionEndpoints } from "./proxy-header.ts";
 import type { Relay, RelayCounts, RelayListener, RelayListenerOptions } from "./relay.ts";
 
-export interface NodeRelayOptions extends RelayListenerOptions {
+export interface TcpRelayOptions extends RelayListenerOptions {
   readonly clock: Clock;
 }
 
 /** Listens on a published TCP port and creates a relay for each connection. */
-export class NodePort implements RelayListener {
+export class TcpRelayListener implements RelayListener {
   readonly #server: Server;
 
-  private constructor(options: NodeRelayOptions) {
+  private constructor(options: TcpRelayOptions) {
     this.#server = createServer(
       { allowHalfOpen: true, pauseOnConnect: true, noDelay: true },
-      (client) => options.onClient(new NodeRelay(client, options)),
+      (client) => options.onClient(new TcpRelay(client, options)),
     );
   }
 
   /** Rejects with `unavailable` if the port is in use. */
-  static async open({ host, port }: HostPort, options: NodeRelayOptions): Promise<NodePort> {
-    const opened = new NodePort(options);
+  static async open({ host, port }: HostPort, options: TcpRelayOptions): Promise<TcpRelayListener> {
+    const opened = new TcpRelayListener(options);
     const server = opened.#server;
     await new Promise<void>((resolve, reject) => {
       server.once("error", (error) => {
@@ -58,14 +58,14 @@ export class NodePort implements RelayListener {
   }
 }
 
-class NodeRelay implements Relay {
+class TcpRelay implements Relay {
   readonly #clock: Clock;
   readonly #client: Socket;
   #task: Socket | undefined;
   #awaitingResponse = false;
   #lastActivityAt = 0;
 
-  constructor(client: Socket, { clock, onClosed }: NodeRelayOptions) {
+  constructor(client: Socket, { clock, onClosed }: TcpRelayOptions) {
     this.#clock = clock;
     this.#client = client;
     client.on("error", () => undefined); // handled by the close event
@@ -101,7 +101,7 @@ class NodeRelay implements Relay {
     this.#task = task;
     this.#lastActivityAt = this.#clock.now();
     if (first !== undefined) task.write(first);
-    keepAlive(this.#client);
+    enableTcpKeepAlive(this.#client);
     pipeSocket(this.#client, task, (count) => {
       this.#recordActivity({ asked: true });
       counts.received(count);
@@ -138,7 +138,7 @@ class NodeRelay implements Relay {
       socket.once("connect", () => {
         timeout[Symbol.dispose]();
         socket.off("close", failed);
-        keepAlive(socket);
+        enableTcpKeepAlive(socket);
         resolve(socket);
       });
     });

@@ -1,6 +1,6 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { type Pass, Reconciler } from "../host/index.ts";
-import { KernelPath, type KernelPathOptions } from "./kernel-path.ts";
+import { type ReconcilePass, Reconciler } from "../host/index.ts";
+import { KernelForwarder, type KernelForwarderOptions } from "./kernel-path.ts";
 import type { KernelRoute } from "./kernel-rules.ts";
 
 /**
@@ -9,24 +9,24 @@ import type { KernelRoute } from "./kernel-rules.ts";
  */
 export type TrafficPath = "auto" | "agent" | "kernel";
 
-export interface ForwardingPathSelectorOptions extends KernelPathOptions {
+export interface ForwardingPathSelectorOptions extends KernelForwarderOptions {
   readonly path: TrafficPath;
   /** Leaves the rules in place when the agent stops, so that connections survive a restart. */
   readonly keepRules: boolean;
 }
 
 /**
- * Decides which published ports the kernel forwards; the agent relays the others. `auto` gives the
- * kernel the ports that lead only to tasks of this node, since that keeps the client's address.
- * Other ports stay with the agent, which retries at once and counts connections.
+ * Decides which published ports the kernel forwards and which the agent proxies. In `auto` mode,
+ * the kernel forwards ports whose tasks are all local, which preserves the client's address. The
+ * agent proxies the rest, because it can retry failed connections immediately and record metrics.
  */
 export class ForwardingPathSelector implements AsyncDisposable {
   readonly #options: ForwardingPathSelectorOptions;
   readonly #reconciler: Reconciler;
-  #kernel: KernelPath | undefined;
+  #kernel: KernelForwarder | undefined;
   /**
-   * The routes that the kernel should forward. Until they are known, the rules of a previous run
-   * stay.
+   * The routes that the kernel should forward. Until they are known, the rules from a previous run
+   * are left unchanged.
    */
   #routes: readonly KernelRoute[] | undefined;
   /** Why the kernel path could not be opened at the last attempt. */
@@ -71,30 +71,34 @@ export class ForwardingPathSelector implements AsyncDisposable {
     if (this.#kernel === undefined) return;
     this.#kernel[Symbol.dispose]();
     if (!this.#options.keepRules || this.#routes?.length === 0)
-      await KernelPath.clear(this.#options);
+      await KernelForwarder.clear(this.#options);
   }
 
-  async #reconcile(pass: Pass): Promise<boolean> {
+  async #reconcile(pass: ReconcilePass): Promise<boolean> {
     const isNeeded = this.#options.path === "kernel" || (this.#routes?.length ?? 0) > 0;
-    // Periodic passes retry: the engine, for example, enables forwarding only when it starts.
+    // Retry on periodic passes, because IP forwarding may be enabled later, for example when Docker
+    // starts.
     if (isNeeded && (this.#unavailable === undefined || pass.verify))
       this.#kernel ??= await this.#openKernel();
     const routes = this.#routes;
     if (routes === undefined) return false;
     if (this.#kernel !== undefined) return this.#kernel.update(routes, pass);
-    // Routes that arrived during this pass get a pass of their own, which may adopt the rules.
+    // Do not clear leftover rules if routes arrived during this pass: the next pass may reuse them.
     if (this.#leftoversRemoved || (routes.length > 0 && this.#unavailable === undefined))
       return false;
-    await KernelPath.clear(this.#options);
+    await KernelForwarder.clear(this.#options);
     this.#leftoversRemoved = true;
     return false;
   }
 
-  async #openKernel(): Promise<KernelPath | undefined> {
+  async #openKernel(): Promise<KernelForwarder | undefined> {
     const { path, logger } = this.#options;
     const ports = path === "kernel" ? "all" : "local";
     try {
-      const kernel = await KernelPath.open({ ...this.#options, needsConntrack: path === "auto" });
+      const kernel = await KernelForwarder.open({
+        ...this.#options,
+        needsConntrack: path === "auto",
+      });
       logger.info("The kernel brings connections from published ports to tasks", {
         ports,
         ip_versions: kernel.versions.join(),

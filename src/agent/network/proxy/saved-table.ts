@@ -4,9 +4,9 @@ import { crashOnBug } from "../../../lib/util/assert.ts";
 import { runInBackground } from "../../../lib/util/background.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { TrafficService } from "../../../model/index.ts";
-import { SAVE_DELAY_MS } from "./limits.ts";
+import { ROUTING_TABLE_SAVE_DELAY_MS } from "./limits.ts";
 
-export interface SavedTableOptions {
+export interface RoutingTableStoreOptions {
   readonly clock: Clock;
   readonly files: Files;
   readonly logger: Logger;
@@ -30,15 +30,15 @@ interface FileHeader extends Omit<RoutingSnapshot, "services"> {
 }
 
 /** Persists the routing table, so that an agent can start while no server is reachable. */
-export class SavedTable {
-  readonly #options: SavedTableOptions;
+export class RoutingTableStore {
+  readonly #options: RoutingTableStoreOptions;
   /** Cache of encoded services, since most do not change between saves. */
   readonly #lines = new WeakMap<TrafficService, Buffer>();
   #next: (() => RoutingSnapshot) | undefined;
   #timer: Disposable | undefined;
   #writing: Promise<void> = Promise.resolve();
 
-  constructor(options: SavedTableOptions) {
+  constructor(options: RoutingTableStoreOptions) {
     this.#options = options;
   }
 
@@ -64,7 +64,7 @@ export class SavedTable {
     const { clock, file } = this.#options;
     if (file === "") return;
     this.#next = getSnapshot;
-    this.#timer ??= clock.after(SAVE_DELAY_MS, () =>
+    this.#timer ??= clock.after(ROUTING_TABLE_SAVE_DELAY_MS, () =>
       runInBackground(this.flush(), () => undefined),
     );
   }

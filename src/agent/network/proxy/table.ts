@@ -85,7 +85,8 @@ function findBackendPort(
   const same = ports.filter((port) => (port.Protocol ?? "tcp") === Protocol);
   const exact = same.find((port) => port.TargetPort === TargetPort);
   if (exact !== undefined) return exact.PublishedPort;
-  // A process that started before its service published any port has a single port of its own.
+  // A process task that started before its service published a port has only its default port, so
+  // use that one.
   const [only, ...others] = same;
   return others.length === 0 && only?.TargetPort === only?.PublishedPort
     ? only?.PublishedPort

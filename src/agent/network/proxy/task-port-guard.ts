@@ -4,11 +4,11 @@ import type { NodeAddresses, PortConfig, TaskRow } from "../../../model/index.ts
 import {
   canonicalCidr,
   Firewall,
+  type IptablesTables,
   ignoreFailure,
   NO_RULES,
   Reconciler,
   type RuleSet,
-  type Tables,
 } from "../host/index.ts";
 import { IP_FAMILIES, type IpFamily } from "./kernel-rules.ts";
 
@@ -36,15 +36,20 @@ type LocalTask = Pick<TaskRow, "ports"> & {
 };
 
 /**
- * Restricts the node ports behind published ports to the cluster's nodes. Otherwise a client could
- * bypass the firewall rules for a published port, or forge a PROXY protocol header.
+ * Allows only cluster nodes to connect to the host ports that back published ports. Otherwise a
+ * client could bypass the firewall rules for a published port, or forge a PROXY protocol header.
  */
 export class TaskPortGuard implements AsyncDisposable {
   readonly #options: TaskPortGuardOptions;
   readonly #reconciler: Reconciler;
-  /** Until both the ports and the nodes are known, the rules of a previous run stay. */
+  /**
+   * The backend ports to protect. Rules from a previous run are left unchanged until both the ports
+   * and the nodes are known.
+   */
   #ports: readonly PortConfig[] | undefined;
-  /** `unsupported`: the leader runs a version that does not list the nodes. */
+  /**
+   * The cluster's node addresses, or `unsupported` if the leader's version does not provide them.
+   */
   #nodes: Required<NodeAddresses> | "unsupported" | undefined;
   #rules: "unknown" | "absent" | "present" = "unknown";
 
@@ -70,13 +75,13 @@ export class TaskPortGuard implements AsyncDisposable {
 
   /** Sets the tasks that are assigned to this node. */
   async setTasks(tasks: readonly LocalTask[]): Promise<void> {
-    const ports = tasks.flatMap(backendPorts);
+    const ports = tasks.flatMap(listTaskBackendPorts);
     if (deepEqual(ports, this.#ports)) return;
     this.#ports = ports;
     await this.#reconciler.request();
   }
 
-  /** Takes the leader's response to a request for the node addresses. */
+  /** Updates the allowed node addresses from the leader's response. */
   async setNodes(nodes: NodeAddresses | undefined): Promise<void> {
     if (nodes === undefined ? this.#nodes === "unsupported" : nodes.addresses === undefined) return;
     this.#nodes =
@@ -97,7 +102,7 @@ export class TaskPortGuard implements AsyncDisposable {
     const nodes = this.#nodes;
     if (ports === undefined) return false;
     if (ports.length === 0 || nodes === "unsupported") {
-      // An agent that cannot read the firewall has left no rules in it.
+      // Ignore failures: an agent without access to the firewall cannot have left rules there.
       if (this.#rules === "unknown") await this.#remove().catch(ignoreFailure);
       if (this.#rules === "present") await this.#remove();
       this.#rules = "absent";
@@ -135,7 +140,7 @@ export class TaskPortGuard implements AsyncDisposable {
 }
 
 /** Returns the node ports of a running task that serve only as backends of published ports. */
-export function backendPorts({ ports, status }: LocalTask): readonly PortConfig[] {
+export function listTaskBackendPorts({ ports, status }: LocalTask): readonly PortConfig[] {
   if (status.state !== "running") return [];
   return status.ports.filter(({ TargetPort, Protocol = "tcp" }) => {
     const published = ports.filter(
@@ -150,7 +155,7 @@ interface GuardContext {
   /** Addresses and CIDR blocks of either IP version. */
   readonly sources: readonly string[];
   readonly version: IpFamily["version"];
-  readonly actual: Tables;
+  readonly actual: IptablesTables;
 }
 
 function guardRules(
@@ -161,7 +166,8 @@ function guardRules(
     ({ Protocol = "tcp", PublishedPort }) =>
       `-p ${Protocol} -m ${Protocol} --dport ${PublishedPort} -j ${SOURCES_CHAIN}`,
   );
-  // This node's containers count as the node, as they do when they connect to another node.
+  // Allow connections from local containers, since other nodes also accept them under this node's
+  // address.
   const bridges = (actual["nat"]?.get("POSTROUTING") ?? []).flatMap(
     (rule) => / -o (br-[0-9a-f]{12}) /.exec(rule)?.[1] ?? [],
   );

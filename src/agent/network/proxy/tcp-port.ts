@@ -3,7 +3,7 @@ import { runInBackground } from "../../../lib/util/background.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { ByteCounts } from "./byte-counts.ts";
 import { BACKEND_RETRY_DELAY_MS, BACKEND_WAIT_TIMEOUT_MS } from "./limits.ts";
-import { NodePort } from "./node-relay.ts";
+import { TcpRelayListener } from "./node-relay.ts";
 import { buildProxyHeader } from "./proxy-header.ts";
 import type { Relay, RelayListener } from "./relay.ts";
 import type { Relays } from "./relays.ts";
@@ -37,7 +37,7 @@ export class TcpPort implements AsyncDisposable {
       onClient: (relay: Relay) => opened.#accept(relay),
       onClosed: (relay: Relay) => relays.remove(relay),
     };
-    opened.#port = await NodePort.open(at, handlers);
+    opened.#port = await TcpRelayListener.open(at, handlers);
     return opened;
   }
 

@@ -14,24 +14,24 @@ import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { TaskRow, TrafficChanges } from "../../../model/index.ts";
 import type { TrafficClient, VirtualAddresses } from "./interfaces.ts";
 import {
-  FOLLOW_BUSY_MS,
-  FOLLOW_CLOSED_MS,
-  FOLLOW_MS,
-  FOLLOW_REST,
-  FOLLOW_REST_MAX_MS,
   RETRY_MAX_MS,
   RETRY_MIN_MS,
+  ROUTING_QUERY_DRAINING_WAIT_MS,
+  ROUTING_QUERY_PORT_ERROR_WAIT_MS,
+  ROUTING_QUERY_WAIT_MS,
+  ROUTING_THROTTLE_FACTOR,
+  ROUTING_THROTTLE_MAX_MS,
   SAVED_TABLE_FALLBACK_MS,
 } from "./limits.ts";
 import { ForwardingPathSelector, type TrafficPath } from "./path-choice.ts";
 import { PublishedPorts } from "./published-ports.ts";
 import { Relays } from "./relays.ts";
-import { type RoutingSnapshot, SavedTable } from "./saved-table.ts";
+import { type RoutingSnapshot, RoutingTableStore } from "./saved-table.ts";
 import type { ServiceNames } from "./service-names.ts";
 import { RoutingTable } from "./table.ts";
 import { TaskPortGuard } from "./task-port-guard.ts";
 
-export interface TrafficOptions {
+export interface TrafficRouterOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly network: Network;
@@ -55,17 +55,18 @@ export interface TrafficOptions {
 }
 
 /** Routes connections from published ports to the tasks of their services. */
-export class Traffic implements AsyncDisposable {
-  readonly #options: TrafficOptions;
+export class TrafficRouter implements AsyncDisposable {
+  readonly #options: TrafficRouterOptions;
   readonly #table: RoutingTable;
   readonly #relays = new Relays();
   readonly #ports: PublishedPorts;
-  readonly #saved: SavedTable;
+  readonly #saved: RoutingTableStore;
   readonly #fallbackTimer: Disposable;
   readonly #pathSelector: ForwardingPathSelector | undefined;
   readonly #guard: TaskPortGuard | undefined;
   /**
-   * Only a node with tasks behind published ports requests the node addresses, which can be many.
+   * Whether this node has run a task behind a published port. Only such nodes request the list of
+   * node addresses, which can be large.
    */
   #hasHadBackends = false;
   /** This node's ID in the swarm. */
@@ -78,14 +79,15 @@ export class Traffic implements AsyncDisposable {
   /** Incremented by `forget`, after which only a complete table can be applied. */
   #generation = 0;
 
-  constructor(options: TrafficOptions) {
+  constructor(options: TrafficRouterOptions) {
     this.#options = options;
     this.#table = new RoutingTable(options.virtualAddresses);
     const onOpen = (): void => runInBackground(this.#updateKernelRoutes(), this.#logError);
     this.#ports = new PublishedPorts({ ...options, relays: this.#relays, onOpen });
-    this.#saved = new SavedTable(options);
+    this.#saved = new RoutingTableStore(options);
     const saved = this.#saved.read();
-    // Without a data directory the tasks end with the agent, so its rules end too.
+    // Without a data directory, tasks stop when the agent stops, so the firewall rules are removed
+    // too.
     const firewall = options.firewall && {
       ...options,
       ...options.firewall,
@@ -142,7 +144,7 @@ export class Traffic implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#fallbackTimer[Symbol.dispose]();
-    // First, so that closing the ports does not remove their rules.
+    // Stop the firewall reconcilers first, so that closing the ports does not remove their rules.
     await Promise.all([
       this.#pathSelector?.[Symbol.asyncDispose](),
       this.#guard?.[Symbol.asyncDispose](),
@@ -165,10 +167,10 @@ export class Traffic implements AsyncDisposable {
         const { closed, opening } = this.#ports;
         const pauseMs =
           busy.length > 0 || opening
-            ? FOLLOW_BUSY_MS
+            ? ROUTING_QUERY_DRAINING_WAIT_MS
             : Object.keys(closed).length > 0
-              ? FOLLOW_CLOSED_MS
-              : FOLLOW_MS;
+              ? ROUTING_QUERY_PORT_ERROR_WAIT_MS
+              : ROUTING_QUERY_WAIT_MS;
         const nodesDigest =
           this.#hasHadBackends || this.#guard?.hasPorts === true ? this.#guard?.digest : undefined;
         const response = await port.changes({
@@ -198,7 +200,7 @@ export class Traffic implements AsyncDisposable {
         }
         this.#hasUpdate = true;
         this.#nodeId = port.nodeId;
-        // before DNS starts returning these addresses
+        // Program the virtual IPs before DNS starts returning them.
         await this.#options.virtualAddresses?.update(changes, port.nodeId);
         tookMs -= clock.now();
         this.#table.apply(changes);
@@ -208,7 +210,7 @@ export class Traffic implements AsyncDisposable {
         // the next request confirms that removed tasks receive no new connections
         await this.#updateKernelRoutes();
         seen = changes.seen;
-        await this.#throttle(FOLLOW_REST * tookMs, signal);
+        await this.#throttle(ROUTING_THROTTLE_FACTOR * tookMs, signal);
       } catch (error) {
         crashOnBug(error);
         if (signal.aborted) return;
@@ -222,7 +224,7 @@ export class Traffic implements AsyncDisposable {
   }
 
   async #throttle(ms: number, signal: AbortSignal): Promise<void> {
-    if (ms >= 1) await pause(this.#options.clock, Math.min(ms, FOLLOW_REST_MAX_MS), signal);
+    if (ms >= 1) await pause(this.#options.clock, Math.min(ms, ROUTING_THROTTLE_MAX_MS), signal);
   }
 
   /** Falls back to the saved routing table if no server has responded yet. */

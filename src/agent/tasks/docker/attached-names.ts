@@ -7,10 +7,10 @@ import { parseJson } from "../../../lib/util/json-parse.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import type { SharedNetworks } from "../interfaces.ts";
 import { LABEL_NETWORK, LABEL_TASK_ID } from "../labels.ts";
-import { ATTACH_DEBOUNCE_MS, ATTACHABLE_RETRY_MS } from "../limits.ts";
+import { ATTACH_DEBOUNCE_MS, ATTACHABLE_NETWORK_RETRY_MS } from "../limits.ts";
 import { getObjectField } from "./container-state.ts";
 
-export interface AttachedNamesOptions {
+export interface ContainerNameReporterOptions {
   readonly engine: Engine;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -32,8 +32,8 @@ interface Attachment {
  * Reports the DNS names of this node's standalone containers to the cluster. The engine exposes the
  * names only after a container has joined the network.
  */
-export class AttachedNames {
-  readonly #options: AttachedNamesOptions;
+export class ContainerNameReporter {
+  readonly #options: ContainerNameReporterOptions;
   /** Attachments that were already reported. */
   #reported: ReadonlySet<string> = new Set();
   /**
@@ -44,7 +44,7 @@ export class AttachedNames {
   #changed = false;
   #wake: () => void = () => undefined;
 
-  constructor(scope: Scope, options: AttachedNamesOptions) {
+  constructor(scope: Scope, options: ContainerNameReporterOptions) {
     this.#options = options;
     const { engine, clock, logger } = options;
     const requestScan = (): void => {
@@ -90,7 +90,7 @@ export class AttachedNames {
         });
         this.#reported = new Set();
         this.#changed = true;
-        await pause(clock, ATTACHABLE_RETRY_MS, signal);
+        await pause(clock, ATTACHABLE_NETWORK_RETRY_MS, signal);
       }
     }
   }

@@ -28,7 +28,7 @@ export function buildContainerConfig(
   return {
     Image: spec.Image ?? "",
     Labels: { ...spec.Labels, ...taskLabels(task) },
-    Env: [...(spec.Env ?? []), ...resourceEnv(task)],
+    Env: [...(spec.Env ?? []), ...buildGenericResourceEnv(task)],
     ...(command.length === 0
       ? args.length === 0
         ? {}
@@ -43,7 +43,7 @@ export function buildContainerConfig(
       OpenStdin: spec.OpenStdin,
     }),
     ...(spec.Healthcheck === undefined ? {} : { Healthcheck: { ...spec.Healthcheck } }),
-    ExposedPorts: Object.fromEntries(ports.map((port) => [portName(port), {}])),
+    ExposedPorts: Object.fromEntries(ports.map((port) => [formatDockerPort(port), {}])),
     HostConfig: {
       ...buildHostConfig(task, spec),
       ...(attachments.nameServers === undefined ? {} : { Dns: attachments.nameServers }),
@@ -95,14 +95,14 @@ function toEngineMount(mount: Mount): JsonObject {
   return JSON.parse(JSON.stringify(mount)) as JsonObject;
 }
 
-export function portName({ TargetPort, Protocol }: PortConfig): string {
+export function formatDockerPort({ TargetPort, Protocol }: PortConfig): string {
   return `${TargetPort ?? 0}/${Protocol ?? "tcp"}`;
 }
 
 function buildPortBindings(ports: readonly PortConfig[]): JsonObject {
   const byTarget = new Map<string, JsonObject[]>();
   for (const port of ports) {
-    const name = portName(port);
+    const name = formatDockerPort(port);
     byTarget.set(name, [
       ...(byTarget.get(name) ?? []),
       { HostIp: "", HostPort: port.PublishedPort ? String(port.PublishedPort) : "" },
@@ -112,7 +112,7 @@ function buildPortBindings(ports: readonly PortConfig[]): JsonObject {
 }
 
 /** Exposes generic resources as environment variables: `DOCKER_RESOURCE_KIND=value,value`. */
-export function resourceEnv({ genericResources }: TaskRow): readonly string[] {
+export function buildGenericResourceEnv({ genericResources }: TaskRow): readonly string[] {
   const byKind = new Map<string, string[]>();
   for (const { NamedResourceSpec: named, DiscreteResourceSpec: discrete } of genericResources) {
     const one = named ?? discrete;

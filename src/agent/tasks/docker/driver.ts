@@ -8,30 +8,30 @@ import { type NodeDescription, type TaskRow, taskName } from "../../../model/ind
 import { isTransient, TaskError } from "../errors.ts";
 import { expandTaskSpec } from "../expand-spec.ts";
 import type {
-  Driver,
   SharedNetworks,
   TaskAssignment,
+  TaskDriver,
   TaskExit,
   TaskRuntimeInfo,
 } from "../interfaces.ts";
-import { KILLED_EXIT_CODE, STOP_EXTRA_MS, STOP_GRACE_MS } from "../limits.ts";
-import { listPayloads, type Payload, type TaskFiles } from "../payloads.ts";
-import { AttachedNames } from "./attached-names.ts";
+import { CONTAINER_STOP_TIMEOUT_MARGIN_MS, KILLED_EXIT_CODE, STOP_GRACE_MS } from "../limits.ts";
+import { listPayloads, type TaskFiles, type TaskPayload } from "../payloads.ts";
+import { ContainerNameReporter } from "./attached-names.ts";
 import { buildContainerConfig } from "./container.ts";
 import { type ContainerState, parseContainerState } from "./container-state.ts";
-import type { FormerNodes } from "./former-nodes.ts";
+import type { FormerNodeCleaner } from "./former-nodes.ts";
 import { ImagePuller } from "./images.ts";
-import { containerLogs } from "./logs.ts";
+import { streamContainerLogs } from "./logs.ts";
 import type { EngineMonitor } from "./monitor.ts";
 import { EngineNetworks } from "./networks.ts";
-import { removePayloadWriter, writeThroughEngine } from "./payload-writer.ts";
-import { fitsSandbox, Sandboxes } from "./sandboxes.ts";
+import { removePayloadWriter, writePayloadsViaDocker } from "./payload-writer.ts";
+import { canUseSandbox, SandboxPool } from "./sandboxes.ts";
 import { type ContainerSubscription, ContainerWatch } from "./watch.ts";
 
 export interface EngineDriverOptions {
   readonly engine: Engine;
   readonly monitor: EngineMonitor;
-  readonly formerNodes: FormerNodes;
+  readonly formerNodes: FormerNodeCleaner;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly nodeId: string;
@@ -45,11 +45,11 @@ export interface EngineDriverOptions {
  * Runs tasks as Docker containers. Container names are derived from tasks, so every step is
  * idempotent.
  */
-export class EngineDriver implements Driver {
+export class EngineDriver implements TaskDriver {
   readonly #options: EngineDriverOptions;
   readonly #engine: Engine;
   readonly #watch: ContainerWatch;
-  readonly #sandboxes: Sandboxes;
+  readonly #sandboxes: SandboxPool;
   readonly #images: ImagePuller;
   readonly #networks: EngineNetworks;
   /** Tasks whose containers were just created and therefore cannot have been started. */
@@ -62,20 +62,22 @@ export class EngineDriver implements Driver {
       ...options,
       taskIn: (sandbox) => this.#sandboxes.findTask(sandbox),
     });
-    this.#sandboxes = new Sandboxes(scope, { ...options, watch: this.#watch });
+    this.#sandboxes = new SandboxPool(scope, { ...options, watch: this.#watch });
     this.#images = new ImagePuller(options);
     this.#networks = new EngineNetworks(scope, options);
     const { sharedNetworks } = options;
-    if (sharedNetworks !== undefined) new AttachedNames(scope, { ...options, sharedNetworks });
+    if (sharedNetworks !== undefined)
+      new ContainerNameReporter(scope, { ...options, sharedNetworks });
   }
 
   async prepare(work: TaskAssignment, signal: AbortSignal): Promise<void> {
     const { task } = work;
     const { spec } = expandTaskSpec(task, await this.#options.node());
-    // Former containers may hold the ports, addresses and volumes of this task.
+    // Containers from this agent's previous node ID may still hold this task's ports, addresses and
+    // volumes.
     await unlessAborted(this.#options.formerNodes.removeContainers(), signal);
     const pullError = await this.#images.pullFor(task, spec.Image ?? "", signal);
-    const sandbox = fitsSandbox(task, spec) ? await this.#sandboxes.take(task.id) : undefined;
+    const sandbox = canUseSandbox(task, spec) ? await this.#sandboxes.take(task.id) : undefined;
     const attachments = {
       ...(await this.#networks.attach(work)),
       ...(sandbox !== undefined && { mode: `container:${sandbox}` }),
@@ -188,7 +190,7 @@ export class EngineDriver implements Driver {
     signal: AbortSignal,
   ): AsyncIterable<readonly LogLine[]> {
     const hasTerminal = task.spec.ContainerSpec?.TTY === true;
-    return containerLogs({
+    return streamContainerLogs({
       engine: this.#engine,
       container: taskName(task),
       hasTerminal,
@@ -200,7 +202,8 @@ export class EngineDriver implements Driver {
   async remove(taskId: string): Promise<void> {
     this.#fresh.delete(taskId);
     for (const { id, sandbox, isRunning } of await this.#watch.list(taskId)) {
-      // A leftover gets the engine's default grace period; the forced removal covers a failure.
+      // Stop a leftover container with Docker's default grace period. If that fails, the forced
+      // removal below kills it.
       if (isRunning) await this.#engine.call({ method: "POST", path: `/containers/${id}/stop` });
       if (sandbox !== undefined) this.#sandboxes.adopt(taskId, sandbox);
       // Already removed, or being removed.
@@ -230,7 +233,7 @@ export class EngineDriver implements Driver {
     const running = new Set(
       containers.filter(({ isRunning }) => isRunning).map(({ taskId }) => taskId),
     );
-    // Covers an exit whose event was lost.
+    // Re-inspect containers that are not running, in case an exit event was missed.
     this.#watch.notifyAll(running);
     const revived = ended.filter(({ id }) => running.has(id));
     for (const { id } of revived)
@@ -267,7 +270,7 @@ export class EngineDriver implements Driver {
       signal,
     };
     try {
-      // 409: an earlier attempt has created it.
+      // Status 409 means that an earlier attempt already created the container.
       const created = await withTaskError(() => this.#engine.request(call), { but: [409] });
       if (created !== undefined) this.#fresh.add(task.id);
     } catch (error) {
@@ -284,7 +287,7 @@ export class EngineDriver implements Driver {
     await this.#engine.request({
       method: "POST",
       path: `/containers/${taskName(task)}/stop?t=${Math.ceil(graceMs / 1000)}`,
-      timeoutMs: graceMs + STOP_EXTRA_MS,
+      timeoutMs: graceMs + CONTAINER_STOP_TIMEOUT_MARGIN_MS,
     });
   }
 
@@ -306,7 +309,7 @@ export class EngineDriver implements Driver {
       const payloads = await this.#options.files.write(work, expansion, ({ file }) => file);
       const directory = await this.#options.files.getDirectory(work.task.id);
       if (payloads.length > 0)
-        await writeThroughEngine(this.#engine, { task: work.task, directory, payloads });
+        await writePayloadsViaDocker(this.#engine, { task: work.task, directory, payloads });
     } catch (error) {
       if (isTransient(error)) throw error;
       throw new TaskError(START_FAILED + getErrorMessage(error), { cause: error });
@@ -363,7 +366,7 @@ function inspectRemoved(
  * Resolves a secret's or config's mount path. As in Docker, relative secret paths are under
  * `/run/secrets` and relative config paths under `/`.
  */
-function resolveTargetPath({ kind, target }: Payload): string {
+function resolveTargetPath({ kind, target }: TaskPayload): string {
   if (target.startsWith("/")) return target;
   return kind === "secret" ? `/run/secrets/${target}` : `/${target}`;
 }

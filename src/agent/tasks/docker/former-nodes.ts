@@ -9,7 +9,7 @@ import { LABEL_NODE_ID } from "../labels.ts";
 import { getObjectField, isSandbox } from "./container-state.ts";
 import { findTaskId } from "./ownership.ts";
 
-export interface FormerNodesOptions {
+export interface FormerNodeCleanerOptions {
   readonly engine: Engine;
   readonly logger: Logger;
   readonly nodeId: string;
@@ -26,15 +26,18 @@ export interface FormerNodesOptions {
  * records its owner next to its secrets, in a tmpfs outside the data directory. The record lasts
  * until a reboot, which also stops the containers.
  */
-export class FormerNodes {
-  readonly #options: FormerNodesOptions;
+export class FormerNodeCleaner {
+  readonly #options: FormerNodeCleanerOptions;
   #removal: Promise<void> | undefined;
 
-  constructor(options: FormerNodesOptions) {
+  constructor(options: FormerNodeCleanerOptions) {
     this.#options = options;
   }
 
-  /** Removes the containers once. Rejects only with transient errors; the next call retries. */
+  /**
+   * Removes the containers of previous node IDs, once per agent run. Rejects only with transient
+   * errors, in which case the next call retries.
+   */
   removeContainers(): Promise<void> {
     this.#removal ??= this.#removeAll().catch((error: unknown) => {
       crashOnBug(error);
@@ -94,7 +97,7 @@ export class FormerNodes {
     const { engine } = this.#options;
     if (!isSandbox(container) && (await findTaskId(engine, container)) === undefined) return;
     const id = String(container["Id"]);
-    // The forced removal covers a stop that fails.
+    // If the stop fails, the forced removal below kills the container.
     await engine.call({ method: "POST", path: `/containers/${id}/stop` });
     await engine
       .request({ method: "DELETE", path: `/containers/${id}?force=1&v=1` })

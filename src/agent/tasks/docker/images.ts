@@ -63,7 +63,10 @@ export class ImagePuller {
     return isLocal ? undefined : error;
   }
 
-  /** Gives up on a registry that does not respond. The pull continues, for later tasks. */
+  /**
+   * Waits for a pull, but times out if the registry does not respond. The pull continues in the
+   * background for later tasks.
+   */
   async #resultOrTimeout(pull: Pull, registry: string): Promise<Error | undefined> {
     const { clock } = this.#options;
     const timedOut = new Error(`the registry ${registry} is not responding`);
@@ -133,7 +136,10 @@ function isPinned(image: string): boolean {
   return image.includes("@") || /^(sha256:[0-9a-f]+|[0-9a-f]{64})$/.test(image);
 }
 
-/** Returns the registry of an image. A first component is a host only if it looks like one. */
+/**
+ * Returns an image's registry host. The first path component is a host if it is `localhost` or
+ * contains a dot or colon.
+ */
 function getRegistryHost(image: string): string {
   return /^([^/]*[.:][^/]*|localhost)\//.exec(image)?.[1] ?? "docker.io";
 }

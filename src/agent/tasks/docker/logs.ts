@@ -21,7 +21,7 @@ export interface ContainerLogsOptions {
 }
 
 /** Streams a container's logs from the engine. */
-export async function* containerLogs({
+export async function* streamContainerLogs({
   engine,
   container,
   hasTerminal,
@@ -46,8 +46,8 @@ export async function* containerLogs({
       signal,
     })
     .catch((error: unknown) => {
-      // There are no logs to lose: the container was never created (404), or its log driver stores
-      // none that can be read back (501). Swarm is silent in the latter case too.
+      // Return no logs if the container was never created (404) or its log driver does not support
+      // reading (501). Swarm also ignores the 501.
       if (error instanceof DockerApiError && (error.status === 404 || error.status === 501))
         return undefined;
       throw error;
@@ -75,7 +75,10 @@ function parseLogLine({ stream, payload }: Frame): LogLine {
   };
 }
 
-/** A longer line is split. A task that draws a progress bar may never write a newline. */
+/**
+ * Maximum length of a TTY log line. Longer lines are split, since a progress bar may never write a
+ * newline.
+ */
 const MAX_TERMINAL_LINE_BYTES = 1024 * 1024;
 const MAX_TIMESTAMP_BYTES = 64;
 

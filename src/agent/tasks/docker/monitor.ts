@@ -7,10 +7,10 @@ import { isJsonObject, type JsonObject, type JsonValue } from "../../../lib/util
 import type { Scope } from "../../../lib/util/scope.ts";
 import {
   DESCRIPTION_INTERVAL_MS,
-  ENGINE_FIRST_PROBE_MS,
-  ENGINE_LOST_MS,
+  ENGINE_OUTAGE_THRESHOLD_MS,
   ENGINE_PROBE_INTERVAL_MS,
   ENGINE_PROBE_TIMEOUT_MS,
+  ENGINE_STARTUP_WAIT_MS,
 } from "../limits.ts";
 
 export interface EngineMonitorOptions {
@@ -28,13 +28,16 @@ export interface EngineInfo {
 
 export interface EngineOutage {
   readonly reason: string;
-  /** The outage has lasted longer than a restart, so the state of the containers is unknown. */
+  /**
+   * Whether the outage has lasted longer than a normal engine restart, so that the containers'
+   * state is unknown.
+   */
   readonly isLost: boolean;
 }
 
 /** Probes the Docker Engine. This is the only place that decides whether the engine is usable. */
 export class EngineMonitor {
-  /** Resolves after the first probe, or after `ENGINE_FIRST_PROBE_MS` if that probe hangs. */
+  /** Resolves after the first probe, or after `ENGINE_STARTUP_WAIT_MS` if that probe hangs. */
   readonly probed: Promise<void>;
   readonly #options: EngineMonitorOptions;
   readonly #client: Engine;
@@ -56,7 +59,7 @@ export class EngineMonitor {
       this.#lostTimer?.[Symbol.dispose]();
     };
     scope.signal.addEventListener("abort", stop, { once: true });
-    this.probed = pause(clock, ENGINE_FIRST_PROBE_MS, firstProbe.signal).then(() => {
+    this.probed = pause(clock, ENGINE_STARTUP_WAIT_MS, firstProbe.signal).then(() => {
       if (!firstProbe.signal.aborted)
         this.#setOutage({
           reason: `The Docker Engine at ${this.#location} has not responded yet`,
@@ -110,7 +113,7 @@ export class EngineMonitor {
   }
 
   async #readInfo(): Promise<void> {
-    const request = { method: "GET", timeoutMs: ENGINE_LOST_MS };
+    const request = { method: "GET", timeoutMs: ENGINE_OUTAGE_THRESHOLD_MS };
     const [info, plugins] = await Promise.all([
       this.#client.object({ ...request, path: "/info" }),
       // Some engines and socket proxies run containers but do not serve the list of plugins.
@@ -128,8 +131,9 @@ export class EngineMonitor {
   #recordFailure(reason: string, elapsedMs: number): void {
     const { engine, clock } = this.#options;
     engine.suspend(new KvorumError("unavailable", reason));
-    // The cap allows another probe if the agent itself was paused during this one.
-    const remainingMs = ENGINE_LOST_MS - Math.min(elapsedMs, ENGINE_PROBE_TIMEOUT_MS);
+    // Cap the elapsed time, so that another probe can run if the agent itself was paused during
+    // this one.
+    const remainingMs = ENGINE_OUTAGE_THRESHOLD_MS - Math.min(elapsedMs, ENGINE_PROBE_TIMEOUT_MS);
     this.#lostTimer ??= clock.after(remainingMs, () =>
       this.#setOutage({ reason: this.#outage?.reason ?? reason, isLost: true }),
     );
@@ -141,7 +145,7 @@ export class EngineMonitor {
     const { logger } = this.#options;
     if (outage === undefined)
       logger.info("The Docker Engine is available", { engine: this.#location });
-    // A node that never had an engine may be meant for process tasks only.
+    // Log at info level if the node never had an engine, since it may run only process tasks.
     else if (outage.reason !== this.#outage?.reason)
       logger[this.#info === undefined ? "info" : "warn"]("Cannot run containers", {
         reason: outage.reason,

@@ -12,7 +12,7 @@ const VXLAN_OVERHEAD_BYTES = 50;
  * Returns the driver-specific fields of the engine's `POST /networks/create` for a network of the
  * cluster. Rejects with a `TaskError` if this node cannot provide the network.
  */
-export async function driverSettings(
+export async function buildNetworkDriverSettings(
   network: NetworkRow,
   engine: Engine,
   shared: SharedNetworks | undefined,
@@ -30,7 +30,10 @@ export async function driverSettings(
   }
 }
 
-/** Returns a bridge that stands in for an overlay network on a node that cannot carry one. */
+/**
+ * Returns the settings of a local bridge that replaces an overlay network on a node without overlay
+ * support.
+ */
 function bridgeSettings(network: NetworkRow): JsonObject {
   const mtu = parseMtuOption(network.spec.Options);
   const configs = network.ipam.Config.map(({ Subnet, Gateway }) => ({
@@ -42,12 +45,13 @@ function bridgeSettings(network: NetworkRow): JsonObject {
   return { Driver: "bridge", Options: options, IPAM: { Config: configs } };
 }
 
-/** Returns the settings of a network that each node has for itself, such as a macvlan network. */
+/** Returns the settings of a node-local network, such as a macvlan network. */
 async function localDriverSettings({ spec }: NetworkRow, engine: Engine): Promise<JsonObject> {
   const own = { Driver: spec.Driver || "bridge", Options: spec.Options };
   const { ConfigFrom = "" } = spec;
   if (ConfigFrom === "") return own;
-  // The engine's own `ConfigFrom` forbids labels, by which the agent finds its networks again.
+  // Copy the config network's settings instead of passing `ConfigFrom`, because Docker then forbids
+  // the labels that identify the agent's networks.
   try {
     const {
       Options,

@@ -8,8 +8,12 @@ import type { NetworkRow } from "../../../model/index.ts";
 import { TaskError } from "../errors.ts";
 import type { SharedNetworks, TaskAssignment } from "../interfaces.ts";
 import { LABEL_NETWORK } from "../labels.ts";
-import { ATTACHABLE_CHECK_MS, ATTACHABLE_RETRY_MS, MAX_NAME_SERVERS } from "../limits.ts";
-import { driverSettings } from "./network-settings.ts";
+import {
+  ATTACHABLE_NETWORK_CHECK_INTERVAL_MS,
+  ATTACHABLE_NETWORK_RETRY_MS,
+  MAX_NAME_SERVERS,
+} from "../limits.ts";
+import { buildNetworkDriverSettings } from "./network-settings.ts";
 
 /**
  * Label on the engine's copy of a cluster network: its space-separated DNS servers, which are
@@ -50,11 +54,14 @@ export class EngineNetworks {
   readonly #engine: Engine;
   readonly #shared: SharedNetworks | undefined;
   readonly #logger: Logger;
-  /** Names on the engine, by ID in the cluster. */
+  /** Docker network names, by cluster network ID. */
   readonly #localNames = new Map<string, string>();
-  /** Running lookups and creations, by ID in the cluster. Tasks that start together share one. */
+  /**
+   * In-flight lookups and creations, by cluster network ID. Tasks that start concurrently share one
+   * operation.
+   */
   readonly #pending = new Map<string, Promise<LocalNetwork>>();
-  /** Running removals, by ID in the cluster. A lookup waits for them. */
+  /** In-flight removals, by cluster network ID. Lookups wait for a removal to finish. */
   readonly #removals = new Map<string, Promise<unknown>>();
   /** The initial scan for networks created by a previous run of the agent. */
   #initialScan: Promise<void> | undefined;
@@ -187,7 +194,7 @@ export class EngineNetworks {
       if (networks === undefined || networks === done) {
         // Check again periodically, because `docker network prune` on the engine removes them.
         let isDue = false;
-        using _timer = clock.after(ATTACHABLE_CHECK_MS, () => {
+        using _timer = clock.after(ATTACHABLE_NETWORK_CHECK_INTERVAL_MS, () => {
           isDue = true;
           this.#wake();
         });
@@ -208,7 +215,7 @@ export class EngineNetworks {
         logger.debug("Failed to create an attachable network; retrying", {
           error: getErrorMessage(error),
         });
-        await pause(clock, ATTACHABLE_RETRY_MS, signal);
+        await pause(clock, ATTACHABLE_NETWORK_RETRY_MS, signal);
       }
     }
   }
@@ -254,7 +261,10 @@ export class EngineNetworks {
     return pending;
   }
 
-  /** Finds the network. A bridge that stands in for another driver is removed once it is unused. */
+  /**
+   * Finds the network in Docker Engine. A fallback bridge that should use another driver is removed
+   * if no container uses it.
+   */
   async #find({ id, spec }: NetworkRow): Promise<LocalNetwork | undefined> {
     const [found] = await this.#list(`${LABEL_NETWORK}=${id}`);
     if (found === undefined) return undefined;
@@ -306,7 +316,7 @@ export class EngineNetworks {
       CheckDuplicate: true,
       Internal: spec.Internal,
       EnableIPv6: spec.EnableIPv6,
-      ...(await driverSettings(network, this.#engine, this.#shared)),
+      ...(await buildNetworkDriverSettings(network, this.#engine, this.#shared)),
       Labels: {
         ...spec.Labels,
         [LABEL_NETWORK]: id,

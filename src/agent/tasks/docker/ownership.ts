@@ -25,7 +25,7 @@ export async function findTaskId(
       ? undefined
       : taskId;
   } catch (error) {
-    // Without its image, the container's owner is unknown, so it is left alone.
+    // Without its image, the container cannot be identified as a task, so it is ignored.
     if (error instanceof DockerApiError && error.status === 404) return undefined;
     throw error;
   }

@@ -41,7 +41,7 @@ const PROGRAM_HEADER_BYTES = 56;
  * needed. It contains only `/pause`, which sleeps forever. Returns `undefined` for an unsupported
  * architecture.
  */
-export async function pauseImage(architecture: string): Promise<Buffer | undefined> {
+export async function buildPauseImage(architecture: string): Promise<Buffer | undefined> {
   const known = ARCHITECTURES[architecture];
   if (known === undefined) return undefined;
   const archive = pack();

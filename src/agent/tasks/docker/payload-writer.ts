@@ -14,11 +14,11 @@ interface PayloadWrite {
 }
 
 /**
- * Has the engine rewrite a task's secrets and configs with their requested owners, which an agent
- * without root cannot set. The engine extracts an archive into the task's directory through a
+ * Rewrites a task's secret and config files through Docker Engine to set their owners, which a
+ * non-root agent cannot do. The engine extracts an archive into the task's directory through a
  * temporary container that is never started. The task's own mounts stay read-only.
  */
-export async function writeThroughEngine(
+export async function writePayloadsViaDocker(
   engine: Engine,
   { task, directory, payloads }: PayloadWrite,
 ): Promise<void> {
@@ -52,7 +52,7 @@ export async function writeThroughEngine(
   }
 }
 
-/** Removes the temporary container of `writeThroughEngine`, if it exists. */
+/** Removes the temporary container that `writePayloadsViaDocker` creates, if it exists. */
 export async function removePayloadWriter(engine: Engine, taskId: string): Promise<void> {
   try {
     await engine.request({

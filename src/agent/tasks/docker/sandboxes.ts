@@ -31,7 +31,7 @@ const IMAGE = { repo: "kvorum-sandbox", tag: "1" } as const;
 /**
  * Returns whether a task can use a sandbox, which requires that it has no custom network settings.
  */
-export function fitsSandbox(
+export function canUseSandbox(
   { networks, ports }: TaskRow,
   { Hostname = "", Hosts = [], DNSConfig = {}, Sysctls = {} }: ContainerSpec,
 ): boolean {
@@ -50,7 +50,7 @@ export function fitsSandbox(
  * more than half of a container's start time. Each sandbox serves one task and is then removed. The
  * pool is derived from the engine's state, so agent and engine restarts need no special handling.
  */
-export class Sandboxes {
+export class SandboxPool {
   readonly #options: SandboxOptions;
   readonly #stop = new AbortController();
   readonly #maintenance: Promise<void>;
@@ -170,8 +170,8 @@ export class Sandboxes {
   async #step(signal: AbortSignal): Promise<boolean> {
     const { watch, spareSandboxes } = this.#options;
     const containers = await watch.all(signal);
-    // A container with a task's labels may have joined any other one. Only sandboxes are ours to
-    // remove.
+    // A task container may share the network namespace of any container, so remove only actual
+    // sandboxes.
     const own = new Set(containers.filter(isSandbox).map(getContainerId));
     for (const id of this.#used) if (!own.has(id)) this.#used.delete(id);
     const joined = new Set(containers.map(getSandboxId));
@@ -225,7 +225,7 @@ export class Sandboxes {
     const architecture = String(
       (await engine.object({ method: "GET", path: "/info" }))["Architecture"],
     );
-    const body = await (await import("./pause-image.ts")).pauseImage(architecture);
+    const body = await (await import("./pause-image.ts")).buildPauseImage(architecture);
     if (body === undefined)
       throw new DockerApiError(501, `there is no sandbox image for ${architecture}`);
     await engine.request({

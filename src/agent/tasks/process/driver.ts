@@ -18,21 +18,21 @@ import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import {
   type ContainerSpec,
+  getUnsupportedProcessOptions,
   isProcessUlimit,
   type LogLine,
   type MissingCapabilities,
   type NodeDescription,
   type TaskLogOptions,
   type TaskRow,
-  unsupportedProcessOptions,
 } from "../../../model/index.ts";
 import { TaskError } from "../errors.ts";
 import { type ExpandedSpec, expandTaskSpec } from "../expand-spec.ts";
-import type { Driver, TaskAssignment, TaskExit, TaskRuntimeInfo } from "../interfaces.ts";
+import type { TaskAssignment, TaskDriver, TaskExit, TaskRuntimeInfo } from "../interfaces.ts";
 import { HEALTH_OUTPUT_BYTES, KILLED_EXIT_CODE, STOP_GRACE_MS } from "../limits.ts";
-import { listPayloads, type Payload, type TaskFiles } from "../payloads.ts";
+import { listPayloads, type TaskFiles, type TaskPayload } from "../payloads.ts";
 import { buildProcessEnvironment } from "./environment.ts";
-import { healthCommand, ProcessHealthChecker } from "./health.ts";
+import { getHealthCheckCommand, ProcessHealthChecker } from "./health.ts";
 import { ProcessOutput } from "./output.ts";
 import { ProcessPorts } from "./ports.ts";
 import { type ProcessRecord, TaskDirectory } from "./record.ts";
@@ -71,7 +71,7 @@ const START_FAILED = "starting process failed: ";
  * Runs tasks as host processes. They survive agent restarts and are identified by a record file per
  * task.
  */
-export class ProcessDriver implements Driver {
+export class ProcessDriver implements TaskDriver {
   readonly #options: ProcessDriverOptions;
   readonly #ports: ProcessPorts;
   /** Keyed by task ID. */
@@ -93,7 +93,7 @@ export class ProcessDriver implements Driver {
     if (stopSignal && !this.#options.detached.isSignal(stopSignal))
       throw new TaskError(`Invalid signal: ${stopSignal}`);
     // The API rejects these options. A service that an earlier version accepted must still run.
-    const options = unsupportedProcessOptions(task.spec).join(", ");
+    const options = getUnsupportedProcessOptions(task.spec).join(", ");
     if (options !== "")
       this.#options.logger.warn("Ignoring options that do not apply to a process", {
         task: task.id,
@@ -187,7 +187,7 @@ export class ProcessDriver implements Driver {
     };
   }
 
-  /** Starts the process, holding it until its record has been written. */
+  /** Spawns the process and keeps it paused until its record has been written to disk. */
   async #launch(work: TaskAssignment): Promise<ProcessRecord> {
     const { task } = work;
     const { detached } = this.#options;
@@ -228,7 +228,8 @@ export class ProcessDriver implements Driver {
     const { taskFiles } = this.#options;
     await taskFiles.createDirectory(work.task.id, { uid: -1, gid: -1 });
     for (const { kind, name, uid, gid } of await taskFiles.write(work, expansion, getPayloadPath)) {
-      // 0 is the default. Without root, the process runs as the agent's user, which owns the file.
+      // ID 0 is the default, so accept it: a non-root agent runs the process as its own user, which
+      // owns the file.
       const { fixedOwner } = taskFiles;
       if (![0, fixedOwner?.uid].includes(uid) || ![0, fixedOwner?.gid].includes(gid)) {
         throw new TaskError(
@@ -236,7 +237,7 @@ export class ProcessDriver implements Driver {
         );
       }
     }
-    // Hand the directory over last, so that the task's user cannot redirect the writes above.
+    // Change the directory's owner last, so that the task's user cannot redirect the writes above.
     if (user !== undefined) await taskFiles.createDirectory(work.task.id, user);
   }
 
@@ -264,7 +265,10 @@ export class ProcessDriver implements Driver {
     };
   }
 
-  /** Puts the process into its cgroup. A task with limits never runs without them. */
+  /**
+   * Moves the process into its cgroup. Throws if the task has resource limits that cannot be
+   * applied.
+   */
   async #limit(task: TaskRow, pid: number): Promise<void> {
     const {
       NanoCPUs: cpus,
@@ -306,7 +310,7 @@ export class ProcessDriver implements Driver {
   /** Returns the task's health checker, or `undefined` if it has no health check. */
   #health(task: TaskRow, { ports }: ProcessRecord): Promise<ProcessHealthChecker> | undefined {
     const check = task.spec.ContainerSpec?.Healthcheck;
-    const command = healthCommand(check);
+    const command = getHealthCheckCommand(check);
     if (check === undefined || command === undefined) return undefined;
     return this.#getExecContext(task, ports).then((execContext) => {
       const { env, ...place } = execContext;
@@ -434,7 +438,7 @@ export class ProcessDriver implements Driver {
       containerId: "",
       ports: record.ports,
       address: "",
-      hasHealthCheck: healthCommand(task.spec.ContainerSpec?.Healthcheck) !== undefined,
+      hasHealthCheck: getHealthCheckCommand(task.spec.ContainerSpec?.Healthcheck) !== undefined,
     };
     const { pid, exitCode } = await detached.outcome(this.#taskDirectory(task.id).path);
     if (exitCode === undefined && (await detached.isAlive(record)))
@@ -484,7 +488,7 @@ function getRestrictions(spec: ContainerSpec): ProcessRestrictions | undefined {
  * Returns a payload's relative path. Secrets and configs have separate directories, which a target
  * cannot escape.
  */
-function getPayloadPath({ kind, target }: Payload): string {
+function getPayloadPath({ kind, target }: TaskPayload): string {
   const parts = target.split("/").filter((part) => part !== "" && part !== "." && part !== "..");
   return `${kind}s/${parts.join("/")}`;
 }

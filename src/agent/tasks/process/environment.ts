@@ -1,6 +1,6 @@
 import type { Account } from "../../../lib/platform/index.ts";
 import { type PortConfig, type TaskRow, taskName } from "../../../model/index.ts";
-import { resourceEnv } from "../docker/container.ts";
+import { buildGenericResourceEnv } from "../docker/container.ts";
 import type { ExpandedSpec } from "../expand-spec.ts";
 
 /**
@@ -24,7 +24,7 @@ export interface EnvironmentOptions {
   /** The agent's environment. */
   readonly own: Readonly<Record<string, string | undefined>>;
   readonly ports: readonly PortConfig[];
-  /** `undefined` for the agent's user. */
+  /** The account to run as, or `undefined` for the agent's user. */
   readonly user: Account | undefined;
   /** The directory of the task's secrets and configs, if it has any. */
   readonly files: string | undefined;
@@ -51,7 +51,7 @@ export function buildProcessEnvironment(
   env["HOSTNAME"] = spec.Hostname || taskName(task);
   if (files !== undefined)
     Object.assign(env, { SECRETS_DIR: `${files}/secrets`, CONFIGS_DIR: `${files}/configs` });
-  for (const line of [...(spec.Env ?? []), ...resourceEnv(task)]) {
+  for (const line of [...(spec.Env ?? []), ...buildGenericResourceEnv(task)]) {
     const at = line.indexOf("=");
     if (at < 0) delete env[line];
     else env[line.slice(0, at)] = line.slice(at + 1);

@@ -8,7 +8,7 @@ import {
 } from "../limits.ts";
 
 /** Returns the command of a Docker `HEALTHCHECK`, or `undefined` if there is none. */
-export function healthCommand({
+export function getHealthCheckCommand({
   Test: test = [],
 }: Healthcheck = {}): readonly string[] | undefined {
   const [kind, ...rest] = test;

@@ -10,9 +10,9 @@ export type WatchOutputSchema =
   | { readonly kind: "text"; readonly otherwise?: string }
   | { readonly kind: "number" | "flag" | "any" | "bytes" }
   | { readonly kind: "map" | "list" | "first"; readonly of: WatchOutputSchema }
-  | { readonly kind: "struct"; readonly fields: readonly Field[] };
+  | { readonly kind: "struct"; readonly fields: readonly WatchOutputField[] };
 
-export interface Field {
+export interface WatchOutputField {
   readonly name: string;
   readonly shape: WatchOutputSchema;
   /** Omit the field when it is empty, like Go's `omitempty`. */

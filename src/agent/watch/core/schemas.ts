@@ -1,4 +1,4 @@
-import type { Field, WatchOutputSchema } from "./schema.ts";
+import type { WatchOutputField, WatchOutputSchema } from "./schema.ts";
 
 const TEXT: WatchOutputSchema = { kind: "text" };
 const NUMBER: WatchOutputSchema = { kind: "number" };
@@ -12,7 +12,7 @@ function struct(fields: Readonly<Record<string, WatchOutputSchema>>): WatchOutpu
   return {
     kind: "struct",
     fields: Object.entries(fields).map(
-      ([name, shape]): Field => ({
+      ([name, shape]): WatchOutputField => ({
         name: name.replace("?", ""),
         shape,
         optional: name.endsWith("?"),

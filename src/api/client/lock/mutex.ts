@@ -60,7 +60,8 @@ export class Mutex implements DistributedLock {
       )
         return true;
       index = undefined;
-      // A lock-delay is in effect. Its expiry does not change the key, so poll.
+      // The key may be in a lock-delay period. The end of that period does not wake blocking
+      // queries, so poll instead.
       if (!(await this.#heldByOther(signal))) await pause(LOCK_RETRY_MS, signal);
     }
     return false;

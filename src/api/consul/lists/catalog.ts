@@ -1,13 +1,13 @@
-import type { CatalogNodeDetails, CheckedInstance } from "../../../model/index.ts";
+import type { CatalogNodeDetails, InstanceWithChecks } from "../../../model/index.ts";
 import { readBackend, readOptions } from "../reads.ts";
-import { findWorstCheck, formatCheckReason, type List, type ListRow } from "./row.ts";
+import { findWorstCheck, formatCheckReason, type ListRow, type UiListHandler } from "./row.ts";
 
 /** Lists one row per service, with the status of its worst check. */
-export const services: List = async (call, context) => {
+export const services: UiListHandler = async (call, context) => {
   const { value, meta } = await readBackend(call, context, "Internal.Services", {
     options: readOptions(call, context),
   });
-  const byName = new Map<string, CheckedInstance[]>();
+  const byName = new Map<string, InstanceWithChecks[]>();
   for (const instance of value) {
     const { service } = instance.service;
     const known = byName.get(service);
@@ -17,7 +17,7 @@ export const services: List = async (call, context) => {
   return { rows: [...byName].map(([name, instances]) => serviceRow(name, instances)), meta };
 };
 
-function serviceRow(name: string, instances: readonly CheckedInstance[]): ListRow {
+function serviceRow(name: string, instances: readonly InstanceWithChecks[]): ListRow {
   const checks =
     instances.length === 1
       ? (instances[0]?.checks ?? [])
@@ -48,7 +48,7 @@ function serviceRow(name: string, instances: readonly CheckedInstance[]): ListRo
   };
 }
 
-export const nodes: List = async (call, context) => {
+export const listNodeRows: UiListHandler = async (call, context) => {
   const { value, meta } = await readBackend(call, context, "Internal.Nodes", {
     options: readOptions(call, context),
   });

@@ -1,6 +1,6 @@
 import { byteStringToUtf8, EMPTY_BYTES, utf8ToByteString } from "../../../lib/util/byte-string.ts";
 import { readBackend, readOptions } from "../reads.ts";
-import type { List } from "./row.ts";
+import type { UiListHandler } from "./row.ts";
 
 const SEPARATOR = utf8ToByteString("/");
 
@@ -8,7 +8,7 @@ const SEPARATOR = utf8ToByteString("/");
  * Lists the keys and subdirectories directly under a prefix. A search covers all keys below the
  * prefix.
  */
-export const keys: List = async (call, context) => {
+export const listKeyRows: UiListHandler = async (call, context) => {
   const under = call.query.get("under");
   const separator = call.query.get("search") === "" ? SEPARATOR : EMPTY_BYTES;
   const { value, meta } = await readBackend(call, context, "KV.Keys", {

@@ -1,6 +1,6 @@
 import { isOnLostNode, type NodeRow, type ServiceRow, type TaskRow } from "../../../model/index.ts";
 import { readBackend, readOptions } from "../reads.ts";
-import type { List, ListRow, RowStatus } from "./row.ts";
+import type { ListRow, RowStatus, UiListHandler } from "./row.ts";
 
 const TERMINAL_STATES: ReadonlySet<string> = new Set([
   "complete",
@@ -12,7 +12,7 @@ const TERMINAL_STATES: ReadonlySet<string> = new Set([
 ]);
 
 /** Lists orchestrator services with their number of running tasks. */
-export const deployments: List = async (call, context) => {
+export const listDeploymentRows: UiListHandler = async (call, context) => {
   const options = readOptions(call, context);
   const tasks = await readBackend(call, context, "Swarm.Tasks", { options });
   const services = await readBackend(call, context, "Swarm.Services", {
@@ -71,7 +71,7 @@ function deploymentRow({ spec, updateStatus }: ServiceRow, running: number): Lis
 }
 
 /** Lists tasks with their node and failure reason. Finished tasks sort last. */
-export const tasks: List = async (call, context) => {
+export const tasks: UiListHandler = async (call, context) => {
   const options = readOptions(call, context);
   const { value, meta } = await readBackend(call, context, "Swarm.Tasks", { options });
   const nodes = await readBackend(call, context, "Swarm.Nodes", {

@@ -21,7 +21,7 @@ export interface ListResult {
   /** True if the rows are already in their only supported order. */
   readonly isSorted?: boolean;
 }
-export type List = (call: Call, context: RouteContext) => Promise<ListResult>;
+export type UiListHandler = (call: Call, context: RouteContext) => Promise<ListResult>;
 
 /** Returns the worst status and the check that has it. An unknown status counts as critical. */
 export function findWorstCheck(checks: readonly Check[]): {

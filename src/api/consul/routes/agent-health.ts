@@ -1,10 +1,10 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { quoteJson } from "../../../lib/util/json.ts";
 import {
-  type LocalHealth,
   type LocalService,
-  writeLocalHealth,
-  writeLocalHealths,
+  type LocalServiceHealth,
+  writeLocalServiceHealth,
+  writeLocalServiceHealthList,
 } from "../../../model/index.ts";
 import type { Call } from "../call.ts";
 import { badRequest } from "../errors.ts";
@@ -51,11 +51,11 @@ export const agentHealthRoutes: readonly Route[] = [
         return jsonHealthResponse({
           status: 404,
           reason,
-          body: isText(call) ? quoteJson(reason) : writeLocalHealth(undefined),
+          body: isText(call) ? quoteJson(reason) : writeLocalServiceHealth(undefined),
         });
       }
       const health = getInstanceHealth(found.service, local);
-      return healthResponse(call, health.status, writeLocalHealth(health));
+      return healthResponse(call, health.status, writeLocalServiceHealth(health));
     },
   },
   {
@@ -80,7 +80,9 @@ export const agentHealthRoutes: readonly Route[] = [
       return healthResponse(
         call,
         worst,
-        writeLocalHealths([...all].sort((a, b) => getSeverity(b.status) - getSeverity(a.status))),
+        writeLocalServiceHealthList(
+          [...all].sort((a, b) => getSeverity(b.status) - getSeverity(a.status)),
+        ),
       );
     },
   },
@@ -91,7 +93,7 @@ function asInternal(reason: string): KvorumError {
   return new KvorumError("internal", badRequest(reason).message);
 }
 
-function listInstanceHealth(local: LocalRegistry, name: string): readonly LocalHealth[] {
+function listInstanceHealth(local: LocalRegistry, name: string): readonly LocalServiceHealth[] {
   return local
     .services("")
     .filter(({ service }) => service === name)
@@ -99,7 +101,7 @@ function listInstanceHealth(local: LocalRegistry, name: string): readonly LocalH
 }
 
 /** Aggregates an instance's health from its own checks and the node's. */
-function getInstanceHealth(service: LocalService, local: LocalRegistry): LocalHealth {
+function getInstanceHealth(service: LocalService, local: LocalRegistry): LocalServiceHealth {
   const checks = local.checksOf(service.id);
   const maintained = checks.some(
     ({ checkId }) => checkId === NODE_MAINTENANCE_ID || checkId.startsWith("_service_maintenance:"),

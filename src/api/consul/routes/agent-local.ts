@@ -20,7 +20,7 @@ export function createLocalRoutes({ what, list, remove, id, along }: LocalResour
   readonly listRoute: Route;
   readonly deregisterRoute: Route;
 } {
-  const listed: Route = {
+  const listRoute: Route = {
     method: "GET",
     path: `/v1/agent/${what}s`,
     about: `List the ${what}s of this agent`,
@@ -35,7 +35,7 @@ export function createLocalRoutes({ what, list, remove, id, along }: LocalResour
       return jsonResponse(list(context, call.query.get("filter")));
     },
   };
-  const takenOut: Route = {
+  const deregisterRoute: Route = {
     method: "PUT",
     path: `/v1/agent/${what}/deregister/*id`,
     about: `Deregister a ${what}${along}`,
@@ -48,7 +48,7 @@ export function createLocalRoutes({ what, list, remove, id, along }: LocalResour
       return emptyResponse(200);
     },
   };
-  return { listRoute: listed, deregisterRoute: takenOut };
+  return { listRoute, deregisterRoute };
 }
 
 /** Uses the request's token unless the definition specifies its own. */

@@ -7,7 +7,7 @@ import {
 } from "../../../model/index.ts";
 import { decodeBody, jsonBody } from "../body.ts";
 import type { Call } from "../call.ts";
-import { rejectNamespace, waitOptions } from "../reads.ts";
+import { parseWaitOptions, rejectNamespace } from "../reads.ts";
 import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../route.ts";
 import {
   emptyResponse,
@@ -48,7 +48,7 @@ export const agentServiceRoutes: readonly Route[] = [
     answers: { 200: "The service, with its hash", 404: "The service does not exist" },
     async handle(call, context) {
       rejectNamespace(call);
-      const { maxWaitMs } = waitOptions(call, context);
+      const { maxWaitMs } = parseWaitOptions(call, context);
       const hash = call.query.get("hash");
       if (hash !== "" && context.agent.local.service(call.name)?.hash === hash)
         await waitForServiceChange(call, context, maxWaitMs);

@@ -46,7 +46,8 @@ export const agentRoutes: readonly Route[] = [
           "internal",
           "Network segments are not supported in this version of Consul",
         );
-      const wan = call.query.get("wan") !== ""; // Unlike in a join, `wan` needs a value here.
+      // Unlike the join endpoint, this one ignores a `wan` parameter that has no value.
+      const wan = call.query.get("wan") !== "";
       return jsonResponse(writeList(await context.agent.members({ wan, segment }), writeMember));
     },
   },

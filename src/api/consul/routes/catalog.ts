@@ -17,10 +17,10 @@ import { buildCacheHeaders, CACHE_PARAMETERS, readThroughCache } from "../cached
 import type { Call } from "../call.ts";
 import { addLiveAgentWarning, getNodeRemovalHeaders } from "../live-agent.ts";
 import {
+  buildConsistencyHeaders,
   checkConsistency,
-  effectiveHeaders,
   getTargetDatacenter,
-  nodeMeta,
+  parseNodeMetaParams,
   READ_PARAMETERS,
   readBackend,
   readOptions,
@@ -184,13 +184,13 @@ export const catalogRoutes: readonly Route[] = [
       const options = readOptions(call, context);
       return withReadErrorHeaders(async () => {
         const { value, meta } = await readBackend(call, context, "Catalog.Nodes", {
-          nodeMeta: nodeMeta(call),
+          nodeMeta: parseNodeMetaParams(call),
           near: getNearParam(call, context),
           options,
         });
         return jsonResponse(
           writeNodes(translateIfRemote(context, options.datacenter, value, translateNode)),
-          effectiveHeaders(meta, options.consistency),
+          buildConsistencyHeaders(meta, options.consistency),
         );
       });
     },
@@ -207,12 +207,12 @@ export const catalogRoutes: readonly Route[] = [
       const options = readOptions(call, context);
       return withReadErrorHeaders(async () => {
         const { read, source } = await readThroughCache(call, context, "Catalog.Services", {
-          nodeMeta: nodeMeta(call),
+          nodeMeta: parseNodeMetaParams(call),
           options,
         });
         return jsonResponse(writeServiceTags(read.value), [
           ...source,
-          ...effectiveHeaders(read.meta, options.consistency),
+          ...buildConsistencyHeaders(read.meta, options.consistency),
         ]);
       });
     },
@@ -263,7 +263,7 @@ export function getNearParam(call: Call, context: RouteContext): string {
 }
 
 /** Returns the path parameter. Throws a 400 error with Consul's message if it is empty. */
-export function requiredName(call: Call, what: string): string {
+export function requirePathParam(call: Call, what: string): string {
   if (call.rest === "") throw new BadRequestError(`Missing ${what}`);
   return call.name;
 }
@@ -284,12 +284,12 @@ function createInstancesRoute(path: Route["path"], about: string, connect: boole
     handle(call, context): Promise<RouteResponse> {
       rejectNamespace(call);
       const options = readOptions(call, context);
-      const service = requiredName(call, "service name");
+      const service = requirePathParam(call, "service name");
       const request = {
         service,
         connect,
         tags: getTagParams(call, connect),
-        nodeMeta: nodeMeta(call),
+        nodeMeta: parseNodeMetaParams(call),
         near: getNearParam(call, context),
         options,
       };
@@ -303,7 +303,7 @@ function createInstancesRoute(path: Route["path"], about: string, connect: boole
         const found = translateIfRemote(context, options.datacenter, read.value, translateInstance);
         return jsonResponse(writeServiceNodes(found), [
           ...source,
-          ...effectiveHeaders(read.meta, options.consistency),
+          ...buildConsistencyHeaders(read.meta, options.consistency),
         ]);
       });
     },
@@ -325,7 +325,7 @@ function createNodeRoute(
     handle(call, context): Promise<RouteResponse> {
       rejectNamespace(call);
       const options = readOptions(call, context);
-      const node = requiredName(call, "node name");
+      const node = requirePathParam(call, "node name");
       return withReadErrorHeaders(async () => {
         const { value, meta } = await readBackend(call, context, "Catalog.NodeServices", {
           node,
@@ -338,7 +338,7 @@ function createNodeRoute(
           : value;
         return jsonResponse(
           write(found, options.filter !== ""),
-          effectiveHeaders(meta, options.consistency),
+          buildConsistencyHeaders(meta, options.consistency),
         );
       });
     },

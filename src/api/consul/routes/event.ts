@@ -1,11 +1,16 @@
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import { quoteJson } from "../../../lib/util/json.ts";
-import { eventIndex, writeList } from "../../../model/index.ts";
+import { computeEventIndex, writeList } from "../../../model/index.ts";
 import type { Call } from "../call.ts";
 import type { AgentEvent } from "../interfaces.ts";
 import { MAX_EVENT_BODY_BYTES } from "../limits.ts";
 import { parseUint } from "../numbers.ts";
-import { getTargetDatacenter, READ_PARAMETERS, WRITE_PARAMETERS, waitOptions } from "../reads.ts";
+import {
+  getTargetDatacenter,
+  parseWaitOptions,
+  READ_PARAMETERS,
+  WRITE_PARAMETERS,
+} from "../reads.ts";
 import {
   type BodyRule,
   NO_BODY,
@@ -82,7 +87,7 @@ export const eventRoutes: readonly Route[] = [
     body: NO_BODY,
     answers: { 200: "A list of events, oldest first", 400: "A parameter is invalid" },
     async handle(call, context) {
-      const { minIndex, maxWaitMs } = waitOptions(call, context);
+      const { minIndex, maxWaitMs } = parseWaitOptions(call, context);
       const known = minIndex === 0 ? 0n : parseEventIndex(call);
       const events = getEventsByName(context, call.query.get("name"));
       if (known !== getLatestEventIndex(events)) return eventListResponse(events);
@@ -141,7 +146,7 @@ function eventListResponse(events: readonly AgentEvent[]): RouteResponse {
  * busy-looping.
  */
 function getLatestEventIndex(events: readonly AgentEvent[]): bigint {
-  return eventIndex(events.at(-1)?.id ?? "");
+  return computeEventIndex(events.at(-1)?.id ?? "");
 }
 
 function writeEvent(event: AgentEvent): string {

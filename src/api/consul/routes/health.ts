@@ -1,18 +1,18 @@
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import {
   type Check,
-  type CheckedInstance,
+  type InstanceWithChecks,
   type ReadOptions,
   type ReadResponse,
-  writeCheckedInstances,
   writeCheckList,
+  writeInstancesWithChecks,
 } from "../../../model/index.ts";
 import { readThroughCache } from "../cached.ts";
 import type { Call } from "../call.ts";
 import { parseBool } from "../numbers.ts";
 import {
-  effectiveHeaders,
-  nodeMeta,
+  buildConsistencyHeaders,
+  parseNodeMetaParams,
   READ_PARAMETERS,
   readBackend,
   readOptions,
@@ -29,7 +29,7 @@ import {
 } from "../route.ts";
 import { jsonResponse, type RouteResponse } from "../route-response.ts";
 import { translateIfRemote, translateInstance } from "../translate-addresses.ts";
-import { getNearParam, getTagParams, INSTANCE_PARAMETERS, requiredName } from "./catalog.ts";
+import { getNearParam, getTagParams, INSTANCE_PARAMETERS, requirePathParam } from "./catalog.ts";
 
 const META = queryParam(
   "node-meta",
@@ -62,7 +62,7 @@ export const healthRoutes: readonly Route[] = [
     read: (service, options, call, context) =>
       readBackend(call, context, "Health.Checks", {
         service,
-        nodeMeta: nodeMeta(call),
+        nodeMeta: parseNodeMetaParams(call),
         near: getNearParam(call, context),
         options,
       }),
@@ -81,7 +81,7 @@ export const healthRoutes: readonly Route[] = [
     read: (state, options, call, context) =>
       readBackend(call, context, "Health.State", {
         state,
-        nodeMeta: nodeMeta(call),
+        nodeMeta: parseNodeMetaParams(call),
         near: getNearParam(call, context),
         options,
       }),
@@ -122,10 +122,13 @@ function createChecksRoute({ path, about, parameters, missing, read }: ChecksRou
     handle(call, context): Promise<RouteResponse> {
       rejectNamespace(call);
       const options = readOptions(call, context);
-      const name = requiredName(call, missing);
+      const name = requirePathParam(call, missing);
       return withReadErrorHeaders(async () => {
         const { value, meta } = await read(name, options, call, context);
-        return jsonResponse(writeCheckList(value), effectiveHeaders(meta, options.consistency));
+        return jsonResponse(
+          writeCheckList(value),
+          buildConsistencyHeaders(meta, options.consistency),
+        );
       });
     },
   };
@@ -148,13 +151,13 @@ function createInstancesRoute(path: Route["path"], about: string, connect: boole
     handle(call, context): Promise<RouteResponse> {
       rejectNamespace(call);
       const options = readOptions(call, context);
-      const service = requiredName(call, "service name");
+      const service = requirePathParam(call, "service name");
       const onlyPassing = parsePassingParam(call);
       const request = {
         service,
         connect,
         tags: getTagParams(call, connect),
-        nodeMeta: nodeMeta(call),
+        nodeMeta: parseNodeMetaParams(call),
         near: getNearParam(call, context),
         options,
       };
@@ -167,16 +170,16 @@ function createInstancesRoute(path: Route["path"], about: string, connect: boole
         );
         const found = onlyPassing ? filterPassing(read.value) : read.value;
         const translated = translateIfRemote(context, options.datacenter, found, translateInstance);
-        return jsonResponse(writeCheckedInstances(translated), [
+        return jsonResponse(writeInstancesWithChecks(translated), [
           ...source,
-          ...effectiveHeaders(read.meta, options.consistency),
+          ...buildConsistencyHeaders(read.meta, options.consistency),
         ]);
       });
     },
   };
 }
 
-/** Parses the `parsePassingParam` parameter, which is true if present without a value. */
+/** Parses the `passing` parameter, which is true if present without a value. */
 export function parsePassingParam(call: Call): boolean {
   if (!call.query.has("passing")) return false;
   const text = call.query.get("passing");
@@ -186,18 +189,16 @@ export function parsePassingParam(call: Call): boolean {
 }
 
 /** Caches filtered lists, so that blocking queries woken by the same change share one result. */
-const passingCache = new WeakMap<readonly CheckedInstance[], readonly CheckedInstance[]>();
+const passingCache = new WeakMap<readonly InstanceWithChecks[], readonly InstanceWithChecks[]>();
 
-function filterPassing(
-  createInstancesRoute: readonly CheckedInstance[],
-): readonly CheckedInstance[] {
-  const known = passingCache.get(createInstancesRoute);
+function filterPassing(instances: readonly InstanceWithChecks[]): readonly InstanceWithChecks[] {
+  const known = passingCache.get(instances);
   if (known !== undefined) return known;
-  const found = createInstancesRoute.filter(allPass);
-  passingCache.set(createInstancesRoute, found);
+  const found = instances.filter(allPass);
+  passingCache.set(instances, found);
   return found;
 }
 
-function allPass(instance: CheckedInstance): boolean {
+function allPass(instance: InstanceWithChecks): boolean {
   return instance.checks.every((check) => check.status === "passing");
 }

@@ -16,7 +16,7 @@ import { internalRoutes } from "./internal.ts";
 import { journalRoutes } from "./journal.ts";
 import { keyringRoutes } from "./keyring.ts";
 import { kvRoutes } from "./kv.ts";
-import { listRoutes } from "./lists.ts";
+import { uiListRoutes } from "./lists.ts";
 import { meshRoutes } from "./mesh.ts";
 import { operatorRoutes } from "./operator.ts";
 import { profileRoutes } from "./profiles.ts";
@@ -39,7 +39,7 @@ export const ROUTES: readonly Route[] = [
   ...healthRoutes,
   ...instanceRoutes,
   ...internalRoutes,
-  ...listRoutes,
+  ...uiListRoutes,
   ...queryRoutes,
   ...statusRoutes,
   ...operatorRoutes,

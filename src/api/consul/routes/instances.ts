@@ -1,10 +1,10 @@
 import { BadRequestError } from "../../../lib/util/errors.ts";
-import { type InstanceOrder, writeCheckedInstances } from "../../../model/index.ts";
+import { type InstanceOrder, writeInstancesWithChecks } from "../../../model/index.ts";
 import type { Call } from "../call.ts";
 import {
-  effectiveHeaders,
-  nodeMeta,
+  buildConsistencyHeaders,
   parseLimitParam,
+  parseNodeMetaParams,
   READ_PARAMETERS,
   readBackend,
   readOptions,
@@ -56,7 +56,7 @@ export const instanceRoutes: readonly Route[] = [
       const { order, descending } = parseSortOrder(call);
       const request = {
         tags: call.query.all("tag"),
-        nodeMeta: nodeMeta(call),
+        nodeMeta: parseNodeMetaParams(call),
         onlyPassing: parsePassingParam(call),
         order,
         descending,
@@ -68,13 +68,13 @@ export const instanceRoutes: readonly Route[] = [
         const { value, meta } = await readBackend(call, context, "Health.Instances", request);
         const next = value.next === "" ? [] : ["X-Kvorum-Next", value.next];
         const headers = [
-          ...effectiveHeaders(meta, options.consistency),
+          ...buildConsistencyHeaders(meta, options.consistency),
           "X-Kvorum-Total",
           String(value.total),
           ...next,
         ];
         return jsonResponse(
-          writeCheckedInstances(
+          writeInstancesWithChecks(
             translateIfRemote(context, options.datacenter, value.instances, translateInstance),
           ),
           headers,

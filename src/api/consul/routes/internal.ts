@@ -12,7 +12,7 @@ import {
 } from "../reads.ts";
 import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
 import { emptyResponse, jsonResponse, metaHeaders } from "../route-response.ts";
-import { requiredName } from "./catalog.ts";
+import { requirePathParam } from "./catalog.ts";
 
 const FILTER = queryParam("filter", "text", "A filter expression that entries must match");
 
@@ -44,7 +44,7 @@ export const internalRoutes: readonly Route[] = [
     handle(call, context) {
       const options = readOptions(call, context);
       rejectNamespace(call);
-      const node = requiredName(call, "node name");
+      const node = requirePathParam(call, "node name");
       return withReadErrorHeaders(async () => {
         const { value, meta } = await readBackend(call, context, "Internal.Node", {
           node,

@@ -17,9 +17,9 @@ import {
 import type { Call } from "../call.ts";
 import { badRequest } from "../errors.ts";
 import {
-  JOURNAL_EVENTS,
-  JOURNAL_EVENTS_MAX,
-  JOURNAL_FOLLOW_EVENTS,
+  DEFAULT_JOURNAL_PAGE_SIZE,
+  JOURNAL_FOLLOW_PAGE_SIZE,
+  MAX_JOURNAL_PAGE_SIZE,
   STREAM_HEARTBEAT_MS,
 } from "../limits.ts";
 import { formatEndEvent, SLOW_CLIENT_EVENT } from "../live-response.ts";
@@ -58,7 +58,7 @@ export const journalRoutes: readonly Route[] = [
       queryParam(
         "limit",
         "integer",
-        `Maximum number of recent events. Defaults to ${JOURNAL_EVENTS} and is capped at ${JOURNAL_EVENTS_MAX}. With \`follow\` it limits only the initial history`,
+        `Maximum number of recent events. Defaults to ${DEFAULT_JOURNAL_PAGE_SIZE} and is capped at ${MAX_JOURNAL_PAGE_SIZE}. With \`follow\` it limits only the initial history`,
       ),
       queryParam("token", "text", "The ACL token. Only events that it can read are returned"),
     ],
@@ -74,7 +74,7 @@ export const journalRoutes: readonly Route[] = [
       const resumes = follows && (request.journal !== "" || request.after > 0);
       const first = await context.backend.call(
         "Journal.Read",
-        resumes ? { ...request, limit: JOURNAL_FOLLOW_EVENTS } : request,
+        resumes ? { ...request, limit: JOURNAL_FOLLOW_PAGE_SIZE } : request,
       );
       if (!follows)
         return jsonResponse(
@@ -98,14 +98,16 @@ function parseJournalRequest(call: Call, context: RouteContext): JournalRequest 
   if (position === null)
     throw badRequest("Invalid after or Last-Event-ID: expected the ID of an event");
   const [, journal = "", after = "0"] = position;
-  const limit = query.has("limit") ? parseUint(query.get("limit")) : BigInt(JOURNAL_EVENTS);
+  const limit = query.has("limit")
+    ? parseUint(query.get("limit"))
+    : BigInt(DEFAULT_JOURNAL_PAGE_SIZE);
   if (typeof limit === "string") throw badRequest(`Invalid limit: ${limit}`);
   const values = query.has("values");
   if (values && query.get("key") === "") throw badRequest("values needs a key");
   return {
     journal,
     after: Number(after),
-    limit: limit > BigInt(JOURNAL_EVENTS_MAX) ? JOURNAL_EVENTS_MAX : Number(limit),
+    limit: limit > BigInt(MAX_JOURNAL_PAGE_SIZE) ? MAX_JOURNAL_PAGE_SIZE : Number(limit),
     kinds,
     key: query.has("key") ? utf8ToByteString(query.get("key")) : undefined,
     values,
@@ -141,7 +143,7 @@ function streamJournal(
           const next = {
             journal: page.journal,
             after: page.last,
-            limit: JOURNAL_FOLLOW_EVENTS,
+            limit: JOURNAL_FOLLOW_PAGE_SIZE,
             waitMs: STREAM_HEARTBEAT_MS,
           };
           page = await context.backend.call("Journal.Read", { ...request, ...next });

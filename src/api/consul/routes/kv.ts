@@ -16,7 +16,7 @@ import { CHUNKED_VALUE_LIMIT_FACTOR, LIST_CACHE_BYTES } from "../limits.ts";
 import { parseUint } from "../numbers.ts";
 import {
   READ_PARAMETERS,
-  readBackendSoon,
+  readBackendMaybeSync,
   readOptions,
   rejectNamespace,
   WRITE_PARAMETERS,
@@ -88,7 +88,7 @@ function kvRead(call: Call, context: RouteContext): MaybeAsync<RouteResponse> {
     rejectNamespace(call);
     const range = parseKeyRange(call);
     return mapWhenReady(
-      readBackendSoon(call, context, "KV.Keys", {
+      readBackendMaybeSync(call, context, "KV.Keys", {
         prefix: rest,
         separator: query.bytes("separator"),
         ...(range && { range }),
@@ -103,12 +103,16 @@ function kvRead(call: Call, context: RouteContext): MaybeAsync<RouteResponse> {
   if (recurse) {
     const range = parseKeyRange(call);
     return mapWhenReady(
-      readBackendSoon(call, context, "KV.List", { prefix: rest, ...(range && { range }), options }),
+      readBackendMaybeSync(call, context, "KV.List", {
+        prefix: rest,
+        ...(range && { range }),
+        options,
+      }),
       (found) => listResponse(rest, found, range),
     );
   }
   return mapWhenReady(
-    readBackendSoon(call, context, "KV.Get", { key: flatString(rest), options }),
+    readBackendMaybeSync(call, context, "KV.Get", { key: flatString(rest), options }),
     query.has("raw") ? rawResponse : entryResponse,
   );
 }

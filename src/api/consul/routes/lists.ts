@@ -2,7 +2,7 @@ import { KvorumError } from "../../../lib/util/errors.ts";
 import { type JsonValue, writeJson } from "../../../lib/util/json.ts";
 import type { Call } from "../call.ts";
 import { badRequest } from "../errors.ts";
-import { LIST_ROWS, LIST_ROWS_MAX } from "../limits.ts";
+import { DEFAULT_UI_LIST_ROWS, MAX_UI_LIST_ROWS } from "../limits.ts";
 import { findUiList, type ListResult, type ListRow } from "../lists/index.ts";
 import { parseUint } from "../numbers.ts";
 import { READ_PARAMETERS, withReadErrorHeaders } from "../reads.ts";
@@ -13,7 +13,7 @@ import { jsonResponse, metaHeaders } from "../route-response.ts";
  * Lists for the web UI. The agent searches, sorts and paginates them, so that the browser never
  * loads all rows.
  */
-export const listRoutes: readonly Route[] = [
+export const uiListRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/internal/ui/list/*of",
@@ -32,7 +32,7 @@ export const listRoutes: readonly Route[] = [
       queryParam(
         "limit",
         "integer",
-        `Maximum number of rows. Defaults to ${LIST_ROWS} and is capped at ${LIST_ROWS_MAX}`,
+        `Maximum number of rows. Defaults to ${DEFAULT_UI_LIST_ROWS} and is capped at ${MAX_UI_LIST_ROWS}`,
       ),
       ...READ_PARAMETERS,
     ],
@@ -71,7 +71,7 @@ function parsePageOptions({ query }: Call): PageOptions {
     status: query.get("status"),
     byName: sort === "name",
     offset: parseCount(query.get("offset"), 0),
-    limit: Math.min(LIST_ROWS_MAX, parseCount(query.get("limit"), LIST_ROWS)),
+    limit: Math.min(MAX_UI_LIST_ROWS, parseCount(query.get("limit"), DEFAULT_UI_LIST_ROWS)),
   };
 }
 

@@ -4,7 +4,12 @@ import { quoteJson } from "../../../lib/util/json.ts";
 import type { ReadMeta } from "../../../model/index.ts";
 import type { Call } from "../call.ts";
 import { badRequest } from "../errors.ts";
-import { effectiveHeaders, READ_PARAMETERS, readOptions, rejectNamespace } from "../reads.ts";
+import {
+  buildConsistencyHeaders,
+  READ_PARAMETERS,
+  readOptions,
+  rejectNamespace,
+} from "../reads.ts";
 import {
   NO_BODY,
   type Parameter,
@@ -20,7 +25,7 @@ import {
   type RouteResponse,
   textResponse,
 } from "../route-response.ts";
-import { requiredName } from "./catalog.ts";
+import { requirePathParam } from "./catalog.ts";
 import { parsePassingParam } from "./health.ts";
 
 const CONNECT_DISABLED = "Connect must be enabled in order to use this endpoint";
@@ -212,13 +217,13 @@ function createEmptyRoute(path: Route["path"], name: string | undefined, text: s
     async (call, context) => {
       if (name !== undefined) rejectNamespace(call);
       const options = readOptions(call, context);
-      if (name !== undefined) requiredName(call, name);
+      if (name !== undefined) requirePathParam(call, name);
       if (path.startsWith("/v1/health/")) parsePassingParam(call);
       await blockUntilTimeout(call, context);
       return jsonResponse(
         text,
         reportsConsistency
-          ? effectiveHeaders(EMPTY_META, options.consistency)
+          ? buildConsistencyHeaders(EMPTY_META, options.consistency)
           : metaHeaders(EMPTY_META),
       );
     },

@@ -13,7 +13,7 @@ import { badRequest } from "../errors.ts";
 import { TRACE_WAIT_MS } from "../limits.ts";
 import { parseUint } from "../numbers.ts";
 import {
-  durationMs,
+  parseDurationParamMs,
   READ_PARAMETERS,
   readOptions,
   WRITE_PARAMETERS,
@@ -155,7 +155,7 @@ export const operatorRoutes: readonly Route[] = [
     },
     async handle(call, context) {
       const waitMs = call.query.has("wait")
-        ? durationMs(call.query.get("wait"), "Invalid wait time")
+        ? parseDurationParamMs(call.query.get("wait"), "Invalid wait time")
         : TRACE_WAIT_MS;
       const trace = await context.backend.call("Operator.RaftTrace", {
         waitMs,

@@ -1,5 +1,5 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { PROFILE_DEFAULT_S, PROFILE_MAX_S } from "../limits.ts";
+import { DEFAULT_CPU_PROFILE_SECONDS, MAX_CPU_PROFILE_SECONDS } from "../limits.ts";
 import { parseUint } from "../numbers.ts";
 import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
 import { bytesResponse, jsonResponse, textResponse } from "../route-response.ts";
@@ -55,8 +55,8 @@ export const profileRoutes: readonly Route[] = [
 ];
 
 function parseProfileSeconds(text: string): number {
-  if (text === "") return PROFILE_DEFAULT_S;
+  if (text === "") return DEFAULT_CPU_PROFILE_SECONDS;
   const seconds = parseUint(text);
   if (typeof seconds === "string") throw new KvorumError("bad-request", seconds);
-  return Math.min(Math.max(1, Number(seconds)), PROFILE_MAX_S);
+  return Math.min(Math.max(1, Number(seconds)), MAX_CPU_PROFILE_SECONDS);
 }

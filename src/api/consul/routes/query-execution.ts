@@ -2,13 +2,18 @@ import { KvorumError } from "../../../lib/util/errors.ts";
 import {
   type Consistency,
   type QuerySource,
-  writeExecution,
-  writeExplanation,
+  writeQueryExecution,
+  writeQueryExplanation,
 } from "../../../model/index.ts";
 import { readThroughCache } from "../cached.ts";
 import type { Call } from "../call.ts";
 import { parseBool, parseInteger } from "../numbers.ts";
-import { effectiveHeaders, readBackend, readOptions, withReadErrorHeaders } from "../reads.ts";
+import {
+  buildConsistencyHeaders,
+  readBackend,
+  readOptions,
+  withReadErrorHeaders,
+} from "../reads.ts";
 import type { RouteContext } from "../route.ts";
 import { jsonResponse, type RouteResponse, textResponse } from "../route-response.ts";
 import { translateIfRemote, translateInstance } from "../translate-addresses.ts";
@@ -26,7 +31,7 @@ export function executeQuery(call: Call, context: RouteContext): Promise<RouteRe
   };
   return runQueryRead(async () => {
     const { read, source } = await readThroughCache(call, context, "Query.Execute", request);
-    const headers = [...source, ...effectiveHeaders(read.meta, options.consistency)];
+    const headers = [...source, ...buildConsistencyHeaders(read.meta, options.consistency)];
     const { found } = read;
     const instances = translateIfRemote(
       context,
@@ -35,7 +40,7 @@ export function executeQuery(call: Call, context: RouteContext): Promise<RouteRe
       translateInstance,
     );
     return jsonResponse(
-      writeExecution(
+      writeQueryExecution(
         { ...read, found: { ...found, instances } },
         formatConsistency(options.consistency),
       ),
@@ -56,8 +61,8 @@ export function explainQuery(call: Call, context: RouteContext): Promise<RouteRe
       options,
     });
     return jsonResponse(
-      writeExplanation(value.query, meta, formatConsistency(options.consistency)),
-      effectiveHeaders(meta, options.consistency),
+      writeQueryExplanation(value.query, meta, formatConsistency(options.consistency)),
+      buildConsistencyHeaders(meta, options.consistency),
     );
   });
 }

@@ -6,7 +6,7 @@ import { CACHE_PARAMETERS } from "../cached.ts";
 import type { Call } from "../call.ts";
 import { MethodNotAllowedError } from "../errors.ts";
 import {
-  effectiveHeaders,
+  buildConsistencyHeaders,
   READ_PARAMETERS,
   readBackend,
   readOptions,
@@ -51,7 +51,10 @@ export const queryRoutes: readonly Route[] = [
       const options = readOptions(call, context);
       return withReadErrorHeaders(async () => {
         const { value, meta } = await readBackend(call, context, "Query.List", { options });
-        return jsonResponse(writeQueries(value), effectiveHeaders(meta, options.consistency));
+        return jsonResponse(
+          writeQueries(value),
+          buildConsistencyHeaders(meta, options.consistency),
+        );
       });
     },
   },
@@ -94,9 +97,13 @@ export const queryRoutes: readonly Route[] = [
           id: call.name,
           options,
         });
-        // The oldest servers report a missing query this way.
+        // Servers running the oldest supported version return `undefined` for a missing query
+        // instead of an error.
         if (value === undefined) throw new KvorumError("not-found", "Query not found");
-        return jsonResponse(writeQueries([value]), effectiveHeaders(meta, options.consistency));
+        return jsonResponse(
+          writeQueries([value]),
+          buildConsistencyHeaders(meta, options.consistency),
+        );
       });
     },
   },

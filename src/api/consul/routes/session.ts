@@ -162,7 +162,8 @@ function buildSessionRequest(request: SessionBody, thisNode: string): SessionReq
     name: request.name ?? "",
     node: request.node ?? thisNode,
     lockDelayNs: request.lockDelayNs ?? DEFAULT_LOCK_DELAY_NS,
-    behavior: request.behavior || "release", // The oldest servers reject an empty behavior.
+    // Servers running the oldest supported version reject an empty behavior.
+    behavior: request.behavior || "release",
     ttl: request.ttl ?? "",
     nodeChecks,
     serviceChecks: request.serviceChecks,

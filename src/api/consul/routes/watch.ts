@@ -1,7 +1,7 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import type { Call } from "../call.ts";
 import { badRequest } from "../errors.ts";
-import { MAX_RESUMABLE_WATCHES, STREAM_WATCHES_MAX } from "../limits.ts";
+import { MAX_RESUMABLE_WATCHES, MAX_WATCHES_PER_STREAM } from "../limits.ts";
 import { parseUint } from "../numbers.ts";
 import { Query } from "../query.ts";
 import { resolveRequestTarget } from "../resolve.ts";
@@ -30,7 +30,7 @@ export const watchRoutes: readonly Route[] = [
       queryParam(
         "on",
         "text",
-        `A blocking read to watch, as a URL-encoded path relative to /v1/: \`kv/app/?recurse\`, \`health/service/web?passing\`. Can be repeated up to ${STREAM_WATCHES_MAX} times. If it includes \`index\`, only newer results are sent`,
+        `A blocking read to watch, as a URL-encoded path relative to /v1/: \`kv/app/?recurse\`, \`health/service/web?passing\`. Can be repeated up to ${MAX_WATCHES_PER_STREAM} times. If it includes \`index\`, only newer results are sent`,
       ),
       queryParam("token", "text", "The ACL token for all reads"),
       {
@@ -72,10 +72,10 @@ function isWatchable({ method, path, parameters }: Route): boolean {
 function parseWatches(call: Call, reads: RouteTable): readonly WatchSpec[] {
   const names = call.query.all("on");
   if (names.length === 0) throw badRequest("Missing on: a read to follow, such as on=kv/a");
-  if (names.length > STREAM_WATCHES_MAX)
+  if (names.length > MAX_WATCHES_PER_STREAM)
     throw new KvorumError(
       "bad-request",
-      `Cannot follow ${names.length} reads on one connection: at most ${STREAM_WATCHES_MAX}`,
+      `Cannot follow ${names.length} reads on one connection: at most ${MAX_WATCHES_PER_STREAM}`,
     );
   const last = call.header("last-event-id");
   const known = /^\d{1,15}(\.\d{1,15})*$/.test(last) ? last.split(".").map(Number) : [];

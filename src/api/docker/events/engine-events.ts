@@ -5,7 +5,7 @@ import { isJsonObject } from "../../../lib/util/json.ts";
 import { parseJson } from "../../../lib/util/json-parse.ts";
 import { MAX_EVENTS_BACKLOG_BYTES } from "../limits.ts";
 import type { TimedEvent } from "./log.ts";
-import { formatTime } from "./time.ts";
+import { formatEngineTimestamp } from "./time.ts";
 
 export interface EventQuery {
   readonly since: bigint;
@@ -17,13 +17,13 @@ export interface EventQuery {
 }
 
 /** Streams the local engine's events. Rejects with the engine's error, or with `unavailable`. */
-export async function* engineEvents(
+export async function* streamEngineEvents(
   engine: Engine,
   { since, until, filters, signal }: EventQuery,
 ): AsyncGenerator<TimedEvent> {
   const query = new URLSearchParams({
-    since: formatTime(since),
-    ...(until === undefined ? {} : { until: formatTime(until) }),
+    since: formatEngineTimestamp(since),
+    ...(until === undefined ? {} : { until: formatEngineTimestamp(until) }),
     ...(filters === "" ? {} : { filters }),
   });
   const stream: IncomingMessage = await engine.stream({

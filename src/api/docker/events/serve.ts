@@ -7,7 +7,7 @@ import { MAX_EVENTS_BACKLOG_BYTES } from "../limits.ts";
 import type { ApiServerInfo } from "../node-engine.ts";
 import { apiHeaders } from "../response.ts";
 import type { EngineApiContext } from "../system-routes.ts";
-import { type EventQuery, engineEvents } from "./engine-events.ts";
+import { type EventQuery, streamEngineEvents } from "./engine-events.ts";
 import { matchesEventFilters } from "./filter.ts";
 import type { TimedEvent } from "./log.ts";
 import { parseEngineTimestamp } from "./time.ts";
@@ -64,7 +64,7 @@ async function getPastEvents(
 ): Promise<readonly TimedEvent[]> {
   const all = events.from(span.since).filter(({ at }) => at <= span.until);
   if (engine !== undefined)
-    for await (const event of engineEvents(engine.client, span)) all.push(event);
+    for await (const event of streamEngineEvents(engine.client, span)) all.push(event);
   return all.sort((a, b) => (a.at < b.at ? -1 : a.at > b.at ? 1 : 0));
 }
 
@@ -84,7 +84,7 @@ async function streamLiveEvents(
     return;
   }
   try {
-    for await (const event of engineEvents(engine.client, span)) emit(event);
+    for await (const event of streamEngineEvents(engine.client, span)) emit(event);
   } catch (error) {
     if (!span.signal.aborted) throw error;
   }

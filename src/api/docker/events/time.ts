@@ -17,6 +17,6 @@ export function parseEngineTimestamp(text: string | null): bigint | undefined {
 }
 
 /** Formats nanoseconds as an Engine API timestamp. */
-export function formatTime(at: bigint): string {
+export function formatEngineTimestamp(at: bigint): string {
   return `${at / NANOS}.${String(at % NANOS).padStart(DIGITS, "0")}`;
 }

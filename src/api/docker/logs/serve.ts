@@ -44,7 +44,7 @@ export async function serveLogs(
   response.writeHead(200, apiHeaders(facts));
   response.flushHeaders();
   for await (const chunk of logs.chunks) {
-    // A disconnect also ends the source.
+    // If the client disconnects, the abort signal also ends the log stream.
     if (!response.write(chunk))
       await once(response, "drain", { signal: disconnect.signal }).catch(() => undefined);
   }
@@ -127,7 +127,10 @@ async function* formatLogs(
   yield hasTerminal ? warning : encodeDockerFrame(ERROR_STREAM, warning);
 }
 
-/** Reports a gap in one task's output on stderr. The error stream would end every task's logs. */
+/**
+ * Builds a stderr line that reports a gap in one task's logs. Docker's error stream is not used,
+ * because it would make the client stop reading all tasks' logs.
+ */
 function errorLine(reason: string, clock: Clock): LogLine {
   return {
     stream: "stderr",

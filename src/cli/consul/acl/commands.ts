@@ -1,4 +1,4 @@
-import { type CommandGroup, leaf } from "../../tree.ts";
+import { type CommandGroup, leafCommand } from "../../tree.ts";
 
 const aclPolicy: CommandGroup = {
   kind: "group",
@@ -6,11 +6,11 @@ const aclPolicy: CommandGroup = {
   usage: "acl policy <subcommand> [options]",
   help: "A policy is a named set of rules that can be attached to tokens and roles.",
   commands: {
-    create: leaf("Creates a policy", async () => (await import("./policy.ts")).policyCreate),
-    delete: leaf("Removes a policy", async () => (await import("./policy.ts")).policyDelete),
-    list: leaf("Lists the policies", async () => (await import("./policy.ts")).policyList),
-    read: leaf("Prints a policy", async () => (await import("./policy.ts")).policyRead),
-    update: leaf("Changes a policy", async () => (await import("./policy.ts")).policyUpdate),
+    create: leafCommand("Creates a policy", async () => (await import("./policy.ts")).policyCreate),
+    delete: leafCommand("Removes a policy", async () => (await import("./policy.ts")).policyDelete),
+    list: leafCommand("Lists the policies", async () => (await import("./policy.ts")).policyList),
+    read: leafCommand("Prints a policy", async () => (await import("./policy.ts")).policyRead),
+    update: leafCommand("Changes a policy", async () => (await import("./policy.ts")).policyUpdate),
   },
 };
 
@@ -20,11 +20,11 @@ const aclRole: CommandGroup = {
   usage: "acl role <subcommand> [options]",
   help: "A role is a named set of policies and identities that can be attached to tokens.",
   commands: {
-    create: leaf("Creates a role", async () => (await import("./role.ts")).roleCreate),
-    delete: leaf("Removes a role", async () => (await import("./role.ts")).roleDelete),
-    list: leaf("Lists the roles", async () => (await import("./role.ts")).roleList),
-    read: leaf("Prints a role", async () => (await import("./role.ts")).roleRead),
-    update: leaf("Changes a role", async () => (await import("./role.ts")).roleUpdate),
+    create: leafCommand("Creates a role", async () => (await import("./role.ts")).roleCreate),
+    delete: leafCommand("Removes a role", async () => (await import("./role.ts")).roleDelete),
+    list: leafCommand("Lists the roles", async () => (await import("./role.ts")).roleList),
+    read: leafCommand("Prints a role", async () => (await import("./role.ts")).roleRead),
+    update: leafCommand("Changes a role", async () => (await import("./role.ts")).roleUpdate),
   },
 };
 
@@ -34,12 +34,12 @@ const aclToken: CommandGroup = {
   usage: "acl token <subcommand> [options]",
   help: "A token identifies the caller. Requests carry its SecretID, and management commands refer to it by its AccessorID.",
   commands: {
-    clone: leaf("Copies a token", async () => (await import("./token.ts")).tokenClone),
-    create: leaf("Creates a token", async () => (await import("./token.ts")).tokenCreate),
-    delete: leaf("Removes a token", async () => (await import("./token.ts")).tokenDelete),
-    list: leaf("Lists the tokens", async () => (await import("./token.ts")).tokenList),
-    read: leaf("Prints a token", async () => (await import("./token.ts")).tokenRead),
-    update: leaf("Changes a token", async () => (await import("./token.ts")).tokenUpdate),
+    clone: leafCommand("Copies a token", async () => (await import("./token.ts")).tokenClone),
+    create: leafCommand("Creates a token", async () => (await import("./token.ts")).tokenCreate),
+    delete: leafCommand("Removes a token", async () => (await import("./token.ts")).tokenDelete),
+    list: leafCommand("Lists the tokens", async () => (await import("./token.ts")).tokenList),
+    read: leafCommand("Prints a token", async () => (await import("./token.ts")).tokenRead),
+    update: leafCommand("Changes a token", async () => (await import("./token.ts")).tokenUpdate),
   },
 };
 
@@ -49,11 +49,26 @@ const aclMethod: CommandGroup = {
   usage: "acl auth-method <subcommand> [options]",
   help: "An auth method lets users and applications exchange an external credential for an ACL token.",
   commands: {
-    create: leaf("Creates an auth method", async () => (await import("./method.ts")).methodCreate),
-    delete: leaf("Removes an auth method", async () => (await import("./method.ts")).methodDelete),
-    list: leaf("Lists the auth methods", async () => (await import("./method.ts")).methodList),
-    read: leaf("Prints an auth method", async () => (await import("./method.ts")).methodRead),
-    update: leaf("Changes an auth method", async () => (await import("./method.ts")).methodUpdate),
+    create: leafCommand(
+      "Creates an auth method",
+      async () => (await import("./method.ts")).authMethodCreateCommand,
+    ),
+    delete: leafCommand(
+      "Removes an auth method",
+      async () => (await import("./method.ts")).authMethodDeleteCommand,
+    ),
+    list: leafCommand(
+      "Lists the auth methods",
+      async () => (await import("./method.ts")).authMethodListCommand,
+    ),
+    read: leafCommand(
+      "Prints an auth method",
+      async () => (await import("./method.ts")).authMethodReadCommand,
+    ),
+    update: leafCommand(
+      "Changes an auth method",
+      async () => (await import("./method.ts")).authMethodUpdateCommand,
+    ),
   },
 };
 
@@ -63,16 +78,31 @@ const aclRule: CommandGroup = {
   usage: "acl binding-rule <subcommand> [options]",
   help: "A binding rule defines the permissions granted by logging in with an auth method.",
   commands: {
-    create: leaf("Creates a binding rule", async () => (await import("./method.ts")).ruleCreate),
-    delete: leaf("Removes a binding rule", async () => (await import("./method.ts")).ruleDelete),
-    list: leaf("Lists the binding rules", async () => (await import("./method.ts")).ruleList),
-    read: leaf("Prints a binding rule", async () => (await import("./method.ts")).ruleRead),
-    update: leaf("Changes a binding rule", async () => (await import("./method.ts")).ruleUpdate),
+    create: leafCommand(
+      "Creates a binding rule",
+      async () => (await import("./method.ts")).bindingRuleCreateCommand,
+    ),
+    delete: leafCommand(
+      "Removes a binding rule",
+      async () => (await import("./method.ts")).bindingRuleDeleteCommand,
+    ),
+    list: leafCommand(
+      "Lists the binding rules",
+      async () => (await import("./method.ts")).bindingRuleListCommand,
+    ),
+    read: leafCommand(
+      "Prints a binding rule",
+      async () => (await import("./method.ts")).bindingRuleReadCommand,
+    ),
+    update: leafCommand(
+      "Changes a binding rule",
+      async () => (await import("./method.ts")).bindingRuleUpdateCommand,
+    ),
   },
 };
 
 /** The `acl` command group, matching Consul 1.8.7. */
-export const acl: CommandGroup = {
+export const aclCommandGroup: CommandGroup = {
   kind: "group",
   synopsis: "Manages access control",
   usage: "acl <subcommand> [options] [args]",
@@ -80,20 +110,20 @@ export const acl: CommandGroup = {
   commands: {
     "auth-method": aclMethod,
     "binding-rule": aclRule,
-    bootstrap: leaf(
+    bootstrap: leafCommand(
       "Creates the initial management token",
-      async () => (await import("./misc-commands.ts")).bootstrap,
+      async () => (await import("./misc-commands.ts")).aclBootstrapCommand,
     ),
     policy: aclPolicy,
     role: aclRole,
-    "set-agent-token": leaf(
+    "set-agent-token": leafCommand(
       "Sets one of an agent's ACL tokens",
-      async () => (await import("./misc-commands.ts")).setAgentToken,
+      async () => (await import("./misc-commands.ts")).setAgentTokenCommand,
     ),
     token: aclToken,
-    "translate-rules": leaf(
+    "translate-rules": leafCommand(
       "Translates legacy rules to the current syntax",
-      async () => (await import("./misc-commands.ts")).translateRules,
+      async () => (await import("./misc-commands.ts")).translateRulesCommand,
     ),
   },
 };

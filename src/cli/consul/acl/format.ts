@@ -33,13 +33,13 @@ export interface AclOutputContext {
 /** Prints one resource in Consul's layout, with aligned labels and indented lists. */
 export function printAclResource(
   row: JsonObject,
-  shown: AclResourceLayout,
+  layout: AclResourceLayout,
   { flags, terminal }: AclOutputContext,
 ): void {
-  if (isJson(flags)) return printJson(row, terminal);
+  if (isJsonFormat(flags)) return printJson(row, terminal);
   const { lines, endsBlank } = formatLines(
-    shown.lines(row, { meta: flags.bool("meta"), listed: false }),
-    shown.width,
+    layout.lines(row, { meta: flags.bool("meta"), listed: false }),
+    layout.width,
     "",
   );
   for (const line of lines) terminal.print(line);
@@ -50,14 +50,14 @@ export function printAclResource(
 export function printAclResourceList(
   rows: readonly JsonObject[],
   name: string,
-  shown: AclResourceLayout,
+  layout: AclResourceLayout,
   { flags, terminal }: AclOutputContext,
 ): void {
-  if (isJson(flags)) return printJson([...rows], terminal);
+  if (isJsonFormat(flags)) return printJson([...rows], terminal);
   for (const row of rows) {
     terminal.print(`${toDisplayText(row[name])}:`);
     for (const line of formatLines(
-      shown.lines(row, { meta: flags.bool("meta"), listed: true }),
+      layout.lines(row, { meta: flags.bool("meta"), listed: true }),
       LISTED_WIDTH,
       "   ",
     ).lines)
@@ -66,7 +66,7 @@ export function printAclResourceList(
   terminal.print("");
 }
 
-export const isJson = (flags: Flags): boolean => flags.string("format") === "json";
+export const isJsonFormat = (flags: Flags): boolean => flags.string("format") === "json";
 
 export function printJson(value: JsonValue, terminal: Terminal): void {
   terminal.print(indentJson(writeJson(value)));
@@ -77,11 +77,11 @@ const LISTED_WIDTH = 14;
 const MULTILINE_FIELDS = new Set(["Rules", "Config"]);
 
 function formatLines(
-  shown: readonly AclFieldLine[],
+  layout: readonly AclFieldLine[],
   width: number,
   indent: string,
 ): { readonly lines: readonly string[]; readonly endsBlank: boolean } {
-  const lines = shown.flatMap(([label, value]) => {
+  const lines = layout.flatMap(([label, value]) => {
     if (typeof value !== "string")
       return value.length === 0
         ? []
@@ -90,7 +90,7 @@ function formatLines(
       ? [`${indent}${label}:`, value]
       : [`${indent}${`${label}:`.padEnd(width)}${value}`];
   });
-  return { lines, endsBlank: !shown.some(([label]) => MULTILINE_FIELDS.has(label)) };
+  return { lines, endsBlank: !layout.some(([label]) => MULTILINE_FIELDS.has(label)) };
 }
 
 export function toDisplayText(value: JsonValue | undefined): string {

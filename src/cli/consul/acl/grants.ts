@@ -43,6 +43,6 @@ export function buildGrants(flags: Flags): JsonObject {
   };
 }
 
-export function grantsNothing(grants: JsonObject): boolean {
+export function areGrantsEmpty(grants: JsonObject): boolean {
   return Object.values(grants).every((list) => Array.isArray(list) && list.length === 0);
 }

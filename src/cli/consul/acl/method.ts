@@ -68,12 +68,12 @@ const RULE: AclResourceKind = {
   },
 };
 
-export const methodList = createAclListCommand(METHOD);
-export const methodRead = createAclReadCommand(METHOD);
-export const methodDelete = createAclDeleteCommand(METHOD);
-export const ruleList = createAclListCommand(RULE);
-export const ruleRead = createAclReadCommand(RULE);
-export const ruleDelete = createAclDeleteCommand(RULE);
+export const authMethodListCommand = createAclListCommand(METHOD);
+export const authMethodReadCommand = createAclReadCommand(METHOD);
+export const authMethodDeleteCommand = createAclDeleteCommand(METHOD);
+export const bindingRuleListCommand = createAclListCommand(RULE);
+export const bindingRuleReadCommand = createAclReadCommand(RULE);
+export const bindingRuleDeleteCommand = createAclDeleteCommand(RULE);
 
 const METHOD_FLAGS: readonly FlagSpec[] = [
   ...OUTPUT_FLAGS,
@@ -99,7 +99,7 @@ const METHOD_FLAGS: readonly FlagSpec[] = [
   },
 ];
 
-export const methodCreate: Command = {
+export const authMethodCreateCommand: Command = {
   usage: "acl auth-method create -name NAME -type TYPE [options]",
   help: "Creates an auth method of type jwt or kubernetes.\n\n    $ kvorum acl auth-method create -name staff -type jwt -config @staff.json",
   api: ACL_API_FLAGS,
@@ -126,7 +126,7 @@ export const methodCreate: Command = {
   },
 };
 
-export const methodUpdate: Command = {
+export const authMethodUpdateCommand: Command = {
   usage: "acl auth-method update -name NAME [options]",
   help: "Updates an auth method. Unspecified fields keep their values unless -no-merge is set.",
   api: ACL_API_FLAGS,
@@ -198,7 +198,7 @@ const RULE_FIELDS = {
   selector: "Selector",
 } as const;
 
-export const ruleCreate: Command = {
+export const bindingRuleCreateCommand: Command = {
   usage: "acl binding-rule create -method NAME [options]",
   help: "Creates a binding rule, which defines the permissions granted by logging in with an auth method.\n\n    $ kvorum acl binding-rule create -method staff -bind-type role -bind-name deployers -selector 'value.team==web'",
   api: ACL_API_FLAGS,
@@ -222,7 +222,7 @@ export const ruleCreate: Command = {
   },
 };
 
-export const ruleUpdate: Command = {
+export const bindingRuleUpdateCommand: Command = {
   usage: "acl binding-rule update -id ID [options]",
   help: "Updates a binding rule. Unspecified fields keep their values unless -no-merge is set.",
   api: ACL_API_FLAGS,

@@ -5,9 +5,9 @@ import { failCommand, withApiClient } from "../../command-helpers.ts";
 import { readSecretArgument, readTextArgument } from "../../input.ts";
 import { OUTPUT_FLAGS, printAclResource } from "./format.ts";
 import { ACL_API_FLAGS } from "./resources.ts";
-import { TOKEN } from "./token.ts";
+import { TOKEN_RESOURCE_KIND } from "./token.ts";
 
-export const bootstrap: Command = {
+export const aclBootstrapCommand: Command = {
   usage: "acl bootstrap [options]",
   help: "Creates the initial management token, which has unrestricted access. It can be run only once.\n\n    $ kvorum acl bootstrap",
   api: ACL_API_FLAGS,
@@ -15,14 +15,15 @@ export const bootstrap: Command = {
   run: (flags, terminal) =>
     withApiClient({ flags, terminal, fault: "Failed ACL bootstrapping" }, async (client) => {
       const token = await client.json("PUT", "/v1/acl/bootstrap");
-      if (isJsonObject(token)) printAclResource(token, TOKEN.layout, { flags, terminal });
+      if (isJsonObject(token))
+        printAclResource(token, TOKEN_RESOURCE_KIND.layout, { flags, terminal });
       return 0;
     }),
 };
 
 const AGENT_TOKEN_TYPES = new Set(["default", "agent", "master", "agent_master", "replication"]);
 
-export const setAgentToken: Command = {
+export const setAgentTokenCommand: Command = {
   usage: "acl set-agent-token [options] TYPE TOKEN",
   help: "Sets one of an agent's ACL tokens. The token is lost on restart unless acl.enable_token_persistence is set. TYPE is default\n(requests without a token), agent (the agent's internal operations), master (access to the agent while no server is\navailable) or replication. TOKEN may be @FILE, or - for standard input.\n\n    $ kvorum acl set-agent-token agent 741a244f-e09d-fbad-5cb4-8336d1863d3f\n    $ kvorum acl set-agent-token agent @agent.token",
   api: ACL_API_FLAGS,
@@ -42,7 +43,7 @@ export const setAgentToken: Command = {
   },
 };
 
-export const translateRules: Command = {
+export const translateRulesCommand: Command = {
   usage: "acl translate-rules [options] RULES",
   help: "Translates legacy rules (before Consul 1.4) to the current syntax. RULES is the rule text, @FILE, or - for standard input.\n\n    $ kvorum acl translate-rules @old.hcl",
   api: ACL_API_FLAGS,
@@ -87,7 +88,7 @@ export const translateRules: Command = {
   },
 };
 
-export const login: Command = {
+export const loginCommand: Command = {
   usage: "login -method NAME -bearer-token-file FILE -token-sink-file FILE [options]",
   help: "Exchanges a bearer token for an ACL token using an auth method, and writes the ACL token to a file.\n\n    $ kvorum login -method staff -bearer-token-file staff.jwt -token-sink-file ~/.kvorum-token",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
@@ -137,7 +138,7 @@ export const login: Command = {
   },
 };
 
-export const logout: Command = {
+export const logoutCommand: Command = {
   usage: "logout [options]",
   help: "Deletes the token used for the request. The token must have been created by login.\n\n    $ kvorum logout -token-file ~/.kvorum-token",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],

@@ -4,7 +4,7 @@ import type { Command } from "../../command.ts";
 import { failCommand, withApiClient } from "../../command-helpers.ts";
 import type { FlagSpec } from "../../flags.ts";
 import { formatGrantLines, formatMetaLines, OUTPUT_FLAGS, toDisplayText } from "./format.ts";
-import { buildGrants, GRANT_FLAGS, grantsNothing } from "./grants.ts";
+import { areGrantsEmpty, buildGrants, GRANT_FLAGS } from "./grants.ts";
 import {
   ACL_API_FLAGS,
   type AclResourceKind,
@@ -59,7 +59,7 @@ export const roleCreate: Command = {
   async run(flags, terminal) {
     if (flags.string("name") === "") return failCommand(terminal, "Missing require '-name' flag");
     const { Roles: none, ...grants } = buildGrants(flags);
-    if (grantsNothing(grants))
+    if (areGrantsEmpty(grants))
       return failCommand(
         terminal,
         "Cannot create a role without specifying -policy-name, -policy-id, -service-identity, or -node-identity at least once",

@@ -9,13 +9,13 @@ import {
   type AclFieldLine,
   formatGrantLines,
   formatMetaLines,
-  isJson,
+  isJsonFormat,
   OUTPUT_FLAGS,
   printAclResource,
   printJson,
   toDisplayText,
 } from "./format.ts";
-import { buildGrants, GRANT_FLAGS, grantsNothing, ROLE_FLAGS } from "./grants.ts";
+import { areGrantsEmpty, buildGrants, GRANT_FLAGS, ROLE_FLAGS } from "./grants.ts";
 import {
   ACL_API_FLAGS,
   type AclResourceKind,
@@ -34,7 +34,7 @@ function formatGoTimestamp(text: string): string {
     : text.replace("T", " ").replace("Z", " +0000 UTC");
 }
 
-export const TOKEN: AclResourceKind = {
+export const TOKEN_RESOURCE_KIND: AclResourceKind = {
   subcommand: "token",
   name: "token",
   itemPath: "/v1/acl/token",
@@ -77,21 +77,21 @@ const TOKEN_FLAGS: readonly FlagSpec[] = [
 ];
 
 /** Tokens have no names, so the list separates them with blank lines instead of headings. */
-export const tokenList = createAclListCommand(TOKEN, (rows, output) => {
-  if (isJson(output.flags)) return printJson([...rows], output.terminal);
+export const tokenList = createAclListCommand(TOKEN_RESOURCE_KIND, (rows, output) => {
+  if (isJsonFormat(output.flags)) return printJson([...rows], output.terminal);
   const listed = {
-    ...TOKEN.layout,
+    ...TOKEN_RESOURCE_KIND.layout,
     lines: (row: JsonObject) =>
-      TOKEN.layout.lines(row, { meta: output.flags.bool("meta"), listed: true }),
+      TOKEN_RESOURCE_KIND.layout.lines(row, { meta: output.flags.bool("meta"), listed: true }),
   };
   for (const row of rows) printAclResource(row, listed, output);
 });
 export const tokenRead = createAclReadCommand(
-  TOKEN,
+  TOKEN_RESOURCE_KIND,
   [{ name: "self", kind: "bool", help: "Prints the token used for the request." }],
   (flags) => (flags.bool("self") ? "/v1/acl/token/self" : undefined),
 );
-export const tokenDelete = createAclDeleteCommand(TOKEN);
+export const tokenDelete = createAclDeleteCommand(TOKEN_RESOURCE_KIND);
 
 export const tokenCreate: Command = {
   usage: "acl token create [options]",
@@ -122,7 +122,7 @@ export const tokenCreate: Command = {
   ],
   async run(flags, terminal) {
     const grants = buildGrants(flags);
-    if (grantsNothing(grants)) {
+    if (areGrantsEmpty(grants)) {
       return failCommand(
         terminal,
         "Cannot create a token without specifying -policy-name, -policy-id, -role-name, -role-id, -service-identity, or -node-identity at least once",
@@ -141,8 +141,8 @@ export const tokenCreate: Command = {
     return withApiClient({ flags, terminal, fault: "Failed to create new token" }, async (client) =>
       writeAclResource(
         client,
-        TOKEN,
-        { path: TOKEN.itemPath, body: await body() },
+        TOKEN_RESOURCE_KIND,
+        { path: TOKEN_RESOURCE_KIND.itemPath, body: await body() },
         { flags, terminal },
       ),
     );
@@ -163,7 +163,7 @@ export const tokenUpdate: Command = {
   api: ACL_API_FLAGS,
   flags: [
     ...TOKEN_FLAGS,
-    createIdFlag(TOKEN),
+    createIdFlag(TOKEN_RESOURCE_KIND),
     ...Object.values(MERGE_FLAGS).map(
       (name): FlagSpec => ({
         name,
@@ -175,8 +175,8 @@ export const tokenUpdate: Command = {
   async run(flags, terminal) {
     if (flags.string("id") === "")
       return failCommand(terminal, "Cannot update a token without specifying the -id parameter");
-    return found({ flags, terminal }, TOKEN, async (client, key) => {
-      const path = `${TOKEN.itemPath}/${key}`;
+    return found({ flags, terminal }, TOKEN_RESOURCE_KIND, async (client, key) => {
+      const path = `${TOKEN_RESOURCE_KIND.itemPath}/${key}`;
       const current = await client.json("GET", path);
       const before: JsonObject = isJsonObject(current) ? current : {};
       const grants = Object.entries(buildGrants(flags)).map(([name, added]) => {
@@ -196,7 +196,7 @@ export const tokenUpdate: Command = {
         Local: before["Local"] ?? false,
         ...Object.fromEntries(grants),
       };
-      return writeAclResource(client, TOKEN, { path, body }, { flags, terminal });
+      return writeAclResource(client, TOKEN_RESOURCE_KIND, { path, body }, { flags, terminal });
     });
   },
 };
@@ -208,7 +208,7 @@ export const tokenClone: Command = {
   flags: [
     ...OUTPUT_FLAGS,
     NAMESPACE_FLAG,
-    createIdFlag(TOKEN),
+    createIdFlag(TOKEN_RESOURCE_KIND),
     {
       name: "description",
       kind: "string",
@@ -218,12 +218,12 @@ export const tokenClone: Command = {
   async run(flags, terminal) {
     if (flags.string("id") === "")
       return failCommand(terminal, "Cannot clone a token without specifying the -id parameter");
-    return found({ flags, terminal }, TOKEN, (client, key) =>
+    return found({ flags, terminal }, TOKEN_RESOURCE_KIND, (client, key) =>
       writeAclResource(
         client,
-        TOKEN,
+        TOKEN_RESOURCE_KIND,
         {
-          path: `${TOKEN.itemPath}/${key}/clone`,
+          path: `${TOKEN_RESOURCE_KIND.itemPath}/${key}/clone`,
           body: { Description: flags.string("description") },
         },
         { flags, terminal },

@@ -16,11 +16,11 @@ import {
   STACK_NAMESPACE_LABEL,
   toStringMap,
 } from "./names.ts";
-import type { ComposeFile, ComposeNetwork } from "./schema.ts";
-import { buildStackServiceSpec, type FileIds, getNetworkKeys } from "./service.ts";
+import type { ComposeFileSource, ComposeNetwork } from "./schema.ts";
+import { buildStackServiceSpec, getNetworkKeys, type SecretAndConfigIds } from "./service.ts";
 import { createComposeError } from "./values.ts";
 
-export interface Deployment {
+export interface StackDeployment {
   readonly call: DockerCommandContext;
   readonly stack: Stack;
   /** Name of the stack. */
@@ -35,7 +35,7 @@ type Section = "secrets" | "configs";
  * Applies the stack to the cluster. Validates everything before making the first change. If the
  * cluster rejects a request, stops without rolling back.
  */
-export async function deploy(deployment: Deployment): Promise<void> {
+export async function deployStack(deployment: StackDeployment): Promise<void> {
   const { stack } = deployment;
   const services = Object.entries(stack.compose.services ?? {}).sort(([a], [b]) =>
     compareNaturally(a, b),
@@ -43,8 +43,8 @@ export async function deploy(deployment: Deployment): Promise<void> {
   const emptyIds = { secrets: new Map(), configs: new Map() };
   const preview = (section: Section): ReadonlyMap<string, string> =>
     new Map(
-      Object.entries(stack.compose[section] ?? {}).map(([key, about]) => [
-        getClusterResourceName(deployment.name, key, about),
+      Object.entries(stack.compose[section] ?? {}).map(([key, definition]) => [
+        getClusterResourceName(deployment.name, key, definition),
         key,
       ]),
     );
@@ -74,7 +74,7 @@ export async function deploy(deployment: Deployment): Promise<void> {
     );
     if (warning !== "") deployment.call.terminal.error(`Warning: ${warning}`);
   }
-  const ids: FileIds = {
+  const ids: SecretAndConfigIds = {
     secrets: await applyFiles(deployment, "secret", files.secrets),
     configs: await applyFiles(deployment, "config", files.configs),
   };
@@ -89,7 +89,7 @@ export async function deploy(deployment: Deployment): Promise<void> {
 async function listStackServices({
   call: { api },
   name,
-}: Deployment): Promise<ReadonlyMap<string, JsonObject>> {
+}: StackDeployment): Promise<ReadonlyMap<string, JsonObject>> {
   const services = await api.list("/services", {
     filters: { label: [`${STACK_NAMESPACE_LABEL}=${name}`] },
   });
@@ -97,7 +97,7 @@ async function listStackServices({
 }
 
 async function prune(
-  { call: { api, terminal }, name, stack }: Deployment,
+  { call: { api, terminal }, name, stack }: StackDeployment,
   existing: ReadonlyMap<string, JsonObject>,
 ): Promise<void> {
   const wanted = new Set(Object.keys(stack.compose.services ?? {}).map((key) => `${name}_${key}`));
@@ -110,7 +110,7 @@ async function prune(
 
 /** Returns the specs of the networks that services use but that do not exist yet. */
 async function findMissingNetworks(
-  { call: { api }, stack, name }: Deployment,
+  { call: { api }, stack, name }: StackDeployment,
   used: ReadonlySet<string>,
 ): Promise<readonly JsonObject[]> {
   const known = new Map(
@@ -121,11 +121,13 @@ async function findMissingNetworks(
   );
   const missing: JsonObject[] = [];
   for (const key of [...used].sort(compareNaturally)) {
-    const about: ComposeNetwork = stack.compose.networks?.[key] ?? {};
-    const named = getClusterResourceName(name, key, about);
-    if (!isExternal(about)) {
+    const definition: ComposeNetwork = stack.compose.networks?.[key] ?? {};
+    const named = getClusterResourceName(name, key, definition);
+    if (!isExternal(definition)) {
       if (!known.has(named))
-        missing.push(buildNetworkSpec(named, buildStackLabels(name, about.labels), about));
+        missing.push(
+          buildNetworkSpec(named, buildStackLabels(name, definition.labels), definition),
+        );
     } else if (!["host", "bridge", "none"].includes(named) && known.get(named) !== "swarm") {
       const reason = known.has(named) ? "has local scope" : "does not exist";
       throw createComposeError(
@@ -137,22 +139,26 @@ async function findMissingNetworks(
   return missing;
 }
 
-function buildNetworkSpec(Name: string, Labels: JsonObject, about: ComposeNetwork): JsonObject {
-  const configs = (about.ipam?.config ?? []).map(({ subnet, gateway, ip_range: range }) =>
+function buildNetworkSpec(
+  Name: string,
+  Labels: JsonObject,
+  definition: ComposeNetwork,
+): JsonObject {
+  const configs = (definition.ipam?.config ?? []).map(({ subnet, gateway, ip_range: range }) =>
     omitEmpty({ Subnet: subnet, Gateway: gateway, IPRange: range }),
   );
   return {
     Name,
-    Driver: about.driver ?? "overlay",
+    Driver: definition.driver ?? "overlay",
     Labels,
     ...omitEmpty({
-      Options: toStringMap(about.driver_opts ?? {}),
-      Attachable: about.attachable,
-      Internal: about.internal,
-      EnableIPv6: about.enable_ipv6,
-      IPAM: about.ipam && {
-        Driver: about.ipam.driver ?? "default",
-        ...omitEmpty({ Config: configs, Options: toStringMap(about.ipam.options ?? {}) }),
+      Options: toStringMap(definition.driver_opts ?? {}),
+      Attachable: definition.attachable,
+      Internal: definition.internal,
+      EnableIPv6: definition.enable_ipv6,
+      IPAM: definition.ipam && {
+        Driver: definition.ipam.driver ?? "default",
+        ...omitEmpty({ Config: configs, Options: toStringMap(definition.ipam.options ?? {}) }),
       },
     }),
   };
@@ -160,17 +166,17 @@ function buildNetworkSpec(Name: string, Labels: JsonObject, about: ComposeNetwor
 
 /** Builds the spec of each secret or config. External ones map to `undefined`. */
 async function buildFileSpecs(
-  deployment: Deployment,
+  deployment: StackDeployment,
   section: Section,
 ): Promise<ReadonlyMap<string, JsonObject | undefined>> {
   const all = new Map<string, JsonObject | undefined>();
-  for (const [key, about] of Object.entries(deployment.stack.compose[section] ?? {})) {
-    const named = getClusterResourceName(deployment.name, key, about);
+  for (const [key, definition] of Object.entries(deployment.stack.compose[section] ?? {})) {
+    const named = getClusterResourceName(deployment.name, key, definition);
     all.set(
       named,
-      isExternal(about)
+      isExternal(definition)
         ? undefined
-        : await buildFileSpec(deployment, { section, key, named, about }),
+        : await buildFileSpec(deployment, { section, key, named, about: definition }),
     );
   }
   return all;
@@ -180,14 +186,14 @@ interface StackFile {
   readonly section: Section;
   readonly key: string;
   readonly named: string;
-  readonly about: ComposeFile;
+  readonly about: ComposeFileSource;
 }
 
 async function buildFileSpec(
-  { call, stack, name }: Deployment,
-  { section, key, named, about }: StackFile,
+  { call, stack, name }: StackDeployment,
+  { section, key, named, about: definition }: StackFile,
 ): Promise<JsonObject> {
-  const { file, content, environment, driver } = about;
+  const { file, content, environment, driver } = definition;
   const own = environment === undefined ? content : call.terminal.env[environment];
   if (file === undefined && own === undefined && driver === undefined)
     throw createComposeError(
@@ -200,11 +206,13 @@ async function buildFileSpec(
     file === undefined ? Buffer.from(own ?? "") : await readBytes(resolve(stack.directory, file));
   return {
     Name: named,
-    Labels: buildStackLabels(name, about.labels),
+    Labels: buildStackLabels(name, definition.labels),
     ...(driver === undefined
       ? { Data: data.toString("base64") }
-      : { Driver: omitEmpty({ Name: driver, Options: toStringMap(about.driver_opts ?? {}) }) }),
-    ...omitEmpty({ Templating: omitEmpty({ Name: about.template_driver }) }),
+      : {
+          Driver: omitEmpty({ Name: driver, Options: toStringMap(definition.driver_opts ?? {}) }),
+        }),
+    ...omitEmpty({ Templating: omitEmpty({ Name: definition.template_driver }) }),
   };
 }
 
@@ -213,7 +221,7 @@ async function buildFileSpec(
  * name.
  */
 async function applyFiles(
-  deployment: Deployment,
+  deployment: StackDeployment,
   kind: "secret" | "config",
   files: ReadonlyMap<string, JsonObject | undefined>,
 ): Promise<ReadonlyMap<string, string>> {
@@ -240,7 +248,7 @@ async function applyFiles(
 }
 
 async function relabel(
-  { call: { api } }: Deployment,
+  { call: { api } }: StackDeployment,
   {
     kind,
     named,
@@ -270,7 +278,7 @@ async function relabel(
 }
 
 async function applyService(
-  deployment: Deployment,
+  deployment: StackDeployment,
   spec: JsonObject,
   existing: ReadonlyMap<string, JsonObject>,
 ): Promise<void> {
@@ -314,7 +322,7 @@ interface ChangeRequest {
 
 /** Prints a progress line and sends the request. */
 async function applyChange(
-  { call: { api, terminal } }: Deployment,
+  { call: { api, terminal } }: StackDeployment,
   action: string,
   named: string,
   path: string,

@@ -13,7 +13,7 @@ import {
   type YAMLMap,
 } from "yaml";
 import type { Environment } from "../../../api/client/index.ts";
-import { MAX_VALUES } from "./limits.ts";
+import { MAX_COMPOSE_VALUES } from "./limits.ts";
 import { type ComposeLocation, type ComposeValue, createComposeError } from "./values.ts";
 import { interpolateVariables } from "./variables.ts";
 
@@ -24,7 +24,7 @@ const EMPTY = new Set(["", "~", "null", "Null", "NULL"]);
  * Parses YAML or JSON and interpolates variables. Throws a `BadRequestError` with the file and
  * line.
  */
-export function readDocument(file: string, text: string, env: Environment): ComposeValue {
+export function parseComposeDocument(file: string, text: string, env: Environment): ComposeValue {
   try {
     return read(file, text, env);
   } catch (error) {
@@ -59,7 +59,7 @@ class DocumentReader {
   readonly #lines: LineCounter;
   readonly #env: Environment;
   /** Remaining value budget. Aliases can expand a small file exponentially. */
-  #remaining = MAX_VALUES;
+  #remaining = MAX_COMPOSE_VALUES;
 
   constructor(file: string, document: Document, lines: LineCounter, env: Environment) {
     this.#file = file;
@@ -78,7 +78,7 @@ class DocumentReader {
   value(node: unknown, path: string, line = 1): ComposeValue {
     const at = this.#locate(node, path, line);
     if (--this.#remaining < 0)
-      throw createComposeError(at, `the file has more than ${MAX_VALUES} values`);
+      throw createComposeError(at, `the file has more than ${MAX_COMPOSE_VALUES} values`);
     if (isAlias(node)) return this.value(this.#aliasTargets.get(node), path, at.line);
     if (isMap(node)) return { at, kind: "map", entries: this.#entries(node, at) };
     if (isSeq(node))

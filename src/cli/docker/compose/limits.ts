@@ -2,4 +2,4 @@
  * Maximum number of values in a Compose file after expanding aliases. Large files have a few
  * thousand.
  */
-export const MAX_VALUES = 100_000;
+export const MAX_COMPOSE_VALUES = 100_000;

@@ -4,14 +4,14 @@ import { unreachable } from "../../../lib/util/assert.ts";
 import type { Terminal } from "../../command.ts";
 import { readStdinText, readText } from "../../input.ts";
 import { loadEnvironmentVariables } from "../spec/environment.ts";
-import { readDocument } from "./document.ts";
+import { parseComposeDocument } from "./document.ts";
 import { mergeComposeValues } from "./merge.ts";
-import { type Compose, type ComposeService, composeFile } from "./schema.ts";
+import { type ComposeDocument, type ComposeService, composeFileSchema } from "./schema.ts";
 import { type ComposeLocation, type ComposeValue, createComposeError } from "./values.ts";
 
 /** The merged contents of one or more Compose files. */
 export interface Stack {
-  readonly compose: Compose;
+  readonly compose: ComposeDocument;
   /** Directory of the first file, against which relative paths are resolved. */
   readonly directory: string;
   /** Returns the source location of a key, for error messages. */
@@ -35,14 +35,14 @@ export async function loadStack(files: readonly string[], terminal: Terminal): P
   const [first = "-"] = files;
   const directory = first === "-" ? process.cwd() : dirname(resolve(first));
   const values: ComposeValue[] = [];
-  let compose: Compose = {};
+  let compose: ComposeDocument = {};
   for (const file of files) {
     const text = file === "-" ? await readStdinText(terminal) : await readText(file);
-    const value = readDocument(file === "-" ? "standard input" : file, text, terminal.env);
+    const value = parseComposeDocument(file === "-" ? "standard input" : file, text, terminal.env);
     if (value.kind !== "map")
       throw createComposeError(value.at, "a compose file is a mapping with services in it");
     values.push(value);
-    const read = composeFile(value);
+    const read = composeFileSchema(value);
     compose = mergeComposeValues(compose, {
       ...read,
       services: await inlineEnvFiles(read.services ?? {}, directory, terminal.env),

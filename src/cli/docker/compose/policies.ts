@@ -1,7 +1,7 @@
 import type { JsonObject, JsonValue } from "../../../lib/util/json.ts";
 import { omitEmpty } from "../service-spec.ts";
 import type { StackService } from "./load.ts";
-import type { ComposeService, ComposeUpdate } from "./schema.ts";
+import type { ComposeService, ComposeUpdateConfig } from "./schema.ts";
 
 import { createComposeError } from "./values.ts";
 
@@ -92,7 +92,7 @@ export function buildComposeRestartPolicy({
 }
 
 export function buildComposeUpdateConfig(
-  config: ComposeUpdate | undefined,
+  config: ComposeUpdateConfig | undefined,
 ): JsonObject | undefined {
   if (config === undefined) return undefined;
   return omitUndefined({

@@ -1,6 +1,6 @@
 import { stringify } from "yaml";
 import { formatDuration } from "../../../lib/util/duration.ts";
-import { type Compose, IGNORED_SERVICE_KEYS } from "./schema.ts";
+import { type ComposeDocument, IGNORED_SERVICE_KEYS } from "./schema.ts";
 
 const DURATIONS = new Set([
   "interval",
@@ -17,7 +17,7 @@ const OMITTED_KEYS = new Set<string>([...IGNORED_SERVICE_KEYS, "depends_on"]);
  * Serializes a stack as one Compose file, with files merged, variables interpolated and short
  * syntax expanded.
  */
-export function formatComposeFile({ services = {}, ...others }: Compose): string {
+export function formatComposeFile({ services = {}, ...others }: ComposeDocument): string {
   const shown = Object.entries(services).map(([name, service]) => [
     name,
     Object.fromEntries(Object.entries(service).filter(([key]) => !OMITTED_KEYS.has(key))),

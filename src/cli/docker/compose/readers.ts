@@ -7,10 +7,10 @@ import { type ComposeValue, createComposeError } from "./values.ts";
 /**
  * Decodes a Compose value. Throws a `BadRequestError` with the source location if it is invalid.
  */
-export type Reader<T> = (value: ComposeValue) => T;
-export type ReadBy<R> = R extends Reader<infer T> ? T : never;
+export type ComposeReader<T> = (value: ComposeValue) => T;
+export type ComposeReaderResult<R> = R extends ComposeReader<infer T> ? T : never;
 
-export const text: Reader<string> = (value) => {
+export const stringValue: ComposeReader<string> = (value) => {
   if (value.kind !== "text")
     throw createComposeError(
       value.at,
@@ -20,9 +20,9 @@ export const text: Reader<string> = (value) => {
 };
 
 /** Returns a reader that accepts one of the specified words, ignoring case. */
-export function oneOf<W extends string>(...words: readonly W[]): Reader<W> {
+export function oneOf<W extends string>(...words: readonly W[]): ComposeReader<W> {
   return (value) => {
-    const input = text(value);
+    const input = stringValue(value);
     const known = words.find((each) => each === input.toLowerCase());
     if (known === undefined)
       throw createComposeError(value.at, `${JSON.stringify(input)} is none of ${words.join(", ")}`);
@@ -33,9 +33,9 @@ export function oneOf<W extends string>(...words: readonly W[]): Reader<W> {
 /**
  * Returns a reader that parses a string with `read`, and adds the source location to its errors.
  */
-export function parseWith<T>(read: (text: string) => T): Reader<T> {
+export function parseWith<T>(read: (stringValue: string) => T): ComposeReader<T> {
   return (value) => {
-    const input = text(value);
+    const input = stringValue(value);
     try {
       return read(input);
     } catch (error) {
@@ -44,13 +44,13 @@ export function parseWith<T>(read: (text: string) => T): Reader<T> {
   };
 }
 
-export const integer = parseWith((input) => {
+export const integerValue = parseWith((input) => {
   if (!/^[+-]?\d+$/.test(input))
     throw new Error(`must be an integer, not ${JSON.stringify(input)}`);
   return Number(input);
 });
 
-export const decimal = parseWith((input) => {
+export const decimalValue = parseWith((input) => {
   if (input.trim() === "" || !Number.isFinite(Number(input)))
     throw new Error(`must be a number, not ${JSON.stringify(input)}`);
   return Number(input);
@@ -72,7 +72,7 @@ export const booleanValue = parseWith((input) => {
 });
 
 /** Reads a duration as nanoseconds. */
-export const duration = parseWith((input) => {
+export const durationValue = parseWith((input) => {
   try {
     return Number(parseDuration(input.replaceAll(" ", "")));
   } catch (error) {
@@ -81,17 +81,17 @@ export const duration = parseWith((input) => {
   }
 });
 
-export const bytes = parseWith(parseByteSize);
+export const byteSizeValue = parseWith(parseByteSize);
 
 /** Reads a file mode. Both `0440` and `0o440` are octal. */
-export const permissions = parseWith((input) => {
+export const fileModeValue = parseWith((input) => {
   const octal = /^0o?([0-7]+)$/.exec(input)?.[1];
   if (octal === undefined && !/^\d+$/.test(input))
     throw new Error(`must be permissions such as 0440, not ${JSON.stringify(input)}`);
   return octal === undefined ? Number(input) : Number.parseInt(octal, 8);
 });
 
-export function list<T>(read: Reader<T>): Reader<readonly T[]> {
+export function listOf<T>(read: ComposeReader<T>): ComposeReader<readonly T[]> {
   return (value) => {
     if (value.kind === "empty") return [];
     if (value.kind !== "list")
@@ -101,16 +101,16 @@ export function list<T>(read: Reader<T>): Reader<readonly T[]> {
 }
 
 /** Returns a reader that accepts a list or a single item. */
-export function oneOrMany<T>(read: Reader<T>): Reader<readonly T[]> {
-  const several = list(read);
+export function oneOrMany<T>(read: ComposeReader<T>): ComposeReader<readonly T[]> {
+  const several = listOf(read);
   return (value) => (value.kind === "text" ? [read(value)] : several(value));
 }
 
 /** Reads a command from a list of arguments, or from a string that is split using shell rules. */
-export const command: Reader<readonly string[]> = (value) =>
-  value.kind === "text" ? parseWith(splitShellWords)(value) : list(text)(value);
+export const commandValue: ComposeReader<readonly string[]> = (value) =>
+  value.kind === "text" ? parseWith(splitShellWords)(value) : listOf(stringValue)(value);
 
-export function mapping<T>(read: Reader<T>): Reader<Readonly<Record<string, T>>> {
+export function mappingOf<T>(read: ComposeReader<T>): ComposeReader<Readonly<Record<string, T>>> {
   return (value) => {
     if (value.kind === "empty") return {};
     if (value.kind !== "map")
@@ -119,18 +119,18 @@ export function mapping<T>(read: Reader<T>): Reader<Readonly<Record<string, T>>>
   };
 }
 
-const nullableText: Reader<string | null> = (value) =>
-  value.kind === "empty" ? null : text(value);
+const nullableText: ComposeReader<string | null> = (value) =>
+  value.kind === "empty" ? null : stringValue(value);
 
 /**
  * Returns a reader for a `NAME: value` mapping or a list of `NAME=value`. A bare name maps to null.
  */
-export function pairs(sign = "="): Reader<Readonly<Record<string, string | null>>> {
+export function keyValuePairs(sign = "="): ComposeReader<Readonly<Record<string, string | null>>> {
   return (value) => {
-    if (value.kind !== "list") return mapping(nullableText)(value);
+    if (value.kind !== "list") return mappingOf(nullableText)(value);
     return Object.fromEntries(
       value.items.map((item): [string, string | null] => {
-        const input = text(item);
+        const input = stringValue(item);
         const at = input.indexOf(sign);
         return at < 0 ? [input, null] : [input.slice(0, at), input.slice(at + 1)];
       }),
@@ -138,15 +138,15 @@ export function pairs(sign = "="): Reader<Readonly<Record<string, string | null>
   };
 }
 
-type Members<S> = { readonly [K in keyof S]?: ReadBy<S[K]> };
+type Members<S> = { readonly [K in keyof S]?: ComposeReaderResult<S[K]> };
 
 /**
  * Returns a reader for a mapping with known keys. It ignores `x-` extension fields and empty
  * values.
  */
-export function struct<S extends Readonly<Record<string, Reader<unknown>>>>(
+export function structOf<S extends Readonly<Record<string, ComposeReader<unknown>>>>(
   readers: S,
-): Reader<Members<S>> {
+): ComposeReader<Members<S>> {
   return (value) => {
     if (value.kind === "empty") return {};
     if (value.kind !== "map")
@@ -169,7 +169,7 @@ function formatUnknownKey(name: string, known: readonly string[]): string {
 }
 
 /** Returns a reader that uses the short syntax for strings and the long syntax otherwise. */
-export function shortOrLong<T>(short: Reader<T>, long: Reader<T>): Reader<T> {
+export function shortOrLong<T>(short: ComposeReader<T>, long: ComposeReader<T>): ComposeReader<T> {
   return (value) => (value.kind === "text" ? short(value) : long(value));
 }
 

@@ -1,32 +1,32 @@
 import { parsePublishFlag } from "../spec/ports.ts";
 import {
   booleanValue,
-  bytes,
-  command,
-  decimal,
-  duration,
-  integer,
-  list,
-  mapping,
+  byteSizeValue,
+  type ComposeReader,
+  type ComposeReaderResult,
+  commandValue,
+  decimalValue,
+  durationValue,
+  fileModeValue,
+  integerValue,
+  keyValuePairs,
+  listOf,
+  mappingOf,
   oneOf,
   oneOrMany,
-  pairs,
   parseWith,
-  permissions,
-  type ReadBy,
-  type Reader,
   shortOrLong,
-  struct,
-  text,
+  stringValue,
+  structOf,
 } from "./readers.ts";
 import { type ComposeValue, createComposeError } from "./values.ts";
 import { parseShortVolume } from "./volumes.ts";
 
 /** Accepts and ignores a key that has no equivalent in the cluster. */
-const unused: Reader<true> = () => true;
+const unused: ComposeReader<true> = () => true;
 
 /** Returns a reader that rejects an unsupported key and suggests an alternative. */
-function unsupported(advice: string): Reader<never> {
+function unsupported(advice: string): ComposeReader<never> {
   return ({ at }: ComposeValue) => {
     throw createComposeError(at, `not supported in a stack: ${advice}`);
   };
@@ -34,19 +34,19 @@ function unsupported(advice: string): Reader<never> {
 
 const LIMITS = unsupported("set limits with deploy.resources");
 
-const port = struct({
-  target: integer,
-  published: integer,
+const port = structOf({
+  target: integerValue,
+  published: integerValue,
   protocol: oneOf("tcp", "udp", "sctp"),
   mode: oneOf("ingress", "host"),
-  name: text,
-  app_protocol: text,
+  name: stringValue,
+  app_protocol: stringValue,
 });
-export type ComposePort = ReadBy<typeof port>;
+export type ComposePort = ComposeReaderResult<typeof port>;
 
 /** Reads a list of ports. The short syntax can expand to a range. */
-const ports: Reader<readonly ComposePort[]> = (value) =>
-  list(
+const ports: ComposeReader<readonly ComposePort[]> = (value) =>
+  listOf(
     shortOrLong<readonly ComposePort[]>(
       parseWith((input) =>
         parsePublishFlag(input).map(
@@ -72,119 +72,133 @@ const ports: Reader<readonly ComposePort[]> = (value) =>
     ),
   )(value).flat();
 
-const volume = struct({
+const volume = structOf({
   type: oneOf("volume", "bind", "tmpfs"),
-  source: text,
-  target: text,
+  source: stringValue,
+  target: stringValue,
   read_only: booleanValue,
-  consistency: text,
-  bind: struct({ propagation: text, create_host_path: booleanValue }),
-  volume: struct({ nocopy: booleanValue }),
-  tmpfs: struct({ size: bytes, mode: permissions }),
+  consistency: stringValue,
+  bind: structOf({ propagation: stringValue, create_host_path: booleanValue }),
+  volume: structOf({ nocopy: booleanValue }),
+  tmpfs: structOf({ size: byteSizeValue, mode: fileModeValue }),
 });
 
-const file = struct({ source: text, target: text, uid: text, gid: text, mode: permissions });
+const file = structOf({
+  source: stringValue,
+  target: stringValue,
+  uid: stringValue,
+  gid: stringValue,
+  mode: fileModeValue,
+});
 
-const attachment = struct({ aliases: list(text), ipv4_address: unused, ipv6_address: unused });
+const attachment = structOf({
+  aliases: listOf(stringValue),
+  ipv4_address: unused,
+  ipv6_address: unused,
+});
 
 /** Reads a list of network names, or a mapping from network names to attachment options. */
-const attachments: Reader<Readonly<Record<string, ReadBy<typeof attachment>>>> = (value) =>
+const attachments: ComposeReader<
+  Readonly<Record<string, ComposeReaderResult<typeof attachment>>>
+> = (value) =>
   value.kind === "list"
-    ? Object.fromEntries(value.items.map((item) => [text(item), {}]))
-    : mapping(attachment)(value);
+    ? Object.fromEntries(value.items.map((item) => [stringValue(item), {}]))
+    : mappingOf(attachment)(value);
 
-const limit: Reader<{ readonly soft: number; readonly hard: number }> = (value) => {
-  if (value.kind === "text") return { soft: integer(value), hard: integer(value) };
-  const { soft, hard = soft } = struct({ soft: integer, hard: integer })(value);
+const limit: ComposeReader<{ readonly soft: number; readonly hard: number }> = (value) => {
+  if (value.kind === "text") return { soft: integerValue(value), hard: integerValue(value) };
+  const { soft, hard = soft } = structOf({ soft: integerValue, hard: integerValue })(value);
   if (soft === undefined || hard === undefined)
     throw createComposeError(value.at, "must be a number, or have soft and hard");
   return { soft, hard };
 };
 
-const update = struct({
-  parallelism: integer,
-  delay: duration,
+const update = structOf({
+  parallelism: integerValue,
+  delay: durationValue,
   failure_action: oneOf("pause", "continue", "rollback"),
-  monitor: duration,
-  max_failure_ratio: decimal,
+  monitor: durationValue,
+  max_failure_ratio: decimalValue,
   order: oneOf("stop-first", "start-first"),
 });
 
-const amounts = { cpus: decimal, memory: bytes } as const;
-const generic = struct({ discrete_resource_spec: struct({ kind: text, value: integer }) });
+const amounts = { cpus: decimalValue, memory: byteSizeValue } as const;
+const generic = structOf({
+  discrete_resource_spec: structOf({ kind: stringValue, value: integerValue }),
+});
 
-const deploy = struct({
+const deploy = structOf({
   mode: oneOf("replicated", "global", "replicated-job", "global-job"),
-  replicas: integer,
-  labels: pairs(),
+  replicas: integerValue,
+  labels: keyValuePairs(),
   endpoint_mode: oneOf("vip", "dnsrr"),
-  placement: struct({
-    constraints: list(text),
-    preferences: list(struct({ spread: text })),
-    max_replicas_per_node: integer,
+  placement: structOf({
+    constraints: listOf(stringValue),
+    preferences: listOf(structOf({ spread: stringValue })),
+    max_replicas_per_node: integerValue,
   }),
-  resources: struct({
-    limits: struct({ ...amounts, pids: integer }),
-    reservations: struct({ ...amounts, generic_resources: list(generic) }),
+  resources: structOf({
+    limits: structOf({ ...amounts, pids: integerValue }),
+    reservations: structOf({ ...amounts, generic_resources: listOf(generic) }),
   }),
-  restart_policy: struct({
+  restart_policy: structOf({
     condition: oneOf("none", "on-failure", "any"),
-    delay: duration,
-    max_attempts: integer,
-    window: duration,
+    delay: durationValue,
+    max_attempts: integerValue,
+    window: durationValue,
   }),
   update_config: update,
   rollback_config: update,
 });
 
-const shellTest: Reader<readonly string[]> = (value) =>
-  value.kind === "text" ? ["CMD-SHELL", text(value)] : list(text)(value);
+const shellTest: ComposeReader<readonly string[]> = (value) =>
+  value.kind === "text" ? ["CMD-SHELL", stringValue(value)] : listOf(stringValue)(value);
 
-const service = struct({
-  image: text,
-  command,
-  entrypoint: command,
-  environment: pairs(),
+const service = structOf({
+  image: stringValue,
+  command: commandValue,
+  entrypoint: commandValue,
+  environment: keyValuePairs(),
   env_file: oneOrMany(
     shortOrLong<{ readonly path?: string; readonly required?: boolean }>(
-      (value) => ({ path: text(value) }),
-      struct({ path: text, required: booleanValue }),
+      (value) => ({ path: stringValue(value) }),
+      structOf({ path: stringValue, required: booleanValue }),
     ),
   ),
-  hostname: text,
-  user: text,
-  working_dir: text,
+  hostname: stringValue,
+  user: stringValue,
+  working_dir: stringValue,
   init: booleanValue,
   read_only: booleanValue,
   stdin_open: booleanValue,
   tty: booleanValue,
-  tmpfs: oneOrMany(text),
-  stop_signal: text,
-  stop_grace_period: duration,
-  labels: pairs(),
+  tmpfs: oneOrMany(stringValue),
+  stop_signal: stringValue,
+  stop_grace_period: durationValue,
+  labels: keyValuePairs(),
   deploy,
-  extra_hosts: pairs(":"),
-  dns: oneOrMany(text),
-  dns_search: oneOrMany(text),
+  extra_hosts: keyValuePairs(":"),
+  dns: oneOrMany(stringValue),
+  dns_search: oneOrMany(stringValue),
   networks: attachments,
   ports,
-  cap_add: list(text),
-  cap_drop: list(text),
-  sysctls: pairs(),
-  ulimits: mapping(limit),
-  logging: struct({ driver: text, options: pairs() }),
-  healthcheck: struct({
+  cap_add: listOf(stringValue),
+  cap_drop: listOf(stringValue),
+  sysctls: keyValuePairs(),
+  ulimits: mappingOf(limit),
+  logging: structOf({ driver: stringValue, options: keyValuePairs() }),
+  healthcheck: structOf({
     test: shellTest,
-    interval: duration,
-    timeout: duration,
-    start_period: duration,
-    retries: integer,
+    interval: durationValue,
+    timeout: durationValue,
+    start_period: durationValue,
+    retries: integerValue,
     disable: booleanValue,
   }),
-  volumes: list(shortOrLong(parseWith(parseShortVolume), volume)),
-  secrets: list(shortOrLong((value) => ({ source: text(value) }), file)),
-  configs: list(shortOrLong((value) => ({ source: text(value) }), file)),
-  restart: text,
+  volumes: listOf(shortOrLong(parseWith(parseShortVolume), volume)),
+  secrets: listOf(shortOrLong((value) => ({ source: stringValue(value) }), file)),
+  configs: listOf(shortOrLong((value) => ({ source: stringValue(value) }), file)),
+  restart: stringValue,
   depends_on: unused,
   // These keys are used only by other Compose tools.
   build: unused,
@@ -195,7 +209,7 @@ const service = struct({
   expose: unused,
   external_links: unused,
   ipc: unused,
-  isolation: text,
+  isolation: stringValue,
   links: unused,
   mac_address: unused,
   network_mode: unused,
@@ -222,56 +236,56 @@ const service = struct({
 /** Reads `external: true`, or the legacy form with a nested `name`. */
 const external = shortOrLong<{ readonly name?: string } | boolean>(
   booleanValue,
-  struct({ name: text }),
+  structOf({ name: stringValue }),
 );
 const shared = {
-  name: text,
+  name: stringValue,
   external,
-  labels: pairs(),
-  driver: text,
-  driver_opts: pairs(),
+  labels: keyValuePairs(),
+  driver: stringValue,
+  driver_opts: keyValuePairs(),
 } as const;
 
-const network = struct({
+const network = structOf({
   ...shared,
   attachable: booleanValue,
   internal: booleanValue,
   enable_ipv6: booleanValue,
-  ipam: struct({
-    driver: text,
-    config: list(struct({ subnet: text, gateway: text, ip_range: text })),
-    options: pairs(),
+  ipam: structOf({
+    driver: stringValue,
+    config: listOf(structOf({ subnet: stringValue, gateway: stringValue, ip_range: stringValue })),
+    options: keyValuePairs(),
   }),
 });
-const fileSource = struct({
+const fileSource = structOf({
   ...shared,
-  file: text,
-  environment: text,
-  content: text,
-  template_driver: text,
+  file: stringValue,
+  environment: stringValue,
+  content: stringValue,
+  template_driver: stringValue,
 });
 
 /** Schema of a version 3 Compose file. */
-export const composeFile = struct({
+export const composeFileSchema = structOf({
   version: parseWith((input) => {
     if (!/^3(\.\d+)?$/.test(input))
       throw new Error(`stacks require Compose file version 3, not ${input}`);
     return input;
   }),
-  name: text,
-  services: mapping(service),
-  networks: mapping(network),
-  volumes: mapping(struct(shared)),
-  secrets: mapping(fileSource),
-  configs: mapping(fileSource),
+  name: stringValue,
+  services: mappingOf(service),
+  networks: mappingOf(network),
+  volumes: mappingOf(structOf(shared)),
+  secrets: mappingOf(fileSource),
+  configs: mappingOf(fileSource),
 });
 
-export type Compose = ReadBy<typeof composeFile>;
-export type ComposeService = ReadBy<typeof service>;
-export type ComposeVolume = ReadBy<typeof volume>;
-export type ComposeNetwork = ReadBy<typeof network>;
-export type ComposeFile = ReadBy<typeof fileSource>;
-export type ComposeUpdate = ReadBy<typeof update>;
+export type ComposeDocument = ComposeReaderResult<typeof composeFileSchema>;
+export type ComposeService = ComposeReaderResult<typeof service>;
+export type ComposeVolume = ComposeReaderResult<typeof volume>;
+export type ComposeNetwork = ComposeReaderResult<typeof network>;
+export type ComposeFileSource = ComposeReaderResult<typeof fileSource>;
+export type ComposeUpdateConfig = ComposeReaderResult<typeof update>;
 
 /** Service keys that are accepted but ignored in a stack. */
 export const IGNORED_SERVICE_KEYS = [

@@ -21,13 +21,18 @@ import type { ComposePort, ComposeService, ComposeVolume } from "./schema.ts";
 import { createComposeError } from "./values.ts";
 
 /** IDs of secrets and configs, keyed by their names in the cluster. */
-export type FileIds = Readonly<Record<"secrets" | "configs", ReadonlyMap<string, string>>>;
+export type SecretAndConfigIds = Readonly<
+  Record<"secrets" | "configs", ReadonlyMap<string, string>>
+>;
 
 /**
  * Builds the spec of a stack's service, matching Docker's. Throws if the service references an
  * undefined resource.
  */
-export function buildStackServiceSpec(stackService: StackService, ids: FileIds): JsonObject {
+export function buildStackServiceSpec(
+  stackService: StackService,
+  ids: SecretAndConfigIds,
+): JsonObject {
   const { name, key, service } = stackService;
   const { image = "", deploy = {} } = service;
   const { placement = {}, endpoint_mode: mode } = deploy;
@@ -82,7 +87,7 @@ function buildPortConfig({
   };
 }
 
-function buildContainerSpec(stackService: StackService, ids: FileIds): JsonObject {
+function buildContainerSpec(stackService: StackService, ids: SecretAndConfigIds): JsonObject {
   const { service, name, stack, key } = stackService;
   if (service.image === undefined)
     throw createComposeError(
@@ -149,13 +154,13 @@ export function getNetworkKeys({ networks = {} }: ComposeService): readonly stri
 
 function buildNetworkAttachments({ stack, name, key, service }: StackService): JsonValue {
   const attached = getNetworkKeys(service).map((network) => {
-    const about =
+    const definition =
       network === "default"
         ? (stack.compose.networks?.["default"] ?? {})
         : resolveComposeReference(stack, key, "networks", network);
-    const Target = getClusterResourceName(name, network, about);
+    const Target = getClusterResourceName(name, network, definition);
     // Docker's predefined networks do not support aliases.
-    const isPredefined = isExternal(about) && ["host", "bridge", "none"].includes(Target);
+    const isPredefined = isExternal(definition) && ["host", "bridge", "none"].includes(Target);
     return {
       Target,
       ...(isPredefined ? {} : { Aliases: [...(service.networks?.[network]?.aliases ?? []), key] }),
@@ -167,7 +172,7 @@ function buildNetworkAttachments({ stack, name, key, service }: StackService): J
 function buildFileReferences(
   { stack, name, key, service }: StackService,
   section: "secrets" | "configs",
-  ids: FileIds,
+  ids: SecretAndConfigIds,
 ): readonly JsonObject[] {
   const what = section === "secrets" ? "Secret" : "Config";
   const files = (service[section] ?? []).map(
@@ -228,19 +233,19 @@ function buildMount(
       const NoCopy = volume.volume?.nocopy;
       if (source === "")
         return { ...common, ...omitEmpty({ VolumeOptions: omitEmpty({ NoCopy }) }) };
-      const about = resolveComposeReference(stack, key, "volumes", source);
-      const own = isExternal(about)
+      const definition = resolveComposeReference(stack, key, "volumes", source);
+      const own = isExternal(definition)
         ? {}
         : {
-            Labels: buildStackLabels(name, about.labels),
+            Labels: buildStackLabels(name, definition.labels),
             DriverConfig: omitEmpty({
-              Name: about.driver,
-              Options: toStringMap(about.driver_opts ?? {}),
+              Name: definition.driver,
+              Options: toStringMap(definition.driver_opts ?? {}),
             }),
           };
       return {
         ...common,
-        Source: getClusterResourceName(name, source, about),
+        Source: getClusterResourceName(name, source, definition),
         ...omitEmpty({ VolumeOptions: omitEmpty({ NoCopy, ...own }) }),
       };
     }

@@ -1,10 +1,10 @@
 import type { JsonObject } from "../../../lib/util/json.ts";
 import { capitalize } from "../display.ts";
 import { getArrayAt, getNumberAt, getObjectAt, getStringAt } from "../json.ts";
-import { formatBinaryBytes, formatLabelLines, prettyTime } from "./values.ts";
+import { formatBinaryBytes, formatDockerTimestamp, formatLabelLines } from "./values.ts";
 
 /** Formats a node like `docker node inspect --pretty`. */
-export function prettyNode(node: JsonObject): string {
+export function formatNodePretty(node: JsonObject): string {
   const text = (path: string): string => getStringAt(node, path);
   const labels = getObjectAt(node, "Spec.Labels");
   const engineLabels = getObjectAt(node, "Description.Engine.Labels");
@@ -14,7 +14,7 @@ export function prettyNode(node: JsonObject): string {
     ...(text("Spec.Name") === "" ? [] : [`Name:\t\t\t${text("Spec.Name")}`]),
     ...(Object.keys(labels).length === 0 ? [] : ["Labels:", ...formatLabelLines(labels)]),
     `Hostname:              \t${text("Description.Hostname")}`,
-    `Joined at:             \t${prettyTime(text("CreatedAt"))}`,
+    `Joined at:             \t${formatDockerTimestamp(text("CreatedAt"))}`,
     "Status:",
     ` State:\t\t\t${capitalize(text("Status.State"))}`,
     ...(message === "" ? [] : [` Message:\t\t${capitalize(message)}`]),

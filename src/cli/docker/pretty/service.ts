@@ -1,11 +1,14 @@
 import type { JsonObject, JsonValue } from "../../../lib/util/json.ts";
 import { getArrayAt, getAtPath, getNumberAt, getObjectAt, getStringAt } from "../json.ts";
-import { formatBinaryBytes, formatLabelLines, goDuration } from "./values.ts";
+import { formatBinaryBytes, formatGoDuration, formatLabelLines } from "./values.ts";
 
 /**
  * Formats a service like `docker service inspect --pretty`. `networks` maps network IDs to names.
  */
-export function prettyService(service: JsonObject, networks: ReadonlyMap<string, string>): string {
+export function formatServicePretty(
+  service: JsonObject,
+  networks: ReadonlyMap<string, string>,
+): string {
   const text = (path: string): string => getStringAt(service, path);
   const labels = getObjectAt(service, "Spec.Labels");
   const attached = getArrayAt(service, "Spec.TaskTemplate.Networks").map(
@@ -83,9 +86,9 @@ function policyLines(title: string, config: JsonObject, order: string): readonly
   return [
     `${title}:`,
     ` Parallelism:\t${getNumberAt(config, "Parallelism")}`,
-    ...(delay === 0 ? [] : [` Delay:\t\t${goDuration(delay)}`]),
+    ...(delay === 0 ? [] : [` Delay:\t\t${formatGoDuration(delay)}`]),
     ` On failure:\t${getStringAt(config, "FailureAction")}`,
-    ...(monitor === 0 ? [] : [` Monitoring Period: ${goDuration(monitor)}`]),
+    ...(monitor === 0 ? [] : [` Monitoring Period: ${formatGoDuration(monitor)}`]),
     ` Max failure ratio: ${getNumberAt(config, "MaxFailureRatio")}`,
     ` ${order}${getStringAt(config, "Order")}`,
   ];

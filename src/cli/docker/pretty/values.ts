@@ -16,12 +16,12 @@ export function formatBinaryBytes(bytes: number): string {
 }
 
 /** Formats a timestamp as Docker does, such as `2026-12-21 04:55:01.123 +0000 utc`. */
-export function prettyTime(json: string): string {
+export function formatDockerTimestamp(json: string): string {
   return `${json.replace("T", " ").replace(/Z$/, "")} +0000 utc`;
 }
 
 /** Formats nanoseconds as a Go duration, such as `5s` or `1m30s`. */
-export function goDuration(nanoseconds: number): string {
+export function formatGoDuration(nanoseconds: number): string {
   const seconds = nanoseconds / 1e9;
   if (seconds !== 0 && seconds < 1)
     return seconds >= 1e-3 ? `${seconds * 1e3}ms` : `${nanoseconds}ns`;

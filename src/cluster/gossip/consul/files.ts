@@ -3,7 +3,7 @@ import { join } from "node:path";
 export type PoolKind = "lan" | "wan";
 
 /** Returns the paths of a pool's snapshot and keyring, using Consul's file names. */
-export function poolFiles(
+export function getPoolFilePaths(
   dataDir: string,
   kind: PoolKind,
 ): { readonly snapshot: string; readonly keyring: string } {

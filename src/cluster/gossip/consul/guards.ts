@@ -1,9 +1,9 @@
-import type { Candidate, Gossip, MergeGuard } from "../types.ts";
+import type { Gossip, MergeCandidate, MergeGuard } from "../types.ts";
 import { NodeIdIndex } from "./node-id-index.ts";
 import { parseServerTags } from "./server-info.ts";
 import { CLUSTER_TAG } from "./tags.ts";
 
-export interface GuardOptions {
+export interface LanMergeGuardOptions {
   readonly datacenter: string;
   /** The local node's name. */
   readonly name: string;
@@ -17,7 +17,7 @@ export interface GuardOptions {
  * Creates the LAN pool guard, which admits only agents of this datacenter and segment with unique
  * node IDs. IDs of failed or departed members may be reused.
  */
-export function lanGuard(own: GuardOptions): MergeGuard {
+export function createLanMergeGuard(own: LanMergeGuardOptions): MergeGuard {
   const holders = new NodeIdIndex();
   return {
     refuse: (node) =>
@@ -30,15 +30,18 @@ export function lanGuard(own: GuardOptions): MergeGuard {
 }
 
 /** Creates the WAN pool guard, which admits only servers. */
-export function wanGuard(): MergeGuard {
+export function createWanMergeGuard(): MergeGuard {
   return { refuse: (node) => (isServer(node) ? undefined : "it is not a server") };
 }
 
-function isServer(node: Candidate): boolean {
+function isServer(node: MergeCandidate): boolean {
   return parseServerTags({ ...node, status: "alive" }) !== undefined;
 }
 
-function checkDatacenterAndSegment(node: Candidate, own: GuardOptions): string | undefined {
+function checkDatacenterAndSegment(
+  node: MergeCandidate,
+  own: LanMergeGuardOptions,
+): string | undefined {
   const { tags } = node;
   const datacenter = tags.get("dc") ?? "";
   const isAgent = tags.get("role") === "node" || isServer(node);
@@ -50,7 +53,7 @@ function checkDatacenterAndSegment(node: Candidate, own: GuardOptions): string |
   return undefined;
 }
 
-function checkLocalIdConflict(node: Candidate, own: GuardOptions): string | undefined {
+function checkLocalIdConflict(node: MergeCandidate, own: LanMergeGuardOptions): string | undefined {
   const id = node.tags.get("id");
   if (node.gone || id === undefined || id === "" || id !== own.id || node.name === own.name)
     return undefined;
@@ -62,7 +65,7 @@ function checkLocalIdConflict(node: Candidate, own: GuardOptions): string | unde
  * which happens when servers restore another cluster's snapshot.
  */
 function checkClusterId(
-  { name, tags, gone }: Candidate,
+  { name, tags, gone }: MergeCandidate,
   pool: Pick<Gossip, "member" | "members"> | undefined,
 ): string | undefined {
   const theirs = tags.get(CLUSTER_TAG);
@@ -76,7 +79,7 @@ function checkClusterId(
     : "it is a server of another cluster";
 }
 
-function checkDuplicateIds(nodes: readonly Candidate[]): string | undefined {
+function checkDuplicateIds(nodes: readonly MergeCandidate[]): string | undefined {
   const holders = new Map<string, string>();
   for (const { name, tags, gone } of nodes) {
     const id = tags.get("id");

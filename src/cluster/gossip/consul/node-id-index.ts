@@ -1,8 +1,8 @@
-import type { Candidate, Gossip } from "../types.ts";
+import type { Gossip, MergeCandidate } from "../types.ts";
 
 type Pool = Pick<Gossip, "member" | "members">;
 
-/** The index is pruned when it has doubled, but not below this size. */
+/** The index is pruned each time its size doubles, once it has at least this many entries. */
 const MIN_PRUNE_SIZE = 1_024;
 
 /** Remembers which member uses each node ID, so that a clone is detected without a scan. */
@@ -11,7 +11,10 @@ export class NodeIdIndex {
   #pruneAt = MIN_PRUNE_SIZE;
 
   /** Records the candidate's ID, or returns the reason why it cannot join with that ID. */
-  claim({ name, ip, port, tags, gone }: Candidate, pool: Pool | undefined): string | undefined {
+  claim(
+    { name, ip, port, tags, gone }: MergeCandidate,
+    pool: Pool | undefined,
+  ): string | undefined {
     const id = tags.get("id")?.toLowerCase() ?? "";
     const holderName = this.#names.get(id);
     if (gone || id === "" || pool === undefined || holderName === name) return undefined;

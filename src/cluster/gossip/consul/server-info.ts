@@ -23,7 +23,7 @@ export interface ServerInfo {
   readonly expect: number;
   readonly nonVoter: boolean;
   readonly useTls: boolean;
-  /** 0 disabled, 1 enabled, 2 legacy, 3 unknown. */
+  /** ACL mode: 0 disabled, 1 enabled, 2 legacy, 3 unknown. */
   readonly acls: number;
   readonly featureFlags: ReadonlyMap<string, number>;
   readonly status: SerfStatus;

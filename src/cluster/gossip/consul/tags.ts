@@ -13,7 +13,7 @@ export interface AgentTags {
   readonly id: string;
   /** Empty for the default segment. */
   readonly segment?: string;
-  /** 0 disabled (default), 1 enabled, 2 legacy, 3 unknown. */
+  /** ACL mode: 0 disabled (default), 1 enabled, 2 legacy, 3 unknown. */
   readonly acls?: 0 | 1 | 2 | 3;
   /** Version and revision, e.g. `1.8.7:`. Defaults to the emulated Consul version. */
   readonly build?: string;

@@ -19,7 +19,7 @@ const ZERO = 1e-6;
 const RTT_MAX_SECONDS = 10;
 
 /** The initial coordinate: the origin, with maximum error. */
-export const ORIGIN: Coordinate = {
+export const ORIGIN_COORDINATE: Coordinate = {
   adjustment: 0,
   error: ERROR_MAX,
   height: HEIGHT_MIN,
@@ -41,7 +41,7 @@ export class CoordinateClient {
   /**
    * `random` returns numbers in [0, 1). `start` is the coordinate saved by a previous run, if any.
    */
-  constructor(random: () => number, start: Coordinate = ORIGIN) {
+  constructor(random: () => number, start: Coordinate = ORIGIN_COORDINATE) {
     this.#random = random;
     this.#coordinate = start;
   }
@@ -66,7 +66,7 @@ export class CoordinateClient {
     this.#adjust(other, rtt);
     this.#coordinate = applyForce(
       this.#coordinate,
-      ORIGIN,
+      ORIGIN_COORDINATE,
       gravity(this.#coordinate),
       this.#random,
     );
@@ -114,14 +114,14 @@ export class CoordinateClient {
 
   #reset(): void {
     this.#resets++;
-    this.#coordinate = ORIGIN;
+    this.#coordinate = ORIGIN_COORDINATE;
     this.#adjustments = new Array<number>(ADJUSTMENT_WINDOW).fill(0);
     this.#adjustmentAt = 0;
   }
 }
 
 function gravity(own: Coordinate): number {
-  return -1 * (distanceSeconds(ORIGIN, own) / GRAVITY_RHO) ** 2;
+  return -1 * (distanceSeconds(ORIGIN_COORDINATE, own) / GRAVITY_RHO) ** 2;
 }
 
 function applyForce(

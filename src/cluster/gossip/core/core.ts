@@ -3,11 +3,11 @@ import { Awareness } from "./awareness.ts";
 import { BroadcastQueue } from "./broadcasts.ts";
 import { Dissemination } from "./dissemination.ts";
 import { type MemberRow, MemberTable, toMember } from "./members.ts";
-import type { DatagramMessage, PushPullNode, User } from "./messages.ts";
+import type { DatagramMessage, PushPullNode, UserMessage } from "./messages.ts";
 import { Prober } from "./probe.ts";
 import { MembershipRules } from "./rules.ts";
 import type { GossipCoreState } from "./shared.ts";
-import { pushPullScaledMs } from "./timing.ts";
+import { scalePushPullInterval } from "./timing.ts";
 import type { Address, GossipEffect, GossipEvent, GossipOptions, Member } from "./types.ts";
 
 /**
@@ -84,7 +84,7 @@ export class GossipCore {
     return this.#shared.self.incarnation;
   }
 
-  /** Known members, dead and left ones included. */
+  /** Number of known members, including dead and departed ones. */
   get size(): number {
     return this.#shared.members.size;
   }
@@ -116,8 +116,9 @@ export class GossipCore {
   }
 
   /**
-   * Like `dueMs`, but skips empty gossip rounds. Use it when the caller has no broadcasts of its
-   * own. Rounds continue during a probe or suspicion because stalls are detected by late rounds.
+   * Like `dueMs`, but skips gossip rounds that have nothing to send. Use it when the caller has no
+   * broadcasts of its own. No round is skipped during a probe or suspicion, because a late round is
+   * how a local stall is detected.
    */
   get quietDueMs(): number {
     const { queue, members } = this.#shared;
@@ -194,7 +195,8 @@ export class GossipCore {
     this.#dissemination.tick();
     const { nowMs, members, self, options } = this.#shared;
     if (nowMs < this.#pushPullAtMs) return;
-    this.#pushPullAtMs = nowMs + pushPullScaledMs(options.timing.pushPullIntervalMs, members.size);
+    this.#pushPullAtMs =
+      nowMs + scalePushPullInterval(options.timing.pushPullIntervalMs, members.size);
     const partner = members.sample(1, (row) => row !== self && row.state === "alive")[0];
     if (partner !== undefined)
       this.#shared.effects.push({
@@ -213,7 +215,7 @@ export class GossipCore {
     if (payloads.length > 0) this.#shared.effects.push({ kind: "user", payloads });
   }
 
-  #message(from: Address, message: Exclude<DatagramMessage, User>): void {
+  #message(from: Address, message: Exclude<DatagramMessage, UserMessage>): void {
     switch (message.kind) {
       case "ping":
         return this.#prober.ping(from, message);

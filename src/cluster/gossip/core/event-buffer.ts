@@ -1,8 +1,11 @@
 import { MAX_ITEMS_PER_LTIME } from "./limits.ts";
 import type { EventSlot, LamportTime, UserEvent } from "./messages.ts";
 
-/** Buffer size. Duplicates can be detected within this many Lamport ticks. */
-export const BUFFER_SLOTS = 512;
+/**
+ * Number of slots in the deduplication buffer, one per Lamport time. Older duplicates cannot be
+ * detected.
+ */
+export const EVENT_BUFFER_SLOTS = 512;
 
 interface Seen<T> {
   readonly ltime: LamportTime;
@@ -10,10 +13,10 @@ interface Seen<T> {
 }
 
 /** Deduplicates recent events or queries by Lamport time. */
-export class SeenBuffer<T> {
-  readonly #slots: (Seen<T> | undefined)[] = new Array<Seen<T> | undefined>(BUFFER_SLOTS).fill(
-    undefined,
-  );
+export class DeduplicationBuffer<T> {
+  readonly #slots: (Seen<T> | undefined)[] = new Array<Seen<T> | undefined>(
+    EVENT_BUFFER_SLOTS,
+  ).fill(undefined);
   readonly #same: (a: T, b: T) => boolean;
 
   constructor(same: (a: T, b: T) => boolean) {
@@ -26,8 +29,8 @@ export class SeenBuffer<T> {
    */
   add(ltime: LamportTime, item: T, now: LamportTime): boolean {
     if (ltime > now) return false; // the clock rejected this time as implausible
-    if (now > BigInt(BUFFER_SLOTS) && ltime < now - BigInt(BUFFER_SLOTS)) return false;
-    const at = Number(ltime % BigInt(BUFFER_SLOTS));
+    if (now > BigInt(EVENT_BUFFER_SLOTS) && ltime < now - BigInt(EVENT_BUFFER_SLOTS)) return false;
+    const at = Number(ltime % BigInt(EVENT_BUFFER_SLOTS));
     const slot = this.#slots[at];
     if (slot === undefined || slot.ltime !== ltime) {
       this.#slots[at] = { ltime, items: [item] };
@@ -50,7 +53,9 @@ export class SeenBuffer<T> {
 export type SeenEvent = Pick<UserEvent, "name" | "payload">;
 
 /** Converts the buffer to its push/pull representation, one entry per slot. */
-export function eventSlots(buffer: SeenBuffer<SeenEvent>): readonly (EventSlot | undefined)[] {
+export function toEventSlots(
+  buffer: DeduplicationBuffer<SeenEvent>,
+): readonly (EventSlot | undefined)[] {
   return buffer
     .slots()
     .map((slot) => (slot === undefined ? undefined : { ltime: slot.ltime, events: slot.items }));

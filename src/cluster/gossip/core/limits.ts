@@ -7,8 +7,8 @@ export const INCARNATION_MAX = 0xffff_ffff;
  * prevent overflow.
  */
 export const LAMPORT_MAX = 1n << 62n;
-/** Maximum buffered intents for members that are not known yet. */
-export const EARLY_INTENTS_MAX = 4096;
+/** Maximum number of buffered join and leave intents for members that are not known yet. */
+export const MAX_BUFFERED_INTENTS = 4096;
 /** Maximum distinct events or queries per Lamport time. Real pools have only a few. */
 export const MAX_ITEMS_PER_LTIME = 256;
 /** Maximum size of a relayed message, which must fit in one datagram. */

@@ -31,12 +31,12 @@ export class MemberTable {
     this.#random = random;
   }
 
-  /** Known members, dead and left ones included. */
+  /** Number of known members, including dead and departed ones. */
   get size(): number {
     return this.#ring.length;
   }
 
-  /** Members that are alive or suspect. */
+  /** Number of members that are alive or suspect. */
   get aliveCount(): number {
     return this.#alive;
   }

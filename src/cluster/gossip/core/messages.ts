@@ -37,20 +37,20 @@ export interface Nack {
   readonly kind: "nack";
   readonly seqNo: number;
 }
-export interface Suspect {
+export interface SuspectMessage {
   readonly kind: "suspect";
   readonly incarnation: number;
   readonly node: string;
   readonly from: string;
 }
 /** Declares a member dead. If `from` equals `node`, the member left gracefully. */
-export interface Dead {
+export interface DeadMessage {
   readonly kind: "dead";
   readonly incarnation: number;
   readonly node: string;
   readonly from: string;
 }
-export interface Alive {
+export interface AliveMessage {
   readonly kind: "alive";
   readonly incarnation: number;
   readonly node: string;
@@ -61,14 +61,22 @@ export interface Alive {
   readonly versions: Uint8Array | undefined;
 }
 /** An opaque payload for the Serf layer. */
-export interface User {
+export interface UserMessage {
   readonly kind: "user";
   readonly payload: Uint8Array;
 }
-export type DatagramMessage = Ping | IndirectPing | Ack | Nack | Suspect | Dead | Alive | User;
+export type DatagramMessage =
+  | Ping
+  | IndirectPing
+  | Ack
+  | Nack
+  | SuspectMessage
+  | DeadMessage
+  | AliveMessage
+  | UserMessage;
 
 /** Member states in a push/pull message. */
-export type WireState = "alive" | "suspect" | "dead" | "left";
+export type WireMemberState = "alive" | "suspect" | "dead" | "left";
 
 export interface PushPullNode {
   readonly name: string;
@@ -76,7 +84,7 @@ export interface PushPullNode {
   readonly port: number;
   readonly meta: Uint8Array | undefined;
   readonly incarnation: number;
-  readonly state: WireState;
+  readonly state: WireMemberState;
   readonly versions: Uint8Array | undefined;
 }
 export interface PushPull {
@@ -90,7 +98,7 @@ export interface StreamError {
   readonly kind: "error";
   readonly error: string;
 }
-export type StreamMessage = PushPull | Ping | Ack | User | StreamError;
+export type StreamMessage = PushPull | Ping | Ack | UserMessage | StreamError;
 
 /** Serf member statuses, encoded as 0 to 4 on the wire. */
 export type SerfStatus = "none" | "alive" | "leaving" | "left" | "failed";
@@ -184,7 +192,7 @@ export interface KeyResponse {
   readonly primaryKey: string;
 }
 /** Asks the recipient to forward `inner` to `ip`:`port` as a user message. */
-export interface Relay {
+export interface RelayMessage {
   readonly kind: "relay";
   readonly ip: Uint8Array | undefined;
   readonly port: number;
@@ -202,7 +210,7 @@ export type SerfMessage =
   | ConflictResponse
   | KeyRequest
   | KeyResponse
-  | Relay;
+  | RelayMessage;
 
 /** A Serf network coordinate (Vivaldi with height and adjustment), in seconds. */
 export interface Coordinate {

@@ -1,5 +1,5 @@
 import type { BroadcastQueue } from "./broadcasts.ts";
-import { SeenBuffer } from "./event-buffer.ts";
+import { DeduplicationBuffer } from "./event-buffer.ts";
 import { LamportClock } from "./lamport.ts";
 import type { LamportTime, Query, QueryResponse } from "./messages.ts";
 import type { OutgoingQuery, SerfEffect, SerfOptions } from "./serf-types.ts";
@@ -8,7 +8,10 @@ const FLAG_ACK = 1;
 const FLAG_NO_BROADCAST = 2;
 const RESPONSE_ACK = 1;
 const NANOS_PER_MS = 1_000_000n;
-/** A default timeout is gossip interval × this × ceil(log10(alive + 1)). */
+/**
+ * Multiplier for the default query timeout: gossip interval × multiplier × ceil(log10(live members
+ * + 1)).
+ */
 const TIMEOUT_MULT = 16;
 
 /** Returns the default query timeout for a pool of the specified size. */
@@ -30,10 +33,10 @@ interface Context {
 }
 
 /** Sends and handles Serf queries and their responses. */
-export class Queries {
+export class SerfQueries {
   readonly clock: LamportClock;
   readonly #context: Context;
-  readonly #seen = new SeenBuffer<number>((a, b) => a === b);
+  readonly #seen = new DeduplicationBuffer<number>((a, b) => a === b);
   readonly #pending = new Map<number, PendingQuery>();
   readonly #minTime: LamportTime;
 

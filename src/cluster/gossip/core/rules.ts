@@ -6,7 +6,7 @@ import {
   MIN_MEMBERS_FOR_EXTENSION,
 } from "./limits.ts";
 import { type MemberRow, sameAddress, sameBytes, toMember } from "./members.ts";
-import type { Alive, Dead, PushPullNode, Suspect } from "./messages.ts";
+import type { AliveMessage, DeadMessage, PushPullNode, SuspectMessage } from "./messages.ts";
 import type { GossipCoreState } from "./shared.ts";
 import { Suspicion } from "./suspicion.ts";
 import { suspicionMaxMs } from "./timing.ts";
@@ -69,7 +69,7 @@ export class MembershipRules {
       );
   }
 
-  alive(message: Alive): void {
+  alive(message: AliveMessage): void {
     const { members, self, options, nowMs } = this.#shared;
     if (message.node === self.name && this.#shared.leaving) return;
     if (!areVersionsSane(message.versions) || !isAddress(message.addr) || message.node === "")
@@ -113,7 +113,7 @@ export class MembershipRules {
       this.#shared.effects.push({ kind: "member", change: "update", member: toMember(row) });
   }
 
-  suspect(message: Suspect): void {
+  suspect(message: SuspectMessage): void {
     const { members, self, options, nowMs } = this.#shared;
     const row = members.get(message.node);
     if (row === undefined || message.incarnation < row.incarnation)
@@ -132,7 +132,7 @@ export class MembershipRules {
     this.#shared.effects.push({ kind: "note", note: "suspected", name: row.name });
   }
 
-  dead(message: Dead): void {
+  dead(message: DeadMessage): void {
     const { members, self, nowMs } = this.#shared;
     const row = members.get(message.node);
     if (
@@ -224,7 +224,7 @@ export class MembershipRules {
     }
   }
 
-  #handleOwnAlive(message: Alive): void {
+  #handleOwnAlive(message: AliveMessage): void {
     const { self } = this.#shared;
     if (message.incarnation < self.incarnation) return;
     const same =
@@ -235,8 +235,8 @@ export class MembershipRules {
   }
 
   /**
-   * Refutes a suspicion by raising this node's incarnation above the accused one. Only a node
-   * itself may raise its incarnation.
+   * Refutes a suspicion by raising this node's incarnation number above the one in the suspect
+   * message. A node's incarnation is only ever raised by that node.
    */
   #refute(accused: number): void {
     const { self, awareness, effects } = this.#shared;
@@ -279,7 +279,11 @@ export class MembershipRules {
     );
   }
 
-  #broadcast(key: string, message: Alive | Suspect | Dead, done?: () => void): void {
+  #broadcast(
+    key: string,
+    message: AliveMessage | SuspectMessage | DeadMessage,
+    done?: () => void,
+  ): void {
     const bytes = this.#shared.options.encode(message);
     this.#shared.queue.add(done === undefined ? { key, bytes } : { key, bytes, done });
   }

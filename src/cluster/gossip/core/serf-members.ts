@@ -1,6 +1,6 @@
 import type { BroadcastQueue } from "./broadcasts.ts";
 import type { LamportClock } from "./lamport.ts";
-import { EARLY_INTENTS_MAX, LAMPORT_MAX } from "./limits.ts";
+import { LAMPORT_MAX, MAX_BUFFERED_INTENTS } from "./limits.ts";
 import type { JoinIntent, LamportTime, LeaveIntent, SerfState, SerfStatus } from "./messages.ts";
 import type { SerfEffect, SerfMember, SerfOptions } from "./serf-types.ts";
 import type { Member } from "./types.ts";
@@ -194,14 +194,14 @@ export class SerfMembers {
     }
     if (!message.prune) return;
     if (row.status === "left") this.#erase(row);
-    // it may still be broadcasting its leave
+    // Delay the removal, because the member may still be broadcasting its leave intent.
     else if (row.status === "leaving") row.eraseAtMs = nowMs + PRUNE_LEAVING_MS;
   }
 
   #bufferIntent(message: JoinIntent | LeaveIntent, nowMs: number): boolean {
     const buffered = this.#early.get(message.node);
     if (buffered !== undefined && buffered.message.ltime >= message.ltime) return false;
-    if (buffered === undefined && this.#early.size >= EARLY_INTENTS_MAX) return false;
+    if (buffered === undefined && this.#early.size >= MAX_BUFFERED_INTENTS) return false;
     this.#early.set(message.node, { message, atMs: nowMs });
     return true;
   }

@@ -38,7 +38,7 @@ export interface SerfOptions {
   /** Encodes a Serf message as a memberlist user message. */
   readonly wrap: (message: SerfMessage) => Uint8Array;
   readonly decodeTags: (meta: Uint8Array | undefined) => ReadonlyMap<string, string>;
-  /** Known members, dead and left ones included. */
+  /** Returns the number of known members, including dead and departed ones. */
   readonly poolSize: () => number;
   /** Lamport clocks saved by the previous run. */
   readonly clocks?: {

@@ -1,11 +1,11 @@
 import { unreachable } from "../../../lib/util/assert.ts";
 import { BroadcastQueue } from "./broadcasts.ts";
-import { eventSlots, SeenBuffer, type SeenEvent } from "./event-buffer.ts";
+import { DeduplicationBuffer, type SeenEvent, toEventSlots } from "./event-buffer.ts";
 import { LamportClock } from "./lamport.ts";
 import { RELAY_BYTES_MAX } from "./limits.ts";
 import { sameBytes } from "./members.ts";
 import type { LamportTime, SerfMessage, SerfState, UserEvent } from "./messages.ts";
-import { Queries } from "./queries.ts";
+import { SerfQueries } from "./queries.ts";
 import { SerfMembers } from "./serf-members.ts";
 import type { SerfEffect, SerfEvent, SerfMember, SerfOptions } from "./serf-types.ts";
 
@@ -30,8 +30,8 @@ export class SerfCore {
   readonly #events: BroadcastQueue;
   readonly #queryQueue: BroadcastQueue;
   readonly #members: SerfMembers;
-  readonly #queries: Queries;
-  readonly #seenEvents = new SeenBuffer<SeenEvent>(
+  readonly #queries: SerfQueries;
+  readonly #seenEvents = new DeduplicationBuffer<SeenEvent>(
     (a, b) => a.name === b.name && sameBytes(a.payload, b.payload),
   );
   #minEventTime: LamportTime;
@@ -54,7 +54,7 @@ export class SerfCore {
       { options, clock: this.#clock, intents: this.#intents, emit },
       nowMs,
     );
-    this.#queries = new Queries({
+    this.#queries = new SerfQueries({
       options,
       queue: this.#queryQueue,
       emit,
@@ -130,7 +130,7 @@ export class SerfCore {
       ltime: this.#clock.now,
       ...this.#members.intents(),
       eventLTime: this.#eventClock.now,
-      events: eventSlots(this.#seenEvents),
+      events: toEventSlots(this.#seenEvents),
       queryLTime: this.#queries.clock.now,
     };
   }

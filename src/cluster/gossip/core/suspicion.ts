@@ -1,9 +1,9 @@
 import {
   expectedConfirmations,
+  type GossipTiming,
   suspicionMaxMs,
   suspicionMinMs,
   suspicionTotalMs,
-  type Timing,
 } from "./timing.ts";
 
 /** A suspicion timer and the members that confirmed it (SWIM §4.2, Lifeguard §IV-B). */
@@ -21,7 +21,7 @@ export class Suspicion {
    * not count as a confirmation.
    */
   constructor(
-    timing: Timing,
+    timing: GossipTiming,
     options: { readonly n: number; readonly from: string; readonly nowMs: number },
   ) {
     this.#k = expectedConfirmations(timing, options.n);

@@ -1,23 +1,32 @@
 /**
- * Tuning parameters of a gossip pool. The `LAN`, `WAN`, `LOCAL` and `DEV` presets follow memberlist
- * and Consul.
+ * Tuning parameters of a gossip pool. The LAN, WAN, local and dev presets follow memberlist and
+ * Consul.
  */
-export interface Timing {
+export interface GossipTiming {
   /** One member is probed every `probeIntervalMs` × (health score + 1). */
   readonly probeIntervalMs: number;
   /** Time to wait for a direct ack before probing indirectly. Not scaled by the health score. */
   readonly probeTimeoutMs: number;
-  /** Suspicion: min = mult × max(1, log10 n) × probe interval, max = 6 × min. */
+  /**
+   * Multiplier for the suspicion timeout. With n members, the minimum timeout is multiplier ×
+   * max(1, log10 n) × probe interval, and the maximum is 6 times that.
+   */
   readonly suspicionMult: number;
   /** Number of members asked to probe indirectly. */
   readonly indirectChecks: number;
-  /** A broadcast is sent mult × ceil(log10(n + 1)) times. */
+  /**
+   * Retransmission multiplier. With n members, a broadcast is sent multiplier × ceil(log10(n + 1))
+   * times.
+   */
   readonly retransmitMult: number;
   readonly gossipIntervalMs: number;
   readonly gossipNodes: number;
   /** How long to keep gossiping to a dead member. */
   readonly gossipToTheDeadMs: number;
-  /** Interval × (1 + ceil(log2(n / 32))) above 32 members. */
+  /**
+   * Base interval between push/pull syncs. With n > 32 members, it is multiplied by 1 + ceil(log2(n
+   * / 32)).
+   */
   readonly pushPullIntervalMs: number;
   /** Timeout for a complete TCP exchange. */
   readonly streamTimeoutMs: number;
@@ -44,7 +53,7 @@ const DETECTION_LAN = {
   suspicionMult: 4,
   indirectChecks: 3,
 };
-export const LAN: Timing = {
+export const LAN_TIMING: GossipTiming = {
   ...COMMON,
   ...DETECTION_LAN,
   gossipIntervalMs: 200,
@@ -53,7 +62,7 @@ export const LAN: Timing = {
   pushPullIntervalMs: 30_000,
   streamTimeoutMs: 10_000,
 };
-export const WAN: Timing = {
+export const WAN_TIMING: GossipTiming = {
   ...COMMON,
   probeIntervalMs: 5_000,
   probeTimeoutMs: 3_000,
@@ -65,7 +74,7 @@ export const WAN: Timing = {
   pushPullIntervalMs: 60_000,
   streamTimeoutMs: 30_000,
 };
-export const LOCAL: Timing = {
+export const LOCAL_TIMING: GossipTiming = {
   ...COMMON,
   probeIntervalMs: 1_000,
   probeTimeoutMs: 200,
@@ -79,8 +88,8 @@ export const LOCAL: Timing = {
   streamTimeoutMs: 1_000,
 };
 /** Fast timing for `agent -dev` on a single machine. */
-export const DEV: Timing = {
-  ...LAN,
+export const DEV_TIMING: GossipTiming = {
+  ...LAN_TIMING,
   probeIntervalMs: 100,
   probeTimeoutMs: 100,
   suspicionMult: 3,
@@ -93,12 +102,12 @@ const SUSPICION_MAX_MULT = 6;
 const PUSH_PULL_THRESHOLD = 32;
 
 /** Returns the minimum suspicion timeout for `n` known members (SWIM §4.2, Lifeguard §IV-B). */
-export function suspicionMinMs(timing: Timing, n: number): number {
+export function suspicionMinMs(timing: GossipTiming, n: number): number {
   const scale = Math.max(1, Math.log10(Math.max(1, n)));
   return timing.suspicionMult * (Math.floor(scale * 1000) / 1000) * timing.probeIntervalMs;
 }
 
-export function suspicionMaxMs(timing: Timing, n: number): number {
+export function suspicionMaxMs(timing: GossipTiming, n: number): number {
   return SUSPICION_MAX_MULT * suspicionMinMs(timing, n);
 }
 
@@ -119,7 +128,7 @@ export function suspicionTotalMs(options: {
  * Returns the number of confirmations that reduce a suspicion to its minimum timeout, or 0 if the
  * pool is too small.
  */
-export function expectedConfirmations(timing: Timing, n: number): number {
+export function expectedConfirmations(timing: GossipTiming, n: number): number {
   if (timing.plainSwim === true) return 0;
   const k = timing.suspicionMult - 2;
   return n - 2 < k ? 0 : k;
@@ -137,12 +146,12 @@ export function retransmitLimit(mult: number, n: number): number {
  * Estimates the time for a broadcast to reach 99.99% of `n` members, plus one round. Uses the model
  * of Serf's convergence simulator: share = 1 / (1 + (n + 1) e^(-fanout × rounds)).
  */
-export function estimateConvergenceMs(timing: Timing, n: number): number {
+export function estimateConvergenceMs(timing: GossipTiming, n: number): number {
   const rounds = Math.log((n + 1) * 9_999) / timing.gossipNodes;
   return (Math.ceil(rounds) + 1) * timing.gossipIntervalMs;
 }
 
-export function pushPullScaledMs(intervalMs: number, n: number): number {
+export function scalePushPullInterval(intervalMs: number, n: number): number {
   if (n <= PUSH_PULL_THRESHOLD) return intervalMs;
   return intervalMs * (1 + Math.ceil(Math.log2(n) - Math.log2(PUSH_PULL_THRESHOLD)));
 }

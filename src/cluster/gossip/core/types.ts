@@ -1,5 +1,5 @@
-import type { Alive, DatagramMessage, Ping, PushPullNode } from "./messages.ts";
-import type { Timing } from "./timing.ts";
+import type { AliveMessage, DatagramMessage, Ping, PushPullNode } from "./messages.ts";
+import type { GossipTiming } from "./timing.ts";
 
 export interface Address {
   /** 4 or 16 bytes. */
@@ -25,11 +25,11 @@ export interface Member extends Address {
 export interface GossipOptions {
   readonly name: string;
   readonly address: Address;
-  /** At most 512 bytes. */
+  /** Node metadata, at most 512 bytes. */
   readonly meta: Uint8Array;
   /** Six bytes: lowest, highest and current version of memberlist, then of Serf. */
   readonly versions: Uint8Array;
-  readonly timing: Timing;
+  readonly timing: GossipTiming;
   /** Returns a random integer in [0, below). */
   readonly random: (below: number) => number;
   readonly encode: (message: DatagramMessage) => Uint8Array;
@@ -41,7 +41,7 @@ export interface GossipOptions {
    * Returns the reason to reject a member, or `undefined` to admit it. Called for every alive
    * message and every entry in a join.
    */
-  readonly refuse?: (member: Alive | PushPullNode) => string | undefined;
+  readonly refuse?: (member: AliveMessage | PushPullNode) => string | undefined;
   /**
    * Returns the reason to reject a join's member list as a whole. Called after each entry has
    * passed.
@@ -88,7 +88,7 @@ export type GossipEffect =
       readonly messages: readonly Uint8Array[];
       readonly crc: boolean;
     }
-  /** Open a stream, send the ping, report `stream-ack` if its ack comes before the deadline. */
+  /** Send the ping over TCP, and report `stream-ack` if it is acknowledged before the deadline. */
   | {
       readonly kind: "stream-ping";
       readonly to: Address;
@@ -102,7 +102,7 @@ export type GossipEffect =
       readonly member: Member;
     }
   /** Another node claims a name that is already in use. */
-  | { readonly kind: "conflict"; readonly existing: Member; readonly other: Alive }
+  | { readonly kind: "conflict"; readonly existing: Member; readonly other: AliveMessage }
   | { readonly kind: "refused"; readonly name: string; readonly reason: string }
   /** A push/pull was rejected and nothing was merged. */
   | { readonly kind: "merge-refused"; readonly name: string; readonly reason: string }

@@ -10,13 +10,18 @@ import {
 } from "./layers.ts";
 import {
   MAX_COMPRESSED_BYTES,
-  MAX_SEALED_BYTES,
+  MAX_ENCRYPTED_STREAM_BYTES,
   MAX_STREAM_SCAN_BYTES,
   MAX_UNPACKED_BYTES,
   MAX_UNPACKED_DATAGRAM_BYTES,
 } from "./limits.ts";
-import { decodeMessage, decodeStreamMessage, encodeStreamMessage, TYPE } from "./memberlist.ts";
-import { SEAL_OVERHEAD_BYTES, seal, unseal } from "./seal.ts";
+import {
+  decodeMessage,
+  decodeStreamMessage,
+  encodeStreamMessage,
+  MESSAGE_TYPE,
+} from "./memberlist.ts";
+import { decryptPayload, ENCRYPTION_OVERHEAD_BYTES, encryptPayload } from "./seal.ts";
 
 /** Size of the type byte and length that precede an encrypted stream message. */
 const SEAL_HEADER_BYTES = 5;
@@ -53,7 +58,7 @@ export function encodeDatagram(messages: readonly Uint8Array[], options: Datagra
   if (options.compress) out = encodeCompressed(out);
   if (options.crc) out = encodeCrc(out);
   if (options.sealing !== undefined)
-    return seal(out, {
+    return encryptPayload(out, {
       key: options.sealing.key,
       nonce: options.sealing.nonce(),
       version: 1,
@@ -89,7 +94,7 @@ export function decodeDatagram(
 
 function decryptDatagram(datagram: Uint8Array, decryption: DecryptionParams): Uint8Array {
   if (decryption.keys.length === 0) return datagram;
-  const plain = unseal(datagram, decryption.keys, new Uint8Array());
+  const plain = decryptPayload(datagram, decryption.keys, new Uint8Array());
   if (plain !== undefined) return plain;
   if (decryption.verify)
     throw new WireError("Cannot read datagram: no installed key can decrypt it");
@@ -108,11 +113,11 @@ export function encodeStream(
   if (options.compress && out.length <= MAX_COMPRESSED_BYTES) out = encodeCompressed(out, true);
   if (options.sealing === undefined) return Buffer.from(out.buffer, out.byteOffset, out.byteLength);
   const header = Buffer.alloc(SEAL_HEADER_BYTES);
-  header[0] = TYPE.encrypt;
-  header.writeUInt32BE(SEAL_OVERHEAD_BYTES + out.length, 1);
+  header[0] = MESSAGE_TYPE.encrypt;
+  header.writeUInt32BE(ENCRYPTION_OVERHEAD_BYTES + out.length, 1);
   return Buffer.concat([
     header,
-    seal(out, {
+    encryptPayload(out, {
       key: options.sealing.key,
       nonce: options.sealing.nonce(),
       version: 1,
@@ -161,10 +166,10 @@ export class StreamReader {
   }
 
   #read(bytes: Buffer): StreamMessage {
-    if (bytes[0] === TYPE.encrypt) return this.#readEncrypted(bytes);
+    if (bytes[0] === MESSAGE_TYPE.encrypt) return this.#readEncrypted(bytes);
     if (bytes.length > 0 && this.#decryption.keys.length > 0 && this.#decryption.verify)
       throw new StreamRejectedError("Encryption is configured but remote state is not encrypted");
-    if (bytes[0] !== TYPE.compress) return decodeStreamMessage(bytes);
+    if (bytes[0] !== MESSAGE_TYPE.compress) return decodeStreamMessage(bytes);
     const unpacked = decodeCompressed(bytes, MAX_UNPACKED_BYTES);
     return decodeComplete(() => decodeStreamMessage(unpacked));
   }
@@ -174,11 +179,11 @@ export class StreamReader {
       throw new StreamRejectedError("Remote state is encrypted and encryption is not configured");
     if (bytes.length < SEAL_HEADER_BYTES) throw new TruncatedError(SEAL_HEADER_BYTES);
     const length = bytes.readUInt32BE(1);
-    if (length > MAX_SEALED_BYTES)
+    if (length > MAX_ENCRYPTED_STREAM_BYTES)
       throw new StreamRejectedError(`Remote node state is larger than limit (${length})`);
     if (bytes.length < SEAL_HEADER_BYTES + length)
       throw new TruncatedError(SEAL_HEADER_BYTES + length);
-    const plain = unseal(
+    const plain = decryptPayload(
       bytes.subarray(SEAL_HEADER_BYTES, SEAL_HEADER_BYTES + length),
       this.#decryption.keys,
       bytes.subarray(0, SEAL_HEADER_BYTES),
@@ -186,7 +191,7 @@ export class StreamReader {
     if (plain === undefined)
       throw new StreamRejectedError("No installed keys could decrypt the message");
     return decodeComplete(() =>
-      plain[0] === TYPE.compress
+      plain[0] === MESSAGE_TYPE.compress
         ? decodeStreamMessage(decodeCompressed(plain, MAX_UNPACKED_BYTES))
         : decodeStreamMessage(plain),
     );

@@ -1,15 +1,15 @@
 import { crc32 } from "node:zlib";
 import { TruncatedError, WireError } from "./error.ts";
-import { MAX_COMPOUND_PARTS, MAX_LAYERS } from "./limits.ts";
+import { MAX_COMPOUND_PARTS, MAX_LAYER_DEPTH } from "./limits.ts";
 import { lzwCompress, lzwDecompress } from "./lzw.ts";
-import { TYPE } from "./memberlist.ts";
+import { MESSAGE_TYPE } from "./memberlist.ts";
 import { Packer } from "./pack.ts";
-import { bytes, type Codec, struct, u8 } from "./schema.ts";
+import { bytesCodec, type Codec, structCodec, u8 } from "./schema.ts";
 import { Unpacker } from "./unpack.ts";
 
-const compress: Codec<{ algorithm: number; buffer: Uint8Array | undefined }> = struct({
+const compress: Codec<{ algorithm: number; buffer: Uint8Array | undefined }> = structCodec({
   algorithm: { wire: "Algo", codec: u8 },
-  buffer: { wire: "Buf", codec: bytes },
+  buffer: { wire: "Buf", codec: bytesCodec },
 });
 const CRC_BYTES = 5;
 
@@ -25,7 +25,7 @@ export function encodeCompound(parts: readonly Uint8Array[]): Buffer {
       `Cannot make compound: ${parts.length} parts are not 1 to ${MAX_COMPOUND_PARTS}`,
     );
   const header = Buffer.alloc(compoundOverheadBytes(parts.length));
-  header[0] = TYPE.compound;
+  header[0] = MESSAGE_TYPE.compound;
   header[1] = parts.length;
   for (const [at, part] of parts.entries()) header.writeUInt16BE(part.length, 2 + 2 * at);
   return Buffer.concat([header, ...parts]);
@@ -37,7 +37,7 @@ export function encodeCompound(parts: readonly Uint8Array[]): Buffer {
  */
 export function encodeCompressed(message: Uint8Array, always = false): Uint8Array {
   const out = new Packer(message.length);
-  out.byte(TYPE.compress);
+  out.byte(MESSAGE_TYPE.compress);
   compress.write(out, { algorithm: 0, buffer: lzwCompress(message) });
   const packed = out.bytes();
   return always || packed.length < message.length ? packed : message;
@@ -46,7 +46,7 @@ export function encodeCompressed(message: Uint8Array, always = false): Uint8Arra
 /** Adds the checksum layer, which requires memberlist protocol 5. */
 export function encodeCrc(message: Uint8Array): Buffer {
   const out = Buffer.allocUnsafe(CRC_BYTES + message.length);
-  out[0] = TYPE.hasCrc;
+  out[0] = MESSAGE_TYPE.hasCrc;
   out.writeUInt32BE(crc32(message), 1);
   out.set(message, CRC_BYTES);
   return out;
@@ -54,7 +54,7 @@ export function encodeCrc(message: Uint8Array): Buffer {
 
 /** Verifies and removes the checksum layer, if present. */
 export function stripCrc(datagram: Uint8Array): Uint8Array {
-  if (datagram[0] !== TYPE.hasCrc || datagram.length < CRC_BYTES) return datagram;
+  if (datagram[0] !== MESSAGE_TYPE.hasCrc || datagram.length < CRC_BYTES) return datagram;
   const inner = datagram.subarray(CRC_BYTES);
   const expected = Buffer.from(datagram.buffer, datagram.byteOffset, CRC_BYTES).readUInt32BE(1);
   if (expected !== crc32(inner)) throw new WireError("Cannot read datagram: its checksum is wrong");
@@ -83,12 +83,12 @@ export function unwrapLayers(
   const messages: Uint8Array[] = [];
   let budget = maxBytes;
   const visit = (part: Uint8Array, depth: number): void => {
-    if (depth > MAX_LAYERS) throw new WireError("Cannot read message: layers nest too deep");
-    if (part[0] === TYPE.compress) {
+    if (depth > MAX_LAYER_DEPTH) throw new WireError("Cannot read message: layers nest too deep");
+    if (part[0] === MESSAGE_TYPE.compress) {
       const plain = decodeCompressed(part, budget);
       budget -= plain.length;
       visit(plain, depth + 1);
-    } else if (part[0] === TYPE.compound)
+    } else if (part[0] === MESSAGE_TYPE.compound)
       for (const inner of compoundParts(part)) guarded(inner, depth + 1);
     else if (part.length === 0) throw new WireError("Cannot read message: a part is empty");
     else messages.push(part);

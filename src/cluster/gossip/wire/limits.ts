@@ -7,15 +7,15 @@ export const MAX_COMPOUND_PARTS = 127;
  * Maximum nesting of compression and compound layers. Memberlist uses two; the limit prevents CPU
  * exhaustion.
  */
-export const MAX_LAYERS = 8;
+export const MAX_LAYER_DEPTH = 8;
 /**
  * Maximum decompressed message size. Fits a push/pull of thousands of members while stopping
  * decompression bombs.
  */
 export const MAX_UNPACKED_BYTES = 20 * 1024 * 1024;
 /**
- * Larger stream messages are sent uncompressed, because compressing is several times slower than a
- * LAN transfer.
+ * Maximum size of a stream message to compress. Larger ones are sent uncompressed, because
+ * compressing is several times slower than a LAN transfer.
  */
 export const MAX_COMPRESSED_BYTES = 32 * 1024;
 /**
@@ -23,7 +23,7 @@ export const MAX_COMPRESSED_BYTES = 32 * 1024;
  */
 export const MAX_UNPACKED_DATAGRAM_BYTES = 256 * 1024;
 /** Maximum size of an encrypted stream message. Matches memberlist. */
-export const MAX_SEALED_BYTES = 20 * 1024 * 1024;
+export const MAX_ENCRYPTED_STREAM_BYTES = 20 * 1024 * 1024;
 /** Maximum nodes in a push/pull. Far above any real pool; bounds memory use before validation. */
 export const MAX_PUSH_PULL_NODES = 100_000;
 /** Maximum nesting depth when skipping an unknown field. */

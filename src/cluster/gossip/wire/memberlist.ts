@@ -4,16 +4,25 @@ import type {
   PushPull,
   PushPullNode,
   StreamMessage,
-  WireState,
+  WireMemberState,
 } from "../core/index.ts";
 import { TruncatedError, WireError } from "./error.ts";
 import { MAX_PUSH_PULL_NODES } from "./limits.ts";
 import { Packer } from "./pack.ts";
-import { bool, bytes, type Codec, count, struct, text, u16, u32 } from "./schema.ts";
+import {
+  boolCodec,
+  bytesCodec,
+  type Codec,
+  countCodec,
+  stringCodec,
+  structCodec,
+  u16,
+  u32,
+} from "./schema.ts";
 import { Unpacker } from "./unpack.ts";
 
 /** Message types of memberlist 0.2.2, the first byte of every message. Append only. */
-export const TYPE = {
+export const MESSAGE_TYPE = {
   ping: 0,
   indirectPing: 1,
   ack: 2,
@@ -34,94 +43,97 @@ type Body<T> = Omit<T, "kind">;
 type Of<K extends DatagramMessage["kind"]> = Body<Extract<DatagramMessage, { kind: K }>>;
 
 const source = {
-  sourceAddr: { wire: "SourceAddr", codec: bytes, optional: true },
+  sourceAddr: { wire: "SourceAddr", codec: bytesCodec, optional: true },
   sourcePort: { wire: "SourcePort", codec: u16, optional: true },
-  sourceNode: { wire: "SourceNode", codec: text, optional: true },
+  sourceNode: { wire: "SourceNode", codec: stringCodec, optional: true },
 } as const;
 const accusation = {
   incarnation: { wire: "Incarnation", codec: u32 },
-  node: { wire: "Node", codec: text },
-  from: { wire: "From", codec: text },
+  node: { wire: "Node", codec: stringCodec },
+  from: { wire: "From", codec: stringCodec },
 } as const;
 
-const ping: Codec<Of<"ping">> = struct({
+const ping: Codec<Of<"ping">> = structCodec({
   seqNo: { wire: "SeqNo", codec: u32 },
-  node: { wire: "Node", codec: text },
+  node: { wire: "Node", codec: stringCodec },
   ...source,
 });
-const indirectPing: Codec<Of<"indirect-ping">> = struct({
+const indirectPing: Codec<Of<"indirect-ping">> = structCodec({
   seqNo: { wire: "SeqNo", codec: u32 },
-  target: { wire: "Target", codec: bytes },
+  target: { wire: "Target", codec: bytesCodec },
   port: { wire: "Port", codec: u16 },
-  node: { wire: "Node", codec: text },
-  nack: { wire: "Nack", codec: bool },
+  node: { wire: "Node", codec: stringCodec },
+  nack: { wire: "Nack", codec: boolCodec },
   ...source,
 });
-const ack: Codec<Of<"ack">> = struct({
+const ack: Codec<Of<"ack">> = structCodec({
   seqNo: { wire: "SeqNo", codec: u32 },
-  payload: { wire: "Payload", codec: bytes },
+  payload: { wire: "Payload", codec: bytesCodec },
 });
-const nack: Codec<Of<"nack">> = struct({ seqNo: { wire: "SeqNo", codec: u32 } });
-const suspect: Codec<Of<"suspect">> = struct(accusation);
-const dead: Codec<Of<"dead">> = struct(accusation);
-const alive: Codec<Of<"alive">> = struct({
+const nack: Codec<Of<"nack">> = structCodec({ seqNo: { wire: "SeqNo", codec: u32 } });
+const suspect: Codec<Of<"suspect">> = structCodec(accusation);
+const dead: Codec<Of<"dead">> = structCodec(accusation);
+const alive: Codec<Of<"alive">> = structCodec({
   incarnation: { wire: "Incarnation", codec: u32 },
-  node: { wire: "Node", codec: text },
-  addr: { wire: "Addr", codec: bytes },
+  node: { wire: "Node", codec: stringCodec },
+  addr: { wire: "Addr", codec: bytesCodec },
   port: { wire: "Port", codec: u16 },
-  meta: { wire: "Meta", codec: bytes },
-  versions: { wire: "Vsn", codec: bytes },
+  meta: { wire: "Meta", codec: bytesCodec },
+  versions: { wire: "Vsn", codec: bytesCodec },
 });
-const error: Codec<{ error: string }> = struct({ error: { wire: "Error", codec: text } });
-const userHeader: Codec<{ length: number }> = struct({
-  length: { wire: "UserMsgLen", codec: count },
+const error: Codec<{ error: string }> = structCodec({
+  error: { wire: "Error", codec: stringCodec },
 });
-const pushPullHeader: Codec<{ nodes: number; userStateLength: number; join: boolean }> = struct({
-  nodes: { wire: "Nodes", codec: count },
-  userStateLength: { wire: "UserStateLen", codec: count },
-  join: { wire: "Join", codec: bool },
+const userHeader: Codec<{ length: number }> = structCodec({
+  length: { wire: "UserMsgLen", codec: countCodec },
 });
-const STATES: readonly WireState[] = ["alive", "suspect", "dead", "left"];
-const state: Codec<WireState> = {
+const pushPullHeader: Codec<{ nodes: number; userStateLength: number; join: boolean }> =
+  structCodec({
+    nodes: { wire: "Nodes", codec: countCodec },
+    userStateLength: { wire: "UserStateLen", codec: countCodec },
+    join: { wire: "Join", codec: boolCodec },
+  });
+const STATES: readonly WireMemberState[] = ["alive", "suspect", "dead", "left"];
+const state: Codec<WireMemberState> = {
   zero: "alive",
   write: (out, value) => out.int(STATES.indexOf(value)),
   read(from) {
-    const number = count.read(from);
+    const number = countCodec.read(from);
     const value = STATES[number];
     if (value === undefined)
       throw new WireError(`Cannot read push/pull: state ${number} is unknown`);
     return value;
   },
 };
-const pushPullNode: Codec<PushPullNode> = struct({
-  name: { wire: "Name", codec: text },
-  addr: { wire: "Addr", codec: bytes },
+const pushPullNode: Codec<PushPullNode> = structCodec({
+  name: { wire: "Name", codec: stringCodec },
+  addr: { wire: "Addr", codec: bytesCodec },
   port: { wire: "Port", codec: u16 },
-  meta: { wire: "Meta", codec: bytes },
+  meta: { wire: "Meta", codec: bytesCodec },
   incarnation: { wire: "Incarnation", codec: u32 },
   state: { wire: "State", codec: state },
-  versions: { wire: "Vsn", codec: bytes },
+  versions: { wire: "Vsn", codec: bytesCodec },
 });
 
 /** Encodes one datagram message with its type byte and no outer layers. */
 export function encodeMessage(message: DatagramMessage): Buffer {
   switch (message.kind) {
     case "ping":
-      return encodeWithType(TYPE.ping, ping, message);
+      return encodeWithType(MESSAGE_TYPE.ping, ping, message);
     case "indirect-ping":
-      return encodeWithType(TYPE.indirectPing, indirectPing, message);
+      return encodeWithType(MESSAGE_TYPE.indirectPing, indirectPing, message);
     case "ack":
-      return encodeWithType(TYPE.ack, ack, message);
+      return encodeWithType(MESSAGE_TYPE.ack, ack, message);
     case "nack":
-      return encodeWithType(TYPE.nack, nack, message);
+      return encodeWithType(MESSAGE_TYPE.nack, nack, message);
     case "suspect":
-      return encodeWithType(TYPE.suspect, suspect, message);
+      return encodeWithType(MESSAGE_TYPE.suspect, suspect, message);
     case "dead":
-      return encodeWithType(TYPE.dead, dead, message);
+      return encodeWithType(MESSAGE_TYPE.dead, dead, message);
     case "alive":
-      return encodeWithType(TYPE.alive, alive, message);
+      return encodeWithType(MESSAGE_TYPE.alive, alive, message);
     case "user":
-      return Buffer.concat([Uint8Array.of(TYPE.user), message.payload]);
+      return Buffer.concat([Uint8Array.of(MESSAGE_TYPE.user), message.payload]);
     default:
       return unreachable(message);
   }
@@ -131,21 +143,21 @@ export function encodeMessage(message: DatagramMessage): Buffer {
 export function decodeMessage(bytesIn: Uint8Array): DatagramMessage {
   const from = new Unpacker(bytesIn, 1);
   switch (bytesIn[0]) {
-    case TYPE.ping:
+    case MESSAGE_TYPE.ping:
       return { kind: "ping", ...ping.read(from) };
-    case TYPE.indirectPing:
+    case MESSAGE_TYPE.indirectPing:
       return { kind: "indirect-ping", ...indirectPing.read(from) };
-    case TYPE.ack:
+    case MESSAGE_TYPE.ack:
       return { kind: "ack", ...ack.read(from) };
-    case TYPE.nack:
+    case MESSAGE_TYPE.nack:
       return { kind: "nack", ...nack.read(from) };
-    case TYPE.suspect:
+    case MESSAGE_TYPE.suspect:
       return { kind: "suspect", ...suspect.read(from) };
-    case TYPE.dead:
+    case MESSAGE_TYPE.dead:
       return { kind: "dead", ...dead.read(from) };
-    case TYPE.alive:
+    case MESSAGE_TYPE.alive:
       return { kind: "alive", ...alive.read(from) };
-    case TYPE.user:
+    case MESSAGE_TYPE.user:
       return { kind: "user", payload: Uint8Array.from(bytesIn.subarray(1)) };
     default:
       throw new WireError(
@@ -161,10 +173,10 @@ export function encodeStreamMessage(message: StreamMessage): Buffer {
     case "ack":
       return encodeMessage(message);
     case "error":
-      return encodeWithType(TYPE.error, error, message);
+      return encodeWithType(MESSAGE_TYPE.error, error, message);
     case "user": {
       const out = new Packer(message.payload.length + 32);
-      out.byte(TYPE.user);
+      out.byte(MESSAGE_TYPE.user);
       userHeader.write(out, { length: message.payload.length });
       out.append(message.payload);
       return out.bytes();
@@ -183,17 +195,17 @@ export function encodeStreamMessage(message: StreamMessage): Buffer {
 export function decodeStreamMessage(bytesIn: Uint8Array): StreamMessage {
   const from = new Unpacker(bytesIn, 1);
   switch (bytesIn[0]) {
-    case TYPE.ping:
+    case MESSAGE_TYPE.ping:
       return { kind: "ping", ...ping.read(from) };
-    case TYPE.ack:
+    case MESSAGE_TYPE.ack:
       return { kind: "ack", ...ack.read(from) };
-    case TYPE.error:
+    case MESSAGE_TYPE.error:
       return { kind: "error", ...error.read(from) };
-    case TYPE.user: {
+    case MESSAGE_TYPE.user: {
       const { length } = userHeader.read(from);
       return { kind: "user", payload: tail(bytesIn, from.position, length) };
     }
-    case TYPE.pushPull: {
+    case MESSAGE_TYPE.pushPull: {
       const header = pushPullHeader.read(from);
       if (header.nodes > MAX_PUSH_PULL_NODES)
         throw new WireError(
@@ -217,7 +229,7 @@ export function decodeStreamMessage(bytesIn: Uint8Array): StreamMessage {
 
 function encodePushPull(message: PushPull): Buffer {
   const out = new Packer(message.nodes.length * 256 + message.userState.length + 64);
-  out.byte(TYPE.pushPull);
+  out.byte(MESSAGE_TYPE.pushPull);
   pushPullHeader.write(out, {
     nodes: message.nodes.length,
     userStateLength: message.userState.length,

@@ -15,23 +15,23 @@ const integer = (max: number): Codec<number> => ({
   read: (from) => from.unsigned(max),
 });
 
-export const text: Codec<string> = {
+export const stringCodec: Codec<string> = {
   zero: "",
   write: (out, value) => out.text(value),
   read: (from) => from.text(),
 };
 /** A byte string, where `undefined` is nil. */
-export const bytes: Codec<Uint8Array | undefined> = {
+export const bytesCodec: Codec<Uint8Array | undefined> = {
   zero: undefined,
   write: (out, value) => (value === undefined ? out.nil() : out.raw(value)),
   read: (from) => from.raw(),
 };
-export const bool: Codec<boolean> = {
+export const boolCodec: Codec<boolean> = {
   zero: false,
   write: (out, value) => out.bool(value),
   read: (from) => from.bool(),
 };
-export const float: Codec<number> = {
+export const floatCodec: Codec<number> = {
   zero: 0,
   write: (out, value) => out.float(value),
   read: (from) => from.float(),
@@ -40,7 +40,7 @@ export const u8 = integer(0xff);
 export const u16 = integer(0xffff);
 export const u32 = integer(0xffff_ffff);
 /** A non-negative int64 within the safe integer range, for counts and ports. */
-export const count = integer(Number.MAX_SAFE_INTEGER);
+export const countCodec = integer(Number.MAX_SAFE_INTEGER);
 export const u64: Codec<bigint> = {
   zero: 0n,
   write: (out, value) => out.int(value),
@@ -53,7 +53,7 @@ export const i64: Codec<bigint> = {
 };
 
 /** Returns a list codec. `undefined` is encoded as nil, as Go does for a nil slice. */
-export function listOf<T>(element: Codec<T>): Codec<readonly T[] | undefined> {
+export function listCodec<T>(element: Codec<T>): Codec<readonly T[] | undefined> {
   return {
     zero: undefined,
     write(out, value) {
@@ -72,7 +72,7 @@ export function listOf<T>(element: Codec<T>): Codec<readonly T[] | undefined> {
 }
 
 /** Returns a codec for a map with string keys. */
-export function mapOf<T>(element: Codec<T>): Codec<ReadonlyMap<string, T> | undefined> {
+export function mapCodec<T>(element: Codec<T>): Codec<ReadonlyMap<string, T> | undefined> {
   return {
     zero: undefined,
     write(out, value) {
@@ -96,7 +96,7 @@ export function mapOf<T>(element: Codec<T>): Codec<ReadonlyMap<string, T> | unde
 }
 
 /** Returns a codec for a nullable value, like a Go pointer. */
-export function orNil<T>(inner: Codec<T>): Codec<T | undefined> {
+export function nullableCodec<T>(inner: Codec<T>): Codec<T | undefined> {
   return {
     zero: undefined,
     write: (out, value) => (value === undefined ? out.nil() : inner.write(out, value)),
@@ -121,7 +121,7 @@ type Fields<T> = { readonly [K in keyof T]-?: Field<T[K]> };
  * Go declaration order, because a struct may also arrive as a list. Unknown keys are skipped and
  * missing ones are zero.
  */
-export function struct<T extends object>(fields: Fields<T>): Codec<T> {
+export function structCodec<T extends object>(fields: Fields<T>): Codec<T> {
   const declared = Object.entries(fields) as [keyof T & string, Field<T[keyof T & string]>][];
   const sorted = declared.toSorted(([, a], [, b]) => (a.wire < b.wire ? -1 : 1));
   const byWire = new Map(

@@ -5,14 +5,14 @@ const NONCE_BYTES = 12;
 const TAG_BYTES = 16;
 const BLOCK = 16;
 /** Size of the version byte, nonce and tag in a version 1 encrypted message. */
-export const SEAL_OVERHEAD_BYTES = 1 + NONCE_BYTES + TAG_BYTES;
+export const ENCRYPTION_OVERHEAD_BYTES = 1 + NONCE_BYTES + TAG_BYTES;
 
 /** Returns whether the key has a valid length for AES-128, AES-192 or AES-256. */
 export function isValidGossipKey(key: Uint8Array): boolean {
   return key.length === 16 || key.length === 24 || key.length === 32;
 }
 
-export interface SealOptions {
+export interface EncryptPayloadOptions {
   readonly key: Uint8Array;
   /** 12 bytes. Must never be reused with the same key. */
   readonly nonce: Uint8Array;
@@ -23,7 +23,7 @@ export interface SealOptions {
 }
 
 /** Encrypts with AES-GCM. The output is the version, nonce, ciphertext and tag. */
-export function seal(plain: Uint8Array, options: SealOptions): Buffer {
+export function encryptPayload(plain: Uint8Array, options: EncryptPayloadOptions): Buffer {
   const cipher = createCipheriv(algorithm(options.key), options.key, options.nonce);
   cipher.setAAD(options.associated);
   const padding = options.version === 0 ? BLOCK - (plain.length % BLOCK) : 0;
@@ -44,13 +44,14 @@ export function seal(plain: Uint8Array, options: SealOptions): Buffer {
  * Decrypts with the first key that works. Returns `undefined` if none does or the message is
  * malformed.
  */
-export function unseal(
+export function decryptPayload(
   sealed: Uint8Array,
   keys: readonly Uint8Array[],
   associated: Uint8Array,
 ): Buffer | undefined {
   const version = sealed[0];
-  if ((version !== 0 && version !== 1) || sealed.length < SEAL_OVERHEAD_BYTES) return undefined;
+  if ((version !== 0 && version !== 1) || sealed.length < ENCRYPTION_OVERHEAD_BYTES)
+    return undefined;
   for (const key of keys) {
     const plain = tryDecrypt(sealed, key, associated);
     if (plain !== undefined) return version === 0 ? unpad(plain) : plain;

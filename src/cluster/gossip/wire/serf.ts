@@ -13,17 +13,17 @@ import type {
 import { WireError } from "./error.ts";
 import { Packer } from "./pack.ts";
 import {
-  bool,
-  bytes,
+  boolCodec,
+  bytesCodec,
   type Codec,
-  count,
-  float,
+  countCodec,
+  floatCodec,
   i64,
-  listOf,
-  mapOf,
-  orNil,
-  struct,
-  text,
+  listCodec,
+  mapCodec,
+  nullableCodec,
+  stringCodec,
+  structCodec,
   u8,
   u16,
   u32,
@@ -51,64 +51,64 @@ const COORDINATE_VERSION = 1;
 const FILTER = { nodes: 0, tag: 1 } as const;
 
 const ltime = { wire: "LTime", codec: u64 } as const;
-const node = { wire: "Node", codec: text } as const;
-const payload = { wire: "Payload", codec: bytes } as const;
-const name = { wire: "Name", codec: text } as const;
+const node = { wire: "Node", codec: stringCodec } as const;
+const payload = { wire: "Payload", codec: bytesCodec } as const;
+const name = { wire: "Name", codec: stringCodec } as const;
 
-const leave: Codec<{ ltime: bigint; node: string; prune: boolean }> = struct({
+const leave: Codec<{ ltime: bigint; node: string; prune: boolean }> = structCodec({
   ltime,
   node,
-  prune: { wire: "Prune", codec: bool },
+  prune: { wire: "Prune", codec: boolCodec },
 });
-const join: Codec<{ ltime: bigint; node: string }> = struct({ ltime, node });
-const slotEvent: Codec<{ name: string; payload: Uint8Array | undefined }> = struct({
+const join: Codec<{ ltime: bigint; node: string }> = structCodec({ ltime, node });
+const slotEvent: Codec<{ name: string; payload: Uint8Array | undefined }> = structCodec({
   name,
   payload,
 });
-const slot: Codec<EventSlot> = struct({
+const slot: Codec<EventSlot> = structCodec({
   ltime,
-  events: { wire: "Events", codec: listOf(slotEvent) },
+  events: { wire: "Events", codec: listCodec(slotEvent) },
 });
-const serfState: Codec<Body<SerfState>> = struct({
+const serfState: Codec<Body<SerfState>> = structCodec({
   ltime,
-  statusLTimes: { wire: "StatusLTimes", codec: mapOf(u64) },
-  leftMembers: { wire: "LeftMembers", codec: listOf(text) },
+  statusLTimes: { wire: "StatusLTimes", codec: mapCodec(u64) },
+  leftMembers: { wire: "LeftMembers", codec: listCodec(stringCodec) },
   eventLTime: { wire: "EventLTime", codec: u64 },
-  events: { wire: "Events", codec: listOf(orNil(slot)) },
+  events: { wire: "Events", codec: listCodec(nullableCodec(slot)) },
   queryLTime: { wire: "QueryLTime", codec: u64 },
 });
-const userEvent: Codec<Body<UserEvent>> = struct({
+const userEvent: Codec<Body<UserEvent>> = structCodec({
   ltime,
   name,
   payload,
-  coalesce: { wire: "CC", codec: bool },
+  coalesce: { wire: "CC", codec: boolCodec },
 });
-const query: Codec<Body<Query>> = struct({
+const query: Codec<Body<Query>> = structCodec({
   ltime,
   id: { wire: "ID", codec: u32 },
-  addr: { wire: "Addr", codec: bytes },
+  addr: { wire: "Addr", codec: bytesCodec },
   port: { wire: "Port", codec: u16 },
-  sourceNode: { wire: "SourceNode", codec: text },
-  filters: { wire: "Filters", codec: listOf(bytes) },
+  sourceNode: { wire: "SourceNode", codec: stringCodec },
+  filters: { wire: "Filters", codec: listCodec(bytesCodec) },
   flags: { wire: "Flags", codec: u32 },
   relayFactor: { wire: "RelayFactor", codec: u8 },
   timeoutNs: { wire: "Timeout", codec: i64 },
   name,
   payload,
 });
-const response: Codec<Body<QueryResponse>> = struct({
+const response: Codec<Body<QueryResponse>> = structCodec({
   ltime,
   id: { wire: "ID", codec: u32 },
-  from: { wire: "From", codec: text },
+  from: { wire: "From", codec: stringCodec },
   flags: { wire: "Flags", codec: u32 },
   payload,
 });
-const member: Codec<MemberRecord> = struct({
+const member: Codec<MemberRecord> = structCodec({
   name,
-  addr: { wire: "Addr", codec: bytes },
+  addr: { wire: "Addr", codec: bytesCodec },
   port: { wire: "Port", codec: u16 },
-  tags: { wire: "Tags", codec: mapOf(text) },
-  status: { wire: "Status", codec: count },
+  tags: { wire: "Tags", codec: mapCodec(stringCodec) },
+  status: { wire: "Status", codec: countCodec },
   protocolMin: { wire: "ProtocolMin", codec: u8 },
   protocolMax: { wire: "ProtocolMax", codec: u8 },
   protocolCur: { wire: "ProtocolCur", codec: u8 },
@@ -116,50 +116,50 @@ const member: Codec<MemberRecord> = struct({
   delegateMax: { wire: "DelegateMax", codec: u8 },
   delegateCur: { wire: "DelegateCur", codec: u8 },
 });
-const conflictMember = orNil(member);
-const keyRequest: Codec<{ key: Uint8Array | undefined }> = struct({
-  key: { wire: "Key", codec: bytes },
+const conflictMember = nullableCodec(member);
+const keyRequest: Codec<{ key: Uint8Array | undefined }> = structCodec({
+  key: { wire: "Key", codec: bytesCodec },
 });
 const keyResponse: Codec<{
   result: boolean;
   message: string;
   keys: readonly string[] | undefined;
   primaryKey: string;
-}> = struct({
-  result: { wire: "Result", codec: bool },
-  message: { wire: "Message", codec: text },
-  keys: { wire: "Keys", codec: listOf(text) },
-  primaryKey: { wire: "PrimaryKey", codec: text },
+}> = structCodec({
+  result: { wire: "Result", codec: boolCodec },
+  message: { wire: "Message", codec: stringCodec },
+  keys: { wire: "Keys", codec: listCodec(stringCodec) },
+  primaryKey: { wire: "PrimaryKey", codec: stringCodec },
 });
-const udpAddress: Codec<{ ip: Uint8Array | undefined; port: number; zone: string }> = struct({
-  ip: { wire: "IP", codec: bytes },
-  port: { wire: "Port", codec: count },
-  zone: { wire: "Zone", codec: text },
+const udpAddress: Codec<{ ip: Uint8Array | undefined; port: number; zone: string }> = structCodec({
+  ip: { wire: "IP", codec: bytesCodec },
+  port: { wire: "Port", codec: countCodec },
+  zone: { wire: "Zone", codec: stringCodec },
 });
 const relayHeader: Codec<{
   address: { ip: Uint8Array | undefined; port: number; zone: string };
   name: string;
-}> = struct({
+}> = structCodec({
   address: { wire: "DestAddr", codec: udpAddress },
-  name: { wire: "DestName", codec: text },
+  name: { wire: "DestName", codec: stringCodec },
 });
 const coordinate: Codec<{
   vec: readonly number[] | undefined;
   error: number;
   adjustment: number;
   height: number;
-}> = struct({
-  vec: { wire: "Vec", codec: listOf(float) },
-  error: { wire: "Error", codec: float },
-  adjustment: { wire: "Adjustment", codec: float },
-  height: { wire: "Height", codec: float },
+}> = structCodec({
+  vec: { wire: "Vec", codec: listCodec(floatCodec) },
+  error: { wire: "Error", codec: floatCodec },
+  adjustment: { wire: "Adjustment", codec: floatCodec },
+  height: { wire: "Height", codec: floatCodec },
 });
-const tagFilter: Codec<{ tag: string; expression: string }> = struct({
-  tag: { wire: "Tag", codec: text },
-  expression: { wire: "Expr", codec: text },
+const tagFilter: Codec<{ tag: string; expression: string }> = structCodec({
+  tag: { wire: "Tag", codec: stringCodec },
+  expression: { wire: "Expr", codec: stringCodec },
 });
-const names = listOf(text);
-const tagMap = mapOf(text);
+const names = listCodec(stringCodec);
+const tagMap = mapCodec(stringCodec);
 
 /**
  * Encodes a Serf message with its type byte, for use in a user message, push/pull or query payload.
@@ -263,9 +263,9 @@ export function encodeCoordinate(value: Coordinate): Buffer {
  * Decodes a coordinate. Returns `undefined` if it is absent or has an unknown version, and throws
  * `WireError` if it is malformed.
  */
-export function decodeCoordinate(getPayload: Uint8Array | undefined): Coordinate | undefined {
-  if (getPayload === undefined || getPayload[0] !== COORDINATE_VERSION) return undefined;
-  const read = coordinate.read(new Unpacker(getPayload, 1));
+export function decodeCoordinate(ackPayload: Uint8Array | undefined): Coordinate | undefined {
+  if (ackPayload === undefined || ackPayload[0] !== COORDINATE_VERSION) return undefined;
+  const read = coordinate.read(new Unpacker(ackPayload, 1));
   return { ...read, vec: read.vec ?? [] };
 }
 

@@ -151,7 +151,7 @@ export class Unpacker {
     return count === 0 ? undefined : bytes;
   }
 
-  /** Reads a length of 1, 2 or 4 bytes for `size` 0, 1 or 2. */
+  /** Reads a length prefix. A `size` of 0, 1 or 2 selects a prefix of 1, 2 or 4 bytes. */
   #length(size: number): number {
     if (size === 0) return this.#bytes.readUInt8(this.#take(1));
     return size === 1

@@ -1,5 +1,5 @@
 import { asIndex, type Index } from "../../../lib/util/ids.ts";
-import { MAX_HELD_LOG_BYTES } from "./limits.ts";
+import { MAX_RETAINED_LOG_BYTES } from "./limits.ts";
 import type { CoreState } from "./state.ts";
 import type { SnapshotMeta } from "./types.ts";
 
@@ -17,7 +17,7 @@ export function snapshotMetaAt(state: CoreState, index: Index): SnapshotMeta | u
 /**
  * Compacts the log after a snapshot, retaining trailing entries for slow followers (Raft paper §7).
  */
-export function snapshotSaved(state: CoreState, meta: SnapshotMeta, sizeBytes: number): void {
+export function handleSnapshotSaved(state: CoreState, meta: SnapshotMeta, sizeBytes: number): void {
   if (state.snapshot !== undefined && state.snapshot.meta.index >= meta.index) return;
   state.snapshot = { meta, sizeBytes };
   const upTo = state.log.getCompactionIndex(state.tail, compactionLimit(state, meta.index));
@@ -33,7 +33,7 @@ export function snapshotSaved(state: CoreState, meta: SnapshotMeta, sizeBytes: n
  */
 function compactionLimit(state: CoreState, index: Index): Index {
   let limit = index as number;
-  if (state.lead === undefined || state.log.bytes > MAX_HELD_LOG_BYTES) return index;
+  if (state.lead === undefined || state.log.bytes > MAX_RETAINED_LOG_BYTES) return index;
   for (const peer of state.lead.list) {
     if (peer.sending === undefined || state.ticks - peer.contactTick >= state.timing.electionTicks)
       continue;

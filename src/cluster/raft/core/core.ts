@@ -1,13 +1,13 @@
 import { unreachable } from "../../../lib/util/assert.ts";
 import { asIndex, asTerm, type Index, type NodeId, type Term } from "../../../lib/util/ids.ts";
-import { snapshotMetaAt, snapshotSaved } from "./compaction.ts";
+import { handleSnapshotSaved, snapshotMetaAt } from "./compaction.ts";
 import type { Effect } from "./effects.ts";
 import {
   campaign,
+  handleOwnVotePersisted,
   handleTimeoutNow,
   handleVoteRequest,
   handleVoteResponse,
-  ownVotePersisted,
   tickElection,
   ticksToElection,
 } from "./election.ts";
@@ -20,20 +20,29 @@ import type { AppendOk, AppendReject, HeartbeatOk, RaftMessage, SnapshotAck } fr
 import type { RaftCoreOptions } from "./options.ts";
 import type { Progress } from "./progress.ts";
 import { holdsLease, releaseReads } from "./read-index.ts";
-import { handleAppendOk, handleHeartbeatOk, handleReject, sendCommitIndex } from "./replication.ts";
+import {
+  handleAppendOk,
+  handleAppendReject,
+  handleHeartbeatOk,
+  sendCommitIndex,
+} from "./replication.ts";
 import {
   bootstrap,
   changeMembership,
+  handleServerUnreachable,
   handleStall,
   propose,
   readIndex,
   resign,
-  serverUnreachable,
   transferLeadership,
 } from "./requests.ts";
 import { becomeFollower } from "./roles.ts";
-import { chunkWritten, handleSnapshotInstalled, installFailed } from "./snapshot-receiver.ts";
-import { handleSnapshotAck, snapshotMissing } from "./snapshot-sender.ts";
+import {
+  handleChunkWritten,
+  handleInstallFailed,
+  handleSnapshotInstalled,
+} from "./snapshot-receiver.ts";
+import { handleSnapshotAck, handleSnapshotMissing } from "./snapshot-sender.ts";
 import { CoreState } from "./state.ts";
 import { mayRaiseTerm, raisesTerm } from "./terms.ts";
 import { checkTransfer } from "./transfer.ts";
@@ -147,8 +156,8 @@ export class RaftCore {
   }
 
   /**
-   * Number of ticks until the next timer is due, at least 1. A follower wakes at most once per
-   * vote-withholding period rather than on every tick. A leader without peers sends no heartbeats
+   * Number of ticks until the next timer is due, at least 1, so that the driver can sleep until
+   * then. A follower sleeps for up to `withholdTicks`. A leader without peers sends no heartbeats
    * and wakes only to renew its lease.
    */
   get quietTicks(): number {
@@ -204,7 +213,7 @@ export class RaftCore {
         this.#persisted(event.sequence);
         break;
       case "unreachable":
-        serverUnreachable(state, event.id);
+        handleServerUnreachable(state, event.id);
         break;
       case "stalled":
         handleStall(state, event.what);
@@ -213,20 +222,20 @@ export class RaftCore {
         resign(state);
         break;
       case "snapshot-saved":
-        snapshotSaved(state, event.meta, event.sizeBytes);
+        handleSnapshotSaved(state, event.meta, event.sizeBytes);
         break;
       case "chunk-written":
-        chunkWritten(state, event.index, event.offset);
+        handleChunkWritten(state, event.index, event.offset);
         break;
       case "installed":
         handleSnapshotInstalled(state, event.meta, event.sizeBytes);
         break;
       case "install-failed":
-        installFailed(state, event.index);
+        handleInstallFailed(state, event.index);
         break;
       case "snapshot-missing": {
         const peer = state.lead?.peers.get(event.to);
-        if (peer !== undefined) snapshotMissing(state, peer, event.index);
+        if (peer !== undefined) handleSnapshotMissing(state, peer, event.index);
         break;
       }
       default:
@@ -291,7 +300,7 @@ export class RaftCore {
         this.#onMatchAdvanced(lead, peer);
         break;
       case "append-reject":
-        handleReject(state, lead, peer, message);
+        handleAppendReject(state, lead, peer, message);
         break;
       case "heartbeat-ok":
         handleHeartbeatOk(state, lead, peer, message);
@@ -314,7 +323,7 @@ export class RaftCore {
   #persisted(sequence: number): void {
     const state = this.#state;
     const advanced = state.out.persisted(sequence);
-    ownVotePersisted(state, sequence);
+    handleOwnVotePersisted(state, sequence);
     if (advanced && state.lead !== undefined) advanceCommit(state, state.lead);
   }
 

@@ -5,10 +5,10 @@ import type { Configuration, Entry, HardState, Role, SnapshotMeta } from "./type
 
 /** An action that the driver must perform, in the order returned. */
 export type Effect =
-  | Persist
+  | PersistEffect
   /**
-   * With `when: "persisted"`, send only after all earlier `persist` effects complete (Raft paper,
-   * figure 2).
+   * Send a message. With `when: "persisted"`, send it only after all earlier `persist` effects
+   * complete (Raft paper, figure 2).
    */
   | {
       readonly kind: "send";
@@ -16,7 +16,7 @@ export type Effect =
       readonly message: RaftMessage;
       readonly when: "now" | "persisted";
     }
-  /** Entries up to and including this one are committed. */
+  /** Apply the committed entries up to and including `upTo`. */
   | { readonly kind: "apply"; readonly upTo: Index }
   /** Role, term or leader have changed. */
   | {
@@ -65,7 +65,7 @@ export type Effect =
  * Truncates the log from `truncateFrom`, then appends the entries. The driver reports `persisted`
  * with this sequence number once everything is synced.
  */
-export interface Persist {
+export interface PersistEffect {
   readonly kind: "persist";
   readonly sequence: number;
   readonly hardState: HardState | undefined;

@@ -34,9 +34,9 @@ export function tickElection(state: CoreState, counted: number): void {
 
 /**
  * Shortens the election timeout after the connection to the leader breaks. The follower then waits
- * only until the vote-withholding period ends.
+ * only until the leader's lease can no longer be valid.
  */
-export function leaderUnreachable(state: CoreState, id: NodeId): void {
+export function handleLeaderUnreachable(state: CoreState, id: NodeId): void {
   if (state.role !== "follower" || state.leader !== id || state.disconnectTimeout !== undefined)
     return;
   const spread = Math.ceil(state.timing.withholdTicks / 2);
@@ -104,7 +104,7 @@ function requestVotes(
  * Returns whether to ignore a vote request and its term because a leader lease may still be valid
  * (thesis §4.2.3).
  */
-export function ignoresElection(state: CoreState, request: VoteRequest): boolean {
+export function shouldIgnoreVoteRequest(state: CoreState, request: VoteRequest): boolean {
   return !request.pre && !request.force && state.withholding;
 }
 
@@ -147,7 +147,7 @@ export function handleVoteResponse(state: CoreState, from: NodeId, response: Vot
 }
 
 /** Counts the server's own vote once it has been persisted. */
-export function ownVotePersisted(state: CoreState, sequence: number): void {
+export function handleOwnVotePersisted(state: CoreState, sequence: number): void {
   const own = state.votes?.ownSequence;
   if (state.role !== "candidate" || own === undefined || own > sequence) return;
   state.votes?.record(state.id, true);

@@ -14,8 +14,8 @@ export type RaftEvent =
   | { readonly kind: "tick"; readonly elapsed: number; readonly counted?: number }
   | { readonly kind: "receive"; readonly from: NodeId; readonly message: RaftMessage }
   /**
-   * Yields `accepted` or `refused` in the same step, as do `change`, `bootstrap` and `transfer`.
-   * `read` can yield only `refused`.
+   * Proposes commands. The same step emits an `accepted` or `refused` effect, as it does for
+   * `change`, `bootstrap` and `transfer`. For `read`, it can emit only `refused`.
    */
   | { readonly kind: "propose"; readonly commands: readonly Uint8Array[] }
   | { readonly kind: "change"; readonly change: MembershipChange }

@@ -1,7 +1,7 @@
 import { asIndex } from "../../../lib/util/ids.ts";
 import { Leadership } from "./leadership.ts";
 import { releaseReads } from "./read-index.ts";
-import { broadcastHeartbeat, replicate, shareBatch } from "./replication.ts";
+import { broadcastHeartbeat, cacheAppendMessage, replicate } from "./replication.ts";
 import { becomeFollower } from "./roles.ts";
 import type { CoreState } from "./state.ts";
 import { checkTransfer, findBestSuccessor } from "./transfer.ts";
@@ -64,7 +64,7 @@ export function appendConfiguration(
 function appendEntries(state: CoreState, lead: Leadership, entries: readonly Entry[]): void {
   state.log.append(entries);
   state.out.writeEntries(entries);
-  shareBatch(state, lead, entries);
+  cacheAppendMessage(state, lead, entries);
   for (let at = 0; at < lead.list.length; at++) {
     const peer = lead.list[at];
     if (peer !== undefined) replicate(state, lead, peer);
@@ -136,12 +136,12 @@ function broadcastCommit(state: CoreState, lead: Leadership): void {
 function configurationCommitted(state: CoreState, lead: Leadership): void {
   if (state.isVoter) return;
   broadcastHeartbeat(state, lead);
-  handOver(state, lead);
+  handOffLeadership(state, lead);
   becomeFollower(state, state.term, undefined);
 }
 
 /** Sends TimeoutNow to the best successor without waiting for the outcome. */
-export function handOver(state: CoreState, lead: Leadership): void {
+export function handOffLeadership(state: CoreState, lead: Leadership): void {
   const successor = findBestSuccessor(state, lead);
   if (successor !== undefined)
     state.out.send(successor.id, { kind: "timeout-now", term: state.term, sent: state.time });

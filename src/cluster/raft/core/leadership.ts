@@ -9,7 +9,7 @@ import { quorumValue } from "./quorum.ts";
 import { ReadQueue } from "./read-queue.ts";
 
 /** A leadership transfer in progress (thesis §3.10). */
-export interface Transfer {
+export interface LeadershipTransfer {
   readonly to: NodeId;
   readonly startedAt: number;
   /** Whether `timeout-now` has been sent. */
@@ -40,7 +40,7 @@ export class Leadership {
    */
   readonly termStart: Index;
   readonly reads = new ReadQueue();
-  transfer: Transfer | undefined;
+  transfer: LeadershipTransfer | undefined;
   /**
    * Invalidates the lease while a `timeout-now` may be in flight, until its target acknowledges a
    * later heartbeat.
@@ -138,7 +138,10 @@ export class Leadership {
     return quorumValue(scratch, count);
   }
 
-  /** Returns the latest counted tick by which a quorum had responded (thesis §6.2). */
+  /**
+   * Returns the most recent time, in ticks excluding stalls, by which a quorum had responded
+   * (thesis §6.2).
+   */
   lastQuorumContact(state: LeaderStateView): number {
     const scratch = this.#scratch;
     let count = 0;

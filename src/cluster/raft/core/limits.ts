@@ -22,7 +22,7 @@ export const SNAPSHOT_WINDOW_BYTES = 1024 * 1024;
  * Maximum log size retained during a snapshot transfer so that the peer does not need another
  * snapshot afterward.
  */
-export const MAX_HELD_LOG_BYTES = 256 * 1024 * 1024;
+export const MAX_RETAINED_LOG_BYTES = 256 * 1024 * 1024;
 
 /** Received messages that exceed these limits are rejected. */
 export const MAX_DECODED_ENTRIES = 65_536;

@@ -8,7 +8,7 @@ interface IndexedConfiguration {
   readonly configuration: Configuration;
 }
 
-export const NO_SERVERS: Configuration = { servers: [] };
+export const EMPTY_CONFIGURATION: Configuration = { servers: [] };
 
 /**
  * The configurations in the log and snapshot. The latest is in effect, whether or not it is
@@ -21,7 +21,7 @@ export class ConfigurationHistory {
   constructor(snapshot: SnapshotMeta | undefined, entries: readonly Entry[]) {
     this.#history = [
       snapshot === undefined
-        ? { index: asIndex(0), configuration: NO_SERVERS }
+        ? { index: asIndex(0), configuration: EMPTY_CONFIGURATION }
         : { index: snapshot.configurationIndex, configuration: snapshot.configuration },
     ];
     this.append(
@@ -117,7 +117,7 @@ export type PlannedChange =
   | { readonly kind: "nothing" }
   | { readonly kind: "refused"; readonly code: ErrorCode; readonly reason: string };
 
-/** `undefined` means that the server is removed. */
+/** The server's suffrage after each kind of change, or `undefined` if the server is removed. */
 const SUFFRAGE_AFTER = {
   promote: "voter",
   demote: "learner",
@@ -131,7 +131,10 @@ const SUFFRAGE_AFTER = {
  * Returns the configuration that results from a change, or the reason for rejecting it (thesis
  * §4.1, §4.2.1).
  */
-export function planChange(current: Configuration, change: MembershipChange): PlannedChange {
+export function planMembershipChange(
+  current: Configuration,
+  change: MembershipChange,
+): PlannedChange {
   const known = findServer(current, change.id);
   if (change.kind === "add-learner") return planAdd(current, known, change);
   if (known === undefined)

@@ -28,8 +28,8 @@ export interface VoteRequest {
   readonly term: Term;
   readonly pre: boolean;
   /**
-   * Set for a leadership transfer, which overrides vote withholding (thesis §4.2.3, last
-   * paragraph).
+   * Set during a leadership transfer, so that servers vote even if they heard from the leader
+   * recently (thesis §4.2.3, last paragraph).
    */
   readonly force: boolean;
   readonly lastIndex: Index;
@@ -74,8 +74,8 @@ export interface AppendReject {
 }
 
 /**
- * `commit` never exceeds the receiver's match index. The response echoes `sent` for the lease and
- * `read` for ReadIndex (thesis §6.4).
+ * A leader heartbeat. `commit` never exceeds the receiver's match index. The response echoes `sent`
+ * for the lease and `read` for ReadIndex (thesis §6.4).
  */
 export interface Heartbeat {
   readonly kind: "heartbeat";

@@ -8,7 +8,10 @@ export interface RaftTiming {
   readonly electionTicks: number;
   /** How long to refuse votes after hearing from a leader. */
   readonly withholdTicks: number;
-  /** Must be below `withholdTicks` by the clock drift plus one tick at each end (thesis §6.4.1). */
+  /**
+   * Duration of the leader lease. Must be shorter than `withholdTicks` by at least the clock drift
+   * plus one tick each for the leader and the follower (thesis §6.4.1).
+   */
   readonly leaseTicks: number;
 }
 

@@ -17,7 +17,7 @@ export interface OutgoingSnapshot {
   acked: number;
   /** Bytes handed to the transport. */
   sent: number;
-  /** The counted tick of the last progress. */
+  /** Time at which the transfer last made progress, in ticks excluding stalls. */
   progressAt: number;
 }
 
@@ -35,13 +35,15 @@ export class Progress {
   state: ProgressState = "probe";
   match: Index = asIndex(0);
   next: Index;
-  /** In `probe`, the real tick at which the unacknowledged append was sent. */
+  /**
+   * In the `probe` state, the time in elapsed ticks at which the unacknowledged append was sent.
+   */
   pausedAt: number | undefined;
   /** The highest commit index sent to the peer. */
   sentCommit = 0;
   /**
-   * Counted tick of the peer's last response. The next fields hold the latest heartbeat time and
-   * read batch that it acknowledged.
+   * Time of the peer's last response, in ticks excluding stalls. `ackedSent` and `readAck` hold the
+   * latest heartbeat time and read batch that the peer acknowledged.
    */
   contactTick: number;
   ackedSent = -1;

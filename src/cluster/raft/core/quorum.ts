@@ -19,13 +19,13 @@ export function quorumValue(values: number[], count: number): number {
 }
 
 /** The state of an election. `lost` means that a majority is no longer possible. */
-export type Tally = "won" | "lost" | "open";
+export type VoteResult = "won" | "lost" | "open";
 
 /**
  * Returns the election result from the granted and refused votes. Pending voters are in neither
  * count.
  */
-export function tally(voters: number, granted: number, refused: number): Tally {
+export function tallyVotes(voters: number, granted: number, refused: number): VoteResult {
   if (granted >= majority(voters)) return "won";
   return refused > voters - majority(voters) ? "lost" : "open";
 }

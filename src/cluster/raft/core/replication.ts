@@ -4,7 +4,7 @@ import { ENTRY_OVERHEAD_BYTES, MAX_APPEND_BYTES, MAX_APPEND_ENTRIES } from "./li
 import { entryBytes } from "./log.ts";
 import type { Append, AppendOk, AppendReject, HeartbeatOk } from "./messages.ts";
 import type { Progress } from "./progress.ts";
-import { checkSending, startSending } from "./snapshot-sender.ts";
+import { retryStalledSnapshot, startSnapshotTransfer } from "./snapshot-sender.ts";
 import type { CoreState } from "./state.ts";
 import type { Entry } from "./types.ts";
 
@@ -16,7 +16,7 @@ export function replicate(state: CoreState, lead: Leadership, peer: Progress): v
   while (peer.ready && peer.next <= state.log.lastIndex) {
     const message = buildAppend(state, lead, peer.next);
     if (message === undefined) {
-      startSending(state, peer);
+      startSnapshotTransfer(state, peer);
       return;
     }
     const last = asIndex(message.prevIndex + message.entries.length);
@@ -60,7 +60,11 @@ function buildAppend(state: CoreState, lead: Leadership, next: Index): Append | 
  * Caches one append message for a new batch, so that all up-to-date peers share it without copying
  * the entries.
  */
-export function shareBatch(state: CoreState, lead: Leadership, entries: readonly Entry[]): void {
+export function cacheAppendMessage(
+  state: CoreState,
+  lead: Leadership,
+  entries: readonly Entry[],
+): void {
   const first = entries[0];
   if (first === undefined || lead.list.length === 0) return;
   if (
@@ -91,7 +95,7 @@ function getAppendBytes(entries: readonly Entry[]): number {
 function sendEmpty(state: CoreState, peer: Progress): void {
   const prevIndex = asIndex(peer.next - 1);
   const prevTerm = state.log.termAt(prevIndex);
-  if (prevTerm === undefined) return startSending(state, peer);
+  if (prevTerm === undefined) return startSnapshotTransfer(state, peer);
   if (peer.state === "probe") peer.pausedAt = state.time;
   state.out.send(peer.id, {
     kind: "append",
@@ -145,7 +149,7 @@ export function sendCommitIndex(state: CoreState, peer: Progress): void {
 /**
  * Handles a rejected append by backing up a term at a time until the logs match (Raft paper §5.3).
  */
-export function handleReject(
+export function handleAppendReject(
   state: CoreState,
   lead: Leadership,
   peer: Progress,
@@ -185,7 +189,7 @@ export function handleHeartbeatOk(
   peer.ackedSent = Math.max(peer.ackedSent, message.sent);
   peer.readAck = Math.max(peer.readAck, message.read);
   if (peer.state === "snapshot") {
-    checkSending(state, peer);
+    retryStalledSnapshot(state, peer);
     return;
   }
   // The peer acknowledged a heartbeat sent after the probe, so the probe was lost or is waiting for
@@ -204,13 +208,13 @@ export function handleHeartbeatOk(
 }
 
 /** Rewinds replication to an unreachable peer because in-flight messages may be lost. */
-export function peerUnreachable(state: CoreState, peer: Progress): void {
+export function handlePeerUnreachable(state: CoreState, peer: Progress): void {
   switch (peer.state) {
     case "probe":
       return;
     case "replicate":
       peer.toProbe(asIndex(peer.match + 1));
-      peer.pausedAt = state.time; // until it acknowledges a heartbeat
+      peer.pausedAt = state.time; // Pause probing until the peer acknowledges a heartbeat.
       return;
     case "snapshot":
       if (peer.sending !== undefined) peer.sending.sent = peer.sending.acked;

@@ -1,12 +1,16 @@
 import { unreachable } from "../../../lib/util/assert.ts";
 import type { ErrorCode } from "../../../lib/util/errors.ts";
 import { asIndex, asTerm, type Index, type NodeId } from "../../../lib/util/ids.ts";
-import { campaign, leaderUnreachable } from "./election.ts";
-import { appendCommands, appendConfiguration, handOver } from "./leader.ts";
+import { campaign, handleLeaderUnreachable } from "./election.ts";
+import { appendCommands, appendConfiguration, handOffLeadership } from "./leader.ts";
 import type { Leadership } from "./leadership.ts";
-import { buildRaftConfiguration, planChange, validateRaftConfiguration } from "./membership.ts";
+import {
+  buildRaftConfiguration,
+  planMembershipChange,
+  validateRaftConfiguration,
+} from "./membership.ts";
 import { releaseReads } from "./read-index.ts";
-import { broadcastHeartbeat, peerUnreachable } from "./replication.ts";
+import { broadcastHeartbeat, handlePeerUnreachable } from "./replication.ts";
 import { becomeFollower } from "./roles.ts";
 import type { CoreState } from "./state.ts";
 import { findBestSuccessor, startTransfer } from "./transfer.ts";
@@ -59,7 +63,7 @@ export function changeMembership(state: CoreState, change: MembershipChange): vo
     );
     return;
   }
-  const plan = planChange(configs.current, change);
+  const plan = planMembershipChange(configs.current, change);
   switch (plan.kind) {
     case "refused":
       state.out.push(plan);
@@ -146,10 +150,10 @@ export function transferLeadership(state: CoreState, to: NodeId | undefined): vo
 }
 
 /** Handles a refused or broken connection to a server. */
-export function serverUnreachable(state: CoreState, id: NodeId): void {
+export function handleServerUnreachable(state: CoreState, id: NodeId): void {
   const peer = state.lead?.peers.get(id);
-  if (peer !== undefined) peerUnreachable(state, peer);
-  leaderUnreachable(state, id);
+  if (peer !== undefined) handlePeerUnreachable(state, peer);
+  handleLeaderUnreachable(state, id);
 }
 
 /**
@@ -163,16 +167,16 @@ export function handleStall(state: CoreState, what: "disk" | "loop"): void {
     return;
   }
   const successor = findBestSuccessor(state, lead);
-  // With no responsive voter, CheckQuorum will make it step down.
+  // If no other voter is responsive, CheckQuorum will make the leader step down.
   if (lead.transfer !== undefined || successor === undefined) return;
-  // The other servers' disks are no faster.
+  // A transfer would not help if the successor's disk is no further ahead than this server's.
   if (what === "disk" && successor.match <= state.out.stable) return;
   startTransfer(state, lead, successor.id);
 }
 
 /** Hands off leadership without waiting and halts the core permanently. */
 export function resign(state: CoreState): void {
-  if (state.lead !== undefined) handOver(state, state.lead);
+  if (state.lead !== undefined) handOffLeadership(state, state.lead);
   becomeFollower(state, state.term, undefined);
   state.halted = true;
 }

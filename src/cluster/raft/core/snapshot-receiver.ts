@@ -64,7 +64,7 @@ function startReceiving(
   return state.receiving;
 }
 
-export function chunkWritten(state: CoreState, index: number, offset: number): void {
+export function handleChunkWritten(state: CoreState, index: number, offset: number): void {
   const { receiving } = state;
   if (receiving === undefined || receiving.meta.index !== index || offset > receiving.accepted)
     return;
@@ -95,7 +95,7 @@ export function handleSnapshotInstalled(
   }
 }
 
-export function installFailed(state: CoreState, index: number): void {
+export function handleInstallFailed(state: CoreState, index: number): void {
   const { receiving } = state;
   if (receiving === undefined || receiving.meta.index !== index) return;
   state.receiving = undefined;

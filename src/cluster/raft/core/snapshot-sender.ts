@@ -8,7 +8,7 @@ import type { CoreState } from "./state.ts";
 /**
  * Starts sending a snapshot to a peer whose missing entries have been compacted (Raft paper §7).
  */
-export function startSending(state: CoreState, peer: Progress): void {
+export function startSnapshotTransfer(state: CoreState, peer: Progress): void {
   const { snapshot } = state;
   assert(snapshot !== undefined, "compacted entries are covered by a snapshot");
   peer.toSnapshot({
@@ -45,10 +45,10 @@ export function handleSnapshotAck(state: CoreState, peer: Progress, ack: Snapsho
   if (ack.offset < sending.acked) sending.sent = ack.offset;
   sending.acked = ack.offset;
   sending.progressAt = state.ticks;
-  if (isSuperseded(state, peer)) startSending(state, peer);
+  if (isSuperseded(state, peer)) startSnapshotTransfer(state, peer);
   else if (ack.failed) {
-    // The peer failed to write or restore it. Delay the retry in `checkSending` by an election
-    // timeout.
+    // The peer failed to write or restore the snapshot. Delay the retry in `retryStalledSnapshot`
+    // by an election timeout.
     sending.progressAt = state.ticks + state.timing.electionTicks;
     sending.sent = ack.offset;
   } else sendChunks(state, peer);
@@ -58,13 +58,13 @@ export function handleSnapshotAck(state: CoreState, peer: Progress, ack: Snapsho
  * Restarts a stalled transfer from the last acknowledged offset, or requests the peer's offset if
  * all was sent.
  */
-export function checkSending(state: CoreState, peer: Progress): void {
+export function retryStalledSnapshot(state: CoreState, peer: Progress): void {
   const { sending } = peer;
   if (sending === undefined || state.ticks - sending.progressAt < state.timing.withholdTicks)
     return;
   sending.progressAt = state.ticks;
   sending.sent = sending.acked;
-  if (isSuperseded(state, peer)) startSending(state, peer);
+  if (isSuperseded(state, peer)) startSnapshotTransfer(state, peer);
   else if (sending.acked === sending.sizeBytes) requestOffset(state, peer);
   else sendChunks(state, peer);
 }
@@ -84,13 +84,14 @@ function isSuperseded(state: CoreState, peer: Progress): boolean {
 }
 
 /** Handles a missing snapshot file by restarting with the latest snapshot. */
-export function snapshotMissing(state: CoreState, peer: Progress, index: number): void {
+export function handleSnapshotMissing(state: CoreState, peer: Progress, index: number): void {
   const { sending } = peer;
   if (sending === undefined || sending.meta.index !== index) return;
-  if (state.snapshot !== undefined && state.snapshot.meta.index > index) startSending(state, peer);
+  if (state.snapshot !== undefined && state.snapshot.meta.index > index)
+    startSnapshotTransfer(state, peer);
   else {
     peer.toProbe(asIndex(peer.match + 1));
-    peer.pausedAt = state.time; // until it acknowledges a heartbeat
+    peer.pausedAt = state.time; // Pause probing until the peer acknowledges a heartbeat.
   }
 }
 

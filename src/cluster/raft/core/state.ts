@@ -45,15 +45,18 @@ export class CoreState {
   commit: Index;
   snapshot: StoredSnapshot | undefined;
 
-  /** Counted ticks, where a late tick counts once. Used for elections and CheckQuorum. */
+  /**
+   * Logical clock in ticks. It excludes stalls, because a late tick advances it only once. Used for
+   * elections and CheckQuorum.
+   */
   ticks = 0;
   /** Real elapsed ticks, including stalls. Used for the lease. */
   time = 0;
   electionElapsed = 0;
   electionTimeout = 0;
   /**
-   * Counted ticks since the last leader contact. Votes are refused while this is below
-   * `withholdTicks`.
+   * Ticks since the last contact with the leader, excluding stalls. Vote requests are rejected
+   * while this is below `withholdTicks`.
    */
   ticksSinceLeaderContact: number;
   /** Shortened election timeout, set when the connection to the leader breaks. */

@@ -1,6 +1,6 @@
 import { unreachable } from "../../../lib/util/assert.ts";
 import type { NodeId } from "../../../lib/util/ids.ts";
-import { ignoresElection } from "./election.ts";
+import { shouldIgnoreVoteRequest } from "./election.ts";
 import type { RaftMessage } from "./messages.ts";
 import type { CoreState } from "./state.ts";
 
@@ -11,7 +11,7 @@ import type { CoreState } from "./state.ts";
 export function mayRaiseTerm(state: CoreState, from: NodeId, message: RaftMessage): boolean {
   switch (message.kind) {
     case "vote-request":
-      return !ignoresElection(state, message);
+      return !shouldIgnoreVoteRequest(state, message);
     case "append":
     case "heartbeat":
     case "commit":

@@ -10,7 +10,9 @@ export type Entry =
     }
   /** Appended by a new leader, so that entries of older terms commit. Raft paper §8. */
   | { readonly kind: "noop"; readonly term: Term; readonly index: Index }
-  /** Takes effect as soon as it is in the log. Thesis §4.1. */
+  /**
+   * A configuration change, which takes effect as soon as it is appended to the log (thesis §4.1).
+   */
   | {
       readonly kind: "config";
       readonly term: Term;

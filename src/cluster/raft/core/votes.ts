@@ -1,6 +1,6 @@
 import type { NodeId } from "../../../lib/util/ids.ts";
 import { countVoters, isVoter } from "./membership.ts";
-import { type Tally, tally } from "./quorum.ts";
+import { tallyVotes, type VoteResult } from "./quorum.ts";
 import type { Configuration } from "./types.ts";
 
 /** The votes received in one election round (Raft paper §5.2). */
@@ -21,8 +21,8 @@ export class Votes {
   }
 
   /** Returns the election result, counting only voters in `configuration`. */
-  tally(configuration: Configuration): Tally {
-    return tally(
+  tally(configuration: Configuration): VoteResult {
+    return tallyVotes(
       countVoters(configuration),
       count(this.#granted, configuration),
       count(this.#refused, configuration),

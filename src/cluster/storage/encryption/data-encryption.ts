@@ -138,9 +138,9 @@ export class DataEncryption {
   }
 
   /**
-   * Allows key changes and background re-encryption until the result is disposed. They wait for
-   * `changes`, except that a new directory is encrypted before its first write. Rejects with
-   * `config` while the directory is locked.
+   * Enables key rotation and background re-encryption until the result is disposed. Both are
+   * deferred until the agent has started, but a new directory is encrypted immediately, before its
+   * first write. Rejects with `config` while the directory is locked.
    */
   async own({ isNew = false }: { readonly isNew?: boolean } = {}): Promise<AsyncDisposable> {
     if (this.locked)

@@ -89,14 +89,14 @@ export class DataKeys {
   /**
    * Encrypts a record, binding it to its location. Returns it unchanged if there is no write key.
    */
-  seal(place: string, bytes: Buffer): Buffer {
+  seal(location: string, bytes: Buffer): Buffer {
     if (this.#writing === undefined) return bytes;
     const { header, key } = this.#writing;
     const sealed = Buffer.allocUnsafe(RECORD_HEADER_BYTES + bytes.length + TAG_BYTES);
     sealed.set(header, 0);
     const count = this.#count++;
     sealed.writeUIntBE(count, COUNTER_OFFSET, 6);
-    encrypt(key, { count, place, into: sealed.subarray(RECORD_HEADER_BYTES) }, bytes);
+    encrypt(key, { count, place: location, into: sealed.subarray(RECORD_HEADER_BYTES) }, bytes);
     return sealed;
   }
 
@@ -104,7 +104,7 @@ export class DataKeys {
    * Decrypts a record, or returns plaintext unchanged. Returns `undefined` if the record was
    * modified, belongs to another location or needs an unknown key.
    */
-  open(place: string, bytes: Buffer): Buffer | undefined {
+  open(location: string, bytes: Buffer): Buffer | undefined {
     if (readKeyNumber(bytes) === 0 || !bytes.subarray(0, 4).equals(RECORD_MAGIC)) return bytes;
     if (bytes.length < RECORD_HEADER_BYTES + TAG_BYTES) return undefined;
     const key = this.#derive(bytes);
@@ -112,7 +112,7 @@ export class DataKeys {
       key &&
       decrypt(
         key,
-        { count: bytes.readUIntBE(COUNTER_OFFSET, 6), place },
+        { count: bytes.readUIntBE(COUNTER_OFFSET, 6), place: location },
         bytes.subarray(RECORD_HEADER_BYTES),
       )
     );
@@ -122,22 +122,23 @@ export class DataKeys {
    * Returns the header and block encryptor for a new file, or `undefined` if it is to be plaintext.
    */
   newFile():
-    | { readonly header: Buffer; readonly seal: (place: string, bytes: Uint8Array) => Buffer }
+    | { readonly header: Buffer; readonly seal: (location: string, bytes: Uint8Array) => Buffer }
     | undefined {
     const header = buildHeader(FILE_MAGIC, this.current);
     const key = this.#derive(header);
     if (key === undefined) return undefined;
     let count = 0;
-    const seal = (place: string, bytes: Uint8Array): Buffer => {
+    const seal = (location: string, bytes: Uint8Array): Buffer => {
       const into = Buffer.allocUnsafe(bytes.length + TAG_BYTES);
-      encrypt(key, { count: count++, place, into }, bytes);
+      encrypt(key, { count: count++, place: location, into }, bytes);
       return into;
     };
     return { header, seal };
   }
 
   /**
-   * Decrypts a block of the file with this header. Returns `undefined` in the same cases as `open`.
+   * Decrypts one block of an encrypted file. Returns `undefined` if the block was modified, belongs
+   * to another location or needs an unknown key.
    */
   openBlock(
     header: Buffer,
@@ -185,11 +186,11 @@ function buildNonce(count: number): Buffer {
 
 function encrypt(
   key: KeyObject,
-  { count, place, into }: CipherPosition & { readonly into: Buffer },
+  { count, place: location, into }: CipherPosition & { readonly into: Buffer },
   bytes: Uint8Array,
 ): void {
   const cipher = createCipheriv("aes-256-gcm", key, buildNonce(count));
-  cipher.setAAD(Buffer.from(place));
+  cipher.setAAD(Buffer.from(location));
   into.set(cipher.update(bytes), 0);
   cipher.final();
   into.set(cipher.getAuthTag(), bytes.length);
@@ -197,14 +198,14 @@ function encrypt(
 
 function decrypt(
   key: KeyObject,
-  { count, place }: CipherPosition,
+  { count, place: location }: CipherPosition,
   stored: Buffer,
 ): Buffer | undefined {
   if (stored.length < TAG_BYTES) return undefined;
   const decipher = createDecipheriv("aes-256-gcm", key, buildNonce(count), {
     authTagLength: TAG_BYTES,
   });
-  decipher.setAAD(Buffer.from(place));
+  decipher.setAAD(Buffer.from(location));
   decipher.setAuthTag(stored.subarray(stored.length - TAG_BYTES));
   const bytes = decipher.update(stored.subarray(0, stored.length - TAG_BYTES));
   try {

@@ -10,14 +10,14 @@ import {
   readKeyNumber,
   STORED_BLOCK_BYTES,
 } from "./data-keys.ts";
-import { EncryptingWriter, WatchedWriter } from "./encrypting-writer.ts";
+import { CloseNotifyingWriter, EncryptingWriter } from "./encrypting-writer.ts";
 import {
   isAgentFile,
   isEncryptable,
-  isKnownToFormat2,
-  isLeftover,
-  isSetAside,
-  listEncryptable,
+  isQuarantinedFile,
+  isReadableInFormatV2,
+  isStaleTempFile,
+  listEncryptableFiles,
 } from "./layout.ts";
 
 const SNAPSHOTS = "raft/snapshots";
@@ -115,7 +115,7 @@ export class EncryptedFiles implements Files {
     this.#open.add(open);
     void closed.then(() => this.#open.delete(open));
     try {
-      return new WatchedWriter(await this.#newFile(path, path), onClosed);
+      return new CloseNotifyingWriter(await this.#newFile(path, path), onClosed);
     } catch (error) {
       onClosed();
       throw error;
@@ -159,7 +159,7 @@ export class EncryptedFiles implements Files {
           .map(({ closed }) => closed),
       );
       left = false;
-      for (const name of await listEncryptable(this.#dataDir)) {
+      for (const name of await listEncryptableFiles(this.#dataDir)) {
         if (signal.aborted) return;
         if (await this.#runSerialized(join(this.#dataDir, name), () => this.#convert(name)))
           left = true;
@@ -169,7 +169,7 @@ export class EncryptedFiles implements Files {
 
   /** Deletes the agent's encrypted files. */
   async removeEncrypted(): Promise<void> {
-    for (const name of (await listEncryptable(this.#dataDir)).filter(isAgentFile)) {
+    for (const name of (await listEncryptableFiles(this.#dataDir)).filter(isAgentFile)) {
       const path = join(this.#dataDir, name);
       if (readKeyNumber(await this.#files.readAt(path, 0, FILE_HEADER_BYTES)) !== 0)
         await this.remove(path);
@@ -197,14 +197,15 @@ export class EncryptedFiles implements Files {
   async #convert(name: string): Promise<boolean> {
     const path = join(this.#dataDir, name);
     if ([...this.#open].some((file) => file.path === path)) return false;
-    if (isLeftover(name)) {
+    if (isStaleTempFile(name)) {
       await this.#files.remove(path);
       return false;
     }
     const keyNumber = await this.#findKeyNumber(name);
     if (keyNumber === undefined || keyNumber === this.#keys.current) return false;
-    if (isSetAside(name)) {
-      // It would either remain as plaintext or become unreadable once the old key is dropped.
+    if (isQuarantinedFile(name)) {
+      // Delete the quarantined file. It would otherwise remain as plaintext, or become unreadable
+      // once the old key is dropped.
       this.#logger.warn(
         "Deleting damaged data that was set aside, because the encryption key changed",
         { file: path },
@@ -226,7 +227,10 @@ export class EncryptedFiles implements Files {
     }
   }
 
-  /** Returns `undefined` for a file that is gone or belongs to the operator. */
+  /**
+   * Returns the number of the key that encrypted a file, or `undefined` if the file no longer
+   * exists or is a plaintext file that the agent did not create.
+   */
   async #findKeyNumber(name: string): Promise<number | undefined> {
     const path = join(this.#dataDir, name);
     try {
@@ -266,12 +270,15 @@ export class EncryptedFiles implements Files {
     );
   }
 
-  /** Makes older builds refuse the directory before it holds a file that they cannot decrypt. */
+  /**
+   * Raises the data format version before writing a file that older versions cannot decrypt, so
+   * that they refuse to open the directory.
+   */
   async #raiseFormatFor(path: string): Promise<void> {
     if (
       this.#keys.current !== 0 &&
       this.#isSecret(path) &&
-      !isKnownToFormat2(this.#toRelativeName(path))
+      !isReadableInFormatV2(this.#toRelativeName(path))
     )
       await this.#format.update(ALL_FILES_FORMAT);
   }

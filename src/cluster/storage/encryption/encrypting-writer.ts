@@ -45,7 +45,7 @@ export class EncryptingWriter implements FileWriter {
 }
 
 /** Wraps a writer to call `onClosed` when it is closed. */
-export class WatchedWriter implements FileWriter {
+export class CloseNotifyingWriter implements FileWriter {
   readonly #writer: FileWriter;
   readonly #onClosed: () => void;
 

@@ -4,12 +4,15 @@ import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 
 // All names are relative to the data directory and use forward slashes.
 
-/** Everything that the agent writes into its data directory is encrypted, except for these. */
+/**
+ * Paths that are exempt from encryption. Everything else that the agent writes to its data
+ * directory is encrypted.
+ */
 const NEVER_ENCRYPTED: readonly RegExp[] = [
   // Needed before the keys are available.
   /^(?:format\.json|encryption\.json|node-id|overlay\.json)(?:\.tmp)?$/,
   /^lock(?:\.|$)/,
-  // The Raft log encrypts each record itself, and the mark is a counter.
+  // The Raft log encrypts each record itself, and `raft/synced` holds only a sequence number.
   /^raft\/(?:log(?:\/|$)|synced$)/,
   // Written or read by the operator.
   /^(?:acl-bootstrap-reset|raft\/peers\.(?:json|info))$/,
@@ -26,7 +29,7 @@ const NEVER_ENCRYPTED: readonly RegExp[] = [
 const AGENT_FILE =
   /^(?:(?:raft|serf|services|checks|watches)\/|(?:acl-tokens\.json|auto-config\.json|swarm\.json|traffic|restore-[0-9a-f-]{36})(?:\.tmp|\.new)?$)/;
 
-/** The files that builds of data format 2 can decrypt. */
+/** Matches the files that Kvorum versions with data format 2 can decrypt. */
 const FORMAT_2_FILE =
   /^(?:(?:raft|serf|services|checks)\/|(?:acl-tokens\.json|swarm\.json|traffic|restore-[0-9a-f-]{36})$)/;
 
@@ -38,22 +41,25 @@ export function isAgentFile(name: string): boolean {
   return AGENT_FILE.test(name);
 }
 
-export function isKnownToFormat2(name: string): boolean {
+export function isReadableInFormatV2(name: string): boolean {
   return FORMAT_2_FILE.test(name);
 }
 
 /** Reports whether a file is a temporary one that a killed process left behind. */
-export function isLeftover(name: string): boolean {
+export function isStaleTempFile(name: string): boolean {
   return isAgentFile(name) && /\.(?:tmp|new)$/.test(name);
 }
 
-/** Reports whether a file is damaged data that was set aside for inspection. */
-export function isSetAside(name: string): boolean {
+/** Reports whether a file is damaged data that was quarantined for inspection. */
+export function isQuarantinedFile(name: string): boolean {
   return /^raft\/(?:torn-|snapshots\/damaged-)/.test(name);
 }
 
 /** Lists the regular files that can be encrypted, without following links. Rejects with `disk`. */
-export async function listEncryptable(dataDir: string, parent = ""): Promise<readonly string[]> {
+export async function listEncryptableFiles(
+  dataDir: string,
+  parent = "",
+): Promise<readonly string[]> {
   const path = join(dataDir, parent);
   const entries = await readdir(path, { withFileTypes: true }).catch(
     (error: NodeJS.ErrnoException) => {
@@ -75,7 +81,7 @@ export async function listEncryptable(dataDir: string, parent = ""): Promise<rea
       (parent === "" && isAgentFile(`${name}/`)) ||
       name === "raft/snapshots"
     )
-      for (const child of await listEncryptable(dataDir, `${name}/`)) names.push(child);
+      for (const child of await listEncryptableFiles(dataDir, `${name}/`)) names.push(child);
   }
   return names;
 }

@@ -2,11 +2,12 @@ import { join } from "node:path";
 import type { Files } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { containsEncryptedRecord, FILE_HEADER_BYTES, readKeyNumber } from "./data-keys.ts";
-import { isAgentFile, isSetAside, listEncryptable } from "./layout.ts";
+import { isAgentFile, isQuarantinedFile, listEncryptableFiles } from "./layout.ts";
 
 /**
- * Throws `corrupt` if a data directory without `encryption.json` holds encrypted data. The format
- * file alone does not prove that: a crash can separate the updates of the two files.
+ * Throws `corrupt` if a data directory has no `encryption.json` but holds encrypted data. The flag
+ * in `format.json` is not sufficient evidence, because a crash can occur between the updates of the
+ * two files.
  */
 export async function checkNothingEncrypted(files: Files, dataDir: string): Promise<void> {
   const encrypted = await findEncryptedFile(files, dataDir);
@@ -19,10 +20,10 @@ export async function checkNothingEncrypted(files: Files, dataDir: string): Prom
 }
 
 async function findEncryptedFile(files: Files, dataDir: string): Promise<string | undefined> {
-  for (const name of await listEncryptable(dataDir)) {
+  for (const name of await listEncryptableFiles(dataDir)) {
     if (
       isAgentFile(name) &&
-      !isSetAside(name) &&
+      !isQuarantinedFile(name) &&
       readKeyNumber(await files.readAt(join(dataDir, name), 0, FILE_HEADER_BYTES)) !== 0
     )
       return name;

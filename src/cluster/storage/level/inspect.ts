@@ -2,7 +2,7 @@ import { join } from "node:path";
 import type { Files } from "../../../lib/platform/index.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { CorruptError } from "../errors.ts";
-import { recordStartsAfter, scanLogFile } from "./log-file.ts";
+import { findRecordsAfter, scanLogFile } from "./log-file.ts";
 import { type Manifest, readManifest } from "./manifest.ts";
 import { verifyTable } from "./table-file.ts";
 
@@ -34,7 +34,7 @@ const MAX_SEQUENCE_STEP = 1 << 24;
  * write-ahead log records and then deletes the log. Rejects with `corrupt` for any damage except a
  * torn tail in the newest log.
  */
-export async function inspectLevel(files: Files, directory: string): Promise<LevelDbStatus> {
+export async function inspectLevelDb(files: Files, directory: string): Promise<LevelDbStatus> {
   const names = await files.list(directory);
   const current = await files.read(join(directory, "CURRENT"));
   if (current === undefined) {
@@ -83,7 +83,7 @@ async function inspectManifest(
   const content = await files.read(path);
   if (content === undefined) throw new CorruptError(path, "it is missing");
   const scan = scanLogFile(content);
-  if (scan.brokenAt !== undefined && !recordStartsAfter(content, scan.brokenAt).next().done) {
+  if (scan.brokenAt !== undefined && !findRecordsAfter(content, scan.brokenAt).next().done) {
     throw new CorruptError(path, `the record at byte ${scan.brokenAt} fails its checksum`);
   }
   if (scan.records.length === 0) throw new CorruptError(path, "it holds no whole record");
@@ -147,7 +147,7 @@ function rejectMidLogCorruption(
   content: Buffer,
   broken: { readonly brokenAt: number; readonly sequence: number },
 ): void {
-  for (const start of recordStartsAfter(content, broken.brokenAt)) {
+  for (const start of findRecordsAfter(content, broken.brokenAt)) {
     const first = start.length >= 12 ? Number(start.readBigUInt64LE(0)) : 0;
     const isLater =
       first > broken.sequence &&

@@ -48,7 +48,7 @@ export function scanLogFile(file: Buffer): LogFileScan {
  * Yields the first fragment of every valid record that starts after `from`, scanning each byte
  * offset.
  */
-export function* recordStartsAfter(file: Buffer, from: number): Generator<Buffer> {
+export function* findRecordsAfter(file: Buffer, from: number): Generator<Buffer> {
   for (let at = from + 1; at + HEADER_BYTES <= file.length; at++) {
     const type = file[at + 6];
     if (type !== FULL && type !== FIRST) continue;

@@ -60,9 +60,9 @@ export function readManifest(records: readonly Buffer[]): Manifest {
 }
 
 function addTable(reader: VarintReader, tables: Map<number, number>): void {
-  reader.number(); // its level
+  reader.number(); // Skip the table's level.
   const number = reader.number();
   tables.set(number, reader.number());
-  reader.text(); // its smallest key
-  reader.text(); // its largest key
+  reader.text(); // Skip the table's smallest key.
+  reader.text(); // Skip the table's largest key.
 }

@@ -16,35 +16,35 @@ export interface KeySchema {
   readonly aliases: ReadonlyMap<string, string>;
 }
 
-export const STRING: SettingKind = { kind: "string" };
-export const BOOL: SettingKind = { kind: "bool" };
-export const INT: SettingKind = { kind: "int" };
-export const UINT: SettingKind = { kind: "uint" };
-export const UINT32: SettingKind = { kind: "uint32" };
-export const UINT64: SettingKind = { kind: "uint64" };
-export const FLOAT: SettingKind = { kind: "float" };
-export const OPAQUE: SettingKind = { kind: "opaque" };
-export const STRINGS: SettingKind = { kind: "list", of: STRING };
-export const STRING_MAP: SettingKind = { kind: "map", of: STRING };
-export const OPAQUE_MAP: SettingKind = { kind: "map", of: OPAQUE };
+export const STRING_KIND: SettingKind = { kind: "string" };
+export const BOOL_KIND: SettingKind = { kind: "bool" };
+export const INT_KIND: SettingKind = { kind: "int" };
+export const UINT_KIND: SettingKind = { kind: "uint" };
+export const UINT32_KIND: SettingKind = { kind: "uint32" };
+export const UINT64_KIND: SettingKind = { kind: "uint64" };
+export const FLOAT_KIND: SettingKind = { kind: "float" };
+export const OPAQUE_KIND: SettingKind = { kind: "opaque" };
+export const STRING_LIST_KIND: SettingKind = { kind: "list", of: STRING_KIND };
+export const STRING_MAP_KIND: SettingKind = { kind: "map", of: STRING_KIND };
+export const OPAQUE_MAP_KIND: SettingKind = { kind: "map", of: OPAQUE_KIND };
 
-export function listOf(of: SettingKind): SettingKind {
+export function listKind(of: SettingKind): SettingKind {
   return { kind: "list", of };
 }
 
-export function mapOf(of: SettingKind): SettingKind {
+export function mapKind(of: SettingKind): SettingKind {
   return { kind: "map", of };
 }
 
-export function object(keys: () => KeySchema): SettingKind {
-  return { kind: "object", keys };
+export function objectKind(createKeySchema: () => KeySchema): SettingKind {
+  return { kind: "object", keys: createKeySchema };
 }
 
 /**
  * Builds an object's key set. `plain` lists space-separated key names by type, and `others` defines
  * keys individually.
  */
-export function keys(
+export function createKeySchema(
   plain: {
     readonly [K in
       | "string"
@@ -62,15 +62,15 @@ export function keys(
 ): KeySchema {
   const kinds = new Map<string, SettingKind>();
   const table: Readonly<Record<string, SettingKind>> = {
-    string: STRING,
-    bool: BOOL,
-    int: INT,
-    uint: UINT,
-    uint32: UINT32,
-    uint64: UINT64,
-    float: FLOAT,
-    strings: STRINGS,
-    stringMap: STRING_MAP,
+    string: STRING_KIND,
+    bool: BOOL_KIND,
+    int: INT_KIND,
+    uint: UINT_KIND,
+    uint32: UINT32_KIND,
+    uint64: UINT64_KIND,
+    float: FLOAT_KIND,
+    strings: STRING_LIST_KIND,
+    stringMap: STRING_MAP_KIND,
   };
   for (const [name, text] of Object.entries(plain)) {
     const kind = table[name];

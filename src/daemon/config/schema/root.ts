@@ -1,14 +1,14 @@
-import { SETTINGS } from "../table/index.ts";
-import { type KeySchema, object, type SettingKind } from "./kinds.ts";
+import { ALL_SETTINGS } from "../table/index.ts";
+import { type KeySchema, objectKind, type SettingKind } from "./kinds.ts";
 
 interface Section extends Map<string, SettingKind | Section> {}
 
 /** Every key that a configuration file may have. */
-export const ROOT: KeySchema = buildKeySchema(buildSections());
+export const ROOT_CONFIG_SCHEMA: KeySchema = buildKeySchema(buildSections());
 
 function buildSections(): Section {
   const root: Section = new Map();
-  for (const { key, kind } of SETTINGS) {
+  for (const { key, kind } of ALL_SETTINGS) {
     const path = key.split(".");
     const name = path.pop() ?? "";
     let section = root;
@@ -27,7 +27,7 @@ function buildKeySchema(section: Section): KeySchema {
     [...section].map(([name, kind]): [string, SettingKind] => {
       if (!(kind instanceof Map)) return [name, kind];
       const inner = buildKeySchema(kind);
-      return [name, object(() => inner)];
+      return [name, objectKind(() => inner)];
     }),
   );
   return { kinds, aliases: new Map() };

@@ -1,16 +1,16 @@
 import {
+  createKeySchema,
   type KeySchema,
-  keys,
-  listOf,
-  mapOf,
-  OPAQUE_MAP,
-  object,
+  listKind,
+  mapKind,
+  OPAQUE_MAP_KIND,
+  objectKind,
   type SettingKind,
-  STRINGS,
+  STRING_LIST_KIND,
 } from "./kinds.ts";
 
 /** Schema of a Consul check definition. The aliases come from older Consul releases. */
-export const CHECK: KeySchema = keys(
+export const CHECK_SCHEMA: KeySchema = createKeySchema(
   {
     string: `id name notes service_id token status http method body tcp interval docker_container_id shell grpc
       alias_node alias_service timeout ttl deregister_critical_service_after`,
@@ -18,7 +18,7 @@ export const CHECK: KeySchema = keys(
     int: "output_max_size success_before_passing failures_before_critical",
     strings: "args",
   },
-  { header: mapOf(STRINGS) },
+  { header: mapKind(STRING_LIST_KIND) },
   {
     serviceid: "service_id",
     scriptargs: "args",
@@ -28,37 +28,37 @@ export const CHECK: KeySchema = keys(
   },
 );
 
-const check: SettingKind = object(() => CHECK);
-const service: SettingKind = object(() => SERVICE);
-const meshGateway: SettingKind = object(() => keys({ string: "mode" }));
-const exposePath: SettingKind = object(() =>
-  keys({ string: "path protocol", int: "listener_port local_path_port" }),
+const check: SettingKind = objectKind(() => CHECK_SCHEMA);
+const service: SettingKind = objectKind(() => SERVICE_SCHEMA);
+const meshGateway: SettingKind = objectKind(() => createKeySchema({ string: "mode" }));
+const exposePath: SettingKind = objectKind(() =>
+  createKeySchema({ string: "path protocol", int: "listener_port local_path_port" }),
 );
-const expose: SettingKind = object(() =>
-  keys({ bool: "checks", int: "port" }, { paths: listOf(exposePath) }),
+const expose: SettingKind = objectKind(() =>
+  createKeySchema({ bool: "checks", int: "port" }, { paths: listKind(exposePath) }),
 );
-const upstream: SettingKind = object(() =>
-  keys(
+const upstream: SettingKind = objectKind(() =>
+  createKeySchema(
     {
       string:
         "destination_type destination_namespace destination_name datacenter local_bind_address",
       int: "local_bind_port",
     },
-    { config: OPAQUE_MAP, mesh_gateway: meshGateway },
+    { config: OPAQUE_MAP_KIND, mesh_gateway: meshGateway },
   ),
 );
-const proxy: SettingKind = object(() =>
-  keys(
+const proxy: SettingKind = objectKind(() =>
+  createKeySchema(
     {
       string: "destination_service_name destination_service_id local_service_address",
       int: "local_service_port",
     },
-    { config: OPAQUE_MAP, upstreams: listOf(upstream), mesh_gateway: meshGateway, expose },
+    { config: OPAQUE_MAP_KIND, upstreams: listKind(upstream), mesh_gateway: meshGateway, expose },
   ),
 );
 
 /** Schema of a Consul service definition. */
-export const SERVICE: KeySchema = keys(
+export const SERVICE_SCHEMA: KeySchema = createKeySchema(
   {
     string: "kind id name address token",
     int: "port",
@@ -68,10 +68,12 @@ export const SERVICE: KeySchema = keys(
   },
   {
     check,
-    checks: listOf(check),
-    tagged_addresses: mapOf(object(() => keys({ string: "address", int: "port" }))),
-    weights: object(() => keys({ int: "passing warning" })),
+    checks: listKind(check),
+    tagged_addresses: mapKind(
+      objectKind(() => createKeySchema({ string: "address", int: "port" })),
+    ),
+    weights: objectKind(() => createKeySchema({ int: "passing warning" })),
     proxy,
-    connect: object(() => keys({ bool: "native" }, { sidecar_service: service })),
+    connect: objectKind(() => createKeySchema({ bool: "native" }, { sidecar_service: service })),
   },
 );

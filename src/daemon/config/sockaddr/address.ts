@@ -1,6 +1,6 @@
 import { formatIpNumber } from "../../../lib/util/ip.ts";
 import type { NetInterface } from "../interfaces.ts";
-import { ipBits } from "../ip.ts";
+import { parseIpToBigInt } from "../ip.ts";
 
 /** An error in an address template. The message does not include the template. */
 export class AddressTemplateError extends Error {
@@ -20,7 +20,7 @@ function getRange({ address, family, prefixLength }: NetInterface): AddressRange
   const width = family === 4 ? 32 : 128;
   const all = (1n << BigInt(width)) - 1n;
   const mask = buildMask(prefixLength, width);
-  const bits = ipBits(address) ?? 0n;
+  const bits = parseIpToBigInt(address) ?? 0n;
   return { width, bits, mask, network: bits & mask, last: bits | (all & ~mask) };
 }
 

@@ -1,25 +1,25 @@
 import type { NetInterface } from "../interfaces.ts";
 import { AddressTemplateError, applyAddressMath, getAddressAttribute } from "./address.ts";
 import {
-  type Addresses,
   buildAddressFilter,
   dedupeAddresses,
   getDefaultRouteAddresses,
   getInterfaceAddresses,
   getReachableAddresses,
+  type InterfaceAddressList,
   sortAddresses,
 } from "./lists.ts";
 import { isForwardable } from "./networks.ts";
 
-export type Value = string | number | boolean | NetInterface | Addresses;
-type Call = (args: readonly Value[], all: Addresses) => Value;
+export type SockaddrValue = string | number | boolean | NetInterface | InterfaceAddressList;
+type Call = (args: readonly SockaddrValue[], all: InterfaceAddressList) => SockaddrValue;
 
-export function isAddresses(value: Value): value is Addresses {
+export function isAddressList(value: SockaddrValue): value is InterfaceAddressList {
   return Array.isArray(value);
 }
 
 /** Defines a template function that takes no arguments. */
-function source(run: (all: Addresses) => Value): Call {
+function source(run: (all: InterfaceAddressList) => SockaddrValue): Call {
   return (args, all) => {
     checkArgCount(args, 0);
     return run(all);
@@ -29,12 +29,12 @@ function source(run: (all: Addresses) => Value): Call {
 /** Defines a template function that takes string arguments followed by an address list. */
 function onList(
   stringCount: number,
-  run: (list: Addresses, first: string, second: string) => Value,
+  run: (list: InterfaceAddressList, first: string, second: string) => SockaddrValue,
 ): Call {
   return (args) => {
     checkArgCount(args, stringCount + 1);
     const list = args[stringCount] ?? "";
-    if (!isAddresses(list))
+    if (!isAddressList(list))
       throw new AddressTemplateError(
         `wrong type for value; expected a list of addresses; got ${typeof list}`,
       );
@@ -42,14 +42,14 @@ function onList(
   };
 }
 
-function onNumber(run: (list: Addresses, by: number) => Addresses): Call {
+function onNumber(run: (list: InterfaceAddressList, by: number) => InterfaceAddressList): Call {
   return (args) => {
     checkArgCount(args, 2);
     const [by, list = ""] = args;
     const number = typeof by === "string" && /^-?\d+$/.test(by) ? Number(by) : by;
     if (typeof number !== "number")
       throw new AddressTemplateError(`expected integer; found ${JSON.stringify(by)}`);
-    if (!isAddresses(list))
+    if (!isAddressList(list))
       throw new AddressTemplateError(
         `wrong type for value; expected a list of addresses; got ${typeof list}`,
       );
@@ -57,28 +57,28 @@ function onNumber(run: (list: Addresses, by: number) => Addresses): Call {
   };
 }
 
-function named(run: (all: Addresses, name: string) => Value): Call {
+function named(run: (all: InterfaceAddressList, name: string) => SockaddrValue): Call {
   return (args, all) => {
     checkArgCount(args, 1);
     return run(all, text(args[0]));
   };
 }
 
-function checkArgCount(args: readonly Value[], expected: number): void {
+function checkArgCount(args: readonly SockaddrValue[], expected: number): void {
   if (args.length !== expected)
     throw new AddressTemplateError(`wrong number of args: want ${expected} got ${args.length}`);
 }
 
-function text(value: Value | undefined): string {
+function text(value: SockaddrValue | undefined): string {
   if (typeof value !== "string")
     throw new AddressTemplateError(`expected string; found ${String(value)}`);
   return value;
 }
 
-function attr(args: readonly Value[]): Value {
+function attr(args: readonly SockaddrValue[]): SockaddrValue {
   checkArgCount(args, 2);
   const [name, of = ""] = args;
-  const one = isAddresses(of) ? of[0] : of;
+  const one = isAddressList(of) ? of[0] : of;
   if (one === undefined) return "";
   if (typeof one !== "object")
     throw new AddressTemplateError(
@@ -87,12 +87,12 @@ function attr(args: readonly Value[]): Value {
   return getAddressAttribute(one, text(name).toLowerCase());
 }
 
-function limited(list: Addresses, limit: number): Addresses {
+function limited(list: InterfaceAddressList, limit: number): InterfaceAddressList {
   if (limit < 0) throw new AddressTemplateError(`expected unsigned integer; found ${limit}`);
   return list.slice(0, limit);
 }
 
-function offset(list: Addresses, by: number): Addresses {
+function offset(list: InterfaceAddressList, by: number): InterfaceAddressList {
   if (Math.abs(by) > list.length)
     throw new AddressTemplateError(
       `unable to seek past the end of the interface array: offset (${Math.abs(by)}) exceeds the number of interfaces (${list.length})`,
@@ -100,26 +100,26 @@ function offset(list: Addresses, by: number): Addresses {
   return by < 0 ? list.slice(list.length + by) : list.slice(by);
 }
 
-const first = (list: Addresses): string => list[0]?.address ?? "";
-const all = (list: Addresses): string => list.map(({ address }) => address).join(" ");
+const first = (list: InterfaceAddressList): string => list[0]?.address ?? "";
+const all = (list: InterfaceAddressList): string => list.map(({ address }) => address).join(" ");
 /**
  * Returns the forwardable private or public addresses (by RFC 6890) of all interfaces, not only the
  * one with the default route.
  */
-const filterForwardable = (list: Addresses, isPrivate: boolean): Addresses =>
+const filterForwardable = (list: InterfaceAddressList, isPrivate: boolean): InterfaceAddressList =>
   list.filter(
     (one) =>
       buildAddressFilter("flags", "forwardable")(one) &&
       buildAddressFilter("rfc", "6890")(one) === isPrivate,
   );
-const isTruthy = (value: Value | undefined): boolean =>
-  value !== undefined && isAddresses(value) ? value.length > 0 : Boolean(value);
+const isTruthy = (value: SockaddrValue | undefined): boolean =>
+  value !== undefined && isAddressList(value) ? value.length > 0 : Boolean(value);
 
 /**
  * The functions available in templates: those documented for go-sockaddr, plus the relevant Go
  * built-ins.
  */
-export const FUNCTIONS: ReadonlyMap<string, Call> = new Map<string, Call>([
+export const SOCKADDR_FUNCTIONS: ReadonlyMap<string, Call> = new Map<string, Call>([
   ["GetAllInterfaces", source((list) => list)],
   ["GetDefaultInterfaces", source(getDefaultRouteAddresses)],
   ["GetPrivateInterfaces", source((list) => getReachableAddresses(list, "private"))],
@@ -167,11 +167,11 @@ export const FUNCTIONS: ReadonlyMap<string, Call> = new Map<string, Call>([
   [
     "index",
     ([of, at]) =>
-      of !== undefined && isAddresses(of) && typeof at === "number" ? (of[at] ?? "") : "",
+      of !== undefined && isAddressList(of) && typeof at === "number" ? (of[at] ?? "") : "",
   ],
   [
     "len",
-    ([of]) => (of !== undefined && (isAddresses(of) || typeof of === "string") ? of.length : 0),
+    ([of]) => (of !== undefined && (isAddressList(of) || typeof of === "string") ? of.length : 0),
   ],
   ["eq", ([one, ...others]) => others.some((other) => other === one)],
   ["ne", ([one, other]) => one !== other],

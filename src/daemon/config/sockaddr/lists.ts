@@ -1,6 +1,6 @@
 import { parseCidr } from "../../../lib/util/subnet.ts";
 import type { NetInterface } from "../interfaces.ts";
-import { inNetwork, ipBits } from "../ip.ts";
+import { isInNetwork, parseIpToBigInt } from "../ip.ts";
 import {
   AddressTemplateError,
   formatInterfaceAddress,
@@ -8,16 +8,16 @@ import {
   getInterfaceFlags,
   getNetworkSize,
 } from "./address.ts";
-import { inRfc, isForwardable, isSpecial } from "./networks.ts";
+import { isForwardable, isInRfcNetwork, isSpecialPurposeAddress } from "./networks.ts";
 
-export type Addresses = readonly NetInterface[];
+export type InterfaceAddressList = readonly NetInterface[];
 type Predicate = (entry: NetInterface) => boolean;
 
 /**
  * Returns the addresses of the interface with the default route or, if it is unknown, all
  * non-loopback addresses.
  */
-export function getDefaultRouteAddresses(all: Addresses): Addresses {
+export function getDefaultRouteAddresses(all: InterfaceAddressList): InterfaceAddressList {
   const routed = all.filter((entry) => entry.defaultRoute);
   return routed.length > 0 ? routed : all.filter((entry) => !entry.loopback);
 }
@@ -26,10 +26,13 @@ export function getDefaultRouteAddresses(all: Addresses): Addresses {
  * Returns the forwardable addresses of interfaces that are up, sorted by default route, then IPv4
  * first, then largest network first.
  */
-export function getReachableAddresses(all: Addresses, which: "private" | "public"): Addresses {
+export function getReachableAddresses(
+  all: InterfaceAddressList,
+  which: "private" | "public",
+): InterfaceAddressList {
   const usable = all.filter((entry) => isForwardable(entry.address) && getInterfaceFlags(entry).up);
   return sortAddresses(usable, "default,type,size").filter(
-    (entry) => isSpecial(entry.address) === (which === "private"),
+    (entry) => isSpecialPurposeAddress(entry.address) === (which === "private"),
   );
 }
 
@@ -38,7 +41,10 @@ export function getReachableAddresses(all: Addresses, which: "private" | "public
  * pattern only if there is no exact match. go-sockaddr always treats it as a pattern, so that
  * `eth0` can match `veth0`.
  */
-export function getInterfaceAddresses(all: Addresses, name: string): Addresses {
+export function getInterfaceAddresses(
+  all: InterfaceAddressList,
+  name: string,
+): InterfaceAddressList {
   const exact = all.filter((entry) => entry.name === name);
   const matched = exact.length > 0 ? exact : all.filter(buildAddressFilter("name", name));
   return sortAddresses(matched, "type,size");
@@ -93,10 +99,12 @@ function matching(text: string, of: (entry: NetInterface) => string): Predicate 
 }
 
 function inside(cidr: string): Predicate {
-  if (parseCidr(cidr) === undefined && ipBits(cidr) === undefined)
+  if (parseCidr(cidr) === undefined && parseIpToBigInt(cidr) === undefined)
     throw new AddressTemplateError(`unable to create an IP address from ${JSON.stringify(cidr)}`);
   return ({ address }) =>
-    cidr.includes("/") ? inNetwork(address, cidr) : ipBits(address) === ipBits(cidr);
+    cidr.includes("/")
+      ? isInNetwork(address, cidr)
+      : parseIpToBigInt(address) === parseIpToBigInt(cidr);
 }
 
 function ofType(type: string): Predicate {
@@ -107,9 +115,9 @@ function ofType(type: string): Predicate {
 
 function ofRfc(text: string): Predicate {
   const rfc = /^\d{1,5}$/.test(text) ? Number(text) : Number.NaN;
-  if (inRfc("127.0.0.1", rfc) === undefined)
+  if (isInRfcNetwork("127.0.0.1", rfc) === undefined)
     throw new AddressTemplateError(`unsupported RFC ${text}`);
-  return ({ address }) => inRfc(address, rfc) === true;
+  return ({ address }) => isInRfcNetwork(address, rfc) === true;
 }
 
 /**
@@ -139,7 +147,7 @@ const INTERFACE_FLAGS: ReadonlyMap<string, Predicate> = new Map<string, Predicat
 const within =
   (...cidrs: readonly string[]) =>
   (address: string): boolean =>
-    cidrs.some((cidr) => inNetwork(address, cidr));
+    cidrs.some((cidr) => isInNetwork(address, cidr));
 const linkLocal = within("169.254.0.0/16", "fe80::/10");
 const multicast = within("224.0.0.0/4", "ff00::/8");
 const unspecified = within("0.0.0.0/32", "::/128");
@@ -164,11 +172,13 @@ type Order = (a: NetInterface, b: NetInterface) => number;
 
 const ORDERS: Readonly<Record<string, Order>> = {
   address: (a, b) =>
-    a.family - b.family || compare(ipBits(a.address) ?? 0n, ipBits(b.address) ?? 0n),
+    a.family - b.family ||
+    compare(parseIpToBigInt(a.address) ?? 0n, parseIpToBigInt(b.address) ?? 0n),
   default: (a, b) => Number(b.defaultRoute) - Number(a.defaultRoute),
   name: (a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : 0),
   port: () => 0,
-  private: (a, b) => Number(isSpecial(b.address)) - Number(isSpecial(a.address)),
+  private: (a, b) =>
+    Number(isSpecialPurposeAddress(b.address)) - Number(isSpecialPurposeAddress(a.address)),
   size: (a, b) => compare(getNetworkSize(b), getNetworkSize(a)),
   type: (a, b) => a.family - b.family,
 };
@@ -177,7 +187,7 @@ const ORDERS: Readonly<Record<string, Order>> = {
  * Sorts addresses by criteria such as `default,-type,+address`. Throws `AddressTemplateError` for
  * an unknown criterion.
  */
-export function sortAddresses(list: Addresses, by: string): Addresses {
+export function sortAddresses(list: InterfaceAddressList, by: string): InterfaceAddressList {
   const orders = by.split(",").map((part): Order => {
     const [, sign, name = ""] = /^([+-]?)(.*)$/s.exec(part.trim().toLowerCase()) ?? [];
     const order = Object.hasOwn(ORDERS, name) ? ORDERS[name] : undefined;
@@ -191,7 +201,7 @@ export function sortAddresses(list: Addresses, by: string): Addresses {
 }
 
 /** Removes consecutive duplicates. */
-export function dedupeAddresses(list: Addresses, by: string): Addresses {
+export function dedupeAddresses(list: InterfaceAddressList, by: string): InterfaceAddressList {
   const name = by.toLowerCase();
   if (name !== "address" && name !== "name")
     throw new AddressTemplateError(`unsupported unique constraint ${JSON.stringify(by)}`);

@@ -1,4 +1,4 @@
-import { inNetwork } from "../ip.ts";
+import { isInNetwork } from "../ip.ts";
 
 /** Special-purpose networks, by the number of the RFC that defines them. */
 const BY_RFC: ReadonlyMap<number, readonly string[]> = new Map([
@@ -107,18 +107,18 @@ function getRfcNetworks(rfc: number): readonly string[] {
  * Reports whether the address is in a network that the RFC defines. Returns `undefined` for an
  * unknown RFC.
  */
-export function inRfc(address: string, rfc: number): boolean | undefined {
-  return BY_RFC.get(rfc)?.some((cidr) => inNetwork(address, cidr));
+export function isInRfcNetwork(address: string, rfc: number): boolean | undefined {
+  return BY_RFC.get(rfc)?.some((cidr) => isInNetwork(address, cidr));
 }
 
 export function isForwardable(address: string): boolean {
-  return !NOT_FORWARDED.some((cidr) => inNetwork(address, cidr));
+  return !NOT_FORWARDED.some((cidr) => isInNetwork(address, cidr));
 }
 
-export function isSpecial(address: string): boolean {
-  return inRfc(address, 6890) === true;
+export function isSpecialPurposeAddress(address: string): boolean {
+  return isInRfcNetwork(address, 6890) === true;
 }
 
-export function isNotPublic(address: string): boolean {
-  return NOT_PUBLIC.some((cidr) => inNetwork(address, cidr));
+export function isNonPublicAddress(address: string): boolean {
+  return NOT_PUBLIC.some((cidr) => isInNetwork(address, cidr));
 }

@@ -1,18 +1,18 @@
 import {
   type Command,
-  DEPTH_MAX,
+  MAX_TEMPLATE_DEPTH,
   type Node,
   type Operand,
-  type Pipe,
   parseNodes,
+  type TemplatePipeline,
 } from "../../../lib/template/syntax.ts";
 import { TemplateSyntaxError } from "../../../lib/template/tokens.ts";
 import { unreachable } from "../../../lib/util/assert.ts";
 import { ConfigError } from "../decode.ts";
 import type { ListInterfaces, NetInterface } from "../interfaces.ts";
 import { AddressTemplateError, formatInterfaceAddress, getAddressAttribute } from "./address.ts";
-import { FUNCTIONS, isAddresses, type Value } from "./functions.ts";
-import { isNotPublic } from "./networks.ts";
+import { isAddressList, SOCKADDR_FUNCTIONS, type SockaddrValue } from "./functions.ts";
+import { isNonPublicAddress } from "./networks.ts";
 
 /**
  * Expands a HashiCorp go-sockaddr template, such as `{{ GetInterfaceIP "eth0" }}` or `{{
@@ -47,9 +47,9 @@ export function expandAddressTemplate(text: string, interfaces: ListInterfaces):
  * Returns the private (RFC 6890), non-loopback IPv4 addresses that an agent may advertise by
  * default. Interfaces without a carrier are used only if no other interface has such an address.
  */
-export function privateAddresses(interfaces: ListInterfaces): readonly NetInterface[] {
+export function getPrivateAddresses(interfaces: ListInterfaces): readonly NetInterface[] {
   const found = interfaces().filter(
-    (one) => one.family === 4 && !one.loopback && isNotPublic(one.address),
+    (one) => one.family === 4 && !one.loopback && isNonPublicAddress(one.address),
   );
   const withCarrier = found.filter(({ noCarrier }) => noCarrier !== true);
   return withCarrier.length > 0 ? withCarrier : found;
@@ -64,7 +64,7 @@ export function extractPipelines(text: string): readonly string[] {
 }
 
 function describeSyntaxError({ code, message }: TemplateSyntaxError): string {
-  if (code === "too-deep") return `nested deeper than ${DEPTH_MAX} levels`;
+  if (code === "too-deep") return `nested deeper than ${MAX_TEMPLATE_DEPTH} levels`;
   return code === "unterminated-string" ? `unexpected ${message} in command` : message;
 }
 
@@ -82,11 +82,11 @@ function checkNames(nodes: readonly Node[]): void {
   }
 }
 
-function checkPipe(pipe: Pipe): void {
+function checkPipe(pipe: TemplatePipeline): void {
   if (pipe.variables.length > 1) throw new TemplateSyntaxError('unexpected "," in command', 0);
   for (const operand of pipe.commands.flat()) {
     if (operand.kind === "pipe") checkPipe(operand.pipe);
-    if (operand.kind === "function" && !FUNCTIONS.has(operand.name))
+    if (operand.kind === "function" && !SOCKADDR_FUNCTIONS.has(operand.name))
       throw new TemplateSyntaxError(
         `function ${JSON.stringify(operand.name)} not defined`,
         operand.at,
@@ -102,8 +102,8 @@ function checkPipe(pipe: Pipe): void {
 
 class TemplateEvaluator {
   readonly #all: readonly NetInterface[];
-  readonly #variables = new Map<string, Value>();
-  #dot: Value;
+  readonly #variables = new Map<string, SockaddrValue>();
+  #dot: SockaddrValue;
 
   constructor(all: readonly NetInterface[]) {
     this.#all = all;
@@ -132,7 +132,7 @@ class TemplateEvaluator {
       }
       case "range": {
         const value = this.#pipe(node.pipe);
-        if (!isAddresses(value))
+        if (!isAddressList(value))
           throw new AddressTemplateError("range can't iterate over this value");
         return value.length === 0
           ? this.list(node.otherwise)
@@ -143,7 +143,7 @@ class TemplateEvaluator {
     }
   }
 
-  #within(dot: Value, nodes: readonly Node[]): string {
+  #within(dot: SockaddrValue, nodes: readonly Node[]): string {
     const outer = this.#dot;
     this.#dot = dot;
     const text = this.list(nodes);
@@ -151,8 +151,8 @@ class TemplateEvaluator {
     return text;
   }
 
-  #pipe({ commands, variables }: Pipe): Value {
-    let value: Value | undefined;
+  #pipe({ commands, variables }: TemplatePipeline): SockaddrValue {
+    let value: SockaddrValue | undefined;
     for (const command of commands) value = this.#command(command, value);
     const result = value ?? "";
     for (const name of variables) this.#variables.set(name, result);
@@ -160,9 +160,9 @@ class TemplateEvaluator {
   }
 
   /** Evaluates a command, passing the previous command's result as the last argument. */
-  #command([head, ...operands]: Command, piped: Value | undefined): Value {
+  #command([head, ...operands]: Command, piped: SockaddrValue | undefined): SockaddrValue {
     if (head === undefined) throw new AddressTemplateError("missing value for command");
-    const call = head.kind === "function" ? FUNCTIONS.get(head.name) : undefined;
+    const call = head.kind === "function" ? SOCKADDR_FUNCTIONS.get(head.name) : undefined;
     if (call === undefined) {
       if (operands.length > 0 || piped !== undefined)
         throw new AddressTemplateError(
@@ -181,7 +181,7 @@ class TemplateEvaluator {
     }
   }
 
-  #operand(operand: Operand): Value {
+  #operand(operand: Operand): SockaddrValue {
     switch (operand.kind) {
       case "constant":
         if (operand.value === undefined)
@@ -208,8 +208,8 @@ class TemplateEvaluator {
   }
 }
 
-function readField(value: Value, name: string): Value {
-  if (isAddresses(value) || typeof value !== "object")
+function readField(value: SockaddrValue, name: string): SockaddrValue {
+  if (isAddressList(value) || typeof value !== "object")
     throw new AddressTemplateError(`can't evaluate field ${name}`);
   return getAddressAttribute(value, name.toLowerCase());
 }
@@ -230,11 +230,11 @@ function describeOperand(operand: Operand): string {
   }
 }
 
-function isTrue(value: Value): boolean {
-  return isAddresses(value) ? value.length > 0 : typeof value === "object" || Boolean(value);
+function isTrue(value: SockaddrValue): boolean {
+  return isAddressList(value) ? value.length > 0 : typeof value === "object" || Boolean(value);
 }
 
-function formatValue(value: Value): string {
-  if (isAddresses(value)) return value.map(({ address }) => address).join(" ");
+function formatValue(value: SockaddrValue): string {
+  if (isAddressList(value)) return value.map(({ address }) => address).join(" ");
   return typeof value === "object" ? formatInterfaceAddress(value) : String(value);
 }

@@ -1,8 +1,8 @@
-import { bool, duration, text } from "./entry.ts";
+import { boolSetting, durationSetting, stringSetting } from "./entry.ts";
 
-export const ACCESS = {
-  enabled: bool("acl.enabled", "Enables access control (ACLs)."),
-  defaultPolicy: text(
+export const ACL_SETTINGS = {
+  enabled: boolSetting("acl.enabled", "Enables access control (ACLs)."),
+  defaultPolicy: stringSetting(
     "acl.default_policy",
     "Policy for operations that no rule of the token covers: allow or deny.",
     {
@@ -11,7 +11,7 @@ export const ACCESS = {
       shown: "ACLDefaultPolicy",
     },
   ),
-  downPolicy: text(
+  downPolicy: stringSetting(
     "acl.down_policy",
     "How tokens are resolved while no server is reachable: allow, deny, extend-cache or async-cache.",
     {
@@ -20,7 +20,7 @@ export const ACCESS = {
       shown: "ACLDownPolicy",
     },
   ),
-  enableKeyListPolicy: bool(
+  enableKeyListPolicy: boolSetting(
     "acl.enable_key_list_policy",
     "Requires the `list` permission, instead of only `read`, to list keys.",
     {
@@ -28,7 +28,7 @@ export const ACCESS = {
       shown: "ACLEnableKeyListPolicy",
     },
   ),
-  journalValues: bool(
+  journalValues: boolSetting(
     "journal.keep_values",
     "Servers keep recent values of keys in memory for the journal, including overwritten and deleted values.",
     {
@@ -36,12 +36,12 @@ export const ACCESS = {
       own: true,
     },
   ),
-  enableHostPolicy: bool(
+  enableHostPolicy: boolSetting(
     "acl.enable_host_policy",
     "Requires a `host` rule to run programs on agent hosts. When disabled, a token without a `host` rule may run them.",
     { own: true },
   ),
-  tokenTtlMs: duration(
+  tokenTtlMs: durationSetting(
     "acl.token_ttl",
     "How long a token is cached before it is fetched from the servers again.",
     {
@@ -50,14 +50,14 @@ export const ACCESS = {
       shown: "ACLTokenTTL",
     },
   ),
-  persistTokens: bool(
+  persistTokens: boolSetting(
     "acl.enable_token_persistence",
     "Persists tokens that were set through the HTTP API across agent restarts.",
     {
       shown: "ACLEnableTokenPersistence",
     },
   ),
-  replicatesTokens: bool(
+  replicatesTokens: boolSetting(
     "acl.enable_token_replication",
     "Makes servers replicate policies, roles and global tokens from `primary_datacenter`.",
     {
@@ -66,13 +66,17 @@ export const ACCESS = {
   ),
 };
 
-export const TOKENS = {
-  master: text("acl.tokens.master", "Token with all permissions, created by the first leader.", {
-    formerly: "acl_master_token",
-    shown: "ACLMasterToken",
-    secret: true,
-  }),
-  agent: text(
+export const ACL_TOKEN_SETTINGS = {
+  master: stringSetting(
+    "acl.tokens.master",
+    "Token with all permissions, created by the first leader.",
+    {
+      formerly: "acl_master_token",
+      shown: "ACLMasterToken",
+      secret: true,
+    },
+  ),
+  agent: stringSetting(
     "acl.tokens.agent",
     "Token that the agent uses for its own requests to the servers.",
     {
@@ -81,7 +85,7 @@ export const TOKENS = {
       secret: true,
     },
   ),
-  agentMaster: text(
+  agentMaster: stringSetting(
     "acl.tokens.agent_master",
     "Token that can manage this agent, even while no server is reachable.",
     {
@@ -90,12 +94,12 @@ export const TOKENS = {
       secret: true,
     },
   ),
-  default: text("acl.tokens.default", "Token used for requests that do not provide one.", {
+  default: stringSetting("acl.tokens.default", "Token used for requests that do not provide one.", {
     formerly: "acl_token",
     shown: "ACLToken",
     secret: true,
   }),
-  replication: text(
+  replication: stringSetting(
     "acl.tokens.replication",
     "Token that servers present to the primary datacenter for `acl.enable_token_replication`. Requires `acl:write`.",
     {
@@ -107,7 +111,7 @@ export const TOKENS = {
 };
 
 /** A legacy setting. Keys that were only renamed are listed under `formerly` above. */
-export const ACL_DATACENTER = text(
+export const ACL_DATACENTER_SETTING = stringSetting(
   "acl_datacenter",
   "Legacy setting that enables ACLs and names the primary datacenter.",
 );

@@ -1,29 +1,40 @@
-import { bool, duration, int, text, texts, uint } from "./entry.ts";
+import {
+  boolSetting,
+  durationSetting,
+  intSetting,
+  stringListSetting,
+  stringSetting,
+  uintSetting,
+} from "./entry.ts";
 
-export const JOIN = {
-  startJoin: texts("start_join", "Address of a member to join at startup.", {
+export const JOIN_SETTINGS = {
+  startJoin: stringListSetting("start_join", "Address of a member to join at startup.", {
     flag: "join",
     shown: "StartJoinAddrsLAN",
   }),
-  retryJoin: texts("retry_join", "Address of a member to join, retried until it succeeds.", {
-    flag: "retry-join",
-    shown: "RetryJoinLAN",
-  }),
-  retryIntervalMs: duration("retry_interval", "Time to wait between join attempts.", {
+  retryJoin: stringListSetting(
+    "retry_join",
+    "Address of a member to join, retried until it succeeds.",
+    {
+      flag: "retry-join",
+      shown: "RetryJoinLAN",
+    },
+  ),
+  retryIntervalMs: durationSetting("retry_interval", "Time to wait between join attempts.", {
     default: "30s",
     flag: "retry-interval",
     shown: "RetryJoinIntervalLAN",
   }),
-  retryMax: int("retry_max", "Maximum number of join attempts, or 0 for no limit.", {
+  retryMax: intSetting("retry_max", "Maximum number of join attempts, or 0 for no limit.", {
     flag: "retry-max",
     shown: "RetryJoinMaxAttemptsLAN",
   }),
-  startJoinWan: texts(
+  startJoinWan: stringListSetting(
     "start_join_wan",
     "Address of a server in another datacenter to join at startup.",
     { flag: "join-wan", shown: "StartJoinAddrsWAN" },
   ),
-  retryJoinWan: texts(
+  retryJoinWan: stringListSetting(
     "retry_join_wan",
     "Address of a server in another datacenter to join, retried until it succeeds.",
     {
@@ -31,7 +42,7 @@ export const JOIN = {
       shown: "RetryJoinWAN",
     },
   ),
-  retryIntervalWanMs: duration(
+  retryIntervalWanMs: durationSetting(
     "retry_interval_wan",
     "Time between attempts to join another datacenter.",
     {
@@ -40,7 +51,7 @@ export const JOIN = {
       shown: "RetryJoinIntervalWAN",
     },
   ),
-  retryMaxWan: int(
+  retryMaxWan: intSetting(
     "retry_max_wan",
     "Maximum number of attempts to join another datacenter, or 0 for no limit.",
     {
@@ -48,20 +59,20 @@ export const JOIN = {
       shown: "RetryJoinMaxAttemptsWAN",
     },
   ),
-  rejoinAfterLeave: bool(
+  rejoinAfterLeave: boolSetting(
     "rejoin_after_leave",
     "Rejoins the cluster at startup even if the agent previously left it.",
     { flag: "rejoin", shown: "RejoinAfterLeave" },
   ),
 };
 
-export const RAFT = {
-  multiplier: int(
+export const RAFT_SETTINGS = {
+  multiplier: intSetting(
     "performance.raft_multiplier",
     "Scales all Raft election timeouts, from 1 to 10. At 1, failover takes about a second, which suits machines that are not overloaded.",
     { default: 5, inDev: 1 },
   ),
-  snapshotThreshold: int(
+  snapshotThreshold: intSetting(
     "raft_snapshot_threshold",
     "Number of new log entries that triggers a snapshot, provided that they total at least half the size of the last snapshot.",
     {
@@ -69,20 +80,20 @@ export const RAFT = {
       shown: "RaftSnapshotThreshold",
     },
   ),
-  snapshotIntervalMs: duration("raft_snapshot_interval", "", {
+  snapshotIntervalMs: durationSetting("raft_snapshot_interval", "", {
     zero: "30s",
     shown: "RaftSnapshotInterval",
     effect: "none",
   }),
-  trailingLogs: int(
+  trailingLogs: intSetting(
     "raft_trailing_logs",
     "Number of log entries retained after a snapshot so that slow followers can catch up.",
     { zero: 10_240, shown: "RaftTrailingLogs" },
   ),
 };
 
-export const AUTOPILOT = {
-  cleanupDeadServers: bool(
+export const AUTOPILOT_SETTINGS = {
+  cleanupDeadServers: boolSetting(
     "autopilot.cleanup_dead_servers",
     "Removes failed servers from the cluster, provided that a quorum remains.",
     {
@@ -90,7 +101,7 @@ export const AUTOPILOT = {
       shown: "AutopilotCleanupDeadServers",
     },
   ),
-  lastContactThresholdMs: duration(
+  lastContactThresholdMs: durationSetting(
     "autopilot.last_contact_threshold",
     "Maximum time without contact with the leader before a server is considered unhealthy.",
     {
@@ -98,7 +109,7 @@ export const AUTOPILOT = {
       shown: "AutopilotLastContactThreshold",
     },
   ),
-  maxTrailingLogs: int(
+  maxTrailingLogs: intSetting(
     "autopilot.max_trailing_logs",
     "Maximum number of log entries that a server can lag behind before it is considered unhealthy.",
     {
@@ -106,12 +117,12 @@ export const AUTOPILOT = {
       shown: "AutopilotMaxTrailingLogs",
     },
   ),
-  minQuorum: uint(
+  minQuorum: uintSetting(
     "autopilot.min_quorum",
     "Minimum number of servers that must remain when dead servers are removed.",
     { default: 0, shown: "AutopilotMinQuorum" },
   ),
-  serverStabilizationTimeMs: duration(
+  serverStabilizationTimeMs: durationSetting(
     "autopilot.server_stabilization_time",
     "How long a new server must be healthy before it becomes a voter.",
     {
@@ -119,15 +130,15 @@ export const AUTOPILOT = {
       shown: "AutopilotServerStabilizationTime",
     },
   ),
-  redundancyZoneTag: text("autopilot.redundancy_zone_tag", "", {
+  redundancyZoneTag: stringSetting("autopilot.redundancy_zone_tag", "", {
     shown: "AutopilotRedundancyZoneTag",
     effect: "enterprise",
   }),
-  disableUpgradeMigration: bool("autopilot.disable_upgrade_migration", "", {
+  disableUpgradeMigration: boolSetting("autopilot.disable_upgrade_migration", "", {
     shown: "AutopilotDisableUpgradeMigration",
     effect: "enterprise",
   }),
-  upgradeVersionTag: text("autopilot.upgrade_version_tag", "", {
+  upgradeVersionTag: stringSetting("autopilot.upgrade_version_tag", "", {
     shown: "AutopilotUpgradeVersionTag",
     effect: "enterprise",
   }),

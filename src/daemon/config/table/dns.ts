@@ -1,22 +1,31 @@
-import { bool, duration, int, type SettingEntry, text, textMap, texts, uint32 } from "./entry.ts";
+import {
+  boolSetting,
+  durationSetting,
+  intSetting,
+  type SettingEntry,
+  stringListSetting,
+  stringMapSetting,
+  stringSetting,
+  uint32Setting,
+} from "./entry.ts";
 
-export const DNS = {
-  allowStale: bool(
+export const DNS_SETTINGS = {
+  allowStale: boolSetting(
     "dns_config.allow_stale",
     "Allows any server, not only the leader, to serve the data for DNS queries.",
     { default: true, reloads: true, shown: "DNSAllowStale" },
   ),
-  maxStaleMs: duration(
+  maxStaleMs: durationSetting(
     "dns_config.max_stale",
     "Maximum staleness of a result. Older results are fetched again from the leader.",
     { default: "87600h", reloads: true, shown: "DNSMaxStale" },
   ),
-  onlyPassing: bool(
+  onlyPassing: boolSetting(
     "dns_config.only_passing",
     "Excludes instances with warning checks, in addition to those with critical checks.",
     { reloads: true, shown: "DNSOnlyPassing" },
   ),
-  enableTruncate: bool(
+  enableTruncate: boolSetting(
     "dns_config.enable_truncate",
     "Sets the truncated (TC) flag on truncated responses, so that clients retry over TCP.",
     {
@@ -24,22 +33,22 @@ export const DNS = {
       shown: "DNSEnableTruncate",
     },
   ),
-  disableCompression: bool(
+  disableCompression: boolSetting(
     "dns_config.disable_compression",
     "Disables name compression in DNS responses.",
     { reloads: true, shown: "DNSDisableCompression" },
   ),
-  aRecordLimit: int(
+  aRecordLimit: intSetting(
     "dns_config.a_record_limit",
     "Maximum number of addresses in a response, or 0 for no limit.",
     { default: 0, reloads: true, shown: "DNSARecordLimit" },
   ),
-  udpAnswerLimit: int(
+  udpAnswerLimit: intSetting(
     "dns_config.udp_answer_limit",
     "Maximum number of records in a UDP response without EDNS.",
     { default: 3, reloads: true, shown: "DNSUDPAnswerLimit" },
   ),
-  nodeMetaTxt: bool(
+  nodeMetaTxt: boolSetting(
     "dns_config.enable_additional_node_meta_txt",
     "Includes node metadata in responses as TXT records.",
     {
@@ -48,11 +57,11 @@ export const DNS = {
       shown: "DNSNodeMetaTXT",
     },
   ),
-  useCache: bool("dns_config.use_cache", "Serves DNS queries from the agent's cache.", {
+  useCache: boolSetting("dns_config.use_cache", "Serves DNS queries from the agent's cache.", {
     reloads: true,
     shown: "DNSUseCache",
   }),
-  cacheMaxAgeMs: duration(
+  cacheMaxAgeMs: durationSetting(
     "dns_config.cache_max_age",
     "Maximum age of a cached result when `use_cache` is enabled.",
     {
@@ -60,7 +69,7 @@ export const DNS = {
       shown: "DNSCacheMaxAge",
     },
   ),
-  recursorTimeoutMs: duration(
+  recursorTimeoutMs: durationSetting(
     "dns_config.recursor_timeout",
     "Timeout for a query to each upstream DNS server.",
     {
@@ -69,33 +78,33 @@ export const DNS = {
       shown: "DNSRecursorTimeout",
     },
   ),
-  translateWanAddrs: bool(
+  translateWanAddrs: boolSetting(
     "translate_wan_addrs",
     "Returns WAN addresses for nodes and services in other datacenters.",
     { shown: "TranslateWANAddrs" },
   ),
 };
 
-export const SOA = {
-  refresh: uint32("dns_config.soa.refresh", "Refresh interval in the SOA record.", {
+export const DNS_SOA_SETTINGS = {
+  refresh: uint32Setting("dns_config.soa.refresh", "Refresh interval in the SOA record.", {
     default: 3600,
     unit: "seconds",
     reloads: true,
     shown: "DNSSOA.Refresh",
   }),
-  retry: uint32("dns_config.soa.retry", "Retry interval in the SOA record.", {
+  retry: uint32Setting("dns_config.soa.retry", "Retry interval in the SOA record.", {
     default: 600,
     unit: "seconds",
     reloads: true,
     shown: "DNSSOA.Retry",
   }),
-  expire: uint32("dns_config.soa.expire", "Expire time in the SOA record.", {
+  expire: uint32Setting("dns_config.soa.expire", "Expire time in the SOA record.", {
     default: 86_400,
     unit: "seconds",
     reloads: true,
     shown: "DNSSOA.Expire",
   }),
-  minTtl: uint32(
+  minTtl: uint32Setting(
     "dns_config.soa.min_ttl",
     "Minimum TTL in the SOA record, which controls how long clients cache negative responses.",
     {
@@ -108,16 +117,20 @@ export const SOA = {
 };
 
 /** Settings that are converted before they are stored in `DnsConfig`. */
-export const DNS_OTHERS: readonly SettingEntry[] = [
-  text("domain", "Domain to serve DNS queries for. Defaults to `consul.`.", { flag: "domain" }),
-  text("alt_domain", "Additional domain to serve DNS queries for.", { flag: "alt-domain" }),
-  duration("dns_config.node_ttl", "TTL for node lookups.", { default: "0s", reloads: true }),
-  textMap(
+export const RAW_DNS_SETTINGS: readonly SettingEntry[] = [
+  stringSetting("domain", "Domain to serve DNS queries for. Defaults to `consul.`.", {
+    flag: "domain",
+  }),
+  stringSetting("alt_domain", "Additional domain to serve DNS queries for.", {
+    flag: "alt-domain",
+  }),
+  durationSetting("dns_config.node_ttl", "TTL for node lookups.", { default: "0s", reloads: true }),
+  stringMapSetting(
     "dns_config.service_ttl",
     "TTL for service lookups, by service name. `*` matches all other services.",
     { reloads: true },
   ),
-  texts("recursors", "Upstream DNS server for names outside the domain.", {
+  stringListSetting("recursors", "Upstream DNS server for names outside the domain.", {
     flag: "recursor",
     reloads: true,
     shown: "DNSRecursors",

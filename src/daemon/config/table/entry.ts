@@ -2,25 +2,25 @@ import { durationToMs, formatDurationMs, parseDuration } from "../../../lib/util
 import type { JsonValue } from "../../../lib/util/json.ts";
 import type { ConfigReader } from "../reader.ts";
 import {
-  BOOL,
-  FLOAT,
-  INT,
+  BOOL_KIND,
+  FLOAT_KIND,
+  INT_KIND,
   type KeySchema,
-  listOf,
-  OPAQUE_MAP,
-  object,
+  listKind,
+  OPAQUE_MAP_KIND,
+  objectKind,
   type SettingKind,
-  STRING,
-  STRING_MAP,
-  STRINGS,
-  UINT,
-  UINT32,
-  UINT64,
+  STRING_KIND,
+  STRING_LIST_KIND,
+  STRING_MAP_KIND,
+  UINT_KIND,
+  UINT32_KIND,
+  UINT64_KIND,
 } from "../schema/kinds.ts";
-import type { Definition, Setting } from "../settings.ts";
+import type { SettingsTree, SettingValue } from "../settings.ts";
 
 /** Optional attributes of a setting. `W` is the type of its value in a configuration file. */
-export interface SettingOptions<W extends Setting> {
+export interface SettingOptions<W extends SettingValue> {
   readonly default?: W;
   /** The default in `-dev` mode, if it differs. */
   readonly inDev?: W;
@@ -29,13 +29,13 @@ export interface SettingOptions<W extends Setting> {
    */
   readonly zero?: W;
   readonly unit?: "bytes" | "seconds";
-  /** The flag of `kvorum agent` that sets it, without dashes. */
+  /** Name of the `kvorum agent` flag for this setting, without leading dashes. */
   readonly flag?: string;
   /** Marks a setting that is specific to Kvorum. */
   readonly own?: true;
   /** A legacy key, used if the current key is not set. */
   readonly formerly?: string;
-  /** A change takes effect on reload, without a restart. */
+  /** Whether a change takes effect on reload, without a restart. */
   readonly reloads?: true;
   /**
    * The field name in `agent/self`, with dots for nested objects. If absent, the setting is either
@@ -54,7 +54,7 @@ export interface SettingOptions<W extends Setting> {
 /**
  * The definition of a setting. `T` is the type of its parsed value, with durations in milliseconds.
  */
-export interface SettingEntry<T = unknown> extends SettingOptions<Setting> {
+export interface SettingEntry<T = unknown> extends SettingOptions<SettingValue> {
   /** The full dotted key, such as `ports.http`. */
   readonly key: string;
   /** Description for the reference manual and the flag's help text. */
@@ -63,12 +63,12 @@ export interface SettingEntry<T = unknown> extends SettingOptions<Setting> {
   /** The type name shown in the manual. */
   readonly type: string;
   /**
-   * Returns the configured value or the default. Records an error in `from` if the value is
+   * Returns the configured value or the default. Records an error in `reader` if the value is
    * invalid.
    */
-  read(from: ConfigReader): T;
+  read(reader: ConfigReader): T;
   /** Returns the value as reported by `agent/self`. */
-  show(from: ConfigReader): JsonValue;
+  show(reader: ConfigReader): JsonValue;
 }
 
 /** The parsed values of a group of settings, keyed like the group. */
@@ -77,32 +77,32 @@ export type SettingValues<G extends Readonly<Record<string, SettingEntry>>> = {
 };
 
 export function readSettings<G extends Readonly<Record<string, SettingEntry>>>(
-  from: ConfigReader,
+  reader: ConfigReader,
   group: G,
 ): SettingValues<G> {
   return Object.fromEntries(
-    Object.entries(group).map(([name, entry]) => [name, entry.read(from)]),
+    Object.entries(group).map(([name, entry]) => [name, entry.read(reader)]),
   ) as SettingValues<G>;
 }
 
-type SettingFactory<T, W extends Setting> = (
+type SettingFactory<T, W extends SettingValue> = (
   key: string,
   about: string,
   options?: SettingOptions<W>,
 ) => SettingEntry<T>;
 
-interface SettingType<T, W extends Setting> {
+interface SettingType<T, W extends SettingValue> {
   readonly kind: SettingKind;
   readonly type: string;
   /**
    * Reads the value at a key, falling back to a default that is written in configuration file
    * syntax.
    */
-  readonly read: (from: ConfigReader, key: string, fallback: W | undefined) => T;
+  readonly read: (reader: ConfigReader, key: string, fallback: W | undefined) => T;
   readonly show?: (value: T) => JsonValue;
 }
 
-function createSettingFactory<T, W extends Setting>({
+function createSettingFactory<T, W extends SettingValue>({
   kind,
   type,
   read,
@@ -110,10 +110,10 @@ function createSettingFactory<T, W extends Setting>({
 }: SettingType<T, W>): SettingFactory<T, W> {
   return (key, about, options = {}) => {
     const { zero, formerly, secret = false, unit } = options;
-    const readConfigured = (from: ConfigReader): T =>
+    const readConfigured = (reader: ConfigReader): T =>
       read(
-        from,
-        formerly !== undefined && !isSet(from, key) && isSet(from, formerly) ? formerly : key,
+        reader,
+        formerly !== undefined && !isSet(reader, key) && isSet(reader, formerly) ? formerly : key,
         options.default,
       );
     return {
@@ -122,11 +122,11 @@ function createSettingFactory<T, W extends Setting>({
       about,
       kind,
       type: unit ?? type,
-      read: (from) => {
-        const value = readConfigured(from);
-        return zero !== undefined && Number(value) <= 0 ? read(from, "", zero) : value;
+      read: (reader) => {
+        const value = readConfigured(reader);
+        return zero !== undefined && Number(value) <= 0 ? read(reader, "", zero) : value;
       },
-      show: (from) => (secret ? "hidden" : show(readConfigured(from))),
+      show: (reader) => (secret ? "hidden" : show(readConfigured(reader))),
     };
   };
 }
@@ -134,71 +134,73 @@ function createSettingFactory<T, W extends Setting>({
 /**
  * Reports whether a key is set. An empty string counts as unset, so that the legacy key can apply.
  */
-function isSet(from: ConfigReader, key: string): boolean {
-  return from.has(key) && from.string(key, "set") !== "";
+function isSet(reader: ConfigReader, key: string): boolean {
+  return reader.has(key) && reader.string(key, "set") !== "";
 }
 
 function createNumberFactory(kind: SettingKind, type: string): SettingFactory<number, number> {
   return createSettingFactory({
     kind,
     type,
-    read: (from, key, fallback = 0) => from.number(key, fallback),
+    read: (reader, key, fallback = 0) => reader.number(key, fallback),
   });
 }
 
-export const text: SettingFactory<string, string> = createSettingFactory({
-  kind: STRING,
+export const stringSetting: SettingFactory<string, string> = createSettingFactory({
+  kind: STRING_KIND,
   type: "text",
-  read: (from, key, fallback) => from.string(key, fallback),
+  read: (reader, key, fallback) => reader.string(key, fallback),
 });
-export const bool: SettingFactory<boolean, boolean> = createSettingFactory({
-  kind: BOOL,
+export const boolSetting: SettingFactory<boolean, boolean> = createSettingFactory({
+  kind: BOOL_KIND,
   type: "true or false",
-  read: (from, key, fallback) => from.bool(key, fallback),
+  read: (reader, key, fallback) => reader.bool(key, fallback),
 });
-export const int = createNumberFactory(INT, "integer");
-export const uint = createNumberFactory(UINT, "integer");
-export const uint32 = createNumberFactory(UINT32, "integer");
-export const uint64 = createNumberFactory(UINT64, "integer");
-export const float = createNumberFactory(FLOAT, "number");
+export const intSetting = createNumberFactory(INT_KIND, "integer");
+export const uintSetting = createNumberFactory(UINT_KIND, "integer");
+export const uint32Setting = createNumberFactory(UINT32_KIND, "integer");
+export const uint64Setting = createNumberFactory(UINT64_KIND, "integer");
+export const floatSetting = createNumberFactory(FLOAT_KIND, "number");
 /** Defines a duration setting such as `1m30s`, which is parsed to milliseconds. */
-export const duration: SettingFactory<number, string> = createSettingFactory({
-  kind: STRING,
+export const durationSetting: SettingFactory<number, string> = createSettingFactory({
+  kind: STRING_KIND,
   type: "duration",
-  read: (from, key, fallback = "0s") => from.duration(key, durationToMs(parseDuration(fallback))),
+  read: (reader, key, fallback = "0s") =>
+    reader.duration(key, durationToMs(parseDuration(fallback))),
   show: formatDurationMs,
 });
-export const texts: SettingFactory<readonly string[], readonly string[]> = createSettingFactory({
-  kind: STRINGS,
-  type: "list of strings",
-  read: (from, key) => from.strings(key),
-});
-export const textMap: SettingFactory<
+export const stringListSetting: SettingFactory<readonly string[], readonly string[]> =
+  createSettingFactory({
+    kind: STRING_LIST_KIND,
+    type: "list of strings",
+    read: (reader, key) => reader.strings(key),
+  });
+export const stringMapSetting: SettingFactory<
   Readonly<Record<string, string>>,
-  Definition
+  SettingsTree
 > = createSettingFactory({
-  kind: STRING_MAP,
+  kind: STRING_MAP_KIND,
   type: "map of strings",
-  read: (from, key) => from.stringMap(key),
+  read: (reader, key) => reader.stringMap(key),
 });
 
 /**
- * Defines a setting that holds an object or, with `list`, several. `of` restricts the allowed keys.
- * Values are returned as written.
+ * Defines a setting that holds an object, or a list of objects if `list` is set. The `of` option
+ * restricts the allowed keys. Values are returned as written.
  */
-export function definitions(
+export function objectSetting(
   key: string,
   about: string,
-  options: SettingOptions<Definition> & {
+  options: SettingOptions<SettingsTree> & {
     readonly of?: () => KeySchema;
     readonly list?: true;
   } = {},
-): SettingEntry<readonly Definition[]> {
+): SettingEntry<readonly SettingsTree[]> {
   const { of, list = false, ...others } = options;
-  const one = of === undefined ? OPAQUE_MAP : object(of);
-  return createSettingFactory<readonly Definition[], Definition>({
-    kind: list ? listOf(one) : one,
+  const one = of === undefined ? OPAQUE_MAP_KIND : objectKind(of);
+  return createSettingFactory<readonly SettingsTree[], SettingsTree>({
+    kind: list ? listKind(one) : one,
     type: list ? "list" : "object",
-    read: (from, at) => from.trees(at),
+    read: (reader, at) => reader.trees(at),
   })(key, about, others);
 }

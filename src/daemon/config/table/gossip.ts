@@ -1,22 +1,38 @@
-import { bool, duration, float, int, type SettingEntry, text, texts } from "./entry.ts";
+import {
+  boolSetting,
+  durationSetting,
+  floatSetting,
+  intSetting,
+  type SettingEntry,
+  stringListSetting,
+  stringSetting,
+} from "./entry.ts";
 
 /** The `gossip_lan` settings. */
-export const LAN_TIMING = {
-  gossipIntervalMs: duration("gossip_lan.gossip_interval", "Interval between gossip rounds.", {
-    default: "200ms",
-    inDev: "100ms",
-    shown: "GossipLANGossipInterval",
-  }),
-  gossipNodes: int("gossip_lan.gossip_nodes", "Number of members to gossip to in each round.", {
-    default: 3,
-    shown: "GossipLANGossipNodes",
-  }),
-  probeIntervalMs: duration(
+export const LAN_TIMING_SETTINGS = {
+  gossipIntervalMs: durationSetting(
+    "gossip_lan.gossip_interval",
+    "Interval between gossip rounds.",
+    {
+      default: "200ms",
+      inDev: "100ms",
+      shown: "GossipLANGossipInterval",
+    },
+  ),
+  gossipNodes: intSetting(
+    "gossip_lan.gossip_nodes",
+    "Number of members to gossip to in each round.",
+    {
+      default: 3,
+      shown: "GossipLANGossipNodes",
+    },
+  ),
+  probeIntervalMs: durationSetting(
     "gossip_lan.probe_interval",
     "Interval between failure detection probes.",
     { default: "1s", inDev: "100ms", shown: "GossipLANProbeInterval" },
   ),
-  probeTimeoutMs: duration(
+  probeTimeoutMs: durationSetting(
     "gossip_lan.probe_timeout",
     "How long to wait for a probe response before falling back to indirect probes.",
     {
@@ -25,7 +41,7 @@ export const LAN_TIMING = {
       shown: "GossipLANProbeTimeout",
     },
   ),
-  suspicionMult: int(
+  suspicionMult: intSetting(
     "gossip_lan.suspicion_mult",
     "Multiplier for how long an unresponsive member is suspected before it is declared failed. Higher values slow detection but reduce false positives.",
     {
@@ -34,7 +50,7 @@ export const LAN_TIMING = {
       shown: "GossipLANSuspicionMult",
     },
   ),
-  retransmitMult: int(
+  retransmitMult: intSetting(
     "gossip_lan.retransmit_mult",
     "Multiplier for gossip retransmissions. Each message is sent this many times the logarithm of the pool size.",
     {
@@ -45,8 +61,8 @@ export const LAN_TIMING = {
 };
 
 /** The `gossip_wan` settings. */
-export const WAN_TIMING = {
-  gossipIntervalMs: duration(
+export const WAN_TIMING_SETTINGS = {
+  gossipIntervalMs: durationSetting(
     "gossip_wan.gossip_interval",
     "Like `gossip_lan.gossip_interval`, but for the WAN pool.",
     {
@@ -55,12 +71,12 @@ export const WAN_TIMING = {
       shown: "GossipWANGossipInterval",
     },
   ),
-  gossipNodes: int(
+  gossipNodes: intSetting(
     "gossip_wan.gossip_nodes",
     "Like `gossip_lan.gossip_nodes`, but for the WAN pool.",
     { default: 3, shown: "GossipWANGossipNodes" },
   ),
-  probeIntervalMs: duration(
+  probeIntervalMs: durationSetting(
     "gossip_wan.probe_interval",
     "Like `gossip_lan.probe_interval`, but for the WAN pool.",
     {
@@ -69,7 +85,7 @@ export const WAN_TIMING = {
       shown: "GossipWANProbeInterval",
     },
   ),
-  probeTimeoutMs: duration(
+  probeTimeoutMs: durationSetting(
     "gossip_wan.probe_timeout",
     "Like `gossip_lan.probe_timeout`, but for the WAN pool.",
     {
@@ -78,7 +94,7 @@ export const WAN_TIMING = {
       shown: "GossipWANProbeTimeout",
     },
   ),
-  suspicionMult: int(
+  suspicionMult: intSetting(
     "gossip_wan.suspicion_mult",
     "Like `gossip_lan.suspicion_mult`, but for the WAN pool.",
     {
@@ -87,7 +103,7 @@ export const WAN_TIMING = {
       shown: "GossipWANSuspicionMult",
     },
   ),
-  retransmitMult: int(
+  retransmitMult: intSetting(
     "gossip_wan.retransmit_mult",
     "Like `gossip_lan.retransmit_mult`, but for the WAN pool.",
     { default: 4, shown: "GossipWANRetransmitMult" },
@@ -95,13 +111,13 @@ export const WAN_TIMING = {
 };
 
 /** Reconnect timeouts, in milliseconds. */
-export const RECONNECT = {
-  lan: duration(
+export const RECONNECT_SETTINGS = {
+  lan: durationSetting(
     "reconnect_timeout",
     "Time after which a failed member is removed from the pool. Must be at least 8h.",
     { zero: "72h", shown: "ReconnectTimeoutLAN" },
   ),
-  wan: duration(
+  wan: durationSetting(
     "reconnect_timeout_wan",
     "Like `reconnect_timeout`, but for servers in other datacenters.",
     { zero: "72h", shown: "ReconnectTimeoutWAN" },
@@ -109,8 +125,8 @@ export const RECONNECT = {
 };
 
 /** Controls how agents report their network coordinates to the servers. */
-export const COORDINATES = {
-  ratePerSecond: float(
+export const COORDINATE_SETTINGS = {
+  ratePerSecond: floatSetting(
     "sync_coordinate_rate_target",
     "Target number of coordinate updates per second across the whole pool.",
     {
@@ -118,7 +134,7 @@ export const COORDINATES = {
       shown: "SyncCoordinateRateTarget",
     },
   ),
-  intervalMinMs: duration(
+  intervalMinMs: durationSetting(
     "sync_coordinate_interval_min",
     "Minimum interval between coordinate updates from one node.",
     {
@@ -126,7 +142,7 @@ export const COORDINATES = {
       shown: "SyncCoordinateIntervalMin",
     },
   ),
-  flushMs: duration(
+  flushMs: durationSetting(
     "consul.coordinate.update_period",
     "Interval between batched writes of coordinate updates.",
     {
@@ -137,18 +153,18 @@ export const COORDINATES = {
   ),
 };
 
-export const GOSSIP: readonly SettingEntry[] = [
-  text("serf_lan", "Address to listen on for gossip within the datacenter.", {
+export const GOSSIP_SETTINGS: readonly SettingEntry[] = [
+  stringSetting("serf_lan", "Address to listen on for gossip within the datacenter.", {
     flag: "serf-lan-bind",
   }),
-  text("serf_wan", "Address to listen on for gossip between datacenters.", {
+  stringSetting("serf_wan", "Address to listen on for gossip between datacenters.", {
     flag: "serf-wan-bind",
   }),
-  texts("serf_lan_allowed_cidrs", "Network (CIDR) that members may join from.", {
+  stringListSetting("serf_lan_allowed_cidrs", "Network (CIDR) that members may join from.", {
     flag: "serf-lan-allowed-cidrs",
     shown: "SerfAllowedCIDRsLAN",
   }),
-  texts(
+  stringListSetting(
     "serf_wan_allowed_cidrs",
     "Network (CIDR) that servers in other datacenters may join from.",
     {
@@ -156,12 +172,12 @@ export const GOSSIP: readonly SettingEntry[] = [
       shown: "SerfAllowedCIDRsWAN",
     },
   ),
-  text("encrypt", "Gossip encryption key, as generated by kvorum keygen.", {
+  stringSetting("encrypt", "Gossip encryption key, as generated by kvorum keygen.", {
     flag: "encrypt",
     shown: "EncryptKey",
     secret: true,
   }),
-  bool(
+  boolSetting(
     "encrypt_verify_incoming",
     "Rejects unencrypted gossip. Set to false while migrating a running cluster to encryption.",
     {
@@ -169,14 +185,14 @@ export const GOSSIP: readonly SettingEntry[] = [
       shown: "EncryptVerifyIncoming",
     },
   ),
-  bool("encrypt_verify_outgoing", "Encrypts outgoing gossip.", {
+  boolSetting("encrypt_verify_outgoing", "Encrypts outgoing gossip.", {
     default: true,
     shown: "EncryptVerifyOutgoing",
   }),
-  bool("disable_keyring_file", "Does not store the gossip keys in the data directory.", {
+  boolSetting("disable_keyring_file", "Does not store the gossip keys in the data directory.", {
     flag: "disable-keyring-file",
   }),
-  bool(
+  boolSetting(
     "disable_coordinates",
     "Disables network coordinates, which `near=` and `rtt` need to estimate distances between nodes.",
     { shown: "DisableCoordinates" },

@@ -1,17 +1,26 @@
-import { bool, duration, float, int, text, textMap, texts, uint64 } from "./entry.ts";
+import {
+  boolSetting,
+  durationSetting,
+  floatSetting,
+  intSetting,
+  stringListSetting,
+  stringMapSetting,
+  stringSetting,
+  uint64Setting,
+} from "./entry.ts";
 
-export const HTTP = {
-  blockEndpoints: texts(
+export const HTTP_SETTINGS = {
+  blockEndpoints: stringListSetting(
     "http_config.block_endpoints",
     "Path prefixes to block. Matching requests receive a 403 response.",
     { shown: "HTTPBlockEndpoints" },
   ),
-  responseHeaders: textMap(
+  responseHeaders: stringMapSetting(
     "http_config.response_headers",
     "Headers to add to every HTTP response.",
     { shown: "HTTPResponseHeaders" },
   ),
-  allowWriteHttpFrom: texts(
+  allowWriteHttpFrom: stringListSetting(
     "http_config.allow_write_http_from",
     "Network (CIDR) from which HTTP writes are allowed.",
     {
@@ -19,29 +28,29 @@ export const HTTP = {
       shown: "AllowWriteHTTPFrom",
     },
   ),
-  allowAdminFrom: texts(
+  allowAdminFrom: stringListSetting(
     "http_config.allow_admin_from",
     "Networks (CIDR) whose clients may administer a restricted swarm, in addition to root and the agent's user.",
     {
       own: true,
     },
   ),
-  allowedHosts: texts(
+  allowedHosts: stringListSetting(
     "http_config.allowed_hosts",
     "Additional host names whose web pages may call privileged routes, such as `kvorum.example.com` or `*.example.com`.",
     {
       own: true,
     },
   ),
-  useCache: bool("http_config.use_cache", "Honors the `?cached` query parameter.", {
+  useCache: boolSetting("http_config.use_cache", "Honors the `?cached` query parameter.", {
     default: true,
     shown: "HTTPUseCache",
   }),
-  debug: bool("enable_debug", "Serves profiles under `/debug/pprof/`.", {
+  debug: boolSetting("enable_debug", "Serves profiles under `/debug/pprof/`.", {
     inDev: true,
     shown: "EnableDebug",
   }),
-  disableUnprintableCharFilter: bool(
+  disableUnprintableCharFilter: boolSetting(
     "disable_http_unprintable_char_filter",
     "Allows writing keys whose names contain control characters.",
     {
@@ -50,37 +59,41 @@ export const HTTP = {
   ),
 };
 
-export const UNIX_SOCKETS = {
-  user: text(
+export const UNIX_SOCKET_SETTINGS = {
+  user: stringSetting(
     "unix_sockets.user",
     "Owner of the Unix sockets in `addresses`, as a name or UID. Only root can assign them to another user.",
     { shown: "UnixSocketUser" },
   ),
-  group: text("unix_sockets.group", "Group of the Unix sockets in `addresses`, as a name or GID.", {
-    shown: "UnixSocketGroup",
-  }),
-  mode: text(
+  group: stringSetting(
+    "unix_sockets.group",
+    "Group of the Unix sockets in `addresses`, as a name or GID.",
+    {
+      shown: "UnixSocketGroup",
+    },
+  ),
+  mode: stringSetting(
     "unix_sockets.mode",
     "File mode of the Unix sockets in `addresses`, in octal, such as `0660`.",
     { shown: "UnixSocketMode" },
   ),
 };
 
-export const UI = {
-  enabled: bool("ui", "Serves the web UI.", { inDev: true, flag: "ui", shown: "EnableUI" }),
-  dir: text("ui_dir", "Directory that contains a custom web UI.", {
+export const UI_SETTINGS = {
+  enabled: boolSetting("ui", "Serves the web UI.", { inDev: true, flag: "ui", shown: "EnableUI" }),
+  dir: stringSetting("ui_dir", "Directory that contains a custom web UI.", {
     flag: "ui-dir",
     shown: "UIDir",
     effect: "none",
   }),
-  contentPath: text("ui_content_path", "URL path of the web UI. Defaults to /ui/.", {
+  contentPath: stringSetting("ui_content_path", "URL path of the web UI. Defaults to /ui/.", {
     default: "/ui/",
     flag: "ui-content-path",
   }),
 };
 
-export const LIMITS = {
-  httpMaxConnsPerClient: int(
+export const LIMIT_SETTINGS = {
+  httpMaxConnsPerClient: intSetting(
     "limits.http_max_conns_per_client",
     "Maximum number of HTTP connections per client address, or 0 for no limit.",
     {
@@ -89,7 +102,7 @@ export const LIMITS = {
       shown: "HTTPMaxConnsPerClient",
     },
   ),
-  httpMaxRequestsPerClient: float(
+  httpMaxRequestsPerClient: floatSetting(
     "limits.http_max_requests_per_client",
     "Maximum number of API requests per second per client address, or 0 for no limit.",
     {
@@ -97,7 +110,7 @@ export const LIMITS = {
       reloads: true,
     },
   ),
-  httpMaxBytesPerClient: float(
+  httpMaxBytesPerClient: floatSetting(
     "limits.http_max_bytes_per_client",
     "Maximum bytes per second sent to and received from one client address, or 0 for no limit.",
     {
@@ -105,12 +118,12 @@ export const LIMITS = {
       reloads: true,
     },
   ),
-  httpsHandshakeTimeoutMs: duration(
+  httpsHandshakeTimeoutMs: durationSetting(
     "limits.https_handshake_timeout",
     "Timeout for the TLS handshake of an HTTPS connection.",
     { default: "5s", shown: "HTTPSHandshakeTimeout" },
   ),
-  rpcHandshakeTimeoutMs: duration(
+  rpcHandshakeTimeoutMs: durationSetting(
     "limits.rpc_handshake_timeout",
     "Timeout for another agent to complete the RPC handshake.",
     {
@@ -118,7 +131,7 @@ export const LIMITS = {
       shown: "RPCHandshakeTimeout",
     },
   ),
-  rpcMaxConnsPerClient: int(
+  rpcMaxConnsPerClient: intSetting(
     "limits.rpc_max_conns_per_client",
     "Maximum number of RPC connections from one agent to a server.",
     {
@@ -127,7 +140,7 @@ export const LIMITS = {
       shown: "RPCMaxConnsPerClient",
     },
   ),
-  rpcRate: float(
+  rpcRate: floatSetting(
     "limits.rpc_rate",
     "Maximum number of RPC requests per second from a client agent to the servers, or -1 for no limit.",
     {
@@ -136,19 +149,27 @@ export const LIMITS = {
       shown: "RPCRateLimit",
     },
   ),
-  rpcMaxBurst: int("limits.rpc_max_burst", "Maximum burst of requests that `rpc_rate` allows.", {
-    default: 1000,
-    reloads: true,
-    shown: "RPCMaxBurst",
-  }),
-  kvMaxValueBytes: uint64("limits.kv_max_value_size", "Maximum size of a KV value.", {
+  rpcMaxBurst: intSetting(
+    "limits.rpc_max_burst",
+    "Maximum burst of requests that `rpc_rate` allows.",
+    {
+      default: 1000,
+      reloads: true,
+      shown: "RPCMaxBurst",
+    },
+  ),
+  kvMaxValueBytes: uint64Setting("limits.kv_max_value_size", "Maximum size of a KV value.", {
     default: 512 * 1024,
     unit: "bytes",
     shown: "KVMaxValueSize",
   }),
-  txnMaxReqBytes: uint64("limits.txn_max_req_len", "Maximum size of a transaction request.", {
-    unit: "bytes",
-    default: 512 * 1024,
-    shown: "TxnMaxReqLen",
-  }),
+  txnMaxReqBytes: uint64Setting(
+    "limits.txn_max_req_len",
+    "Maximum size of a transaction request.",
+    {
+      unit: "bytes",
+      default: 512 * 1024,
+      shown: "TxnMaxReqLen",
+    },
+  ),
 };

@@ -1,56 +1,73 @@
-import { ACCESS, ACL_DATACENTER, TOKENS } from "./access.ts";
-import { ADDRESSES } from "./addresses.ts";
-import { AUDIT } from "./audit.ts";
-import { AUTHORIZATION, AUTO_CONFIG, JWT_METHOD } from "./auto-config.ts";
-import { AUTOPILOT, JOIN, RAFT } from "./cluster.ts";
-import { DNS, DNS_OTHERS, SOA } from "./dns.ts";
+import { ACL_DATACENTER_SETTING, ACL_SETTINGS, ACL_TOKEN_SETTINGS } from "./access.ts";
+import { ADDRESS_SETTINGS } from "./addresses.ts";
+import { AUDIT_SETTINGS } from "./audit.ts";
+import {
+  AUTO_CONFIG_AUTHORIZATION_SETTINGS,
+  AUTO_CONFIG_JWT_SETTINGS,
+  AUTO_CONFIG_SETTINGS,
+} from "./auto-config.ts";
+import { AUTOPILOT_SETTINGS, JOIN_SETTINGS, RAFT_SETTINGS } from "./cluster.ts";
+import { DNS_SETTINGS, DNS_SOA_SETTINGS, RAW_DNS_SETTINGS } from "./dns.ts";
 import type { SettingEntry } from "./entry.ts";
-import { COORDINATES, GOSSIP, LAN_TIMING, RECONNECT, WAN_TIMING } from "./gossip.ts";
-import { HTTP, LIMITS, UI, UNIX_SOCKETS } from "./http.ts";
-import { LOG, LOG_OTHERS, TELEMETRY } from "./log.ts";
-import { AGENT, AGENT_OTHERS, DEFINITIONS, ENGINE, GENERAL, NODE } from "./node.ts";
-import { TLS, TLS_OTHERS } from "./tls.ts";
-import { UNUSED } from "./unused.ts";
+import {
+  COORDINATE_SETTINGS,
+  GOSSIP_SETTINGS,
+  LAN_TIMING_SETTINGS,
+  RECONNECT_SETTINGS,
+  WAN_TIMING_SETTINGS,
+} from "./gossip.ts";
+import { HTTP_SETTINGS, LIMIT_SETTINGS, UI_SETTINGS, UNIX_SOCKET_SETTINGS } from "./http.ts";
+import { LOG_SETTINGS, RAW_LOG_SETTINGS, TELEMETRY_SETTINGS } from "./log.ts";
+import {
+  AGENT_SETTINGS,
+  DEFINITION_SETTINGS,
+  ENGINE_SETTINGS,
+  GENERAL_SETTINGS,
+  NODE_SETTINGS,
+  RAW_AGENT_SETTINGS,
+} from "./node.ts";
+import { RAW_TLS_SETTINGS, TLS_SETTINGS } from "./tls.ts";
+import { IGNORED_SETTINGS } from "./unused.ts";
 
 const GROUPS: readonly { readonly [name: string]: SettingEntry }[] = [
-  GENERAL,
-  AGENT,
-  JOIN,
-  RAFT,
-  AUTOPILOT,
-  LAN_TIMING,
-  WAN_TIMING,
-  RECONNECT,
-  COORDINATES,
-  ACCESS,
-  TOKENS,
-  DNS,
-  SOA,
-  HTTP,
-  UNIX_SOCKETS,
-  UI,
-  LIMITS,
-  LOG,
-  TELEMETRY,
-  TLS,
-  AUTO_CONFIG,
-  AUTHORIZATION,
-  JWT_METHOD,
+  GENERAL_SETTINGS,
+  AGENT_SETTINGS,
+  JOIN_SETTINGS,
+  RAFT_SETTINGS,
+  AUTOPILOT_SETTINGS,
+  LAN_TIMING_SETTINGS,
+  WAN_TIMING_SETTINGS,
+  RECONNECT_SETTINGS,
+  COORDINATE_SETTINGS,
+  ACL_SETTINGS,
+  ACL_TOKEN_SETTINGS,
+  DNS_SETTINGS,
+  DNS_SOA_SETTINGS,
+  HTTP_SETTINGS,
+  UNIX_SOCKET_SETTINGS,
+  UI_SETTINGS,
+  LIMIT_SETTINGS,
+  LOG_SETTINGS,
+  TELEMETRY_SETTINGS,
+  TLS_SETTINGS,
+  AUTO_CONFIG_SETTINGS,
+  AUTO_CONFIG_AUTHORIZATION_SETTINGS,
+  AUTO_CONFIG_JWT_SETTINGS,
 ];
 const NAMED = [
-  ...NODE,
-  ...AGENT_OTHERS,
-  ...DNS_OTHERS,
-  ...TLS_OTHERS,
-  ...LOG_OTHERS,
-  ...ADDRESSES,
-  ...GOSSIP,
-  ...ENGINE,
-  ...AUDIT,
-  ...DEFINITIONS,
-  ACL_DATACENTER,
+  ...NODE_SETTINGS,
+  ...RAW_AGENT_SETTINGS,
+  ...RAW_DNS_SETTINGS,
+  ...RAW_TLS_SETTINGS,
+  ...RAW_LOG_SETTINGS,
+  ...ADDRESS_SETTINGS,
+  ...GOSSIP_SETTINGS,
+  ...ENGINE_SETTINGS,
+  ...AUDIT_SETTINGS,
+  ...DEFINITION_SETTINGS,
+  ACL_DATACENTER_SETTING,
   ...GROUPS.flatMap((group) => Object.values(group)),
-  ...UNUSED,
+  ...IGNORED_SETTINGS,
 ];
 
 /**
@@ -58,7 +75,7 @@ const NAMED = [
  * drives parsing, defaults, flags, `validate`, startup warnings, reload, `agent/self` and
  * `docs/configuration.md`.
  */
-export const SETTINGS: readonly SettingEntry[] = NAMED.flatMap((entry) =>
+export const ALL_SETTINGS: readonly SettingEntry[] = NAMED.flatMap((entry) =>
   entry.formerly === undefined ? [entry] : [entry, createLegacyEntry(entry, entry.formerly)],
 );
 

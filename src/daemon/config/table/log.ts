@@ -1,22 +1,32 @@
-import { bool, duration, int, type SettingEntry, text, texts } from "./entry.ts";
+import {
+  boolSetting,
+  durationSetting,
+  intSetting,
+  type SettingEntry,
+  stringListSetting,
+  stringSetting,
+} from "./entry.ts";
 
-export const LOG = {
-  json: bool("log_json", "Writes the log as JSON.", { flag: "log-json", shown: "Logging.LogJSON" }),
-  file: text("log_file", "Also writes the log to this file.", {
+export const LOG_SETTINGS = {
+  json: boolSetting("log_json", "Writes the log as JSON.", {
+    flag: "log-json",
+    shown: "Logging.LogJSON",
+  }),
+  file: stringSetting("log_file", "Also writes the log to this file.", {
     flag: "log-file",
     shown: "Logging.LogFilePath",
   }),
-  rotateBytes: int("log_rotate_bytes", "Size at which a new log file is started.", {
+  rotateBytes: intSetting("log_rotate_bytes", "Size at which a new log file is started.", {
     unit: "bytes",
     flag: "log-rotate-bytes",
     shown: "Logging.LogRotateBytes",
   }),
-  rotateMs: duration("log_rotate_duration", "Age at which a new log file is started.", {
+  rotateMs: durationSetting("log_rotate_duration", "Age at which a new log file is started.", {
     zero: "24h",
     flag: "log-rotate-duration",
     shown: "Logging.LogRotateDuration",
   }),
-  rotateMaxFiles: int(
+  rotateMaxFiles: intSetting(
     "log_rotate_max_files",
     "Number of rotated log files to keep: 0 keeps all, and -1 keeps none.",
     {
@@ -24,32 +34,40 @@ export const LOG = {
       shown: "Logging.LogRotateMaxFiles",
     },
   ),
-  syslog: bool("enable_syslog", "Also sends the log to syslog, through `/dev/log`. Linux only.", {
-    flag: "syslog",
-    shown: "Logging.EnableSyslog",
-  }),
-  syslogFacility: text("syslog_facility", "Facility of the messages sent to syslog.", {
+  syslog: boolSetting(
+    "enable_syslog",
+    "Also sends the log to syslog, through `/dev/log`. Linux only.",
+    {
+      flag: "syslog",
+      shown: "Logging.EnableSyslog",
+    },
+  ),
+  syslogFacility: stringSetting("syslog_facility", "Facility of the messages sent to syslog.", {
     default: "LOCAL0",
     shown: "Logging.SyslogFacility",
   }),
 };
 
-export const TELEMETRY = {
-  disableHostname: bool("telemetry.disable_hostname", "Omits the host name from metric names.", {
-    shown: "Telemetry.DisableHostname",
-  }),
-  metricsPrefix: text("telemetry.metrics_prefix", "Prefix for all metric names.", {
+export const TELEMETRY_SETTINGS = {
+  disableHostname: boolSetting(
+    "telemetry.disable_hostname",
+    "Omits the host name from metric names.",
+    {
+      shown: "Telemetry.DisableHostname",
+    },
+  ),
+  metricsPrefix: stringSetting("telemetry.metrics_prefix", "Prefix for all metric names.", {
     default: "consul",
     shown: "Telemetry.MetricsPrefix",
   }),
-  prometheusRetentionMs: duration(
+  prometheusRetentionMs: durationSetting(
     "telemetry.prometheus_retention_time",
     "Accepted for compatibility. Prometheus metrics are always available.",
     {
       shown: "Telemetry.PrometheusRetentionTime",
     },
   ),
-  filterDefault: bool(
+  filterDefault: boolSetting(
     "telemetry.filter_default",
     "Whether to report metrics that match no `prefix_filter` rule.",
     {
@@ -58,27 +76,27 @@ export const TELEMETRY = {
       shown: "Telemetry.FilterDefault",
     },
   ),
-  prefixFilter: texts(
+  prefixFilter: stringListSetting(
     "telemetry.prefix_filter",
     "Metric name prefixes to allow (starting with `+`) or block (starting with `-`).",
     { reloads: true },
   ),
-  statsdAddress: text(
+  statsdAddress: stringSetting(
     "telemetry.statsd_address",
     "Address (`host:port`) of a StatsD server to send metrics to.",
     { shown: "Telemetry.StatsdAddr" },
   ),
-  statsiteAddress: text(
+  statsiteAddress: stringSetting(
     "telemetry.statsite_address",
     "Address (`host:port`) of a statsite server to send metrics to.",
     { shown: "Telemetry.StatsiteAddr" },
   ),
-  dogstatsdAddress: text(
+  dogstatsdAddress: stringSetting(
     "telemetry.dogstatsd_addr",
     "Address (`host:port`) of a DogStatsD server to send metrics to.",
     { shown: "Telemetry.DogstatsdAddr" },
   ),
-  dogstatsdTags: texts(
+  dogstatsdTags: stringListSetting(
     "telemetry.dogstatsd_tags",
     "Tags (`name:value`) to add to all DogStatsD metrics.",
     { shown: "Telemetry.DogstatsdTags" },
@@ -86,8 +104,8 @@ export const TELEMETRY = {
 };
 
 /** Settings that are converted before they are stored in `LogSettings`. */
-export const LOG_OTHERS: readonly SettingEntry[] = [
-  text("log_level", "Minimum log level: trace, debug, info, warn or err.", {
+export const RAW_LOG_SETTINGS: readonly SettingEntry[] = [
+  stringSetting("log_level", "Minimum log level: trace, debug, info, warn or err.", {
     default: "INFO",
     inDev: "DEBUG",
     flag: "log-level",

@@ -1,82 +1,86 @@
-import { CHECK, SERVICE } from "../schema/services.ts";
+import { CHECK_SCHEMA, SERVICE_SCHEMA } from "../schema/services.ts";
 import {
-  bool,
-  definitions,
-  duration,
-  int,
+  boolSetting,
+  durationSetting,
+  intSetting,
+  objectSetting,
   type SettingEntry,
-  text,
-  textMap,
-  texts,
+  stringListSetting,
+  stringMapSetting,
+  stringSetting,
 } from "./entry.ts";
 
-export const NODE: readonly SettingEntry[] = [
-  text("datacenter", "Datacenter of this agent.", { default: "dc1", flag: "datacenter" }),
-  text(
+export const NODE_SETTINGS: readonly SettingEntry[] = [
+  stringSetting("datacenter", "Datacenter of this agent.", { default: "dc1", flag: "datacenter" }),
+  stringSetting(
     "primary_datacenter",
     "The authoritative datacenter, from which other datacenters get tokens and settings.",
   ),
-  text(
+  stringSetting(
     "node_name",
     "Name of this node, which must be unique in the cluster. Defaults to the host name.",
     { flag: "node" },
   ),
-  text(
+  stringSetting(
     "node_id",
     "Permanent ID of this node, as a UUID. By default, it is generated and stored in the data directory.",
     { flag: "node-id" },
   ),
-  text("data_dir", "Directory in which the agent stores its state.", { flag: "data-dir" }),
-  bool("server", "Runs this agent in server mode.", {
+  stringSetting("data_dir", "Directory in which the agent stores its state.", { flag: "data-dir" }),
+  boolSetting("server", "Runs this agent in server mode.", {
     inDev: true,
     flag: "server",
     shown: "ServerMode",
   }),
-  bool("bootstrap", "Allows this server to bootstrap a cluster by electing itself leader.", {
+  boolSetting("bootstrap", "Allows this server to bootstrap a cluster by electing itself leader.", {
     flag: "bootstrap",
   }),
-  int("bootstrap_expect", "Number of servers to wait for before the first election.", {
+  intSetting("bootstrap_expect", "Number of servers to wait for before the first election.", {
     flag: "bootstrap-expect",
   }),
-  bool(
+  boolSetting(
     "disable_host_node_id",
     "Accepted for compatibility. Generated node IDs are always random.",
     { default: true, flag: "disable-host-node-id", shown: "DisableHostNodeID" },
   ),
-  bool(
+  boolSetting(
     "disable_anonymous_signature",
     "Accepted for compatibility. Kvorum never sends an anonymous signature.",
     { inDev: true, shown: "DisableAnonymousSignature" },
   ),
-  bool("disable_update_check", "Accepted for compatibility. Kvorum never checks for updates.", {
-    shown: "DisableUpdateCheck",
-  }),
-  int("protocol", "Version of the protocol between agents.", {
+  boolSetting(
+    "disable_update_check",
+    "Accepted for compatibility. Kvorum never checks for updates.",
+    {
+      shown: "DisableUpdateCheck",
+    },
+  ),
+  intSetting("protocol", "Version of the protocol between agents.", {
     default: 2,
     flag: "protocol",
     shown: "RPCProtocol",
   }),
-  int("raft_protocol", "Version of the Raft protocol.", {
+  intSetting("raft_protocol", "Version of the Raft protocol.", {
     flag: "raft-protocol",
     shown: "RaftProtocol",
   }),
-  bool(
+  boolSetting(
     "leave_on_terminate",
     "Leaves the cluster on SIGTERM. True by default for clients, false for servers.",
   ),
-  bool(
+  boolSetting(
     "skip_leave_on_interrupt",
     "Does not leave the cluster on SIGINT. True by default for servers, false for clients.",
   ),
 ];
 
-export const GENERAL = {
-  nodeMeta: textMap("node_meta", "A key:value pair of metadata for this node.", {
+export const GENERAL_SETTINGS = {
+  nodeMeta: stringMapSetting("node_meta", "A key:value pair of metadata for this node.", {
     flag: "node-meta",
     reloads: true,
     shown: "NodeMeta",
   }),
-  dataKeyFile: text(
+  dataKeyFile: stringSetting(
     "data_key_file",
     "File with the key that encrypts the data directory. See [security](security.md#encrypted-storage).",
     {
@@ -84,11 +88,11 @@ export const GENERAL = {
       reloads: true,
     },
   ),
-  pidFile: text("pid_file", "File to write the process ID to.", {
+  pidFile: stringSetting("pid_file", "File to write the process ID to.", {
     flag: "pid-file",
     shown: "PidFile",
   }),
-  shutdownTimeoutMs: duration(
+  shutdownTimeoutMs: durationSetting(
     "shutdown_timeout",
     "Maximum time for a graceful shutdown after a signal. When it expires, the agent exits with status 1.",
     {
@@ -97,11 +101,11 @@ export const GENERAL = {
       own: true,
     },
   ),
-  sessionTtlMinMs: duration("session_ttl_min", "Minimum allowed session TTL.", {
+  sessionTtlMinMs: durationSetting("session_ttl_min", "Minimum allowed session TTL.", {
     zero: "10s",
     shown: "SessionTTLMin",
   }),
-  defaultQueryTimeMs: duration(
+  defaultQueryTimeMs: durationSetting(
     "default_query_time",
     "Wait time for a blocking query that does not specify one.",
     {
@@ -110,57 +114,61 @@ export const GENERAL = {
       shown: "DefaultQueryTime",
     },
   ),
-  maxQueryTimeMs: duration("max_query_time", "Maximum time that a blocking query may wait.", {
-    default: "600s",
-    flag: "max-query-time",
-    shown: "MaxQueryTime",
-  }),
-  discoveryMaxStaleMs: duration(
+  maxQueryTimeMs: durationSetting(
+    "max_query_time",
+    "Maximum time that a blocking query may wait.",
+    {
+      default: "600s",
+      flag: "max-query-time",
+      shown: "MaxQueryTime",
+    },
+  ),
+  discoveryMaxStaleMs: durationSetting(
     "discovery_max_stale",
     "Allows any server to serve catalog and health reads with data up to this stale. With 0s, the leader serves them.",
     { default: "0s", shown: "DiscoveryMaxStale" },
   ),
-  leaveDrainTimeMs: duration(
+  leaveDrainTimeMs: durationSetting(
     "performance.leave_drain_time",
     "How long an agent continues to serve requests while it leaves the cluster.",
     { default: "5s", shown: "LeaveDrainTime" },
   ),
-  rpcHoldTimeoutMs: duration(
+  rpcHoldTimeoutMs: durationSetting(
     "performance.rpc_hold_timeout",
     "How long a request waits for a leader to be elected before it fails.",
     { default: "7s", shown: "RPCHoldTimeout" },
   ),
 };
 
-export const DEFINITIONS: readonly SettingEntry[] = [
-  definitions("service", "Defines a service on this agent. See [services](services.md).", {
-    of: () => SERVICE,
+export const DEFINITION_SETTINGS: readonly SettingEntry[] = [
+  objectSetting("service", "Defines a service on this agent. See [services](services.md).", {
+    of: () => SERVICE_SCHEMA,
     reloads: true,
   }),
-  definitions("services", "A list of service definitions.", {
-    of: () => SERVICE,
+  objectSetting("services", "A list of service definitions.", {
+    of: () => SERVICE_SCHEMA,
     list: true,
     reloads: true,
   }),
-  definitions("check", "Defines a health check on this node. See [services](services.md).", {
-    of: () => CHECK,
+  objectSetting("check", "Defines a health check on this node. See [services](services.md).", {
+    of: () => CHECK_SCHEMA,
     reloads: true,
   }),
-  definitions("checks", "A list of health check definitions.", {
-    of: () => CHECK,
+  objectSetting("checks", "A list of health check definitions.", {
+    of: () => CHECK_SCHEMA,
     list: true,
     reloads: true,
   }),
-  definitions(
+  objectSetting(
     "watches",
     "Watches, which run a program or call an HTTP endpoint when data changes. See [services](services.md#watches).",
     { list: true, reloads: true },
   ),
-  definitions("snapshot_agent", "Configuration for Consul's separate snapshot agent. Ignored."),
+  objectSetting("snapshot_agent", "Configuration for Consul's separate snapshot agent. Ignored."),
 ];
 
-export const ENGINE: readonly SettingEntry[] = [
-  text(
+export const ENGINE_SETTINGS: readonly SettingEntry[] = [
+  stringSetting(
     "engine",
     "Address of the Docker engine that runs containers: unix://PATH, tcp://HOST:PORT or none. Defaults to DOCKER_HOST or the standard Docker socket.",
     {
@@ -168,7 +176,7 @@ export const ENGINE: readonly SettingEntry[] = [
       own: true,
     },
   ),
-  text(
+  stringSetting(
     "publish_path",
     "How connections to published ports are forwarded to tasks: by the `agent`, by the `kernel` where possible, or `auto` to choose per port. See [services](orchestrator.md#published-ports).",
     {
@@ -176,17 +184,17 @@ export const ENGINE: readonly SettingEntry[] = [
       own: true,
     },
   ),
-  texts(
+  stringListSetting(
     "task_port_allowed_cidrs",
     "Network (CIDR) that may connect to the ports of tasks behind published ports, in addition to the cluster's nodes. See [services](orchestrator.md#task-ports).",
     { own: true },
   ),
-  text(
+  stringSetting(
     "engine_api",
     "Address on which to serve the cluster-wide Docker Engine API: unix://PATH or tcp://IP:PORT.",
     { flag: "engine-api", own: true },
   ),
-  int(
+  intSetting(
     "spare_sandboxes",
     "Number of sandbox containers to create in advance, each with a network ready for a task. Speeds up the start of tasks that have no ports or networks.",
     {
@@ -194,7 +202,7 @@ export const ENGINE: readonly SettingEntry[] = [
       own: true,
     },
   ),
-  bool(
+  boolSetting(
     "enable_process_tasks",
     "Allows tasks with the image `process` to run as plain processes on this node. Enabled by -dev.",
     {
@@ -205,8 +213,8 @@ export const ENGINE: readonly SettingEntry[] = [
   ),
 ];
 
-export const AGENT = {
-  checkUpdateIntervalMs: duration(
+export const AGENT_SETTINGS = {
+  checkUpdateIntervalMs: durationSetting(
     "check_update_interval",
     "Maximum delay before changed check output is synced to the catalog if the status is unchanged. 0s syncs immediately.",
     {
@@ -214,7 +222,7 @@ export const AGENT = {
       shown: "CheckUpdateInterval",
     },
   ),
-  checkOutputMaxBytes: int(
+  checkOutputMaxBytes: intSetting(
     "check_output_max_size",
     "Maximum number of bytes of check output to store. Defaults to 4096.",
     {
@@ -224,11 +232,15 @@ export const AGENT = {
       shown: "CheckOutputMaxSize",
     },
   ),
-  discardCheckOutput: bool("discard_check_output", "Does not store check output in the catalog.", {
-    reloads: true,
-    shown: "DiscardCheckOutput",
-  }),
-  deregisterMinMs: duration(
+  discardCheckOutput: boolSetting(
+    "discard_check_output",
+    "Does not store check output in the catalog.",
+    {
+      reloads: true,
+      shown: "DiscardCheckOutput",
+    },
+  ),
+  deregisterMinMs: durationSetting(
     "check_deregister_interval_min",
     "Minimum effective value of `deregister_critical_service_after`.",
     {
@@ -236,7 +248,7 @@ export const AGENT = {
       shown: "CheckDeregisterIntervalMin",
     },
   ),
-  reapIntervalMs: duration(
+  reapIntervalMs: durationSetting(
     "check_reap_interval",
     "Interval between scans for services that have been critical long enough to be deregistered.",
     {
@@ -244,7 +256,7 @@ export const AGENT = {
       shown: "CheckReapInterval",
     },
   ),
-  fullSyncIntervalMs: duration(
+  fullSyncIntervalMs: durationSetting(
     "ae_interval",
     "Interval between full anti-entropy syncs of the agent's services with the catalog. It increases in large clusters.",
     {
@@ -252,7 +264,7 @@ export const AGENT = {
       shown: "AEInterval",
     },
   ),
-  remotePrograms: bool(
+  remotePrograms: boolSetting(
     "enable_script_checks",
     "Allows script checks, including those registered through the HTTP API.",
     {
@@ -263,19 +275,19 @@ export const AGENT = {
 };
 
 /** Settings that are converted before they are stored in `AgentSettings`. */
-export const AGENT_OTHERS: readonly SettingEntry[] = [
-  bool("enable_local_script_checks", "Allows script checks from configuration files.", {
+export const RAW_AGENT_SETTINGS: readonly SettingEntry[] = [
+  boolSetting("enable_local_script_checks", "Allows script checks from configuration files.", {
     flag: "enable-local-script-checks",
   }),
-  bool("disable_remote_exec", "Disables `kvorum exec` on this agent.", {
+  boolSetting("disable_remote_exec", "Disables `kvorum exec` on this agent.", {
     default: true,
     shown: "DisableRemoteExec",
   }),
-  int("ports.sidecar_min_port", "Lowest port to assign to sidecar services.", {
+  intSetting("ports.sidecar_min_port", "Lowest port to assign to sidecar services.", {
     default: 21_000,
     shown: "ConnectSidecarMinPort",
   }),
-  int("ports.sidecar_max_port", "Highest port to assign to sidecar services.", {
+  intSetting("ports.sidecar_max_port", "Highest port to assign to sidecar services.", {
     default: 21_255,
     shown: "ConnectSidecarMaxPort",
   }),

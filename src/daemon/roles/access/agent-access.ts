@@ -11,7 +11,7 @@ import {
 } from "../../../model/acl/index.ts";
 import type { Backend } from "../../../model/index.ts";
 import type { AccessConfig } from "../../config/index.ts";
-import { MAX_CACHED_TOKENS, OWN_TOKEN_WAIT_MS } from "../limits.ts";
+import { AGENT_TOKEN_RESOLVE_TIMEOUT_MS, MAX_CACHED_TOKENS } from "../limits.ts";
 import type { HostAccess } from "../options.ts";
 import type { TokenFile } from "./token-file.ts";
 import type { AgentTokenStore } from "./tokens.ts";
@@ -30,7 +30,10 @@ export interface AgentAccessOptions {
   readonly clock: Clock;
   readonly datacenter: string;
   readonly nodeName: string;
-  /** Servers resolve tokens from their own state on every request instead of using the cache. */
+  /**
+   * Whether this agent is a server. Servers resolve tokens from their own state on every request
+   * instead of using the cache.
+   */
   readonly isServer: boolean;
 }
 
@@ -105,8 +108,8 @@ export class AgentAccess implements AgentAclService, HostAccess {
   async checkSwarm(requestToken: string, action: "events" | "membership"): Promise<void> {
     const authz =
       requestToken === "" ? await this.#resolveOwnToken() : await this.authorizer(requestToken);
-    // A worker's own token has only a node identity, and `docker swarm leave` has to work for
-    // whoever controls its engine.
+    // A worker's own token has only a node identity, but any user who controls its Docker Engine
+    // must be able to run `docker swarm leave`.
     const managesNode =
       (requestToken === "" && authz.allowsGlobal("host", "write")) ||
       authz.allows("agent", this.#options.nodeName, "write");
@@ -140,7 +143,7 @@ export class AgentAccess implements AgentAclService, HostAccess {
     const cached = this.#cache.get(token);
     const resolved = new AbortController();
     try {
-      const timeout = pause(clock, OWN_TOKEN_WAIT_MS, resolved.signal).then(() =>
+      const timeout = pause(clock, AGENT_TOKEN_RESOLVE_TIMEOUT_MS, resolved.signal).then(() =>
         this.#applyDownPolicy(cached, this.#ownTokenFallback),
       );
       return await Promise.race([this.authorizer(token), timeout]);

@@ -5,9 +5,12 @@ import type { Backend, ClusterRow } from "../../../model/index.ts";
 import type { StateStore } from "../../../server/state/index.ts";
 import type { RuntimeConfig } from "../../config/index.ts";
 import type { NodeOptions } from "../options.ts";
-import { aclsDenyByDefault, fetchRestricted } from "./restriction.ts";
+import { aclsDenyByDefault, fetchIsClusterRestricted } from "./restriction.ts";
 
-/** Builds the policy that the HTTP API and the Engine API share. Only servers have a `state`. */
+/**
+ * Builds the caller access policy that the HTTP API and the Engine API share. Only servers pass
+ * `state`.
+ */
 export function buildCallerPolicy(
   { config, swarmState }: NodeOptions,
   backend: Backend,
@@ -29,13 +32,16 @@ export function buildCallerPolicy(
     async isRestricted() {
       // A locked manager cannot read its state, so it assumes the stricter mode.
       if (swarmState === "locked" || localCluster()?.restricted === true) return true;
-      lastKnown = (await fetchRestricted(backend)) ?? lastKnown;
+      lastKnown = (await fetchIsClusterRestricted(backend)) ?? lastKnown;
       return lastKnown ?? localCluster() === undefined;
     },
   };
 }
 
-/** Returns the names that lead to this agent and that no outside party can register. */
+/**
+ * Returns the host names that resolve to this agent and that an attacker cannot register in public
+ * DNS.
+ */
 function getOwnHostNames({ nodeName, dns }: RuntimeConfig): readonly string[] {
   const machine = hostname();
   const [shortName = machine] = machine.split(".");

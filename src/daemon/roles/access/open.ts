@@ -8,29 +8,29 @@ import { TokenFile } from "./token-file.ts";
 import type { AgentTokenStore } from "./tokens.ts";
 
 /** The backends of an agent with ACLs. Each one adds a default token to requests that have none. */
-export interface GuardedBackends {
-  /** For the agent's own operations. */
+export interface AclBackends {
+  /** The backend for the agent's own operations. */
   readonly own: Backend;
-  /** For HTTP and DNS requests. */
+  /** The backend for HTTP and DNS requests. */
   readonly asked: Backend;
   /** `undefined` if ACLs are disabled. */
   readonly access: AgentAccess | undefined;
   guardReads(reads: LocalReads): LocalReads;
 }
 
-export interface AccessDeps {
+export interface AclBackendsDeps {
   readonly backend: Backend;
   readonly tokens: AgentTokenStore;
   readonly config: RuntimeConfig;
   readonly platform: NodePlatform;
 }
 
-export async function openAccess({
+export async function createAclBackends({
   backend,
   tokens,
   config,
   platform,
-}: AccessDeps): Promise<GuardedBackends> {
+}: AclBackendsDeps): Promise<AclBackends> {
   const { access, datacenter, nodeName, server, dataDir } = config;
   if (!access.enabled)
     return { own: backend, asked: backend, access: undefined, guardReads: (reads) => reads };

@@ -1,5 +1,5 @@
 import type { PeerGuard, Rpc, RpcPeer } from "../../../cluster/rpc/index.ts";
-import { BACKDATED_MS } from "../../../lib/pki/index.ts";
+import { CERTIFICATE_BACKDATE_MS } from "../../../lib/pki/index.ts";
 import { unreachable } from "../../../lib/util/assert.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { type MaybeAsync, toAwaitable } from "../../../lib/util/later.ts";
@@ -12,8 +12,8 @@ import {
   NO_ASSIGNMENTS,
 } from "../../../model/index.ts";
 import { type StateStore, WatchSet } from "../../../server/state/index.ts";
-import { admin, PEER_RULES, type PeerRule } from "./peer-rules.ts";
-import { fetchRestricted } from "./restriction.ts";
+import { adminPeerRule, PEER_RULES, type PeerRule } from "./peer-rules.ts";
+import { fetchIsClusterRestricted } from "./restriction.ts";
 
 const REMOVED = "This node was removed from the swarm: let it leave, then join with a token";
 const NOT_A_MANAGER =
@@ -27,7 +27,7 @@ export interface PeerGuardOptions {
 }
 
 /** Enforces node roles and removals on a server's RPC port until the result is disposed. */
-export function guardPeers(rpc: Rpc, options: PeerGuardOptions): Disposable {
+export function enforcePeerRules(rpc: Rpc, options: PeerGuardOptions): Disposable {
   const guard = new SwarmPeerGuard(options);
   rpc.guard(guard);
   const { swarm } = options.state;
@@ -52,7 +52,10 @@ class SwarmPeerGuard implements PeerGuard {
     this.#options = options;
   }
 
-  /** A removed worker may still connect, but only to learn of its removal and stop its tasks. */
+  /**
+   * Returns the reason to reject a connection, if any. A removed worker may still connect, but only
+   * to learn of its removal and stop its tasks.
+   */
   reject(peer: RpcPeer): string | undefined {
     return peer.hello.purpose !== "client" && this.getRevocation(peer) === "revoked"
       ? REMOVED
@@ -65,7 +68,8 @@ class SwarmPeerGuard implements PeerGuard {
         const notice =
           this.getRevocation(peer) === "revoked" ? this.#removalNotice(method) : undefined;
         if (notice !== undefined) return notice as MethodResponse<typeof method>;
-        // The leader rejects the admission of a removed node itself, and its state is current.
+        // Admission requests are exempt, because the leader checks them against its up-to-date
+        // state.
         if (method !== "Swarm.Admit") this.#rejectRemoved(peer);
         const rule: (request: MethodRequest<typeof method>) => PeerRule = PEER_RULES[method];
         return this.#enforce(rule(request), { backend, peer }, () =>
@@ -80,15 +84,18 @@ class SwarmPeerGuard implements PeerGuard {
   }
 
   /**
-   * Returns `revoked` for a certificate issued before its node was removed. A later certificate
-   * is `reissued`: the node has joined again, and this server has not applied that yet. Such a
-   * manager must be accepted, because it may be the leader that this server has to catch up with.
+   * Checks whether the peer's node was removed. Returns `revoked` if its certificate was issued
+   * before the removal. Returns `reissued` if it was issued afterward, which means that the node
+   * has rejoined and this server has not applied that yet. A rejoined manager must be accepted,
+   * because it may be the current leader.
    */
   getRevocation({ certificate }: RpcPeer): "revoked" | "reissued" | undefined {
     if (certificate === undefined || !this.#options.usesSwarmCertificates()) return undefined;
     const removedAt = this.#cluster?.removedAgents?.[certificate.name];
     if (typeof removedAt !== "number") return undefined;
-    return (certificate.validFrom ?? 0) + BACKDATED_MS <= removedAt ? "revoked" : "reissued";
+    return (certificate.validFrom ?? 0) + CERTIFICATE_BACKDATE_MS <= removedAt
+      ? "revoked"
+      : "reissued";
   }
 
   get #cluster(): ClusterRow | undefined {
@@ -104,7 +111,10 @@ class SwarmPeerGuard implements PeerGuard {
       );
   }
 
-  /** Returns the response that reports its removal to a node, for the two methods that have one. */
+  /**
+   * Returns the response that tells a node that it was removed, or `undefined` if the method has no
+   * such response.
+   */
   #removalNotice(
     method: MethodName,
   ): MethodResponse<"Swarm.Report" | "Swarm.Assignments"> | undefined {
@@ -118,7 +128,7 @@ class SwarmPeerGuard implements PeerGuard {
 
   async #enforceOnStream<T>(caller: Caller, run: () => Promise<T>): Promise<T> {
     this.#rejectRemoved(caller.peer);
-    return toAwaitable(this.#enforce(admin(), caller, run));
+    return toAwaitable(this.#enforce(adminPeerRule(), caller, run));
   }
 
   /** Calls `run` if the rule allows it, and throws or rejects otherwise. */
@@ -160,7 +170,7 @@ class SwarmPeerGuard implements PeerGuard {
   async #unlessRestricted<T>(backend: Backend, run: () => MaybeAsync<T>): Promise<T> {
     const isRestricted =
       this.#cluster?.restricted === true ||
-      ((await fetchRestricted(backend)) ?? this.#cluster === undefined);
+      ((await fetchIsClusterRestricted(backend)) ?? this.#cluster === undefined);
     if (isRestricted) throw new KvorumError("permission-denied", NOT_A_MANAGER);
     return toAwaitable(run());
   }

@@ -6,11 +6,16 @@ import {
   USER_EVENT_PREFIX,
 } from "../../../model/index.ts";
 
-/** What a server requires of a worker that calls a method. ACLs apply in addition. */
+/**
+ * The authorization rule that a server applies when a worker calls an RPC method. ACLs also apply.
+ */
 export type PeerRule =
   /** No requirement, because applications on every node use the method. */
   | { readonly kind: "open" }
-  /** In a restricted swarm, allowed only with default-deny ACLs, so that the token decides. */
+  /**
+   * In a restricted swarm, the call is allowed only if ACLs deny by default, so that its token is
+   * checked.
+   */
   | { readonly kind: "admin" }
   /** A restricted swarm always rejects the call, because the method checks no token. */
   | { readonly kind: "managers" }
@@ -25,7 +30,7 @@ export type PeerRule =
     };
 
 const open = (): PeerRule => ({ kind: "open" });
-export const admin = (): PeerRule => ({ kind: "admin" });
+export const adminPeerRule = (): PeerRule => ({ kind: "admin" });
 const managers = (): PeerRule => ({ kind: "managers" });
 const ownNode = ({ nodeId }: { readonly nodeId: string }): PeerRule => ({
   kind: "node",
@@ -87,26 +92,26 @@ export const PEER_RULES: { readonly [M in MethodName]: (request: MethodRequest<M
   "Event.Fire": ({ name }) =>
     name.startsWith(USER_EVENT_PREFIX) && name !== USER_EVENT_PREFIX + REMOTE_EXEC_EVENT
       ? open()
-      : admin(),
+      : adminPeerRule(),
 
   "Acl.Self": open,
   "Acl.Resolve": open,
   "Acl.Replication": open,
   "Acl.Login": open,
   "Acl.Logout": open,
-  "Acl.Read": admin,
-  "Acl.Write": admin,
-  "Acl.Delete": admin,
+  "Acl.Read": adminPeerRule,
+  "Acl.Write": adminPeerRule,
+  "Acl.Delete": adminPeerRule,
   "Acl.Bootstrap": managers,
   "Acl.Introduce": managers,
 
   "Swarm.Authorities": open,
   "Swarm.Restricted": open,
-  "Swarm.Request": ({ request }) => (readsNetworks(request) ? open() : admin()),
-  "Swarm.Services": admin,
-  "Swarm.Tasks": admin,
-  "Swarm.Nodes": admin,
-  "Swarm.TakeLogs": admin,
+  "Swarm.Request": ({ request }) => (readsNetworks(request) ? open() : adminPeerRule()),
+  "Swarm.Services": adminPeerRule,
+  "Swarm.Tasks": adminPeerRule,
+  "Swarm.Nodes": adminPeerRule,
+  "Swarm.TakeLogs": adminPeerRule,
   // Nodes with a join token are admitted through a manager's join listener.
   "Swarm.Admit": ({ admission: { secret, managerAddress, agentId } }) =>
     secret === "" && managerAddress === "" ? { kind: "agent", agentId } : managers(),
@@ -131,15 +136,18 @@ export const PEER_RULES: { readonly [M in MethodName]: (request: MethodRequest<M
   "Operator.RaftConfiguration": open,
   "Operator.AutopilotGetConfig": open,
   "Operator.AutopilotHealth": open,
-  "Operator.RaftTrace": admin,
-  "Operator.Keyring": admin,
-  "Operator.RaftRemovePeer": admin,
-  "Operator.RaftAddPeer": admin,
-  "Operator.RaftTransferLeader": admin,
-  "Operator.AutopilotSetConfig": admin,
+  "Operator.RaftTrace": adminPeerRule,
+  "Operator.Keyring": adminPeerRule,
+  "Operator.RaftRemovePeer": adminPeerRule,
+  "Operator.RaftAddPeer": adminPeerRule,
+  "Operator.RaftTransferLeader": adminPeerRule,
+  "Operator.AutopilotSetConfig": adminPeerRule,
 };
 
-/** A worker's Engine API looks up swarm networks to list them and to attach containers. */
+/**
+ * Reports whether the request reads swarm networks, which a worker's Engine API does to list them
+ * and to attach containers.
+ */
 function readsNetworks({ method, path }: EngineRequest): boolean {
   return method === "GET" && /^\/networks(\/[^/]+)?$/.test(path);
 }

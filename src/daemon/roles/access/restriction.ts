@@ -22,12 +22,12 @@ export function aclsDenyByDefault({ access }: Pick<RuntimeConfig, "access">): bo
  * allow a request, because it is empty or stale after a start. Resolves with `undefined` if no
  * leader responds.
  */
-export async function fetchRestricted(backend: Backend): Promise<boolean | undefined> {
+export async function fetchIsClusterRestricted(backend: Backend): Promise<boolean | undefined> {
   try {
     return (await backend.call("Swarm.Restricted", { options: READ })).value;
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
-    // A cluster cannot be restricted while it has a server that lacks the method.
+    // The leader is too old to have this RPC method, so the cluster cannot be restricted.
     return error.code === "not-found" ? false : undefined;
   }
 }

@@ -2,7 +2,7 @@ import type { X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
 import { checkServerIdentity, type TLSSocket } from "node:tls";
 import { getErrorMessage } from "../../util/errors.ts";
-import { describeHandshakeError, getSystemErrorCode, UNKNOWN_AUTHORITY } from "./go-errors.ts";
+import { describeHandshakeError, getSystemErrorCode, UNKNOWN_CA_MESSAGE } from "./go-errors.ts";
 
 /**
  * Returns the first error that Go would report for the peer's certificate, or `undefined` if it is
@@ -10,7 +10,7 @@ import { describeHandshakeError, getSystemErrorCode, UNKNOWN_AUTHORITY } from ".
  */
 export function checkPeerCertificate(socket: TLSSocket, name: string): string | undefined {
   const leaf = socket.getPeerX509Certificate();
-  if (leaf === undefined) return UNKNOWN_AUTHORITY;
+  if (leaf === undefined) return UNKNOWN_CA_MESSAGE;
   if (
     checkValidityPeriod(leaf) === undefined &&
     checkServerIdentity(name, leaf.toLegacyObject()) !== undefined

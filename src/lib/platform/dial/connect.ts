@@ -5,7 +5,7 @@ import {
   type SocketConstructorOpts,
   type TcpSocketConnectOpts,
 } from "node:net";
-import { CONNECT_FALLBACK_MS, CONNECT_SHARE_MIN_MS } from "./limits.ts";
+import { CONNECT_FALLBACK_DELAY_MS, MIN_PER_ADDRESS_TIMEOUT_MS } from "./limits.ts";
 import { systemResolver } from "./names/resolver.ts";
 import { Timer } from "./timer.ts";
 
@@ -95,7 +95,10 @@ export function connectToAny(
       return second;
     };
     // A failure only matters if the preferred family also fails.
-    const timer = new Timer(CONNECT_FALLBACK_MS, () => void tryOthers().catch(() => undefined));
+    const timer = new Timer(
+      CONNECT_FALLBACK_DELAY_MS,
+      () => void tryOthers().catch(() => undefined),
+    );
     connectSequentially(preferred, port, racing)
       .then(won, (firstError: unknown) => tryOthers().catch(() => reject(firstError)))
       .finally(() => timer[Symbol.dispose]())
@@ -113,7 +116,7 @@ async function connectSequentially(
     const leftMs = attempt.deadline - performance.now();
     const shareMs = Math.max(
       leftMs / (addresses.length - at),
-      Math.min(leftMs, CONNECT_SHARE_MIN_MS),
+      Math.min(leftMs, MIN_PER_ADDRESS_TIMEOUT_MS),
     );
     try {
       return await connectToAddress(address, port, shareMs, attempt);

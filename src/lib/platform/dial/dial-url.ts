@@ -2,7 +2,7 @@ import type { Socket } from "node:net";
 import { formatAddress } from "./address.ts";
 import { dial, dialSecure } from "./dial.ts";
 import { PROXY_HEAD_MAX_BYTES } from "./limits.ts";
-import { proxyCredentials, proxyFor } from "./proxy.ts";
+import { getProxyForUrl, proxyCredentials } from "./proxy.ts";
 import { DialError, type DialLimits, type TlsDialTarget } from "./target.ts";
 
 /** A connection on which an HTTP request for a URL can be sent. */
@@ -40,12 +40,12 @@ export async function dialUrl(
   const headers = credentials === undefined ? [] : [["Proxy-Authorization", credentials] as const];
   if (tls === undefined) return { socket: proxySocket, proxy: { headers } };
   await tunnel(proxySocket, formatAddress(target.host, target.port), headers, limits.signal);
-  return { socket: await tls.secure(proxySocket, target, limits.signal), proxy: undefined };
+  return { socket: await tls.upgradeToTls(proxySocket, target, limits.signal), proxy: undefined };
 }
 
 function resolveProxy(url: URL): URL | undefined {
   try {
-    return proxyFor(url);
+    return getProxyForUrl(url);
   } catch (error) {
     throw new DialError("dial", error instanceof Error ? error.message : String(error), error);
   }

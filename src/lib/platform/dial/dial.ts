@@ -19,6 +19,6 @@ export async function dial({ host, port }: DialTarget, limits: DialLimits): Prom
  * commands talk to a local agent and start faster without it.
  */
 export async function dialSecure(target: TlsDialTarget, limits: DialLimits): Promise<TLSSocket> {
-  const { secure } = await import("./secure.ts");
+  const { upgradeToTls: secure } = await import("./secure.ts");
   return secure(await dial(target, limits), target, limits.signal);
 }

@@ -13,14 +13,14 @@ const SYSCALL_MESSAGES: Readonly<Record<string, string>> = {
   ETIMEDOUT: "i/o timeout",
 };
 
-export const UNKNOWN_AUTHORITY = "x509: certificate signed by unknown authority";
+export const UNKNOWN_CA_MESSAGE = "x509: certificate signed by unknown authority";
 const TLS_MESSAGES: Readonly<Record<string, string>> = {
-  DEPTH_ZERO_SELF_SIGNED_CERT: UNKNOWN_AUTHORITY,
-  CERT_SIGNATURE_FAILURE: UNKNOWN_AUTHORITY, // Signed by a different CA with the same name.
-  SELF_SIGNED_CERT_IN_CHAIN: UNKNOWN_AUTHORITY,
-  UNABLE_TO_VERIFY_LEAF_SIGNATURE: UNKNOWN_AUTHORITY,
-  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: UNKNOWN_AUTHORITY,
-  UNABLE_TO_GET_ISSUER_CERT: UNKNOWN_AUTHORITY,
+  DEPTH_ZERO_SELF_SIGNED_CERT: UNKNOWN_CA_MESSAGE,
+  CERT_SIGNATURE_FAILURE: UNKNOWN_CA_MESSAGE, // Signed by a different CA with the same name.
+  SELF_SIGNED_CERT_IN_CHAIN: UNKNOWN_CA_MESSAGE,
+  UNABLE_TO_VERIFY_LEAF_SIGNATURE: UNKNOWN_CA_MESSAGE,
+  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: UNKNOWN_CA_MESSAGE,
+  UNABLE_TO_GET_ISSUER_CERT: UNKNOWN_CA_MESSAGE,
   CERT_HAS_EXPIRED: "x509: certificate has expired or is not yet valid",
   CERT_NOT_YET_VALID: "x509: certificate has expired or is not yet valid",
 };
@@ -90,10 +90,10 @@ export type SocketEndpoints = {
 };
 
 /**
- * Describes a handshake error with Go's message if there is one, and Node's otherwise. `over`
+ * Describes a handshake error with Go's message if there is one, and Node's otherwise. `endpoints`
  * identifies the connection.
  */
-export function describeHandshakeError(error: unknown, over?: SocketEndpoints): string {
+export function describeHandshakeError(error: unknown, endpoints?: SocketEndpoints): string {
   const known = describeTlsError(error);
   if (known !== undefined) return known;
   const cause = getRootCause(error);
@@ -101,9 +101,9 @@ export function describeHandshakeError(error: unknown, over?: SocketEndpoints): 
   // The peer closed the connection during the handshake.
   if (!getErrorMessage(cause).startsWith("read ")) return "EOF";
   const ends =
-    over === undefined
+    endpoints === undefined
       ? ""
-      : ` tcp ${formatAddress(over.localAddress, over.localPort)}->${formatAddress(over.remoteAddress, over.remotePort)}`;
+      : ` tcp ${formatAddress(endpoints.localAddress, endpoints.localPort)}->${formatAddress(endpoints.remoteAddress, endpoints.remotePort)}`;
   return `read${ends}: read: connection reset by peer`;
 }
 

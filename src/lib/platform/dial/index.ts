@@ -11,7 +11,7 @@ export {
   getSystemErrorCode,
 } from "./go-errors.ts";
 export { systemResolver } from "./names/resolver.ts";
-export { proxyCredentials, proxyFor } from "./proxy.ts";
+export { getProxyForUrl, proxyCredentials } from "./proxy.ts";
 export { DialError, type DialLimits, type TlsDialTarget } from "./target.ts";
 export { createTimeoutSignal, Timer } from "./timer.ts";
 export type { TlsIdentity } from "./tls-identity.ts";

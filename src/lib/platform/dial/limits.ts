@@ -1,19 +1,19 @@
 /** How often the resolver's configuration files are checked for changes. Same as Go. */
-export const NAME_FILES_CHECK_MS = 5_000;
+export const RESOLVER_CONFIG_CHECK_INTERVAL_MS = 5_000;
 /**
  * Maximum numbers of name servers and search domains used from resolv.conf, as in libc
  * (resolv.conf(5)).
  */
-export const NAME_SERVERS_MAX = 3;
-export const NAME_SEARCH_MAX = 32;
+export const MAX_NAME_SERVERS = 3;
+export const MAX_SEARCH_DOMAINS = 32;
 
 /**
  * Delay before the other address family is tried in parallel. Same as Go; RFC 8305 recommends 250
  * ms.
  */
-export const CONNECT_FALLBACK_MS = 300;
+export const CONNECT_FALLBACK_DELAY_MS = 300;
 /** Minimum timeout per address, if that much time remains. Same as Go. */
-export const CONNECT_SHARE_MIN_MS = 2_000;
+export const MIN_PER_ADDRESS_TIMEOUT_MS = 2_000;
 
 /** Maximum size of the headers in a proxy's CONNECT response. Only the status line is used. */
 export const PROXY_HEAD_MAX_BYTES = 64 * 1024;

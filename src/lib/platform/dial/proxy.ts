@@ -8,7 +8,7 @@ type Environment = Readonly<Record<string, string | undefined>>;
  * reads `HTTP_PROXY`, `HTTPS_PROXY` and `NO_PROXY` in upper or lower case, and never proxies
  * loopback addresses. Throws if the proxy URL is invalid.
  */
-export function proxyFor(url: URL, env: Environment = process.env): URL | undefined {
+export function getProxyForUrl(url: URL, env: Environment = process.env): URL | undefined {
   const secure = url.protocol === "https:";
   // Under CGI (REQUEST_METHOD is set), HTTP_PROXY can come from a client's header (httpoxy,
   // CVE-2016-5386).

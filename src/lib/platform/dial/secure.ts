@@ -10,7 +10,7 @@ import { getClientSecureContext } from "./trust.ts";
  * before anything can be written. Checks validity period, host name and CA in that order, so that
  * it reports the same error as Go.
  */
-export async function secure(
+export async function upgradeToTls(
   tcp: Socket,
   { host, identity, skipVerify, protocols }: TlsDialTarget,
   signal: AbortSignal,
@@ -18,7 +18,7 @@ export async function secure(
   const name = identity?.serverName || host;
   const { localAddress, localPort, remoteAddress, remotePort } = tcp;
   // A closed socket no longer reports its endpoints.
-  const over = { localAddress, localPort, remoteAddress, remotePort };
+  const endpoints = { localAddress, localPort, remoteAddress, remotePort };
   let tcpError: unknown;
   tcp.once("error", (error) => {
     tcpError = error; // More specific than the error that TLS reports.
@@ -43,7 +43,7 @@ export async function secure(
     };
     const failed = (error: unknown): void =>
       rejectWith(
-        new DialError("handshake", describeHandshakeError(tcpError ?? error, over), error),
+        new DialError("handshake", describeHandshakeError(tcpError ?? error, endpoints), error),
       );
     signal.addEventListener("abort", failed, { once: true });
     if (signal.aborted) failed(signal.reason);

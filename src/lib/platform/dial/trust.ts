@@ -35,7 +35,7 @@ async function buildSecureContext({
   const trustedCas =
     authorities.length > 0 ? authorities.map((each) => Buffer.from(each)) : await loadSystemCas();
   return createSecureContext({
-    // Otherwise, use Node's bundled CAs.
+    // If no CAs were found, fall back to Node's bundled CAs.
     ...(trustedCas.length === 0 ? {} : { ca: [...trustedCas] }),
     ...(own === undefined ? {} : { cert: Buffer.from(own.cert), key: Buffer.from(own.key) }),
     minVersion: minVersion ?? "TLSv1",

@@ -69,15 +69,15 @@ export class TelemetryExporter implements TelemetrySink, AsyncDisposable {
   }
 
   counter(series: TelemetrySeries, amount: number): void {
-    for (const { buffer: gathering } of this.#targets) gathering.counter(series, amount);
+    for (const { buffer } of this.#targets) buffer.counter(series, amount);
   }
 
   gauge(series: TelemetrySeries, value: number): void {
-    for (const { buffer: gathering } of this.#targets) gathering.gauge(series, value);
+    for (const { buffer } of this.#targets) buffer.gauge(series, value);
   }
 
   sample(series: TelemetrySeries, value: number): void {
-    for (const { buffer: gathering } of this.#targets) gathering.sample(series, value);
+    for (const { buffer } of this.#targets) buffer.sample(series, value);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -98,10 +98,10 @@ export class TelemetryExporter implements TelemetrySink, AsyncDisposable {
 
   #send(): void {
     let dropped = 0;
-    for (const { buffer: gathering, sender } of this.#targets) {
-      dropped += gathering.takeDropped();
+    for (const { buffer, sender } of this.#targets) {
+      dropped += buffer.takeDropped();
       if (!sender.ready) continue;
-      const lines = gathering.take();
+      const lines = buffer.take();
       if (lines.length > 0 && !sender.send(lines)) dropped += lines.length;
     }
     if (dropped > 0) this.#dropped.add(dropped);

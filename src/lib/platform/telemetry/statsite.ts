@@ -1,6 +1,10 @@
 import { getErrorMessage } from "../../util/errors.ts";
 import type { Clock, Connection, Logger, Network } from "../interfaces.ts";
-import { TELEMETRY_BACKLOG_BYTES, TELEMETRY_CONNECT_MS, TELEMETRY_RETRY_MS } from "../limits.ts";
+import {
+  TELEMETRY_BACKLOG_BYTES,
+  TELEMETRY_CONNECT_TIMEOUT_MS,
+  TELEMETRY_RETRY_MS,
+} from "../limits.ts";
 import type { LineSender } from "./line-sender.ts";
 
 /**
@@ -47,7 +51,7 @@ export class StatsiteSender implements LineSender {
       const connection = await network.connect(
         this.#address,
         () => ({ onData: () => undefined, onClose: (error) => this.#onDisconnect(error) }),
-        TELEMETRY_CONNECT_MS,
+        TELEMETRY_CONNECT_TIMEOUT_MS,
       );
       this.#hasWarned = false;
       if (this.#closed) connection.end();

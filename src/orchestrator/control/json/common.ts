@@ -8,7 +8,7 @@ interface Versioned {
 }
 
 /** Returns the metadata fields common to all Swarm objects. */
-export function metaJson({
+export function serializeObjectMeta({
   id,
   modifyIndex,
   createdAt,

@@ -1,9 +1,9 @@
 import { goJsonTime } from "../../../lib/platform/index.ts";
 import type { NetworkIpam, NetworkRow } from "../../../model/index.ts";
-import { metaJson, omitEmptyList, omitZeroValues } from "./common.ts";
+import { omitEmptyList, omitZeroValues, serializeObjectMeta } from "./common.ts";
 
 /** Serializes a network for `GET /networks/{id}`. Fields that are not yet allocated are empty. */
-export function networkJson(row: NetworkRow): Readonly<Record<string, unknown>> {
+export function serializeNetwork(row: NetworkRow): Readonly<Record<string, unknown>> {
   const { spec, ipam, driverOptions } = row;
   const allocated = ipam.Config.length > 0 || Object.keys(driverOptions).length > 0;
   // With other drivers, each engine has its own network and assigns its own addresses.
@@ -30,10 +30,10 @@ export function networkJson(row: NetworkRow): Readonly<Record<string, unknown>> 
 }
 
 /** Serializes a network in SwarmKit's format, as used in a task's network attachments. */
-export function attachedNetworkJson(row: NetworkRow): Readonly<Record<string, unknown>> {
+export function serializeAttachedNetwork(row: NetworkRow): Readonly<Record<string, unknown>> {
   const { spec, ipam, driverOptions } = row;
   return {
-    ...metaJson(row),
+    ...serializeObjectMeta(row),
     Spec: {
       Name: spec.Name,
       Labels: spec.Labels,

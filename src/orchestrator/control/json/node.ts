@@ -1,7 +1,7 @@
 import type { NodeDescription, NodeRow } from "../../../model/index.ts";
 import type { Member, OrchestratorContext } from "../../../server/index.ts";
 import { getNodeHostname } from "../references.ts";
-import { metaJson, omitZeroValues } from "./common.ts";
+import { omitZeroValues, serializeObjectMeta } from "./common.ts";
 
 /** The port on which managers accept join requests, as in Docker Swarm. */
 const MANAGER_PORT = 2377;
@@ -13,13 +13,13 @@ interface NodeContext {
 }
 
 /** Serializes a node for `GET /nodes/{id}`. */
-export function nodeJson(
+export function serializeNode(
   row: NodeRow,
   { tls, managers }: NodeContext,
 ): Readonly<Record<string, unknown>> {
   const { spec, description, status } = row;
   return {
-    ...metaJson(row),
+    ...serializeObjectMeta(row),
     Spec: {
       ...omitZeroValues({ Name: spec.Name }),
       Labels: spec.Labels,

@@ -1,15 +1,15 @@
 import { goJsonTime } from "../../../lib/platform/index.ts";
 import type { ServiceRow, ServiceSpec, TaskSpec, UpdateStatus } from "../../../model/index.ts";
-import { metaJson, omitEmptyList, omitZeroValues } from "./common.ts";
+import { omitEmptyList, omitZeroValues, serializeObjectMeta } from "./common.ts";
 
 /** Serializes a service for `GET /services/{id}`. */
-export function serviceJson(row: ServiceRow): Readonly<Record<string, unknown>> {
+export function serializeService(row: ServiceRow): Readonly<Record<string, unknown>> {
   const { spec, previousSpec, endpoint, updateStatus, job } = row;
   const virtualIps = endpoint.virtualIps.map(({ networkId, address }) =>
     omitZeroValues({ NetworkID: networkId, Addr: address }),
   );
   return {
-    ...metaJson(row),
+    ...serializeObjectMeta(row),
     Spec: specJson(spec),
     ...(previousSpec === undefined ? {} : { PreviousSpec: specJson(previousSpec) }),
     Endpoint: {
@@ -30,7 +30,7 @@ export function serviceJson(row: ServiceRow): Readonly<Record<string, unknown>> 
 }
 
 /** Serializes previous specs, newest first, with the version numbers used for rollback. */
-export function versionsJson({
+export function serializeServiceVersions({
   versions,
 }: ServiceRow): readonly Readonly<Record<string, unknown>>[] {
   return versions.map(({ number, at, spec }) => ({
@@ -41,11 +41,11 @@ export function versionsJson({
 }
 
 function specJson(spec: ServiceSpec): ServiceSpec {
-  return { ...spec, TaskTemplate: taskSpecJson(spec.TaskTemplate) };
+  return { ...spec, TaskTemplate: serializeTaskSpec(spec.TaskTemplate) };
 }
 
 /** Serializes a task spec without its registry credentials. */
-export function taskSpecJson(spec: TaskSpec): TaskSpec {
+export function serializeTaskSpec(spec: TaskSpec): TaskSpec {
   if (spec.ContainerSpec?.PullOptions === undefined) return spec;
   const { PullOptions: _, ...container } = spec.ContainerSpec;
   return { ...spec, ContainerSpec: container };

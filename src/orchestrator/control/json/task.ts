@@ -1,21 +1,21 @@
 import { goJsonTime } from "../../../lib/platform/index.ts";
 import type { PortConfig, TaskRow } from "../../../model/index.ts";
 import type { SwarmView } from "../../../server/state/index.ts";
-import { metaJson, omitEmptyList, omitZeroValues } from "./common.ts";
-import { attachedNetworkJson } from "./network.ts";
-import { taskSpecJson } from "./service.ts";
+import { omitEmptyList, omitZeroValues, serializeObjectMeta } from "./common.ts";
+import { serializeAttachedNetwork } from "./network.ts";
+import { serializeTaskSpec } from "./service.ts";
 
 /** Serializes a task for `GET /tasks/{id}`. */
-export function taskJson(view: SwarmView, row: TaskRow): Readonly<Record<string, unknown>> {
-  const { Runtime: _, ...spec } = taskSpecJson(row.spec);
+export function serializeTask(view: SwarmView, row: TaskRow): Readonly<Record<string, unknown>> {
+  const { Runtime: _, ...spec } = serializeTaskSpec(row.spec);
   const networks = row.networks.flatMap(({ networkId, addresses }) => {
     const network = view.networks.get(networkId);
     return network === undefined
       ? []
-      : [{ Network: attachedNetworkJson(network), ...omitEmptyList("Addresses", addresses) }];
+      : [{ Network: serializeAttachedNetwork(network), ...omitEmptyList("Addresses", addresses) }];
   });
   return {
-    ...metaJson(row),
+    ...serializeObjectMeta(row),
     Labels: {},
     Spec: spec,
     ServiceID: row.serviceId,

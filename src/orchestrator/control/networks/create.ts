@@ -7,8 +7,14 @@ import {
   newSwarmId,
 } from "../../../model/index.ts";
 import { allocateNetwork } from "../../plan/index.ts";
-import { type Call, decodeRequestBody, type Handler, respond, write } from "../call.ts";
-import { internalError, invalid, rpcError, SwarmApiError } from "../errors.ts";
+import {
+  buildResponse,
+  commitChanges,
+  decodeRequestBody,
+  type SwarmRequestContext,
+  type SwarmRouteHandler,
+} from "../call.ts";
+import { internalError, invalidArgumentError, rpcError, SwarmApiError } from "../errors.ts";
 import { checkDnsName } from "../names.ts";
 import { findNetwork, listRows } from "../references.ts";
 import type { Decoded } from "../shapes/go-schema.ts";
@@ -23,7 +29,7 @@ const PREDEFINED = ["none", "default"];
 const SERIAL = { "com.docker.network.ipam.serial": "true" };
 
 /** Handles `POST /networks/create` for a swarm-scoped network. */
-export const createNetwork: Handler = async (call) => {
+export const createNetwork: SwarmRouteHandler = async (call) => {
   const { context, view } = call;
   const input = decodeRequestBody(call, networkCreate);
   const { Name } = input;
@@ -50,14 +56,14 @@ export const createNetwork: Handler = async (call) => {
     throw rpcError("Unknown", "name conflicts with an existing object");
   const id = newSwarmId(context.platform.random);
   const network = newNetwork(id, toNetworkSpec(input));
-  await write(call, { table: "networks", seen: 0, put: network });
+  await commitChanges(call, { table: "networks", seen: 0, put: network });
   const warnings = [...listAllocationWarnings(call, network), ...listIgnoredOptions(input)];
-  return respond(201, { Id: id, Warning: warnings.join(". ") });
+  return buildResponse(201, { Id: id, Warning: warnings.join(". ") });
 };
 
 /** Warns if the network cannot get its subnets, or if one of them contains a node's address. */
 function listAllocationWarnings(
-  { view }: Call,
+  { view }: SwarmRequestContext,
   network: ReturnType<typeof newNetwork>,
 ): readonly string[] {
   const { cluster, nodes } = view;
@@ -119,25 +125,33 @@ function toNetworkSpec(input: CreateNetworkRequest): NetworkSpec {
 function checkIpam(ipam: CreateNetworkRequest["IPAM"]): void {
   if (ipam === undefined) return;
   if (ipam.Driver !== "" && ipam.Driver !== "default")
-    throw invalid(`error during lookup of plugin ${ipam.Driver}`);
+    throw invalidArgumentError(`error during lookup of plugin ${ipam.Driver}`);
   for (const { Subnet = "", IPRange = "", Gateway = "" } of ipam.Config) {
     const subnet = parseCidr(Subnet);
-    if (subnet === undefined) throw invalid(`ipam configuration: invalid subnet ${Subnet}`);
+    if (subnet === undefined)
+      throw invalidArgumentError(`ipam configuration: invalid subnet ${Subnet}`);
     if (IPRange !== "" && parseCidr(IPRange) === undefined)
-      throw invalid(`ipam configuration: invalid range ${IPRange}`);
+      throw invalidArgumentError(`ipam configuration: invalid range ${IPRange}`);
     if (IPRange !== "" && !containsAddress(subnet, IPRange.slice(0, IPRange.indexOf("/"))))
-      throw invalid(`ipam configuration: subnet ${Subnet} does not contain range ${IPRange}`);
+      throw invalidArgumentError(
+        `ipam configuration: subnet ${Subnet} does not contain range ${IPRange}`,
+      );
     if (Gateway !== "" && isIP(Gateway) === 0)
-      throw invalid(`ipam configuration: invalid gateway ${Gateway}`);
+      throw invalidArgumentError(`ipam configuration: invalid gateway ${Gateway}`);
     if (Gateway !== "" && !containsAddress(subnet, Gateway))
-      throw invalid(`ipam configuration: subnet ${Subnet} does not contain gateway ${Gateway}`);
+      throw invalidArgumentError(
+        `ipam configuration: subnet ${Subnet} does not contain gateway ${Gateway}`,
+      );
   }
 }
 
 /** Checks that there is at most one ingress network and that it is not attachable. */
-function checkIngress({ view }: Call, { Ingress, Attachable }: CreateNetworkRequest): void {
+function checkIngress(
+  { view }: SwarmRequestContext,
+  { Ingress, Attachable }: CreateNetworkRequest,
+): void {
   if (!Ingress) return;
-  if (Attachable) throw invalid("ingress network cannot be attachable");
+  if (Attachable) throw invalidArgumentError("ingress network cannot be attachable");
   const ingress = listRows(view.networks).find(({ spec }) => spec.Ingress);
   if (ingress !== undefined)
     throw rpcError("AlreadyExists", `ingress network (${ingress.id}) is already present`);

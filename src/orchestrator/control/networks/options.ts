@@ -1,5 +1,5 @@
 import { MTU_RANGE, OVERLAY_OPTIONS, parseMtuOption } from "../../../model/index.ts";
-import { invalid } from "../errors.ts";
+import { invalidArgumentError } from "../errors.ts";
 import type { Decoded } from "../shapes/go-schema.ts";
 import type { networkCreate } from "../shapes/objects.ts";
 
@@ -16,7 +16,7 @@ export function checkNetworkOptions({ Driver, Options, EnableIPv6 }: NetworkRequ
     OVERLAY_OPTIONS.encrypted in Options ? MIN_IPV6_MTU.encrypted : MIN_IPV6_MTU.plain;
   const min = EnableIPv6 ? minForIpv6 : MTU_RANGE.min;
   if (mtu === "invalid" || (mtu !== undefined && mtu < min))
-    throw invalid(
+    throw invalidArgumentError(
       `invalid ${OVERLAY_OPTIONS.mtu} ${JSON.stringify(Options[OVERLAY_OPTIONS.mtu])}: use a number from ${min} to ${MTU_RANGE.max}`,
     );
 }

@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import type { NetworkRow, NodeRow, TaskRow } from "../../../model/index.ts";
 import type { SwarmView } from "../../../server/state/index.ts";
 import { hasEnded } from "../../plan/index.ts";
-import { listRows, taskName } from "../references.ts";
+import { formatTaskName, listRows } from "../references.ts";
 
 interface ServiceOnNetwork {
   readonly VIP: string;
@@ -17,7 +17,7 @@ interface ServiceOnNetwork {
 }
 
 /** Lists the nodes that run tasks on a network and, if `verbose` is set, its services by name. */
-export function peersJson(
+export function serializeNetworkPeers(
   view: SwarmView,
   network: NetworkRow,
   verbose: boolean,
@@ -45,7 +45,7 @@ function withTask(
   const { virtualIps = [] } = view.services.get(task.serviceId)?.endpoint ?? {};
   const vip = virtualIps.find(({ networkId }) => networkId === network.id)?.address;
   const shown = {
-    Name: taskName(task),
+    Name: formatTaskName(task),
     // Only the node's own engine knows the endpoint ID.
     EndpointID: "",
     EndpointIP: getTaskAddress(network, task) ?? "",

@@ -1,12 +1,18 @@
 import type { EngineResponse, NetworkRow } from "../../../model/index.ts";
 import type { SwarmView } from "../../../server/state/index.ts";
-import { type Call, type Handler, NO_CONTENT, respond, write } from "../call.ts";
+import {
+  buildResponse,
+  commitChanges,
+  NO_CONTENT,
+  type SwarmRequestContext,
+  type SwarmRouteHandler,
+} from "../call.ts";
 import { notFound, rpcError, SwarmApiError } from "../errors.ts";
 import { hasLabels, matchesFilter, matchesPrefixFilter, parseFilters } from "../filters.ts";
-import { networkJson } from "../json/network.ts";
+import { serializeNetwork } from "../json/network.ts";
 import { parseBool, parseStrictFlag } from "../query.ts";
 import { findNetwork, listRows } from "../references.ts";
-import { peersJson } from "./peers.ts";
+import { serializeNetworkPeers } from "./peers.ts";
 
 const FILTERS = ["driver", "type", "name", "id", "label", "scope", "dangling"];
 /**
@@ -19,7 +25,7 @@ const PREDEFINED = "com.docker.swarm.predefined";
  * Handles `GET /networks` for swarm-scoped networks. As in Docker, none counts as built-in or in
  * use.
  */
-export function listNetworks(call: Pick<Call, "view" | "query">): EngineResponse {
+export function listNetworks(call: Pick<SwarmRequestContext, "view" | "query">): EngineResponse {
   const filters = parseFilters(call, FILTERS);
   const networks = listRows(call.view.networks).filter(
     ({ id, spec }) =>
@@ -32,32 +38,32 @@ export function listNetworks(call: Pick<Call, "view" | "query">): EngineResponse
       matchesFilter(filters, "type", "custom") &&
       (filters.get("dangling") ?? []).every((text) => parseBool(text) !== false),
   );
-  return respond(200, networks.map(networkJson));
+  return buildResponse(200, networks.map(serializeNetwork));
 }
 
 /** `GET /networks/{id}` */
-export const inspectNetwork: Handler = (call) => {
+export const inspectNetwork: SwarmRouteHandler = (call) => {
   const network = requireNetwork(call);
-  return respond(200, {
-    ...networkJson(network),
-    ...peersJson(call.view, network, parseStrictFlag(call, "verbose")),
+  return buildResponse(200, {
+    ...serializeNetwork(network),
+    ...serializeNetworkPeers(call.view, network, parseStrictFlag(call, "verbose")),
   });
 };
 
 /** `DELETE /networks/{id}` */
-export const removeNetwork: Handler = async (call) => {
+export const removeNetwork: SwarmRouteHandler = async (call) => {
   const network = requireNetwork(call);
   const { spec, id, modifyIndex } = network;
   if (spec.Labels[PREDEFINED] === "true")
     throw new SwarmApiError(403, `${spec.Name} is a pre-defined network and cannot be removed`);
   const user = describeNetworkUse(call.view, network);
   if (user !== undefined) throw rpcError("FailedPrecondition", user);
-  await write(call, { table: "networks", seen: modifyIndex, delete: id });
+  await commitChanges(call, { table: "networks", seen: modifyIndex, delete: id });
   return NO_CONTENT;
 };
 
 /** Handles `POST /networks/prune`, which removes unused networks. */
-export const pruneNetworks: Handler = async (call) => {
+export const pruneNetworks: SwarmRouteHandler = async (call) => {
   const filters = parseFilters(call, ["label", "label!", "until"]);
   const until = Number((filters.get("until") ?? [])[0] ?? Number.POSITIVE_INFINITY);
   const unused = listRows(call.view.networks).filter(
@@ -72,16 +78,16 @@ export const pruneNetworks: Handler = async (call) => {
       describeNetworkUse(call.view, network) === undefined,
   );
   if (unused.length > 0)
-    await write(
+    await commitChanges(
       call,
       ...unused.map(
         ({ id, modifyIndex }) => ({ table: "networks", seen: modifyIndex, delete: id }) as const,
       ),
     );
-  return respond(200, { NetworksDeleted: unused.map(({ spec }) => spec.Name) });
+  return buildResponse(200, { NetworksDeleted: unused.map(({ spec }) => spec.Name) });
 };
 
-function requireNetwork({ view, id }: Call): NetworkRow {
+function requireNetwork({ view, id }: SwarmRequestContext): NetworkRow {
   const network = findNetwork(view, id);
   if (network === undefined) throw notFound(`network ${id} not found`);
   return network;

@@ -14,7 +14,7 @@ import {
   type UpdateConfig,
 } from "../../../model/index.ts";
 import { parseConstraint } from "../../plan/index.ts";
-import { invalid, rpcError } from "../errors.ts";
+import { invalidArgumentError, rpcError } from "../errors.ts";
 import { checkDnsName } from "../names.ts";
 import { isImageReference } from "./image.ts";
 
@@ -33,7 +33,8 @@ export function checkServiceSpec(spec: ServiceSpec): void {
   checkTask(spec.TaskTemplate);
   checkMode(spec);
   if (isJob(spec)) {
-    if (spec.UpdateConfig !== undefined) throw invalid("Jobs may not have an update config");
+    if (spec.UpdateConfig !== undefined)
+      throw invalidArgumentError("Jobs may not have an update config");
   } else if (spec.UpdateConfig !== undefined) {
     checkUpdate(spec.UpdateConfig);
   }
@@ -52,7 +53,7 @@ function checkTask({ Resources, RestartPolicy, Placement, ContainerSpec }: TaskS
     const constraint = parseConstraint(text);
     if ("fault" in constraint) throw rpcError("Unknown", constraint.fault);
   }
-  if (ContainerSpec === undefined) throw invalid("TaskSpec: missing runtime");
+  if (ContainerSpec === undefined) throw invalidArgumentError("TaskSpec: missing runtime");
   checkReferences(
     "secret",
     (ContainerSpec.Secrets ?? []).map(({ SecretID, SecretName, File }) => ({
@@ -75,9 +76,11 @@ function checkTask({ Resources, RestartPolicy, Placement, ContainerSpec }: TaskS
 
 function checkResources({ NanoCPUs = 0, MemoryBytes = 0 }: Resources): void {
   if (NanoCPUs !== 0 && NanoCPUs < MIN_NANO_CPUS)
-    throw invalid(`invalid cpu value ${formatGoFloat(NanoCPUs / 1e9)}: Must be at least 0.001`);
+    throw invalidArgumentError(
+      `invalid cpu value ${formatGoFloat(NanoCPUs / 1e9)}: Must be at least 0.001`,
+    );
   if (MemoryBytes !== 0 && MemoryBytes < MIN_MEMORY)
-    throw invalid(`invalid memory value ${MemoryBytes}: Must be at least 4MiB`);
+    throw invalidArgumentError(`invalid memory value ${MemoryBytes}: Must be at least 4MiB`);
 }
 
 /** Formats a number like Go's `%g`: values below 1e-4 use an exponent of at least two digits. */
@@ -87,8 +90,8 @@ function formatGoFloat(value: number): string {
 }
 
 function checkRestart({ Delay = 0, Window = 0 }: RestartPolicy): void {
-  if (Delay < 0) throw invalid("TaskSpec: restart-delay cannot be negative");
-  if (Window < 0) throw invalid("TaskSpec: restart-window cannot be negative");
+  if (Delay < 0) throw invalidArgumentError("TaskSpec: restart-delay cannot be negative");
+  if (Window < 0) throw invalidArgumentError("TaskSpec: restart-window cannot be negative");
 }
 
 interface Reference {
@@ -102,14 +105,17 @@ interface Reference {
 function checkReferences(kind: "secret" | "config", references: readonly Reference[]): void {
   const targets = new Map<string, string>();
   for (const { id, name, target, runtime } of references) {
-    if (id === "" || name === "") throw invalid(`malformed ${kind} reference`);
+    if (id === "" || name === "") throw invalidArgumentError(`malformed ${kind} reference`);
     if (runtime === true) continue;
-    if (target === undefined) throw invalid(`malformed ${kind} reference, no target provided`);
+    if (target === undefined)
+      throw invalidArgumentError(`malformed ${kind} reference, no target provided`);
     if (target === "")
-      throw invalid(`malformed file ${kind} reference, invalid target file name provided`);
+      throw invalidArgumentError(
+        `malformed file ${kind} reference, invalid target file name provided`,
+      );
     const other = targets.get(target);
     if (other !== undefined)
-      throw invalid(
+      throw invalidArgumentError(
         `${kind} references '${other}' and '${name}' have a conflicting target: '${target}'`,
       );
     targets.set(target, name);
@@ -125,9 +131,10 @@ const PLACEHOLDER_CONTEXT: ExpansionContext = {
 
 function checkContainer(spec: ContainerSpec): void {
   const { Image, Mounts, Healthcheck } = expandTemplates(spec);
-  if (Image === undefined) throw invalid("ContainerSpec: image reference must be provided");
+  if (Image === undefined)
+    throw invalidArgumentError("ContainerSpec: image reference must be provided");
   if (!isImageReference(Image))
-    throw invalid(`ContainerSpec: ${goQuote(Image)} is not a valid repository/tag`);
+    throw invalidArgumentError(`ContainerSpec: ${goQuote(Image)} is not a valid repository/tag`);
   checkMounts(Mounts ?? []);
   if (Healthcheck !== undefined) checkHealth(Healthcheck);
 }
@@ -136,14 +143,15 @@ function expandTemplates(spec: ContainerSpec): ContainerSpec {
   try {
     return expandContainerSpec(spec, PLACEHOLDER_CONTEXT);
   } catch (error) {
-    throw invalid(getErrorMessage(error));
+    throw invalidArgumentError(getErrorMessage(error));
   }
 }
 
 function checkMounts(mounts: readonly Mount[]): void {
   const targets = new Set<string>();
   for (const { Target = "" } of mounts) {
-    if (targets.has(Target)) throw invalid(`ContainerSpec: duplicate mount point: ${Target}`);
+    if (targets.has(Target))
+      throw invalidArgumentError(`ContainerSpec: duplicate mount point: ${Target}`);
     targets.add(Target);
   }
 }
@@ -152,36 +160,43 @@ function checkHealth(health: Healthcheck): void {
   for (const member of ["Interval", "Timeout", "StartPeriod"] as const) {
     const value = health[member] ?? 0;
     if (value !== 0 && value < MIN_HEALTH_NS)
-      throw invalid(`ContainerSpec: ${member} in HealthConfig cannot be less than 1ms`);
+      throw invalidArgumentError(
+        `ContainerSpec: ${member} in HealthConfig cannot be less than 1ms`,
+      );
   }
   if ((health.Retries ?? 0) < 0)
-    throw invalid("ContainerSpec: Retries in HealthConfig cannot be negative");
+    throw invalidArgumentError("ContainerSpec: Retries in HealthConfig cannot be negative");
 }
 
 function checkMode({ Mode: { Replicated, ReplicatedJob } }: ServiceSpec): void {
   if ((Replicated?.Replicas ?? 0) >= MIN_WRAPPED_NEGATIVE)
-    throw invalid("Number of replicas must be non-negative");
+    throw invalidArgumentError("Number of replicas must be non-negative");
   if ((ReplicatedJob?.MaxConcurrent ?? 0) >= MIN_WRAPPED_NEGATIVE)
-    throw invalid("Maximum concurrent jobs must not be negative");
+    throw invalidArgumentError("Maximum concurrent jobs must not be negative");
   if ((ReplicatedJob?.TotalCompletions ?? 0) >= MIN_WRAPPED_NEGATIVE)
-    throw invalid("Total completed jobs must not be negative");
+    throw invalidArgumentError("Total completed jobs must not be negative");
 }
 
 function checkUpdate({ Delay = 0, Monitor = 0, MaxFailureRatio }: UpdateConfig): void {
-  if (Delay < 0) throw invalid("TaskSpec: update-delay cannot be negative");
-  if (Monitor < 0) throw invalid("TaskSpec: update-monitor cannot be negative");
+  if (Delay < 0) throw invalidArgumentError("TaskSpec: update-delay cannot be negative");
+  if (Monitor < 0) throw invalidArgumentError("TaskSpec: update-monitor cannot be negative");
   if (MaxFailureRatio < 0 || MaxFailureRatio > 1)
-    throw invalid("TaskSpec: update-maxfailureratio cannot be less than 0 or bigger than 1");
+    throw invalidArgumentError(
+      "TaskSpec: update-maxfailureratio cannot be less than 0 or bigger than 1",
+    );
 }
 
 function checkEndpoint({ Mode, Ports }: EndpointSpec): void {
   const published = new Set<string>();
   for (const { Protocol, PublishedPort = 0, PublishMode } of Ports ?? []) {
     if (Mode === "dnsrr" && PublishMode === "ingress")
-      throw invalid("EndpointSpec: port published with ingress mode can't be used with dnsrr mode");
+      throw invalidArgumentError(
+        "EndpointSpec: port published with ingress mode can't be used with dnsrr mode",
+      );
     if (PublishedPort === 0) continue;
     const key = `${PublishedPort}/${Protocol}`;
-    if (published.has(key)) throw invalid("EndpointSpec: duplicate published ports provided");
+    if (published.has(key))
+      throw invalidArgumentError("EndpointSpec: duplicate published ports provided");
     published.add(key);
   }
 }

@@ -1,7 +1,7 @@
 import { writeJson } from "../../../lib/util/json.ts";
 import type { NetworkAttachmentConfig, ServiceSpec } from "../../../model/index.ts";
 import type { SwarmView } from "../../../server/state/index.ts";
-import { badRequest, internalError, invalid, rpcError } from "../errors.ts";
+import { badRequest, internalError, invalidArgumentError, rpcError } from "../errors.ts";
 import { MAX_REPLICAS_PER_NODE, MAX_SPEC_BYTES } from "../limits.ts";
 import { findNetwork } from "../references.ts";
 
@@ -19,7 +19,7 @@ export function withNetworkIds<A extends readonly NetworkAttachmentConfig[]>(
 }
 
 /** Rejects a spec whose size or task count is large enough to slow down the whole cluster. */
-export function checkSize(view: SwarmView, spec: ServiceSpec): void {
+export function checkServiceSizeLimits(view: SwarmView, spec: ServiceSpec): void {
   const size = Buffer.byteLength(writeJson(spec as never));
   if (size > MAX_SPEC_BYTES)
     throw badRequest(
@@ -43,7 +43,7 @@ export function checkNetworks(view: SwarmView, spec: ServiceSpec): void {
   for (const { Target = "" } of spec.TaskTemplate.Networks ?? []) {
     const network = view.networks.get(Target);
     if (network?.spec.Ingress === true)
-      throw invalid(
+      throw invalidArgumentError(
         `Service cannot be explicitly attached to the ingress network "${network.spec.Name}"`,
       );
   }
@@ -59,7 +59,7 @@ export function checkIngress(view: SwarmView, spec: ServiceSpec): void {
   );
 }
 
-export function checkFiles(view: SwarmView, spec: ServiceSpec): void {
+export function checkSecretsAndConfigsExist(view: SwarmView, spec: ServiceSpec): void {
   const container = spec.TaskTemplate.ContainerSpec;
   rejectMissing(
     "secret",
@@ -77,5 +77,7 @@ export function checkFiles(view: SwarmView, spec: ServiceSpec): void {
 
 function rejectMissing(kind: string, names: readonly string[]): void {
   if (names.length > 0)
-    throw invalid(`${kind}${names.length === 1 ? "" : "s"} not found: ${names.join(", ")}`);
+    throw invalidArgumentError(
+      `${kind}${names.length === 1 ? "" : "s"} not found: ${names.join(", ")}`,
+    );
 }

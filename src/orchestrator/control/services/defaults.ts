@@ -10,7 +10,7 @@ const UPDATE: UpdateConfig = {
 };
 
 /** Fills in defaults for unset fields, for `?insertDefaults=true`. */
-export function withDefaults(spec: ServiceSpec): ServiceSpec {
+export function applyServiceDefaults(spec: ServiceSpec): ServiceSpec {
   const {
     ContainerSpec,
     Resources = {},

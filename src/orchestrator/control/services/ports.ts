@@ -1,6 +1,6 @@
 import type { PortConfig, ServiceSpec } from "../../../model/index.ts";
 import type { SwarmView } from "../../../server/state/index.ts";
-import { invalid } from "../errors.ts";
+import { invalidArgumentError } from "../errors.ts";
 
 const MAX_PORT = 65_535;
 
@@ -15,7 +15,9 @@ export function checkPorts(view: SwarmView, spec: ServiceSpec, serviceId: string
   for (const { TargetPort = 0, PublishedPort = 0 } of spec.EndpointSpec?.Ports ?? []) {
     const highest = Math.max(TargetPort, PublishedPort);
     if (highest > MAX_PORT)
-      throw invalid(`EndpointSpec: port ${highest} is out of range: the maximum is ${MAX_PORT}`);
+      throw invalidArgumentError(
+        `EndpointSpec: port ${highest} is out of range: the maximum is ${MAX_PORT}`,
+      );
   }
   const requested = new Map<string, PortConfig>();
   for (const port of spec.EndpointSpec?.Ports ?? [])
@@ -28,7 +30,7 @@ export function checkPorts(view: SwarmView, spec: ServiceSpec, serviceId: string
       if (mine === undefined || (port.PublishMode === "host" && mine.PublishMode === "host"))
         continue;
       const how = port.PublishMode === "host" ? "a host-published" : "an ingress";
-      throw invalid(
+      throw invalidArgumentError(
         `port '${port.PublishedPort}' is already in use by service '${service.spec.Name}' (${id}) as ${how} port`,
       );
     }

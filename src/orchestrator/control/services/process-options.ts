@@ -1,19 +1,19 @@
 import {
+  getUnsupportedProcessOptions,
   isEncryptedNetwork,
   isProcessImage,
   type NetworkRow,
   type ServiceSpec,
-  unsupportedProcessOptions,
 } from "../../../model/index.ts";
 import type { SwarmView } from "../../../server/state/index.ts";
-import { invalid } from "../errors.ts";
+import { invalidArgumentError } from "../errors.ts";
 
 /**
- * Rejects container options on a service that runs plain processes, and returns warnings.
+ * Rejects container-only options on a service that runs plain processes, and returns warnings.
  *
- * Options that the `previous` spec already had only produce a warning, so that a service from an
- * earlier version can still be updated. So do networks that promise no isolation, because a stack
- * attaches every service to one.
+ * Options that the `previous` spec already had produce only a warning, so that a service from an
+ * earlier version can still be updated. Networks that are neither internal nor encrypted also
+ * produce only a warning, because a stack attaches every service to a network.
  */
 export function checkProcessOptions(
   view: SwarmView,
@@ -24,7 +24,7 @@ export function checkProcessOptions(
   const existing = previous === undefined ? [] : unsupportedOptions(view, previous);
   const added = options.filter((option) => !existing.includes(option));
   if (added.length > 0)
-    throw invalid(
+    throw invalidArgumentError(
       `the image "process" does not support ${added.join("; ")}: remove the option, or use a container image`,
     );
   const networks = processNetworks(view, spec).filter((network) => !isolates(network));
@@ -42,7 +42,7 @@ export function checkProcessOptions(
 function unsupportedOptions(view: SwarmView, spec: ServiceSpec): readonly string[] {
   const isolating = processNetworks(view, spec).filter(isolates);
   return [
-    ...unsupportedProcessOptions(spec.TaskTemplate),
+    ...getUnsupportedProcessOptions(spec.TaskTemplate),
     ...isolating.map((network) => `the internal or encrypted network ${network.spec.Name}`),
   ];
 }

@@ -1,18 +1,24 @@
 import type { ServiceRow, ServiceSpec } from "../../../model/index.ts";
-import { type Call, EMPTY, type Handler, respond, write } from "../call.ts";
+import {
+  buildResponse,
+  commitChanges,
+  EMPTY_OK_RESPONSE,
+  type SwarmRequestContext,
+  type SwarmRouteHandler,
+} from "../call.ts";
 import { badRequest } from "../errors.ts";
 import { hasLabels, matchesFilter, matchesPrefixFilter, parseFilters } from "../filters.ts";
-import { serviceJson } from "../json/service.ts";
+import { serializeService } from "../json/service.ts";
 import { parseBool } from "../query.ts";
 import { findService, listRows } from "../references.ts";
-import { withDefaults } from "./defaults.ts";
+import { applyServiceDefaults } from "./defaults.ts";
 import { isOlderApiVersion } from "./input.ts";
-import { retainBindings } from "./retained-bindings.ts";
+import { retainVolumeBindings } from "./retained-bindings.ts";
 
 const FILTERS = ["id", "label", "mode", "name", "runtime"];
 
 /** `GET /services` */
-export const listServices: Handler = (call) => {
+export const listServices: SwarmRouteHandler = (call) => {
   const { view, request } = call;
   const filters = parseFilters(call, FILTERS, 400);
   const status =
@@ -26,35 +32,35 @@ export const listServices: Handler = (call) => {
       matchesFilter(filters, "mode", modeName(spec)) &&
       matchesFilter(filters, "runtime", "container"),
   );
-  return respond(
+  return buildResponse(
     200,
     services.map((service) =>
       status
-        ? { ...serviceJson(service), ServiceStatus: getServiceStatus(call, service) }
-        : serviceJson(service),
+        ? { ...serializeService(service), ServiceStatus: getServiceStatus(call, service) }
+        : serializeService(service),
     ),
   );
 };
 
 /** `GET /services/{id}` */
-export const inspectService: Handler = ({ view, query, id }) => {
+export const inspectService: SwarmRouteHandler = ({ view, query, id }) => {
   const defaults = parseFlag(query.get("insertDefaults") ?? "", "insertDefaults");
   const service = findService(view, id);
-  return respond(
+  return buildResponse(
     200,
-    serviceJson(defaults ? { ...service, spec: withDefaults(service.spec) } : service),
+    serializeService(defaults ? { ...service, spec: applyServiceDefaults(service.spec) } : service),
   );
 };
 
 /** `DELETE /services/{id}` */
-export const removeService: Handler = async (call) => {
+export const removeService: SwarmRouteHandler = async (call) => {
   const service = findService(call.view, call.id);
-  await write(
+  await commitChanges(
     call,
     { table: "services", seen: service.modifyIndex, delete: service.id },
-    ...retainBindings(call.view, service),
+    ...retainVolumeBindings(call.view, service),
   );
-  return EMPTY;
+  return EMPTY_OK_RESPONSE;
 };
 
 function parseFlag(text: string, name: string): boolean {
@@ -80,7 +86,7 @@ function modeName({ Mode }: ServiceSpec): string {
 
 /** Returns the running, desired and completed task counts that `docker service ls` shows. */
 function getServiceStatus(
-  { view, taskCounts }: Call,
+  { view, taskCounts }: SwarmRequestContext,
   service: ServiceRow,
 ): Readonly<Record<string, number>> {
   const { running, completed, wanted } = taskCounts.of(view, service);

@@ -14,10 +14,15 @@ import {
   isRunning,
   isStateful,
   isUnplaced,
-  isWanted,
-  withoutTimes,
+  omitStoreMetadata,
+  shouldTaskRun,
 } from "../../plan/index.ts";
-import { type Call, type Handler, respond, write } from "../call.ts";
+import {
+  buildResponse,
+  commitChanges,
+  type SwarmRequestContext,
+  type SwarmRouteHandler,
+} from "../call.ts";
 import { badRequest, rpcError } from "../errors.ts";
 import { findNode, findService } from "../references.ts";
 
@@ -28,7 +33,7 @@ const NO_NODE = { nodeId: "", agentId: "", hostname: "" } as const;
  * `slot=N` selects one slot; the default is every slot that waits for its node. `node=NAME` binds
  * the slots to that node instead, for data that the operator has copied there.
  */
-export const releaseSlots: Handler = async (call) => {
+export const releaseSlots: SwarmRouteHandler = async (call) => {
   const { view, query, context } = call;
   const service = findService(view, call.id);
   const { Name, Mode } = service.spec;
@@ -46,7 +51,8 @@ export const releaseSlots: Handler = async (call) => {
     const from = findDataNode(service, number, slot, { findNode: (id) => view.nodes.get(id), now });
     if (from === undefined && target === undefined) continue;
     bindings[number] = { ...describeDestination(target), index: view.index };
-    // The planner fills the slot with a new task, which is not covered by the old binding.
+    // Stop the slot's tasks, so that the planner creates a new one that is not bound to the old
+    // node.
     const reason = {
       kind: "stopped",
       at: now,
@@ -54,11 +60,13 @@ export const releaseSlots: Handler = async (call) => {
       by: "user",
       message: "the slot was released from its node",
     } as const;
-    for (const task of slot.filter((one) => isWanted(one) && one.status.state !== "complete")) {
+    for (const task of slot.filter(
+      (one) => shouldTaskRun(one) && one.status.state !== "complete",
+    )) {
       changes.push({
         table: "tasks",
         seen: task.modifyIndex,
-        put: { ...withoutTimes(task), desiredState: "shutdown", reason },
+        put: { ...omitStoreMetadata(task), desiredState: "shutdown", reason },
       });
     }
     released.push({
@@ -68,9 +76,9 @@ export const releaseSlots: Handler = async (call) => {
     });
   }
   if (released.length === 0) throw nothingToRelease(call, Name);
-  const put = { ...withoutTimes(service), volumeBindings: bindings };
-  await write(call, { table: "services", seen: service.modifyIndex, put }, ...changes);
-  return respond(200, { released } satisfies VolumeRelease);
+  const put = { ...omitStoreMetadata(service), volumeBindings: bindings };
+  await commitChanges(call, { table: "services", seen: service.modifyIndex, put }, ...changes);
+  return buildResponse(200, { released } satisfies VolumeRelease);
 };
 
 function describeDestination(node: NodeRow | undefined): Omit<VolumeBinding, "index"> {
@@ -79,7 +87,7 @@ function describeDestination(node: NodeRow | undefined): Omit<VolumeBinding, "in
 
 /** Returns the slot numbers to release. Rejects a slot whose task is running normally. */
 function selectSlots(
-  { view, query }: Call,
+  { view, query }: SwarmRequestContext,
   service: ServiceRow,
   slots: ReadonlyMap<number | string, readonly TaskRow[]>,
 ): readonly number[] {
@@ -87,7 +95,7 @@ function selectSlots(
     slot.some(
       (task) =>
         isUnplaced(task) ||
-        (isWanted(task) &&
+        (shouldTaskRun(task) &&
           task.status.state !== "complete" &&
           isOnLostNode(task, view.nodes.get(task.nodeId))),
     );
@@ -103,7 +111,7 @@ function selectSlots(
   const name = `${service.spec.Name}.${number}`;
   if (slot.length === 0 && service.volumeBindings?.[number] === undefined)
     throw rpcError("NotFound", `slot ${name} not found`);
-  if (!isBlocked(slot) && slot.some((task) => isWanted(task) && isRunning(task))) {
+  if (!isBlocked(slot) && slot.some((task) => shouldTaskRun(task) && isRunning(task))) {
     throw rpcError(
       "FailedPrecondition",
       `${name} is running with its volumes; drain its node or scale the service down before you release it`,
@@ -112,7 +120,7 @@ function selectSlots(
   return [number];
 }
 
-function nothingToRelease({ query }: Call, name: string): Error {
+function nothingToRelease({ query }: SwarmRequestContext, name: string): Error {
   const slot = query.get("slot");
   const message =
     slot === null

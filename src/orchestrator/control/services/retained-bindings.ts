@@ -1,5 +1,5 @@
 import type {
-  RetainedBindings,
+  RetainedVolumeBindings,
   ServiceRow,
   ServiceSpec,
   SwarmChange,
@@ -10,12 +10,15 @@ import {
   compileConstraints,
   isStateful,
   listLocalVolumes,
-  withoutTimes,
+  omitStoreMetadata,
 } from "../../plan/index.ts";
 import { MAX_RETAINED_BINDINGS } from "../limits.ts";
 
-/** Returns the change that remembers where the volumes of a service are when it is removed. */
-export function retainBindings(
+/**
+ * Returns the change that saves a removed service's volume bindings, so that a recreated service
+ * can find its data.
+ */
+export function retainVolumeBindings(
   { cluster }: SwarmView,
   service: ServiceRow,
 ): readonly SwarmChange[] {
@@ -27,7 +30,7 @@ export function retainBindings(
     volumes: listLocalVolumes(TaskTemplate),
     bindings: service.volumeBindings,
   };
-  const retainedBindings: RetainedBindings[] = [];
+  const retainedBindings: RetainedVolumeBindings[] = [];
   let capacity = MAX_RETAINED_BINDINGS;
   for (const entry of [
     newest,
@@ -42,16 +45,17 @@ export function retainBindings(
     {
       table: "clusters",
       seen: cluster.modifyIndex,
-      put: { ...withoutTimes(cluster), retainedBindings },
+      put: { ...omitStoreMetadata(cluster), retainedBindings },
     },
   ];
 }
 
 /**
- * Returns the bindings that a new service takes over from a removed one with the same name and a
- * volume in common. A slot whose former node cannot take it starts unbound, with a warning.
+ * Returns the volume bindings that a new service inherits from a removed service with the same name
+ * and a shared volume. If a slot's former node is not eligible, the slot starts unbound and a
+ * warning is returned.
  */
-export function inheritBindings(
+export function inheritVolumeBindings(
   view: SwarmView,
   spec: ServiceSpec,
 ): { readonly row: Pick<ServiceRow, "volumeBindings">; readonly warnings: readonly string[] } {

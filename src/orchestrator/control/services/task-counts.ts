@@ -2,24 +2,27 @@ import { diffTrees } from "../../../lib/util/cow-diff.ts";
 import { CowTree } from "../../../lib/util/cow-tree.ts";
 import { isOnLostNode, type NodeRow, type ServiceRow, type TaskRow } from "../../../model/index.ts";
 import type { SwarmView } from "../../../server/state/index.ts";
-import { isWanted } from "../../plan/index.ts";
+import { shouldTaskRun } from "../../plan/index.ts";
 
 interface Counts {
   running: number;
   completed: number;
-  /** For global modes: the number of unfinished, wanted tasks on each node that has any. */
+  /** For global services, the number of unfinished tasks that should be running, by node ID. */
   readonly wantedByNode: Map<string, number>;
 }
 
 /**
- * Counts the tasks of each service. Tasks on lost nodes count neither as running nor as wanted.
- * Updates are incremental, because recounting 100,000 tasks would block the event loop.
+ * Counts the tasks of each service. Tasks on lost nodes are excluded from the running and desired
+ * counts. Updates are incremental, because recounting 100,000 tasks would block the event loop.
  */
 export class TaskCounts {
   readonly #counts = new Map<string, Counts>();
   #lastView: SwarmView | undefined;
 
-  /** For a job, only the latest run counts. `wanted` is 0 for replicated modes. */
+  /**
+   * Returns a service's task counts. For a job, only the latest run is counted. `wanted`, the
+   * desired count, is 0 for replicated services.
+   */
   of(
     view: SwarmView,
     { id, job }: Pick<ServiceRow, "id" | "job">,
@@ -68,7 +71,7 @@ export class TaskCounts {
     if (status.state === "complete") counts.completed += by;
     else if (!isOnLostNode(task, node)) {
       if (status.state === "running") counts.running += by;
-      if (slot === 0 && isWanted(task))
+      if (slot === 0 && shouldTaskRun(task))
         counts.wantedByNode.set(nodeId, (counts.wantedByNode.get(nodeId) ?? 0) + by);
       if (counts.wantedByNode.get(nodeId) === 0) counts.wantedByNode.delete(nodeId);
     }

@@ -1,19 +1,30 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import type { ServiceRow, ServiceSpec } from "../../../model/index.ts";
 import {
+  applyServiceSpecUpdate,
+  omitStoreMetadata,
   type RevisionContext,
-  reviseService,
   rollBackService,
-  withoutTimes,
 } from "../../plan/index.ts";
-import { type Call, decodeBodyWithWarnings, type Handler, respond, write } from "../call.ts";
-import { internalError, outOfSequence, rpcError } from "../errors.ts";
-import { randomName } from "../names.ts";
+import {
+  buildResponse,
+  commitChanges,
+  decodeBodyWithWarnings,
+  type SwarmRequestContext,
+  type SwarmRouteHandler,
+} from "../call.ts";
+import { internalError, outOfSequenceError, rpcError } from "../errors.ts";
+import { generateServiceName } from "../names.ts";
 import { parseVersionParam } from "../query.ts";
 import { findService } from "../references.ts";
 import { serviceSpec } from "../shapes/service.ts";
 import { checkServiceSpec } from "./checks.ts";
-import { checkFiles, checkIngress, checkNetworks, checkSize } from "./cluster-checks.ts";
+import {
+  checkIngress,
+  checkNetworks,
+  checkSecretsAndConfigsExist,
+  checkServiceSizeLimits,
+} from "./cluster-checks.ts";
 import { resolveServiceNetworks, restrictToApiVersion, withPullOptions } from "./input.ts";
 import { checkLabels } from "./labels.ts";
 import { checkPorts } from "./ports.ts";
@@ -21,13 +32,13 @@ import { checkProcessOptions } from "./process-options.ts";
 import { normalizeServiceSpec } from "./spec.ts";
 
 /** `POST /services/{id}/update` */
-export const updateService: Handler = async (call) => {
+export const updateService: SwarmRouteHandler = async (call) => {
   const { view, request, context } = call;
   const { value: body, warnings } = decodeBodyWithWarnings(call, serviceSpec);
   const version = parseVersionParam(call, "service");
   const input = normalizeServiceSpec(
     resolveServiceNetworks(view, restrictToApiVersion(request.version, body)),
-    () => randomName(context.platform.random),
+    () => generateServiceName(context.platform.random),
   );
   const row = findService(view, call.id);
   const spec = withPullOptions(input, getRegistryAuth(call, row));
@@ -38,27 +49,27 @@ export const updateService: Handler = async (call) => {
     ...checkLabels(spec, context.platform.clock.wall(), row.spec.Labels),
     ...checkProcessOptions(view, spec, row.spec),
   ];
-  if (!isCurrentVersion(row, version)) throw outOfSequence();
+  if (!isCurrentVersion(row, version)) throw outOfSequenceError();
   const revision = {
     at: context.platform.clock.wall(),
     listTasks: () => view.tasksOfService(row.id),
   };
   const next =
     rollback === undefined
-      ? reviseService(row, spec, revision)
+      ? applyServiceSpecUpdate(row, spec, revision)
       : applyRollback(row, rollback, revision);
   checkIngress(view, next.spec);
-  await write(call, {
+  await commitChanges(call, {
     table: "services",
     seen: row.modifyIndex,
-    put: { ...withoutTimes(next), changedOn: row.modifyIndex },
+    put: { ...omitStoreMetadata(next), changedOn: row.modifyIndex },
   });
-  return respond(200, { Warnings: allWarnings.length === 0 ? null : allWarnings });
+  return buildResponse(200, { Warnings: allWarnings.length === 0 ? null : allWarnings });
 };
 
-function validateUpdate({ view }: Call, row: ServiceRow, spec: ServiceSpec): void {
+function validateUpdate({ view }: SwarmRequestContext, row: ServiceRow, spec: ServiceSpec): void {
   checkServiceSpec(spec);
-  checkSize(view, spec);
+  checkServiceSizeLimits(view, spec);
   checkNetworks(view, spec);
   if (spec.EndpointSpec !== undefined && !deepEqual(spec.EndpointSpec, row.spec.EndpointSpec))
     checkPorts(view, spec, row.id);
@@ -68,7 +79,7 @@ function validateUpdate({ view }: Call, row: ServiceRow, spec: ServiceSpec): voi
   ) {
     throw rpcError("Unimplemented", "networks must be migrated to TaskSpec before being changed");
   }
-  checkFiles(view, spec);
+  checkSecretsAndConfigsExist(view, spec);
   if (Object.keys(spec.Mode)[0] !== Object.keys(row.spec.Mode)[0])
     throw rpcError("Unimplemented", "service mode change is not allowed");
   if (spec.Name !== row.spec.Name)
@@ -84,7 +95,10 @@ function isCurrentVersion(row: ServiceRow, version: number): boolean {
 }
 
 /** Returns the request's registry credentials, or the stored ones if the request has none. */
-function getRegistryAuth({ request, query }: Call, row: ServiceRow): string | undefined {
+function getRegistryAuth(
+  { request, query }: SwarmRequestContext,
+  row: ServiceRow,
+): string | undefined {
   if (request.registryAuth !== "") return request.registryAuth;
   const from = query.get("registryAuthFrom") ?? "";
   if (from !== "" && from !== "spec" && from !== "previous-spec")
@@ -97,7 +111,7 @@ function getRegistryAuth({ request, query }: Call, row: ServiceRow): string | un
 /**
  * Parses the rollback target: the previous spec, a version number, or `undefined` for no rollback.
  */
-function parseRollbackTarget({ query }: Call): "previous" | number | undefined {
+function parseRollbackTarget({ query }: SwarmRequestContext): "previous" | number | undefined {
   const text = query.get("rollback") ?? "";
   if (text === "" || text === "none") return undefined;
   if (text === "previous") return text;

@@ -1,11 +1,11 @@
-import { promoteService, withoutTimes } from "../../plan/index.ts";
-import { type Handler, NO_CONTENT, respond, write } from "../call.ts";
+import { omitStoreMetadata, promoteService } from "../../plan/index.ts";
+import { buildResponse, commitChanges, NO_CONTENT, type SwarmRouteHandler } from "../call.ts";
 import { rpcError } from "../errors.ts";
-import { versionsJson } from "../json/service.ts";
+import { serializeServiceVersions } from "../json/service.ts";
 import { findService } from "../references.ts";
 
 /** Handles `POST /services/{id}/promote`: resumes an update that paused after its canaries. */
-export const promote: Handler = async (call) => {
+export const promoteServiceUpdate: SwarmRouteHandler = async (call) => {
   const row = findService(call.view, call.id);
   if (row.updateStatus?.state !== "paused")
     throw rpcError(
@@ -13,10 +13,14 @@ export const promote: Handler = async (call) => {
       `service ${row.spec.Name} has no update that waits to be promoted`,
     );
   const promoted = promoteService(row, call.context.platform.clock.wall());
-  await write(call, { table: "services", seen: row.modifyIndex, put: withoutTimes(promoted) });
+  await commitChanges(call, {
+    table: "services",
+    seen: row.modifyIndex,
+    put: omitStoreMetadata(promoted),
+  });
   return NO_CONTENT;
 };
 
 /** Handles `GET /services/{id}/versions`: lists the versions available to `rollback=NUMBER`. */
-export const listVersions: Handler = ({ view, id }) =>
-  respond(200, versionsJson(findService(view, id)));
+export const listVersions: SwarmRouteHandler = ({ view, id }) =>
+  buildResponse(200, serializeServiceVersions(findService(view, id)));

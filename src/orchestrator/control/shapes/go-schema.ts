@@ -31,14 +31,14 @@ export interface DecodeContext {
 }
 
 /**
- * A struct field. Kind `always` is kept even when zero, `omitEmpty` is omitted when zero, and
- * `optional` is omitted only when unset.
+ * A struct field. Kind `always` is kept even when zero, `filled` is omitted when zero (Go's
+ * `omitempty`), and `given` is omitted only when unset.
  */
 export interface StructField<T, Kind extends "always" | "filled" | "given"> {
   readonly kind: Kind;
   readonly shape: GoSchema<T>;
 }
-export const always = <T>(schema: GoSchema<T>): StructField<T, "always"> => ({
+export const alwaysEmitted = <T>(schema: GoSchema<T>): StructField<T, "always"> => ({
   kind: "always",
   shape: schema,
 });
@@ -46,7 +46,7 @@ export const omitEmpty = <T>(schema: GoSchema<T>): StructField<T, "filled"> => (
   kind: "filled",
   shape: schema,
 });
-export const optional = <T>(schema: GoSchema<T>): StructField<T, "given"> => ({
+export const optionalField = <T>(schema: GoSchema<T>): StructField<T, "given"> => ({
   kind: "given",
   shape: schema,
 });
@@ -64,7 +64,7 @@ export type Struct<M extends StructFields> = { readonly [K in Always<M>]: ValueO
 export type Decoded<S> = S extends GoSchema<infer T> ? T : never;
 
 /** Decodes a request body. `unknown` lists the paths of unrecognized fields. */
-export function readBody<T>(
+export function decodeGoJson<T>(
   schema: GoSchema<T>,
   body: JsonValue,
 ): { readonly value: T; readonly unknown: readonly string[] } {
@@ -75,7 +75,7 @@ export function readBody<T>(
   };
 }
 
-export function struct<M extends StructFields>(type: string, fields: M): GoSchema<Struct<M>> {
+export function goStruct<M extends StructFields>(type: string, fields: M): GoSchema<Struct<M>> {
   const names = new Map(Object.keys(fields).map((name) => [name.toLowerCase(), name]));
   const zero = Object.fromEntries(
     Object.entries(fields).flatMap(([name, { kind, shape: schema }]) =>
@@ -105,7 +105,7 @@ export function struct<M extends StructFields>(type: string, fields: M): GoSchem
   };
 }
 
-export function text(type = "string"): GoSchema<string> {
+export function goString(type = "string"): GoSchema<string> {
   return {
     type,
     zero: "",
@@ -116,7 +116,7 @@ export function text(type = "string"): GoSchema<string> {
   };
 }
 
-export const flag: GoSchema<boolean> = {
+export const goBool: GoSchema<boolean> = {
   type: "bool",
   zero: false,
   read(value, context) {
@@ -133,7 +133,7 @@ const RANGES = {
 } as const;
 
 /** An integer. Values beyond 2^53 are rounded, since no setting needs that precision. */
-export function integer(range: keyof typeof RANGES, type: string = range): GoSchema<number> {
+export function goInteger(range: keyof typeof RANGES, type: string = range): GoSchema<number> {
   const [min, max] = RANGES[range];
   return {
     type,
@@ -150,9 +150,9 @@ export function integer(range: keyof typeof RANGES, type: string = range): GoSch
   };
 }
 
-export const duration = integer("int64", "time.Duration");
+export const goDuration = goInteger("int64", "time.Duration");
 
-export const fraction: GoSchema<number> = {
+export const goFloat32: GoSchema<number> = {
   type: "float32",
   zero: 0,
   read(value, context) {
@@ -163,7 +163,7 @@ export const fraction: GoSchema<number> = {
 };
 
 /** Base64-encoded bytes. */
-export const bytes: GoSchema<string> = {
+export const goBytes: GoSchema<string> = {
   type: "[]uint8",
   zero: "",
   read(value, context) {
@@ -174,7 +174,7 @@ export const bytes: GoSchema<string> = {
   },
 };
 
-export function list<T>(of: GoSchema<T>, type = `[]${of.type}`): GoSchema<readonly T[]> {
+export function goSlice<T>(of: GoSchema<T>, type = `[]${of.type}`): GoSchema<readonly T[]> {
   return {
     type,
     zero: [],
@@ -185,7 +185,7 @@ export function list<T>(of: GoSchema<T>, type = `[]${of.type}`): GoSchema<readon
   };
 }
 
-export function dictionary<T>(of: GoSchema<T>): GoSchema<Readonly<Record<string, T>>> {
+export function goMap<T>(of: GoSchema<T>): GoSchema<Readonly<Record<string, T>>> {
   return {
     type: `map[string]${of.type}`,
     zero: {},

@@ -1,102 +1,113 @@
 import {
-  always,
-  bytes,
-  dictionary,
-  duration,
-  flag,
-  integer,
-  list,
+  alwaysEmitted,
+  goBool,
+  goBytes,
+  goDuration,
+  goInteger,
+  goMap,
+  goSlice,
+  goString,
+  goStruct,
   omitEmpty,
-  optional,
-  struct,
-  text,
+  optionalField,
 } from "./go-schema.ts";
 
 /** Request body schemas for all objects except services, matching Docker API 1.41. */
-const labels = dictionary(text());
-const annotations = { Name: omitEmpty(text()), Labels: always(labels) } as const;
-const driver = struct("swarm.Driver", { Name: omitEmpty(text()), Options: omitEmpty(labels) });
-
-export const secretSpec = struct("swarm.SecretSpec", {
-  ...annotations,
-  Data: omitEmpty(bytes),
-  Driver: optional(driver),
-  Templating: optional(driver),
-});
-export const configSpec = struct("swarm.ConfigSpec", {
-  ...annotations,
-  Data: omitEmpty(bytes),
-  Templating: optional(driver),
+const labels = goMap(goString());
+const annotations = { Name: omitEmpty(goString()), Labels: alwaysEmitted(labels) } as const;
+const driver = goStruct("swarm.Driver", {
+  Name: omitEmpty(goString()),
+  Options: omitEmpty(labels),
 });
 
-export const nodeSpec = struct("swarm.NodeSpec", {
+export const secretSpec = goStruct("swarm.SecretSpec", {
   ...annotations,
-  Role: omitEmpty(text("swarm.NodeRole")),
-  Availability: omitEmpty(text("swarm.NodeAvailability")),
+  Data: omitEmpty(goBytes),
+  Driver: optionalField(driver),
+  Templating: optionalField(driver),
+});
+export const configSpec = goStruct("swarm.ConfigSpec", {
+  ...annotations,
+  Data: omitEmpty(goBytes),
+  Templating: optionalField(driver),
 });
 
-const ipamConfig = struct("network.IPAMConfig", {
-  Subnet: omitEmpty(text()),
-  IPRange: omitEmpty(text()),
-  Gateway: omitEmpty(text()),
+export const nodeSpec = goStruct("swarm.NodeSpec", {
+  ...annotations,
+  Role: omitEmpty(goString("swarm.NodeRole")),
+  Availability: omitEmpty(goString("swarm.NodeAvailability")),
+});
+
+const ipamConfig = goStruct("network.IPAMConfig", {
+  Subnet: omitEmpty(goString()),
+  IPRange: omitEmpty(goString()),
+  Gateway: omitEmpty(goString()),
   AuxiliaryAddresses: omitEmpty(labels),
 });
-export const networkCreate = struct("types.NetworkCreateRequest", {
-  Name: always(text()),
-  CheckDuplicate: always(flag),
-  Driver: always(text()),
-  Scope: always(text()),
-  EnableIPv6: always(flag),
-  IPAM: optional(
-    struct("network.IPAM", {
-      Driver: always(text()),
-      Options: always(labels),
-      Config: always(list(ipamConfig)),
+export const networkCreate = goStruct("types.NetworkCreateRequest", {
+  Name: alwaysEmitted(goString()),
+  CheckDuplicate: alwaysEmitted(goBool),
+  Driver: alwaysEmitted(goString()),
+  Scope: alwaysEmitted(goString()),
+  EnableIPv6: alwaysEmitted(goBool),
+  IPAM: optionalField(
+    goStruct("network.IPAM", {
+      Driver: alwaysEmitted(goString()),
+      Options: alwaysEmitted(labels),
+      Config: alwaysEmitted(goSlice(ipamConfig)),
     }),
   ),
-  Internal: always(flag),
-  Attachable: always(flag),
-  Ingress: always(flag),
-  ConfigOnly: always(flag),
-  ConfigFrom: optional(struct("network.ConfigReference", { Network: always(text()) })),
-  Options: always(labels),
-  Labels: always(labels),
+  Internal: alwaysEmitted(goBool),
+  Attachable: alwaysEmitted(goBool),
+  Ingress: alwaysEmitted(goBool),
+  ConfigOnly: alwaysEmitted(goBool),
+  ConfigFrom: optionalField(
+    goStruct("network.ConfigReference", { Network: alwaysEmitted(goString()) }),
+  ),
+  Options: alwaysEmitted(labels),
+  Labels: alwaysEmitted(labels),
 });
 
-export const swarmSpec = struct("swarm.Spec", {
+export const swarmSpec = goStruct("swarm.Spec", {
   ...annotations,
-  Orchestration: always(
-    struct("swarm.OrchestrationConfig", { TaskHistoryRetentionLimit: optional(integer("int64")) }),
-  ),
-  Raft: always(
-    struct("swarm.RaftConfig", {
-      SnapshotInterval: omitEmpty(integer("uint64")),
-      KeepOldSnapshots: optional(integer("uint64")),
-      LogEntriesForSlowFollowers: omitEmpty(integer("uint64")),
-      ElectionTick: always(integer("int")),
-      HeartbeatTick: always(integer("int")),
+  Orchestration: alwaysEmitted(
+    goStruct("swarm.OrchestrationConfig", {
+      TaskHistoryRetentionLimit: optionalField(goInteger("int64")),
     }),
   ),
-  Dispatcher: always(struct("swarm.DispatcherConfig", { HeartbeatPeriod: omitEmpty(duration) })),
-  CAConfig: always(
-    struct("swarm.CAConfig", {
-      NodeCertExpiry: omitEmpty(duration),
+  Raft: alwaysEmitted(
+    goStruct("swarm.RaftConfig", {
+      SnapshotInterval: omitEmpty(goInteger("uint64")),
+      KeepOldSnapshots: optionalField(goInteger("uint64")),
+      LogEntriesForSlowFollowers: omitEmpty(goInteger("uint64")),
+      ElectionTick: alwaysEmitted(goInteger("int")),
+      HeartbeatTick: alwaysEmitted(goInteger("int")),
+    }),
+  ),
+  Dispatcher: alwaysEmitted(
+    goStruct("swarm.DispatcherConfig", { HeartbeatPeriod: omitEmpty(goDuration) }),
+  ),
+  CAConfig: alwaysEmitted(
+    goStruct("swarm.CAConfig", {
+      NodeCertExpiry: omitEmpty(goDuration),
       ExternalCAs: omitEmpty(
-        list(
-          struct("swarm.ExternalCA", {
-            Protocol: always(text()),
-            URL: always(text()),
+        goSlice(
+          goStruct("swarm.ExternalCA", {
+            Protocol: alwaysEmitted(goString()),
+            URL: alwaysEmitted(goString()),
             Options: omitEmpty(labels),
-            CACert: always(text()),
+            CACert: alwaysEmitted(goString()),
           }),
           "[]*swarm.ExternalCA",
         ),
       ),
-      SigningCACert: omitEmpty(text()),
-      SigningCAKey: omitEmpty(text()),
-      ForceRotate: omitEmpty(integer("uint64")),
+      SigningCACert: omitEmpty(goString()),
+      SigningCAKey: omitEmpty(goString()),
+      ForceRotate: omitEmpty(goInteger("uint64")),
     }),
   ),
-  TaskDefaults: always(struct("swarm.TaskDefaults", { LogDriver: optional(driver) })),
-  EncryptionConfig: always(struct("swarm.EncryptionConfig", { AutoLockManagers: always(flag) })),
+  TaskDefaults: alwaysEmitted(goStruct("swarm.TaskDefaults", { LogDriver: optionalField(driver) })),
+  EncryptionConfig: alwaysEmitted(
+    goStruct("swarm.EncryptionConfig", { AutoLockManagers: alwaysEmitted(goBool) }),
+  ),
 });

@@ -1,275 +1,288 @@
 import {
-  always,
+  alwaysEmitted,
   type Decoded,
-  dictionary,
-  duration,
-  flag,
-  fraction,
-  integer,
-  list,
+  goBool,
+  goDuration,
+  goFloat32,
+  goInteger,
+  goMap,
+  goSlice,
+  goString,
+  goStruct,
   omitEmpty,
-  optional,
-  struct,
-  text,
+  optionalField,
 } from "./go-schema.ts";
 
 /**
  * Request body schemas for services, matching the fields, types and `omitempty` tags of Docker API
  * 1.41.
  */
-const strings = list(text());
-const labels = dictionary(text());
-export const annotations = { Name: omitEmpty(text()), Labels: always(labels) } as const;
+const strings = goSlice(goString());
+const labels = goMap(goString());
+export const annotations = { Name: omitEmpty(goString()), Labels: alwaysEmitted(labels) } as const;
 
-const driver = struct("swarm.Driver", { Name: omitEmpty(text()), Options: omitEmpty(labels) });
-
-const healthcheck = struct("container.HealthConfig", {
-  Test: omitEmpty(strings),
-  Interval: omitEmpty(duration),
-  Timeout: omitEmpty(duration),
-  StartPeriod: omitEmpty(duration),
-  Retries: omitEmpty(integer("int")),
+const driver = goStruct("swarm.Driver", {
+  Name: omitEmpty(goString()),
+  Options: omitEmpty(labels),
 });
 
-const mount = struct("mount.Mount", {
-  Type: omitEmpty(text("mount.Type")),
-  Source: omitEmpty(text()),
-  Target: omitEmpty(text()),
-  ReadOnly: omitEmpty(flag),
-  Consistency: omitEmpty(text("mount.Consistency")),
-  BindOptions: optional(
-    struct("mount.BindOptions", {
-      Propagation: omitEmpty(text("mount.Propagation")),
-      NonRecursive: omitEmpty(flag),
+const healthcheck = goStruct("container.HealthConfig", {
+  Test: omitEmpty(strings),
+  Interval: omitEmpty(goDuration),
+  Timeout: omitEmpty(goDuration),
+  StartPeriod: omitEmpty(goDuration),
+  Retries: omitEmpty(goInteger("int")),
+});
+
+const mount = goStruct("mount.Mount", {
+  Type: omitEmpty(goString("mount.Type")),
+  Source: omitEmpty(goString()),
+  Target: omitEmpty(goString()),
+  ReadOnly: omitEmpty(goBool),
+  Consistency: omitEmpty(goString("mount.Consistency")),
+  BindOptions: optionalField(
+    goStruct("mount.BindOptions", {
+      Propagation: omitEmpty(goString("mount.Propagation")),
+      NonRecursive: omitEmpty(goBool),
     }),
   ),
-  VolumeOptions: optional(
-    struct("mount.VolumeOptions", {
-      NoCopy: omitEmpty(flag),
+  VolumeOptions: optionalField(
+    goStruct("mount.VolumeOptions", {
+      NoCopy: omitEmpty(goBool),
       Labels: omitEmpty(labels),
-      DriverConfig: optional(
-        struct("mount.Driver", { Name: omitEmpty(text()), Options: omitEmpty(labels) }),
+      DriverConfig: optionalField(
+        goStruct("mount.Driver", { Name: omitEmpty(goString()), Options: omitEmpty(labels) }),
       ),
     }),
   ),
-  TmpfsOptions: optional(
-    struct("mount.TmpfsOptions", {
-      SizeBytes: omitEmpty(integer("int64")),
-      Mode: omitEmpty(integer("uint32", "fs.FileMode")),
+  TmpfsOptions: optionalField(
+    goStruct("mount.TmpfsOptions", {
+      SizeBytes: omitEmpty(goInteger("int64")),
+      Mode: omitEmpty(goInteger("uint32", "fs.FileMode")),
     }),
   ),
 });
 
 const fileFields = {
-  Name: always(text()),
-  UID: always(text()),
-  GID: always(text()),
-  Mode: always(integer("uint32", "fs.FileMode")),
+  Name: alwaysEmitted(goString()),
+  UID: alwaysEmitted(goString()),
+  GID: alwaysEmitted(goString()),
+  Mode: alwaysEmitted(goInteger("uint32", "fs.FileMode")),
 } as const;
-const secretReference = struct("swarm.SecretReference", {
-  File: optional(struct("swarm.SecretReferenceFileTarget", fileFields)),
-  SecretID: always(text()),
-  SecretName: always(text()),
+const secretReference = goStruct("swarm.SecretReference", {
+  File: optionalField(goStruct("swarm.SecretReferenceFileTarget", fileFields)),
+  SecretID: alwaysEmitted(goString()),
+  SecretName: alwaysEmitted(goString()),
 });
-const configReference = struct("swarm.ConfigReference", {
-  File: optional(struct("swarm.ConfigReferenceFileTarget", fileFields)),
-  Runtime: optional(struct("swarm.ConfigReferenceRuntimeTarget", {})),
-  ConfigID: always(text()),
-  ConfigName: always(text()),
-});
-
-const privileges = struct("swarm.Privileges", {
-  CredentialSpec: optional(
-    struct("swarm.CredentialSpec", {
-      Config: always(text()),
-      File: always(text()),
-      Registry: always(text()),
-    }),
-  ),
-  SELinuxContext: optional(
-    struct("swarm.SELinuxContext", {
-      Disable: always(flag),
-      User: always(text()),
-      Role: always(text()),
-      Type: always(text()),
-      Level: always(text()),
-    }),
-  ),
+const configReference = goStruct("swarm.ConfigReference", {
+  File: optionalField(goStruct("swarm.ConfigReferenceFileTarget", fileFields)),
+  Runtime: optionalField(goStruct("swarm.ConfigReferenceRuntimeTarget", {})),
+  ConfigID: alwaysEmitted(goString()),
+  ConfigName: alwaysEmitted(goString()),
 });
 
-const containerSpec = struct("swarm.ContainerSpec", {
-  Image: omitEmpty(text()),
+const privileges = goStruct("swarm.Privileges", {
+  CredentialSpec: optionalField(
+    goStruct("swarm.CredentialSpec", {
+      Config: alwaysEmitted(goString()),
+      File: alwaysEmitted(goString()),
+      Registry: alwaysEmitted(goString()),
+    }),
+  ),
+  SELinuxContext: optionalField(
+    goStruct("swarm.SELinuxContext", {
+      Disable: alwaysEmitted(goBool),
+      User: alwaysEmitted(goString()),
+      Role: alwaysEmitted(goString()),
+      Type: alwaysEmitted(goString()),
+      Level: alwaysEmitted(goString()),
+    }),
+  ),
+});
+
+const containerSpec = goStruct("swarm.ContainerSpec", {
+  Image: omitEmpty(goString()),
   Labels: omitEmpty(labels),
   Command: omitEmpty(strings),
   Args: omitEmpty(strings),
-  Hostname: omitEmpty(text()),
+  Hostname: omitEmpty(goString()),
   Env: omitEmpty(strings),
-  Dir: omitEmpty(text()),
-  User: omitEmpty(text()),
+  Dir: omitEmpty(goString()),
+  User: omitEmpty(goString()),
   Groups: omitEmpty(strings),
-  Privileges: optional(privileges),
-  Init: optional(flag),
-  StopSignal: omitEmpty(text()),
-  TTY: omitEmpty(flag),
-  OpenStdin: omitEmpty(flag),
-  ReadOnly: omitEmpty(flag),
-  Mounts: omitEmpty(list(mount)),
-  StopGracePeriod: optional(duration),
-  Healthcheck: optional(healthcheck),
+  Privileges: optionalField(privileges),
+  Init: optionalField(goBool),
+  StopSignal: omitEmpty(goString()),
+  TTY: omitEmpty(goBool),
+  OpenStdin: omitEmpty(goBool),
+  ReadOnly: omitEmpty(goBool),
+  Mounts: omitEmpty(goSlice(mount)),
+  StopGracePeriod: optionalField(goDuration),
+  Healthcheck: optionalField(healthcheck),
   Hosts: omitEmpty(strings),
-  DNSConfig: optional(
-    struct("swarm.DNSConfig", {
+  DNSConfig: optionalField(
+    goStruct("swarm.DNSConfig", {
       Nameservers: omitEmpty(strings),
       Search: omitEmpty(strings),
       Options: omitEmpty(strings),
     }),
   ),
-  Secrets: omitEmpty(list(secretReference, "[]*swarm.SecretReference")),
-  Configs: omitEmpty(list(configReference, "[]*swarm.ConfigReference")),
-  Isolation: omitEmpty(text("container.Isolation")),
+  Secrets: omitEmpty(goSlice(secretReference, "[]*swarm.SecretReference")),
+  Configs: omitEmpty(goSlice(configReference, "[]*swarm.ConfigReference")),
+  Isolation: omitEmpty(goString("container.Isolation")),
   Sysctls: omitEmpty(labels),
   CapabilityAdd: omitEmpty(strings),
   CapabilityDrop: omitEmpty(strings),
   Ulimits: omitEmpty(
-    list(
-      struct("units.Ulimit", {
-        Name: always(text()),
-        Hard: always(integer("int64")),
-        Soft: always(integer("int64")),
+    goSlice(
+      goStruct("units.Ulimit", {
+        Name: alwaysEmitted(goString()),
+        Hard: alwaysEmitted(goInteger("int64")),
+        Soft: alwaysEmitted(goInteger("int64")),
       }),
       "[]*units.Ulimit",
     ),
   ),
 });
 
-const genericResource = struct("swarm.GenericResource", {
-  NamedResourceSpec: optional(
-    struct("swarm.NamedGenericResource", { Kind: always(text()), Value: always(text()) }),
+const genericResource = goStruct("swarm.GenericResource", {
+  NamedResourceSpec: optionalField(
+    goStruct("swarm.NamedGenericResource", {
+      Kind: alwaysEmitted(goString()),
+      Value: alwaysEmitted(goString()),
+    }),
   ),
-  DiscreteResourceSpec: optional(
-    struct("swarm.DiscreteGenericResource", {
-      Kind: always(text()),
-      Value: always(integer("int64")),
+  DiscreteResourceSpec: optionalField(
+    goStruct("swarm.DiscreteGenericResource", {
+      Kind: alwaysEmitted(goString()),
+      Value: alwaysEmitted(goInteger("int64")),
     }),
   ),
 });
-const resources = struct("swarm.ResourceRequirements", {
-  Limits: optional(
-    struct("swarm.Limit", {
-      NanoCPUs: omitEmpty(integer("int64")),
-      MemoryBytes: omitEmpty(integer("int64")),
-      Pids: omitEmpty(integer("int64")),
+const resources = goStruct("swarm.ResourceRequirements", {
+  Limits: optionalField(
+    goStruct("swarm.Limit", {
+      NanoCPUs: omitEmpty(goInteger("int64")),
+      MemoryBytes: omitEmpty(goInteger("int64")),
+      Pids: omitEmpty(goInteger("int64")),
     }),
   ),
-  Reservations: optional(
-    struct("swarm.Resources", {
-      NanoCPUs: omitEmpty(integer("int64")),
-      MemoryBytes: omitEmpty(integer("int64")),
-      GenericResources: omitEmpty(list(genericResource)),
+  Reservations: optionalField(
+    goStruct("swarm.Resources", {
+      NanoCPUs: omitEmpty(goInteger("int64")),
+      MemoryBytes: omitEmpty(goInteger("int64")),
+      GenericResources: omitEmpty(goSlice(genericResource)),
     }),
   ),
 });
 
 const networkAttachments = omitEmpty(
-  list(
-    struct("swarm.NetworkAttachmentConfig", {
-      Target: omitEmpty(text()),
+  goSlice(
+    goStruct("swarm.NetworkAttachmentConfig", {
+      Target: omitEmpty(goString()),
       Aliases: omitEmpty(strings),
       DriverOpts: omitEmpty(labels),
     }),
   ),
 );
 
-const taskSpec = struct("swarm.TaskSpec", {
-  ContainerSpec: optional(containerSpec),
-  PluginSpec: optional(
-    struct("runtime.PluginSpec", {
-      name: omitEmpty(text()),
-      remote: omitEmpty(text()),
-      disabled: omitEmpty(flag),
+const taskSpec = goStruct("swarm.TaskSpec", {
+  ContainerSpec: optionalField(containerSpec),
+  PluginSpec: optionalField(
+    goStruct("runtime.PluginSpec", {
+      name: omitEmpty(goString()),
+      remote: omitEmpty(goString()),
+      disabled: omitEmpty(goBool),
       env: omitEmpty(strings),
     }),
   ),
-  NetworkAttachmentSpec: optional(
-    struct("swarm.NetworkAttachmentSpec", { ContainerID: always(text()) }),
+  NetworkAttachmentSpec: optionalField(
+    goStruct("swarm.NetworkAttachmentSpec", { ContainerID: alwaysEmitted(goString()) }),
   ),
-  Resources: optional(resources),
-  RestartPolicy: optional(
-    struct("swarm.RestartPolicy", {
-      Condition: omitEmpty(text("swarm.RestartPolicyCondition")),
-      Delay: optional(duration),
-      MaxAttempts: optional(integer("uint64")),
-      Window: optional(duration),
+  Resources: optionalField(resources),
+  RestartPolicy: optionalField(
+    goStruct("swarm.RestartPolicy", {
+      Condition: omitEmpty(goString("swarm.RestartPolicyCondition")),
+      Delay: optionalField(goDuration),
+      MaxAttempts: optionalField(goInteger("uint64")),
+      Window: optionalField(goDuration),
     }),
   ),
-  Placement: optional(
-    struct("swarm.Placement", {
+  Placement: optionalField(
+    goStruct("swarm.Placement", {
       Constraints: omitEmpty(strings),
       Preferences: omitEmpty(
-        list(
-          struct("swarm.PlacementPreference", {
-            Spread: optional(struct("swarm.SpreadOver", { SpreadDescriptor: always(text()) })),
+        goSlice(
+          goStruct("swarm.PlacementPreference", {
+            Spread: optionalField(
+              goStruct("swarm.SpreadOver", { SpreadDescriptor: alwaysEmitted(goString()) }),
+            ),
           }),
         ),
       ),
-      MaxReplicas: omitEmpty(integer("uint64")),
+      MaxReplicas: omitEmpty(goInteger("uint64")),
       Platforms: omitEmpty(
-        list(struct("swarm.Platform", { Architecture: omitEmpty(text()), OS: omitEmpty(text()) })),
+        goSlice(
+          goStruct("swarm.Platform", {
+            Architecture: omitEmpty(goString()),
+            OS: omitEmpty(goString()),
+          }),
+        ),
       ),
     }),
   ),
   Networks: networkAttachments,
-  LogDriver: optional(driver),
-  ForceUpdate: always(integer("uint64")),
-  Runtime: omitEmpty(text("swarm.RuntimeType")),
+  LogDriver: optionalField(driver),
+  ForceUpdate: alwaysEmitted(goInteger("uint64")),
+  Runtime: omitEmpty(goString("swarm.RuntimeType")),
 });
 
-const updateConfig = struct("swarm.UpdateConfig", {
-  Parallelism: always(integer("uint64")),
-  Delay: omitEmpty(duration),
-  FailureAction: omitEmpty(text()),
-  Monitor: omitEmpty(duration),
-  MaxFailureRatio: always(fraction),
-  Order: always(text()),
+const updateConfig = goStruct("swarm.UpdateConfig", {
+  Parallelism: alwaysEmitted(goInteger("uint64")),
+  Delay: omitEmpty(goDuration),
+  FailureAction: omitEmpty(goString()),
+  Monitor: omitEmpty(goDuration),
+  MaxFailureRatio: alwaysEmitted(goFloat32),
+  Order: alwaysEmitted(goString()),
 });
 
-const endpointSpec = struct("swarm.EndpointSpec", {
-  Mode: omitEmpty(text("swarm.ResolutionMode")),
+const endpointSpec = goStruct("swarm.EndpointSpec", {
+  Mode: omitEmpty(goString("swarm.ResolutionMode")),
   Ports: omitEmpty(
-    list(
-      struct("swarm.PortConfig", {
-        Name: omitEmpty(text()),
-        Protocol: omitEmpty(text("swarm.PortConfigProtocol")),
-        TargetPort: omitEmpty(integer("uint32")),
-        PublishedPort: omitEmpty(integer("uint32")),
-        PublishMode: omitEmpty(text("swarm.PortConfigPublishMode")),
+    goSlice(
+      goStruct("swarm.PortConfig", {
+        Name: omitEmpty(goString()),
+        Protocol: omitEmpty(goString("swarm.PortConfigProtocol")),
+        TargetPort: omitEmpty(goInteger("uint32")),
+        PublishedPort: omitEmpty(goInteger("uint32")),
+        PublishMode: omitEmpty(goString("swarm.PortConfigPublishMode")),
       }),
     ),
   ),
 });
 
-const mode = struct("swarm.ServiceMode", {
-  Replicated: optional(
-    struct("swarm.ReplicatedService", { Replicas: optional(integer("uint64")) }),
+const mode = goStruct("swarm.ServiceMode", {
+  Replicated: optionalField(
+    goStruct("swarm.ReplicatedService", { Replicas: optionalField(goInteger("uint64")) }),
   ),
-  Global: optional(struct("swarm.GlobalService", {})),
-  ReplicatedJob: optional(
-    struct("swarm.ReplicatedJob", {
-      MaxConcurrent: optional(integer("uint64")),
-      TotalCompletions: optional(integer("uint64")),
+  Global: optionalField(goStruct("swarm.GlobalService", {})),
+  ReplicatedJob: optionalField(
+    goStruct("swarm.ReplicatedJob", {
+      MaxConcurrent: optionalField(goInteger("uint64")),
+      TotalCompletions: optionalField(goInteger("uint64")),
     }),
   ),
-  GlobalJob: optional(struct("swarm.GlobalJob", {})),
+  GlobalJob: optionalField(goStruct("swarm.GlobalJob", {})),
 });
 
-export const serviceSpec = struct("swarm.ServiceSpec", {
+export const serviceSpec = goStruct("swarm.ServiceSpec", {
   ...annotations,
-  TaskTemplate: always(taskSpec),
-  Mode: always(mode),
-  UpdateConfig: optional(updateConfig),
-  RollbackConfig: optional(updateConfig),
+  TaskTemplate: alwaysEmitted(taskSpec),
+  Mode: alwaysEmitted(mode),
+  UpdateConfig: optionalField(updateConfig),
+  RollbackConfig: optionalField(updateConfig),
   Networks: networkAttachments,
-  EndpointSpec: optional(endpointSpec),
+  EndpointSpec: optionalField(endpointSpec),
 });
 export type ServiceSpecInput = Decoded<typeof serviceSpec>;
 export type TaskSpecInput = ServiceSpecInput["TaskTemplate"];

@@ -3,12 +3,12 @@ import type { SwarmView } from "../../../server/state/index.ts";
 import type { NodeLoads } from "../node-loads.ts";
 import { isUnplaced } from "../place.ts";
 import { groupBySlot, type Slot, type SlotKey } from "../service-tasks.ts";
-import { hasEnded, isWanted } from "../states.ts";
-import { findDataHost, findDataNode, needsSlotData } from "../volumes.ts";
-import { remediesFor } from "./remedies.ts";
+import { hasEnded, shouldTaskRun } from "../states.ts";
+import { findDataHost, findDataNode, requiresLocalVolumeNode } from "../volumes.ts";
+import { suggestSchedulingFixes } from "./remedies.ts";
 
 /** Explains tasks that wait for the node that holds their slot's volumes. */
-export class BoundSlots {
+export class VolumeBindingExplainer {
   readonly #view: SwarmView;
   readonly #now: number;
   readonly #slotsByService = new Map<string, ReadonlyMap<SlotKey, Slot>>();
@@ -22,7 +22,12 @@ export class BoundSlots {
   remediesFor(task: TaskRow, nodeLoads: NodeLoads): readonly string[] | undefined {
     const { services, nodes, networks } = this.#view;
     const service = services.get(task.serviceId);
-    if (service === undefined || !isWanted(task) || hasEnded(task) || !needsSlotData(service, task))
+    if (
+      service === undefined ||
+      !shouldTaskRun(task) ||
+      hasEnded(task) ||
+      !requiresLocalVolumeNode(service, task)
+    )
       return undefined;
     if (!isUnplaced(task) && !isOnLostNode(task, nodes.get(task.nodeId))) return undefined;
     const slot = this.#getSlot(task);
@@ -37,7 +42,7 @@ export class BoundSlots {
     const host = findDataHost(dataNode, nodeLoads);
     return host === undefined
       ? [release]
-      : [...remediesFor(task, [host], { networks, nodeLoads }), release];
+      : [...suggestSchedulingFixes(task, [host], { networks, nodeLoads }), release];
   }
 
   #getSlot({ serviceId, slot }: TaskRow): Slot {

@@ -5,7 +5,7 @@ import {
   type TaskRow,
 } from "../../../model/index.ts";
 import { isUnplaced } from "../place.ts";
-import { hasEnded, isWanted } from "../states.ts";
+import { hasEnded, shouldTaskRun } from "../states.ts";
 
 /**
  * Describes a task's state and the reason for it. `node` is its node, or `undefined` if it has none
@@ -14,7 +14,7 @@ import { hasEnded, isWanted } from "../states.ts";
 export function describeTask(task: TaskRow, node: NodeRow | undefined, nodes: number): string {
   const name = node?.description?.Hostname || task.nodeId;
   if (hasEnded(task)) return describeEnded(task, name);
-  if (!isWanted(task)) {
+  if (!shouldTaskRun(task)) {
     if (task.nodeId === "") return `Was cancelled before it was scheduled${formatReason(task)}`;
     if (node === undefined || node.status.state === "down")
       return `Is waiting to stop on ${name}, which cannot be reached${formatReason(task)}`;

@@ -1,23 +1,23 @@
 import {
   CAPABILITY_TITLES,
   type ExplainedTask,
-  type Explanation,
   isOnLostNode,
   listMissingCapabilities,
   type NodeRow,
   type ServiceRow,
+  type SwarmExplanation,
   type TaskRow,
 } from "../../../model/index.ts";
 import type { SwarmView } from "../../../server/state/index.ts";
 import { MAX_EXPLAINED_TASKS } from "../limits.ts";
 import { NodeLoads } from "../node-loads.ts";
 import { isUnplaced } from "../place.ts";
-import { hasEnded, isRunning, isWanted } from "../states.ts";
-import { BoundSlots } from "./bound-slots.ts";
+import { hasEnded, isRunning, shouldTaskRun } from "../states.ts";
+import { VolumeBindingExplainer } from "./bound-slots.ts";
 import { describeTask } from "./describe-task.ts";
-import { remediesFor } from "./remedies.ts";
+import { suggestSchedulingFixes } from "./remedies.ts";
 
-export type Subject =
+export type ExplanationSubject =
   | { readonly kind: "service"; readonly row: ServiceRow }
   | { readonly kind: "task"; readonly row: TaskRow }
   | { readonly kind: "node"; readonly row: NodeRow };
@@ -26,11 +26,11 @@ export type Subject =
  * Explains the placement of a task, or of all tasks of a service or node. Yields after each unit of
  * work, since there may be many.
  */
-export function* explain(
+export function* explainPlacement(
   view: SwarmView,
-  subject: Subject,
+  subject: ExplanationSubject,
   now: number,
-): Generator<void, Explanation> {
+): Generator<void, SwarmExplanation> {
   const { kind, row } = subject;
   const tasks = listSubjectTasks(view, subject);
   // When truncating, list unscheduled tasks first.
@@ -45,7 +45,7 @@ export function* explain(
   /** Cached, because tasks with the same spec have the same remedies. */
   const remedies = new Map<string, readonly string[]>();
   const explained: ExplainedTask[] = [];
-  const boundSlots = new BoundSlots(view, now);
+  const boundSlots = new VolumeBindingExplainer(view, now);
   for (const task of shown) {
     const bound = boundSlots.remediesFor(task, nodeLoads);
     if (bound !== undefined) {
@@ -57,7 +57,10 @@ export function* explain(
     if (isUnplaced(task) && !remedies.has(key))
       remedies.set(
         key,
-        remediesFor(task, hostsFor(task, nodeLoads), { networks: view.networks, nodeLoads }),
+        suggestSchedulingFixes(task, hostsFor(task, nodeLoads), {
+          networks: view.networks,
+          nodeLoads,
+        }),
       );
     explained.push(explainTask(view, task, isUnplaced(task) ? (remedies.get(key) ?? []) : []));
     yield;
@@ -78,7 +81,7 @@ export function* explain(
   };
 }
 
-function listSubjectTasks(view: SwarmView, { kind, row }: Subject): readonly TaskRow[] {
+function listSubjectTasks(view: SwarmView, { kind, row }: ExplanationSubject): readonly TaskRow[] {
   switch (kind) {
     case "service":
       return [...view.tasksOfService(row.id)].sort(bySlot);
@@ -92,7 +95,7 @@ function listSubjectTasks(view: SwarmView, { kind, row }: Subject): readonly Tas
 /** Returns the summary of a service or node, or `undefined` for a single task. */
 function summarize(
   view: SwarmView,
-  { kind, row }: Subject,
+  { kind, row }: ExplanationSubject,
   tasks: readonly TaskRow[],
 ): string | undefined {
   switch (kind) {
@@ -143,7 +146,7 @@ function explainTask(view: SwarmView, task: TaskRow, remedies: readonly string[]
   };
 }
 
-function getSubjectName(subject: Subject): string {
+function getSubjectName(subject: ExplanationSubject): string {
   if (subject.kind === "service") return subject.row.spec.Name;
   if (subject.kind === "node") return subject.row.description?.Hostname || subject.row.id;
   return `${subject.row.serviceName}.${subject.row.slot || subject.row.nodeId}`;
@@ -161,9 +164,11 @@ function summarizeService(
   const { Replicated, ReplicatedJob, GlobalJob } = spec.Mode;
   const isLost = (task: TaskRow): boolean =>
     !hasEnded(task) && isOnLostNode(task, view.nodes.get(task.nodeId));
-  const wanted = tasks.filter((task) => isWanted(task) && !isLost(task));
+  const wanted = tasks.filter((task) => shouldTaskRun(task) && !isLost(task));
   const running = wanted.filter(isRunning).length;
-  const lost = tasks.filter((task) => isWanted(task) && isRunning(task) && isLost(task)).length;
+  const lost = tasks.filter(
+    (task) => shouldTaskRun(task) && isRunning(task) && isLost(task),
+  ).length;
   const completed = tasks.filter(
     ({ jobIteration, status }) => jobIteration === job?.iteration && status.state === "complete",
   ).length;
@@ -189,7 +194,7 @@ function summarizeService(
 }
 
 function summarizeNode({ spec, status }: NodeRow, tasks: readonly TaskRow[]): string {
-  const count = tasks.filter((task) => isWanted(task) && !hasEnded(task)).length;
+  const count = tasks.filter((task) => shouldTaskRun(task) && !hasEnded(task)).length;
   const has = `${count} ${count === 1 ? "task is" : "tasks are"} here`;
   if (status.state !== "ready")
     return `The node is ${status.state}${status.message === "" ? "" : ` (${status.message})`}: it gets no tasks; ${has}`;

@@ -1,15 +1,15 @@
 import type {
   ExplainedTask,
-  Explanation,
   NodeRow,
   PortConfig,
   ServiceRow,
+  SwarmExplanation,
   TaskRow,
 } from "../../../model/index.ts";
 import type { SwarmView } from "../../../server/state/index.ts";
 import { MAX_NAMED_NODES } from "../limits.ts";
-import { hasEnded, isRunning, isWanted } from "../states.ts";
-import { explain } from "./explain.ts";
+import { hasEnded, isRunning, shouldTaskRun } from "../states.ts";
+import { explainPlacement } from "./explain.ts";
 
 /** Label of a service whose ports are open only on nodes with a task. */
 const LOCAL = "kvorum.publish.local";
@@ -20,7 +20,7 @@ export interface PortQuery {
   readonly port: number;
   /** The node that the client connects to, or `undefined` for any node. */
   readonly node: NodeRow | undefined;
-  /** Milliseconds since 1970. */
+  /** Current Unix time in milliseconds. */
   readonly now: number;
   /**
    * Returns why a published port such as `8080/tcp` is closed on that node, or an empty string if
@@ -33,9 +33,9 @@ export interface PortQuery {
  * Explains where a connection to a service's port is routed, or why it is not. Yields after each
  * unit of work.
  */
-export function* explainPort(view: SwarmView, query: PortQuery): Generator<void, Explanation> {
+export function* explainPort(view: SwarmView, query: PortQuery): Generator<void, SwarmExplanation> {
   const { service, port: requested } = query;
-  const { name, id, tasks, omitted } = yield* explain(
+  const { name, id, tasks, omitted } = yield* explainPlacement(
     view,
     { kind: "service", row: service },
     query.now,
@@ -96,7 +96,7 @@ function explainTaskPort(
       TargetPort === port.TargetPort && (Protocol ?? "tcp") === (port.Protocol ?? "tcp"),
   );
   const isReached =
-    isRunning(row) && isWanted(row) && node !== undefined && node.status.state !== "down";
+    isRunning(row) && shouldTaskRun(row) && node !== undefined && node.status.state !== "down";
   if (isReached && own !== undefined)
     return [
       {

@@ -1,5 +1,5 @@
 import { CAPABILITY_TITLES, type TaskRow } from "../../../model/index.ts";
-import { type ClusterLayout, findUnmet } from "../capabilities.ts";
+import { type ClusterLayout, findMissingCapability } from "../capabilities.ts";
 import { parseConstraint } from "../constraint.ts";
 import { compileConstraints } from "../constraint-match.ts";
 import { type FilterName, listFailingFilters } from "../filters.ts";
@@ -20,7 +20,7 @@ interface UnmetRequirement {
 /**
  * Suggests changes that would make a task schedulable, on the nodes that fail the fewest filters.
  */
-export function remediesFor(
+export function suggestSchedulingFixes(
   task: TaskRow,
   hosts: Iterable<Host>,
   cluster: ClusterLayout,
@@ -96,14 +96,17 @@ const REMEDIES: Readonly<Record<FilterName, (lack: UnmetRequirement) => readonly
   ],
 };
 
-/** Returns one remedy for each distinct reason, up to `MAX_NAMED_NODES` of them. */
+/**
+ * Returns one suggested fix for each distinct missing capability and reason, up to
+ * `MAX_NAMED_NODES` suggestions.
+ */
 function capabilityRemedies({ needs, hosts }: UnmetRequirement): readonly string[] {
   const groups = new Map<
     string,
     { readonly title: string; readonly reason: string; readonly hosts: Host[] }
   >();
   for (const host of hosts) {
-    const unmet = findUnmet(host.node, needs.capabilities);
+    const unmet = findMissingCapability(host.node, needs.capabilities);
     if (unmet === undefined) continue;
     const key = `${unmet.capability} ${unmet.reason}`;
     const group = groups.get(key) ?? {

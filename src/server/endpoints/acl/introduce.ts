@@ -1,6 +1,6 @@
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import type { MethodRequest } from "../../../model/index.ts";
-import { interpolate } from "../../access/interpolate.ts";
+import { interpolateVariables } from "../../access/interpolate.ts";
 import type { LoginIdentity } from "../../auth-method-service.ts";
 import type { ServerContext } from "../../context.ts";
 import { allocateTokenIds } from "./tokens.ts";
@@ -27,7 +27,7 @@ export async function authorizeAutoConfig(
     );
   const identity = await authenticateJwt(context, introductions.method, bearerToken);
   const expected = introductions.claimAssertions.map((assertion) =>
-    interpolate(assertion, { node, segment: "" }),
+    interpolateVariables(assertion, { node, segment: "" }),
   );
   if (!expected.every((selector) => selector !== undefined && identity.matches(selector)))
     throw new KvorumError("permission-denied", "Permission denied: Failed JWT claim assertion");

@@ -4,9 +4,9 @@ import type {
   AclQueryResult,
   AclTokenRow,
   LegacyTokenInput,
-  Unstored,
+  RowInput,
 } from "../../../model/index.ts";
-import { deny } from "../../access/gate.ts";
+import { throwPermissionDenied } from "../../access/gate.ts";
 import type { ServerContext } from "../../context.ts";
 import { allocateTokenIds } from "./tokens.ts";
 import { rejectAclRequest, writeAclRow } from "./write.ts";
@@ -25,7 +25,7 @@ export async function writeLegacyToken(
   if (id === "anonymous" && found === undefined)
     throw new BadRequestError("The anonymous token does not exist yet");
   const ids = found ?? { ...allocateTokenIds(context), ...(id === "" ? {} : { secretId: id }) };
-  const put: Unstored<AclTokenRow> = {
+  const put: RowInput<AclTokenRow> = {
     ...(found === undefined ? TOKEN_DEFAULTS : omitStoredFields(found)),
     id: ids.id,
     secretId: ids.secretId,
@@ -41,7 +41,7 @@ export async function cloneLegacyToken(
   secretId: string,
 ): Promise<AclQueryResult> {
   const source = context.state.acl.getByName("aclTokens", secretId).value;
-  if (source === undefined || source.legacyType === "") return deny();
+  if (source === undefined || source.legacyType === "") return throwPermissionDenied();
   return writeAclRow(context, {
     table: "aclTokens",
     seen: 0,
@@ -65,6 +65,6 @@ function omitStoredFields({
   createdAt,
   updatedAt,
   ...token
-}: AclTokenRow): Unstored<AclTokenRow> {
+}: AclTokenRow): RowInput<AclTokenRow> {
   return token;
 }

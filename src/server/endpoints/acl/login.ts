@@ -4,8 +4,8 @@ import type {
   Grants,
   MethodRequest,
 } from "../../../model/index.ts";
-import { deny, unknownTokenError } from "../../access/gate.ts";
-import { interpolate } from "../../access/interpolate.ts";
+import { throwPermissionDenied, unknownTokenError } from "../../access/gate.ts";
+import { interpolateVariables } from "../../access/interpolate.ts";
 import type { LoginIdentity } from "../../auth-method-service.ts";
 import type { ServerContext } from "../../context.ts";
 import { isValidIdentityName } from "./grants.ts";
@@ -29,7 +29,7 @@ export async function login(
     .filter(({ selector }) => selector === "" || identity.matches(selector));
   const grants = applyBindingRules(context, rules, identity);
   if (grants.roles.length + grants.serviceIdentities.length + grants.nodeIdentities.length === 0)
-    deny();
+    throwPermissionDenied();
   const metaSuffix = Object.keys(meta).length === 0 ? "" : `: ${JSON.stringify(meta)}`;
   const expiresAt =
     method.maxTokenTtlNs === 0
@@ -57,7 +57,7 @@ export async function logout(
       ? undefined
       : context.state.acl.getByName("aclTokens", options.token).value;
   if (token === undefined) throw unknownTokenError();
-  if (token.authMethod === "" && token.swarmNode === undefined) deny();
+  if (token.authMethod === "" && token.swarmNode === undefined) throwPermissionDenied();
   await deleteAclRow(context, "aclTokens", token.id);
 }
 
@@ -75,8 +75,9 @@ function applyBindingRules(
   const getBindNames = (type: AclBindingRuleRow["bindType"]): readonly string[] => {
     const names = rules
       .filter(({ bindType }) => bindType === type)
-      .flatMap(({ bindName }) => interpolate(bindName, variables) ?? []);
-    // Claims come from outside, and an identity's name ends up in the text of a policy.
+      .flatMap(({ bindName }) => interpolateVariables(bindName, variables) ?? []);
+    // Validate identity names, because claims are untrusted input and the names are interpolated
+    // into policy text.
     const invalid = type === "role" ? undefined : names.find((name) => !isValidIdentityName(name));
     if (invalid !== undefined)
       rejectAclRequest(

@@ -3,9 +3,9 @@ import type {
   AclBindingRuleRow,
   AclQueryResult,
   BindingRuleInput,
-  Unstored,
+  RowInput,
 } from "../../../model/index.ts";
-import { interpolate } from "../../access/interpolate.ts";
+import { interpolateVariables } from "../../access/interpolate.ts";
 import type { ServerContext } from "../../context.ts";
 import { newUuid } from "../../uuid.ts";
 import { isValidIdentityName } from "./grants.ts";
@@ -20,7 +20,7 @@ const MAX_TOKEN_TTL_NS = 86_400e9;
 /** Creates or updates an auth method. Throws `internal` with Consul's messages. */
 export async function writeAuthMethod(
   context: ServerContext,
-  method: Unstored<AclAuthMethodRow>,
+  method: RowInput<AclAuthMethodRow>,
 ): Promise<AclQueryResult> {
   const { id: name, type, tokenLocality, maxTokenTtlNs } = method;
   if (name === "") rejectAclRequest("Invalid Auth Method: no Name is set");
@@ -92,7 +92,7 @@ export async function writeBindingRule(
   context.logins.checkSelector(method, input.selector);
   const bindType = parseBindType(input.bindType);
   if (input.bindName === "") rejectAclRequest("Invalid Binding Rule: no BindName is set");
-  const sampleName = interpolate(input.bindName, context.logins.variables(method));
+  const sampleName = interpolateVariables(input.bindName, context.logins.variables(method));
   if (sampleName === undefined || (bindType !== "role" && !isValidIdentityName(sampleName)))
     rejectAclRequest("Invalid Binding Rule: invalid BindName");
   const put = { ...input, authMethod, bindType, id: found?.id ?? newUuid(context.platform.random) };

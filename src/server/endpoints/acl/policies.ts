@@ -4,7 +4,7 @@ import {
   type AclQueryResult,
   type AclRoleInput,
   MANAGEMENT_POLICY_ID,
-  type Unstored,
+  type RowInput,
 } from "../../../model/index.ts";
 import type { ServerContext } from "../../context.ts";
 import { newUuid } from "../../uuid.ts";
@@ -20,7 +20,7 @@ const ROLE_NAME = /^[A-Za-z0-9\-_]{1,256}$/;
  */
 export async function writePolicy(
   context: ServerContext,
-  policy: Unstored<AclPolicyRow>,
+  policy: RowInput<AclPolicyRow>,
 ): Promise<AclQueryResult> {
   const { acl } = context.state;
   const found = validateAndFindExisting(context, "aclPolicies", policy, POLICY_NAME);

@@ -5,7 +5,7 @@ import type { ServerContext } from "../../context.ts";
  * Returns true if the write must be forwarded to the primary datacenter, which is the case for
  * everything but datacenter-local objects.
  */
-export function writesToPrimary(
+export function shouldForwardAclWrite(
   { state, access }: ServerContext,
   { input }: MethodRequest<"Acl.Write">,
 ): boolean {
@@ -26,7 +26,7 @@ export function writesToPrimary(
   }
 }
 
-export function deletesInPrimary(
+export function shouldForwardAclDelete(
   { state, access }: ServerContext,
   { table, id }: MethodRequest<"Acl.Delete">,
 ): boolean {

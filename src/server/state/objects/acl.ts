@@ -32,7 +32,7 @@ export const ACL_TABLES: { readonly [T in AclTable]: ObjectTable<AclRows[T]> } =
     }),
     unique: ({ secretId }) => [secretId],
     groups: ({ id: accessor, policies, roles, authMethod }) => [
-      // A client may have chosen an accessor in upper case.
+      // Also index the lowercase accessor ID, because a client may have supplied it in upper case.
       ...(accessor === accessor.toLowerCase()
         ? []
         : [["accessor", accessor.toLowerCase()] as const]),

@@ -41,7 +41,10 @@ export class AssignmentHistory {
     );
   }
 
-  /** Decays the load to a command's timestamp, which comes from the leader's clock. */
+  /**
+   * Applies exponential decay to the load counter up to `at`, a command timestamp from the leader's
+   * clock.
+   */
   advance(at: number): void {
     this.#load *= Math.exp(-Math.abs(at - this.#loadAt) / ASSIGNMENT_LOAD_DECAY_MS);
     this.#loadAt = at;

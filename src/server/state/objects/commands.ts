@@ -10,13 +10,13 @@ import {
 import {
   type AclTable,
   type BatchWriteResult,
-  type ChangeOf,
   SWARM_TABLES,
   type SwarmTable,
+  type TableChange,
   type TaskReport,
 } from "../../../model/index.ts";
 import { type CommandDefinition, defineCommand } from "../command.ts";
-import type { Outcome } from "../outcome.ts";
+import type { CommandOutcome } from "../outcome.ts";
 import { packSharedFields, unpackSharedFields } from "./shared.ts";
 import type { ObjectRows, ObjectTableName } from "./table.ts";
 import { applyObjects, applyReports, createChangeSchema, type ObjectBatch } from "./write.ts";
@@ -26,7 +26,7 @@ import { applyObjects, applyReports, createChangeSchema, type ObjectBatch } from
  * batch atomic.
  */
 interface Batch<T extends ObjectTableName> {
-  readonly changes: readonly ChangeOf<Pick<ObjectRows, T>>[];
+  readonly changes: readonly TableChange<Pick<ObjectRows, T>>[];
   readonly whole: boolean;
   readonly at: number;
 }
@@ -65,7 +65,7 @@ export const OBJECT_COMMANDS = {
       reports: list(reportSchema),
       at: integer,
     }),
-    apply: (tx, body): Outcome<BatchWriteResult> => ({
+    apply: (tx, body): CommandOutcome<BatchWriteResult> => ({
       kind: "done",
       value: applyReports(tx, body),
     }),
@@ -75,7 +75,7 @@ export const OBJECT_COMMANDS = {
 function defineWriteCommand<T extends ObjectTableName>(
   number: number,
   tables: readonly T[],
-): CommandDefinition<Batch<T>, Outcome<BatchWriteResult>> {
+): CommandDefinition<Batch<T>, CommandOutcome<BatchWriteResult>> {
   const body = record<Batch<T>>({
     changes: list(createChangeSchema<T>(...tables)),
     whole: flag,

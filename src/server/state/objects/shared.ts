@@ -1,5 +1,5 @@
 import { list, object, optional, plain, throwSchemaError } from "../../../lib/util/schema.ts";
-import { shareEqual } from "../../../lib/util/share-equal.ts";
+import { shareEqualValues } from "../../../lib/util/share-equal.ts";
 
 /**
  * Large fields that the tasks of a service have in common. Their values are never numbers, so a
@@ -40,7 +40,7 @@ export function unpackSharedFields(batch: unknown, path: string): unknown {
       : index;
   let previous: unknown;
   for (const change of list((item) => item)(rest["changes"], `${path}.changes`)) {
-    if (isTask(change)) previous = shareEqual(mapShared(change.put, valueAt), previous);
+    if (isTask(change)) previous = shareEqualValues(mapShared(change.put, valueAt), previous);
   }
   return rest;
 }

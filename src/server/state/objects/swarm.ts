@@ -23,7 +23,7 @@ const byName = {
 const NONE: readonly string[] = [];
 
 /** The orchestrator's tables. */
-export const SWARM_OBJECTS: { readonly [T in SwarmTable]: ObjectTable<SwarmRows[T]> } = {
+export const SWARM_TABLE_DEFINITIONS: { readonly [T in SwarmTable]: ObjectTable<SwarmRows[T]> } = {
   clusters: byName,
   nodes: {
     shape: (value, path) => object(object(value, path)["spec"], `${path}.spec`),
@@ -137,7 +137,7 @@ export function isOnNetworks(task: TaskRow): boolean {
 
 function taskTopics(before: TaskRow | undefined, after: TaskRow | undefined): readonly string[] {
   const forNetworks = networkTopics(before, after);
-  const forNodes = reassignedNodes(before, after).map(TOPIC.assignments);
+  const forNodes = getReassignedNodeIds(before, after).map(TOPIC.assignments);
   return forNetworks.length === 0 ? forNodes : [...forNodes, ...forNetworks];
 }
 
@@ -167,7 +167,7 @@ function networkTopics(before: TaskRow | undefined, after: TaskRow | undefined):
  * Returns the nodes whose assignments this change affects. Excludes status changes, so that an
  * agent is not woken by its own reports.
  */
-export function reassignedNodes(
+export function getReassignedNodeIds(
   before: TaskRow | undefined,
   after: TaskRow | undefined,
 ): readonly string[] {

@@ -1,10 +1,10 @@
 import { ACL_TABLES } from "./acl.ts";
-import { SWARM_OBJECTS } from "./swarm.ts";
+import { SWARM_TABLE_DEFINITIONS } from "./swarm.ts";
 import type { ObjectRows, ObjectTable, ObjectTableName } from "./table.ts";
 
 /** All object tables, in snapshot order. */
 export const OBJECT_TABLES: { readonly [T in ObjectTableName]: ObjectTable<ObjectRows[T]> } = {
-  ...SWARM_OBJECTS,
+  ...SWARM_TABLE_DEFINITIONS,
   ...ACL_TABLES,
 };
 export const OBJECT_TABLE_NAMES = Object.keys(OBJECT_TABLES) as readonly ObjectTableName[];

@@ -1,6 +1,6 @@
 import { CowTree } from "../../../lib/util/cow-tree.ts";
 import { decodeMsgpack } from "../../../lib/util/msgpack.ts";
-import { shareEqual } from "../../../lib/util/share-equal.ts";
+import { shareEqualValues } from "../../../lib/util/share-equal.ts";
 import type { ChunkWriter } from "../snapshot-writer.ts";
 import { createRowWriter, type SnapshotTable } from "../tables/table.ts";
 import { AssignmentHistory } from "./assignment-history.ts";
@@ -33,8 +33,8 @@ export class ObjectTrees implements SnapshotTable {
   readonly groups = new CowTree<string>();
   readonly history = new AssignmentHistory(this.rows.nodes);
   /**
-   * The last task loaded from a snapshot. The next one usually has the same spec, which they then
-   * share.
+   * The last task loaded from a snapshot. Consecutive tasks usually have the same spec, so they can
+   * share one object.
    */
   #loaded: Row | undefined;
 
@@ -57,7 +57,7 @@ export class ObjectTrees implements SnapshotTable {
 
   load(body: Uint8Array): void {
     const [table, row] = decodeObjectRecord(decodeMsgpack(body));
-    if (table === "tasks") this.#loaded = shareEqual(row, this.#loaded);
+    if (table === "tasks") this.#loaded = shareEqualValues(row, this.#loaded);
     this.put(table, row);
   }
 
@@ -150,6 +150,6 @@ export function listGroupRows<T extends ObjectTableName>(
 }
 
 /** Returns the key of a unique value in the `names` index. */
-export function nameKey(table: ObjectTableName, name: string): string {
+export function buildNameIndexKey(table: ObjectTableName, name: string): string {
   return joinKey(table, name);
 }

@@ -1,24 +1,24 @@
 import { integer, object, oneOf, optional, type Schema, text } from "../../../lib/util/schema.ts";
-import { shareEqual } from "../../../lib/util/share-equal.ts";
+import { shareEqualValues } from "../../../lib/util/share-equal.ts";
 import { STABLE_SHAPE } from "../../../lib/util/stable-shape.ts";
 import type {
+  BatchWriteConflict,
   BatchWriteResult,
-  ChangeOf,
-  Conflict,
   ObjectRow,
+  RowInput,
+  TableChange,
   TaskReport,
   TaskRow,
   TaskStatus,
-  Unstored,
 } from "../../../model/index.ts";
 import { TOPIC } from "../topics.ts";
 import type { WriteTx } from "../tx.ts";
 import { decodeObjectRow } from "./record.ts";
-import { reassignedNodes } from "./swarm.ts";
+import { getReassignedNodeIds } from "./swarm.ts";
 import type { ObjectRows, ObjectTableName } from "./table.ts";
 import { getObjectTable, type ObjectTrees } from "./trees.ts";
 
-export type ObjectChange = ChangeOf<ObjectRows>;
+export type ObjectChange = TableChange<ObjectRows>;
 type Row = ObjectRows[ObjectTableName];
 
 export interface ObjectBatch {
@@ -58,14 +58,14 @@ export function applyReports(
   tx: WriteTx,
   { reports, at }: { readonly reports: readonly TaskReport[]; readonly at: number },
 ): BatchWriteResult {
-  const conflicts: Conflict[] = [];
+  const conflicts: BatchWriteConflict[] = [];
   const { tasks } = tx.tables.objects.rows;
   tx.tables.objects.history.advance(at);
   let previous: TaskStatus | undefined;
   reports.forEach(({ taskId, seen, status }, position) => {
     const task = tasks.get(taskId);
     if (task?.modifyIndex === seen) {
-      previous = shareEqual(status, previous);
+      previous = shareEqualValues(status, previous);
       const row: TaskRow = {
         ...STABLE_SHAPE,
         ...task,
@@ -80,7 +80,7 @@ export function applyReports(
   return { index: tx.index, conflicts };
 }
 
-function putRow(tx: WriteTx, table: ObjectTableName, input: Unstored<ObjectRow>, at: number): void {
+function putRow(tx: WriteTx, table: ObjectTableName, input: RowInput<ObjectRow>, at: number): void {
   const before: ObjectRow | undefined = tx.tables.objects.rows[table].get(input.id);
   const row = {
     ...STABLE_SHAPE,
@@ -111,7 +111,7 @@ function recordChange(
   const { history } = tx.tables.objects;
   const id = (after ?? before)?.id ?? "";
   if (table === "tasks")
-    for (const nodeId of reassignedNodes(
+    for (const nodeId of getReassignedNodeIds(
       before as TaskRow | undefined,
       after as TaskRow | undefined,
     ))
@@ -125,7 +125,10 @@ function recordChange(
  * Finds the conflicts in an atomic batch. A change may take a name that another change frees, but
  * two changes may not take the same name.
  */
-function findBatchConflicts(objects: ObjectTrees, changes: readonly ObjectChange[]): Conflict[] {
+function findBatchConflicts(
+  objects: ObjectTrees,
+  changes: readonly ObjectChange[],
+): BatchWriteConflict[] {
   const deleted = new Set(
     changes.flatMap((change) => ("delete" in change ? [`${change.table} ${change.delete}`] : [])),
   );
@@ -147,7 +150,7 @@ function findConflict(
   objects: ObjectTrees,
   change: ObjectChange,
   deleted?: ReadonlySet<string>,
-): Conflict["why"] | undefined {
+): BatchWriteConflict["why"] | undefined {
   const { table, seen } = change;
   const id = "put" in change ? change.put.id : change.delete;
   const before = objects.rows[table].get(id);
@@ -164,14 +167,14 @@ function findConflict(
   return isTaken ? "name" : undefined;
 }
 
-function getUniqueValues(table: ObjectTableName, row: Unstored<ObjectRow>): readonly string[] {
+function getUniqueValues(table: ObjectTableName, row: RowInput<ObjectRow>): readonly string[] {
   return getObjectTable(table).unique?.(row as Row) ?? [];
 }
 
 /** Returns a decoder for a logged change to one of the given tables. */
 export function createChangeSchema<T extends ObjectTableName>(
   ...tables: readonly T[]
-): Schema<ChangeOf<Pick<ObjectRows, T>>> {
+): Schema<TableChange<Pick<ObjectRows, T>>> {
   const oneTable = oneOf<T>(...tables);
   return (value, path) => {
     const input = object(value, path);
@@ -181,6 +184,6 @@ export function createChangeSchema<T extends ObjectTableName>(
       input["delete"] === undefined
         ? { table, seen, put: decodeObjectRow(table, input["put"], `${path}.put`) }
         : { table, seen, delete: text(input["delete"], path) };
-    return change as unknown as ChangeOf<Pick<ObjectRows, T>>;
+    return change as unknown as TableChange<Pick<ObjectRows, T>>;
   };
 }

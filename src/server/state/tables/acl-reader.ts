@@ -13,7 +13,7 @@ export class AclReader {
     this.#source = source;
   }
 
-  /** Returns the row with this ID. A UUID matches in either case. */
+  /** Returns the row with this ID. UUIDs are matched case-insensitively. */
   get<T extends AclTable>(table: T, id: string, watch?: WatchSet): Indexed<AclRows[T] | undefined> {
     const { rows, groups } = this.#source.tables.objects;
     const row =

@@ -2,7 +2,7 @@ import { integer, optional, record } from "../../../lib/util/schema.ts";
 import { type AutopilotConfig, autopilotInputSchema } from "../../../model/index.ts";
 import { defineCommand } from "../command.ts";
 import { type Indexed, indexed } from "../indexed.ts";
-import { FALSE, TRUE } from "../outcome.ts";
+import { FALSE_OUTCOME, TRUE_OUTCOME } from "../outcome.ts";
 import { type ReadSource, TOPIC, watchTopics } from "../read-source.ts";
 import type { WriteTx } from "../tx.ts";
 import type { WatchSet } from "../watch.ts";
@@ -20,7 +20,8 @@ export const AUTOPILOT_COMMANDS = {
       config: autopilotInputSchema,
       cas: optional(integer),
     }),
-    apply: (tx, { config, cas }) => (applyAutopilotSet(tx, config, cas) ? TRUE : FALSE),
+    apply: (tx, { config, cas }) =>
+      applyAutopilotSet(tx, config, cas) ? TRUE_OUTCOME : FALSE_OUTCOME,
   }),
 };
 

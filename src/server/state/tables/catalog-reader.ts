@@ -3,9 +3,9 @@ import { type Indexed, indexed, indexedWithTableIndex } from "../indexed.ts";
 import { type ReadSource, TOPIC, watchTopics } from "../read-source.ts";
 import type { WatchSet } from "../watch.ts";
 import { compoundKeyPrefix, foldName } from "./keys.ts";
-import { nodeIndex } from "./node-index.ts";
+import { getNodeIndex } from "./node-index.ts";
 import { findNode, findNodeById } from "./nodes.ts";
-import { instancesIndex, serviceIndex, serviceNamesIndex } from "./service-index.ts";
+import { getServiceIndex, getServiceInstancesIndex, getServiceListIndex } from "./service-index.ts";
 import type { Tables } from "./tables.ts";
 
 export type NodeMetaFilter = Readonly<Record<string, string>>;
@@ -14,7 +14,7 @@ export interface ServiceQuery {
   readonly service: string;
   /** If true, selects the service's Connect-capable instances (proxies and native ones) instead. */
   readonly connect: boolean;
-  /** Tags that an instance must all have. Case-insensitive. */
+  /** Selects only instances that have all of these tags, compared case-insensitively. */
   readonly tags: readonly string[];
   /** Metadata that the instance's node must have. */
   readonly nodeMeta: NodeMetaFilter;
@@ -28,7 +28,7 @@ export class CatalogReader {
     this.#source = source;
   }
 
-  /** Returns the name of the node with this ID, in either case. */
+  /** Returns the name of the node with this ID, matched case-insensitively. */
   nameOfNodeId(id: string): string | undefined {
     return this.#source.tables.nodes.by.id.get(foldName(id))?.node;
   }
@@ -38,7 +38,7 @@ export class CatalogReader {
     watchTopics(this.#source, watch, TOPIC.nodes);
     return indexed(
       tables.indexOf("nodes"),
-      tables.nodes.rows.valuesUnder("").filter((node) => hasMeta(node, nodeMeta)),
+      tables.nodes.rows.valuesUnder("").filter((node) => matchesNodeMeta(node, nodeMeta)),
     );
   }
 
@@ -58,7 +58,7 @@ export class CatalogReader {
     watchTopics(this.#source, watch, TOPIC.serviceNames, ...(filtered ? [TOPIC.nodes] : []));
     const tags = new Map<string, Set<string>>();
     tables.services.rows.scan("", (_, instance) => {
-      if (filtered && !hasMeta(findNode(tables, instance.node), nodeMeta)) return true;
+      if (filtered && !matchesNodeMeta(findNode(tables, instance.node), nodeMeta)) return true;
       const known = tags.get(instance.service) ?? new Set();
       for (const tag of instance.tags ?? []) known.add(tag);
       tags.set(instance.service, known);
@@ -66,8 +66,8 @@ export class CatalogReader {
     });
     const value = Object.fromEntries([...tags].map(([name, set]) => [name, [...set]]));
     const index = filtered
-      ? Math.max(serviceNamesIndex(tables), tables.indexOf("nodes"))
-      : serviceNamesIndex(tables);
+      ? Math.max(getServiceListIndex(tables), tables.indexOf("nodes"))
+      : getServiceListIndex(tables);
     return indexedWithTableIndex(
       index,
       filtered ? tables.indexOf("services", "nodes") : tables.indexOf("services"),
@@ -85,10 +85,10 @@ export class CatalogReader {
     if (!connect) watchTopics(this.#source, watch, TOPIC.instances(foldName(service)));
     const instances = listServiceInstances(this.#source, query, connect ? watch : undefined);
     const wholeCatalog = ["nodes", "services"] as const;
-    const shown = serviceIndex(tables, service, instances.length > 0, wholeCatalog);
+    const shown = getServiceIndex(tables, service, instances.length > 0, wholeCatalog);
     const index = connect
       ? shown
-      : instancesIndex(tables, service, instances.length > 0, wholeCatalog);
+      : getServiceInstancesIndex(tables, service, instances.length > 0, wholeCatalog);
     return indexedWithTableIndex(index, shown, filterInstancesWithNodes(tables, instances, query));
   }
 
@@ -110,7 +110,7 @@ export class CatalogReader {
     );
     if (node === undefined) return indexed(0, undefined);
     const tableNames = ["nodes", "services"] as const;
-    const index = nodeIndex(tables, "node", node.node, tableNames);
+    const index = getNodeIndex(tables, "node", node.node, tableNames);
     return indexedWithTableIndex(index, tables.indexOf(...tableNames), {
       node,
       services: tables.services.rows.valuesUnder(compoundKeyPrefix(foldName(node.node))),
@@ -146,12 +146,16 @@ export function filterInstancesWithNodes(
   for (const service of instances) {
     const node = findNode(tables, service.node);
     const own = (service.tags ?? []).map(foldName);
-    if (node !== undefined && hasMeta(node, nodeMeta) && wanted.every((tag) => own.includes(tag)))
+    if (
+      node !== undefined &&
+      matchesNodeMeta(node, nodeMeta) &&
+      wanted.every((tag) => own.includes(tag))
+    )
       found.push({ service, node });
   }
   return found;
 }
 
-export function hasMeta(node: CatalogNode | undefined, wanted: NodeMetaFilter): boolean {
+export function matchesNodeMeta(node: CatalogNode | undefined, wanted: NodeMetaFilter): boolean {
   return Object.entries(wanted).every(([key, value]) => node?.meta?.[key] === value);
 }

@@ -6,9 +6,9 @@ import { CommandRejectedError } from "../outcome.ts";
 import { TOPIC } from "../read-source.ts";
 import type { WriteTx } from "../tx.ts";
 import { compoundKey, foldName } from "./keys.ts";
-import { bumpNode } from "./node-index.ts";
+import { bumpNodeIndex } from "./node-index.ts";
 import { clearRemoval } from "./removals.ts";
-import { bumpService, bumpServicesOfNode } from "./service-index.ts";
+import { bumpNodeServiceIndexes, bumpServiceIndex } from "./service-index.ts";
 import { endSessionsOfCheck } from "./sessions.ts";
 import type { Tables } from "./tables.ts";
 
@@ -55,8 +55,8 @@ export function ensureCheck(tx: WriteTx, input: CatalogCheckInput): void {
     modifyIndex: tx.index,
   };
   const modified = old === undefined || !sameCheck(old, check);
-  if (modified && service !== undefined) bumpService(tx, service, "checks");
-  if (modified && service === undefined) bumpServicesOfNode(tx, input.node, "checks");
+  if (modified && service !== undefined) bumpServiceIndex(tx, service, "checks");
+  if (modified && service === undefined) bumpNodeServiceIndexes(tx, input.node, "checks");
   if (check.status === "critical") endSessionsOfCheck(tx, input.node, input.checkId);
   if (!modified) {
     // Consul rewrites the row, which advances the reported index but wakes no watcher
@@ -98,9 +98,9 @@ export function deleteCheck(tx: WriteTx, node: string, checkId: string): void {
     check.serviceId === ""
       ? undefined
       : tables.services.rows.get(compoundKey(foldName(node), foldName(check.serviceId)));
-  if (service !== undefined) bumpService(tx, service, "checks");
+  if (service !== undefined) bumpServiceIndex(tx, service, "checks");
   else if (check.serviceId === "") {
-    bumpServicesOfNode(tx, node, "checks");
+    bumpNodeServiceIndexes(tx, node, "checks");
     tx.bump("services"); // as Consul does, though no service has changed
   }
   tables.checks.remove(compoundKey(foldName(node), foldName(checkId)));
@@ -112,13 +112,13 @@ export function deleteCheck(tx: WriteTx, node: string, checkId: string): void {
  * Returns the index of the checks with this status. Unlike in Consul, checks with other statuses do
  * not advance it.
  */
-export function stateIndex(tables: Tables, status: string): number {
+export function getCheckStatusIndex(tables: Tables, status: string): number {
   return tables.indexes.rows.get(stateIndexName(status)) ?? tables.indexOf("checks");
 }
 
 function recordChange(tx: WriteTx, check: Check): void {
   tx.bump("checks");
-  bumpNode(tx, "node-checks", check.node);
+  bumpNodeIndex(tx, "node-checks", check.node);
   if (STATUSES.has(check.status))
     tx.tables.indexes.rows.set(stateIndexName(check.status), tx.index);
   tx.changedTopic(TOPIC.checks);

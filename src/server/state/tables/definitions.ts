@@ -10,7 +10,7 @@ import {
   nodeSchema,
   type PreparedQuery,
   querySchema,
-  type Removal,
+  type RemovalTombstone,
   removalSchema,
   type ServiceInstance,
   type Session,
@@ -24,14 +24,14 @@ import type { TableDefinition } from "./table.ts";
 
 const NONE: readonly string[] = [];
 
-export const NODES: TableDefinition<CatalogNode, "id"> = {
+export const NODES_TABLE: TableDefinition<CatalogNode, "id"> = {
   record: 3,
   stored: nodeSchema,
   key: ({ node }) => foldName(node),
   by: { id: ({ id }) => (id === "" ? NONE : [foldName(id)]) },
 };
 
-export const SERVICES: TableDefinition<ServiceInstance, "name" | "connect"> = {
+export const SERVICES_TABLE: TableDefinition<ServiceInstance, "name" | "connect"> = {
   record: 4,
   stored: serviceSchema,
   key: ({ node, id }) => compoundKey(foldName(node), foldName(id)),
@@ -39,7 +39,7 @@ export const SERVICES: TableDefinition<ServiceInstance, "name" | "connect"> = {
     name: ({ service, node, id }) => [compoundKey(foldName(service), foldName(node), foldName(id))],
     /** Indexed by the service that the instance serves over Connect. */
     connect: (instance) => {
-      const name = connectName(instance);
+      const name = getConnectServiceName(instance);
       return name === undefined
         ? NONE
         : [compoundKey(foldName(name), foldName(instance.node), foldName(instance.id))];
@@ -48,13 +48,13 @@ export const SERVICES: TableDefinition<ServiceInstance, "name" | "connect"> = {
 };
 
 /** The fields that determine which services an instance belongs to. */
-export type NamedInstance = Pick<ServiceInstance, "service" | "connect" | "kind" | "proxy">;
+export type ServiceNameFields = Pick<ServiceInstance, "service" | "connect" | "kind" | "proxy">;
 
 /**
  * Returns the service that an instance serves over Connect: its own if native, or the destination
  * if it is a proxy.
  */
-export function connectName(instance: NamedInstance): string | undefined {
+export function getConnectServiceName(instance: ServiceNameFields): string | undefined {
   if (instance.kind === "connect-proxy") {
     const destination = getField(instance.proxy, "DestinationServiceName");
     return typeof destination === "string" ? destination : undefined;
@@ -68,7 +68,7 @@ function getField(value: unknown, name: string): unknown {
     : undefined;
 }
 
-export const CHECKS: TableDefinition<Check, "service" | "instance" | "trouble"> = {
+export const CHECKS_TABLE: TableDefinition<Check, "service" | "instance" | "trouble"> = {
   record: 5,
   stored: checkSchema,
   key: ({ node, checkId }) => compoundKey(foldName(node), foldName(checkId)),
@@ -87,7 +87,7 @@ export const CHECKS: TableDefinition<Check, "service" | "instance" | "trouble"> 
   },
 };
 
-export const SESSIONS: TableDefinition<Session, "node" | "check"> = {
+export const SESSIONS_TABLE: TableDefinition<Session, "node" | "check"> = {
   record: 6,
   stored: sessionSchema,
   key: ({ id }) => foldSessionId(id),
@@ -111,27 +111,30 @@ export function getSessionCheckIds(
   ];
 }
 
-export const QUERIES: TableDefinition<PreparedQuery, "name" | "session"> = {
+export const QUERIES_TABLE: TableDefinition<PreparedQuery, "name" | "session"> = {
   record: 7,
   stored: querySchema,
   key: ({ id }) => id,
   by: {
-    name: (query) => (isNamed(query) ? [foldName(query.name)] : NONE),
+    name: (query) => (isNamedQuery(query) ? [foldName(query.name)] : NONE),
     session: ({ session, id }) =>
       session === "" ? NONE : [compoundKey(foldSessionId(session), id)],
   },
 };
 
 /**
- * Returns true if the query occupies a name. A template always does, because even an empty name is
- * a prefix.
+ * Returns true if the query reserves a name. A template always does, because even an empty name
+ * acts as a prefix.
  */
-export function isNamed({ name, template }: Pick<PreparedQuery, "name" | "template">): boolean {
+export function isNamedQuery({
+  name,
+  template,
+}: Pick<PreparedQuery, "name" | "template">): boolean {
   return name !== "" || template.type !== "";
 }
 
-/** Keyed by node and segment. */
-export const COORDINATES: TableDefinition<NodeCoordinate> = {
+/** The network coordinates table, keyed by node and segment. */
+export const COORDINATES_TABLE: TableDefinition<NodeCoordinate> = {
   record: 8,
   stored: coordinateSchema,
   key: ({ node, segment }) => compoundKey(foldName(node), segment),
@@ -139,14 +142,14 @@ export const COORDINATES: TableDefinition<NodeCoordinate> = {
 
 /** The key of the table's only row. */
 export const AUTOPILOT_KEY = "";
-export const AUTOPILOT: TableDefinition<AutopilotConfig> = {
+export const AUTOPILOT_TABLE: TableDefinition<AutopilotConfig> = {
   record: 9,
   stored: autopilotSchema,
   key: () => AUTOPILOT_KEY,
 };
 
 const KV_RECORD = 11;
-export const KV: TableDefinition<KvEntry, "session"> = {
+export const KV_TABLE: TableDefinition<KvEntry, "session"> = {
   record: KV_RECORD,
   stored: { write: (to, entry) => to.addKv(KV_RECORD, entry), read: decodeKv },
   key: ({ key }) => key,
@@ -156,7 +159,7 @@ export const KV: TableDefinition<KvEntry, "session"> = {
 };
 
 /** Records of catalog removals, keyed by node, kind and ID. */
-export const REMOVALS: TableDefinition<Removal> = {
+export const REMOVALS_TABLE: TableDefinition<RemovalTombstone> = {
   record: 13,
   stored: removalSchema,
   key: removalKey,
@@ -166,7 +169,7 @@ export function removalKey({
   node,
   serviceId,
   checkId,
-}: Pick<Removal, "node" | "serviceId" | "checkId">): string {
+}: Pick<RemovalTombstone, "node" | "serviceId" | "checkId">): string {
   return serviceId === ""
     ? compoundKey(foldName(node), "check", foldName(checkId))
     : compoundKey(foldName(node), "service", foldName(serviceId));

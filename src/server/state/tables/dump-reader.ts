@@ -1,20 +1,20 @@
-import type { CatalogNodeDetails, CheckedInstance } from "../../../model/index.ts";
+import type { CatalogNodeDetails, InstanceWithChecks } from "../../../model/index.ts";
 import { type Indexed, indexed, indexedWithTableIndex } from "../indexed.ts";
 import { type ReadSource, TOPIC, watchTopics } from "../read-source.ts";
 import type { WatchSet } from "../watch.ts";
-import { hasMeta, type NodeMetaFilter } from "./catalog-reader.ts";
+import { matchesNodeMeta, type NodeMetaFilter } from "./catalog-reader.ts";
 import { listInstanceChecks } from "./health-reader.ts";
 import { compoundKeyPrefix, foldName } from "./keys.ts";
-import { nodeIndex } from "./node-index.ts";
+import { getNodeIndex } from "./node-index.ts";
 import { findNode } from "./nodes.ts";
-import { allInstancesIndex } from "./service-index.ts";
+import { getAllInstancesIndex } from "./service-index.ts";
 import type { Tables } from "./tables.ts";
 
 const ALL_TABLES = ["nodes", "services", "checks"] as const;
 const ALL_TOPICS = [TOPIC.nodes, TOPIC.services, TOPIC.checks] as const;
 
 /** Reads across the whole catalog, using the catalog-wide index. */
-export class DumpReader {
+export class CatalogDumpReader {
   readonly #source: ReadSource;
 
   constructor(source: ReadSource) {
@@ -40,8 +40,8 @@ export class DumpReader {
       TOPIC.checksOfNode(foldName(name)),
     );
     const index = Math.max(
-      nodeIndex(tables, "node", name, ["nodes", "services"]),
-      nodeIndex(tables, "node-checks", name, ["checks"]),
+      getNodeIndex(tables, "node", name, ["nodes", "services"]),
+      getNodeIndex(tables, "node-checks", name, ["checks"]),
     );
     return indexedWithTableIndex(index, tables.indexOf(...ALL_TABLES), dumpNode(tables, name));
   }
@@ -50,17 +50,21 @@ export class DumpReader {
    * Returns the instances of all services on nodes that match the metadata, ordered by service
    * name, node and ID.
    */
-  instances(nodeMeta: NodeMetaFilter, watch?: WatchSet): Indexed<readonly CheckedInstance[]> {
+  instances(nodeMeta: NodeMetaFilter, watch?: WatchSet): Indexed<readonly InstanceWithChecks[]> {
     const { tables } = this.#source;
     watchTopics(this.#source, watch, TOPIC.allInstances);
-    const value: CheckedInstance[] = [];
+    const value: InstanceWithChecks[] = [];
     tables.services.by.name.scan("", (_, service) => {
       const node = findNode(tables, service.node);
-      if (node !== undefined && hasMeta(node, nodeMeta))
+      if (node !== undefined && matchesNodeMeta(node, nodeMeta))
         value.push({ service, node, checks: listInstanceChecks(tables, service) });
       return true;
     });
-    return indexedWithTableIndex(allInstancesIndex(tables), tables.indexOf(...ALL_TABLES), value);
+    return indexedWithTableIndex(
+      getAllInstancesIndex(tables),
+      tables.indexOf(...ALL_TABLES),
+      value,
+    );
   }
 }
 

@@ -1,19 +1,19 @@
-import type { Check, CheckedInstance, ServiceInstance } from "../../../model/index.ts";
+import type { Check, InstanceWithChecks, ServiceInstance } from "../../../model/index.ts";
 import { type Indexed, indexed, indexedWithTableIndex } from "../indexed.ts";
 import { type ReadSource, TOPIC, watchTopics } from "../read-source.ts";
 import type { WatchSet } from "../watch.ts";
 import {
   filterInstancesWithNodes,
-  hasMeta,
   listServiceInstances,
+  matchesNodeMeta,
   type NodeMetaFilter,
   type ServiceQuery,
 } from "./catalog-reader.ts";
-import { stateIndex } from "./checks.ts";
+import { getCheckStatusIndex } from "./checks.ts";
 import { compoundKeyPrefix, foldName } from "./keys.ts";
-import { checksOfNodeIndex } from "./node-index.ts";
+import { getNodeChecksIndex } from "./node-index.ts";
 import { findNode } from "./nodes.ts";
-import { checksIndex, connectIndex, serviceIndex } from "./service-index.ts";
+import { getConnectServiceIndex, getServiceChecksIndex, getServiceIndex } from "./service-index.ts";
 import type { Tables } from "./tables.ts";
 
 const ALL_TABLES = ["nodes", "services", "checks"] as const;
@@ -30,7 +30,7 @@ export class HealthReader {
     const { tables } = this.#source;
     watchTopics(this.#source, watch, TOPIC.checksOfNode(foldName(node)));
     return indexedWithTableIndex(
-      checksOfNodeIndex(tables, node),
+      getNodeChecksIndex(tables, node),
       tables.indexOf("checks"),
       tables.checks.rows.valuesUnder(compoundKeyPrefix(foldName(node))),
     );
@@ -44,7 +44,7 @@ export class HealthReader {
     const { tables } = this.#source;
     const checks = tables.checks.by.service.valuesUnder(compoundKeyPrefix(foldName(service)));
     watchTopics(this.#source, watch, TOPIC.checksOfService(foldName(service)));
-    const index = checksIndex(tables, service);
+    const index = getServiceChecksIndex(tables, service);
     // Cap the index at the table's, so that a service without checks does not advance it.
     if (Object.keys(nodeMeta).length === 0)
       return indexedWithTableIndex(
@@ -68,7 +68,7 @@ export class HealthReader {
     );
     const checks = listChecksByStatus(tables, state);
     // A metadata filter also depends on nodes, whose changes the status index does not reflect.
-    const index = state === "any" ? tables.indexOf("checks") : stateIndex(tables, state);
+    const index = state === "any" ? tables.indexOf("checks") : getCheckStatusIndex(tables, state);
     if (!filtered) return indexedWithTableIndex(index, tables.indexOf("checks"), checks);
     return indexedWithTableIndex(
       Math.max(index, tables.indexOf("nodes")),
@@ -78,7 +78,7 @@ export class HealthReader {
   }
 
   /** Returns a service's instances with their nodes and the checks of both. */
-  serviceNodes(query: ServiceQuery, watch?: WatchSet): Indexed<readonly CheckedInstance[]> {
+  serviceNodes(query: ServiceQuery, watch?: WatchSet): Indexed<readonly InstanceWithChecks[]> {
     const { tables } = this.#source;
     const instances = listServiceInstances(this.#source, query, watch);
     const { service: name, connect } = query;
@@ -88,16 +88,18 @@ export class HealthReader {
       checks: listInstanceChecks(tables, service),
     }));
     if (!connect)
-      return indexed(serviceIndex(tables, name, instances.length > 0, ALL_TABLES), found);
+      return indexed(getServiceIndex(tables, name, instances.length > 0, ALL_TABLES), found);
     return indexedWithTableIndex(
-      connectIndex(tables, name, ALL_TABLES),
+      getConnectServiceIndex(tables, name, ALL_TABLES),
       reportedConnectIndex(tables, name, instances),
       found,
     );
   }
 
   #filterByNodeMeta(checks: readonly Check[], nodeMeta: NodeMetaFilter): readonly Check[] {
-    return checks.filter(({ node }) => hasMeta(findNode(this.#source.tables, node), nodeMeta));
+    return checks.filter(({ node }) =>
+      matchesNodeMeta(findNode(this.#source.tables, node), nodeMeta),
+    );
   }
 }
 
@@ -110,9 +112,9 @@ function reportedConnectIndex(
   name: string,
   instances: readonly ServiceInstance[],
 ): number {
-  if (instances.length === 0) return serviceIndex(tables, name, false, ALL_TABLES);
+  if (instances.length === 0) return getServiceIndex(tables, name, false, ALL_TABLES);
   return Math.max(
-    ...new Set(instances.map(({ service }) => serviceIndex(tables, service, true, ALL_TABLES))),
+    ...new Set(instances.map(({ service }) => getServiceIndex(tables, service, true, ALL_TABLES))),
   );
 }
 

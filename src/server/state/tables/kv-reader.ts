@@ -7,11 +7,15 @@ import type { WatchSet } from "../watch.ts";
 import { failsKvCondition } from "./kv.ts";
 
 /** A key range with an ACL filter. Hidden keys do not count toward the limit. */
-export interface VisibleRange extends KeyRange {
+export interface AclFilteredKeyRange extends KeyRange {
   readonly isVisible: (name: ByteString) => boolean;
 }
 
-const EVERYTHING: VisibleRange = { after: "" as ByteString, limit: 0, isVisible: () => true };
+const EVERYTHING: AclFilteredKeyRange = {
+  after: "" as ByteString,
+  limit: 0,
+  isVisible: () => true,
+};
 
 /**
  * Reads KV entries. A key's index is its modify index, and a prefix's index is that of the latest
@@ -42,7 +46,11 @@ export class KvReader {
   }
 
   /** Returns the entries under a prefix, in byte order. */
-  list(prefix: ByteString, watch?: WatchSet, range?: VisibleRange): Indexed<readonly KvEntry[]> {
+  list(
+    prefix: ByteString,
+    watch?: WatchSet,
+    range?: AclFilteredKeyRange,
+  ): Indexed<readonly KvEntry[]> {
     return indexed(this.#prefixIndex(prefix, watch), this.#entries(prefix, range));
   }
 
@@ -54,7 +62,7 @@ export class KvReader {
     prefix: ByteString,
     separator: ByteString,
     watch?: WatchSet,
-    range?: VisibleRange,
+    range?: AclFilteredKeyRange,
   ): Indexed<readonly ByteString[]> {
     const keys =
       separator === ""
@@ -63,7 +71,7 @@ export class KvReader {
     return indexed(this.#prefixIndex(prefix, watch), keys);
   }
 
-  #entries(prefix: ByteString, range: VisibleRange | undefined): KvEntry[] {
+  #entries(prefix: ByteString, range: AclFilteredKeyRange | undefined): KvEntry[] {
     const { rows } = this.#source.tables.kv;
     if (range === undefined) return rows.valuesUnder(prefix);
     const entries: KvEntry[] = [];
@@ -75,7 +83,11 @@ export class KvReader {
   }
 
   /** Lists truncated keys by seeking past each directory instead of visiting every key. */
-  #listDirectories(prefix: ByteString, separator: ByteString, range: VisibleRange): ByteString[] {
+  #listDirectories(
+    prefix: ByteString,
+    separator: ByteString,
+    range: AclFilteredKeyRange,
+  ): ByteString[] {
     const { rows } = this.#source.tables.kv;
     const names: ByteString[] = [];
     for (let from: string | undefined = getScanStart(prefix, range); from !== undefined; ) {

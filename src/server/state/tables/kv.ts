@@ -5,7 +5,7 @@ import { integer, record } from "../../../lib/util/schema.ts";
 import { STABLE_SHAPE } from "../../../lib/util/stable-shape.ts";
 import type { KvEntry, KvWrite } from "../../../model/index.ts";
 import { defineCommand, withoutResult } from "../command.ts";
-import { CommandRejectedError, FALSE, TRUE } from "../outcome.ts";
+import { CommandRejectedError, FALSE_OUTCOME, TRUE_OUTCOME } from "../outcome.ts";
 import type { WriteTx } from "../tx.ts";
 import { compoundKey, compoundKeyPrefix } from "./keys.ts";
 import { packKvWrite, unpackKvWrite } from "./kv-write.ts";
@@ -20,7 +20,7 @@ export const KV_COMMANDS = {
     body: unpackKvWrite,
     pack: packKvWrite,
     unchecked: true,
-    apply: (tx, write: KvWrite) => (applyKvWrite(tx, write) ? TRUE : FALSE),
+    apply: (tx, write: KvWrite) => (applyKvWrite(tx, write) ? TRUE_OUTCOME : FALSE_OUTCOME),
   }),
   /** Deletes tombstones up to this index, so that they do not accumulate. */
   "kv.reap": defineCommand({
@@ -275,6 +275,6 @@ function isSameEntry(a: KvEntry, b: KvEntry): boolean {
 }
 
 /** Returns the keys that a session has locked. */
-export function keysHeldBy(tx: WriteTx, session: string): readonly ByteString[] {
+export function listKeysLockedBySession(tx: WriteTx, session: string): readonly ByteString[] {
   return tx.tables.kv.by.session.valuesUnder(compoundKeyPrefix(session)).map(({ key }) => key);
 }

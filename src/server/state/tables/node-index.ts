@@ -7,8 +7,8 @@ const EXTINCTION = "node_last_extinction";
 /** The parts of a node that have their own index: its row and services, or its checks. */
 type Part = "node" | "node-checks";
 
-/** Advances the index of one part of a node. */
-export function bumpNode(tx: WriteTx, part: Part, node: string): void {
+/** Advances the blocking query index of a node's registration or of its checks. */
+export function bumpNodeIndex(tx: WriteTx, part: Part, node: string): void {
   tx.tables.indexes.rows.set(indexName(part, node), tx.index);
 }
 
@@ -20,11 +20,11 @@ export function dropNodeIndexes(tx: WriteTx, node: string): void {
 }
 
 /**
- * Returns the index of one part of a node. Falls back to the node's index, then to the last removal
- * of any node, then to the tables' index. The result never decreases and, unlike in Consul, is
- * unaffected by changes to other nodes.
+ * Returns the blocking query index of a node's registration or of its checks. Falls back to the
+ * node's index, then to the last removal of any node, then to the tables' index. The result never
+ * decreases and, unlike in Consul, is unaffected by changes to other nodes.
  */
-export function nodeIndex(
+export function getNodeIndex(
   tables: Tables,
   part: Part,
   node: string,
@@ -43,7 +43,7 @@ export function nodeIndex(
  * Returns the index of a node's checks, falling back to the last removal of any node. It is capped
  * at the checks table's index, which Consul reports instead.
  */
-export function checksOfNodeIndex(tables: Tables, node: string): number {
+export function getNodeChecksIndex(tables: Tables, node: string): number {
   const { rows: indexes } = tables.indexes;
   return Math.min(
     indexes.get(indexName("node-checks", node)) ?? indexes.get(EXTINCTION) ?? 0,

@@ -8,8 +8,8 @@ import type { WriteTx } from "../tx.ts";
 import { deleteCheck } from "./checks.ts";
 import { deleteCoordinates } from "./coordinates.ts";
 import { compoundKey, compoundKeyPrefix, foldName } from "./keys.ts";
-import { bumpNode, dropNodeIndexes } from "./node-index.ts";
-import { bumpServicesOfNode } from "./service-index.ts";
+import { bumpNodeIndex, dropNodeIndexes } from "./node-index.ts";
+import { bumpNodeServiceIndexes } from "./service-index.ts";
 import { deleteService } from "./services.ts";
 import { endSessionsOfNode } from "./sessions.ts";
 import type { Tables } from "./tables.ts";
@@ -39,10 +39,10 @@ export function ensureNode(tx: WriteTx, input: CatalogNodeInput): void {
     createIndex: old?.createIndex ?? tx.index,
     modifyIndex: tx.index,
   };
-  if (old !== undefined && sameNode(old, node)) return;
+  if (old !== undefined && isSameCatalogNode(old, node)) return;
   tables.nodes.put(node);
   recordChange(tx, node.node);
-  bumpServicesOfNode(tx, node.node);
+  bumpNodeServiceIndexes(tx, node.node);
 }
 
 /** Deletes a node, if it exists, with its services, checks, coordinates and sessions. */
@@ -61,7 +61,7 @@ export function deleteNode(tx: WriteTx, name: string): void {
 }
 
 /** Compares two nodes, ignoring their indexes. */
-export function sameNode(a: CatalogNodeInput, b: CatalogNodeInput): boolean {
+export function isSameCatalogNode(a: CatalogNodeInput, b: CatalogNodeInput): boolean {
   return (
     a.id === b.id &&
     a.node === b.node &&
@@ -112,7 +112,7 @@ function findNameConflict(
 
 function recordChange(tx: WriteTx, name: string): void {
   tx.bump("nodes");
-  bumpNode(tx, "node", name);
+  bumpNodeIndex(tx, "node", name);
   tx.changedTopic(TOPIC.nodes);
   tx.changedTopic(TOPIC.node(foldName(name)));
 }

@@ -8,7 +8,7 @@ import { CommandRejectedError } from "../outcome.ts";
 import { type ReadSource, TOPIC, watchTopics } from "../read-source.ts";
 import type { WriteTx } from "../tx.ts";
 import type { WatchSet } from "../watch.ts";
-import { isNamed } from "./definitions.ts";
+import { isNamedQuery } from "./definitions.ts";
 import { foldName } from "./keys.ts";
 import { foldSessionId, validateUuidFormat } from "./session-id.ts";
 import type { Tables } from "./tables.ts";
@@ -73,7 +73,7 @@ function findNameConflict(
   tables: Tables,
   { id, name, template }: QueryIdentity,
 ): string | undefined {
-  if (!isNamed({ name, template })) return undefined;
+  if (!isNamedQuery({ name, template })) return undefined;
   const named = tables.queries.by.name.get(foldName(name))?.id;
   if (named !== undefined && named !== id) {
     return name === ""

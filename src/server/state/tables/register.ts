@@ -3,18 +3,18 @@ import { integer, record, text } from "../../../lib/util/schema.ts";
 import { STABLE_SHAPE } from "../../../lib/util/stable-shape.ts";
 import {
   type Registration,
-  type Removal,
   type RemovalCutoffs,
+  type RemovalTombstone,
   type RemovedCatalogIds,
   registrationSchema,
   removalCutoffsSchema,
 } from "../../../model/index.ts";
 import { defineCommand, withoutResult } from "../command.ts";
-import { CommandRejectedError, type Outcome } from "../outcome.ts";
+import { type CommandOutcome, CommandRejectedError } from "../outcome.ts";
 import type { WriteTx } from "../tx.ts";
 import { type CatalogCheckInput, deleteCheck, ensureCheck, findCheck } from "./checks.ts";
 import { foldName } from "./keys.ts";
-import { deleteNode, ensureNode, findNode, sameNode } from "./nodes.ts";
+import { deleteNode, ensureNode, findNode, isSameCatalogNode } from "./nodes.ts";
 import { applyReapRemovals, findRemoval, recordRemoval } from "./removals.ts";
 import { deleteService, ensureService, findService } from "./services.ts";
 
@@ -57,7 +57,10 @@ export const CATALOG_COMMANDS = {
     number: 14,
     since: 0,
     body: record<SyncBody>({ registration: registrationSchema, heeds: removalCutoffsSchema }),
-    apply: (tx, body): Outcome<RemovedCatalogIds> => ({ kind: "done", value: applySync(tx, body) }),
+    apply: (tx, body): CommandOutcome<RemovedCatalogIds> => ({
+      kind: "done",
+      value: applySync(tx, body),
+    }),
   }),
   /** Deletes removal records older than `before`, a Unix time in milliseconds. */
   "catalog.reap": defineCommand({
@@ -82,7 +85,7 @@ export function applyRegister(
   { node, skipNodeUpdate, service, checks }: Registration,
 ): void {
   const old = findNode(tx.tables, node.node);
-  if (old === undefined || (!skipNodeUpdate && !sameNode(old, node)))
+  if (old === undefined || (!skipNodeUpdate && !isSameCatalogNode(old, node)))
     withErrorContext("failed inserting node: ", "", () => ensureNode(tx, node));
   if (service !== undefined)
     withErrorContext("failed inserting service: ", "", () =>
@@ -98,7 +101,7 @@ export function applyRegister(
  */
 export function applySync(tx: WriteTx, { registration, heeds }: SyncBody): RemovedCatalogIds {
   const { node, service, checks } = registration;
-  const getRemoval = (serviceId: string, checkId: string): Removal | undefined =>
+  const getRemoval = (serviceId: string, checkId: string): RemovalTombstone | undefined =>
     findRemoval(tx.tables, { node: node.node, serviceId, checkId });
   const writesService =
     service !== undefined &&
@@ -124,7 +127,7 @@ export function applySync(tx: WriteTx, { registration, heeds }: SyncBody): Remov
   return { services: [...services], checks: removedChecks };
 }
 
-function isRemovedAfter(removal: Removal | undefined, heeds = 0, registered = 0): boolean {
+function isRemovedAfter(removal: RemovalTombstone | undefined, heeds = 0, registered = 0): boolean {
   return (
     removal !== undefined &&
     removal.at > (removal.restored === true ? Math.max(heeds, registered) : heeds)
@@ -135,7 +138,7 @@ function isRemovedAfter(removal: Removal | undefined, heeds = 0, registered = 0)
  * Deletes an existing service or check and records the removal, so that `applySync` does not
  * restore it.
  */
-export function applyRemove(tx: WriteTx, removal: Omit<Removal, "index">): void {
+export function applyRemove(tx: WriteTx, removal: Omit<RemovalTombstone, "index">): void {
   const { node, serviceId, checkId } = removal;
   const found =
     serviceId === ""

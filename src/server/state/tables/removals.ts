@@ -1,5 +1,5 @@
 import { STABLE_SHAPE } from "../../../lib/util/stable-shape.ts";
-import type { Removal } from "../../../model/index.ts";
+import type { RemovalTombstone } from "../../../model/index.ts";
 import { MAX_REMOVALS, REMOVALS_AFTER_EVICTION } from "../limits.ts";
 import type { WriteTx } from "../tx.ts";
 import { removalKey } from "./definitions.ts";
@@ -11,15 +11,15 @@ import type { Tables } from "./tables.ts";
  */
 export function findRemoval(
   tables: Tables,
-  target: Pick<Removal, "node" | "serviceId" | "checkId">,
-): Removal | undefined {
+  target: Pick<RemovalTombstone, "node" | "serviceId" | "checkId">,
+): RemovalTombstone | undefined {
   return tables.removals.rows.size === 0 ? undefined : tables.removals.rows.get(removalKey(target));
 }
 
 /**
  * Records a removal. At the limit, evicts the oldest quarter in one pass, so that sorting is rare.
  */
-export function recordRemoval(tx: WriteTx, removal: Omit<Removal, "index">): void {
+export function recordRemoval(tx: WriteTx, removal: Omit<RemovalTombstone, "index">): void {
   const { removals } = tx.tables;
   removals.put({ ...STABLE_SHAPE, ...removal, index: tx.index });
   if (removals.rows.size <= MAX_REMOVALS) return;
@@ -33,7 +33,7 @@ export function recordRemoval(tx: WriteTx, removal: Omit<Removal, "index">): voi
 /** Deletes the removal record of a service or check that was explicitly registered again. */
 export function clearRemoval(
   tx: WriteTx,
-  target: Pick<Removal, "node" | "serviceId" | "checkId">,
+  target: Pick<RemovalTombstone, "node" | "serviceId" | "checkId">,
 ): void {
   if (tx.tables.removals.rows.size > 0) tx.tables.removals.remove(removalKey(target));
 }
@@ -55,7 +55,7 @@ export function oldestRemoval(tables: Tables): number | undefined {
 }
 
 /** Marks all removal records as restored from a snapshot. */
-export function markRestored(tables: Tables): void {
+export function markRemovalsRestored(tables: Tables): void {
   for (const [, removal] of [...tables.removals.rows.entries()])
     tables.removals.put({ ...removal, restored: true });
 }

@@ -1,7 +1,7 @@
 import type { ServiceInstance } from "../../../model/index.ts";
 import { TOPIC } from "../read-source.ts";
 import type { WriteTx } from "../tx.ts";
-import { connectName, type NamedInstance } from "./definitions.ts";
+import { getConnectServiceName, type ServiceNameFields } from "./definitions.ts";
 import { compoundKeyPrefix, foldName } from "./keys.ts";
 import type { TableName, Tables } from "./tables.ts";
 
@@ -16,7 +16,7 @@ const indexName = (service: string): string => `service.${foldName(service)}`;
 const connectIndexName = (service: string): string => `connect.${foldName(service)}`;
 
 /** Advances the index of the service list, after a change to service names or tags. */
-export function bumpServiceNames(tx: WriteTx): void {
+export function bumpServiceListIndex(tx: WriteTx): void {
   tx.tables.indexes.rows.set(NAMES, tx.index);
   tx.changedTopic(TOPIC.serviceNames);
 }
@@ -25,7 +25,7 @@ export function bumpServiceNames(tx: WriteTx): void {
  * Returns the index of the service list. Unlike in Consul, changes to other instance fields do not
  * advance it.
  */
-export function serviceNamesIndex(tables: Tables): number {
+export function getServiceListIndex(tables: Tables): number {
   return tables.indexes.rows.get(NAMES) ?? tables.indexOf("services");
 }
 
@@ -33,7 +33,11 @@ export function serviceNamesIndex(tables: Tables): number {
 type Part = "instances" | "checks";
 
 /** Advances a service's index after a change to its instances, their nodes or their checks. */
-export function bumpService(tx: WriteTx, instance: NamedInstance, part: Part = "instances"): void {
+export function bumpServiceIndex(
+  tx: WriteTx,
+  instance: ServiceNameFields,
+  part: Part = "instances",
+): void {
   tx.tables.indexes.rows.set(indexName(instance.service), tx.index);
   if (part === "instances") tx.tables.indexes.rows.set(instancesName(instance.service), tx.index);
   recordServiceChange(tx, instance, part);
@@ -54,9 +58,9 @@ export function dropServiceIndexes(tx: WriteTx, instance: ServiceInstance): void
  * Advances the index of every service on a node, because their results include the node and its
  * checks.
  */
-export function bumpServicesOfNode(tx: WriteTx, node: string, part: Part = "instances"): void {
+export function bumpNodeServiceIndexes(tx: WriteTx, node: string, part: Part = "instances"): void {
   for (const instance of tx.tables.services.rows.valuesUnder(compoundKeyPrefix(foldName(node))))
-    bumpService(tx, instance, part);
+    bumpServiceIndex(tx, instance, part);
 }
 
 /**
@@ -64,7 +68,7 @@ export function bumpServicesOfNode(tx: WriteTx, node: string, part: Part = "inst
  * to the catalog's index. The result never decreases, and changes to other services do not advance
  * an existing service's index.
  */
-export function serviceIndex(
+export function getServiceIndex(
   tables: Tables,
   service: string,
   found: boolean,
@@ -74,21 +78,21 @@ export function serviceIndex(
   return extinct ?? tables.indexes.rows.get(indexName(service)) ?? tables.indexOf(...wholeCatalog);
 }
 
-/** Like `serviceIndex`, but ignores check changes, which advance the index in Consul. */
-export function instancesIndex(
+/** Like `getServiceIndex`, but ignores check changes, which advance the index in Consul. */
+export function getServiceInstancesIndex(
   tables: Tables,
   service: string,
   found: boolean,
   wholeCatalog: readonly TableName[],
 ): number {
   const own = found ? tables.indexes.rows.get(instancesName(service)) : undefined;
-  return own ?? serviceIndex(tables, service, found, wholeCatalog);
+  return own ?? getServiceIndex(tables, service, found, wholeCatalog);
 }
 
 /**
  * Returns the index of all instances and their checks. Nodes without services do not advance it.
  */
-export function allInstancesIndex(tables: Tables): number {
+export function getAllInstancesIndex(tables: Tables): number {
   return tables.indexes.rows.get(INSTANCES) ?? tables.indexOf("nodes", "services", "checks");
 }
 
@@ -96,35 +100,36 @@ export function allInstancesIndex(tables: Tables): number {
  * Returns the index of a service's checks, which is the service's own. Unlike in Consul, other
  * checks do not advance it.
  */
-export function checksIndex(tables: Tables, service: string): number {
-  return serviceIndex(tables, service, tables.indexes.rows.get(indexName(service)) !== undefined, [
-    "nodes",
-    "services",
-    "checks",
-  ]);
+export function getServiceChecksIndex(tables: Tables, service: string): number {
+  return getServiceIndex(
+    tables,
+    service,
+    tables.indexes.rows.get(indexName(service)) !== undefined,
+    ["nodes", "services", "checks"],
+  );
 }
 
 /**
  * Returns the index of a service's Connect instances, whatever names they are registered under. If
  * there never were any, returns the index of a missing service.
  */
-export function connectIndex(
+export function getConnectServiceIndex(
   tables: Tables,
   service: string,
   wholeCatalog: readonly TableName[],
 ): number {
   return (
     tables.indexes.rows.get(connectIndexName(service)) ??
-    serviceIndex(tables, service, false, wholeCatalog)
+    getServiceIndex(tables, service, false, wholeCatalog)
   );
 }
 
-function recordServiceChange(tx: WriteTx, instance: NamedInstance, part: Part): void {
+function recordServiceChange(tx: WriteTx, instance: ServiceNameFields, part: Part): void {
   tx.tables.indexes.rows.set(INSTANCES, tx.index);
   tx.changedTopic(TOPIC.allInstances);
   tx.changedTopic(TOPIC.service(foldName(instance.service)));
   if (part === "instances") tx.changedTopic(TOPIC.instances(foldName(instance.service)));
-  const connect = connectName(instance);
+  const connect = getConnectServiceName(instance);
   if (connect === undefined) return;
   tx.tables.indexes.rows.set(connectIndexName(connect), tx.index);
   tx.changedTopic(TOPIC.connect(foldName(connect)));

@@ -5,11 +5,11 @@ import { CommandRejectedError } from "../outcome.ts";
 import { TOPIC } from "../read-source.ts";
 import type { WriteTx } from "../tx.ts";
 import { deleteCheck } from "./checks.ts";
-import { connectName } from "./definitions.ts";
+import { getConnectServiceName } from "./definitions.ts";
 import { compoundKey, compoundKeyPrefix, foldName } from "./keys.ts";
-import { bumpNode } from "./node-index.ts";
+import { bumpNodeIndex } from "./node-index.ts";
 import { clearRemoval } from "./removals.ts";
-import { bumpService, bumpServiceNames, dropServiceIndexes } from "./service-index.ts";
+import { bumpServiceIndex, bumpServiceListIndex, dropServiceIndexes } from "./service-index.ts";
 import type { Tables } from "./tables.ts";
 
 export type CatalogServiceInput = Omit<ServiceInstance, "createIndex" | "modifyIndex">;
@@ -48,12 +48,13 @@ export function ensureService(tx: WriteTx, input: CatalogServiceInput): void {
     // Renaming an instance removes it from its old service. Consul 1.8.7 fails to advance that
     // service's index.
     if (foldName(old.service) !== foldName(instance.service)) onInstanceRemoved(tx, old);
-    else if (connectName(old) !== connectName(instance)) bumpService(tx, old);
+    else if (getConnectServiceName(old) !== getConnectServiceName(instance))
+      bumpServiceIndex(tx, old);
   }
   recordChange(tx, instance);
   if (old?.service !== instance.service || !deepEqual(old.tags, instance.tags))
-    bumpServiceNames(tx);
-  bumpService(tx, instance);
+    bumpServiceListIndex(tx);
+  bumpServiceIndex(tx, instance);
 }
 
 /** Deletes an instance, if it exists, and its checks. */
@@ -68,20 +69,20 @@ export function deleteService(tx: WriteTx, node: string, id: string): void {
   tx.bump("checks");
   tables.services.remove(compoundKey(foldName(node), foldName(id)));
   recordChange(tx, instance);
-  bumpServiceNames(tx);
+  bumpServiceListIndex(tx);
   onInstanceRemoved(tx, instance);
 }
 
 function onInstanceRemoved(tx: WriteTx, instance: ServiceInstance): void {
   const next = tx.tables.services.by.name.ceiling(compoundKeyPrefix(foldName(instance.service)));
   if (next?.startsWith(compoundKeyPrefix(foldName(instance.service))) === true)
-    bumpService(tx, instance);
+    bumpServiceIndex(tx, instance);
   else dropServiceIndexes(tx, instance);
 }
 
 function recordChange(tx: WriteTx, instance: ServiceInstance): void {
   tx.bump("services");
-  bumpNode(tx, "node", instance.node);
+  bumpNodeIndex(tx, "node", instance.node);
   tx.changedTopic(TOPIC.services);
   tx.changedTopic(TOPIC.node(foldName(instance.node)));
 }

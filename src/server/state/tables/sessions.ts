@@ -4,13 +4,13 @@ import { STABLE_SHAPE } from "../../../lib/util/stable-shape.ts";
 import { type Session, sessionInputSchema } from "../../../model/index.ts";
 import { defineCommand, withoutResult } from "../command.ts";
 import { type Indexed, indexed } from "../indexed.ts";
-import { CommandRejectedError, type Outcome } from "../outcome.ts";
+import { type CommandOutcome, CommandRejectedError } from "../outcome.ts";
 import { type ReadSource, TOPIC, watchTopics } from "../read-source.ts";
 import type { WriteTx } from "../tx.ts";
 import type { WatchSet } from "../watch.ts";
 import { getSessionCheckIds } from "./definitions.ts";
 import { compoundKey, compoundKeyPrefix, foldName } from "./keys.ts";
-import { deleteKey, keysHeldBy, releaseKey } from "./kv.ts";
+import { deleteKey, listKeysLockedBySession, releaseKey } from "./kv.ts";
 import { deleteQuery } from "./queries.ts";
 import { foldSessionId, validateSessionId } from "./session-id.ts";
 
@@ -26,7 +26,7 @@ export const SESSION_COMMANDS = {
     body: record<{ readonly session: Omit<Session, "createIndex" | "modifyIndex"> }>({
       session: sessionInputSchema,
     }),
-    apply: (tx, { session }): Outcome<string> => ({
+    apply: (tx, { session }): CommandOutcome<string> => ({
       kind: "done",
       value: applySessionCreate(tx, session),
     }),
@@ -93,13 +93,13 @@ export function endSession(tx: WriteTx, id: string): void {
   tx.emit({ kind: "session-ended", id: session.id });
 
   const delayNs = Math.min(session.lockDelayNs, MAX_LOCK_DELAY_NS);
-  for (const key of keysHeldBy(tx, session.id)) {
+  for (const key of listKeysLockedBySession(tx, session.id)) {
     if (session.behavior === "delete") deleteKey(tx, key);
     else releaseKey(tx, key);
     if (delayNs > 0) tx.emit({ kind: "lock-freed", key, delayNs });
   }
   for (const query of tables.queries.by.session.valuesUnder(compoundKeyPrefix(session.id))) {
-    // Before log version 2, servers keep a query that spells its session in another case.
+    // Before log version 2, a query is deleted only if its session ID matches case-sensitively.
     if (tx.recordedVersion >= 2 || query.session === session.id) deleteQuery(tx, query.id);
   }
 }

@@ -17,7 +17,7 @@ import {
 } from "../../../model/index.ts";
 import { type Indexed, indexed } from "../indexed.ts";
 import { isAssigned, isOnNetworks } from "../objects/swarm.ts";
-import { listGroupRows, nameKey } from "../objects/trees.ts";
+import { buildNameIndexKey, listGroupRows } from "../objects/trees.ts";
 import { type ReadSource, TOPIC, watchTopics } from "../read-source.ts";
 import type { WatchSet } from "../watch.ts";
 import type { Tables } from "./tables.ts";
@@ -82,7 +82,7 @@ export class SwarmReader {
       configs: rows.configs.freeze(),
       tasksOfService: (serviceId) => listGroupRows(byGroup, "tasks", "service", serviceId),
       tasksOfNode: (nodeId) => listGroupRows(byGroup, "tasks", "node", nodeId),
-      idOf: (table, name) => byName.get(nameKey(table, name.toLowerCase())),
+      idOf: (table, name) => byName.get(buildNameIndexKey(table, name.toLowerCase())),
     };
   }
 
@@ -207,7 +207,8 @@ export class SwarmReader {
       listGroupRows(taskTables(tables.objects), "tasks", "network", network.id),
       network,
     );
-    // The cache contains entries for deleted networks.
+    // Clear the cache once it has more entries than there are networks, to drop those of deleted
+    // networks.
     if (this.#memberCache.size > tables.objects.rows.networks.valuesUnder("").length)
       this.#memberCache.clear();
     this.#memberCache.set(network.id, { tables, index, members });

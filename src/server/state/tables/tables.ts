@@ -1,15 +1,15 @@
 import type { SavePoint } from "../../../lib/util/cow-tree.ts";
 import { ObjectTrees } from "../objects/trees.ts";
 import {
-  AUTOPILOT,
-  CHECKS,
-  COORDINATES,
-  KV,
-  NODES,
-  QUERIES,
-  REMOVALS,
-  SERVICES,
-  SESSIONS,
+  AUTOPILOT_TABLE,
+  CHECKS_TABLE,
+  COORDINATES_TABLE,
+  KV_TABLE,
+  NODES_TABLE,
+  QUERIES_TABLE,
+  REMOVALS_TABLE,
+  SERVICES_TABLE,
+  SESSIONS_TABLE,
 } from "./definitions.ts";
 import { IndexTable, type SnapshotTable, Table } from "./table.ts";
 
@@ -29,19 +29,19 @@ export type TableName =
 export class Tables {
   /** Maps a table name, or a key such as `service.<name>`, to the index of its last change. */
   readonly indexes = new IndexTable(2);
-  readonly nodes = new Table(NODES);
-  readonly services = new Table(SERVICES);
-  readonly checks = new Table(CHECKS);
-  readonly sessions = new Table(SESSIONS);
-  readonly queries = new Table(QUERIES);
-  readonly coordinates = new Table(COORDINATES);
-  readonly autopilot = new Table(AUTOPILOT);
+  readonly nodes = new Table(NODES_TABLE);
+  readonly services = new Table(SERVICES_TABLE);
+  readonly checks = new Table(CHECKS_TABLE);
+  readonly sessions = new Table(SESSIONS_TABLE);
+  readonly queries = new Table(QUERIES_TABLE);
+  readonly coordinates = new Table(COORDINATES_TABLE);
+  readonly autopilot = new Table(AUTOPILOT_TABLE);
   /** Maps a deleted key or prefix to the index of the deletion. */
   readonly tombstones = new IndexTable(10, { weighed: true });
-  readonly removals = new Table(REMOVALS);
+  readonly removals = new Table(REMOVALS_TABLE);
   /** The orchestrator and ACL tables (see `objects/`). */
   readonly objects = new ObjectTrees();
-  readonly kv = new Table(KV);
+  readonly kv = new Table(KV_TABLE);
   readonly #trees = this.stored.flatMap(([, { trees }]) => trees);
 
   /** All tables with their names. */

@@ -11,8 +11,8 @@ import { Rpc } from "../../../../src/cluster/rpc/index.ts";
 import { createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
-import { METHODS, type MethodName } from "../../../../src/model/index.ts";
-import { HANDLERS } from "../../../../src/orchestrator/control/handle.ts";
+import { type MethodName, RPC_METHODS } from "../../../../src/model/index.ts";
+import { SWARM_ROUTE_HANDLERS } from "../../../../src/orchestrator/control/handle.ts";
 import { until } from "../../../support/until.ts";
 import { testNodeId } from "../../../unit/cluster/rpc/helpers.ts";
 import { READ } from "../../../unit/server/cluster.ts";
@@ -112,13 +112,14 @@ describe("a server under default deny", { timeout: 120_000 }, () => {
     const unguarded: string[] = [];
     const shown = (value: unknown): string =>
       inspect(value, { depth: null, breakLength: Number.POSITIVE_INFINITY, compact: true });
-    for (const method of Object.keys(METHODS) as MethodName[]) {
+    for (const method of Object.keys(RPC_METHODS) as MethodName[]) {
       try {
         const response = shown(await call(method));
         // A response counts as filtered only if a management token gets more data for the same
         // request.
         const isFiltered =
-          METHODS[method].looks && shown(await call(method, {}, MASTER)).length > response.length;
+          RPC_METHODS[method].looks &&
+          shown(await call(method, {}, MASTER)).length > response.length;
         const isGuarded =
           isFiltered || response.includes("Permission denied") || OPEN_METHODS.has(method);
         if (response.includes(MARK) || !isGuarded)
@@ -165,7 +166,7 @@ describe("a server under default deny", { timeout: 120_000 }, () => {
       ];
       const unguarded: string[] = [];
       for (const route of [
-        ...Object.keys({ ...HANDLERS, ...SYSTEM_ROUTES }),
+        ...Object.keys({ ...SWARM_ROUTE_HANDLERS, ...SYSTEM_ROUTES }),
         ...streams,
         ...MEMBERSHIP_ROUTES,
       ]) {

@@ -14,8 +14,8 @@ import { createRealPlatform, TlsContext } from "../../../../src/lib/platform/ind
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { asNodeId } from "../../../../src/lib/util/ids.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
-import { METHODS, type MethodName } from "../../../../src/model/index.ts";
-import { HANDLERS } from "../../../../src/orchestrator/control/handle.ts";
+import { type MethodName, RPC_METHODS } from "../../../../src/model/index.ts";
+import { SWARM_ROUTE_HANDLERS } from "../../../../src/orchestrator/control/handle.ts";
 import { freeLoopback } from "../../../support/addresses.ts";
 import { Machine } from "../../../support/machine.ts";
 import { cannotRun } from "../../../support/missing.ts";
@@ -158,7 +158,7 @@ describe("a new swarm without ACLs", { timeout: 300_000 }, () => {
 
   async function assertEngineDenies(endpoint: Endpoint, denial: RegExp): Promise<void> {
     for (const route of [
-      ...Object.keys(HANDLERS),
+      ...Object.keys(SWARM_ROUTE_HANDLERS),
       ...MEMBERSHIP_ROUTES,
       "GET /events",
       "GET /services/*/logs",
@@ -274,7 +274,7 @@ describe("a new swarm without ACLs", { timeout: 300_000 }, () => {
 
   it("denies a worker's certificate exactly the administrative methods and other nodes' calls", async () => {
     const rpc = await rpcAsWorker();
-    for (const method of Object.keys(METHODS) as MethodName[]) {
+    for (const method of Object.keys(RPC_METHODS) as MethodName[]) {
       const kind = classifyMethod(method);
       assert.equal(
         await isDenied(rpc, method, targets.ids.node),
@@ -345,7 +345,7 @@ describe("a new swarm without ACLs", { timeout: 300_000 }, () => {
 
     await blocked;
     const allowed: string[] = [];
-    for (const method of Object.keys(METHODS) as MethodName[])
+    for (const method of Object.keys(RPC_METHODS) as MethodName[])
       if (!(await isDenied(rpc, method, targets.ids.node))) allowed.push(method);
     assert.deepEqual(allowed, ["Swarm.Report", "Swarm.Assignments"]);
     await until("the worker reports its removal", async () =>

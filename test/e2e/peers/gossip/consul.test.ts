@@ -2,17 +2,17 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { describe, it, type TestContext } from "node:test";
 import {
+  applyTimingOverrides,
   clientTags,
+  createLanMergeGuard,
+  createWanMergeGuard,
   decodeUserEvent,
   encodeUserEvent,
-  LAN,
-  lanGuard,
+  LAN_TIMING,
   lanServerTags,
   parseServerTags,
-  WAN,
-  wanGuard,
+  WAN_TIMING,
   wanServerTags,
-  withOverrides,
 } from "../../../../src/cluster/gossip/index.ts";
 import { freeLoopback } from "../../../support/addresses.ts";
 import { cannotRun } from "../../../support/missing.ts";
@@ -60,7 +60,7 @@ function startClient(
     name,
     bind,
     tags: clientTags({ datacenter, id }),
-    guard: lanGuard({ datacenter, name, id }),
+    guard: createLanMergeGuard({ datacenter, name, id }),
     ...encryption,
   });
 }
@@ -212,7 +212,7 @@ describe("interoperability with a real Consul LAN pool", () => {
       name,
       bind: `${net}.1:8301`,
       tags: lanServerTags({ datacenter: "dc1", id, port: 8300, bootstrap: true }),
-      guard: lanGuard({ datacenter: "dc1", name, id }),
+      guard: createLanMergeGuard({ datacenter: "dc1", name, id }),
     });
     const tag = (key: string, value: string): readonly string[] => ["-tag", `${key}=${value}`];
     const tags = Object.entries({
@@ -280,20 +280,20 @@ describe("interoperability with a real Consul WAN pool", () => {
       folder: directory,
       args: ["-server", "-bootstrap-expect=1"],
     });
-    const timing = withOverrides(WAN, { gossipIntervalMs: 200 });
+    const timing = applyTimingOverrides(WAN_TIMING, { gossipIntervalMs: 200 });
     const tags = wanServerTags({ datacenter: "dc2", id: randomUUID(), port: 8300 });
     await using us = await startTestMember({
       name: "ours.dc2",
       bind: `${net}.2:8302`,
       tags,
       timing,
-      guard: wanGuard(),
+      guard: createWanMergeGuard(),
       label: "wan",
     });
     await using nonServer = await startTestMember({
       name: "nobody",
       bind: `${net}.3:8302`,
-      timing: LAN,
+      timing: LAN_TIMING,
     });
 
     assert.equal((await us.gossip.join([`theirs.dc1/${net}.1:8302`])).joined, 1);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { LAN } from "../../../../src/cluster/gossip/index.ts";
+import { LAN_TIMING } from "../../../../src/cluster/gossip/index.ts";
 import { freeLoopback } from "../../../support/addresses.ts";
 import { cannotRun } from "../../../support/missing.ts";
 import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
@@ -287,7 +287,7 @@ describe("an encrypted pool with real serf agents", () => {
     await using plain = await startTestMember({
       name: "plain",
       bind: `${net}.3:8301`,
-      timing: LAN,
+      timing: LAN_TIMING,
     });
 
     assert.equal((await us.gossip.join([serf.address])).joined, 1);

@@ -1,12 +1,15 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { getWorstResult } from "../../../../src/agent/discovery/checks/alias.ts";
-import { decodeStatus, encodeRequest } from "../../../../src/agent/discovery/checks/grpc.ts";
+import {
+  decodeHealthCheckStatus,
+  encodeHealthCheckRequest,
+} from "../../../../src/agent/discovery/checks/grpc.ts";
 import {
   formatCommandOutput,
   truncateCheckOutput,
 } from "../../../../src/agent/discovery/checks/output.ts";
-import { Thresholds } from "../../../../src/agent/discovery/checks/thresholds.ts";
+import { CheckThresholds } from "../../../../src/agent/discovery/checks/thresholds.ts";
 import { parseDockerHost, stripFrameHeaders } from "../../../../src/lib/docker-client/index.ts";
 
 describe("DOCKER_HOST parsing", () => {
@@ -33,7 +36,7 @@ describe("DOCKER_HOST parsing", () => {
 describe("Thresholds", () => {
   const run = (limits: readonly [number, number], statuses: string): string =>
     [...statuses]
-      .reduce<{ readonly thresholds: Thresholds; readonly out: string }>(
+      .reduce<{ readonly thresholds: CheckThresholds; readonly out: string }>(
         ({ thresholds, out }, letter) => ({
           thresholds,
           out:
@@ -45,7 +48,7 @@ describe("Thresholds", () => {
               : "."),
         }),
         {
-          thresholds: new Thresholds({
+          thresholds: new CheckThresholds({
             successBeforePassing: limits[0],
             failuresBeforeCritical: limits[1],
           }),
@@ -97,9 +100,12 @@ describe("check output and wire formats", () => {
   });
 
   it("encodes and decodes gRPC health messages", () => {
-    assert.deepEqual([...encodeRequest("")], []);
-    assert.deepEqual([...encodeRequest("ab")], [0x0a, 2, 0x61, 0x62]);
-    assert.deepEqual([...encodeRequest("x".repeat(200))].slice(0, 3), [0x0a, 0xc8, 0x01]);
+    assert.deepEqual([...encodeHealthCheckRequest("")], []);
+    assert.deepEqual([...encodeHealthCheckRequest("ab")], [0x0a, 2, 0x61, 0x62]);
+    assert.deepEqual(
+      [...encodeHealthCheckRequest("x".repeat(200))].slice(0, 3),
+      [0x0a, 0xc8, 0x01],
+    );
     const rows: readonly (readonly [reply: readonly number[], state: number | string])[] = [
       [[8, 1], 1],
       [[], 0],
@@ -112,6 +118,6 @@ describe("check output and wire formats", () => {
       [[0x0f], "proto: illegal wireType 7"],
     ];
     for (const [reply, state] of rows)
-      assert.equal(decodeStatus(Buffer.from(reply)), state, String(reply));
+      assert.equal(decodeHealthCheckStatus(Buffer.from(reply)), state, String(reply));
   });
 });

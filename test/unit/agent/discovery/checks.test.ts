@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
-  CHECK_SLOT_HOLD_MS,
+  CHECK_SLOT_TIMEOUT_MS,
   SCRIPT_CHECK_CONCURRENCY,
 } from "../../../../src/agent/discovery/limits.ts";
 import { check, KEEP_EXISTING_CHECKS, service, startAgent } from "./support.ts";
@@ -93,7 +93,7 @@ describe("health checks", () => {
     await agent.registerCheck(script("web", ["works"]));
     await clock.pass(0);
     assert.equal(started, SCRIPT_CHECK_CONCURRENCY);
-    await clock.pass(CHECK_SLOT_HOLD_MS);
+    await clock.pass(CHECK_SLOT_TIMEOUT_MS);
     assert.equal(started, SCRIPT_CHECK_CONCURRENCY + 2);
     assert.deepEqual(
       agent.checks("Status == passing").map(({ checkId }) => checkId),

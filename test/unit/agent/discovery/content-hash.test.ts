@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { contentHash } from "../../../../src/agent/discovery/content-hash.ts";
+import { computeServiceContentHash } from "../../../../src/agent/discovery/content-hash.ts";
 import type { LocalService } from "../../../../src/model/index.ts";
 import { sampleService } from "../../../support/samples.ts";
 
@@ -8,7 +8,7 @@ const FOO: LocalService = sampleService("foo", { tags: ["bar", "baz"], port: 800
 
 describe("contentHash", () => {
   it("matches Consul 1.8.7's hash for the same service", () => {
-    assert.equal(contentHash(FOO), "6b13684bfe179e67");
+    assert.equal(computeServiceContentHash(FOO), "6b13684bfe179e67");
   });
 
   it("changes with every client-visible field and ignores the others", () => {
@@ -31,7 +31,10 @@ describe("contentHash", () => {
       { ...FOO, kind: "connect-proxy", proxy: { ...proxy, Config: { a: 2 } } },
     ];
 
-    assert.equal(new Set(others.map(contentHash)).size, others.length);
-    assert.equal(contentHash({ ...FOO, node: "elsewhere", meta: {} }), contentHash(FOO));
+    assert.equal(new Set(others.map(computeServiceContentHash)).size, others.length);
+    assert.equal(
+      computeServiceContentHash({ ...FOO, node: "elsewhere", meta: {} }),
+      computeServiceContentHash(FOO),
+    );
   });
 });

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { queryKeyring } from "../../../../src/agent/discovery/index.ts";
-import type { Gossip, KeyResult, PoolMember } from "../../../../src/cluster/gossip/index.ts";
+import type { Gossip, KeyQueryResult, PoolMember } from "../../../../src/cluster/gossip/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 
-const RESULT: KeyResult = {
+const RESULT: KeyQueryResult = {
   nodes: 2,
   answers: 2,
   errors: 0,
@@ -36,7 +36,7 @@ function member(name: string, status: PoolMember["status"]): PoolMember {
 }
 
 /** Creates a fake pool that returns a fixed result and records its calls. */
-function pool(result: Partial<KeyResult> | Error, encrypted = true) {
+function pool(result: Partial<KeyQueryResult> | Error, encrypted = true) {
   const asked: unknown[] = [];
   const answer =
     (verb: string) =>

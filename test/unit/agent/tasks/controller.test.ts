@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { TaskController } from "../../../../src/agent/tasks/controller.ts";
 import { TaskError } from "../../../../src/agent/tasks/errors.ts";
-import type { Driver, TaskRuntimeInfo } from "../../../../src/agent/tasks/interfaces.ts";
+import type { TaskDriver, TaskRuntimeInfo } from "../../../../src/agent/tasks/interfaces.ts";
 import { realClock } from "../../../../src/lib/platform/index.ts";
 import type { TaskStatus } from "../../../../src/model/index.ts";
 import { until } from "../../../support/until.ts";
@@ -22,7 +22,7 @@ describe("a task that cannot be stopped", () => {
   it("stays running until the stop succeeds", async () => {
     const states: TaskStatus["state"][] = [];
     let tries = 0;
-    const driver: Partial<Driver> = {
+    const driver: Partial<TaskDriver> = {
       prepare: async () => undefined,
       start: async () => FACTS,
       ended: (_, signal) =>
@@ -48,7 +48,7 @@ describe("a task that cannot be stopped", () => {
       {
         clock: realClock,
         logger: log,
-        driver: driver as Driver,
+        driver: driver as TaskDriver,
         registrations,
         onStatus,
         isInherited: false,

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "node:test";
-import { ENGINE_LOST_MS } from "../../../../src/agent/tasks/limits.ts";
+import { ENGINE_OUTAGE_THRESHOLD_MS } from "../../../../src/agent/tasks/limits.ts";
 import { type NodeDescription, type TaskRow, taskName } from "../../../../src/model/index.ts";
 import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 import { SkippingClock } from "../../../support/skipping-clock.ts";
@@ -110,7 +110,7 @@ describe("a node with an unusable engine", { timeout: 120_000 }, () => {
     await clock.skipUntil("the outage is reported", () => reason() !== undefined);
     await engine.listen();
     await clock.skipUntil("the recovery is reported", () => reason() === undefined);
-    await clock.skip(ENGINE_LOST_MS);
+    await clock.skip(ENGINE_OUTAGE_THRESHOLD_MS);
     assert.ok(descriptions().every(({ EngineOutage }) => EngineOutage !== "lost"));
     assert.deepEqual(
       [getStatus(container)?.state, getStatus(container)?.error, node.registered.size],

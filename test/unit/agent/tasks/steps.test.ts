@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { isPast, nextStep } from "../../../../src/agent/tasks/steps.ts";
+import { getNextTaskStep, isLaterTaskState } from "../../../../src/agent/tasks/steps.ts";
 import { TASK_STATES, type TaskState } from "../../../../src/model/index.ts";
 
 describe("nextStep", () => {
   const step = (state: TaskState, desired: TaskState): string => {
-    const next = nextStep(state, desired);
+    const next = getNextTaskStep(state, desired);
     if (next.kind === "rest") return "rest";
     return next.kind === "move" ? next.to : next.work;
   };
@@ -33,8 +33,9 @@ describe("nextStep", () => {
   it("never moves backwards for any combination of states", () => {
     for (const state of TASK_STATES) {
       for (const desired of TASK_STATES) {
-        const next = nextStep(state, desired);
-        if (next.kind === "move") assert(isPast(next.to, state), `${state} with ${desired}`);
+        const next = getNextTaskStep(state, desired);
+        if (next.kind === "move")
+          assert(isLaterTaskState(next.to, state), `${state} with ${desired}`);
       }
     }
   });

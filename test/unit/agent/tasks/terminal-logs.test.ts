@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { Readable } from "node:stream";
 import { it } from "node:test";
-import { containerLogs } from "../../../../src/agent/tasks/docker/logs.ts";
+import { streamContainerLogs } from "../../../../src/agent/tasks/docker/logs.ts";
 import { DockerApiError, type Engine } from "../../../../src/lib/docker-client/index.ts";
 import type { LogLine } from "../../../../src/model/index.ts";
 
@@ -14,7 +14,7 @@ it("splits an endless line from a terminal, and keeps its text and timestamp", a
   );
   const engine = { stream: async () => Readable.from(chunks) } as unknown as Engine;
   const lines: LogLine[] = [];
-  for await (const batch of containerLogs({
+  for await (const batch of streamContainerLogs({
     engine,
     container: "c",
     hasTerminal: true,
@@ -33,7 +33,7 @@ it("returns no lines for a missing container or a write-only log driver, and rep
     const engine = {
       stream: () => Promise.reject(new DockerApiError(status, "the reason")),
     } as unknown as Engine;
-    return containerLogs({
+    return streamContainerLogs({
       engine,
       container: "c",
       hasTerminal: false,

@@ -6,7 +6,7 @@ import {
   startHttp,
 } from "../../../../src/api/consul/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
-import type { CheckedInstance, MethodRequest } from "../../../../src/model/index.ts";
+import type { InstanceWithChecks, MethodRequest } from "../../../../src/model/index.ts";
 import { sampleCheck } from "../../../support/samples.ts";
 import { META, NODE, type Script, ScriptedBackend, testOptions } from "./scripted-backend.ts";
 
@@ -145,7 +145,7 @@ describe("health/services", () => {
       ],
       [200, "2", "d2Vi"],
     );
-    assert.equal(((await response.json()) as CheckedInstance[]).length, 1);
+    assert.equal(((await response.json()) as InstanceWithChecks[]).length, 1);
     const asked = backend.asked.at(-1);
     assert.ok(asked);
     const { options, ...params } = asked.request as MethodRequest<"Health.Instances">;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { utf8ToByteString } from "../../../../src/lib/util/byte-string.ts";
-import type { Check, CheckedInstance } from "../../../../src/model/index.ts";
+import type { Check, InstanceWithChecks } from "../../../../src/model/index.ts";
 import { META, type ScriptedBackend } from "./scripted-backend.ts";
 import { get, start } from "./started.ts";
 import { getResponseBody, getResponseStatus } from "./wire-client.ts";
@@ -15,13 +15,13 @@ const NODE = {
   meta: undefined,
 };
 
-function instance(service: string, status: string, output = ""): CheckedInstance {
+function instance(service: string, status: string, output = ""): InstanceWithChecks {
   const check = { node: "n1", checkId: "c", name: "HTTP", status, output } as Check;
   return {
     node: NODE,
     service: { id: service, service, tags: ["eu"], address: "" },
     checks: [check],
-  } as unknown as CheckedInstance;
+  } as unknown as InstanceWithChecks;
 }
 
 interface Page {

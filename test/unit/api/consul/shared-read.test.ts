@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { type AddressInfo, connect, createServer, Socket } from "node:net";
 import { Duplex } from "node:stream";
 import { after, before, describe, it } from "node:test";
-import { readShared } from "../../../../src/api/consul/shared-read.ts";
+import { enableSharedReadBuffer } from "../../../../src/api/consul/shared-read.ts";
 import { TestLog } from "./scripted-backend.ts";
 
 describe("readShared", () => {
@@ -29,7 +29,7 @@ describe("readShared", () => {
           return true;
         };
         assert.equal(
-          readShared(here, onRead, log),
+          enableSharedReadBuffer(here, onRead, log),
           true,
           "this Node version supports shared reads",
         );
@@ -51,7 +51,7 @@ describe("readShared", () => {
       here.emit("taken");
       return false;
     };
-    readShared(here, onRead, log);
+    enableSharedReadBuffer(here, onRead, log);
     there.write("one");
     await once(here, "taken");
     there.write("two");
@@ -67,13 +67,13 @@ describe("readShared", () => {
     const warn = t.mock.method(log, "warn");
     const socket = Object.assign(new Socket(), { _handle: {} });
     for (let attempt = 0; attempt < 2; attempt++)
-      assert.equal(readShared(socket, Boolean, log), false);
+      assert.equal(enableSharedReadBuffer(socket, Boolean, log), false);
     assert.equal(warn.mock.callCount(), 1);
   });
 
   it("returns false for unsupported sockets", () => {
     const onRead = (): boolean => true;
     for (const other of [new Socket(), new Duplex() as Socket])
-      assert.equal(readShared(other, onRead, log), false);
+      assert.equal(enableSharedReadBuffer(other, onRead, log), false);
   });
 });

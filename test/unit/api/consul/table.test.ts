@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { describeRoutes } from "../../../../src/api/consul/openapi.ts";
 import { NO_BODY, type Route } from "../../../../src/api/consul/route.ts";
 import { ROUTES } from "../../../../src/api/consul/routes/index.ts";
-import { timerName } from "../../../../src/api/consul/run.ts";
+import { getLatencyMetricName } from "../../../../src/api/consul/run.ts";
 import { type Endpoint, RouteTable } from "../../../../src/api/consul/table.ts";
 
 const table = new RouteTable(ROUTES);
@@ -63,7 +63,9 @@ describe("timers (Consul telemetry, consul.http.<verb>.<path>)", () => {
     const name = (pattern: string, method: string) => {
       const endpoint = table.endpoints.find((one): one is Endpoint => one.pattern === pattern);
       const route = endpoint?.byMethod.get(method);
-      return endpoint === undefined || route === undefined ? undefined : timerName(endpoint, route);
+      return endpoint === undefined || route === undefined
+        ? undefined
+        : getLatencyMetricName(endpoint, route);
     };
     assert.equal(name("/v1/kv/", "GET"), "http.GET.v1.kv._");
     assert.equal(name("/v1/status/leader", "GET"), "http.GET.v1.status.leader");

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, describe, it } from "node:test";
 import { type HttpServer, startHttp } from "../../../../src/api/consul/index.ts";
-import type { CheckedInstance } from "../../../../src/model/index.ts";
+import type { InstanceWithChecks } from "../../../../src/model/index.ts";
 import { META, NODE, ScriptedBackend, SERVICE, testOptions } from "./scripted-backend.ts";
 
 const open: HttpServer[] = [];
@@ -9,7 +9,7 @@ after(async () => {
   for (const server of open) await server[Symbol.asyncDispose]();
 });
 
-const INSTANCE: CheckedInstance = {
+const INSTANCE: InstanceWithChecks = {
   node: { ...NODE, datacenter: "far", taggedAddresses: { wan: "198.18.0.1" } },
   service: {
     ...SERVICE,

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { STATUS } from "../../../../src/api/consul/errors.ts";
+import { HTTP_STATUS_BY_ERROR_CODE } from "../../../../src/api/consul/errors.ts";
 import { STREAM_HEARTBEAT_MS } from "../../../../src/api/consul/limits.ts";
 import {
   type Clock,
@@ -244,7 +244,7 @@ describe("failures on a watch stream", () => {
     "unavailable",
     "unknown-server",
   ];
-  for (const code of Object.keys(STATUS) as ErrorCode[]) {
+  for (const code of Object.keys(HTTP_STATUS_BY_ERROR_CODE) as ErrorCode[]) {
     it(`reports ${code} with the status and text of the plain read`, async () => {
       const fail = (): never => {
         throw new KvorumError(code, "the reason");

@@ -1,7 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { nodeAddress, serviceAddress, servicePort } from "../../../../src/api/dns/addresses.ts";
-import { TYPE } from "../../../../src/api/dns/codes.ts";
+import {
+  selectNodeAddress,
+  selectServiceAddress,
+  selectServicePort,
+} from "../../../../src/api/dns/addresses.ts";
+import { RECORD_TYPE } from "../../../../src/api/dns/codes.ts";
 import type { DnsIdentity } from "../../../../src/api/dns/settings.ts";
 import type { CatalogNode, ServiceInstance } from "../../../../src/model/index.ts";
 import { buildInstances } from "./support.ts";
@@ -47,30 +51,40 @@ describe("addresses in DNS responses", () => {
     service: string,
     port: number,
   ])[] = [
-    [TYPE.A, "dc1", HERE, "10.0.0.1", "10.0.0.2", 80],
-    [TYPE.AAAA, "dc1", HERE, "2001:db8::1", "2001:db8::2", 80],
-    [TYPE.ANY, "dc1", HERE, "2001:db8::1", "2001:db8::2", 80],
-    [TYPE.A, "dc2", HERE, "10.0.0.1", "10.0.0.2", 80],
-    [TYPE.A, "dc1", TRANSLATING, "10.0.0.1", "10.0.0.2", 80],
-    [TYPE.A, "dc2", TRANSLATING, "198.18.0.4", "198.18.0.2", 8080],
-    [TYPE.AAAA, "dc2", TRANSLATING, "2001:db8:1::1", "2001:db8::2", 8080],
-    [TYPE.SRV, "dc2", TRANSLATING, "2001:db8:1::1", "2001:db8::2", 8080],
+    [RECORD_TYPE.A, "dc1", HERE, "10.0.0.1", "10.0.0.2", 80],
+    [RECORD_TYPE.AAAA, "dc1", HERE, "2001:db8::1", "2001:db8::2", 80],
+    [RECORD_TYPE.ANY, "dc1", HERE, "2001:db8::1", "2001:db8::2", 80],
+    [RECORD_TYPE.A, "dc2", HERE, "10.0.0.1", "10.0.0.2", 80],
+    [RECORD_TYPE.A, "dc1", TRANSLATING, "10.0.0.1", "10.0.0.2", 80],
+    [RECORD_TYPE.A, "dc2", TRANSLATING, "198.18.0.4", "198.18.0.2", 8080],
+    [RECORD_TYPE.AAAA, "dc2", TRANSLATING, "2001:db8:1::1", "2001:db8::2", 8080],
+    [RECORD_TYPE.SRV, "dc2", TRANSLATING, "2001:db8:1::1", "2001:db8::2", 8080],
   ];
   for (const [type, datacenter, place, node, service, port] of rows) {
     it(`are ${node} and ${service}:${port} for type ${type} in ${datacenter}${place.translateWanAddrs ? " with translate_wan_addrs" : ""}`, () => {
-      assert.equal(nodeAddress(NODE, type, datacenter, place), node);
-      assert.equal(serviceAddress(SERVICE, type, datacenter, place), service);
-      assert.equal(servicePort(SERVICE, datacenter, place), port);
+      assert.equal(selectNodeAddress(NODE, type, datacenter, place), node);
+      assert.equal(selectServiceAddress(SERVICE, type, datacenter, place), service);
+      assert.equal(selectServicePort(SERVICE, datacenter, place), port);
     });
   }
 
   it("fall back to the default address when untagged, and are empty for a service without one", () => {
     assert.equal(
-      nodeAddress({ ...NODE, taggedAddresses: undefined }, TYPE.AAAA, "dc2", TRANSLATING),
+      selectNodeAddress(
+        { ...NODE, taggedAddresses: undefined },
+        RECORD_TYPE.AAAA,
+        "dc2",
+        TRANSLATING,
+      ),
       "10.0.0.1",
     );
     assert.equal(
-      serviceAddress({ ...SERVICE, address: "", taggedAddresses: undefined }, TYPE.A, "dc1", HERE),
+      selectServiceAddress(
+        { ...SERVICE, address: "", taggedAddresses: undefined },
+        RECORD_TYPE.A,
+        "dc1",
+        HERE,
+      ),
       "",
     );
   });

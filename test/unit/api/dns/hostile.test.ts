@@ -3,7 +3,7 @@ import dgram from "node:dgram";
 import net from "node:net";
 import { describe, it } from "node:test";
 import dnsPacket from "dns-packet";
-import { TYPE } from "../../../../src/api/dns/codes.ts";
+import { RECORD_TYPE } from "../../../../src/api/dns/codes.ts";
 import { encodeReply } from "../../../../src/api/dns/encode.ts";
 import { buildInternalQuestion } from "../../../../src/api/dns/question.ts";
 import { textRecord } from "../../../../src/api/dns/records.ts";
@@ -155,7 +155,7 @@ describe("DNS under hostile input", () => {
   });
 
   it("keeps the low bits of an overflowing TTL like Consul 1.8.7, and omits an oversized TXT record", () => {
-    const question = buildInternalQuestion("x.consul", TYPE.ANY);
+    const question = buildInternalQuestion("x.consul", RECORD_TYPE.ANY);
     const reply = emptyReply(question);
     reply.answers = [
       textRecord("x.consul", "e".repeat(80_000), 1),

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { CheckedInstance } from "../../../../src/model/index.ts";
+import type { InstanceWithChecks } from "../../../../src/model/index.ts";
 import { queryDns, type TestDnsResponse } from "./client.ts";
 import { buildInstances, type RecursorHandler, reply, TestDns, TestRecursor } from "./support.ts";
 
@@ -9,7 +9,7 @@ const SILENT: RecursorHandler = () => undefined;
 const FAILING: RecursorHandler = (question) => reply(question, [], { code: 2 });
 
 /** Returns a service with one instance whose address is a host name. */
-function external(name: string): readonly CheckedInstance[] {
+function external(name: string): readonly InstanceWithChecks[] {
   return buildInstances("ext", 1).map((instance) => ({
     ...instance,
     service: { ...instance.service, address: name },

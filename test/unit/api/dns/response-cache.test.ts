@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { AnswerSources } from "../../../../src/api/dns/answer-sources.ts";
-import { TYPE } from "../../../../src/api/dns/codes.ts";
+import { RECORD_TYPE } from "../../../../src/api/dns/codes.ts";
 import { encodeCacheableReply } from "../../../../src/api/dns/encode.ts";
 import { LONG_CACHE_TTL_MS, SHORT_CACHE_TTL_MS } from "../../../../src/api/dns/limits.ts";
 import { buildInternalQuestion } from "../../../../src/api/dns/question.ts";
@@ -34,12 +34,12 @@ describe("ResponseCache", () => {
   });
 
   it("records the offsets of SOA serial numbers so that they can be updated", () => {
-    const reply = emptyReply(buildInternalQuestion("none.service.consul", TYPE.A));
+    const reply = emptyReply(buildInternalQuestion("none.service.consul", RECORD_TYPE.A));
     const numbers = [1_700_000_000, 3_600, 600, 86_400, 0] as const;
     reply.authorities = [
       {
         name: "consul",
-        type: TYPE.SOA,
+        type: RECORD_TYPE.SOA,
         ttl: 0,
         data: { kind: "soa", server: "ns.consul", mailbox: "hostmaster.consul", numbers },
       },

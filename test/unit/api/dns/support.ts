@@ -10,7 +10,7 @@ import {
 import { createRealPlatform, type RealPlatform } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
-import type { CheckedInstance } from "../../../../src/model/index.ts";
+import type { InstanceWithChecks } from "../../../../src/model/index.ts";
 import { sampleService } from "../../../support/samples.ts";
 
 export const SETTINGS: DnsSettings = {
@@ -32,7 +32,7 @@ export const SETTINGS: DnsSettings = {
 };
 
 /** Builds instances of a service, each on its own node with a 10.x.y.z address. */
-export function buildInstances(service: string, count: number): readonly CheckedInstance[] {
+export function buildInstances(service: string, count: number): readonly InstanceWithChecks[] {
   return Array.from({ length: count }, (_, n) => ({
     node: {
       id: "",
@@ -64,7 +64,7 @@ export class TestDns implements AsyncDisposable {
   }
 
   static async start(
-    services: Readonly<Record<string, readonly CheckedInstance[]>>,
+    services: Readonly<Record<string, readonly InstanceWithChecks[]>>,
     settings: Partial<DnsSettings> = {},
     deps: Partial<Pick<DnsOptions, "local" | "cache" | "clientNames">> = {},
   ): Promise<TestDns> {

@@ -2,7 +2,11 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { loadInitialGossipKeys } from "../../../../src/cluster/gossip/index.ts";
-import { addressText, ipBytes, ipText } from "../../../../src/cluster/gossip/ip.ts";
+import {
+  formatGossipAddress,
+  formatGossipIp,
+  parseGossipIp,
+} from "../../../../src/cluster/gossip/ip.ts";
 import { splitJoinAddress } from "../../../../src/cluster/gossip/join.ts";
 import { Keyring } from "../../../../src/cluster/gossip/keyring.ts";
 import { readSnapshot } from "../../../../src/cluster/gossip/snapshot.ts";
@@ -23,12 +27,12 @@ describe("gossip addresses", () => {
       "1:2:3:4:5:6:7:8",
       "1::",
     ])
-      assert.equal(ipText(ipBytes(text) ?? new Uint8Array()), text);
+      assert.equal(formatGossipIp(parseGossipIp(text) ?? new Uint8Array()), text);
     for (const text of ["", "1.2.3", "1.2.3.256", "::1::", "1:2:3:4:5:6:7:8:9", "g::", "host"])
-      assert.equal(ipBytes(text), undefined);
-    assert.equal(ipText(ipBytes("::ffff:10.1.2.3") ?? new Uint8Array()), "10.1.2.3");
-    assert.equal(ipText(new Uint8Array(5)), undefined);
-    assert.equal(addressText({ ip: new Uint8Array(16), port: 1 }), "[::]:1");
+      assert.equal(parseGossipIp(text), undefined);
+    assert.equal(formatGossipIp(parseGossipIp("::ffff:10.1.2.3") ?? new Uint8Array()), "10.1.2.3");
+    assert.equal(formatGossipIp(new Uint8Array(5)), undefined);
+    assert.equal(formatGossipAddress({ ip: new Uint8Array(16), port: 1 }), "[::]:1");
   });
 
   it("accept all of Consul's join address formats", () => {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import dgram from "node:dgram";
 import net from "node:net";
 import { describe, it } from "node:test";
-import { LAN } from "../../../../src/cluster/gossip/index.ts";
+import { LAN_TIMING } from "../../../../src/cluster/gossip/index.ts";
 import { encodeDatagram, encodeStream } from "../../../../src/cluster/gossip/wire/envelope.ts";
 import { encodeCompressed } from "../../../../src/cluster/gossip/wire/layers.ts";
 import { encodeMessage } from "../../../../src/cluster/gossip/wire/memberlist.ts";
@@ -151,7 +151,7 @@ describe("a gossip member under hostile input", () => {
     await using hasty = await startTestMember({
       name: "hasty",
       bind: `${loop}.3:8301`,
-      timing: { ...LAN, streamTimeoutMs: 300 },
+      timing: { ...LAN_TIMING, streamTimeoutMs: 300 },
     });
     const socket = dgram.createSocket("udp4");
     t.after(() => socket.close());
@@ -273,7 +273,7 @@ describe("a gossip member under hostile input", () => {
     await using us = await startTestMember({
       name: "us",
       bind: `${loop}.1:8301`,
-      timing: { ...LAN, streamTimeoutMs: 4_000 },
+      timing: { ...LAN_TIMING, streamTimeoutMs: 4_000 },
     });
     const malformed = [
       Buffer.from("GET / HTTP/1.1\r\n\r\n"),

@@ -4,8 +4,8 @@ import { describe, it } from "node:test";
 import {
   CLUSTER_TAG,
   clientTags,
+  createLanMergeGuard,
   type Gossip,
-  lanGuard,
   lanServerTags,
 } from "../../../../src/cluster/gossip/index.ts";
 import { freeLoopback } from "../../../support/addresses.ts";
@@ -30,7 +30,7 @@ async function agent(
     name,
     bind: `${bind}:8301`,
     tags,
-    guard: lanGuard({ ...about, name, pool: () => pool }),
+    guard: createLanMergeGuard({ ...about, name, pool: () => pool }),
     encryption,
   });
   pool = own.gossip;

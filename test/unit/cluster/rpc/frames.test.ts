@@ -1,6 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { encodeFrame, encodePart, FRAME, FrameReader } from "../../../../src/cluster/rpc/frames.ts";
+import {
+  encodeFrame,
+  encodePartFrame,
+  FRAME_KIND,
+  FrameReader,
+} from "../../../../src/cluster/rpc/frames.ts";
 import { MAX_FRAME_BYTES } from "../../../../src/cluster/rpc/limits.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { createSeededRandom } from "../../../support/numbers.ts";
@@ -8,9 +13,9 @@ import { createSeededRandom } from "../../../support/numbers.ts";
 describe("FrameReader", () => {
   it("yields the same frames for any chunking of the input", () => {
     const frames = [
-      encodeFrame(FRAME.ping, Buffer.alloc(0)),
-      encodeFrame(FRAME.call, Buffer.from("abc")),
-      encodeFrame(FRAME.reply, Buffer.alloc(60_000, 7)),
+      encodeFrame(FRAME_KIND.ping, Buffer.alloc(0)),
+      encodeFrame(FRAME_KIND.call, Buffer.from("abc")),
+      encodeFrame(FRAME_KIND.reply, Buffer.alloc(60_000, 7)),
     ];
     const stream = Buffer.concat(frames);
     for (let seed = 1; seed <= 50; seed++) {
@@ -25,9 +30,9 @@ describe("FrameReader", () => {
         at += length;
       }
       assert.deepEqual(seen, [
-        [FRAME.ping, 0],
-        [FRAME.call, 3],
-        [FRAME.reply, 60_000],
+        [FRAME_KIND.ping, 0],
+        [FRAME_KIND.call, 3],
+        [FRAME_KIND.reply, 60_000],
       ]);
     }
   });
@@ -38,7 +43,7 @@ describe("FrameReader", () => {
       seen.push(`${kind} ${body.toString()}`),
     );
     const part = (id: number, text: string, last: boolean): void =>
-      reader.push(encodePart({ id, last, bytes: Buffer.from(text) }));
+      reader.push(encodePartFrame({ id, last, bytes: Buffer.from(text) }));
 
     part(1, "\u0004one", false);
     part(2, "\u0004t", false);
@@ -49,9 +54,9 @@ describe("FrameReader", () => {
   });
 
   it("rejects nested parts and empty messages", () => {
-    for (const bytes of [Buffer.from([FRAME.part, 1]), Buffer.alloc(0)]) {
+    for (const bytes of [Buffer.from([FRAME_KIND.part, 1]), Buffer.alloc(0)]) {
       const reader = new FrameReader(MAX_FRAME_BYTES, () => undefined);
-      assert.throws(() => reader.push(encodePart({ id: 1, last: true, bytes })), {
+      assert.throws(() => reader.push(encodePartFrame({ id: 1, last: true, bytes })), {
         code: "corrupt",
       });
     }

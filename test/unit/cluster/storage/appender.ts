@@ -7,7 +7,7 @@ import { writeSync } from "node:fs";
 import {
   DataEncryption,
   openDataDirectory,
-  openLevel,
+  openLevelDbStorage,
 } from "../../../../src/cluster/storage/index.ts";
 import { createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
@@ -24,7 +24,7 @@ const encryption =
     : await DataEncryption.open({ platform: real, folder, keyFile });
 const platform = { ...real, files: encryption?.files ?? real.files };
 if (encryption !== undefined) await openDataDirectory({ platform, folder, encryption });
-const storage = await openLevel({ platform, folder, encryption });
+const storage = await openLevelDbStorage({ platform, folder, encryption });
 const stored = await storage.log.load();
 let last: number = stored.entries.at(-1)?.index ?? 0;
 await storage.log.write(batch([], { hardState: hardState(Number(term)) }));

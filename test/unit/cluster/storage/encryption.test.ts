@@ -6,7 +6,7 @@ import { describe, it } from "node:test";
 import {
   DataEncryption,
   openDataDirectory,
-  openLevel,
+  openLevelDbStorage,
 } from "../../../../src/cluster/storage/index.ts";
 import { RealFiles } from "../../../../src/lib/platform/files.ts";
 import type { Files } from "../../../../src/lib/platform/index.ts";
@@ -91,7 +91,7 @@ describe("encryption of the data directory", () => {
         await files.replace(join(server.folder, TOKENS), Buffer.from("later"));
       },
     );
-    const plain = await openLevel(server);
+    const plain = await openLevelDbStorage(server);
     assertEntries((await plain.log.load()).entries.slice(0, 40), commands(1, 40, 1, 20_000));
     await plain[Symbol.asyncDispose]();
   });
@@ -250,7 +250,7 @@ describe("encryption of the data directory", () => {
     await server.use("", async () => undefined);
     // Unlike a permission error, this fails for root too.
     await mkdir(join(snapshot, "meta.json"), { recursive: true });
-    await assert.rejects(openLevel(server), {
+    await assert.rejects(openLevelDbStorage(server), {
       code: "disk",
       message: /Cannot read ".*meta\.json"/,
     });
@@ -287,8 +287,8 @@ describe("encryption of the data directory", () => {
   });
 });
 
-type Stored = Awaited<ReturnType<Awaited<ReturnType<typeof openLevel>>["log"]["load"]>>;
-interface Opened extends Pick<Awaited<ReturnType<typeof openLevel>>, "log" | "snapshots"> {
+type Stored = Awaited<ReturnType<Awaited<ReturnType<typeof openLevelDbStorage>>["log"]["load"]>>;
+interface Opened extends Pick<Awaited<ReturnType<typeof openLevelDbStorage>>, "log" | "snapshots"> {
   readonly encryption: DataEncryption;
   readonly files: DataEncryption["files"];
   readonly stored: Stored;
@@ -321,7 +321,7 @@ class TestDataDir implements AsyncDisposable {
     const encryption = await DataEncryption.open({ ...this, keyFile });
     const platform = { ...this.platform, files: encryption.files };
     await using _folder = await openDataDirectory({ platform, folder, encryption });
-    await using storage = await openLevel({ platform, folder, encryption });
+    await using storage = await openLevelDbStorage({ platform, folder, encryption });
     await run({
       ...storage,
       encryption,

@@ -9,7 +9,7 @@ import type {
   SnapshotMeta,
   StoredRaft,
 } from "../../../../src/cluster/raft/index.ts";
-import { openLevel } from "../../../../src/cluster/storage/index.ts";
+import { openLevelDbStorage } from "../../../../src/cluster/storage/index.ts";
 import { createRealPlatform, type RealPlatform } from "../../../../src/lib/platform/index.ts";
 import { asIndex, asNodeId, asTerm } from "../../../../src/lib/util/ids.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
@@ -37,7 +37,7 @@ export class StorageFixture implements AsyncDisposable {
   }
 
   open(folder = this.folder): Promise<RaftStorage> {
-    return openLevel({ platform: this.platform, folder });
+    return openLevelDbStorage({ platform: this.platform, folder });
   }
 
   /** Opens the storage and returns what a starting server would load. */

@@ -7,8 +7,8 @@ import { FormatFile } from "../../../../src/cluster/storage/format.ts";
 import { FormatGuard } from "../../../../src/cluster/storage/format-guard.ts";
 import {
   encodeCommand,
-  entryVersion,
-  snapshotVersion,
+  getEntryLogVersion,
+  getSnapshotClusterVersion,
 } from "../../../../src/server/state/index.ts";
 import { assertDone, StoreHarness as StateBench } from "../../server/state/harness.ts";
 import { StorageFixture } from "./fixture.ts";
@@ -42,8 +42,8 @@ describe("the data format number", () => {
     await using bench = await StorageFixture.create();
     const atWrite: unknown[] = [];
     const write = new FormatGuard(await createFile(bench), {
-      entryVersion,
-      snapshotVersion,
+      entryVersion: getEntryLogVersion,
+      snapshotVersion: getSnapshotClusterVersion,
     }).wrapWrite(async () => void atWrite.push(await readFormat(bench)));
     for (const data of [
       encodeCommand({ type: "kv.reap", body: { upTo: 1 } }),
@@ -59,8 +59,8 @@ describe("the data format number", () => {
     const atWrite: unknown[] = [];
     const sink = { write: async () => void atWrite.push(await readFormat(bench)) };
     const snapshots = new FormatGuard(await createFile(bench), {
-      entryVersion,
-      snapshotVersion,
+      entryVersion: getEntryLogVersion,
+      snapshotVersion: getSnapshotClusterVersion,
     }).wrapSnapshots({
       create: async () => sink,
     } as unknown as SnapshotStore);

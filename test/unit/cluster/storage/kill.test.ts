@@ -8,7 +8,7 @@ import { describe, it } from "node:test";
 import {
   DataEncryption,
   openDataDirectory,
-  openLevel,
+  openLevelDbStorage,
 } from "../../../../src/cluster/storage/index.ts";
 import { until } from "../../../support/until.ts";
 import { assertEntries, commands, createSeededRandom, StorageFixture } from "./fixture.ts";
@@ -59,7 +59,7 @@ describe("storage after kill -9", () => {
       });
       const platform = { ...bench.platform, files: encryption.files };
       await using _data = await openDataDirectory({ platform, folder, encryption });
-      await using storage = await openLevel({ platform, folder, encryption });
+      await using storage = await openLevelDbStorage({ platform, folder, encryption });
       const { entries } = await storage.log.load();
       assert.ok(
         (entries.at(-1)?.index ?? 0) >= least,

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { debugConfig } from "../../../../src/daemon/config/index.ts";
+import { buildDebugConfig } from "../../../../src/daemon/config/index.ts";
 import { load, loadServerConfig } from "./support.ts";
 
 /** The fields of `DebugConfig` in Consul 1.8.7's `agent/self` response. */
@@ -38,13 +38,13 @@ const KNOWN = { nodeId: "805c7a9f-871e-9d66-b11f-03ac37f392b3", version: "1.8.7"
 describe("debugConfig", () => {
   it("has exactly the fields that Consul 1.8.7 reports", async () => {
     assert.deepEqual(
-      Object.keys(debugConfig(await load({ flags: { dev: true } }), KNOWN)).sort(),
+      Object.keys(buildDebugConfig(await load({ flags: { dev: true } }), KNOWN)).sort(),
       NAMES,
     );
   });
 
   it("reports resolved values in Consul's formats", async () => {
-    const shown = debugConfig(
+    const shown = buildDebugConfig(
       await loadServerConfig({
         client_addr: "127.0.0.1 ::1",
         dns_config: { node_ttl: "90s", service_ttl: { web: "1500ms" } },
@@ -81,7 +81,7 @@ describe("debugConfig", () => {
 
   it("redacts secrets at any depth", async () => {
     const secret = "pUqJrVyVRj5jsiYEkM/tFQ==";
-    const shown = debugConfig(
+    const shown = buildDebugConfig(
       await loadServerConfig({
         encrypt: secret,
         key_file: `/${secret}`,

@@ -1,20 +1,25 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { ConfigReader } from "../../../../src/daemon/config/reader.ts";
-import { duration, int, readSettings, text } from "../../../../src/daemon/config/table/entry.ts";
-import { SETTINGS } from "../../../../src/daemon/config/table/index.ts";
+import {
+  durationSetting,
+  intSetting,
+  readSettings,
+  stringSetting,
+} from "../../../../src/daemon/config/table/entry.ts";
+import { ALL_SETTINGS } from "../../../../src/daemon/config/table/index.ts";
 
 const GROUP = {
-  waitMs: duration("a.wait", "", { default: "5s" }),
-  entries: int("entries", "", { zero: 10 }),
-  policy: text("a.policy", "", { default: "allow", formerly: "a_policy" }),
+  waitMs: durationSetting("a.wait", "", { default: "5s" }),
+  entries: intSetting("entries", "", { zero: 10 }),
+  policy: stringSetting("a.policy", "", { default: "allow", formerly: "a_policy" }),
 };
 
 describe("settings table", () => {
   it("has no duplicate keys or agent/self names", () => {
     for (const names of [
-      SETTINGS.map(({ key }) => key),
-      SETTINGS.flatMap(({ shown = [] }) => shown),
+      ALL_SETTINGS.map(({ key }) => key),
+      ALL_SETTINGS.flatMap(({ shown = [] }) => shown),
     ])
       assert.deepEqual(names.sort(), [...new Set(names)].sort());
   });

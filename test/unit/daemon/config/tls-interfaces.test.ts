@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { InterfaceTls, RuntimeConfig } from "../../../../src/daemon/config/index.ts";
-import { SETTINGS } from "../../../../src/daemon/config/table/index.ts";
+import { ALL_SETTINGS } from "../../../../src/daemon/config/table/index.ts";
 import { loadServerConfig } from "./support.ts";
 
 const DEFAULTS = {
@@ -32,7 +32,7 @@ const OVERRIDES: Record<string, readonly [string | boolean, Partial<RuntimeConfi
 };
 
 describe("tls.<interface>", () => {
-  for (const { key, effect } of SETTINGS.filter((setting) => setting.key.startsWith("tls."))) {
+  for (const { key, effect } of ALL_SETTINGS.filter((setting) => setting.key.startsWith("tls."))) {
     it(`${key} changes no other interface`, async () => {
       const [, section = "", name = ""] = key.split(".");
       const [value, fields] = OVERRIDES[name] ?? assert.fail(`add ${name} to OVERRIDES`);

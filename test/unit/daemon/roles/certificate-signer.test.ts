@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { AutoConfigServer } from "../../../../src/daemon/roles/auto-config-server.ts";
 import {
+  type CertificateSignerOptions,
   createCertificateSigner,
-  type SignerOptions,
 } from "../../../../src/daemon/roles/certificate-signer.ts";
 import { createCa, createCsr } from "../../../../src/lib/pki/index.ts";
 import type { TlsPeer } from "../../../../src/lib/platform/index.ts";
@@ -23,7 +23,7 @@ async function createSigner({ givesToClients = false, introduces = true }) {
   const introductions = {
     getSettings: async ({ node }: { readonly node: string }) => ({ node_name: node }),
   } as unknown as AutoConfigServer;
-  const options: SignerOptions = {
+  const options: CertificateSignerOptions = {
     view: () => ({ cluster, nodes }) as unknown as SwarmView,
     clock: { wall: () => NOW as never },
     datacenter: "dc1",

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { PeerGuard, Rpc, RpcPeer } from "../../../../src/cluster/rpc/index.ts";
-import { guardPeers } from "../../../../src/daemon/roles/access/peer-guard.ts";
-import { BACKDATED_MS } from "../../../../src/lib/pki/index.ts";
+import { enforcePeerRules } from "../../../../src/daemon/roles/access/peer-guard.ts";
+import { CERTIFICATE_BACKDATE_MS } from "../../../../src/lib/pki/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import {
   type Backend,
-  METHODS,
   type MethodName,
   NO_ASSIGNMENTS,
+  RPC_METHODS,
 } from "../../../../src/model/index.ts";
 import { StateStore, type WatchSet } from "../../../../src/server/state/index.ts";
 import { classifyMethod, type MethodClass } from "../../../e2e/cluster/gate/classification.ts";
@@ -49,9 +49,11 @@ function createGuard({ restricted, acls = false, certificates = true }: Setup): 
     disconnect: () => undefined,
   } as unknown as Rpc;
   const state = { swarm, lastIndex: 1 } as unknown as StateStore;
-  guardPeers(rpc, { state, aclsDenyByDefault: acls, usesSwarmCertificates: () => certificates })[
-    Symbol.dispose
-  ]();
+  enforcePeerRules(rpc, {
+    state,
+    aclsDenyByDefault: acls,
+    usesSwarmCertificates: () => certificates,
+  })[Symbol.dispose]();
   return guards[0] as PeerGuard;
 }
 
@@ -62,7 +64,7 @@ function createPeer(
 ): RpcPeer {
   return {
     hello: { purpose, id: "owner" },
-    certificate: { name, validFrom: issuedAt - BACKDATED_MS },
+    certificate: { name, validFrom: issuedAt - CERTIFICATE_BACKDATE_MS },
   } as RpcPeer;
 }
 
@@ -143,7 +145,7 @@ describe("every RPC method and stream", () => {
   for (const [who, setup, name, allowed] of matrix)
     it(`is limited to the classes [${allowed.join(", ")}] for ${who}`, async () => {
       const backend = createRestrictedBackend(setup, createPeer(name));
-      for (const method of Object.keys(METHODS) as MethodName[])
+      for (const method of Object.keys(RPC_METHODS) as MethodName[])
         assert.equal(
           await isHandled(() => call(backend, method)),
           allowed.includes(classifyMethod(method)),

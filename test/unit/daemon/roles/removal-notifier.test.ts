@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { LocalAgent } from "../../../../src/agent/discovery/index.ts";
-import { RemovalNotifier } from "../../../../src/daemon/roles/removal-notifier.ts";
+import { CatalogRemovalNotifier } from "../../../../src/daemon/roles/removal-notifier.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import type { MethodRequest } from "../../../../src/model/index.ts";
 import { ScriptedBackend, TestLog } from "../../api/consul/scripted-backend.ts";
@@ -14,7 +14,11 @@ function createFixture(script: ConstructorParameters<typeof ScriptedBackend>[0] 
   const removed: unknown[] = [];
   // the only agent method that is called
   const local = { verifyRemoval: (what: unknown) => removed.push(what) } as unknown as LocalAgent;
-  const backend = new RemovalNotifier(inner, { nodeName: "n1", local }, new TestLog().logger);
+  const backend = new CatalogRemovalNotifier(
+    inner,
+    { nodeName: "n1", local },
+    new TestLog().logger,
+  );
   const fired = (): readonly MethodRequest<"Event.Fire">[] =>
     inner.asked
       .filter(({ method }) => method === "Event.Fire")
@@ -46,8 +50,8 @@ describe("RemovalNotifier", () => {
     const [event] = fired();
     assert(event !== undefined);
     const remote = createFixture();
-    RemovalNotifier.receive(event, "n2", remote.local);
-    RemovalNotifier.receive(event, "n3", remote.local);
+    CatalogRemovalNotifier.receive(event, "n2", remote.local);
+    CatalogRemovalNotifier.receive(event, "n3", remote.local);
     assert.deepEqual(remote.removed, [{ node: "n2", serviceId: "", checkId: "disk" }]);
   });
 
@@ -93,12 +97,12 @@ describe("RemovalNotifier", () => {
   it("ignores malformed and unrelated events", () => {
     const { local, removed } = createFixture();
     for (const payload of ["", "{", "[]", '{"Node":1}', '{"Node":"n1","ServiceID":"web"}'])
-      RemovalNotifier.receive(
+      CatalogRemovalNotifier.receive(
         { name: "kvorum:removed", payload: Buffer.from(payload) },
         "n1",
         local,
       );
-    RemovalNotifier.receive(
+    CatalogRemovalNotifier.receive(
       { name: "other", payload: Buffer.from('{"Node":"n1","ServiceID":"web","CheckID":""}') },
       "n1",
       local,

@@ -3,8 +3,8 @@ import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { describe, it } from "node:test";
 import {
-  connectionOwner,
   findSocketOwner,
+  getConnectionOwner,
   markAsHealthCheck,
   REPORTS_CONNECTION_OWNERS,
 } from "../../../../src/lib/platform/connection-owner.ts";
@@ -20,7 +20,7 @@ describe("the owner of a TCP connection", () => {
     ])) as [[Socket], unknown];
     try {
       await prepare(client);
-      return (await connectionOwner(accepted)).kind;
+      return (await getConnectionOwner(accepted)).kind;
     } finally {
       for (const socket of [client, accepted]) socket.destroy();
       server.close();

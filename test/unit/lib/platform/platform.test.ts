@@ -288,7 +288,13 @@ describe("loop lag", () => {
 });
 
 describe("signals", () => {
-  it("delivers signals to a listener until it is disposed", async () => {
+  it("delivers signals to a listener until it is disposed", async (t) => {
+    // The test support exits on SIGHUP, and other test files share this process.
+    const otherListeners = process.rawListeners("SIGHUP") as (() => void)[];
+    process.removeAllListeners("SIGHUP");
+    t.after(() => {
+      for (const listener of otherListeners) process.on("SIGHUP", listener);
+    });
     const events: string[] = [];
     const listening = platform.signals.onSignal((signal) => void events.push(signal));
     process.kill(process.pid, "SIGHUP");

@@ -3,7 +3,7 @@ import dgram from "node:dgram";
 import { once } from "node:events";
 import { connect, createServer, type Socket } from "node:net";
 import { after, before, describe, it } from "node:test";
-import { keepAlive } from "../../../../src/lib/platform/keep-alive.ts";
+import { enableTcpKeepAlive } from "../../../../src/lib/platform/keep-alive.ts";
 import { RealNetwork } from "../../../../src/lib/platform/network.ts";
 import { loadSystemCalls, type SystemCalls } from "../../../../src/lib/platform/system-calls.ts";
 import { cannotRun } from "../../../support/missing.ts";
@@ -81,10 +81,10 @@ describe("system calls", () => {
     const [socket] = (await once(server, "connection")) as [
       Socket & { readonly _handle: { readonly fd: number } },
     ];
-    keepAlive(socket); // The first call may only start loading the bindings.
+    enableTcpKeepAlive(socket); // The first call may only start loading the bindings.
     await new Promise((resolve) => setImmediate(resolve));
 
-    keepAlive(socket);
+    enableTcpKeepAlive(socket);
 
     const seconds = [4, 5, 6].map((name) => {
       const value = Buffer.alloc(4);

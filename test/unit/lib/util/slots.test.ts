@@ -1,19 +1,23 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { setImmediate } from "node:timers/promises";
-import { Slots } from "../../../../src/lib/util/slots.ts";
+import { ConcurrencyLimiter } from "../../../../src/lib/util/slots.ts";
 import { ManualClock } from "../../../support/hand-clock.ts";
 
 describe("Slots", () => {
   it("releases the slot after a failure", async () => {
-    const run = new Slots({ count: 1, patienceMs: 100, clock: new ManualClock() }).owner();
+    const run = new ConcurrencyLimiter({
+      count: 1,
+      patienceMs: 100,
+      clock: new ManualClock(),
+    }).owner();
     await assert.rejects(run(() => Promise.reject(new Error("no"))));
     assert.equal(await run(async () => 1), 1);
   });
 
   it("releases the slot of a hung job and runs its owner's next job without a slot", async () => {
     const clock = new ManualClock();
-    const slots = new Slots({ count: 1, patienceMs: 100, clock });
+    const slots = new ConcurrencyLimiter({ count: 1, patienceMs: 100, clock });
     const [slow, quick] = [slots.owner(), slots.owner()];
     const done: string[] = [];
     let finish = (): void => undefined;

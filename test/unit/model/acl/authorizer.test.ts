@@ -3,11 +3,11 @@ import { describe, it } from "node:test";
 import {
   ALLOW_ALL,
   type Authorizer,
+  buildNodeIdentityRules,
+  buildServiceIdentityRules,
   createAuthorizer,
   DENY_ALL,
-  nodeIdentityRules,
   parseRules,
-  serviceIdentityRules,
 } from "../../../../src/model/acl/index.ts";
 import { SimRandom } from "../../../sim/engine/random.ts";
 
@@ -134,7 +134,7 @@ describe("Authorizer", () => {
 
   it("grants the permissions of service and node identities", () => {
     const authorizer = createAuthorizer(
-      [serviceIdentityRules("web"), nodeIdentityRules("n1")],
+      [buildServiceIdentityRules("web"), buildNodeIdentityRules("n1")],
       "deny",
     );
     assert.deepEqual(

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
-  checkedInstanceRow,
   compileFilter,
   FilterCache,
   FilterError,
   type FilterType,
-  nodeRow,
-  serviceNodeRow,
+  nodeFilterType,
+  serviceHealthFilterType,
+  serviceNodeFilterType,
 } from "../../../../src/model/filter/index.ts";
 import {
   MAX_CACHED_FILTERS,
@@ -189,31 +189,31 @@ describe("compileFilter", () => {
   for (const [expression, nodes] of ON_NODES) {
     it(`filters nodes like Consul: ${expression}`, () =>
       assert.equal(
-        applyFilter(expression, nodeRow, NODES, ({ node }) => node),
+        applyFilter(expression, nodeFilterType, NODES, ({ node }) => node),
         nodes,
       ));
   }
   for (const [expression, ids] of ON_SERVICES) {
     it(`filters instances like Consul: ${expression}`, () =>
       assert.equal(
-        applyFilter(expression, serviceNodeRow, SERVICES, ({ service }) => service.id),
+        applyFilter(expression, serviceNodeFilterType, SERVICES, ({ service }) => service.id),
         ids,
       ));
   }
   for (const [expression, ids] of ON_CHECKED) {
     it(`filters instances with checks like Consul: ${expression}`, () =>
       assert.equal(
-        applyFilter(expression, checkedInstanceRow, CHECKED, ({ service }) => service.id),
+        applyFilter(expression, serviceHealthFilterType, CHECKED, ({ service }) => service.id),
         ids,
       ));
   }
   for (const [expression, reason] of ERRORS) {
     it(`reports Consul's error message: ${expression}`, () =>
-      assertRejected(expression, nodeRow, reason));
+      assertRejected(expression, nodeFilterType, reason));
   }
   for (const [expression, reason] of SERVICE_ERRORS) {
     it(`reports Consul's type error message: ${expression}`, () =>
-      assertRejected(expression, serviceNodeRow, reason));
+      assertRejected(expression, serviceNodeFilterType, reason));
   }
 
   it("rejects expressions that are too deeply nested or too long", () => {
@@ -221,22 +221,22 @@ describe("compileFilter", () => {
 
     assertRejected(
       deep,
-      nodeRow,
+      nodeFilterType,
       `the expression is nested more than ${MAX_FILTER_DEPTH} levels deep`,
     );
     assertRejected(
       `${"not ".repeat(MAX_FILTER_DEPTH + 2)}Node == a`,
-      nodeRow,
+      nodeFilterType,
       `the expression is nested more than ${MAX_FILTER_DEPTH} levels deep`,
     );
     assertRejected(
       "(".repeat(50_000),
-      nodeRow,
+      nodeFilterType,
       `the expression is nested more than ${MAX_FILTER_DEPTH} levels deep`,
     );
     assertRejected(
       `Node == "${"a".repeat(MAX_EXPRESSION_LENGTH)}"`,
-      nodeRow,
+      nodeFilterType,
       `the expression is longer than ${MAX_EXPRESSION_LENGTH} characters`,
     );
   });
@@ -245,7 +245,7 @@ describe("compileFilter", () => {
     const chain = `${"Node == n1 or ".repeat(4_000)}Node == n2`;
 
     assert.equal(
-      applyFilter(chain, nodeRow, NODES, ({ node }) => node),
+      applyFilter(chain, nodeFilterType, NODES, ({ node }) => node),
       "n1 n2",
     );
   });
@@ -255,12 +255,12 @@ describe("FilterCache", () => {
   it("caches filters per row type up to the limit", () => {
     const cache = new FilterCache();
 
-    const first = cache.get("Node == n1", nodeRow);
+    const first = cache.get("Node == n1", nodeFilterType);
 
-    assert.equal(cache.get("", nodeRow), undefined);
-    assert.equal(cache.get("Node == n1", nodeRow), first);
-    assert.notEqual(cache.get("Node == n1", serviceNodeRow), first);
-    for (let at = 0; at < 2 * MAX_CACHED_FILTERS; at++) cache.get(`Node == n${at}`, nodeRow);
+    assert.equal(cache.get("", nodeFilterType), undefined);
+    assert.equal(cache.get("Node == n1", nodeFilterType), first);
+    assert.notEqual(cache.get("Node == n1", serviceNodeFilterType), first);
+    for (let at = 0; at < 2 * MAX_CACHED_FILTERS; at++) cache.get(`Node == n${at}`, nodeFilterType);
     assert.equal(cache.size, MAX_CACHED_FILTERS + 1);
   });
 });

@@ -1,7 +1,7 @@
 import type {
   CatalogNode,
   Check,
-  CheckedInstance,
+  InstanceWithChecks,
   ServiceInstance,
   ServiceWithNode,
 } from "../../../../src/model/index.ts";
@@ -96,7 +96,7 @@ const CHECKS: readonly (readonly Check[])[] = [
 export const SERVICES: readonly ServiceWithNode[] = NODES.flatMap((row, at) =>
   INSTANCES.slice(at, at + 1).map((instance) => ({ node: row, service: instance })),
 );
-export const CHECKED: readonly CheckedInstance[] = SERVICES.map((row, at) => ({
+export const CHECKED: readonly InstanceWithChecks[] = SERVICES.map((row, at) => ({
   ...row,
   checks: CHECKS[at] ?? [],
 }));

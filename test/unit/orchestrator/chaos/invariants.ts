@@ -1,5 +1,9 @@
 import type { NodeRow, TaskRow } from "../../../../src/model/index.ts";
-import { hasEnded, isWanted, rank } from "../../../../src/orchestrator/plan/index.ts";
+import {
+  getTaskStateRank,
+  hasEnded,
+  shouldTaskRun,
+} from "../../../../src/orchestrator/plan/index.ts";
 import type { SwarmView } from "../../../../src/server/state/index.ts";
 
 /** Checks scheduler invariants between consecutive views of the store. */
@@ -26,7 +30,7 @@ export class SchedulerInvariants {
   }
 }
 
-const ASSIGNED = rank("assigned");
+const ASSIGNED = getTaskStateRank("assigned");
 
 /**
  * Detects a task assigned to an ineligible node. The rules are reimplemented here, independently of
@@ -38,8 +42,8 @@ function checkPlacement(
   task: TaskRow,
 ): string | undefined {
   if (
-    rank(task.status.state) < ASSIGNED ||
-    (old !== undefined && rank(old.status.state) >= ASSIGNED)
+    getTaskStateRank(task.status.state) < ASSIGNED ||
+    (old !== undefined && getTaskStateRank(old.status.state) >= ASSIGNED)
   )
     return undefined;
   const node = view.nodes.get(task.nodeId);
@@ -61,7 +65,12 @@ function checkUnexpectedStop(
   old: TaskRow | undefined,
   task: TaskRow,
 ): string | undefined {
-  if (old?.status.state !== "running" || !isWanted(old) || isWanted(task) || hasEnded(task))
+  if (
+    old?.status.state !== "running" ||
+    !shouldTaskRun(old) ||
+    shouldTaskRun(task) ||
+    hasEnded(task)
+  )
     return undefined;
   const slot = view.tasksOfService(task.serviceId).filter((other) => other.slot === task.slot);
   const expected = touched.has(task.serviceId) || slot.some(({ nodeId }) => touched.has(nodeId));
@@ -103,7 +112,7 @@ function checkCapacity(view: SwarmView): string | undefined {
   for (const [id, node] of view.nodes.entries()) {
     const tasks = view
       .tasksOfNode(id)
-      .filter((task) => !hasEnded(task) && rank(task.status.state) >= ASSIGNED);
+      .filter((task) => !hasEnded(task) && getTaskStateRank(task.status.state) >= ASSIGNED);
     const reserved = tasks.reduce(
       (sum, { spec }) => sum + (spec.Resources?.Reservations?.MemoryBytes ?? 0),
       0,

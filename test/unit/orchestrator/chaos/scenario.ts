@@ -1,5 +1,5 @@
 import type { ServiceSpec } from "../../../../src/model/index.ts";
-import { isWanted, REBALANCE_LABEL } from "../../../../src/orchestrator/plan/index.ts";
+import { REBALANCE_LABEL, shouldTaskRun } from "../../../../src/orchestrator/plan/index.ts";
 import { FakeSwarm, type FakeSwarmOptions, seeded } from "../support/fake-swarm.ts";
 import { SchedulerInvariants } from "./invariants.ts";
 import { SlotInvariants } from "./slot-invariants.ts";
@@ -185,7 +185,7 @@ function findUnconverged(swarm: FakeSwarm): string | undefined {
       return `${name} has ${images.length} tasks that run, not ${replicas}`;
     if (images.some((image) => image !== wanted.TaskTemplate.ContainerSpec?.Image))
       return `${name} still runs an earlier version (${updateStatus?.message})`;
-    const extra = swarm.tasks(name).filter(isWanted).length - replicas;
+    const extra = swarm.tasks(name).filter(shouldTaskRun).length - replicas;
     if (extra !== 0) return `${name} has ${extra} tasks too many`;
   }
   return undefined;

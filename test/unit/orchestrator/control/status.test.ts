@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { ServiceMode } from "../../../../src/model/index.ts";
-import { SCHEDULE_LABEL, withoutTimes } from "../../../../src/orchestrator/plan/index.ts";
+import { omitStoreMetadata, SCHEDULE_LABEL } from "../../../../src/orchestrator/plan/index.ts";
 import { ApiSwarm } from "./support.ts";
 
 /** Each mode runs one task on each of two nodes, and at most one per node. */
@@ -32,7 +32,9 @@ const LOSSES: Readonly<Record<string, (swarm: ApiSwarm) => unknown>> = {
       EngineOutage: "lost",
       MissingCapabilities: { containers: { reason: "stopped" } },
     } as const;
-    swarm.write([{ table: "nodes", seen: undefined, put: { ...withoutTimes(node), description } }]);
+    swarm.write([
+      { table: "nodes", seen: undefined, put: { ...omitStoreMetadata(node), description } },
+    ]);
   },
 };
 

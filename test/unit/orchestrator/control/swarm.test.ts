@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { createCa } from "../../../../src/lib/pki/index.ts";
-import { admit } from "../../../../src/orchestrator/admissions.ts";
-import { withoutTimes } from "../../../../src/orchestrator/plan/index.ts";
+import { admitNode } from "../../../../src/orchestrator/admissions.ts";
+import { omitStoreMetadata } from "../../../../src/orchestrator/plan/index.ts";
 import { ApiSwarm, type JsonResponse } from "./support.ts";
 
 async function createSwarm(): Promise<ApiSwarm> {
@@ -14,7 +14,7 @@ async function createSwarm(): Promise<ApiSwarm> {
     {
       table: "clusters",
       seen: cluster.modifyIndex,
-      put: { ...withoutTimes(cluster), authority: await createCa("swarm-ca", Date.now()) },
+      put: { ...omitStoreMetadata(cluster), authority: await createCa("swarm-ca", Date.now()) },
     },
   ]);
   return swarm;
@@ -96,7 +96,7 @@ describe("swarm API", () => {
     for (const name of ["gone", "left"]) await swarm.requestOk(`DELETE /nodes/${name}?force=1`);
     for (const name of ["gone", "left"]) swarm.setMemberStatus(name, "alive");
     const join = (agentId: string, secret = ""): Promise<unknown> =>
-      admit(swarm.context, {
+      admitNode(swarm.context, {
         secret,
         agentName: agentId,
         agentId,
@@ -113,7 +113,7 @@ describe("swarm API", () => {
       {
         table: "clusters",
         seen: undefined,
-        put: { ...withoutTimes(cluster), joinSecrets: { worker, manager: "" } },
+        put: { ...omitStoreMetadata(cluster), joinSecrets: { worker, manager: "" } },
       },
     ]);
     await join("gone", worker);

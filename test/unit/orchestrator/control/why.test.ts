@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { Explanation } from "../../../../src/model/index.ts";
+import type { SwarmExplanation } from "../../../../src/model/index.ts";
 import { ApiSwarm } from "./support.ts";
 
-async function why(swarm: ApiSwarm, query: string): Promise<Explanation> {
-  return (await swarm.requestOk(`GET /swarm/why?${query}`)) as unknown as Explanation;
+async function why(swarm: ApiSwarm, query: string): Promise<SwarmExplanation> {
+  return (await swarm.requestOk(`GET /swarm/why?${query}`)) as unknown as SwarmExplanation;
 }
 
 describe("GET /swarm/why", () => {
@@ -43,12 +43,12 @@ describe("GET /swarm/why", () => {
       fault: "Cannot listen on it",
     });
     assert.equal(
-      (body as Explanation).summary,
+      (body as SwarmExplanation).summary,
       "1 of 1 replica runs; port 8080 is closed on n1: Cannot listen on it",
     );
     // With only one node, the placement needs no explanation.
     assert.match(
-      (body as Explanation).tasks[0]?.text ?? "",
+      (body as SwarmExplanation).tasks[0]?.text ?? "",
       /^Runs on n1; the service asks for 1 replica$/,
     );
   });
@@ -158,9 +158,9 @@ describe("GET /swarm/why", () => {
     });
     swarm.addService("inner");
     await swarm.run(1_000);
-    const asked = async (query: string, fault = ""): Promise<Explanation> =>
+    const asked = async (query: string, fault = ""): Promise<SwarmExplanation> =>
       (await swarm.request(`GET /swarm/why?${query}`, undefined, { node: "n1", fault }))
-        .body as Explanation;
+        .body as SwarmExplanation;
 
     const { kind, name, summary, tasks } = await asked("port=8080");
     assert.deepEqual(

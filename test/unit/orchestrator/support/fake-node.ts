@@ -1,5 +1,9 @@
 import type { NodeReport, TaskRow, TaskState, TaskStatus } from "../../../../src/model/index.ts";
-import { hasEnded, isWanted, rank } from "../../../../src/orchestrator/plan/index.ts";
+import {
+  getTaskStateRank,
+  hasEnded,
+  shouldTaskRun,
+} from "../../../../src/orchestrator/plan/index.ts";
 
 /** Configures how a fake node's containers behave. */
 export interface Behaviour {
@@ -73,7 +77,7 @@ export class FakeNode {
     if (next !== undefined && next !== container.state)
       Object.assign(container, { state: next, since: now });
     container.hasRun ||= container.state === "running";
-    if (rank(container.state) <= rank(task.status.state)) return undefined;
+    if (getTaskStateRank(container.state) <= getTaskStateRank(task.status.state)) return undefined;
     const exitCode = hasEnded({ status: { ...task.status, state: container.state } })
       ? container.state === "failed"
         ? 1
@@ -98,14 +102,14 @@ export class FakeNode {
 
   #next(task: TaskRow, container: Container, now: number): TaskState | undefined {
     const { state, since } = container;
-    if (rank(state) > rank("running")) return undefined;
+    if (getTaskStateRank(state) > getTaskStateRank("running")) return undefined;
     const { startMs, stopMs, prepares, starts, ends } = this.#behaviour;
-    if (!isWanted(task)) {
+    if (!shouldTaskRun(task)) {
       container.signalledAt ??= now;
       return now - container.signalledAt >= stopMs || state !== "running" ? "shutdown" : undefined;
     }
     if (state === "running") return ends(task, now - since);
-    if (rank(state) < rank("preparing")) return "preparing";
+    if (getTaskStateRank(state) < getTaskStateRank("preparing")) return "preparing";
     if (state === "preparing" && !prepares(task)) return "rejected";
     if (task.desiredState === "ready") return state === "preparing" ? "ready" : undefined;
     return starts(task) && now - since >= startMs ? "running" : undefined;

@@ -11,12 +11,12 @@ import type {
 } from "../../../../src/model/index.ts";
 import { Controllers } from "../../../../src/orchestrator/controllers.ts";
 import {
+  applyServiceSpecUpdate,
+  omitStoreMetadata,
   type RevisionContext,
-  reviseService,
   rollBackService,
-  withoutTimes,
 } from "../../../../src/orchestrator/plan/index.ts";
-import { Reports } from "../../../../src/orchestrator/reports.ts";
+import { StatusReportBatcher } from "../../../../src/orchestrator/reports.ts";
 import type { OrchestratorContext } from "../../../../src/server/index.ts";
 import {
   encodeCommand,
@@ -59,7 +59,7 @@ export class FakeSwarm implements AsyncDisposable {
   readonly context: OrchestratorContext;
   /** The current leader's controllers. */
   controllers!: Controllers;
-  readonly #reports: Reports;
+  readonly #reports: StatusReportBatcher;
   #behaviour: Behaviour;
   readonly #tamper: (changes: readonly SwarmChange[]) => readonly SwarmChange[];
   #index = 0;
@@ -70,7 +70,7 @@ export class FakeSwarm implements AsyncDisposable {
     this.#behaviour = { ...DEFAULT_BEHAVIOUR, ...behaviour };
     this.#tamper = tamper;
     this.context = this.#createContext();
-    this.#reports = new Reports(this.context);
+    this.#reports = new StatusReportBatcher(this.context);
     this.electLeader();
   }
 
@@ -164,7 +164,7 @@ export class FakeSwarm implements AsyncDisposable {
       {
         table: "nodes",
         seen: undefined,
-        put: { ...withoutTimes(node), spec: { ...node.spec, ...spec } },
+        put: { ...omitStoreMetadata(node), spec: { ...node.spec, ...spec } },
       },
     ]);
   }
@@ -203,7 +203,9 @@ export class FakeSwarm implements AsyncDisposable {
   /** Updates a service as the API does. */
   setService(name: string, spec: Partial<ServiceSpec>): void {
     const before = this.service(name);
-    this.putService(reviseService(before, { ...before.spec, ...spec }, this.#revision(name)));
+    this.putService(
+      applyServiceSpecUpdate(before, { ...before.spec, ...spec }, this.#revision(name)),
+    );
   }
 
   /** Rolls a service back as the API does. Throws if there is no such version. */
@@ -229,7 +231,7 @@ export class FakeSwarm implements AsyncDisposable {
   }
 
   putService(row: ServiceRow): void {
-    this.write([{ table: "services", seen: undefined, put: withoutTimes(row) }]);
+    this.write([{ table: "services", seen: undefined, put: omitStoreMetadata(row) }]);
   }
 
   removeService(name: string): void {

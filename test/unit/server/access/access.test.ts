@@ -3,12 +3,12 @@ import { describe, it } from "node:test";
 import { utf8ToByteString } from "../../../../src/lib/util/byte-string.ts";
 import {
   type AclRows,
-  type ChangeOf,
   MANAGEMENT_POLICY_ID,
   type MethodRequest,
+  type TableChange,
 } from "../../../../src/model/index.ts";
-import { Access } from "../../../../src/server/access/access.ts";
-import type { AccessSettings } from "../../../../src/server/access/tokens.ts";
+import { AclEnforcer } from "../../../../src/server/access/access.ts";
+import type { ServerAclSettings } from "../../../../src/server/access/tokens.ts";
 import { findOrphanedNodeTokens } from "../../../../src/server/endpoints/node-tokens.ts";
 import {
   type CommandBodies,
@@ -56,10 +56,10 @@ const SERVICE = {
 class Fixture {
   readonly state = new StateStore({ pause: async () => undefined });
   now = 1000;
-  readonly access: Access;
+  readonly access: AclEnforcer;
 
-  constructor(settings: Partial<AccessSettings> = {}) {
-    this.access = new Access({
+  constructor(settings: Partial<ServerAclSettings> = {}) {
+    this.access = new AclEnforcer({
       state: this.state,
       settings: {
         enabled: true,
@@ -76,7 +76,7 @@ class Fixture {
     this.state.apply(this.state.lastIndex + 1, encodeCommand({ type, body }));
   }
 
-  acl(...changes: readonly ChangeOf<AclRows>[]): void {
+  acl(...changes: readonly TableChange<AclRows>[]): void {
     this.apply("acl.write", { changes, whole: true, at: 0 });
   }
 

@@ -3,9 +3,9 @@ import { describe, it } from "node:test";
 import { realClock } from "../../../../src/lib/platform/clock.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
-import type { AclRows, Backend, ChangeOf, MethodRequest } from "../../../../src/model/index.ts";
+import type { AclRows, Backend, MethodRequest, TableChange } from "../../../../src/model/index.ts";
 import type { ServerContext } from "../../../../src/server/context.ts";
-import { deletesInPrimary } from "../../../../src/server/endpoints/acl/primary.ts";
+import { shouldForwardAclDelete } from "../../../../src/server/endpoints/acl/primary.ts";
 import { readAcl } from "../../../../src/server/endpoints/acl/read.ts";
 import { AclReplicator } from "../../../../src/server/leader/acl-replication.ts";
 import { encodeCommand, StateStore } from "../../../../src/server/state/index.ts";
@@ -21,18 +21,18 @@ const TOKEN = {
   authMethod: "",
   expiresAt: undefined,
 } as const;
-const token = (id: string, local = false): ChangeOf<AclRows> => ({
+const token = (id: string, local = false): TableChange<AclRows> => ({
   table: "aclTokens",
   seen: undefined,
   put: { ...TOKEN, id, secretId: `secret of ${id}`, local, legacyType: "", legacyRules: "" },
 });
-const policy = (id: string): ChangeOf<AclRows> => ({
+const policy = (id: string): TableChange<AclRows> => ({
   table: "aclPolicies",
   seen: undefined,
   put: { id, name: id, description: "", rules: "", datacenters: [] },
 });
 
-function storeWith(changes: readonly ChangeOf<AclRows>[]): StateStore {
+function storeWith(changes: readonly TableChange<AclRows>[]): StateStore {
   const state = new StateStore({ pause: async () => undefined });
   state.apply(1, encodeCommand({ type: "acl.write", body: { changes, whole: true, at: 0 } }));
   return state;
@@ -84,7 +84,7 @@ describe("AclReplicator", () => {
       ["dc1", true, 0],
     );
     const deletes = (id: string): boolean =>
-      deletesInPrimary(context, { table: "aclTokens", id, options: WRITE });
+      shouldForwardAclDelete(context, { table: "aclTokens", id, options: WRITE });
     assert.deepEqual([deletes("global"), deletes("ours")], [true, false]);
   });
 });

@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
   encodeCommand,
-  entryVersion,
+  getEntryLogVersion,
+  getSnapshotClusterVersion,
   inspectSnapshot,
-  snapshotVersion,
 } from "../../../../src/server/state/index.ts";
 import { assertDone, StoreHarness } from "./harness.ts";
 import { createHarnessAtVersion, snapshotChunks } from "./versioned-states.ts";
@@ -18,7 +18,7 @@ describe("the cluster version", () => {
         { format, logVersion },
         { format: Math.max(1, version), logVersion: version },
       );
-      assert.equal(snapshotVersion(chunks[0] ?? assert.fail()), version === 2 ? 2 : 0);
+      assert.equal(getSnapshotClusterVersion(chunks[0] ?? assert.fail()), version === 2 ? 2 : 0);
       const { store } = new StoreHarness();
       await store.restore(async () => chunks.shift() ?? new Uint8Array(0), { index: 10 });
       assert.equal(store.clusterVersion, version);
@@ -36,7 +36,10 @@ describe("the cluster version", () => {
   });
 
   it("is visible in a log entry before the entry is applied", () => {
-    assert.equal(entryVersion(encodeCommand({ type: "kv.reap", body: { upTo: 1 } })), 0);
-    assert.equal(entryVersion(encodeCommand({ type: "version.raise", body: { version: 2 } })), 2);
+    assert.equal(getEntryLogVersion(encodeCommand({ type: "kv.reap", body: { upTo: 1 } })), 0);
+    assert.equal(
+      getEntryLogVersion(encodeCommand({ type: "version.raise", body: { version: 2 } })),
+      2,
+    );
   });
 });

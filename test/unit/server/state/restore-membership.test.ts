@@ -5,7 +5,7 @@ import {
   MANAGEMENT_POLICY_ID,
   type SwarmChange,
 } from "../../../../src/model/index.ts";
-import { DEFAULT_SPEC } from "../../../../src/orchestrator/control/index.ts";
+import { DEFAULT_SWARM_SPEC } from "../../../../src/orchestrator/control/index.ts";
 import { type Command, encodeCommand, StateStore } from "../../../../src/server/state/index.ts";
 import { PLACED, pause, task } from "./swarm-fixture.ts";
 
@@ -58,7 +58,7 @@ function cluster(id: string, subnetSize = 24): SwarmChange {
     authority: { certificate: `${id}-ca`, key: `${id}-key` },
     unlockKey: `${id}-unlock`,
   };
-  const spec = { ...DEFAULT_SPEC, Labels: { origin: id } };
+  const spec = { ...DEFAULT_SWARM_SPEC, Labels: { origin: id } };
   return {
     table: "clusters",
     seen: 0,
@@ -122,7 +122,7 @@ describe("a restore that keeps the membership", () => {
     const running = new Replica([cluster("new")]);
     const before = running.state.swarm.view().cluster;
     running.restore(new Replica([cluster("old", 26)]));
-    const spec = { ...DEFAULT_SPEC, Labels: { origin: "old" } };
+    const spec = { ...DEFAULT_SWARM_SPEC, Labels: { origin: "old" } };
     assert.deepEqual(running.state.swarm.list("clusters").value, [
       { ...before, spec, subnetSize: 26, modifyIndex: running.state.lastIndex },
     ]);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { decodeMsgpack, encodeMsgpack } from "../../../../src/lib/util/msgpack.ts";
-import { shareEqual } from "../../../../src/lib/util/share-equal.ts";
+import { shareEqualValues } from "../../../../src/lib/util/share-equal.ts";
 import { RowEncoder } from "../../../../src/server/state/objects/row-encoder.ts";
 import { createSeededRandom } from "../../../support/numbers.ts";
 import { Fixture, task } from "./swarm-fixture.ts";
@@ -29,7 +29,7 @@ describe("similar rows", () => {
     let previous: unknown;
     for (const row of rows(1)) {
       const bytes = encodeMsgpack([previous, row]);
-      const shared = shareEqual(row, previous);
+      const shared = shareEqualValues(row, previous);
       assert.deepEqual(encodeMsgpack([previous, shared]), bytes);
       previous = shared;
     }

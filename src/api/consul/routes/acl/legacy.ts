@@ -4,7 +4,7 @@ import { BadRequestError, KvorumError } from "../../../../lib/util/errors.ts";
 import { quoteJson, writeJson } from "../../../../lib/util/json.ts";
 import { type Authorizer, translateRules } from "../../../../model/acl/index.ts";
 import {
-  type AclReplication,
+  type AclReplicationStatus,
   type AclWrite,
   decodeAuthorizations,
   decodeLegacyToken,
@@ -249,7 +249,7 @@ function replicationJson({
   indexes,
   lastSuccess,
   lastError,
-}: AclReplication): string {
+}: AclReplicationStatus): string {
   const time = (ms: number): string =>
     ms === 0 ? "0001-01-01T00:00:00Z" : goJsonTime(Math.floor(ms / 1_000) * 1_000);
   return writeJson({

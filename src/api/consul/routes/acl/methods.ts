@@ -6,7 +6,7 @@ import {
   decodeAuthMethod,
   decodeBindingRule,
   decodeLogin,
-  type Unstored,
+  type RowInput,
   writeAuthMethod,
   writeBindingRule,
   writeToken,
@@ -19,20 +19,20 @@ import { TRUE_RESPONSE } from "../../route-response.ts";
 import {
   type AclTableCodec,
   aclRoute,
+  createAclDeleteRoute,
+  createAclListRoute,
+  createAclWriteRoute,
   decodeAclBody,
-  deleteRoute,
   firstRowResponse,
-  listRoute,
-  readOne,
-  writeRoute,
+  readAclRow,
 } from "./shared.ts";
 
 const ID = pathParam("id", "The binding rule's ID");
 const NAME = pathParam("name", "The auth method's name");
 const ttl = (ns: number): string => formatDuration(BigInt(ns));
-const writeMethod = (method: AclAuthMethodRow, _shapes: AclEncodeContext): string =>
+const writeMethod = (method: AclAuthMethodRow, _encodeContext: AclEncodeContext): string =>
   writeAuthMethod(method, ttl);
-const methods: AclTableCodec<"aclAuthMethods", Unstored<AclAuthMethodRow>> = {
+const methods: AclTableCodec<"aclAuthMethods", RowInput<AclAuthMethodRow>> = {
   table: "aclAuthMethods",
   decode: decodeAuthMethod,
   errorPrefix: "AuthMethod decoding failed: ",
@@ -80,14 +80,14 @@ export const authMethodRoutes: readonly Route[] = [
       return TRUE_RESPONSE;
     },
   }),
-  listRoute(
+  createAclListRoute(
     "/v1/acl/binding-rules",
     "List the binding rules",
     "aclBindingRules",
     writeBindingRule,
     [{ ...queryParam("authmethod", "text", "Only rules of this auth method"), by: "method" }],
   ),
-  writeRoute(
+  createAclWriteRoute(
     { method: "PUT", path: "/v1/acl/binding-rule", about: "Create a binding rule" },
     rules,
     (rule) => {
@@ -104,14 +104,14 @@ export const authMethodRoutes: readonly Route[] = [
     body: NO_BODY,
     answers: { 200: "The rule", 404: "The binding rule does not exist" },
     handle: (call, context) =>
-      readOne(
+      readAclRow(
         call,
         context,
         { table: "aclBindingRules", by: "id", of: call.name },
         { write: writeBindingRule, none: 404, missing: "binding rule ID" },
       ),
   }),
-  writeRoute(
+  createAclWriteRoute(
     {
       method: "PUT",
       path: "/v1/acl/binding-rule/*id",
@@ -125,19 +125,19 @@ export const authMethodRoutes: readonly Route[] = [
       return { kind: "rule", rule: { ...rule, id: call.name } };
     },
   ),
-  deleteRoute(
+  createAclDeleteRoute(
     "/v1/acl/binding-rule/*id",
     "Delete a binding rule",
     "aclBindingRules",
     "binding rule ID",
   ),
-  listRoute(
+  createAclListRoute(
     "/v1/acl/auth-methods",
     "List the auth methods, without their settings",
     "aclAuthMethods",
     (method) => writeAuthMethod(method, ttl, true),
   ),
-  writeRoute(
+  createAclWriteRoute(
     { method: "PUT", path: "/v1/acl/auth-method", about: "Create an auth method" },
     methods,
     (method) => ({ kind: "method", method }),
@@ -150,14 +150,14 @@ export const authMethodRoutes: readonly Route[] = [
     body: NO_BODY,
     answers: { 200: "The method", 404: "The auth method does not exist" },
     handle: (call, context) =>
-      readOne(
+      readAclRow(
         call,
         context,
         { table: "aclAuthMethods", by: "id", of: call.name },
         { write: writeMethod, none: 404, missing: "auth method name" },
       ),
   }),
-  writeRoute(
+  createAclWriteRoute(
     {
       method: "PUT",
       path: "/v1/acl/auth-method/*name",
@@ -171,7 +171,7 @@ export const authMethodRoutes: readonly Route[] = [
       return { kind: "method", method: { ...method, id: call.name } };
     },
   ),
-  deleteRoute(
+  createAclDeleteRoute(
     "/v1/acl/auth-method/*name",
     "Delete an auth method with its binding rules and tokens",
     "aclAuthMethods",

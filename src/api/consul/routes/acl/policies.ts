@@ -3,7 +3,7 @@ import {
   type AclRoleInput,
   decodePolicy,
   decodeRole,
-  type Unstored,
+  type RowInput,
   writePolicy,
   writeRole,
 } from "../../../../model/index.ts";
@@ -13,15 +13,15 @@ import { NO_BODY, pathParam, queryParam, type Route } from "../../route.ts";
 import {
   type AclTableCodec,
   aclRoute,
-  deleteRoute,
-  listRoute,
-  readOne,
-  writeRoute,
+  createAclDeleteRoute,
+  createAclListRoute,
+  createAclWriteRoute,
+  readAclRow,
 } from "./shared.ts";
 
 const ID = pathParam("id", "The ID of the policy or role");
 const NAME = pathParam("name", "The name of the policy or role");
-const policies: AclTableCodec<"aclPolicies", Unstored<AclPolicyRow>> = {
+const policies: AclTableCodec<"aclPolicies", RowInput<AclPolicyRow>> = {
   table: "aclPolicies",
   decode: decodePolicy,
   errorPrefix: "Policy decoding failed: ",
@@ -37,13 +37,13 @@ const roles: AclTableCodec<"aclRoles", AclRoleInput> = {
 };
 
 export const policyRoutes: readonly Route[] = [
-  listRoute(
+  createAclListRoute(
     "/v1/acl/policies",
     "List the policies, without their rules",
     "aclPolicies",
-    (policy, shapes) => writePolicy(policy, shapes, true),
+    (policy, encodeContext) => writePolicy(policy, encodeContext, true),
   ),
-  writeRoute(
+  createAclWriteRoute(
     { method: "PUT", path: "/v1/acl/policy", about: "Create a policy" },
     policies,
     (policy) => {
@@ -56,7 +56,7 @@ export const policyRoutes: readonly Route[] = [
     none: 403,
     missing: "policy ID",
   }),
-  writeRoute(
+  createAclWriteRoute(
     { method: "PUT", path: "/v1/acl/policy/*id", about: "Update a policy", parameters: [ID] },
     policies,
     (policy, call) => {
@@ -65,7 +65,7 @@ export const policyRoutes: readonly Route[] = [
       return { kind: "policy", policy: { ...policy, id: call.name } };
     },
   ),
-  deleteRoute(
+  createAclDeleteRoute(
     "/v1/acl/policy/*id",
     "Delete a policy and all links to it",
     "aclPolicies",
@@ -79,13 +79,17 @@ export const policyRoutes: readonly Route[] = [
 ];
 
 export const roleRoutes: readonly Route[] = [
-  listRoute("/v1/acl/roles", "List the roles", "aclRoles", writeRole, [
+  createAclListRoute("/v1/acl/roles", "List the roles", "aclRoles", writeRole, [
     { ...queryParam("policy", "text", "Only roles linked to this policy ID"), by: "policy" },
   ]),
-  writeRoute({ method: "PUT", path: "/v1/acl/role", about: "Create a role" }, roles, (role) => {
-    if (role.id !== "") throw badRequest("Cannot specify the ID when creating a new role");
-    return { kind: "role", role };
-  }),
+  createAclWriteRoute(
+    { method: "PUT", path: "/v1/acl/role", about: "Create a role" },
+    roles,
+    (role) => {
+      if (role.id !== "") throw badRequest("Cannot specify the ID when creating a new role");
+      return { kind: "role", role };
+    },
+  ),
   createReadRoute("/v1/acl/role/name/*name", "Read a role by its name", NAME, "name", {
     ...roles,
     none: 404,
@@ -96,7 +100,7 @@ export const roleRoutes: readonly Route[] = [
     none: 404,
     missing: "role ID",
   }),
-  writeRoute(
+  createAclWriteRoute(
     { method: "PUT", path: "/v1/acl/role/*id", about: "Update a role", parameters: [ID] },
     roles,
     (role, call) => {
@@ -105,7 +109,12 @@ export const roleRoutes: readonly Route[] = [
       return { kind: "role", role: { ...role, id: call.name } };
     },
   ),
-  deleteRoute("/v1/acl/role/*id", "Delete a role and all links to it", "aclRoles", "role ID"),
+  createAclDeleteRoute(
+    "/v1/acl/role/*id",
+    "Delete a role and all links to it",
+    "aclRoles",
+    "role ID",
+  ),
 ];
 
 function createReadRoute<T extends "aclPolicies" | "aclRoles">(
@@ -126,6 +135,6 @@ function createReadRoute<T extends "aclPolicies" | "aclRoles">(
     body: NO_BODY,
     answers: { 200: "The policy or role", [options.none]: "The policy or role does not exist" },
     handle: (call, context) =>
-      readOne(call, context, { table: options.table, by, of: call.name }, options),
+      readAclRow(call, context, { table: options.table, by, of: call.name }, options),
   });
 }

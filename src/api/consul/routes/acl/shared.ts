@@ -64,13 +64,16 @@ export function getAclRows<T extends AclTable>(
   return (found.rows as { readonly [K in AclTable]?: readonly AclRows[K][] })[table] ?? [];
 }
 
-export type WriteOne<T extends AclTable> = (row: AclRows[T], shapes: AclEncodeContext) => string;
+export type AclRowSerializer<T extends AclTable> = (
+  row: AclRows[T],
+  encodeContext: AclEncodeContext,
+) => string;
 
 /** Responds with the first row of the result, or with 404 if there is none. */
 export function firstRowResponse<T extends AclTable>(
   found: AclQueryResult,
   table: T,
-  write: WriteOne<T>,
+  write: AclRowSerializer<T>,
 ): RouteResponse {
   const [row] = getAclRows(found, table);
   return row === undefined
@@ -79,21 +82,21 @@ export function firstRowResponse<T extends AclTable>(
 }
 
 /** Reads one row. As in Consul, the status for a missing row depends on the table. */
-export function readOne<T extends AclTable>(
+export function readAclRow<T extends AclTable>(
   call: Call,
   context: RouteContext,
   query: AclQuery & { readonly table: T },
-  how: OneRow<T>,
+  rowOptions: SingleRowOptions<T>,
 ): Promise<RouteResponse> {
-  if (query.of === "") throw badRequest(`Missing ${how.missing}`);
+  if (query.of === "") throw badRequest(`Missing ${rowOptions.missing}`);
   const options = readOptions(call, context);
   return withReadErrorHeaders(async () => {
     const { value, meta } = await readBackend(call, context, "Acl.Read", { ...query, options });
-    return singleRowResponse(value, meta, how.write, query.table, how.none);
+    return singleRowResponse(value, meta, rowOptions.write, query.table, rowOptions.none);
   });
 }
-interface OneRow<T extends AclTable> {
-  readonly write: WriteOne<T>;
+interface SingleRowOptions<T extends AclTable> {
+  readonly write: AclRowSerializer<T>;
   readonly none: 403 | 404;
   readonly missing: string;
 }
@@ -101,7 +104,7 @@ interface OneRow<T extends AclTable> {
 export function singleRowResponse<T extends AclTable>(
   found: AclQueryResult,
   meta: ReadMeta,
-  write: WriteOne<T>,
+  write: AclRowSerializer<T>,
   table: T,
   none: 403 | 404,
 ): RouteResponse {
@@ -114,11 +117,11 @@ export function singleRowResponse<T extends AclTable>(
 /**
  * Creates a route that lists a table, optionally filtered by a linked policy, role or auth method.
  */
-export function listRoute<T extends AclTable>(
+export function createAclListRoute<T extends AclTable>(
   path: Route["path"],
   about: string,
   table: T,
-  write: WriteOne<T>,
+  write: AclRowSerializer<T>,
   filters: readonly (Parameter & { readonly by: AclQuery["by"] })[] = [],
 ): Route {
   return aclRoute({
@@ -137,10 +140,10 @@ export function listRoute<T extends AclTable>(
           : { table, by: filter.by, of: call.query.get(filter.name) };
       return withReadErrorHeaders(async () => {
         const { value, meta } = await readBackend(call, context, "Acl.Read", { ...query, options });
-        const shapes = getAclJsonHelpers(value);
+        const encodeContext = getAclJsonHelpers(value);
         return jsonResponse(
           `[${getAclRows(value, table)
-            .map((row) => write(row, shapes))
+            .map((row) => write(row, encodeContext))
             .join(",")}]`,
           metaHeaders(meta),
         );
@@ -155,12 +158,12 @@ export interface AclTableCodec<T extends AclTable, Input> {
   readonly decode: (body: JsonValue) => Input;
   /** Prefix of the error message for an invalid body. */
   readonly errorPrefix: string;
-  readonly write: WriteOne<T>;
+  readonly write: AclRowSerializer<T>;
   readonly fields: string;
 }
 
 /** Creates a route that decodes the body, writes the row and responds with the stored result. */
-export function writeRoute<T extends AclTable, Input>(
+export function createAclWriteRoute<T extends AclTable, Input>(
   head: Pick<Route, "method" | "path" | "about"> & { readonly parameters?: readonly Parameter[] },
   codec: AclTableCodec<T, Input>,
   toAclWrite: (input: Input, call: Call) => AclWrite,
@@ -194,7 +197,7 @@ export function decodeAclBody<Input>(
   return decodeBody(call.body, decode, `Bad request: ${errorPrefix}`);
 }
 
-export function deleteRoute(
+export function createAclDeleteRoute(
   path: Route["path"],
   about: string,
   table: AclTable,

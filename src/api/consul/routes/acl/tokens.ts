@@ -19,12 +19,12 @@ import { NO_BODY, pathParam, queryParam, type Route } from "../../route.ts";
 import {
   type AclTableCodec,
   aclRoute,
-  deleteRoute,
+  createAclDeleteRoute,
+  createAclListRoute,
+  createAclWriteRoute,
   firstRowResponse,
-  listRoute,
-  readOne,
+  readAclRow,
   singleRowResponse,
-  writeRoute,
 } from "./shared.ts";
 
 const ID = pathParam(
@@ -60,11 +60,11 @@ export const tokenRoutes: readonly Route[] = [
       );
     },
   }),
-  listRoute(
+  createAclListRoute(
     "/v1/acl/tokens",
     "List the tokens, without their secrets",
     "aclTokens",
-    (token, shapes) => writeToken(token, shapes, true),
+    (token, encodeContext) => writeToken(token, encodeContext, true),
     [
       { ...queryParam("policy", "text", "Only tokens linked to this policy ID"), by: "policy" },
       { ...queryParam("role", "text", "Only tokens linked to this role ID"), by: "role" },
@@ -74,7 +74,7 @@ export const tokenRoutes: readonly Route[] = [
       },
     ],
   ),
-  writeRoute(
+  createAclWriteRoute(
     { method: "PUT", path: "/v1/acl/token", about: "Create a token" },
     tokenCodec,
     (token) => ({ kind: "token", isNew: true, token }),
@@ -103,7 +103,7 @@ export const tokenRoutes: readonly Route[] = [
     answers: { 200: "The token", 403: "The token does not exist, or permission is denied" },
     handle(call, context) {
       if (isClone(call)) throw new MethodNotAllowedError(call.method, "PUT");
-      return readOne(
+      return readAclRow(
         call,
         context,
         { table: "aclTokens", by: "id", of: call.name },
@@ -111,7 +111,7 @@ export const tokenRoutes: readonly Route[] = [
       );
     },
   }),
-  writeRoute(
+  createAclWriteRoute(
     {
       method: "PUT",
       path: "/v1/acl/token/*id",
@@ -131,7 +131,7 @@ export const tokenRoutes: readonly Route[] = [
       return { kind: "token", isNew: false, token: { ...token, accessorId: call.name } };
     },
   ),
-  deleteRoute("/v1/acl/token/*id", "Delete a token", "aclTokens", "token ID"),
+  createAclDeleteRoute("/v1/acl/token/*id", "Delete a token", "aclTokens", "token ID"),
 ];
 
 function isClone(call: Call): boolean {

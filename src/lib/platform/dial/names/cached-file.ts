@@ -1,5 +1,5 @@
 import { readFileSync, statSync } from "node:fs";
-import { NAME_FILES_CHECK_MS } from "../limits.ts";
+import { RESOLVER_CONFIG_CHECK_INTERVAL_MS } from "../limits.ts";
 
 /**
  * Caches the parsed content of a small system file and checks it for changes at most every few
@@ -18,7 +18,7 @@ export class CachedFile<T> {
 
   read(): T {
     const now = performance.now();
-    if (this.#value !== undefined && now - this.#checkedAt < NAME_FILES_CHECK_MS)
+    if (this.#value !== undefined && now - this.#checkedAt < RESOLVER_CONFIG_CHECK_INTERVAL_MS)
       return this.#value.parsed;
     this.#checkedAt = now;
     const version = this.#version();

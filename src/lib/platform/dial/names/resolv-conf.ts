@@ -1,6 +1,6 @@
 import { isIP } from "node:net";
 import { formatAddress } from "../address.ts";
-import { NAME_SEARCH_MAX, NAME_SERVERS_MAX } from "../limits.ts";
+import { MAX_NAME_SERVERS, MAX_SEARCH_DOMAINS } from "../limits.ts";
 
 /** Resolver settings from resolv.conf(5). */
 export interface ResolvConf {
@@ -45,13 +45,13 @@ export function parseResolvConf(text: string, hostName: string): ResolvConf {
       : Math.min(max, Math.max(min, value));
   };
   return {
-    servers: (servers.length === 0 ? ["127.0.0.1", "::1"] : servers.slice(0, NAME_SERVERS_MAX)).map(
+    servers: (servers.length === 0 ? ["127.0.0.1", "::1"] : servers.slice(0, MAX_NAME_SERVERS)).map(
       (server) => formatAddress(server, 53),
     ),
     search: search
       .map((domain) => domain.replace(/\.$/, ""))
       .filter(Boolean)
-      .slice(0, NAME_SEARCH_MAX),
+      .slice(0, MAX_SEARCH_DOMAINS),
     ndots: option("ndots", 1, [0, 15]),
     timeoutMs: option("timeout", 5, [1, 30]) * 1000,
     attempts: option("attempts", 2, [1, 5]),

@@ -3,8 +3,8 @@ import { describe, it } from "node:test";
 import { setImmediate as tick } from "node:timers/promises";
 import {
   canonicalCidr,
-  parseTables,
-  planRules,
+  parseIptablesSave,
+  planIptablesChanges,
   Reconciler,
   runTool,
 } from "../../../../../src/agent/network/host/index.ts";
@@ -89,7 +89,7 @@ describe("planRules", () => {
       ...lines,
       "COMMIT",
     ];
-    return planRules(parseTables(saved.join("\n")), desired, owns).slice(1, -1);
+    return planIptablesChanges(parseIptablesSave(saved.join("\n")), desired, owns).slice(1, -1);
   };
 
   it("changes nothing when the rules match", () => {

@@ -1,21 +1,21 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
-  parseTables,
-  planRules,
-  type Tables,
+  type IptablesTables,
+  parseIptablesSave,
+  planIptablesChanges,
 } from "../../../../../src/agent/network/host/index.ts";
 import {
-  adoptRules,
+  adoptExistingServiceRules,
   buildServiceRules,
   buildVirtualAddresses,
   isServiceChain,
 } from "../../../../../src/agent/network/overlay/service-rules.ts";
 import type { TrafficService } from "../../../../../src/model/index.ts";
 
-const NOTHING = adoptRules({}).chains;
-const planChanges = (before: Tables, after: Tables): readonly string[] =>
-  planRules(before, { chains: after, hooks: [] }, isServiceChain);
+const NOTHING = adoptExistingServiceRules({}).chains;
+const planChanges = (before: IptablesTables, after: IptablesTables): readonly string[] =>
+  planIptablesChanges(before, { chains: after, hooks: [] }, isServiceChain);
 const NETWORKS = new Map([["net", { id: "net", vxlanId: 7, gateways: ["10.0.0.1/24"] }]]);
 
 /** Builds a service on one local and one remote network. Its first task runs on this node. */
@@ -43,7 +43,7 @@ function service(...tasks: readonly string[]): TrafficService {
   return { id: "s", name: "web", labels: {}, ports: [], virtualIps, tasks: rows };
 }
 
-const rules = (before: Tables, turn: number, ...tasks: readonly string[]): Tables =>
+const rules = (before: IptablesTables, turn: number, ...tasks: readonly string[]): IptablesTables =>
   buildServiceRules(buildVirtualAddresses(service(...tasks), turn), {
     networks: NETWORKS,
     nodeId: "here",
@@ -109,7 +109,7 @@ describe("virtual IP rules", () => {
         "",
       ],
     ].join("\n");
-    const before = adoptRules(parseTables(saved)).chains;
+    const before = adoptExistingServiceRules(parseIptablesSave(saved)).chains;
     assert.deepEqual(planChanges(before, rules(before, 0, "10.0.0.2")), []);
 
     const without = buildServiceRules([], { networks: NETWORKS, nodeId: "here", before }).chains;

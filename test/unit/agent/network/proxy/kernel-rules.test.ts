@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
-  parseTables,
-  planRules,
-  type Tables,
+  type IptablesTables,
+  parseIptablesSave,
+  planIptablesChanges,
 } from "../../../../../src/agent/network/host/index.ts";
 import {
   buildKernelRules,
@@ -13,8 +13,8 @@ import {
   type PortChains,
 } from "../../../../../src/agent/network/proxy/kernel-rules.ts";
 
-const plan = (before: Tables, after: PortChains, version: 4 | 6) =>
-  planRules(before, { ...buildKernelRules(after, version), hooks: [] }, isPublishChain);
+const plan = (before: IptablesTables, after: PortChains, version: 4 | 6) =>
+  planIptablesChanges(before, { ...buildKernelRules(after, version), hooks: [] }, isPublishChain);
 
 describe("buildKernelRules", () => {
   const at = (host: string, port: number) => ({
@@ -84,7 +84,7 @@ describe("buildKernelRules", () => {
         "COMMIT",
       ],
     );
-    const left = parseTables(
+    const left = parseIptablesSave(
       "*nat\n:DOCKER - [0:0]\n:KVORUM-PORT-tcp-7 - [0:0]\n:KVORUM-PORT-udp-53 - [0:0]\n-A DOCKER -j RETURN\n",
     );
     const lines = plan(left, chains, 4);

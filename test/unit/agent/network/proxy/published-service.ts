@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
-import { Traffic } from "../../../../../src/agent/network/proxy/index.ts";
+import { TrafficRouter } from "../../../../../src/agent/network/proxy/index.ts";
 import { createRealPlatform, type MetricsView } from "../../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../../src/lib/util/scope.ts";
@@ -28,7 +28,7 @@ export interface PublishedServiceOptions {
 export class PublishedService implements AsyncDisposable {
   readonly scope = new Scope();
   readonly log: string[] = [];
-  readonly traffic: Traffic;
+  readonly traffic: TrafficRouter;
   readonly host: string;
   readonly #metrics: MetricsView;
   /** The node's most recent request to the leader. */
@@ -58,7 +58,7 @@ export class PublishedService implements AsyncDisposable {
     });
     this.#metrics = platform.metricsView;
     this.traffic = this.scope.use(
-      new Traffic({
+      new TrafficRouter({
         ...platform,
         logger: platform.log.logger,
         file,

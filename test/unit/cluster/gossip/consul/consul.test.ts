@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
-  type Candidate,
   clientTags,
+  createLanMergeGuard,
+  createWanMergeGuard,
   decodeUserEvent,
   encodeUserEvent,
-  lanGuard,
+  getPoolFilePaths,
   lanServerTags,
+  type MergeCandidate,
   parseServerTags,
-  poolFiles,
   userEventMatches,
-  wanGuard,
   wanName,
   wanServerTags,
 } from "../../../../../src/cluster/gossip/index.ts";
@@ -19,7 +19,7 @@ import { decodeSerf } from "../../../../../src/cluster/gossip/wire/serf.ts";
 import messages from "../vectors/messages.json" with { type: "json" };
 
 const SERVER = { datacenter: "dc1", id: "id-1", port: 8300 };
-const node = (name: string, tags: ReadonlyMap<string, string>, gone = false): Candidate => ({
+const node = (name: string, tags: ReadonlyMap<string, string>, gone = false): MergeCandidate => ({
   name,
   ip: "10.0.0.1",
   port: 8301,
@@ -70,7 +70,7 @@ describe("Consul agent tags", () => {
   });
 
   it("determine which nodes may join each pool", () => {
-    const guard = lanGuard({ datacenter: "dc1", name: "us", id: "ours" });
+    const guard = createLanMergeGuard({ datacenter: "dc1", name: "us", id: "ours" });
     const client = clientTags({ datacenter: "dc1", id: "theirs" });
     assert.equal(guard.refuse(node("a", client)), undefined);
     assert.equal(guard.refuse(node("bare", new Map())), undefined);
@@ -90,10 +90,10 @@ describe("Consul agent tags", () => {
     );
     assert.equal(guard.refuseList?.([node("a", client, true), node("b", client)]), undefined);
     assert.equal(
-      wanGuard().refuse(node("a.dc2", wanServerTags({ ...SERVER, datacenter: "dc2" }))),
+      createWanMergeGuard().refuse(node("a.dc2", wanServerTags({ ...SERVER, datacenter: "dc2" }))),
       undefined,
     );
-    assert.match(wanGuard().refuse(node("a", client)) ?? "", /not a server/);
+    assert.match(createWanMergeGuard().refuse(node("a", client)) ?? "", /not a server/);
   });
 
   it("reject a clone of a running member, but not a renamed or replaced one", () => {
@@ -103,7 +103,7 @@ describe("Consul agent tags", () => {
       member: (name: string) => (name === "original" ? original : undefined),
       members: () => [original],
     };
-    const guard = lanGuard({
+    const guard = createLanMergeGuard({
       datacenter: "dc1",
       name: "us",
       id: "ours",
@@ -120,7 +120,7 @@ describe("Consul agent tags", () => {
   });
 
   it("use Consul's file names for pool state", () => {
-    assert.deepEqual(poolFiles("/d", "wan"), {
+    assert.deepEqual(getPoolFilePaths("/d", "wan"), {
       snapshot: "/d/serf/remote.snapshot",
       keyring: "/d/serf/remote.keyring",
     });

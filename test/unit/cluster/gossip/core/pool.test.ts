@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { LAN } from "../../../../../src/cluster/gossip/core/index.ts";
+import { LAN_TIMING } from "../../../../../src/cluster/gossip/core/index.ts";
 import { Pool } from "../sim/pool.ts";
 
 const createConvergedPool = (size: number, seed: number, loss = 0): Pool => {
-  const pool = new Pool({ seed, size, timing: LAN, loss });
+  const pool = new Pool({ seed, size, timing: LAN_TIMING, loss });
   pool.joinAll();
   assert.ok(
     pool.run(60_000, () => pool.converged()),

@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
   type Gossip,
-  LAN,
+  type GossipTiming,
+  LAN_TIMING,
   startGossip,
-  type Timing,
-  WAN,
+  WAN_TIMING,
 } from "../../../../../src/cluster/gossip/index.ts";
 import { SimProcess } from "../../../../sim/engine/process.ts";
 import { SimRandom } from "../../../../sim/engine/random.ts";
@@ -28,9 +28,9 @@ class World {
   readonly processes: SimProcess[] = [];
   readonly pools = new Map<number, Gossip>();
   readonly #images = new Map<number, FileImage>();
-  readonly #timing: Timing;
+  readonly #timing: GossipTiming;
 
-  constructor(seed: number, timing: Timing) {
+  constructor(seed: number, timing: GossipTiming) {
     this.#timing = timing;
     this.random = new SimRandom(seed, "gossip");
     this.links = new Links(this.random.fork("links"), {
@@ -90,7 +90,7 @@ class World {
   }
 }
 
-async function createConvergedWorld(seed: number, timing = LAN): Promise<World> {
+async function createConvergedWorld(seed: number, timing = LAN_TIMING): Promise<World> {
   const world = new World(seed, timing);
   for (let at = 0; at < SIZE; at++) world.start(at);
   await world.until("all have started", 5_000, () => world.pools.size === SIZE);
@@ -168,8 +168,8 @@ describe("gossip pools on a simulated platform", () => {
   });
 
   for (const [name, timing, withinMs] of [
-    ["LAN", LAN, 2_000],
-    ["WAN", WAN, 3_500],
+    ["LAN", LAN_TIMING, 2_000],
+    ["WAN", WAN_TIMING, 3_500],
   ] as const)
     it(`leave a ${name} pool of ${SIZE} within ${withinMs} ms and notify all members despite packet loss`, async () => {
       let known = 0;

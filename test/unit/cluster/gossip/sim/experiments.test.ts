@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { LAN } from "../../../../../src/cluster/gossip/core/index.ts";
+import { LAN_TIMING } from "../../../../../src/cluster/gossip/core/index.ts";
 import { measureDetection, measureFalsePositives, measureSpread } from "./experiments.ts";
 import { Pool } from "./pool.ts";
 
@@ -36,8 +36,8 @@ describe("gossip measurements (see npm run gossip-sim for more)", () => {
       seed: 1,
       runMs: 120_000,
     };
-    const plain = measureFalsePositives({ ...base, timing: { ...LAN, plainSwim: true } });
-    const full = measureFalsePositives({ ...base, timing: LAN });
+    const plain = measureFalsePositives({ ...base, timing: { ...LAN_TIMING, plainSwim: true } });
+    const full = measureFalsePositives({ ...base, timing: LAN_TIMING });
     assert.ok(plain.aboutHealthy > 0);
     assert.ok(
       full.aboutHealthy <= 0.02 * plain.aboutHealthy,
@@ -46,7 +46,7 @@ describe("gossip measurements (see npm run gossip-sim for more)", () => {
   });
 
   it("extends suspicions for a bounded time when an unhealthy node sees most of the pool fail", () => {
-    const pool = new Pool({ seed: 5, size: 12, timing: LAN, formed: true });
+    const pool = new Pool({ seed: 5, size: 12, timing: LAN_TIMING, formed: true });
     pool.run(5_000);
     const from = pool.nowMs;
     pool.cut((sender, receiver) => sender === 0 || receiver === 0);

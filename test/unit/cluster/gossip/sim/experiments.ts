@@ -1,4 +1,4 @@
-import { LAN, type Timing } from "../../../../../src/cluster/gossip/core/index.ts";
+import { type GossipTiming, LAN_TIMING } from "../../../../../src/cluster/gossip/core/index.ts";
 import { Pool } from "./pool.ts";
 
 /** Measured and modeled time for a broadcast to reach a share of the pool. */
@@ -27,7 +27,7 @@ export function modelMs(options: {
   readonly n: number;
   readonly share: number;
   readonly loss: number;
-  readonly timing: Timing;
+  readonly timing: GossipTiming;
 }): number {
   const { n, share, loss, timing } = options;
   const rounds = Math.log(((n + 1) * share) / (1 - share)) / (timing.gossipNodes * (1 - loss));
@@ -43,7 +43,7 @@ export function measureSpread(options: {
   readonly shares: readonly number[];
 }): readonly Spread[] {
   const { n, loss, seed, changes, shares } = options;
-  const pool = new Pool({ seed, size: n, timing: LAN, loss, formed: true });
+  const pool = new Pool({ seed, size: n, timing: LAN_TIMING, loss, formed: true });
   pool.run(2_000);
   const times = shares.map(() => [] as number[]);
   for (let change = 0; change < changes; change++) {
@@ -66,7 +66,7 @@ export function measureSpread(options: {
   return shares.map((share, at) => ({
     share,
     measuredMs: median(times[at] ?? []),
-    modelMs: modelMs({ n, share, loss, timing: LAN }),
+    modelMs: modelMs({ n, share, loss, timing: LAN_TIMING }),
   }));
 }
 
@@ -81,9 +81,9 @@ export function measureDetection(options: {
   readonly n: number;
   readonly loss: number;
   readonly seed: number;
-  readonly timing?: Timing;
+  readonly timing?: GossipTiming;
 }): Detection {
-  const { n, loss, seed, timing = LAN } = options;
+  const { n, loss, seed, timing = LAN_TIMING } = options;
   const pool = new Pool({ seed, size: n, timing, loss, formed: true });
   pool.run(3_000);
   const began = pool.nowMs;
@@ -124,7 +124,7 @@ export function measureFalsePositives(options: {
   readonly betweenMs: number;
   readonly loss: number;
   readonly seed: number;
-  readonly timing: Timing;
+  readonly timing: GossipTiming;
   readonly runMs: number;
 }): FalsePositives {
   const { n, stalled, stallMs, betweenMs, loss, seed, timing, runMs } = options;

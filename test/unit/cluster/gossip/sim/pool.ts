@@ -3,9 +3,9 @@ import {
   type DatagramMessage,
   GossipCore,
   type GossipEffect,
+  type GossipTiming,
   type Member,
   type PushPullNode,
-  type Timing,
 } from "../../../../../src/cluster/gossip/core/index.ts";
 import { encodeMessage } from "../../../../../src/cluster/gossip/wire/memberlist.ts";
 import { Heap, type HeapItem } from "../../../../../src/lib/util/heap.ts";
@@ -13,7 +13,7 @@ import { Heap, type HeapItem } from "../../../../../src/lib/util/heap.ts";
 export interface PoolOptions {
   readonly seed: number;
   readonly size: number;
-  readonly timing: Timing;
+  readonly timing: GossipTiming;
   /** Range of one-way latency. */
   readonly latencyMs?: readonly [least: number, most: number];
   /** Fraction of datagrams lost. Streams are reliable. */

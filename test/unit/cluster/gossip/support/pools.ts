@@ -1,7 +1,7 @@
 import {
   type Gossip,
   type GossipSettings,
-  LAN,
+  LAN_TIMING,
   type MemberEvent,
   type PoolEvent,
   startGossip,
@@ -33,7 +33,7 @@ export async function startTestMember(
     await startGossip(
       {
         tags: new Map([["role", "node"]]),
-        timing: LAN,
+        timing: LAN_TIMING,
         label: "lan",
         leavePropagateMs: 100,
         ...settings,

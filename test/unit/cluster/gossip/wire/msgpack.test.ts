@@ -4,14 +4,14 @@ import { describe, it } from "node:test";
 import { WireError } from "../../../../../src/cluster/gossip/wire/error.ts";
 import { Packer } from "../../../../../src/cluster/gossip/wire/pack.ts";
 import {
-  bool,
-  bytes,
+  boolCodec,
+  bytesCodec,
   type Codec,
-  float,
+  floatCodec,
   i64,
-  listOf,
-  mapOf,
-  text,
+  listCodec,
+  mapCodec,
+  stringCodec,
   u8,
   u16,
   u32,
@@ -33,17 +33,17 @@ const { accepted, written } = JSON.parse(
   readonly written: readonly { what: string; hex: string; value: unknown }[];
 };
 const CODECS: Readonly<Record<string, Codec<unknown>>> = {
-  text,
-  bytes,
+  text: stringCodec,
+  bytes: bytesCodec,
   uint8: u8,
   uint16: u16,
   uint32: u32,
   uint64: u64,
   int64: i64,
-  float64: float,
-  boolean: bool,
-  "text map": mapOf(text),
-  "text list": listOf(text),
+  float64: floatCodec,
+  boolean: boolCodec,
+  "text map": mapCodec(stringCodec),
+  "text list": listCodec(stringCodec),
 } as Readonly<Record<string, Codec<unknown>>>;
 
 function toJson(value: unknown): unknown {
@@ -104,8 +104,8 @@ describe("wire: MessagePack compatibility with go-msgpack 0.5.5", () => {
     ]) {
       assert.throws(
         () =>
-          listOf(mapOf(text)).read(new Unpacker(Buffer.from(cut, "hex"))) ??
-          text.read(new Unpacker(Buffer.from(cut, "hex"))),
+          listCodec(mapCodec(stringCodec)).read(new Unpacker(Buffer.from(cut, "hex"))) ??
+          stringCodec.read(new Unpacker(Buffer.from(cut, "hex"))),
         WireError,
         cut,
       );

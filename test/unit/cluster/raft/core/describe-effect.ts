@@ -1,4 +1,4 @@
-import type { Effect, Persist } from "../../../../../src/cluster/raft/core/effects.ts";
+import type { Effect, PersistEffect } from "../../../../../src/cluster/raft/core/effects.ts";
 import type { RaftMessage } from "../../../../../src/cluster/raft/core/messages.ts";
 import type {
   Configuration,
@@ -36,7 +36,7 @@ export function describeEffect(name: string, effect: Effect): string {
   }
 }
 
-function describeWrite({ hardState, truncateFrom, entries }: Persist): string {
+function describeWrite({ hardState, truncateFrom, entries }: PersistEffect): string {
   const parts: string[] = [];
   if (hardState !== undefined)
     parts.push(`term ${hardState.term}, vote ${hardState.votedFor ?? "none"}`);

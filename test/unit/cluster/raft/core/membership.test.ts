@@ -4,7 +4,7 @@ import { DEFAULT_TIMING } from "../../../../../src/cluster/raft/core/index.ts";
 import {
   buildRaftConfiguration,
   ConfigurationHistory,
-  planChange,
+  planMembershipChange,
   validateRaftConfiguration,
 } from "../../../../../src/cluster/raft/core/membership.ts";
 import type { Entry, MembershipChange } from "../../../../../src/cluster/raft/core/types.ts";
@@ -56,13 +56,13 @@ describe("planChange (thesis §4.1)", () => {
     [{ kind: "remove", id: id("z") }, "not-found"],
   ] as const) {
     it(`${what.kind} ${what.id}: ${outcome}`, () => {
-      const plan = planChange(now, what);
+      const plan = planMembershipChange(now, what);
       assert.equal(plan.kind === "refused" ? plan.code : plan.kind, outcome);
     });
   }
 
   it("preserves suffrage and ID order when a server's address changes", () => {
-    const plan = planChange(now, { ...add("a"), address: "elsewhere:1" });
+    const plan = planMembershipChange(now, { ...add("a"), address: "elsewhere:1" });
     assert.deepEqual(plan.kind === "change" && plan.configuration.servers, [
       { ...server("a"), address: "elsewhere:1" },
       server("b", "learner"),

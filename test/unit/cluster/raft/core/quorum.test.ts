@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { majority, quorumValue, tally } from "../../../../../src/cluster/raft/core/quorum.ts";
+import { majority, quorumValue, tallyVotes } from "../../../../../src/cluster/raft/core/quorum.ts";
 
 describe("majority", () => {
   for (const [voters, needed] of [
@@ -57,6 +57,6 @@ describe("tally (Raft paper §5.2)", () => {
     [5, 2, 3, "lost"],
   ] as const) {
     it(`${granted} for and ${refused} against of ${voters}: ${outcome}`, () =>
-      assert.equal(tally(voters, granted, refused), outcome));
+      assert.equal(tallyVotes(voters, granted, refused), outcome));
   }
 });

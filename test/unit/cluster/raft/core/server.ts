@@ -1,4 +1,4 @@
-import type { Effect, Persist } from "../../../../../src/cluster/raft/core/effects.ts";
+import type { Effect, PersistEffect } from "../../../../../src/cluster/raft/core/effects.ts";
 import type { RaftEvent } from "../../../../../src/cluster/raft/core/events.ts";
 import {
   DEFAULT_TIMING,
@@ -68,7 +68,7 @@ export class Server {
   effects: Effect[] = [];
   onEffect: (effect: Effect) => void = () => {};
   /** Pending disk operations, in order. */
-  readonly writes: (Persist | (Effect & { readonly kind: "compact" }))[] = [];
+  readonly writes: (PersistEffect | (Effect & { readonly kind: "compact" }))[] = [];
   /** Messages waiting for a write to complete. */
   held: { readonly after: number; readonly to: NodeId; readonly message: RaftMessage }[] = [];
   incoming: { meta: SnapshotMeta; bytes: Buffer[] } | undefined;

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { proxyFor } from "../../../../../src/lib/platform/dial/index.ts";
+import { getProxyForUrl } from "../../../../../src/lib/platform/dial/index.ts";
 
 const BOTH = { HTTP_PROXY: "proxy:3128", HTTPS_PROXY: "https://secure:1" };
 
@@ -29,12 +29,12 @@ describe("proxyFor", () => {
   ];
   for (const [url, env, proxy] of cases) {
     it(`returns ${proxy ?? "none"} for ${url} with ${JSON.stringify(env)}`, () =>
-      assert.equal(proxyFor(new URL(url), env)?.href, proxy));
+      assert.equal(getProxyForUrl(new URL(url), env)?.href, proxy));
   }
 
   it("names an unsupported proxy in the error", () => {
     assert.throws(
-      () => proxyFor(new URL("http://a/"), { HTTP_PROXY: "socks5://b" }),
+      () => getProxyForUrl(new URL("http://a/"), { HTTP_PROXY: "socks5://b" }),
       /HTTP_PROXY is socks5:\/\/b: only proxies by http and https/,
     );
   });

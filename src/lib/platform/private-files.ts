@@ -1,4 +1,15 @@
-import { chmod, chown, lstat, mkdir, open, rm, rmdir, stat, statfs } from "node:fs/promises";
+import {
+  access,
+  chmod,
+  chown,
+  constants,
+  lstat,
+  mkdir,
+  open,
+  rm,
+  stat,
+  statfs,
+} from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { getErrorMessage, KvorumError } from "../util/errors.ts";
 import type { PrivateFiles } from "./host-interfaces.ts";
@@ -29,16 +40,11 @@ export class RealPrivateFiles implements PrivateFiles {
     ]) {
       if (parent === undefined || parent === "" || !(await isInMemory(parent))) continue;
       const directory = join(parent, name);
-      try {
-        await mkdir(directory, { recursive: true, mode: TRAVERSE_ONLY_MODE });
-        const found = await lstat(directory);
-        if (!found.isDirectory() || found.uid !== uid) continue;
-        // Fails if not empty. An empty directory is recreated with its first file.
-        await rmdir(directory).catch(() => undefined);
-        return directory;
-      } catch {
-        // Not writable, or owned by another user. Try the next location.
-      }
+      // Only look: the directory is created by the first write, which may be in progress now.
+      const found = await lstat(directory).catch(() => undefined);
+      const isUsable =
+        found === undefined ? await isWritable(parent) : found.isDirectory() && found.uid === uid;
+      if (isUsable) return directory;
     }
     return undefined;
   }
@@ -97,4 +103,11 @@ async function withDiskError(path: string, run: () => Promise<void>): Promise<vo
       cause: error,
     });
   }
+}
+
+function isWritable(path: string): Promise<boolean> {
+  return access(path, constants.W_OK).then(
+    () => true,
+    () => false,
+  );
 }

@@ -1,0 +1,23 @@
+import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { describe, it } from "node:test";
+import { RealPrivateFiles } from "../../../../src/lib/platform/private-files.ts";
+import { cannotRun } from "../../../support/missing.ts";
+
+describe("a directory in memory", () => {
+  it("accepts its first file while other callers look it up", async (t) => {
+    const files = new RealPrivateFiles();
+    const name = `kvorum-test-${randomUUID()}`;
+    const directory = await files.memoryFolder(name);
+    if (directory === undefined) return cannotRun(t, "a tmpfs");
+    t.after(() => files.remove(directory));
+    for (let round = 0; round < 50; round++) {
+      const lookups = Array.from({ length: 4 }, () => files.memoryFolder(name));
+      await files.write(`${directory}/a`, Buffer.from("x"), { mode: 0o600, uid: -1, gid: -1 });
+      assert.deepEqual(new Set(await Promise.all(lookups)), new Set([directory]));
+      assert.equal(readFileSync(`${directory}/a`, "utf8"), "x");
+      await files.remove(directory);
+    }
+  });
+});

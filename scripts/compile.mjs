@@ -10,7 +10,7 @@ import { putFile } from "./put-file.mjs";
 const [name] = process.argv.slice(2);
 const { exports: cli, script } = load(name);
 const terminal = { env: {}, write() {}, print() {}, error() {} };
-for (const command of ["agent", "members"]) await cli.run([command, "-help"], terminal);
+for (const command of ["agent", "members"]) await cli.runCli([command, "-help"], terminal);
 // V8 accepts a cache only under the flags that were set when it was created.
 for (const flag of ["--hash-seed=0", "--min-semi-space-size=0", "--max-semi-space-size=0"])
   setFlagsFromString(flag);

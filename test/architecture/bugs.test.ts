@@ -19,7 +19,7 @@ describe("rejection handlers that log and continue", () => {
 
   it("are detected when they swallow bugs", () => {
     const [first, second] = [
-      "task.catch((error: unknown) => logger.warn(messageOf(error)));",
+      "task.catch((error: unknown) => logger.warn(getErrorMessage(error)));",
       "task.catch((error: unknown) => { crashOnBug(error); log.warn(); });",
     ];
     assert.deepEqual(

@@ -5,7 +5,7 @@ import { fileURLToPath } from "node:url";
 import { cannotRun } from "../../support/missing.ts";
 import { findMissingNetworkRequirement } from "../../support/network.ts";
 
-describe("KernelPath", { timeout: 120_000 }, () => {
+describe("KernelForwarder", { timeout: 120_000 }, () => {
   const missing =
     findMissingNetworkRequirement() ??
     (spawnSync("conntrack", ["--version"]).status === 0 ? undefined : "conntrack");

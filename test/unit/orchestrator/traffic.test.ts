@@ -25,7 +25,7 @@ async function createPublishedSwarm(): Promise<FakeSwarm> {
 const slots = ({ services }: TrafficChanges): readonly string[] =>
   services.flatMap(({ name, tasks }) => tasks.map((task) => `${name}@${task.nodeId}`)).sort();
 
-describe("TrafficDirectory", () => {
+describe("RoutingTablePublisher", () => {
   it("sends a full table, then deltas, and a full table for another leader's version", async () => {
     await using swarm = await createPublishedSwarm();
     const directory = new RoutingTablePublisher(swarm.context);

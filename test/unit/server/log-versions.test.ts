@@ -27,7 +27,7 @@ function createLeader(clusterVersion: number) {
   return { versions, state, changeRole };
 }
 
-describe("LogVersions", () => {
+describe("LogVersionTracker", () => {
   it("allows only version 0 until every server has reported to this leader", () => {
     const { versions, changeRole } = createLeader(0);
     assert.equal(versions.common, 0);

@@ -24,7 +24,7 @@ function setUp() {
   return { state, shared, of, reads: () => reads };
 }
 
-describe("SharedReads", () => {
+describe("CatalogReadCache", () => {
   it("counts large requests towards its limit", () => {
     const { of, reads } = setUp();
     of("web")();

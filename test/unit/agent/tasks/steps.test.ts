@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { getNextTaskStep, isLaterTaskState } from "../../../../src/agent/tasks/steps.ts";
 import { TASK_STATES, type TaskState } from "../../../../src/model/index.ts";
 
-describe("nextStep", () => {
+describe("getNextTaskStep", () => {
   const step = (state: TaskState, desired: TaskState): string => {
     const next = getNextTaskStep(state, desired);
     if (next.kind === "rest") return "rest";

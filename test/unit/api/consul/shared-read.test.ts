@@ -6,7 +6,7 @@ import { after, before, describe, it } from "node:test";
 import { enableSharedReadBuffer } from "../../../../src/api/consul/shared-read.ts";
 import { TestLog } from "./scripted-backend.ts";
 
-describe("readShared", () => {
+describe("enableSharedReadBuffer", () => {
   const log = new TestLog().logger;
   const server = createServer();
   before(() => once(server.listen(0, "127.0.0.1"), "listening"));

@@ -35,7 +35,7 @@ const NAMES =
   );
 const KNOWN = { nodeId: "805c7a9f-871e-9d66-b11f-03ac37f392b3", version: "1.8.7" };
 
-describe("debugConfig", () => {
+describe("buildDebugConfig", () => {
   it("has exactly the fields that Consul 1.8.7 reports", async () => {
     assert.deepEqual(
       Object.keys(buildDebugConfig(await load({ flags: { dev: true } }), KNOWN)).sort(),

@@ -26,7 +26,7 @@ function createFixture(script: ConstructorParameters<typeof ScriptedBackend>[0] 
   return { backend, local, removed, fired };
 }
 
-describe("RemovalNotifier", () => {
+describe("CatalogRemovalNotifier", () => {
   it("notifies the local agent directly of a removal from its own node", async () => {
     const { backend, removed, fired } = createFixture();
     await backend.call("Catalog.Deregister", {

@@ -73,7 +73,7 @@ describe("runTool", () => {
   });
 });
 
-describe("planRules", () => {
+describe("planIptablesChanges", () => {
   const owns = (chain: string): boolean => chain.startsWith("OWN");
   const desired = {
     chains: { filter: new Map([["OWN", ["-j ACCEPT"]]]) },

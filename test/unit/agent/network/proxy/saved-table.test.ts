@@ -7,7 +7,7 @@ import { createTempDirectory, removeDirectory } from "../../../../support/proces
 import { until } from "../../../../support/until.ts";
 import { PublishedService, Task } from "./published-service.ts";
 
-describe("SavedTable", { timeout: 60_000 }, () => {
+describe("RoutingTableStore", { timeout: 60_000 }, () => {
   it("serves ports from the saved table when no server is reachable, unless the file is corrupt or from a newer version", async () => {
     const directory = createTempDirectory("traffic");
     const file = join(directory, "traffic");

@@ -40,7 +40,7 @@ function change(cluster: Cluster, name: string, what: MembershipChange): Cluster
   return cluster.settle();
 }
 
-describe("planChange (thesis §4.1)", () => {
+describe("planMembershipChange (thesis §4.1)", () => {
   const now = buildRaftConfiguration([server("a"), server("b", "learner")]);
   for (const [what, outcome] of [
     [add("c"), "change"],

@@ -36,7 +36,7 @@ describe("UnixSender", () => {
     const receiver = spawn("python3", ["-c", RECEIVER, path], {
       stdio: ["ignore", "pipe", "inherit"],
     });
-    after(() => receiver.kill("SIGKILL"));
+    t.after(() => receiver.kill("SIGKILL"));
     if ((await Promise.race([once(receiver, "spawn"), once(receiver, "error")])).length > 0)
       return cannotRun(t, "Python 3, as a receiver of datagrams");
     const lines = createInterface({ input: receiver.stdout })[Symbol.asyncIterator]();

@@ -51,7 +51,11 @@ export default {
       until: /PublishedPort":30000/,
     },
     create("range", "-p 9000-9002:9000-9002"),
-    spec("range", "EndpointSpec"),
+    {
+      do: "docker service inspect range --format '{{json .Spec.EndpointSpec}}'",
+      sort: "Ports",
+      note: "the docker CLI expands a range in random order",
+    },
     {
       do: "docker service ls",
       until: /port .*1\/1/,

@@ -35,7 +35,10 @@ export default {
     { do: 'docker network ls --filter driver=overlay --format "{{.Name}}"', sort: true },
     on("h2", "network prune -f"),
     "docker volume rm data",
-    'docker system df -v --format "{{range .Volumes}}{{println .Name .Links}}{{end}}"',
+    {
+      do: 'docker system df -v --format "{{range .Volumes}}{{println .Name .Links}}{{end}}"',
+      sort: true,
+    },
     { do: 'docker inspect ${ct:web.1} --format "{{.Name}}"', note: "the name has a leading slash" },
     { do: "docker service ps web -q --no-trunc", save: "task" },
     { do: "docker rm -f ${ct:web.1}", note: "a task's container is removed manually" },

@@ -20,7 +20,8 @@ export class BootstrapPromises {
   }
 
   /**
-   * Makes the promise and returns an empty string, or returns the reason for rejecting the request.
+   * Promises to bootstrap only with the requesting coordinator. Returns an empty string on success,
+   * or the reason for rejection.
    */
   requestPromise({ founder, servers }: MethodRequest<"Status.Pledge">): string {
     const { id, lastLogIndex, snapshotIndex } = this.#raft.status();

@@ -1,8 +1,8 @@
 import { LABEL_MAX_BYTES, MAX_CACHEABLE_QUERY_BYTES } from "./limits.ts";
 
 /**
- * A response cache key, with the end of the question name so that its original case can be restored
- * in the response.
+ * A response cache key and the offset at which the question name ends. The offset is used to copy
+ * the query's original letter case into a cached response.
  */
 export interface ResponseCacheKey {
   readonly key: string;

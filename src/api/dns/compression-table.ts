@@ -1,7 +1,7 @@
 import { decodeLabel } from "./question.ts";
 
 const HEADER_BYTES = 12;
-/** Up to this many names, a linear search is faster than a map. */
+/** Maximum number of names for which a linear search is faster than a map lookup. */
 const LINEAR_SEARCH_MAX = 8;
 const UPPERCASE = /[A-Z]/;
 

@@ -115,7 +115,8 @@ class Writer {
   readonly #compress: boolean;
   readonly #question: Uint8Array;
   /**
-   * The question name. Empty if there is none, or for the root, which is no longer than a pointer.
+   * The question name, used as a compression target. Empty if there is no question or the name is
+   * the root, where a pointer would save no space.
    */
   readonly #questionName: string;
   /** Created on first use of a name other than the question name. */
@@ -254,7 +255,8 @@ class Writer {
     if ((name === "" || name !== this.#questionName) && !isName(name)) return false;
     switch (data.kind) {
       case "bytes":
-        return data.bytes.length <= TCP_MAX_BYTES; // metadata in a TXT record may be longer
+        // node metadata in a TXT record can exceed this limit
+        return data.bytes.length <= TCP_MAX_BYTES;
       case "name":
       case "srv":
         return isName(data.target);

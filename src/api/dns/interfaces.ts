@@ -27,7 +27,7 @@ export interface LocalRead<M extends LocalMethod> {
  */
 export interface LocalReads {
   read<M extends LocalMethod>(method: M, request: MethodRequest<M>): LocalRead<M>;
-  /** Returns this server's current leader contact status. */
+  /** Returns whether this server knows a leader and how long ago it last heard from it. */
   contact(): Omit<ReadMeta, "index">;
   /**
    * Executes a prepared query locally. Returns `undefined` if it needs an RPC. Throws `not-found`.
@@ -41,8 +41,8 @@ export interface LocalReads {
 export interface LocalExecution {
   readonly execution: MethodResponse<"Query.Execute">;
   /**
-   * True if the instances are unordered and the caller must shuffle them. Otherwise they are
-   * specific to this client and cannot be watched.
+   * True if the caller must shuffle the instances. If false, they are already ordered for this
+   * client, and the result cannot be watched.
    */
   readonly byChance: boolean;
   watch(changed: () => void): Disposable;

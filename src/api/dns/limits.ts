@@ -23,14 +23,14 @@ export const LABEL_MAX_BYTES = 63;
 export const POINTER_MAX_OFFSET = 0x3fff;
 
 /**
- * Maximum cached wire-format names. Covers a few thousand nodes and queried names in a few
- * megabytes.
+ * Maximum number of wire-format names to cache. This is enough for a few thousand nodes and uses a
+ * few megabytes.
  */
 export const MAX_CACHED_WIRE_NAMES = 8_192;
 
 /**
- * Maximum cached lookup results. They are shared by equivalent queries and only reference existing
- * state rows.
+ * Maximum number of lookup results to cache. Entries are small because they only reference existing
+ * rows in the state store.
  */
 export const MAX_CACHED_LOOKUPS = 16_384;
 
@@ -82,22 +82,22 @@ export const MAX_RESPONSE_CACHE_BYTES = 16 * 1024 * 1024;
 export const MAX_CACHEABLE_QUERY_BYTES = 512;
 
 /**
- * Number of shuffled variants cached per response, and how often each is served before it is
- * reshuffled.
+ * Number of differently shuffled copies cached for each response, and the number of times a copy is
+ * served before it is reshuffled.
  */
 export const CACHED_VARIANTS = 8;
 export const MAX_VARIANT_USES = 64;
 
 /**
- * Slots in the table that detects repeated queries and lookups for cache admission. Each takes 12
- * bytes.
+ * Size of the hash table that detects repeated queries and lookups, which are the only ones cached.
+ * Each slot takes 12 bytes.
  */
 export const REPEAT_DETECTOR_SLOTS = 65_536;
 
 /**
- * Cache lifetime of responses that are ACL-filtered or shuffled. Shuffled responses need several
- * variants, which pays off only for frequent queries. Also the interval for rechecking leader
- * contact.
+ * Cache lifetime of ACL-filtered or shuffled responses. It is short because caching several
+ * shuffled copies is only worthwhile for frequent queries. This is also how often the server checks
+ * when it last heard from the leader.
  */
 export const SHORT_CACHE_TTL_MS = 1_000;
 /**

@@ -175,7 +175,7 @@ export class LookupResolver {
     const { lastContactMs } = local.contact();
     if (lastContactMs > settings.maxStaleMs) return undefined;
     this.#countIfStale(lastContactMs);
-    // No watch fires when permissions change.
+    // ACL changes do not trigger a watch, so an ACL-filtered index must expire by age.
     if (
       this.isGuarded &&
       this.#reverse !== undefined &&

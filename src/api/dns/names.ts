@@ -101,7 +101,7 @@ export function getSubdomainLabels(
 /** Splits a name at unescaped dots. */
 function splitLabels(name: string): readonly string[] {
   if (name.includes("\\")) return name.match(/(?:\\.|[^.\\])+/g) ?? [];
-  // Avoid `split`, which would intern the labels of one-off names.
+  // Avoid `split`, which would intern every label, even for names that are queried only once.
   const labels: string[] = [];
   let from = 0;
   for (let dot = name.indexOf("."); dot !== -1; dot = name.indexOf(".", from)) {

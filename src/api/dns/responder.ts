@@ -53,7 +53,10 @@ export class DnsResponder {
   readonly #options: DnsResponderOptions;
   readonly #cache = new ResponseCache();
   #settings: DnsSettings;
-  /** When leader contact was last checked to validate the cache. */
+  /**
+   * Time of the last staleness check, which clears the cache if the server has not heard from the
+   * leader recently.
+   */
   #contactCheckedAt = 0;
 
   constructor(options: DnsResponderOptions) {
@@ -215,8 +218,8 @@ export class DnsResponder {
   }
 
   /**
-   * Clears the cache if leader contact is too old. A server's state can go stale without any watch
-   * firing.
+   * Clears the cache if the server has not heard from the leader recently. Local state can become
+   * stale without triggering any watch.
    */
   #checkLeaderContact(now: MonotonicMs): void {
     this.#contactCheckedAt = now;
@@ -244,7 +247,7 @@ export class DnsResponder {
     bytes: Buffer,
     client: DnsClientInfo,
   ): Promise<DnsResponseMessage> {
-    // Complete a truncated question section before forwarding it.
+    // If the query's question section is cut short, pad it before forwarding the query.
     const end = HEADER_BYTES + question.questionBytes.length;
     const whole =
       bytes.length >= end

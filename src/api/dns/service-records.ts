@@ -136,7 +136,8 @@ function buildDirectRecords(
     return outer === node.address
       ? recordsForNode(outer, instance, question, ttl, context)
       : recordsForIp(outer, instance, question, ttl, context);
-  // Use the node's address if the service's address is its own name, which would cause a loop.
+  // If the service's address is the queried name itself, a CNAME would loop, so use the node's
+  // address.
   return stripTrailingDot(own).toLowerCase() === question.name.toLowerCase()
     ? recordsForNode(outer, instance, question, ttl, context)
     : undefined;

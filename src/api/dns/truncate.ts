@@ -54,8 +54,8 @@ export function truncateReply(
       keep(count);
       return replySize(reply, compress);
     };
-    // As in Consul, a slightly oversized response always loses an answer, while a much larger one
-    // may lose only its other sections.
+    // As in Consul, always drop at least one answer if the response is slightly over the limit. If
+    // it is far over, dropping only authority and additional records is allowed.
     const most = length - limit.offered > LARGE_OVERFLOW_BYTES ? all.length + 1 : all.length;
     const fitting = findMaxFittingCount({ most, least, room: limit.bytes, sizeOf });
     reply.answers = all;
@@ -80,8 +80,8 @@ function getSizeLimit(
 }
 
 /**
- * Returns an upper bound on the records worth building for this query: as many as could fit, plus
- * one to detect truncation.
+ * Returns the maximum number of records to build for this query: the number that could fit in the
+ * response, plus one to detect truncation.
  */
 export function maxUsefulRecords(question: Question, transport: "udp" | "tcp"): number {
   return Math.ceil(getSizeLimit(question, transport).bytes / MIN_RECORD_BYTES) + 1;
@@ -120,8 +120,8 @@ function findMaxFittingCount({ least, most, room: limit, sizeOf }: FitSearch): n
 }
 
 /**
- * A response that exceeds the size limit by more than this counts as much too large. Matches
- * Consul.
+ * Number of bytes over the size limit above which truncation may keep all answers and drop only
+ * other sections. Matches Consul.
  */
 const LARGE_OVERFLOW_BYTES = 100;
 /** Size of an A record with a compressed name. */

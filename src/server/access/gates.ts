@@ -190,7 +190,7 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Swarm.JoinVersion": {
     enter: (requester, { nodeId }) => checkSwarmNode(requester, nodeId, "write"),
   },
-  "Swarm.Authorities": OPEN, // already public in the TLS handshake
+  "Swarm.Authorities": OPEN, // the CA certificates are already public through the TLS handshake
   "Swarm.Restricted": OPEN,
   "Swarm.RenewToken": { enter: checkTokenRenewal },
   "Swarm.Assignments": {
@@ -291,8 +291,8 @@ function checkTaskOwner(
 }
 
 /**
- * Requires write access to the node, or operator write access if the node is unknown. For methods
- * that do not look up the node, where a made-up ID must not bypass the check.
+ * Requires write access to the node, or operator write access if the node is unknown. Used for
+ * methods that do not verify that the node exists, so that a fake node ID cannot bypass the check.
  */
 function checkKnownNode(
   { may, state }: AuthorizationContext,
@@ -305,8 +305,8 @@ function checkKnownNode(
 }
 
 /**
- * Requires access to the agent's own node. An unknown ID passes, so that a removed node learns of
- * its removal.
+ * Requires access to the agent's own node. Allows unknown node IDs, so that a removed node can find
+ * out that it was removed.
  */
 function checkSwarmNode(
   { may, state }: AuthorizationContext,

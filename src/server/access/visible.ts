@@ -105,8 +105,8 @@ export function filterPreparedQuery(
 }
 
 /**
- * Filters the results with the query's own token, if it has one, instead of the caller's. Removes
- * that token from the response.
+ * Filters prepared query results using the token stored in the query, or the caller's token if
+ * there is none. Removes the stored token from the response.
  */
 export function filterQueryResults(
   requester: AuthorizationContext,

@@ -24,7 +24,7 @@ interface Row {
 }
 
 /**
- * Caches the last sorted selection of each instance list, so that paging through it sorts only
+ * Caches the latest filtered and sorted rows of each instance list, so that pagination sorts only
  * once.
  */
 const lastSorted = new WeakMap<

@@ -10,11 +10,11 @@ const RUN_1 = { JobIteration: { Index: 1 } };
 interface Poll {
   readonly service: object;
   readonly tasks: readonly object[];
-  /** Further requests of this poll, with their responses. */
+  /** Additional requests expected during this poll, with their responses. */
   readonly more?: Readonly<Record<string, unknown>>;
 }
 
-/** Runs `service update` against an agent that responds with one poll after the other. */
+/** Runs `service update` against a fake agent that returns the scripted poll results in order. */
 async function update(spec: object, polls: readonly Poll[]) {
   const service = {
     ID,

@@ -36,8 +36,8 @@ function bootstrapNotAllowedError(last: number): KvorumError {
 }
 
 /**
- * Returns a no-op write to the management policy, so that the later of two concurrent bootstraps
- * conflicts.
+ * Returns a no-op write to the management policy, so that if two bootstraps run concurrently, the
+ * second fails with a conflict.
  */
 function buildConflictGuard({ state }: ServerContext): readonly AclChange[] {
   const policy = state.acl.get("aclPolicies", MANAGEMENT_POLICY_ID).value;

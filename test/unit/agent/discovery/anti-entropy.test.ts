@@ -157,7 +157,7 @@ describe("anti-entropy", () => {
     assert.deepEqual([...catalog.services.keys()], ["web"]);
   });
 
-  it("promptly restores lost catalog entries after a server joins, even when it was in sync", async () => {
+  it("restores lost catalog entries soon after a server joins, even if the agent was already in sync", async () => {
     const { agent, catalog, clock } = await startAgent({ int: (below) => below - 1, members: 10 });
     await agent.registerService(
       service("web", { checks: [check({ ttlMs: 90_000 })] }),
@@ -193,7 +193,7 @@ describe("anti-entropy", () => {
     );
   });
 
-  it("retries a rejected write before the interval ends without blocking other writes", async () => {
+  it("retries a rejected write before the next full sync and does not block other writes", async () => {
     const { agent, catalog, clock } = await startAgent();
     catalog.fault = new KvorumError("permission-denied", "Permission denied");
     await agent.registerService(service("web"), KEEP_EXISTING_CHECKS);

@@ -242,7 +242,7 @@ describe("health checks", () => {
     assert.equal(agent.services().length, 0);
   });
 
-  it("measures the critical time from the first critical result with a monotonic clock", async () => {
+  it("measures how long a check has been critical from its first critical result, using a monotonic clock", async () => {
     const { agent, clock } = await startAgent({
       settings: { deregisterMinMs: 1_000, reapIntervalMs: 1_000 },
     });
@@ -256,7 +256,7 @@ describe("health checks", () => {
     assert.equal(agent.services().length, 0);
   });
 
-  it("resets the critical time when the service is re-registered", async () => {
+  it("resets the deregistration timer of a critical service when it is re-registered", async () => {
     const { agent, clock } = await startAgent({
       settings: { deregisterMinMs: 1_000, reapIntervalMs: 1_000 },
       web: async () => ({ status: 500 }),

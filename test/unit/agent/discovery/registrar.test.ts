@@ -120,7 +120,7 @@ describe("agent registrations", () => {
     assert.equal(status(), "warning");
   });
 
-  it("leaves the old service name and tags on a retained check while updating the catalog", async () => {
+  it("updates the catalog but keeps the old service name and tags on an existing local check", async () => {
     const { agent, clock, catalog } = await startAgent();
     await agent.registerService(
       service("web", { id: "w", tags: ["a"], checks: [TTL] }),

@@ -162,7 +162,7 @@ describe("removal from the catalog", () => {
 });
 
 describe("registration after a removal", () => {
-  it("takes precedence across a partition and a restart, even if unchanged", async () => {
+  it("overrides the removal across a partition and a restart, even if the definition is unchanged", async () => {
     for (const again of [WEB, { ...WEB, port: 81 }]) {
       const fixture = await startWithWebService();
       fixture.cut = true;
@@ -175,7 +175,7 @@ describe("registration after a removal", () => {
     }
   });
 
-  it("takes precedence when the agent has not yet learned of the removal", async () => {
+  it("overrides a removal that the agent has not yet learned of", async () => {
     const fixture = await startWithWebService();
     await fixture.remove({ serviceId: "web" });
     await fixture.agent.registerService(WEB, KEEP_EXISTING_CHECKS);
@@ -196,7 +196,7 @@ describe("registration after a removal", () => {
     }
   });
 
-  it("takes precedence for an individual check", async () => {
+  it("overrides the removal of an individual check", async () => {
     const fixture = await startWithWebService();
     fixture.cut = true;
     await fixture.remove({ checkId: "beat" });

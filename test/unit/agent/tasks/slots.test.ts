@@ -26,7 +26,7 @@ describe("the runner", () => {
   after(() => removeDirectory(directory));
 
   for (const [number, [name, replace]] of Object.entries(SUCCESSIONS).entries()) {
-    it(`waits for the end of a predecessor that ${name}`, async () => {
+    it(`waits for the previous task to exit when that task ${name}`, async () => {
       const log = join(directory, `log${number}`);
       const readLog = (): string[] =>
         existsSync(log) ? readFileSync(log, "utf8").trim().split("\n") : [];

@@ -136,7 +136,7 @@ describe("every HTTP route", () => {
     ],
   ];
   for (const [who, policy, caller, allowed] of matrix)
-    it(`is limited to the classes ${allowed.join(", ")} for ${who}`, async () => {
+    it(`allows ${who} to call only these route classes: ${allowed.join(", ")}`, async () => {
       for (const route of ROUTES) {
         const actual = await isAllowed(
           policy,

@@ -67,7 +67,7 @@ async function read(
   return text;
 }
 
-/** A server whose reads always have a new, incompressible result. */
+/** Starts a server that returns a new, incompressible result for every read. */
 async function startBusy(): Promise<{ port: number; reads: () => number }> {
   let index = 0;
   const { port } = await start({

@@ -106,7 +106,7 @@ describe("a swarm network", () => {
       assert.deepEqual(await create(other), { Image: "a", HostConfig: other });
   });
 
-  it("that is not attachable causes a descriptive error on container start", async () => {
+  it("fails a container start with a descriptive error if the network is not attachable", async () => {
     await using api = await Door.open((request, response) => {
       const name = (request.url ?? "").split("/")[3];
       const message =
@@ -175,7 +175,7 @@ describe("a swarm network", () => {
     assert.deepEqual((await api.send("GET", "/v1.41/networks/app")).json, plain);
   });
 
-  it("that is predefined is selected only by ID or swarm scope", async () => {
+  it("matches a predefined network only when requested by ID or with swarm scope", async () => {
     await using api = await startWithNetworks(["bridge"]);
     const getId = async (path: string): Promise<unknown> =>
       ((await api.send("GET", path)).json as { readonly Id?: string }).Id;

@@ -168,7 +168,7 @@ describe("Rpc over TLS", () => {
     assert.equal((await late.greet(patient.address)).id, patient.self.id);
   });
 
-  it("lets a client without a certificate only request one (auto_encrypt)", async () => {
+  it("allows a client without a certificate to make only certificate requests (auto_encrypt)", async () => {
     const server = await start(await createSecurity({ ...ALL, givesCertificates: true }));
     server.serve(
       createFakeBackend({ "Status.Leader": () => Promise.resolve("somebody" as never) }),

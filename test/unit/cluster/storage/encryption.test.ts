@@ -149,7 +149,7 @@ describe("encryption of the data directory", () => {
     });
   });
 
-  it("encrypts files that an earlier version left in plain text, but not the operator's", async () => {
+  it("encrypts plaintext files from an earlier version but leaves operator-created files unchanged", async () => {
     await using server = await TestDataDir.create();
     const key = await server.key("key");
     await server.use(key, async () => void (await server.waitUntilEncrypted()));

@@ -23,7 +23,7 @@ async function createFile(bench: StorageFixture): Promise<FormatFile> {
 }
 
 describe("the data format number", () => {
-  it("keeps the numbers of earlier releases until the log version increases, and never decreases", async () => {
+  it("stays compatible with earlier releases until the log version increases, and never decreases", async () => {
     await using bench = await StorageFixture.create();
     const file = await createFile(bench);
     await file.update({ encrypted: true });

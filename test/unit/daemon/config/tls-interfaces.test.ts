@@ -33,7 +33,7 @@ const OVERRIDES: Record<string, readonly [string | boolean, Partial<RuntimeConfi
 
 describe("tls.<interface>", () => {
   for (const { key, effect } of ALL_SETTINGS.filter((setting) => setting.key.startsWith("tls."))) {
-    it(`${key} changes no other interface`, async () => {
+    it(`setting ${key} does not affect other interfaces`, async () => {
       const [, section = "", name = ""] = key.split(".");
       const [value, fields] = OVERRIDES[name] ?? assert.fail(`add ${name} to OVERRIDES`);
       const { tls: base } = await loadServerConfig({ tls: { defaults: DEFAULTS } });

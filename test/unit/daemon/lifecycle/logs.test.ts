@@ -189,7 +189,7 @@ describe("service logs", { timeout: 60_000 }, () => {
     assert.deepEqual(await collectTexts(cluster.gather()), ["one 1"]);
   });
 
-  it("reports an unavailable node to a follower without waiting for the end", async () => {
+  it("reports an unavailable node to a client following the logs before the stream ends", async () => {
     const cluster = new Cluster();
     cluster.node("dead", undefined, "down");
     cluster.task("one", "dead");

@@ -40,7 +40,7 @@ function withTls(tls: Partial<RuntimeConfig["tls"]>): RuntimeConfig {
 }
 
 describe("loadHttpsOptions", () => {
-  it("returns undefined for a port without a certificate or key, as Consul tolerates", async () => {
+  it("returns undefined if the port has no certificate or key, which Consul also allows", async () => {
     const config = withTls({});
     assert.equal(
       await loadHttpsOptions(

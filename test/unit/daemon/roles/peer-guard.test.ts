@@ -143,7 +143,7 @@ describe("every RPC method and stream", () => {
     ],
   ];
   for (const [who, setup, name, allowed] of matrix)
-    it(`is limited to the classes [${allowed.join(", ")}] for ${who}`, async () => {
+    it(`allows ${who} to call only these RPC classes: [${allowed.join(", ")}]`, async () => {
       const backend = createRestrictedBackend(setup, createPeer(name));
       for (const method of Object.keys(RPC_METHODS) as MethodName[])
         assert.equal(

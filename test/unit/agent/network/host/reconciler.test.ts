@@ -96,7 +96,7 @@ describe("planIptablesChanges", () => {
     assert.deepEqual(plan("-A FORWARD -j USER", "-A FORWARD -j OTHER", "-A FORWARD -j OWN"), []);
   });
 
-  it("moves a hook behind the rule that must come first", () => {
+  it("reorders a jump rule so that it follows the rule that must come first", () => {
     assert.deepEqual(plan("-A FORWARD -j OWN", "-A FORWARD -j USER"), [
       "-D FORWARD -j OWN",
       "-I FORWARD 2 -j OWN",

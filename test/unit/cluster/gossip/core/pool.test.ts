@@ -15,7 +15,7 @@ const createConvergedPool = (size: number, seed: number, loss = 0): Pool => {
 
 describe("a simulated gossip pool", () => {
   for (const size of [2, 3, 10, 60]) {
-    it(`of ${size} converges from one seed member and stays quiet`, () => {
+    it(`converges from one seed member and raises no suspicions with ${size} members`, () => {
       const pool = createConvergedPool(size, size);
       pool.run(60_000);
       assert.equal(pool.notes.get("suspected") ?? 0, 0);

@@ -69,7 +69,7 @@ function compareFields(message: DatagramMessage | StreamMessage, decoded: Decode
   }
 }
 
-describe("wire: single messages of real agents", () => {
+describe("decoding gossip messages captured from real agents", () => {
   const { messages } = vectors<{
     messages: { kind: string; hex: string; decoded: Decoded; rewriteGivesSameBytes: boolean }[];
   }>("messages");
@@ -119,7 +119,7 @@ describe("wire: single messages of real agents", () => {
   });
 });
 
-describe("wire: whole datagrams of real agents", () => {
+describe("decoding UDP datagrams captured from real agents", () => {
   const { datagrams } = vectors<{
     datagrams: { holds: string[]; hex: string; decoded: Decoded }[];
   }>("datagrams");
@@ -160,7 +160,7 @@ describe("wire: whole datagrams of real agents", () => {
   });
 });
 
-describe("wire: streams of real agents", () => {
+describe("decoding TCP streams captured from real agents", () => {
   const streams = vectors<{
     exchanges: {
       request: { hex: string; decoded: Decoded };

@@ -77,7 +77,7 @@ describe("EntryLog", () => {
     [10, 3 * EACH - 1, 2],
     [10, 1, 1],
   ] as const) {
-    it(`slices at most ${maxEntries} entries of ${maxBytes} bytes: ${count} of 4`, () => {
+    it(`returns ${count} of 4 entries when a slice is limited to ${maxEntries} entries and ${maxBytes} bytes`, () => {
       assert.equal(
         new EntryLog(entries([1, 1, 1, 1, 1]), undefined).slice(2, maxEntries, maxBytes).length,
         count,
@@ -148,7 +148,7 @@ describe("entriesConsistentWithSnapshot", () => {
     [[3, 3], 6, meta(5, 2), 2],
     [[1, 2], 4, meta(5, 2), 2],
   ] as const) {
-    it(`keeps ${kept} of ${terms.length} entries from ${first} on beside ${snapshot === undefined ? "no snapshot" : `a snapshot at ${snapshot.index}`}`, () => {
+    it(`keeps ${kept} of ${terms.length} entries when the log starts at index ${first} and there is ${snapshot === undefined ? "no snapshot" : `a snapshot at index ${snapshot.index}`}`, () => {
       assert.equal(entriesConsistentWithSnapshot(entries(terms, first), snapshot).length, kept);
     });
   }

@@ -56,7 +56,7 @@ describe("tally (Raft paper §5.2)", () => {
     [5, 3, 2, "won"],
     [5, 2, 3, "lost"],
   ] as const) {
-    it(`${granted} for and ${refused} against of ${voters}: ${outcome}`, () =>
+    it(`returns ${outcome} when ${granted} of ${voters} voters grant the vote and ${refused} reject it`, () =>
       assert.equal(tallyVotes(voters, granted, refused), outcome));
   }
 });

@@ -132,7 +132,7 @@ function play(text: string): string {
   return out.join("\n");
 }
 
-describe("RaftCore tells its stories as written (test/fixtures/transcripts/raft, UPDATE=1 rewrites)", () => {
+describe("RaftCore matches the golden transcripts in test/fixtures/transcripts/raft (UPDATE=1 regenerates them)", () => {
   for (const file of readdirSync(TRANSCRIPT_DIR).filter((name) => name.endsWith(".txt"))) {
     it(file, () => {
       const written = readFileSync(`${TRANSCRIPT_DIR}${file}`, "utf8");

@@ -114,7 +114,7 @@ describe("signals", { timeout: 120_000 }, () => {
     const listed = of(holder.pid, "cmdline");
     assert.match(listed, /kvorum lock -http-addr=\S+ -token=\*\*\* jobs\/listed /);
     assert.doesNotMatch(listed, /s3cret/);
-    assert.equal(of(holder.pid, "comm"), "node\n");
+    assert.equal(of(holder.pid, "comm"), of(process.pid, "comm"), "the thread keeps its name");
     assert.equal(isAlive(program), true);
     holder.signal("SIGTERM");
     await holder.exited;

@@ -27,7 +27,7 @@ eventually() {
 api() { curl -sf -H "X-Consul-Token: ${KVORUM_HTTP_TOKEN:-}" "http://127.0.0.1:8500/v1/$1"; }
 create() { kvorum service create --detach --name "$@" > /dev/null; }
 tasks() { api "engine/tasks?filters=%7B%22service%22:%5B%22$1%22%5D%7D"; }
-running() { tasks "$1" | jq -e '.[] | select(.Status.State == "running") | .Status.ContainerStatus'; }
+running() { tasks "$1" | jq -e '.[] | select(.Status.State == "running") | .Status.ContainerStatus' | grep .; }
 pid_of() { running "$1" | jq .PID; }
 container_of() { running "$1" | jq -r .ContainerID; }
 log_of() { cat "/var/lib/kvorum/tasks/processes/$(tasks "$1" | jq -r '.[0].ID')/output"; }

@@ -59,6 +59,7 @@ export {
 } from "./workload/assignment-changes.ts";
 export * from "./workload/calls.ts";
 export * from "./workload/capabilities.ts";
+export type * from "./workload/container.ts";
 export {
   type ExpansionContext,
   expandContainerSpec,
@@ -72,10 +73,13 @@ export type {
   VolumeRelease,
 } from "./workload/explanation.ts";
 export { isSwarmId, newSwarmId } from "./workload/ids.ts";
+export * from "./workload/instances.ts";
 export type * from "./workload/logs.ts";
 export * from "./workload/network-options.ts";
+export type * from "./workload/ownership.ts";
 export { isProcessImage } from "./workload/process-image.ts";
 export { getUnsupportedProcessOptions, isProcessUlimit } from "./workload/process-options.ts";
+export type * from "./workload/routing.ts";
 export * from "./workload/rows.ts";
 export type * from "./workload/spec.ts";
 export type * from "./workload/traffic.ts";

@@ -30,6 +30,9 @@ export function createOrchestratorContext(
         "networks",
         "secrets",
         "configs",
+        "volumes",
+        "endpoints",
+        "routes",
       );
       return watch.wait(changed);
     },

@@ -33,3 +33,12 @@ export function findPeerProgram(path: string): string | undefined {
   const full = join(PEERS, "root", path);
   return existsSync(full) ? full : undefined;
 }
+
+/**
+ * Returns the path of a current release that scripts/peers installs, or `undefined` if it is not
+ * installed. `name` is its directory, such as `compose`, and `program` is its executable.
+ */
+export function findCurrentProgram(name: string, program = name): string | undefined {
+  const full = join(PEERS, "current", name, "bin", program);
+  return existsSync(full) ? full : undefined;
+}

@@ -1,4 +1,7 @@
 import type { BatchWriteResult, ObjectRow, TableChange } from "../changes.ts";
+import type { ContainerStatus } from "./container.ts";
+import type { Ownership } from "./ownership.ts";
+import type { EndpointRow, RouteRow } from "./routing.ts";
 import type {
   ConfigSpec,
   EndpointSpec,
@@ -10,6 +13,7 @@ import type {
   ServiceSpec,
   SwarmSpec,
   TaskSpec,
+  VolumeSpec,
 } from "./spec.ts";
 
 /**
@@ -316,6 +320,8 @@ export interface TaskRow extends Row {
    * Restart history of earlier tasks in this slot with the same spec. Absent if there were none.
    */
   readonly restarts?: TaskRestarts;
+  /** The volume object behind each persistent `TaskVolume`. Set when the task is scheduled. */
+  readonly volumes?: readonly { readonly name: string; readonly volumeId: string }[];
 }
 
 export interface TaskRestarts {
@@ -344,6 +350,12 @@ export interface TaskStatus {
   readonly ports: readonly PortConfig[];
   /** When the task started running. Set by the leader. */
   readonly startedAt?: number;
+  /** False while a running task must not receive traffic. Unlike `state`, it can change back. */
+  readonly ready?: boolean;
+  /** When `ready` last changed. Set by the leader. */
+  readonly readyChangedAt?: number;
+  /** In the order of `listContainers`. Absent for a task that is a single Swarm container. */
+  readonly containers?: readonly ContainerStatus[];
 }
 
 export interface TaskNetwork {
@@ -408,7 +420,7 @@ export interface AttachedContainer {
    */
   readonly names?: readonly string[];
 }
-export interface NetworkSpec {
+export interface NetworkSpec extends Ownership {
   readonly Name: string;
   readonly Labels: Labels;
   readonly Driver: string;
@@ -439,6 +451,14 @@ export interface ConfigRow extends Row {
   readonly spec: ConfigSpec;
 }
 
+/** A local volume. It is bound to the node of the first task that uses it. */
+export interface VolumeRow extends Row {
+  readonly spec: VolumeSpec;
+  readonly binding?: VolumeBinding;
+  /** Requests deletion. The row is deleted once the node has removed the data. */
+  readonly removing?: boolean;
+}
+
 /** Maps each table to its row type. */
 export interface SwarmRows {
   readonly clusters: ClusterRow;
@@ -448,6 +468,9 @@ export interface SwarmRows {
   readonly networks: NetworkRow;
   readonly secrets: SecretRow;
   readonly configs: ConfigRow;
+  readonly volumes: VolumeRow;
+  readonly endpoints: EndpointRow;
+  readonly routes: RouteRow;
 }
 export type SwarmTable = keyof SwarmRows;
 export const SWARM_TABLES = [
@@ -458,6 +481,9 @@ export const SWARM_TABLES = [
   "networks",
   "secrets",
   "configs",
+  "volumes",
+  "endpoints",
+  "routes",
 ] as const satisfies readonly SwarmTable[];
 
 /** A change to an orchestrator object. */

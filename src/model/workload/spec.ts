@@ -1,11 +1,14 @@
 /**
- * The types in this file mirror the specs of Docker Engine API 1.41 and are shared by the API, the
- * store and the planners. Stored specs have been validated and normalized by the API. Durations are
- * in nanoseconds, and sizes are in bytes.
+ * The workload model, to which the Docker, Compose and Kubernetes front ends translate. It is a
+ * superset of Swarm's model and keeps its field names, so that older rows need no migration. Stored
+ * specs are validated and normalized. Durations are in nanoseconds, and sizes are in bytes.
  */
+import type { ContainerOptions, TaskOptions } from "./container.ts";
+import type { Ownership } from "./ownership.ts";
+
 export type Labels = Readonly<Record<string, string>>;
 
-export interface Annotations {
+export interface Annotations extends Ownership {
   readonly Name: string;
   readonly Labels: Labels;
 }
@@ -18,22 +21,56 @@ export interface ServiceSpec extends Annotations {
   /** Legacy field used by older clients. Applies if the task template lists no networks. */
   readonly Networks?: readonly NetworkAttachmentConfig[];
   readonly EndpointSpec?: EndpointSpec;
+  /** No task of the current spec starts until all dependencies are satisfied. */
+  readonly DependsOn?: readonly ServiceDependency[];
+  /**
+   * Gives replicas a stable identity: a slot never has two live tasks, scaling down removes the
+   * highest slots, and updates go from the highest slot to the lowest. With `ordered`, a slot also
+   * starts only when all lower slots are ready, and stops only when all higher ones have stopped.
+   */
+  readonly Identity?: "ordered" | "parallel";
+  /** Stops all tasks and creates none, but keeps the task history and a job's progress. */
+  readonly Suspended?: boolean;
 }
+
+export interface ServiceDependency {
+  readonly Service: string;
+  /** The state that the other service's current spec must have reached. */
+  readonly Condition: "started" | "ready" | "completed";
+  /** Ignores the dependency if the service does not exist or has failed. */
+  readonly Optional?: boolean;
+}
+
+/** A conjunction of label requirements. An empty selector matches everything. */
+export type LabelSelector = readonly {
+  readonly Key: string;
+  readonly Operator: "in" | "not-in" | "exists" | "absent" | "greater" | "less";
+  readonly Values?: readonly string[];
+}[];
 
 /** Exactly one field is set. */
 export interface ServiceMode {
   readonly Replicated?: { readonly Replicas?: number };
   readonly Global?: Readonly<Record<string, never>>;
-  readonly ReplicatedJob?: { readonly MaxConcurrent?: number; readonly TotalCompletions?: number };
+  readonly ReplicatedJob?: {
+    readonly MaxConcurrent?: number;
+    readonly TotalCompletions?: number;
+    /** Ends the run once more than this many tasks have failed, across all slots. */
+    readonly MaxFailures?: number;
+  };
   readonly GlobalJob?: Readonly<Record<string, never>>;
 }
 
-export interface TaskSpec {
+export interface TaskSpec extends TaskOptions<ContainerSpec> {
+  /** The main container. */
   readonly ContainerSpec?: ContainerSpec;
   readonly NetworkAttachmentSpec?: { readonly ContainerID: string };
   readonly Resources?: {
     readonly Limits?: Resources & { readonly Pids?: number };
     readonly Reservations?: Resources;
+    /** Swap in addition to the memory limit, or -1 for unlimited. */
+    readonly SwapBytes?: number;
+    readonly MemorySwappiness?: number;
   };
   readonly RestartPolicy?: RestartPolicy;
   readonly Placement?: Placement;
@@ -44,7 +81,7 @@ export interface TaskSpec {
   readonly Runtime?: string;
 }
 
-export interface ContainerSpec {
+export interface ContainerSpec extends ContainerOptions {
   /**
    * The image `process` runs `Command` and `Args` as a plain process on the node instead of in a
    * container.
@@ -59,6 +96,7 @@ export interface ContainerSpec {
   readonly User?: string;
   readonly Groups?: readonly string[];
   readonly Privileges?: unknown;
+  readonly OomScoreAdj?: number;
   readonly Init?: boolean;
   readonly StopSignal?: string;
   readonly TTY?: boolean;
@@ -94,18 +132,27 @@ export interface Healthcheck {
   readonly Interval?: number;
   readonly Timeout?: number;
   readonly StartPeriod?: number;
+  readonly StartInterval?: number;
   readonly Retries?: number;
 }
 
 export interface Mount {
+  /** `bind`, `volume`, `tmpfs`, or `task` for the `TaskVolume` that `Source` names. */
   readonly Type?: string;
   readonly Source?: string;
   readonly Target?: string;
   readonly ReadOnly?: boolean;
   readonly Consistency?: string;
-  readonly BindOptions?: { readonly Propagation?: string; readonly NonRecursive?: boolean };
+  readonly BindOptions?: {
+    readonly Propagation?: string;
+    readonly NonRecursive?: boolean;
+    /** Creates the source directory if it does not exist. */
+    readonly CreateMountpoint?: boolean;
+  };
   readonly VolumeOptions?: {
     readonly NoCopy?: boolean;
+    /** Mounts only this path within the volume. Also applies to mounts of type `task`. */
+    readonly Subpath?: string;
     readonly Labels?: Labels;
     readonly DriverConfig?: { readonly Name?: string; readonly Options?: Labels };
   };
@@ -153,6 +200,20 @@ export interface Placement {
   readonly Preferences?: readonly { readonly Spread?: { readonly SpreadDescriptor: string } }[];
   readonly MaxReplicas?: number;
   readonly Platforms?: readonly Platform[];
+  /** The node's labels, including the well-known ones, must match at least one selector. */
+  readonly NodeSelectors?: readonly LabelSelector[];
+  /** Avoids or seeks nodes that run matching tasks of the same namespace. */
+  readonly Affinities?: readonly TaskAffinity[];
+  /** Also schedules on paused nodes, as node agents require. */
+  readonly AllowPaused?: boolean;
+}
+export interface TaskAffinity {
+  readonly Selector: LabelSelector;
+  /** The node label whose value defines which nodes count as the same location. */
+  readonly TopologyKey: string;
+  readonly Effect: "attract" | "repel";
+  /** If false, the rule is only a preference. */
+  readonly Required: boolean;
 }
 export interface Platform {
   readonly Architecture?: string;
@@ -174,6 +235,17 @@ export interface UpdateConfig {
   readonly Monitor?: number;
   readonly MaxFailureRatio: number;
   readonly Order: "stop-first" | "start-first";
+  /**
+   * Replaces `Parallelism`, `Order` and `FailureAction`: the update proceeds as far as these limits
+   * allow, counts only ready tasks as available, and never gives up.
+   */
+  readonly Budget?: { readonly MaxSurge: number; readonly MaxUnavailable: number };
+  /** Stops all old tasks before it creates any new one. */
+  readonly Recreate?: boolean;
+  /** How long a task must be ready before it counts as available. */
+  readonly MinReady?: number;
+  /** Leaves existing tasks alone if their ordinal is below this number. */
+  readonly Partition?: number;
 }
 
 export interface EndpointSpec {
@@ -187,6 +259,8 @@ export interface PortConfig {
   /** If 0 or absent, a port from 30000 to 32767 is allocated. */
   readonly PublishedPort?: number;
   readonly PublishMode?: "ingress" | "host";
+  /** The node address to listen on, such as `127.0.0.1`. Defaults to all addresses. */
+  readonly HostIp?: string;
 }
 
 export interface NodeSpec {
@@ -199,13 +273,24 @@ export interface NodeSpec {
 export interface SecretSpec extends Annotations {
   /** Base64-encoded, as in the API. */
   readonly Data?: string;
+  /**
+   * Base64-encoded values by key. Unlike `Data`, entries can change: the row's `modifyIndex` is
+   * their version, and tasks follow the latest one through a `DataReference`.
+   */
+  readonly Entries?: Labels;
   readonly Driver?: { readonly Name: string; readonly Options?: Labels };
   readonly Templating?: { readonly Name: string; readonly Options?: Labels };
 }
 export type ConfigSpec = Omit<SecretSpec, "Driver">;
 
+export interface VolumeSpec extends Annotations {
+  /** The volume's name in the node's Docker Engine. Defaults to `kvorum-ID`. */
+  readonly LocalName?: string;
+  readonly Driver?: { readonly Name?: string; readonly Options?: Labels };
+}
+
 /** The desired cluster configuration, which `docker swarm update` edits. */
-export interface SwarmSpec extends Annotations {
+export interface SwarmSpec extends Omit<Annotations, keyof Ownership> {
   readonly Orchestration: { readonly TaskHistoryRetentionLimit?: number };
   readonly Raft: {
     readonly SnapshotInterval?: number;

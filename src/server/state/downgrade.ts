@@ -55,7 +55,10 @@ export function downgradeBody(
   return result;
 }
 
-/** Copies `value` with `replace` applied at `path`. A result of `undefined` removes the field. */
+/**
+ * Returns `value` with `replace` applied at `path`, copying only the objects that change. A result
+ * of `undefined` removes the field.
+ */
 function mapField(
   value: unknown,
   path: readonly string[],
@@ -64,12 +67,17 @@ function mapField(
   if (value === undefined || value === null) return value;
   const [name, ...rest] = path;
   if (name === undefined) return replace(value);
-  if (Array.isArray(value)) return value.map((item: unknown) => mapField(item, path, replace));
+  if (Array.isArray(value)) {
+    const items = value.map((item: unknown) => mapField(item, path, replace));
+    return items.every((item, at) => item === value[at]) ? value : items;
+  }
   if (typeof value !== "object") return value;
-  const entries = Object.entries(value).flatMap(([key, field]: [string, unknown]) => {
-    if (name !== "*" && name !== key) return [[key, field]];
-    const mapped = mapField(field, rest, replace);
-    return mapped === undefined ? [] : [[key, mapped]];
-  });
-  return Object.fromEntries(entries);
+  let result = value as Fields;
+  for (const key of name === "*" ? Object.keys(value) : [name]) {
+    const mapped = mapField(result[key], rest, replace);
+    if (mapped === result[key]) continue;
+    const { [key]: _removed, ...others } = result;
+    result = mapped === undefined ? others : { ...result, [key]: mapped };
+  }
+  return result;
 }

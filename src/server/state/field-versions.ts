@@ -10,6 +10,31 @@ export type MixedClusterPolicy = "keep" | "omit" | "reject";
 
 export type FieldVersion = readonly [since: number, policy: MixedClusterPolicy];
 
+/** Declares the same fields under several parent paths, as features that must not be ignored. */
+function declareRequired(
+  since: number,
+  parents: readonly string[],
+  fields: readonly string[],
+): Record<string, FieldVersion> {
+  const paths = parents.flatMap((parent) => fields.map((field) => `${parent}${field}`));
+  return Object.fromEntries(paths.map((path) => [path, [since, "reject"]]));
+}
+
+const SERVICE_SPECS = ["services/spec.", "services/previousSpec.", "services/versions.spec."];
+const TASK_SPECS = [...SERVICE_SPECS.map((path) => `${path}TaskTemplate.`), "tasks/spec."];
+const CONTAINER_SPECS = TASK_SPECS.map((path) => `${path}ContainerSpec.`);
+const UPDATE_CONFIGS = SERVICE_SPECS.flatMap((path) => [
+  `${path}UpdateConfig.`,
+  `${path}RollbackConfig.`,
+]);
+const PORT_CONFIGS = [
+  ...SERVICE_SPECS.map((path) => `${path}EndpointSpec.Ports.`),
+  "services/endpoint.spec.Ports.",
+  "services/endpoint.ports.",
+  "tasks/ports.",
+  "tasks/status.ports.",
+];
+
 /**
  * Every stored field that is newer than its command or table, by path. A path is the name of a
  * table or command, a slash, and property names separated by dots. Arrays add no segment, and `*`
@@ -41,9 +66,80 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   "services/versions.unhealthy": [2, "keep"],
   "services/volumeBindings": [2, "keep"],
 
+  ...declareRequired(3, SERVICE_SPECS, [
+    "Namespace",
+    "Owner",
+    "DependsOn",
+    "Identity",
+    "Suspended",
+    "Mode.ReplicatedJob.MaxFailures",
+  ]),
+  ...declareRequired(3, UPDATE_CONFIGS, ["Budget", "Recreate", "MinReady", "Partition"]),
+  ...declareRequired(3, PORT_CONFIGS, ["HostIp"]),
+
   // Tasks
+  "tasks/volumes": [3, "reject"],
+  "tasks/status.ready": [3, "keep"],
+  "tasks/status.readyChangedAt": [3, "keep"],
+  "tasks/status.containers": [3, "keep"],
+  ...declareRequired(3, TASK_SPECS, [
+    "Namespace",
+    "Labels",
+    "InitContainers",
+    "Sidecars",
+    "Volumes",
+    "ContainerRestart",
+    "Instance",
+    "Domain",
+    "VolumeGroup",
+    "PidMode",
+    "IpcMode",
+    "Resources.SwapBytes",
+    "Resources.MemorySwappiness",
+    "Placement.NodeSelectors",
+    "Placement.Affinities",
+    "Placement.AllowPaused",
+  ]),
+  ...declareRequired(3, CONTAINER_SPECS, [
+    "Name",
+    "Limits",
+    "PullPolicy",
+    "Platform",
+    "PullSecrets",
+    "Expansion",
+    "EnvSources",
+    "Ports",
+    "Probes",
+    "Hooks",
+    "StdinOnce",
+    "RunAsNonRoot",
+    "Privileged",
+    "Devices",
+    "ShmSize",
+    "CpuShares",
+    "CpuSet",
+    "OomScoreAdj",
+    "Healthcheck.StartInterval",
+    "Mounts.BindOptions.CreateMountpoint",
+    "Mounts.VolumeOptions.Subpath",
+  ]),
 
   // Networks, secrets and configs
+  ...declareRequired(
+    3,
+    ["networks/spec.", "secrets/spec.", "configs/spec."],
+    ["Namespace", "Owner"],
+  ),
+  ...declareRequired(3, ["secrets/spec.", "configs/spec."], ["Entries"]),
+
+  // Volumes, endpoints and routes
+  ...declareRequired(3, ["swarm.write/changes.table="], ["volumes", "endpoints", "routes"]),
+  ...declareRequired(
+    3,
+    ["volumes/", "endpoints/", "routes/"],
+    ["id", "createIndex", "modifyIndex", "createdAt", "updatedAt", "spec"],
+  ),
+  ...declareRequired(3, ["volumes/"], ["binding", "removing"]),
 
   // ACLs
 };

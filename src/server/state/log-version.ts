@@ -5,7 +5,8 @@
  * - 0: commands 1 to 16. These servers do not report a version.
  * - 1: the orchestrator and ACLs (commands 17 to 19).
  * - 2: the cluster version, and the fields listed in `field-versions.ts`.
+ * - 3: the extended workload model, Kubernetes resources, and newer Consul objects.
  *
  * A command declares its version with `since`; a field declares it in `field-versions.ts`.
  */
-export const LOG_VERSION = 2;
+export const LOG_VERSION = 3;

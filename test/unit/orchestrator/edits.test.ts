@@ -79,6 +79,33 @@ const CONTAINER_WORKLOAD: Required<Omit<ContainerSpec, "PullOptions">> = {
   CapabilityAdd: ["CAP_KILL"],
   CapabilityDrop: ["CAP_KILL"],
   Ulimits: [{ Name: "nofile", Soft: 1, Hard: 1 }],
+  OomScoreAdj: 1,
+  Name: "a",
+  Limits: { MemoryBytes: 1 },
+  PullPolicy: "always",
+  Platform: "linux/arm64",
+  PullSecrets: [{ Kind: "secret", Name: "a" }],
+  Expansion: "none",
+  EnvSources: [{ Name: "A", Field: "name" }],
+  Ports: [{ Port: 80, Protocol: "tcp" }],
+  Probes: {
+    Liveness: {
+      Tcp: { Port: 80 },
+      InitialDelay: 0,
+      Interval: SECOND,
+      Timeout: SECOND,
+      SuccessThreshold: 1,
+      FailureThreshold: 1,
+    },
+  },
+  Hooks: { PreStop: [{ Sleep: 1 }] },
+  StdinOnce: true,
+  RunAsNonRoot: true,
+  Privileged: true,
+  Devices: [{ Source: "/dev/a", Target: "/dev/a", Permissions: "r" }],
+  ShmSize: 1,
+  CpuShares: 2,
+  CpuSet: "0",
 };
 const TASK_WORKLOAD: Required<Omit<TaskSpec, "ContainerSpec" | "Placement">> = {
   NetworkAttachmentSpec: { ContainerID: "a" },
@@ -88,12 +115,32 @@ const TASK_WORKLOAD: Required<Omit<TaskSpec, "ContainerSpec" | "Placement">> = {
   LogDriver: { Name: "none" },
   ForceUpdate: 1,
   Runtime: "plugin",
+  Namespace: "a",
+  Labels: { a: "" },
+  InitContainers: [{ Name: "a" }],
+  Sidecars: [{ Name: "a" }],
+  Volumes: [{ Name: "a", Scratch: { InMemory: true } }],
+  ContainerRestart: "always",
+  Instance: { Prefix: "a", Suffix: "id" },
+  Domain: "a",
+  VolumeGroup: 1,
+  PidMode: "task",
+  IpcMode: "host",
 };
-/** Omits `Name` and the legacy `Networks`, which the API does not allow to change on their own. */
+/** Omits the fields that the API does not allow to change on their own, and `Suspended`. */
 const HARMLESS: Record<
-  Exclude<keyof ServiceSpec, "Name" | "Networks">,
+  Exclude<
+    keyof ServiceSpec,
+    "Name" | "Networks" | "Namespace" | "Owner" | "Identity" | "Suspended"
+  >,
   Readonly<Record<string, Edit>>
 > = {
+  DependsOn: {
+    "an optional dependency": (spec) => ({
+      ...spec,
+      DependsOn: [{ Service: "absent", Condition: "started", Optional: true }],
+    }),
+  },
   Labels: { "a label": (spec) => withLabel(spec, "team", "a") },
   Mode: {
     "the concurrency of a job, or nothing": (spec) => {

@@ -42,6 +42,9 @@ export const SWARM_TABLE_DEFINITIONS: { readonly [T in SwarmTable]: ObjectTable<
   networks: { ...byName, topics: networkRowTopics },
   secrets: byName,
   configs: byName,
+  volumes: byName,
+  endpoints: byName,
+  routes: byName,
 };
 
 /**

@@ -5,15 +5,18 @@ import {
   type ClusterRow,
   type ConfigRow,
   diffAssignments,
+  type EndpointRow,
   getTaskDependencyIds,
   type NetworkRow,
   type NodeNetworks,
   type NodeRow,
+  type RouteRow,
   type SecretRow,
   type ServiceRow,
   type SwarmRows,
   type SwarmTable,
   type TaskRow,
+  type VolumeRow,
 } from "../../../model/index.ts";
 import { type Indexed, indexed } from "../indexed.ts";
 import { isAssigned, isOnNetworks } from "../objects/swarm.ts";
@@ -37,11 +40,17 @@ export interface SwarmView {
   readonly networks: FrozenTree<NetworkRow>;
   readonly secrets: FrozenTree<SecretRow>;
   readonly configs: FrozenTree<ConfigRow>;
+  readonly volumes: FrozenTree<VolumeRow>;
+  readonly endpoints: FrozenTree<EndpointRow>;
+  readonly routes: FrozenTree<RouteRow>;
   /** Returns a service's tasks, ordered by ID. */
   tasksOfService(serviceId: string): readonly TaskRow[];
   tasksOfNode(nodeId: string): readonly TaskRow[];
   /** Returns the ID of the object with this name, ignoring case. */
-  idOf(table: "services" | "networks" | "secrets" | "configs", name: string): string | undefined;
+  idOf(
+    table: Exclude<SwarmTable, "clusters" | "nodes" | "tasks">,
+    name: string,
+  ): string | undefined;
 }
 
 const NOTHING = { tasks: [], secrets: [], configs: [], networks: [] } as const;
@@ -80,6 +89,9 @@ export class SwarmReader {
       networks: rows.networks.freeze(),
       secrets: rows.secrets.freeze(),
       configs: rows.configs.freeze(),
+      volumes: rows.volumes.freeze(),
+      endpoints: rows.endpoints.freeze(),
+      routes: rows.routes.freeze(),
       tasksOfService: (serviceId) => listGroupRows(byGroup, "tasks", "service", serviceId),
       tasksOfNode: (nodeId) => listGroupRows(byGroup, "tasks", "node", nodeId),
       idOf: (table, name) => byName.get(buildNameIndexKey(table, name.toLowerCase())),

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { ContainerSpec } from "../../../../src/model/index.ts";
+import type { ContainerOptions, ContainerSpec } from "../../../../src/model/index.ts";
 import { ApiSwarm } from "./support.ts";
 
 /** For every field of a container: a value, and the option that the rejection names, if any. */
 const FIELDS: {
-  readonly [Field in keyof Required<ContainerSpec>]: readonly [
-    value: ContainerSpec[Field],
-    rejectedAs?: string,
-  ];
+  readonly [Field in Exclude<
+    keyof ContainerSpec,
+    keyof ContainerOptions | "OomScoreAdj"
+  >]: readonly [value: ContainerSpec[Field], rejectedAs?: string];
 } = {
   Image: ["process"],
   Labels: [{ a: "b" }],

@@ -1,0 +1,208 @@
+import type { Labels, Resources } from "./spec.ts";
+
+/**
+ * Container options that Docker's Swarm API has no field for. Durations are in nanoseconds, and
+ * sizes are in bytes.
+ */
+export interface ContainerOptions {
+  /** Identifies the container within its task. Required if the task has several containers. */
+  readonly Name?: string;
+  /** Limits for this container. If absent, the limits of the task apply. */
+  readonly Limits?: Resources & { readonly Pids?: number };
+  /** Defaults to `missing`. */
+  readonly PullPolicy?: "always" | "missing" | "never";
+  /** The image platform to pull, such as `linux/arm64`. */
+  readonly Platform?: string;
+  /** Secrets in the format of Docker's `config.json` that hold registry credentials. */
+  readonly PullSecrets?: readonly DataReference[];
+  /**
+   * `templates`, the default, expands `{{…}}` in the environment, host name and mounts. `variables`
+   * expands `$(NAME)` in `EnvSources` values, `Command` and `Args`. `none` expands nothing.
+   */
+  readonly Expansion?: "templates" | "variables" | "none";
+  /** Variables that the node resolves in order at each container start. They override `Env`. */
+  readonly EnvSources?: readonly EnvSource[];
+  /** Ports that probes and endpoints can refer to by name. */
+  readonly Ports?: readonly ContainerPort[];
+  readonly Probes?: {
+    /** Suspends the other probes until it succeeds. A failure stops the container. */
+    readonly Startup?: Probe;
+    /** Decides whether the task receives traffic and counts as available. */
+    readonly Readiness?: Probe;
+    /** A failure stops the container. */
+    readonly Liveness?: Probe;
+  };
+  readonly Hooks?: {
+    readonly PostStart?: readonly ContainerAction[];
+    readonly PreStop?: readonly ContainerAction[];
+  };
+  /** Closes standard input after the first attached client disconnects. */
+  readonly StdinOnce?: boolean;
+  /** Refuses to start the container if it would run as root. */
+  readonly RunAsNonRoot?: boolean;
+  readonly Privileged?: boolean;
+  readonly Devices?: readonly DeviceMapping[];
+  readonly ShmSize?: number;
+  /** Relative CPU weight under contention, where 1024 corresponds to one core. */
+  readonly CpuShares?: number;
+  /** The CPUs that the container may use, such as `0-3`. */
+  readonly CpuSet?: string;
+}
+
+export interface DeviceMapping {
+  readonly Source: string;
+  readonly Target: string;
+  /** A combination of `r`, `w` and `m`. */
+  readonly Permissions: string;
+}
+
+export interface ContainerPort {
+  readonly Name?: string;
+  readonly Port: number;
+  readonly Protocol: "tcp" | "udp" | "sctp";
+}
+
+/** A port number, or the name of a `ContainerPort`. */
+export type PortReference = number | string;
+
+/** An action that a probe or lifecycle hook performs. Exactly one field is set. */
+export interface ContainerAction {
+  readonly Exec?: { readonly Command: readonly string[] };
+  readonly Http?: {
+    readonly Port: PortReference;
+    readonly Path: string;
+    readonly Tls?: boolean;
+    readonly Headers?: readonly { readonly Name: string; readonly Value: string }[];
+  };
+  readonly Tcp?: { readonly Port: PortReference };
+  readonly Grpc?: { readonly Port: PortReference; readonly Service?: string };
+  /** Waits for this duration. Only valid in hooks. */
+  readonly Sleep?: number;
+}
+
+export interface Probe extends ContainerAction {
+  readonly InitialDelay: number;
+  readonly Interval: number;
+  readonly Timeout: number;
+  readonly SuccessThreshold: number;
+  readonly FailureThreshold: number;
+}
+
+/**
+ * Refers by name to the latest version of a secret or config that has `Entries`. Unless the
+ * reference is optional, the container waits until the object and the requested keys exist.
+ */
+export interface DataReference {
+  readonly Kind: "secret" | "config";
+  readonly Name: string;
+  readonly Optional?: boolean;
+}
+
+/** A property of a task that is known only after it has been scheduled. */
+export type TaskField = "id" | "name" | "ordinal" | "address" | "node-name" | "node-address";
+
+/**
+ * Defines the variable `Name` from `Value`, `Field`, or `Key` of `Data`. With `Data` but no `Key`,
+ * it defines a variable for every entry, and `Name` is their prefix.
+ */
+export interface EnvSource {
+  readonly Name: string;
+  readonly Value?: string;
+  readonly Field?: TaskField;
+  readonly Data?: DataReference;
+  readonly Key?: string;
+}
+
+/**
+ * A volume that a task's containers use through mounts of type `task`. Exactly one of `Scratch`,
+ * `Files` and `Persistent` is set.
+ */
+export interface TaskVolume {
+  readonly Name: string;
+  /** An initially empty, world-writable directory that is deleted with the task. */
+  readonly Scratch?: { readonly InMemory?: boolean; readonly SizeBytes?: number };
+  /** A read-only directory that follows changes to its sources, unless mounted with a subpath. */
+  readonly Files?: readonly FileSource[];
+  /** The name of a volume object. With `PerSlot`, `-ORDINAL` is appended to the name. */
+  readonly Persistent?: { readonly Name: string; readonly PerSlot?: boolean };
+}
+
+/**
+ * Defines the file `Path` from `Value`, `Field`, or `Key` of `Data`. With `Data` but no `Key`, it
+ * defines a file for every entry, and `Path` is empty.
+ */
+export interface FileSource {
+  readonly Path: string;
+  readonly Mode: number;
+  readonly Value?: string;
+  readonly Field?: TaskField;
+  readonly Data?: DataReference;
+  readonly Key?: string;
+}
+
+export interface ContainerStatus {
+  readonly name: string;
+  readonly state: "waiting" | "running" | "exited";
+  /** Why the container is waiting. Absent while it waits for an earlier container. */
+  readonly reason?: ContainerWaitReason;
+  readonly message?: string;
+  readonly containerId: string;
+  /** Whether the startup probe has succeeded. */
+  readonly started: boolean;
+  readonly ready: boolean;
+  /** Number of restarts in place. */
+  readonly restarts: number;
+  readonly startedAt?: number;
+  /** The most recent exit. It belongs to the previous run unless `state` is `exited`. */
+  readonly lastExit?: ContainerExit;
+}
+
+export type ContainerWaitReason =
+  | "creating"
+  | "image-missing"
+  | "image-pull-failed"
+  | "invalid-config"
+  | "start-failed"
+  | "backoff";
+
+export interface ContainerExit {
+  readonly code: number;
+  readonly startedAt: number;
+  readonly finishedAt: number;
+  readonly outOfMemory?: boolean;
+  /** Set if Kvorum stopped the container, for example after a failed liveness probe. */
+  readonly message?: string;
+}
+
+/** Task options that Docker's Swarm API has no field for. */
+export interface TaskOptions<Container> {
+  /** The namespace in which endpoints select the task. */
+  readonly Namespace?: string;
+  /** The labels by which endpoints and affinity rules select the task. */
+  readonly Labels?: Labels;
+  /**
+   * Containers that run one after another, each to completion, before the main container starts.
+   * One with `Background` set only has to start; it keeps running, and stops last.
+   */
+  readonly InitContainers?: readonly (Container & { readonly Background?: boolean })[];
+  /**
+   * Containers that run beside the main container and share its network. The task completes when
+   * the main container and all sidecars have exited and none will restart.
+   */
+  readonly Sidecars?: readonly Container[];
+  readonly Volumes?: readonly TaskVolume[];
+  /**
+   * Restarts exited containers in place, with backoff, so that the task keeps its name, address and
+   * scratch volumes. If set, errors such as a missing image are retried instead of failing the
+   * task. If absent, the first exit ends the task and `RestartPolicy` decides about a replacement.
+   */
+  readonly ContainerRestart?: "always" | "on-failure" | "never";
+  /** Determines the instance name, which is also the default host name. */
+  readonly Instance?: { readonly Prefix: string; readonly Suffix: "id" | "ordinal" | "none" };
+  /** The DNS domain under the host name, such as `db.shop.svc.cluster.local`. */
+  readonly Domain?: string;
+  /** The group that owns the task's volumes. It is added to the groups of every container. */
+  readonly VolumeGroup?: number;
+  readonly PidMode?: "host" | "task";
+  readonly IpcMode?: "host";
+}

@@ -1,0 +1,50 @@
+import type { TaskRow } from "./rows.ts";
+import type { ContainerSpec, LabelSelector, Labels, TaskSpec } from "./spec.ts";
+
+/** Number of task ID characters in an instance name. */
+const INSTANCE_SUFFIX_LENGTH = 7;
+
+/** Returns a task's zero-based position among the replicas of its service. */
+export function getOrdinal({ slot }: Pick<TaskRow, "slot">): number {
+  return Math.max(0, slot - 1);
+}
+
+/** Returns the name that `TaskSpec.Instance` defines, or `undefined` if it is not set. */
+export function getInstanceName(task: Pick<TaskRow, "id" | "slot" | "spec">): string | undefined {
+  const instance = task.spec.Instance;
+  if (instance === undefined || instance.Suffix === "none") return instance?.Prefix;
+  const suffix =
+    instance.Suffix === "ordinal" ? getOrdinal(task) : task.id.slice(-INSTANCE_SUFFIX_LENGTH);
+  return `${instance.Prefix}-${suffix}`;
+}
+
+/** Returns all containers of a task in start order: init containers, main container, sidecars. */
+export function listContainers(spec: TaskSpec): readonly ContainerSpec[] {
+  const main = spec.ContainerSpec === undefined ? [] : [spec.ContainerSpec];
+  return [...(spec.InitContainers ?? []), ...main, ...(spec.Sidecars ?? [])];
+}
+
+/** Reports whether a task is running and passes its readiness probes, if it has any. */
+export function isTaskReady({ status }: Pick<TaskRow, "status">): boolean {
+  return status.state === "running" && status.ready !== false;
+}
+
+/** Reports whether labels satisfy every requirement of a selector. */
+export function matchesSelector(selector: LabelSelector, labels: Labels): boolean {
+  return selector.every(({ Key, Operator, Values = [] }) => {
+    const value = Object.hasOwn(labels, Key) ? labels[Key] : undefined;
+    if (value === undefined) return Operator === "not-in" || Operator === "absent";
+    switch (Operator) {
+      case "in":
+        return Values.includes(value);
+      case "not-in":
+        return !Values.includes(value);
+      case "greater":
+        return Number(value) > Number(Values[0]);
+      case "less":
+        return Number(value) < Number(Values[0]);
+      default:
+        return Operator === "exists";
+    }
+  });
+}

@@ -1,0 +1,16 @@
+/** The front end that created an object. Objects without an owner belong to the Docker API. */
+export interface Owner {
+  readonly FrontEnd: "compose" | "kubernetes";
+  /** The kind of the owning object, such as `Deployment` or `project`. */
+  readonly Kind: string;
+  readonly Name: string;
+  /** Distinguishes the owner from an earlier object with the same name. */
+  readonly Uid?: string;
+}
+
+/** Fields that group an object with others and record which front end manages it. */
+export interface Ownership {
+  /** A Kubernetes namespace or a Compose project. Names remain unique across namespaces. */
+  readonly Namespace?: string;
+  readonly Owner?: Owner;
+}

@@ -1,0 +1,60 @@
+import type { ObjectRow } from "../changes.ts";
+import type { PortReference } from "./container.ts";
+import type { Annotations, Labels } from "./spec.ts";
+
+/** A stable address and DNS name for the ready tasks that match a selector. */
+export interface EndpointRow extends ObjectRow {
+  readonly spec: ServiceEndpointSpec;
+}
+
+/** `Name` is `NAME.NAMESPACE`. Containers resolve it under `svc.cluster.local`. */
+export interface ServiceEndpointSpec extends Annotations {
+  /** Selects the tasks in `Namespace` that have all of these labels. If absent, selects none. */
+  readonly Selector?: Labels;
+  /** The virtual IP. If absent, DNS returns the task addresses and resolves each instance name. */
+  readonly Address?: string;
+  /** Makes the DNS name an alias (CNAME) for this host name. */
+  readonly ExternalName?: string;
+  readonly Ports: readonly EndpointPort[];
+  /** Also selects running tasks that are not ready. */
+  readonly IncludeNotReady?: boolean;
+  /** Forwards published ports only to tasks on the node that accepted the connection. */
+  readonly LocalOnly?: boolean;
+  /** Sends all connections from one client address to the same task. */
+  readonly Sticky?: boolean;
+}
+
+export interface EndpointPort {
+  readonly Name?: string;
+  readonly Protocol: "tcp" | "udp" | "sctp";
+  /** The port on the virtual IP. */
+  readonly Port: number;
+  readonly TargetPort: PortReference;
+  /** Ports that every node opens and forwards to `TargetPort`. */
+  readonly Published?: readonly number[];
+}
+
+/** HTTP routing rules, which the ingress proxy on every node serves. */
+export interface RouteRow extends ObjectRow {
+  readonly spec: RouteSpec;
+}
+
+export interface RouteSpec extends Annotations {
+  readonly Rules: readonly RouteRule[];
+  /** Certificates by server name. Each secret has the entries `tls.crt` and `tls.key`. */
+  readonly Tls?: readonly { readonly Hosts: readonly string[]; readonly Secret: string }[];
+}
+
+export interface RouteRule {
+  /** A host name, `*.DOMAIN` for one label under a domain, or empty for any host. */
+  readonly Host: string;
+  readonly Path: string;
+  /** `prefix` matches whole path segments. `default` applies only if no other rule matches. */
+  readonly Match: "exact" | "prefix" | "default";
+  /** An endpoint and one of its ports, or a service and a port of its tasks. */
+  readonly Backend: {
+    readonly Kind: "endpoint" | "service";
+    readonly Name: string;
+    readonly Port: PortReference;
+  };
+}

@@ -1,6 +1,6 @@
 // Formats the help pages that list commands.
+import { findClosestWord } from "../lib/util/closest-word.ts";
 import { COMMANDS, type CommandGroup } from "./commands.ts";
-import { findClosestWord } from "./nearest.ts";
 import { formatCommandList } from "./usage.ts";
 
 const SECTIONS: Readonly<Record<string, readonly string[]>> = {

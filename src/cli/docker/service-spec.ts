@@ -1,6 +1,10 @@
 import type { Environment } from "../../api/client/index.ts";
+import { parseByteSize } from "../../lib/util/byte-size.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
+import { withDefaultTag } from "../../lib/util/image-reference.ts";
 import type { JsonObject, JsonValue } from "../../lib/util/json.ts";
+import { normalizeCapabilities } from "../../lib/util/linux-capabilities.ts";
+import { splitShellWords } from "../../lib/util/shell-words.ts";
 import type { Flags } from "../flags.ts";
 import type { EngineApi } from "./engine-api.ts";
 import { createInvalidFlagError } from "./flags.ts";
@@ -21,13 +25,7 @@ import {
   resolveFileReferences,
   resolveNetworkAttachments,
 } from "./spec/references.ts";
-import {
-  parseByteSize,
-  parseKeyValuePairs,
-  parseNanoCpus,
-  splitAt,
-  splitShellWords,
-} from "./spec/values.ts";
+import { parseKeyValuePairs, parseNanoCpus, splitAt } from "./spec/values.ts";
 
 /** Parses a flag's value, and converts any error to Docker's invalid argument error. */
 export function parseFlagValue<T>(flag: string, text: string, read: (text: string) => T): T {
@@ -178,16 +176,6 @@ async function buildContainerSpec({
   };
 }
 
-/**
- * Appends `:latest` to an image without a tag or digest, as Docker does. Leaves `process`
- * unchanged.
- */
-export function withDefaultTag(image: string): string {
-  return image === "process" || image.includes("@") || /:[^/]*$/.test(image)
-    ? image
-    : `${image}:latest`;
-}
-
 function buildMode(flags: Flags): JsonObject {
   const mode = flags.string("mode", "replicated");
   const replicas = flags.big("replicas");
@@ -295,15 +283,4 @@ export function parseUlimit(text: string): JsonObject {
       `ulimit soft limit must be less than or equal to hard limit: ${soft} > ${hard}`,
     );
   return { Name: name, Hard: Number(hard), Soft: Number(soft) };
-}
-
-/**
- * Normalizes, deduplicates and sorts capability names. For example, `net_admin` becomes
- * `CAP_NET_ADMIN`.
- */
-export function normalizeCapabilities(names: readonly string[]): string[] {
-  const all = names
-    .map((name) => name.trim().toUpperCase())
-    .map((name) => (name === "ALL" || name.startsWith("CAP_") ? name : `CAP_${name}`));
-  return [...new Set(all)].sort();
 }

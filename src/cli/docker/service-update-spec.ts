@@ -1,18 +1,19 @@
 import type { Environment } from "../../api/client/index.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
+import { withDefaultTag } from "../../lib/util/image-reference.ts";
 import type { JsonObject, JsonValue } from "../../lib/util/json.ts";
+import { normalizeCapabilities } from "../../lib/util/linux-capabilities.ts";
+import { splitShellWords } from "../../lib/util/shell-words.ts";
 import type { Flags } from "../flags.ts";
 import type { EngineApi } from "./engine-api.ts";
 import { getAtPath, getNumberAt, getObjectAt, getStringAt } from "./json.ts";
 import {
   buildLogDriver,
   buildResourceRequirements,
-  normalizeCapabilities,
   parseFlagValue,
   parseHostEntry,
   parsePlacementPreference,
   parseUlimit,
-  withDefaultTag,
 } from "./service-spec.ts";
 import { editSpecList, editSpecMap, type ListEdit, setAtPath } from "./spec/edit.ts";
 import { loadEnvironmentVariables } from "./spec/environment.ts";
@@ -31,7 +32,7 @@ import {
   resolveFileReferences,
   resolveNetworkAttachments,
 } from "./spec/references.ts";
-import { parseKeyValuePairs, splitShellWords } from "./spec/values.ts";
+import { parseKeyValuePairs } from "./spec/values.ts";
 
 const CONTAINER = "TaskTemplate.ContainerSpec";
 

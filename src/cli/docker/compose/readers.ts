@@ -1,7 +1,8 @@
+import { parseByteSize } from "../../../lib/util/byte-size.ts";
+import { findClosestWord } from "../../../lib/util/closest-word.ts";
 import { DurationError, parseDuration } from "../../../lib/util/duration.ts";
+import { splitShellWords } from "../../../lib/util/shell-words.ts";
 import { parseFlagBoolean } from "../../flags.ts";
-import { findClosestWord } from "../../nearest.ts";
-import { parseByteSize, splitShellWords } from "../spec/values.ts";
 import { type ComposeValue, createComposeError } from "./values.ts";
 
 /**

@@ -1,8 +1,10 @@
 import { homedir } from "node:os";
 import { resolve } from "node:path";
+import { withDefaultTag } from "../../../lib/util/image-reference.ts";
 import type { JsonObject, JsonValue } from "../../../lib/util/json.ts";
+import { normalizeCapabilities } from "../../../lib/util/linux-capabilities.ts";
 
-import { normalizeCapabilities, omitEmpty, withDefaultTag } from "../service-spec.ts";
+import { omitEmpty } from "../service-spec.ts";
 import type { StackService } from "./load.ts";
 import {
   buildStackLabels,

@@ -1,6 +1,7 @@
+import { parseByteSize } from "../../../lib/util/byte-size.ts";
 import type { JsonObject } from "../../../lib/util/json.ts";
 import { parseFlagBoolean } from "../../flags.ts";
-import { parseByteSize, parseCsvFields, splitAt } from "./values.ts";
+import { parseCsvFields, splitAt } from "./values.ts";
 
 const VALUELESS_OPTIONS: Readonly<Record<string, true>> = {
   readonly: true,

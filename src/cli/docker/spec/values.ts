@@ -1,25 +1,5 @@
 import { goQuote } from "../../../lib/util/go-quote.ts";
 
-/** Size units, as in Go's `units` package. A size may also end in `b`. */
-const UNITS: Readonly<Record<string, number>> = {
-  "": 1,
-  k: 1024,
-  m: 1024 ** 2,
-  g: 1024 ** 3,
-  t: 1024 ** 4,
-  p: 1024 ** 5,
-};
-
-/**
- * Parses a size such as `512m`, `1.5g` or `100` into bytes. Throws Docker's error for invalid
- * input.
- */
-export function parseByteSize(text: string): number {
-  const [, number, unit = ""] = /^(\d+(?:\.\d*)?|\.\d+) ?([kmgtp]?)i?b?$/i.exec(text) ?? [];
-  if (number === undefined) throw new Error(`invalid size: '${text}'`);
-  return Math.trunc(Number(number) * (UNITS[unit.toLowerCase()] ?? 1));
-}
-
 /** Parses a CPU count such as `0.5` into billionths of a CPU. */
 export function parseNanoCpus(text: string): number {
   if (!/^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i.test(text))
@@ -73,32 +53,4 @@ export function parseCount(text: string, parser = "ParseUint"): number {
   if (!/^\d+$/.test(text))
     throw new Error(`strconv.${parser}: parsing ${goQuote(text)}: invalid syntax`);
   return Number(text);
-}
-
-/**
- * Splits a command line using shell quoting and backslash rules, without expansion. Throws on an
- * unclosed quote.
- */
-export function splitShellWords(line: string): string[] {
-  const words: string[] = [];
-  let word: string | undefined;
-  let quote = "";
-  for (let at = 0; at < line.length; at++) {
-    const char = line.charAt(at);
-    if (char === "\\" && quote !== "'" && at + 1 < line.length) {
-      at += 1;
-      word = (word ?? "") + line.charAt(at);
-    } else if (quote !== "") {
-      if (char === quote) quote = "";
-      else word = (word ?? "") + char;
-    } else if (char === '"' || char === "'") {
-      quote = char;
-      word ??= "";
-    } else if (/\s/.test(char)) {
-      if (word !== undefined) words.push(word);
-      word = undefined;
-    } else word = (word ?? "") + char;
-  }
-  if (quote !== "") throw new Error("EOF found when expecting closing quote");
-  return word === undefined ? words : [...words, word];
 }

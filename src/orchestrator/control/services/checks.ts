@@ -1,5 +1,6 @@
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { goQuote } from "../../../lib/util/go-quote.ts";
+import { isImageReference } from "../../../lib/util/image-reference.ts";
 import {
   type ContainerSpec,
   type EndpointSpec,
@@ -16,7 +17,6 @@ import {
 import { parseConstraint } from "../../plan/index.ts";
 import { invalidArgumentError, rpcError } from "../errors.ts";
 import { checkDnsName } from "../names.ts";
-import { isImageReference } from "./image.ts";
 
 const MIN_NANO_CPUS = 1e6;
 const MIN_MEMORY = 4 * 1024 * 1024;

@@ -35,3 +35,13 @@ function isDigest(text: string): boolean {
   const length = lengths[algorithm ?? ""];
   return length !== undefined && hex.length === length && hex === hex.toLowerCase();
 }
+
+/**
+ * Appends `:latest` to an image without a tag or digest, as Docker does. Leaves `process`
+ * unchanged.
+ */
+export function withDefaultTag(image: string): string {
+  return image === "process" || image.includes("@") || /:[^/]*$/.test(image)
+    ? image
+    : `${image}:latest`;
+}

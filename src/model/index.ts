@@ -50,6 +50,7 @@ export {
 export type * from "./session.ts";
 export type * from "./txn.ts";
 export { consulVersion, version } from "./version.ts";
+export * from "./workload/apply.ts";
 export {
   applyAssignmentChanges,
   applyAssignmentDelta,
@@ -60,6 +61,7 @@ export {
 export * from "./workload/calls.ts";
 export * from "./workload/capabilities.ts";
 export type * from "./workload/container.ts";
+export * from "./workload/control.ts";
 export {
   type ExpansionContext,
   expandContainerSpec,

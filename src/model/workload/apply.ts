@@ -1,0 +1,57 @@
+import type { Owner } from "./ownership.ts";
+import type { RouteSpec } from "./routing.ts";
+import type { NetworkSpec, SwarmRows } from "./rows.ts";
+import type { ConfigSpec, SecretSpec, ServiceSpec, VolumeSpec } from "./spec.ts";
+
+/** The kinds of objects that `Workload.Apply` manages, in the order in which it creates them. */
+export const OBJECT_KINDS = ["network", "secret", "config", "volume", "service", "route"] as const;
+export type ObjectKind = (typeof OBJECT_KINDS)[number];
+
+export interface ObjectReference {
+  readonly kind: ObjectKind;
+  readonly name: string;
+}
+
+/**
+ * Objects to create, update and remove in one transaction. Services refer to networks, secrets and
+ * configs by name, and may leave `SecretID` and `ConfigID` empty. Objects that the request does not
+ * mention are left alone.
+ */
+export interface ApplyRequest {
+  /** Stored in every object, together with `owner`. If absent, objects keep their namespace. */
+  readonly namespace?: string;
+  /** Adopts objects without an owner. The request fails for an object with a different owner. */
+  readonly owner?: Owner;
+  readonly networks?: readonly NetworkSpec[];
+  readonly secrets?: readonly SecretSpec[];
+  readonly configs?: readonly ConfigSpec[];
+  readonly volumes?: readonly VolumeSpec[];
+  readonly services?: readonly ServiceSpec[];
+  readonly routes?: readonly RouteSpec[];
+  readonly remove?: readonly ObjectRemoval[];
+  /** Validates the request and returns the plan without writing anything. */
+  readonly dryRun?: boolean;
+}
+
+/** Removing an object that does not exist has no effect. */
+export interface ObjectRemoval extends ObjectReference {
+  /** Keeps the object with a warning, instead of failing the request, if it is still in use. */
+  readonly ifUnused?: boolean;
+}
+
+export interface AppliedObject extends ObjectReference {
+  /** Empty if the object does not exist, or if a dry run would create it. */
+  readonly id: string;
+  /** `replace` removes and recreates a service whose mode changes. */
+  readonly action: "create" | "update" | "replace" | "remove" | "unchanged";
+  readonly warnings: readonly string[];
+}
+
+export interface ApplyResult {
+  readonly objects: readonly AppliedObject[];
+}
+
+/** The objects of one namespace, without secret values and registry credentials. */
+export type NamespaceContents = {
+  readonly [Table in `${ObjectKind}s` | "tasks"]: readonly SwarmRows[Table][];
+};

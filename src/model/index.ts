@@ -36,6 +36,7 @@ export {
   type RemovedCatalogIds,
   translateCutoffs,
 } from "./removals.ts";
+export * from "./resources.ts";
 export * from "./schemas.ts";
 export {
   formatErrorList,

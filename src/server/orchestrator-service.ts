@@ -7,6 +7,7 @@ import type {
   NodeAdmissionResult,
   NodeReport,
   SwarmChange,
+  SwarmTable,
   SwarmWriteResult,
   TaskLogChunk,
   TaskReport,
@@ -82,8 +83,11 @@ export interface OrchestratorContext {
   readonly agentId: string;
   /** Returns the current state of all swarm objects. */
   view(): SwarmView;
-  /** Calls `changed` once, in the tick after a commit that changes any swarm object. */
-  onceChanged(changed: () => void): Disposable;
+  /**
+   * Calls `changed` once, in the tick after a commit that changes one of the tables. The default is
+   * every table except `resources`.
+   */
+  onceChanged(changed: () => void, tables?: readonly SwarmTable[]): Disposable;
   /**
    * Writes a batch, atomically if `whole` is set. Rejects with `not-leader`, `no-leader` or
    * `unavailable`.

@@ -1,10 +1,12 @@
-import type { SwarmChange, TaskReport } from "../model/index.ts";
+import { SWARM_TABLES, type SwarmChange, type TaskReport } from "../model/index.ts";
 import { propose, type ServerContext, unwrapOutcome } from "./context.ts";
 import type { MemberSource } from "./interfaces.ts";
 import { UNRESPONSIVE_SERVER_MS } from "./limits.ts";
 import type { OrchestratorContext } from "./orchestrator-service.ts";
 import { LostMemberDetector } from "./presumed-lost.ts";
 import { type SwarmView, WatchSet } from "./state/index.ts";
+
+const WORKLOAD_TABLES = SWARM_TABLES.filter((table) => table !== "resources");
 
 /** Adapts the server's context to the interface that the orchestrator uses. */
 export function createOrchestratorContext(
@@ -19,21 +21,9 @@ export function createOrchestratorContext(
     datacenter: settings.datacenter,
     agentId: settings.id,
     view: () => state.swarm.view(),
-    onceChanged: (changed) => {
+    onceChanged: (changed, tables = WORKLOAD_TABLES) => {
       const watch = new WatchSet();
-      state.swarm.watch(
-        watch,
-        "clusters",
-        "nodes",
-        "services",
-        "tasks",
-        "networks",
-        "secrets",
-        "configs",
-        "volumes",
-        "endpoints",
-        "routes",
-      );
+      state.swarm.watch(watch, ...tables);
       return watch.wait(changed);
     },
     write: async (changes, { whole }) =>

@@ -24,9 +24,10 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
   "lib/platform": ["lib/platform/dial"],
   "lib/platform/dial": [],
   "lib/util": [],
-  model: [],
+  model: ["model/kubernetes"],
   "model/acl": ["model", "lib/hcl"],
   "model/filter": ["model"],
+  "model/kubernetes": [],
   "cluster/gossip": ["lib/platform", "model", "cluster/gossip/core"],
   "cluster/gossip/core": [],
   "cluster/raft": ["lib/platform", "cluster/raft/core"],
@@ -48,7 +49,15 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
   "server/event-log": ["model"],
   "server/snapshot-archive": ["lib/platform"],
   "server/state": ["model"],
-  orchestrator: ["lib/platform", "lib/pki", "model", "server/state", "server", "orchestrator/plan"],
+  orchestrator: [
+    "lib/platform",
+    "lib/pki",
+    "model",
+    "model/kubernetes",
+    "server/state",
+    "server",
+    "orchestrator/plan",
+  ],
   "orchestrator/plan": ["model", "server/state"],
   "agent/discovery": [
     "lib/platform",
@@ -145,6 +154,7 @@ export const PURE_MODULES: readonly string[] = [
   "orchestrator/plan",
   "lib/hcl",
   "model/acl",
+  "model/kubernetes",
 ];
 
 /** Returns the module that contains a path, or undefined for a path outside `src/`. */

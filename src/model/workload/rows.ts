@@ -1,4 +1,5 @@
 import type { BatchWriteResult, ObjectRow, TableChange } from "../changes.ts";
+import type { ResourceRow } from "../resources.ts";
 import type { ContainerStatus } from "./container.ts";
 import type { Ownership } from "./ownership.ts";
 import type { EndpointRow, RouteRow } from "./routing.ts";
@@ -471,6 +472,7 @@ export interface SwarmRows {
   readonly volumes: VolumeRow;
   readonly endpoints: EndpointRow;
   readonly routes: RouteRow;
+  readonly resources: ResourceRow;
 }
 export type SwarmTable = keyof SwarmRows;
 export const SWARM_TABLES = [
@@ -484,6 +486,7 @@ export const SWARM_TABLES = [
   "volumes",
   "endpoints",
   "routes",
+  "resources",
 ] as const satisfies readonly SwarmTable[];
 
 /** A change to an orchestrator object. */

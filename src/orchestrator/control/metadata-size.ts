@@ -11,6 +11,7 @@ import { MAX_SPEC_BYTES } from "./limits.ts";
  */
 export function checkMetadataSize(view: SwarmView, change: SwarmChange): void {
   if (!("put" in change) || change.table === "services" || change.table === "tasks") return;
+  if (change.table === "resources") return;
   const { id, spec } = change.put;
   const stored = change.table === "clusters" ? view.cluster : view[change.table].get(id);
   if (deepEqual(stored?.spec, spec)) return;

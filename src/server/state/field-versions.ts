@@ -141,5 +141,13 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   ),
   ...declareRequired(3, ["volumes/"], ["binding", "removing"]),
 
+  // Kubernetes objects
+  "swarm.write/changes.table=resources": [3, "reject"],
+  ...declareRequired(
+    3,
+    ["resources/"],
+    ["id", "createIndex", "modifyIndex", "createdAt", "updatedAt", "object"],
+  ),
+
   // ACLs
 };

@@ -33,3 +33,9 @@ export const ASSIGNMENT_LOAD_DECAY_MS = 3_000;
 export const ASSIGNMENT_LOAD_THRESHOLD = 1_200;
 export const ASSIGNMENT_PAUSE_PER_NODE_MS = 2;
 export const MAX_ASSIGNMENT_PAUSE_MS = 5_000;
+/**
+ * Changes to Kubernetes objects that are retained for watches, by count and by the estimated size
+ * of the replaced rows. A watcher that falls further behind has to list again.
+ */
+export const MAX_RESOURCE_HISTORY = 4_096;
+export const MAX_RESOURCE_HISTORY_BYTES = 32 * 1024 * 1024;

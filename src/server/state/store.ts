@@ -37,6 +37,7 @@ import { HealthReader } from "./tables/health-reader.ts";
 import { KvReader } from "./tables/kv-reader.ts";
 import { QueryReader } from "./tables/queries.ts";
 import { markRemovalsRestored, oldestRemoval } from "./tables/removals.ts";
+import { ResourceReader } from "./tables/resource-reader.ts";
 import { SessionReader } from "./tables/sessions.ts";
 import { SwarmReader } from "./tables/swarm-reader.ts";
 import { Tables } from "./tables/tables.ts";
@@ -64,6 +65,7 @@ export class StateStore implements ReadSource {
   readonly queries = new QueryReader(this);
   readonly coordinates = new CoordinateReader(this);
   readonly swarm = new SwarmReader(this);
+  readonly resources = new ResourceReader(this);
   readonly acl = new AclReader(this);
   /** The watch registry. Intended only for this module's table readers. */
   readonly hub = new WatchHub();
@@ -231,6 +233,7 @@ export class StateStore implements ReadSource {
   }
 
   #replace(tables: Tables): void {
+    tables.objects.resourceHistory.startAt(this.#lastIndex);
     this.#tables = tables;
     this.#generation += 1;
     this.hub.invalidateAll();

@@ -41,4 +41,6 @@ export const TOPIC = {
   network: (id: string): string => `network ${id}`,
   /** The addresses and tunnel keys of swarm nodes. */
   nodePlaces: "places of nodes",
+  /** The Kubernetes objects of one kind. */
+  resources: (kind: string): string => `resources ${kind}`,
 } as const;

@@ -10,6 +10,7 @@ import type {
   TaskState,
 } from "../../../model/index.ts";
 import { TOPIC } from "../topics.ts";
+import { RESOURCE_TABLE } from "./resources.ts";
 import type { ObjectTable } from "./table.ts";
 
 const named: Schema<unknown> = (value, path) =>
@@ -45,6 +46,7 @@ export const SWARM_TABLE_DEFINITIONS: { readonly [T in SwarmTable]: ObjectTable<
   volumes: byName,
   endpoints: byName,
   routes: byName,
+  resources: RESOURCE_TABLE,
 };
 
 /**

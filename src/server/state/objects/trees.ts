@@ -5,6 +5,7 @@ import type { ChunkWriter } from "../snapshot-writer.ts";
 import { createRowWriter, type SnapshotTable } from "../tables/table.ts";
 import { AssignmentHistory } from "./assignment-history.ts";
 import { decodeObjectRecord } from "./record.ts";
+import { ResourceHistory } from "./resource-history.ts";
 import { RowEncoder } from "./row-encoder.ts";
 import type { ObjectRows, ObjectTable, ObjectTableName } from "./table.ts";
 import { OBJECT_TABLE_NAMES, OBJECT_TABLES } from "./tables.ts";
@@ -32,6 +33,7 @@ export class ObjectTrees implements SnapshotTable {
    */
   readonly groups = new CowTree<string>();
   readonly history = new AssignmentHistory(this.rows.nodes);
+  readonly resourceHistory = new ResourceHistory();
   /**
    * The last task loaded from a snapshot. Consecutive tasks usually have the same spec, so they can
    * share one object.

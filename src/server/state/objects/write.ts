@@ -5,6 +5,7 @@ import type {
   BatchWriteConflict,
   BatchWriteResult,
   ObjectRow,
+  ResourceChange,
   RowInput,
   TableChange,
   TaskReport,
@@ -108,7 +109,7 @@ function recordChange(
   for (const topic of [TOPIC.objects(table), ...(definition.topics?.(before, after) ?? [])]) {
     if (tx.changedTopic(topic)) tx.tables.indexes.rows.set(topic, tx.index);
   }
-  const { history } = tx.tables.objects;
+  const { history, resourceHistory } = tx.tables.objects;
   const id = (after ?? before)?.id ?? "";
   if (table === "tasks")
     for (const nodeId of getReassignedNodeIds(
@@ -117,6 +118,8 @@ function recordChange(
     ))
       history.add(nodeId, id, tx.index);
   else if (table === "nodes" && after === undefined) history.forget(id);
+  else if (table === "resources")
+    resourceHistory.add({ index: tx.index, before, after } as ResourceChange);
   const what = definition.happened?.(before, after);
   if (what !== undefined) tx.emit({ kind: "happened", what });
 }

@@ -10,6 +10,7 @@ import {
   type NetworkRow,
   type NodeNetworks,
   type NodeRow,
+  type ResourceRow,
   type RouteRow,
   type SecretRow,
   type ServiceRow,
@@ -43,12 +44,14 @@ export interface SwarmView {
   readonly volumes: FrozenTree<VolumeRow>;
   readonly endpoints: FrozenTree<EndpointRow>;
   readonly routes: FrozenTree<RouteRow>;
+  /** Kubernetes objects. Read them with `getResource` and `listResources`. */
+  readonly resources: FrozenTree<ResourceRow>;
   /** Returns a service's tasks, ordered by ID. */
   tasksOfService(serviceId: string): readonly TaskRow[];
   tasksOfNode(nodeId: string): readonly TaskRow[];
   /** Returns the ID of the object with this name, ignoring case. */
   idOf(
-    table: Exclude<SwarmTable, "clusters" | "nodes" | "tasks">,
+    table: Exclude<SwarmTable, "clusters" | "nodes" | "tasks" | "resources">,
     name: string,
   ): string | undefined;
 }
@@ -92,6 +95,7 @@ export class SwarmReader {
       volumes: rows.volumes.freeze(),
       endpoints: rows.endpoints.freeze(),
       routes: rows.routes.freeze(),
+      resources: rows.resources.freeze(),
       tasksOfService: (serviceId) => listGroupRows(byGroup, "tasks", "service", serviceId),
       tasksOfNode: (nodeId) => listGroupRows(byGroup, "tasks", "node", nodeId),
       idOf: (table, name) => byName.get(buildNameIndexKey(table, name.toLowerCase())),

@@ -1,0 +1,109 @@
+// Fields that the API server sets to a default are required in these types.
+import type { Condition, KubeObject, ObjectReference, StringMap, Time } from "./meta.ts";
+import type { NodeSelector, ResourceList, ResourceRequirements } from "./pod.ts";
+
+export interface Namespace extends KubeObject<"Namespace"> {
+  readonly spec?: { readonly finalizers?: readonly string[] };
+  readonly status?: { readonly phase?: "Active" | "Terminating" };
+}
+
+export interface Node extends KubeObject<"Node"> {
+  readonly spec?: {
+    readonly unschedulable?: boolean;
+    readonly taints?: readonly {
+      readonly key: string;
+      readonly value?: string;
+      readonly effect: string;
+    }[];
+  };
+  readonly status?: {
+    readonly capacity?: ResourceList;
+    readonly allocatable?: ResourceList;
+    readonly conditions?: readonly Condition[];
+    readonly addresses?: readonly { readonly type: string; readonly address: string }[];
+    readonly nodeInfo?: StringMap;
+  };
+}
+
+export interface Event extends KubeObject<"Event"> {
+  readonly involvedObject: ObjectReference;
+  readonly type?: "Normal" | "Warning";
+  readonly reason?: string;
+  readonly message?: string;
+  readonly source?: { readonly component?: string; readonly host?: string };
+  readonly count?: number;
+  readonly firstTimestamp?: Time;
+  readonly lastTimestamp?: Time;
+  readonly eventTime?: string;
+  readonly reportingComponent?: string;
+}
+
+export interface ConfigMap extends KubeObject<"ConfigMap"> {
+  readonly data?: StringMap;
+  /** Values are base64. */
+  readonly binaryData?: StringMap;
+  readonly immutable?: boolean;
+}
+
+export interface Secret extends KubeObject<"Secret"> {
+  readonly type: string;
+  /** Values are base64. */
+  readonly data?: StringMap;
+  readonly immutable?: boolean;
+}
+
+export interface ServiceAccount extends KubeObject<"ServiceAccount"> {
+  readonly secrets?: readonly ObjectReference[];
+  readonly imagePullSecrets?: readonly { readonly name?: string }[];
+  readonly automountServiceAccountToken?: boolean;
+}
+
+export interface PersistentVolumeClaimSpec {
+  readonly accessModes?: readonly string[];
+  readonly resources?: ResourceRequirements;
+  readonly storageClassName?: string;
+  readonly volumeName?: string;
+  readonly volumeMode?: "Filesystem" | "Block";
+}
+
+export interface PersistentVolumeClaim extends KubeObject<"PersistentVolumeClaim"> {
+  readonly spec: PersistentVolumeClaimSpec;
+  readonly status?: {
+    readonly phase?: "Pending" | "Bound" | "Lost";
+    readonly accessModes?: readonly string[];
+    readonly capacity?: ResourceList;
+  };
+}
+
+export interface PersistentVolume extends KubeObject<"PersistentVolume"> {
+  readonly spec: {
+    readonly capacity?: ResourceList;
+    readonly accessModes?: readonly string[];
+    readonly claimRef?: ObjectReference;
+    readonly persistentVolumeReclaimPolicy?: "Retain" | "Delete" | "Recycle";
+    readonly storageClassName?: string;
+    readonly volumeMode?: "Filesystem" | "Block";
+    readonly hostPath?: { readonly path: string; readonly type?: string };
+    readonly local?: { readonly path: string };
+    readonly nodeAffinity?: { readonly required?: NodeSelector };
+  };
+  readonly status?: {
+    readonly phase?: "Pending" | "Available" | "Bound" | "Released" | "Failed";
+    readonly reason?: string;
+  };
+}
+
+export interface StorageClass extends KubeObject<"StorageClass"> {
+  readonly provisioner: string;
+  readonly reclaimPolicy?: "Retain" | "Delete";
+  readonly volumeBindingMode?: "Immediate" | "WaitForFirstConsumer";
+  readonly allowVolumeExpansion?: boolean;
+}
+
+export interface Lease extends KubeObject<"Lease"> {
+  readonly spec?: {
+    readonly holderIdentity?: string;
+    readonly leaseDurationSeconds?: number;
+    readonly renewTime?: string;
+  };
+}

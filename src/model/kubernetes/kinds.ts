@@ -1,0 +1,130 @@
+import type {
+  ConfigMap,
+  Event,
+  Lease,
+  Namespace,
+  Node,
+  PersistentVolume,
+  PersistentVolumeClaim,
+  Secret,
+  ServiceAccount,
+  StorageClass,
+} from "./cluster.ts";
+import type { KubeObject } from "./meta.ts";
+import type { EndpointSlice, Endpoints, Ingress, IngressClass, Service } from "./networking.ts";
+import type { Pod } from "./pod.ts";
+import type {
+  ControllerRevision,
+  CronJob,
+  DaemonSet,
+  Deployment,
+  Job,
+  PodDisruptionBudget,
+  ReplicaSet,
+  ReplicationController,
+  StatefulSet,
+} from "./workloads.ts";
+
+export interface KindInfo {
+  /** Empty for the core group. */
+  readonly group: string;
+  /** The version in which objects are stored. */
+  readonly version: string;
+  readonly plural: string;
+  readonly namespaced: boolean;
+}
+
+function namespaced(group: string, plural: string, version = "v1"): KindInfo {
+  return { group, version, plural, namespaced: true };
+}
+
+function clusterScoped(group: string, plural: string): KindInfo {
+  return { group, version: "v1", plural, namespaced: false };
+}
+
+/** Every kind that can be stored. Kind names are unique across groups. */
+export const KINDS = {
+  ConfigMap: namespaced("", "configmaps"),
+  Endpoints: namespaced("", "endpoints"),
+  Event: namespaced("", "events"),
+  LimitRange: namespaced("", "limitranges"),
+  Namespace: clusterScoped("", "namespaces"),
+  Node: clusterScoped("", "nodes"),
+  PersistentVolume: clusterScoped("", "persistentvolumes"),
+  PersistentVolumeClaim: namespaced("", "persistentvolumeclaims"),
+  Pod: namespaced("", "pods"),
+  PodTemplate: namespaced("", "podtemplates"),
+  ReplicationController: namespaced("", "replicationcontrollers"),
+  ResourceQuota: namespaced("", "resourcequotas"),
+  Secret: namespaced("", "secrets"),
+  Service: namespaced("", "services"),
+  ServiceAccount: namespaced("", "serviceaccounts"),
+  ControllerRevision: namespaced("apps", "controllerrevisions"),
+  DaemonSet: namespaced("apps", "daemonsets"),
+  Deployment: namespaced("apps", "deployments"),
+  ReplicaSet: namespaced("apps", "replicasets"),
+  StatefulSet: namespaced("apps", "statefulsets"),
+  HorizontalPodAutoscaler: namespaced("autoscaling", "horizontalpodautoscalers", "v2"),
+  CronJob: namespaced("batch", "cronjobs"),
+  Job: namespaced("batch", "jobs"),
+  Lease: namespaced("coordination.k8s.io", "leases"),
+  EndpointSlice: namespaced("discovery.k8s.io", "endpointslices"),
+  Ingress: namespaced("networking.k8s.io", "ingresses"),
+  IngressClass: clusterScoped("networking.k8s.io", "ingressclasses"),
+  NetworkPolicy: namespaced("networking.k8s.io", "networkpolicies"),
+  PodDisruptionBudget: namespaced("policy", "poddisruptionbudgets"),
+  ClusterRole: clusterScoped("rbac.authorization.k8s.io", "clusterroles"),
+  ClusterRoleBinding: clusterScoped("rbac.authorization.k8s.io", "clusterrolebindings"),
+  Role: namespaced("rbac.authorization.k8s.io", "roles"),
+  RoleBinding: namespaced("rbac.authorization.k8s.io", "rolebindings"),
+  PriorityClass: clusterScoped("scheduling.k8s.io", "priorityclasses"),
+  StorageClass: clusterScoped("storage.k8s.io", "storageclasses"),
+} as const;
+
+export type Kind = keyof typeof KINDS;
+export const KIND_NAMES = Object.keys(KINDS) as readonly Kind[];
+
+type TypedObject =
+  | ConfigMap
+  | ControllerRevision
+  | CronJob
+  | DaemonSet
+  | Deployment
+  | EndpointSlice
+  | Endpoints
+  | Event
+  | Ingress
+  | IngressClass
+  | Job
+  | Lease
+  | Namespace
+  | Node
+  | PersistentVolume
+  | PersistentVolumeClaim
+  | Pod
+  | PodDisruptionBudget
+  | ReplicaSet
+  | ReplicationController
+  | Secret
+  | Service
+  | ServiceAccount
+  | StatefulSet
+  | StorageClass;
+
+/** The type of a kind's objects. Kinds that no controller reads have only the common fields. */
+export type ObjectOf<K extends Kind> = K extends TypedObject["kind"]
+  ? Extract<TypedObject, { readonly kind: K }>
+  : KubeObject<K>;
+
+/** An object of any kind, as a union that `kind` discriminates. */
+export type AnyObject = ObjectOf<Kind>;
+
+export function isKind(name: string): name is Kind {
+  return Object.hasOwn(KINDS, name);
+}
+
+/** Returns the `apiVersion` of a kind's stored objects, such as `v1` or `apps/v1`. */
+export function getApiVersion(kind: Kind): string {
+  const { group, version } = KINDS[kind];
+  return group === "" ? version : `${group}/${version}`;
+}

@@ -1,0 +1,66 @@
+import { prefixEnd, type TreeView } from "../lib/util/cow-tree.ts";
+import type { DeleteChange, ObjectRow, PutChange } from "./changes.ts";
+import type { AnyObject, Kind, KubeObject, ObjectOf } from "./kubernetes/index.ts";
+
+/**
+ * A stored Kubernetes object. The ID is `KIND/NAMESPACE/NAME`, so the table is ordered by kind and
+ * namespace. `modifyIndex` is the object's `resourceVersion`.
+ */
+export interface ResourceRow<T extends KubeObject = AnyObject> extends ObjectRow {
+  readonly object: T;
+}
+
+/** A committed change. `before` is absent for a creation, and `after` for a deletion. */
+export interface ResourceChange {
+  readonly index: number;
+  readonly before: ResourceRow | undefined;
+  readonly after: ResourceRow | undefined;
+}
+
+/** Returns a row ID. The namespace of a cluster-scoped object is `undefined` or empty. */
+export function buildResourceId(kind: string, namespace: string | undefined, name: string): string {
+  return `${kind}/${namespace ?? ""}/${name}`;
+}
+
+export function getResourceId({ kind, metadata }: KubeObject): string {
+  return buildResourceId(kind, metadata.namespace, metadata.name);
+}
+
+/** Returns the common prefix of the row IDs of a kind, in one namespace or in all. */
+export function buildResourcePrefix(kind: Kind, namespace?: string): string {
+  return namespace === undefined ? `${kind}/` : `${kind}/${namespace}/`;
+}
+
+export function getResource<K extends Kind>(
+  resources: TreeView<ResourceRow>,
+  kind: K,
+  namespace: string | undefined,
+  name: string,
+): ResourceRow<ObjectOf<K>> | undefined {
+  const row: ResourceRow<KubeObject> | undefined = resources.get(
+    buildResourceId(kind, namespace, name),
+  );
+  return row as ResourceRow<ObjectOf<K>> | undefined;
+}
+
+/** Returns the objects of a kind, in one namespace or in all, ordered by ID. */
+export function listResources<K extends Kind>(
+  resources: TreeView<ResourceRow>,
+  kind: K,
+  namespace?: string,
+): readonly ResourceRow<ObjectOf<K>>[] {
+  const prefix = buildResourcePrefix(kind, namespace);
+  const entries = resources.entries(prefix, prefixEnd(prefix));
+  const rows: readonly ResourceRow<KubeObject>[] = Array.from(entries, ([, row]) => row);
+  return rows as readonly ResourceRow<ObjectOf<K>>[];
+}
+
+/** Returns the change that stores an object. `seen` is the row's `modifyIndex`, or 0 to create. */
+export function putResource(object: AnyObject, seen: number): PutChange<"resources", ResourceRow> {
+  return { table: "resources", seen, put: { id: getResourceId(object), object } };
+}
+
+/** Returns the change that removes a row, unless it has been modified since it was read. */
+export function deleteResource({ id, modifyIndex }: ResourceRow): DeleteChange<"resources"> {
+  return { table: "resources", seen: modifyIndex, delete: id };
+}

@@ -1,0 +1,34 @@
+import type { TreeView } from "../../../lib/util/cow-tree.ts";
+import type { ResourceChange, ResourceRow } from "../../../model/index.ts";
+import { type Indexed, indexed } from "../indexed.ts";
+import { type ReadSource, TOPIC, watchTopics } from "../read-source.ts";
+import type { WatchSet } from "../watch.ts";
+
+/** Reads Kubernetes objects and their recent changes. */
+export class ResourceReader {
+  readonly #source: ReadSource;
+
+  constructor(source: ReadSource) {
+    this.#source = source;
+  }
+
+  /** The live table. It changes with the next applied command. */
+  get rows(): TreeView<ResourceRow> {
+    return this.#source.tables.objects.rows.resources;
+  }
+
+  /**
+   * Returns a kind's changes after `index`, or `undefined` if they are no longer known. The result
+   * has the index of the kind's last change.
+   */
+  changes(
+    kind: string,
+    index: number,
+    watch?: WatchSet,
+  ): Indexed<readonly ResourceChange[] | undefined> {
+    const { objects, indexes } = this.#source.tables;
+    const topic = TOPIC.resources(kind);
+    watchTopics(this.#source, watch, topic);
+    return indexed(indexes.rows.get(topic) ?? 0, objects.resourceHistory.since(kind, index));
+  }
+}

@@ -7,6 +7,7 @@ import type {
   AclTable,
   NodeIdentity,
   ServiceIdentity,
+  TemplatedPolicy,
 } from "./acl.ts";
 import type { RowInput } from "./changes.ts";
 
@@ -35,6 +36,7 @@ export interface GrantsInput {
   readonly policies: readonly AclLinkInput[];
   readonly serviceIdentities: readonly ServiceIdentity[];
   readonly nodeIdentities: readonly NodeIdentity[];
+  readonly templatedPolicies?: readonly TemplatedPolicy[];
 }
 
 /** A token to write. If both IDs are empty, a new token is created. */

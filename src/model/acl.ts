@@ -14,11 +14,22 @@ export interface NodeIdentity {
   readonly datacenter: string;
 }
 
+/** A built-in policy template with its variable. See `acl/templates.ts`. */
+export interface TemplatedPolicy {
+  readonly templateName: string;
+  /** The value of the template's `name` variable, or empty if the template has none. */
+  readonly name: string;
+  /** An empty list means all datacenters. */
+  readonly datacenters: readonly string[];
+}
+
 /** The permissions that a token or role grants. */
 export interface Grants {
   readonly policies: readonly AclLink[];
   readonly serviceIdentities: readonly ServiceIdentity[];
   readonly nodeIdentities: readonly NodeIdentity[];
+  /** Omitted if empty, so that older servers can store the row. */
+  readonly templatedPolicies?: readonly TemplatedPolicy[];
 }
 
 /**
@@ -73,12 +84,16 @@ export interface AclAuthMethodRow extends ObjectRow {
   readonly config: Readonly<Record<string, unknown>>;
 }
 
+export const BIND_TYPES = ["service", "role", "node", "policy", "templated-policy"] as const;
+
 export interface AclBindingRuleRow extends ObjectRow {
   readonly description: string;
   readonly authMethod: string;
   readonly selector: string;
-  readonly bindType: "service" | "role" | "node";
+  readonly bindType: (typeof BIND_TYPES)[number];
   readonly bindName: string;
+  /** For `templated-policy` rules, the template's `name` variable (`BindVars.Name`). */
+  readonly bindVariable?: string;
 }
 
 export interface AclRows {
@@ -91,8 +106,9 @@ export interface AclRows {
 export type AclTable = keyof AclRows;
 export type AclChange = TableChange<AclRows>;
 
-/** Consul's fixed IDs for the built-in policy and token. */
+/** Consul's fixed IDs for the built-in policies and token. */
 export const MANAGEMENT_POLICY_ID = "00000000-0000-0000-0000-000000000001";
+export const READ_ONLY_POLICY_ID = "00000000-0000-0000-0000-000000000002";
 export const ANONYMOUS_TOKEN_ID = "00000000-0000-0000-0000-000000000002";
 /** Secret of the anonymous token, which applies to requests without a token. */
 export const ANONYMOUS_SECRET = "anonymous";

@@ -5,6 +5,7 @@ export type * from "./agent.ts";
 export type * from "./backend.ts";
 export type * from "./catalog.ts";
 export type * from "./changes.ts";
+export * from "./config-entries.ts";
 export * from "./consul-json/index.ts";
 export type * from "./coordinate.ts";
 export type * from "./discovery.ts";

@@ -24,6 +24,7 @@ import type {
   ServiceInstance,
   ServiceWithNode,
 } from "./catalog.ts";
+import type { ConfigEntryInput, ConfigEntryRow } from "./config-entries.ts";
 import type { DatacenterCoordinates, NodeCoordinate } from "./coordinate.ts";
 import type {
   CatalogNodeDetails,
@@ -320,6 +321,19 @@ export const RPC_METHODS = {
     { looks: true },
   ),
 
+  /** Returns the entry with this name, or all entries of the kind if `name` is absent. */
+  "ConfigEntry.Read": defineReadMethod(
+    { kind: text, name: optional(text) },
+    returns<readonly ConfigEntryRow[]>(),
+  ),
+  /** Writes unconditionally if `cas` is `undefined`. Returns false if the index does not match. */
+  "ConfigEntry.Apply": defineWriteMethod(
+    { entry: record<ConfigEntryInput>({ kind: text, name: text, fields: text }), cas: optional(count) },
+    returns<boolean>(),
+  ),
+  /** Returns false if `cas` is set and does not match the entry's index. */
+  "ConfigEntry.Delete": defineWriteMethod({ kind: text, name: text, cas: optional(count) }, returns<boolean>()),
+
   "Acl.Read": defineReadMethod(
     { table: aclTableSchema, by: oneOf("all", "id", "name", "policy", "role", "method"), of: text },
     returns<AclQueryResult>(),
@@ -333,7 +347,7 @@ export const RPC_METHODS = {
   /** Returns the status of ACL replication from the primary datacenter. */
   "Acl.Replication": defineWriteMethod({}, returns<AclReplicationStatus>()),
   /** Creates the initial management token. Succeeds only once. */
-  "Acl.Bootstrap": defineWriteMethod({}, returns<AclQueryResult>()),
+  "Acl.Bootstrap": defineWriteMethod({ secretId: optional(text) }, returns<AclQueryResult>()),
   /** Issues a new token to a caller that an auth method has authenticated. */
   "Acl.Introduce": defineWriteMethod(
     { node: text, bearerToken: text },
@@ -465,6 +479,8 @@ export const RPC_METHODS = {
    * Returns the `ip:port` of the leader's RPC listener, or an empty string if no leader is known.
    */
   "Status.Leader": defineLocalMethod({ datacenter: text }, returns<string>(), { looks: true }),
+  /** Returns the log version that all servers support. Older servers reject with `not-found`. */
+  "Status.LogVersion": defineWriteMethod({}, returns<number>()),
   "Status.Peers": defineLocalMethod({ datacenter: text }, returns<readonly string[]>(), {
     looks: true,
   }),

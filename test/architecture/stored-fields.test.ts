@@ -3,7 +3,7 @@ import { before, describe, it } from "node:test";
 import { COMMAND_NUMBERS, getCommandLogVersion } from "../../src/server/state/command-codec.ts";
 import { FIELD_VERSIONS } from "../../src/server/state/field-versions.ts";
 import { LOG_VERSION } from "../../src/server/state/log-version.ts";
-import { OBJECT_TABLE_NAMES } from "../../src/server/state/objects/tables.ts";
+import { OBJECT_TABLE_NAMES, OBJECT_TABLES } from "../../src/server/state/objects/tables.ts";
 import { readProjectFile } from "./files.ts";
 import { listStoredFields } from "./stored-fields.ts";
 
@@ -26,11 +26,11 @@ function declaredVersion(path: string): number {
     covers(parent, path) ? [since] : [],
   );
   const command = [...COMMAND_NUMBERS.values()].find((type) => type === getRoot(path));
-  const isObjectRow = OBJECT_TABLE_NAMES.some((name) => name === getRoot(path));
+  const table = OBJECT_TABLE_NAMES.find((name) => name === getRoot(path));
   return Math.max(
     ...ofFields,
     command === undefined ? 0 : getCommandLogVersion(command),
-    isObjectRow ? 1 : 0,
+    table === undefined ? 0 : (OBJECT_TABLES[table].since ?? 1),
   );
 }
 

@@ -80,6 +80,8 @@ export function createAuthorizer(
   }
   const allowByDefault = defaultAccess === "allow";
   if (!needsHost) whole.host ??= "write";
+  // As in Consul, the `operator` rule applies if there is no `mesh` rule.
+  if (whole.operator !== undefined) whole.mesh ??= whole.operator;
   const decide = (rule: AccessLevel | undefined, wanted: "read" | "list" | "write"): boolean =>
     rule === undefined ? allowByDefault : ACCESS_LEVELS[rule] >= ACCESS_LEVELS[wanted];
   // Format the denial lazily: list filtering checks every row and never reads the reason.

@@ -10,3 +10,4 @@ export {
   parseRules,
 } from "./rules.ts";
 export { convertLegacyRulesToPolicy, translateRules } from "./translate.ts";
+export { getTemplatedPolicyError, isValidIdentityName, POLICY_TEMPLATES, type PolicyTemplate, renderTemplatedPolicy, requiresNameVariable } from "./templates.ts";

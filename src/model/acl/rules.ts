@@ -23,7 +23,7 @@ export type NamedResource = (typeof NAMED_RESOURCES)[number];
  * Resource types with a single, unnamed rule. `host` (running privileged programs on agent hosts)
  * is a Kvorum extension that Consul ignores.
  */
-export const GLOBAL_RESOURCES = ["acl", "host", "keyring", "operator"] as const;
+export const GLOBAL_RESOURCES = ["acl", "host", "keyring", "mesh", "operator"] as const;
 export type GlobalResource = (typeof GLOBAL_RESOURCES)[number];
 
 export interface NamedRule {
@@ -65,9 +65,10 @@ export function parseRules(text: string): PolicyRules {
   for (const resource of GLOBAL_RESOURCES) {
     const raw = tree[resource];
     if (raw === undefined || raw === "") continue;
-    if (raw !== "read" && raw !== "write" && raw !== "deny")
-      throw invalidPolicyError(resource, JSON.stringify(raw));
-    whole[resource] = raw;
+    if (raw === "read" || raw === "write" || raw === "deny") whole[resource] = raw;
+    // Earlier versions stored `mesh` rules without validating them, and those policies must load.
+    else if (resource === "mesh") whole.mesh = "deny";
+    else throw invalidPolicyError(resource, JSON.stringify(raw));
   }
   const named = NAMED_RESOURCES.flatMap((resource) => [
     ...parseNamedRules(tree[resource], resource, false),

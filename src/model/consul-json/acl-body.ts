@@ -9,6 +9,7 @@ import type {
 } from "../acl-calls.ts";
 import type { RowInput } from "../changes.ts";
 import {
+  type DecodedStruct,
   type DecodedValue,
   decodeJson,
   goAny,
@@ -32,10 +33,18 @@ const nodeIdentity = struct("structs.ACLNodeIdentity", {
   NodeName: goString,
   Datacenter: goString,
 });
+const templateVariables = struct("structs.ACLTemplatedPolicyVariables", { Name: goString });
+const templatedPolicy = struct("structs.ACLTemplatedPolicy", {
+  TemplateID: goString,
+  TemplateName: goString,
+  TemplateVariables: templateVariables,
+  Datacenters: list(goString, "string"),
+});
 const granted = {
   Policies: list(link, "structs.ACLTokenPolicyLink"),
   ServiceIdentities: list(serviceIdentity, "*structs.ACLServiceIdentity"),
   NodeIdentities: list(nodeIdentity, "*structs.ACLNodeIdentity"),
+  TemplatedPolicies: list(templatedPolicy, "*structs.ACLTemplatedPolicy"),
 };
 const stored = { Hash: goBytes, CreateIndex: raftIndexField, ModifyIndex: raftIndexField };
 
@@ -87,6 +96,7 @@ const ruleBody = struct("structs.ACLBindingRule", {
   Selector: goString,
   BindType: goString,
   BindName: goString,
+  BindVars: templateVariables,
   CreateIndex: raftIndexField,
   ModifyIndex: raftIndexField,
 });
@@ -182,6 +192,7 @@ export function decodeBindingRule(body: JsonValue): BindingRuleInput {
     selector: decoded.Selector,
     bindType: decoded.BindType,
     bindName: decoded.BindName,
+    ...(decoded.BindVars.Name === "" ? {} : { bindVariable: decoded.BindVars.Name }),
   };
 }
 
@@ -207,12 +218,14 @@ type Links = DecodedValue<typeof granted.Policies>;
 const toLinks = (links: Links): GrantsInput["policies"] =>
   (links ?? []).map(({ ID: id, Name: name }) => ({ id, name }));
 
-function toGrants(
-  decoded: { readonly Policies: Links } & {
-    readonly [K in "ServiceIdentities" | "NodeIdentities"]: DecodedValue<(typeof granted)[K]>;
-  },
-): GrantsInput {
+function toGrants(decoded: DecodedStruct<typeof granted>): GrantsInput {
+  const templatedPolicies = (decoded.TemplatedPolicies ?? []).map((policy) => ({
+    templateName: policy.TemplateName,
+    name: policy.TemplateVariables.Name,
+    datacenters: policy.Datacenters ?? [],
+  }));
   return {
+    ...(templatedPolicies.length === 0 ? {} : { templatedPolicies }),
     policies: toLinks(decoded.Policies),
     serviceIdentities: (decoded.ServiceIdentities ?? []).map(
       ({ ServiceName: serviceName, Datacenters }) => ({
@@ -248,4 +261,16 @@ const ownToken = struct("api.AgentToken", { Token: goString });
 /** Decodes a request that sets one of the agent's own tokens at runtime. */
 export function decodeAgentToken(body: JsonValue): string {
   return decodeJson(ownToken, body).Token;
+}
+
+/** Decodes the variables of a templated policy, and returns the value of `name`. */
+export function decodeTemplateVariable(body: JsonValue): string {
+  return decodeJson(templateVariables, body).Name;
+}
+
+const bootstrapBody = struct("api.BootstrapRequest", { BootstrapSecret: goString });
+
+/** Decodes a bootstrap request, and returns the requested secret or an empty string. */
+export function decodeBootstrapSecret(body: JsonValue): string {
+  return decodeJson(bootstrapBody, body).BootstrapSecret;
 }

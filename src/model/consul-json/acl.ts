@@ -1,4 +1,4 @@
-import { quoteJson } from "../../lib/util/json.ts";
+import { quoteJson, writeJson } from "../../lib/util/json.ts";
 import type {
   AclAuthMethodRow,
   AclBindingRuleRow,
@@ -7,8 +7,12 @@ import type {
   AclRoleRow,
   AclTokenRow,
   Grants,
+  TemplatedPolicy,
 } from "../acl.ts";
 import { writeList, writeStringList } from "./write.ts";
+
+/** Replaces a secret that the caller may not read. */
+const HIDDEN_SECRET = "<hidden>";
 
 type Names = Readonly<Record<string, string>>;
 /**
@@ -20,7 +24,7 @@ export interface AclEncodeContext {
   readonly hash: (content: string) => string;
 }
 
-/** Encodes a token as Consul 1.8.7 does. List entries omit the secret. */
+/** Encodes a token. List entries omit the secret unless the caller may read it. */
 export function writeToken(
   token: AclTokenRow,
   context: AclEncodeContext,
@@ -33,7 +37,7 @@ export function writeToken(
   const method = token.authMethod === "" ? "" : `,"AuthMethod":${quoteJson(token.authMethod)}`;
   const expires =
     token.expiresAt === undefined ? "" : `,"ExpirationTime":"${time(token.expiresAt)}"`;
-  const ids = isListed
+  const ids = isListed && token.secretId === HIDDEN_SECRET
     ? `"AccessorID":${quoteJson(token.id)}`
     : `"AccessorID":${quoteJson(token.id)},"SecretID":${quoteJson(token.secretId)}`;
   const isLegacy = isListed && token.legacyType === "client" ? `,"Legacy":true` : "";
@@ -85,7 +89,8 @@ export function writeAuthMethod(
 }
 
 export function writeBindingRule(rule: AclBindingRuleRow): string {
-  return `{"ID":${quoteJson(rule.id)},"Description":${quoteJson(rule.description)},"AuthMethod":${quoteJson(rule.authMethod)},"Selector":${quoteJson(rule.selector)},"BindType":${quoteJson(rule.bindType)},"BindName":${quoteJson(rule.bindName)},${writeIndexes(rule)}}`;
+  const variables = rule.bindVariable === undefined ? "" : `,"BindVars":{"name":${quoteJson(rule.bindVariable)}}`;
+  return `{"ID":${quoteJson(rule.id)},"Description":${quoteJson(rule.description)},"AuthMethod":${quoteJson(rule.authMethod)},"Selector":${quoteJson(rule.selector)},"BindType":${quoteJson(rule.bindType)},"BindName":${quoteJson(rule.bindName)}${variables},${writeIndexes(rule)}}`;
 }
 
 /** Encodes a token in the legacy format from before Consul 1.4. */
@@ -110,7 +115,7 @@ function writeHashAndIndexes(
 }
 
 function writeGrants(
-  { policies, serviceIdentities, nodeIdentities }: Grants,
+  { policies, serviceIdentities, nodeIdentities, templatedPolicies = [] }: Grants,
   names: Names,
   roles: readonly AclLink[] = [],
 ): string {
@@ -130,5 +135,14 @@ function writeGrants(
     roles.length === 0 ? "" : `,"Roles":${links(roles)}`,
     serviceIdentities.length === 0 ? "" : `,"ServiceIdentities":${services}`,
     nodeIdentities.length === 0 ? "" : `,"NodeIdentities":${nodes}`,
+    templatedPolicies.length === 0 ? "" : `,"TemplatedPolicies":${writeList(templatedPolicies, writeTemplatedPolicy)}`,
   ].join("");
+}
+
+function writeTemplatedPolicy({ templateName, name, datacenters }: TemplatedPolicy): string {
+  return writeJson({
+    TemplateName: templateName,
+    TemplateVariables: name === "" ? undefined : { name },
+    Datacenters: datacenters.length === 0 ? undefined : datacenters,
+  });
 }

@@ -18,6 +18,8 @@ export {
   decodePolicy,
   decodeRole,
   decodeToken,
+  decodeTemplateVariable,
+  decodeBootstrapSecret,
 } from "./acl-body.ts";
 export {
   type UnsetTagsEncoding,
@@ -76,3 +78,4 @@ export { decodeDeregistration, decodeRegistration } from "./registration.ts";
 export { decodeSessionBody, type SessionBody, writeSession, writeSessions } from "./session.ts";
 export { decodeTxn, type TxnBody, writeTxnErrors, writeTxnResults } from "./txn.ts";
 export { writeList, writeStringList } from "./write.ts";
+export { decodeConfigEntry, writeConfigEntry } from "./config-entry.ts";

@@ -13,6 +13,7 @@ import {
   requirePermission,
   throwPermissionDenied,
 } from "./gate.ts";
+import { canAccessConfigEntry } from "./config-entries.ts";
 import { checkDeregistration, checkRegistration } from "./registrations.ts";
 import { checkKvWrite, filterTxnResults } from "./transactions.ts";
 import {
@@ -164,6 +165,17 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
     }),
   },
   "Query.Execute": OPEN, // authorized by Query.Resolve and Query.Instances
+  "ConfigEntry.Read": {
+    enter: (requester, { kind, name }) =>
+      requirePermission(name === undefined || canAccessConfigEntry(requester, { kind, name }, "read")),
+    show: (requester, entries) => filterVisible(entries, (entry) => canAccessConfigEntry(requester, entry, "read")),
+  },
+  "ConfigEntry.Apply": {
+    enter: (requester, { entry }) => requirePermission(canAccessConfigEntry(requester, entry, "write")),
+  },
+  "ConfigEntry.Delete": {
+    enter: (requester, entry) => requirePermission(canAccessConfigEntry(requester, entry, "write")),
+  },
   "Acl.Read": {
     enter: ({ may }) => requirePermission(may.allowsGlobal("acl", "read")),
     show: redactTokenSecrets,
@@ -210,6 +222,7 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Swarm.Tasks": operatorRead,
   "Swarm.Nodes": operatorRead,
   "Status.Leader": OPEN,
+  "Status.LogVersion": OPEN,
   "Status.Peers": OPEN,
   "Status.Pledge": OPEN,
   "Status.Server": OPEN,

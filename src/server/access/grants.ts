@@ -1,4 +1,4 @@
-import { convertLegacyRulesToPolicy } from "../../model/acl/index.ts";
+import { convertLegacyRulesToPolicy, renderTemplatedPolicy } from "../../model/acl/index.ts";
 import {
   type AclPolicyRow,
   type AclTokenRow,
@@ -33,12 +33,14 @@ export function resolveTokenGrants(
     datacenters.length === 0 || datacenters.includes(datacenter);
   const all = [token, ...roles];
   const policies = all.flatMap((each) => state.acl.policies(each.policies)).filter(appliesHere);
+  const templated = all.flatMap((each) => each.templatedPolicies ?? []).filter(appliesHere);
   return {
     accessorId: token.id,
     isManagement: token.legacyType === "management",
     rules: [
       ...(token.legacyRules === "" ? [] : [convertLegacyRulesToPolicy(token.legacyRules)]),
       ...policies.flatMap(getPolicyRules),
+      ...templated.map(renderTemplatedPolicy),
     ],
     services: all.flatMap((each) =>
       each.serviceIdentities.filter(appliesHere).map(({ serviceName }) => serviceName),

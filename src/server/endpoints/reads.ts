@@ -73,6 +73,7 @@ export const READ_HANDLERS: { readonly [M in ReadMethodName]: Reader<M> } = {
   "Internal.Services": (state, _request, watch) => state.dump.instances({}, watch),
   "Coordinate.ListNodes": (state, _request, watch) => state.coordinates.list(watch),
   "Coordinate.Node": (state, { node }, watch) => state.coordinates.node(node, watch),
+  "ConfigEntry.Read": (state, { kind, name }, watch) => state.configEntries.find(kind, name, watch),
   "Acl.Read": readAcl,
   "Acl.Self": readOwnToken,
   "Acl.Resolve": readGrants,

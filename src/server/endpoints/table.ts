@@ -20,6 +20,7 @@ import { login, logout } from "./acl/login.ts";
 import { shouldForwardAclDelete, shouldForwardAclWrite, withoutDatacenter } from "./acl/primary.ts";
 import { deleteAcl, writeAcl } from "./acl/table.ts";
 import { deregisterFromCatalog, registerInCatalog } from "./catalog.ts";
+import { applyConfigEntry, deleteConfigEntry } from "./config-entries.ts";
 import { updateCoordinate } from "./coordinate.ts";
 import { applyKv, applyTxn } from "./kv.ts";
 import { validateAdmission, validateNodeReport } from "./node-input.ts";
@@ -91,6 +92,12 @@ export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint
   "Query.Create": ({ context }, request) => createQuery(context, request),
   "Query.Update": ({ context }, request) => updateQuery(context, request),
   "Query.Delete": ({ context }, request) => deleteQuery(context, request),
+  "ConfigEntry.Apply": ({ context }, request) => applyConfigEntry(context, request),
+  "ConfigEntry.Delete": ({ context }, request) => deleteConfigEntry(context, request),
+  "Status.LogVersion": async ({ context: { logVersions } }) => {
+    await logVersions.negotiation;
+    return logVersions.common;
+  },
   "Acl.Write": async ({ context, replicator }, request) =>
     shouldForwardAclWrite(context, request)
       ? (replicator.primary?.call("Acl.Write", withoutDatacenter(request)) ??
@@ -103,7 +110,7 @@ export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint
       : deleteAcl(context, request),
   "Acl.Replication": ({ replicator }) => replicator.status,
   "Acl.Bootstrap": async ({ context, replicator }, request) =>
-    replicator.primary?.call("Acl.Bootstrap", withoutDatacenter(request)) ?? bootstrapAcl(context),
+    replicator.primary?.call("Acl.Bootstrap", withoutDatacenter(request)) ?? bootstrapAcl(context, request.secretId),
   "Acl.Introduce": ({ context }, request) => authorizeAutoConfig(context, request),
   "Acl.Login": ({ context }, request) => login(context, request),
   "Acl.Logout": ({ context }, request) => logout(context, request),

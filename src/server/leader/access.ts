@@ -6,34 +6,17 @@ import {
   type AclChange,
   ANONYMOUS_SECRET,
   ANONYMOUS_TOKEN_ID,
-  MANAGEMENT_POLICY_ID,
 } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
 import { buildManagementToken } from "../endpoints/acl/bootstrap.ts";
+import { BUILT_IN_POLICIES } from "../endpoints/acl/built-in-policies.ts";
 import { allocateTokenIds } from "../endpoints/acl/tokens.ts";
 import { writeAcl } from "../endpoints/acl/write.ts";
 import { findOrphanedNodeTokens } from "../endpoints/node-tokens.ts";
 import { TOKEN_GC_INTERVAL_MS } from "../limits.ts";
 
 /**
- * The rules of the built-in management policy. The text must match Consul's because clients compare
- * it.
- */
-const MANAGEMENT_RULES = `
-acl = "write"
-${["agent", "event", "key"].map(writeAllRule).join("\n")}
-keyring = "write"
-${writeAllRule("node")}
-operator = "write"
-${writeAllRule("query")}
-service_prefix "" {
-	policy = "write"
-	intentions = "write"
-}
-${writeAllRule("session")}`;
-
-/**
- * Creates the built-in policy and tokens, then periodically deletes expired tokens and tokens of
+ * Creates the built-in policies and tokens, then periodically deletes expired tokens and tokens of
  * removed nodes.
  */
 export async function startAclMaintenance(context: ServerContext, term: Scope): Promise<void> {
@@ -57,17 +40,9 @@ async function createBuiltins(context: ServerContext): Promise<void> {
   const { acl } = context.state;
   const { masterToken } = context.access.settings;
   const changes: AclChange[] = [];
-  if (acl.get("aclPolicies", MANAGEMENT_POLICY_ID).value === undefined) {
-    const put = {
-      id: MANAGEMENT_POLICY_ID,
-      name: "global-management",
-      description: "Builtin Policy that grants unlimited access",
-    };
-    changes.push({
-      table: "aclPolicies",
-      seen: 0,
-      put: { ...put, rules: MANAGEMENT_RULES, datacenters: [] },
-    });
+  for (const [id, put] of BUILT_IN_POLICIES) {
+    if (acl.get("aclPolicies", id).value === undefined)
+      changes.push({ table: "aclPolicies", seen: 0, put });
   }
   if (masterToken !== undefined && acl.getByName("aclTokens", masterToken).value === undefined) {
     changes.push(
@@ -111,8 +86,4 @@ async function deleteStaleTokens(context: ServerContext): Promise<void> {
     ...findOrphanedNodeTokens(context.state),
   ];
   if (changes.length > 0) await writeAcl(context, changes);
-}
-
-function writeAllRule(resource: string): string {
-  return `${resource}_prefix "" {\n\tpolicy = "write"\n}`;
 }

@@ -27,6 +27,7 @@ const IGNORABLE = 0x80;
 /** Names of features in error messages. */
 const FEATURES: Partial<Record<CommandType, string>> = {
   "acl.write": "ACLs",
+  "config.write": "config entries",
   "swarm.write": "the orchestrator",
   "swarm.report": "the orchestrator",
 };

@@ -150,4 +150,7 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   ),
 
   // ACLs
+  "aclTokens/templatedPolicies": [3, "reject"],
+  "aclRoles/templatedPolicies": [3, "reject"],
+  "aclBindingRules/bindVariable": [3, "reject"],
 };

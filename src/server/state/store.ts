@@ -28,6 +28,7 @@ import type { RestoreStep } from "./restore-step.ts";
 import { recordedVersion, SnapshotLoader, type StateSnapshot, takeSnapshot } from "./snapshot.ts";
 import { RecordReader } from "./snapshot-format.ts";
 import { StagedRestore } from "./staging.ts";
+import { ConfigEntryReader } from "./tables/config-entry-reader.ts";
 import { AclReader } from "./tables/acl-reader.ts";
 import { readAutopilot } from "./tables/autopilot.ts";
 import { CatalogReader } from "./tables/catalog-reader.ts";
@@ -67,6 +68,7 @@ export class StateStore implements ReadSource {
   readonly swarm = new SwarmReader(this);
   readonly resources = new ResourceReader(this);
   readonly acl = new AclReader(this);
+  readonly configEntries = new ConfigEntryReader(this);
   /** The watch registry. Intended only for this module's table readers. */
   readonly hub = new WatchHub();
   readonly #options: StateStoreOptions;

@@ -88,6 +88,9 @@ export const PEER_RULES: { readonly [M in MethodName]: (request: MethodRequest<M
   "Query.Resolve": open,
   "Query.Instances": open,
   "Query.Execute": open,
+  "ConfigEntry.Read": open,
+  "ConfigEntry.Apply": open,
+  "ConfigEntry.Delete": open,
   "Journal.Read": open,
   "Event.Fire": ({ name }) =>
     name.startsWith(USER_EVENT_PREFIX) && name !== USER_EVENT_PREFIX + REMOTE_EXEC_EVENT
@@ -128,6 +131,7 @@ export const PEER_RULES: { readonly [M in MethodName]: (request: MethodRequest<M
   "Swarm.Retire": ({ nodeId, taskId }) => ({ kind: "node", nodeId, taskId, allowsUnknown: false }),
 
   "Status.Leader": open,
+  "Status.LogVersion": open,
   "Status.Peers": open,
   "Status.Server": open,
   "Status.Pledge": managers,

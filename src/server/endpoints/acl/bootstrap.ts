@@ -7,14 +7,14 @@ import { writeAcl } from "./write.ts";
 
 /**
  * Creates the initial management token. Succeeds only once, unless the reset file contains the
- * index of the previous bootstrap.
+ * index of the previous bootstrap. Generates the secret if `secretId` is empty.
  */
-export async function bootstrapAcl(context: ServerContext): Promise<AclQueryResult> {
+export async function bootstrapAcl(context: ServerContext, secretId = ""): Promise<AclQueryResult> {
   const { state, settings } = context;
   const last = state.acl.bootstrapIndex;
   const reset = settings.access?.reset;
   if (last !== 0 && (await reset?.read()) !== last) throw bootstrapNotAllowedError(last);
-  const ids = allocateTokenIds(context);
+  const ids = allocateTokenIds(context, { accessorId: "", secretId });
   try {
     await writeAcl(context, [
       buildManagementToken(ids, "Bootstrap Token (Global Management)"),

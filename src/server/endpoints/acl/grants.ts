@@ -1,11 +1,7 @@
-import type { AclLink, AclLinkInput, Grants, GrantsInput } from "../../../model/index.ts";
+import { getTemplatedPolicyError, isValidIdentityName } from "../../../model/acl/index.ts";
+import type { AclLink, AclLinkInput, Grants, GrantsInput, TemplatedPolicy } from "../../../model/index.ts";
 import type { StateStore } from "../../state/index.ts";
 import { rejectAclRequest } from "./write.ts";
-
-const IDENTITY_NAME = /^[a-z0-9]([a-z0-9\-_]*[a-z0-9])?$/;
-const MAX_IDENTITY_NAME = 256;
-export const isValidIdentityName = (name: string): boolean =>
-  name.length <= MAX_IDENTITY_NAME && IDENTITY_NAME.test(name);
 
 /**
  * Validates the grants of a token or role and resolves names to IDs. `owner` is used in error
@@ -51,7 +47,28 @@ export function checkGrants(
       input.nodeIdentities,
       ({ nodeName, datacenter }) => `${nodeName} ${datacenter}`,
     ),
+    ...checkTemplatedPolicies(input.templatedPolicies ?? [], isLocal),
   };
+}
+
+/** Validates and deduplicates templated policies. Omits the field if there are none. */
+export function checkTemplatedPolicies(
+  policies: readonly TemplatedPolicy[],
+  isLocal: boolean,
+): Pick<Grants, "templatedPolicies"> {
+  for (const policy of policies) {
+    const error = getTemplatedPolicyError(policy);
+    if (error !== undefined) rejectAclRequest(error);
+    if (isLocal && policy.datacenters.length > 0)
+      rejectAclRequest(
+        `templated policy ${JSON.stringify(policy.templateName)} cannot specify a list of datacenters on a local token`,
+      );
+  }
+  const templatedPolicies = uniqueBy(
+    policies,
+    ({ templateName, name, datacenters }) => `${templateName} ${name} ${datacenters.join()}`,
+  );
+  return templatedPolicies.length === 0 ? {} : { templatedPolicies };
 }
 
 /**

@@ -8,7 +8,8 @@ import { throwPermissionDenied, unknownTokenError } from "../../access/gate.ts";
 import { interpolateVariables } from "../../access/interpolate.ts";
 import type { LoginIdentity } from "../../auth-method-service.ts";
 import type { ServerContext } from "../../context.ts";
-import { isValidIdentityName } from "./grants.ts";
+import { checkTemplatedPolicies } from "./grants.ts";
+import { isValidIdentityName } from "../../../model/acl/index.ts";
 import { allocateTokenIds } from "./tokens.ts";
 import { deleteAclRow, rejectAclRequest, writeAclRow } from "./write.ts";
 
@@ -28,8 +29,7 @@ export async function login(
     .linkedTo("aclBindingRules", "method", authMethod)
     .filter(({ selector }) => selector === "" || identity.matches(selector));
   const grants = applyBindingRules(context, rules, identity);
-  if (grants.roles.length + grants.serviceIdentities.length + grants.nodeIdentities.length === 0)
-    throwPermissionDenied();
+  if (Object.values(grants).every((list) => list.length === 0)) throwPermissionDenied();
   const metaSuffix = Object.keys(meta).length === 0 ? "" : `: ${JSON.stringify(meta)}`;
   const expiresAt =
     method.maxTokenTtlNs === 0
@@ -62,7 +62,8 @@ export async function logout(
 }
 
 /**
- * Returns the roles and identities that the binding rules grant. Ignores roles that do not exist.
+ * Returns the permissions that the binding rules grant. Ignores roles and policies that do not
+ * exist.
  */
 function applyBindingRules(
   { state, settings }: ServerContext,
@@ -78,19 +79,31 @@ function applyBindingRules(
       .flatMap(({ bindName }) => interpolateVariables(bindName, variables) ?? []);
     // Validate identity names, because claims are untrusted input and the names are interpolated
     // into policy text.
-    const invalid = type === "role" ? undefined : names.find((name) => !isValidIdentityName(name));
+    const invalid = type === "role" || type === "policy" ? undefined : names.find((name) => !isValidIdentityName(name));
     if (invalid !== undefined)
       rejectAclRequest(
         `computed ${JSON.stringify(type)} bind name for bind target is invalid: ${JSON.stringify(invalid)}`,
       );
     return [...new Set(names)];
   };
+  const toLinks = (table: "aclPolicies" | "aclRoles", names: readonly string[]) =>
+    names.flatMap((name) => {
+      const row = state.acl.getByName(table, name).value;
+      return row === undefined ? [] : [{ id: row.id }];
+    });
+  const templated = rules
+    .filter(({ bindType }) => bindType === "templated-policy")
+    .flatMap(({ bindName, bindVariable = "" }) => {
+      const templateName = interpolateVariables(bindName, variables);
+      const name = interpolateVariables(bindVariable, variables);
+      return templateName === undefined || name === undefined
+        ? []
+        : [{ templateName, name, datacenters: [] }];
+    });
   return {
-    policies: [],
-    roles: getBindNames("role").flatMap((name) => {
-      const role = state.acl.getByName("aclRoles", name).value;
-      return role === undefined ? [] : [{ id: role.id }];
-    }),
+    policies: toLinks("aclPolicies", getBindNames("policy")),
+    roles: toLinks("aclRoles", getBindNames("role")),
+    ...checkTemplatedPolicies(templated, false),
     serviceIdentities: getBindNames("service").map((serviceName) => ({
       serviceName,
       datacenters: [],

@@ -1,21 +1,18 @@
-import type {
-  AclAuthMethodRow,
-  AclBindingRuleRow,
-  AclQueryResult,
-  BindingRuleInput,
-  RowInput,
+import { type AclAuthMethodRow, type AclBindingRuleRow, type AclQueryResult, BIND_TYPES, type BindingRuleInput, type RowInput,
 } from "../../../model/index.ts";
 import { interpolateVariables } from "../../access/interpolate.ts";
 import type { ServerContext } from "../../context.ts";
 import { newUuid } from "../../uuid.ts";
-import { isValidIdentityName } from "./grants.ts";
+import { getTemplatedPolicyError, isValidIdentityName } from "../../../model/acl/index.ts";
+import { upgradeRequiredError } from "../../state/index.ts";
 import { deleteAclRow, isUuid, rejectAclRequest, writeAclRow } from "./write.ts";
 
 const METHOD_NAME = /^[A-Za-z0-9\-_]{1,128}$/;
 const TYPES = ["jwt", "kubernetes"] as const;
-/** Consul's bounds on the TTL of tokens created by a login. */
+/** Consul's minimum TTL of tokens created by a login. */
 const MIN_TOKEN_TTL_NS = 60e9;
-const MAX_TOKEN_TTL_NS = 86_400e9;
+/** The log version that introduced the bind types `policy` and `templated-policy`. */
+const POLICY_BINDING_VERSION = 3;
 
 /** Creates or updates an auth method. Throws `internal` with Consul's messages. */
 export async function writeAuthMethod(
@@ -40,7 +37,6 @@ export async function writeAuthMethod(
     rejectAclRequest("Invalid Auth Method: Type should be one of: [jwt kubernetes]");
   if (maxTokenTtlNs !== 0 && maxTokenTtlNs < MIN_TOKEN_TTL_NS)
     rejectAclRequest("MaxTokenTTL cannot be less than 1m0s");
-  if (maxTokenTtlNs > MAX_TOKEN_TTL_NS) rejectAclRequest("MaxTokenTTL cannot be more than 24h0m0s");
   if (put.tokenLocality !== "local" && put.tokenLocality !== "global") {
     rejectAclRequest(
       `Invalid Auth Method: TokenLocality should be one of 'local' or 'global' but was ${JSON.stringify(put.tokenLocality)}`,
@@ -92,15 +88,37 @@ export async function writeBindingRule(
   context.logins.checkSelector(method, input.selector);
   const bindType = parseBindType(input.bindType);
   if (input.bindName === "") rejectAclRequest("Invalid Binding Rule: no BindName is set");
-  const sampleName = interpolateVariables(input.bindName, context.logins.variables(method));
-  if (sampleName === undefined || (bindType !== "role" && !isValidIdentityName(sampleName)))
-    rejectAclRequest("Invalid Binding Rule: invalid BindName");
+  checkBindTarget(input, context.logins.variables(method));
+  const bindsPolicy = bindType === "policy" || bindType === "templated-policy";
+  if (bindsPolicy && context.logVersions.common < POLICY_BINDING_VERSION)
+    throw upgradeRequiredError(`the bind type "${bindType}"`);
   const put = { ...input, authMethod, bindType, id: found?.id ?? newUuid(context.platform.random) };
   return writeAclRow(context, { table: "aclBindingRules", seen: found?.modifyIndex ?? 0, put });
 }
 
+/** Validates a rule's name and variable after interpolating sample values. */
+function checkBindTarget(
+  { bindType, bindName, bindVariable = "" }: BindingRuleInput,
+  samples: Readonly<Record<string, string>>,
+): void {
+  const target = interpolateVariables(bindName, samples);
+  const isIdentity = bindType === "service" || bindType === "node";
+  if (target === undefined || (isIdentity && !isValidIdentityName(target)))
+    rejectAclRequest("Invalid Binding Rule: invalid BindName");
+  if (bindType !== "templated-policy") {
+    if (bindVariable === "") return;
+    rejectAclRequest("Invalid Binding Rule: BindVars requires the BindType templated-policy");
+  }
+  const name =
+    interpolateVariables(bindVariable, samples) ??
+    rejectAclRequest("Invalid Binding Rule: invalid BindVars");
+  const error = getTemplatedPolicyError({ templateName: target, name });
+  if (error !== undefined) rejectAclRequest(`Invalid Binding Rule: ${error}`);
+}
+
 function parseBindType(raw: string): AclBindingRuleRow["bindType"] {
-  if (raw === "service" || raw === "role" || raw === "node") return raw;
+  const bindType = BIND_TYPES.find((known) => known === raw);
+  if (bindType !== undefined) return bindType;
   return rejectAclRequest(
     `Invalid Binding Rule: ${raw === "" ? "no BindType is set" : `unknown BindType ${JSON.stringify(raw)}`}`,
   );

@@ -3,15 +3,17 @@ import {
   type AclPolicyRow,
   type AclQueryResult,
   type AclRoleInput,
-  MANAGEMENT_POLICY_ID,
   type RowInput,
 } from "../../../model/index.ts";
 import type { ServerContext } from "../../context.ts";
 import { newUuid } from "../../uuid.ts";
+import { BUILT_IN_POLICIES } from "./built-in-policies.ts";
 import { checkGrants } from "./grants.ts";
 import { deleteAclRow, isUuid, rejectAclRequest, writeAclRow } from "./write.ts";
 
-const POLICY_NAME = /^[A-Za-z0-9\-_]{1,128}$/;
+/** Up to 128 characters, with at most one slash. */
+const POLICY_NAME = /^(?=.{1,128}$)[\w-]+(\/[\w-]*)?$/;
+const RESERVED_PREFIX = "builtin/";
 const ROLE_NAME = /^[A-Za-z0-9\-_]{1,256}$/;
 
 /**
@@ -24,16 +26,16 @@ export async function writePolicy(
 ): Promise<AclQueryResult> {
   const { acl } = context.state;
   const found = validateAndFindExisting(context, "aclPolicies", policy, POLICY_NAME);
-  if (found !== undefined && policy.id === MANAGEMENT_POLICY_ID) {
+  const builtIn = BUILT_IN_POLICIES.get(policy.id);
+  if (builtIn !== undefined) {
     if (policy.datacenters.length > 0)
       rejectAclRequest(
-        "Changing the Datacenters of the builtin global-management policy is not permitted",
+        `Changing the Datacenters of the builtin ${builtIn.name} policy is not permitted`,
       );
     if (policy.rules !== acl.get("aclPolicies", policy.id).value?.rules)
-      rejectAclRequest(
-        "Changing the Rules for the builtin global-management policy is not permitted",
-      );
-  }
+      rejectAclRequest(`Changing the Rules for the builtin ${builtIn.name} policy is not permitted`);
+  } else if (policy.name.startsWith(RESERVED_PREFIX))
+    rejectAclRequest(`Invalid Policy: names that start with "${RESERVED_PREFIX}" are reserved`);
   parseRules(policy.rules);
   const id = found?.id ?? newUuid(context.platform.random);
   return writeAclRow(context, {
@@ -60,8 +62,9 @@ export async function writeRole(
 
 /** Deletes a policy and all links to it. */
 export async function deletePolicy(context: ServerContext, id: string): Promise<void> {
-  if (id === MANAGEMENT_POLICY_ID)
-    rejectAclRequest("Delete operation not permitted on the builtin global-management policy");
+  const builtIn = BUILT_IN_POLICIES.get(id);
+  if (builtIn !== undefined)
+    rejectAclRequest(`Delete operation not permitted on the builtin ${builtIn.name} policy`);
   await deleteLinked(context, "aclPolicies", id);
 }
 

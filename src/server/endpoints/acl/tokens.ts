@@ -12,9 +12,8 @@ import { newUuid } from "../../uuid.ts";
 import { checkGrants, resolveAclLinks } from "./grants.ts";
 import { deleteAclRow, isUuid, rejectAclRequest, writeAclRow } from "./write.ts";
 
-/** Consul's bounds on a token's TTL. */
+/** Consul's minimum TTL of a token. */
 const MIN_TTL_MS = 60_000;
-const MAX_TTL_MS = 86_400_000;
 const NS_PER_MS = 1_000_000;
 
 /**
@@ -149,10 +148,6 @@ function computeExpiry(
   if (at === undefined) return undefined;
   const left = at - now;
   if (left < 0) rejectAclRequest("ExpirationTime cannot be before CreateTime");
-  if (left > MAX_TTL_MS)
-    rejectAclRequest(
-      `ExpirationTime cannot be more than ${text(MAX_TTL_MS)} in the future (was ${text(left)})`,
-    );
   if (left < MIN_TTL_MS)
     rejectAclRequest(
       `ExpirationTime cannot be less than ${text(MIN_TTL_MS)} in the future (was ${text(left)})`,

@@ -53,6 +53,7 @@ export const OBJECT_COMMANDS = {
     "aclAuthMethods",
     "aclBindingRules",
   ]),
+  "config.write": { ...defineWriteCommand(22, ["configEntries"]), since: 3 },
   /**
    * Task status reports from nodes. They have a compact command because they are most of the
    * orchestrator's writes and change little of each row.

@@ -1,8 +1,8 @@
 import type { Schema } from "../../../lib/util/schema.ts";
-import type { AclRows, JournalPayload, SwarmRows } from "../../../model/index.ts";
+import type { AclRows, ConfigEntryRows, JournalPayload, SwarmRows } from "../../../model/index.ts";
 
 /** The row type of each object table. */
-export type ObjectRows = SwarmRows & AclRows;
+export type ObjectRows = SwarmRows & AclRows & ConfigEntryRows;
 export type ObjectTableName = keyof ObjectRows;
 
 /**
@@ -10,6 +10,8 @@ export type ObjectTableName = keyof ObjectRows;
  * derived. To add a table, define one and list it in `tables.ts`.
  */
 export interface ObjectTable<Row> {
+  /** The log version that introduced the table. Defaults to 1. */
+  readonly since?: number;
   /** Validates only the fields that indexes depend on. The leader has validated the rest. */
   readonly shape: Schema<unknown>;
   /**

@@ -1,3 +1,5 @@
+import { text, withFields } from "../../../lib/util/schema.ts";
+import type { ConfigEntryRow } from "../../../model/index.ts";
 import { ACL_TABLES } from "./acl.ts";
 import { SWARM_TABLE_DEFINITIONS } from "./swarm.ts";
 import type { ObjectRows, ObjectTable, ObjectTableName } from "./table.ts";
@@ -6,5 +8,6 @@ import type { ObjectRows, ObjectTable, ObjectTableName } from "./table.ts";
 export const OBJECT_TABLES: { readonly [T in ObjectTableName]: ObjectTable<ObjectRows[T]> } = {
   ...SWARM_TABLE_DEFINITIONS,
   ...ACL_TABLES,
+  configEntries: { since: 3, shape: withFields<ConfigEntryRow>({ kind: text, name: text, fields: text }) },
 };
 export const OBJECT_TABLE_NAMES = Object.keys(OBJECT_TABLES) as readonly ObjectTableName[];

@@ -1,0 +1,76 @@
+import { isJsonArray, isJsonObject, type JsonObject, type JsonValue, quoteJson } from "../../lib/util/json.ts";
+import type { ConfigEntryRow } from "../config-entries.ts";
+import { decodeJson, goString, JsonDecodeError, struct } from "./go-struct.ts";
+
+/** Fields whose contents are chosen by the user, and are therefore not renamed. */
+const OPAQUE_FIELDS = new Set(["Meta", "Config", "Arguments", "Add", "Set"]);
+/** Maps whose keys are chosen by the user, and whose values have fields of their own. */
+const KEYED_FIELDS = new Set(["Subsets", "Failover"]);
+const ACRONYMS = new Set(["ca", "http", "id", "ip", "json", "jwt", "sds", "sni", "tls", "ttl", "url"]);
+
+const header = struct(
+  "structs.ConfigEntry",
+  { Kind: goString, Name: goString, Namespace: goString, Partition: goString },
+  { loose: true },
+);
+/** Fields that are stored outside `fields`, or assigned by the server. */
+const HEADER_FIELD = /^(kind|name|namespace|partition|createindex|modifyindex|hash)$/i;
+
+/**
+ * Decodes a config entry, converting snake_case field names to those of Consul's API. Does not
+ * validate the fields of the kind. Throws `JsonDecodeError`.
+ */
+export function decodeConfigEntry(body: JsonValue): {
+  readonly kind: string;
+  readonly name: string;
+  readonly fields: JsonObject;
+} {
+  const { Kind: kind, Name, Namespace, Partition } = decodeJson(header, body);
+  if (!isJsonObject(body) || kind === "")
+    throw new JsonDecodeError("Payload does not contain a kind/Kind key at the top level");
+  for (const [field, value] of Object.entries({ Namespace, Partition })) {
+    if (value !== "" && value !== "default")
+      throw new JsonDecodeError(`${field} is not supported: it is a Consul Enterprise feature`);
+  }
+  const fields = Object.entries(body).filter(([field]) => !HEADER_FIELD.test(toApiName(field)));
+  return {
+    kind,
+    name: Name === "" && kind === "mesh" ? "mesh" : Name,
+    fields: renameFields(Object.fromEntries(fields)),
+  };
+}
+
+export function writeConfigEntry({ kind, name, fields, createIndex, modifyIndex }: ConfigEntryRow): string {
+  const members = [
+    `"Kind":${quoteJson(kind)}`,
+    kind === "mesh" ? "" : `"Name":${quoteJson(name)}`,
+    fields.slice(1, -1),
+    `"CreateIndex":${createIndex},"ModifyIndex":${modifyIndex}`,
+  ];
+  return `{${members.filter((member) => member !== "").join(",")}}`;
+}
+
+function renameFields(object: JsonObject): JsonObject {
+  return Object.fromEntries(
+    Object.entries(object).map(([field, value = null]) => {
+      const name = toApiName(field);
+      if (OPAQUE_FIELDS.has(name)) return [name, value];
+      if (!KEYED_FIELDS.has(name) || !isJsonObject(value)) return [name, renameNested(value)];
+      const entries = Object.entries(value).map(([key, item = null]) => [key, renameNested(item)]);
+      return [name, Object.fromEntries(entries)];
+    }),
+  );
+}
+
+function renameNested(value: JsonValue): JsonValue {
+  if (isJsonArray(value)) return value.map(renameNested);
+  return isJsonObject(value) ? renameFields(value) : value;
+}
+
+/** Converts a name such as `external_sni` to `ExternalSNI`. */
+function toApiName(field: string): string {
+  return field
+    .split("_")
+    .map((word) => (ACRONYMS.has(word) ? word.toUpperCase() : word.charAt(0).toUpperCase() + word.slice(1)))
+    .join("");
+}

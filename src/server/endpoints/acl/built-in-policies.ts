@@ -1,0 +1,38 @@
+import { type AclPolicyRow, MANAGEMENT_POLICY_ID, READ_ONLY_POLICY_ID, type RowInput } from "../../../model/index.ts";
+
+/** Returns rules that grant `access` to everything. Clients compare the text with Consul's. */
+function formatGlobalRules(access: "read" | "write", extraResources: readonly string[]): string {
+  const unnamed = (resource: string): string => `${resource} = "${access}"`;
+  const named = (resource: string): string => `${resource}_prefix "" {\n\t${unnamed("policy")}\n}`;
+  return [
+    "",
+    unnamed("acl"),
+    ...["agent", "event", "key"].map(named),
+    unnamed("keyring"),
+    named("node"),
+    ...["operator", ...extraResources].map(unnamed),
+    named("query"),
+    `service_prefix "" {\n\t${unnamed("policy")}\n\t${unnamed("intentions")}\n}`,
+    named("session"),
+  ].join("\n");
+}
+
+/** The policies that the leader creates, by ID. They can be renamed, but not changed or deleted. */
+export const BUILT_IN_POLICIES: ReadonlyMap<string, RowInput<AclPolicyRow>> = new Map(
+  [
+    {
+      id: MANAGEMENT_POLICY_ID,
+      name: "global-management",
+      description: "Builtin Policy that grants unlimited access",
+      rules: formatGlobalRules("write", []),
+      datacenters: [],
+    },
+    {
+      id: READ_ONLY_POLICY_ID,
+      name: "builtin/global-read-only",
+      description: "Builtin Policy that grants unlimited read-only access to all components",
+      rules: formatGlobalRules("read", ["mesh", "peering"]),
+      datacenters: [],
+    },
+  ].map((policy) => [policy.id, policy]),
+);

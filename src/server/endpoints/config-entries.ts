@@ -1,0 +1,41 @@
+import { KvorumError } from "../../lib/util/errors.ts";
+import { isJsonObject } from "../../lib/util/json.ts";
+import { JsonSyntaxError, parseJson } from "../../lib/util/json-parse.ts";
+import { buildConfigEntry, type ConfigEntryRows, getConfigEntryId, getConfigEntryRejection, type MethodRequest, type TableChange } from "../../model/index.ts";
+import type { JsonObject } from "../../lib/util/json.ts";
+import { propose, type ServerContext, unwrapOutcome } from "../context.ts";
+
+/** Creates or replaces an entry. Throws `bad-request` if it cannot be stored. */
+export function applyConfigEntry(
+  context: ServerContext,
+  { entry: { kind, name, fields: text }, cas }: MethodRequest<"ConfigEntry.Apply">,
+): Promise<boolean> {
+  const fields = parseFields(text);
+  const rejection = getConfigEntryRejection(kind, name, fields);
+  if (rejection !== undefined) throw new KvorumError("bad-request", rejection);
+  return writeChange(context, { table: "configEntries", seen: cas, put: buildConfigEntry(kind, name, fields) });
+}
+
+export async function deleteConfigEntry(
+  context: ServerContext,
+  { kind, name, cas }: MethodRequest<"ConfigEntry.Delete">,
+): Promise<boolean> {
+  if (context.state.configEntries.find(kind, name).value.length === 0) return cas === undefined;
+  return writeChange(context, { table: "configEntries", seen: cas, delete: getConfigEntryId(kind, name) });
+}
+
+/** Applies a change, and returns false if its expected index does not match. */
+async function writeChange(context: ServerContext, change: TableChange<ConfigEntryRows>): Promise<boolean> {
+  const batch = { changes: [change], whole: true, at: context.platform.clock.wall() };
+  return unwrapOutcome(await propose(context, "config.write", batch)).conflicts.length === 0;
+}
+
+function parseFields(text: string): JsonObject {
+  try {
+    const fields = parseJson(text);
+    if (isJsonObject(fields)) return fields;
+  } catch (error) {
+    if (!(error instanceof JsonSyntaxError)) throw error;
+  }
+  throw new KvorumError("bad-request", "The fields of a config entry must be a JSON object");
+}

@@ -44,7 +44,9 @@ const grants: FieldSchemas<GrantsInput> = {
   policies: links,
   serviceIdentities: list(record<ServiceIdentity>({ serviceName: text, datacenters: list(text) })),
   nodeIdentities: list(record<NodeIdentity>({ nodeName: text, datacenter: text })),
-  templatedPolicies: optional(list(record<TemplatedPolicy>({ templateName: text, name: text, datacenters: list(text) }))),
+  templatedPolicies: optional(
+    list(record<TemplatedPolicy>({ templateName: text, name: text, datacenters: list(text) })),
+  ),
 };
 const named = { id: text, name: text, description: text };
 const token = record<AclTokenInput>({
@@ -93,7 +95,7 @@ export const aclWriteSchema: Schema<AclWrite> = variants<AclWrite>("kind", {
       selector: text,
       bindType: text,
       bindName: text,
- bindVariable: optional(text),
+      bindVariable: optional(text),
     }),
   }),
   legacy: record<AclWriteVariant<"legacy">>({

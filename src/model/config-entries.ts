@@ -1,4 +1,10 @@
-import { isJsonArray, isJsonObject, type JsonObject, type JsonValue, writeJson } from "../lib/util/json.ts";
+import {
+  isJsonArray,
+  isJsonObject,
+  type JsonObject,
+  type JsonValue,
+  writeJson,
+} from "../lib/util/json.ts";
 import type { ObjectRow, RowInput } from "./changes.ts";
 
 /**
@@ -56,12 +62,20 @@ export const CONFIG_ENTRY_KINDS: ReadonlyMap<string, ConfigEntryKind> = new Map(
 export const getConfigEntryId = (kind: string, name: string): string => `${kind}/${name}`;
 
 /** Builds an entry from its fields, which must use the names of Consul's API. */
-export function buildConfigEntry(kind: string, name: string, fields: JsonObject): RowInput<ConfigEntryRow> {
+export function buildConfigEntry(
+  kind: string,
+  name: string,
+  fields: JsonObject,
+): RowInput<ConfigEntryRow> {
   return { id: getConfigEntryId(kind, name), kind, name, fields: writeJson(fields) };
 }
 
 /** Returns the reason why an entry cannot be stored, or `undefined` if it can. */
-export function getConfigEntryRejection(kind: string, name: string, fields: JsonObject): string | undefined {
+export function getConfigEntryRejection(
+  kind: string,
+  name: string,
+  fields: JsonObject,
+): string | undefined {
   const definition = CONFIG_ENTRY_KINDS.get(kind);
   if (definition === undefined) return `invalid config entry kind: ${kind}`;
   const restriction = definition.restrictsAccess ? kind : findRestriction(fields);
@@ -69,7 +83,9 @@ export function getConfigEntryRejection(kind: string, name: string, fields: Json
     return `${restriction} is not supported: Kvorum has no service mesh and would not enforce this restriction`;
   if (name === "") return "Name is required";
   const { onlyName = name } = definition;
-  return name === onlyName ? undefined : `invalid name (${JSON.stringify(name)}), only "${onlyName}" is supported`;
+  return name === onlyName
+    ? undefined
+    : `invalid name (${JSON.stringify(name)}), only "${onlyName}" is supported`;
 }
 
 /** Fields that restrict access, by lowercase name, with a test of whether a value enables them. */
@@ -94,5 +110,7 @@ function findRestriction(value: JsonValue): string | undefined {
 }
 
 function isSet(value: JsonValue | undefined): boolean {
-  return isJsonObject(value) || isJsonArray(value) ? Object.values(value).some(isSet) : Boolean(value);
+  return isJsonObject(value) || isJsonArray(value)
+    ? Object.values(value).some(isSet)
+    : Boolean(value);
 }

@@ -328,11 +328,17 @@ export const RPC_METHODS = {
   ),
   /** Writes unconditionally if `cas` is `undefined`. Returns false if the index does not match. */
   "ConfigEntry.Apply": defineWriteMethod(
-    { entry: record<ConfigEntryInput>({ kind: text, name: text, fields: text }), cas: optional(count) },
+    {
+      entry: record<ConfigEntryInput>({ kind: text, name: text, fields: text }),
+      cas: optional(count),
+    },
     returns<boolean>(),
   ),
   /** Returns false if `cas` is set and does not match the entry's index. */
-  "ConfigEntry.Delete": defineWriteMethod({ kind: text, name: text, cas: optional(count) }, returns<boolean>()),
+  "ConfigEntry.Delete": defineWriteMethod(
+    { kind: text, name: text, cas: optional(count) },
+    returns<boolean>(),
+  ),
 
   "Acl.Read": defineReadMethod(
     { table: aclTableSchema, by: oneOf("all", "id", "name", "policy", "role", "method"), of: text },

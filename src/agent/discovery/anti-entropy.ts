@@ -408,13 +408,28 @@ export class AntiEntropy implements Disposable {
     target: { readonly serviceId: string; readonly checkId: string },
     token: string,
   ): Promise<void> {
-    const options = { datacenter: "", token: token || this.#options.serviceToken() };
-    await this.#options.backend.call("Catalog.Deregister", {
-      node: this.#node.node,
-      ...target,
-      byOwner: true,
-      options,
-    });
+    const { backend, serviceToken } = this.#options;
+    const request = { node: this.#node.node, ...target, byOwner: true };
+    await withAgentTokenFallback(token || serviceToken(), (each) =>
+      backend.call("Catalog.Deregister", { ...request, options: { datacenter: "", token: each } }),
+    );
+  }
+}
+
+/**
+ * Sends a request with the registration's token and, if it is denied, with the agent's token. The
+ * registration's token may have expired or been deleted.
+ */
+async function withAgentTokenFallback(
+  token: string,
+  send: (token: string) => unknown,
+): Promise<void> {
+  try {
+    await send(token);
+  } catch (error) {
+    const isDenied = error instanceof KvorumError && error.code === "permission-denied";
+    if (!isDenied || token === "") throw error;
+    await send("");
   }
 }
 

@@ -9,6 +9,7 @@ import type { AgentAclService } from "./interfaces.ts";
 import { getRequiredPrivilege } from "./privileges.ts";
 import type { Route, RouteContext } from "./route.ts";
 import type { RouteResponse } from "./route-response.ts";
+import { rejectUnsupportedScope } from "./scope.ts";
 
 /** Allows everything. Used when ACLs are disabled. */
 export const OPEN_ACCESS: AgentAclService = {
@@ -30,6 +31,7 @@ export function handleRoute(
   call: Call,
   context: RouteContext,
 ): MaybeAsync<RouteResponse> {
+  rejectUnsupportedScope(call);
   const privilege = getRequiredPrivilege(route, call);
   return privilege === undefined
     ? handleWithAcls(route, call, context)

@@ -9,5 +9,12 @@ export {
   type PolicyRules,
   parseRules,
 } from "./rules.ts";
+export {
+  getTemplatedPolicyError,
+  isValidIdentityName,
+  POLICY_TEMPLATES,
+  type PolicyTemplate,
+  renderTemplatedPolicy,
+  requiresNameVariable,
+} from "./templates.ts";
 export { convertLegacyRulesToPolicy, translateRules } from "./translate.ts";
-export { getTemplatedPolicyError, isValidIdentityName, POLICY_TEMPLATES, type PolicyTemplate, renderTemplatedPolicy, requiresNameVariable } from "./templates.ts";

@@ -1,4 +1,4 @@
-import type { TemplatedPolicy } from "../acl.ts";
+import type { TemplatedPolicy } from "../index.ts";
 
 /** A built-in template from which the rules of a templated policy are generated. */
 export interface PolicyTemplate {

@@ -23,6 +23,7 @@ import {
   raftIndexField,
   struct,
 } from "./go-struct.ts";
+import { enterpriseField, TENANCY_FIELDS } from "./unsupported.ts";
 
 const link = struct("structs.ACLTokenPolicyLink", { ID: goString, Name: goString });
 const serviceIdentity = struct("structs.ACLServiceIdentity", {
@@ -49,6 +50,8 @@ const granted = {
 const stored = { Hash: goBytes, CreateIndex: raftIndexField, ModifyIndex: raftIndexField };
 
 const tokenBody = struct("structs.ACLToken", {
+  ...TENANCY_FIELDS,
+  AuthMethodNamespace: enterpriseField,
   ID: goString,
   AccessorID: goString,
   SecretID: goString,
@@ -64,6 +67,7 @@ const tokenBody = struct("structs.ACLToken", {
   ...stored,
 });
 const policyBody = struct("structs.ACLPolicy", {
+  ...TENANCY_FIELDS,
   ID: goString,
   Name: goString,
   Description: goString,
@@ -72,6 +76,7 @@ const policyBody = struct("structs.ACLPolicy", {
   ...stored,
 });
 const roleBody = struct("structs.ACLRole", {
+  ...TENANCY_FIELDS,
   ID: goString,
   Name: goString,
   Description: goString,
@@ -79,6 +84,8 @@ const roleBody = struct("structs.ACLRole", {
   ...stored,
 });
 const methodBody = struct("structs.ACLAuthMethod", {
+  ...TENANCY_FIELDS,
+  NamespaceRules: enterpriseField,
   Name: goString,
   Type: goString,
   DisplayName: goString,
@@ -90,6 +97,7 @@ const methodBody = struct("structs.ACLAuthMethod", {
   ModifyIndex: raftIndexField,
 });
 const ruleBody = struct("structs.ACLBindingRule", {
+  ...TENANCY_FIELDS,
   ID: goString,
   Description: goString,
   AuthMethod: goString,

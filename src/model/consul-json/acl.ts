@@ -37,9 +37,10 @@ export function writeToken(
   const method = token.authMethod === "" ? "" : `,"AuthMethod":${quoteJson(token.authMethod)}`;
   const expires =
     token.expiresAt === undefined ? "" : `,"ExpirationTime":"${time(token.expiresAt)}"`;
-  const ids = isListed && token.secretId === HIDDEN_SECRET
-    ? `"AccessorID":${quoteJson(token.id)}`
-    : `"AccessorID":${quoteJson(token.id)},"SecretID":${quoteJson(token.secretId)}`;
+  const ids =
+    isListed && token.secretId === HIDDEN_SECRET
+      ? `"AccessorID":${quoteJson(token.id)}`
+      : `"AccessorID":${quoteJson(token.id)},"SecretID":${quoteJson(token.secretId)}`;
   const isLegacy = isListed && token.legacyType === "client" ? `,"Legacy":true` : "";
   return `{${ids},${content}${legacy},"Local":${token.local}${method}${expires},"CreateTime":"${time(token.createdAt)}",${writeHashAndIndexes(token, `${content}${token.legacyRules}`, context)}${isLegacy}}`;
 }
@@ -89,7 +90,8 @@ export function writeAuthMethod(
 }
 
 export function writeBindingRule(rule: AclBindingRuleRow): string {
-  const variables = rule.bindVariable === undefined ? "" : `,"BindVars":{"name":${quoteJson(rule.bindVariable)}}`;
+  const variables =
+    rule.bindVariable === undefined ? "" : `,"BindVars":{"name":${quoteJson(rule.bindVariable)}}`;
   return `{"ID":${quoteJson(rule.id)},"Description":${quoteJson(rule.description)},"AuthMethod":${quoteJson(rule.authMethod)},"Selector":${quoteJson(rule.selector)},"BindType":${quoteJson(rule.bindType)},"BindName":${quoteJson(rule.bindName)}${variables},${writeIndexes(rule)}}`;
 }
 
@@ -135,7 +137,9 @@ function writeGrants(
     roles.length === 0 ? "" : `,"Roles":${links(roles)}`,
     serviceIdentities.length === 0 ? "" : `,"ServiceIdentities":${services}`,
     nodeIdentities.length === 0 ? "" : `,"NodeIdentities":${nodes}`,
-    templatedPolicies.length === 0 ? "" : `,"TemplatedPolicies":${writeList(templatedPolicies, writeTemplatedPolicy)}`,
+    templatedPolicies.length === 0
+      ? ""
+      : `,"TemplatedPolicies":${writeList(templatedPolicies, writeTemplatedPolicy)}`,
   ].join("");
 }
 

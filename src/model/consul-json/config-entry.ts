@@ -1,4 +1,10 @@
-import { isJsonArray, isJsonObject, type JsonObject, type JsonValue, quoteJson } from "../../lib/util/json.ts";
+import {
+  isJsonArray,
+  isJsonObject,
+  type JsonObject,
+  type JsonValue,
+  quoteJson,
+} from "../../lib/util/json.ts";
 import type { ConfigEntryRow } from "../config-entries.ts";
 import { decodeJson, goString, JsonDecodeError, struct } from "./go-struct.ts";
 
@@ -6,7 +12,19 @@ import { decodeJson, goString, JsonDecodeError, struct } from "./go-struct.ts";
 const OPAQUE_FIELDS = new Set(["Meta", "Config", "Arguments", "Add", "Set"]);
 /** Maps whose keys are chosen by the user, and whose values have fields of their own. */
 const KEYED_FIELDS = new Set(["Subsets", "Failover"]);
-const ACRONYMS = new Set(["ca", "http", "id", "ip", "json", "jwt", "sds", "sni", "tls", "ttl", "url"]);
+const ACRONYMS = new Set([
+  "ca",
+  "http",
+  "id",
+  "ip",
+  "json",
+  "jwt",
+  "sds",
+  "sni",
+  "tls",
+  "ttl",
+  "url",
+]);
 
 const header = struct(
   "structs.ConfigEntry",
@@ -40,7 +58,13 @@ export function decodeConfigEntry(body: JsonValue): {
   };
 }
 
-export function writeConfigEntry({ kind, name, fields, createIndex, modifyIndex }: ConfigEntryRow): string {
+export function writeConfigEntry({
+  kind,
+  name,
+  fields,
+  createIndex,
+  modifyIndex,
+}: ConfigEntryRow): string {
   const members = [
     `"Kind":${quoteJson(kind)}`,
     kind === "mesh" ? "" : `"Name":${quoteJson(name)}`,
@@ -71,6 +95,8 @@ function renameNested(value: JsonValue): JsonValue {
 function toApiName(field: string): string {
   return field
     .split("_")
-    .map((word) => (ACRONYMS.has(word) ? word.toUpperCase() : word.charAt(0).toUpperCase() + word.slice(1)))
+    .map((word) =>
+      ACRONYMS.has(word) ? word.toUpperCase() : word.charAt(0).toUpperCase() + word.slice(1),
+    )
     .join("");
 }

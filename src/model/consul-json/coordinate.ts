@@ -10,6 +10,7 @@ import {
   optional,
   struct,
 } from "./go-struct.ts";
+import { enterpriseField } from "./unsupported.ts";
 import { writeList } from "./write.ts";
 
 /** Encodes the `coordinate/nodes` and `coordinate/node` responses. */
@@ -41,6 +42,7 @@ const coordinate = struct("coordinate.Coordinate", {
   Height: goFloat64,
 });
 const body = struct("structs.CoordinateUpdateRequest", {
+  Partition: enterpriseField,
   Datacenter: goString,
   Node: goString,
   Segment: goString,

@@ -16,9 +16,15 @@ import {
   struct,
 } from "./go-struct.ts";
 import { proxySettingsField } from "./proxy.ts";
+import { meshField, TENANCY_FIELDS, unimplementedField } from "./unsupported.ts";
 
 /** Fields shared by standalone and nested checks, each verified against Consul 1.8.7. */
 const CHECK_FIELDS = {
+  ...TENANCY_FIELDS,
+  UDP: unimplementedField,
+  H2PING: unimplementedField,
+  H2PingUseTLS: unimplementedField,
+  OSService: unimplementedField,
   Name: goString,
   Notes: goString,
   Status: goString,
@@ -80,6 +86,9 @@ const address = struct("structs.ServiceAddress", { Address: goString, Port: goIn
 const weights = struct("structs.Weights", { Passing: goInt, Warning: goInt });
 
 const SERVICE_FIELDS = {
+  ...TENANCY_FIELDS,
+  Locality: meshField,
+  Ports: unimplementedField,
   Kind: goString,
   ID: goString,
   Name: goString,

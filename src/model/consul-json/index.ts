@@ -13,13 +13,13 @@ export {
   decodeAuthMethod,
   decodeAuthorizations,
   decodeBindingRule,
+  decodeBootstrapSecret,
   decodeLegacyToken,
   decodeLogin,
   decodePolicy,
   decodeRole,
-  decodeToken,
   decodeTemplateVariable,
-  decodeBootstrapSecret,
+  decodeToken,
 } from "./acl-body.ts";
 export {
   type UnsetTagsEncoding,
@@ -33,6 +33,7 @@ export {
 } from "./catalog.ts";
 export { inferCheckType, writeCheckList, writeChecks } from "./check.ts";
 export { toApiDefinition, unwrapConfigDefinition } from "./config-definition.ts";
+export { decodeConfigEntry, writeConfigEntry } from "./config-entry.ts";
 export {
   type CoordinateUpdate,
   decodeCoordinateUpdate,
@@ -78,4 +79,3 @@ export { decodeDeregistration, decodeRegistration } from "./registration.ts";
 export { decodeSessionBody, type SessionBody, writeSession, writeSessions } from "./session.ts";
 export { decodeTxn, type TxnBody, writeTxnErrors, writeTxnResults } from "./txn.ts";
 export { writeList, writeStringList } from "./write.ts";
-export { decodeConfigEntry, writeConfigEntry } from "./config-entry.ts";

@@ -10,6 +10,12 @@ import {
   raftIndexField,
   struct,
 } from "./go-struct.ts";
+import {
+  enterpriseField,
+  peeringField,
+  TENANCY_FIELDS,
+  unimplementedField,
+} from "./unsupported.ts";
 import { writeList, writeStringList, writeStringMap } from "./write.ts";
 
 /** Encodes a prepared query as Consul 1.8.7 does. */
@@ -34,8 +40,12 @@ const queryBody = struct("structs.PreparedQuery", {
     RemoveEmptyTags: goBool,
   }),
   Service: struct("structs.ServiceQuery", {
+    ...TENANCY_FIELDS,
+    SamenessGroup: enterpriseField,
+    Peer: peeringField,
     Service: goString,
     Failover: struct("structs.QueryDatacenterOptions", {
+      Targets: unimplementedField,
       NearestN: goInt,
       Datacenters: list(goString, "string"),
     }),

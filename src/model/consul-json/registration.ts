@@ -15,10 +15,24 @@ import {
   struct,
 } from "./go-struct.ts";
 import { connectSettingsField, proxySettingsField } from "./proxy.ts";
+import {
+  enterpriseField,
+  meshField,
+  peeringField,
+  TENANCY_FIELDS,
+  unimplementedField,
+} from "./unsupported.ts";
 
 const address = struct("structs.ServiceAddress", { Address: goString, Port: goInt });
 const weights = struct("structs.Weights", { Passing: goInt, Warning: goInt });
 const service = struct("structs.NodeService", {
+  ...TENANCY_FIELDS,
+  PeerName: peeringField,
+  Locality: meshField,
+  Ports: unimplementedField,
+  SocketPath: goString,
+  Datacenter: goString,
+  ContentHash: goString,
   Kind: goString,
   ID: goString,
   Service: goString,
@@ -35,6 +49,9 @@ const service = struct("structs.NodeService", {
   ModifyIndex: raftIndexField,
 });
 const check = struct("structs.HealthCheck", {
+  ...TENANCY_FIELDS,
+  PeerName: peeringField,
+  ExposedPort: meshField,
   Node: goString,
   CheckID: goString,
   Name: goString,
@@ -50,6 +67,9 @@ const check = struct("structs.HealthCheck", {
   ModifyIndex: raftIndexField,
 });
 const registration = struct("structs.RegisterRequest", {
+  Partition: enterpriseField,
+  PeerName: peeringField,
+  Locality: meshField,
   Datacenter: goString,
   ID: goString,
   Node: goString,
@@ -65,6 +85,7 @@ const registration = struct("structs.RegisterRequest", {
   ModifyIndex: raftIndexField,
 });
 const deregistration = struct("structs.DeregisterRequest", {
+  ...TENANCY_FIELDS,
   Datacenter: goString,
   Node: goString,
   Address: goString,
@@ -149,6 +170,7 @@ function toServiceInstance(
       ),
     meta: decoded.Meta,
     port: decoded.Port,
+    ...(decoded.SocketPath === "" ? {} : { socketPath: decoded.SocketPath }),
     weights: normalizeWeights(decoded.Weights),
     enableTagOverride: decoded.EnableTagOverride,
     proxy: decoded.Proxy,

@@ -24,18 +24,28 @@ import {
 import { writeKvEntry } from "./kv.ts";
 import { txnProxyField } from "./proxy.ts";
 import { normalizeWeights } from "./registration.ts";
+import {
+  enterpriseField,
+  meshField,
+  peeringField,
+  TENANCY_FIELDS,
+  unimplementedField,
+} from "./unsupported.ts";
 import { writeList } from "./write.ts";
 
 const kvOp = struct("api.KVTxnOp", {
+  ...TENANCY_FIELDS,
   Verb: goString,
   Key: goString,
   Value: goBytes,
   Flags: uint64,
   Index: raftIndexField,
   Session: goString,
-  Namespace: goString,
 });
 const node = struct("api.Node", {
+  Partition: enterpriseField,
+  PeerName: peeringField,
+  Locality: meshField,
   ID: goString,
   Node: goString,
   Address: goString,
@@ -48,6 +58,12 @@ const node = struct("api.Node", {
 /** Service mesh fields are validated and then dropped. */
 const meshAddress = struct("api.ServiceAddress", { Address: goString, Port: goInt });
 const service = struct("api.AgentService", {
+  ...TENANCY_FIELDS,
+  PeerName: peeringField,
+  Locality: meshField,
+  Ports: unimplementedField,
+  SocketPath: unimplementedField,
+  Datacenter: goString,
   Kind: goString,
   ID: goString,
   Service: goString,
@@ -63,9 +79,11 @@ const service = struct("api.AgentService", {
   ContentHash: goString,
   Proxy: optional(txnProxyField),
   Connect: optional(struct("api.AgentServiceConnect", { Native: goBool, SidecarService: goAny })),
-  Namespace: goString,
 });
 const check = struct("api.HealthCheck", {
+  ...TENANCY_FIELDS,
+  PeerName: peeringField,
+  ExposedPort: meshField,
   Node: goString,
   CheckID: goString,
   Name: goString,
@@ -76,7 +94,6 @@ const check = struct("api.HealthCheck", {
   ServiceName: goString,
   ServiceTags: list(goString, "string"),
   Type: goString,
-  Namespace: goString,
   Definition: txnCheckDefinitionField,
   CreateIndex: raftIndexField,
   ModifyIndex: raftIndexField,

@@ -9,5 +9,7 @@ export function canAccessConfigEntry(
 ): boolean {
   const rule = CONFIG_ENTRY_KINDS.get(kind)?.[access] ?? "mesh";
   if (rule === "anyone") return true;
-  return rule === "service" ? may.allows("service", name, access) : may.allowsGlobal("mesh", access);
+  return rule === "service"
+    ? may.allows("service", name, access)
+    : may.allowsGlobal("mesh", access);
 }

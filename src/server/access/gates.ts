@@ -7,13 +7,13 @@ import {
   REMOTE_EXEC_EVENT,
   USER_EVENT_PREFIX,
 } from "../../model/index.ts";
+import { canAccessConfigEntry } from "./config-entries.ts";
 import {
   type AuthorizationContext,
   type MethodAclChecks,
   requirePermission,
   throwPermissionDenied,
 } from "./gate.ts";
-import { canAccessConfigEntry } from "./config-entries.ts";
 import { checkDeregistration, checkRegistration } from "./registrations.ts";
 import { checkKvWrite, filterTxnResults } from "./transactions.ts";
 import {
@@ -167,11 +167,15 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Query.Execute": OPEN, // authorized by Query.Resolve and Query.Instances
   "ConfigEntry.Read": {
     enter: (requester, { kind, name }) =>
-      requirePermission(name === undefined || canAccessConfigEntry(requester, { kind, name }, "read")),
-    show: (requester, entries) => filterVisible(entries, (entry) => canAccessConfigEntry(requester, entry, "read")),
+      requirePermission(
+        name === undefined || canAccessConfigEntry(requester, { kind, name }, "read"),
+      ),
+    show: (requester, entries) =>
+      filterVisible(entries, (entry) => canAccessConfigEntry(requester, entry, "read")),
   },
   "ConfigEntry.Apply": {
-    enter: (requester, { entry }) => requirePermission(canAccessConfigEntry(requester, entry, "write")),
+    enter: (requester, { entry }) =>
+      requirePermission(canAccessConfigEntry(requester, entry, "write")),
   },
   "ConfigEntry.Delete": {
     enter: (requester, entry) => requirePermission(canAccessConfigEntry(requester, entry, "write")),

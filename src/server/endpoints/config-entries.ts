@@ -1,8 +1,15 @@
 import { KvorumError } from "../../lib/util/errors.ts";
+import type { JsonObject } from "../../lib/util/json.ts";
 import { isJsonObject } from "../../lib/util/json.ts";
 import { JsonSyntaxError, parseJson } from "../../lib/util/json-parse.ts";
-import { buildConfigEntry, type ConfigEntryRows, getConfigEntryId, getConfigEntryRejection, type MethodRequest, type TableChange } from "../../model/index.ts";
-import type { JsonObject } from "../../lib/util/json.ts";
+import {
+  buildConfigEntry,
+  type ConfigEntryRows,
+  getConfigEntryId,
+  getConfigEntryRejection,
+  type MethodRequest,
+  type TableChange,
+} from "../../model/index.ts";
 import { propose, type ServerContext, unwrapOutcome } from "../context.ts";
 
 /** Creates or replaces an entry. Throws `bad-request` if it cannot be stored. */
@@ -13,7 +20,11 @@ export function applyConfigEntry(
   const fields = parseFields(text);
   const rejection = getConfigEntryRejection(kind, name, fields);
   if (rejection !== undefined) throw new KvorumError("bad-request", rejection);
-  return writeChange(context, { table: "configEntries", seen: cas, put: buildConfigEntry(kind, name, fields) });
+  return writeChange(context, {
+    table: "configEntries",
+    seen: cas,
+    put: buildConfigEntry(kind, name, fields),
+  });
 }
 
 export async function deleteConfigEntry(
@@ -21,11 +32,18 @@ export async function deleteConfigEntry(
   { kind, name, cas }: MethodRequest<"ConfigEntry.Delete">,
 ): Promise<boolean> {
   if (context.state.configEntries.find(kind, name).value.length === 0) return cas === undefined;
-  return writeChange(context, { table: "configEntries", seen: cas, delete: getConfigEntryId(kind, name) });
+  return writeChange(context, {
+    table: "configEntries",
+    seen: cas,
+    delete: getConfigEntryId(kind, name),
+  });
 }
 
 /** Applies a change, and returns false if its expected index does not match. */
-async function writeChange(context: ServerContext, change: TableChange<ConfigEntryRows>): Promise<boolean> {
+async function writeChange(
+  context: ServerContext,
+  change: TableChange<ConfigEntryRows>,
+): Promise<boolean> {
   const batch = { changes: [change], whole: true, at: context.platform.clock.wall() };
   return unwrapOutcome(await propose(context, "config.write", batch)).conflicts.length === 0;
 }

@@ -110,7 +110,8 @@ export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint
       : deleteAcl(context, request),
   "Acl.Replication": ({ replicator }) => replicator.status,
   "Acl.Bootstrap": async ({ context, replicator }, request) =>
-    replicator.primary?.call("Acl.Bootstrap", withoutDatacenter(request)) ?? bootstrapAcl(context, request.secretId),
+    replicator.primary?.call("Acl.Bootstrap", withoutDatacenter(request)) ??
+    bootstrapAcl(context, request.secretId),
   "Acl.Introduce": ({ context }, request) => authorizeAutoConfig(context, request),
   "Acl.Login": ({ context }, request) => login(context, request),
   "Acl.Logout": ({ context }, request) => logout(context, request),

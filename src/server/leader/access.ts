@@ -2,11 +2,7 @@ import { pause } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import {
-  type AclChange,
-  ANONYMOUS_SECRET,
-  ANONYMOUS_TOKEN_ID,
-} from "../../model/index.ts";
+import { type AclChange, ANONYMOUS_SECRET, ANONYMOUS_TOKEN_ID } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
 import { buildManagementToken } from "../endpoints/acl/bootstrap.ts";
 import { BUILT_IN_POLICIES } from "../endpoints/acl/built-in-policies.ts";

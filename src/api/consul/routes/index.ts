@@ -7,6 +7,7 @@ import { agentHealthRoutes } from "./agent-health.ts";
 import { agentServiceRoutes } from "./agent-services.ts";
 import { agentTokenRoutes } from "./agent-token.ts";
 import { catalogRoutes } from "./catalog.ts";
+import { configEntryRoutes } from "./config-entries.ts";
 import { coordinateRoutes } from "./coordinate.ts";
 import { engineRoutes } from "./engine.ts";
 import { eventRoutes } from "./event.ts";
@@ -56,6 +57,7 @@ export const ROUTES: readonly Route[] = [
   ...coordinateRoutes,
   ...engineRoutes,
   ...aclRoutes,
+  ...configEntryRoutes,
   ...meshRoutes,
   ...profileRoutes,
   openapiRoute,

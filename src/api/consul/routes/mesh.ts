@@ -1,5 +1,4 @@
-import { BadRequestError, KvorumError } from "../../../lib/util/errors.ts";
-import { goQuote } from "../../../lib/util/go-quote.ts";
+import { KvorumError } from "../../../lib/util/errors.ts";
 import { quoteJson } from "../../../lib/util/json.ts";
 import type { ReadMeta } from "../../../model/index.ts";
 import type { Call } from "../call.ts";
@@ -29,20 +28,11 @@ import { requirePathParam } from "./catalog.ts";
 import { parsePassingParam } from "./health.ts";
 
 const CONNECT_DISABLED = "Connect must be enabled in order to use this endpoint";
-const MESH_UNSUPPORTED = "Kvorum has no service mesh: config entries and intentions are not kept";
+const MESH_UNSUPPORTED = "Kvorum has no service mesh: intentions are not supported";
 /** Metadata for data that was never written. The index is 1, as in Consul. */
 const EMPTY_META: ReadMeta = { index: 1, lastContactMs: 0, knownLeader: true };
 /** The metadata that Consul reports for a failed read when Connect is disabled. */
 const FAILED_META: ReadMeta = { index: 1, lastContactMs: 0, knownLeader: false };
-const KINDS = [
-  "service-defaults",
-  "proxy-defaults",
-  "service-router",
-  "service-splitter",
-  "service-resolver",
-  "ingress-gateway",
-  "terminating-gateway",
-];
 const NAME = pathParam("name", "The name to look up");
 const ID = pathParam("id", "An intention's id");
 
@@ -85,27 +75,6 @@ export const meshRoutes: readonly Route[] = [
     (call) => {
       if (call.rest === "") throw badRequest("Missing datacenter name");
       return emptyResponse(404);
-    },
-  ),
-  createMeshRoute("PUT", "/v1/config", "Write a config entry; not supported", [], rejectWrite),
-  createMeshRoute(
-    "GET",
-    "/v1/config/*name",
-    "Read config entries; always empty",
-    [NAME, ...READ_PARAMETERS],
-    configEntries,
-  ),
-  createMeshRoute(
-    "DELETE",
-    "/v1/config/*name",
-    "Delete a config entry; has no effect",
-    [NAME],
-    (call) => {
-      const [kind = "", ...name] = call.name.split("/");
-      if (kind === "" || name.length === 0)
-        return textResponse(404, "Must provide both a kind and name to delete");
-      if (!KINDS.includes(kind)) throw new BadRequestError(`invalid config entry kind: ${kind}`);
-      return jsonResponse("{}");
     },
   ),
   createEmptyRoute("/v1/connect/intentions", undefined, "[]"),
@@ -227,20 +196,6 @@ function createEmptyRoute(path: Route["path"], name: string | undefined, text: s
           : metaHeaders(EMPTY_META),
       );
     },
-  );
-}
-
-async function configEntries(call: Call, context: RouteContext): Promise<RouteResponse> {
-  rejectNamespace(call);
-  const [kind = "", ...name] = call.name.split("/");
-  if (kind !== "" && !KINDS.includes(kind))
-    throw new KvorumError("internal", `invalid config entry kind: ${kind}`);
-  await blockUntilTimeout(call, context);
-  if (name.length === 0) return jsonResponse("[]", metaHeaders(EMPTY_META));
-  return textResponse(
-    404,
-    `Config entry not found for ${goQuote(kind)} / ${goQuote(name.join("/"))}`,
-    metaHeaders(EMPTY_META),
   );
 }
 

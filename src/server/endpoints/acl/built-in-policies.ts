@@ -1,4 +1,9 @@
-import { type AclPolicyRow, MANAGEMENT_POLICY_ID, READ_ONLY_POLICY_ID, type RowInput } from "../../../model/index.ts";
+import {
+  type AclPolicyRow,
+  MANAGEMENT_POLICY_ID,
+  READ_ONLY_POLICY_ID,
+  type RowInput,
+} from "../../../model/index.ts";
 
 /** Returns rules that grant `access` to everything. Clients compare the text with Consul's. */
 function formatGlobalRules(access: "read" | "write", extraResources: readonly string[]): string {

@@ -1,5 +1,11 @@
 import { getTemplatedPolicyError, isValidIdentityName } from "../../../model/acl/index.ts";
-import type { AclLink, AclLinkInput, Grants, GrantsInput, TemplatedPolicy } from "../../../model/index.ts";
+import type {
+  AclLink,
+  AclLinkInput,
+  Grants,
+  GrantsInput,
+  TemplatedPolicy,
+} from "../../../model/index.ts";
 import type { StateStore } from "../../state/index.ts";
 import { rejectAclRequest } from "./write.ts";
 

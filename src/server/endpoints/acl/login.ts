@@ -1,3 +1,4 @@
+import { isValidIdentityName } from "../../../model/acl/index.ts";
 import type {
   AclBindingRuleRow,
   AclQueryResult,
@@ -9,7 +10,6 @@ import { interpolateVariables } from "../../access/interpolate.ts";
 import type { LoginIdentity } from "../../auth-method-service.ts";
 import type { ServerContext } from "../../context.ts";
 import { checkTemplatedPolicies } from "./grants.ts";
-import { isValidIdentityName } from "../../../model/acl/index.ts";
 import { allocateTokenIds } from "./tokens.ts";
 import { deleteAclRow, rejectAclRequest, writeAclRow } from "./write.ts";
 
@@ -79,7 +79,10 @@ function applyBindingRules(
       .flatMap(({ bindName }) => interpolateVariables(bindName, variables) ?? []);
     // Validate identity names, because claims are untrusted input and the names are interpolated
     // into policy text.
-    const invalid = type === "role" || type === "policy" ? undefined : names.find((name) => !isValidIdentityName(name));
+    const invalid =
+      type === "role" || type === "policy"
+        ? undefined
+        : names.find((name) => !isValidIdentityName(name));
     if (invalid !== undefined)
       rejectAclRequest(
         `computed ${JSON.stringify(type)} bind name for bind target is invalid: ${JSON.stringify(invalid)}`,

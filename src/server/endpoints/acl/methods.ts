@@ -1,10 +1,16 @@
-import { type AclAuthMethodRow, type AclBindingRuleRow, type AclQueryResult, BIND_TYPES, type BindingRuleInput, type RowInput,
+import { getTemplatedPolicyError, isValidIdentityName } from "../../../model/acl/index.ts";
+import {
+  type AclAuthMethodRow,
+  type AclBindingRuleRow,
+  type AclQueryResult,
+  BIND_TYPES,
+  type BindingRuleInput,
+  type RowInput,
 } from "../../../model/index.ts";
 import { interpolateVariables } from "../../access/interpolate.ts";
 import type { ServerContext } from "../../context.ts";
-import { newUuid } from "../../uuid.ts";
-import { getTemplatedPolicyError, isValidIdentityName } from "../../../model/acl/index.ts";
 import { upgradeRequiredError } from "../../state/index.ts";
+import { newUuid } from "../../uuid.ts";
 import { deleteAclRow, isUuid, rejectAclRequest, writeAclRow } from "./write.ts";
 
 const METHOD_NAME = /^[A-Za-z0-9\-_]{1,128}$/;

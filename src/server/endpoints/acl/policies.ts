@@ -1,10 +1,5 @@
 import { parseRules } from "../../../model/acl/index.ts";
-import {
-  type AclPolicyRow,
-  type AclQueryResult,
-  type AclRoleInput,
-  type RowInput,
-} from "../../../model/index.ts";
+import type { AclPolicyRow, AclQueryResult, AclRoleInput, RowInput } from "../../../model/index.ts";
 import type { ServerContext } from "../../context.ts";
 import { newUuid } from "../../uuid.ts";
 import { BUILT_IN_POLICIES } from "./built-in-policies.ts";
@@ -33,7 +28,9 @@ export async function writePolicy(
         `Changing the Datacenters of the builtin ${builtIn.name} policy is not permitted`,
       );
     if (policy.rules !== acl.get("aclPolicies", policy.id).value?.rules)
-      rejectAclRequest(`Changing the Rules for the builtin ${builtIn.name} policy is not permitted`);
+      rejectAclRequest(
+        `Changing the Rules for the builtin ${builtIn.name} policy is not permitted`,
+      );
   } else if (policy.name.startsWith(RESERVED_PREFIX))
     rejectAclRequest(`Invalid Policy: names that start with "${RESERVED_PREFIX}" are reserved`);
   parseRules(policy.rules);

@@ -8,6 +8,9 @@ import type { ObjectRows, ObjectTable, ObjectTableName } from "./table.ts";
 export const OBJECT_TABLES: { readonly [T in ObjectTableName]: ObjectTable<ObjectRows[T]> } = {
   ...SWARM_TABLE_DEFINITIONS,
   ...ACL_TABLES,
-  configEntries: { since: 3, shape: withFields<ConfigEntryRow>({ kind: text, name: text, fields: text }) },
+  configEntries: {
+    since: 3,
+    shape: withFields<ConfigEntryRow>({ kind: text, name: text, fields: text }),
+  },
 };
 export const OBJECT_TABLE_NAMES = Object.keys(OBJECT_TABLES) as readonly ObjectTableName[];

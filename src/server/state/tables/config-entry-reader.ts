@@ -12,7 +12,11 @@ export class ConfigEntryReader {
   }
 
   /** Returns the entry with this name, or all entries of the kind. An empty kind matches all. */
-  find(kind: string, name: string | undefined, watch?: WatchSet): Indexed<readonly ConfigEntryRow[]> {
+  find(
+    kind: string,
+    name: string | undefined,
+    watch?: WatchSet,
+  ): Indexed<readonly ConfigEntryRow[]> {
     const { objects, indexes } = this.#source.tables;
     const topic = TOPIC.objects("configEntries");
     watchTopics(this.#source, watch, topic);

@@ -59,6 +59,8 @@ const ROUTES = {
     GET,PUT,DELETE /v1/acl/binding-rule/*id; GET /v1/acl/auth-methods; PUT /v1/acl/auth-method;
     GET,PUT,DELETE /v1/acl/auth-method/*name; PUT /v1/acl/create; PUT /v1/acl/update;
     PUT /v1/acl/destroy/*id; GET /v1/acl/info/*id; PUT /v1/acl/clone/*id; GET /v1/acl/list;
+    GET /v1/acl/templated-policies; GET /v1/acl/templated-policy/name/*name;
+    POST /v1/acl/templated-policy/preview/*name;
     POST /v1/acl/rules/translate; GET /v1/acl/rules/translate/*id; GET /debug/pprof/*profile;
   `,
   bootstrap: `
@@ -77,6 +79,7 @@ const METHODS = {
     Query.Create; Query.Update; Query.Delete; Query.Get; Query.List; Query.Resolve;
     Query.Instances; Query.Execute; Journal.Read; Event.Fire; Acl.Self; Acl.Resolve;
     Acl.Replication; Acl.Login; Acl.Logout; Swarm.Authorities; Swarm.Restricted; Status.Leader;
+    ConfigEntry.Read; ConfigEntry.Apply; ConfigEntry.Delete; Status.LogVersion;
     Status.Peers; Status.Server; Operator.RaftServers; Operator.RaftConfiguration;
     Operator.AutopilotGetConfig; Operator.AutopilotHealth;
   `,

@@ -29,18 +29,9 @@ const RESPONSES: readonly (readonly [
   ["GET health/ingress/x?passing=zz", 400, "Invalid value for ?passing"],
   ["GET internal/federation-states/mesh-gateways", 200, "{}", "1"],
   ["GET internal/federation-state/x", 404, ""],
-  ["GET config/service-defaults", 200, "[]", "1"],
-  ["GET config/service-defaults?index=1&wait=1ms", 200, "[]", "1"],
-  [
-    "GET config/service-defaults/x/y",
-    404,
-    'Config entry not found for "service-defaults" / "x/y"',
-    "1",
-  ],
   ["GET config/bogus/x", 500, "invalid config entry kind: bogus"],
   ["DELETE config/bogus/x", 400, "invalid config entry kind: bogus"],
   ["DELETE config/service-defaults", 404, "Must provide both a kind and name to delete"],
-  ["DELETE config/service-defaults/x", 200, "{}"],
   ["GET connect/intentions", 200, "[]", "1"],
   ["GET connect/intentions/match", 500, "required query parameter 'by' not set"],
   [
@@ -75,7 +66,7 @@ describe("service mesh stubs", () => {
     });
   }
 
-  for (const request of ["PUT config", "POST connect/intentions", "PUT connect/intentions/x"]) {
+  for (const request of ["POST connect/intentions", "PUT connect/intentions/x"]) {
     it(`rejects ${request}`, async () => {
       const [method = "", path = ""] = request.split(" ");
       const response = await fetch(`http://${server.addresses[0]}/v1/${path}`, {
@@ -84,7 +75,7 @@ describe("service mesh stubs", () => {
       });
       assert.deepEqual(
         [response.status, await response.text()],
-        [500, "Kvorum has no service mesh: config entries and intentions are not kept"],
+        [500, "Kvorum has no service mesh: intentions are not supported"],
       );
     });
   }

@@ -2,6 +2,7 @@ import type { Route } from "../../route.ts";
 import { legacyRoutes } from "./legacy.ts";
 import { authMethodRoutes } from "./methods.ts";
 import { policyRoutes, roleRoutes } from "./policies.ts";
+import { templateRoutes } from "./templates.ts";
 import { tokenRoutes } from "./tokens.ts";
 
 export const aclRoutes: readonly Route[] = [
@@ -9,5 +10,6 @@ export const aclRoutes: readonly Route[] = [
   ...policyRoutes,
   ...roleRoutes,
   ...authMethodRoutes,
+  ...templateRoutes,
   ...legacyRoutes,
 ];

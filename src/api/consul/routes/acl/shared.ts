@@ -30,6 +30,7 @@ import {
   TRUE_RESPONSE,
   textResponse,
 } from "../../route-response.ts";
+import { requireUpgradedServers } from "../../upgrade.ts";
 
 const ACL_DISABLED = "ACL support disabled";
 
@@ -114,6 +115,12 @@ export function singleRowResponse<T extends AclTable>(
   return none === 403 ? textResponse(403, "ACL not found", metaHeaders(meta)) : emptyResponse(404);
 }
 
+/** A query parameter that selects rows by an index (`by`), and then by `matches` if it is set. */
+interface AclListFilter<T extends AclTable> extends Parameter {
+  readonly by: AclQuery["by"];
+  readonly matches?: (row: AclRows[T], value: string) => boolean;
+}
+
 /**
  * Creates a route that lists a table, optionally filtered by a linked policy, role or auth method.
  */
@@ -122,18 +129,22 @@ export function createAclListRoute<T extends AclTable>(
   about: string,
   table: T,
   write: AclRowSerializer<T>,
-  filters: readonly (Parameter & { readonly by: AclQuery["by"] })[] = [],
+  filters: readonly AclListFilter<T>[] = [],
 ): Route {
   return aclRoute({
     method: "GET",
     path,
     about,
-    parameters: [...filters.map(({ by, ...parameter }) => parameter), ...READ_PARAMETERS],
+    parameters: [...filters.map(({ by, matches, ...parameter }) => parameter), ...READ_PARAMETERS],
     body: NO_BODY,
     answers: { 200: "A list of the matching entries" },
     handle(call, context) {
       const options = readOptions(call, context);
-      const filter = filters.find(({ name }) => call.query.get(name) !== "");
+      const [filter, ...others] = filters.filter(({ name }) => call.query.get(name) !== "");
+      if (others.length > 0)
+        throw badRequest(
+          `can only filter by one of ${filters.map(({ name }) => name).join(", ")} at a time`,
+        );
       const query: AclQuery =
         filter === undefined
           ? { table, by: "all", of: "" }
@@ -143,6 +154,7 @@ export function createAclListRoute<T extends AclTable>(
         const encodeContext = getAclJsonHelpers(value);
         return jsonResponse(
           `[${getAclRows(value, table)
+            .filter((row) => filter?.matches?.(row, query.of) ?? true)
             .map((row) => write(row, encodeContext))
             .join(",")}]`,
           metaHeaders(meta),
@@ -178,14 +190,21 @@ export function createAclWriteRoute<T extends AclTable, Input>(
       500: "A field is invalid",
     },
     async handle(call, context) {
-      const input = decodeAclBody(call, codec.decode, codec.errorPrefix);
+      const input = toAclWrite(decodeAclBody(call, codec.decode, codec.errorPrefix), call);
+      if (hasTemplatedPolicies(input))
+        await requireUpgradedServers(call, context, "templated policies");
       const found = await context.backend.call("Acl.Write", {
-        input: toAclWrite(input, call),
+        input,
         options: writeOptions(call, context),
       });
       return firstRowResponse(found, codec.table, codec.write);
     },
   });
+}
+
+function hasTemplatedPolicies(write: AclWrite): boolean {
+  if (write.kind === "token") return write.token.templatedPolicies !== undefined;
+  return write.kind === "role" && write.role.templatedPolicies !== undefined;
 }
 
 export function decodeAclBody<Input>(

@@ -1,10 +1,12 @@
 import { parseTime } from "../../../../lib/platform/index.ts";
 import {
   type AclTokenInput,
+  decodeBootstrapSecret,
   decodeToken,
   writeBootstrapToken,
   writeToken,
 } from "../../../../model/index.ts";
+import { jsonBody } from "../../body.ts";
 import type { Call } from "../../call.ts";
 import { badRequest, MethodNotAllowedError } from "../../errors.ts";
 import {
@@ -16,12 +18,14 @@ import {
   writeOptions,
 } from "../../reads.ts";
 import { NO_BODY, pathParam, queryParam, type Route } from "../../route.ts";
+import { requireUpgradedServers } from "../../upgrade.ts";
 import {
   type AclTableCodec,
   aclRoute,
   createAclDeleteRoute,
   createAclListRoute,
   createAclWriteRoute,
+  decodeAclBody,
   firstRowResponse,
   readAclRow,
   singleRowResponse,
@@ -37,7 +41,7 @@ const tokenCodec: AclTableCodec<"aclTokens", AclTokenInput> = {
   errorPrefix: "Token decoding failed: ",
   write: writeToken,
   fields:
-    "AccessorID, SecretID, Description, Policies, Roles, ServiceIdentities, NodeIdentities, Local, ExpirationTime, ExpirationTTL",
+    "AccessorID, SecretID, Description, Policies, Roles, ServiceIdentities, NodeIdentities, TemplatedPolicies, Local, ExpirationTime, ExpirationTTL",
 };
 const CLONE = "/clone";
 
@@ -47,14 +51,22 @@ export const tokenRoutes: readonly Route[] = [
     path: "/v1/acl/bootstrap",
     about: "Create the initial management token; allowed only once",
     parameters: WRITE_PARAMETERS,
-    body: NO_BODY,
+    body: jsonBody("BootstrapSecret (optional)"),
     answers: {
       200: "The token",
       403: "ACLs are already bootstrapped; the message contains the reset index",
     },
     async handle(call, context) {
+      const secretId =
+        call.body.length === 0
+          ? ""
+          : decodeAclBody(call, decodeBootstrapSecret, "Request decode failed: ");
+      if (secretId !== "") await requireUpgradedServers(call, context, "BootstrapSecret");
       return firstRowResponse(
-        await context.backend.call("Acl.Bootstrap", { options: writeOptions(call, context) }),
+        await context.backend.call("Acl.Bootstrap", {
+          secretId,
+          options: writeOptions(call, context),
+        }),
         "aclTokens",
         writeBootstrapToken,
       );
@@ -62,7 +74,7 @@ export const tokenRoutes: readonly Route[] = [
   }),
   createAclListRoute(
     "/v1/acl/tokens",
-    "List the tokens, without their secrets",
+    "List the tokens. Their secrets are included only with acl:write",
     "aclTokens",
     (token, encodeContext) => writeToken(token, encodeContext, true),
     [
@@ -71,6 +83,15 @@ export const tokenRoutes: readonly Route[] = [
       {
         ...queryParam("authmethod", "text", "Only tokens created by this auth method"),
         by: "method",
+      },
+      {
+        ...queryParam("servicename", "text", "Only tokens with the identity of this service"),
+        by: "all",
+        matches: ({ serviceIdentities, templatedPolicies = [] }, service) =>
+          serviceIdentities.some(({ serviceName }) => serviceName === service) ||
+          templatedPolicies.some(
+            ({ templateName, name }) => templateName === "builtin/service" && name === service,
+          ),
       },
     ],
   ),

@@ -1,0 +1,112 @@
+import { createHash } from "node:crypto";
+import { KvorumError } from "../../../../lib/util/errors.ts";
+import { type JsonObject, writeJson } from "../../../../lib/util/json.ts";
+import {
+  getTemplatedPolicyError,
+  POLICY_TEMPLATES,
+  type PolicyTemplate,
+  renderTemplatedPolicy,
+  requiresNameVariable,
+  withDenialDetail,
+} from "../../../../model/acl/index.ts";
+import { decodeTemplateVariable } from "../../../../model/index.ts";
+import { jsonBody } from "../../body.ts";
+import type { Call } from "../../call.ts";
+import { badRequest } from "../../errors.ts";
+import { NO_BODY, pathParam, type Route } from "../../route.ts";
+import { jsonResponse } from "../../route-response.ts";
+import { aclRoute, decodeAclBody } from "./shared.ts";
+
+const NAME = pathParam("name", "The template's name, such as builtin/service");
+const NAME_SCHEMA = writeJson({
+  type: "object",
+  properties: { name: { type: "string", minLength: 1 } },
+  required: ["name"],
+});
+
+/** Routes that describe the built-in policy templates. */
+export const templateRoutes: readonly Route[] = [
+  createTemplateRoute(
+    {
+      method: "GET",
+      path: "/v1/acl/templated-policies",
+      about: "List the policy templates",
+      parameters: [],
+      body: NO_BODY,
+    },
+    () =>
+      Object.fromEntries(
+        [...POLICY_TEMPLATES].map(([name, each]) => [name, describeTemplate(name, each)]),
+      ),
+  ),
+  createTemplateRoute(
+    {
+      method: "GET",
+      path: "/v1/acl/templated-policy/name/*name",
+      about: "Read a policy template",
+      parameters: [NAME],
+      body: NO_BODY,
+    },
+    ({ name }) => {
+      const template = POLICY_TEMPLATES.get(name);
+      if (template === undefined) throw badRequest(`Invalid templated policy Name: ${name}`);
+      return describeTemplate(name, template);
+    },
+  ),
+  createTemplateRoute(
+    {
+      method: "POST",
+      path: "/v1/acl/templated-policy/preview/*name",
+      about: "Show the policy that a template generates",
+      parameters: [NAME],
+      body: jsonBody("Name"),
+    },
+    previewTemplate,
+  ),
+];
+
+/** Creates a route that requires `acl:read`. */
+function createTemplateRoute(
+  head: Omit<Route, "handle" | "answers">,
+  respond: (call: Call) => JsonObject,
+): Route {
+  return aclRoute({
+    ...head,
+    answers: { 200: "The templates or the policy", 400: "The template or its variable is invalid" },
+    async handle(call, context) {
+      const may = await context.access.authorizer(call.token);
+      withDenialDetail(may, () => {
+        if (!may.allowsGlobal("acl", "read"))
+          throw new KvorumError("permission-denied", "Permission denied");
+      });
+      return jsonResponse(writeJson(respond(call)));
+    },
+  });
+}
+
+function describeTemplate(name: string, template: PolicyTemplate): JsonObject {
+  return {
+    TemplateName: name,
+    Schema: requiresNameVariable(template) ? NAME_SCHEMA : "",
+    Template: template.rules,
+    Description: template.description,
+  };
+}
+
+function previewTemplate(call: Call): JsonObject {
+  const name =
+    call.body.length === 0
+      ? ""
+      : decodeAclBody(call, decodeTemplateVariable, "Failed to decode request body: ");
+  const policy = { templateName: call.name, name };
+  const error = getTemplatedPolicyError(policy);
+  if (error !== undefined) throw badRequest(error);
+  const rules = renderTemplatedPolicy(policy);
+  const id = createHash("sha256").update(rules).digest("hex").slice(0, 32);
+  return {
+    ID: id,
+    Name: `synthetic-policy-${id}`,
+    Description: `synthetic policy generated from templated policy: ${call.name}`,
+    Rules: rules,
+  };
+}

@@ -1,0 +1,120 @@
+import { BadRequestError, KvorumError } from "../../../lib/util/errors.ts";
+import { goQuote } from "../../../lib/util/go-quote.ts";
+import { writeJson } from "../../../lib/util/json.ts";
+import {
+  CONFIG_ENTRY_KINDS,
+  decodeConfigEntry,
+  writeConfigEntry,
+  writeList,
+} from "../../../model/index.ts";
+import { decodeBody, jsonBody } from "../body.ts";
+import type { Call } from "../call.ts";
+import { parseUint } from "../numbers.ts";
+import {
+  READ_PARAMETERS,
+  readBackend,
+  readOptions,
+  rejectNamespace,
+  WRITE_PARAMETERS,
+  writeOptions,
+} from "../reads.ts";
+import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
+import { jsonResponse, metaHeaders, textResponse } from "../route-response.ts";
+import { requireUpgradedServers } from "../upgrade.ts";
+
+const NO_EFFECT = "Config entries have no effect, because Kvorum has no service mesh";
+const PATH = pathParam("name", "KIND/NAME, or KIND to list the entries of a kind");
+const CAS = queryParam("cas", "integer", "Apply only if the entry's ModifyIndex equals this value");
+
+export const configEntryRoutes: readonly Route[] = [
+  {
+    method: "PUT",
+    path: "/v1/config",
+    about: "Store a config entry, which has no effect",
+    parameters: [CAS, ...WRITE_PARAMETERS],
+    body: jsonBody("Kind, Name and the fields of the kind"),
+    answers: {
+      200: "true, or false if `cas` did not match",
+      400: "The entry is invalid or would restrict access",
+    },
+    async handle(call, context) {
+      const { kind, name, fields } = decodeBody(
+        call.body,
+        decodeConfigEntry,
+        "Request decoding failed: ",
+      );
+      await requireUpgradedServers(call, context, "config entries");
+      const applied = await context.backend.call("ConfigEntry.Apply", {
+        entry: { kind, name, fields: writeJson(fields) },
+        cas: parseCas(call),
+        options: writeOptions(call, context),
+      });
+      return jsonResponse(String(applied), ["X-Kvorum-Warning", NO_EFFECT]);
+    },
+  },
+  {
+    method: "GET",
+    path: "/v1/config/*name",
+    about: "Read a config entry, or list the entries of a kind",
+    parameters: [PATH, ...READ_PARAMETERS],
+    body: NO_BODY,
+    answers: { 200: "The entry or list", 404: "The entry does not exist" },
+    async handle(call, context) {
+      rejectNamespace(call);
+      const options = readOptions(call, context);
+      const { kind, name } = parsePath(call);
+      if (kind !== "" && !CONFIG_ENTRY_KINDS.has(kind))
+        throw new KvorumError("internal", `invalid config entry kind: ${kind}`);
+      const { value, meta } = await readBackend(call, context, "ConfigEntry.Read", {
+        kind,
+        name,
+        options,
+      });
+      const headers = metaHeaders(meta);
+      if (name === undefined) return jsonResponse(writeList(value, writeConfigEntry), headers);
+      const [entry] = value;
+      if (entry !== undefined) return jsonResponse(writeConfigEntry(entry), headers);
+      return textResponse(
+        404,
+        `Config entry not found for ${goQuote(kind)} / ${goQuote(name)}`,
+        headers,
+      );
+    },
+  },
+  {
+    method: "DELETE",
+    path: "/v1/config/*name",
+    about: "Delete a config entry",
+    parameters: [PATH, CAS, ...WRITE_PARAMETERS],
+    body: NO_BODY,
+    answers: { 200: "An empty object or, with `cas`, whether the entry was deleted" },
+    async handle(call, context) {
+      const { kind, name } = parsePath(call);
+      if (kind === "" || name === undefined)
+        return textResponse(404, "Must provide both a kind and name to delete");
+      if (!CONFIG_ENTRY_KINDS.has(kind))
+        throw new BadRequestError(`invalid config entry kind: ${kind}`);
+      const cas = parseCas(call);
+      const options = writeOptions(call, context);
+      const deleted = await context.backend.call("ConfigEntry.Delete", {
+        kind,
+        name,
+        cas,
+        options,
+      });
+      return jsonResponse(cas === undefined ? "{}" : String(deleted));
+    },
+  },
+];
+
+function parsePath(call: Call): { readonly kind: string; readonly name: string | undefined } {
+  const [kind = "", ...name] = call.name.split("/");
+  return { kind, name: name.length === 0 ? undefined : name.join("/") };
+}
+
+function parseCas({ query }: Call): number | undefined {
+  if (query.get("cas") === "") return undefined;
+  const index = parseUint(query.get("cas"));
+  if (typeof index === "string") throw new BadRequestError(`Invalid cas: ${index}`);
+  return Math.min(Number(index), Number.MAX_SAFE_INTEGER);
+}

@@ -1,0 +1,27 @@
+import { isJsonArray, isJsonObject, type JsonValue } from "../../lib/util/json.ts";
+import { type GoFieldDecoder, JsonDecodeError } from "./go-struct.ts";
+
+/**
+ * Creates a decoder for a field that Kvorum does not implement. Clients send such fields even when
+ * unset, so it accepts empty values and `defaultValue`, and rejects any other by the field's name.
+ */
+export function unsupported(reason: string, defaultValue = ""): GoFieldDecoder<undefined> {
+  return {
+    zero: undefined,
+    read(value, { path }) {
+      if (value === defaultValue || isEmptyValue(value)) return undefined;
+      throw new JsonDecodeError(`${path} is not supported: ${reason}`);
+    },
+  };
+}
+
+function isEmptyValue(value: JsonValue | undefined): boolean {
+  if (isJsonArray(value)) return value.length === 0;
+  return isJsonObject(value) ? Object.values(value).every(isEmptyValue) : !value;
+}
+
+export const enterpriseField = unsupported("it is a Consul Enterprise feature", "default");
+export const meshField = unsupported("Kvorum has no service mesh");
+export const peeringField = unsupported("Kvorum has no cluster peering");
+export const unimplementedField = unsupported("Kvorum does not implement it");
+export const TENANCY_FIELDS = { Namespace: enterpriseField, Partition: enterpriseField } as const;

@@ -26,6 +26,18 @@ export interface CheckDefinition {
   readonly grpc: string;
   readonly grpcUseTls: boolean;
   readonly tlsSkipVerify: boolean;
+  /** The name to send in the TLS handshake and to verify, instead of the target's host name. */
+  readonly tlsServerName?: string;
+  readonly disableRedirects?: boolean;
+  readonly tcpUseTls?: boolean;
+  /** `host:port` of a UDP check. */
+  readonly udp?: string;
+  /** `host:port` of an HTTP/2 ping check. */
+  readonly h2ping?: string;
+  /** Defaults to true. */
+  readonly h2pingUseTls?: boolean;
+  /** Consecutive failures after which the check is `warning`, until it becomes critical. */
+  readonly failuresBeforeWarning?: number;
   readonly dockerContainerId: string;
   readonly shell: string;
   readonly aliasNode: string;

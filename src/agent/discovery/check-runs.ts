@@ -46,7 +46,7 @@ export class CheckRuns implements Disposable {
         ? undefined
         : kind === "ttl" && remainingMs !== undefined
           ? new TtlCheck(job, this.#dependencies, remainingMs)
-          : startCheck(kind, job, this.#dependencies);
+          : startCheck(kind, job, withServerName(this.#dependencies, definition));
     this.#runs.set(id, { definition, runner });
     this.#dependencies.local.resetCriticalSince(id);
   }
@@ -85,4 +85,14 @@ export class CheckRuns implements Disposable {
     this.#closed = true;
     for (const id of [...this.#runs.keys()]) this.stop(id);
   }
+}
+
+/** Applies a check's `tls_server_name` to the TLS identity that it connects with. */
+function withServerName(
+  dependencies: CheckDependencies,
+  { tlsServerName }: CheckDefinition,
+): CheckDependencies {
+  if (tlsServerName === undefined) return dependencies;
+  const base = dependencies.identity ?? { authorities: [], own: undefined };
+  return { ...dependencies, identity: { ...base, serverName: tlsServerName } };
 }

@@ -31,7 +31,7 @@ export function handleRoute(
   call: Call,
   context: RouteContext,
 ): MaybeAsync<RouteResponse> {
-  rejectUnsupportedScope(call);
+  rejectUnsupportedScope(route, call);
   const privilege = getRequiredPrivilege(route, call);
   return privilege === undefined
     ? handleWithAcls(route, call, context)

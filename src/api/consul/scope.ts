@@ -1,6 +1,7 @@
 import type { Call } from "./call.ts";
 import { badRequest } from "./errors.ts";
 import { Query } from "./query.ts";
+import type { Route } from "./route.ts";
 
 /** Query parameters that select data which Kvorum never has, with the reason. */
 const UNSUPPORTED_SCOPES = Object.entries({
@@ -10,9 +11,18 @@ const UNSUPPORTED_SCOPES = Object.entries({
   peer: "Cluster peering is not supported",
 });
 
-/** Throws `bad-request` if the call selects another scope, so that it never gets local data. */
-export function rejectUnsupportedScope({ query }: Call): void {
+/** Query parameters that narrow a result, and must therefore never be ignored. */
+const FILTERS = ["filter", "node-meta"];
+
+/** Throws `bad-request` if the call selects another scope, or has a filter that the route lacks. */
+export function rejectUnsupportedScope(route: Route, { query }: Call): void {
   if (query === Query.NONE) return;
+  // The Engine API has parameters of its own.
+  if (route.path.startsWith("/v1/engine/")) return;
+  for (const name of FILTERS) {
+    if (query.get(name) !== "" && !route.parameters.some((parameter) => parameter.name === name))
+      throw badRequest(`Invalid query parameter: "${name}" - This endpoint does not support it`);
+  }
   for (const [name, reason] of UNSUPPORTED_SCOPES) {
     const value = query.get(name);
     const isDefault = value === "default" && (name === "ns" || name === "partition");

@@ -268,6 +268,8 @@ export interface WebRequest {
   /** Skips TLS certificate verification. */
   readonly skipVerify?: boolean;
   readonly identity?: TlsIdentity | undefined;
+  /** If false, a redirect is returned as the response. Defaults to true. */
+  readonly followRedirects?: boolean;
   /** A Unix socket to connect to instead of the URL's host. */
   readonly socketPath?: string;
   /** Total timeout, including redirects. */

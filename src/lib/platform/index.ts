@@ -32,6 +32,7 @@ export type { MetricRules } from "./metric-filter.ts";
 export { dumpMetricsOnSignal } from "./metrics-dump.ts";
 export { NamespaceNetwork } from "./namespace-network.ts";
 export { pause } from "./pause.ts";
+export { type ProbeRequest, probeHttp2, probeTls, probeUdp } from "./probes.ts";
 export { createRealPlatform, type RealPlatform, type RealPlatformOptions } from "./real.ts";
 export { type RecurringOptions, RecurringTask } from "./recurring.ts";
 export {

@@ -97,12 +97,13 @@ async function exchange(request: WebRequest, url: URL, limits: DialLimits): Prom
     sent.on("response", (response) => {
       const status = response.statusCode ?? 0;
       const { location } = response.headers;
-      if ([301, 302, 303].includes(status) && !location) {
+      const follows = request.followRedirects !== false;
+      if (follows && [301, 302, 303].includes(status) && !location) {
         response.destroy();
         reject(new Error(`${status} response missing Location header`));
         return;
       }
-      if ([301, 302, 303, 307, 308].includes(status) && location !== undefined) {
+      if (follows && [301, 302, 303, 307, 308].includes(status) && location !== undefined) {
         response.destroy();
         resolve({ kind: "redirect", status, location });
         return;

@@ -60,6 +60,13 @@ const definitionBody = struct(
     AliasNode: goString,
     AliasService: goString,
     TTL: goDuration,
+    TLSServerName: goString,
+    DisableRedirects: goBool,
+    TCPUseTLS: goBool,
+    UDP: goString,
+    H2PING: goString,
+    H2PingUseTLS: goBool,
+    OSService: goString,
     // The Go API client's names for the three durations. They take precedence if set, and appear
     // only in transactions.
     IntervalDuration: goDuration,
@@ -103,6 +110,10 @@ export const txnCheckDefinitionField: GoFieldDecoder<JsonObject | undefined> = {
       Method,
       Body,
       TCP,
+      TLSServerName: rest.TLSServerName,
+      TCPUseTLS: rest.TCPUseTLS,
+      UDP: rest.UDP,
+      OSService: rest.OSService,
     });
   },
 };
@@ -135,6 +146,13 @@ function normalizeDefinition(decoded: DefinitionBody): JsonObject | undefined {
     AliasNode: decoded.AliasNode || undefined,
     AliasService: decoded.AliasService || undefined,
     TTL: decoded.TTL === 0n ? undefined : Number(decoded.TTL),
+    TLSServerName: decoded.TLSServerName || undefined,
+    DisableRedirects: decoded.DisableRedirects || undefined,
+    TCPUseTLS: decoded.TCPUseTLS || undefined,
+    UDP: decoded.UDP || undefined,
+    H2PING: decoded.H2PING || undefined,
+    H2PingUseTLS: decoded.H2PingUseTLS || undefined,
+    OSService: decoded.OSService || undefined,
   };
   const set = Object.entries(normalized).filter(([, value]) => value !== undefined);
   return set.length === 0 ? undefined : Object.fromEntries(set);

@@ -21,9 +21,13 @@ import { meshField, TENANCY_FIELDS, unimplementedField } from "./unsupported.ts"
 /** Fields shared by standalone and nested checks, each verified against Consul 1.8.7. */
 const CHECK_FIELDS = {
   ...TENANCY_FIELDS,
-  UDP: unimplementedField,
-  H2PING: unimplementedField,
-  H2PingUseTLS: unimplementedField,
+  UDP: goString,
+  H2PING: goString,
+  H2PingUseTLS: optional(goBool),
+  TLSServerName: goString,
+  DisableRedirects: goBool,
+  TCPUseTLS: goBool,
+  FailuresBeforeWarning: goInt,
   OSService: unimplementedField,
   Name: goString,
   Notes: goString,
@@ -56,6 +60,11 @@ const CHECK_ALIASES: Readonly<Record<string, string>> = {
   deregister_critical_service_after: "DeregisterCriticalServiceAfter",
   docker_container_id: "DockerContainerID",
   tls_skip_verify: "TLSSkipVerify",
+  tls_server_name: "TLSServerName",
+  disable_redirects: "DisableRedirects",
+  tcp_use_tls: "TCPUseTLS",
+  grpc_use_tls: "GRPCUseTLS",
+  h2ping_use_tls: "H2PingUseTLS",
   service_id: "ServiceID",
 };
 const SERVICE_ALIASES: Readonly<Record<string, string>> = {
@@ -199,6 +208,13 @@ export function encodeCheckDefinition(check: CheckDefinition): JsonObject {
     FailuresBeforeCritical: check.failuresBeforeCritical,
     DeregisterCriticalServiceAfter: formatDurationMs(check.deregisterCriticalServiceAfterMs),
     OutputMaxSize: check.outputMaxBytes,
+    TLSServerName: check.tlsServerName,
+    DisableRedirects: check.disableRedirects,
+    TCPUseTLS: check.tcpUseTls,
+    UDP: check.udp,
+    H2PING: check.h2ping,
+    H2PingUseTLS: check.h2pingUseTls,
+    FailuresBeforeWarning: check.failuresBeforeWarning,
   };
 }
 
@@ -310,5 +326,16 @@ function toCheckDefinition(
     failuresBeforeCritical: decoded.FailuresBeforeCritical,
     deregisterCriticalServiceAfterMs: durationToMs(decoded.DeregisterCriticalServiceAfter),
     outputMaxBytes: decoded.OutputMaxSize,
+    // Unset fields are omitted, so that older agents can read the persisted definition.
+    ...(decoded.TLSServerName === "" ? {} : { tlsServerName: decoded.TLSServerName }),
+    ...(decoded.DisableRedirects ? { disableRedirects: true } : {}),
+    ...(decoded.TCPUseTLS ? { tcpUseTls: true } : {}),
+    ...(decoded.UDP === "" ? {} : { udp: decoded.UDP }),
+    ...(decoded.H2PING === ""
+      ? {}
+      : { h2ping: decoded.H2PING, h2pingUseTls: decoded.H2PingUseTLS ?? true }),
+    ...(decoded.FailuresBeforeWarning === 0
+      ? {}
+      : { failuresBeforeWarning: decoded.FailuresBeforeWarning }),
   };
 }

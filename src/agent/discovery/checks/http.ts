@@ -27,6 +27,7 @@ async function probe(
     ...(definition.body === "" ? {} : { body: Buffer.from(definition.body) }),
     skipVerify: definition.tlsSkipVerify,
     identity,
+    ...(definition.disableRedirects === true ? { followRedirects: false } : {}),
     timeoutMs: definition.timeoutMs > 0 ? definition.timeoutMs : NETWORK_CHECK_TIMEOUT_MS,
     keepBytes: outputMaxBytes,
     signal,

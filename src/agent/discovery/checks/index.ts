@@ -4,6 +4,7 @@ import { startDockerCheck } from "./docker.ts";
 import { startGrpcCheck } from "./grpc.ts";
 import { startHttpCheck } from "./http.ts";
 import type { CheckKind } from "./kind.ts";
+import { startH2PingCheck, startTlsCheck, startUdpCheck } from "./probes.ts";
 import { startScriptCheck } from "./script.ts";
 import { startTcpCheck } from "./tcp.ts";
 import { TtlCheck } from "./ttl.ts";
@@ -21,7 +22,11 @@ export function startCheck(
     case "http":
       return startHttpCheck(job, dependencies);
     case "tcp":
-      return startTcpCheck(job, dependencies);
+      return (job.definition.tcpUseTls === true ? startTlsCheck : startTcpCheck)(job, dependencies);
+    case "udp":
+      return startUdpCheck(job, dependencies);
+    case "h2ping":
+      return startH2PingCheck(job, dependencies);
     case "grpc":
       return startGrpcCheck(job, dependencies);
     case "docker":

@@ -36,6 +36,7 @@ export function schedulePeriodicCheck(
     });
     if (result === undefined || stopped) return;
     if (thresholds.shouldReport(result)) job.report(result);
+    else if (thresholds.shouldWarn) job.report({ ...result, status: "warning" });
     else
       dependencies.logger.debug("Check has not reached its threshold yet", {
         check: job.id,

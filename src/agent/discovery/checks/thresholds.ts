@@ -8,15 +8,23 @@ import type { CheckResult } from "./types.ts";
 export class CheckThresholds {
   readonly #successes: number;
   readonly #failures: number;
+  readonly #warnAfter: number;
   #consecutive = 0;
   #kind: "success" | "failure" | undefined;
 
   constructor(limits: {
     readonly successBeforePassing: number;
     readonly failuresBeforeCritical: number;
+    readonly failuresBeforeWarning?: number;
   }) {
+    this.#warnAfter = limits.failuresBeforeWarning ?? 0;
     this.#successes = limits.successBeforePassing;
     this.#failures = limits.failuresBeforeCritical;
+  }
+
+  /** Whether the recorded failures have reached `failures_before_warning`. */
+  get shouldWarn(): boolean {
+    return this.#kind === "failure" && this.#warnAfter > 0 && this.#consecutive >= this.#warnAfter;
   }
 
   /** Records a result and returns whether it should be reported. */

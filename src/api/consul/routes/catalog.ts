@@ -49,6 +49,7 @@ import {
   translateNode,
   translateService,
 } from "../translate-addresses.ts";
+import { readFilteredServices } from "./catalog-filter.ts";
 
 const NODE = pathParam("node", "The node's name or id");
 const SERVICE = pathParam("service", "The service's name");
@@ -199,17 +200,18 @@ export const catalogRoutes: readonly Route[] = [
     method: "GET",
     path: "/v1/catalog/services",
     about: "List the names of all services with their tags",
-    parameters: [META, ...CACHE_PARAMETERS, ...READ_PARAMETERS],
+    parameters: [META, FILTER, ...CACHE_PARAMETERS, ...READ_PARAMETERS],
     body: NO_BODY,
     answers: { 200: "A map of service names to tags" },
     handle(call, context) {
       rejectNamespace(call);
       const options = readOptions(call, context);
       return withReadErrorHeaders(async () => {
-        const { read, source } = await readThroughCache(call, context, "Catalog.Services", {
-          nodeMeta: parseNodeMetaParams(call),
-          options,
-        });
+        const request = { nodeMeta: parseNodeMetaParams(call), options };
+        const { read, source } =
+          options.filter === ""
+            ? await readThroughCache(call, context, "Catalog.Services", request)
+            : { read: await readFilteredServices(call, context, request), source: [] };
         return jsonResponse(writeServiceTags(read.value), [
           ...source,
           ...buildConsistencyHeaders(read.meta, options.consistency),

@@ -9,7 +9,7 @@ import type { Route, RouteContext } from "../route.ts";
 import { jsonResponse, metaHeaders } from "../route-response.ts";
 
 /** Maximum number of operations per transaction, as in Consul. */
-const MAX_OPS = 64;
+const MAX_OPS = 128;
 
 export const txnRoutes: readonly Route[] = [
   {

@@ -13,9 +13,9 @@ import {
 export const CHECK_SCHEMA: KeySchema = createKeySchema(
   {
     string: `id name notes service_id token status http method body tcp interval docker_container_id shell grpc
-      alias_node alias_service timeout ttl deregister_critical_service_after`,
-    bool: "grpc_use_tls tls_skip_verify",
-    int: "output_max_size success_before_passing failures_before_critical",
+      alias_node alias_service timeout ttl deregister_critical_service_after tls_server_name udp h2ping`,
+    bool: "grpc_use_tls tls_skip_verify disable_redirects tcp_use_tls h2ping_use_tls",
+    int: "output_max_size success_before_passing failures_before_warning failures_before_critical",
     strings: "args",
   },
   { header: mapKind(STRING_LIST_KIND) },
@@ -60,7 +60,7 @@ const proxy: SettingKind = objectKind(() =>
 /** Schema of a Consul service definition. */
 export const SERVICE_SCHEMA: KeySchema = createKeySchema(
   {
-    string: "kind id name address token",
+    string: "kind id name address token socket_path",
     int: "port",
     bool: "enable_tag_override",
     strings: "tags",

@@ -39,6 +39,30 @@ const catalog: CommandGroup = {
   },
 };
 
+/** Docker's `config` commands, plus Consul's commands for config entries. */
+const config: CommandGroup = {
+  ...configCommandGroup,
+  commands: {
+    ...configCommandGroup.commands,
+    delete: leafCommand(
+      "Deletes a config entry",
+      async () => (await import("./consul/config-entries.ts")).configEntryDelete,
+    ),
+    list: leafCommand(
+      "Lists config entries",
+      async () => (await import("./consul/config-entries.ts")).configEntryList,
+    ),
+    read: leafCommand(
+      "Reads a config entry",
+      async () => (await import("./consul/config-entries.ts")).configEntryRead,
+    ),
+    write: leafCommand(
+      "Writes a config entry",
+      async () => (await import("./consul/config-entries.ts")).configEntryWrite,
+    ),
+  },
+};
+
 const kv: CommandGroup = {
   kind: "group",
   synopsis: "Reads and writes the key-value store",
@@ -199,7 +223,7 @@ export const COMMANDS: Readonly<Record<string, LeafCommand | CommandGroup | Unim
       async () => (await import("./consul/agent.ts")).agentCommand,
     ),
     catalog,
-    config: configCommandGroup,
+    config,
     connect: unimplementedCommand("Works with Connect"),
     debug: leafCommand(
       "Captures debugging information from an agent",

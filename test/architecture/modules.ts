@@ -74,7 +74,7 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
   "agent/watch/core": [],
   "api/callers": ["lib/platform", "model"],
   "api/client": ["lib/platform/dial", "lib/platform"],
-  "api/consul": ["lib/platform", "model", "api/callers", "model/acl"],
+  "api/consul": ["lib/platform", "model", "api/callers", "model/acl", "model/filter"],
   "api/dns": ["lib/platform", "model"],
   "api/docker": ["lib/platform", "model", "api/callers", "lib/docker-client"],
   "daemon/config": ["lib/platform", "model", "lib/hcl"],
@@ -129,6 +129,7 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
     "agent/watch",
   ],
   cli: [
+    "lib/hcl",
     "lib/platform",
     "model",
     "lib/docker-client",

@@ -1,4 +1,4 @@
-import { type CommandGroup, type LeafCommand, leafCommand, unimplementedCommand } from "../tree.ts";
+import { type CommandGroup, type LeafCommand, leafCommand } from "../tree.ts";
 
 function alias({ synopsis, load }: LeafCommand): LeafCommand {
   return { kind: "command", synopsis, load, alias: true };
@@ -180,23 +180,19 @@ export const configCommandGroup: CommandGroup = {
   kind: "group",
   synopsis: "Manages configuration files that services use",
   usage: "config <subcommand> [options] [args]",
-  help: "A config is a file that is mounted into the containers of a service. Consul's centralized configuration, which uses the same command name, is not supported yet.",
+  help: "A config is a file that is mounted into the containers of a service. The subcommands write, read, list and delete manage Consul's config entries instead.",
   commands: {
     create: leafCommand(
       "Create a config from a file or STDIN",
       async () => (await import("./secrets-configs.ts")).configCreate,
     ),
-    delete: unimplementedCommand("Deletes a config entry"),
     inspect: leafCommand(
       "Display detailed information on one or more configs",
       async () => (await import("./secrets-configs.ts")).configInspect,
     ),
-    list: unimplementedCommand("Lists config entries"),
     ls: leafCommand("List configs", async () => (await import("./secrets-configs.ts")).configList),
-    read: unimplementedCommand("Reads a config entry"),
     rm: configRm,
     remove: alias(configRm),
-    write: unimplementedCommand("Writes a config entry"),
   },
 };
 

@@ -1,5 +1,5 @@
 import { isJsonArray, isJsonObject, type JsonValue } from "../../lib/util/json.ts";
-import { type GoFieldDecoder, JsonDecodeError } from "./go-struct.ts";
+import { type GoFieldDecoder, JsonDecodeError, UnknownFieldError } from "./go-struct.ts";
 
 /**
  * Creates a decoder for a field that Kvorum does not implement. Clients send such fields even when
@@ -24,4 +24,13 @@ export const enterpriseField = unsupported("it is a Consul Enterprise feature", 
 export const meshField = unsupported("Kvorum has no service mesh");
 export const peeringField = unsupported("Kvorum has no cluster peering");
 export const unimplementedField = unsupported("Kvorum does not implement it");
-export const TENANCY_FIELDS = { Namespace: enterpriseField, Partition: enterpriseField } as const;
+
+/** Rejects a namespace with the error of Consul 1.8.7, to which routes append their own hint. */
+const namespaceField: GoFieldDecoder<undefined> = {
+  zero: undefined,
+  read(value) {
+    if (value === "default" || isEmptyValue(value)) return undefined;
+    throw new UnknownFieldError("Namespace");
+  },
+};
+export const TENANCY_FIELDS = { Namespace: namespaceField, Partition: enterpriseField } as const;

@@ -189,7 +189,7 @@ describe("decodeRegistration", () => {
 
   const invalidCases: readonly (readonly [unknown, string])[] = [
     [{ Node: "n", Bogus: 1 }, 'json: unknown field "Bogus"'],
-    [{ Node: "n", Service: { Service: "w", SocketPath: "x" } }, 'json: unknown field "SocketPath"'],
+    [{ Node: "n", Service: { Service: "w", Socket: "x" } }, 'json: unknown field "Socket"'],
     [
       { Node: 5 },
       "json: cannot unmarshal number into Go struct field RegisterRequest.Node of type string",

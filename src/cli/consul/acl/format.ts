@@ -130,10 +130,17 @@ export function formatGrantLines(row: JsonObject): readonly AclFieldLine[] {
   const nodes = toObjectList(row["NodeIdentities"]).map(
     (one) => `${toDisplayText(one["NodeName"])} (Datacenter: ${toDisplayText(one["Datacenter"])})`,
   );
+  const templated = toObjectList(row["TemplatedPolicies"]).map(
+    ({ TemplateName, TemplateVariables }) =>
+      isJsonObject(TemplateVariables)
+        ? `${toDisplayText(TemplateName)} (Name: ${toDisplayText(TemplateVariables["name"])})`
+        : toDisplayText(TemplateName),
+  );
   return [
     ["Policies", links("Policies")],
     ["Roles", links("Roles")],
     ["Service Identities", services],
     ["Node Identities", nodes],
+    ["Templated Policies", templated],
   ];
 }

@@ -1,3 +1,4 @@
+import { KvorumError } from "../../../lib/util/errors.ts";
 import type { JsonObject } from "../../../lib/util/json.ts";
 import type { FlagSpec, Flags } from "../../flags.ts";
 
@@ -17,6 +18,12 @@ export const GRANT_FLAGS: readonly FlagSpec[] = [
     "Service identity to grant: NAME or NAME:DATACENTER1,DATACENTER2.",
   ),
   repeatableFlag("node-identity", "Node identity to grant: NAME:DATACENTER."),
+  {
+    name: "templated-policy",
+    kind: "string",
+    help: "Policy template to grant, such as builtin/service.",
+  },
+  { name: "var", kind: "string", help: "Variable of the policy template, as name:VALUE." },
 ];
 export const ROLE_FLAGS: readonly FlagSpec[] = [
   repeatableFlag("role-id", "ID of a role to grant."),
@@ -40,7 +47,29 @@ export function buildGrants(flags: Flags): JsonObject {
       const [name = "", datacenters = ""] = text.split(":");
       return { NodeName: name, Datacenter: datacenters };
     }),
+    // Older agents reject the field, even if it is empty.
+    ...(flags.has("templated-policy") || flags.has("var")
+      ? { TemplatedPolicies: [buildTemplatedPolicy(flags)] }
+      : {}),
   };
+}
+
+function buildTemplatedPolicy(flags: Flags): JsonObject {
+  const variable = flags.string("var");
+  if (variable !== "" && !/^name:/i.test(variable))
+    throw new KvorumError(
+      "bad-request",
+      `Invalid -var ${JSON.stringify(variable)}: use name:VALUE`,
+    );
+  return {
+    TemplateName: flags.string("templated-policy"),
+    TemplateVariables: { Name: variable.slice("name:".length) },
+  };
+}
+
+/** Returns the templated policies of a token or role, as fields of an update that preserves them. */
+export function getTemplatedPolicies({ TemplatedPolicies }: JsonObject): JsonObject {
+  return TemplatedPolicies === undefined ? {} : { TemplatedPolicies };
 }
 
 export function areGrantsEmpty(grants: JsonObject): boolean {

@@ -90,7 +90,7 @@ const METHOD_FLAGS: readonly FlagSpec[] = [
     name: "max-token-ttl",
     kind: "string",
     value: "duration",
-    help: "Lifetime of tokens created by login, from 1m to 24h.",
+    help: "Lifetime of tokens created by login, at least 1m.",
   },
   {
     name: "token-locality",
@@ -183,7 +183,16 @@ const RULE_FLAGS: readonly FlagSpec[] = [
     kind: "string",
     help: "Name of the service, node or role to bind. To interpolate an identity attribute, write value.NAME in braces after a dollar sign.",
   },
-  { name: "bind-type", kind: "string", help: "Type of binding: service, node or role." },
+  {
+    name: "bind-type",
+    kind: "string",
+    help: "Type of binding: service, node, role, policy or templated-policy.",
+  },
+  {
+    name: "bind-vars",
+    kind: "string",
+    help: "Variable of a templated-policy binding, as name=VALUE.",
+  },
   { name: "description", kind: "string", help: "Description of the binding rule." },
   {
     name: "selector",
@@ -215,7 +224,10 @@ export const bindingRuleCreateCommand: Command = {
         writeAclResource(
           client,
           RULE,
-          { path: RULE.itemPath, body: { AuthMethod: flags.string("method"), ...fromFlags } },
+          {
+            path: RULE.itemPath,
+            body: { AuthMethod: flags.string("method"), ...fromFlags, ...buildBindVars(flags, {}) },
+          },
           { flags, terminal },
         ),
     );
@@ -247,7 +259,19 @@ export const bindingRuleUpdateCommand: Command = {
           flags.string(flag, toDisplayText(before[name])),
         ]),
       );
-      return writeAclResource(client, RULE, { path, body: fromFlags }, { flags, terminal });
+      return writeAclResource(
+        client,
+        RULE,
+        { path, body: { ...fromFlags, ...buildBindVars(flags, before) } },
+        { flags, terminal },
+      );
     });
   },
 };
+
+/** Builds a rule's `BindVars` from `-bind-vars`, or preserves those of `before`. */
+function buildBindVars(flags: Flags, before: JsonObject): JsonObject {
+  if (!flags.has("bind-vars")) return { BindVars: before["BindVars"] };
+  const [name = "", ...value] = flags.string("bind-vars").split("=");
+  return { BindVars: name === "" ? {} : { [name]: value.join("=") } };
+}

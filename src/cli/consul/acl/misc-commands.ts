@@ -8,13 +8,20 @@ import { ACL_API_FLAGS } from "./resources.ts";
 import { TOKEN_RESOURCE_KIND } from "./token.ts";
 
 export const aclBootstrapCommand: Command = {
-  usage: "acl bootstrap [options]",
-  help: "Creates the initial management token, which has unrestricted access. It can be run only once.\n\n    $ kvorum acl bootstrap",
+  usage: "acl bootstrap [options] [FILE]",
+  help: "Creates the initial management token, which has unrestricted access. It can be run only once.\nFILE, or - for standard input, contains the UUID to use as the token's secret.\n\n    $ kvorum acl bootstrap",
   api: ACL_API_FLAGS,
   flags: OUTPUT_FLAGS,
   run: (flags, terminal) =>
     withApiClient({ flags, terminal, fault: "Failed ACL bootstrapping" }, async (client) => {
-      const token = await client.json("PUT", "/v1/acl/bootstrap");
+      const [file] = flags.rest;
+      const secret =
+        file === undefined
+          ? undefined
+          : await readSecretArgument(file === "-" ? file : `@${file}`, terminal);
+      if (secret === "") return failCommand(terminal, "The bootstrap secret is empty");
+      const request = secret === undefined ? {} : { body: writeJson({ BootstrapSecret: secret }) };
+      const token = await client.json("PUT", "/v1/acl/bootstrap", request);
       if (isJsonObject(token))
         printAclResource(token, TOKEN_RESOURCE_KIND.layout, { flags, terminal });
       return 0;

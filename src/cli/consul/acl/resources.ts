@@ -43,6 +43,14 @@ export const createIdFlag = (kind: AclResourceKind): FlagSpec => ({
   kind: "string",
   help: `${kind.key} of the ${kind.name}, or a unique prefix of it.`,
 });
+/** Returns `-id` and, for tokens, its newer name `-accessor-id`. */
+export const createIdFlags = (kind: AclResourceKind): readonly FlagSpec[] =>
+  kind.key === "AccessorID"
+    ? [
+        createIdFlag(kind),
+        { name: "accessor-id", into: "id", kind: "string", help: "Same as -id." },
+      ]
+    : [createIdFlag(kind)];
 export const createNameFlag = (kind: AclResourceKind): FlagSpec => ({
   name: "name",
   kind: "string",
@@ -112,7 +120,7 @@ export function createAclReadCommand(
   extraFlags: readonly FlagSpec[] = [],
   getPath?: (flags: Flags) => string | undefined,
 ): Command {
-  const byId = kind.key === "Name" ? [] : [createIdFlag(kind)];
+  const byId = kind.key === "Name" ? [] : createIdFlags(kind);
   const byName = kind.listedBy === "Name" ? [createNameFlag(kind)] : [];
   return {
     usage: `acl ${kind.subcommand} read [options]`,
@@ -168,7 +176,7 @@ export function createAclDeleteCommand(kind: AclResourceKind): Command {
     api: ACL_API_FLAGS,
     flags: [
       NAMESPACE_FLAG,
-      ...(kind.key === "Name" ? [] : [createIdFlag(kind)]),
+      ...(kind.key === "Name" ? [] : createIdFlags(kind)),
       ...(kind.listedBy === "Name" ? [createNameFlag(kind)] : []),
     ],
     async run(flags, terminal) {

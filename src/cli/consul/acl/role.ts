@@ -4,7 +4,7 @@ import type { Command } from "../../command.ts";
 import { failCommand, withApiClient } from "../../command-helpers.ts";
 import type { FlagSpec } from "../../flags.ts";
 import { formatGrantLines, formatMetaLines, OUTPUT_FLAGS, toDisplayText } from "./format.ts";
-import { areGrantsEmpty, buildGrants, GRANT_FLAGS } from "./grants.ts";
+import { areGrantsEmpty, buildGrants, GRANT_FLAGS, getTemplatedPolicies } from "./grants.ts";
 import {
   ACL_API_FLAGS,
   type AclResourceKind,
@@ -108,6 +108,7 @@ export const roleUpdate: Command = {
       const body = {
         Name: flags.string("name") || toDisplayText(isJsonObject(current) ? current["Name"] : ""),
         Description: flags.string("description", toDisplayText(before["Description"])),
+        ...getTemplatedPolicies(before),
         ...merged,
       };
       return writeAclResource(client, ROLE, { path, body }, { flags, terminal });

@@ -15,14 +15,20 @@ import {
   printJson,
   toDisplayText,
 } from "./format.ts";
-import { areGrantsEmpty, buildGrants, GRANT_FLAGS, ROLE_FLAGS } from "./grants.ts";
+import {
+  areGrantsEmpty,
+  buildGrants,
+  GRANT_FLAGS,
+  getTemplatedPolicies,
+  ROLE_FLAGS,
+} from "./grants.ts";
 import {
   ACL_API_FLAGS,
   type AclResourceKind,
   createAclDeleteCommand,
   createAclListCommand,
   createAclReadCommand,
-  createIdFlag,
+  createIdFlags,
   found,
   writeAclResource,
 } from "./resources.ts";
@@ -117,7 +123,7 @@ export const tokenCreate: Command = {
       name: "expires-ttl",
       kind: "string",
       value: "duration",
-      help: "Lifetime of the token, from 1m to 24h. By default, the token does not expire.",
+      help: "Lifetime of the token, at least 1m. By default, the token does not expire.",
     },
   ],
   async run(flags, terminal) {
@@ -155,6 +161,7 @@ const MERGE_FLAGS = {
   Roles: "merge-roles",
   ServiceIdentities: "merge-service-identities",
   NodeIdentities: "merge-node-identities",
+  TemplatedPolicies: "merge-templated-policies",
 } as const;
 
 export const tokenUpdate: Command = {
@@ -163,7 +170,7 @@ export const tokenUpdate: Command = {
   api: ACL_API_FLAGS,
   flags: [
     ...TOKEN_FLAGS,
-    createIdFlag(TOKEN_RESOURCE_KIND),
+    ...createIdFlags(TOKEN_RESOURCE_KIND),
     ...Object.values(MERGE_FLAGS).map(
       (name): FlagSpec => ({
         name,
@@ -194,6 +201,7 @@ export const tokenUpdate: Command = {
       const body = {
         Description: flags.string("description", toDisplayText(before["Description"])),
         Local: before["Local"] ?? false,
+        ...getTemplatedPolicies(before),
         ...Object.fromEntries(grants),
       };
       return writeAclResource(client, TOKEN_RESOURCE_KIND, { path, body }, { flags, terminal });
@@ -208,7 +216,7 @@ export const tokenClone: Command = {
   flags: [
     ...OUTPUT_FLAGS,
     NAMESPACE_FLAG,
-    createIdFlag(TOKEN_RESOURCE_KIND),
+    ...createIdFlags(TOKEN_RESOURCE_KIND),
     {
       name: "description",
       kind: "string",

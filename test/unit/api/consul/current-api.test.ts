@@ -5,6 +5,7 @@ import { createServer as createHttp2Server } from "node:http2";
 import type { AddressInfo, Server } from "node:net";
 import { after, before, describe, it } from "node:test";
 import { ROUTES } from "../../../../src/api/consul/routes/index.ts";
+import { runCli } from "../../../../src/cli/main.ts";
 import { type Agent, loadConfig, startAgent } from "../../../../src/index.ts";
 import { until } from "../../../support/until.ts";
 
@@ -25,6 +26,22 @@ async function json(request: string, body?: unknown, token = ROOT) {
   const { status, text } = await send(request, body, token);
   assert.equal(status, 200, `${request}: ${text}`);
   return JSON.parse(text || "null");
+}
+
+/** Runs a command against the agent, asserts that it succeeds and returns its output. */
+async function kvorum(command: string, input = ""): Promise<string> {
+  const lines: string[] = [];
+  const print = (line: string | Uint8Array) => void lines.push(String(line));
+  const code = await runCli(command.split(" "), {
+    env: { CONSUL_HTTP_ADDR: agent.httpAddress, CONSUL_HTTP_TOKEN: ROOT },
+    write: print,
+    print,
+    error: print,
+    input: async () => Buffer.from(input),
+    onInterrupt: () => ({ [Symbol.dispose]: () => undefined }),
+  });
+  assert.equal(code, 0, lines.join("\n"));
+  return lines.join("\n");
 }
 
 async function listen(server: Server): Promise<string> {
@@ -80,6 +97,26 @@ describe("the API of current Consul", () => {
     assert.equal((await send("GET config/service-defaults/web")).status, 404);
   });
 
+  it("manages a config entry in HCL from the command line", async () => {
+    const hcl = 'kind = "service-resolver"\nname = "db"\nsubsets { v1 { only_passing = true } }';
+    assert.match(await kvorum("config write -", hcl), /service-resolver\/db\n.*no effect/);
+    const entry = JSON.parse(await kvorum("config read -kind service-resolver -name db"));
+    assert.deepEqual(entry.Subsets, { v1: { OnlyPassing: true } });
+    assert.equal(await kvorum("config list -kind service-resolver"), "db");
+    await kvorum("config delete -kind service-resolver -name db");
+    assert.equal(await kvorum("config list -kind service-resolver"), "");
+  });
+
+  it("preserves a templated policy when the command line updates its token", async () => {
+    const created = await kvorum(
+      "acl token create -format json -templated-policy builtin/node -var name:n1",
+    );
+    const updated = await kvorum(
+      `acl token update -accessor-id ${JSON.parse(created).AccessorID} -description x`,
+    );
+    assert.match(updated, /builtin\/node \(Name: n1\)/);
+  });
+
   it("rejects config entries that would restrict access", async () => {
     for (const entry of [
       { Kind: "service-intentions" },
@@ -106,7 +143,7 @@ describe("the API of current Consul", () => {
         await json("PUT catalog/register", build(0));
         assert.match(
           (await send("PUT catalog/register", build(1))).text,
-          RegExp(`${part}.${field} is not supported`),
+          RegExp(`${field}.* (is not supported|Enterprise)`),
         );
       }
     }

@@ -20,6 +20,7 @@ import { kvRoutes } from "./kv.ts";
 import { uiListRoutes } from "./lists.ts";
 import { meshRoutes } from "./mesh.ts";
 import { operatorRoutes } from "./operator.ts";
+import { operatorStateRoutes } from "./operator-state.ts";
 import { profileRoutes } from "./profiles.ts";
 import { queryRoutes } from "./query.ts";
 import { sessionRoutes } from "./session.ts";
@@ -44,6 +45,7 @@ export const ROUTES: readonly Route[] = [
   ...queryRoutes,
   ...statusRoutes,
   ...operatorRoutes,
+  ...operatorStateRoutes,
   ...keyringRoutes,
   ...snapshotRoutes,
   ...agentRoutes,

@@ -20,6 +20,7 @@ const ROUTES = {
     GET,PUT,DELETE,OPTIONS,* /v1/query/*query; GET /v1/status/leader; GET /v1/status/peers;
     GET /v1/operator/raft/configuration; GET /v1/operator/kvorum/raft;
     GET /v1/operator/autopilot/configuration; GET /v1/operator/autopilot/health;
+    GET /v1/operator/autopilot/state;
     GET /v1/agent/self; GET /v1/agent/members; GET /v1/agent/suspicions; GET /v1/agent/metrics;
     GET /v1/agent/host; GET /v1/agent/services; GET /v1/agent/service/*id;
     PUT /v1/agent/service/deregister/*id; PUT /v1/agent/service/maintenance/*id;
@@ -47,6 +48,7 @@ const ROUTES = {
   `,
   admin: `
     GET /v1/internal/ui/list/*of; DELETE /v1/operator/raft/peer; PUT /v1/operator/kvorum/server;
+    POST /v1/operator/raft/transfer-leader;
     PUT /v1/operator/kvorum/transfer-leader; GET /v1/operator/kvorum/trace;
     PUT /v1/operator/autopilot/configuration; GET,POST,PUT,DELETE /v1/operator/keyring;
     GET,PUT /v1/snapshot; GET /v1/agent/monitor; PUT /v1/agent/reload;

@@ -149,6 +149,15 @@ describe("the API of current Consul", () => {
     }
   });
 
+  it("reports the leader in the autopilot state", async () => {
+    const state = await until("autopilot knows the leader", async () => {
+      const current = await json("GET operator/autopilot/state");
+      return current.Leader === agent.id && current;
+    });
+    assert.equal(state.Servers[agent.id].Status, "leader");
+    assert.equal((await send("POST operator/raft/transfer-leader", undefined, "")).status, 403);
+  });
+
   it("filters the list of services", async () => {
     await json("PUT catalog/register", {
       Node: "e",

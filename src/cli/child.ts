@@ -18,8 +18,8 @@ export interface ChildProcessOptions {
 /** Result of a child process: success, or a failure with a Go-style error message. */
 export type ChildResult =
   | { readonly kind: "done" }
-  | { readonly kind: "not-started"; readonly why: string }
-  | { readonly kind: "failed"; readonly why: string };
+  | { readonly kind: "not-started"; readonly reason: string }
+  | { readonly kind: "failed"; readonly reason: string };
 
 export interface ChildHandle {
   readonly ended: Promise<ChildResult>;
@@ -57,7 +57,7 @@ function waitForExit(child: ChildProcess, program: string): Promise<ChildResult>
       const missing = "code" in error && error.code === "ENOENT" && !program.includes("/");
       resolve({
         kind: "not-started",
-        why: missing
+        reason: missing
           ? `exec: ${JSON.stringify(program)}: executable file not found in $PATH`
           : toFileError(error, "fork/exec", program).message,
       });
@@ -67,7 +67,7 @@ function waitForExit(child: ChildProcess, program: string): Promise<ChildResult>
       else
         resolve({
           kind: "failed",
-          why: code === null ? `signal: ${describeSignal(signal)}` : `exit status ${code}`,
+          reason: code === null ? `signal: ${describeSignal(signal)}` : `exit status ${code}`,
         });
     });
   });

@@ -74,7 +74,7 @@ export class RoutingTablePublisher {
    * Returns why a published port such as `8080/tcp` is not open on a node, or an empty string if no
    * error is known.
    */
-  portFault(nodeId: string, port: string): string {
+  getPortError(nodeId: string, port: string): string {
     return this.#subscribers.get(nodeId)?.closed[port] ?? "";
   }
 
@@ -110,7 +110,7 @@ export class RoutingTablePublisher {
         : this.#addresses.since(this.#context.view(), nodesDigest);
     await this.#waitUntil(() => this.#table.version > known || nodes()?.addresses !== undefined, {
       waitMs,
-      among: this.#nodes,
+      waiters: this.#nodes,
     });
     subscriber.waiting -= 1;
     if (subscriber.waiting === 0) {
@@ -152,13 +152,13 @@ export class RoutingTablePublisher {
       () => all(({ version: known }) => known >= version),
       {
         waitMs: Math.min(waitMs, TRAFFIC_ACK_TIMEOUT_MS),
-        among: this.#tasks,
+        waiters: this.#tasks,
       },
     );
     return (
       (await this.#waitUntil(() => all(({ busy }) => !busy.has(taskId)), {
         waitMs,
-        among: this.#tasks,
+        waiters: this.#tasks,
       })) && isAcknowledged
     );
   }
@@ -173,7 +173,7 @@ export class RoutingTablePublisher {
    */
   async #waitUntil(
     condition: () => boolean,
-    { waitMs, among }: { readonly waitMs: number; readonly among: Set<() => void> },
+    { waitMs, waiters: among }: { readonly waitMs: number; readonly waiters: Set<() => void> },
   ): Promise<boolean> {
     const { clock } = this.#context.platform;
     const end = clock.now() + waitMs;

@@ -38,7 +38,7 @@ export interface BlockingQuery<T> {
   readonly minIndex: number;
   readonly waitMs: number;
   /** Undefined if the response may be arbitrarily stale. */
-  readonly basis: BlockingQueryRequirement | undefined;
+  readonly requirement: BlockingQueryRequirement | undefined;
   readonly read: (watch?: WatchSet) => Indexed<T>;
   readonly onCancel: OnCancel;
 }
@@ -48,10 +48,10 @@ class Waiter<T> {
   readonly read: (watch?: WatchSet) => Indexed<T>;
   readonly minIndex: number;
   readonly result: Later<Indexed<T>>;
-  readonly basis: BlockingQueryRequirement | undefined;
+  readonly requirement: BlockingQueryRequirement | undefined;
   readonly generation: number;
   /** The index when the wait began. A lower index means that the data was deleted. */
-  readonly began: number;
+  readonly startIndex: number;
   readonly lock: LockWait | undefined;
   armed: Disposable | undefined;
   deadline: Deadline | undefined;
@@ -60,9 +60,9 @@ class Waiter<T> {
     this.read = wait.read;
     this.minIndex = wait.minIndex;
     this.result = wait.result;
-    this.basis = wait.basis;
+    this.requirement = wait.requirement;
     this.generation = wait.generation;
-    this.began = wait.began;
+    this.startIndex = wait.startIndex;
     this.lock = wait.lock;
   }
 }
@@ -125,14 +125,14 @@ export class BlockingQueries {
       result.settle(first);
       return result;
     }
-    const { minIndex, basis, read } = query;
+    const { minIndex, requirement: basis, read } = query;
     const waiter = new Waiter<T>({
       read,
       minIndex,
       result,
-      basis,
+      requirement: basis,
       generation: this.#options.generation(),
-      began: first.index,
+      startIndex: first.index,
       lock: this.#options.locks.begin(first.value),
     });
     // The cast is safe because each waiter is settled with the result of its own `read`.
@@ -155,7 +155,7 @@ export class BlockingQueries {
         : "Lost contact with the leader while waiting",
     );
     for (const waiter of [...this.#waiters])
-      if (waiter.basis === basis) this.#settle(waiter, error);
+      if (waiter.requirement === basis) this.#settle(waiter, error);
   }
 
   close(): void {
@@ -198,7 +198,7 @@ export class BlockingQueries {
     const result = tryRead(() => waiter.read(watch));
     if (result instanceof KvorumError) return this.#settle(waiter, result);
     const isReplaced =
-      result.index < waiter.began || waiter.generation !== this.#options.generation();
+      result.index < waiter.startIndex || waiter.generation !== this.#options.generation();
     const isDeferred =
       !isReplaced &&
       waiter.lock !== undefined &&

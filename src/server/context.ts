@@ -34,7 +34,7 @@ export interface ServerContext {
   readonly state: StateStore;
   readonly leadership: LeadershipTracker;
   readonly lockAttempts: LockAttemptCoalescer;
-  readonly lockTurns: LockHandover;
+  readonly lockHandover: LockHandover;
   readonly lockDelays: LockDelays;
   readonly members: ClusterMemberList;
   readonly promises: BootstrapPromises;

@@ -122,7 +122,7 @@ export interface ServerOptions {
    */
   readonly joins: readonly string[];
   /** Directory that holds a snapshot archive until it is verified. Defaults to `/tmp`. */
-  readonly spoolFolder?: string;
+  readonly spoolDirectory?: string;
   /** Source of LAN gossip members. If omitted, members come only from the Raft configuration. */
   readonly members?: MemberSource | undefined;
   /** Routes requests to other datacenters. If omitted, no other datacenter is reachable. */

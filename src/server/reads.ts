@@ -328,7 +328,7 @@ export class ReadRouter {
     return blocking.wait({
       minIndex: options.minIndex,
       waitMs: blocking.waitMs(options),
-      basis,
+      requirement: basis,
       read: call.read,
       onCancel,
     });

@@ -79,7 +79,7 @@ export function createServer(options: ServerOptions): Server {
   });
   const blocking = new BlockingQueries({
     deadlines: rpc.deadlines,
-    locks: context.lockTurns,
+    locks: context.lockHandover,
     clock: platform.clock,
     random: platform.random,
     waiting: context.meters.blocking,
@@ -111,10 +111,10 @@ export function createServer(options: ServerOptions): Server {
   const executions = new PreparedQueryExecutor(context, reads, options.datacenters);
   const dispatcher = new Dispatcher({
     datacenters: options.datacenters,
-    parts: leaderDeps,
+    leaderDeps,
     reads,
     forwarder,
-    snapshots: new SnapshotEndpoint(leaderDeps, reads, options.spoolFolder ?? "/tmp"),
+    snapshots: new SnapshotEndpoint(leaderDeps, reads, options.spoolDirectory ?? "/tmp"),
     executions,
   });
   rpc.serve(dispatcher.backend(true), dispatcher.backend(false));
@@ -158,7 +158,7 @@ function createContext({
     state: hub.state,
     leadership,
     lockAttempts: new LockAttemptCoalescer(),
-    lockTurns: new LockHandover({ clock, deadlines: rpc.deadlines }),
+    lockHandover: new LockHandover({ clock, deadlines: rpc.deadlines }),
     lockDelays: hub.lockDelays,
     members: new ClusterMemberList({ raft, inRaft, pool: members }),
     promises: new BootstrapPromises(raft, clock),
@@ -187,7 +187,7 @@ async function handOver(context: ServerContext): Promise<void> {
 
 interface DispatcherDeps {
   readonly datacenters: DatacenterRouter | undefined;
-  readonly parts: LeaderDeps;
+  readonly leaderDeps: LeaderDeps;
   readonly reads: ReadRouter;
   readonly forwarder: LeaderForwarder;
   readonly snapshots: SnapshotEndpoint;
@@ -205,7 +205,7 @@ class Dispatcher {
 
   constructor(options: DispatcherDeps) {
     this.#datacenters = options.datacenters;
-    this.#leaderDeps = options.parts;
+    this.#leaderDeps = options.leaderDeps;
     this.#reads = options.reads;
     this.#forwarder = options.forwarder;
     this.#snapshots = options.snapshots;

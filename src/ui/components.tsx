@@ -2,10 +2,10 @@ import type { ComponentChildren } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import type { LiveQueryState } from "./live.ts";
 import { buildHref, useQueryParam } from "./router.ts";
-import type { Status } from "./rules.ts";
+import type { HealthStatus } from "./rules.ts";
 import { formatNumber, type MessageKey, t } from "./text.ts";
 
-const STATUS_SYMBOLS: { readonly [S in Status]: string } = {
+const STATUS_SYMBOLS: { readonly [S in HealthStatus]: string } = {
   critical: "✕",
   warning: "!",
   passing: "✓",
@@ -16,7 +16,7 @@ export const STATUS_MESSAGE_KEYS = {
   warning: "warning",
   passing: "passing",
   none: "noChecks",
-} as const satisfies Record<Status, MessageKey>;
+} as const satisfies Record<HealthStatus, MessageKey>;
 
 /**
  * Shows a status as a symbol and a label, so that it does not rely on color alone. `word` overrides
@@ -26,7 +26,7 @@ export function StatusBadge({
   status,
   word = t(STATUS_MESSAGE_KEYS[status]),
 }: {
-  readonly status: Status;
+  readonly status: HealthStatus;
   readonly word?: string | undefined;
 }) {
   return (

@@ -36,7 +36,7 @@ const MENU: readonly (readonly [
 ];
 
 function App() {
-  const { parts: segments, datacenter } = useRoute();
+  const { segments, datacenter } = useRoute();
   const [area = ""] = segments;
   const path = segments.join("/");
   useEffect(() => {

@@ -18,7 +18,7 @@ export const HAS_ACCESS_CONTROL = readMeta("access") === "on";
 /** The current route: the datacenter, the decoded path segments after it, and the query. */
 export interface Route {
   readonly datacenter: string;
-  readonly parts: readonly string[];
+  readonly segments: readonly string[];
   readonly query: URLSearchParams;
 }
 
@@ -30,7 +30,11 @@ export function parseRoute(
     .slice(ui.length)
     .split("/")
     .map(decodeURIComponent);
-  return { datacenter: datacenter || DATACENTER, parts, query: new URLSearchParams(url.search) };
+  return {
+    datacenter: datacenter || DATACENTER,
+    segments: parts,
+    query: new URLSearchParams(url.search),
+  };
 }
 
 /** Builds the URL of a UI page. */

@@ -3,7 +3,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { FilterInput, LoadingBoundary, PageTitle, STATUS_MESSAGE_KEYS } from "./components.tsx";
 import { useLiveQuery } from "./live.ts";
 import { useQueryParam } from "./router.ts";
-import type { Status } from "./rules.ts";
+import type { HealthStatus } from "./rules.ts";
 import { formatNumber, type MessageKey, t } from "./text.ts";
 
 /** Row height in pixels. Must match `main.css`. */
@@ -16,7 +16,7 @@ const STEP = 50;
 interface Page<Row> {
   readonly Total: number;
   readonly Found: number;
-  readonly Counts: Readonly<Record<Status, number>>;
+  readonly Counts: Readonly<Record<HealthStatus, number>>;
   readonly Rows: readonly Row[];
 }
 
@@ -31,7 +31,7 @@ interface ListProps<Row> {
   /** Content shown when the list is empty. */
   readonly empty: ComponentChildren;
   /** Labels for the status filter. If omitted, the list has no status filter. */
-  readonly states?: { readonly [S in Status]?: MessageKey };
+  readonly states?: { readonly [S in HealthStatus]?: MessageKey };
 }
 
 /** A page with a virtualized list, which renders only the rows near the viewport. */
@@ -93,10 +93,10 @@ function States({
   states,
 }: {
   readonly counts: Page<unknown>["Counts"];
-  readonly states: { readonly [S in Status]?: MessageKey };
+  readonly states: { readonly [S in HealthStatus]?: MessageKey };
 }) {
   const [status, setStatus] = useQueryParam("status");
-  const all = (Object.keys(STATUS_MESSAGE_KEYS) as Status[]).filter(
+  const all = (Object.keys(STATUS_MESSAGE_KEYS) as HealthStatus[]).filter(
     (each) => counts[each] > 0 || each === status,
   );
   return (

@@ -33,17 +33,17 @@ export interface ServiceInstance {
   readonly Checks: readonly HealthCheck[];
 }
 
-export type Status = "critical" | "warning" | "passing" | "none";
-const ORDER: readonly Status[] = ["critical", "warning", "passing", "none"];
+export type HealthStatus = "critical" | "warning" | "passing" | "none";
+const ORDER: readonly HealthStatus[] = ["critical", "warning", "passing", "none"];
 
-export function getWorstStatus(checks: readonly { readonly Status: string }[]): Status {
+export function getWorstStatus(checks: readonly { readonly Status: string }[]): HealthStatus {
   return ORDER.find((status) => checks.some((check) => check.Status === status)) ?? "none";
 }
 
 /** Sorts items by status, worst first, and then by name. */
 export function sortUnhealthyFirst<T>(
   items: readonly T[],
-  getStatus: (item: T) => Status,
+  getStatus: (item: T) => HealthStatus,
   getName: (item: T) => string,
 ): readonly T[] {
   return items.toSorted(
@@ -69,7 +69,7 @@ export function matchesFilter(filter: string, texts: readonly string[]): boolean
 export function getFailureReason(checks: readonly HealthCheck[]): string {
   const worst = getWorstStatus(checks);
   if (worst === "passing" || worst === "none") return "";
-  const check = checks.find(({ Status }) => Status === worst);
+  const check = checks.find(({ Status: HealthStatus }) => HealthStatus === worst);
   if (check === undefined) return "";
   const output = check.Output.trim().split("\n")[0] ?? "";
   return output === "" ? check.Name : `${check.Name}: ${output}`;

@@ -80,14 +80,14 @@ class CertificateWorld {
       clock: this.worker,
       datacenter: "dc1",
       domain: "consul",
-      givesToClients: () => false,
+      allowsClientRequests: () => false,
       introductions: undefined,
       authorities: () => [],
     });
     this.#identity = {
       ...(await sign(
         { request, agentId: "a" },
-        { name: "a", fault: this.#handshakeFault(), isFor: () => true },
+        { name: "a", verifyError: this.#handshakeFault(), isFor: () => true },
       )),
       key,
     };

@@ -109,7 +109,7 @@ export class CrowdPool {
           for (const message of messages) this.#handleMessage(member, from, message);
       },
       onSendFailed: () => undefined,
-      onStream: (message) => ({ answer: this.#handleStream(message) }),
+      onStream: (message) => ({ response: this.#handleStream(message) }),
     });
     member = {
       name,

@@ -67,7 +67,7 @@ export class LocalAgent implements AsyncDisposable {
       }),
     );
     const registrationFiles = this.#scope.use(
-      new RegistrationFiles({ folder: options.folder, files: platform.files, logger }),
+      new RegistrationFiles({ directory: options.directory, files: platform.files, logger }),
     );
     const dependencies = {
       clock: platform.clock,
@@ -84,12 +84,12 @@ export class LocalAgent implements AsyncDisposable {
       nodeName: node.node,
       networkSlots: new ConcurrencyLimiter({
         count: NETWORK_CHECK_CONCURRENCY,
-        patienceMs: CHECK_SLOT_TIMEOUT_MS,
+        maxWaitMs: CHECK_SLOT_TIMEOUT_MS,
         clock: platform.clock,
       }),
       programSlots: new ConcurrencyLimiter({
         count: SCRIPT_CHECK_CONCURRENCY,
-        patienceMs: CHECK_SLOT_TIMEOUT_MS,
+        maxWaitMs: CHECK_SLOT_TIMEOUT_MS,
         clock: platform.clock,
       }),
       dockerHost: options.dockerHost ?? "",

@@ -61,7 +61,7 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
   readonly refreshed: boolean;
   /** Time of the last access. Set by the cache. */
   usedAt: number;
-  answer: MethodResponse<M> | undefined;
+  response: MethodResponse<M> | undefined;
   index = 0;
   /** Time at which the response arrived. */
   fetchedAt = 0;
@@ -116,7 +116,7 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
     const { acl, clock } = this.#options;
     return (
       acl !== undefined &&
-      this.answer !== undefined &&
+      this.response !== undefined &&
       "options" in this.#request &&
       clock.now() - this.#authorizedAt >= acl.tokenTtlMs
     );
@@ -137,7 +137,7 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
     try {
       await this.#wait(0, CACHE_REAUTHORIZE_WAIT_MS, () => undefined);
     } catch (error) {
-      if (this.answer === undefined) throw error;
+      if (this.response === undefined) throw error;
     }
   }
 
@@ -186,7 +186,7 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
    * the in-flight query if nothing is cached.
    */
   #onWaitTimeout(waiter: Waiter): void {
-    if (this.answer !== undefined) waiter.settle(undefined);
+    if (this.response !== undefined) waiter.settle(undefined);
     else waiter.minIndex = 0;
   }
 
@@ -246,7 +246,7 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
     const same = index === this.index;
     // The index can go backwards after a snapshot restore. Start over in that case.
     this.index = index < this.index ? 0 : index;
-    this.answer = response;
+    this.response = response;
     this.fetchedAt = clock.now();
     this.#authorizedAt = this.fetchedAt;
     this.#mustReauthorize = false;
@@ -264,7 +264,7 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
 
   #updateSize(): void {
     const before = this.bytes;
-    this.bytes = estimateEntryBytes(this.#request, this.answer);
+    this.bytes = estimateEntryBytes(this.#request, this.response);
     this.#onResize(this.bytes - before);
   }
 
@@ -275,10 +275,10 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
     this.#failures++;
     this.#fetching = false;
     if (error instanceof KvorumError && error.code === "permission-denied") {
-      this.answer = undefined;
+      this.response = undefined;
       this.index = 0;
     }
-    const hasResponse = this.answer !== undefined;
+    const hasResponse = this.response !== undefined;
     for (const { minIndex, settle } of [...this.#waiters])
       if (minIndex === 0 || !hasResponse) settle(error);
     if (!hasResponse) this.#updateSize();

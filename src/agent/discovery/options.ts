@@ -42,7 +42,7 @@ export interface LocalAgentOptions {
   /** TLS identity for checks (`enable_agent_tls_for_checks`). */
   readonly identity?: TlsIdentity | undefined;
   /** The data directory, or empty to disable persistence. */
-  readonly folder: string;
+  readonly directory: string;
   readonly backend: Pick<Backend, "call">;
   /**
    * Returns `acl.tokens.default`, for services and checks registered without a token. If it is

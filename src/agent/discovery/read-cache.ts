@@ -16,7 +16,7 @@ interface Freshness {
 }
 
 interface CacheResult<T> {
-  readonly answer: T;
+  readonly response: T;
   readonly hit: boolean;
   readonly ageMs: number;
 }
@@ -59,7 +59,7 @@ export class ReadCache implements Disposable {
       entry = this.#getOrCreateEntry(method, authorized);
     }
     if (
-      entry.answer !== undefined &&
+      entry.response !== undefined &&
       (minIndex === 0 || entry.index > minIndex) &&
       !isTooOld(entry, freshness)
     )
@@ -68,7 +68,7 @@ export class ReadCache implements Disposable {
       await entry.next(entry.refreshed ? minIndex : 0, waitMs, onCancel);
     } catch (error) {
       if (
-        entry.answer === undefined ||
+        entry.response === undefined ||
         freshness.staleIfErrorMs === 0 ||
         entry.ageMs > freshness.staleIfErrorMs
       )
@@ -161,7 +161,7 @@ function toCacheResult<M extends CachedMethod>(
 ): CacheResult<MethodResponse<M>> {
   // The response was either cached or awaited. It is `undefined` only for a prepared query that
   // does not exist.
-  return { answer: entry.answer as MethodResponse<M>, hit, ageMs: entry.ageMs };
+  return { response: entry.response as MethodResponse<M>, hit, ageMs: entry.ageMs };
 }
 
 /** Builds the cache key, which excludes the blocking and consistency options. */

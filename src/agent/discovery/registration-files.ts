@@ -67,11 +67,11 @@ export class RegistrationFiles {
   readonly #knownFiles = new Set<string>();
 
   constructor(options: {
-    readonly folder: string;
+    readonly directory: string;
     readonly files: Files;
     readonly logger: Logger;
   }) {
-    this.#dataDir = options.folder;
+    this.#dataDir = options.directory;
     this.#files = options.files;
     this.#logger = options.logger;
   }

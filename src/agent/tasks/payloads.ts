@@ -80,7 +80,9 @@ export class TaskFiles {
     { nodeId, onDisk }: { readonly nodeId: string; readonly onDisk: string },
   ) {
     this.#files = files;
-    this.#directory = files.memoryFolder(`kvorum-${nodeId}`).then((inMemory) => inMemory ?? onDisk);
+    this.#directory = files
+      .createMemoryDirectory(`kvorum-${nodeId}`)
+      .then((inMemory) => inMemory ?? onDisk);
   }
 
   /** The user and group that own all files if the agent is not root, or `undefined` if it is. */

@@ -16,10 +16,10 @@ export class WatchCheckpointStore {
   readonly #seen = new Map<string, WatchCheckpoint>();
 
   private constructor({
-    folder,
+    directory: folder,
     files,
     logger,
-  }: { readonly folder: string; readonly files: Files; readonly logger: Logger }) {
+  }: { readonly directory: string; readonly files: Files; readonly logger: Logger }) {
     this.#directory = folder === "" ? "" : `${folder}/watches`;
     this.#files = files;
     this.#logger = logger;
@@ -30,7 +30,7 @@ export class WatchCheckpointStore {
    * again.
    */
   static async open(options: {
-    readonly folder: string;
+    readonly directory: string;
     readonly files: Files;
     readonly logger: Logger;
   }): Promise<WatchCheckpointStore> {

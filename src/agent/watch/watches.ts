@@ -25,7 +25,7 @@ export interface WatchesOptions {
   /** Creates a client for this agent. The token may be empty. */
   readonly createClient: (token: string) => WatchClient;
   /** The data directory, or empty to disable persistence. */
-  readonly folder: string;
+  readonly directory: string;
   readonly platform: {
     readonly clock: Clock;
     readonly files: Files;
@@ -53,16 +53,16 @@ export class Watches implements AsyncDisposable {
     this.#checkpoints = checkpoints;
     this.#slots = new ConcurrencyLimiter({
       count: MAX_CONCURRENT_HANDLERS,
-      patienceMs: HANDLER_SLOT_TIMEOUT_MS,
+      maxWaitMs: HANDLER_SLOT_TIMEOUT_MS,
       clock: options.platform.clock,
     });
   }
 
   static async open(options: WatchesOptions): Promise<Watches> {
-    const { folder, platform, logger } = options;
+    const { directory: folder, platform, logger } = options;
     return new Watches(
       options,
-      await WatchCheckpointStore.open({ folder, files: platform.files, logger }),
+      await WatchCheckpointStore.open({ directory: folder, files: platform.files, logger }),
     );
   }
 

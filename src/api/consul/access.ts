@@ -104,7 +104,7 @@ async function handleGuarded(
     route.handle(call, {
       ...STABLE_SHAPE,
       ...context,
-      may,
+      authorizer: may,
       agent: withAclEnforcement(context.agent, may, context.config.nodeName),
     }),
   );

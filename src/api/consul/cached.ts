@@ -39,12 +39,11 @@ export async function readThroughCache<M extends CachedMethod>(
   const { cache } = context;
   if (cache === undefined || !call.query.has("cached"))
     return { read: await readBackend(call, context, method, request), source: [] };
-  const { answer, hit, ageMs } = await cache.get(
-    method,
-    request,
-    parseCacheControl(call),
-    call.onGone,
-  );
+  const {
+    response: answer,
+    hit,
+    ageMs,
+  } = await cache.get(method, request, parseCacheControl(call), call.onGone);
   return { read: answer, source: buildCacheHeaders(hit, ageMs) };
 }
 

@@ -44,7 +44,7 @@ export function createHttpContext({
       backend,
       agent,
       access,
-      may: ALLOW_ALL,
+      authorizer: ALLOW_ALL,
       callers,
       cache,
       config,

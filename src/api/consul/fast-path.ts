@@ -238,7 +238,7 @@ class FastPathConnection implements CallSource {
     const startedAt = routeContext.platform.clock.now();
     const format = {
       pretty: query.has("pretty") || routeContext.config.alwaysPretty,
-      zip: request.headers.takesGzip,
+      zip: request.headers.acceptsGzip,
     };
     runBufferedCall(route, call, routeContext, this.#context.gate, (response) => {
       this.#onDisconnect = undefined;

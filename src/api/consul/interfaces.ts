@@ -93,7 +93,11 @@ export interface AgentReadCache {
     request: MethodRequest<M>,
     cacheControl: CacheControl,
     onCancel: (cancel: () => void) => void,
-  ): Promise<{ readonly answer: MethodResponse<M>; readonly hit: boolean; readonly ageMs: number }>;
+  ): Promise<{
+    readonly response: MethodResponse<M>;
+    readonly hit: boolean;
+    readonly ageMs: number;
+  }>;
 }
 
 /** A request to enable or disable maintenance mode for a service or the node. */
@@ -152,7 +156,7 @@ export interface SwarmMember {
   /** This agent's swarm node ID, or empty if it is not in a swarm. */
   readonly nodeId?: string;
   /** Handles a request locally. Returns `undefined` if the leader must handle it. */
-  answer(request: EngineRequest, token: string): Promise<EngineResponse> | undefined;
+  response(request: EngineRequest, token: string): Promise<EngineResponse> | undefined;
   /** Returns whether a request carries its own credential and therefore needs no ACL token. */
   needsNoToken(request: EngineRequest): boolean;
   /** Updates the leader's response with this node's local state. */

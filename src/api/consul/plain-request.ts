@@ -10,7 +10,7 @@ export class PlainHeaders {
   /** `Content-Length`; 0 when there is none. */
   readonly bodyBytes: number;
   /** True if `Accept-Encoding` allows gzip. */
-  readonly takesGzip: boolean;
+  readonly acceptsGzip: boolean;
   readonly #names: readonly string[];
   readonly #values: readonly string[];
 
@@ -24,7 +24,7 @@ export class PlainHeaders {
     this.#names = names;
     this.#values = values;
     this.bodyBytes = bodyBytes;
-    this.takesGzip = acceptsGzip(this.get("accept-encoding"));
+    this.acceptsGzip = acceptsGzip(this.get("accept-encoding"));
   }
 
   /** Parses a header block. Returns `undefined` if node:http should handle the request. */

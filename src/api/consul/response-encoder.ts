@@ -30,10 +30,10 @@ export class ResponseEncoder {
   readonly #date: HttpDate;
   #last:
     | {
-        readonly answer: RouteResponse;
-        readonly manner: ResponseFormat;
+        readonly response: RouteResponse;
+        readonly format: ResponseFormat;
         readonly date: string;
-        readonly made: EncodeResult;
+        readonly encoded: EncodeResult;
       }
     | undefined;
 
@@ -49,17 +49,17 @@ export class ResponseEncoder {
     const { pretty, zip } = format;
     if (
       last?.date === date &&
-      last.manner.pretty === pretty &&
-      last.manner.zip === zip &&
-      isSameResponse(last.answer, response)
+      last.format.pretty === pretty &&
+      last.format.zip === zip &&
+      isSameResponse(last.response, response)
     )
-      return last.made;
+      return last.encoded;
     const text = formatBody(response, pretty);
     const made = this.#encode(response, text, zip);
     const isLong =
       (typeof text === "string" || text instanceof Uint8Array) && text.length > LIST_CACHE_BYTES;
     // Do not keep a large body in memory.
-    this.#last = isLong ? undefined : { answer: response, manner: format, date, made };
+    this.#last = isLong ? undefined : { response, format, date, encoded: made };
     return made;
   }
 

@@ -14,7 +14,7 @@ export type RouteContext = Pick<
   /**
    * The authorizer for the request's token. Set only for routes that the agent authorizes locally.
    */
-  readonly may: Authorizer;
+  readonly authorizer: Authorizer;
   readonly log: Logger;
   /** All routes, for generating the OpenAPI document. */
   readonly routes: readonly Route[];

@@ -148,7 +148,7 @@ function* fillService(
   parsed: Extract<ParsedQueryName, { kind: "service" }>,
   context: ResolveContext,
 ): AnswerSteps<void> {
-  const { service, tag, flavour, datacenter } = parsed;
+  const { service, tag, variant: flavour, datacenter } = parsed;
   // Ingress gateways are bound to services by config entries, which are not supported yet.
   if (flavour === "ingress") return setNegativeResponse(reply, RCODE.nameError, context);
   const found: LookupResult = yield {
@@ -195,7 +195,7 @@ function* fillQuery(
     reply,
     question,
     {
-      instances: found.byChance ? shuffled(instances, context.randomInt) : instances,
+      instances: found.needsShuffle ? shuffled(instances, context.randomInt) : instances,
       ttl: seconds,
     },
     context,

@@ -44,7 +44,7 @@ export interface LocalExecution {
    * True if the caller must shuffle the instances. If false, they are already ordered for this
    * client, and the result cannot be watched.
    */
-  readonly byChance: boolean;
+  readonly needsShuffle: boolean;
   watch(changed: () => void): Disposable;
 }
 
@@ -62,5 +62,5 @@ export interface DnsAgentCache {
       readonly mustRevalidate: boolean;
     },
     onCancel: (cancel: () => void) => void,
-  ): Promise<{ readonly answer: MethodResponse<M> }>;
+  ): Promise<{ readonly response: MethodResponse<M> }>;
 }

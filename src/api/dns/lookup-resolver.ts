@@ -137,14 +137,18 @@ export class LookupResolver {
       if (!(error instanceof KvorumError)) throw error;
       sources.markUncacheable();
       return error.code === "not-found"
-        ? { kind: "query", found: undefined, byChance: false }
+        ? { kind: "query", found: undefined, needsShuffle: false }
         : FAILED;
     }
     if (run === undefined || run.execution.meta.lastContactMs > settings.maxStaleMs)
       return undefined;
     this.#countIfStale(run.execution.meta.lastContactMs);
-    const { byChance } = run;
-    const found: LookupResult = { kind: "query", found: run.execution.found, byChance };
+    const { needsShuffle: byChance } = run;
+    const found: LookupResult = {
+      kind: "query",
+      found: run.execution.found,
+      needsShuffle: byChance,
+    };
     if (byChance)
       sources.reads(
         this.#lookups.put(getCacheKey(lookup), found, this.#options.clock.now(), run.watch),
@@ -281,7 +285,7 @@ export class LookupResolver {
     if (!settings.useCache || cache === undefined)
       return this.#trackStaleness(await backend.call("Health.ServiceNodes", request)).value;
     return (await cache.get("Health.ServiceNodes", request, buildCacheOptions(settings), () => {}))
-      .answer.value;
+      .response.value;
   }
 
   async #query(
@@ -294,13 +298,13 @@ export class LookupResolver {
       const answer =
         settings.useCache && cache !== undefined
           ? (await cache.get("Query.Execute", request, buildCacheOptions(settings), () => {}))
-              .answer
+              .response
           : await backend.call("Query.Execute", request);
       this.#countIfStale(answer.meta.lastContactMs);
-      return { kind: "query", found: answer.found, byChance: false };
+      return { kind: "query", found: answer.found, needsShuffle: false };
     } catch (error) {
       if (error instanceof KvorumError && error.code === "not-found")
-        return { kind: "query", found: undefined, byChance: false };
+        return { kind: "query", found: undefined, needsShuffle: false };
       throw error;
     }
   }
@@ -321,7 +325,7 @@ function emptyResult(lookup: Lookup): LookupResult {
     case "node":
       return { kind: "node", node: undefined };
     case "query":
-      return { kind: "query", found: undefined, byChance: false };
+      return { kind: "query", found: undefined, needsShuffle: false };
     case "instances":
       return { kind: "instances", instances: [] };
     case "reverse":

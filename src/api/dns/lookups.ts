@@ -30,13 +30,13 @@ export type LookupResult =
   | { readonly kind: "node"; readonly node: CatalogNode | undefined }
   | { readonly kind: "instances"; readonly instances: readonly InstanceWithChecks[] }
   /**
-   * `byChance` is true if the caller must shuffle the instances, and false if they are already in
+   * `needsShuffle` is true if the caller must shuffle the instances, and false if they are already in
    * response order.
    */
   | {
       readonly kind: "query";
       readonly found: PreparedQueryResult | undefined;
-      readonly byChance: boolean;
+      readonly needsShuffle: boolean;
     }
   | { readonly kind: "reverse"; readonly target: string | undefined }
   | { readonly kind: "elsewhere"; readonly records: readonly DnsRecord[] }

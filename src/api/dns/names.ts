@@ -7,7 +7,7 @@ export type ParsedQueryName =
       readonly kind: "service";
       readonly service: string;
       readonly tag: string;
-      readonly flavour: "plain" | "connect" | "ingress";
+      readonly variant: "plain" | "connect" | "ingress";
       readonly datacenter: string;
     }
   | { readonly kind: "query"; readonly query: string; readonly datacenter: string }
@@ -59,7 +59,7 @@ function parseByKind(
   if (kind === "query") return { kind: "query", query: before.join("."), datacenter };
   const service = before.at(-1) ?? "";
   if (kind === "connect" || kind === "ingress")
-    return { kind: "service", service, tag: "", flavour: kind, datacenter };
+    return { kind: "service", service, tag: "", variant: kind, datacenter };
   const [first = "", second = ""] = before;
   if (before.length === 2 && first.startsWith("_") && second.startsWith("_")) {
     // `_tcp` means no tag filter.
@@ -67,7 +67,7 @@ function parseByKind(
       kind: "service",
       service: first.slice(1),
       tag: second === "_tcp" ? "" : second.slice(1),
-      flavour: "plain",
+      variant: "plain",
       datacenter,
     };
   }
@@ -75,7 +75,7 @@ function parseByKind(
     kind: "service",
     service,
     tag: before.slice(0, -1).join("."),
-    flavour: "plain",
+    variant: "plain",
     datacenter,
   };
 }

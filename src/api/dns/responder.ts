@@ -160,7 +160,7 @@ export class DnsResponder {
     );
     if (result instanceof Promise)
       return result.then((reply) => this.#encodeMessage(reply, startedAt, false));
-    return this.#encodeAndCache(result, { sources, began: startedAt, reverse: false }, place);
+    return this.#encodeAndCache(result, { sources, startedAt, reverse: false }, place);
   }
 
   #reverse(
@@ -184,7 +184,7 @@ export class DnsResponder {
       );
     return result === undefined
       ? this.#recurse(question, bytes, client)
-      : this.#encodeAndCache(result, { sources, began: startedAt, reverse: true }, place);
+      : this.#encodeAndCache(result, { sources, startedAt, reverse: true }, place);
   }
 
   /** Encodes the reply and caches it if it is cacheable. */
@@ -192,9 +192,13 @@ export class DnsResponder {
     reply: Reply,
     {
       sources,
-      began: startedAt,
+      startedAt,
       reverse,
-    }: { readonly sources: AnswerSources; readonly began: MonotonicMs; readonly reverse: boolean },
+    }: {
+      readonly sources: AnswerSources;
+      readonly startedAt: MonotonicMs;
+      readonly reverse: boolean;
+    },
     { key, chance }: CacheSlot,
   ): DnsResponseMessage {
     const written = this.#encode(reply, startedAt, reverse);
@@ -207,7 +211,7 @@ export class DnsResponder {
           varies: reply.randomized,
           now: startedAt,
           chance,
-          lastsMs:
+          ttlMs:
             reply.randomized || this.#options.resolver.isGuarded
               ? SHORT_CACHE_TTL_MS
               : LONG_CACHE_TTL_MS,

@@ -22,7 +22,7 @@ interface Variant extends CachedDnsResponse {
 
 interface Entry {
   readonly createdAt: MonotonicMs;
-  readonly lastsMs: number;
+  readonly ttlMs: number;
   /**
    * Shuffled variants of the response. One is picked at random, and each is served a limited number
    * of times.
@@ -58,7 +58,7 @@ export class ResponseCache {
   get(key: string, now: MonotonicMs, chance: number): CachedDnsResponse | undefined {
     const entry = this.#entries.get(key);
     if (entry === undefined) return undefined;
-    if (now - entry.createdAt >= entry.lastsMs) {
+    if (now - entry.createdAt >= entry.ttlMs) {
       this.#evict(key, entry);
       return undefined;
     }
@@ -80,13 +80,13 @@ export class ResponseCache {
       readonly varies: boolean;
       readonly now: MonotonicMs;
       readonly chance: number;
-      readonly lastsMs: number;
+      readonly ttlMs: number;
     },
   ): void {
     const { message } = answer;
     const { varies, now, chance } = options;
     const known = this.#entries.get(key);
-    if (known === undefined && !this.#repeats.isRepeat(key, now, options.lastsMs)) return;
+    if (known === undefined && !this.#repeats.isRepeat(key, now, options.ttlMs)) return;
     if (!this.#makeSpace(message.length + ENTRY_BYTES + key.length, now)) return;
     const entry = known ?? this.#createEntry(key, options);
     const at = chance % entry.variants.length;
@@ -119,12 +119,12 @@ export class ResponseCache {
 
   #createEntry(
     key: string,
-    { sources, varies, now, lastsMs }: Omit<Parameters<ResponseCache["put"]>[2], "chance">,
+    { sources, varies, now, ttlMs: lastsMs }: Omit<Parameters<ResponseCache["put"]>[2], "chance">,
   ): Entry {
     const bytes = key.length + ENTRY_BYTES;
     const entry: Entry = {
       createdAt: now,
-      lastsMs,
+      ttlMs: lastsMs,
       variants: Array.from({ length: varies ? CACHED_VARIANTS : 1 }),
       bytes,
       armed: undefined,

@@ -57,7 +57,12 @@ export function truncateReply(
     // As in Consul, always drop at least one answer if the response is slightly over the limit. If
     // it is far over, dropping only authority and additional records is allowed.
     const most = length - limit.offered > LARGE_OVERFLOW_BYTES ? all.length + 1 : all.length;
-    const fitting = findMaxFittingCount({ most, least, room: limit.bytes, sizeOf });
+    const fitting = findMaxFittingCount({
+      max: most,
+      min: least,
+      availableBytes: limit.bytes,
+      sizeOf,
+    });
     reply.answers = all;
     keep(fitting);
   }
@@ -88,9 +93,9 @@ export function maxUsefulRecords(question: Question, transport: "udp" | "tcp"): 
 }
 
 interface FitSearch {
-  readonly least: number;
-  readonly most: number;
-  readonly room: number;
+  readonly min: number;
+  readonly max: number;
+  readonly availableBytes: number;
   readonly sizeOf: (count: number) => number;
 }
 
@@ -99,7 +104,12 @@ interface FitSearch {
  * monotonically and records are similar in length, so interpolation search needs three or four
  * steps where binary search needs a dozen.
  */
-function findMaxFittingCount({ least, most, room: limit, sizeOf }: FitSearch): number {
+function findMaxFittingCount({
+  min: least,
+  max: most,
+  availableBytes: limit,
+  sizeOf,
+}: FitSearch): number {
   const sample = Math.min(most - 1, SAMPLE_RECORDS);
   const each = Math.max(1, sizeOf(sample) / sample);
   let [low, high] = [least, most];

@@ -72,7 +72,7 @@ export interface SwarmNodeApi {
    */
   logs(
     of: LogSource,
-    options: { readonly wish: TaskLogOptions; readonly signal: AbortSignal },
+    options: { readonly logOptions: TaskLogOptions; readonly signal: AbortSignal },
   ): AsyncIterable<TaskLogs>;
   /**
    * Returns a table's index once it exceeds `minIndex` or `maxWaitMs` elapses. Returns immediately

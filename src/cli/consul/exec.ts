@@ -212,7 +212,7 @@ class ExecRun {
     });
     const controller = new AbortController();
     const results = watchJobResults(this.#kv, {
-      folder: `${jobPrefix}/`,
+      directory: `${jobPrefix}/`,
       waitMs: durationToMs(job.Wait),
       signal: AbortSignal.any([controller.signal, this.#stop.signal]),
     });

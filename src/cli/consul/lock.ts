@@ -182,7 +182,7 @@ class LockRun {
     // Do not report an error for a child that this process terminated.
     if (typeof first === "object")
       this.#terminal.error(
-        `Error ${end.kind === "failed" ? "running" : "starting"} handler: ${end.why}`,
+        `Error ${end.kind === "failed" ? "running" : "starting"} handler: ${end.reason}`,
       );
     return true;
   }

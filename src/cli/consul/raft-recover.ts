@@ -40,7 +40,7 @@ export const recoverCommand: Command = {
     });
     const options: RecoveryOptions = {
       platform,
-      folder: directory,
+      directory,
       address: flags.string("address"),
       keyFile: flags.string("data-key-file"),
     };

@@ -16,7 +16,7 @@ export const snapshotSave: Command = {
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   async run(flags, terminal) {
     const path = getFileArgument(flags);
-    if (typeof path === "object") return failCommand(terminal, path.fault);
+    if (typeof path === "object") return failCommand(terminal, path.error);
     return withApiClient({ flags, terminal, fault: "Error saving snapshot" }, (client) =>
       save(client, path, terminal),
     );
@@ -66,7 +66,7 @@ export const snapshotRestore: Command = {
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   async run(flags, terminal) {
     const path = getFileArgument(flags);
-    if (typeof path === "object") return failCommand(terminal, path.fault);
+    if (typeof path === "object") return failCommand(terminal, path.error);
     try {
       await (await open(path)).close();
     } catch (error) {
@@ -88,7 +88,7 @@ export const snapshotInspect: Command = {
   help: "Verifies a snapshot file and prints its metadata.",
   async run(flags, terminal) {
     const path = getFileArgument(flags);
-    if (typeof path === "object") return failCommand(terminal, path.fault);
+    if (typeof path === "object") return failCommand(terminal, path.error);
     try {
       await (await open(path)).close();
       const header = await inspectArchive(createReadStream(path));
@@ -116,10 +116,10 @@ export const snapshotInspect: Command = {
 };
 
 /** Returns the single FILE argument, or a usage error. */
-function getFileArgument(flags: Flags): string | { readonly fault: string } {
+function getFileArgument(flags: Flags): string | { readonly error: string } {
   const [path] = flags.rest;
-  if (path === undefined) return { fault: "Missing FILE argument" };
-  return flags.rest.length > 1 ? { fault: formatTooManyArguments(flags, "1") } : path;
+  if (path === undefined) return { error: "Missing FILE argument" };
+  return flags.rest.length > 1 ? { error: formatTooManyArguments(flags, "1") } : path;
 }
 
 /** Writes a stream to a new file and syncs it. */

@@ -54,7 +54,7 @@ export const caCreate: Command = {
     const { certificate, key } = await createAgentCa({
       days: flags.int("days", CA_VALIDITY_DAYS),
       now: realClock.wall(),
-      onlyFor,
+      permittedDomains: onlyFor,
     });
     await save(terminal, certFile, certificate, 0o644);
     await save(terminal, keyFile, key, 0o600);

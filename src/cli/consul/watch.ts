@@ -172,5 +172,5 @@ async function runHandler(
   const end = await Promise.race([child.ended, waitForAbort(signal)]);
   if (end === undefined) child.kill("SIGTERM");
   if (end === undefined || end.kind === "done") return undefined;
-  return `Error ${end.kind === "failed" ? "executing" : "starting"} handler: ${end.why}`;
+  return `Error ${end.kind === "failed" ? "executing" : "starting"} handler: ${end.reason}`;
 }

@@ -268,28 +268,28 @@ export class GossipPool implements Gossip {
   }
 
   onStream(message: StreamMessage): {
-    readonly answer: StreamMessage | undefined;
+    readonly response: StreamMessage | undefined;
     readonly after?: () => void;
   } {
     switch (message.kind) {
       case "push-pull":
         return {
-          answer: this.#pushPulls.localState(message.join),
+          response: this.#pushPulls.localState(message.join),
           after: () => void this.#mergeRemoteState(message),
         };
       case "ping":
         return {
-          answer:
+          response:
             message.node === "" || message.node === this.name
               ? { kind: "ack", seqNo: message.seqNo, payload: undefined }
               : undefined,
         };
       case "user":
         if (message.payload.length <= STREAM_USER_BYTES_MAX) this.#effects.user([message.payload]);
-        return { answer: undefined };
+        return { response: undefined };
       case "ack":
       case "error":
-        return { answer: undefined };
+        return { response: undefined };
     }
   }
 
@@ -351,7 +351,7 @@ export class GossipPool implements Gossip {
       random,
       log,
       retryIntervalMs,
-      alone: () => this.#engine.gossip.aliveCount < 2,
+      isAlone: () => this.#engine.gossip.aliveCount < 2,
     };
   }
 

@@ -11,7 +11,7 @@ interface RejoinDeps {
   readonly random: Random;
   readonly log: Logger;
   readonly retryIntervalMs: number;
-  readonly alone: () => boolean;
+  readonly isAlone: () => boolean;
 }
 
 /**
@@ -30,7 +30,7 @@ export async function rejoin(
   const members = alive.length + failed.length;
   const candidates: (readonly [name: string, address: string])[] = [];
   let aliveRemaining = 0;
-  while (members > 0 && !signal.aborted && deps.alone()) {
+  while (members > 0 && !signal.aborted && deps.isAlone()) {
     if (candidates.length === 0) {
       candidates.push(...alive, ...failed);
       aliveRemaining = alive.length;

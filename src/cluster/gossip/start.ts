@@ -44,7 +44,7 @@ export async function startGossip(settings: GossipSettings, platform: Platform):
     {
       onDatagram: (from, messages) => pool?.onDatagram(from, messages),
       onSendFailed: (to) => pool?.onSendFailed(to),
-      onStream: (message) => pool?.onStream(message) ?? { answer: undefined },
+      onStream: (message) => pool?.onStream(message) ?? { response: undefined },
     },
   );
   scope.use(transport);

@@ -21,7 +21,7 @@ export interface GossipTransportDeps {
 const NO_BYTES = new Uint8Array();
 
 type Serve = (message: StreamMessage) => {
-  readonly answer: StreamMessage | undefined;
+  readonly response: StreamMessage | undefined;
   readonly after?: () => void;
 };
 
@@ -104,7 +104,7 @@ export class StreamServer {
     try {
       const message = reader.push(bytes, false);
       if (message === undefined) return false;
-      const { answer: response, after } = this.#serve(message);
+      const { response, after } = this.#serve(message);
       if (response !== undefined) this.#respond(connection, response);
       else connection.end();
       after?.();

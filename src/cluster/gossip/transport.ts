@@ -19,7 +19,7 @@ export interface TransportHandlers {
    * response is written.
    */
   onStream(message: StreamMessage): {
-    readonly answer: StreamMessage | undefined;
+    readonly response: StreamMessage | undefined;
     readonly after?: () => void;
   };
 }

@@ -67,7 +67,7 @@ export class RaftEngine {
   readonly #stable: IndexWaiters;
   readonly #inbox: {
     readonly event: RaftEvent;
-    readonly answer: ((onOutcome: RaftRequestOutcome) => void) | undefined;
+    readonly respond: ((onOutcome: RaftRequestOutcome) => void) | undefined;
   }[] = [];
   #stepping = false;
   #stopped = false;
@@ -116,7 +116,7 @@ export class RaftEngine {
    * finish. `onOutcome` receives the acceptance or rejection.
    */
   step(event: RaftEvent, onOutcome?: (onOutcome: RaftRequestOutcome) => void): void {
-    this.#inbox.push({ event, answer: onOutcome });
+    this.#inbox.push({ event, respond: onOutcome });
     if (this.#stepping) return;
     this.#stepping = true;
     try {
@@ -125,7 +125,7 @@ export class RaftEngine {
         const effects = this.core.step(next.event);
         if (this.tracer.isActive) this.tracer.observe(next.event, effects);
         for (let at = 0; at < effects.length; at++)
-          this.#perform(effects[at] as Effect, next.answer);
+          this.#perform(effects[at] as Effect, next.respond);
       }
     } finally {
       this.#stepping = false;

@@ -19,7 +19,7 @@ export interface Trace {
 }
 
 interface Traced {
-  readonly began: MonotonicMs;
+  readonly startedAt: MonotonicMs;
   readonly index: Index;
   readonly term: Term;
   readonly bytes: number;
@@ -73,7 +73,7 @@ export class Tracer {
     const traced = this.#traced;
     if (traced === undefined) return;
     const { index, followers } = traced;
-    const ms = this.#clock.now() - traced.began;
+    const ms = this.#clock.now() - traced.startedAt;
     const { peers, stableIndex, commitIndex, role, term } = this.#core;
     if (role !== "leader" || term !== traced.term) {
       this.#traced = undefined; // Abandon the trace. Another leader may still commit the entry.
@@ -97,7 +97,7 @@ export class Tracer {
     if (this.#traced !== undefined || accepted === undefined) return;
     const { first: index, term } = accepted;
     this.#traced = {
-      began: this.#clock.now(),
+      startedAt: this.#clock.now(),
       index,
       term,
       bytes: commands[0]?.length ?? 0,

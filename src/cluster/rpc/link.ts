@@ -215,7 +215,7 @@ export class Link {
     if (
       context === undefined ||
       this.#connection.secure === undefined ||
-      (first !== undefined && !context.canAnswer)
+      (first !== undefined && !context.canAccept)
     )
       throw new KvorumError(
         "unavailable",

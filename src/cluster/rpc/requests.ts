@@ -28,7 +28,7 @@ function decode<T>(what: string, schema: Schema<T>, value: unknown): T {
     return schema(value, "request");
   } catch (error) {
     if (error instanceof SchemaError)
-      throw new BadRequestError(`Cannot read ${what}: ${error.fault}`, { cause: error });
+      throw new BadRequestError(`Cannot read ${what}: ${error.reason}`, { cause: error });
     throw error;
   }
 }

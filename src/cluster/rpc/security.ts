@@ -45,7 +45,7 @@ export function verifyServerPeer(
   peer: TlsPeer,
   datacenter: string,
 ): string | undefined {
-  if (peer.fault !== undefined) return formatRejection(peer, peer.fault);
+  if (peer.verifyError !== undefined) return formatRejection(peer, peer.verifyError);
   const name = getServerCertificateName(security, datacenter);
   return security.verifyServerHostname && !peer.isFor(name)
     ? formatRejection(peer, `it is not for ${name}`)
@@ -66,7 +66,7 @@ export function verifyIncomingPeer(
   if (!security.verifyIncoming) return undefined;
   if (peer === undefined) return TLS_REQUIRED_MESSAGE;
   // Verify the server name too, since a client posing as a server would receive all stored data.
-  return purpose === "client" && peer.fault === undefined
+  return purpose === "client" && peer.verifyError === undefined
     ? undefined
     : verifyServerPeer(security, peer, datacenter);
 }

@@ -106,7 +106,7 @@ export class LevelLog implements RaftLog {
     if (this.#head.compactedTo > (snapshot?.index ?? 0)) {
       const found =
         snapshot === undefined ? "none is there" : `the newest whole one ends at ${snapshot.index}`;
-      throw await this.#options.blame(
+      throw await this.#options.createCorruptionError(
         `the log was cut up to index ${this.#head.compactedTo}, but of the snapshots ${found}`,
       );
     }

@@ -31,7 +31,7 @@ export async function loadLog(options: LevelLogOptions): Promise<LogContent> {
     return { head, entries: chain.entries, segments: chain.segments };
   } catch (error) {
     throw error instanceof LogIntegrityError || isCorruption(error)
-      ? await options.blame(getErrorMessage(error), error)
+      ? await options.createCorruptionError(getErrorMessage(error), error)
       : error;
   }
 }

@@ -25,7 +25,7 @@ export interface LevelLogOptions {
   readonly logger: Logger;
   readonly cipher: RecordCipher;
   /** Builds the error for an integrity problem, identifying the damaged file. */
-  readonly blame: (error: string, cause?: unknown) => Promise<KvorumError>;
+  readonly createCorruptionError: (error: string, cause?: unknown) => Promise<KvorumError>;
   /** Called after the log is compacted and after disk space is reclaimed. */
   readonly onSpaceChanged: () => Promise<void>;
 }

@@ -85,7 +85,7 @@ export async function openLevelDbStorage(options: LevelDbStorageOptions): Promis
     snapshots: snapshots.metas,
     logger,
     cipher: options.encryption?.keys ?? new DataKeys(),
-    blame,
+    createCorruptionError: blame,
     onSpaceChanged: measure,
   });
   const guard = new FormatGuard(

@@ -46,7 +46,7 @@ const STATES_WITHOUT_OUTPUT: readonly TaskRow["status"]["state"][] = [
  */
 export async function* gatherLogs(
   source: LogSource,
-  { wish: logOptions, signal }: { readonly wish: TaskLogOptions; readonly signal: AbortSignal },
+  { logOptions, signal }: { readonly logOptions: TaskLogOptions; readonly signal: AbortSignal },
   { backend, clock, random }: GatherLogsOptions,
 ): AsyncGenerator<TaskLogs> {
   const session = newSwarmId(random);
@@ -64,7 +64,7 @@ export async function* gatherLogs(
     if ((first || logOptions.follow) && pending.add(await listTasksWithOutput(backend, source)))
       await backend.call("Event.Fire", {
         name: LOGS_EVENT,
-        payload: encodeLogRequest({ session, of: source, wish: logOptions }),
+        payload: encodeLogRequest({ session, of: source, logOptions }),
         options: WRITE,
       });
     const { value: nodes } = await backend.call("Swarm.Nodes", { options: READ });
@@ -103,7 +103,7 @@ interface LostNode {
 interface PendingTask {
   readonly nodeId: string;
   silentMs: number;
-  wasHeard: boolean;
+  hasResponded: boolean;
 }
 
 /** Tracks the tasks whose output is still expected. */
@@ -127,7 +127,7 @@ class PendingTasks {
     const fresh = tasks.filter(({ id }) => !this.#known.has(id));
     for (const { id, nodeId } of fresh) {
       this.#known.add(id);
-      this.#open.set(id, { nodeId, silentMs: 0, wasHeard: false });
+      this.#open.set(id, { nodeId, silentMs: 0, hasResponded: false });
     }
     return fresh.length > 0;
   }
@@ -136,14 +136,14 @@ class PendingTasks {
     const task = this.#open.get(taskId);
     if (task === undefined) return;
     task.silentMs = 0;
-    task.wasHeard = true;
+    task.hasResponded = true;
     if (isLast) this.#open.delete(taskId);
   }
 
   recordWait(ms: number): void {
     // When following logs, a task does not time out once its node has responded.
     for (const task of this.#open.values())
-      if (!this.#follow || !task.wasHeard) task.silentMs += ms;
+      if (!this.#follow || !task.hasResponded) task.silentMs += ms;
   }
 
   /**

@@ -42,8 +42,8 @@ export async function openLocalOverlay(
     const overlay = await Overlay.open(overlayScope, {
       platform,
       logger,
-      folder: directory,
-      socketFolder: socketDirectory,
+      directory,
+      socketDirectory,
       processId: environment.processId,
     });
     return { overlay, overlayError: undefined };

@@ -6,15 +6,11 @@ export interface LogRequestEvent {
   /** The session under which nodes submit their logs. */
   readonly session: string;
   readonly of: LogSource;
-  readonly wish: TaskLogOptions;
+  readonly logOptions: TaskLogOptions;
 }
 
 /** Encodes a log request compactly, because a gossip event holds only a few hundred bytes. */
-export function encodeLogRequest({
-  session,
-  of: logSource,
-  wish: logOptions,
-}: LogRequestEvent): Buffer {
+export function encodeLogRequest({ session, of: logSource, logOptions }: LogRequestEvent): Buffer {
   const streams = (logOptions.stdout ? 1 : 0) + (logOptions.stderr ? 2 : 0);
   const source = "taskId" in logSource ? { T: logSource.taskId } : { S: logSource.serviceId };
   return Buffer.from(
@@ -68,7 +64,7 @@ export function decodeLogRequest(payload: Uint8Array): LogRequestEvent | undefin
   return {
     session,
     of: logSource,
-    wish: {
+    logOptions: {
       stdout: (all & 1) !== 0,
       stderr: (all & 2) !== 0,
       tail: last,

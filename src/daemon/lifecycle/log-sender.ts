@@ -38,21 +38,23 @@ export class LogSender {
     const end = new AbortController();
     const stop = (): void => end.abort();
     signal.addEventListener("abort", stop, { once: true });
-    const streams = runner.logs(logRequest.of, logRequest.wish, end.signal).map(async (output) => {
-      const key = `${logRequest.session} ${output.taskId}`;
-      if (this.#activeStreams.has(key)) return;
-      this.#activeStreams.add(key);
-      try {
-        await this.#sendOutput(logRequest.session, output);
-      } catch (error) {
-        logger.debug("Failed to send task logs", {
-          task: output.taskId,
-          error: getErrorMessage(error),
-        });
-      } finally {
-        this.#activeStreams.delete(key);
-      }
-    });
+    const streams = runner
+      .logs(logRequest.of, logRequest.logOptions, end.signal)
+      .map(async (output) => {
+        const key = `${logRequest.session} ${output.taskId}`;
+        if (this.#activeStreams.has(key)) return;
+        this.#activeStreams.add(key);
+        try {
+          await this.#sendOutput(logRequest.session, output);
+        } catch (error) {
+          logger.debug("Failed to send task logs", {
+            task: output.taskId,
+            error: getErrorMessage(error),
+          });
+        } finally {
+          this.#activeStreams.delete(key);
+        }
+      });
     void this.#watchReader(logRequest.session, end);
     void Promise.all(streams).finally(() => {
       end.abort();

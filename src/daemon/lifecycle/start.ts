@@ -58,7 +58,7 @@ export async function startAgentProcess(options: AgentProcessOptions): Promise<A
     get nodeId(): string {
       return member?.state().nodeId ?? "";
     },
-    answer: (request, token) =>
+    response: (request, token) =>
       member === undefined
         ? undefined
         : handleLocalSwarmRequest(

@@ -175,7 +175,7 @@ export class SwarmNode implements AsyncDisposable {
   logs(
     of: LogSource,
     options: {
-      readonly wish: TaskLogOptions;
+      readonly logOptions: TaskLogOptions;
       readonly signal: AbortSignal;
       readonly backend: Backend;
     },
@@ -323,7 +323,7 @@ export class SwarmNode implements AsyncDisposable {
       state,
       leaves: false,
       between: async () =>
-        void (await recoverCluster({ platform, folder: dataDir, address: "", encryption })),
+        void (await recoverCluster({ platform, directory: dataDir, address: "", encryption })),
     });
   }
 

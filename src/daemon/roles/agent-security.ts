@@ -101,7 +101,7 @@ export class AgentSecurity {
       config,
       files: this.#files,
       identity: this.#identity,
-      clusterAuthorities: this.#clusterCas,
+      clusterCaCertificates: this.#clusterCas,
     });
     const next = deepEqual(resolved, this.#resolved) ? undefined : buildRpcSecurity(resolved);
     return () => {
@@ -130,14 +130,14 @@ interface Sources {
   readonly config: TlsConfig;
   readonly files: Files;
   readonly identity: AgentIdentity | undefined;
-  readonly clusterAuthorities?: readonly string[];
+  readonly clusterCaCertificates?: readonly string[];
 }
 
 async function resolveTls({
   config,
   files,
   identity,
-  clusterAuthorities = [],
+  clusterCaCertificates: clusterAuthorities = [],
 }: Sources): Promise<ResolvedTls> {
   const { tls, dns, autoConfig } = config;
   const {

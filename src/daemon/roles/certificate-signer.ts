@@ -69,7 +69,7 @@ export interface CertificateSignerOptions {
   readonly datacenter: string;
   readonly domain: string;
   /** Returns whether clients without a certificate may obtain one (`auto_encrypt.allow_tls`). */
-  readonly givesToClients: () => boolean;
+  readonly allowsClientRequests: () => boolean;
   /**
    * Returns settings to agents with a valid intro token, and rejects others with
    * `permission-denied` (`auto_config.authorization`).
@@ -112,7 +112,7 @@ export function createCertificateSigner(options: CertificateSignerOptions): Cert
       .map(([, row]) => row)
       .find((row) => row.agentId === caller?.name);
     const isSwarmNode =
-      node !== undefined && caller?.fault === undefined && node.agentId === agentId;
+      node !== undefined && caller?.verifyError === undefined && node.agentId === agentId;
     if (!isSwarmNode && !mayBeClient(options, { agentId, caller }))
       throw new KvorumError(
         "permission-denied",
@@ -156,7 +156,7 @@ function rejectServerImpersonation(
   nodes: SwarmView["nodes"],
   { agentId, caller }: { readonly agentId: string; readonly caller: TlsPeer | undefined },
 ): void {
-  if (caller?.fault === undefined && caller?.name === agentId) return;
+  if (caller?.verifyError === undefined && caller?.name === agentId) return;
   for (const [, node] of nodes.entries())
     if (node.agentId === agentId && node.spec.Role === "manager" && node.observedRole !== "worker")
       throw new KvorumError(
@@ -170,13 +170,13 @@ function rejectServerImpersonation(
  * enabled, or if it is renewing its own `auto_config` certificate.
  */
 function mayBeClient(
-  { givesToClients, introductions }: CertificateSignerOptions,
+  { allowsClientRequests: givesToClients, introductions }: CertificateSignerOptions,
   { agentId, caller }: { readonly agentId: string; readonly caller: TlsPeer | undefined },
 ): boolean {
   if (caller === undefined) return false;
   const renews =
     introductions !== undefined &&
-    caller.fault === undefined &&
+    caller.verifyError === undefined &&
     caller.name !== "" &&
     caller.name === agentId;
   return renews || givesToClients();
@@ -223,7 +223,7 @@ export function serveCertificateRequests({
       clock: platform.clock,
       datacenter: config.datacenter,
       domain: config.dns.domain,
-      givesToClients: () => security.allowsAutoEncrypt,
+      allowsClientRequests: () => security.allowsAutoEncrypt,
       introductions,
       authorities: () => security.configuredCas,
     }),

@@ -97,7 +97,7 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
       platform,
       pools,
       scope,
-      giveUp: () => stopping.begin("not-joined"),
+      onExhausted: () => stopping.begin("not-joined"),
     });
     stopping.checkpoint();
     stopping.markStarted({

@@ -14,7 +14,7 @@ import type { OpenedStorage, OpenStorageOptions } from "./options.ts";
  * `corrupt` or `config`.
  */
 export async function openNodeStorage({
-  folder,
+  directory: folder,
   wantedId,
   platform,
   encryption,

@@ -12,7 +12,7 @@ interface StartJoinsOptions {
   readonly pools: GossipPools;
   readonly scope: Scope;
   /** Called when the retries are exhausted. */
-  readonly giveUp: () => void;
+  readonly onExhausted: () => void;
 }
 
 /**
@@ -24,7 +24,7 @@ export async function startJoins({
   platform,
   pools,
   scope,
-  giveUp,
+  onExhausted: giveUp,
 }: StartJoinsOptions): Promise<void> {
   const { join, datacenter } = config;
   const logger = platform.log.logger.named("agent");

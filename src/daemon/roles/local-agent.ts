@@ -32,7 +32,7 @@ export async function startLocalAgent(
       settings: config.agent,
       definitions: getConfiguredDefinitions(config),
       identity: await loadCheckTlsIdentity(config, platform.files),
-      folder: config.dataDir,
+      directory: config.dataDir,
       backend,
       serviceToken: () => agent.tokens.forRequests,
       platform,

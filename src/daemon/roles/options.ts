@@ -53,7 +53,7 @@ export interface GossipPools {
 /** The parameters for opening a node's storage. */
 export interface OpenStorageOptions {
   /** The data directory, or empty for in-memory storage. */
-  readonly folder: string;
+  readonly directory: string;
   /** The configured node ID. If empty, the stored ID is used or a new one is generated. */
   readonly wantedId: string;
   readonly platform: NodePlatform;

@@ -24,7 +24,7 @@ export class GossipMemberSource implements MemberSource {
    */
   #list:
     | {
-        readonly madeAt: number;
+        readonly createdAt: number;
         readonly from: readonly PoolMember[];
         readonly agents: readonly LanPoolMember[];
       }
@@ -46,12 +46,12 @@ export class GossipMemberSource implements MemberSource {
 
   members(): readonly LanPoolMember[] {
     const now = this.#clock.now();
-    if (this.#list === undefined || now - this.#list.madeAt >= MEMBERS_CACHE_TTL_MS) {
+    if (this.#list === undefined || now - this.#list.createdAt >= MEMBERS_CACHE_TTL_MS) {
       const from = this.#pools.lan.members();
       const same = this.#list?.from === from && !this.#hasFailed ? this.#list.agents : undefined;
       this.#hasFailed = false;
       this.#list = {
-        madeAt: now,
+        createdAt: now,
         from,
         agents:
           same ??

@@ -24,7 +24,7 @@ import { getEntryLogVersion, getSnapshotClusterVersion } from "../../server/stat
 export interface RecoveryOptions {
   readonly platform: Pick<Platform, "clock" | "files" | "log" | "random">;
   /** The data directory of a stopped server. */
-  readonly folder: string;
+  readonly directory: string;
   /** The server's RPC address (`ip:port`), or empty to keep its last one. */
   readonly address: string;
   /** The data directory's encryption, if an agent has already opened it. */
@@ -71,7 +71,7 @@ export function recoverCluster(options: RecoveryOptions): Promise<RecoveryPlan> 
       clock,
       configuration: { servers: plan.after },
     });
-    await deletePeersFile(files, options.folder);
+    await deletePeersFile(files, options.directory);
     return plan;
   });
 }
@@ -82,10 +82,10 @@ export function recoverCluster(options: RecoveryOptions): Promise<RecoveryPlan> 
  */
 export async function readRecoveryConfiguration(at: {
   readonly files: Platform["files"];
-  readonly folder: string;
+  readonly directory: string;
   readonly storage: RaftStorage;
 }): Promise<Configuration | undefined> {
-  const file = at.folder === "" ? undefined : await readPeersFile(at.files, at.folder);
+  const file = at.directory === "" ? undefined : await readPeersFile(at.files, at.directory);
   return file === undefined
     ? undefined
     : toRaftConfiguration(file, getLastRaftConfiguration(await at.storage.log.load()));
@@ -109,7 +109,7 @@ async function withRecoveryContext(
   options: RecoveryOptions,
   run: (found: RecoveryContext) => Promise<RecoveryPlan>,
 ): Promise<RecoveryPlan> {
-  const { folder, keyFile = "" } = options;
+  const { directory: folder, keyFile = "" } = options;
   // The key file may be readable by root only.
   const encryption =
     options.encryption ??
@@ -146,7 +146,7 @@ async function withRecoveryContext(
 function buildPlan(
   id: ServerEntry["id"],
   stored: StoredRaft,
-  { folder, address }: RecoveryOptions,
+  { directory: folder, address }: RecoveryOptions,
 ): RecoveryPlan {
   const before = getLastRaftConfiguration(stored).servers;
   const own = before.find((server) => server.id === id);

@@ -79,7 +79,7 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
   try {
     const storage = scope.use(
       await (options.openStorage ?? openNodeStorage)({
-        folder: config.dataDir,
+        directory: config.dataDir,
         wantedId: config.nodeId,
         platform,
         encryption,
@@ -165,7 +165,7 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
         platform,
         pools,
         scope,
-        giveUp: () => stopping.begin("not-joined"),
+        onExhausted: () => stopping.begin("not-joined"),
       });
     if (joinsFirst && !(await foundExistingServers(pools, config)))
       await bootstrap(config, raft, rpc);
@@ -246,7 +246,7 @@ function buildServer(
     rpc,
     hub,
     joins: pools === undefined ? getJoinRpcAddresses(config) : [],
-    spoolFolder: config.dataDir || tmpdir(),
+    spoolDirectory: config.dataDir || tmpdir(),
     expect: config.bootstrapExpect,
     orchestrator,
     logins: createAuthMethods(platform.clock, platform.web),
@@ -304,7 +304,7 @@ async function startRaftNode(
   const logger = platform.log.logger.named("server").named("raft");
   const recoveryConfig = await readRecoveryConfiguration({
     files: platform.files,
-    folder: config.dataDir,
+    directory: config.dataDir,
     storage: storage.raft,
   });
   if (recoveryConfig !== undefined)

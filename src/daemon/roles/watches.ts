@@ -31,7 +31,7 @@ export async function startWatches(
   const address = toLocalAddress(http.addresses[0] ?? "");
   const watches = scope.use(
     await Watches.open({
-      folder: config.dataDir,
+      directory: config.dataDir,
       platform,
       logger: platform.log.logger.named("watch"),
       createClient: (token) => {

@@ -18,7 +18,7 @@ export interface AgentCaRequest {
   /**
    * DNS domains, including their subdomains, that the CA may sign for. Empty means no restriction.
    */
-  readonly onlyFor: readonly string[];
+  readonly permittedDomains: readonly string[];
 }
 
 /** The certificate's extended key usage: server or client authentication. */
@@ -37,7 +37,7 @@ export interface AgentCertificateRequest {
 export async function createAgentCa({
   days,
   now,
-  onlyFor,
+  permittedDomains: onlyFor,
 }: AgentCaRequest): Promise<CertificateAuthority> {
   const keys = await generateKeyPair();
   const serialNumber = generateSerialNumber();

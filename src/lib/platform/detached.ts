@@ -46,11 +46,11 @@ export class RealDetachedProcesses implements DetachedProcesses {
   readonly #exitCodes = new Map<string, number>();
 
   async start(request: DetachedRequest): Promise<HeldProcess> {
-    const { command, env, workingFolder, folder: directory } = request;
+    const { command, env, workingFolder, directory } = request;
     const [name = "", ...args] = command;
     const path = await resolveExecutable(name, {
       path: env["PATH"] ?? DEFAULT_PATH,
-      folder: workingFolder,
+      directory: workingFolder,
     });
     const launch = await buildLaunch(
       [env["PATH"] === undefined ? path : name, ...args],
@@ -163,7 +163,7 @@ export class RealDetachedProcesses implements DetachedProcesses {
   }
 
   async recordStopPolicy(
-    { folder: directory, identity }: SupervisedTask,
+    { directory, identity }: SupervisedTask,
     signal: string,
     graceMs: number,
   ): Promise<void> {
@@ -177,7 +177,7 @@ export class RealDetachedProcesses implements DetachedProcesses {
     const signal = signalNumber(name);
     if (signal === undefined) throw new KvorumError("bad-request", `Invalid signal: ${name}`);
     if (!(await this.isAlive(task))) return;
-    const { pid } = await this.outcome(task.folder);
+    const { pid } = await this.outcome(task.directory);
     if ((await getParentPid(pid)) === task.pid) sendSignal(pid, signal);
     await this.ended(task, deadline);
     if (deadline.aborted) return;
@@ -225,7 +225,7 @@ export class RealDetachedProcesses implements DetachedProcesses {
   async #members(task: SupervisedTask): Promise<readonly number[]> {
     const [supervisor] = await livePids([task.identity]);
     const writers = await livePids(task.logWriters);
-    const mark = computeTaskMark(task.folder);
+    const mark = computeTaskMark(task.directory);
     const session = this.#observed.has(task.identity) ? task.pid : undefined;
     const table = (await listProcesses()).filter(
       ({ pid, parent }) =>

@@ -20,7 +20,7 @@ export async function requireInPath(program: string, path: string): Promise<void
 /** Returns the absolute path of a program as seen from `folder`. Rejects if it cannot be run. */
 export async function resolveExecutable(
   program: string,
-  { path, folder }: { readonly path: string; readonly folder: string },
+  { path, directory: folder }: { readonly path: string; readonly directory: string },
 ): Promise<string> {
   const isDirectory = await stat(folder).then(
     (found) => found.isDirectory(),

@@ -117,7 +117,7 @@ export interface DetachedProcess {
 export interface SupervisedTask extends DetachedProcess {
   /** The value of KVORUM_TASK_ID in the program's environment. */
   readonly id: string;
-  readonly folder: string;
+  readonly directory: string;
 }
 
 export interface DetachedRequest extends ProcessContext {
@@ -129,7 +129,7 @@ export interface DetachedRequest extends ProcessContext {
    * An existing directory used only by this process. Output is appended to the files `output` and
    * `errors` in it.
    */
-  readonly folder: string;
+  readonly directory: string;
 }
 
 /**
@@ -243,7 +243,7 @@ export interface PrivateFiles {
    * Returns the path for a directory on an in-memory file system, or `undefined` if none is usable.
    * The directory is created with its first file.
    */
-  memoryFolder(name: string): Promise<string | undefined>;
+  createMemoryDirectory(name: string): Promise<string | undefined>;
   /** Ensures that a directory exists and is accessible only to its owner. Rejects with `disk`. */
   makeDirectory(path: string, owner: { readonly uid: number; readonly gid: number }): Promise<void>;
   /**

@@ -34,7 +34,7 @@ export class CounterSeries implements Counter {
 
   constructor(
     name: string,
-    { labels, outlet }: { readonly labels: MetricLabels; readonly outlet: SampleSink },
+    { labels, sink: outlet }: { readonly labels: MetricLabels; readonly sink: SampleSink },
   ) {
     this.name = name;
     this.labels = labels;
@@ -66,7 +66,7 @@ export class GaugeSeries implements Gauge {
 
   constructor(
     name: string,
-    { labels, outlet }: { readonly labels: MetricLabels; readonly outlet: SampleSink },
+    { labels, sink: outlet }: { readonly labels: MetricLabels; readonly sink: SampleSink },
   ) {
     this.name = name;
     this.labels = labels;
@@ -100,11 +100,11 @@ export class HistogramSeries implements Histogram {
     {
       labels,
       summary,
-      outlet,
+      sink: outlet,
     }: {
       readonly labels: MetricLabels;
       readonly summary: SummarySeries;
-      readonly outlet: SampleSink;
+      readonly sink: SampleSink;
     },
   ) {
     this.name = name;

@@ -54,7 +54,7 @@ export class RealMetrics implements Metrics, MetricsView {
     return this.#declare(
       "counter",
       { name, help, labels },
-      () => new CounterSeries(name, { labels, outlet: this.#sinkHolder }),
+      () => new CounterSeries(name, { labels, sink: this.#sinkHolder }),
     );
   }
 
@@ -62,7 +62,7 @@ export class RealMetrics implements Metrics, MetricsView {
     return this.#declare(
       "gauge",
       { name, help, labels },
-      () => new GaugeSeries(name, { labels, outlet: this.#sinkHolder }),
+      () => new GaugeSeries(name, { labels, sink: this.#sinkHolder }),
     );
   }
 
@@ -71,7 +71,7 @@ export class RealMetrics implements Metrics, MetricsView {
       new HistogramSeries(name, {
         labels,
         summary: new SummarySeries(labels, this.#options.clock),
-        outlet: this.#sinkHolder,
+        sink: this.#sinkHolder,
       });
     return this.#declare("histogram", { name, help, labels }, make);
   }

@@ -31,7 +31,7 @@ export class RealPrivateFiles implements PrivateFiles {
       ? undefined
       : { uid: process.getuid?.() ?? -1, gid: process.getgid?.() ?? -1 };
 
-  async memoryFolder(name: string): Promise<string | undefined> {
+  async createMemoryDirectory(name: string): Promise<string | undefined> {
     const uid = process.getuid?.() ?? 0;
     for (const parent of [
       process.env["XDG_RUNTIME_DIR"],

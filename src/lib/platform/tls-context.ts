@@ -32,7 +32,7 @@ export interface TlsPeer {
   /** The certificate's common name, or empty if the peer presented no certificate. */
   readonly name: string;
   /** Why the certificate is not trusted, or `undefined` if it is. */
-  readonly fault: string | undefined;
+  readonly verifyError: string | undefined;
   /** Start of the certificate's validity, in milliseconds since 1970. */
   readonly validFrom?: number;
   /** Reports whether the certificate is valid for this DNS name. */
@@ -51,7 +51,7 @@ export interface TlsHandshakeCallbacks {
  * context is immutable; create a new one when certificates change.
  */
 export class TlsContext {
-  readonly canAnswer: boolean;
+  readonly canAccept: boolean;
   readonly #secureContext: ReturnType<typeof createSecureContext>;
   readonly #server: Server;
   readonly #grace: ExpiryGracePolicy;
@@ -89,7 +89,7 @@ export class TlsContext {
       ms: graceMs,
       authorities: graceMs === undefined ? [] : authorities.map((ca) => new X509Certificate(ca)),
     };
-    this.canAnswer = own !== undefined;
+    this.canAccept = own !== undefined;
     // This server never listens. It is handed connections that have started a TLS handshake.
     this.#server = new Server({ ...options, requestCert: true, rejectUnauthorized: false });
     // The server's own context lacks `allowPartialTrustChain`.
@@ -192,10 +192,11 @@ function isWithinGracePeriod(
 
 function identifyPeer(socket: TLSSocket, grace: ExpiryGracePolicy): TlsPeer {
   const leaf = socket.getPeerX509Certificate();
-  if (leaf === undefined) return { name: "", fault: "it shows no certificate", isFor: () => false };
+  if (leaf === undefined)
+    return { name: "", verifyError: "it shows no certificate", isFor: () => false };
   return {
     name: /^CN=(.*)$/m.exec(leaf.subject)?.[1] ?? leaf.subjectAltName ?? leaf.serialNumber,
-    fault: isWithinGracePeriod(leaf, grace) ? undefined : checkCertificateTrust(socket, leaf),
+    verifyError: isWithinGracePeriod(leaf, grace) ? undefined : checkCertificateTrust(socket, leaf),
     validFrom: Date.parse(leaf.validFrom),
     isFor: (name) => leaf.checkHost(name) !== undefined,
   };

@@ -18,7 +18,7 @@ export type WeightFunction<V> = (value: V) => number;
  * is a lower bound for the keys of `children[i]`, and `keys[0]` is unused.
  */
 export interface TreeNode<V> {
-  readonly edition: number;
+  readonly generation: number;
   readonly leaf: boolean;
   keys: string[];
   values: V[];
@@ -30,14 +30,21 @@ export interface TreeNode<V> {
 const NONE: never[] = [];
 
 export function createTreeNode<V>(edition: number, leaf: boolean): TreeNode<V> {
-  return { edition, leaf, keys: [], values: leaf ? [] : NONE, children: leaf ? NONE : [], max: 0 };
+  return {
+    generation: edition,
+    leaf,
+    keys: [],
+    values: leaf ? [] : NONE,
+    children: leaf ? NONE : [],
+    max: 0,
+  };
 }
 
 /** Returns the node if it belongs to this edition, and a writable copy otherwise. */
 export function makeWritable<V>(node: TreeNode<V>, edition: number): TreeNode<V> {
-  if (node.edition === edition) return node;
+  if (node.generation === edition) return node;
   return {
-    edition,
+    generation: edition,
     leaf: node.leaf,
     keys: node.keys.slice(),
     values: node.leaf ? node.values.slice() : NONE,
@@ -82,7 +89,7 @@ export function splitNode<V>(
 ): TreeNode<V> {
   const at = adding === node.keys.length ? node.keys.length : node.keys.length >>> 1;
   const right: TreeNode<V> = {
-    edition,
+    generation: edition,
     leaf: node.leaf,
     keys: node.keys.slice(at),
     values: node.leaf ? node.values.slice(at) : NONE,
@@ -131,7 +138,7 @@ export function rebalanceChild<V>(node: TreeNode<V>, at: number, edition: number
   )
     return;
   const joined: TreeNode<V> = {
-    edition,
+    generation: edition,
     leaf: first.leaf,
     // Use the parent's separator key, because the second node's first key is unused and may be
     // stale.

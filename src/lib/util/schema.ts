@@ -25,12 +25,12 @@ export type FieldSchemas<T extends object> = {
 export class SchemaError extends KvorumError {
   override readonly name = "SchemaError";
   /** Describes the invalid field, such as `session.ttl is not text`. */
-  readonly fault: string;
+  readonly reason: string;
 
   constructor(expected: string, path: string) {
     const error = `${path} is not ${expected}`;
     super("corrupt", `Cannot read stored data: ${error}`);
-    this.fault = error;
+    this.reason = error;
   }
 }
 

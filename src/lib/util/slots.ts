@@ -5,7 +5,7 @@ interface ConcurrencyLimiterOptions {
    * A job that runs longer than this is assumed to be blocked rather than busy, and releases its
    * slot.
    */
-  readonly patienceMs: number;
+  readonly maxWaitMs: number;
   readonly clock: { after(ms: number, run: () => void): Disposable };
 }
 
@@ -14,7 +14,7 @@ export type LimitedJobRunner = <T>(work: () => Promise<T>) => Promise<T>;
 
 /**
  * A concurrency limiter that queues excess jobs. A hung job does not block others: it releases its
- * slot after `patienceMs`, and its owner's next job runs without a slot.
+ * slot after `maxWaitMs`, and its owner's next job runs without a slot.
  */
 export class ConcurrencyLimiter {
   readonly #options: ConcurrencyLimiterOptions;
@@ -34,7 +34,7 @@ export class ConcurrencyLimiter {
     let slow = false;
     return async (work) => {
       const slot = slow ? undefined : await this.#acquire();
-      const timer = this.#options.clock.after(this.#options.patienceMs, () => {
+      const timer = this.#options.clock.after(this.#options.maxWaitMs, () => {
         slow = true;
         slot?.[Symbol.dispose]();
       });

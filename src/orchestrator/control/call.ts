@@ -15,7 +15,7 @@ export interface NodePorts {
    * Returns why a port such as `8080/tcp` is not open on a node, or an empty string if no error is
    * known.
    */
-  portFault(nodeId: string, port: string): string;
+  getPortError(nodeId: string, port: string): string;
 }
 
 /** The context of one API request, passed to its handler. */

@@ -25,7 +25,7 @@ import { getClusterInfo, getUnlockKey, inspectSwarm, updateSwarm } from "./swarm
 import { inspectTask, listTasks } from "./tasks.ts";
 import { handleExplainRequest } from "./why.ts";
 
-const ALL_OPEN: NodePorts = { portFault: () => "" };
+const ALL_OPEN: NodePorts = { getPortError: () => "" };
 
 const secrets = createSecretConfigHandlers("secret");
 const configs = createSecretConfigHandlers("config");

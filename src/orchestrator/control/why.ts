@@ -69,7 +69,7 @@ function describeClosedPorts(
   return endpoint.ports.flatMap(({ PublishedPort, Protocol = "tcp", PublishMode }) => {
     if (PublishMode === "host") return [];
     const closed = nodes
-      .map((node) => ({ node, fault: ports.portFault(node.id, `${PublishedPort}/${Protocol}`) }))
+      .map((node) => ({ node, fault: ports.getPortError(node.id, `${PublishedPort}/${Protocol}`) }))
       .filter(({ fault }) => fault !== "");
     const [first] = closed;
     if (first === undefined) return [];
@@ -106,7 +106,7 @@ function explainRequestedPort({
     port,
     node,
     now: context.platform.clock.wall(),
-    fault: (published) => (node === undefined ? "" : ports.portFault(node.id, published)),
+    fault: (published) => (node === undefined ? "" : ports.getPortError(node.id, published)),
   });
 }
 

@@ -102,7 +102,7 @@ export class AclEnforcer {
 
   #createRequester(token: string): AuthorizationContext {
     return {
-      may: this.tokens.authorizer(token),
+      authorizer: this.tokens.authorizer(token),
       tokens: this.tokens,
       state: this.#state,
       needsKeyList: this.settings.needsKeyList,
@@ -127,7 +127,7 @@ function authorize<M extends MethodName>(
   request: MethodRequest<M>,
 ): void {
   if (gate.enter !== undefined)
-    withDenialDetail(requester.may, () => gate.enter?.(requester, request));
+    withDenialDetail(requester.authorizer, () => gate.enter?.(requester, request));
 }
 
 /** Returns true if the method has no ACL checks, so that even an unknown token is accepted. */

@@ -8,7 +8,7 @@ import type { StateStore } from "../state/index.ts";
  * need.
  */
 export interface AuthorizationContext {
-  readonly may: Authorizer;
+  readonly authorizer: Authorizer;
   /** Resolves the token stored in a prepared query. */
   readonly tokens: { authorizer(secret: string): Authorizer };
   readonly state: StateStore;

@@ -33,22 +33,26 @@ import {
 
 const OPEN = {};
 const operatorRead = {
-  enter: ({ may }: AuthorizationContext) => requirePermission(may.allowsGlobal("operator", "read")),
+  enter: ({ authorizer: may }: AuthorizationContext) =>
+    requirePermission(may.allowsGlobal("operator", "read")),
 };
 const operatorWrite = {
-  enter: ({ may }: AuthorizationContext) =>
+  enter: ({ authorizer: may }: AuthorizationContext) =>
     requirePermission(may.allowsGlobal("operator", "write")),
 };
 const aclWrite = {
-  enter: ({ may }: AuthorizationContext) => requirePermission(may.allowsGlobal("acl", "write")),
+  enter: ({ authorizer: may }: AuthorizationContext) =>
+    requirePermission(may.allowsGlobal("acl", "write")),
 };
 const sessionById = {
   enter: (requester: AuthorizationContext, { id }: { readonly id: string }) =>
     checkSession(requester, id),
 };
 const listsKeys = {
-  enter: ({ may, needsKeyList }: AuthorizationContext, { prefix }: { readonly prefix: string }) =>
-    requirePermission(!needsKeyList || may.allows("key", prefix, "list")),
+  enter: (
+    { authorizer: may, needsKeyList }: AuthorizationContext,
+    { prefix }: { readonly prefix: string },
+  ) => requirePermission(!needsKeyList || may.allows("key", prefix, "list")),
 };
 
 /**
@@ -57,31 +61,35 @@ const listsKeys = {
  */
 export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M> } = {
   "KV.Apply": { enter: (requester, { write }) => checkKvWrite(requester, write) },
-  "KV.Get": { enter: ({ may }, { key }) => requirePermission(may.allows("key", key, "read")) },
+  "KV.Get": {
+    enter: ({ authorizer: may }, { key }) => requirePermission(may.allows("key", key, "read")),
+  },
   "KV.List": {
     ...listsKeys,
-    show: ({ may }, entries) => filterVisible(entries, ({ key }) => may.allows("key", key, "read")),
+    show: ({ authorizer: may }, entries) =>
+      filterVisible(entries, ({ key }) => may.allows("key", key, "read")),
   },
   "KV.Keys": {
     ...listsKeys,
-    show: ({ may }, keys) => filterVisible(keys, (key) => may.allows("key", key, "read")),
+    show: ({ authorizer: may }, keys) =>
+      filterVisible(keys, (key) => may.allows("key", key, "read")),
   },
   "Session.Create": {
-    enter: ({ may }, { session }) =>
+    enter: ({ authorizer: may }, { session }) =>
       requirePermission(may.allows("session", session.node, "write")),
   },
   "Session.Destroy": sessionById,
   "Session.Renew": sessionById,
   "Session.Get": {
-    show: ({ may }, session) =>
+    show: ({ authorizer: may }, session) =>
       session !== undefined && may.allows("session", session.node, "read") ? session : undefined,
   },
   "Session.List": {
-    show: ({ may }, sessions) =>
+    show: ({ authorizer: may }, sessions) =>
       filterVisible(sessions, ({ node }) => may.allows("session", node, "read")),
   },
   "Session.Node": {
-    show: ({ may }, sessions) =>
+    show: ({ authorizer: may }, sessions) =>
       filterVisible(sessions, ({ node }) => may.allows("session", node, "read")),
   },
   "Txn.Apply": { show: filterTxnResults },
@@ -122,7 +130,8 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   },
   "Internal.Services": { show: filterReadableInstances },
   "Coordinate.Update": {
-    enter: ({ may }, { update }) => requirePermission(may.allows("node", update.node, "write")),
+    enter: ({ authorizer: may }, { update }) =>
+      requirePermission(may.allows("node", update.node, "write")),
   },
   "Coordinate.ListNodes": {
     show: (requester, coordinates) =>
@@ -134,7 +143,7 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Coordinate.Datacenters": OPEN,
   "Event.Fire": { enter: checkEvent },
   "Operator.Keyring": {
-    enter: ({ may }, { operation }) =>
+    enter: ({ authorizer: may }, { operation }) =>
       checkKeyring(may.allowsGlobal("keyring", operation === "list" ? "read" : "write"), operation),
   },
   "Query.Create": { enter: (requester, { query }) => checkQuery(requester, query) },
@@ -181,7 +190,7 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
     enter: (requester, entry) => requirePermission(canAccessConfigEntry(requester, entry, "write")),
   },
   "Acl.Read": {
-    enter: ({ may }) => requirePermission(may.allowsGlobal("acl", "read")),
+    enter: ({ authorizer: may }) => requirePermission(may.allowsGlobal("acl", "read")),
     show: redactTokenSecrets,
   },
   "Acl.Self": OPEN, // a caller may read its own token
@@ -195,7 +204,7 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Acl.Logout": OPEN,
   "Swarm.Request": {
     // The orchestrator checks the `host` rule once it has resolved the objects to write.
-    enter: ({ may }, { request }) =>
+    enter: ({ authorizer: may }, { request }) =>
       requirePermission(may.allowsGlobal("operator", isSwarmRead(request) ? "read" : "write")),
     show: redactJoinTokens,
   },
@@ -243,12 +252,15 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
 };
 
 /** Requires write access to the session's node. The handler deals with unknown sessions. */
-function checkSession({ may, state }: AuthorizationContext, id: string): void {
+function checkSession({ authorizer: may, state }: AuthorizationContext, id: string): void {
   const session = state.sessions.get(id).value;
   if (session !== undefined) requirePermission(may.allows("session", session.node, "write"));
 }
 
-function checkEvent({ may }: AuthorizationContext, { name }: { readonly name: string }): void {
+function checkEvent(
+  { authorizer: may }: AuthorizationContext,
+  { name }: { readonly name: string },
+): void {
   if (name === LOGS_EVENT) return requirePermission(may.allowsGlobal("operator", "read"));
   const event = name.replace(USER_EVENT_PREFIX, "");
   requirePermission(may.allows("event", event, "write"));
@@ -270,7 +282,7 @@ function checkKeyring(isAllowed: boolean, operation: string): void {
  * or template, knowing its ID is sufficient.
  */
 function checkQuery(
-  { may, state }: AuthorizationContext,
+  { authorizer: may, state }: AuthorizationContext,
   query: Pick<PreparedQuery, "name" | "template"> | undefined,
   id = "",
 ): void {
@@ -283,7 +295,7 @@ function checkQuery(
 
 /** Lets an agent renew the token issued to its own node. Other callers need ACL write access. */
 function checkTokenRenewal(
-  { may, state }: AuthorizationContext,
+  { authorizer: may, state }: AuthorizationContext,
   { nodeId }: { readonly nodeId: string },
 ): void {
   const token = state.acl.get("aclTokens", may.accessorId).value;
@@ -312,7 +324,7 @@ function checkTaskOwner(
  * methods that do not verify that the node exists, so that a fake node ID cannot bypass the check.
  */
 function checkKnownNode(
-  { may, state }: AuthorizationContext,
+  { authorizer: may, state }: AuthorizationContext,
   { nodeId }: { readonly nodeId: string },
 ): void {
   const name = state.swarm.view().nodes.get(nodeId)?.agentName;
@@ -326,7 +338,7 @@ function checkKnownNode(
  * out that it was removed.
  */
 function checkSwarmNode(
-  { may, state }: AuthorizationContext,
+  { authorizer: may, state }: AuthorizationContext,
   nodeId: string,
   access: "read" | "write",
 ): void {

@@ -17,7 +17,7 @@ export function checkRegistration(
   requester: AuthorizationContext,
   { node, skipNodeUpdate, service, checks }: Registration,
 ): void {
-  const { may } = requester;
+  const { authorizer: may } = requester;
   const existing = getRegisteredNode(requester, node.node);
   const getServiceName = (id: string): string | undefined =>
     existing?.services.find((instance) => instance.id === id)?.service;
@@ -44,7 +44,7 @@ export function checkRegistration(
  * access to the node.
  */
 function canRegisterTask(
-  { may, state }: AuthorizationContext,
+  { authorizer: may, state }: AuthorizationContext,
   node: string,
   { id, name }: { readonly id: string; readonly name: string },
 ): boolean {
@@ -69,7 +69,7 @@ export function checkDeregistration(
     checkId,
   }: { readonly node: string; readonly serviceId: string; readonly checkId: string },
 ): void {
-  const { may, state } = requester;
+  const { authorizer: may, state } = requester;
   if (may.allows("node", node, "write")) return;
   const check =
     checkId === ""

@@ -16,7 +16,7 @@ import { checkDeregistration } from "./registrations.ts";
 import { canReadNode, canReadService, filterVisible } from "./visible.ts";
 
 /** Authorizes one KV write. Throws `permission-denied`. */
-export function checkKvWrite({ may }: AuthorizationContext, write: KvWrite): void {
+export function checkKvWrite({ authorizer: may }: AuthorizationContext, write: KvWrite): void {
   requirePermission(
     write.verb === "delete-tree"
       ? may.allowsWriteUnder(write.prefix)
@@ -52,7 +52,7 @@ export function filterTxnResults(
 }
 
 function checkOp(requester: AuthorizationContext, op: TxnOp): void {
-  const { may } = requester;
+  const { authorizer: may } = requester;
   switch (op.kind) {
     case "kv":
       return isKvRead(op.op) ? checkKvRead(requester, op.op) : checkKvWrite(requester, op.op);
@@ -84,7 +84,7 @@ function checkOp(requester: AuthorizationContext, op: TxnOp): void {
 }
 
 /** Consul requires write access for `check-not-exists`, and read access for other conditions. */
-function checkKvRead({ may }: AuthorizationContext, read: KvRead): void {
+function checkKvRead({ authorizer: may }: AuthorizationContext, read: KvRead): void {
   if (read.verb === "get" || read.verb === "get-tree") return;
   requirePermission(
     may.allows("key", read.key, read.verb === "check-not-exists" ? "write" : "read"),
@@ -93,7 +93,7 @@ function checkKvRead({ may }: AuthorizationContext, read: KvRead): void {
 
 /** Requires write access to the new service and to the instance that it replaces. */
 function checkServiceWrite(
-  { may, state }: AuthorizationContext,
+  { authorizer: may, state }: AuthorizationContext,
   instance: Pick<ServiceInstance, "node" | "id" | "service">,
 ): void {
   const instanceId = (instance.id || instance.service).toLowerCase();
@@ -109,7 +109,7 @@ function checkCheckWrite(
   requester: AuthorizationContext,
   check: Pick<Check, "node" | "checkId" | "serviceId" | "serviceName">,
 ): void {
-  const { may, state } = requester;
+  const { authorizer: may, state } = requester;
   const replaced = state.health
     .node(check.node)
     .value.find(({ checkId }) => checkId.toLowerCase() === check.checkId.toLowerCase());
@@ -134,7 +134,7 @@ function getCheckServiceName(
 function canReadResult(requester: AuthorizationContext, result: TxnResult): boolean {
   switch (result.kind) {
     case "kv":
-      return requester.may.allows("key", result.entry.key, "read");
+      return requester.authorizer.allows("key", result.entry.key, "read");
     case "node":
       return canReadNode(requester, result.node.node);
     case "service":

@@ -20,10 +20,12 @@ export function filterVisible<T>(rows: readonly T[], isVisible: (row: T) => bool
   return rows.every(isVisible) ? rows : rows.filter(isVisible);
 }
 
-export const canReadNode = ({ may }: AuthorizationContext, node: string): boolean =>
+export const canReadNode = ({ authorizer: may }: AuthorizationContext, node: string): boolean =>
   may.allows("node", node, "read");
-export const canReadService = ({ may }: AuthorizationContext, service: string): boolean =>
-  service === "" || may.allows("service", service, "read");
+export const canReadService = (
+  { authorizer: may }: AuthorizationContext,
+  service: string,
+): boolean => service === "" || may.allows("service", service, "read");
 
 export function filterReadableNodes(
   requester: AuthorizationContext,
@@ -95,7 +97,7 @@ export function filterNodeDump(
  * with `acl:write`.
  */
 export function filterPreparedQuery(
-  { may }: AuthorizationContext,
+  { authorizer: may }: AuthorizationContext,
   query: PreparedQuery,
 ): PreparedQuery | undefined {
   const canManageAcls = may.allowsGlobal("acl", "write");
@@ -112,16 +114,16 @@ export function filterQueryResults(
   requester: AuthorizationContext,
   { query, instances }: ResolvedPreparedQuery,
 ): ResolvedPreparedQuery {
-  const may = query.token === "" ? requester.may : requester.tokens.authorizer(query.token);
+  const may = query.token === "" ? requester.authorizer : requester.tokens.authorizer(query.token);
   return {
     query: { ...query, token: "" },
-    instances: filterReadableInstances({ ...requester, may }, instances),
+    instances: filterReadableInstances({ ...requester, authorizer: may }, instances),
   };
 }
 
 /** Redacts token secrets unless the caller has `acl:write`. */
 export function redactTokenSecrets(
-  { may }: AuthorizationContext,
+  { authorizer: may }: AuthorizationContext,
   found: AclQueryResult,
 ): AclQueryResult {
   const { aclTokens } = found.rows;
@@ -137,7 +139,7 @@ export function redactTokenSecrets(
  * `host:write`, because a manager can run any program on any node.
  */
 export function redactJoinTokens(
-  { may }: AuthorizationContext,
+  { authorizer: may }: AuthorizationContext,
   response: EngineResponse,
 ): EngineResponse {
   const { body } = response;

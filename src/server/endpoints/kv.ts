@@ -33,7 +33,8 @@ export async function applyKv(
     unwrapOutcome(await propose(context, "kv.write", write));
   const wouldFail = (): boolean => context.state.kv.wouldFailCondition(write);
   const entryAt = (key: ByteString): KvEntry | undefined => context.state.kv.get(key).value;
-  if (write.verb === "lock") await context.lockTurns.waitForTurn(write.session, entryAt(write.key));
+  if (write.verb === "lock")
+    await context.lockHandover.waitForTurn(write.session, entryAt(write.key));
   const applied = await (write.verb === "lock"
     ? context.lockAttempts.run(write.key, attempt, wouldFail)
     : attempt());
@@ -42,7 +43,7 @@ export async function applyKv(
   // Wake the waiters before replying. Otherwise the previous holder would always reacquire the lock
   // first.
   await new Promise<void>((resolve) => clock.soon(resolve));
-  context.lockTurns.recordRelease(entryAt(write.key), write.session);
+  context.lockHandover.recordRelease(entryAt(write.key), write.session);
   return applied;
 }
 

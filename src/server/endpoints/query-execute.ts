@@ -23,7 +23,7 @@ export interface LocalQueryExecution {
    * True if the instances are unordered and the caller must shuffle them. Otherwise they are sorted
    * by network distance, which is not watched.
    */
-  readonly byChance: boolean;
+  readonly needsShuffle: boolean;
   /**
    * Calls `changed` once when the query or its results change. Must be called in the same tick as
    * the read.
@@ -122,7 +122,7 @@ export class PreparedQueryExecutor {
     };
     return {
       execution: { found, failovers: 0, meta: { index, ...contact } },
-      byChance,
+      needsShuffle: byChance,
       watch: (changed) => watch.wait(changed),
     };
   }

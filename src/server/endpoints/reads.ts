@@ -156,5 +156,8 @@ function withAclFilter(
   requester: AuthorizationContext | undefined,
   range: KeyRange,
 ): AclFilteredKeyRange {
-  return { ...range, isVisible: (name) => requester?.may.allows("key", name, "read") ?? true };
+  return {
+    ...range,
+    isVisible: (name) => requester?.authorizer.allows("key", name, "read") ?? true,
+  };
 }

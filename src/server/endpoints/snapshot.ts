@@ -21,7 +21,10 @@ export class SnapshotEndpoint {
   readonly #spoolDirectory: string;
 
   constructor(
-    { context, duties }: { readonly context: ServerContext; readonly duties: LeaderTaskRunner },
+    {
+      context,
+      leaderTasks: duties,
+    }: { readonly context: ServerContext; readonly leaderTasks: LeaderTaskRunner },
     reads: ReadRouter,
     spoolDirectory: string,
   ) {

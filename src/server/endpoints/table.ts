@@ -47,7 +47,7 @@ export type LeaderMethodName = MethodsByHandlerRole<"leader">;
 
 export interface LeaderDeps {
   readonly context: ServerContext;
-  readonly duties: LeaderTaskRunner;
+  readonly leaderTasks: LeaderTaskRunner;
   readonly timers: SessionTimers;
   readonly autopilot: Autopilot;
   readonly coordinates: CoordinateBatch;

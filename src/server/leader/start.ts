@@ -81,5 +81,5 @@ export function startLeaderTasks(
     ]),
   );
   scope.use(hub.onReplaced(() => duties.restart()));
-  return { context, duties, timers, autopilot, coordinates, orchestrator, replicator };
+  return { context, leaderTasks: duties, timers, autopilot, coordinates, orchestrator, replicator };
 }

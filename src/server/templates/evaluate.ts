@@ -38,7 +38,7 @@ export function evaluateQueryTemplate(
       );
     case "sum":
       return expression.rest.reduce(
-        (left, term) => applyOperator(left, term, { meaning: scope, at: expression.at }),
+        (left, term) => applyOperator(left, term, { scope, at: expression.at }),
         evaluateQueryTemplate(expression.first, scope),
       );
     default:
@@ -66,7 +66,7 @@ export function formatTemplateValue(value: QueryTemplateValue): string {
 function applyOperator(
   left: QueryTemplateValue,
   { operator, operand }: ArithmeticTerm,
-  { meaning: scope, at }: { readonly meaning: TemplateVariables; readonly at: TemplatePosition },
+  { scope, at }: { readonly scope: TemplateVariables; readonly at: TemplatePosition },
 ): QueryTemplateValue {
   const right = evaluateQueryTemplate(operand, scope);
   const kind = [left, right].find((value) => typeof value !== "string") ?? 0n;

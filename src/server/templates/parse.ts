@@ -31,13 +31,13 @@ const ESCAPED: Readonly<Record<string, string>> = { n: "\n", '"': '"', "\\": "\\
 export function parseTemplate(text: string, names: TemplateNames): QueryTemplateExpression {
   const parser = new Parser(text, names);
   const found = parser.literal(undefined);
-  if (parser.fault !== undefined) throw new TemplateEvaluationError(parser.fault);
+  if (parser.error !== undefined) throw new TemplateEvaluationError(parser.error);
   return found;
 }
 
 class Parser {
   /** The error message for the first unknown name. */
-  fault: string | undefined;
+  error: string | undefined;
   readonly #chars: readonly string[];
   readonly #names: TemplateNames;
   #at = 0;
@@ -189,7 +189,7 @@ class Parser {
     const reason = this.#names.variables.has(name)
       ? "invalid index operation into non-indexable type: TypeString"
       : `unknown variable accessed: ${name}`;
-    this.fault ??= `At column ${column}, line ${line}: ${reason}`;
+    this.error ??= `At column ${column}, line ${line}: ${reason}`;
     return { kind: "variable", name };
   }
 
@@ -203,7 +203,7 @@ class Parser {
   }
 
   #recordError({ line, column }: TemplatePosition, what: string): void {
-    this.fault ??= `${line}:${column}: ${what}`;
+    this.error ??= `${line}:${column}: ${what}`;
   }
 
   #nested<T>(read: () => T): T {

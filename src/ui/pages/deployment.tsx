@@ -8,7 +8,7 @@ import {
 } from "../components.tsx";
 import { useLiveQuery } from "../live.ts";
 import { buildHref } from "../router.ts";
-import type { Status } from "../rules.ts";
+import type { HealthStatus } from "../rules.ts";
 import { type MessageKey, t } from "../text.ts";
 import { LogsPanel } from "./logs.tsx";
 
@@ -116,7 +116,7 @@ function Tasks({
   );
 }
 
-const UPDATES: Readonly<Record<string, readonly [Status, MessageKey]>> = {
+const UPDATES: Readonly<Record<string, readonly [HealthStatus, MessageKey]>> = {
   updating: ["warning", "deployUpdating"],
   paused: ["critical", "deployPaused"],
   completed: ["passing", "deployCompleted"],
@@ -158,7 +158,7 @@ function Task({
   );
 }
 
-function getTaskStatus(state: string): Status {
+function getTaskStatus(state: string): HealthStatus {
   if (state === "running" || state === "complete") return "passing";
   return state === "failed" || state === "rejected" || state === "orphaned"
     ? "critical"

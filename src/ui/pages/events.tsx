@@ -1,7 +1,7 @@
 import { PageTitle } from "../components.tsx";
 import { type Journal, type JournalEvent, useJournal, useJournalHistory } from "../journal.ts";
 import { buildHref, useQueryParam } from "../router.ts";
-import type { Status } from "../rules.ts";
+import type { HealthStatus } from "../rules.ts";
 import { formatElapsed, formatTime, type MessageKey, t } from "../text.ts";
 import { buildKeyHref } from "./keys.tsx";
 
@@ -109,7 +109,7 @@ export function collapseRepeats(
   return lines;
 }
 
-function getEventStatus({ Kind, Change, Status }: JournalEvent): Status {
+function getEventStatus({ Kind, Change, Status }: JournalEvent): HealthStatus {
   if (Kind === "check")
     return Status === "passing" ? "passing" : Status === "warning" ? "warning" : "critical";
   if (Kind === "member") return Change === "failed" ? "critical" : "none";

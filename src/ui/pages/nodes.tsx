@@ -10,13 +10,13 @@ import {
 import { useLiveQuery } from "../live.ts";
 import { buildHref } from "../router.ts";
 import { VirtualListPage } from "../rows.tsx";
-import { type CatalogNode, getWorstStatus, type Status } from "../rules.ts";
+import { type CatalogNode, getWorstStatus, type HealthStatus } from "../rules.ts";
 import { type MessageKey, t } from "../text.ts";
 import { HealthCheckList } from "./checks.tsx";
 
 interface NodeRow {
   readonly Name: string;
-  readonly Status: Status;
+  readonly Status: HealthStatus;
   readonly Reason: string;
   readonly Address: string;
   readonly Services: number;

@@ -1,12 +1,12 @@
 import { StatusBadge } from "../components.tsx";
 import { buildHref } from "../router.ts";
 import { VirtualListPage } from "../rows.tsx";
-import type { Status } from "../rules.ts";
+import type { HealthStatus } from "../rules.ts";
 import { t } from "../text.ts";
 
 interface ServiceRow {
   readonly Name: string;
-  readonly Status: Status;
+  readonly Status: HealthStatus;
   readonly Reason: string;
   readonly Tags: readonly string[];
   readonly Instances: number;

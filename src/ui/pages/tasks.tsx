@@ -1,7 +1,7 @@
 import { StatusBadge, Tabs } from "../components.tsx";
 import { buildHref } from "../router.ts";
 import { VirtualListPage } from "../rows.tsx";
-import type { Status } from "../rules.ts";
+import type { HealthStatus } from "../rules.ts";
 import { type MessageKey, t } from "../text.ts";
 
 /** Tab bar for the orchestrator pages. */
@@ -23,7 +23,7 @@ export function OrchestratorTabs({ at }: { readonly at: string }) {
 
 interface DeploymentRow {
   readonly Name: string;
-  readonly Status: Status;
+  readonly Status: HealthStatus;
   readonly Program: string;
   readonly Stack: string;
   readonly Running: number;
@@ -35,7 +35,7 @@ const DEPLOYMENT_STATES = {
   warning: "partly",
   passing: "running",
   none: "stopped",
-} as const satisfies Record<Status, MessageKey>;
+} as const satisfies Record<HealthStatus, MessageKey>;
 
 /** Lists the services that the orchestrator runs. */
 export function DeploymentsPage() {
@@ -78,7 +78,7 @@ interface TaskRow {
   readonly ID: string;
   readonly Name: string;
   readonly Service: string;
-  readonly Status: Status;
+  readonly Status: HealthStatus;
   readonly State: string;
   readonly Node: string;
   readonly Reason: string;
@@ -88,7 +88,7 @@ export const TASK_STATUS_MESSAGE_KEYS = {
   warning: "onItsWay",
   passing: "running",
   none: "ended",
-} as const satisfies Record<Status, MessageKey>;
+} as const satisfies Record<HealthStatus, MessageKey>;
 
 /** Lists all tasks with the reason for their state, failed and pending ones first. */
 export function TasksPage() {

@@ -165,7 +165,7 @@ async function writeCertificates(
   folder: string,
 ): Promise<Readonly<Record<"ca_file" | "cert_file" | "key_file", string>>> {
   const now = Date.now() - 60_000;
-  const authority = await createAgentCa({ days: 2, now, onlyFor: [] });
+  const authority = await createAgentCa({ days: 2, now, permittedDomains: [] });
   const names = {
     commonName: "server.dc1.consul",
     dnsNames: ["server.dc1.consul", "localhost"],

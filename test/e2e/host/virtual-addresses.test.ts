@@ -58,7 +58,7 @@ it("virtual IPs are disabled when kernel setup fails, and setup is retried until
     devices: new OverlayDevices({ kernel, clock, processId: 1, findNetwork: () => undefined }),
     clock,
     logger,
-    turn: 0,
+    startOffset: 0,
     networks: () => [],
   });
   await addresses.renew();
@@ -146,7 +146,14 @@ describe("virtual IPs in the kernel", { timeout: 60_000 }, () => {
         ? [{ id: NETWORK.id, vxlanId: NETWORK.vxlanId, gateways: ["10.0.0.1/24"] }]
         : [];
     const addresses = scope.use(
-      new VirtualAddresses({ kernel, devices, clock, logger: log.logger, turn: 0, networks }),
+      new VirtualAddresses({
+        kernel,
+        devices,
+        clock,
+        logger: log.logger,
+        startOffset: 0,
+        networks,
+      }),
     );
     await devices.reconcile();
     await addresses.renew();

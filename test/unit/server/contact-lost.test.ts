@@ -69,10 +69,12 @@ describe("loss of leader contact", () => {
     )[]) {
       const read = (watch?: Parameters<typeof state.swarm.list>[1]) =>
         state.swarm.list("tasks", watch);
-      blocking.wait({ minIndex: 5, waitMs: 1_000, basis, read, onCancel: undefined }).on(
-        () => undefined,
-        (error) => ended.push(`${basis}: ${(error as { readonly code?: string }).code}`),
-      );
+      blocking
+        .wait({ minIndex: 5, waitMs: 1_000, requirement: basis, read, onCancel: undefined })
+        .on(
+          () => undefined,
+          (error) => ended.push(`${basis}: ${(error as { readonly code?: string }).code}`),
+        );
     }
 
     blocking.failWaiters("contact");

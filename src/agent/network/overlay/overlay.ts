@@ -63,9 +63,9 @@ export interface OverlayOptions {
   readonly platform: Pick<RealPlatform, "files" | "processes" | "clock" | "random">;
   readonly logger: Logger;
   /** Directory in which the known networks are persisted. */
-  readonly folder: string;
+  readonly directory: string;
   /** Where the plugin listens, if the agent cannot write to Docker's plugin directory. */
-  readonly socketFolder?: string | undefined;
+  readonly socketDirectory?: string | undefined;
   /** This process's PID, as seen in its own PID namespace. */
   readonly processId: number;
 }
@@ -147,7 +147,7 @@ export class Overlay {
       devices: this.#devices,
       clock: options.platform.clock,
       logger: options.logger,
-      turn: options.platform.random.int(1_000),
+      startOffset: options.platform.random.int(1_000),
       networks: () => this.#localNetworks(),
     });
   }
@@ -161,7 +161,7 @@ export class Overlay {
     const { files } = options.platform;
     const overlay = new Overlay(
       options,
-      await KnownNetworks.read(files, options.folder, options.logger),
+      await KnownNetworks.read(files, options.directory, options.logger),
     );
     await overlay.#kernel.probe();
     await overlay.#kernel.ensureNamespace(OVERLAY_NAMESPACE);
@@ -172,7 +172,7 @@ export class Overlay {
       overlay.#tunnelReconciler,
     ])
       scope.use(part);
-    await files.makeDirectory(options.socketFolder ?? SOCKET_DIRECTORY);
+    await files.makeDirectory(options.socketDirectory ?? SOCKET_DIRECTORY);
     const calls = {
       "Plugin.Activate": () => ACTIVATED,
       ...createNetworkDriver({
@@ -186,7 +186,7 @@ export class Overlay {
       }),
       ...createIpamDriver(overlay.#addresses),
     };
-    const path = `${options.socketFolder ?? SOCKET_DIRECTORY}/${OVERLAY_DRIVER}.sock`;
+    const path = `${options.socketDirectory ?? SOCKET_DIRECTORY}/${OVERLAY_DRIVER}.sock`;
     await stopStandbyServer(path);
     const server = await servePlugin(path, calls, options.logger);
     scope.defer(() => {

@@ -23,7 +23,7 @@ export interface VirtualAddressesOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   /** Offset at which this node starts its round robin. */
-  readonly turn: number;
+  readonly startOffset: number;
   /** Returns the networks that have containers on this node. */
   networks(): readonly LocalOverlayNetwork[];
 }
@@ -77,7 +77,7 @@ export class VirtualAddresses implements AsyncDisposable {
     if (whole) this.#addresses.clear();
     for (const id of removed) this.#addresses.delete(id);
     for (const service of services)
-      this.#addresses.set(service.id, buildVirtualAddresses(service, this.#options.turn));
+      this.#addresses.set(service.id, buildVirtualAddresses(service, this.#options.startOffset));
     return this.renew();
   }
 

@@ -103,11 +103,11 @@ class TcpRelay implements Relay {
     if (first !== undefined) task.write(first);
     enableTcpKeepAlive(this.#client);
     pipeSocket(this.#client, task, (count) => {
-      this.#recordActivity({ asked: true });
+      this.#recordActivity({ fromClient: true });
       counts.received(count);
     });
     pipeSocket(task, this.#client, (count) => {
-      this.#recordActivity({ asked: false });
+      this.#recordActivity({ fromClient: false });
       counts.sent(count);
     });
     this.#client.resume();
@@ -119,7 +119,7 @@ class TcpRelay implements Relay {
     this.#task?.destroy();
   }
 
-  #recordActivity({ asked }: { readonly asked: boolean }): void {
+  #recordActivity({ fromClient: asked }: { readonly fromClient: boolean }): void {
     this.#awaitingResponse = asked;
     this.#lastActivityAt = this.#clock.now();
   }

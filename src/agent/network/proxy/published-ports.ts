@@ -35,7 +35,7 @@ interface Published {
   port: AsyncDisposable | undefined;
   /** The error that prevented the port from opening, or empty. */
   fault: string;
-  again: Disposable | undefined;
+  retryTimer: Disposable | undefined;
   closed: boolean;
 }
 
@@ -160,7 +160,7 @@ export class PublishedPorts implements AsyncDisposable {
       drainMs: 0,
       port: undefined,
       fault: "",
-      again: undefined,
+      retryTimer: undefined,
       closed: false,
     };
     if (known !== undefined) this.#close(known);
@@ -189,7 +189,7 @@ export class PublishedPorts implements AsyncDisposable {
           error: getErrorMessage(error),
         });
       published.fault = getErrorMessage(error);
-      published.again = clock.after(LISTEN_RETRY_MS, () => this.#tryOpen(published, config));
+      published.retryTimer = clock.after(LISTEN_RETRY_MS, () => this.#tryOpen(published, config));
     });
   }
 
@@ -213,7 +213,7 @@ export class PublishedPorts implements AsyncDisposable {
 
   #close(published: Published): void {
     published.closed = true;
-    published.again?.[Symbol.dispose]();
+    published.retryTimer?.[Symbol.dispose]();
     this.#open.delete(published.key);
     runInBackground(Promise.resolve(published.port?.[Symbol.asyncDispose]()), () => undefined);
   }

@@ -111,7 +111,7 @@ export class EngineDriver implements TaskDriver {
             body,
             signal,
           }),
-        { but: [403] },
+        { ignoredStatuses: [403] },
       );
     }
   }
@@ -194,7 +194,7 @@ export class EngineDriver implements TaskDriver {
       engine: this.#engine,
       container: taskName(task),
       hasTerminal,
-      wish: options,
+      logOptions: options,
       signal,
     });
   }
@@ -209,7 +209,7 @@ export class EngineDriver implements TaskDriver {
       // Already removed, or being removed.
       await withTaskError(
         () => this.#engine.request({ method: "DELETE", path: `/containers/${id}?force=1&v=1` }),
-        { but: [404, 409] },
+        { ignoredStatuses: [404, 409] },
       );
     }
     if (this.#options.files.fixedOwner !== undefined)
@@ -271,7 +271,9 @@ export class EngineDriver implements TaskDriver {
     };
     try {
       // Status 409 means that an earlier attempt already created the container.
-      const created = await withTaskError(() => this.#engine.request(call), { but: [409] });
+      const created = await withTaskError(() => this.#engine.request(call), {
+        ignoredStatuses: [409],
+      });
       if (created !== undefined) this.#fresh.add(task.id);
     } catch (error) {
       if (pullError === undefined || !isStatus(error, 404)) throw error;
@@ -325,7 +327,10 @@ const START_FAILED = "starting container failed: ";
  */
 async function withTaskError<T>(
   run: () => Promise<T>,
-  { but = [], prefix = "" }: { readonly but?: readonly number[]; readonly prefix?: string },
+  {
+    ignoredStatuses: but = [],
+    prefix = "",
+  }: { readonly ignoredStatuses?: readonly number[]; readonly prefix?: string },
 ): Promise<T | undefined> {
   try {
     return await run();

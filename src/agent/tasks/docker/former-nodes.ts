@@ -108,7 +108,7 @@ export class FormerNodeCleaner {
   }
 
   #getNodeDirectory(nodeId: string): Promise<string | undefined> {
-    return this.#options.platform.privateFiles.memoryFolder(`kvorum-${nodeId}`);
+    return this.#options.platform.privateFiles.createMemoryDirectory(`kvorum-${nodeId}`);
   }
 }
 

@@ -16,7 +16,7 @@ export interface ContainerLogsOptions {
   readonly container: string;
   /** With a TTY, stdout and stderr are merged and the stream is not framed. */
   readonly hasTerminal: boolean;
-  readonly wish: TaskLogOptions;
+  readonly logOptions: TaskLogOptions;
   readonly signal: AbortSignal;
 }
 
@@ -25,7 +25,7 @@ export async function* streamContainerLogs({
   engine,
   container,
   hasTerminal,
-  wish: options,
+  logOptions: options,
   signal,
 }: ContainerLogsOptions): AsyncGenerator<readonly LogLine[]> {
   const query = new URLSearchParams({

@@ -201,7 +201,7 @@ export class ProcessDriver implements TaskDriver {
       if (listPayloads(expansion.spec).length > 0)
         await this.#writePayloads(work, expansion, execContext);
       const command = [...(expansion.spec.Command ?? []), ...(expansion.spec.Args ?? [])];
-      held = await detached.start({ ...execContext, command, folder: directory.path });
+      held = await detached.start({ ...execContext, command, directory: directory.path });
       await this.#limit(task, held.mainPid);
       const record = {
         pid: held.pid,
@@ -417,7 +417,7 @@ export class ProcessDriver implements TaskDriver {
         task: taskId,
         pids: survivors.join(" "),
       });
-      const { pid } = await detached.outcome(supervised.folder);
+      const { pid } = await detached.outcome(supervised.directory);
       if (survivors.includes(pid))
         throw new KvorumError("unavailable", `Process ${pid} has not exited after SIGKILL`);
     }
@@ -429,7 +429,7 @@ export class ProcessDriver implements TaskDriver {
   }
 
   #supervised(id: string, record: ProcessRecord): SupervisedTask {
-    return { ...record, id, folder: this.#taskDirectory(id).path };
+    return { ...record, id, directory: this.#taskDirectory(id).path };
   }
 
   async #getRuntimeInfo(task: TaskRow, record: ProcessRecord): Promise<TaskRuntimeInfo> {
@@ -452,7 +452,7 @@ export class ProcessDriver implements TaskDriver {
     const { clock, growingFiles: files } = this.#options;
     const output =
       this.#outputs.get(taskId) ??
-      new ProcessOutput({ clock, files, folder: this.#taskDirectory(taskId).path });
+      new ProcessOutput({ clock, files, directory: this.#taskDirectory(taskId).path });
     this.#outputs.set(taskId, output);
     return output;
   }

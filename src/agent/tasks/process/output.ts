@@ -17,7 +17,7 @@ export interface OutputOptions {
   readonly clock: Clock;
   readonly files: GrowingFiles;
   /** The task's directory. */
-  readonly folder: string;
+  readonly directory: string;
 }
 
 /**
@@ -31,7 +31,7 @@ export class ProcessOutput {
   constructor(options: OutputOptions) {
     this.#options = options;
     const openStreamFile = (stream: Stream): StreamFile =>
-      new StreamFile(options, `${options.folder}/${FILES[stream]}`);
+      new StreamFile(options, `${options.directory}/${FILES[stream]}`);
     this.#files = { stdout: openStreamFile("stdout"), stderr: openStreamFile("stderr") };
   }
 
@@ -99,7 +99,7 @@ class OutputWatcher implements Disposable {
   #hasChanged = false;
   #wake: () => void = () => undefined;
 
-  constructor({ clock, files, folder }: OutputOptions) {
+  constructor({ clock, files, directory: folder }: OutputOptions) {
     this.#clock = clock;
     this.#watching = files.watch(folder, () => {
       this.#hasChanged = true;

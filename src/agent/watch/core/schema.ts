@@ -14,7 +14,7 @@ export type WatchOutputSchema =
 
 export interface WatchOutputField {
   readonly name: string;
-  readonly shape: WatchOutputSchema;
+  readonly schema: WatchOutputSchema;
   /** Omit the field when it is empty, like Go's `omitempty`. */
   readonly optional: boolean;
 }
@@ -50,7 +50,7 @@ export function applyOutputSchema(
     case "struct": {
       const from = isJsonObject(value) ? value : {};
       const fields = schema.fields.map(
-        ({ name, shape: inner, optional }) => [name, from[name], inner, optional] as const,
+        ({ name, schema: inner, optional }) => [name, from[name], inner, optional] as const,
       );
       return Object.fromEntries(
         fields

@@ -14,7 +14,7 @@ function struct(fields: Readonly<Record<string, WatchOutputSchema>>): WatchOutpu
     fields: Object.entries(fields).map(
       ([name, shape]): WatchOutputField => ({
         name: name.replace("?", ""),
-        shape,
+        schema: shape,
         optional: name.endsWith("?"),
       }),
     ),

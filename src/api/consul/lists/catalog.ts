@@ -3,7 +3,7 @@ import { readBackend, readOptions } from "../reads.ts";
 import { findWorstCheck, formatCheckReason, type ListRow, type UiListHandler } from "./row.ts";
 
 /** Lists one row per service, with the status of its worst check. */
-export const services: UiListHandler = async (call, context) => {
+export const listServiceRows: UiListHandler = async (call, context) => {
   const { value, meta } = await readBackend(call, context, "Internal.Services", {
     options: readOptions(call, context),
   });
@@ -55,7 +55,7 @@ export const listNodeRows: UiListHandler = async (call, context) => {
   return { rows: value.map(nodeRow), meta };
 };
 
-function nodeRow({ node, services, checks }: CatalogNodeDetails): ListRow {
+function nodeRow({ node, services: listServiceRows, checks }: CatalogNodeDetails): ListRow {
   const { status, check } = findWorstCheck(checks);
   return {
     order: node.node,
@@ -66,7 +66,7 @@ function nodeRow({ node, services, checks }: CatalogNodeDetails): ListRow {
       Status: status,
       Reason: formatCheckReason(check),
       Address: node.address,
-      Services: services.length,
+      Services: listServiceRows.length,
     }),
   };
 }

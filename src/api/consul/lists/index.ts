@@ -1,16 +1,16 @@
-import { listNodeRows, services } from "./catalog.ts";
+import { listNodeRows, listServiceRows } from "./catalog.ts";
 import { listKeyRows } from "./keys.ts";
-import { listDeploymentRows, tasks } from "./orchestrator.ts";
+import { listDeploymentRows, listTaskRows } from "./orchestrator.ts";
 import type { UiListHandler } from "./row.ts";
 
 export type { ListResult, ListRow } from "./row.ts";
 
 const LISTS: Readonly<Record<string, UiListHandler>> = {
-  services,
+  services: listServiceRows,
   nodes: listNodeRows,
   keys: listKeyRows,
   deployments: listDeploymentRows,
-  tasks,
+  tasks: listTaskRows,
 };
 
 export function findUiList(name: string): UiListHandler | undefined {

@@ -14,7 +14,7 @@ const TERMINAL_STATES: ReadonlySet<string> = new Set([
 /** Lists orchestrator services with their number of running tasks. */
 export const listDeploymentRows: UiListHandler = async (call, context) => {
   const options = readOptions(call, context);
-  const tasks = await readBackend(call, context, "Swarm.Tasks", { options });
+  const listTaskRows = await readBackend(call, context, "Swarm.Tasks", { options });
   const services = await readBackend(call, context, "Swarm.Services", {
     options: { ...options, minIndex: 0 },
   });
@@ -23,7 +23,7 @@ export const listDeploymentRows: UiListHandler = async (call, context) => {
     options: { ...options, minIndex: 0 },
   });
   const nodesById = new Map(nodes.value.map((node) => [node.id, node]));
-  for (const task of tasks.value) {
+  for (const task of listTaskRows.value) {
     const isUp =
       task.status.state === "running" &&
       task.desiredState === "running" &&
@@ -32,7 +32,7 @@ export const listDeploymentRows: UiListHandler = async (call, context) => {
   }
   return {
     rows: services.value.map((service) => deploymentRow(service, running.get(service.id) ?? 0)),
-    meta: tasks.meta,
+    meta: listTaskRows.meta,
   };
 };
 
@@ -71,7 +71,7 @@ function deploymentRow({ spec, updateStatus }: ServiceRow, running: number): Lis
 }
 
 /** Lists tasks with their node and failure reason. Finished tasks sort last. */
-export const tasks: UiListHandler = async (call, context) => {
+export const listTaskRows: UiListHandler = async (call, context) => {
   const options = readOptions(call, context);
   const { value, meta } = await readBackend(call, context, "Swarm.Tasks", { options });
   const nodes = await readBackend(call, context, "Swarm.Nodes", {

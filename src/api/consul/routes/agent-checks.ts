@@ -16,9 +16,9 @@ import { REQUEST_DECODE_FAILED } from "./catalog.ts";
 
 const ID = pathParam("id", "The check's id");
 const localRoutes = createLocalRoutes({
-  what: "check",
+  kind: "check",
   id: ID,
-  along: "",
+  summarySuffix: "",
   list: (context, filter) => writeAgentChecks(context.agent.local.checks(filter)),
   remove: (context, id) => context.agent.local.deregisterCheck(id),
 });

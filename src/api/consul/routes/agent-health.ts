@@ -65,7 +65,7 @@ export const agentHealthRoutes: readonly Route[] = [
     parameters: [pathParam("name", "The service's name"), FORMAT],
     body: NO_BODY,
     answers: RESPONSES,
-    handle(call, { agent: { local }, may }) {
+    handle(call, { agent: { local }, authorizer: may }) {
       if (call.rest === "") throw asInternal("Missing service Name");
       rejectNamespace(call);
       requirePermission(may, may.allows("service", call.name, "read"));

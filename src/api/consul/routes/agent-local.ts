@@ -6,17 +6,23 @@ import { emptyResponse, jsonResponse } from "../route-response.ts";
 
 /** Describes a kind of local registration: services or checks. */
 interface LocalResource {
-  readonly what: "service" | "check";
+  readonly kind: "service" | "check";
   /** Returns the entries that match the filter, as JSON. */
   list(context: RouteContext, filter: string): string;
   remove(context: RouteContext, id: string): Promise<void>;
   readonly id: Route["parameters"][number];
   /** Suffix for the route summary that names what else is deregistered. */
-  readonly along: string;
+  readonly summarySuffix: string;
 }
 
 /** Creates the list and deregister routes for local services or checks. */
-export function createLocalRoutes({ what, list, remove, id, along }: LocalResource): {
+export function createLocalRoutes({
+  kind: what,
+  list,
+  remove,
+  id,
+  summarySuffix: along,
+}: LocalResource): {
   readonly listRoute: Route;
   readonly deregisterRoute: Route;
 } {

@@ -22,9 +22,9 @@ import { REQUEST_DECODE_FAILED } from "./catalog.ts";
 const ID = pathParam("id", "The service's id");
 
 const localRoutes = createLocalRoutes({
-  what: "service",
+  kind: "service",
   id: ID,
-  along: ", with its checks and its sidecar",
+  summarySuffix: ", with its checks and its sidecar",
   list: (context, filter) => writeAgentServices(context.agent.local.services(filter)),
   remove: (context, id) => context.agent.local.deregisterService(id),
 });

@@ -104,7 +104,10 @@ export const agentRoutes: readonly Route[] = [
       400: "The log level is unknown",
     },
     handle(call, context) {
-      requirePermission(context.may, context.may.allows("agent", context.config.nodeName, "read"));
+      requirePermission(
+        context.authorizer,
+        context.authorizer.allows("agent", context.config.nodeName, "read"),
+      );
       const level = parseLogLevel(call.query.get("loglevel"));
       const format = call.query.has("logjson") ? formatLogJson : formatLogLine;
       return bytesResponse("text/plain; charset=utf-8", streamLog(context.platform, level, format));

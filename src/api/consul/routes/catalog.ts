@@ -165,12 +165,11 @@ export const catalogRoutes: readonly Route[] = [
       }
       if (cache === undefined || !call.query.has("cached"))
         return jsonResponse(writeStringList(await context.backend.call("Catalog.Datacenters", {})));
-      const { answer, hit, ageMs } = await cache.get(
-        "Catalog.Datacenters",
-        {},
-        cacheControl,
-        call.onGone,
-      );
+      const {
+        response: answer,
+        hit,
+        ageMs,
+      } = await cache.get("Catalog.Datacenters", {}, cacheControl, call.onGone);
       return jsonResponse(writeStringList(answer), buildCacheHeaders(hit, ageMs));
     },
   },

@@ -97,7 +97,7 @@ async function handleEngineRequest(call: Call, context: RouteContext): Promise<R
   // These requests restart the agent inside its process, and the client needs their real outcome.
   if (MEMBERSHIP_PATHS.has(request.path) || request.path === "/swarm/unlock")
     call.source.surviveRestart?.();
-  const localResponse = swarm?.answer(request, token);
+  const localResponse = swarm?.response(request, token);
   if (localResponse !== undefined) return toRouteResponse(await localResponse);
   const blockingMethod = call.method === "GET" ? BLOCKING_LISTS[request.path] : undefined;
   // Read the index before the list. The list may then be newer than the index, but the client never

@@ -42,7 +42,7 @@ const FILTER = queryParam("filter", "text", "A filter expression that entries mu
 export const healthRoutes: readonly Route[] = [
   createChecksRoute({
     path: "/v1/health/node/*node",
-    about: "List the checks of a node",
+    description: "List the checks of a node",
     parameters: [pathParam("node", "The node's name"), FILTER, ...READ_PARAMETERS],
     missing: "node name",
     read: (node, options, call, context) =>
@@ -50,7 +50,7 @@ export const healthRoutes: readonly Route[] = [
   }),
   createChecksRoute({
     path: "/v1/health/checks/*service",
-    about: "List the checks of a service",
+    description: "List the checks of a service",
     parameters: [
       pathParam("service", "The service's name"),
       META,
@@ -69,7 +69,7 @@ export const healthRoutes: readonly Route[] = [
   }),
   createChecksRoute({
     path: "/v1/health/state/*state",
-    about: "List the checks in a given state",
+    description: "List the checks in a given state",
     parameters: [
       pathParam("state", "passing, warning, critical or any"),
       META,
@@ -100,7 +100,7 @@ export const healthRoutes: readonly Route[] = [
 
 interface ChecksRoute {
   readonly path: Route["path"];
-  readonly about: string;
+  readonly description: string;
   readonly parameters: readonly Parameter[];
   readonly missing: string;
   readonly read: (
@@ -111,7 +111,13 @@ interface ChecksRoute {
   ) => Promise<ReadResponse<readonly Check[]>>;
 }
 
-function createChecksRoute({ path, about, parameters, missing, read }: ChecksRoute): Route {
+function createChecksRoute({
+  path,
+  description: about,
+  parameters,
+  missing,
+  read,
+}: ChecksRoute): Route {
   return {
     method: "GET",
     path,

@@ -4,7 +4,7 @@ import { parseEngineTimestamp } from "../events/time.ts";
 
 /** Selects the log lines to return and their format. */
 export interface LogOptions {
-  readonly wish: TaskLogOptions;
+  readonly logOptions: TaskLogOptions;
   readonly timestamps: boolean;
   /** Prefix each line with its node, service and task IDs. */
   readonly details: boolean;
@@ -27,7 +27,7 @@ export function parseLogOptions(query: URLSearchParams): LogOptions {
     untilMs: parseTimeMs(query.get("until")),
     follow: flag("follow"),
   };
-  return { wish: request, timestamps: flag("timestamps"), details: flag("details") };
+  return { logOptions: request, timestamps: flag("timestamps"), details: flag("details") };
 }
 
 function parseTail(text: string): number {

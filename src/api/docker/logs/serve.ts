@@ -86,7 +86,7 @@ export async function readLogs(
     async (taskId) => (await get(`/tasks/${taskId}`)).body as JsonValue,
   );
   return {
-    chunks: formatLogs(port.logs(of, { wish: options.wish, signal }), {
+    chunks: formatLogs(port.logs(of, { logOptions: options.logOptions, signal }), {
       options,
       hasTerminal,
       writers,

@@ -37,7 +37,7 @@ export function printAclResource(
   { flags, terminal }: AclOutputContext,
 ): void {
   if (isJsonFormat(flags)) return printJson(row, terminal);
-  const { lines, endsBlank } = formatLines(
+  const { lines, endsWithBlankLine: endsBlank } = formatLines(
     layout.lines(row, { meta: flags.bool("meta"), listed: false }),
     layout.width,
     "",
@@ -80,7 +80,7 @@ function formatLines(
   layout: readonly AclFieldLine[],
   width: number,
   indent: string,
-): { readonly lines: readonly string[]; readonly endsBlank: boolean } {
+): { readonly lines: readonly string[]; readonly endsWithBlankLine: boolean } {
   const lines = layout.flatMap(([label, value]) => {
     if (typeof value !== "string")
       return value.length === 0
@@ -90,7 +90,7 @@ function formatLines(
       ? [`${indent}${label}:`, value]
       : [`${indent}${`${label}:`.padEnd(width)}${value}`];
   });
-  return { lines, endsBlank: !layout.some(([label]) => MULTILINE_FIELDS.has(label)) };
+  return { lines, endsWithBlankLine: !layout.some(([label]) => MULTILINE_FIELDS.has(label)) };
 }
 
 export function toDisplayText(value: JsonValue | undefined): string {

@@ -14,7 +14,7 @@ import {
   createAclReadCommand,
   createIdFlag,
   createNameFlag,
-  found,
+  withResourceKey,
   writeAclResource,
 } from "./resources.ts";
 
@@ -140,7 +140,7 @@ export const authMethodUpdateCommand: Command = {
         terminal,
         "Cannot update an auth method without specifying the -name parameter",
       );
-    return found({ flags, terminal }, METHOD, async (client, key) => {
+    return withResourceKey({ flags, terminal }, METHOD, async (client, key) => {
       const path = `${METHOD.itemPath}/${encodeURIComponent(key)}`;
       const current = await client.json("GET", path);
       const before: JsonObject = isJsonObject(current) ? current : {};
@@ -249,7 +249,7 @@ export const bindingRuleUpdateCommand: Command = {
         terminal,
         "Cannot update a binding rule without specifying the -id parameter",
       );
-    return found({ flags, terminal }, RULE, async (client, key) => {
+    return withResourceKey({ flags, terminal }, RULE, async (client, key) => {
       const path = `${RULE.itemPath}/${key}`;
       const current = await client.json("GET", path);
       const before: JsonObject = isJsonObject(current) && !flags.bool("no-merge") ? current : {};

@@ -13,7 +13,7 @@ import {
   createAclReadCommand,
   createIdFlag,
   createNameFlag,
-  found,
+  withResourceKey,
   writeAclResource,
 } from "./resources.ts";
 
@@ -102,7 +102,7 @@ export const policyUpdate: Command = {
   async run(flags, terminal) {
     if (flags.string("id") === "" && flags.string("name") === "")
       return failCommand(terminal, "Must specify either the -id or -name parameters");
-    return found({ flags, terminal }, POLICY, async (client, key) => {
+    return withResourceKey({ flags, terminal }, POLICY, async (client, key) => {
       const path = `${POLICY.itemPath}/${key}`;
       const current = await client.json("GET", path);
       const before: JsonObject = isJsonObject(current) && !flags.bool("no-merge") ? current : {};

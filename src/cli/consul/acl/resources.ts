@@ -79,14 +79,14 @@ export async function resolveResourceKey(
   const builtIn = BUILT_IN[`${kind.name} ${id}`];
   if (builtIn !== undefined) return builtIn;
   const rows = toObjectList(await client.json("GET", kind.listPath));
-  const found = rows.filter((row) =>
+  const withResourceKey = rows.filter((row) =>
     id === "" ? toDisplayText(row["Name"]) === name : toDisplayText(row[kind.key]).startsWith(id),
   );
-  const [only] = found;
-  if (only !== undefined && found.length === 1) return toDisplayText(only[kind.key]);
+  const [only] = withResourceKey;
+  if (only !== undefined && withResourceKey.length === 1) return toDisplayText(only[kind.key]);
   const what = id === "" ? `with name ${name}` : `ID with prefix: ${id}`;
   const why =
-    found.length > 1
+    withResourceKey.length > 1
       ? `multiple ${kind.name} IDs with prefix: ${id}`
       : `No such ${kind.name} ${what}`;
   throw new KvorumError("not-found", why);
@@ -135,7 +135,7 @@ export function createAclReadCommand(
         return withApiClient({ flags, terminal, fault: `Error reading ${kind.name}` }, (client) =>
           readAclResource(client, kind, path, { flags, terminal }),
         );
-      return found({ flags, terminal }, kind, (client, key) =>
+      return withResourceKey({ flags, terminal }, kind, (client, key) =>
         readAclResource(client, kind, `${kind.itemPath}/${encodeURIComponent(key)}`, {
           flags,
           terminal,
@@ -182,7 +182,7 @@ export function createAclDeleteCommand(kind: AclResourceKind): Command {
     async run(flags, terminal) {
       const error = validateSelector(kind, flags);
       if (error !== undefined) return failCommand(terminal, error);
-      return found({ flags, terminal }, kind, async (client, key) => {
+      return withResourceKey({ flags, terminal }, kind, async (client, key) => {
         await client.ask("DELETE", `${kind.itemPath}/${encodeURIComponent(key)}`);
         terminal.print(`${capitalize(kind.name)} "${key}" deleted successfully`);
         return 0;
@@ -204,7 +204,7 @@ export async function writeAclResource(
 }
 
 /** Resolves the resource specified by the flags and runs a task with its key. */
-export function found(
+export function withResourceKey(
   { flags, terminal }: AclOutputContext,
   kind: AclResourceKind,
   task: (client: Client, key: string) => Promise<number>,

@@ -13,7 +13,7 @@ import {
   createAclReadCommand,
   createIdFlag,
   createNameFlag,
-  found,
+  withResourceKey,
   writeAclResource,
 } from "./resources.ts";
 
@@ -91,7 +91,7 @@ export const roleUpdate: Command = {
   async run(flags, terminal) {
     if (flags.string("id") === "")
       return failCommand(terminal, "Cannot update a role without specifying the -id parameter");
-    return found({ flags, terminal }, ROLE, async (client, key) => {
+    return withResourceKey({ flags, terminal }, ROLE, async (client, key) => {
       const path = `${ROLE.itemPath}/${key}`;
       const current = await client.json("GET", path);
       const before: JsonObject = isJsonObject(current) && !flags.bool("no-merge") ? current : {};

@@ -29,7 +29,7 @@ import {
   createAclListCommand,
   createAclReadCommand,
   createIdFlags,
-  found,
+  withResourceKey,
   writeAclResource,
 } from "./resources.ts";
 
@@ -182,7 +182,7 @@ export const tokenUpdate: Command = {
   async run(flags, terminal) {
     if (flags.string("id") === "")
       return failCommand(terminal, "Cannot update a token without specifying the -id parameter");
-    return found({ flags, terminal }, TOKEN_RESOURCE_KIND, async (client, key) => {
+    return withResourceKey({ flags, terminal }, TOKEN_RESOURCE_KIND, async (client, key) => {
       const path = `${TOKEN_RESOURCE_KIND.itemPath}/${key}`;
       const current = await client.json("GET", path);
       const before: JsonObject = isJsonObject(current) ? current : {};
@@ -226,7 +226,7 @@ export const tokenClone: Command = {
   async run(flags, terminal) {
     if (flags.string("id") === "")
       return failCommand(terminal, "Cannot clone a token without specifying the -id parameter");
-    return found({ flags, terminal }, TOKEN_RESOURCE_KIND, (client, key) =>
+    return withResourceKey({ flags, terminal }, TOKEN_RESOURCE_KIND, (client, key) =>
       writeAclResource(
         client,
         TOKEN_RESOURCE_KIND,

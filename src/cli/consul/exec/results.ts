@@ -16,10 +16,10 @@ const KEY = /^(.+)\/(ack|exit|out\/[0-9a-f]+)$/;
 export async function* watchJobResults(
   kv: KvClient,
   {
-    folder,
+    directory: folder,
     waitMs,
     signal,
-  }: { readonly folder: string; readonly waitMs: number; readonly signal: AbortSignal },
+  }: { readonly directory: string; readonly waitMs: number; readonly signal: AbortSignal },
 ): AsyncGenerator<ExecResult, void, void> {
   const seen = new Set<string>();
   let index: string | undefined;

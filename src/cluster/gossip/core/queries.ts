@@ -23,7 +23,7 @@ interface PendingQuery {
   readonly ltime: LamportTime;
   readonly deadlineMs: number;
   readonly acked: Set<string>;
-  readonly answered: Set<string>;
+  readonly responded: Set<string>;
 }
 interface Context {
   readonly options: SerfOptions;
@@ -73,7 +73,7 @@ export class SerfQueries {
       ltime: query.ltime,
       deadlineMs: nowMs + request.timeoutMs,
       acked: new Set(),
-      answered: new Set(),
+      responded: new Set(),
     });
     this.#handle(query, nowMs);
     queue.add({ bytes: options.wrap(query) });
@@ -93,7 +93,7 @@ export class SerfQueries {
     const pending = this.#pending.get(message.id);
     if (pending === undefined || pending.ltime !== message.ltime) return;
     const ack = (message.flags & RESPONSE_ACK) !== 0;
-    const senders = ack ? pending.acked : pending.answered;
+    const senders = ack ? pending.acked : pending.responded;
     if (senders.has(message.from)) return;
     senders.add(message.from);
     this.#context.emit({

@@ -19,13 +19,13 @@ import type { AgentTokenStore } from "./tokens.ts";
 interface CachedToken {
   readonly at: number;
   readonly expiresAt: number | undefined;
-  readonly may: Authorizer;
+  readonly authorizer: Authorizer;
 }
 
 export interface AgentAccessOptions {
   readonly config: AccessConfig;
   readonly tokens: AgentTokenStore;
-  readonly kept: TokenFile;
+  readonly tokenFile: TokenFile;
   readonly backend: Backend;
   readonly clock: Clock;
   readonly datacenter: string;
@@ -84,7 +84,7 @@ export class AgentAccess implements AgentAclService, HostAccess {
       clock.now() - cached.at < config.tokenTtlMs &&
       !this.#isExpired(cached)
     )
-      return cached.may;
+      return cached.authorizer;
     try {
       return await this.#resolveToken(token);
     } catch (error) {
@@ -156,7 +156,7 @@ export class AgentAccess implements AgentAclService, HostAccess {
   }
 
   async setToken(name: string, token: string): Promise<void> {
-    const { tokens, kept } = this.#options;
+    const { tokens, tokenFile: kept } = this.#options;
     const field = TOKEN_NAMES[name];
     if (field === undefined)
       throw new KvorumError("not-found", `Token ${JSON.stringify(name)} is unknown`);
@@ -181,7 +181,7 @@ export class AgentAccess implements AgentAclService, HostAccess {
     const authz = createAuthorizerFromGrants(value, config.defaultPolicy, {
       needsHost: config.enableHostPolicy,
     });
-    this.#cache.set(token, { at: clock.now(), expiresAt: value.expiresAt, may: authz });
+    this.#cache.set(token, { at: clock.now(), expiresAt: value.expiresAt, authorizer: authz });
     return authz;
   }
 
@@ -189,7 +189,7 @@ export class AgentAccess implements AgentAclService, HostAccess {
     const { downPolicy } = this.#options.config;
     if (downPolicy === "allow") return ALLOW_ALL;
     if (cached === undefined) return unknown;
-    return downPolicy === "deny" || this.#isExpired(cached) ? DENY_ALL : cached.may;
+    return downPolicy === "deny" || this.#isExpired(cached) ? DENY_ALL : cached.authorizer;
   }
 
   #isExpired({ expiresAt }: CachedToken): boolean {

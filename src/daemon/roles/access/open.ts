@@ -36,7 +36,7 @@ export async function createAclBackends({
     return { own: backend, asked: backend, access: undefined, guardReads: (reads) => reads };
   const stored = new TokenFile({
     files: platform.files,
-    folder: dataDir,
+    directory: dataDir,
     isOn: access.persistTokens,
   });
   // Configured tokens take precedence over those persisted by a previous run.
@@ -51,7 +51,7 @@ export async function createAclBackends({
     access: new AgentAccess({
       config: access,
       tokens,
-      kept: stored,
+      tokenFile: stored,
       backend,
       clock: platform.clock,
       datacenter,

@@ -23,9 +23,9 @@ export class TokenFile {
 
   constructor({
     files,
-    folder,
+    directory: folder,
     isOn,
-  }: { readonly files: Files; readonly folder: string; readonly isOn: boolean }) {
+  }: { readonly files: Files; readonly directory: string; readonly isOn: boolean }) {
     this.#files = files;
     this.#dataDir = isOn ? folder : "";
   }

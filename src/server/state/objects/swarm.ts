@@ -30,7 +30,7 @@ export const SWARM_TABLE_DEFINITIONS: { readonly [T in SwarmTable]: ObjectTable<
     shape: (value, path) => object(object(value, path)["spec"], `${path}.spec`),
     topics: nodeTopics,
   },
-  services: { ...byName, happened: toDeploymentEvent },
+  services: { ...byName, toJournalEvent: toDeploymentEvent },
   tasks: {
     shape: validateTask,
     groups: ({ serviceId, nodeId, networks }) => [

@@ -27,7 +27,7 @@ export interface ObjectTable<Row> {
    */
   readonly topics?: (before: Row | undefined, after: Row | undefined) => readonly string[];
   /** Returns the journal event for a change, if any. */
-  readonly happened?: (
+  readonly toJournalEvent?: (
     before: Row | undefined,
     after: Row | undefined,
   ) => JournalPayload | undefined;

@@ -120,7 +120,7 @@ function recordChange(
   else if (table === "nodes" && after === undefined) history.forget(id);
   else if (table === "resources")
     resourceHistory.add({ index: tx.index, before, after } as ResourceChange);
-  const what = definition.happened?.(before, after);
+  const what = definition.toJournalEvent?.(before, after);
   if (what !== undefined) tx.emit({ kind: "happened", what });
 }
 

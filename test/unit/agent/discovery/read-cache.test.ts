@@ -108,7 +108,11 @@ describe("ReadCache", () => {
     await backend.answer(tagsAt(5));
 
     assert.deepEqual(
-      (await Promise.all(both)).map(({ hit, ageMs, answer }) => [hit, ageMs, answer.meta.index]),
+      (await Promise.all(both)).map(({ hit, ageMs, response: answer }) => [
+        hit,
+        ageMs,
+        answer.meta.index,
+      ]),
       [
         [false, 0, 5],
         [false, 0, 5],
@@ -123,7 +127,7 @@ describe("ReadCache", () => {
       ],
     );
     await backend.answer(tagsAt(9));
-    const { hit, answer } = await services();
+    const { hit, response: answer } = await services();
     assert.deepEqual([hit, answer.meta.index], [true, 9]);
   });
 
@@ -136,10 +140,10 @@ describe("ReadCache", () => {
 
     const late = services({ minIndex: 5, maxWaitMs: 1_000 });
     clock.advanceTo(1_001);
-    assert.equal((await late).answer.meta.index, 5);
+    assert.equal((await late).response.meta.index, 5);
     const waiting = services({ minIndex: 5, maxWaitMs: 1_000 });
     await backend.answer(tagsAt(6));
-    assert.deepEqual([(await waiting).answer.meta.index, (await waiting).hit], [6, false]);
+    assert.deepEqual([(await waiting).response.meta.index, (await waiting).hit], [6, false]);
   });
 
   it("serves the cached response with its age while the servers are unavailable", async () => {
@@ -166,7 +170,7 @@ describe("ReadCache", () => {
 
     const again = services();
     await backend.answer(tagsAt(2));
-    assert.equal((await again).answer.meta.index, 2);
+    assert.equal((await again).response.meta.index, 2);
   });
 
   it("applies max-age and must-revalidate to entries without background refresh", async () => {
@@ -244,6 +248,6 @@ describe("ReadCache limits", () => {
     clock.advanceTo(60_000);
     const unanswered = services();
     clock.advanceTo(60_000 + CACHE_REAUTHORIZE_WAIT_MS);
-    assert.deepEqual((await unanswered).answer, tagsAt(5));
+    assert.deepEqual((await unanswered).response, tagsAt(5));
   });
 });

@@ -52,7 +52,7 @@ describe("RegistrationFiles", () => {
   it("coalesces saves made during a write into one further write", async () => {
     const disk = new BlockingDisk();
     const registrationFiles = new RegistrationFiles({
-      folder: "d",
+      directory: "d",
       files: disk.files,
       logger: new TestLog().logger,
     });
@@ -72,7 +72,7 @@ describe("RegistrationFiles", () => {
   it("keeps a save that follows a delete on a slow disk", async () => {
     const disk = new BlockingDisk();
     const registrationFiles = new RegistrationFiles({
-      folder: "d",
+      directory: "d",
       files: disk.files,
       logger: new TestLog().logger,
     });

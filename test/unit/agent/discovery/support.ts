@@ -151,7 +151,7 @@ export async function startAgent(
     node: NODE,
     settings: { ...SETTINGS, ...options.settings },
     definitions: options.definitions ?? { services: [], checks: [] },
-    folder: options.folder ?? "",
+    directory: options.folder ?? "",
     backend: options.backend ?? catalog.backend,
     platform: {
       clock,

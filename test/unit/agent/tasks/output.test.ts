@@ -168,7 +168,7 @@ describe("process log files", () => {
     const output = new ProcessOutput({
       clock: new ManualClock(),
       files: new RealGrowingFiles(),
-      folder: own,
+      directory: own,
     });
     const options = { stdout: true, stderr: true, tail: -1, sinceMs: 0, untilMs: 0, follow: false };
     const lines: string[] = [];

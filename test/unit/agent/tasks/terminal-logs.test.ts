@@ -18,7 +18,7 @@ it("splits an endless line from a terminal, and keeps its text and timestamp", a
     engine,
     container: "c",
     hasTerminal: true,
-    wish,
+    logOptions: wish,
     signal: new AbortController().signal,
   }))
     lines.push(...batch);
@@ -37,7 +37,7 @@ it("returns no lines for a missing container or a write-only log driver, and rep
       engine,
       container: "c",
       hasTerminal: false,
-      wish,
+      logOptions: wish,
       signal: new AbortController().signal,
     }).next();
   };

@@ -66,7 +66,7 @@ describe("agent watches", () => {
   async function startWatches(definitions: readonly JsonObject[], dataDir = ""): Promise<Watches> {
     const watches = scope.use(
       await Watches.open({
-        folder: dataDir,
+        directory: dataDir,
         platform,
         logger: platform.log.logger.named("watch"),
         createClient: () => ({

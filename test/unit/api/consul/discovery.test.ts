@@ -28,7 +28,7 @@ async function start(script: Script = {}) {
     get: async (method, request, params) => {
       wishes.push(params);
       return {
-        answer: await backend.call(method, request),
+        response: await backend.call(method, request),
         hit: !params.mustRevalidate,
         ageMs: 3_500,
       };

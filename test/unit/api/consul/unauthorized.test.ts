@@ -28,7 +28,7 @@ describe("an agent with ACLs enabled", () => {
   before(async () => {
     const touched = (): never => assert.fail("an unauthorized request reached the swarm");
     const options = testOptions(new ScriptedBackend({}), { accessControl: true }, new TestLog(), {
-      swarm: { needsNoToken: () => false, answer: touched, logs: touched },
+      swarm: { needsNoToken: () => false, response: touched, logs: touched },
     });
     server = await startHttp({ ...options, access, listenAddresses: ["127.0.0.1:0"] });
   });

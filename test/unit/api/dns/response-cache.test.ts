@@ -22,7 +22,7 @@ describe("ResponseCache", () => {
           varies: false,
           now: at(now),
           chance: 0,
-          lastsMs,
+          ttlMs: lastsMs,
         });
       put(10_000);
       assert.equal(cache.get("q", at(10_001), 0), undefined);
@@ -68,7 +68,7 @@ describe("ResponseCache", () => {
         varies: false,
         now: at(now),
         chance: 0,
-        lastsMs: LONG_CACHE_TTL_MS,
+        ttlMs: LONG_CACHE_TTL_MS,
       });
     }
     assert.equal(cache.get("q", at(3), 0)?.message, answer.message);

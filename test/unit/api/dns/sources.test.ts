@@ -71,7 +71,7 @@ describe("DNS with use_cache", () => {
       ) => {
         maxAges.push(maxAgeMs);
         return {
-          answer: {
+          response: {
             value: CACHED,
             meta: { index: 1, lastContactMs: 0, knownLeader: true },
           } as never,

@@ -14,8 +14,8 @@ import { createFakeBackend, READ, testNodeId } from "./helpers.ts";
 
 const DAY_MS = 86_400_000;
 const now = Date.now();
-const authority = await createAgentCa({ days: 1, now, onlyFor: [] });
-const otherCa = await createAgentCa({ days: 1, now, onlyFor: [] });
+const authority = await createAgentCa({ days: 1, now, permittedDomains: [] });
+const otherCa = await createAgentCa({ days: 1, now, permittedDomains: [] });
 
 interface CertificateSpec {
   readonly name?: string;

@@ -83,7 +83,7 @@ class Cluster {
   gather(wish: Partial<TaskLogOptions> = {}, signal = this.end.signal): AsyncIterable<TaskLogs> {
     return gatherLogs(
       { serviceId: "web" },
-      { wish: { ...ALL, ...wish }, signal },
+      { logOptions: { ...ALL, ...wish }, signal },
       { backend: this.backend, clock, random: new SystemRandom() },
     );
   }

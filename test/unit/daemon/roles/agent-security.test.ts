@@ -76,6 +76,6 @@ describe("AgentSecurity", () => {
     )();
 
     assert.equal(security.current, before);
-    assert.ok(before.context?.canAnswer);
+    assert.ok(before.context?.canAccept);
   });
 });

@@ -28,7 +28,7 @@ async function createSigner({ givesToClients = false, introduces = true }) {
     clock: { wall: () => NOW as never },
     datacenter: "dc1",
     domain: "consul",
-    givesToClients: () => givesToClients,
+    allowsClientRequests: () => givesToClients,
     introductions: introduces ? introductions : undefined,
     authorities: () => [],
   };

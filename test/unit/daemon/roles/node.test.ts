@@ -154,14 +154,14 @@ describe("startNode", () => {
         log: { level: "error", write: () => undefined },
       });
 
-      const plan = await planRecovery({ platform, folder, address: "" });
+      const plan = await planRecovery({ platform, directory: folder, address: "" });
       assert.equal(plan.before.length, 3);
       assert.deepEqual(
         plan.after.map((server) => server.id),
         [node.id],
       );
       assert.equal(plan.losses.length, 4);
-      await recoverCluster({ platform, folder, address: "127.0.0.1:8300" });
+      await recoverCluster({ platform, directory: folder, address: "127.0.0.1:8300" });
 
       const alone = await start(scope, config);
       await waitForLeadership(alone);

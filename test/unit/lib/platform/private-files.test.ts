@@ -9,11 +9,11 @@ describe("a directory in memory", () => {
   it("accepts its first file while other callers look it up", async (t) => {
     const files = new RealPrivateFiles();
     const name = `kvorum-test-${randomUUID()}`;
-    const directory = await files.memoryFolder(name);
+    const directory = await files.createMemoryDirectory(name);
     if (directory === undefined) return cannotRun(t, "a tmpfs");
     t.after(() => files.remove(directory));
     for (let round = 0; round < 50; round++) {
-      const lookups = Array.from({ length: 4 }, () => files.memoryFolder(name));
+      const lookups = Array.from({ length: 4 }, () => files.createMemoryDirectory(name));
       await files.write(`${directory}/a`, Buffer.from("x"), { mode: 0o600, uid: -1, gid: -1 });
       assert.deepEqual(new Set(await Promise.all(lookups)), new Set([directory]));
       assert.equal(readFileSync(`${directory}/a`, "utf8"), "x");

@@ -8,7 +8,7 @@ describe("Slots", () => {
   it("releases the slot after a failure", async () => {
     const run = new ConcurrencyLimiter({
       count: 1,
-      patienceMs: 100,
+      maxWaitMs: 100,
       clock: new ManualClock(),
     }).owner();
     await assert.rejects(run(() => Promise.reject(new Error("no"))));
@@ -17,7 +17,7 @@ describe("Slots", () => {
 
   it("releases the slot of a hung job and runs its owner's next job without a slot", async () => {
     const clock = new ManualClock();
-    const slots = new ConcurrencyLimiter({ count: 1, patienceMs: 100, clock });
+    const slots = new ConcurrencyLimiter({ count: 1, maxWaitMs: 100, clock });
     const [slow, quick] = [slots.owner(), slots.owner()];
     const done: string[] = [];
     let finish = (): void => undefined;

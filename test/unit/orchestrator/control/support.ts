@@ -15,7 +15,9 @@ export interface ApiRequestOptions {
 /** The Docker API on top of an in-memory swarm. */
 export class ApiSwarm extends FakeSwarm {
   #portFault = "";
-  readonly #handle = createSwarmRequestHandler(this.context, { portFault: () => this.#portFault });
+  readonly #handle = createSwarmRequestHandler(this.context, {
+    getPortError: () => this.#portFault,
+  });
 
   /** Sends a request such as `GET /services/web?insertDefaults=true`. */
   async request(
